@@ -29,10 +29,15 @@ type Late struct {
 	// Record is the interaction's. Save commits a change of the newest one, and returns the result.
 	Record deferral.Record
 	Save   func(ctx context.Context, change func(*deferral.Record)) (deferral.Record, error)
+	// ByOrder means that a repeated run's messages are the earlier run's, whatever their content.
+	ByOrder bool
+	// Shared means that the callers are clients, of which only one may give a first answer.
+	Shared bool
 }
 
 const (
 	originalPath       = "/messages/@original"
+	codeUnknownMessage = 10008
 	codeUnknownWebhook = 10015
 )
 
@@ -50,6 +55,11 @@ func (l *Late) save(ctx context.Context, change func(*deferral.Record)) (err err
 
 // Defer sends the record's deferral, and saves the outcome. first means that nobody has sent it before.
 func (l *Late) Defer(ctx context.Context, first bool) error {
+	if !first { // the new Rev tells the first sender that it may be overtaken
+		if err := l.save(ctx, func(*deferral.Record) {}); err != nil || l.Record.Outcome != deferral.Unsent {
+			return err
+		}
+	}
 	body := fmt.Appendf(nil, `{"type":%d}`, l.Record.Type)
 	if l.Record.Private {
 		body = fmt.Appendf(nil, `{"type":%d,"data":{"flags":%d}}`, l.Record.Type, deferral.FlagPrivate)
@@ -61,14 +71,26 @@ func (l *Late) Defer(ctx context.Context, first bool) error {
 	case err == nil:
 	case status/100 != 4, status == http.StatusTooManyRequests:
 		return err
-	case !first:
-		outcome = deferral.Unclear
 	case code == CodeAcknowledged:
 		outcome = deferral.Preceded
-	default:
+	case l.hasExpired(ctx):
 		outcome = deferral.Expired
+	default:
+		outcome = deferral.Unclear
 	}
-	return l.save(ctx, func(r *deferral.Record) { r.Outcome = max(r.Outcome, outcome) })
+	return l.save(ctx, func(r *deferral.Record) {
+		r.Outcome = max(r.Outcome, outcome)
+		if outcome == deferral.Preceded && r.Rev > 1 {
+			r.Outcome = max(r.Outcome, deferral.Unclear)
+		}
+	})
+}
+
+// hasExpired reports whether an interaction that takes no first answer any more is known to have had none.
+func (l *Late) hasExpired(ctx context.Context) bool {
+	_, err := l.look(ctx, 0)
+	status, _ := refusalOf(err)
+	return status/100 == 4
 }
 
 // Withdraw deletes the real @original if it is a deferral or a stub. The record is Withdrawn.
@@ -203,12 +225,14 @@ func refusalOf(err error) (status int, code int64) {
 	return 0, 0
 }
 
-func notFound(code int, message string) error {
+func refusal(status, code int, message string) error {
 	body, _ := json.Marshal(map[string]any{"code": code, "message": message}) // plain values
-	return &refusedError{status: http.StatusNotFound, body: body}
+	return &refusedError{status: status, body: body}
 }
 
-func unknownInteraction() error { return notFound(CodeUnknownInteraction, "Unknown interaction") }
+func unknownInteraction() error {
+	return refusal(http.StatusNotFound, CodeUnknownInteraction, "Unknown interaction")
+}
 
 // respond makes the program's response. A success without a body has the status 204.
 func respond(body []byte, err error) (*http.Response, error) {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // FirstAnswer is a program's first answer to an interaction.
@@ -56,7 +58,7 @@ func (l *Late) Replayed(ctx context.Context, a *FirstAnswer) error {
 func (l *Late) Pretend(ctx context.Context, a *FirstAnswer) (*http.Response, error) {
 	var m shown
 	if a.withResponse && a.hasMessage() {
-		m, _ = l.look(ctx, 0) // the response can do without
+		m, _ = l.look(ctx, l.Record.Original) // the response can do without
 	}
 	res, err := respond(l.callbackResponse(a, m), nil)
 	res.Header.Set(HeaderReplayed, "true")
@@ -65,17 +67,55 @@ func (l *Late) Pretend(ctx context.Context, a *FirstAnswer) (*http.Response, err
 
 // Deliver turns the answer into an edit or a follow-up, unless users see it already. It responds as Discord would have.
 func (l *Late) Deliver(ctx context.Context, a *FirstAnswer, now time.Time) (*http.Response, error) {
-	if err := l.save(ctx, func(r *deferral.Record) { r.ClaimedAt = now.UnixMilli() }); err != nil {
+	if err := l.claim(ctx, now); err != nil {
 		return nil, err
+	}
+	before, named := l.Record, ctx.Value(nameKey) != nil
+	switch {
+	case !l.Shared, !before.Answered:
+	case named && before.Sum == a.message.hash():
+		return l.Pretend(ctx, a)
+	default:
+		return respond(nil, refusal(http.StatusBadRequest, CodeAcknowledged, "Interaction has already been acknowledged."))
 	}
 	d := &delivery{FirstAnswer: a, late: l}
 	if err := d.run(ctx); err != nil {
-		if status, _ := refusalOf(err); status/100 == 4 {
-			_ = l.save(ctx, func(r *deferral.Record) { r.ClaimedAt = 0 }) // else the claim expires
-		}
+		_ = l.save(ctx, func(r *deferral.Record) { // else the claim expires
+			if r.ClaimedAt == before.ClaimedAt {
+				r.ClaimedAt = 0
+			}
+		})
 		return respond(nil, err)
 	}
+	if before.Placeholder && before.Original != d.original {
+		l.dropPlaceholder(ctx)
+	}
 	return respond(l.callbackResponse(a, d.shown), l.save(ctx, d.record))
+}
+
+const (
+	// claimHolds is how long a client waits for another one's delivery, whose node may have died.
+	claimHolds = 10 * time.Second
+	claimAgain = 500 * time.Millisecond
+)
+
+// claim keeps other nodes from withdrawing the deferral, and other clients from answering.
+func (l *Late) claim(ctx context.Context, now time.Time) error {
+	for ; ; now = now.Add(claimAgain) {
+		var taken bool
+		err := l.save(ctx, func(r *deferral.Record) {
+			taken = l.Shared && !r.Answered && now.UnixMilli()-r.ClaimedAt < claimHolds.Milliseconds()
+			if !taken {
+				r.ClaimedAt = now.UnixMilli()
+			}
+		})
+		if err != nil || !taken {
+			return err
+		}
+		if err := pause.For(ctx, claimAgain); err != nil {
+			return err
+		}
+	}
 }
 
 // delivery is a first answer on its way to the user.
@@ -108,10 +148,10 @@ func (d *delivery) run(ctx context.Context) (err error) {
 		return err
 	}
 	is, private := d.shown.is, deferral.Private(d.shown.raw)
-	usable := is == loading && !l.Record.Withdrawn || is == placeholder
+	usable := is == loading && !l.Record.Withdrawn || is == placeholder && !d.message.hasPoll()
 	seen := is == answered && (private || !d.Private)
 	switch {
-	case d.Type == deferral.Message && seen && (l.Record.Sum == d.message.hash() || d.isShown()):
+	case d.Type == deferral.Message && seen && (l.ByOrder || l.Record.Sum == d.message.hash() || d.isShown()):
 		return nil
 	case d.Type == deferral.Message && usable && deferral.Fills(d.message.payload, private),
 		d.Type == deferral.Update && (is == source || is == missing):
@@ -126,7 +166,20 @@ func (d *delivery) run(ctx context.Context) (err error) {
 	case d.Type == deferral.Deferred: // no follow-up can be a deferral
 		return d.followUp(ctx, stubMessage().withPrivacy(d.Private), placeholder)
 	}
-	return l.endLoading(ctx, d.shown)
+	return d.withoutMessage(ctx)
+}
+
+// withoutMessage ends an update that has nothing to edit. A form may get one even if no message has opened it.
+func (d *delivery) withoutMessage(ctx context.Context) error {
+	if d.shown.is != loading && d.shown.is != stub {
+		return nil
+	}
+	if d.Type == deferral.Update && d.late.Source == 0 {
+		return refusal(http.StatusNotFound, codeUnknownMessage, "Unknown Message")
+	}
+	err := d.late.endLoading(ctx, d.shown)
+	d.stub, d.shown = d.shown.id(), shown{}
+	return err
 }
 
 // isShown reports whether the shown message has the answer's texts and files.
@@ -148,6 +201,9 @@ func (d *delivery) followUp(ctx context.Context, message content, is messageKind
 	if err := d.late.endLoading(ctx, d.shown); err != nil {
 		return err
 	}
+	// It mustn't take the name of the program's next follow-up, nor that of the request which it replaces.
+	key := fmt.Sprint("first answer ", d.late.ID, d.Type, message.hash())
+	ctx = WithName(WithNonceKey(ctx, key), Nonce(NonceParts{Key: key}))
 	sent, err := d.late.webhook(ctx, http.MethodPost, "?wait=true", message)
 	d.shown = shown{is, sent}
 	d.original = d.shown.id()

@@ -18,16 +18,17 @@ var errNoMessage = errors.New("rest: can't fill a deferral: the request's body h
 // program's own first answer. It needs only the interaction's Application and Token.
 func (l *Late) Forward(req *http.Request) (*http.Response, error) {
 	r, name := l.Record, path.Base(req.URL.Path)
-	if r.Outcome == deferral.Accepted && !r.Answered { // it could fill a deferral that the wrong people see
+	if r.MayBeDeferred() && !r.Answered { // it could fill a deferral that the wrong people see
 		closeBody(req)
-		return respond(nil, notFound(codeUnknownWebhook, "Unknown Webhook"))
+		return respond(nil, refusal(http.StatusNotFound, codeUnknownWebhook, "Unknown Webhook"))
 	}
 	original := name == "@original" || r.Original != 0 && name == r.Original.String()
 	if original && r.Original != 0 {
 		req = req.Clone(req.Context())
 		req.URL = req.URL.JoinPath("..", r.Original.String())
 	}
-	if !r.Unfilled || req.Method == http.MethodGet || req.Method != http.MethodPost && !original {
+	changes := original && (req.Method == http.MethodPatch || req.Method == http.MethodDelete)
+	if !r.Unfilled || !changes && req.Method != http.MethodPost {
 		return l.Send(req)
 	}
 	body, err := readContent(req)
@@ -45,15 +46,18 @@ func (l *Late) fill(req *http.Request, body content) (sent []byte, err error) {
 	ctx, method := context.WithValue(req.Context(), unchangedKey, body), req.Method
 	r, sum := l.Record, body.hash()
 	original := r.Original
+	repeats := original != 0 && (sum == r.FillSum || l.ByOrder && r.FillSum != 0)
 	switch {
 	case method == http.MethodDelete:
 		_, err = l.webhook(ctx, method, messagePath(original), content{})
-	case r.Placeholder && body.get("poll").IsObject(): // only a real deferral can gain one
+	case r.Placeholder && body.hasPoll():
 		if sent, err = l.webhook(ctx, http.MethodPost, "?wait=true", body.withPrivacy(r.UnfilledPrivate)); err == nil {
-			_, _ = l.webhook(ctx, http.MethodDelete, messagePath(original), content{}) // the user has the answer
+			l.dropPlaceholder(ctx)
 			original = shown{raw: sent}.id()
 		}
-	case method == http.MethodPatch, r.Placeholder, original != 0 && sum == r.FillSum:
+	case repeats && body.hasPoll(): // it can't be edited
+		sent, err = l.webhook(ctx, http.MethodGet, messagePath(original), content{})
+	case method == http.MethodPatch, r.Placeholder, repeats:
 		sent, err = l.webhook(ctx, http.MethodPatch, messagePath(original), body.asEdit(r.Placeholder))
 	default: // an earlier run may have used the deferral up
 		sent, err = l.webhook(ctx, http.MethodPost, "?"+req.URL.RawQuery, body.withPrivacy(r.UnfilledPrivate))
@@ -66,6 +70,14 @@ func (l *Late) fill(req *http.Request, body content) (sent []byte, err error) {
 		r.Unfilled, r.Placeholder, r.FillSum, r.Original = false, false, sum, original
 	})
 }
+
+// dropPlaceholder deletes the record's placeholder. A failure doesn't count, since the user has the answer.
+func (l *Late) dropPlaceholder(ctx context.Context) {
+	_, _ = l.webhook(ctx, http.MethodDelete, messagePath(l.Record.Original), content{})
+}
+
+// hasPoll reports whether a message has a poll, which only a real deferral can gain by an edit.
+func (c content) hasPoll() bool { return c.get("poll").IsObject() }
 
 // editFields are what an edit takes of a message (resources/webhook.mdx, "Edit Webhook Message").
 var editFields = []string{"content", "embeds", "flags", "allowed_mentions", "components", "attachments", "poll"}

@@ -53,6 +53,12 @@ const (
 	Accepted
 )
 
+// AnsweredInTime reports whether Discord has taken the program's own first answer.
+func (r *Record) AnsweredInTime() bool { return r.Answered && r.Sum == 0 }
+
+// InDoubt reports whether Discord has the node's deferral or the program's answer, and it isn't known which.
+func (r *Record) InDoubt() bool { return r.MayBeDeferred() && r.Outcome != Accepted && !r.Answered }
+
 // MayBeDeferred reports whether Discord has the node's deferral, or may yet get it.
 func (r *Record) MayBeDeferred() bool {
 	return r.Type != 0 && r.Outcome != Preceded && r.Outcome != Expired

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/botnode/botnode/discord"
@@ -12,6 +13,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/worker/protocol"
 )
 
@@ -22,50 +24,99 @@ type answering struct {
 	host *Host
 	copy *Copy // nil for a client
 	late *rest.Late
+
+	in       *protocol.Interaction // nil if this node doesn't know it
+	answered bool                  // a first answer has succeeded at this node
+	defers   bool                  // the nodes defer the bot's interactions
 }
 
 // sendWithToken sends a request whose route has a token of its own.
 func (h *Host) sendWithToken(r Request, c *Copy, send sender) (*http.Response, error) {
 	api, segments := splitPath(r)
-	application, _ := discord.ParseSnowflake(segments[2]) // else Discord refuses the request
-	known := deferral.Interaction{Application: application, Token: segments[3]}
+	id, _ := discord.ParseSnowflake(segments[2]) // a callback's is the interaction's
+	known := deferral.Interaction{Application: id, Token: segments[3]}
 	release, err := h.answering.Enter(r.Context(), known.Token)
 	if err != nil {
 		return nil, err
 	}
-	x := answering{r, h, c, h.newLate(r.Client.Bot, api, known, send)}
-	if c == nil && x.late.Record.Type != 0 { // its last request may have gone to another node
-		if err := x.reload(r.Context()); err != nil {
-			release()
-			return nil, err
-		}
+	release = sync.OnceFunc(release)
+	defer release()
+	x := &answering{Request: r, host: h, copy: c, late: h.newLate(r.Client.Bot, api, known, send)}
+	x.late.Shared, x.late.ByOrder = c == nil, c != nil && !c.matchesByContent()
+	x.read()
+	switch {
+	case c == nil && !x.defers && x.late.Record.Type == 0, r.Route.Callback() && r.Method != http.MethodPost:
+		release()
+		return send(r.Request)
+	case r.Route.Callback():
+		return x.callback(id)
 	}
-	if r.Route.Callback() {
-		defer release()
-		return x.callback()
+	if err := x.updateRecord(); err != nil {
+		return nil, err
 	}
-	if x.late.Record.Unfilled {
-		defer release()
-	} else {
+	if !x.late.Record.Unfilled {
 		release()
 	}
 	return x.late.Forward(r.Request)
 }
 
+// read takes what this node knows of the interaction.
+func (x *answering) read() {
+	x.late.Record = x.host.record(x.Client.Bot, x.late.Token)
+	x.host.viewLocked(func(s *fsm.State) {
+		x.in = x.host.rules.Interaction(s, x.Client.Bot, x.late.Token)
+		x.answered = x.in != nil && x.in.Answered()
+		if b := s.Bot(x.Client.Bot); b != nil {
+			worker, _ := b.Consumer(fsm.WorkerConsumer)
+			x.defers = worker.Defers || b.AnyClientKey(fsm.RightDefer)
+		}
+	})
+	x.late.Record.Answered = x.late.Record.Answered || x.answered
+}
+
+// updateRecord makes sure of the record before a request to the webhook. A client's last request may have gone to a
+// node that is ahead of this one, and without its redirection a private text would overwrite the clicked message.
+func (x *answering) updateRecord() error {
+	if x.copy != nil || x.late.Record.AnsweredInTime() || !x.Route.Interaction && x.in == nil {
+		return nil
+	}
+	if err := x.reload(x.Context()); err != nil {
+		return err
+	}
+	x.await(x.Context(), func(r *deferral.Record) bool { return !r.InDoubt() })
+	return nil
+}
+
+// outcomeWait is the time that another node gets to commit what Discord has told it.
+const outcomeWait = time.Second
+
+// await reads the record until it is settled, or outcomeWait is over.
+func (x *answering) await(ctx context.Context, settled func(*deferral.Record) bool) {
+	ctx, cancel := context.WithTimeout(ctx, outcomeWait)
+	defer cancel()
+	for !settled(&x.late.Record) && pause.For(ctx, protocol.RetryAfter) == nil {
+		x.read()
+	}
+}
+
 // reload reads the record as the cluster has committed it.
-func (x answering) reload(ctx context.Context) error {
+func (x *answering) reload(ctx context.Context) error {
 	if err := retry(ctx, x.host.o.Backend.Sync); err != nil {
 		return fmt.Errorf("%w: %w", rest.ErrMemory, err)
 	}
-	x.late.Record = x.host.record(x.Client.Bot, x.late.Token)
+	x.read()
 	return nil
 }
 
 // callback sends an interaction's first answer. That outlasts the process that sends it.
-func (x answering) callback() (res *http.Response, err error) {
+func (x *answering) callback(id discord.Snowflake) (res *http.Response, err error) {
 	h := x.host
-	var in *protocol.Interaction
-	h.viewLocked(func(s *fsm.State) { in = h.rules.Interaction(s, x.Client.Bot, x.late.Token) })
+	if x.in == nil && x.copy == nil && h.o.Backend.Wall().Sub(id.Time()) >= deferral.After { // this node may lag
+		if err := x.reload(x.Context()); err != nil {
+			return nil, err
+		}
+	}
+	in := x.in
 	if in == nil {
 		return x.late.Send(x.Request.Request)
 	}
@@ -88,19 +139,19 @@ func (x answering) callback() (res *http.Response, err error) {
 	defer cancel()
 	defer context.AfterFunc(h.ctx, cancel)()
 	if x.copy == nil {
-		return x.answer(ctx, first, protocol.Answer{Only: !x.late.Record.Answered})
+		return x.answer(ctx, first, protocol.Answer{Only: !x.late.Record.AnsweredInTime()})
 	}
 	return x.answer(ctx, first, a)
 }
 
 // answer gives the program a success even if a node or an earlier run has answered first, or its listener would end
 // there. A listener that answers twice gets Discord's error.
-func (x answering) answer(ctx context.Context, first *rest.FirstAnswer, a protocol.Answer) (*http.Response, error) {
+func (x *answering) answer(ctx context.Context, first *rest.FirstAnswer, a protocol.Answer) (*http.Response, error) {
 	if a.Only && x.late.Record.Outcome == deferral.Accepted {
 		return x.late.Deliver(ctx, first, x.host.o.Backend.Wall())
 	}
 	res, code, err := x.sendAsIs(ctx)
-	compares := a.Repeated && x.copy.matchesByContent()
+	compares := a.Repeated && !x.late.ByOrder
 	switch {
 	case err != nil, !a.Only:
 		return res, err
@@ -112,6 +163,8 @@ func (x answering) answer(ctx context.Context, first *rest.FirstAnswer, a protoc
 	if err := x.reload(ctx); err != nil {
 		return nil, err
 	}
+	// Discord may refuse this answer before it shows the deferral's message.
+	x.await(ctx, func(r *deferral.Record) bool { return !r.InDoubt() || r.Outcome != deferral.Unsent })
 	r := x.late.Record
 	answered := code == rest.CodeAcknowledged || a.Reached || r.Outcome == deferral.Preceded
 	switch {
@@ -127,7 +180,7 @@ func (x answering) answer(ctx context.Context, first *rest.FirstAnswer, a protoc
 const callbackTimeout = 10 * time.Second
 
 // sendAsIs sends the first answer, and returns Discord's error code too.
-func (x answering) sendAsIs(ctx context.Context) (res *http.Response, code int64, err error) {
+func (x *answering) sendAsIs(ctx context.Context) (res *http.Response, code int64, err error) {
 	if x.copy != nil {
 		bounded, cancel := context.WithTimeout(rest.Safe(ctx), callbackTimeout)
 		defer cancel()

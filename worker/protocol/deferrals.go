@@ -86,16 +86,16 @@ func (d deferrer) step(in *Interaction) bool {
 	case r.Stub != 0:
 		r.Withdrawn = true
 		d.put(in, r)
-	case r.Answered, r.Type != 0 && !r.MayBeDeferred():
-		return false
-	case in.answered && (r.Type != 0 || d.forKeys):
+	case in.answered && !r.Answered && (r.Type != 0 || d.forKeys):
 		r.Answered = true
 		d.put(in, r)
+	case r.Answered, r.Type != 0 && !r.MayBeDeferred():
+		return false
 	case r.Type == 0:
 		d.consider(in, r, age)
 		return age < 2*answerWindow // another host's record may come late
 	case r.Outcome == deferral.Unsent:
-		if won || d.due(in.changedAt+resendAfter) {
+		if won || d.due(in.changedAt+max(resendAfter, (age-answerWindow)/2)) { // Discord may be down for long
 			d.emit(Defer{Call: d.work(in), Interaction: in, First: won})
 		}
 	case r.Type == deferral.DeferredUpdate: // users see nothing of it
@@ -121,7 +121,7 @@ func (d deferrer) work(in *Interaction) *Call {
 // consider proposes a deferral when it is due.
 func (d deferrer) consider(in *Interaction, r deferral.Record, age time.Duration) {
 	if in.answered || age >= answerWindow {
-		in.nextAt = d.at.Now + answerWindow
+		in.nextAt = d.at.Now + max(deferral.After-age, resendAfter)
 		return
 	}
 	after, needed := d.deferAfter(in)
@@ -164,7 +164,7 @@ func (d deferrer) deferAfter(in *Interaction) (after time.Duration, needed bool)
 
 // isAbandoned reports whether no answer is to be expected for a deferral.
 func (d deferrer) isAbandoned(in *Interaction, r *deferral.Record, age time.Duration) bool {
-	if d.bot.Awaited(in.Pos) && age < deferredLife {
+	if d.bot.Awaited(in.Pos) && (d.forKeys || !d.worker.Finished(in.Pos)) && age < deferredLife {
 		in.openAt = d.at.Now
 	}
 	wait := withdrawAfter

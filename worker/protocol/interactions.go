@@ -30,6 +30,9 @@ type Interaction struct {
 	watch
 }
 
+// Answered reports whether a first answer has succeeded at this node.
+func (in *Interaction) Answered() bool { return in.answered }
+
 // interactions are those of a bot that has a worker, or a key with fsm.RightDefer.
 type interactions struct {
 	bot        string

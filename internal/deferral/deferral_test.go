@@ -1,0 +1,116 @@
+package deferral
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestFills(t *testing.T) {
+	for _, c := range []struct {
+		message         string
+		public, private bool
+	}{
+		{`{}`, true, false},
+		{`{"flags":null,"tts":false,"content":"a@b <#1>"}`, true, false},
+		{`{"flags":32772}`, true, false},
+		{`{"flags":64}`, false, true},
+		{`{"flags":"64"}`, false, true},
+		{`{"flags":64,"content":"<@1>"}`, false, true},
+		{`{"flags":64,"tts":true}`, false, false},
+		{`{"flags":4096}`, false, false},
+		{`{"flags":8192}`, false, false},
+		{`{"content":"@here"}`, false, false},
+		{`{"content":"\u003c@\u00261\u003e","allowed_mentions":null}`, false, false},
+		{`{"components":[{"components":[{"content":"@everyone"}]}]}`, false, false},
+		{`{"content":"<@1>","allowed_mentions":{"users":["1"]}}`, false, false},
+		{`{"content":"<@1>","allowed_mentions":{"parse":[]}}`, true, false},
+		{`{"embeds":[{"description":"<@1>"}]}`, true, false},
+	} {
+		public, private := Fills([]byte(c.message), false), Fills([]byte(c.message), true)
+		if public != c.public || private != c.private {
+			t.Errorf("%s fills a public deferral: %t, a private one: %t", c.message, public, private)
+		}
+	}
+}
+
+const (
+	command = `{"id":"5","type":2,"token":"t","data":{"name":"top10"}}`
+	form    = `{"id":"5","type":5,"data":{"custom_id":"f"}}`
+)
+
+func click(id, label string) string {
+	return fmt.Sprintf(`{"id":"5","type":3,"data":{"custom_id":%q},"message":{"id":"6","components":[`+
+		`{"components":[{"custom_id":"other","label":"Other"}]},{"accessory":{"custom_id":%[1]q,"label":%q}}]}}`,
+		id, label)
+}
+
+func TestGuess(t *testing.T) {
+	type answer struct {
+		kind    int
+		private bool
+	}
+	for _, c := range []struct {
+		raw     string
+		earlier []answer
+		want    answer
+	}{
+		{command, nil, answer{Deferred, true}},
+		{command, []answer{{Message, false}, {Deferred, false}}, answer{Deferred, false}},
+		{command, []answer{{Deferred, true}, {Message, false}}, answer{Deferred, true}},
+		{command, []answer{{Modal, false}, {Message, false}}, answer{}},
+		{command, []answer{{12, false}}, answer{}},
+		{form, []answer{{DeferredUpdate, false}}, answer{Deferred, true}},
+		{click("a", "A"), []answer{{Message, true}}, answer{DeferredUpdate, false}},
+		{click("a", "A"), []answer{{Modal, false}}, answer{}},
+		{`{"id":"5","type":4,"data":{"name":"x"}}`, nil, answer{}},
+		{`{"id":"5","type":77}`, nil, answer{}},
+	} {
+		in, h := Parse([]byte(c.raw)), History(0)
+		for _, a := range c.earlier {
+			h |= in.Learn(a.kind, a.private)
+		}
+		if kind, private := in.Guess(h); (answer{int(kind), private}) != c.want {
+			t.Errorf("%s after %v: %d, private: %t", c.raw, c.earlier, kind, private)
+		}
+	}
+}
+
+func TestUsesOfOneCommand(t *testing.T) {
+	for _, c := range []struct {
+		a, b string
+		same bool
+	}{
+		{click("edit:12", "Page 1"), click("edit:345", "Page 2"), true},
+		{click("9f3a", "Edit"), click("c07b", "Edit"), true},
+		{click("9f3a", "Edit"), click("c07b", "Next"), false},
+		{click("edit", ""), click("next", ""), false},
+		{click("f", ""), form, false},
+		{command, `{"type":2,"data":{"name":"top10","options":[{"type":3,"name":"a","value":"b"}]}}`, true},
+		{command, `{"type":2,"data":{"name":"top10","options":[{"type":1,"name":"a"}]}}`, false},
+		{command, `{"type":2,"data":{"name":"top20"}}`, false},
+	} {
+		if same := Parse([]byte(c.a)).Command == Parse([]byte(c.b)).Command; same != c.same {
+			t.Errorf("%s and %s share a history: %t", c.a, c.b, same)
+		}
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	for _, seed := range []string{command, form, click("a", "A"), `{"type":3,"message":{"components":1}}`, `{"token":"`} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		raw := []byte(text)
+		in := Parse(raw)
+		clear(raw)
+		if in != Parse([]byte(text)) {
+			t.Error("the result shares memory with the payload")
+		}
+		if kind, private := in.Guess(0); kind == Deferred && !private {
+			t.Error("a public deferral without a history")
+		}
+		if Private([]byte(text)) && Fills([]byte(text), false) {
+			t.Error("a private message fills a public deferral")
+		}
+	})
+}

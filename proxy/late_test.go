@@ -1,0 +1,240 @@
+package proxy
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+const codeUnknownMessage, codeUnknownWebhook, codeEmptyMessage = 10008, 10015, 50006
+
+// TestLateAnswers: users and the program see the same as after an answer in time.
+func TestLateAnswers(t *testing.T) {
+	for _, c := range []struct{ kind, steps, want string }{
+		{"command", "(reply:a) follow:b", "(a) b"},
+		{"command", "(reply:file)", "(file)"},
+		{"command", "(reply:v2)", "(v2)"},
+		{"command", "(defer) follow:a follow:b", "(a) b"},
+		{"command", "reply:file edit:a", "afile"},
+		{"command", "reply:a follow:b delete", "b"},
+		{"command", "defer follow:file (follow:b)", "file (b)"},
+		{"command", "defer get edit:v2", "v2"},
+		{"command", "defer edit:poll get", "poll"},
+		{"command", "defer delete", ""},
+		{"public", "reply:poll", "poll"},
+		{"public", "defer edit:a (follow:b)", "a (b)"},
+		{"public", "(reply:file) edit:a", "(afile)"},
+		{"public", "(defer) follow:a follow:b", "(a) b"},
+		{"click", "ack (follow:a) edit:b", "b (a)"},
+		{"click", "update:file edit:a", "afile"},
+		{"click", "reply:a delete", "menu"},
+		{"click", "(reply:a) edit:b", "menu (b)"},
+		{"click", "(defer) edit:a follow:b edit:c", "menu (c) b"},
+		{"click", "(defer) follow:poll", "menu (poll)"},
+		{"form", "reply:a edit:b", "b"},
+		{"form", "ack follow:a", "a"}, // discord.py's defer()
+		{"menu's form", "update:a", "a"},
+		{"menu's form", "(defer) edit:a", "menu (a)"},
+	} {
+		onLateBed(t, c.kind+" "+c.steps, deferringWorker, func(l *lateBed) {
+			first, others, _ := strings.Cut(c.steps, " ")
+			run := func(kind string, delay time.Duration) string {
+				l.use(kind)
+				l.pass(delay)
+				res := l.answer(first)
+				if first != "ack" {
+					l.want("the id", res.Get("interaction.response_message_id").Str, l.answer("get").Get("id").Str)
+				}
+				if others != "" {
+					l.answer(others)
+				}
+				l.finish()
+				l.wantShown(c.want)
+				return fmt.Sprint(res.Get("[interaction.type,resource.type]"), describePost(res.Get("resource.message")),
+					res.Get("interaction.response_message_loading").Bool(),
+					res.Get("interaction.response_message_ephemeral").Bool())
+			}
+			l.want("the response", run(c.kind, tooLate), run(c.kind, 0))
+		})
+	}
+}
+
+func TestRequestsOfALateAnswer(t *testing.T) {
+	const edit, followUp = "callback GET PATCH", "callback GET PATCH POST DELETE"
+	for step, want := range map[string]string{
+		"defer": "callback GET", "reply:a": edit,
+		"(reply:a)": followUp, "reply:<@1>": followUp, "reply:tts": followUp, "reply:silent": followUp,
+	} {
+		onLateBed(t, step, deferringWorker, func(l *lateBed) {
+			l.use("public")
+			l.pass(tooLate)
+			l.answer(step)
+			l.finish()
+			l.want("requests", l.requests(), want)
+			l.wantRefused("reply:twice", rest.CodeAcknowledged)
+		})
+	}
+}
+
+func TestAnswerInTimeIsLeftAlone(t *testing.T) {
+	for name, o := range map[string]lateOptions{
+		"worker": deferringWorker, "client": deferringClient,
+		"clocks ahead": {settings: link.Settings{Defer: true}, skew: 3 * time.Second},
+	} {
+		onLateBed(t, name, o, func(l *lateBed) {
+			l.use("command")
+			l.pass(2200 * time.Millisecond)
+			began, asked := time.Now(), l.node.asked.Load()
+			l.answer("defer get")
+			l.want("the time", time.Since(began).Round(time.Millisecond), 200*time.Millisecond)
+			l.want("questions to the leader", l.node.asked.Load(), asked)
+			l.finish()
+			l.pass(8 * time.Second)
+			l.wantShown("thinking")
+			l.want("requests", l.requests(), "callback GET")
+
+			l.use("click")
+			l.pass(2590 * time.Millisecond)
+			l.answer("open:form")
+		})
+	}
+}
+
+func TestAnswerRacesWithTheDeferral(t *testing.T) {
+	for name, o := range map[string]lateOptions{"worker": deferringWorker, "client": deferringClient} {
+		onLateBed(t, name, o, func(l *lateBed) {
+			for _, ms := range []time.Duration{2500, 2599, 2600, 2601, 2602, 2690} {
+				l.use("click")
+				l.pass(ms * time.Millisecond)
+				l.answer("(defer) edit:a")
+				l.finish()
+				l.wantShown("menu (a)")
+			}
+			l.want("the last one's requests", l.requests(), "callback callback GET POST PATCH")
+		})
+	}
+}
+
+func TestWhatIsNotDeferred(t *testing.T) {
+	for name, c := range map[string]struct {
+		lateOptions
+		kind, earlier string
+	}{
+		"switched off":         {lateOptions{}, "command", ""},
+		"rules 7":              {lateOptions{settings: link.Settings{Defer: true}, rules: 7}, "command", "reply:a"},
+		"a key without defer":  {lateOptions{rights: fsm.RightREST}, "command", ""},
+		"autocompletion":       {deferringWorker, "autocomplete", ""},
+		"a command with modal": {deferringWorker, "command", "open:form"},
+		"a button with modal":  {deferringClient, "click", "open:form"},
+	} {
+		onLateBed(t, name, c.lateOptions, func(l *lateBed) {
+			if c.earlier != "" {
+				l.use(c.kind)
+				l.answer(c.earlier)
+			}
+			l.use(c.kind)
+			l.pass(tooLate)
+			l.wantRefused("reply:a", rest.CodeUnknownInteraction)
+			l.want("requests", l.requests(), "callback")
+		})
+	}
+	onLateBed(t, "a click on a dead menu", deferringWorker, func(l *lateBed) {
+		l.use("click")
+		l.finish()
+		l.pass(tooLate)
+		l.want("requests", l.requests(), "")
+	})
+}
+
+func TestDeferralFollowsTheHistory(t *testing.T) {
+	onLateBed(t, "command", deferringWorker, func(l *lateBed) {
+		for _, c := range [][2]string{
+			{"(thinking)", "reply:a"}, {"thinking", "(reply:a)"}, {"(thinking)", "reply:a"}, {"(thinking)", "reply:a"},
+		} {
+			l.use("command")
+			l.pass(tooLate)
+			l.wantShown(c[0])
+			l.answer(c[1])
+			l.finish()
+		}
+	})
+}
+
+func TestUnansweredDeferralIsWithdrawn(t *testing.T) {
+	for step, code := range map[string]int64{
+		"open:form": rest.CodeUnknownInteraction, "launch": rest.CodeUnknownInteraction, "update:a": codeUnknownMessage,
+		"reply:": codeEmptyMessage, "(reply:)": codeEmptyMessage, "(follow:a)": codeUnknownWebhook,
+	} {
+		onLateBed(t, step, deferringWorker, func(l *lateBed) {
+			l.use("public")
+			l.pass(10 * time.Second)
+			l.wantShown("thinking")
+			l.wantRefused(step, code)
+			l.finish()
+			l.pass(7 * time.Second)
+			l.wantShown("")
+			l.answer("(defer) edit:a") // of a promise that the listener hasn't awaited
+			l.wantShown("(a)")
+		})
+	}
+	onLateBed(t, "while a client that catches up is away", deferringWorker, func(l *lateBed) {
+		l.key, _ = l.newKey("jda", fsm.RightEvents|fsm.RightCatchUp)
+		c := l.nodes[0].dial("v=10")
+		c.begun(discord.IntentsAll, "")
+		l.say(guildID(0), "x")
+		c.event(discord.EventMessageCreate)
+		c.drop()
+		l.program.done(l.program.gets("run x"))
+		l.use("command")
+		l.finish()
+		l.pass(tooLate)
+		l.wantShown("(thinking)")
+		l.pass(7 * time.Second)
+		l.wantShown("")
+	})
+}
+
+func TestLateAnswerUnderAnotherEvent(t *testing.T) {
+	onLateBed(t, "an awaited click", deferringWorker, func(l *lateBed) {
+		l.use("command")
+		l.answer("reply:a")
+		command := l.pos
+		_ = l.program.addon.Send(link.Message{Op: link.OpFinal, Event: command})
+		l.use("click")
+		l.finish()
+		l.pass(tooLate)
+		l.pos = command
+		status, _ := l.call("POST", l.callback(), `{"type":5,"data":{"flags":64}}`)
+		l.want("the status", status, http.StatusNoContent)
+		l.answer("edit:b")
+		l.wantShown("menu (b)")
+	})
+}
+
+func TestTracesOfADeferral(t *testing.T) {
+	onLateBed(t, "a repair", deferringWorker, func(l *lateBed) {
+		l.use("command")
+		l.pass(tooLate)
+		l.wantStory(discord.Snowflake(l.in.ID), "1 running",
+			"0 deferred | POST /interactions/{id}/{token}/callback 204 0")
+		stub := l.direct("GET", l.original(), "").Get("id").Str
+		answer := l.answer("reply:a get").Get("id").Str
+		l.finish()
+		for _, id := range []string{stub, answer} {
+			l.emit(discord.EventMessageDelete, guildID(0), fmt.Appendf(nil, `{"id":%q,"guild_id":"%d"}`, id, guildID(0)))
+		}
+		l.program.gets("mute MESSAGE_DELETE", "run MESSAGE_DELETE")
+		l.nodes[1].View(func(s *fsm.State) { l.want("the counter", s.Bot(bedBot).Deferred, uint64(1)) })
+		l.close()
+		stories, _ := json.Marshal(l.nodes[0].stories.records)
+		l.want("tokens beside the event's", strings.Count(fmt.Sprintf("%s%s", stories, l.log), l.in.Token)-1, 0)
+	})
+}
