@@ -156,6 +156,60 @@ func TestWorkerCommands(t *testing.T) {
 	})
 }
 
+func TestLingeringIsShownAndEnded(t *testing.T) {
+	onWorkerBed(t, 0, func(b *workerBed) {
+		b.offer(1)
+		b.ready(1)
+		b.commit(&fsm.DescribeCopy{ConsumerRef: theWorker, ID: 1, Handover: "a port"})
+		b.offer(2)
+		b.during(func() { b.ready(2) }, "worker restart", 0, "stop when the new process starts: a port")
+		b.commit(&fsm.DescribeCopy{ConsumerRef: theWorker, ID: 1, Lingers: "1 timer"})
+		b.run("worker status", 0, `\n1 +draining \(lingering\)`, "1 lingers for 1 timer")
+		b.run("worker end-lingering", 0)
+		b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool {
+			c, _ := s.Bot(DefaultBot).Consumer(fsm.WorkerConsumer)
+			return c.Copies[0].Dismissed && !c.Copies[1].Dismissed
+		}))
+	})
+}
+
+func TestDeployWithoutOverlapTellsItsCost(t *testing.T) {
+	onWorkerBed(t, 0, func(b *workerBed) {
+		b.offer(1)
+		b.ready(1)
+		b.commit(&fsm.ReportHazard{ConsumerRef: theWorker, ID: 1, Hazard: fsm.Hazard{Level: fsm.HazardExclusive}})
+		b.offer(2)
+		b.during(func() {
+			b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool {
+				c, _ := s.Bot(DefaultBot).Consumer(fsm.WorkerConsumer)
+				return c.Version == 1
+			}))
+			b.commit(&fsm.Ack{ConsumerRef: theWorker, ID: 1, Counters: fsm.Counters{Stale: 3}})
+			b.end(1, fsm.CopyGone, "")
+			b.ready(2)
+		}, "worker restart", 0, "overlap: none", "open menus.*--worker-overlap", "failed while no process ran: 3")
+	})
+}
+
+func TestUnsafeStandbyIsAProblem(t *testing.T) {
+	for _, cause := range []fsm.Command{
+		&fsm.DescribeCopy{ConsumerRef: theWorker, ID: 1, Handover: "a job"},
+		&fsm.ReportHazard{ConsumerRef: theWorker, ID: 1, Hazard: fsm.Hazard{Level: fsm.HazardExclusive, Why: "a job"}},
+	} {
+		onWorkerBed(t, 0, func(b *workerBed) {
+			for id := uint64(1); id <= 2; id++ {
+				b.commit(&fsm.Offer{ConsumerRef: theWorker, Copy: fsm.Copy{
+					ID: id, Node: b.lab.Node("joe").Self(), Supervisor: id, WantsStandby: true,
+				}})
+				b.ready(id)
+			}
+			b.run("status --check", 0)
+			b.commit(cause)
+			b.run("status", 0, "has a standby, but a job")
+		})
+	}
+}
+
 func TestEventDelaySetting(t *testing.T) {
 	onWorkerBed(t, 0, func(b *workerBed) {
 		b.run("config set event_delay=0", 0)

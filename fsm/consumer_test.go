@@ -87,6 +87,7 @@ func TestWhichCopyRuns(t *testing.T) {
 	alone := []Command{exclusiveOffer(1, joe), exclusiveOffer(3, joe), raise(1, CopyReady)}
 	reads := &ReportHazard{ConsumerRef: theWorker, ID: 1, Hazard: Hazard{HazardReads, "a file"}}
 	saves := &ReportHazard{ConsumerRef: theWorker, ID: 1, Hazard: Hazard{HazardExclusive, "a file"}}
+	port := &DescribeCopy{ConsumerRef: theWorker, ID: 1, Handover: "a port"}
 	waiting := slices.Concat(running, then{reads, restart, raise(3, CopyReady), raise(1, CopyStopping)})
 	unsafe := slices.Concat(paired, then{saves, raise(2, CopyReady)})
 	third := slices.Concat(paired, then{reads, raise(2, CopyReady), restart, raise(3, CopyReady)})
@@ -118,6 +119,12 @@ func TestWhichCopyRuns(t *testing.T) {
 		"nor by its standby":     {third, then{raise(1, CopyGone)}, "2 stopping, 3 active"},
 		"an unsafe standby runs": {unsafe, then{crash(1, false)}, "2 active, 3 starting"},
 		"but ends at a deploy":   {unsafe, then{restart}, "1 draining, 2 stopping, 3 offered"},
+
+		"a port is handed over": {running, then{port, restart}, "1 active, 2 offered, 3 starting"},
+		"but at one node only":  {running, then{port, joeLeaves}, "1 draining, 2 offered"},
+		"and for good": {
+			running, then{port, restart, raise(3, CopyReady), crash(3, true)}, "1 draining, 2 starting",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := workerBench(t, "")

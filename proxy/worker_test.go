@@ -20,6 +20,7 @@ type fakeSupervisor struct {
 	heard    chan link.Message // all but beats
 	busy     bool              // its programs don't finish their start
 	confirms bool              // their add-on is of this version
+	process  string            // and can linger
 	fresh    atomic.Bool       // as the last beat said
 }
 
@@ -144,7 +145,7 @@ func (s *fakeSupervisor) launch() *fakeCopy {
 	s.n.t.Helper()
 	start := s.expect(link.OpStart)
 	c := &fakeCopy{s: s, id: start.Copy, key: start.Key, events: make(chan tagged, 10_000)}
-	c.addon, _ = s.n.greet(link.PathAddon, c.key, link.Message{Library: "none", Confirms: s.confirms})
+	c.addon, _ = s.n.greet(link.PathAddon, c.key, link.Message{Library: "none", Confirms: s.confirms, Process: s.process})
 	c.client = s.n.dial("v=10")
 	c.catchesUp = true
 	c.send(discord.OpIdentify, fmt.Sprintf(`{"token":%q,"intents":%d}`, c.key, discord.IntentsAll))
