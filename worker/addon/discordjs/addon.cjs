@@ -54,6 +54,7 @@ function watchModulesOfBun() {
 }
 
 if (url) {
+  require('./events.cjs'); // takes setTimeout before it is hooked
   require('./hazards.cjs').watchPorts();
   require('./files.cjs').watchFiles();
   require('./jobs.cjs').watchJobs();

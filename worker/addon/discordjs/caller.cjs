@@ -8,6 +8,9 @@ const BETWEEN = [
   '', '[native code]', 'node:events', 'node:domain', __filename, `${__dirname}/jobs.cjs`, `${__dirname}/sigterm.cjs`,
 ];
 
+/** @type {Map<string, boolean>} the answers of isProgram */
+const known = new Map();
+
 /** Returns the file that has called a hook of jobs.cjs, or '' if that was Node.js or the add-on. */
 function caller() {
   const { prepareStackTrace, stackTraceLimit } = Error;
@@ -25,6 +28,12 @@ function caller() {
  * @param {string} file
  */
 function isProgram(file) {
+  if (!known.has(file)) known.set(file, isOutsidePackages(file));
+  return Boolean(known.get(file));
+}
+
+/** @param {string} file */
+function isOutsidePackages(file) {
   const packaged = /\/node_modules\/|\/\.pnp\.|\/(?:yarn|pnpm|corepack)[^/]*\//;
   if (!file || packaged.test(file)) return false;
   try {

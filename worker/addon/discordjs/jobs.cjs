@@ -18,6 +18,8 @@ const MAX_EARLY = 1000;
  * @type {Map<any, string> | undefined}
  */
 let early = new Map();
+/** @type {WeakSet<Function>} the callbacks of other packages. undici sets a timer after each request. */
+const foreign = new WeakSet();
 let inEvent = () => false;
 /** @type {Set<string>} those of STOPS that the program's own code handles */
 const handled = new Set();
@@ -30,11 +32,15 @@ function reportTimer(file) {
 /**
  * @param {any} timer a Timeout, or a promise
  * @param {boolean} repeats
+ * @param {any} callback
  */
-function noteTimer(timer, repeats) {
-  if (isExclusive() || (!repeats && inEvent())) return timer;
+function noteTimer(timer, repeats, callback) {
+  if (foreign.has(callback) || isExclusive() || (!repeats && inEvent())) return timer;
   const file = caller();
-  if (!isProgram(file) && !SCHEDULERS.test(file)) return timer;
+  if (!isProgram(file) && !SCHEDULERS.test(file)) {
+    if (typeof callback === 'function') foreign.add(callback);
+    return timer;
+  }
   if (repeats || !early || early.size >= MAX_EARLY) {
     reportTimer(file);
     return timer;
@@ -47,7 +53,7 @@ function watchJobs() {
   for (const owner of /** @type {any[]} */ ([globalThis, timers, promises])) {
     for (const name of ['setTimeout', 'setInterval']) {
       owner[name] = new Proxy(owner[name], {
-        apply: (set, self, args) => noteTimer(Reflect.apply(set, self, args), name === 'setInterval'),
+        apply: (set, self, args) => noteTimer(Reflect.apply(set, self, args), name === 'setInterval', args[0]),
       });
     }
   }
