@@ -54,10 +54,11 @@ function watchModulesOfBun() {
 }
 
 if (url) {
-  require('./events.cjs'); // takes setTimeout before it is hooked
-  require('./hazards.cjs').watchPorts();
+  require('./hazards.cjs').watchStops();
+  require('./ports.cjs').watchPorts();
   require('./files.cjs').watchFiles();
-  require('./jobs.cjs').watchJobs();
+  if (!process.versions.bun) require('./timers.cjs').watchTimers(); // its processes never overlap
+  require('./deploy.cjs').watchDeploys();
   require('./launchers.cjs').hookLaunchers();
   require('./https.cjs').hookHttps();
   require('./fetch.cjs').hookFetch();

@@ -5,17 +5,21 @@ const { realpathSync } = require('node:fs');
 
 /** What lies between a caller and its hook on the stack. */
 const BETWEEN = [
-  '', '[native code]', 'node:events', 'node:domain', __filename, `${__dirname}/jobs.cjs`, `${__dirname}/sigterm.cjs`,
+  '', '[native code]', 'node:events', 'node:domain',
+  ...['caller', 'hazards', 'sigterm', 'timers', 'waits'].map((name) => `${__dirname}/${name}.cjs`),
 ];
 
 /** @type {Map<string, boolean>} the answers of isProgram */
 const known = new Map();
 
-/** Returns the file that has called a hook of jobs.cjs, or '' if that was Node.js or the add-on. */
-function caller() {
+/**
+ * Returns the file that has called a hook, or '' if that was Node.js or the add-on.
+ * @param {number} depth how many frames to look at. Each takes time.
+ */
+function caller(depth = 10) {
   const { prepareStackTrace, stackTraceLimit } = Error;
   Error.prepareStackTrace = (_, sites) => sites;
-  Error.stackTraceLimit = 10;
+  Error.stackTraceLimit = depth;
   const sites = /** @type {NodeJS.CallSite[]} */ (/** @type {unknown} */ (new Error().stack));
   Object.assign(Error, { prepareStackTrace, stackTraceLimit });
   const files = sites.map((site) => site.getFileName() ?? '');

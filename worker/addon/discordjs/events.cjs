@@ -5,11 +5,15 @@ const { AsyncLocalStorage } = require('node:async_hooks');
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
 const { inspect } = require('node:util');
 const link = require('./link.cjs');
+const { reportOpen } = require('./open.cjs');
 
 /** How much of an error's text the node is told. */
 const ERROR_LENGTH = 500;
 
-/** @type {AsyncLocalStorage<RunningEvent>} */
+/**
+ * What has caused the running code: an event, a job's timer, or input such as a request to the program's server.
+ * @type {AsyncLocalStorage<RunningEvent | 'job' | 'input'>}
+ */
 const context = new AsyncLocalStorage();
 
 /**
@@ -28,6 +32,7 @@ function report() {
   for (const event of candidates) {
     if (event.finish() && event.position && unreported.delete(event.position)) events.push(event.position);
   }
+  reportOpen(); // or the node would end a process whose last event has just begun to wait
   if (events.length > 0 || counts.failed > 0 || counts.late > 0) link.send({ op: 'done', events, ...counts });
   candidates = [];
   counts = { failed: 0, late: 0, timed_out: 0 };
@@ -54,6 +59,8 @@ class RunningEvent {
   open = true;
   /** It has caused an exception. */
   failed = false;
+  /** Another process runs and reports it. Here it only reaches the listeners that wait, and has no position. */
+  fed = false;
   /** Is called when it is closed. */
   onFinish = () => {};
   /** What hasn't settled. */
@@ -148,9 +155,31 @@ class RunningEvent {
   }
 }
 
+/** Returns what has caused the running code, if that is known. */
+function cause() {
+  return context.getStore();
+}
+
+/**
+ * Runs code that no event has caused.
+ * @template T
+ * @param {'job' | 'input'} what
+ * @param {() => T} code
+ */
+function runAs(what, code) {
+  return context.run(what, code);
+}
+
 /** Returns the event that has caused the running code, open or not. */
 function current() {
-  return context.getStore();
+  const store = cause();
+  return typeof store === 'object' ? store : undefined;
+}
+
+/** Reports whether an event of Discord has caused the running code. The library's `ready` is none. */
+function inEvent() {
+  const event = current();
+  return Boolean(event?.position || event?.fed);
 }
 
 /**
@@ -182,4 +211,4 @@ function quit() {
   unreported.clear();
 }
 
-module.exports = { RunningEvent, count, current, quit, track };
+module.exports = { RunningEvent, cause, count, current, inEvent, quit, runAs, track };

@@ -14,6 +14,14 @@ const NO_STATE = new RegExp([
   String.raw`/(?:node_modules|\.yarn|tsx-\d+)(?:/|$)`,
   '^/(?:proc|sys|dev(?!/shm)|usr/(?:bin|lib|share))/',
 ].join('|'));
+/** What programs ship with. It counts as state only once it is written. */
+const ASSET = new RegExp([
+  String.raw`\.(?:png|jpe?g|gif|webp|avif|bmp|ico|svg|[ot]tf|ttc|woff2?|mp[34]|ogg|opus|wav|flac|m4a|webm|pdf)$`,
+  String.raw`\.(?:sql|prisma|graphql|proto|md|html?|css|ejs|pug|hbs|njk|ftl|po|mo)$`,
+  String.raw`/(?:package-lock\.json$|(?:locales?|i18n|translations|\.git)/)`,
+].join('|'), 'i');
+/** SQLite locks its files, in native code. A program that reads one whole, as sql.js does, has state. */
+const SQLITE = /\.(?:db|sqlite)3?(?:-wal|-shm|-journal)?$/;
 const LOCK = /\.(?:lock|pid)$/;
 /** Past this many files, every file counts as read. */
 const MAX_FILES = 10_000;
@@ -37,7 +45,8 @@ function read(given, how) {
   const file = resolve(given);
   if (!file) return;
   if (seen.size < MAX_FILES && (how !== 'checked' || !seen.has(file))) seen.set(file, how);
-  if (how === 'read' || path.extname(file)) report(READS, `has read ${file}, and may write it`);
+  const looksFor = how === 'checked' && path.extname(file) && !SQLITE.test(file);
+  if ((how === 'read' || looksFor) && !ASSET.test(file)) report(READS, `has read ${file}, and may write it`);
 }
 
 /**

@@ -1,24 +1,23 @@
-// What a client gets from the gateway: events in their three modes, the node's orders, and the library's start.
+// What a client gets from the gateway: events in their four modes, the node's orders, and the library's start.
 'use strict';
 
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
-const { RunningEvent, current, quit } = require('./events.cjs');
+const { RunningEvent, quit } = require('./events.cjs');
 const { checkPackages } = require('./hazards.cjs');
 const { keep } = require('./held.cjs');
-const { checkTimeouts, ignoreTimeoutsIf } = require('./jobs.cjs');
+const { checkTimeouts } = require('./jobs.cjs');
 const link = require('./link.cjs');
 const { withhold } = require('./listeners.cjs');
-const { watchExits, watchWaits } = require('./reruns.cjs');
+const { watchExits } = require('./reruns.cjs');
+const { NO_EVENT, feedWaits, watchWaits } = require('./waits.cjs');
 
-/** @typedef {{ mode: 'run' | 'hold' | 'mute', pos: number, key: string }} Mark the field that the node adds */
+/** @typedef {{ mode: 'run' | 'hold' | 'mute' | 'feed', pos: number, key: string }} Mark the field that the node adds */
 /** @typedef {{ active?: boolean, run?: number[], drop?: number[], confirm?: number[] }} Order */
 
 /** The events in whose listeners programs start their own work. */
 const START = new Set(['shardReady', 'ready', 'clientReady']);
 /** How long a deploy waits for the program's ready listeners. Some never return. */
 const BUSY_MS = 10_000;
-/** What a client may listen to without handling any of Discord's events. */
-const NO_EVENT = /^(?:ready|clientReady|shard.*|error|warn|debug|invalidated)$/;
 /** How often a client without listeners is checked for one. */
 const POLL_MS = 50;
 
@@ -63,6 +62,8 @@ class Feed {
       this.#run(mark.pos, mark.key, dispatch);
     } else if (mark.mode === 'mute') {
       withhold(dispatch);
+    } else if (mark.mode === 'feed') {
+      feedWaits(dispatch, this.#timeoutMs);
     } else {
       // An interaction brings objects for the cache that are older than the next event's, and may never be needed.
       const later = type === 'INTERACTION_CREATE' ? dispatch : keep(withhold(dispatch));
@@ -179,7 +180,6 @@ function watchLogout(manager, feed) {
  */
 function hookGateway({ WebSocketManager: { prototype } }, welcome) {
   const { attachEvents, triggerClientReady } = prototype;
-  ignoreTimeoutsIf(() => Boolean(current()?.position));
   watchExits();
 
   prototype.attachEvents = function () {
@@ -191,6 +191,7 @@ function hookGateway({ WebSocketManager: { prototype } }, welcome) {
     const feed = new Feed(this.client, welcome());
     watchLogout(this, feed);
     watchWaits(this.client);
+    watchWaits(this);
     const emit = connections.emit;
     connections.emit = (/** @type {string} */ name, /** @type {any[]} */ ...args) => {
       if (name !== 'dispatch') return emit.call(connections, name, ...args);

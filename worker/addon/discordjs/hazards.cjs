@@ -1,22 +1,26 @@
-// Tells the node why two processes of this program must not run at once. files.cjs and jobs.cjs find more reasons.
+// Tells the node why two processes of this program must not run at once. Files, jobs and ports are found elsewhere.
 'use strict';
 
-const net = require('node:net');
-const { isProgram } = require('./caller.cjs');
+const { caller, isProgram } = require('./caller.cjs');
 
-/** The levels of a hazard, as in fsm.HazardLevel. */
+/** The levels of a hazard, as in fsm.HazardLevel. The first is for what a pause ends. */
+const PAUSABLE = 0;
 const READS = 1;
 const EXCLUSIVE = 2;
 
 /** Packages that cache a database in memory, or hold a lock or a port in native code. */
 const PACKAGES = new RegExp('/node_modules/(enmap|@joshdb|classic-level|leveldown|rocksdb|@?duckdb|' +
   '@electric-sql/pglite|proper-lockfile|fs-ext|uWebSockets\\.js)/');
+const STOPS = ['SIGTERM', 'SIGINT', 'exit', 'beforeExit'];
 
-let highest = 0;
+/** @type {Set<string>} those of STOPS that the program's own code handles */
+const handled = new Set();
+/** @type {Set<number>} */
+const levels = new Set();
 
 /** Reports whether there is nothing more to find. */
 function isExclusive() {
-  return highest === EXCLUSIVE;
+  return levels.has(EXCLUSIVE);
 }
 
 /**
@@ -26,24 +30,19 @@ function isExclusive() {
  * @param {boolean} [anyProcess] it counts even in a tool that never logs in, such as npm
  */
 function report(level, why, anyProcess = false) {
-  if (level <= highest && !anyProcess) return;
-  highest = level;
-  const urgent = anyProcess || (level === EXCLUSIVE && isProgram(process.argv[1] ?? ''));
-  require('./link.cjs').sendHazard({ op: 'hazard', level, why }, urgent);
+  if ((levels.has(level) || isExclusive()) && !anyProcess) return;
+  levels.add(level);
+  const urgent = anyProcess || (level !== READS && isProgram(process.argv[1] ?? ''));
+  require('./link.cjs').sendHazard(level, why, urgent);
 }
 
-/** Reports a fixed port or socket when it is asked for, since the program may catch the error. */
-function watchPorts() {
-  const listen = net.Server.prototype.listen;
-  net.Server.prototype.listen = function (/** @type {any[]} */ ...args) {
-    const address = args[0]?.port ?? args[0]?.path ?? args[0];
-    if (typeof address !== 'object' && Number(address) > 0) {
-      report(EXCLUSIVE, `listens on port ${address}`, true);
-    } else if (typeof address === 'string' && address.includes('/') && !address.includes(String(process.pid))) {
-      report(EXCLUSIVE, `listens on ${address}`, true);
-    }
-    return Reflect.apply(listen, this, args);
-  };
+/** Reports the program's handlers of its exit. */
+function watchStops() {
+  process.on('newListener', (name) => {
+    if (typeof name !== 'string' || !STOPS.includes(name) || !isProgram(caller())) return;
+    handled.add(name);
+    report(EXCLUSIVE, `handles ${name}, and may save its state then`);
+  });
 }
 
 /** Reports what the program has loaded, where the add-on can't see its effects. */
@@ -55,4 +54,4 @@ function checkPackages() {
   }
 }
 
-module.exports = { EXCLUSIVE, READS, checkPackages, isExclusive, report, watchPorts };
+module.exports = { EXCLUSIVE, PAUSABLE, READS, checkPackages, handled, isExclusive, report, watchStops };

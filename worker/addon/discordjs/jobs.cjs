@@ -1,80 +1,78 @@
-// Finds work that no event causes, and that two processes would therefore both do: timers, and handlers of the exit.
+// Reports and holds jobs: the work that no event causes, and that two processes would therefore both do.
 'use strict';
 
+const { AsyncResource } = require('node:async_hooks');
 const path = require('node:path');
-const timers = require('node:timers');
-const promises = require('node:timers/promises');
-const { caller, isProgram } = require('./caller.cjs');
-const { EXCLUSIVE, isExclusive, report } = require('./hazards.cjs');
+const { Readable } = require('node:stream');
+const { setImmediate } = require('node:timers');
+const { cause, current, inEvent, runAs } = require('./events.cjs');
+const { PAUSABLE, report } = require('./hazards.cjs');
 
-/** Packages whose timers run the program's jobs. Those of other packages keep connections and caches. */
-const SCHEDULERS = /\/node_modules\/[^/]*(?:cron|schedule|agenda|bree|giveaways|long-timeout|set-interval)/;
-const STOPS = ['SIGTERM', 'SIGINT', 'exit', 'beforeExit'];
-/** So many timeouts before the library is ready are a job, too. */
+/** So many timeouts before the library is ready are a hazard, too. */
 const MAX_EARLY = 1000;
 
 /**
- * The timeouts of the program's start. They count only if they outlast it.
- * @type {Map<any, string> | undefined}
+ * The timeouts of the program's start. They are a hazard only if they outlast it.
+ * @type {Map<import('./timers.cjs').Timer, string> | undefined}
  */
 let early = new Map();
-/** @type {WeakSet<Function>} the callbacks of other packages. undici sets a timer after each request. */
-const foreign = new WeakSet();
-let inEvent = () => false;
-/** @type {Set<string>} those of STOPS that the program's own code handles */
-const handled = new Set();
-
-/** @param {string} file */
-function reportTimer(file) {
-  report(EXCLUSIVE, `runs a timer in ${path.basename(file)}`);
-}
+/** @type {Map<object, () => void>} one tick of each timer that has been due during the pause */
+const held = new Map();
+let paused = false;
+let streamsMarked = false;
 
 /**
- * @param {any} timer a Timeout, or a promise
- * @param {boolean} repeats
- * @param {any} callback
+ * @param {string} file
+ * @param {import('./timers.cjs').Timer} [timeout] is given unless the timer repeats
  */
-function noteTimer(timer, repeats, callback) {
-  if (foreign.has(callback) || isExclusive() || (!repeats && inEvent())) return timer;
-  const file = caller();
-  if (!isProgram(file) && !SCHEDULERS.test(file)) {
-    if (typeof callback === 'function') foreign.add(callback);
-    return timer;
-  }
-  if (repeats || !early || early.size >= MAX_EARLY) {
-    reportTimer(file);
-    return timer;
-  }
-  early.set(timer, file);
-  return timer instanceof Promise ? timer.finally(() => early?.delete(timer)) : timer;
-}
-
-function watchJobs() {
-  for (const owner of /** @type {any[]} */ ([globalThis, timers, promises])) {
-    for (const name of ['setTimeout', 'setInterval']) {
-      owner[name] = new Proxy(owner[name], {
-        apply: (set, self, args) => noteTimer(Reflect.apply(set, self, args), name === 'setInterval', args[0]),
-      });
-    }
-  }
-  process.on('newListener', (name) => {
-    if (typeof name !== 'string' || !STOPS.includes(name) || !isProgram(caller())) return;
-    handled.add(name);
-    report(EXCLUSIVE, `handles ${name}, and may save its state then`);
-  });
-}
-
-/** @param {() => boolean} test reports whether an event has caused the running code */
-function ignoreTimeoutsIf(test) {
-  inEvent = test;
+function reportJob(file, timeout) {
+  if (timeout && early && early.size < MAX_EARLY) early.set(timeout, file);
+  else report(PAUSABLE, `runs a timer in ${path.basename(file)}`);
 }
 
 /** Is called when the program's start is over. */
 function checkTimeouts() {
   for (const [timer, file] of early ?? []) {
-    if (!timer._destroyed) reportTimer(file);
+    if (!timer._destroyed) reportJob(file);
   }
   early = undefined;
 }
 
-module.exports = { checkTimeouts, handled, ignoreTimeoutsIf, watchJobs };
+/**
+ * Runs a job's tick now, or when the pause is over.
+ * @param {object} timer
+ * @param {(late: boolean) => void} tick
+ */
+function runJob(timer, tick, late = false) {
+  held.delete(timer);
+  if (paused) held.set(timer, AsyncResource.bind(() => runJob(timer, tick, true)));
+  else if (current()?.open) tick(late); // the start waits for its requests
+  else runAs('job', () => tick(late));
+}
+
+/**
+ * Lets the listeners of streams set timeouts during a pause. The context can't tell them from a loop of sleeps, since
+ * both may stem from the program's start. It costs time, and so begins with the first pause.
+ */
+function markStreams() {
+  const prototype = /** @type {any} */ (Readable.prototype);
+  const emit = prototype.emit;
+  prototype.emit = function (/** @type {unknown[]} */ ...args) {
+    if (!paused || inEvent() || cause() === 'job') return emit.apply(this, args);
+    return runAs('input', () => emit.apply(this, args));
+  };
+  streamsMarked = true;
+}
+
+function pauseJobs() {
+  if (!streamsMarked) markStreams();
+  paused = true;
+}
+
+function resumeJobs() {
+  paused = false;
+  // Each has a turn of its own, since it may throw.
+  for (const timer of held.keys()) setImmediate(() => held.get(timer)?.());
+}
+
+module.exports = { checkTimeouts, pauseJobs, reportJob, resumeJobs, runJob };

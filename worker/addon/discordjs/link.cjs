@@ -1,27 +1,35 @@
 // This process's link to its node. worker/link has the messages.
 'use strict';
 
+const { EventEmitter } = require('node:events');
 const { writeSync } = require('node:fs');
 const http = require('node:http');
 const { createInterface } = require('node:readline');
 const { setTimeout } = require('node:timers');
-const { isMainThread } = require('node:worker_threads');
+const { isMainThread, threadId } = require('node:worker_threads');
 const { url, key } = require('./environment.cjs');
+const { EXCLUSIVE, PAUSABLE } = require('./hazards.cjs');
 const { delaySigterm } = require('./sigterm.cjs');
 
 /** The wait before a node that isn't ready is asked again. */
 const RETRY_MS = 200;
 /** How long a program that has left may go on without its link, for its own handlers of SIGTERM. */
 const GRACE_MS = 10_000;
+/** Names this process or thread. A process id alone may be used again. */
+const PROCESS = `${process.pid}.${threadId}.${Date.now()}`;
 
-/** @typedef {{ standby?: boolean, timeout_ms?: number }} Welcome */
+/** @typedef {{ standby?: boolean, timeout_ms?: number, process?: string }} Welcome */
 
 /** @type {import('node:net').Socket | undefined} */
 let socket;
 /** @type {Promise<Welcome> | undefined} */
 let welcome;
-/** @type {object | undefined} the last hazard from before the link was open */
-let hazard;
+/** @type {Map<number, string>} the last hazard of each level */
+const hazards = new Map();
+/** @type {boolean | undefined} whether the node will pause this process. Its welcome tells. */
+let pausable;
+/** Emits the node's messages of a deploy, by their op. */
+const orders = new EventEmitter();
 
 /**
  * Writes a line to standard error at once, so that it isn't lost if the process ends.
@@ -52,11 +60,14 @@ function send(message) {
 
 /**
  * Reports a hazard now, or when the link opens.
- * @param {object} message
+ * @param {number} level
+ * @param {string} why
  * @param {boolean} urgent it is reported even if this process never has a link, like a dashboard beside the bot
  */
-function sendHazard(message, urgent) {
-  hazard = message;
+function sendHazard(level, why, urgent) {
+  hazards.set(level, why);
+  const message = { op: 'hazard', level, why };
+  if (level === PAUSABLE) Object.assign(message, pausable === false ? { level: EXCLUSIVE } : { process: PROCESS });
   if (socket || !urgent) return send(message);
   const options = { method: 'POST', headers: { Authorization: `Bot ${key}` }, agent: new http.Agent() };
   const request = http.request(`${url}/botnode/addon`, options, (response) => response.resume());
@@ -100,11 +111,15 @@ function serve(link, welcomed) {
     const message = JSON.parse(line);
     if (message.op === 'welcome') {
       link.unref(); // a program that has nothing left to do ends as ever
+      pausable = message.process === PROCESS;
+      for (const [level, why] of hazards) sendHazard(level, why, false);
       welcomed(message);
     } else if (message.op === 'left' && !left) {
       left = true;
       link.unref();
       release();
+    } else {
+      orders.emit(message.op);
     }
   });
   link.on('end', () => link.destroy());
@@ -124,12 +139,12 @@ function open(hello) {
   welcome ??= new Promise((resolve) => {
     connect((upgraded) => {
       socket = upgraded.setNoDelay();
-      send({ op: 'hello', confirms: true, ...hello });
-      if (hazard) send(hazard);
+      const hooked = !hello.lacks && !process.versions.bun;
+      send({ op: 'hello', confirms: true, process: hooked ? PROCESS : undefined, ...hello });
       serve(socket, resolve);
     });
   });
   return welcome;
 }
 
-module.exports = { open, say, send, sendHazard };
+module.exports = { open, orders, say, send, sendHazard };

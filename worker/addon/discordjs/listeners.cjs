@@ -7,6 +7,9 @@ const { count, current } = require('./events.cjs');
 /** @typedef {{ emitter: EventEmitter, name: string | symbol, args: any[] }} Call */
 /** @typedef {(call: Call, error: unknown) => void} Rejected */
 
+/** The key under which a hooked class has its Rejected. */
+const REJECTED = Symbol('rejected');
+
 /**
  * Takes the calls that are withheld, while withhold runs.
  * @type {Call[] | undefined}
@@ -58,9 +61,8 @@ function emitAsError({ emitter, name, args }, error) {
  * @param {import('./events.cjs').RunningEvent} event
  * @param {Function} listener
  * @param {Call} call
- * @param {Rejected} rejected
  */
-function callListener(event, listener, call, rejected) {
+function callListener(event, listener, call) {
   const result = listener.apply(call.emitter, call.args);
   if (typeof result?.then !== 'function') return;
   event.retain('listeners');
@@ -69,9 +71,18 @@ function callListener(event, listener, call, rejected) {
     (/** @type {unknown} */ error) => {
       event.fail(error);
       event.release('listeners');
-      rejected(call, error);
+      Reflect.get(call.emitter, REJECTED)(call, error);
     },
   );
+}
+
+/**
+ * @param {import('./events.cjs').RunningEvent} event
+ * @param {Function[]} listeners
+ * @param {Call} call
+ */
+function callListeners(event, listeners, call) {
+  for (const listener of listeners) callListener(event, listener, call);
 }
 
 /**
@@ -80,6 +91,7 @@ function callListener(event, listener, call, rejected) {
  * @param {Rejected} rejected
  */
 function hookEmit({ prototype }, rejected) {
+  Object.defineProperty(prototype, REJECTED, { value: rejected });
   prototype.emit = function (name, ...args) {
     if (withheld) {
       withheld.push({ emitter: this, name, args });
@@ -88,8 +100,7 @@ function hookEmit({ prototype }, rejected) {
     const event = this.listenerCount(name) > 0 ? current() : undefined;
     if (!event?.open) return EventEmitter.prototype.emit.call(this, name, ...args);
     if (name === 'error') this.emit(errorMonitor, ...args);
-    const call = { emitter: this, name, args };
-    for (const listener of this.rawListeners(name)) callListener(event, listener, call, rejected);
+    callListeners(event, this.rawListeners(name), { emitter: this, name, args });
     return true;
   };
 }
@@ -104,4 +115,4 @@ function hookListeners(library) {
   hookEmit(library.Collector, leaveUnhandled);
 }
 
-module.exports = { hookListeners, withhold };
+module.exports = { callListeners, hookListeners, withhold };

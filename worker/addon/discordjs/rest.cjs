@@ -4,13 +4,14 @@
 const { url, key } = require('./environment.cjs');
 const { track } = require('./events.cjs');
 const { isForNode, readHeaders } = require('./redirect.cjs');
+const { NEVER_MS } = require('./timers.cjs');
 const { transport } = require('./transport.cjs');
 
 /**
  * The options of a REST object that talks to the node. The node finishes a request whose client has given up, and
  * takes a second try for a new request. So a timeout or a retry could double it.
  */
-const OPTIONS = { api: `${url}/api`, timeout: 2 ** 31 - 1, retries: 0, globalRequestsPerSecond: Infinity };
+const OPTIONS = { api: `${url}/api`, timeout: NEVER_MS, retries: 0, globalRequestsPerSecond: Infinity };
 
 /**
  * For each REST object that talks to the node, one with its former options. That sends what isn't for the node.

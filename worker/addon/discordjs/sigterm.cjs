@@ -3,7 +3,7 @@
 
 const { constants } = require('node:os');
 const { isMainThread } = require('node:worker_threads');
-const { handled } = require('./jobs.cjs');
+const { handled } = require('./hazards.cjs');
 
 /**
  * Calls received at the first SIGTERM, and hides the signal from the program.

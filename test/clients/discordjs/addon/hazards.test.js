@@ -6,6 +6,9 @@ const HARMLESS = `
   fs.writeFileSync('out.txt', '');
   fs.appendFileSync('out.txt', '');
   fs.readdirSync('.');
+  fs.readdirSync('commands.d');
+  fs.existsSync('bot.sqlite');
+  for (const name of ['schema.sql', 'card.PNG', 'a.ttf', 'help.md', 'locales/en.json']) fs.readFile(name, () => {});
   clearTimeout(setTimeout(() => {}, 60_000));
   require('node:http').createServer().listen(0, '127.0.0.1');
   client.once('ready', () => require('node:util').promisify(setTimeout)(1));
@@ -18,6 +21,8 @@ for (const [code, why] of [
   [`fs.existsSync('new.json') || fs.createWriteStream('new.json')`, /^keeps state in .*new\.json/],
   [`try { require('./b.json'); } catch { fs.writeFileSync('b.json', '{}'); }`, /^keeps state/],
   [`fs.existsSync('bans.txt'); fs.appendFileSync('bans.txt', '1')`, /^keeps state/],
+  [`fs.readFile('notes.md', () => {}); fs.writeFileSync('notes.md', '')`, /^keeps state/],
+  [`fs.readFile('bot.sqlite', () => {})`, /^has read/],
   [`require('./module.cjs')`, /^keeps state/],
   [`require('node:http').createServer().listen('./api')`, /^listens on/],
   [`client.once('ready', () => setTimeout(() => {}, 60_000))`, /^runs a timer in bot\.js/],
@@ -27,6 +32,7 @@ for (const [code, why] of [
     const node = await FakeNode.run(t, {
       'bot.js': `const fs = require('node:fs'); ${CLIENT} ${code}`,
       'a.json': '{}',
+      'commands.d/ping.js': '',
       'module.cjs': `import('node:fs').then(({ openSync }) => openSync('a.json', 'r+'));`,
     });
     await node.until(() => node.messages.some((m) => m.op === 'ready' && !m.busy));
@@ -39,5 +45,18 @@ test('a process that never logs in reports its port', async (t) => {
     const { port } = new URL(process.env.BOTNODE_WORKER_URL);
     require('node:http').createServer().on('error', () => {}).listen(port, '127.0.0.1');
   ` });
-  assert.match((await node.received('hazard')).why, /^listens on port \d+$/);
+  const hazard = await node.received('hazard');
+  assert.match(hazard.why, /^listens on port \d+$/);
+  assert.equal(hazard.level, 0);
+  assert.ok(hazard.process);
 });
+
+for (const [kind, welcome, level] of [['pauses', {}, 0], ["doesn't pause", { process: undefined }, 2]]) {
+  test(`a job has level ${level} at a node that ${kind}`, async (t) => {
+    const node = await FakeNode.run(t, { 'bot.js': `setInterval(() => {}, 1000); ${CLIENT}` }, welcome);
+    await node.received('ready');
+    const hazards = node.messages.filter((m) => m.op === 'hazard');
+    assert.equal(Math.max(...hazards.map((m) => m.level)), level);
+    assert.equal(hazards.find((m) => m.level === 0).process, (await node.received('hello')).process);
+  });
+}

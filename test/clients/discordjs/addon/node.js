@@ -1,10 +1,10 @@
 // A node as far as the add-on can tell, and programs that are run against it.
 import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
@@ -98,13 +98,32 @@ export class FakeNode {
     return this.messages.reduce((sum, m) => sum + (m[field] ?? 0), 0);
   }
 
+  /** Sends a message of a deploy on the first link. */
+  order(op) {
+    this.links[0].write(`${JSON.stringify({ op })}\n`);
+  }
+
+  async pause() {
+    const from = this.messages.length;
+    this.order('pause');
+    await this.until(() => this.messages.slice(from).some((m) => m.op === 'paused'));
+  }
+
+  /** Waits until these are the last numbers that a lingering program has sent. */
+  open(waits, timers) {
+    return this.until(() => {
+      const last = this.messages.findLast((m) => m.op === 'open');
+      return last?.waits === waits && last.timers === timers;
+    });
+  }
+
   /** Sends a dispatch on the newest gateway connection. */
   dispatch(t, d) {
     this.#gateway.send(JSON.stringify({ op: 0, t, s: ++this.#sequence, d }));
   }
 
   event(mode, pos, t, d) {
-    this.dispatch(t, { ...d, botnode: mode === 'mute' ? { mode } : { mode, pos, key: `key-${pos}` } });
+    this.dispatch(t, { ...d, botnode: ['mute', 'feed'].includes(mode) ? { mode } : { mode, pos, key: `key-${pos}` } });
   }
 
   /** Returns when the program has handled and reported all that was sent, by an event that nothing listens to. */
@@ -122,7 +141,10 @@ export class FakeNode {
   #spawn(t, files) {
     const dir = mkdtempSync(join(tmpdir(), 'addon-'));
     symlinkSync(MODULES, join(dir, 'node_modules'));
-    for (const [name, source] of Object.entries(files)) writeFileSync(join(dir, name), source);
+    for (const [name, source] of Object.entries(files)) {
+      mkdirSync(dirname(join(dir, name)), { recursive: true });
+      writeFileSync(join(dir, name), source);
+    }
     const env = {
       NODE_OPTIONS: `--no-warnings --require ${JSON.stringify(ADDON)}`,
       BOTNODE_WORKER_URL: this.url,
@@ -148,7 +170,8 @@ export class FakeNode {
     const lines = createInterface({ input: socket }).on('error', () => {});
     lines.on('line', (line) => {
       const m = JSON.parse(line);
-      if (m.op === 'hello') socket.write(`${JSON.stringify({ op: 'welcome', timeout_ms: 600_000, ...welcome })}\n`);
+      const answer = { op: 'welcome', timeout_ms: 600_000, process: m.process, ...welcome };
+      if (m.op === 'hello') socket.write(`${JSON.stringify(answer)}\n`);
       this.#add(this.messages, m);
     });
   }
