@@ -56,7 +56,8 @@ func runWorker(ctx context.Context, o Options) error {
 		s.c.bot, s.c.botShown = []string{"--", "node", filepath.Join(dir, "bot.js")}, "-- node bot.js"
 		s.c.env = append(s.c.env, "NODE_PATH="+modules)
 		w := &workerShow{show: s}
-		err := playAll(ctx, s.begin, s.join, w.settle, s.open, w.ping, w.killCopy, w.deploy, w.killNode)
+		err := playAll(ctx, s.begin, s.join, w.settle, s.open, w.ping,
+			w.commandAcrossKill, w.menuAcrossDeploy, w.killNode)
 		if err != nil {
 			return err
 		}

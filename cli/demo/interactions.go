@@ -1,0 +1,94 @@
+package demo
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/discord/sim"
+)
+
+const (
+	// reportLead is how long /report has run when its process is killed. With the time that bot.js takes for it, that
+	// makes Discord's three seconds, however fast the next process starts.
+	reportLead = time.Second
+	// typeClick is the type of a component's interaction, and typeButton that of the component.
+	typeClick, typeButton = 3, 2
+)
+
+// commandAcrossKill kills the bot in the middle of a slash command.
+func (w *workerShow) commandAcrossKill(ctx context.Context) error {
+	from := time.Now()
+	command, err := w.srv.Interact(sim.Interact{Name: "report"})
+	if err != nil {
+		return fmt.Errorf("/report: %w", err)
+	}
+	w.screen.event(from, "a user", "runs /report, which takes the bot 2 s; Discord waits 3 s for an answer")
+	if err := w.wait(ctx, reportLead); err != nil {
+		return err
+	}
+	if err := w.killCopy(ctx); err != nil {
+		return err
+	}
+	answer, err := expectAnswer(ctx, command, "Your report")
+	if err != nil {
+		return fmt.Errorf("/report: %w", err)
+	}
+	w.screen.event(answer.At, "a user", "gets the report after %s: the node deferred it, and the new process answered",
+		short(answer.At.Sub(from)))
+	return nil
+}
+
+// menuAcrossDeploy deploys while a menu is open. Only the process that wrote the menu knows its page.
+func (w *workerShow) menuAcrossDeploy(ctx context.Context) error {
+	command, err := w.srv.Interact(sim.Interact{Name: "menu"})
+	if err != nil {
+		return fmt.Errorf("/menu: %w", err)
+	}
+	menu, err := expectAnswer(ctx, command, "Page 1")
+	if err != nil {
+		return fmt.Errorf("/menu: %w", err)
+	}
+	w.screen.event(menu.At, "a user", "opens /menu and sees %q; its collector is in the bot's memory", menu.Content)
+	if err := w.deploy(ctx); err != nil {
+		return err
+	}
+	if err := w.clickNext(ctx, menu); err != nil {
+		return fmt.Errorf("the click after the deploy: %w", err)
+	}
+	w.screen.event(time.Now(), "a user", `clicks Next and sees "Page 2": the old process lingers for its menu`)
+	return nil
+}
+
+// clickNext clicks the button of a menu, and waits until its channel shows the second page.
+func (w *workerShow) clickNext(ctx context.Context, menu sim.Posted) error {
+	_, err := w.srv.Interact(sim.Interact{
+		Type: typeClick, Channel: menu.Channel, Message: menu.ID,
+		Data: map[string]any{"component_type": typeButton, "custom_id": "next"},
+	})
+	ctx, cancel := context.WithTimeoutCause(ctx, workerGrace, errors.New("the menu still shows its first page"))
+	defer cancel()
+	turned := func(message json.RawMessage) bool { return bytes.Contains(message, []byte(`"Page 2"`)) }
+	for err == nil && !slices.ContainsFunc(w.srv.History(menu.Channel), turned) {
+		err = w.wait(ctx, pollEvery)
+	}
+	return err
+}
+
+// expectAnswer waits for the answer to an interaction, and checks its text.
+func expectAnswer(ctx context.Context, sent *sim.Interacted, want string) (sim.Posted, error) {
+	ctx, cancel := context.WithTimeout(ctx, workerGrace)
+	defer cancel()
+	answer, err := sent.Answer(ctx)
+	if err != nil {
+		return answer, fmt.Errorf("no answer: %w", err)
+	}
+	if answer.Content != want {
+		return answer, fmt.Errorf("the answer is %q, not %q", answer.Content, want)
+	}
+	return answer, nil
+}
