@@ -73,7 +73,8 @@ func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool)
 	s.File("settings.json", "[]")
 	s.Env = append(s.Env, "KIND="+k.name)
 	if botnode {
-		flags := slices.Concat([]string{"--worker-drain-timeout", "3s"}, k.flags, strings.Fields(*foreignFlags))
+		limits := []string{"--worker-drain-timeout", "3s", "--worker-linger", "1s"} // held commands never end
+		flags := slices.Concat(limits, k.flags, strings.Fields(*foreignFlags))
 		x.node = newCluster(s, setup{command: command, flags: flags, oneNode: true})
 	} else {
 		env := s.directEnv(x.calls)
