@@ -58,7 +58,8 @@ func TestLateAnswers(t *testing.T) {
 				}
 				l.finish()
 				l.wantShown(c.want)
-				return fmt.Sprint(res.Get("[interaction.type,resource.type]"), describePost(res.Get("resource.message")),
+				return fmt.Sprint(res.Get("[interaction.type,resource.type]"),
+					describePost(res.Get("resource.message")),
 					res.Get("interaction.response_message_loading").Bool(),
 					res.Get("interaction.response_message_ephemeral").Bool())
 			}
@@ -229,7 +230,8 @@ func TestTracesOfADeferral(t *testing.T) {
 		answer := l.answer("reply:a get").Get("id").Str
 		l.finish()
 		for _, id := range []string{stub, answer} {
-			l.emit(discord.EventMessageDelete, guildID(0), fmt.Appendf(nil, `{"id":%q,"guild_id":"%d"}`, id, guildID(0)))
+			raw := fmt.Appendf(nil, `{"id":%q,"guild_id":"%d"}`, id, guildID(0))
+			l.emit(discord.EventMessageDelete, guildID(0), raw)
 		}
 		l.program.gets("mute MESSAGE_DELETE", "run MESSAGE_DELETE")
 		l.nodes[1].View(func(s *fsm.State) { l.want("the counter", s.Bot(bedBot).Deferred, uint64(1)) })

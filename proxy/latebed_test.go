@@ -21,6 +21,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -72,6 +73,9 @@ func onLateBed(t *testing.T, name string, o lateOptions, test func(*lateBed)) {
 				l.connect()
 			} else {
 				l.adopt(b.nodes[0].supervise(bedSecret, o.settings).launch())
+				wait.Until(t, "the settings", func() bool {
+					return o.rules != 0 || l.node.worker().Defers == o.settings.Defer
+				})
 			}
 			test(l)
 		})
@@ -214,7 +218,9 @@ func (l *lateBed) arrive(kind string) {
 	for _, m := range l.discord.History(l.channel) {
 		_ = l.discord.DeleteMessage(l.channel, sim.ID(gjson.GetBytes(m, "id").Uint()))
 	}
-	number := map[string]int{"command": 2, "public": 2, "click": 3, "autocomplete": 4, "form": 5, "menu's form": 5}[kind]
+	number := map[string]int{
+		"command": 2, "public": 2, "click": 3, "autocomplete": 4, "form": 5, "menu's form": 5,
+	}[kind]
 	message := gjson.Parse("null")
 	if kind == "click" || kind == "menu's form" {
 		message = l.direct("POST", fmt.Sprintf("/channels/%d/messages", l.channel), `{"content":"menu"}`)

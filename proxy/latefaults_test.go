@@ -115,7 +115,6 @@ func (f *faultyNode) delayAt(point string, d time.Duration) {
 
 // arriveUnseen begins an interaction while the worker has no process.
 func (l *lateBed) arriveUnseen(kind string) {
-	l.pass(time.Second) // the cluster learns the worker's settings
 	l.program.kill()
 	l.pass(time.Second)
 	l.arrive(kind)
@@ -134,7 +133,7 @@ func TestNodeDiesWhileItDefers(t *testing.T) {
 			l.wantShown("menu (a)")
 		})
 	}
-	onLateBed(t, "after it has overtaken another", lateOptions{settings: byOrder}, func(l *lateBed) {
+	onLateBed(t, "after it has overtaken another", byOrder, func(l *lateBed) {
 		l.faulty[0].delayAt("before callback", 600*time.Millisecond)
 		l.faulty[1].dieAt("after callback")
 		l.arriveUnseen("command")
@@ -230,7 +229,7 @@ func TestOwnDeferralStays(t *testing.T) {
 	})
 }
 
-var byOrder = link.Settings{Defer: true, MatchByOrder: true}
+var byOrder = lateOptions{settings: link.Settings{Defer: true, MatchByOrder: true}}
 
 func TestRerunOfALateAnswer(t *testing.T) {
 	for _, c := range []struct {
@@ -246,9 +245,9 @@ func TestRerunOfALateAnswer(t *testing.T) {
 		{deferringWorker, "click", "defer", "reply:poll", "menu poll"},
 		{deferringWorker, "click", "defer follow:poll", "defer follow:poll", "menu poll"},
 		{deferringWorker, "click", "(defer)", "update:a", "a"},
-		{lateOptions{settings: byOrder}, "command", "reply:1", "reply:2 follow:b", "1 b"},
-		{lateOptions{settings: byOrder}, "command", "defer follow:a follow:b", "defer follow:a follow:b follow:c", "a b c"},
-		{lateOptions{settings: byOrder}, "command", "defer follow:1", "defer follow:2", "2"},
+		{byOrder, "command", "reply:1", "reply:2 follow:b", "1 b"},
+		{byOrder, "command", "defer follow:a follow:b", "defer follow:a follow:b follow:c", "a b c"},
+		{byOrder, "command", "defer follow:1", "defer follow:2", "2"},
 	} {
 		onLateBed(t, c.first+" then "+c.second, c.lateOptions, func(l *lateBed) {
 			l.use(c.kind)

@@ -76,7 +76,8 @@ func (l *Late) Deliver(ctx context.Context, a *FirstAnswer, now time.Time) (*htt
 	case named && before.Sum == a.message.hash():
 		return l.Pretend(ctx, a)
 	default:
-		return respond(nil, refusal(http.StatusBadRequest, CodeAcknowledged, "Interaction has already been acknowledged."))
+		err := refusal(http.StatusBadRequest, CodeAcknowledged, "Interaction has already been acknowledged.")
+		return respond(nil, err)
 	}
 	d := &delivery{FirstAnswer: a, late: l}
 	if err := d.run(ctx); err != nil {

@@ -96,7 +96,7 @@ func TestUsesOfOneCommand(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, seed := range []string{command, form, click("a", "A"), `{"type":3,"message":{"components":1}}`, `{"token":"`} {
+	for _, seed := range []string{command, form, click("a", "A"), `{"type":3,"message":[1]}`, `{"token":"`} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
