@@ -81,7 +81,7 @@ class Node:
         await self._shards[shard].send_json({"op": 0, "s": 1, "t": name, "d": data})
 
     async def event(self, mode, pos, name, data):
-        mark = {"mode": mode} if mode == "mute" else {"mode": mode, "pos": pos, "key": f"key-{pos}"}
+        mark = {"mode": mode} if mode in ("mute", "feed") else {"mode": mode, "pos": pos, "key": f"key-{pos}"}
         await self.dispatch(name, {**data, "botnode": mark})
 
     async def _accept(self, reader, writer):
@@ -97,7 +97,7 @@ class Node:
         self.link = writer
         writer.write(b"HTTP/1.1 101 Switching Protocols\r\nUpgrade: botnode\r\n\r\n")
         self.hello = json.loads(await reader.readline())
-        self.send("welcome", **self._welcome)
+        self.send("welcome", **{"process": self.hello.get("process"), **self._welcome})
         async for line in reader:
             report = json.loads(line)
             if report["op"] == "final":

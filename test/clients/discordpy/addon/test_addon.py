@@ -27,7 +27,7 @@ def soon(awaitable):
     return asyncio.wait_for(awaitable, 60)
 
 
-class Worker(unittest.IsolatedAsyncioTestCase):
+class WithNode(unittest.IsolatedAsyncioTestCase):
     async def launch(self, *arguments, **welcome):
         asyncio.get_running_loop().set_debug(False)
         self.node = Node({"timeout_ms": 600000, **welcome})
@@ -85,6 +85,8 @@ class Worker(unittest.IsolatedAsyncioTestCase):
         await self.prints(f"message probe key-{pos}")
         await self.finishes(pos)
 
+
+class Worker(WithNode):
     async def test_an_event_is_open_until_its_tasks_have_ended(self):
         await self.start()
         self.assertEqual(self.node.tokens, [KEY])
@@ -202,6 +204,9 @@ class Worker(unittest.IsolatedAsyncioTestCase):
             "open('out.txt', 'w'); open('out.txt', 'a'); socket.socket().bind(('127.0.0.1', 0))": 0,
             "import sqlite3; sqlite3.connect('a.db').execute('create table t (a)')": 0,
             f"import {LIBRARY}": 0,
+            "open('a.sql', 'w'); open('a.sql'); os.path.exists('a.PNG'); os.path.isfile('a.db')": 0,
+            "os.mkdir('cogs.d'); os.listdir('cogs.d')": 0,
+            "os.path.exists('a.md'); open('a.md', 'w')": 2,
             "open('a.json')": 1,
             "open('a.json'); open('a.json', 'w')": 2,
             "open('a.json', 'r+')": 2,

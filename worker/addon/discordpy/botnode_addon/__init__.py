@@ -1,6 +1,6 @@
 """botnode's add-on for discord.py 2 and its forks. docs/design/workers.md says what it owes the node.
 
-Until a library or an HTTP client is imported, nothing is loaded but this file and those that it imports.
+Until asyncio, a library or an HTTP client is imported, nothing is loaded but this file and those that it imports.
 """
 
 from . import environment, hazards
@@ -15,6 +15,8 @@ def install() -> None:
     """Arranges for a library to be hooked when the program imports it."""
     hazards.watch()
     environment.hook_launchers()
+    after_import("asyncio", _hook_asyncio)
+    after_import("http.server", _hook_http_server)
     for name in HTTP_CLIENTS:
         after_import(name, _hook_http_client)
     for name in LIBRARIES:
@@ -25,6 +27,20 @@ def _hook(package: object) -> None:
     from .library import hook
 
     hook(package)
+
+
+def _hook_asyncio(_: object) -> None:
+    from . import ports, timers
+
+    timers.watch()
+    ports.watch_asyncio()
+
+
+def _hook_http_server(module: object) -> None:
+    __import__("asyncio")  # first, since its hook needs all of ports
+    from . import ports
+
+    ports.watch_http_server(module)
 
 
 def _hook_http_client(module: object) -> None:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import math
+from asyncio.tasks import sleep  # not the one of timers.py
 from functools import partial
 from typing import Any, Callable
 
@@ -52,4 +52,4 @@ class Connection:
         await self._received_message(message)
         # The library reads buffered frames without a pause. The listeners of an event that has waited have to begin
         # before the next one changes their arguments.
-        await asyncio.sleep(0)
+        await sleep(0)

@@ -12,8 +12,8 @@ from typing import Any, Callable
 
 from .link import Link
 
-# The modes of an event. The node gives the first three, and an event that was reported has the last.
-RUN, HOLD, MUTE, DONE = "run", "hold", "mute", "done"
+# The modes of an event. The node gives the first four, and an event that was reported has the last.
+RUN, HOLD, MUTE, FEED, DONE = "run", "hold", "mute", "feed", "done"
 
 # The least time between two reports, in seconds. Each costs a system call and often a wake-up.
 REPORT_INTERVAL = 0.025
@@ -135,6 +135,8 @@ class Tracker:
 
     def _report(self) -> None:
         if not self.stopped and (self._finished or self._counts):
+            if self._link.before_done:
+                self._link.before_done()
             self._link.send("done", events=self._finished, **self._counts)
         self._finished = []
         self._counts.clear()

@@ -8,10 +8,12 @@ from functools import partial
 from typing import Any, Awaitable, Callable
 
 from .events import Event, current, own_event
+from .origin import detached
 
 # How the names of the library's coroutines end that a listener starts but that are no part of its work: the timeouts
 # of views and modals, tasks.loop, and a voice connection.
-BACKGROUND = ("timeout_task_impl", "ModalStore.handle_timeout", "Loop._loop", "poll_voice_ws", "._poll_ws")
+VIEW_TIMEOUTS = ("timeout_task_impl", "ModalStore.handle_timeout")
+BACKGROUND = (*VIEW_TIMEOUTS, "Loop._loop", "poll_voice_ws", "._poll_ws")
 
 # The tasks that no event has caused, since the first connection.
 uncaused: weakref.WeakSet[Any] = weakref.WeakSet()
@@ -86,11 +88,8 @@ class _TaskFactory:
         if name == "Client._run_event":
             return self._create(loop, coro, options)
         if name.endswith(BACKGROUND):
-            token = current.set(None)
-            try:
+            with detached():
                 return self._create(loop, coro, options)
-            finally:
-                current.reset(token)
         task = self._create(loop, coro, options)
         event.enter()
         task.add_done_callback(event.exit)

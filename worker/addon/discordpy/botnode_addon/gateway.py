@@ -1,15 +1,16 @@
-"""Stands between a client's gateway connections and its parsers, and runs, holds or mutes each event."""
+"""Stands between a client's gateway connections and its parsers, and runs, holds, mutes or feeds each event."""
 
 from __future__ import annotations
 
 import asyncio
+import sys
 import traceback
 import weakref
 from functools import partial
 from typing import Any, Callable
 
-from . import jobs
-from .events import HOLD, MUTE, RUN, Event, Tracker, current
+from . import jobs, waits
+from .events import DONE, FEED, HOLD, MUTE, RUN, Event, Tracker, current
 from .follow import count_failure, follow_tasks, uncaused
 from .guilds import FirstGuilds
 from .joins import Joins
@@ -51,6 +52,8 @@ class Gateway:
         self._reporting: asyncio.Task[None] | None = None  # the event loop keeps no reference to a task
         self._call_listeners = state.dispatch
         state.dispatch = self.dispatch
+        if hasattr(state, "_get_voice_client"):
+            state._get_voice_client = partial(_voice_client, state._get_voice_client)
         state.handlers["ready"] = partial(standby.when_active, state.handlers["ready"])  # ends wait_until_ready
 
     def receive(self, name: str, data: Any, parse: Callable[[], None]) -> None:
@@ -78,10 +81,12 @@ class Gateway:
         event = current.get()
         if event is None:
             self._dispatch_unmarked(name, partial(self._call_listeners, name, *args, **kwargs))
+        elif event.mode in (RUN, DONE):
+            self._call_listeners(name, *args, **kwargs)
         elif event.mode == HOLD:
             event.calls.append(_Call(partial(self._call_listeners, name, **kwargs), args))
-        elif event.mode != MUTE:
-            self._call_listeners(name, *args, **kwargs)
+        elif event.mode == FEED:
+            waits.feed(self._client(), name, *args, **kwargs)
 
     def _dispatch_unmarked(self, name: str, call: Callable[[], None]) -> None:
         if name == "ready":
@@ -161,6 +166,14 @@ class _Call:
 
     def __call__(self) -> None:
         self._call(*(arg.restore() if isinstance(arg, Snapshot) else arg for arg in self._args))
+
+
+def _voice_client(get: Callable[[Any], Any], guild_id: Any) -> Any:
+    """Hides a voice client from the parser of an event that doesn't run here, which calls it without dispatch."""
+    event = current.get()
+    if event is not None and event.mode != RUN and sys._getframe(1).f_code.co_name.startswith("parse_voice"):
+        return None
+    return get(guild_id)
 
 
 def _listens(client: Any) -> bool:

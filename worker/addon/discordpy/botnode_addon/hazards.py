@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from typing import Any, Callable
 
 # The levels of a hazard, as in fsm.HazardLevel.
-READS, EXCLUSIVE = 1, 2
+PAUSABLE, READS, EXCLUSIVE = 0, 1, 2
 
 # Past this many files, every file counts as read.
 MAX_FILES = 10_000
@@ -27,24 +27,68 @@ _STDLIB = os.path.dirname(os.__file__) + "/"
 _SYSTEM = (_STDLIB, "/proc/", "/sys/", "/dev/null", "/dev/urandom", "/usr/bin/", "/usr/lib/", "/usr/share/")
 _TOOLS = ("/site-packages/", "/dist-packages/", "/__pycache__/", "/.env", ".egg-info", "/.netrc")
 _NO_STATE = (".py", ".pyc", ".pkg", ".so", ".zip", ".log", ".pem", ".crt", "mime.types", ">")
+# Reading these is no hazard, though rewriting them is.
+_ASSETS = (
+    ".sql", ".md", ".rst", ".html", ".css", ".js", ".j2", ".jinja", ".mo", ".po", ".ftl",
+    ".png", ".jpg", ".jpeg", ".gif", ".webp", ".svg", ".ico", ".bmp", ".ttf", ".otf", ".ttc", ".woff", ".woff2",
+    ".mp3", ".ogg", ".opus", ".wav", ".flac", ".m4a", ".mp4", ".webm",
+    "/package.json", "/pyproject.toml", "/requirements.txt",
+)
+# Looking for these is none. SQLite's own reads aren't seen.
+_DATABASES = (".db", ".db3", ".sqlite", ".sqlite3")
+_NOT_PROGRAM = (_STDLIB, os.path.dirname(__file__), "<frozen")
+_RUN = os.urandom(4).hex()
+
+# The TCP ports that the program has bound by their numbers, and those of them that ports.py hasn't taken over.
+fixed_ports: set[int] = set()
+unclosable_ports: set[int] = set()
 
 _seen: dict[str, str] = {}  # by path: "read", "checked" or "listed"
 _highest = 0
+_pausable: dict[str, str] = {}  # the first such hazard, by process, since a child of fork needs its own
+_can_pause = True
+_own_packages: tuple[str, ...] = ()
+
+
+def process() -> str:
+    """Returns the name of this process at the node."""
+    return f"{os.getpid()}-{_RUN}"
 
 
 def report(level: int, why: str) -> None:
-    """Reports the first hazard of its level; why continues "the program ...".
-
-    It needs no link, which a dashboard beside the bot doesn't have, and no lock, since a signal handler may save.
-    """
+    """Reports the first hazard of its level; why continues "the program ...". After a failure the next one counts."""
     global _highest
-    if level <= _highest:
-        return
-    before, _highest = _highest, level
+    if level == PAUSABLE and not _can_pause:
+        level = EXCLUSIVE
+    if level == PAUSABLE and process() not in _pausable:
+        if _post(level=level, why=why, process=process()):
+            _pausable[process()] = why
+    elif level > _highest:
+        before, _highest = _highest, level
+        if not _post(level=level, why=why):
+            _highest = before
+
+
+def expect_no_pause() -> None:
+    """Makes jobs and ports exclusive, also those that were reported already."""
+    global _can_pause
+    _can_pause = False
+    if why := _pausable.get(process()):
+        report(EXCLUSIVE, why)
+
+
+def check_ports() -> None:
+    """Is called when the program has had the time to serve the ports that it has bound."""
+    for port in list(unclosable_ports):
+        report(EXCLUSIVE, f"listens on port {port}")
+
+
+def _post(**hazard: object) -> bool:
+    """Needs no link, which a dashboard beside the bot doesn't have, and no lock, since a signal handler may save."""
     import json
     import socket
 
-    body = json.dumps({"op": "hazard", "level": level, "why": why})
+    body = json.dumps({"op": "hazard", **hazard})
     host, _, port = URL.rpartition("/")[2].rpartition(":")
     head = f"POST /botnode/addon HTTP/1.0\r\nHost: {host}:{port}\r\nAuthorization: Bot {KEY}\r\n"
     try:
@@ -52,13 +96,20 @@ def report(level: int, why: str) -> None:
             conn.sendall(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
             conn.recv(1024)
     except OSError:
-        _highest = before  # the next occasion tries again
+        return False
+    return True
 
 
 def is_program(file: str) -> bool:
-    """Reports whether a file of code belongs to no installed package, and not to the add-on."""
-    foreign = file.startswith((_STDLIB, os.path.dirname(__file__), "<frozen"))
-    return not foreign and "-packages/" not in file
+    """Reports whether a file of code belongs to no other installed package, and not to the add-on."""
+    return file.startswith(_own_packages) or not (file.startswith(_NOT_PROGRAM) or "-packages/" in file)
+
+
+def add_to_program(package: str) -> None:
+    """Makes a package count as the program, even though it is installed."""
+    global _own_packages
+    folders = (folder + "/" for folder in getattr(sys.modules.get(package), "__path__", ()))
+    _own_packages = tuple({*_own_packages, *folders})
 
 
 def watch() -> None:
@@ -86,7 +137,7 @@ def _watch_checks(owner: Any, *names: str) -> None:
 
 
 def _audit(event: str, args: tuple[Any, ...]) -> None:
-    if event in _EVENTS and _highest < EXCLUSIVE:
+    if event in _EVENTS and (_highest < EXCLUSIVE or event == "socket.bind"):
         try:
             _EVENTS[event](*args)
         except Exception:
@@ -106,7 +157,8 @@ def _read(path: Any, how: str) -> None:
     file = _resolve(path)
     if file and len(_seen) < MAX_FILES and (how != "checked" or file not in _seen):
         _seen[file] = how
-    if file and (how == "read" or os.path.splitext(file)[1]):
+    looked_for = how == "checked" and os.path.splitext(file)[1] not in ("", *_DATABASES)
+    if file and (how == "read" or looked_for) and not file.lower().endswith(_ASSETS):
         report(READS, f"has read {file}, and may write it")
 
 
@@ -131,9 +183,13 @@ def _list(path: Any) -> None:
         _read(path or ".", "listed")
 
 
-def _bind(sock: object, address: Any) -> None:
+def _bind(sock: Any, address: Any) -> None:
     if not isinstance(address, tuple):
         report(EXCLUSIVE, f"listens on {os.fsdecode(address)!r}")
+    elif address[1] and sock.type == sys.modules["_socket"].SOCK_STREAM:
+        fixed_ports.add(address[1])
+        unclosable_ports.add(address[1])
+        report(PAUSABLE, f"listens on port {address[1]}")
     elif address[1]:
         report(EXCLUSIVE, f"listens on port {address[1]}")
 

@@ -7,8 +7,9 @@ import importlib
 import weakref
 from typing import Any
 
-from . import hazards, names, redirect, reruns
+from . import hazards, names, redirect, reruns, schedulers, waits
 from .connection import Connection
+from .deploy import Deploy
 from .environment import KEY, URL
 from .events import current
 from .follow import count_failure, follow_listener, follow_request
@@ -63,9 +64,10 @@ def hook(package: Any) -> None:
         )
         return
     _warn_of_limits(package, name)
+    can_pause = names.can_pause(package)  # before the hooks hide the library's code
     Sigterm(link)
     reruns.watch(package)
-    _follow_events(package, link)
+    _follow_events(package, link, can_pause)
     _count_failures(package)
     package.Client.before_identify_hook = _identify_at_once
 
@@ -86,12 +88,11 @@ def _warn_of_limits(package: Any, name: str) -> None:
     after_import(package.__name__ + ".ext.commands", lambda module: check(module, names.WANTED_OF_COMMANDS))
 
 
-def _follow_events(package: Any, link: Link) -> None:
+def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
     standby = Standby(link)
     gateways: weakref.WeakKeyDictionary[Any, Gateway] = weakref.WeakKeyDictionary()
     websocket = package.gateway.DiscordWebSocket
     from_client = websocket.from_client.__func__
-    run_loop = package.ext.tasks.Loop._loop
 
     @functools.wraps(from_client)
     async def connect(cls: type, client: Any, **options: Any) -> Any:
@@ -102,11 +103,11 @@ def _follow_events(package: Any, link: Link) -> None:
         Connection(ws, gateways[client])
         return ws
 
-    @functools.wraps(run_loop)
-    async def run_loop_when_active(*args: Any, **kwargs: Any) -> None:
-        await standby.wait()
-        hazards.report(hazards.EXCLUSIVE, "runs a tasks.loop")
-        await run_loop(*args, **kwargs)
+    def login(original: Any, client: Any, /, *args: Any, **kwargs: Any) -> Any:
+        home = type(client).__module__.partition(".")[0]
+        if home != package.__name__:  # a bot may be installed, as Red is
+            hazards.add_to_program(home)
+        return original(client, *args, **kwargs)
 
     async def close(original: Any, client: Any) -> None:
         if client in gateways:
@@ -115,7 +116,11 @@ def _follow_events(package: Any, link: Link) -> None:
         await original(client)
 
     websocket.from_client = classmethod(connect)
-    package.ext.tasks.Loop._loop = run_loop_when_active
+    schedulers.watch(package, standby, can_pause)
+    if can_pause:
+        waits.watch(package)
+        Deploy(link, gateways)
+    around(package.Client, "login")(login)
     around(package.Client, "_run_event")(follow_listener)
     # Here and not at aiohttp, so that a request counts while it waits in the library's queue.
     around(package.http.HTTPClient, "request")(follow_request)

@@ -11,6 +11,8 @@ from os import _exit  # before reruns.py replaces it
 from typing import Any, Callable, NoReturn
 from urllib.parse import urlsplit
 
+from . import hazards
+
 # How long the link may take to open, and the pause after a node has answered that it can't serve yet, in seconds.
 OPEN_TIMEOUT = 30.0
 RETRY_PAUSE = 0.1
@@ -39,6 +41,8 @@ class Link:
         self.url = url.rstrip("/")
         self.key = key
         self.on_left: Callable[[], None] = lambda: None
+        self.on_order: Callable[[str], None] | None = None  # takes pause, resume and linger, if the process can
+        self.before_done: Callable[[], None] | None = None
         self._hello = {"library": library, "lacks": lacks, "confirms": True}
         self._reset()
         os.register_at_fork(after_in_child=self._forked)
@@ -67,7 +71,8 @@ class Link:
                 return
             try:
                 conn, lines = self._upgrade()
-                conn.sendall(_line("hello", self._hello))
+                process = {"process": hazards.process()} if self.on_order else {}
+                conn.sendall(_line("hello", {**self._hello, **process}))
                 welcome = json.loads(lines.readline() or "{}")
                 if welcome.get("op") != "welcome":
                     raise ConnectionError("the node didn't complete the handshake")
@@ -77,6 +82,8 @@ class Link:
             self.standby = welcome.get("standby", False)
             self.event_timeout = welcome.get("timeout_ms", 0) / 1000
             self._socket = conn
+        if not welcome.get("process"):
+            hazards.expect_no_pause()
         threading.Thread(target=self._read, args=(lines,), name="botnode link", daemon=True).start()
 
     def send(self, op: str, **fields: Any) -> None:
@@ -114,8 +121,11 @@ class Link:
     def _read(self, lines: socket.SocketIO) -> None:
         try:
             for line in lines:
-                if json.loads(line).get("op") == "left":
+                op = json.loads(line).get("op")
+                if op == "left":
                     self.on_left()
+                elif op in ("pause", "resume", "linger") and self.on_order:
+                    self.on_order(op)
         except (OSError, ValueError):
             pass  # a broken link ends like a closed one
         if self.stopping:

@@ -35,6 +35,15 @@ NEEDED = (
     "ext.tasks.Loop._loop",
 )
 
+# Without one of these, a process can't pause or linger.
+NEEDED_TO_PAUSE = (
+    "ext.tasks.Loop._try_sleep_until",
+    "ext.tasks.Loop._call_loop_function",
+    "Client._schedule_event",
+    "_listeners in Client.wait_for",
+    f"_get_voice_client in {_STATE}.parse_voice_state_update",
+)
+
 _RERUN = "a listener that waits for a user may run again"
 _UNCOUNTED = "the errors of commands and views may not be counted"
 _SLOW = "the bot may start slowly"
@@ -42,6 +51,7 @@ _SLOW = "the bot may start slowly"
 # The others, by what happens without them.
 WANTED: dict[str, tuple[str, ...]] = {
     _RERUN: ("Client.wait_for", "ui.View.wait", f"{_STATE}.store_view"),
+    "a deploy ends open conversations": NEEDED_TO_PAUSE,
     _UNCOUNTED: ("ui.View.on_error", "ui.Modal.on_error"),
     _SLOW: (
         "Client.before_identify_hook",
@@ -99,6 +109,10 @@ def lacking(package: Any) -> str:
     with contextlib.suppress(ImportError):
         importlib.import_module(package.__name__ + ".ext.tasks")
     return next((name for name in NEEDED if not _has(package, name)), "")
+
+
+def can_pause(package: Any) -> bool:
+    return all(_has(package, name) for name in NEEDED_TO_PAUSE)
 
 
 def limits(module: Any, wanted: dict[str, tuple[str, ...]]) -> Iterator[str]:

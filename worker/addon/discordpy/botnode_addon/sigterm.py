@@ -6,6 +6,7 @@ import _thread
 import asyncio
 import atexit
 import contextlib
+import functools
 import importlib
 import os
 import signal
@@ -85,6 +86,7 @@ class Sigterm:
         if sig != signal.SIGTERM or asyncio.iscoroutine(callback):
             return add(loop, sig, callback, *args)
 
+        @functools.wraps(callback)
         def if_passed() -> None:
             if self._passed:
                 self._passed -= 1
