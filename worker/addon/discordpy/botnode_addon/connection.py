@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any, Callable
 
 from .gateway import Gateway
+from .patch import find
 
 
 class Connection:
@@ -18,6 +19,7 @@ class Connection:
         self._gateway = gateway
         self._parsers = ws._discord_parsers
         self._received_message = ws.received_message
+        self._reader = find(ws, "socket._reader")
         self._dispatch = ws._dispatch
         self._frame: dict[str, Any] | None = None  # the last dispatch, if the program listens to raw frames
         ws._discord_parsers = self
@@ -48,8 +50,13 @@ class Connection:
         elif name != "socket_event_type":
             self._dispatch(name, *args)
 
-    async def _receive_frame(self, message: Any) -> None:
-        await self._received_message(message)
+    def _receive_frame(self, message: Any) -> Any:
         # The library reads buffered frames without a pause. The listeners of an event that has waited have to begin
         # before the next one changes their arguments.
-        await sleep(0)
+        receiving = self._received_message(message)
+        return _then_yield(receiving) if getattr(self._reader, "_buffer", True) else receiving
+
+
+async def _then_yield(receiving: Any) -> None:
+    await receiving
+    await sleep(0)

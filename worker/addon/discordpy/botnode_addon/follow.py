@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import weakref
-from functools import partial
-from typing import Any, Awaitable, Callable
+from functools import partial, wraps
+from typing import Any
 
 from .events import Event, current, own_event
 from .origin import detached
@@ -14,6 +14,10 @@ from .origin import detached
 # of views and modals, tasks.loop, and a voice connection.
 VIEW_TIMEOUTS = ("timeout_task_impl", "ModalStore.handle_timeout")
 BACKGROUND = (*VIEW_TIMEOUTS, "Loop._loop", "poll_voice_ws", "._poll_ws")
+
+# The commonest tasks are spared a callback, which costs a turn of the event loop: follow_listeners has the first, and
+# the second is a part of one of aiohttp's requests.
+_FOLLOWED = frozenset(("Client._run_event", "ClientRequest.write_bytes"))
 
 # The tasks that no event has caused, since the first connection.
 uncaused: weakref.WeakSet[Any] = weakref.WeakSet()
@@ -26,27 +30,39 @@ def follow_tasks(loop: asyncio.AbstractEventLoop) -> None:
         loop.set_task_factory(_TaskFactory(factory))
 
 
-async def follow_request(send: Callable[..., Awaitable[Any]], /, *args: Any, **kwargs: Any) -> Any:
-    """Makes a request, and keeps the current event open meanwhile, even past its deadline."""
-    event = own_event()
-    if event is None or event.overdue:  # a listener that never ends its requests mustn't keep it open for ever
-        return await send(*args, **kwargs)
-    event.requests += 1
-    event.enter()
-    try:
-        return await send(*args, **kwargs)
-    finally:
-        event.requests -= 1
-        event.exit()
+def follow_requests(sender: Any) -> None:
+    """Has the requests of a class keep the current event open, even past its deadline."""
+    send = sender.request
 
-
-def follow_listener(run_event: Any, client: Any, listener: Any, /, *args: Any, **kwargs: Any) -> Any:
-    """Is Client._run_event, the coroutine of a listener's task."""
-    event = own_event()
-    if event is not None:
+    @wraps(send)
+    async def request(*args: Any, **kwargs: Any) -> Any:
+        event = own_event()
+        if event is None or event.overdue:  # a listener that never ends its requests mustn't keep it open for ever
+            return await send(*args, **kwargs)
+        event.requests += 1
         event.enter()
-        listener = partial(_call_listener, event, listener)
-    return run_event(client, listener, *args, **kwargs)
+        try:
+            return await send(*args, **kwargs)
+        finally:
+            event.requests -= 1
+            event.exit()
+
+    sender.request = request
+
+
+def follow_listeners(client_class: Any) -> None:
+    """Hooks the coroutine of a listener's task. Not with around, which would add a call to each event."""
+    original = client_class._run_event
+
+    @wraps(original)
+    def run_event(client: Any, listener: Any, /, *args: Any, **kwargs: Any) -> Any:
+        event = own_event()
+        if event is not None:
+            event.enter()
+            listener = partial(_call_listener, event, listener)
+        return original(client, listener, *args, **kwargs)
+
+    client_class._run_event = run_event
 
 
 async def _call_listener(event: Event, listener: Any, /, *args: Any, **kwargs: Any) -> None:
@@ -84,8 +100,7 @@ class _TaskFactory:
             task = self._create(loop, coro, options)
             uncaused.add(task)
             return task
-        # follow_listener spares the commonest task its callback, which costs a turn of the event loop.
-        if name == "Client._run_event":
+        if name in _FOLLOWED:
             return self._create(loop, coro, options)
         if name.endswith(BACKGROUND):
             with detached():

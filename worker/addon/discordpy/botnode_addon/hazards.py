@@ -25,7 +25,7 @@ REPORT_TIMEOUT = 5.0
 
 _STDLIB = os.path.dirname(os.__file__) + "/"
 _SYSTEM = (_STDLIB, "/proc/", "/sys/", "/dev/null", "/dev/urandom", "/usr/bin/", "/usr/lib/", "/usr/share/")
-_TOOLS = ("/site-packages/", "/dist-packages/", "/__pycache__/", "/.env", ".egg-info", "/.netrc")
+_TOOLS = ("/site-packages/", "/dist-packages/", "/__pycache__/", "/.env", ".egg-info", "/.netrc", "/Modules/Setup")
 _NO_STATE = (".py", ".pyc", ".pkg", ".so", ".zip", ".log", ".pem", ".crt", "mime.types", ">")
 # Reading these is no hazard, though rewriting them is.
 _ASSETS = (
@@ -36,7 +36,6 @@ _ASSETS = (
 )
 # Looking for these is none. SQLite's own reads aren't seen.
 _DATABASES = (".db", ".db3", ".sqlite", ".sqlite3")
-_NOT_PROGRAM = (_STDLIB, os.path.dirname(__file__), "<frozen")
 _RUN = os.urandom(4).hex()
 
 # The TCP ports that the program has bound by their numbers, and those of them that ports.py hasn't taken over.
@@ -48,6 +47,7 @@ _highest = 0
 _pausable: dict[str, str] = {}  # the first such hazard, by process, since a child of fork needs its own
 _can_pause = True
 _own_packages: tuple[str, ...] = ()
+_foreign: tuple[str, ...] = (_STDLIB, os.path.dirname(__file__), "<frozen")
 
 
 def process() -> str:
@@ -102,14 +102,23 @@ def _post(**hazard: object) -> bool:
 
 def is_program(file: str) -> bool:
     """Reports whether a file of code belongs to no other installed package, and not to the add-on."""
-    return file.startswith(_own_packages) or not (file.startswith(_NOT_PROGRAM) or "-packages/" in file)
+    return file.startswith(_own_packages) or not (file.startswith(_foreign) or "-packages/" in file)
 
 
 def add_to_program(package: str) -> None:
     """Makes a package count as the program, even though it is installed."""
     global _own_packages
-    folders = (folder + "/" for folder in getattr(sys.modules.get(package), "__path__", ()))
-    _own_packages = tuple({*_own_packages, *folders})
+    _own_packages = tuple({*_own_packages, *_folders(package)})
+
+
+def remove_from_program(package: str) -> None:
+    """Makes a package count as installed, wherever it is."""
+    global _foreign
+    _foreign += _folders(package)
+
+
+def _folders(package: str) -> tuple[str, ...]:
+    return tuple(folder + "/" for folder in getattr(sys.modules.get(package), "__path__", ()))
 
 
 def watch() -> None:

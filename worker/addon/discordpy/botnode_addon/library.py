@@ -12,7 +12,7 @@ from .connection import Connection
 from .deploy import Deploy
 from .environment import KEY, URL
 from .events import current
-from .follow import count_failure, follow_listener, follow_request
+from .follow import count_failure, follow_listeners, follow_requests
 from .gateway import Gateway
 from .imports import after_import
 from .link import Link, fail, warn
@@ -49,6 +49,8 @@ def hook(package: Any) -> None:
     aiohttp = importlib.import_module("aiohttp")
     if find(aiohttp, "ClientSession._request") is None:
         fail(f"aiohttp {aiohttp.__version__} is not supported: use aiohttp 3, or upgrade botnode")
+    for module in (package, aiohttp):  # a pause must not hold their timers
+        hazards.remove_from_program(module.__name__)
     major = str(find(package, "__version__")).partition(".")[0]
     if major.isdigit() and int(major) > MAJOR_OF.get(package.__name__, MAJOR):
         warn(f"{name} is untested: if the bot misbehaves, {_CURE}")
@@ -121,10 +123,10 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
         waits.watch(package)
         Deploy(link, gateways)
     around(package.Client, "login")(login)
-    around(package.Client, "_run_event")(follow_listener)
+    follow_listeners(package.Client)
     # Here and not at aiohttp, so that a request counts while it waits in the library's queue.
-    around(package.http.HTTPClient, "request")(follow_request)
-    around(package.webhook.async_.AsyncWebhookAdapter, "request")(follow_request)
+    follow_requests(package.http.HTTPClient)
+    follow_requests(package.webhook.async_.AsyncWebhookAdapter)
     around(package.Client, "close")(close)
     around(package.AutoShardedClient, "close")(close)
     package.Client.botnode_event_key = property(lambda _: getattr(current.get(), "key", None))

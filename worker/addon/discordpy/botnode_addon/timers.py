@@ -40,6 +40,8 @@ def watch() -> None:
 
 @functools.wraps(real_sleep)
 async def sleep(delay: float, *args: Any, **kwargs: Any) -> Any:
+    if not delay:  # it is no timer, and aiohttp has one in each request
+        return await real_sleep(delay, *args, **kwargs)
     caller = sys._getframe().f_back
     if caller and caller.f_code.co_name == "sleep_until":
         caller = caller.f_back

@@ -5,9 +5,10 @@ Only aiohttp keeps its connections to the node: the others may be used from any 
 
 from __future__ import annotations
 
+import functools
 import socket
 import sys
-from typing import Any, Callable, Iterator
+from typing import Any, Callable
 from urllib.parse import urlsplit
 
 from . import redirect
@@ -33,22 +34,26 @@ def hook(module: Any) -> None:
 
 
 def _aiohttp(send: Any, session: Any, method: str, str_or_url: Any, **options: Any) -> Any:
-    url = str(session._build_url(str_or_url) if find(session, "_base_url") else str_or_url)
+    url = str(session._build_url(str_or_url) if getattr(session, "_base_url", None) else str_or_url)
     target = redirect.gateway(url, options.get("headers") or ())
     if change := redirect.request(url, _aiohttp_headers(session, options)):
         options["headers"] = change.headers
         if change.path:
             target = URL + change.path
             # The node holds a request for as long as a rate limit or an election takes.
-            options["timeout"] = sys.modules["aiohttp"].ClientTimeout(total=None)
+            options["timeout"] = _no_timeout()
     if target:
         options.update(proxy=None, proxy_auth=None)
     return send(session, method, target or str_or_url, **options)
 
 
-def _aiohttp_headers(session: Any, options: dict[str, Any]) -> Iterator[tuple[str, str]]:
-    yield from session.headers.items()
-    yield from dict(options.get("headers") or ()).items()
+@functools.lru_cache(maxsize=None)
+def _no_timeout() -> Any:
+    return sys.modules["aiohttp"].ClientTimeout(total=None)
+
+
+def _aiohttp_headers(session: Any, options: dict[str, Any]) -> list[tuple[str, str]]:
+    return [*session.headers.items(), *dict(options.get("headers") or ()).items()]
 
 
 def _aiohttp_url(build: Any, session: Any, url: Any) -> Any:
