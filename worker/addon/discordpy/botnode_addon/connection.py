@@ -11,6 +11,9 @@ from typing import Any, Callable
 from .gateway import Gateway
 from .patch import find
 
+# How much is read at a time. For asyncio's own 256 KiB, malloc may map and unmap memory at each frame.
+READ_SIZE = 64 * 1024
+
 
 class Connection:
     """Takes the place of the parsers of one WebSocket, so that it also sees events that the library doesn't know."""
@@ -26,6 +29,8 @@ class Connection:
         ws.received_message = self._receive_frame
         ws._dispatch = self._dispatch_frame
         ws._max_heartbeat_timeout = None  # a timer for each frame, to notice what the link's end tells sooner
+        if find(ws, "socket._writer.transport.max_size"):
+            ws.socket._writer.transport.max_size = READ_SIZE
         if getattr(ws, "_keep_alive", None):  # it would close the connection of a program that blocks for a minute
             ws._keep_alive.heartbeat_timeout = math.inf
 
