@@ -7,11 +7,12 @@ import importlib
 import weakref
 from typing import Any
 
-from . import hazards, names, redirect, reruns
+from . import hazards, names, redirect, reruns, schedulers, waits
 from .connection import Connection
+from .deploy import Deploy
 from .environment import KEY, URL
 from .events import current
-from .follow import count_failure, follow_listener, follow_request
+from .follow import count_failure, follow_listeners, follow_requests
 from .gateway import Gateway
 from .imports import after_import
 from .link import Link, fail, warn
@@ -48,6 +49,8 @@ def hook(package: Any) -> None:
     aiohttp = importlib.import_module("aiohttp")
     if find(aiohttp, "ClientSession._request") is None:
         fail(f"aiohttp {aiohttp.__version__} is not supported: use aiohttp 3, or upgrade botnode")
+    for module in (package, aiohttp):  # a pause must not hold their timers
+        hazards.remove_from_program(module.__name__)
     major = str(find(package, "__version__")).partition(".")[0]
     if major.isdigit() and int(major) > MAJOR_OF.get(package.__name__, MAJOR):
         warn(f"{name} is untested: if the bot misbehaves, {_CURE}")
@@ -63,9 +66,10 @@ def hook(package: Any) -> None:
         )
         return
     _warn_of_limits(package, name)
+    can_pause = names.can_pause(package)  # before the hooks hide the library's code
     Sigterm(link)
     reruns.watch(package)
-    _follow_events(package, link)
+    _follow_events(package, link, can_pause)
     _count_failures(package)
     package.Client.before_identify_hook = _identify_at_once
 
@@ -86,12 +90,11 @@ def _warn_of_limits(package: Any, name: str) -> None:
     after_import(package.__name__ + ".ext.commands", lambda module: check(module, names.WANTED_OF_COMMANDS))
 
 
-def _follow_events(package: Any, link: Link) -> None:
+def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
     standby = Standby(link)
     gateways: weakref.WeakKeyDictionary[Any, Gateway] = weakref.WeakKeyDictionary()
     websocket = package.gateway.DiscordWebSocket
     from_client = websocket.from_client.__func__
-    run_loop = package.ext.tasks.Loop._loop
 
     @functools.wraps(from_client)
     async def connect(cls: type, client: Any, **options: Any) -> Any:
@@ -102,11 +105,11 @@ def _follow_events(package: Any, link: Link) -> None:
         Connection(ws, gateways[client])
         return ws
 
-    @functools.wraps(run_loop)
-    async def run_loop_when_active(*args: Any, **kwargs: Any) -> None:
-        await standby.wait()
-        hazards.report(hazards.EXCLUSIVE, "runs a tasks.loop")
-        await run_loop(*args, **kwargs)
+    def login(original: Any, client: Any, /, *args: Any, **kwargs: Any) -> Any:
+        home = type(client).__module__.partition(".")[0]
+        if home != package.__name__:  # a bot may be installed, as Red is
+            hazards.add_to_program(home)
+        return original(client, *args, **kwargs)
 
     async def close(original: Any, client: Any) -> None:
         if client in gateways:
@@ -115,11 +118,15 @@ def _follow_events(package: Any, link: Link) -> None:
         await original(client)
 
     websocket.from_client = classmethod(connect)
-    package.ext.tasks.Loop._loop = run_loop_when_active
-    around(package.Client, "_run_event")(follow_listener)
+    schedulers.watch(package, standby, can_pause)
+    if can_pause:
+        waits.watch(package)
+        Deploy(link, gateways)
+    around(package.Client, "login")(login)
+    follow_listeners(package.Client)
     # Here and not at aiohttp, so that a request counts while it waits in the library's queue.
-    around(package.http.HTTPClient, "request")(follow_request)
-    around(package.webhook.async_.AsyncWebhookAdapter, "request")(follow_request)
+    follow_requests(package.http.HTTPClient)
+    follow_requests(package.webhook.async_.AsyncWebhookAdapter)
     around(package.Client, "close")(close)
     around(package.AutoShardedClient, "close")(close)
     package.Client.botnode_event_key = property(lambda _: getattr(current.get(), "key", None))
