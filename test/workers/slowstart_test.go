@@ -114,6 +114,9 @@ func (g *usage) withRequests(err error, u use) error {
 			err = fmt.Errorf("%w\n\tafter %v from %s: %s, %d %s", err, age, r.Remote, r.Bucket, r.Status, r.Message)
 		}
 	}
+	if u.command != nil {
+		return g.withRequests(fmt.Errorf("%w\n\tthe button is of %v", err, u.command), *u.command)
+	}
 	return err
 }
 

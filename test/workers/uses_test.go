@@ -24,6 +24,7 @@ type use struct {
 	at          time.Time
 	how         string
 	clicked     sim.ID      // the message, 0 for a command
+	command     *use        // whose collector is to answer, if any
 	answers     []sim.Shown // each message that has shown its answer, as it first did
 }
 
@@ -150,6 +151,7 @@ func (g *usage) clickCollected(uses []use, after time.Time) (clicks int) {
 		if u.clicked == 0 && u.late() && u.answers[0].At.After(after) && clicks < enough {
 			_, err := g.send(clickOn(u.channel, u.answers[0].Message, "collected"), "collected")
 			g.Must(err)
+			g.uses[len(g.uses)-1].command = &u
 			clicks++
 		}
 	}
