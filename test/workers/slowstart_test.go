@@ -32,9 +32,10 @@ func TestSlowStartFailsNoInteraction(t *testing.T) {
 			return errors.Join(err, wait.That(w.Overlap == "none", "the overlap is %q", w.Overlap))
 		})
 		g := s.commandsAndClicks()
-		outages := g.disturb(c, start, stops)
+		var outages []outage
+		defer func() { g.judge(outages, start) }() // also if a wait fails
+		g.disturb(c, start, stops, func(o outage) { outages = append(outages, o) })
 		g.stop()
-		defer g.judge(outages, start) // also if the wait fails
 		wait.For(t, "no message waits for its answer", func() error {
 			left := slices.DeleteFunc(s.postings(s.channels...), func(p posting) bool { return !p.provisional() })
 			return wait.That(len(left) == 0, "%d are left: %+v", len(left), left[:min(5, len(left))])
@@ -47,7 +48,7 @@ func TestSlowStartFailsNoInteraction(t *testing.T) {
 }
 
 // disturb is cluster.disturb, and after each stop tries the collectors of the late answers.
-func (g *usage) disturb(c *cluster, start time.Duration, stops []stop) (outages []outage) {
+func (g *usage) disturb(c *cluster, start time.Duration, stops []stop, made func(outage)) {
 	settled := g.settle()
 	for _, s := range slices.Repeat(stops, *times) {
 		if *only != "" && !slices.Contains(strings.Split(*only, ","), s.name) {
@@ -59,9 +60,8 @@ func (g *usage) disturb(c *cluster, start time.Duration, stops []stop) (outages 
 		}
 		o.firstAsked, o.lastAsked = settled, g.settle()
 		settled = o.lastAsked
-		outages = append(outages, o)
+		made(o)
 	}
-	return outages
 }
 
 // tally is what became of the uses during one kind of stop.
