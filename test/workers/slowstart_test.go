@@ -76,11 +76,12 @@ type evidence struct {
 	records map[sim.ID]sim.InteractionRecord
 	exists  map[sim.ID]bool // by message
 	resumes []sim.Resume
+	outages []outage
 	start   time.Duration // of the bot
 }
 
 func (g *usage) judge(outages []outage, start time.Duration) {
-	e := evidence{map[sim.ID]sim.InteractionRecord{}, map[sim.ID]bool{}, g.Sim.Ledger().Resumes(), start}
+	e := evidence{map[sim.ID]sim.InteractionRecord{}, map[sim.ID]bool{}, g.Sim.Ledger().Resumes(), outages, start}
 	for _, r := range g.Sim.Ledger().Interactions() {
 		e.records[r.ID] = r
 	}
@@ -132,7 +133,7 @@ func (n *tally) add(u use, o outage, e evidence) (err error) {
 		return fmt.Errorf("%v has failed", u)
 	case !slices.ContainsFunc(u.answers, func(a sim.Shown) bool { return e.exists[a.Message] }):
 		return fmt.Errorf("%v is left without an answer", u)
-	case len(u.answers) == 2 && o.losesNode() && u.answers[0].At.Sub(o.from).Abs() < time.Second:
+	case len(u.answers) == 2 && e.inFlight(u.answers[0]):
 		n.doubled++
 	case len(u.answers) > 1:
 		return fmt.Errorf("%v is answered %d times", u, len(u.answers))
@@ -144,6 +145,13 @@ func (n *tally) add(u use, o outage, e evidence) (err error) {
 		err = errors.Join(err, u.check(postingOf(a.Data)))
 	}
 	return err
+}
+
+// inFlight reports whether a node was lost while it sent an answer. That may be one from the previous stop's backlog.
+func (e evidence) inFlight(answer sim.Shown) bool {
+	return slices.ContainsFunc(e.outages, func(o outage) bool {
+		return o.losesNode() && answer.At.Sub(o.from).Abs() < time.Second
+	})
 }
 
 // shardless reports whether the interaction's shard was taken over too late for a deferral. The lost node stays away
