@@ -13,6 +13,11 @@ type Lingering struct {
 	Dismissed bool
 }
 
+// keepsJobsFrom reports whether the copy has jobs or ports that it can't hand over to another one.
+func (c *Copy) keepsJobsFrom(next *Copy) bool {
+	return c.Handover != "" && (next.Node != c.Node || next.Standby)
+}
+
 // DescribeCopy records what a copy's node knows of it.
 //
 // Guard: none. The node corrects what a late repeat has changed.

@@ -96,6 +96,8 @@ func (x reconciler) replace(active *Copy) {
 	case next != nil && x.hindered(next, HazardReads):
 		x.endFirst(active)
 		return
+	case next != nil && x.jobsRemain(next):
+		return
 	case next != nil:
 		x.drain(active)
 		x.promote(next)
@@ -112,7 +114,7 @@ func (x reconciler) replace(active *Copy) {
 	case x.hindered(offer, HazardExclusive),
 		nil != x.find(func(cp *Copy) bool { return cp.State >= CopyActive && (cp.Exclusive || offer.Exclusive) }):
 		x.endFirst(active)
-	default:
+	case !x.jobsRemain(offer):
 		x.start(offer, false)
 	}
 }
@@ -129,8 +131,16 @@ func (x reconciler) nextReady(fits func(*Copy) bool) *Copy {
 // over in any case: that is what it was asked for.
 func (x reconciler) hindered(next *Copy, level HazardLevel) bool {
 	return nil != x.find(func(cp *Copy) bool {
-		noHandover := cp.Handover != "" && (next.Node != cp.Node || next.Standby)
+		noHandover := cp.Serves() && cp.keepsJobsFrom(next)
 		return cp.State >= CopyActive && (cp.Hazard.Level >= level || noHandover) && (!cp.Crashed || !next.Standby)
+	})
+}
+
+// jobsRemain reports whether the next copy has to wait for the jobs of one that stops. That may be a failed successor,
+// so it is no reason for the active copy to end.
+func (x reconciler) jobsRemain(next *Copy) bool {
+	return nil != x.find(func(cp *Copy) bool {
+		return cp.State == CopyStopping && cp.keepsJobsFrom(next) && (!cp.Crashed || !next.Standby)
 	})
 }
 

@@ -131,3 +131,85 @@ func workerGuards() []guard {
 		},
 	}
 }
+
+// conversationGuards are those of hand-over, lingering and deferring, which the model notices.
+func conversationGuards() []guard {
+	guards := []guard{
+		{
+			name: "conversations/pause", protects: "A successor starts only when the jobs are paused.",
+			file: "worker/protocol/handover.go",
+			cut:  "return !c.hasPaused() || c.hazard.Level == fsm.HazardExclusive",
+			with: "return c.hazard.Level == fsm.HazardExclusive",
+		},
+		{
+			name: "conversations/called-off", protects: "A start waits for the end of one that was called off.",
+			file: "worker/protocol/handover.go",
+			cut:  "return !c.served && c.settings.LingerMS > 0",
+			with: "return false",
+		},
+		{
+			name: "conversations/others-jobs", protects: "Another copy's jobs don't make the active one end first.",
+			file: "fsm/consumer_reconcile.go",
+			cut:  "cp.Serves() && cp.keepsJobsFrom(next)",
+			with: "cp.keepsJobsFrom(next)",
+		},
+		{
+			name: "conversations/click", protects: "A click runs in the copy that wrote its message.",
+			file: "worker/protocol/routing.go",
+			cut:  "o.lastWrite(in) > writer.lastWrite(in)",
+			with: "o.lastWrite(in) < writer.lastWrite(in)",
+		},
+		{
+			name: "conversations/voice", protects: "A guild stays with the copy that has joined its voice channel.",
+			file: "worker/protocol/routing.go",
+			cut:  "if o.hasVoice(e.Guild) {",
+			with: "if false {",
+		},
+		{
+			name: "conversations/delegated", protects: "What a delegate runs doesn't run again when its owner stops.",
+			file: "worker/protocol/report.go",
+			cut:  "!c.leavesToDelegate(e)",
+			with: "true",
+		},
+		{
+			name: "conversations/taken-back", protects: "The owner runs an event whose delegate has died.",
+			file: "worker/protocol/routing.go",
+			cut:  "(e.run.finished || d.isLastRun(e.run))",
+			with: "(e.run.finished || d.phase != serving)",
+		},
+		{
+			name: "conversations/feed", protects: "A lingering copy's collectors get the events of others.",
+			file: "worker/protocol/routing.go",
+			cut:  "c.send(e, fed)",
+			with: "c.send(e, muted)",
+		},
+		{
+			name: "conversations/lingers", protects: "A copy stays while it awaits a user.",
+			file: "worker/protocol/linger.go",
+			cut:  `count(waits, "open conversation")`,
+			with: `count(0, "open conversation")`,
+		},
+		{
+			name: "conversations/guess", protects: "A deferral is private in doubt.",
+			file: "internal/deferral/interaction.go",
+			cut:  "h != AnsweredPublicly",
+			with: "h == AnsweredPrivately",
+		},
+		{
+			name: "conversations/deferred-runs", protects: "A deferred interaction runs however late.",
+			file: "worker/protocol/cursor.go",
+			cut:  "limit = deferredLife.Milliseconds()",
+			with: "limit = staleAfter.Milliseconds()",
+		},
+		{
+			name: "conversations/in-time", protects: "A slow command is deferred in time.",
+			file: "worker/protocol/deferrals.go",
+			cut:  "d.due(d.at.Now+after-age)",
+			with: "d.due(d.at.Now+2*after-age)",
+		},
+	}
+	for i := range guards {
+		guards[i].pkg, guards[i].test = "test/model", "TestConversations"
+	}
+	return guards
+}

@@ -224,7 +224,7 @@ func (d *discordSim) ready(c *dconn, k int) {
 	raw := fmt.Appendf(nil, `{"session_id":%q,"guilds":[%s]}`, x.id, strings.Join(items, ","))
 	x.stream = append(x.stream, sent{Event: fsm.Event{S: 1, Type: discord.EventReady, Raw: raw}})
 	d.s.tracef("discord: %s of shard %v is ready on %s/%d", x.id, d.s.key(k), c.n.ref, c.id)
-	c.toClient(protocol.ReadyRead{Conn: c.id, SID: x.id, URL: "wss://" + x.id, S: 1, At: 1, Raw: raw})
+	c.toClient(protocol.ReadyRead{Conn: c.id, SID: x.id, URL: "wss://" + x.id, S: 1, At: d.s.wall(), Raw: raw})
 	for _, g := range guilds {
 		raw := []byte(`{"id":"` + g.String() + `"}`)
 		d.extend(x, fsm.Event{Type: discord.EventGuildCreate, Guild: g, Lane: g, Raw: raw}, 0)
@@ -255,7 +255,7 @@ func (d *discordSim) extend(x *session, e fsm.Event, world uint64) {
 }
 
 func (c *dconn) dispatch(e *sent) {
-	c.toClient(protocol.EventRead{Conn: c.id, At: 1, Event: e.Event})
+	c.toClient(protocol.EventRead{Conn: c.id, At: c.d.s.wall(), Event: e.Event})
 }
 
 // generateEvent makes something happen in a shard's guilds; every session that lives
@@ -277,8 +277,16 @@ func (d *discordSim) generateEvent(k int) {
 		e.Raw = fmt.Appendf(nil, `{"id":"%d","application_id":"7","guild_id":"%s","token":"token-%d"}`,
 			d.worlds, one, d.worlds)
 	}
+	if d.s.knobs.Conversations {
+		d.s.workers.users.vary(&e)
+	}
+	d.broadcast(one, e)
+}
+
+// broadcast tells the sessions that have a guild of the newest happening.
+func (d *discordSim) broadcast(guild discord.Snowflake, e fsm.Event) {
 	for _, x := range d.all {
-		if d.s.has(x.k, one) && d.alive(x) {
+		if d.s.has(x.k, guild) && d.alive(x) {
 			d.deliver(x, e, d.worlds)
 		}
 	}

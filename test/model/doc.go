@@ -13,7 +13,7 @@
 // An oracle applies the log beside the nodes, one command at a time, and
 // judges every step by the invariants of the design: I1 to I9, and I10 for what
 // clients are sent, I11 for writes and locks, I12 for the order in which handlers
-// get messages, W1 to W6 for workers. The package models no Raft, no
+// get messages, W1 to W14 for workers. The package models no Raft, no
 // socket and no JSON: these have tests of their own. Neither does it model the
 // limiter of REST requests, whose leases are exercised in a time of their own by
 // package rest (TestClusterExceedsNoLimit), nor the rule of the fast election,

@@ -257,10 +257,14 @@ func (s *Sim) reconfigure() {
 
 // modelConfig is the bot's configuration with these intents.
 func (s *Sim) modelConfig(intents uint64) []byte {
+	retain := 4000
+	if s.knobs.Conversations { // a restarted node finds the deferrals by their events
+		retain = 1 << 20
+	}
 	return fmt.Appendf(nil,
-		`{"max_attempts":6,"identify_reserve":0,"retain_bytes":4000,"placement":%q,`+
+		`{"max_attempts":6,"identify_reserve":0,"retain_bytes":%d,"placement":%q,`+
 			`"failback":%t,"failback_after_ms":300,"intents":%d}`,
-		s.knobs.Placement, s.knobs.Failback, intents)
+		retain, s.knobs.Placement, s.knobs.Failback, intents)
 }
 
 // discordFault does something to a connection that is up.

@@ -98,7 +98,8 @@ func (o *oracle) judgeEvents(ev *fsm.Events, pre, post observation) {
 
 // unhandled reports whether no handler wants a type of event.
 func unhandled(event string) bool {
-	return event == discord.EventTypingStart || event == discord.EventInteractionCreate
+	return event == discord.EventTypingStart || event == discord.EventInteractionCreate ||
+		event == discord.EventVoiceStateUpdate
 }
 
 // batch returns the numbers of a batch's events that were applied: those that

@@ -83,6 +83,8 @@ type Knobs struct {
 	Worker             bool // each node has a supervisor of a worker
 	Standby, Exclusive bool // their settings
 	Remote             bool // they have a client key, as those in other processes
+	Conversations      bool // the worker has jobs, interactions and voice, and may linger
+	Calm               bool // nothing is lost or late, so that deadlines hold
 
 	Await bool // a leader of a new run waits for node c, for a while
 }

@@ -72,7 +72,7 @@ func (s *Sim) Connect(k int) {
 	if !known || !sh.Parked {
 		return
 	}
-	cmd := &fsm.Connect{Bot: botName, Shard: sh.Key, Epoch: sh.Epoch, At: 1}
+	cmd := &fsm.Connect{Bot: botName, Shard: sh.Key, Epoch: sh.Epoch, At: s.wall()}
 	if to := s.nodes[s.rng.IntN(len(s.nodes))]; s.chance(0.5) {
 		cmd.To = to.ref
 	}

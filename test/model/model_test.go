@@ -95,5 +95,6 @@ func replay(t *testing.T, o Options) {
 		t.Logf("seed %d: no violation; %+v", o.Seed, stats)
 		return
 	}
-	t.Errorf("%v\n\nreplay with: go test ./test/model -run 'TestModel$' -model.seed %d -v\n\n%s", v, o.Seed, v.Story(*lines))
+	t.Errorf("%v\n\nreplay with: go test ./test/model -run '%s$' -model.seed %d -v\n\n%s",
+		v, t.Name(), o.Seed, v.Story(*lines))
 }

@@ -198,14 +198,16 @@ func scenarios() map[string]Options {
 			Script: func(s *Sim) { s.electOften(500 * time.Millisecond) },
 		},
 		// A worker's programs fail in all ways, while operators deploy, stop and move it.
-		"workers": {Tune: func(k *Knobs) {
-			k.Standby, k.Exclusive, k.Remote = k.Retries, k.Curt, k.Trim // each is drawn by chance
-			k.Worker, k.Chaos, k.Rules, k.Shards, k.EventEvery = true, 8*time.Second, false, 1, 200*time.Millisecond
-			// What doesn't touch the worker only costs time.
-			k.Clients, k.Successions, k.FailRate, k.KVRate, k.TwoRate = 0, 0, 0, 0, 0
-			k.Store, k.Ticks, k.Retries, k.Strict = false, false, false, false
-		}},
+		"workers": {Tune: tuneWorkers},
 		// Handlers fail and fight for one key while shards move.
 		"contention": {Tune: func(k *Knobs) { k.FailRate, k.KVRate, k.TwoRate, k.Faults = 0.3, 0.9, 0.5, 10 }},
 	}
+}
+
+func tuneWorkers(k *Knobs) {
+	k.Standby, k.Exclusive, k.Remote = k.Retries, k.Curt, k.Trim // each is drawn by chance
+	k.Worker, k.Chaos, k.Rules, k.Shards, k.EventEvery = true, 8*time.Second, false, 1, 200*time.Millisecond
+	// What doesn't touch the worker only costs time.
+	k.Clients, k.Successions, k.FailRate, k.KVRate, k.TwoRate = 0, 0, 0, 0, 0
+	k.Store, k.Ticks, k.Retries, k.Strict = false, false, false, false
 }

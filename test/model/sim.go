@@ -54,7 +54,8 @@ type Stats struct {
 	Rescues                                                        int // moves of stranded shards
 	Renewed                                                        int // sessions that were ended for other intents
 	Succeeded, Unsure                                              int // successions, and those without agreement
-	Copies, Deploys                                                int // of a worker
+	Copies, Deploys, Lingered                                      int // of a worker
+	ProcessDeaths, NodeDeaths                                      [stages]int
 	End                                                            Time
 }
 
@@ -87,6 +88,11 @@ func (s *Stats) add(o Stats) {
 	s.Ticks += o.Ticks
 	s.Copies += o.Copies
 	s.Deploys += o.Deploys
+	s.Lingered += o.Lingered
+	for st := range stages {
+		s.ProcessDeaths[st] += o.ProcessDeaths[st]
+		s.NodeDeaths[st] += o.NodeDeaths[st]
+	}
 	s.End += o.End
 }
 

@@ -11,6 +11,7 @@ import (
 // The timeouts of a worker, shorter than a real one's.
 const (
 	startTimeout = 2 * time.Second
+	longStart    = 8 * time.Second // the same with conversations, where a start may outlast a deferral
 	drainTimeout = 300 * time.Millisecond
 	killAfter    = time.Second // from SIGTERM
 	linkDelay    = 200 * time.Microsecond
@@ -24,9 +25,10 @@ var workerKey = protocol.Key{Bot: botName, Hash: [32]byte{1}}
 // workerHost is a node's protocol.Host, with what worker/controller does for it.
 type workerHost struct {
 	*node
-	rules  *protocol.Host
-	stepAt Time // of the earliest Step that is scheduled; 0 for none
-	link   *supervisor
+	rules    *protocol.Host
+	stepAt   Time // of the earliest Step that is scheduled; 0 for none
+	link     *supervisor
+	stepping bool // the actions are those of a Step
 }
 
 // supervisor is one link of a worker.Supervisor. It and its programs die and freeze with their node.
@@ -44,7 +46,7 @@ func newWorkerHost(n *node) *workerHost {
 }
 
 func (h *workerHost) moment() protocol.Moment {
-	at := protocol.Moment{Now: h.local()}
+	at := protocol.Moment{Now: h.local(), Wall: h.s.wall()}
 	h.view(func(s *fsm.State, _ *fsm.Bot) { at.Contact = at.Now < h.freshUntil && s.IsUp(h.ref) })
 	return at
 }
@@ -61,10 +63,15 @@ func (h *workerHost) connect(id uint64) {
 			key = workerKey
 		}
 		h.link = &supervisor{id: id}
-		h.link.rules = h.rules.Connect(h.link, key, link.Settings{
+		settings := link.Settings{
 			Supervisor: id, Name: h.ref.ID, Standby: k.Standby, Exclusive: k.Exclusive,
 			StartTimeoutMS: startTimeout.Milliseconds(), DrainTimeoutMS: drainTimeout.Milliseconds(),
-		})
+		}
+		if k.Conversations {
+			settings.LingerMS, settings.VoiceLingerMS = lingerFor.Milliseconds(), lingerForVoice.Milliseconds()
+			settings.Defer, settings.StartTimeoutMS = true, longStart.Milliseconds()
+		}
+		h.link.rules = h.rules.Connect(h.link, key, settings)
 		h.stepIn(0)
 	})
 }
@@ -127,8 +134,9 @@ func (h *workerHost) stepIn(d Time) {
 		}
 		now, next := h.moment(), Time(0)
 		h.view(func(s *fsm.State, _ *fsm.Bot) { next = h.rules.Step(now, s) })
+		h.stepping = true
 		h.carryOut()
-		h.stepAt = 0
+		h.stepAt, h.stepping = 0, false
 		h.stepIn(next - now.Now)
 	})
 }
@@ -138,19 +146,22 @@ func (h *workerHost) carryOut() {
 	for _, action := range h.rules.Actions() {
 		switch a := action.(type) {
 		case protocol.Propose:
+			if s.knobs.Conversations {
+				s.workers.noteGivenUp(a.Cmd)
+			}
 			h.apply(a.Cmd, h.end(a.Call))
 		case protocol.Sync:
 			h.awaitLog(s.now+a.Within, -1, func(ok bool) { h.end(a.Call)(fsm.Result{}, ok) })
 		case protocol.FetchUser:
-			a.User = 7
+			a.User = botUser
 			h.end(a.Call)(fsm.Result{}, true)
 		case protocol.Remember:
 			s.on(h.node, s.between(0, 300*time.Millisecond), func() { h.end(a.Call)(fsm.Result{}, true) })
 		case protocol.Send:
 			if l, ok := a.Conn.(*supervisor); ok {
 				s.on(h.node, linkDelay, func() { h.obey(l, a.Message) })
-			} else if a.Message.Op == link.OpLeft {
-				a.Conn.(*program).stop(false)
+			} else {
+				a.Conn.(*program).receive(a.Message)
 			}
 		case protocol.Close:
 			if l, ok := a.Conn.(*supervisor); ok {
@@ -162,12 +173,24 @@ func (h *workerHost) carryOut() {
 		case protocol.Start:
 			h.launch(a)
 		case protocol.Began:
+			s.tracef("copy %d runs event %d", a.Copy, a.Entry.Pos)
+			s.workers.judgeRoute(s.workers.byID[a.Copy], a.Entry)
 			s.workers.judgeRun(a.Copy, a.Entry.Pos)
 		case protocol.Finished:
 			p := s.workers.byID[a.Copy]
 			p.finished[a.Pos] = !p.halted
 		case protocol.Halted:
-			s.workers.byID[a.Copy].halted = true
+			s.tracef("copy %d is halted", a.Copy)
+			s.workers.judgeHalt(s.workers.byID[a.Copy])
+		case protocol.Skipped:
+			s.workers.judgeSkipped(h, a)
+		case protocol.Defer:
+			h.sendDeferral(a)
+		case protocol.Withdraw:
+			h.withdraw(a)
+		case protocol.UpdateVoice:
+			s.workers.judgeVoice(h, a.D)
+			s.workers.users.updateVoice(a.D)
 		}
 	}
 }
@@ -217,7 +240,11 @@ func (s *Sim) operateWorkers() {
 	if !h.alive || l == nil {
 		return
 	}
-	switch s.rng.IntN(10) {
+	kinds := 10
+	if s.knobs.Conversations { // mostly deploys, with time for conversations between them
+		kinds = 24
+	}
+	switch s.rng.IntN(kinds) {
 	case 0: // the supervisor stops, and hurries if that takes long
 		l.leaving = true
 		h.tell(l, link.Message{Op: link.OpLeave})
@@ -233,9 +260,15 @@ func (s *Sim) operateWorkers() {
 	case 4: // a SIGTERM from elsewhere
 		for _, p := range s.workers.programs {
 			if p.supervisor == l {
+				p.mayEnd = true
 				p.after(0, func() { p.send(link.Message{Op: link.OpLeave}) })
 			}
 		}
+	case 10:
+		for _, cp := range s.workers.consumer.Copies {
+			h.propose(&fsm.EndLingering{ConsumerRef: workerRef, ID: cp.ID}, h.generation(), func(fsm.Result, bool) {})
+		}
+	case 11, 12, 13, 14, 15, 16:
 	default:
 		restart := &fsm.RestartConsumer{ConsumerRef: workerRef, Version: s.workers.consumer.Version + 1}
 		h.propose(restart, h.generation(), func(fsm.Result, bool) {})

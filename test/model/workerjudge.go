@@ -5,10 +5,11 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 )
 
-// workerJudge judges the worker's copies, by the invariants W1 to W7.
+// workerJudge judges the worker's copies, by the invariants W1 to W14.
 type workerJudge struct {
 	s        *Sim
 	programs []*program
@@ -21,6 +22,13 @@ type workerJudge struct {
 	waiting    []uint64        // the unfinished events
 	runner     map[eventKey]*program
 	handled    map[eventKey]bool
+
+	// Of histories with conversations, which have one generation.
+	users        *users
+	messages     []uint64
+	givenUp      map[uint64]bool
+	jobsAtStart  map[uint64][]uint64 // the copies whose jobs the state knew of when it started one
+	undeferredAt Time                // when the worker last didn't want deferrals
 }
 
 type eventKey struct{ generation, pos uint64 }
@@ -29,6 +37,8 @@ func newWorkerJudge(s *Sim) *workerJudge {
 	return &workerJudge{
 		s: s, byID: map[uint64]*program{}, removed: map[uint64]bool{},
 		runner: map[eventKey]*program{}, handled: map[eventKey]bool{},
+		users:   &users{s: s, byID: map[discord.Snowflake]*interaction{}},
+		givenUp: map[uint64]bool{}, jobsAtStart: map[uint64][]uint64{},
 	}
 }
 
@@ -42,6 +52,7 @@ func (w *workerJudge) judgeLaunch(p *program) {
 	w.s.stats.Copies++
 	w.programs = slices.DeleteFunc(w.programs, func(old *program) bool { return !old.lives() })
 	for _, old := range w.programs {
+		old.mayEnd = old.mayEnd || p.script == noAddon
 		if w.s.knobs.Exclusive && p.lives() && !w.fenced(p) && !w.fenced(old) {
 			w.s.fail("W1", "copy %d starts while %d lives", p.copy.ID, old.copy.ID)
 		}
@@ -103,14 +114,16 @@ func (w *workerJudge) judgeCommand(c command, st *fsm.State) {
 		w.seen, w.waiting = b.LastPos, nil
 	}
 	if st.Generation == w.generation {
-		w.judgeCopies(c, &before)
+		w.judgeCopies(c, &before, b.Config.Placement)
+		w.judgeHandover(c, &before)
+		w.noteCopies(&before)
 		w.judgeFinished(b)
 	}
 	w.generation = st.Generation
 }
 
 // judgeCopies: one copy is active (W4), and only a program that has started replaces it (W5).
-func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer) {
+func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer, placement string) {
 	update, _ := c.cmd.(*fsm.UpdateCopy)
 	for _, cp := range before.Copies {
 		if _, there := w.consumer.Copy(cp.ID); !there && (update == nil || c.term != 0) {
@@ -119,13 +132,18 @@ func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer) {
 	}
 	active, _ := w.consumer.Active()
 	for _, cp := range w.consumer.Copies {
+		if w.byID[cp.ID] == nil { // an offer may come back
+			delete(w.removed, cp.ID)
+		}
 		if cp.State == fsm.CopyActive && cp.ID != active.ID {
 			w.s.fail("W4", "copies %d and %d are active", active.ID, cp.ID)
 		}
 	}
 	old, _ := before.Active()
 	another := update != nil && update.ID != old.ID && update.State >= fsm.CopyStopping
-	if another && old.ID != 0 && active.ID != old.ID && !old.Leaving && !old.Exclusive {
+	// No jobs are handed over to another node, where the next copy starts after the loss of a link or a new placement.
+	moves := old.Handover != "" && (c.term != 0 || w.byID[old.ID].supervisor.closed || old.Placement != placement)
+	if another && !moves && old.ID != 0 && active.ID != old.ID && !old.Leaving && !old.Exclusive {
 		w.s.fail("W5", "copy %d stops serving at the end of %d", old.ID, update.ID)
 	}
 	p := w.byID[active.ID]
@@ -141,7 +159,11 @@ func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer) {
 // judgeFinished: an event counts as finished only if it was handled, or is a dead letter (W6).
 func (w *workerJudge) judgeFinished(b *fsm.Bot) {
 	for e := range b.RetainedFrom(w.seen + 1) {
+		w.expectAnswer(e)
 		if isMessage(e) {
+			w.messages = append(w.messages, e.Pos)
+		}
+		if isForWorker(e) {
 			w.waiting = append(w.waiting, e.Pos)
 		}
 	}
@@ -149,7 +171,8 @@ func (w *workerJudge) judgeFinished(b *fsm.Bot) {
 	w.waiting = slices.DeleteFunc(w.waiting, func(pos uint64) bool {
 		finished := w.consumer.Finished(pos)
 		dead := func(d *fsm.DeadLetter) bool { return d.Entry.Pos == pos }
-		if finished && !w.handled[eventKey{w.generation, pos}] && !slices.ContainsFunc(b.DeadLetters(), dead) {
+		handled := w.handled[eventKey{w.generation, pos}] || w.givenUp[pos]
+		if finished && !handled && !slices.ContainsFunc(b.DeadLetters(), dead) {
 			w.s.fail("W6", "event %d is finished, but no program has handled it", pos)
 		}
 		return finished
@@ -175,5 +198,8 @@ func (w *workerJudge) unsettled() string {
 	if active.ID == 0 || len(w.waiting) > 0 || max(c.Started, c.Failed) < c.Version {
 		return fmt.Sprintf("events %v or a restart wait for the worker: %+v", w.waiting, *c)
 	}
-	return ""
+	if w.byID[active.ID].jobsPaused {
+		return fmt.Sprintf("the jobs of copy %d are paused", active.ID)
+	}
+	return w.leftOver()
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/protocol"
@@ -38,6 +39,8 @@ type program struct {
 	script     script
 	exited     bool
 	running    []uint64
+	entries    map[uint64]*fsm.Entry
+	talk
 
 	// For the judge.
 	generation uint64
@@ -46,19 +49,23 @@ type program struct {
 	ready      bool
 	halted     bool
 	finished   map[uint64]bool // the events that it has reported before it was halted
+	talkNotes
 }
 
 func (h *workerHost) launch(a protocol.Start) {
 	s := h.s
 	p := &program{
 		h: h, supervisor: a.Supervisor.(*supervisor), copy: a.Copy, script: quick, generation: h.generation(),
-		finished: map[uint64]bool{},
+		finished: map[uint64]bool{}, entries: map[uint64]*fsm.Entry{},
 	}
-	if s.fault(0.7) {
+	if s.fault(0.7) && (!s.knobs.Conversations || s.chance(0.6)) {
 		scripts := []script{
 			slowStart, neverReady, failsToInit, crashes, slowEvents, stubborn, noAddon, logsOut, savesState, savesState,
 		}
 		p.script = scripts[s.rng.IntN(len(scripts))]
+	}
+	if s.knobs.Conversations && s.fault(0.1) { // more deploys that fail
+		p.script = failsToInit
 	}
 	s.tracef("%s starts copy %d, which %s", h.ref, p.copy.ID, p.script)
 	p.exited = p.supervisor.closed
@@ -67,7 +74,8 @@ func (h *workerHost) launch(a protocol.Start) {
 		p.after(s.between(0, 2*time.Second), func() { p.exit("exit status 1") })
 	}
 	p.after(s.between(0, 50*time.Millisecond), func() {
-		if p.script == noAddon || p.copy.AddLink(p, link.Message{Confirms: p.script == logsOut}) {
+		p.startJobs()
+		if p.script == noAddon || p.copy.AddLink(p, p.hello()) {
 			p.identify()
 		}
 	})
@@ -108,7 +116,7 @@ func (p *program) identify() {
 	if !may || err != nil {
 		return
 	}
-	h.apply(&fsm.BeginCopy{ConsumerRef: workerRef, ID: c.ID, Now: 1}, func(r fsm.Result, ok bool) {
+	h.apply(&fsm.BeginCopy{ConsumerRef: workerRef, ID: c.ID, Now: h.s.wall()}, func(r fsm.Result, ok bool) {
 		if !ok {
 			p.after(protocol.RetryAfter, p.identify)
 		}
@@ -116,13 +124,17 @@ func (p *program) identify() {
 			return
 		}
 		c.Begin(protocol.Origin{From: r.Version, Last: r.Version, KeyPrefix: "k"})
-		if p.stream, err = c.AddStream(h.local(), p, protocol.Identify{Shards: 1, Passes: isMessage}); err == nil {
+		if p.stream, err = c.AddStream(h.local(), p, protocol.Identify{Shards: 1, Passes: isForWorker}); err == nil {
 			p.getReady()
 		}
 	})
 }
 
 func isMessage(e *fsm.Entry) bool { return strings.HasPrefix(e.Type, "MESSAGE_") }
+
+func isForWorker(e *fsm.Entry) bool {
+	return isMessage(e) || e.Type == discord.EventInteractionCreate || e.Type == discord.EventVoiceStateUpdate
+}
 
 func (p *program) getReady() {
 	if p.script == neverReady {
@@ -153,7 +165,11 @@ func (p *program) getReady() {
 func (p *program) logOut() {
 	for _, pos := range p.running {
 		p.h.s.workers.handled[eventKey{p.generation, pos}] = true
+		if p.h.s.knobs.Conversations {
+			p.h.s.workers.givenUp[pos] = true
+		}
 	}
+	p.mayEnd, p.lastMessage = true, 0
 	p.send(link.Message{Op: link.OpQuit, Events: p.running})
 	p.h.input(func() { p.h.s.workers.noteLogout(p) })
 	p.h.input(p.stream.Close)
@@ -176,9 +192,15 @@ func (p *program) read() {
 	items, _ := p.stream.Take()
 	p.h.stepIn(0)
 	for _, it := range items {
+		if it.Tag != nil && p.h.s.knobs.Conversations {
+			p.entries[it.Pos] = it.Entry
+			p.h.s.workers.judgeItem(p, it)
+			p.noteVoice(it.Entry)
+		}
 		switch {
 		case it.Entry == nil:
-			p.h.input(func() { p.stream.Pong(it.Ping) })
+			stream := p.stream
+			p.h.input(func() { stream.Pong(it.Ping) })
 		case p.script == noAddon:
 			p.h.s.workers.handled[eventKey{p.generation, it.Pos}] = true
 		case bytes.HasSuffix(it.Tag, []byte(`"run"}`)):
@@ -200,6 +222,9 @@ func (p *program) run(pos uint64) {
 	if p.script == slowEvents {
 		most = 2 * drainTimeout
 	}
+	if p.h.s.knobs.Conversations && p.h.s.fault(0.15) {
+		most = 3 * answerWindow
+	}
 	p.after(p.h.s.between(0, most), func() { p.request(pos) })
 }
 
@@ -218,9 +243,17 @@ func (p *program) request(pos uint64) {
 		return
 	case err == nil:
 		h.s.workers.judgeRequest(p, pos)
+		if h.s.knobs.Conversations {
+			p.converse(p.entries[pos])
+			return
+		}
 	case e != nil && p.halted:
 		_ = e.Refuse() // its error ends the listener
 	}
+	p.finish(pos)
+}
+
+func (p *program) finish(pos uint64) {
 	p.running = slices.DeleteFunc(p.running, func(other uint64) bool { return other == pos })
 	if pos%64 == 0 {
 		p.save()

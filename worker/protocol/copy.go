@@ -91,7 +91,7 @@ func (c *Copy) step(state *fsm.State) {
 		return
 	}
 	for !c.waits(state) {
-		c.nextPhase()
+		c.nextPhase(state)
 	}
 }
 

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -63,7 +64,10 @@ func (c *Copy) waitsInVain() bool {
 // one anyway, so that the bot is silent only for the restart itself.
 func (c *Copy) servesOn() bool {
 	return c.host.at.Now-c.since < millis(c.settings.DrainTimeoutMS) &&
-		c.anyRunning(func(e *Event) bool { return !c.endsSoon(e) })
+		slices.ContainsFunc(c.open, func(e *Event) bool {
+			run := cmp.Or(e.run, e) // it waits for a delegate too
+			return run.running && !c.endsSoon(run)
+		})
 }
 
 // endsSoon reports whether new events wait for a running one. One that began during the drain gets longer, or a bot

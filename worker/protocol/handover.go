@@ -82,10 +82,12 @@ func (c *Copy) pauseIsOverdue() bool {
 // mayStart reports whether no copy of a consumer holds jobs or ports at this node.
 func (h *Host) mayStart(state *fsm.State, ref fsm.ConsumerRef) bool {
 	return !slices.ContainsFunc(h.copies, func(c *Copy) bool {
-		if c.Ref != ref || len(c.held) == 0 || c.exit != "" || c.Standby && !c.served && c.phase == serving {
+		switch {
+		case c.Ref != ref, c.exit != "", c.Standby && !c.served && c.phase == serving:
 			return false
-		}
-		if c.settings.Overlap || !state.Allows(fsm.KindReportHazard) { // nothing will have it end first
+		case len(c.held) == 0: // one whose start is called off may yet open a port
+			return !c.served && c.settings.LingerMS > 0
+		case c.settings.Overlap || !state.Allows(fsm.KindReportHazard): // nothing will have it end first
 			return !c.hasPaused() && !c.pauseIsOverdue()
 		}
 		return !c.hasPaused() || c.hazard.Level == fsm.HazardExclusive

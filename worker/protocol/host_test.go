@@ -31,7 +31,9 @@ func newRig() *rig {
 	r.apply(&fsm.Rules{N: fsm.KnownRules})
 	r.apply(&fsm.Configure{Bot: "default", Config: []byte("{}")})
 	r.apply(&fsm.Up{Node: r.Self, Weight: 1})
-	r.supervisor = r.Connect(nil, Key{}, link.Settings{Supervisor: 1, StartTimeoutMS: 60_000, DrainTimeoutMS: 30_000})
+	r.supervisor = r.Connect(nil, Key{}, link.Settings{
+		Supervisor: 1, StartTimeoutMS: 60_000, DrainTimeoutMS: 30_000, LingerMS: 900_000,
+	})
 	r.run(0)
 	return r
 }
@@ -76,17 +78,17 @@ func (r *rig) carryOut(action Action) {
 	}
 }
 
-// identify takes the first copy as far as its cursor.
+// identify takes the newest copy as far as its cursor.
 func (r *rig) identify() *Copy {
-	c := r.started[0]
-	c.AddLink(nil, link.Message{})
+	c := r.started[len(r.started)-1]
+	c.AddLink(nil, link.Message{Process: "main"})
 	r.apply(&fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID})
 	c.Begin(Origin{KeyPrefix: "k"})
 	r.run(0) // before it has a connection
 	return c
 }
 
-// serve makes the first copy active.
+// serve makes the newest copy ready.
 func (r *rig) serve() *Copy {
 	c := r.identify()
 	_, _ = c.AddStream(r.now, nil, Identify{Shards: 1}) // if it fails, the copy doesn't serve

@@ -71,7 +71,7 @@ func (c *Copy) mustNotLinger(v *view, me *fsm.Copy) bool {
 	if !c.replacedWithin(c.settings.LingerMS) && !inVoice {
 		return true
 	}
-	if me.Dismissed || me.Leaving || c.signaled || c.draining || c.loggedOut || v.lost ||
+	if me.Dismissed || me.Leaving || c.signaled || c.draining || c.loggedOut || v.lost || c.isBlocked() ||
 		c.hazard.Level == fsm.HazardExclusive {
 		return true
 	}
@@ -81,11 +81,13 @@ func (c *Copy) mustNotLinger(v *view, me *fsm.Copy) bool {
 			newer++
 		}
 	}
-	// Only a copy at this node can pass events to it, and some successors would wait for its end.
+	// Only a copy at this node can pass events to it, and some successors would wait for its end. A file that it has
+	// read meanwhile may be one that another copy writes.
 	return newer >= maxLingering || c.anyOther(func(o *Copy) bool { return o.plain }) ||
 		slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
 			return cp.Exclusive || cp.State == fsm.CopyActive && cp.Node != me.Node ||
-				cp.State == fsm.CopyReady && c.hazard.Level != fsm.HazardNone
+				c.hazard.Level != fsm.HazardNone &&
+					(cp.State == fsm.CopyReady || cp.Hazard.Level == fsm.HazardExclusive)
 		})
 }
 

@@ -66,17 +66,23 @@ func (c *Copy) anyRunning(match func(*Event) bool) bool {
 
 func (c *Copy) isSlow(e *Event) bool { return c.host.at.Now-e.begun >= youngFor }
 
-// checkBlocked pings a program that has a slow event, and notices when its event loop doesn't answer.
+func (c *Copy) owesPong() bool {
+	return slices.ContainsFunc(c.streams, func(s *Stream) bool { return s.pong < c.probe })
+}
+
+func (c *Copy) isBlocked() bool { return c.blocked && c.owesPong() }
+
+// checkBlocked pings a program that lingers or has a slow event, and notices when its event loop doesn't answer.
 func (c *Copy) checkBlocked() {
 	now, limit := c.host.at.Now, millis(c.settings.EventTimeoutMS)
 	if c.supervisor == nil || !c.following {
 		return
 	}
-	unanswered := slices.ContainsFunc(c.streams, func(s *Stream) bool { return s.pong < c.probe })
+	unanswered := c.owesPong()
 	switch silent := now - c.probedAt; {
 	case !c.supervisor.fresh(c.host.at): // the program is paused
 		c.probedAt = now
-	case !unanswered && silent >= beatEvery && c.anyRunning(c.isSlow):
+	case !unanswered && silent >= beatEvery && (c.lingers || c.anyRunning(c.isSlow)):
 		c.probe, c.probedAt, c.blocked = c.sendPing(), now, false
 	case !unanswered, silent < blockedAfter:
 	case !c.blocked:

@@ -105,7 +105,7 @@ func (c *Copy) takeLingering(v *view, entry *fsm.Entry) bool {
 	case !decided:
 		return false
 	case held != nil && held.delegate == c:
-		e.Again = e.Pos <= held.stream.copy.takeover
+		e.Again = held.Again || e.Pos <= held.stream.copy.takeover
 		if !c.begin(v, e) {
 			return false
 		}
@@ -140,7 +140,7 @@ func (c *Copy) decision(v *view, pos uint64) (held *Event, decided bool) {
 // ownRead is the last position that the copy has read as a possible owner.
 func (c *Copy) ownRead() uint64 {
 	if c.lingered {
-		return c.cut
+		return min(c.cut, c.read) // a new login reads again
 	}
 	return c.read
 }

@@ -114,7 +114,7 @@ func (c *Copy) waits(state *fsm.State) bool {
 }
 
 // nextPhase begins the next phase of a copy that stops.
-func (c *Copy) nextPhase() {
+func (c *Copy) nextPhase(state *fsm.State) {
 	h, e := c.host, &c.end
 	c.phase++
 	c.since, c.call = h.at.Now, nil
@@ -139,7 +139,7 @@ func (c *Copy) nextPhase() {
 	case exiting:
 		c.answerLeaves()
 	case removing:
-		c.releaseVoice()
+		c.releaseVoice(state)
 		h.emit(Exited{Copy: c.ID, Why: c.why(), Suspects: e.suspects})
 		gone := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyGone}
 		if e.vague {

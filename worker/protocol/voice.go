@@ -78,13 +78,17 @@ func (c *Copy) noteVoice(e *fsm.Entry) {
 }
 
 // releaseVoice is called when the copy's processes have ended, which doesn't take the bot out of its channels.
-func (c *Copy) releaseVoice() {
+func (c *Copy) releaseVoice(state *fsm.State) {
+	// A copy at another node may have joined since, and this node wouldn't know.
+	moved := c.end.removed || slices.ContainsFunc(consumerOf(state, c.Ref).Copies, func(cp fsm.Copy) bool {
+		return cp.Node != c.host.Self && (cp.Serves() || cp.State > fsm.CopyOffered && !cp.Standby)
+	})
 	for _, guild := range slices.Sorted(maps.Keys(c.voice)) {
 		if v := c.voice[guild]; !v.joined && c.host.at.Now >= v.askedUntil {
 			continue
 		}
 		var d []byte
-		if c.lingered {
+		if c.lingered && !moved {
 			d = fmt.Appendf(nil, `{"guild_id":"%d","channel_id":null,"self_mute":false,"self_deaf":false}`, guild)
 		}
 		for _, o := range slices.Backward(c.host.copies) {

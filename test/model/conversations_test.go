@@ -1,0 +1,61 @@
+package model
+
+import (
+	"cmp"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/internal/deferral"
+)
+
+// TestConversations makes histories of a worker that hands its jobs over, lingers, and has its interactions deferred.
+func TestConversations(t *testing.T) {
+	o := Options{Seed: *only, Tune: tuneConversations}
+	if o.Seed != 0 {
+		replay(t, o)
+		return
+	}
+	n := 200
+	if testing.Short() || raceEnabled {
+		n = 40
+	}
+	// Any change of the rules gives other histories, so it goes on until it has seen every death.
+	const batch, enough = 20, 500
+	var total Stats
+	for total.Histories < cmp.Or(*seeds, n) || spared(&total) != nil {
+		if total.Histories >= enough && spared(&total) != nil {
+			t.Fatalf("no process or no node has died in the stages %v: %+v", spared(&total), total)
+		}
+		v, stats := search(*first+uint64(total.Histories), batch, o)
+		if v != nil {
+			o.Seed = v.Seed
+			replay(t, o)
+			return
+		}
+		total.add(stats)
+		total.Histories += batch
+	}
+	t.Logf("%+v", total)
+}
+
+// spared returns the stages in which no process has died, or no node.
+func spared(stats *Stats) (list []stage) {
+	for st := range stages {
+		if stats.ProcessDeaths[st] == 0 || stats.NodeDeaths[st] == 0 {
+			list = append(list, st)
+		}
+	}
+	return list
+}
+
+func tuneConversations(k *Knobs) {
+	tuneWorkers(k)
+	k.Conversations, k.Chaos, k.Quiet = true, 16*time.Second, k.Quiet+deferral.DeliverWithin
+	k.Exclusive, k.Restore = false, false
+	// Without a session no user is heard.
+	k.Budget, k.Intents, k.Swallow, k.Refuse, k.Window = 1000, 0, 0, 0, 30*time.Second
+	if k.Calm = k.Programs; k.Calm { // drawn by chance
+		k.Faults, k.Loss, k.Dup, k.Limbo, k.Freeze, k.SplitVote, k.Delay = 0, 0, 0, 0, 0, 0, 0
+		k.Latency, k.Lag = 3*time.Millisecond, 5*time.Millisecond
+	}
+}

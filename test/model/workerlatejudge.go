@@ -1,0 +1,83 @@
+package model
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/worker/protocol"
+)
+
+// responsible returns the program that runs an interaction, or else the newest one.
+func (w *workerJudge) responsible(x *interaction) *program {
+	if p := w.runner[eventKey{w.generation, x.pos}]; p != nil && p.lives() {
+		return p
+	}
+	return w.programs[len(w.programs)-1]
+}
+
+// judgeDeferral: a deferral is committed before it is sent, and public only for a command that answers so (W12).
+func (w *workerJudge) judgeDeferral(x *interaction, r deferral.Record) {
+	if r.Type == 0 || (r.Type == deferral.DeferredUpdate) != (x.asks == askClick) ||
+		r.Type == deferral.Deferred && !r.Private && x.asks != askMenu {
+		w.s.fail("W12", "event %d, which asks for %q, is deferred as %+v", x.pos, x.asks, r)
+	}
+}
+
+// judgeAnswer: an answer reaches its user, unless the interaction has expired or no modal can follow (W13).
+func (w *workerJudge) judgeAnswer(x *interaction, taken bool) {
+	if x.asks != askForm && x.original != showsAnswer && !x.followed && (taken || x.original != showsNothing) {
+		w.s.fail("W13", "the answer to event %d is lost: %+v", x.pos, *x)
+	}
+}
+
+// judgeSkipped: a deferred interaction isn't left out as too old (W13). A node that lags can't know.
+func (w *workerJudge) judgeSkipped(h *workerHost, a protocol.Skipped) {
+	x := w.users.of(a.Entry)
+	w.handled[eventKey{w.generation, x.pos}] = true
+	if (x.original == showsThinking || x.original == showsSource) && h.record(x).Type != 0 {
+		w.s.fail("W13", "copy %d leaves out event %d, which is deferred: %+v", a.Copy, x.pos, h.record(x))
+	}
+}
+
+// judgeWithdrawal: a deferral stays while its event is unfinished (W13).
+func (w *workerJudge) judgeWithdrawal(x *interaction) {
+	if x.original == showsThinking && !w.consumer.Finished(x.pos) {
+		w.s.fail("W13", "the deferral of event %d is withdrawn before that is finished", x.pos)
+	}
+}
+
+// expectAnswer: an interaction has a first answer in time, whatever programs do, if the cluster works (W14).
+func (w *workerJudge) expectAnswer(e *fsm.Entry) {
+	s, x := w.s, w.users.of(e)
+	if x == nil {
+		return
+	}
+	x.pos = e.Pos
+	if !s.knobs.Calm || x.asks == askForm || x.asks == askNothing || s.now-x.at > 100*time.Millisecond {
+		return
+	}
+	s.after(deferral.After/2, func() {
+		kills, works := s.stats.Kills, s.raft.leads(s.raft.leader)
+		s.after(x.at+answerWindow-s.now, func() {
+			expected := works && s.stats.Kills == kills && w.undeferredAt < x.at && !w.givenUp[x.pos]
+			if expected && x.original == showsNothing {
+				s.fail("W14", "event %d has had no first answer in time", x.pos)
+			}
+		})
+	})
+}
+
+// leftOver says which deferral or stub a user still sees (I9).
+func (w *workerJudge) leftOver() string {
+	i := slices.IndexFunc(w.users.all, func(x *interaction) bool {
+		return x.original == showsThinking || x.original == showsStub
+	})
+	if i < 0 {
+		return ""
+	}
+	x := w.users.all[i]
+	return fmt.Sprintf("a deferral is left over: %+v, %+v", *x, w.s.nodes[0].host.record(x))
+}

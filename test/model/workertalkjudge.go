@@ -1,0 +1,179 @@
+package model
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/protocol"
+)
+
+// talkNotes are the judge's about a program with conversations.
+type talkNotes struct {
+	lingerAt    Time   // when it was told to linger; 0 if it wasn't
+	cut         uint64 // its cut then
+	mayEnd      bool   // it has had a reason not to linger
+	drained     bool   // it was halted by a step while it drained, and not by the news of its end
+	lastMessage uint64
+	// missedClick and missedVoice are events of its own that another program has run. That is right only if it has
+	// ceased to linger, and then it gets no later one.
+	missedClick, missedVoice uint64
+}
+
+// judgeJobs: two programs never run their jobs at once, except for a standby (W8). Another node can only go by what
+// the state said when it started the later one.
+func (w *workerJudge) judgeJobs(p *program) {
+	counts := func(p *program) bool { return p.runsJobs() && !w.fenced(p) && !p.copy.Standby }
+	for _, o := range w.programs {
+		if o == p || !counts(p) {
+			continue
+		}
+		if counts(o) && (o.h == p.h || slices.Contains(w.jobsAtStart[p.copy.ID], o.copy.ID)) {
+			w.s.fail("W8", "copies %d and %d both run their jobs", o.copy.ID, p.copy.ID)
+		}
+		if o.lives() && o.hasJobs && o.jobsPaused && o.copy.ID == p.replaces {
+			o.h.reach(paused, o)
+			p.h.reach(succeeding, p)
+		}
+	}
+}
+
+// judgeHandover: jobs alone don't make a program end before a successor under its supervisor starts (W8).
+func (w *workerJudge) judgeHandover(c command, before *fsm.Consumer) {
+	old, _ := before.Active()
+	now, _ := w.consumer.Copy(old.ID)
+	if c.cmd.Kind() != fsm.KindRestartConsumer || now.Cut != fsm.NoCut ||
+		!w.s.knobs.Calm || w.s.knobs.Placement != "spread" {
+		return
+	}
+	offered, hindered := false, false
+	for _, cp := range before.Copies {
+		offered = offered || cp.State == fsm.CopyOffered && cp.Supervisor == old.Supervisor
+		waits := cp.State == fsm.CopyOffered || cp.Standby && cp.State < fsm.CopyActive
+		hindered = hindered || cp.Hazard.Level != fsm.HazardNone || cp.Node != old.Node && !waits
+	}
+	if offered && !hindered {
+		w.s.fail("W8", "copy %d has to end first, though it could hand its jobs over", old.ID)
+	}
+}
+
+// noteCopies records what a command means for jobs, lingering and deferring.
+func (w *workerJudge) noteCopies(before *fsm.Consumer) {
+	if !before.Defers || !w.consumer.Defers {
+		w.undeferredAt = w.s.now
+	}
+	active, hasActive := w.consumer.Active()
+	newer := 0
+	for _, cp := range slices.Backward(w.consumer.Copies) {
+		if was, _ := before.Copy(cp.ID); cp.State == fsm.CopyStarting && was.State == fsm.CopyOffered {
+			for _, o := range w.consumer.Copies {
+				if o.Handover != "" {
+					w.jobsAtStart[cp.ID] = append(w.jobsAtStart[cp.ID], o.ID)
+				}
+			}
+		}
+		if p := w.byID[cp.ID]; p != nil && cp.State == fsm.CopyDraining {
+			p.mayEnd = p.mayEnd || cp.Dismissed || cp.Leaving || newer >= 2 || hasActive && active.Node != cp.Node
+			newer++
+		}
+	}
+}
+
+func (w *workerJudge) noteLinger(p *program) {
+	w.s.stats.Lingered++
+	p.h.view(func(_ *fsm.State, b *fsm.Bot) {
+		consumer, _ := b.Consumer(fsm.WorkerConsumer)
+		me, _ := consumer.Copy(p.copy.ID)
+		p.lingerAt, p.cut = w.s.now, me.Cut
+	})
+}
+
+func (p *program) lingersAt(pos uint64) bool { return p.lingerAt != 0 && pos > p.cut }
+
+// judgeRoute: a lingering program runs the clicks on its menus and the events of its voice guild, and no others (W9).
+func (w *workerJudge) judgeRoute(p *program, e *fsm.Entry) {
+	var writers []*program
+	if x := w.users.of(e); x != nil && x.menu != nil {
+		writers = x.menu.writers
+	}
+	if p.lingersAt(e.Pos) {
+		p.h.reach(delegating, w.byID[w.consumer.Owner(e.Pos)])
+		switch {
+		case slices.Contains(writers, p):
+			p.h.reach(clicked, p)
+		case e.Guild == voiceGuild && p.askedVoice:
+			p.h.reach(singing, p)
+		default:
+			w.s.fail("W9", "copy %d lingers, and runs event %d, which is none of its own", p.copy.ID, e.Pos)
+		}
+	}
+	for _, o := range w.programs {
+		switch {
+		case o == p || o.h != p.h || !o.lingersAt(e.Pos) || w.runner[eventKey{p.generation, e.Pos}] != nil:
+		case e.Guild == voiceGuild:
+			o.missedVoice = e.Pos
+		case len(writers) == 1 && writers[0] == o && w.s.now-o.lingerAt < lingerFor:
+			o.missedClick = e.Pos
+		}
+	}
+}
+
+// judgeItem: a program gets each message once and in order, and a lingering one isn't deaf to any (W10).
+func (w *workerJudge) judgeItem(p *program, it protocol.Item) {
+	id, fed := p.copy.ID, bytes.Contains(it.Tag, []byte(`"feed"`))
+	if p.missedClick != 0 && it.Pos > p.missedClick || p.inVoice && it.Pos == p.missedVoice {
+		w.s.fail("W9", "copy %d lingers, and another has run its event %d or %d", id, p.missedClick, p.missedVoice)
+	}
+	if fed && (p.lingerAt == 0 || it.Type == discord.EventInteractionCreate) ||
+		!fed && p.lingersAt(it.Pos) && !bytes.Contains(it.Tag, []byte(`"run"`)) {
+		w.s.fail("W10", "copy %d gets event %d as %s", id, it.Pos, it.Tag)
+	}
+	if fed {
+		p.h.reach(feeding, p)
+	}
+	if !isMessage(it.Entry) {
+		return
+	}
+	if i := slices.Index(w.messages, p.lastMessage); i >= 0 && slices.Index(w.messages, it.Pos) != i+1 {
+		w.s.fail("W10", "copy %d gets message %d after %d", id, it.Pos, p.lastMessage)
+	}
+	p.lastMessage = it.Pos
+}
+
+// judgeHalt: a lingering program that awaits a user isn't ended without a reason (W11).
+func (w *workerJudge) judgeHalt(p *program) {
+	me, _ := w.consumer.Copy(p.copy.ID)
+	p.halted = true
+	p.drained = p.h.stepping && me.State == fsm.CopyDraining
+	mayEnd := p.mayEnd || p.exited || p.supervisor.leaving || me.Hazard.Level != fsm.HazardNone
+	if p.drained && p.lingers && p.waits > 0 && !mayEnd && w.s.knobs.Calm && w.s.now-p.lingerAt < lingerFor {
+		w.s.fail("W11", "copy %d is stopped while it awaits a user", p.copy.ID)
+	}
+}
+
+// judgeVoice: the end of a program doesn't take another one out of its voice channel (W11).
+func (w *workerJudge) judgeVoice(h *workerHost, d []byte) {
+	for _, p := range w.programs {
+		if w.s.knobs.Calm && !hasChannel(d) && p.lives() && p.wantsVoice && !w.fenced(p) {
+			w.s.fail("W11", "%s leaves the voice channel of copy %d", h.ref, p.copy.ID)
+		}
+	}
+}
+
+// noteGivenUp records the events that count as finished though they may not be handled: those that outlast a drain,
+// and those that a lingering program runs when their owner stops or logs out.
+func (w *workerJudge) noteGivenUp(cmd fsm.Command) {
+	ack, ok := cmd.(*fsm.Ack)
+	if !ok {
+		return
+	}
+	from := w.byID[ack.ID]
+	for _, pos := range w.waiting {
+		by := w.runner[eventKey{w.generation, pos}]
+		if by != nil && ack.Finished(pos) &&
+			(by.drained || by != from && by.lingerAt != 0 && !by.halted && (from.halted || from.script == logsOut)) {
+			w.givenUp[pos] = true
+		}
+	}
+}
