@@ -79,7 +79,7 @@ func TestDocumentedRoutes(t *testing.T) {
 			if a.Key != b.Key {
 				t.Errorf("%s %s: keys %q and %q", method, path, a.Key, b.Key)
 			}
-			if want := pathParameter.ReplaceAllString(path, "{}"); placeholder.ReplaceAllString(a.Template, "{}") != want {
+			if want := pathParameter.ReplaceAllString(path, "{}"); pathParameter.ReplaceAllString(a.Template, "{}") != want {
 				t.Errorf("%s %s: template %q", method, path, a.Template)
 			}
 			for _, top := range []string{"/channels/{", "/guilds/{", "/webhooks/{"} {
@@ -100,7 +100,7 @@ func TestDocumentedRoutes(t *testing.T) {
 
 // sameShape is true if two documented paths differ in the names of their placeholders alone.
 func sameShape(a, b string) bool {
-	return pathParameter.ReplaceAllString(a, "{}") == placeholder.ReplaceAllString(b, "{}")
+	return pathParameter.ReplaceAllString(a, "{}") == pathParameter.ReplaceAllString(b, "{}")
 }
 
 // documented reads testdata/routes.txt.
