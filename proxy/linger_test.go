@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/botnode/botnode/discord"
@@ -82,6 +83,22 @@ func TestVoiceLingersLongerAndIsLeft(t *testing.T) {
 		if time.Since(began).Round(time.Second) != 20*time.Second || !strings.Contains(left, `"channel_id":null`) {
 			b.t.Errorf("after %v: %s", time.Since(began), left)
 		}
+	})
+}
+
+// A bot joins its permanent channels at its start.
+func TestJoinWaitsUntilTheCopyServes(t *testing.T) {
+	onLingerBed(t, func(b *bed, old *fakeCopy) {
+		old.s.busy = true
+		b.restartWorker()
+		next := old.s.launch()
+		next.send(discord.OpVoiceStateUpdate, fmt.Sprintf(`{"guild_id":"%d","channel_id":"7"}`, guildID(0)))
+		synctest.Wait()
+		if len(b.spoke) > 0 {
+			b.t.Fatalf("the old copy would get the answers to %v", b.spoke)
+		}
+		next.tell(link.Message{Op: link.OpReady, Shards: []int{0}})
+		b.spokenNext(0)
 	})
 }
 

@@ -111,6 +111,7 @@ func (c *Copy) serve(state *fsm.State) {
 	}
 	if me.Serves() && !c.served {
 		c.served, c.activeAt, c.takeover = true, c.host.at.Now, v.last
+		c.sendJoins()
 	}
 	c.checkHandover(&v)
 	more := c.brokenAt == 0 && c.follow(&v, &me)

@@ -95,7 +95,7 @@ func (d deferrer) step(in *Interaction) bool {
 		d.consider(in, r, age)
 		return age < 2*answerWindow // another host's record may come late
 	case r.Outcome == deferral.Unsent:
-		if won || d.due(in.changedAt+max(resendAfter, (age-answerWindow)/2)) { // Discord may be down for long
+		if won || d.due(in.changedAt+resendWait(age)) {
 			d.emit(Defer{Call: d.work(in), Interaction: in, First: won})
 		}
 	case r.Type == deferral.DeferredUpdate: // users see nothing of it
@@ -107,6 +107,14 @@ func (d deferrer) step(in *Interaction) bool {
 		in.nextAt = nextPeriod(d.at.Now, sweepEvery)
 	}
 	return true
+}
+
+// resendWait grows once a repeat can only tell the outcome. Discord may be down for long, or the sender overloaded.
+func resendWait(age time.Duration) time.Duration {
+	if age < answerWindow {
+		return resendAfter
+	}
+	return age / 2
 }
 
 func (d deferrer) put(in *Interaction, r deferral.Record) {
@@ -149,8 +157,11 @@ func (d deferrer) deferAfter(in *Interaction) (after time.Duration, needed bool)
 	}
 	owner, owned := w.Copy(w.Owner(in.Pos))
 	was, _ := w.Opened(in.Pos)
+	runs := in.runner != nil && in.runner.phase == serving && (in.running || in.mayLag)
 	switch {
-	case in.runner != nil && in.runner.phase == serving && (in.running || in.mayLag):
+	case runs && in.runner.anyRunning(func(e *Event) bool { return e.Again }): // a backlog slows the node too
+		return max(deferral.After-delay, beatEvery), true
+	case runs:
 		return deferRunningAfter, true
 	case w.Finished(in.Pos):
 		return deferRunningAfter, d.forKeys

@@ -67,7 +67,7 @@ func (c *Copy) stays() bool {
 func (c *Copy) replacedWithin(ms int64) bool { return c.host.at.Now-c.replacedAt < millis(ms) }
 
 func (c *Copy) mustNotLinger(v *view, me *fsm.Copy) bool {
-	inVoice := c.settings.LingerMS > 0 && c.voiceGuilds() > 0 && c.replacedWithin(c.settings.VoiceLingerMS)
+	inVoice := c.voiceGuilds() > 0 && c.replacedWithin(c.settings.VoiceLingerMS)
 	if !c.replacedWithin(c.settings.LingerMS) && !inVoice {
 		return true
 	}

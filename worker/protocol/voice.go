@@ -21,12 +21,14 @@ const joinWait = 10 * time.Second
 type voiceState struct {
 	joined     bool
 	askedUntil Time
-	waiting    []byte // a request to join, which waits for the end of the copy that has the guild
+	waiting    []byte // a request to join, until this copy serves and no other one has the guild
 }
+
+func (c *Copy) keepsVoice() bool { return c.settings.LingerMS > 0 && c.settings.VoiceLingerMS > 0 }
 
 func (c *Copy) hasVoice(guild discord.Snowflake) bool {
 	v := c.voice[guild]
-	return c.phase < removing && (v.joined || c.host.at.Now < v.askedUntil)
+	return c.keepsVoice() && c.phase < removing && (v.joined || c.host.at.Now < v.askedUntil)
 }
 
 func (c *Copy) voiceGuilds() (n int) {
@@ -40,10 +42,10 @@ func (c *Copy) voiceGuilds() (n int) {
 
 // UpdateVoice takes the payload of an op 4, and reports whether it goes to Discord.
 func (c *Copy) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) {
-	if c.settings.LingerMS == 0 {
+	if c.plain {
 		return true
 	}
-	send = !c.anyOther(func(o *Copy) bool { return o.hasVoice(guild) })
+	send = c.mayJoin(guild)
 	v := voiceState{joined: c.voice[guild].joined}
 	switch {
 	case jsonscan.ID(jsonscan.Get(d, "channel_id")) == 0:
@@ -54,6 +56,29 @@ func (c *Copy) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) {
 	}
 	c.voice[guild] = v
 	return send
+}
+
+// mayJoin is false until the copy serves, since Discord's answers would be another copy's events.
+func (c *Copy) mayJoin(guild discord.Snowflake) bool {
+	return c.served && !c.anyOther(func(o *Copy) bool { return o.hasVoice(guild) })
+}
+
+// sendJoin sends the request that waits for a guild, and reports whether it has.
+func (c *Copy) sendJoin(guild discord.Snowflake) bool {
+	join := c.voice[guild].waiting
+	if join == nil || c.phase != serving || !c.mayJoin(guild) {
+		return false
+	}
+	c.voice[guild] = voiceState{askedUntil: c.host.at.Now + joinWait}
+	c.host.emit(UpdateVoice{Call: &Call{}, Bot: c.Ref.Bot, Guild: guild, D: join})
+	return true
+}
+
+// sendJoins is called when the copy begins to serve.
+func (c *Copy) sendJoins() {
+	for _, guild := range slices.Sorted(maps.Keys(c.voice)) {
+		c.sendJoin(guild)
+	}
 }
 
 // noteVoice follows the bot's voice state in the guilds that the copy has asked to join.
@@ -84,20 +109,21 @@ func (c *Copy) releaseVoice(state *fsm.State) {
 		return cp.Node != c.host.Self && (cp.Serves() || cp.State > fsm.CopyOffered && !cp.Standby)
 	})
 	for _, guild := range slices.Sorted(maps.Keys(c.voice)) {
-		if v := c.voice[guild]; !v.joined && c.host.at.Now >= v.askedUntil {
-			continue
-		}
-		var d []byte
-		if c.lingered && !moved {
-			d = fmt.Appendf(nil, `{"guild_id":"%d","channel_id":null,"self_mute":false,"self_deaf":false}`, guild)
-		}
-		for _, o := range slices.Backward(c.host.copies) {
-			if join := o.voice[guild].waiting; o.Ref == c.Ref && o.phase == serving && join != nil {
-				d, o.voice[guild] = join, voiceState{askedUntil: c.host.at.Now + joinWait}
-				break
+		v := c.voice[guild]
+		for _, o := range c.host.copies { // if it has crashed because its join timed out, so would the next copy
+			if v.waiting != nil && c.served && c.end.why != "" && o.Ref == c.Ref && o.lingers && o.hasVoice(guild) {
+				o.draining = true
 			}
 		}
-		if d != nil {
+		if !c.keepsVoice() || !v.joined && c.host.at.Now >= v.askedUntil {
+			continue
+		}
+		taken := false
+		for _, o := range slices.Backward(c.host.copies) {
+			taken = taken || o.Ref == c.Ref && o.sendJoin(guild)
+		}
+		if !taken && c.lingered && !moved {
+			d := fmt.Appendf(nil, `{"guild_id":"%d","channel_id":null,"self_mute":false,"self_deaf":false}`, guild)
 			c.host.emit(UpdateVoice{Call: &Call{}, Bot: c.Ref.Bot, Guild: guild, D: d})
 		}
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/shard"
 )
 
 // commandsKey prefixes the store's keys that record what was last registered at Discord. The scope follows: "global"
@@ -40,6 +41,7 @@ const notRegistered = "commands_not_registered"
 const (
 	registerRetry    = time.Second
 	registerRetryMax = time.Minute
+	registerNotFresh = 100 * time.Millisecond
 	registerRefused  = 10 * time.Minute
 )
 
@@ -73,10 +75,13 @@ func (s *Syncer) Run(ctx context.Context) {
 	for retry := registerRetry; ctx.Err() == nil; {
 		joined, client := s.joined(), s.api()
 		wait := time.Duration(0) // until something changes
-		if err := s.register(ctx); err == nil {
+		switch err := s.register(ctx); {
+		case err == nil:
 			s.Node.Tell(s.Bot, api.Problem{Code: notRegistered})
 			retry = registerRetry
-		} else if ctx.Err() == nil {
+		case errors.Is(err, shard.ErrNotFresh): // a new leader isn't for a moment
+			wait = registerNotFresh
+		case ctx.Err() == nil:
 			wait, retry = retry, min(2*retry, registerRetryMax)
 			if refused(err) {
 				wait = registerRefused

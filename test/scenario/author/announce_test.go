@@ -40,6 +40,7 @@ func TestAnswersPassAnnouncements(t *testing.T) {
 				})
 			return b
 		}, botnodetest.Discord(func(o *sim.Options) { o.NoRouteLimits = false }))
+		tb.Command("hush", nil).Expect("soon") // the first one waits until the command is registered
 		recital := tb.Say("recite").Expect("line 0")
 		begun := time.Now()
 		tb.Command("hush", nil).Expect("soon")
