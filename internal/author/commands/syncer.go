@@ -247,6 +247,14 @@ func (u unregistered) Error() string {
 	return strings.Join(all, "; ")
 }
 
+// Unwrap returns the errors of all scopes.
+func (u unregistered) Unwrap() (all []error) {
+	for _, e := range u {
+		all = append(all, e.error)
+	}
+	return all
+}
+
 // refused reports whether Discord would reject a retry too.
 func refused(err error) bool {
 	if u, ok := errors.AsType[unregistered](err); ok {
