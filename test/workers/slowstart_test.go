@@ -32,9 +32,10 @@ func TestSlowStartFailsNoInteraction(t *testing.T) {
 			return errors.Join(err, wait.That(w.Overlap == "none", "the overlap is %q", w.Overlap))
 		})
 		g := s.commandsAndClicks()
-		outages := g.disturb(c, start, stops)
+		var outages []outage
+		defer func() { g.judge(outages, start) }() // also if a wait fails
+		g.disturb(c, start, stops, func(o outage) { outages = append(outages, o) })
 		g.stop()
-		defer g.judge(outages, start) // also if the wait fails
 		wait.For(t, "no message waits for its answer", func() error {
 			left := slices.DeleteFunc(s.postings(s.channels...), func(p posting) bool { return !p.provisional() })
 			return wait.That(len(left) == 0, "%d are left: %+v", len(left), left[:min(5, len(left))])
@@ -47,7 +48,7 @@ func TestSlowStartFailsNoInteraction(t *testing.T) {
 }
 
 // disturb is cluster.disturb, and after each stop tries the collectors of the late answers.
-func (g *usage) disturb(c *cluster, start time.Duration, stops []stop) (outages []outage) {
+func (g *usage) disturb(c *cluster, start time.Duration, stops []stop, made func(outage)) {
 	settled := g.settle()
 	for _, s := range slices.Repeat(stops, *times) {
 		if *only != "" && !slices.Contains(strings.Split(*only, ","), s.name) {
@@ -59,9 +60,8 @@ func (g *usage) disturb(c *cluster, start time.Duration, stops []stop) (outages 
 		}
 		o.firstAsked, o.lastAsked = settled, g.settle()
 		settled = o.lastAsked
-		outages = append(outages, o)
+		made(o)
 	}
-	return outages
 }
 
 // tally is what became of the uses during one kind of stop.
@@ -76,11 +76,12 @@ type evidence struct {
 	records map[sim.ID]sim.InteractionRecord
 	exists  map[sim.ID]bool // by message
 	resumes []sim.Resume
+	outages []outage
 	start   time.Duration // of the bot
 }
 
 func (g *usage) judge(outages []outage, start time.Duration) {
-	e := evidence{map[sim.ID]sim.InteractionRecord{}, map[sim.ID]bool{}, g.Sim.Ledger().Resumes(), start}
+	e := evidence{map[sim.ID]sim.InteractionRecord{}, map[sim.ID]bool{}, g.Sim.Ledger().Resumes(), outages, start}
 	for _, r := range g.Sim.Ledger().Interactions() {
 		e.records[r.ID] = r
 	}
@@ -114,6 +115,9 @@ func (g *usage) withRequests(err error, u use) error {
 			err = fmt.Errorf("%w\n\tafter %v from %s: %s, %d %s", err, age, r.Remote, r.Bucket, r.Status, r.Message)
 		}
 	}
+	if u.command != nil {
+		return g.withRequests(fmt.Errorf("%w\n\tthe button is of %v", err, u.command), *u.command)
+	}
 	return err
 }
 
@@ -129,7 +133,7 @@ func (n *tally) add(u use, o outage, e evidence) (err error) {
 		return fmt.Errorf("%v has failed", u)
 	case !slices.ContainsFunc(u.answers, func(a sim.Shown) bool { return e.exists[a.Message] }):
 		return fmt.Errorf("%v is left without an answer", u)
-	case len(u.answers) == 2 && o.losesNode() && u.answers[0].At.Sub(o.from).Abs() < time.Second:
+	case len(u.answers) == 2 && e.inFlight(u.answers[0]):
 		n.doubled++
 	case len(u.answers) > 1:
 		return fmt.Errorf("%v is answered %d times", u, len(u.answers))
@@ -141,6 +145,13 @@ func (n *tally) add(u use, o outage, e evidence) (err error) {
 		err = errors.Join(err, u.check(postingOf(a.Data)))
 	}
 	return err
+}
+
+// inFlight reports whether a node was lost while it sent an answer. That may be one from the previous stop's backlog.
+func (e evidence) inFlight(answer sim.Shown) bool {
+	return slices.ContainsFunc(e.outages, func(o outage) bool {
+		return o.losesNode() && answer.At.Sub(o.from).Abs() < time.Second
+	})
 }
 
 // shardless reports whether the interaction's shard was taken over too late for a deferral. The lost node stays away

@@ -24,6 +24,7 @@ type use struct {
 	at          time.Time
 	how         string
 	clicked     sim.ID      // the message, 0 for a command
+	command     *use        // whose collector is to answer, if any
 	answers     []sim.Shown // each message that has shown its answer, as it first did
 }
 
@@ -147,9 +148,14 @@ func (g *usage) clickCollected(uses []use, after time.Time) (clicks int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, u := range slices.Backward(uses) {
-		if u.clicked == 0 && u.late() && u.answers[0].At.After(after) && clicks < enough {
+		if u.clicked != 0 || !u.late() || clicks == enough {
+			continue
+		}
+		// As users do, it leaves the bot time to hear that its answer is shown.
+		if at := u.answers[0].At; at.After(after) && time.Since(at) > time.Second {
 			_, err := g.send(clickOn(u.channel, u.answers[0].Message, "collected"), "collected")
 			g.Must(err)
+			g.uses[len(g.uses)-1].command = &u
 			clicks++
 		}
 	}

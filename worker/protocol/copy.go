@@ -91,7 +91,7 @@ func (c *Copy) step(state *fsm.State) {
 		return
 	}
 	for !c.waits(state) {
-		c.nextPhase()
+		c.nextPhase(state)
 	}
 }
 
@@ -111,6 +111,7 @@ func (c *Copy) serve(state *fsm.State) {
 	}
 	if me.Serves() && !c.served {
 		c.served, c.activeAt, c.takeover = true, c.host.at.Now, v.last
+		c.sendJoins()
 	}
 	c.checkHandover(&v)
 	more := c.brokenAt == 0 && c.follow(&v, &me)

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import math
+from asyncio.tasks import sleep  # not the one of timers.py
 from functools import partial
 from typing import Any, Callable
 
 from .gateway import Gateway
+from .patch import find
+
+# How much is read at a time. For asyncio's own 256 KiB, malloc may map and unmap memory at each frame.
+READ_SIZE = 64 * 1024
 
 
 class Connection:
@@ -18,12 +22,15 @@ class Connection:
         self._gateway = gateway
         self._parsers = ws._discord_parsers
         self._received_message = ws.received_message
+        self._reader = find(ws, "socket._reader")
         self._dispatch = ws._dispatch
         self._frame: dict[str, Any] | None = None  # the last dispatch, if the program listens to raw frames
         ws._discord_parsers = self
         ws.received_message = self._receive_frame
         ws._dispatch = self._dispatch_frame
         ws._max_heartbeat_timeout = None  # a timer for each frame, to notice what the link's end tells sooner
+        if find(ws, "socket._writer.transport.max_size"):
+            ws.socket._writer.transport.max_size = READ_SIZE
         if getattr(ws, "_keep_alive", None):  # it would close the connection of a program that blocks for a minute
             ws._keep_alive.heartbeat_timeout = math.inf
 
@@ -48,8 +55,13 @@ class Connection:
         elif name != "socket_event_type":
             self._dispatch(name, *args)
 
-    async def _receive_frame(self, message: Any) -> None:
-        await self._received_message(message)
+    def _receive_frame(self, message: Any) -> Any:
         # The library reads buffered frames without a pause. The listeners of an event that has waited have to begin
         # before the next one changes their arguments.
-        await asyncio.sleep(0)
+        receiving = self._received_message(message)
+        return _then_yield(receiving) if getattr(self._reader, "_buffer", True) else receiving
+
+
+async def _then_yield(receiving: Any) -> None:
+    await receiving
+    await sleep(0)
