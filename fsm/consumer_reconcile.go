@@ -31,7 +31,9 @@ func (c *Consumer) reconcile(s *State, b *Bot) {
 		x.replace(active)
 		x.stopNeedless()
 	}
-	if active := c.in(CopyActive); active != nil && active.WantsStandby && c.find(x.waits) == nil {
+	// While a successor waits for the end of jobs, a new standby would only be stopped again.
+	pending := func(cp *Copy) bool { return x.waits(cp) || cp.State == CopyStopping && cp.Handover != "" }
+	if active := c.in(CopyActive); active != nil && active.WantsStandby && c.find(pending) == nil {
 		x.start(x.bestOffer(active, true), true)
 	}
 	var intents uint64

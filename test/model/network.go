@@ -10,7 +10,7 @@ import (
 // delay draws how long a message takes.
 func (s *Sim) delay() Time {
 	d := s.between(50*time.Microsecond, s.knobs.Latency)
-	if s.fault(0.01) {
+	if !s.knobs.Calm && s.fault(0.01) {
 		d += s.between(0, 500*time.Millisecond)
 	}
 	return d

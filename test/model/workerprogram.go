@@ -174,7 +174,7 @@ func (p *program) logOut() {
 	p.h.input(func() { p.h.s.workers.noteLogout(p) })
 	p.h.input(p.stream.Close)
 	p.running, p.stream = nil, nil
-	p.after(p.h.s.between(0, 50*time.Millisecond), p.identify)
+	p.after(p.h.s.between(linkDelay, 50*time.Millisecond), p.identify)
 }
 
 // save writes the state file from memory, if the program has one.

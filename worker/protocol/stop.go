@@ -167,7 +167,8 @@ func (c *Copy) judgeEnd() {
 	if c.exitedOnPurpose() {
 		e.why, e.vague = "", false
 	}
-	e.failed = e.why != "" && !e.blameless && (!c.served || c.host.at.Now-c.activeAt < healthyAfter)
+	// The crash of a lingering copy must not take the offer away, which would send a deploy to another node.
+	e.failed = e.why != "" && !e.blameless && !c.lingered && (!c.served || c.host.at.Now-c.activeAt < healthyAfter)
 	s.recovered = s.recovered || c.served && !e.failed
 }
 
