@@ -141,8 +141,10 @@ func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer, placement str
 	}
 	old, _ := before.Active()
 	another := update != nil && update.ID != old.ID && update.State >= fsm.CopyStopping
-	// No jobs are handed over to another node, where the next copy starts after the loss of a link or a new placement.
-	moves := old.Handover != "" && (c.term != 0 || w.byID[old.ID].supervisor.closed || old.Placement != placement)
+	// No jobs are handed over to another node, where the next copy starts after the loss of a link, a new placement,
+	// or a standby's take-over.
+	moves := old.Handover != "" &&
+		(c.term != 0 || old.Standby || w.byID[old.ID].supervisor.closed || old.Placement != placement)
 	if another && !moves && old.ID != 0 && active.ID == 0 && !old.Leaving && !old.Exclusive {
 		w.s.fail("W5", "copy %d stops serving at the end of %d", old.ID, update.ID)
 	}

@@ -47,16 +47,36 @@ func (h *workerHost) pass(st stage, p *program, next func()) {
 }
 
 func (h *workerHost) sendDeferral(a protocol.Defer) {
+	x := h.s.workers.users.byID[a.Interaction.ID]
+	if a.First {
+		h.postDeferral(a, x)
+		return
+	}
+	h.save(x, func(*deferral.Record) {}, func() { // the new Rev tells the first sender that it may be overtaken
+		if h.record(x).Outcome == deferral.Unsent {
+			h.postDeferral(a, x)
+		} else {
+			h.end(a.Call)(fsm.Result{}, true)
+		}
+	})
+}
+
+func (h *workerHost) postDeferral(a protocol.Defer, x *interaction) {
 	w := h.s.workers
-	x := w.users.byID[a.Interaction.ID]
 	r, shows, outcome := h.record(x), showsThinking, deferral.Unsent
 	h.s.tracef("%s defers event %d, first: %t", h.ref, x.pos, a.First)
 	w.judgeDeferral(x, r)
 	if r.Type == deferral.DeferredUpdate {
 		shows = showsSource
 	}
+	record := func(r *deferral.Record) {
+		r.Outcome = max(r.Outcome, outcome)
+		if outcome == deferral.Preceded && r.Rev > 1 {
+			r.Outcome = max(r.Outcome, deferral.Unclear)
+		}
+	}
 	save := func() {
-		h.save(x, func(r *deferral.Record) { r.Outcome = max(r.Outcome, outcome) }, func() {
+		h.save(x, record, func() {
 			if outcome == deferral.Accepted {
 				h.reach(deferred, w.responsible(x))
 			}
@@ -69,7 +89,7 @@ func (h *workerHost) sendDeferral(a protocol.Defer) {
 				h.pass(unsaved, w.responsible(x), save)
 				return
 			}
-			if !a.First {
+			if outcome == deferral.Expired && x.original != showsNothing {
 				outcome = deferral.Unclear
 			}
 			save()

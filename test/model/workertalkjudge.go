@@ -155,7 +155,7 @@ func (w *workerJudge) judgeHalt(p *program) {
 // judgeVoice: the end of a program doesn't take another one out of its voice channel (W11).
 func (w *workerJudge) judgeVoice(h *workerHost, d []byte) {
 	for _, p := range w.programs {
-		if w.s.knobs.Calm && !hasChannel(d) && p.lives() && p.wantsVoice && !w.fenced(p) {
+		if w.s.knobs.Calm && !hasChannel(d) && p.lives() && p.wantsVoice && !p.halted && !w.fenced(p) {
 			w.s.fail("W11", "%s leaves the voice channel of copy %d", h.ref, p.copy.ID)
 		}
 	}

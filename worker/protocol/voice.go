@@ -106,7 +106,7 @@ func (c *Copy) noteVoice(e *fsm.Entry) {
 func (c *Copy) releaseVoice(state *fsm.State) {
 	// A copy at another node may have joined since, and this node wouldn't know.
 	moved := c.end.removed || slices.ContainsFunc(consumerOf(state, c.Ref).Copies, func(cp fsm.Copy) bool {
-		return cp.Node != c.host.Self && (cp.Serves() || cp.State > fsm.CopyOffered && !cp.Standby)
+		return cp.Node != c.host.Self && cp.Serves()
 	})
 	for _, guild := range slices.Sorted(maps.Keys(c.voice)) {
 		v := c.voice[guild]
