@@ -172,6 +172,7 @@ func TestRoutes(t *testing.T) {
 		{"DELETE /v1/timers/lottery/1", "", 200, `"ok":true`, "kv botnode/timer/lottery/1"},
 		{"GET /v1/worker", "", 404, "bot default has no worker", "status"},
 		{"POST /v1/worker/restart", "", 404, "bot default has no worker", "sync"},
+		{"DELETE /v1/worker/lingering", "", 404, "bot default has no worker", "sync"},
 		{"DELETE /v1/worker", "", 404, "bot default has no worker", "sync"},
 		{"GET /v1/client-keys", "", 200, "[]", ""},
 		{"POST /v1/client-keys", `{"name":"web"}`, 200, `"rights":["events","rest"],"created_ms":0,"sessions":0,"key":"MTIz.client.`, "PutClientKey"},
@@ -290,7 +291,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 85 {
+	if n := len(s.routes()); n != 86 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

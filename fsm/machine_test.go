@@ -70,7 +70,7 @@ func TestUnknownKinds(t *testing.T) {
 		as   any
 	}{
 		"skippable":   {[]byte{0x80 | 99, 1, 5, 5, 5}, false, nil},
-		"unskippable": {[]byte{99, 1, 5}, true, new(*UnknownKindError)},
+		"unskippable": {[]byte{127, 1, 5}, true, new(*UnknownKindError)},
 		"newer rules": {Encode(1, &Rules{N: KnownRules + 1}), true, new(*NewerRulesError)},
 	} {
 		t.Run(name, func(t *testing.T) {

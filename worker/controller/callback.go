@@ -62,16 +62,21 @@ func (h *Host) sendWithToken(r Request, c *Copy, send sender) (*http.Response, e
 
 // read takes what this node knows of the interaction.
 func (x *answering) read() {
-	x.late.Record = x.host.record(x.Client.Bot, x.late.Token)
+	var deferred bool
 	x.host.viewLocked(func(s *fsm.State) {
 		x.in = x.host.rules.Interaction(s, x.Client.Bot, x.late.Token)
 		x.answered = x.in != nil && x.in.Answered()
+		deferred = x.in != nil && x.in.WasDeferred()
 		if b := s.Bot(x.Client.Bot); b != nil {
 			worker, _ := b.Consumer(fsm.WorkerConsumer)
 			x.defers = worker.Defers || b.AnyClientKey(fsm.RightDefer)
 		}
 	})
+	x.late.Record = x.host.record(x.Client.Bot, x.late.Token)
 	x.late.Record.Answered = x.late.Record.Answered || x.answered
+	if deferred && x.late.Record.Rev == 0 { // the bound has dropped it, and with it any redirection
+		x.late.Record = deferral.Record{Type: deferral.Deferred, Outcome: deferral.Unclear}
+	}
 }
 
 // updateRecord makes sure of the record before a request to the webhook. A client's last request may have gone to a

@@ -72,6 +72,7 @@ func (d deferrer) step(in *Interaction) bool {
 	if r.Rev != in.rev {
 		in.rev, in.changedAt = r.Rev, d.at.Now
 	}
+	in.deferred = in.deferred || r.Type != 0
 	won := last.succeeded() && last.cmd != nil
 	switch {
 	case age > millis(fsm.InteractionLife), r.Deleted:

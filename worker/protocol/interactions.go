@@ -27,8 +27,12 @@ type Interaction struct {
 	reached  bool // a first answer may have reached Discord, from any copy
 	answers  int  // the runner's first answers that are on their way or have succeeded
 	answered bool // one has succeeded at this node
+	deferred bool // it has had a record with a deferral
 	watch
 }
+
+// WasDeferred reports whether this node has seen a deferral in the interaction's record.
+func (in *Interaction) WasDeferred() bool { return in.deferred }
 
 // Answered reports whether a first answer has succeeded at this node.
 func (in *Interaction) Answered() bool { return in.answered }

@@ -56,11 +56,13 @@ var pure = []string{"time", "math/rand", "os", "net", "log", "go.uber.org/zap", 
 
 // closed packages import, of this module, nothing but what is listed here.
 var closed = map[string][]string{
-	"cache":            {"discord", "internal"},
-	"fsm":              {"cache", "discord", "internal"},
-	"discord/sim":      {"discord"},
-	"shard/protocol":   {"discord", "fsm", "internal", "shard/succession"},
-	"worker/protocol":  {"discord", "fsm", "internal/jsonscan", "worker/link"},
+	"cache":          {"discord", "internal"},
+	"fsm":            {"cache", "discord", "internal"},
+	"discord/sim":    {"discord"},
+	"shard/protocol": {"discord", "fsm", "internal", "shard/succession"},
+	"worker/protocol": {
+		"discord", "fsm", "internal/deferral", "internal/jsonscan", "internal/origin", "internal/plural", "worker/link",
+	},
 	"shard/succession": {},
 	"shard/silence":    {},
 	"cmd/discordsim":   {"discord/sim"},
