@@ -240,3 +240,16 @@ func TestTracesOfADeferral(t *testing.T) {
 		l.want("tokens beside the event's", strings.Count(fmt.Sprintf("%s%s", stories, l.log), l.in.Token)-1, 0)
 	})
 }
+
+func TestEditAfterItsRecordWasDropped(t *testing.T) {
+	onLateBed(t, "click", deferringWorker, func(l *lateBed) {
+		l.use("click")
+		l.pass(tooLate)
+		l.answer("(reply:a)")
+		l.finish()
+		l.pass(time.Second)
+		l.must(&fsm.RememberAnswers{Bot: bedBot, Now: time.Now().Add(time.Hour).UnixMilli()})
+		l.wantRefused("edit:b", codeUnknownWebhook)
+		l.wantShown("menu (a)")
+	})
+}
