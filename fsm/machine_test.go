@@ -69,7 +69,7 @@ func TestUnknownKinds(t *testing.T) {
 		stop bool
 		as   any
 	}{
-		"skippable":   {[]byte{0x80 | 99, 1, 5, 5, 5}, false, nil},
+		"skippable":   {[]byte{0x80 | 127, 1, 5, 5, 5}, false, nil},
 		"unskippable": {[]byte{127, 1, 5}, true, new(*UnknownKindError)},
 		"newer rules": {Encode(1, &Rules{N: KnownRules + 1}), true, new(*NewerRulesError)},
 	} {

@@ -17,7 +17,7 @@ const (
 	// deferRunningAfter takes the place of deferral.After while a program may be about to answer, even with a modal.
 	deferRunningAfter = 2600 * time.Millisecond
 	// resendAfter and withdrawAgainAfter are how long a host leaves the work to another one.
-	resendAfter        = 400 * time.Millisecond
+	resendAfter        = 250 * time.Millisecond
 	withdrawAgainAfter = 5 * time.Second
 	// withdrawAfter is how long a deferral outlasts its event. Nothing tells when a client is done, so it gets longer.
 	withdrawAfter       = 5 * time.Second
