@@ -163,8 +163,8 @@ func overlapText(w *api.Worker) string {
 	text := fmt.Sprintf("%s (overlap: %s): %s", how, w.Overlap, visible(w.OverlapWhy))
 	switch {
 	case w.Overlap != api.OverlapFull:
-		text += "\nopen menus, questions and music end with the old process; to keep them, remove that cause " +
-			"(keep data in a database), or use --worker-overlap if two processes do no harm"
+		text += "\nopen menus, questions and music end with the old process; to keep them, remove that cause, " +
+			"or use --worker-overlap if two processes do no harm, as when the file is only read"
 	case w.Handover != "":
 		text += "\nits periodic jobs and ports stop when the new process starts: " + string(visible(w.Handover))
 	}

@@ -147,12 +147,14 @@ func TestWhatIsNotDeferred(t *testing.T) {
 			l.want("requests", l.requests(), "callback")
 		})
 	}
-	onLateBed(t, "a click on a dead menu", deferringWorker, func(l *lateBed) {
-		l.use("click")
-		l.finish()
-		l.pass(tooLate)
-		l.want("requests", l.requests(), "")
-	})
+	for _, kind := range []string{"click", "form"} {
+		onLateBed(t, "nothing waits for a "+kind, deferringWorker, func(l *lateBed) {
+			l.use(kind)
+			l.finish()
+			l.pass(tooLate)
+			l.want("requests", l.requests(), "")
+		})
+	}
 }
 
 func TestDeferralFollowsTheHistory(t *testing.T) {
