@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"syscall"
@@ -148,7 +149,7 @@ func TestWorkerSettings(t *testing.T) {
 		Defer: true, LingerMS: 900_000, VoiceLingerMS: 21_600_000,
 	}
 	want.Reruns = link.RerunsCrash
-	if err != nil || c.settings != want {
+	if err != nil || !reflect.DeepEqual(c.settings, want) {
 		t.Errorf("%+v, %v", c, err)
 	}
 }

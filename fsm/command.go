@@ -88,6 +88,16 @@ const (
 	KindPutDeferral Kind = 110
 	KindAddHistory  Kind = 111
 
+	// A worker's files and releases.
+	KindSetUpWorker   Kind = 112
+	KindReportFolder  Kind = 113
+	KindReportInstall Kind = 114
+	KindWriteFiles    Kind = 115
+	KindClaimFiles    Kind = 116
+	KindResetFiles    Kind = 117
+	KindRollback      Kind = 118
+	KindEndTrial      Kind = 119
+
 	// Erasing what is old, or a user's or a guild's.
 	KindErase        Kind = 100
 	KindErased       Kind = 101
@@ -190,6 +200,15 @@ var table = map[Kind]func() Command{
 	KindPutDeferral:     func() Command { return new(PutDeferral) },
 	KindAddHistory:      func() Command { return new(AddHistory) },
 
+	KindSetUpWorker:   func() Command { return new(SetUpWorker) },
+	KindReportFolder:  func() Command { return new(ReportFolder) },
+	KindReportInstall: func() Command { return new(ReportInstall) },
+	KindWriteFiles:    func() Command { return new(WriteFiles) },
+	KindClaimFiles:    func() Command { return new(ClaimFiles) },
+	KindResetFiles:    func() Command { return new(ResetFiles) },
+	KindRollback:      func() Command { return new(Rollback) },
+	KindEndTrial:      func() Command { return new(EndTrial) },
+
 	KindErase:        func() Command { return new(Erase) },
 	KindErased:       func() Command { return new(Erased) },
 	KindExpireEvents: func() Command { return new(ExpireEvents) },
@@ -248,6 +267,8 @@ func sizeHint(cmd Command) int {
 		}
 	case *Part:
 		size += len(c.Data)
+	case *WriteFiles:
+		size += len(c.Patch)
 	case *Ready:
 		size += len(c.Raw)
 	case *Import:

@@ -150,6 +150,7 @@ type Copy struct {
 	Leaving bool   // its supervisor or its node is about to stop
 	Crashed bool   // it is stopping, and wasn't meant to
 	Version uint64 // the consumer's at its start
+	Release uint64 // the bot's current one at its start
 	// Placement is the bot's at its start.
 	Placement string
 	// Intents are those of its IDENTIFY. While Pinned, the journal keeps the events after From for it.

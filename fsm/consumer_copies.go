@@ -198,17 +198,23 @@ func (c *UpdateCopy) apply(s *State) Result {
 func (c *UpdateCopy) stop(b *Bot, consumer *Consumer, cp *Copy) {
 	why, supervisor := c.Why[:min(len(c.Why), MaxKey)], cp.Supervisor
 	running := cp.State > CopyOffered && cp.State < CopyStopping
+	failed := c.Failed && running
 	switch {
 	case why == "":
 	case running:
 		consumer.crash(cp, why)
-		b.countCrash(consumer, c.Suspects)
+		if b.blameRelease(cp, c.Failed, consumer.Why) {
+			failed = false
+		} else {
+			b.countCrash(consumer, c.Suspects)
+		}
 	case cp.Crashed:
 		consumer.Why = cp.Where + ": " + why
+		b.Releases.explainFailure(cp.Release, consumer.Why)
 	}
 	cp.State, cp.Pinned = c.State, false
 	consumer.remove(func(o *Copy) bool {
-		return o.State == CopyGone || c.Failed && running && o.State == CopyOffered && o.Supervisor == supervisor
+		return o.State == CopyGone || failed && o.State == CopyOffered && o.Supervisor == supervisor
 	})
 }
 

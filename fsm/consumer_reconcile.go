@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 )
 
@@ -26,8 +27,13 @@ type reconciler struct {
 func (c *Consumer) reconcile(s *State, b *Bot) {
 	placement, _ := ParsePlacement(b.Config.Placement) // one that can't be read spreads
 	x := reconciler{c, s, b, placement}
+	if x.isWorker() {
+		b.followInstalls(c)
+	}
 	x.stopNeedless()
-	if active := c.in(CopyActive); active == nil || x.leaves(active) || x.outdated(active) {
+	if active := c.in(CopyActive); x.settlePut() {
+		x.endAll(active)
+	} else if active == nil || x.leaves(active) || x.outdated(active) {
 		x.replace(active)
 		x.stopNeedless()
 	}
@@ -45,6 +51,30 @@ func (c *Consumer) reconcile(s *State, b *Bot) {
 	c.Intents = cmp.Or(intents, c.Intents)
 }
 
+func (x reconciler) isWorker() bool { return x.Name == WorkerConsumer }
+
+// isOld reports whether a copy was started before a restart, or runs another release than the current one.
+func (x reconciler) isOld(cp *Copy) bool {
+	return cp.Version < x.Version || x.isWorker() && cp.Release != x.b.Releases.Current
+}
+
+// mayStart reports whether a copy's node has what the program needs.
+func (x reconciler) mayStart(cp *Copy) bool {
+	return !x.leaves(cp) && (!x.isWorker() || x.b.Obstacle(cp) == "")
+}
+
+// endAll ends all copies that have been started. active may be nil.
+func (x reconciler) endAll(active *Copy) {
+	x.endFirst(active)
+	for i := range x.Copies {
+		cp := &x.Copies[i]
+		cp.Dismissed = cp.Dismissed || cp.State == CopyDraining
+		if x.waits(cp) {
+			cp.State = CopyStopping
+		}
+	}
+}
+
 // waits reports whether a copy has been started and not promoted.
 func (reconciler) waits(cp *Copy) bool { return cp.State == CopyStarting || cp.State == CopyReady }
 
@@ -56,16 +86,17 @@ func (x reconciler) leaves(cp *Copy) bool {
 
 // outdated reports whether the active copy is to be replaced, by a newer version or on a node that is preferred.
 func (x reconciler) outdated(active *Copy) bool {
-	if active.Version < x.Version {
+	if x.isOld(active) {
 		return true
 	}
 	// A fail-back that ends the copy first would do so again and again if the preferred node can't start the program.
-	failback := x.b.Config.Failback && active.Hazard.Level < HazardExclusive && active.Handover == ""
+	failback := x.b.Config.Failback && active.Hazard.Level < HazardExclusive && active.Handover == "" &&
+		!x.hasFiles(active)
 	if !failback && active.Placement == x.b.Config.Placement {
 		return false
 	}
 	return nil != x.find(func(cp *Copy) bool {
-		return cp.State < CopyActive && !cp.Standby && !x.leaves(cp) && x.group(cp) < x.group(active)
+		return cp.State < CopyActive && !cp.Standby && x.mayStart(cp) && x.group(cp) < x.group(active)
 	})
 }
 
@@ -77,7 +108,7 @@ func (x reconciler) stopNeedless() {
 	settled := active != nil && !x.leaves(active) && !x.outdated(active)
 	for i := range x.Copies {
 		cp := &x.Copies[i]
-		old := cp.Version < x.Version
+		old := x.isOld(cp)
 		switch {
 		case !x.waits(cp):
 		case x.leaves(cp),
@@ -112,6 +143,11 @@ func (x reconciler) replace(active *Copy) {
 	case offer == nil:
 		if active != nil && active.Leaving {
 			x.drain(active)
+		}
+	case nil != x.find(func(cp *Copy) bool { return x.writesElsewhere(cp, offer) }):
+		// After a start the active copy's supervisor offers the next in a moment, and then the files needn't move.
+		if urgent || x.group(offer) < x.group(active) || !x.mayStart(active) || !x.hasFiles(active) {
+			x.endAll(active)
 		}
 	case x.hindered(offer, HazardExclusive),
 		nil != x.find(func(cp *Copy) bool { return cp.State >= CopyActive && (cp.Exclusive || offer.Exclusive) }):
@@ -177,6 +213,7 @@ func (x reconciler) promote(cp *Copy) {
 	x.Started, x.Supervisor = max(x.Started, next.Version), next.Supervisor
 	x.remove(func(o *Copy) bool { return o.ID == next.ID })
 	x.Copies = append(x.Copies, next)
+	x.b.releaseServes(next.Release)
 }
 
 // start accepts an offer, which may be nil.
@@ -184,6 +221,9 @@ func (x reconciler) start(offer *Copy, standby bool) {
 	if offer != nil {
 		offer.State, offer.Standby = CopyStarting, standby
 		offer.Version, offer.Placement = x.Version, x.b.Config.Placement
+		if x.isWorker() {
+			offer.Release = x.b.Releases.Current
+		}
 	}
 }
 
@@ -192,8 +232,8 @@ func (x reconciler) bestOffer(active *Copy, standby bool) *Copy {
 	var offers []*Copy
 	for i := range x.Copies {
 		cp := &x.Copies[i]
-		fits := !standby || cp.Supervisor != active.Supervisor && !cp.Exclusive
-		if fits && cp.State == CopyOffered && !x.leaves(cp) {
+		fits := !standby || cp.Supervisor != active.Supervisor && !cp.Exclusive && !x.writesElsewhere(active, cp)
+		if fits && cp.State == CopyOffered && x.mayStart(cp) {
 			offers = append(offers, cp)
 		}
 	}
@@ -209,6 +249,7 @@ func (x reconciler) bestOffer(active *Copy, standby bool) *Copy {
 	return slices.MinFunc(offers, func(a, b *Copy) int {
 		return cmp.Or(
 			last(standby && a.Node == active.Node)-last(standby && b.Node == active.Node),
+			last(!x.bringsFiles(a))-last(!x.bringsFiles(b)),
 			x.group(a)-x.group(b),
 			last(a.Supervisor != x.Supervisor)-last(b.Supervisor != x.Supervisor), // its files are there
 			cmp.Compare(a.Node.ID, b.Node.ID),
@@ -218,6 +259,7 @@ func (x reconciler) bestOffer(active *Copy, standby bool) *Copy {
 
 // dropCopies removes the copies of a process that is gone. The caller settles the consumers.
 func (b *Bot) dropCopies(gone func(NodeRef) bool, why string) {
+	maps.DeleteFunc(b.workerNodes, func(_ string, n WorkerNode) bool { return gone(n.Node) })
 	for _, c := range b.consumers.byName {
 		for i := range c.Copies {
 			if cp := &c.Copies[i]; gone(cp.Node) && cp.State > CopyOffered && cp.State < CopyStopping {

@@ -22,6 +22,7 @@ const (
 	extensionHazards     uint64 = 14
 	extensionLingering   uint64 = 15
 	extensionDeferrals   uint64 = 16
+	extensionFiles       uint64 = 17
 )
 
 // extensions lists the state's extensions by number.
@@ -43,6 +44,7 @@ func (s *State) extensions() []extension {
 		{extensionHazards, s.anyHazard(), s.encodeHazards, s.decodeHazards},
 		{extensionLingering, s.anyLingering(), s.encodeLingering, s.decodeLingering},
 		{extensionDeferrals, len(s.botsWithDeferrals()) > 0, s.encodeDeferrals, s.decodeDeferrals},
+		{extensionFiles, len(s.botsWithFiles()) > 0, s.encodeFiles, s.decodeFiles},
 	}
 }
 

@@ -226,6 +226,8 @@ func retainsBytes(cmd Command) bool {
 	case *RememberAnswers, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer,
 		*ReportHazard, *DescribeCopy, *EndLingering, *PutDeferral, *AddHistory:
 		return false
+	case *SetUpWorker, *ReportFolder, *ReportInstall, *WriteFiles, *ClaimFiles, *ResetFiles, *Rollback, *EndTrial:
+		return false
 	case *Done:
 		return len(cmd.Writes) > 0
 	}

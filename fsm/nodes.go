@@ -217,6 +217,7 @@ func (c *Renew) apply(s *State) Result {
 		b.unlock(func(NodeRef) bool { return true })
 		b.clients.drop(s, func(*ClientSession) bool { return true }) // positions may repeat
 		b.renewConsumers()
+		b.renewFiles()
 		for _, sh := range b.sortedShards() {
 			sh.Owner, sh.From = NodeRef{}, NodeRef{}
 			sh.Pin, sh.PinWhy = "", WhyNormal

@@ -36,6 +36,15 @@ var rulesOf = map[Kind]uint64{
 	KindPutDeferral:     rulesDefer,
 	KindAddHistory:      rulesDefer,
 
+	KindSetUpWorker:   rulesFiles,
+	KindReportFolder:  rulesFiles,
+	KindReportInstall: rulesFiles,
+	KindWriteFiles:    rulesFiles,
+	KindClaimFiles:    rulesFiles,
+	KindResetFiles:    rulesFiles,
+	KindRollback:      rulesFiles,
+	KindEndTrial:      rulesFiles,
+
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
 	KindExpireEvents: rulesErasure,
@@ -90,6 +99,7 @@ const (
 	rulesNewLogin = 8 // a copy that has caught up may begin again
 	rulesLinger   = 8 // copies hand over their jobs and ports, and linger
 	rulesDefer    = 8 // nodes defer interactions, and RightDefer
+	rulesFiles    = 8 // a worker's files and releases
 )
 
 // OldestHeldRules are the oldest rules under which this code writes nothing that their version

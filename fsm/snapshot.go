@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/internal/fileset"
 )
 
 // A snapshot is the magic and the format's version, then a compressed stream of sections. A section
@@ -29,11 +30,12 @@ const (
 	sectionDead     byte = 4
 	sectionKV       byte = 5
 	sectionCache    byte = 6
-	// The next four are left out where they would be empty.
+	// The next five are left out where they would be empty.
 	sectionInteractions byte = 7
 	sectionArrivals     byte = 8
 	sectionParts        byte = 9
 	sectionCheckpoints  byte = 10 // after the caches
+	sectionFiles        byte = 11
 	sectionEnd          byte = 0xff
 )
 
@@ -70,6 +72,7 @@ type botCapture struct {
 	arrivals     []arrival
 	parts        parts
 	frozen       []*cache.Cache // see frozenCaches
+	files        []fileset.Set
 }
 
 // capture costs little time: trees and caches are captured by reference.
@@ -92,6 +95,7 @@ func (s *State) capture(index uint64) *Capture {
 			arrivals:     b.arrivals.now(),
 			parts:        maps.Clone(b.parts),
 			frozen:       b.frozenCaches(),
+			files:        b.captureFiles(),
 		}
 		for _, sh := range b.sortedShards() {
 			bc.pending = append(bc.pending, sh.pending.Copy())

@@ -133,6 +133,8 @@ func (l *loader) section(id byte, sum []byte) {
 		l.caches()
 	case sectionCheckpoints:
 		l.checkpoints()
+	case sectionFiles:
+		l.files()
 	case sectionEnd:
 		l.end(sum)
 	default:

@@ -98,6 +98,7 @@ func (b *botCapture) write(w *sectionWriter, format byte) {
 	}
 	w.end()
 	b.writeCheckpoints(w)
+	b.writeFiles(w)
 }
 
 // sectionWriter frames sections and hashes what it writes. Its first error

@@ -202,6 +202,13 @@ type Bot struct {
 	histories    map[uint64]deferral.History
 	// Deferred counts the interactions that the nodes have deferred for workers and clients.
 	Deferred uint64
+
+	// Files and Releases are those of the bot's worker.
+	Files       Files
+	Releases    Releases
+	uploads     [targets]upload
+	workerNodes map[string]WorkerNode // by id
+
 	// Application is the raw application object of the newest READY; nil before the first. Its
 	// bytes are immutable.
 	Application []byte
@@ -280,6 +287,7 @@ func newBot(name string) *Bot {
 		interactions: newInteractions(),
 		answers:      newAnswerStore(),
 		histories:    make(map[uint64]deferral.History),
+		workerNodes:  make(map[string]WorkerNode),
 		consumers:    consumers{byName: make(map[string]*Consumer)},
 	}
 	b.botReaders = botReaders{&b.journal, &b.kv, &b.clients, &b.interactions, &b.consumers}

@@ -30,6 +30,8 @@ type Options struct {
 	Local net.Listener
 	// LocalSecret is the key of the node's own supervisor.
 	LocalSecret string
+	// CommitFiles is that of controller.Options.
+	CommitFiles func(context.Context) error
 	Backend     Backend
 	// PublicURL is the address advertised to clients in resume_gateway_url and by Get Gateway, such as
 	// wss://bots.example.org. It is the same for all nodes. If empty, each client is told the address at
@@ -113,7 +115,7 @@ func New(o Options) (*Server, error) {
 	s.keys = clients.New(s.ctx, o.Backend)
 	s.host = controller.New(controller.Options{
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
-		Stories: o.Stories, Logger: s.log,
+		CommitFiles: o.CommitFiles, Stories: o.Stories, Logger: s.log,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,

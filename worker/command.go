@@ -10,6 +10,9 @@ import (
 	"strings"
 )
 
+// ErrNotRunnable is the error of Check for a program that is missing. A release may bring it.
+var ErrNotRunnable = errors.New("can't run")
+
 // Check returns why a command can't be run here, with the cure.
 func Check(command []string) error {
 	if err := supported(); err != nil {
@@ -28,7 +31,7 @@ func Check(command []string) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("can't run %q: %w; %s", name, errors.Unwrap(err), lookPathHint(name, err))
+	return fmt.Errorf("%w %q: %w; %s", ErrNotRunnable, name, errors.Unwrap(err), lookPathHint(name, err))
 }
 
 // lookPathHint says what to do about a program that exec.LookPath has refused.
@@ -57,18 +60,25 @@ func WorkingDir() string {
 	return dir
 }
 
-// command returns the command of a copy, in the directory to which Options.Dir leads now. PWD has no links, so that a
-// copy stays in its release when the next one is deployed.
-func (s *Supervisor) command(url, key string) (*exec.Cmd, error) {
-	cmd := exec.Command(s.o.Command[0], s.o.Command[1:]...)
-	cmd.Env = s.o.Environment.of(s.addons.dir, url, key)
-	if s.o.Dir == "" {
-		return cmd, nil
+// command returns the command of a copy.
+func (s *Supervisor) command(at *Place, url, key string) *exec.Cmd {
+	cmd := exec.Command(at.find(s.o.Command[0]), s.o.Command[1:]...)
+	cmd.Dir, cmd.Env = at.Dir, append(s.o.Environment.of(s.addons.dir, url, key), at.Env...)
+	if at.Dir != "" {
+		cmd.Env = append(cmd.Env, "PWD="+at.Dir)
 	}
-	var err error
-	if cmd.Dir, err = filepath.EvalSymlinks(s.o.Dir); err != nil {
-		return nil, fmt.Errorf("working directory: %w; if deploys repoint a link, set botnode's PWD to it", err)
+	if separator := string(filepath.ListSeparator); len(at.Bin) > 0 {
+		cmd.Env = append(cmd.Env, s.o.Environment.prepend("PATH", strings.Join(at.Bin, separator), separator))
 	}
-	cmd.Env = append(cmd.Env, "PWD="+cmd.Dir)
-	return cmd, nil
+	return cmd
+}
+
+// find returns the path of a program in Bin, or else its name.
+func (at *Place) find(name string) string {
+	for _, dir := range at.Bin {
+		if path, err := exec.LookPath(filepath.Join(dir, name)); err == nil && !strings.Contains(name, "/") {
+			return path
+		}
+	}
+	return name
 }

@@ -32,7 +32,8 @@ func TestEachStartFollowsTheLink(t *testing.T) {
 	}
 	defer s.Close()
 	for range 2 {
-		cmd, err := s.command("", copyKey)
+		at, err := s.prepare(t.Context(), 0)
+		cmd := s.command(&at.Place, "", copyKey)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,14 +1,19 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"runtime"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/worker/link"
 )
 
 // outputTimeout bounds the wait for the last output of a copy. A process that has left the group may hold it open.
@@ -26,23 +31,91 @@ type process struct {
 
 	stopping, killed context.Context // end with stop and kill
 	stop, kill       context.CancelFunc
+	byItself         bool // its first process has exited with 0
+
+	mu      sync.Mutex // guards what follows
+	pauses  int
+	running bool
 }
 
-// startProcess starts a copy that reaches its node at url. The caller has to call its wait.
-func (s *Supervisor) startProcess(url, key string) (*process, error) {
-	if err := s.addons.write(); err != nil {
-		return nil, err
+func (s *Supervisor) newProcess() *process {
+	p := &process{s: s, exited: make(chan struct{})}
+	p.killed, p.kill = context.WithCancel(context.Background())
+	p.stopping, p.stop = context.WithCancel(p.killed)
+	return p
+}
+
+// run prepares the copy's place, and runs it there. It returns how it has ended. ctx ends with the link.
+func (p *process) run(ctx context.Context, url string, order link.Message, log *zap.Logger) (why string) {
+	defer func() { log.Info("worker ended", zap.String("why", why)) }()
+	at, err := p.s.prepare(p.stopping, order.Release)
+	defer func() { at.close(ctx, !p.byItself) }()
+	if err = cmp.Or(err, p.stopping.Err()); err == nil {
+		err = p.start(&at.Place, url, order.Key)
 	}
-	cmd, err := s.command(url, key)
 	if err != nil {
-		return nil, err
+		return fmt.Sprintf("can't start: %v", err)
 	}
-	p := &process{s: s, cmd: cmd, exited: make(chan struct{})}
+	log = log.With(zap.Int("pid", p.pid))
+	log.Info("worker started", zap.Bool("standby", order.Standby), zap.String("dir", at.Dir))
+	p.setRunning(true)
+	for _, run := range at.runs {
+		run.Started(p)
+	}
+	return p.wait()
+}
+
+// Group implements Processes. It is 0 while none runs.
+func (p *process) Group() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.running {
+		return 0
+	}
+	return p.pid
+}
+
+// Pause implements Processes.
+func (p *process) Pause() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.pauses++
+	if p.running && p.pauses == 1 {
+		p.tree.pause()
+	}
+}
+
+// Resume implements Processes.
+func (p *process) Resume() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.pauses--
+	if p.running && p.pauses == 0 {
+		p.tree.resume()
+	}
+}
+
+func (p *process) setRunning(running bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.running = running
+	if running && p.pauses > 0 {
+		p.tree.pause()
+	}
+}
+
+// start starts the processes, which reach their node at url. The caller has to call wait.
+func (p *process) start(at *Place, url, key string) (err error) {
+	s := p.s
+	if err := s.addons.write(); err != nil {
+		return err
+	}
+	p.cmd = s.command(at, url, key)
 	if p.output, err = newOutput(p.cmd, key, s.o.Hide); err != nil {
-		return nil, err
+		return err
 	}
-	if p.temp, err = isolatePM2(cmd); err != nil {
-		return nil, errors.Join(err, p.output.discard())
+	if p.temp, err = isolatePM2(p.cmd); err != nil {
+		return errors.Join(err, p.output.discard())
 	}
 	started := make(chan error)
 	go func() {
@@ -57,23 +130,23 @@ func (s *Supervisor) startProcess(url, key string) (*process, error) {
 		}
 	}()
 	if err := <-started; err != nil {
-		return nil, errors.Join(err, p.output.discard(), os.RemoveAll(p.temp))
+		return errors.Join(err, p.output.discard(), os.RemoveAll(p.temp))
 	}
 	p.pid = p.cmd.Process.Pid
-	p.stopping, p.stop = context.WithCancel(context.Background())
-	p.killed, p.kill = context.WithCancel(context.Background())
 	p.output.read(p.pid, s.o.Output)
-	return p, nil
+	return nil
 }
 
 // wait carries out stop and kill, and returns how the copy has ended once none of its processes is left.
 func (p *process) wait() string {
 	select {
 	case <-p.exited:
-	case <-p.killed.Done():
 	case <-p.stopping.Done():
-		p.terminate()
+		if p.killed.Err() == nil {
+			p.terminate()
+		}
 	}
+	p.setRunning(false)
 	p.tree.kill()
 	dying, cancel := context.WithTimeout(context.Background(), p.s.o.times.grace)
 	defer cancel()
@@ -84,6 +157,7 @@ func (p *process) wait() string {
 	if err != nil {
 		return "a process is still running after SIGKILL: it may be blocked on disk I/O"
 	}
+	p.byItself = p.cmd.ProcessState.ExitCode() == 0
 	why := p.cmd.ProcessState.String()
 	if last := p.output.lastErrors(); last != "" && endedItself(p.cmd.ProcessState) {
 		why += ": " + last

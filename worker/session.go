@@ -2,8 +2,8 @@ package worker
 
 import (
 	"cmp"
+	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"go.uber.org/zap"
@@ -77,6 +77,8 @@ func (x *session) run() {
 
 // serve returns why the link is to end, or nil if orders was closed or the supervisor is.
 func (x *session) serve(orders <-chan link.Message) (err error) {
+	ctx, cancel := context.WithCancel(x.s.ctx)
+	defer cancel()
 	beat := pause.NewTicker(link.BeatMS * time.Millisecond)
 	defer beat.Stop()
 	silence := time.NewTimer(x.s.o.times.silent)
@@ -90,7 +92,7 @@ func (x *session) serve(orders <-chan link.Message) (err error) {
 				return nil
 			}
 			silence.Reset(x.s.o.times.silent)
-			err = x.handle(m)
+			err = x.handle(ctx, m)
 		case m := <-x.ended:
 			delete(x.copies, m.Copy)
 			err = x.conn.Send(m)
@@ -122,14 +124,14 @@ func (x *session) leave() error {
 }
 
 // handle carries out a message of the node. One that it doesn't know is from a newer version, and is ignored.
-func (x *session) handle(m link.Message) error {
+func (x *session) handle(ctx context.Context, m link.Message) error {
 	x.heard = time.Now()
 	switch m.Op {
 	case link.OpBeat:
 		x.stale = !m.Fresh
 		x.pauseOrResume()
 	case link.OpStart:
-		return x.start(m)
+		x.start(ctx, m)
 	case link.OpStop:
 		x.stop(m)
 	case link.OpLeft:
@@ -138,28 +140,16 @@ func (x *session) handle(m link.Message) error {
 	return nil
 }
 
-func (x *session) start(m link.Message) error {
+func (x *session) start(ctx context.Context, m link.Message) {
 	if x.copies[m.Copy] != nil {
-		return nil
+		return
 	}
-	p, err := x.s.startProcess(x.url, m.Key)
-	if err != nil {
-		why := fmt.Sprintf("can't start: %v", err)
-		x.log.Info("worker ended", zap.String("why", why))
-		return x.conn.Send(link.Message{Op: link.OpEnded, Copy: m.Copy, Why: why})
-	}
+	p := x.s.newProcess()
 	x.copies[m.Copy] = p
-	log := x.log.With(zap.Int("pid", p.pid))
-	log.Info("worker started", zap.Bool("standby", m.Standby), zap.String("dir", p.cmd.Dir))
 	if !x.paused.IsZero() {
-		p.tree.pause()
+		p.Pause()
 	}
-	go func() {
-		why := p.wait()
-		log.Info("worker ended", zap.String("why", why))
-		x.ended <- link.Message{Op: link.OpEnded, Copy: m.Copy, Why: why}
-	}()
-	return nil
+	go func() { x.ended <- link.Message{Op: link.OpEnded, Copy: m.Copy, Why: p.run(ctx, x.url, m, x.log)} }()
 }
 
 func (x *session) stop(m link.Message) {
@@ -193,11 +183,11 @@ func (x *session) pauseOrResume() {
 	}
 	for _, p := range x.copies {
 		if pause {
-			p.tree.pause()
-			x.log.Info("worker paused: lost contact with the cluster", zap.Int("pid", p.pid))
+			p.Pause()
+			x.log.Info("worker paused: lost contact with the cluster", zap.Int("pid", p.Group()))
 		} else {
-			p.tree.resume()
-			x.log.Info("worker resumed", zap.Int("pid", p.pid))
+			p.Resume()
+			x.log.Info("worker resumed", zap.Int("pid", p.Group()))
 		}
 	}
 }

@@ -29,6 +29,8 @@ type Options struct {
 	Command []string
 	// Dir is where copies start; "" for WorkingDir. Its links are followed anew at each start.
 	Dir string
+	// Keepers are opened in their order.
+	Keepers []Keeper
 	// Settings are sent to each node. New sets their Supervisor, and the timeouts that are 0.
 	Settings link.Settings
 	Nodes    []Node
@@ -89,7 +91,7 @@ type Supervisor struct {
 
 // New checks the command, and writes the add-ons. Nothing runs until Start.
 func New(o Options) (*Supervisor, error) {
-	if err := Check(o.Command); err != nil {
+	if err := Check(o.Command); err != nil && (!o.Settings.AcceptsDeploys || !errors.Is(err, ErrNotRunnable)) {
 		return nil, err
 	}
 	o.fill()

@@ -62,7 +62,9 @@ func (h *Host) start(a protocol.Start) {
 	h.o.Keys.Add(clients.Client{
 		Bot: ref.Bot, Name: fsm.WorkerConsumer, Rights: fsm.RightEvents | fsm.RightREST, Hash: hash, Copy: id,
 	})
-	a.Supervisor.(*peer).send(link.Message{Op: link.OpStart, Copy: id, Key: key, Standby: a.Copy.Standby})
+	a.Supervisor.(*peer).send(link.Message{
+		Op: link.OpStart, Copy: id, Key: key, Standby: a.Copy.Standby, Release: a.Copy.Release,
+	})
 }
 
 func (c *Copy) finished(a protocol.Finished) {

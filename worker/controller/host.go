@@ -42,6 +42,8 @@ type Options struct {
 	Contact func() error
 	// Secret is what the node's own supervisor shows; "" if there is none.
 	Secret string
+	// CommitFiles returns when what the node's own worker has written so far is committed. It is nil without --files.
+	CommitFiles func(context.Context) error
 	// Warmup is how long a library without an add-on gets to handle its guilds, before events follow.
 	Warmup time.Duration
 	// Stories records what the copies do with their events. May be nil.

@@ -68,7 +68,11 @@ func (h *Host) viewLocked(f func(*fsm.State)) { h.locked(func() { h.o.Backend.Vi
 func (h *Host) carryOut(action protocol.Action) {
 	switch a := action.(type) {
 	case protocol.Propose:
+		reporter := h.reporter(a.Cmd)
 		h.call(a.Call, applyTimeout, func(ctx context.Context) (fsm.Result, error) {
+			if err := reporter.commitFiles(ctx); err != nil {
+				return fsm.Result{}, err
+			}
 			if a.Lazy {
 				return fsm.Result{}, h.o.Backend.Report(ctx, a.Cmd)
 			}

@@ -61,9 +61,11 @@ func (c *Copy) sendRequest(r Request) (res *http.Response, err error) {
 		defer context.AfterFunc(c.serving, cancel)()
 		r.Request = r.WithContext(ctx)
 	}
-	if r.Route.OwnToken() {
+	switch err = c.commitFilesFor(r.Request); {
+	case err != nil:
+	case r.Route.OwnToken():
 		res, err = c.host.sendWithToken(r, c, x.sendNotingMenus)
-	} else {
+	default:
 		res, err = x.sendNotingMenus(r.Request)
 	}
 	switch {
@@ -173,7 +175,7 @@ func (x *request) send(req *http.Request) (res *http.Response, err error) {
 
 // awaitGate waits until the node is fresh, and returns why the request is refused then.
 func (x *request) awaitGate(ctx context.Context) (err error) {
-	if x.Method == http.MethodGet || x.Method == http.MethodHead {
+	if onlyReads(x.Request.Request) {
 		return nil
 	}
 	timeout := pause.Poll(ctx, protocol.RetryAfter, func() bool {

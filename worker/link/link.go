@@ -77,6 +77,10 @@ type Message struct {
 	Copy uint64 `json:"copy,omitempty"` // start, stop, ended
 	Key  string `json:"key,omitempty"`  // start
 	Kill bool   `json:"kill,omitempty"` // stop
+	// Release, in start, is the number of the release to run; 0 for the code in the supervisor's own folder.
+	Release uint64 `json:"release,omitempty"`
+	// Exits, in final, means that the event ends the process with an error.
+	Exits bool `json:"exits,omitempty"`
 	// Why is the reason of a stop that wasn't planned, or how a copy has ended: "exit status 1".
 	Why string `json:"why,omitempty"`
 	// Fresh, in the node's beat, means that the node is in contact with its cluster.
@@ -127,6 +131,11 @@ type Settings struct {
 	// Supervisor is a random number, the same on all links of one supervisor. Name tells people where it runs.
 	Supervisor uint64 `json:"supervisor"`
 	Name       string `json:"name"`
+	// Files and the next three are as in fsm.WorkerSetup. They are read only from the node's own supervisor.
+	Files          []string `json:"files,omitempty"`
+	HasFiles       bool     `json:"has_files,omitempty"`
+	AcceptsDeploys bool     `json:"accepts_deploys,omitempty"`
+	NeedsRelease   bool     `json:"needs_release,omitempty"`
 	// Standby asks for a second copy under another supervisor.
 	Standby bool `json:"standby,omitempty"`
 	// Exclusive means that no two copies may run at once.

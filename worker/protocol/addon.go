@@ -78,7 +78,7 @@ func (c *Copy) Handle(conn Conn, m link.Message) {
 		}
 		c.dirty = true
 	case link.OpBegan, link.OpFinal, link.OpError:
-		c.noteRun(m.Event, m.Op)
+		c.noteRun(m)
 	case link.OpQuit:
 		c.quit(c.link(conn), m)
 	case link.OpHazard:

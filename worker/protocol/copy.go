@@ -15,6 +15,9 @@ type Copy struct {
 	ID  uint64
 	// Standby means that it was started as one.
 	Standby bool
+	// Release is that of fsm.Copy. HasFiles means that its files are replicated.
+	Release  uint64
+	HasFiles bool
 	// MatchByOrder is that of link.Settings.
 	MatchByOrder bool
 
@@ -42,6 +45,7 @@ type Copy struct {
 	logout
 	handover
 	lingering
+	trial
 	menus
 	voice map[discord.Snowflake]voiceState
 
@@ -113,6 +117,7 @@ func (c *Copy) serve(state *fsm.State) {
 		c.served, c.activeAt, c.takeover = true, c.host.at.Now, v.last
 		c.sendJoins()
 	}
+	c.checkTrial(&v)
 	c.checkHandover(&v)
 	more := c.brokenAt == 0 && c.follow(&v, &me)
 	c.checkBroken()

@@ -26,14 +26,14 @@ type rerun struct {
 }
 
 // noteRun takes an add-on's word about a running event.
-func (c *Copy) noteRun(pos uint64, op string) {
-	i, ok := c.find(pos)
+func (c *Copy) noteRun(m link.Message) {
+	i, ok := c.find(m.Event)
 	if !ok || c.open[i].refused { // then its error is botnode's doing
 		return
 	}
 	e := c.open[i]
-	e.began, e.final, c.dirty = true, e.final || op != link.OpBegan, true
-	if op == link.OpFinal && !e.early && !c.settings.KeepFinal {
+	e.began, e.final, c.dirty = true, e.final || m.Op != link.OpBegan, true
+	if m.Op == link.OpFinal && !e.early && !c.settings.KeepFinal && (!m.Exits || !c.onTrial) {
 		e.early, c.urgent = true, true
 	}
 }
@@ -43,7 +43,7 @@ func (c *Copy) isLastRun(e *Event) bool {
 	if c.settings.Reruns == link.RerunsAlways || c.plain || !c.confirms {
 		return false
 	}
-	return e.early || e.final && c.phase != serving ||
+	return e.early || e.final && c.phase != serving && (!c.onTrial || c.end.why == "") ||
 		e.hasBegun() && (c.end.givesUp || c.settings.Reruns == link.RerunsNever)
 }
 

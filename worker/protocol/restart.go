@@ -30,7 +30,10 @@ func (s *Supervisor) followOffer(state *fsm.State, consumer *fsm.Consumer) {
 		there && cp.State == fsm.CopyStarting && !cp.Standby && !s.host.mayStart(state, s.ref):
 		return
 	case there && cp.State < fsm.CopyStopping:
-		s.host.start(&Copy{Ref: s.ref, ID: cp.ID, Standby: cp.Standby, settings: s.settings, supervisor: s})
+		s.host.start(&Copy{
+			Ref: s.ref, ID: cp.ID, Standby: cp.Standby, Release: cp.Release,
+			HasFiles: len(s.settings.Files) > 0 && !s.remote(), settings: s.settings, supervisor: s,
+		})
 	case there:
 		s.host.Forget(s.offer)
 	default:
@@ -44,10 +47,29 @@ func (s *Supervisor) followOffer(state *fsm.State, consumer *fsm.Consumer) {
 	s.offer, s.offered = 0, false
 }
 
+// needsSetUp reports whether the state has yet to learn how the node runs the worker, as it has again after a restore.
+func (s *Supervisor) needsSetUp(state *fsm.State) bool {
+	b := state.Bot(s.ref.Bot)
+	if b == nil || s.remote() || !state.Allows(fsm.KindSetUpWorker) {
+		return false
+	}
+	_, known := b.WorkerNode(s.host.Self)
+	return !known
+}
+
+func (s *Supervisor) setUp() {
+	set := &s.settings
+	s.call = s.host.propose(&fsm.SetUpWorker{Bot: s.ref.Bot, WorkerSetup: fsm.WorkerSetup{
+		Node: s.host.Self, Supervisor: set.Supervisor, Paths: set.Files, HasFiles: set.HasFiles,
+		AcceptsDeploys: set.AcceptsDeploys, NeedsRelease: set.NeedsRelease,
+	}})
+}
+
 // makeOffer needs the bot's user id. Programs read it from their token, so a copy's key has it too.
 func (s *Supervisor) makeOffer(state *fsm.State) {
 	h, b := s.host, state.Bot(s.ref.Bot)
-	if b == nil {
+	needsRules := len(s.settings.Files) > 0 || s.settings.NeedsRelease
+	if b == nil || needsRules && !state.Allows(fsm.KindSetUpWorker) {
 		s.user, s.notBefore = 0, h.at.Now+offerAgainAfter
 		return
 	}

@@ -99,7 +99,10 @@ func (c *Copy) waits(state *fsm.State) bool {
 		return c.end.why != "" && len(c.links) > 0 && !c.host.due(c.since+linksWait)
 	case remembering:
 		return !c.reportHazard(state) || c.call.pending()
-	case acking, stopping, removing:
+	case acking: // the report of a removed copy has no effect, and would wait for files that are no longer its own
+		_, there := consumerOf(state, c.Ref).Copy(c.ID)
+		return there && !c.host.committed(c.call)
+	case stopping, removing:
 		return !c.host.committed(c.call)
 	case exiting:
 		// A program may first write its state file as it ends, and the state has to know that before it promotes.

@@ -110,7 +110,10 @@ func (s *Supervisor) step(state *fsm.State) {
 	switch {
 	case s.leaves > 0 || s.evicted:
 		s.leave(consumer)
-	case !s.offered && s.fresh(s.host.at) && s.host.due(s.notBefore):
+	case !s.fresh(s.host.at) || !s.host.due(s.notBefore):
+	case s.needsSetUp(state):
+		s.setUp()
+	case !s.offered:
 		s.makeOffer(state)
 	}
 }
@@ -125,6 +128,11 @@ func (s *Supervisor) takeResult() {
 	switch cmd := call.cmd.(type) {
 	case *fsm.Leave:
 		s.leaveEnded(cmd, call.ok)
+		return
+	case *fsm.SetUpWorker:
+		if !call.succeeded() {
+			s.notBefore = s.host.at.Now + offerAgainAfter
+		}
 		return
 	case *fsm.Offer:
 		s.offered = call.succeeded()

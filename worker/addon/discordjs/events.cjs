@@ -109,9 +109,12 @@ class RunningEvent {
     link.send({ op: 'error', event: this.position, why: why.slice(0, ERROR_LENGTH) });
   }
 
-  /** Tells the node that this run is the event's last, however it ends. */
-  makeFinal() {
-    if (this.open && this.position && !this.#final) link.send({ op: 'final', event: this.position });
+  /**
+   * Tells the node that this run is the event's last, however it ends.
+   * @param {true} [exits] it ends the process with an error
+   */
+  makeFinal(exits) {
+    if (this.open && this.position && !this.#final) link.send({ op: 'final', event: this.position, exits });
     this.#final = true;
   }
 
@@ -206,7 +209,7 @@ function track(promise) {
 
 /** Tells the node that the program logs out or exits on purpose, which finishes the events that it has begun. */
 function quit() {
-  if (current()?.failed) return current()?.makeFinal(); // a crash, however orderly
+  if (current()?.failed) return current()?.makeFinal(true); // a crash, however orderly
   link.send({ op: 'quit', event: current()?.position, events: [...unreported] });
   unreported.clear();
 }

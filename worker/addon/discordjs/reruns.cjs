@@ -7,7 +7,7 @@ const { current, quit } = require('./events.cjs');
 function watchExits() {
   process.on('exit', (code) => {
     if (Number(code) === 0) quit();
-    else current()?.makeFinal();
+    else current()?.makeFinal(true);
   });
   process.on('uncaughtExceptionMonitor', () => {
     const event = current();

@@ -103,15 +103,15 @@ class Tracker:
             why = "".join(traceback.format_exception_only(type(error), error)).strip()
             self._link.send("error", event=event.pos, why=why[:ERROR_LENGTH])
 
-    def make_final(self, event: Event) -> None:
+    def make_final(self, event: Event, exits: bool = False) -> None:
         """Tells the node that this run is the event's last, however it ends."""
         if event.mode == RUN:
-            self._link.send("final", event=event.pos)
+            self._link.send("final", event=event.pos, exits=exits)
 
     def exit(self, event: Event, status: object) -> None:
         """Is called when an event ends the process. It would end the next one too."""
         if status:
-            self.make_final(event)
+            self.make_final(event, exits=True)
         else:
             self.quit(event)
 

@@ -1,0 +1,213 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+func (n *WorkerSetup) encode(w *writer) {
+	w.ref(n.Node)
+	w.uint(n.Supervisor)
+	w.strings(n.Paths)
+	for _, flag := range []bool{n.HasFiles, n.AcceptsDeploys, n.NeedsRelease} {
+		w.bool(flag)
+	}
+}
+
+func (n *WorkerSetup) decode(r *reader) {
+	n.Node, n.Supervisor, n.Paths = r.ref(), r.uint(), r.strings()
+	n.HasFiles, n.AcceptsDeploys, n.NeedsRelease = r.bool(), r.bool(), r.bool()
+}
+
+func (f *Folder) encode(w *writer) {
+	w.string(f.Code)
+	w.strings(f.StateFiles)
+}
+
+func (f *Folder) decode(r *reader) { f.Code, f.StateFiles = r.string(), r.strings() }
+
+func (in *Install) encode(w *writer) {
+	w.byte(byte(in.State))
+	w.string(in.Why)
+	w.string(in.Output)
+	w.uint(in.Printed)
+	w.uint(in.Seq)
+}
+
+func (in *Install) decode(r *reader) {
+	in.State, in.Why, in.Output, in.Printed, in.Seq = InstallState(r.byte()), r.string(), r.string(), r.uint(), r.uint()
+}
+
+func (n *WorkerNode) encode(w *writer) {
+	n.WorkerSetup.encode(w)
+	n.Folder.encode(w)
+	w.uint(uint64(len(n.Installs)))
+	for _, number := range sortedKeys(n.Installs, cmp.Compare) {
+		w.uint(number)
+		new(n.Installs[number]).encode(w)
+	}
+}
+
+func (n *WorkerNode) decode(r *reader) {
+	n.WorkerSetup.decode(r)
+	n.Folder.decode(r)
+	n.Installs = make(map[uint64]Install)
+	for range r.count(6) {
+		number, in := r.uint(), Install{}
+		in.decode(r)
+		n.Installs[number] = in
+	}
+}
+
+func (info *ReleaseInfo) encode(w *writer) {
+	for _, text := range []string{info.Commit, info.By, info.Install, info.Build} {
+		w.string(text)
+	}
+	w.int(info.At)
+	w.bool(info.LeavesFiles)
+}
+
+func (info *ReleaseInfo) decode(r *reader) {
+	info.Commit, info.By, info.Install, info.Build = r.string(), r.string(), r.string(), r.string()
+	info.At, info.LeavesFiles = r.int(), r.bool()
+}
+
+// fileNumbers lists the numbers of the bot's files and releases, in the order of a snapshot.
+func (b *Bot) fileNumbers() []*uint64 {
+	f, rs := &b.Files, &b.Releases
+	all := []*uint64{&f.Rev, &f.Claim, &f.PutRev, &rs.Rev, &rs.Current, &rs.Next, &rs.Previous}
+	for i := range b.uploads {
+		u := &b.uploads[i]
+		all = append(all, &u.id, &u.patches, &u.finished, &u.version)
+	}
+	for i := range rs.all {
+		all = append(all, &rs.all[i].Number, &rs.all[i].ID, &rs.all[i].Crashes)
+	}
+	if c := b.consumers.byName[WorkerConsumer]; c != nil {
+		for i := range c.Copies {
+			all = append(all, &c.Copies[i].Release)
+		}
+	}
+	return all
+}
+
+// fileSets lists the bot's sets. A snapshot has each as its difference from the one before, so similar ones are
+// neighbours.
+func (b *Bot) fileSets() []*fileset.Set {
+	all := []*fileset.Set{&b.Files.Set, &b.uploads[ToFiles].partial, &b.Files.Put, &b.uploads[ToPut].partial}
+	for i := range b.Releases.all {
+		all = append(all, &b.Releases.all[i].Set)
+	}
+	return append(all, &b.uploads[ToRelease].partial)
+}
+
+func (b *Bot) usesFiles() bool {
+	return len(b.workerNodes) > 0 || slices.ContainsFunc(b.fileNumbers(), func(n *uint64) bool { return *n != 0 })
+}
+
+func (s *State) botsWithFiles() []*Bot {
+	return slices.DeleteFunc(sortedValues(s.bots), func(b *Bot) bool { return !b.usesFiles() })
+}
+
+func (s *State) encodeFiles(w *writer) {
+	for _, b := range s.botsWithFiles() {
+		w.string(b.Name)
+		w.strings(b.Files.Paths)
+		w.string(b.Files.Node)
+		w.string(b.Files.Unreplicated)
+		w.uint(uint64(len(b.workerNodes)))
+		for _, n := range b.WorkerNodes() {
+			n.encode(w)
+		}
+		w.uint(uint64(len(b.Releases.all)))
+		for _, release := range b.Releases.all {
+			release.encode(w)
+			w.byte(byte(release.State))
+			w.string(release.Why)
+		}
+		for _, n := range b.fileNumbers() {
+			w.uint(*n)
+		}
+		for _, set := range b.fileSets() { // this brings the contents into the digest
+			w.string(set.Sum().String())
+		}
+	}
+}
+
+func (s *State) decodeFiles(r *reader) {
+	for len(r.b) > 0 && r.err == nil {
+		b := s.bots[r.string()]
+		if b == nil {
+			r.fail("a worker's saved files refer to an unknown bot")
+			return
+		}
+		b.Files.Paths, b.Files.Node, b.Files.Unreplicated = r.strings(), r.string(), r.string()
+		for range r.count(10) {
+			var n WorkerNode
+			n.decode(r)
+			b.workerNodes[n.Node.ID] = n
+		}
+		for range r.count(40) {
+			var release Release
+			release.decode(r)
+			release.State, release.Why = ReleaseState(r.byte()), r.string()
+			b.Releases.all = append(b.Releases.all, release)
+		}
+		for _, n := range b.fileNumbers() {
+			*n = r.uint()
+		}
+		for range b.fileSets() {
+			r.bytes()
+		}
+	}
+}
+
+func (b *Bot) captureFiles() (sets []fileset.Set) {
+	for _, set := range b.fileSets() {
+		sets = append(sets, *set)
+	}
+	return sets
+}
+
+// writeFiles writes a section for each set that isn't empty: the bot, the set's place in fileSets, and its patches.
+func (b *botCapture) writeFiles(w *sectionWriter) {
+	var base fileset.Set
+	for i, set := range b.files {
+		if set.Len() > 0 {
+			w.section(sectionFiles)
+			w.item(func(e *writer) {
+				e.string(b.name)
+				e.uint(uint64(i))
+			})
+			for patch := range fileset.Diff(base, set) {
+				w.chunk(patch)
+			}
+			w.end()
+		}
+		base = set
+	}
+}
+
+// files reads one set.
+func (l *loader) files() {
+	head := reader{b: l.chunk()}
+	b, i := l.s.bots[head.string()], head.uint()
+	if head.end() != nil || b == nil || i >= uint64(len(b.fileSets())) || i > MaxCopies+MaxReleases {
+		l.fail("a worker's saved files refer to an unknown bot or release")
+		return
+	}
+	var base fileset.Set
+	sets := b.fileSets()
+	if i > 0 {
+		base = *sets[i-1]
+	}
+	*sets[i] = base
+	for patch := l.borrow(); patch != nil; patch = l.borrow() {
+		var err error
+		if *sets[i], err = fileset.Apply(base, *sets[i], patch); err != nil {
+			l.fail("files: " + err.Error())
+		}
+	}
+}

@@ -1,0 +1,167 @@
+package fsm
+
+import (
+	"iter"
+
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// Target says what becomes of a set of files that is written to the state.
+type Target uint8
+
+// The targets of WriteFiles.
+const (
+	ToFiles   Target = iota // a cut: it replaces Files.Set
+	ToPut                   // it becomes Files.Put
+	ToRelease               // it becomes a new release, which is deployed
+	targets
+)
+
+// upload is a set whose patches are arriving.
+type upload struct {
+	id, patches uint64
+	partial     fileset.Set
+	// finished is the id of the last upload that was completed, and version that of its result.
+	finished, version uint64
+}
+
+// Base returns the set from which the patches for a target start, and the revision that guards them.
+func (b *Bot) Base(to Target) (base fileset.Set, rev uint64) {
+	switch to {
+	case ToFiles:
+		return b.Files.Set, b.Files.Rev
+	case ToPut:
+		return fileset.Set{}, b.Files.PutRev
+	}
+	if all := b.Releases.all; len(all) > 0 {
+		base = all[len(all)-1].Set
+	}
+	return base, b.Releases.Rev
+}
+
+// WriteFiles carries one patch of a set of files. The set takes effect as a whole, with the last one. The result's
+// Version is then the new revision, or the new release's number.
+//
+// Guard: Rev is the target's, a cut has the claim, and the patch is the first or follows the stored ones. A repeat is
+// answered with OK. After Conflict the writer begins again, with a new ID.
+type WriteFiles struct {
+	Bot string
+	To  Target
+	Rev uint64
+	ID  uint64 // random, and the same in all parts
+
+	Claim   uint64   // of a cut
+	Paths   []string // of a cut
+	Release ReleaseInfo
+
+	// Parts sets the rest.
+	Seq   uint64
+	Patch []byte
+	Last  bool
+	Sum   string // of the whole set
+}
+
+// Parts yields the commands that turn a target's base into next. Each is proposed when the one before has succeeded.
+func (c *WriteFiles) Parts(base, next fileset.Set) iter.Seq[*WriteFiles] {
+	return func(yield func(*WriteFiles) bool) {
+		part := *c
+		part.Sum = next.Sum().String()
+		for part.Patch, part.Last = range fileset.Diff(base, next) {
+			if !yield(new(part)) {
+				return
+			}
+			part.Seq++
+		}
+	}
+}
+
+// Kind implements Command.
+func (*WriteFiles) Kind() Kind { return KindWriteFiles }
+
+func (c *WriteFiles) encode(w *writer) {
+	w.string(c.Bot)
+	w.byte(byte(c.To))
+	for _, n := range []uint64{c.Rev, c.ID, c.Claim, c.Seq} {
+		w.uint(n)
+	}
+	w.strings(c.Paths)
+	c.Release.encode(w)
+	w.bool(c.Last)
+	w.string(c.Sum)
+	w.bytes(c.Patch)
+}
+
+func (c *WriteFiles) decode(r *reader) {
+	c.Bot, c.To = r.string(), Target(r.byte())
+	c.Rev, c.ID, c.Claim, c.Seq, c.Paths = r.uint(), r.uint(), r.uint(), r.uint(), r.strings()
+	c.Release.decode(r)
+	c.Last, c.Sum, c.Patch = r.bool(), r.string(), r.bytes()
+	if c.To >= targets || c.ID == 0 {
+		r.fail("a patch of files has an unknown target, or no id")
+	}
+}
+
+func (c *WriteFiles) apply(s *State) Result { return s.changeWorker(c.Bot, c.write) }
+
+func (c *WriteFiles) write(b *Bot) Result {
+	u := b.uploads[c.To]
+	base, rev := b.Base(c.To)
+	if c.ID != u.id {
+		u.id, u.patches, u.partial = c.ID, 0, base
+	}
+	switch {
+	case c.ID == u.finished:
+		return Result{Version: u.version}
+	case c.To == ToFiles && (c.Claim != b.Files.Claim || c.Claim == 0):
+		return Result{Code: Fenced, Msg: "another node has taken over the worker's files"}
+	case c.Rev != rev, c.Seq > u.patches:
+		return errFilesChanged
+	case c.Seq < u.patches:
+		return Result{}
+	}
+	var err error
+	if u.partial, err = fileset.Apply(base, u.partial, c.Patch); err != nil {
+		return refused(err.Error())
+	}
+	u.patches++
+	if !c.Last {
+		b.uploads[c.To] = u
+		return Result{}
+	}
+	res := c.finish(b, u.partial)
+	if res.Code == OK {
+		b.uploads[c.To] = upload{finished: c.ID, version: res.Version}
+	}
+	return res
+}
+
+func (c *WriteFiles) finish(b *Bot, set fileset.Set) Result {
+	f := &b.Files
+	switch {
+	case set.Sum().String() != c.Sum:
+		return errFilesChanged
+	case c.To == ToRelease:
+		return b.addRelease(Release{ID: c.ID, ReleaseInfo: c.Release, Set: set})
+	case c.To == ToPut:
+		return f.addPut(set)
+	case set.CheckSize() != nil:
+		return refused(fileset.ErrTooLarge.Error())
+	}
+	f.Set, f.Paths, f.Unreplicated = set, c.Paths, ""
+	f.Rev++
+	return Result{Version: f.Rev}
+}
+
+func (f *Files) addPut(put fileset.Set) Result {
+	switch err := f.withPut(put).Check(); {
+	case err != nil:
+		return refused(err.Error())
+	case f.Unreplicated != "":
+		return refused("the files aren't replicated now; change them on node " + f.Node)
+	case f.Put.Len() > 0:
+		return refused("an earlier put is waiting for the worker to stop; try again in a moment")
+	}
+	f.Put = put
+	f.PutRev++
+	return Result{Version: f.PutRev}
+}

@@ -1,0 +1,229 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// The limits of releases. Apply depends on them.
+const (
+	MaxReleases     = 10
+	MaxReleaseBytes = 256 << 20
+	// keptReleaseBytes bounds the sum of the releases' sizes. Those in use stay even so.
+	keptReleaseBytes = 3 * MaxReleaseBytes
+	// TrialCrashes is the number of crashes that ends a release on trial.
+	TrialCrashes = AloneAfter + 1
+)
+
+// ReleaseState is what has become of a release's last deploy.
+type ReleaseState uint8
+
+// The states of a release. From ReleaseCancelled on, its deploy has failed.
+const (
+	ReleaseInstalling    ReleaseState = iota
+	ReleaseStarting                   // it is the current one, and no copy of it has been active
+	ReleaseTrial                      // it serves, and is rolled back if it keeps crashing
+	ReleaseLive                       // it serves
+	ReleaseReplaced                   // it has served
+	ReleaseCancelled                  // another deploy came before it served
+	ReleaseRefused                    // see InstallRefused
+	ReleaseInstallFailed              // on one of the nodes
+	ReleaseStartFailed                // it didn't get ready
+	ReleaseCrashed                    // on trial
+)
+
+// String returns the state's name.
+func (s ReleaseState) String() string {
+	return [...]string{
+		"installing", "starting", "trial", "live", "replaced", "cancelled", "refused", "install_failed",
+		"start_failed", "crashed",
+	}[min(s, ReleaseCrashed)]
+}
+
+// ReleaseInfo is what a deploy says of its release.
+type ReleaseInfo struct {
+	Commit string // git's, or ""
+	By     string // the name of the admin token
+	At     int64  // Unix milliseconds
+	// Install is a shell command in place of the one that the lock file implies. Build is one that follows it.
+	Install, Build string
+	// LeavesFiles allows the deploy to leave state files behind.
+	LeavesFiles bool
+}
+
+// Release is one version of a worker's code.
+type Release struct {
+	// Number counts from 1, and may repeat after a restore. ID is random.
+	Number, ID uint64
+	ReleaseInfo
+	Set     fileset.Set
+	State   ReleaseState
+	Why     string // where and how it has failed
+	Crashes uint64 // on trial
+}
+
+// Releases are the versions of a worker's code. The number 0 stands for the code in the nodes' own folders.
+type Releases struct {
+	all []Release // by number
+	// Rev rises with each deploy and each rollback that an operator asks for.
+	Rev uint64
+	// New copies run Current. Next is being installed, or is 0. Previous served before Current.
+	Current, Next, Previous uint64
+}
+
+// List returns the releases, the oldest first.
+func (rs *Releases) List() []Release { return slices.Clone(rs.all) }
+
+// Get returns a release by its number.
+func (rs *Releases) Get(number uint64) (Release, bool) {
+	if r := rs.find(number); r != nil {
+		return *r, true
+	}
+	return Release{}, false
+}
+
+// OnTrial reports whether a release is rolled back if it keeps crashing.
+func (rs *Releases) OnTrial(number uint64) bool { return rs.in(number, ReleaseTrial) != nil }
+
+func (rs *Releases) find(number uint64) *Release {
+	if i := slices.IndexFunc(rs.all, func(r Release) bool { return r.Number == number }); i >= 0 {
+		return &rs.all[i]
+	}
+	return nil
+}
+
+// in returns a release if it is in a state, or nil.
+func (rs *Releases) in(number uint64, state ReleaseState) *Release {
+	if r := rs.find(number); r != nil && r.State == state {
+		return r
+	}
+	return nil
+}
+
+func (rs *Releases) setState(number uint64, state ReleaseState, why string) {
+	if r := rs.find(number); r != nil {
+		r.State, r.Why, r.Crashes = state, shorten(why), 0
+	}
+}
+
+func (rs *Releases) obstacle(n *WorkerNode) string {
+	switch in := n.Installs[rs.Current]; {
+	case rs.Current == 0 && n.NeedsRelease:
+		return "its folder has no program, and nothing is deployed"
+	case rs.Current == 0, in.State == InstallDone:
+		return ""
+	case !n.AcceptsDeploys:
+		return "it lacks --accept-deploys"
+	case in.State > InstallDone:
+		return fmt.Sprintf("it has failed to install release %d: %s", rs.Current, in.Why)
+	}
+	return fmt.Sprintf("it is installing release %d", rs.Current)
+}
+
+func (b *Bot) addRelease(r Release) Result {
+	rs := &b.Releases
+	if err := r.Set.Check(); err != nil {
+		return refused(err.Error())
+	}
+	if r.Set.Size() > MaxReleaseBytes {
+		return refused("a release is limited to 256 MiB; name what the bot doesn't need in .gitignore")
+	}
+	r.Number = 1
+	if len(rs.all) > 0 {
+		r.Number += rs.all[len(rs.all)-1].Number
+	}
+	rs.all = append(rs.all, r)
+	b.deploy(r.Number)
+	b.dropOldReleases()
+	return Result{Version: r.Number}
+}
+
+// dropOldReleases drops failed releases first, since nobody goes back to those.
+func (b *Bot) dropOldReleases() {
+	rs := &b.Releases
+	count, size := len(rs.all), int64(0)
+	for _, r := range rs.all {
+		size += r.Set.Size()
+	}
+	worker, _ := b.Consumer(WorkerConsumer)
+	for _, from := range []ReleaseState{ReleaseCancelled, ReleaseReplaced} {
+		rs.all = slices.DeleteFunc(rs.all, func(r Release) bool {
+			used := r.Number == rs.Previous || nil != worker.find(func(cp *Copy) bool { return cp.Release == r.Number })
+			if r.State < from || used || count <= MaxReleases && size <= keptReleaseBytes {
+				return false
+			}
+			count, size = count-1, size-r.Set.Size()
+			return true
+		})
+	}
+}
+
+// Rollback deploys a release again. For 0 the worker goes back to the code in the nodes' own folders.
+//
+// Guard: Rev is that of the releases.
+type Rollback struct {
+	Bot          string
+	Rev, Release uint64
+}
+
+// Kind implements Command.
+func (*Rollback) Kind() Kind { return KindRollback }
+
+func (c *Rollback) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.Rev)
+	w.uint(c.Release)
+}
+
+func (c *Rollback) decode(r *reader) { c.Bot, c.Rev, c.Release = r.string(), r.uint(), r.uint() }
+
+func (c *Rollback) apply(s *State) Result {
+	return s.changeWorker(c.Bot, func(b *Bot) Result {
+		switch rs := &b.Releases; {
+		case c.Rev+1 == rs.Rev && (c.Release == rs.Current && rs.Next == 0 || c.Release == rs.Next && rs.Next != 0):
+			return Result{} // a repeat
+		case c.Rev != rs.Rev:
+			return errFilesChanged
+		case c.Release == 0 && !b.hasOwnCode():
+			return refused("no node has a program in its own folder")
+		case c.Release != 0 && rs.find(c.Release) == nil:
+			return refused("no such release; `botnode releases` lists those that are kept")
+		}
+		b.deploy(c.Release)
+		return Result{}
+	})
+}
+
+// EndTrial records that a release has served for long enough.
+//
+// Guard: the copy is active, and its release is on trial.
+type EndTrial struct {
+	ConsumerRef
+	ID uint64
+}
+
+// Kind implements Command.
+func (*EndTrial) Kind() Kind { return KindEndTrial }
+
+func (c *EndTrial) encode(w *writer) {
+	c.ConsumerRef.encode(w)
+	w.uint(c.ID)
+}
+
+func (c *EndTrial) decode(r *reader) {
+	c.ConsumerRef.decode(r)
+	c.ID = r.uint()
+}
+
+func (c *EndTrial) apply(s *State) Result {
+	return c.change(s, func(b *Bot, consumer *Consumer) Result {
+		cp, _ := consumer.Active()
+		if cp.ID != c.ID || !b.Releases.OnTrial(cp.Release) {
+			return noCopy
+		}
+		b.Releases.setState(cp.Release, ReleaseLive, "")
+		return Result{}
+	})
+}

@@ -1,0 +1,141 @@
+package fsm
+
+import "slices"
+
+// The state itself takes a deploy from step to step, so that it needs no node or client to survive.
+
+// deploy cancels a deploy that is under way, and has a release installed.
+func (b *Bot) deploy(number uint64) {
+	const why = "another deploy or a rollback took its place"
+	rs := &b.Releases
+	rs.Rev++
+	rs.setState(rs.Next, ReleaseCancelled, why)
+	rs.Next = 0
+	if number != rs.Current && rs.in(rs.Current, ReleaseStarting) != nil {
+		b.rollBack(ReleaseCancelled, why)
+	}
+	switch number {
+	case rs.Current:
+	case 0:
+		b.switchTo(0)
+	default:
+		rs.Next = number
+		rs.setState(number, ReleaseInstalling, "")
+		for _, n := range b.WorkerNodes() { // each looks at its folders again
+			b.setInstall(n, number, Install{Seq: n.Installs[number].Seq})
+		}
+	}
+}
+
+// followInstalls switches to the next release once the nodes that accept it have installed it. It doesn't wait for one
+// without a copy or an offer, which may be cut off.
+func (b *Bot) followInstalls(worker *Consumer) {
+	rs := &b.Releases
+	if rs.Next == 0 {
+		return
+	}
+	done, waits := false, false
+	for _, n := range b.WorkerNodes() {
+		in, state := n.Installs[rs.Next], ReleaseInstallFailed
+		if in.State == InstallRefused {
+			state = ReleaseRefused
+		}
+		if in.State > InstallDone {
+			rs.setState(rs.Next, state, n.Node.ID+": "+in.Why)
+			rs.Next = 0
+			return
+		}
+		if in.State == InstallDone {
+			done = true
+		} else if n.AcceptsDeploys && nil != worker.find(func(cp *Copy) bool { return cp.Node == n.Node }) {
+			waits = true
+		}
+	}
+	if done && !waits {
+		b.switchTo(rs.Next)
+	}
+}
+
+func (b *Bot) switchTo(number uint64) {
+	rs := &b.Releases
+	rs.setState(rs.Current, ReleaseReplaced, "")
+	rs.setState(number, ReleaseStarting, "")
+	rs.Previous, rs.Current, rs.Next = rs.Current, number, 0
+	b.restartWorker()
+}
+
+// rollBack gives up the current release for the previous one.
+func (b *Bot) rollBack(state ReleaseState, why string) {
+	rs := &b.Releases
+	rs.setState(rs.Current, state, why)
+	rs.setState(rs.Previous, ReleaseLive, "")
+	if rs.Next == rs.Previous {
+		rs.Next = 0
+	}
+	rs.Current, rs.Previous = rs.Previous, 0
+	b.restartWorker()
+}
+
+// restartWorker follows a change of the current release. Copies that run it already stay. The crashes of other code
+// say nothing about an event.
+func (b *Bot) restartWorker() {
+	c := b.consumers.byName[WorkerConsumer]
+	if c == nil {
+		return
+	}
+	c.Version++
+	for i := range c.Copies {
+		cp := &c.Copies[i]
+		if cp.State > CopyOffered && cp.Release == b.Releases.Current {
+			cp.Version = c.Version
+		}
+		if cp.State == CopyActive && cp.Version == c.Version {
+			c.Started = c.Version
+			b.releaseServes(cp.Release)
+		}
+	}
+	c.Open = slices.Clone(c.Open)
+	for i := range c.Open {
+		c.Open[i].Deaths = 0
+	}
+}
+
+// releaseServes begins a trial, if there is an older release to go back to.
+func (b *Bot) releaseServes(number uint64) {
+	rs := &b.Releases
+	switch r := rs.in(number, ReleaseStarting); {
+	case r == nil:
+	case rs.Previous < number && (rs.Previous != 0 || b.hasOwnCode()):
+		r.State = ReleaseTrial
+	default:
+		r.State = ReleaseLive
+	}
+}
+
+func (b *Bot) hasOwnCode() bool {
+	return slices.ContainsFunc(b.WorkerNodes(), func(n WorkerNode) bool { return !n.NeedsRelease })
+}
+
+// blameRelease counts a copy's crash against its release, and reports whether that is rolled back now.
+func (b *Bot) blameRelease(cp *Copy, failed bool, why string) bool {
+	switch r := b.Releases.find(cp.Release); {
+	case r == nil, cp.Standby && !cp.Serves():
+	case r.State == ReleaseStarting && failed:
+		b.rollBack(ReleaseStartFailed, why)
+		return true
+	case r.State == ReleaseTrial:
+		r.Crashes++
+		if r.Crashes >= TrialCrashes {
+			b.rollBack(ReleaseCrashed, why)
+			return true
+		}
+	}
+	return false
+}
+
+// explainFailure takes a better reason for the crash that has ended a release.
+func (rs *Releases) explainFailure(number uint64, why string) {
+	if r := rs.find(number); r != nil && r.State >= ReleaseStartFailed {
+		r.Why = shorten(why)
+	}
+}
