@@ -42,7 +42,7 @@ type refusalRun struct {
 
 // expectation is an answer that a guild which doesn't refuse must get once.
 type expectation struct {
-	name        string
+	name, kind  string
 	due         time.Time
 	interaction sim.ID
 }
@@ -52,7 +52,7 @@ func (r *refusalRun) expect(g *guild, event string, interaction sim.ID, answers 
 		return
 	}
 	for _, answer := range answers {
-		e := expectation{event + "-" + answer, time.Now(), interaction}
+		e := expectation{event + "-" + answer, fmt.Sprint(answer, " of ", answers), time.Now(), interaction}
 		if answer == "dm" {
 			e.due = e.due.Add(time.Second) // publicBot's reminders are for a second later
 		}
@@ -198,7 +198,7 @@ func (r *refusalRun) judgeAnswers(refusedFrom time.Time) {
 		}
 	}
 	var wrong []string
-	var before, during []time.Duration
+	before, during := latencies{}, latencies{}
 	for _, e := range r.expected {
 		at := times[e.name]
 		if strings.HasSuffix(e.name, "-ban") || strings.HasSuffix(e.name, "-role") {
@@ -211,29 +211,38 @@ func (r *refusalRun) judgeAnswers(refusedFrom time.Time) {
 			wrong = append(wrong, fmt.Sprintf("%s, due at %s: %d times (interaction too late: %v)",
 				e.name, e.due.Format(clock), len(at), late[e.interaction]))
 		case e.due.Before(refusedFrom):
-			before = append(before, at[0].Sub(e.due))
+			before[e.kind] = append(before[e.kind], at[0].Sub(e.due))
 		default:
-			during = append(during, at[0].Sub(e.due))
+			during[e.kind] = append(during[e.kind], at[0].Sub(e.due))
 		}
 	}
 	none(r.T, "answers to guilds that don't refuse didn't come once", wrong)
-	usual, now := r.latency("before any guild refuses", before), r.latency("while guilds refuse", during)
-	if now > 2*usual {
-		r.T.Errorf("the median has grown from %v to %v", usual, now)
+	r.logLatency("before any guild refuses", before)
+	r.logLatency("while guilds refuse", during)
+	for kind := range before {
+		if usual, now := before.median(kind), during.median(kind); now > 2*usual {
+			r.T.Errorf("%s: the median has grown from %v to %v", kind, usual, now)
+		}
 	}
 }
 
-// latency prints how long answers took, and returns the median.
-func (r *refusalRun) latency(when string, d []time.Duration) time.Duration {
+// latencies are the times of answers by their kind. Kinds take different numbers of requests, so the median of all would
+// depend on their random mix.
+type latencies map[string][]time.Duration
+
+func (l latencies) median(kind string) time.Duration {
+	return slices.Sorted(slices.Values(l[kind]))[len(l[kind])/2]
+}
+
+func (r *refusalRun) logLatency(when string, l latencies) {
+	d := slices.Concat(slices.Collect(maps.Values(l))...)
 	if len(d) == 0 {
-		r.T.Errorf("no answers %s", when)
-		return 0
+		r.T.Fatalf("no answers %s", when)
 	}
 	slices.Sort(d)
 	r.T.Logf("FIGURE refusals: the other %d guilds, %s: %d answers once each, p50 %d ms, p99 %d ms, max %d ms",
 		len(r.served), when, len(d), d[len(d)/2].Milliseconds(), d[len(d)*99/100].Milliseconds(),
 		d[len(d)-1].Milliseconds())
-	return d[len(d)/2]
 }
 
 // judgeRefusals asserts that no request was sent again after a refusal. A 429 with a short wait is none.
