@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 
 	"pgregory.net/rapid"
 
@@ -432,7 +433,9 @@ func (g *gen) consumer(b *Bot) Command {
 		return &Offer{ConsumerRef: ref, Copy: cp, Running: g.n("running", 0, 3) == 3}
 	}
 	cp := rapid.SampledFrom(c.Copies).Draw(g.t, "copy")
-	switch what := g.n("step", 0, 14); {
+	switch what := g.n("step", 0, 19); {
+	case what > 14:
+		return g.files(b, cp)
 	case what == 14:
 		return rapid.SampledFrom([]Command{
 			&DescribeCopy{ConsumerRef: ref, ID: cp.ID, Handover: "a port", Lingers: "a menu", Defers: true},
@@ -469,4 +472,25 @@ func (g *gen) consumer(b *Bot) Command {
 		}
 	}
 	return ack
+}
+
+// files draws what becomes of a worker's files and releases.
+func (g *gen) files(b *Bot, cp Copy) Command {
+	g.requests++
+	to := Target(g.n("target", 0, 2))
+	base, rev := b.Base(to)
+	head := WriteFiles{Bot: b.Name, To: to, Rev: g.near(rev), ID: g.requests, Claim: b.Files.Claim, Paths: dataPaths}
+	next, _ := b.Releases.Get(b.Releases.Next)
+	return rapid.SampledFrom([]Command{
+		&SetUpWorker{b.Name, WorkerSetup{Node: cp.Node, Supervisor: cp.Supervisor, Paths: dataPaths, AcceptsDeploys: true}},
+		slices.Collect(head.Parts(base, filesOf("data/a", fmt.Sprint(g.requests))))[0],
+		&ReportInstall{
+			b.Name, cp.Node, next.Number, next.ID, Install{State: InstallState(g.n("install", 2, 4)), Seq: g.requests},
+		},
+		&ClaimFiles{b.Name, cp.Node, g.near(b.Files.Rev), cp.ID, []string{"", "large"}[g.n("large", 0, 1)]},
+		&Rollback{b.Name, g.near(b.Releases.Rev), g.near(b.Releases.Previous)},
+		&ResetFiles{b.Name, g.near(b.Files.Rev), g.n("forget", 0, 1) == 1},
+		&ReportFolder{b.Name, cp.Node, Folder{"code", dataPaths}},
+		&EndTrial{ConsumerRef{b.Name, WorkerConsumer}, cp.ID},
+	}).Draw(g.t, "files")
 }

@@ -117,6 +117,18 @@ func samples() map[Kind]Command {
 		}},
 		KindDropConsumer: &DropConsumer{ConsumerRef: theWorker},
 
+		KindSetUpWorker:   setUp(joe, WorkerSetup{Paths: dataPaths, HasFiles: true, NeedsRelease: true}),
+		KindReportFolder:  &ReportFolder{Bot: "b", Node: joe, Folder: Folder{"c", dataPaths}},
+		KindReportInstall: &ReportInstall{"b", joe, 1, 2, Install{InstallFailed, "w", "o", 4, 5}},
+		KindClaimFiles:    &ClaimFiles{Bot: "b", Node: joe, Rev: 1, Claim: 2, Unreplicated: "u"},
+		KindResetFiles:    &ResetFiles{Bot: "b", Rev: 2, Forget: true},
+		KindRollback:      &Rollback{Bot: "b", Rev: 1, Release: 2},
+		KindEndTrial:      &EndTrial{ConsumerRef: theWorker, ID: 7},
+		KindWriteFiles: slices.Collect((&WriteFiles{
+			Bot: "b", To: ToRelease, Rev: 1, ID: 3, Claim: 4, Paths: dataPaths,
+			Release: ReleaseInfo{Commit: "c", By: "t", At: 5, Install: "i", Build: "m", LeavesFiles: true},
+		}).Parts(filesOf("a", "", "b", strings.Repeat("x", 40)), filesOf("b", strings.Repeat("x", 41))))[0],
+
 		KindRemoveBot: &RemoveBot{Bot: testBot, Rev: 300},
 		KindSettle:    &Settle{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1"},
 		KindDone: &Done{

@@ -104,6 +104,8 @@ type bedOptions struct {
 	config  string // more of the configuration's JSON
 	rules   uint64 // 0 is the newest
 	kernel  bool   // its sockets are real, for benchmarks
+
+	commitFiles func(context.Context) error
 }
 
 // onBed runs a test with a bed, on the virtual clock.
@@ -156,6 +158,7 @@ func newBed(t tb, o bedOptions) *bed {
 	for _, n := range b.nodes {
 		n.server = b.serve(Options{
 			Listener: b.listener(), LocalSecret: bedSecret, Backend: n, Stories: &n.stories, times: o.times,
+			CommitFiles: o.commitFiles,
 		})
 	}
 	t.Cleanup(b.close)

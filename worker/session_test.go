@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"reflect"
 	"testing"
 	"time"
 
@@ -52,7 +53,7 @@ func TestCopiesEndWithTheirLink(t *testing.T) {
 	second := b.node.link()
 	assertAre(t, pids, dead)
 	was, is := *first.hello.Settings, *second.hello.Settings
-	if was != is || is.Supervisor == 0 || is.StartTimeoutMS != 60_000 {
+	if !reflect.DeepEqual(was, is) || is.Supervisor == 0 || is.StartTimeoutMS != 60_000 {
 		t.Errorf("hello %+v, then %+v", was, is)
 	}
 }

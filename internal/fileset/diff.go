@@ -123,10 +123,11 @@ func (d *differ) file(old Contents, f *File) {
 // changed writes a range whose blocks all differ. Most of its bytes are often still there, or only moved.
 func (d *differ) changed(old, now Contents, from, to int64) {
 	shrunk := min(max(old.size-now.size, 0), runBlocks*BlockSize)
+	begin := from - min(max(now.size-old.size, 0), runBlocks*BlockSize, from)
 	rest := now.slice(from, to)
-	for m := range matches(old.slice(from, to+shrunk), rest) {
+	for m := range matches(old.slice(begin, to+shrunk), rest) {
 		d.literal(rest[:m.skipped])
-		d.copy(from+int64(m.from), from+int64(m.from+m.length))
+		d.copy(begin+int64(m.from), begin+int64(m.from+m.length))
 		rest = rest[m.skipped+m.length:]
 	}
 	d.literal(rest)
