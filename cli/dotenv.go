@@ -3,53 +3,23 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/textfile"
+	"github.com/botnode/botnode/internal/envfile"
 )
 
-const (
-	// envFile is where most bots keep their token. The node takes nothing else from it: it is the bot's file.
-	envFile = ".env"
-	// maxEnvFile bounds what is read of it, in bytes.
-	maxEnvFile = 1 << 20
-)
+// envFile is where most bots keep their token. The node takes nothing else from it: it is the bot's file.
+const envFile = ".env"
 
 var (
 	// usualTokenNames are what bots call their token.
 	usualTokenNames = []string{"DISCORD_TOKEN", "DISCORD_BOT_TOKEN", "BOT_TOKEN", "CLIENT_TOKEN", "TOKEN"}
 	// tokenForm matches Discord's tokens. The first part is a decimal id in base64, which no JWT begins with.
 	tokenForm = regexp.MustCompile(`^[MNO][\w-]{22,27}\.[\w-]{6,7}\.[\w-]{27,}$`)
-	// envLine matches a name and its value, which may span lines if it is quoted. Other lines are skipped, as the
-	// bots' own readers do. Go's dotenv packages refuse the whole file for one, and quote its secrets in the error.
-	envLine = regexp.MustCompile(`(?m)^[\t\pZ]*(?:export[\t\pZ]+)?([\w.-]+)[\t\pZ]*[=:][\t\pZ]*` +
-		`("(?:\\.|[^"\\])*"|'[^']*'|[^#\n]*)`)
 )
-
-// readEnvFile returns the variables of envFile, whose values keep their quotes.
-func readEnvFile() (map[string]string, error) {
-	vars := make(map[string]string)
-	if info, err := os.Stat(envFile); err != nil || !info.Mode().IsRegular() { // a virtualenv may have that name
-		return vars, nil
-	}
-	f, err := os.Open(envFile)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }() // it was only read
-	// textfile.Read would refuse a comment in Latin-1, which doesn't trouble the bot.
-	raw, err := io.ReadAll(textfile.Reader(io.LimitReader(f, maxEnvFile)))
-	text := strings.NewReplacer("\r", "\n", "\x00", "").Replace(string(raw)) // NULs: UTF-16 without its mark
-	for _, m := range envLine.FindAllStringSubmatch(text, -1) {
-		vars[m[1]] = m[2]
-	}
-	return vars, err
-}
 
 // workerToken finds the token where a worker itself would: under a usual name in the environment, or else in envFile.
 // It also says where that is. Errors never contain a value.
@@ -63,7 +33,7 @@ func (e environ) workerToken() (token, from string, err error) {
 	if len(vars) > 0 {
 		return chooseToken(vars, "the environment")
 	}
-	if vars, err = readEnvFile(); err != nil {
+	if vars, err = envfile.Read(envFile); err != nil {
 		return "", "", fmt.Errorf("can't look for the bot token: %w", err)
 	}
 	return chooseToken(vars, envFile)

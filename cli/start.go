@@ -85,6 +85,9 @@ func (a *starter) command() *cobra.Command {
 				return err
 			}
 			cfg.anchorPaths(workDir)
+			if err := cfg.readAcceptDeploys(cmd.Flags(), command); err != nil {
+				return err
+			}
 			if err := a.addWorker(cfg, cmd.Flags(), command); err != nil {
 				return err
 			}
@@ -173,6 +176,7 @@ func (r *running) processOptions(c *startConfig) process.Options {
 		Proxy:       process.Endpoint{Addr: c.proxy.addr, CertFile: c.proxy.cert, KeyFile: c.proxy.key},
 		ProxyURL:    c.proxy.publicURL,
 		Worker:      c.worker,
+		Survey:      true,
 		Offsite:     c.offsite,
 	}
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,7 +35,11 @@ func WorkerArgs(cmd *cobra.Command, args []string) error {
 		return usagef("%s takes no arguments, but got %q; a bot's command goes after --, as in -- node bot.js",
 			cmd.CommandPath(), args[0])
 	case len(args) > 0:
-		return worker.Check(args)
+		err := worker.Check(args)
+		if errors.Is(err, worker.ErrNotRunnable) && cmd.Flags().Lookup("accept-deploys") != nil {
+			return nil // readAcceptDeploys decides: the flag may yet come from the environment or a file
+		}
+		return err
 	case dash == 0: // no error: scripts pass -- "$@", which may be empty
 		cmd.PrintErrln("botnode: no command follows --, so no worker is run")
 	}

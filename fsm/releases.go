@@ -127,6 +127,9 @@ func (b *Bot) addRelease(r Release) Result {
 	if err := r.Set.Check(); err != nil {
 		return refused(err.Error())
 	}
+	if err := r.Set.CheckLinks(); err != nil {
+		return refused(err.Error())
+	}
 	if r.Set.Size() > MaxReleaseBytes {
 		return refused("a release is limited to 256 MiB; name what the bot doesn't need in .gitignore")
 	}

@@ -63,14 +63,20 @@ func WorkingDir() string {
 // command returns the command of a copy.
 func (s *Supervisor) command(at *Place, url, key string) *exec.Cmd {
 	cmd := exec.Command(at.find(s.o.Command[0]), s.o.Command[1:]...)
-	cmd.Dir, cmd.Env = at.Dir, append(s.o.Environment.of(s.addons.dir, url, key), at.Env...)
+	cmd.Env = s.o.Environment.of(s.addons.dir, url, key)
+	at.enter(cmd, &s.o.Environment)
+	return cmd
+}
+
+// enter has a command run in the place.
+func (at *Place) enter(cmd *exec.Cmd, e *Environment) {
+	cmd.Dir, cmd.Env = at.Dir, append(cmd.Env, at.Env...)
 	if at.Dir != "" {
 		cmd.Env = append(cmd.Env, "PWD="+at.Dir)
 	}
 	if separator := string(filepath.ListSeparator); len(at.Bin) > 0 {
-		cmd.Env = append(cmd.Env, s.o.Environment.prepend("PATH", strings.Join(at.Bin, separator), separator))
+		cmd.Env = append(cmd.Env, e.prepend("PATH", strings.Join(at.Bin, separator), separator))
 	}
-	return cmd
 }
 
 // find returns the path of a program in Bin, or else its name.

@@ -105,12 +105,17 @@ func (p *process) setRunning(running bool) {
 }
 
 // start starts the processes, which reach their node at url. The caller has to call wait.
-func (p *process) start(at *Place, url, key string) (err error) {
-	s := p.s
-	if err := s.addons.write(); err != nil {
+func (p *process) start(at *Place, url, key string) error {
+	if err := p.s.addons.write(); err != nil {
 		return err
 	}
-	p.cmd = s.command(at, url, key)
+	p.cmd = p.s.command(at, url, key)
+	return p.launch(key)
+}
+
+// launch starts cmd. The key is hidden in its output.
+func (p *process) launch(key string) (err error) {
+	s := p.s
 	if p.output, err = newOutput(p.cmd, key, s.o.Hide); err != nil {
 		return err
 	}

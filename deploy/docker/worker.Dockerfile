@@ -21,5 +21,7 @@ VOLUME /data
 # A hand-over takes longer than the ten seconds that Docker waits: give `docker run` --stop-timeout 135.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["botnode"]
+# For `botnode deploy`, leave out the lines that copy and install the bot, and add "--accept-deploys" below. Releases and
+# npm's cache then belong on the volume: WORKDIR /data, ENV BOTNODE_DATA_DIR=/data/botnode-data HOME=/data/.home
 # To connect to nodes that run elsewhere, replace "start" with "run", and set BOTNODE_PROXY and BOTNODE_CLIENT_KEY.
 CMD ["start", "--", "node", "bot.js"]

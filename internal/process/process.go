@@ -56,6 +56,8 @@ type Options struct {
 	ProxyURL string
 	// Worker is the node's worker; nil for none.
 	Worker *worker.Options
+	// Survey has the node report the code and the state files in its worker's folder.
+	Survey bool
 	// Offsite is where backups are copied to; nil for nowhere. It implies Metrics.
 	Offsite *offsite.Target
 }
@@ -73,6 +75,8 @@ type Process struct {
 	proxy                *proxy.Server      // nil before Start, and without listeners
 	supervisor           *worker.Supervisor // nil without a worker
 	copier               *copier            // nil without Options.Offsite
+
+	releaseLoops []func(context.Context) // of the survey and the installer
 
 	cleanups                cleanup.Stack // of everything but the node
 	closeWorker, closeProxy func()        // run their cleanups early
@@ -133,6 +137,7 @@ func (p *Process) Start() error {
 		return err
 	}
 	if p.supervisor != nil {
+		p.startReleases()
 		p.supervisor.Start()
 	}
 	for _, s := range p.adminServers {

@@ -1,0 +1,44 @@
+// Package envfile reads a bot's .env. It expands nothing.
+package envfile
+
+import (
+	"io"
+	"os"
+	"regexp"
+	"strings"
+
+	"github.com/botnode/botnode/internal/textfile"
+)
+
+// maxBytes bounds what is read of a file.
+const maxBytes = 1 << 20
+
+// line matches a name and its value, which may span lines if it is quoted. Other lines are skipped, as the
+// bots' own readers do. Go's dotenv packages refuse the whole file for one, and quote its secrets in the error.
+var line = regexp.MustCompile(`(?m)^[\t\pZ]*(?:export[\t\pZ]+)?([\w.-]+)[\t\pZ]*[=:][\t\pZ]*` +
+	`("(?:\\.|[^"\\])*"|'[^']*'|[^#\n]*)`)
+
+// Read is Parse for a file. A missing one has no variables.
+func Read(path string) (map[string]string, error) {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a virtualenv may have that name
+		return nil, nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	return Parse(f)
+}
+
+// Parse returns the variables, whose values keep their quotes.
+func Parse(r io.Reader) (map[string]string, error) {
+	// textfile.Read would refuse a comment in Latin-1, which doesn't trouble the bot.
+	raw, err := io.ReadAll(textfile.Reader(io.LimitReader(r, maxBytes)))
+	text := strings.NewReplacer("\r", "\n", "\x00", "").Replace(string(raw)) // NULs: UTF-16 without its mark
+	vars := make(map[string]string)
+	for _, m := range line.FindAllStringSubmatch(text, -1) {
+		vars[m[1]] = m[2]
+	}
+	return vars, err
+}

@@ -1,0 +1,43 @@
+package process
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/releases"
+	"github.com/botnode/botnode/worker/survey"
+)
+
+// openReleases puts the installer and the survey first among the worker's keepers.
+func (p *Process) openReleases(o *worker.Options) {
+	if !p.o.Survey && !o.Settings.AcceptsDeploys {
+		return
+	}
+	s := survey.New(survey.Options{
+		Cluster: p.node, Settings: o.Settings, Home: o.Dir,
+		DataDir: p.o.Node.DataDir, BackupDir: p.o.Node.Backup.Dir, InstalledAt: releases.InstalledAt,
+	})
+	keepers := []worker.Keeper{s}
+	p.releaseLoops = append(p.releaseLoops, s.Run)
+	if o.Settings.AcceptsDeploys {
+		installer := releases.New(releases.Options{Cluster: p.node, Worker: *o, StateFiles: s.StateFiles})
+		keepers = []worker.Keeper{installer, s}
+		p.releaseLoops = append(p.releaseLoops, installer.Run)
+	}
+	o.Keepers = slices.Concat(keepers, o.Keepers)
+}
+
+func (p *Process) startReleases() {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	for _, run := range p.releaseLoops {
+		running.Go(func() { run(ctx) })
+	}
+	p.cleanups.Add("releases", func() error {
+		cancel()
+		running.Wait()
+		return nil
+	})
+}

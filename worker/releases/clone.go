@@ -1,0 +1,123 @@
+package releases
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// maxRelocated bounds the files in which a path is replaced, in bytes.
+const maxRelocated = 8 << 20
+
+// cloner repeats a tree of dependencies in another folder. A link to the tree wouldn't do: Node.js resolves it, and
+// would find workspaces and the project's root in the wrong place.
+type cloner struct {
+	from, to       string
+	oldDir, newDir string // the release's path, as the files have it and as they should
+	// share allows hard links. A command that follows might write through those into a running release.
+	share bool
+}
+
+// clone repeats a file or a folder, which is named relative to both trees. Files that are there stay.
+func (c *cloner) clone(ctx context.Context, top string) error {
+	if err := os.MkdirAll(filepath.Dir(filepath.Join(c.to, top)), 0o755); err != nil {
+		return err
+	}
+	return filepath.WalkDir(filepath.Join(c.from, top), func(from string, d fs.DirEntry, err error) error {
+		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+			return err
+		}
+		if err := c.entry(from[len(c.from):], d); !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		return nil
+	})
+}
+
+// entry takes a name that begins with a slash.
+func (c *cloner) entry(name string, d fs.DirEntry) error {
+	from, to := c.from+name, c.to+name
+	switch {
+	case d.IsDir():
+		return os.Mkdir(to, 0o755)
+	case d.Type() == fs.ModeSymlink:
+		target, err := os.Readlink(from)
+		if err != nil {
+			return err
+		}
+		return os.Symlink(strings.Replace(target, c.oldDir, c.newDir, 1), to)
+	case !d.Type().IsRegular():
+		return nil
+	case c.share && !isGenerated(name) && os.Link(from, to) == nil:
+		return nil
+	}
+	return c.copy(from, to, isGenerated(name))
+}
+
+// isGenerated reports whether a file was made for its release. It may have that release's path, and be rewritten at a
+// start, as by `prisma generate`.
+func isGenerated(name string) bool {
+	dir, base := path.Split(name)
+	switch path.Base(dir) {
+	case ".bin", "node_modules", "site-packages", venv, "venv", ".yarn", "/":
+		return true
+	}
+	return base == "direct_url.json" || strings.HasSuffix(dir, "venv/bin/") || strings.Contains(dir, "/.prisma/") ||
+		strings.Contains(dir, "/.cache/") || strings.Contains(dir, "/site-packages/prisma/")
+}
+
+func (c *cloner) copy(from, to string, relocate bool) error {
+	f, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	var contents io.Reader = f
+	if relocate && info.Size() <= maxRelocated {
+		raw, err := io.ReadAll(f)
+		if err != nil {
+			return err
+		}
+		if bytes.IndexByte(raw, 0) < 0 { // it is text
+			raw = bytes.ReplaceAll(raw, []byte(c.oldDir), []byte(c.newDir))
+		}
+		contents = bytes.NewReader(raw)
+	}
+	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, info.Mode().Perm())
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, contents)
+	// Python's compiled files are valid only for their source's time.
+	return errors.Join(err, out.Close(), os.Chtimes(to, time.Time{}, info.ModTime()))
+}
+
+// walk calls f for everything below dir, with its relative path. It follows no links.
+func walk(dir string, f func(name string, d fs.DirEntry) error) error {
+	return filepath.WalkDir(dir, func(full string, d fs.DirEntry, err error) error {
+		if err != nil || full == dir {
+			return err
+		}
+		return f(full[len(dir)+1:], d)
+	})
+}
+
+// skip has a walk pass over an entry, and not over its siblings.
+func skip(d fs.DirEntry) error {
+	if d.IsDir() {
+		return fs.SkipDir
+	}
+	return nil
+}

@@ -1,0 +1,146 @@
+package releases
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+var (
+	// dependency matches the folders and files into which package managers install.
+	dependency = regexp.MustCompile(`(^|/)(node_modules|\.?venv|[^/]+\.egg-info|\.yarn|\.pnp\.[\w.]+)$`)
+	// byproduct matches what an install may write elsewhere, and no program needs.
+	byproduct = regexp.MustCompile(`(\.(lock|log|pyc)|-lock\.(json|yaml))$`)
+)
+
+// dependencies installs the release's, or takes those of an earlier install. It returns the folder that keeps them.
+func (x *install) dependencies(ctx context.Context) (folder string, err error) {
+	if len(x.plan.commands) == 0 || x.plan.always {
+		return "", x.run(ctx, x.plan.commands...)
+	}
+	if folder, err = x.depsFolder(ctx); err != nil {
+		return "", err
+	}
+	if rec, ok := x.store.complete(folder); ok && x.hasInterpreter(folder) {
+		if err := x.reuse(ctx, folder, rec); err != nil || x.hasAll(rec.Wrote) {
+			return folder, err
+		}
+		x.progress.print("installing after all: the last install has made files that the project's scripts haven't")
+		if err := x.unpack(ctx); err != nil {
+			return "", err
+		}
+	}
+	if err := x.store.discard(folder); err != nil {
+		return "", err
+	}
+	if err := x.run(ctx, x.plan.commands...); err != nil {
+		return "", err
+	}
+	if err := x.keep(ctx, folder); err != nil {
+		x.progress.print(x.worker.Hide("the next deploy will install again: " + err.Error()))
+	}
+	return folder, nil
+}
+
+func (x *install) hasAll(names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !exists(filepath.Join(x.dir, name)) })
+}
+
+// hasInterpreter is false for a virtual environment whose Python has been removed from the machine.
+func (x *install) hasInterpreter(folder string) bool {
+	python := filepath.Join(x.store.files(folder), venv, "bin", "python")
+	_, err := os.Stat(python)
+	return err == nil || !exists(python)
+}
+
+func (x *install) reuse(ctx context.Context, folder string, rec record) error {
+	x.progress.set(fsm.InstallRunning, "reusing dependencies")
+	x.progress.print("the dependencies are unchanged")
+	c := cloner{
+		from: x.store.files(folder), to: x.dir, oldDir: rec.Dir, newDir: x.dir,
+		share: len(x.plan.hooks) == 0 && x.release.Build == "",
+	}
+	if err := c.clone(ctx, "."); err != nil {
+		return err
+	}
+	return x.run(ctx, x.plan.hooks...)
+}
+
+// keep stores the dependencies before a build or the program can change them, as `npm prune` does.
+func (x *install) keep(ctx context.Context, folder string) error {
+	rec, err := x.describe()
+	if err != nil || len(rec.Paths) == 0 {
+		return err
+	}
+	x.progress.set(fsm.InstallRunning, "keeping the dependencies for the next deploy")
+	draft := fmt.Sprintf("%s%016x", depsPrefix, rand.Uint64()) // tidy discards it, if it is left
+	c := cloner{from: x.dir, to: x.store.files(draft), oldDir: x.dir, newDir: x.dir, share: x.release.Build == ""}
+	for _, name := range rec.Paths {
+		if err := c.clone(ctx, name); err != nil {
+			return err
+		}
+	}
+	if err := x.store.finish(draft, rec); err != nil || exists(x.store.path(folder)) {
+		return err
+	}
+	return os.Rename(x.store.path(draft), x.store.path(folder))
+}
+
+// describe returns what the install has made. It fails if the dependencies and the hooks can't stand in for it.
+func (x *install) describe() (record, error) {
+	rec := record{Dir: x.dir}
+	err := walk(x.dir, func(name string, d fs.DirEntry) error {
+		switch {
+		case dependency.MatchString(name):
+			rec.Paths = append(rec.Paths, name)
+			if hasOwnPackage(filepath.Join(x.dir, name)) {
+				return fmt.Errorf("%q has a copy of local code; install that with -e", name)
+			}
+			return skip(d)
+		case d.IsDir(), byproduct.MatchString(name), x.unchanged(name, d):
+		case len(x.plan.hooks) == 0:
+			return fmt.Errorf("the install has written %q, which is no dependency; use --build for that", name)
+		default:
+			rec.Wrote = append(rec.Wrote, name)
+		}
+		return nil
+	})
+	return rec, err
+}
+
+// unchanged reports whether a file is as the release has it.
+func (x *install) unchanged(name string, d fs.DirEntry) bool {
+	sent := x.release.Set.Get(name)
+	if sent == nil || !d.Type().IsRegular() {
+		return sent != nil && sent.Kind == fileset.Link
+	}
+	f, err := os.Open(filepath.Join(x.dir, name))
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	now, err := fileset.Read(f, sent.Contents)
+	return err == nil && now.Sum() == sent.Sum()
+}
+
+// hasOwnPackage reports whether a virtual environment has a package that was copied from a folder (PEP 610).
+func hasOwnPackage(dir string) bool {
+	origins, _ := fs.Glob(os.DirFS(dir), "lib/*/site-packages/*.dist-info/direct_url.json")
+	for _, name := range origins {
+		raw, _ := os.ReadFile(filepath.Join(dir, name))
+		if info := gjson.GetBytes(raw, "dir_info"); info.Exists() && !info.Get("editable").Bool() {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,9 @@
+//go:build !linux
+
+package releases
+
+import "os/exec"
+
+func bootID() string { return "" }
+
+func syncDisk(string) error { return exec.Command("/bin/sync").Run() }

@@ -1,0 +1,95 @@
+package releases
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"path"
+	"regexp"
+	"runtime"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+var (
+	// installerInput matches what package managers read, and what well-known packages read as they are installed.
+	installerInput = regexp.MustCompile(`(^|/)(package(-lock)?\.json|npm-shrinkwrap\.json|pnpm-[\w-]+\.yaml|` +
+		`\.pnpmfile\.cjs|\.npmrc|\.yarnrc(\.yml)?|(pyproject|uv)\.toml|setup\.(py|cfg)|Pipfile|\.python-version)$|` +
+		`(requirements|constraints).*\.txt$|\.(lockb?|prisma|patch|whl|tgz|tar\.gz)$|(^|/)(\.yarn|node_modules)/`)
+	// localPackage matches a package that pnpm and Yarn copy into node_modules.
+	localPackage = regexp.MustCompile(`"file:([^"]+)"`)
+	word         = regexp.MustCompile(`[\w./@+-]+`)
+)
+
+// depsFolder names the dependencies by all that they are made from.
+func (x *install) depsFolder(ctx context.Context) (string, error) {
+	var versions progress
+	// A runtime that is missing may not be needed. If it is, the install says so.
+	script := "exec 2>/dev/null; " + strings.Join(x.plan.versions, "; ") + `; echo "$NODE_ENV"`
+	if err := x.shell(ctx, script, &versions); err != nil {
+		return "", err
+	}
+	made := fmt.Appendf(nil, "%q %q %s %s", x.plan.commands, versions.get().Output, runtime.GOARCH,
+		inputsOf(x.release.Set, x.release.Install).Sum())
+	return fmt.Sprintf("%s%.12x", depsPrefix, sha256.Sum256(made)), nil
+}
+
+// inputs collects the files of a set that its dependencies are made from.
+type inputs struct {
+	set   fileset.Set
+	found fileset.Changes
+}
+
+func inputsOf(set fileset.Set, command string) fileset.Set {
+	in := inputs{set, fileset.Changes{}}
+	in.addNamed(".", command)
+	for f := range set.All() {
+		if installerInput.MatchString(f.Path) {
+			in.add(f)
+		}
+	}
+	return fileset.Set{}.With(in.found)
+}
+
+// add takes a file, if there is one, and those that it refers to.
+func (in inputs) add(f *fileset.File) {
+	if f == nil || in.found[f.Path] != nil {
+		return
+	}
+	in.found[f.Path] = f
+	switch dir := path.Dir(f.Path); {
+	case f.Kind == fileset.Link, path.Ext(f.Path) == ".txt", path.Ext(f.Path) == ".in": // as in -r base.txt
+		in.addNamed(dir, string(f.Bytes()))
+	case path.Base(f.Path) == "package.json":
+		in.addPackages(dir, f.Bytes())
+	}
+}
+
+func (in inputs) addNamed(dir, text string) {
+	for _, name := range word.FindAllString(text, -1) {
+		in.add(in.set.Get(path.Join(dir, name)))
+	}
+}
+
+// addPackages takes the local packages of a package.json.
+func (in inputs) addPackages(dir string, manifest []byte) {
+	var folders []string
+	for _, m := range localPackage.FindAllSubmatch(manifest, -1) {
+		folders = append(folders, path.Join(dir, string(m[1])))
+	}
+	for _, spec := range gjson.GetBytes(manifest, "dependencies").Map() {
+		if strings.HasPrefix(spec.Str, ".") {
+			folders = append(folders, path.Join(dir, spec.Str))
+		}
+	}
+	for _, folder := range folders {
+		for f := range in.set.All() {
+			if folder == "." || fileset.Within(f.Path, folder) {
+				in.add(f)
+			}
+		}
+	}
+}

@@ -1,0 +1,132 @@
+package releases
+
+import (
+	"os/exec"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// venv is a release's virtual environment.
+const venv = ".venv"
+
+var (
+	pythonName = regexp.MustCompile(`^python[\d.]*$`)
+	usesPip    = regexp.MustCompile(`\bpip3? (install|sync)\b`)
+	noScripts  = regexp.MustCompile(`(?m)^\s*ignore-scripts\s*=\s*true`)
+)
+
+// plan says how a release gets its dependencies. Its commands are a shell's.
+type plan struct {
+	commands []string
+	// versions print those of the runtimes.
+	versions []string
+	// hooks are the project's own scripts, which the commands run. They run by themselves if dependencies are reused.
+	hooks []string
+	// always means that the commands run scripts of the project that can't be run by themselves.
+	always bool
+	note   string // for the operator
+}
+
+// planFor chooses by the release's files. command is the worker's.
+func planFor(r *fsm.Release, command []string) (p plan) {
+	p.addPython(r, command[0])
+	manifest := gjson.ParseBytes(r.Set.Contents("package.json").Bytes())
+	hooks := hooksOf(manifest)
+	onlyTools := len(p.commands) > 0 && !declares(manifest, "dependencies") // such as a Python project's formatter
+	needed := len(hooks) > 0 || has(r.Set, "pnpm-workspace.yaml") ||
+		declares(manifest, "dependencies", "devDependencies", "optionalDependencies", "peerDependencies", "workspaces")
+	switch {
+	case r.Install != "":
+		p.commands = append(p.commands, r.Install)
+		p.always = len(hooks) > 0
+	case needed && !onlyTools:
+		p.addNode(r.Set, hooks)
+	default:
+		return p
+	}
+	p.versions = append(p.versions, "node --version")
+	p.always = p.always || slices.Contains(hooks, "install") || hasInnerHooks(r.Set)
+	if strings.Contains(r.Install, "--ignore-scripts") || noScripts.Match(r.Set.Contents(".npmrc").Bytes()) {
+		p.hooks, p.always = nil, false
+	}
+	return p
+}
+
+func (p *plan) addNode(set fileset.Set, hooks []string) {
+	tool, args := "npm", "install --no-package-lock --no-audit --no-fund"
+	switch {
+	case has(set, "pnpm-lock.yaml"):
+		tool, args = "pnpm", "install --frozen-lockfile"
+	case strings.Contains(string(set.Contents("yarn.lock").Bytes()), "\n__metadata:"): // from Yarn 2 on
+		tool, args = "yarn", "install --immutable"
+		hooks = slices.DeleteFunc(slices.Clone(hooks), func(name string) bool { return name == "prepare" })
+	case has(set, "package-lock.json", "npm-shrinkwrap.json"):
+		args = "ci --no-audit --no-fund"
+	case has(set, "yarn.lock"):
+		tool, args = "yarn", "install --frozen-lockfile --non-interactive"
+	}
+	p.commands = append(p.commands, tool+" "+args)
+	for _, name := range hooks {
+		p.hooks = append(p.hooks, tool+" run "+name)
+	}
+}
+
+func (p *plan) addPython(r *fsm.Release, program string) {
+	if !has(r.Set, "uv.lock", "requirements.txt", "pyproject.toml", "Pipfile") && !usesPip.MatchString(r.Install) {
+		return
+	}
+	python := "python3"
+	if _, err := exec.LookPath(program); err == nil && pythonName.MatchString(program) {
+		python = program
+	}
+	if path.IsAbs(program) && pythonName.MatchString(path.Base(program)) {
+		p.note = "the node's command names a Python outside the release; `-- python ...` would use its " + venv
+	}
+	p.versions = []string{python + " -VV"}
+	create := python + " -m venv " + venv
+	switch {
+	case has(r.Set, "uv.lock") && r.Install == "":
+		p.commands = []string{"uv sync --frozen --compile-bytecode"}
+	case strings.Contains(r.Install, "uv sync"), strings.Contains(r.Install, "venv "): // it makes its own
+	case r.Install != "":
+		p.commands = []string{create}
+	case has(r.Set, "requirements.txt"):
+		p.commands = []string{create, "python -m pip install --disable-pip-version-check -r requirements.txt"}
+	default:
+		p.note = "without uv.lock or requirements.txt no Python packages are installed; --install takes a command"
+	}
+}
+
+func has(set fileset.Set, names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return set.Get(name) != nil })
+}
+
+// declares reports whether any of these objects or arrays of a package.json has an entry.
+func declares(manifest gjson.Result, fields ...string) bool {
+	return slices.ContainsFunc(fields, func(field string) bool { return manifest.Get(field + ".@values.0").Exists() })
+}
+
+// hooksOf returns the scripts of a package.json that an install runs, in their order.
+func hooksOf(manifest gjson.Result) []string {
+	return slices.DeleteFunc([]string{"preinstall", "install", "postinstall", "prepare"}, func(name string) bool {
+		return !manifest.Get("scripts." + name).Exists()
+	})
+}
+
+// hasInnerHooks reports whether an install may build workspaces or native code of the project.
+func hasInnerHooks(set fileset.Set) bool {
+	for f := range set.All() {
+		inner := strings.HasSuffix(f.Path, "/package.json")
+		if path.Base(f.Path) == "binding.gyp" || inner && len(hooksOf(gjson.ParseBytes(f.Bytes()))) > 0 {
+			return true
+		}
+	}
+	return false
+}

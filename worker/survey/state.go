@@ -1,0 +1,153 @@
+package survey
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/durable"
+)
+
+const (
+	// copyWindow is how close to a change of the code a file has to arrive to count as copied with it.
+	copyWindow = 2 * time.Second
+	// keepsState begins the hazard with which both add-ons name a state file.
+	keepsState = "keeps state in "
+	// provenFile is in the data directory.
+	provenFile = "state-files.json"
+)
+
+func (s *Survey) look(now situation) (found fsm.Folder) {
+	r, ran := s.lastRun(now.release)
+	switch {
+	case now.release != 0 && ran:
+		found.StateFiles = s.inRelease(&r, now.hazard)
+	case now.release == 0 && !s.o.Settings.NeedsRelease:
+		f := s.list(resolve(s.o.Home))
+		found.Code = s.hashes.of(f)
+		var sure, likely []string
+		if ran && !r.ended {
+			if r.dir != f.dir { // a link has been pointed at other code
+				f = s.list(r.dir)
+			}
+			sure, likely = f.writtenBy(&r, now.hazard)
+		}
+		found.StateFiles = f.stateFiles(slices.Concat(s.proven.add(f, sure), likely))
+	}
+	return found
+}
+
+// inRelease takes all that is newer than the install, since only the program writes there.
+func (s *Survey) inRelease(r *run, hazard fsm.Hazard) []string {
+	installed, err := s.o.InstalledAt(r.dir)
+	if err != nil {
+		installed = r.started
+	}
+	f := s.list(r.dir)
+	seen := slices.DeleteFunc(f.seenWriting(r, hazard), func(name string) bool {
+		info := f.stateFile(name) // SQLite opens a database for writing even to look something up
+		return info == nil || info.Size() == 0 || !info.ModTime().After(installed)
+	})
+	return f.stateFiles(append(seen, f.changedSince(installed)...))
+}
+
+// writtenBy is for a folder in which people write too.
+func (f *folder) writtenBy(r *run, hazard fsm.Hazard) (sure, likely []string) {
+	sure = f.seenWriting(r, hazard)
+	changed := f.changedSince(r.started)
+	if len(changed) == 0 {
+		return sure, nil
+	}
+	copies := f.codeArrivals(r.started)
+	for _, name := range changed {
+		arrived := changeTime(f.files[name])
+		i, _ := slices.BinarySearchFunc(copies, arrived.Add(-copyWindow), time.Time.Compare)
+		switch {
+		case i < len(copies) && copies[i].Before(arrived.Add(copyWindow)):
+		case database.MatchString(name):
+			sure = append(sure, name)
+		case hazard.Level == fsm.HazardReads: // the add-on watches the files, and has seen no state written
+		case !configuration.MatchString(name):
+			likely = append(likely, name)
+		}
+	}
+	return sure, likely
+}
+
+// seenWriting returns the files that the copy's descriptors and its add-on name.
+func (f *folder) seenWriting(r *run, hazard fsm.Hazard) (names []string) {
+	paths := r.openForWriting()
+	if _, path, ok := strings.Cut(hazard.Why, keepsState); ok {
+		paths = append(paths, path)
+	}
+	for _, path := range paths {
+		if name, ok := f.relative(path); ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// changedSince leaves out empty files, and what a build at the start may have written.
+func (f *folder) changedSince(since time.Time) (names []string) {
+	for name, info := range f.files {
+		written := info.ModTime().After(since) && changeTime(info).After(since) // an archive may bring any time
+		if written && info.Size() > 0 && (!builtDir.MatchString(name) || database.MatchString(name)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// codeArrivals returns when code was copied here, in order.
+func (f *folder) codeArrivals(since time.Time) (times []time.Time) {
+	for name, info := range f.files {
+		if at := changeTime(info); at.After(since) && isCode(name) && !builtDir.MatchString(name) {
+			times = append(times, at)
+		}
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return times
+}
+
+// stateFiles returns those of the names that may be state, sorted, and a database in place of its journals.
+func (f *folder) stateFiles(names []string) (files []string) {
+	for _, name := range names {
+		name = strings.TrimSuffix(strings.TrimSuffix(name, "-wal"), "-journal")
+		if f.stateFile(name) != nil {
+			files = append(files, name)
+		}
+	}
+	slices.Sort(files)
+	return slices.Compact(files)
+}
+
+// proven are the home's files that are surely state. They outlast the node's process: it is restarted to get
+// --accept-deploys, and the first deploy may come before the bot writes again.
+type proven struct {
+	dataDir string
+	files   []string
+}
+
+func (p *proven) load(dataDir string) {
+	p.dataDir = dataDir
+	if raw, err := os.ReadFile(filepath.Join(dataDir, provenFile)); err == nil && dataDir != "" {
+		_ = json.Unmarshal(raw, &p.files) // at worst they are found again
+	}
+}
+
+// add also forgets files that are gone or replicated, and returns all.
+func (p *proven) add(f *folder, names []string) []string {
+	files := f.stateFiles(slices.Concat(p.files, names))
+	files = files[:min(len(files), fsm.MaxStateFiles)]
+	if !slices.Equal(files, p.files) && p.dataDir != "" {
+		raw, _ := json.Marshal(files)
+		_ = durable.WriteFile(p.dataDir, provenFile, raw) // as above
+	}
+	p.files = files
+	return files
+}
