@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/access"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/trust"
@@ -45,7 +46,7 @@ func (t *clusterTokens) create(q *request) error {
 	right, ok := fsm.ParseAdminRight(b.Right)
 	if !ok {
 		return errs.WithHint(fmt.Errorf("%w: unknown right %q", errs.ErrBadRequest, b.Right),
-			"valid rights: read, operator, admin")
+			"valid rights: read, operator, admin, deploy")
 	}
 	if b.TTLSeconds < 0 || b.TTLSeconds > int64(api.MaxAdminTokenLife/time.Second) {
 		return errs.WithHint(
@@ -60,6 +61,13 @@ func (t *clusterTokens) create(q *request) error {
 	_, err := q.change(func(st *fsm.State) (fsm.Command, error) {
 		if _, taken := st.AdminTokens().Token(b.Name); taken {
 			return nil, adminTokens.taken(b.Name)
+		}
+		if right == fsm.AdminDeploy && !st.Allows(fsm.KindWriteFiles) {
+			return nil, oldRules(st, "deploys")
+		}
+		if right == fsm.AdminDeploy && !st.AdminTokens().Any() {
+			err := fmt.Errorf("%w: the first admin token must have the admin right", errs.ErrRefused)
+			return nil, errs.WithHint(err, access.HintFirstDeploy)
 		}
 		return &fsm.PutAdminToken{Rev: st.AdminTokens().Rev, Token: kept}, nil
 	})

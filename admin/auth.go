@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/access"
 	"github.com/botnode/botnode/internal/authlimit"
 	"github.com/botnode/botnode/internal/errs"
 )
@@ -29,7 +30,7 @@ type authenticator struct {
 // require rejects requests whose sender lacks the given right.
 //
 // A request with the node's own token, or with one of the cluster's, has that token's right. If
-// neither the node nor the cluster has a token, any client that reaches the address has all rights,
+// neither the node nor the cluster has a token, any client that reaches the address has the right admin,
 // unless another site's web page caused the request.
 func (a *authenticator) require(right fsm.AdminRight, next http.Handler) http.Handler {
 	open := sameSite(next)
@@ -41,7 +42,7 @@ func (a *authenticator) require(right fsm.AdminRight, next http.Handler) http.Ha
 		switch {
 		case err != nil:
 		case !has.Covers(right):
-			err = forbidden(right)
+			err = a.refusal(right)
 		case byToken:
 			next.ServeHTTP(w, withRight(r, has))
 			return
@@ -54,6 +55,22 @@ func (a *authenticator) require(right fsm.AdminRight, next http.Handler) http.Ha
 		}
 		writeError(w, err)
 	})
+}
+
+// refusal is the error for a sender who lacks a route's right.
+func (a *authenticator) refusal(right fsm.AdminRight) error {
+	if right != fsm.AdminDeploy {
+		return forbidden(right)
+	}
+	err := fmt.Errorf("%w: this request requires a token with the deploy right, which admin doesn't include",
+		errs.ErrForbidden)
+	switch {
+	case a.tokens.any():
+		return errs.WithHint(err, access.HintDeploy)
+	case !a.tokens.state.CaughtUp():
+		return errBehind()
+	}
+	return errs.WithHint(err, access.HintFirstDeploy)
 }
 
 func forbidden(right fsm.AdminRight) error {

@@ -42,6 +42,7 @@ func (f *fake) withTokens() *fake {
 	f.grant("a", fsm.AdminAll)
 	f.grant("o", fsm.AdminOperate)
 	f.grant("r", fsm.AdminRead)
+	f.grant("d", fsm.AdminDeploy)
 	return f
 }
 
@@ -52,7 +53,7 @@ func TestRights(t *testing.T) {
 	base := serve(t, ServerOptions{Backend: withTokens(t).backend()})
 	wildcard := regexp.MustCompile(`\{[^}]*\}`)
 	for _, route := range (&Server{}).routes() {
-		if route.right < fsm.AdminRead || route.right > fsm.AdminAll {
+		if route.right < fsm.AdminRead || route.right > fsm.AdminDeploy {
 			t.Errorf("%s has no right", route.pattern)
 		}
 		method, path, _ := strings.Cut(route.pattern, " ")
@@ -60,7 +61,7 @@ func TestRights(t *testing.T) {
 		if path == "/events" {
 			url += "?from=x" // no stream without an end
 		}
-		for token, right := range map[string]fsm.AdminRight{"r": fsm.AdminRead, "o": fsm.AdminOperate, "a": fsm.AdminAll} {
+		for token, right := range map[string]fsm.AdminRight{"r": fsm.AdminRead, "o": fsm.AdminOperate, "a": fsm.AdminAll, "d": fsm.AdminDeploy} {
 			got := ask(t, method, url, "", "Authorization", "Bearer "+ofCluster(token))
 			if refused := got.status == http.StatusForbidden; refused == right.Covers(route.right) || got.status == http.StatusUnauthorized {
 				t.Errorf("%s with the right %s: %d %s", route.pattern, right, got.status, got.body)
@@ -78,8 +79,8 @@ func TestRights(t *testing.T) {
 func TestRightsOfRoutes(t *testing.T) {
 	t.Parallel()
 	secret := map[string]bool{"GET /snapshot": true, "GET /tls/backup-key": true, "GET /shards/{id}/state": true, "GET /events": true,
-		"GET /debug/bundle": true, "GET /debug/pprof/{profile}": true}
-	admin := regexp.MustCompile(`^(POST|DELETE) /(client-keys|join-tokens|admin-tokens|tls|bot-token|leave|restore)|^DELETE /nodes/\{id\}$`)
+		"GET /debug/bundle": true, "GET /debug/pprof/{profile}": true, "GET /releases/sums": true, "GET /files/archive": true}
+	admin := regexp.MustCompile(`^(POST|DELETE) /(client-keys|join-tokens|admin-tokens|tls|bot-token|leave|restore)|^\w+ /files/|^DELETE /nodes/\{id\}$`)
 	for _, r := range (&Server{}).routes() {
 		reads := strings.HasPrefix(r.pattern, "GET ")
 		switch {

@@ -8,6 +8,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/authlimit"
 	"github.com/botnode/botnode/internal/author/questions"
+	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/kvjson"
 )
 
@@ -47,7 +48,12 @@ func Limits() [][3]string {
 			fmt.Sprintf("%d MiB", fsm.RefusedBytes>>20), ""},
 		{"a page of `GET /timers`", fmt.Sprintf("%d timers, or about %d MiB", api.MaxTimerPage, api.MaxKVPageBytes>>20),
 			""},
-		{"an admin API request body, except for `/restore` and `/shards/{id}/state`",
+		{"a release, unpacked", fmt.Sprintf("%d MiB and %d files", fsm.MaxReleaseBytes>>20, fileset.MaxFiles),
+			"the files exceed the limit of"},
+		{"a worker's replicated files", fmt.Sprintf("%d MiB and %d files", fileset.MaxBytes>>20, fileset.MaxFiles),
+			"the files exceed the limit of"},
+		{"an install or build command", fmt.Sprintf("%d bytes", maxShellCommand), "must be text of at most"},
+		{"an admin API request body, except for `/restore`, `/releases`, `/files` and `/shards/{id}/state`",
 			fmt.Sprintf("%d MiB", maxBody>>20), "the request body must not exceed"},
 		{"one request that imports a shard's state", fmt.Sprintf("%d MiB", maxState>>20),
 			"the request body must not exceed"},

@@ -33,7 +33,7 @@ func Routes() []Route {
 // routes lists the API below /v1. The right read covers routes that show no secret and change nothing. operator
 // covers running the cluster, and events, because an interaction's event has the token that answers it. admin
 // covers routes that issue or change a secret, expose all stored data, or permanently change the membership or
-// remove a bot.
+// remove a bot. deploy covers those that decide which code the nodes run.
 func (s *Server) routes() []route {
 	b := &s.o.Backend
 	reports := reportRoutes{b.Reporter}
@@ -48,6 +48,9 @@ func (s *Server) routes() []route {
 	secrets := secretRoutes{b.Secrets}
 	debug := debugRoutes{s.o.Debugger}
 	history := historyRoutes{b.History}
+	uploads := newUploader()
+	releases := releaseRoutes{uploads, s.log}
+	files := fileRoutes{uploads, s.log}
 	return []route{
 		{"GET /status", fsm.AdminRead, reports.status},
 		{"GET /overview", fsm.AdminRead, s.overviews.serve},
@@ -98,6 +101,15 @@ func (s *Server) routes() []route {
 		{"POST /worker/restart", fsm.AdminOperate, unlessHeld(workerRoutes{s.log}.restart)},
 		{"DELETE /worker/lingering", fsm.AdminOperate, workerRoutes{s.log}.endLingering},
 		{"DELETE /worker", fsm.AdminOperate, workerRoutes{s.log}.remove},
+		{"GET /releases", fsm.AdminRead, listReleases},
+		{"GET /releases/sums", fsm.AdminDeploy, unlessHeld(listSums)},
+		{"POST /releases", fsm.AdminDeploy, unlessHeld(releases.deploy)},
+		{"POST /releases/rollback", fsm.AdminDeploy, unlessHeld(releases.rollBack)},
+		{"GET /files", fsm.AdminRead, listFiles},
+		{"GET /files/archive", fsm.AdminAll, files.get},
+		{"POST /files", fsm.AdminDeploy, unlessHeld(files.put)},
+		{"POST /files/accept-loss", fsm.AdminAll, files.reset(false)},
+		{"POST /files/forget", fsm.AdminAll, files.reset(true)},
 		{"GET /client-keys", fsm.AdminRead, listClientKeys},
 		{"POST /client-keys", fsm.AdminAll, accounts.createClientKey},
 		{"DELETE /client-keys/{name}", fsm.AdminAll, revokeClientKey},

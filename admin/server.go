@@ -39,7 +39,7 @@ type ServerOptions struct {
 	// Listener is used instead of Addr if set. The server closes it. The server adds no TLS; the caller does that.
 	Listener net.Listener
 	Backend  Backend
-	// Token, if set, gives all rights on this node. Requests must carry it, or one of the cluster's
+	// Token, if set, gives the right admin on this node. Requests must carry it, or one of the cluster's
 	// admin tokens, as "Authorization: Bearer". /livez and /readyz never need one.
 	Token string
 	// Insecure allows serving beyond loopback without a token.

@@ -174,6 +174,18 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/worker/restart", "", 404, "bot default has no worker", "sync"},
 		{"DELETE /v1/worker/lingering", "", 404, "bot default has no worker", "sync"},
 		{"DELETE /v1/worker", "", 404, "bot default has no worker", "sync"},
+		{"GET /v1/releases", "", 200, `"releases":[]`, ""},
+		{"GET /v1/releases/sums", "", 403, "--right admin --out ops-token", ""},
+		{"POST /v1/releases", "", 403, "--right deploy", ""},
+		{"POST /v1/releases/rollback", "", 403, "--right deploy", ""},
+		{"POST /v1/files", "", 403, "--right deploy", ""},
+		{"GET /v1/files", "", 200, `"files":[]`, "sync"},
+		{"GET /v1/files/archive?path=x", "", 404, "`botnode files list`", "sync"},
+		{"POST /v1/files/accept-loss", `{"revision":0}`, 409, "no loss to accept", "ResetFiles"},
+		{"POST /v1/files/forget", "", 400, "must have the revision", ""},
+		{"POST /v1/files/forget", `{"revision":0}`, 200, `"ok":true`, "ResetFiles"},
+		{"POST /v1/files/forget", `{"revision":0}`, 412, "changed meanwhile", "ResetFiles"},
+		{"POST /v1/admin-tokens", `{"name":"ci","right":"deploy"}`, 409, "--right admin --out ops-token", "sync"},
 		{"GET /v1/client-keys", "", 200, "[]", ""},
 		{"POST /v1/client-keys", `{"name":"web"}`, 200, `"rights":["events","rest"],"created_ms":0,"sessions":0,"key":"MTIz.client.`, "PutClientKey"},
 		{"POST /v1/client-keys", `{"name":"r","rights":["events"," read"]}`, 200, `"rights":["events","read"]`, "PutClientKey"},
@@ -291,7 +303,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 86 {
+	if n := len(s.routes()); n != 95 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

@@ -30,13 +30,17 @@ func (q *request) noWorker(bot string) error {
 func (q *request) needsRules(kind fsm.Kind, what string) (err error) {
 	q.state.View(func(s *fsm.State) {
 		if !s.Allows(kind) {
-			err = errs.WithHint(
-				fmt.Errorf("%w: %s can't be used yet: the cluster still uses an older data format (rules version %d)",
-					errs.ErrRefused, what, s.Rules),
-				"upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`")
+			err = oldRules(s, what)
 		}
 	})
 	return err
+}
+
+func oldRules(s *fsm.State, what string) error {
+	return errs.WithHint(
+		fmt.Errorf("%w: %s can't be used yet: the cluster still uses an older data format (rules version %d)",
+			errs.ErrRefused, what, s.Rules),
+		"upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`")
 }
 
 func (r reportRoutes) worker(q *request) error {

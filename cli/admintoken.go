@@ -51,20 +51,21 @@ func (a secretCommands) createAdminToken() *cobra.Command {
 			"Rights:\n" +
 			"  read      view everything that isn't secret\n" +
 			"  operator  also move shards, drain nodes, change the configuration and use the key-value store\n" +
-			"  admin     also create keys and tokens, rotate secrets and remove nodes\n\n" +
+			"  admin     also create keys and tokens, rotate secrets and remove nodes\n" +
+			"  deploy    read, and run code on the nodes: deploy, roll back and put files; not part of admin\n\n" +
 			"Once a token exists, every request to any node requires one, even on loopback. " +
 			"The first token must therefore have the admin right and no expiry.",
 		Example: "  botnode admin-token create ops --right admin --out ops-token\n" +
 			"  BOTNODE_ADMIN_TOKEN_FILE=ops-token botnode admin-token create grafana --right read",
 	}
-	name := c.Flags().String("right", "", "the token's `RIGHT`: read, operator or admin")
+	name := c.Flags().String("right", "", "the token's `RIGHT`: read, operator, admin or deploy")
 	flagAlias(c, "rights", "right")
 	life := c.Flags().Duration("ttl", 0, "how long the token is valid (default: until it is revoked)")
-	completeFlag(c, "right", []string{"read", "operator", "admin"})
+	completeFlag(c, "right", []string{"read", "operator", "admin", "deploy"})
 	a.remote(c, commandTimeout, func(ctx context.Context, client *api.Client, args []string) error {
 		right, ok := fsm.ParseAdminRight(*name)
 		if !ok {
-			return usagef("--right must be one of: read, operator, admin")
+			return usagef("--right must be one of: read, operator, admin, deploy")
 		}
 		if *life != 0 && *life < time.Second {
 			return usagef("--ttl must be at least 1s")

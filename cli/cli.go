@@ -64,6 +64,11 @@ type Options struct {
 	Host Host
 }
 
+// hasExtra reports whether the author has a command of a name.
+func (o *Options) hasExtra(name string) bool {
+	return slices.ContainsFunc(o.Extra, func(c *cobra.Command) bool { return c.Name() == name || c.HasAlias(name) })
+}
+
 // usageError is a mistake in what was typed or configured: a restart won't
 // cure it.
 type usageError struct{ err error }
@@ -79,6 +84,12 @@ func usagef(format string, args ...any) error {
 type exitError struct{ code int }
 
 func (e exitError) Error() string { return fmt.Sprintf("exit code %d", e.code) }
+
+// codedError is reported like any error, and has an exit code of its own.
+type codedError struct {
+	error
+	code int
+}
 
 // app is one run of the command line.
 type app struct {
@@ -124,9 +135,7 @@ func newApp(o Options) *app {
 	}
 	a := &app{o: o}
 	p := &printer{name: o.Name, out: o.Stdout, errOut: o.Stderr, style: newStyle(o.Stdout, o.LookupEnv)}
-	p.backupTaken = slices.ContainsFunc(o.Extra, func(c *cobra.Command) bool {
-		return c.Name() == "backup" || c.HasAlias("backup")
-	})
+	p.backupTaken = o.hasExtra("backup")
 	a.caller = &caller{
 		printer: p, version: o.Version, stdin: o.Stdin, env: o.LookupEnv, environ: o.Environ,
 		flags: func() *pflag.FlagSet { return a.root.PersistentFlags() },
@@ -154,6 +163,9 @@ func (a *app) exit(cmd *cobra.Command, err error) int {
 	_, _ = fmt.Fprintf(a.errOut, "%s: %s\n", a.o.Name, visibleLines(a.withProgramName(err.Error())))
 	if hint := errs.Hint(err); hint != "" {
 		_, _ = fmt.Fprintf(a.errOut, "  hint: %s\n", visibleLines(a.withProgramName(hint)))
+	}
+	if coded, ok := errors.AsType[codedError](err); ok {
+		return coded.code
 	}
 	if _, usage := errors.AsType[*usageError](err); !usage {
 		return errs.ExitCode(err)
@@ -195,6 +207,12 @@ func (a *app) command() *cobra.Command {
 		snapshots.command(), snapshots.recover(), snapshots.release(), nodes.upgrade(),
 		a.forget(),
 	)
+	deploys, files := deployCommands{a.caller}, fileCommands{a.caller}
+	for _, c := range []*cobra.Command{deploys.deploy(), deploys.rollback(), deploys.releases(), files.command()} {
+		if !a.o.hasExtra(c.Name()) { // an author's command may have had the name first
+			root.AddCommand(c)
+		}
+	}
 	a.versionFlag(root)
 	normalizeFlagValues(root)
 	root.AddCommand(a.o.Extra...)

@@ -53,7 +53,7 @@ func reference(extra []*cobra.Command) string {
 	}
 	fmt.Fprintf(&b, "| `%s` | your own settings for this bot, which override the top-level `%s:`; local to this node, not replicated |\n", appKey, appKey)
 	commandTables(&b, newApp(Options{Extra: extra}).root)
-	b.WriteString("\n## The admin API\n\nRoutes are under `/v1`. Each requires a right of the admin token: operator includes read, and admin includes both. " +
+	b.WriteString("\n## The admin API\n\nRoutes are under `/v1`. Each requires a right of the admin token: operator includes read, and admin includes both. deploy includes read, and no other right includes deploy. " +
 		"Changing the Discord API address, or passing a session to `connect`, also requires admin, because the bot's token is sent to that address. " +
 		"A read returns the node's local state; with `?consistency=linearizable` " +
 		"it first waits for all committed writes. " +

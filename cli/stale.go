@@ -10,7 +10,9 @@ import (
 
 // replicatedData are the routes whose answers look the same whether they are current or not. The status and the routes
 // derived from it say so themselves.
-var replicatedData = []string{"kv", "cache", "timers", "dead-letters", "events", "config", "snapshot"}
+var replicatedData = []string{
+	"kv", "cache", "timers", "dead-letters", "events", "config", "snapshot", "files", "releases",
+}
 
 // staleNote is a transport that calls note at the first read that a node answers without a leader.
 type staleNote struct {

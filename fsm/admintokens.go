@@ -6,7 +6,7 @@ import (
 	"github.com/botnode/botnode/internal/access"
 )
 
-// AdminRight says what the holder of an admin token may do. Each right includes the ones before it.
+// AdminRight says what the holder of an admin token may do. Compare rights with its method Covers.
 type AdminRight = access.AdminRight
 
 // The rights of an admin token.
@@ -14,9 +14,10 @@ const (
 	AdminRead    = access.AdminRead    // read everything but secrets
 	AdminOperate = access.AdminOperate // run the cluster, too: move, drain, configure
 	AdminAll     = access.AdminAll     // also manage secrets and the cluster's membership
+	AdminDeploy  = access.AdminDeploy  // read, and replace a worker's code and files; not part of AdminAll
 )
 
-// ParseAdminRight parses "read", "operator" or "admin".
+// ParseAdminRight parses "read", "operator", "admin" or "deploy".
 func ParseAdminRight(name string) (AdminRight, bool) { return access.ParseAdminRight(name) }
 
 // AdminToken authenticates operators and their tools at the admin API. The state has only its hash.
@@ -125,7 +126,8 @@ func (c *PutAdminToken) apply(s *State) Result {
 	switch {
 	case k.Name == "" || len(k.Name) > MaxAdminTokenName:
 		return refused("admin token name must be 1 to 64 bytes long")
-	case k.Right < AdminRead || k.Right > AdminAll:
+	case k.Right < AdminRead || k.Right > AdminDeploy, k.Right == AdminDeploy && !s.hasRules(rulesFiles):
+		// The text is part of the result, on which older nodes have to agree.
 		return refused("invalid admin token right: must be \"read\", \"operator\" or \"admin\"")
 	case known && had == k:
 		return Result{Code: Old, Version: t.Rev}

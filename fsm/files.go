@@ -23,6 +23,8 @@ type Files struct {
 	// Put are an operator's files. They enter Set when the worker has ended. PutRev counts the puts.
 	Put    fileset.Set
 	PutRev uint64
+	// PutDropped is the PutRev of the last put that couldn't enter Set.
+	PutDropped uint64
 }
 
 func (f *Files) obstacle(n *WorkerNode) string {
@@ -63,7 +65,7 @@ func (x reconciler) settlePut() (waits bool) {
 	case nil != x.find(func(cp *Copy) bool { return cp.State > CopyOffered }):
 		return true
 	case f.Unreplicated != "" || f.withPut(f.Put).Check() != nil:
-		f.Put = fileset.Set{}
+		f.Put, f.PutDropped = fileset.Set{}, f.PutRev
 	default:
 		f.takePut()
 	}

@@ -99,7 +99,7 @@ const (
 	rulesNewLogin = 8 // a copy that has caught up may begin again
 	rulesLinger   = 8 // copies hand over their jobs and ports, and linger
 	rulesDefer    = 8 // nodes defer interactions, and RightDefer
-	rulesFiles    = 8 // a worker's files and releases
+	rulesFiles    = 8 // a worker's files and releases, and AdminDeploy
 )
 
 // OldestHeldRules are the oldest rules under which this code writes nothing that their version

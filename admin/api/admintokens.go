@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/internal/access"
 )
 
-// AdminRight says what the holder of an admin token may do. Each right includes the ones before it.
+// AdminRight says what the holder of an admin token may do. Compare rights with its method Covers.
 type AdminRight = access.AdminRight
 
 // The rights of an admin token.
@@ -17,15 +17,16 @@ const (
 	AdminRead    = access.AdminRead    // read everything but secrets
 	AdminOperate = access.AdminOperate // run the cluster, too: move, drain, configure
 	AdminAll     = access.AdminAll     // also manage secrets and the cluster's membership
+	AdminDeploy  = access.AdminDeploy  // read, and replace a worker's code and files; not part of AdminAll
 )
 
-// ParseAdminRight parses "read", "operator" or "admin".
+// ParseAdminRight parses "read", "operator", "admin" or "deploy".
 func ParseAdminRight(name string) (AdminRight, bool) { return access.ParseAdminRight(name) }
 
 // Token is a token with which operators and their tools command the cluster.
 type Token struct {
 	Name      string `json:"name"`
-	Right     string `json:"right"` // read, operator or admin
+	Right     string `json:"right"` // read, operator, admin or deploy
 	CreatedMS int64  `json:"created_ms"`
 	ExpiresMS int64  `json:"expires_ms"` // Unix milliseconds, 0 for never
 	// Token is the secret itself. Only the response that creates it includes it.
@@ -37,7 +38,7 @@ const MaxAdminTokenLife = 10 * 365 * 24 * time.Hour
 
 // Session says what the sender of a request may do.
 type Session struct {
-	Right string `json:"right"` // read, operator or admin
+	Right string `json:"right"` // read, operator, admin or deploy
 	// Token is set if the sender presented a token or is logged in with one.
 	Token bool `json:"token"`
 	// Pass logs the sender in at another node within the next two minutes. It is "" if the nodes share no key.

@@ -4,8 +4,7 @@ package access
 
 import "slices"
 
-// AdminRight says what the holder of an admin token may do at the admin API. Each right includes
-// the ones before it.
+// AdminRight says what the holder of an admin token may do at the admin API. Compare rights with Covers.
 type AdminRight uint8
 
 // The rights of an admin token.
@@ -14,13 +13,28 @@ const (
 	AdminRead AdminRight = iota + 1
 	// AdminOperate lets its holder run the cluster, too: move, drain, configure.
 	AdminOperate
-	// AdminAll lets its holder do everything: hand out and change secrets, and permanently change
+	// AdminAll lets its holder do everything but deploy: hand out and change secrets, and permanently change
 	// the cluster's membership.
 	AdminAll
+	// AdminDeploy lets its holder read, and replace a worker's code and files. No other right includes it, since a
+	// cluster without tokens gives AdminAll to whoever reaches it.
+	AdminDeploy
+)
+
+// How to get a token with AdminDeploy, in a cluster with admin tokens and in one without.
+const (
+	HintDeploy = "with a token that has the admin right, run " +
+		"`botnode admin-token create deployer --right deploy --out deploy-token`" + useDeployToken
+	HintFirstDeploy = "run `botnode admin-token create ops --right admin --out ops-token` " +
+		"(from then on every request needs a token), and `BOTNODE_ADMIN_TOKEN_FILE=ops-token " +
+		"botnode admin-token create deployer --right deploy --out deploy-token`" + useDeployToken
+
+	useDeployToken = "; then deploy with BOTNODE_ADMIN_TOKEN_FILE=deploy-token, " +
+		"and without BOTNODE_ADMIN_TOKEN"
 )
 
 // adminRightNames are the names of the rights, as operators write them.
-var adminRightNames = [...]string{AdminRead: "read", AdminOperate: "operator", AdminAll: "admin"}
+var adminRightNames = [...]string{AdminRead: "read", AdminOperate: "operator", AdminAll: "admin", AdminDeploy: "deploy"}
 
 // String returns the right's name.
 func (r AdminRight) String() string {
@@ -31,7 +45,12 @@ func (r AdminRight) String() string {
 }
 
 // Covers reports whether r includes want.
-func (r AdminRight) Covers(want AdminRight) bool { return r >= want }
+func (r AdminRight) Covers(want AdminRight) bool {
+	if r == AdminDeploy {
+		return want == AdminDeploy || want == AdminRead
+	}
+	return want <= r && r <= AdminAll
+}
 
 // ParseAdminRight reads what String writes.
 func ParseAdminRight(name string) (AdminRight, bool) {
@@ -39,5 +58,5 @@ func ParseAdminRight(name string) (AdminRight, bool) {
 	if i <= 0 {
 		return 0, false
 	}
-	return AdminRight(i), true //nolint:gosec // one of three
+	return AdminRight(i), true //nolint:gosec // one of four
 }

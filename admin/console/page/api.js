@@ -11,7 +11,7 @@ export class Refused extends Error {
 
 export const session = { right: 'read', token: false, pass: '' }
 
-const rights = ['read', 'operator', 'admin']
+const rights = ['read', 'deploy', 'operator', 'admin'] // the console doesn't deploy, so that right only reads here
 // may reports whether the user's token covers a right.
 export const may = (right) => rights.indexOf(session.right) >= rights.indexOf(right)
 

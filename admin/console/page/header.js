@@ -12,7 +12,8 @@ const tabs = { now: 'Now', bot: 'Bot', search: 'Events', errors: 'Errors', store
 const rights = {
   read: 'Your token has read-only access',
   operator: 'Your token can operate the cluster, but not manage its secrets',
-  admin: 'Your token has full access',
+  admin: 'Your token can do everything but deploy',
+  deploy: 'Your token can deploy, and has read-only access here',
 }
 
 /**

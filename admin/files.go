@@ -1,0 +1,133 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/filelist"
+	"github.com/botnode/botnode/admin/internal/wire"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/filetar"
+)
+
+const hintFilesFlag = "start every node with `--files PATH`, for that file or for a folder above it"
+
+// fileRoutes read and change a worker's replicated files, and log who did.
+type fileRoutes struct {
+	uploader
+	log *zap.Logger
+}
+
+func listFiles(q *request) error {
+	list, err := q.boolean("list")
+	if err != nil {
+		return err
+	}
+	var out api.FileList
+	var set fileset.Set
+	_, err = q.viewRecent(func(b *fsm.Bot) error {
+		out, set = filelist.Describe(b), b.Files.Set
+		out.Worker = serving(b)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if list == nil || *list {
+		out.Files = filelist.Of(set)
+	}
+	return q.json(out)
+}
+
+func (r fileRoutes) get(q *request) error {
+	var set fileset.Set
+	_, err := q.viewRecent(func(b *fsm.Bot) error {
+		set = b.Files.Set
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	path := q.URL.Query().Get("path")
+	if set, err = filelist.Select(set, path); err != nil {
+		return err
+	}
+	r.log.Info("worker's files read by an operator", zap.String("path", path), zap.String("by", q.sender()))
+	q.w.Header().Set("Content-Type", "application/gzip")
+	q.w.Header().Set("Cache-Control", "no-store")
+	q.headerSent = true
+	return filetar.Write(snapshotWriter{q}, set, nil)
+}
+
+func (r fileRoutes) put(q *request) error {
+	if err := q.onlyParameters("id"); err != nil {
+		return err
+	}
+	var nodes []fsm.WorkerNode
+	number, err := r.store(q, upload{
+		cmd: fsm.WriteFiles{To: fsm.ToPut}, maxBytes: fileset.MaxBytes,
+		admit: func(b *fsm.Bot, _ *fsm.WriteFiles) (uint64, error) {
+			nodes = slices.DeleteFunc(b.WorkerNodes(), func(n fsm.WorkerNode) bool { return len(n.Paths) == 0 })
+			if len(nodes) == 0 {
+				return 0, errs.WithHint(fmt.Errorf("%w: no node replicates files", errs.ErrRefused), hintFilesFlag)
+			}
+			return 0, nil
+		},
+		check: func(set fileset.Set) error { return checkPut(set, nodes) },
+	})
+	if err != nil {
+		return err
+	}
+	r.log.Info("worker's files put by an operator", zap.Uint64("put", number), zap.String("by", q.sender()))
+	return q.json(wire.Uploaded{Number: number})
+}
+
+// checkPut refuses what one of the nodes wouldn't write out.
+func checkPut(set fileset.Set, nodes []fsm.WorkerNode) error {
+	for f := range set.All() {
+		if f.Kind == fileset.Link {
+			return fmt.Errorf("%w: %q is a link; put the file itself", errs.ErrBadRequest, f.Path)
+		}
+		for _, n := range nodes {
+			if !fileset.Covers(n.Paths, f.Path) {
+				return errs.WithHint(fmt.Errorf("%w: %q is outside the --files of node %s (%s)",
+					errs.ErrRefused, f.Path, n.Node.ID, strings.Join(n.Paths, ", ")), hintFilesFlag)
+			}
+		}
+	}
+	return nil
+}
+
+// reset serves accept-loss and forget.
+func (r fileRoutes) reset(forget bool) func(*request) error {
+	return func(q *request) error {
+		var body wire.ResetFilesRequest
+		if err := q.body(&body); err != nil {
+			return err
+		}
+		if body.Revision == nil {
+			return fmt.Errorf("%w: the body must have the revision of GET /files", errs.ErrBadRequest)
+		}
+		bot, err := q.viewCommitted(func(*fsm.Bot) error { return nil })
+		if err != nil {
+			return err
+		}
+		ctx, cancel := q.command()
+		defer cancel()
+		_, err = q.state.Command(ctx, &fsm.ResetFiles{Bot: bot, Rev: *body.Revision, Forget: forget})
+		switch {
+		case err == nil:
+			r.log.Info("worker's files reset by an operator", zap.Bool("forget", forget), zap.String("by", q.sender()))
+		case forget && errors.Is(err, errs.ErrRefused):
+			return errs.WithHint(err, "first restart all nodes without the paths of --files that you want to give up")
+		}
+		return q.done(err)
+	}
+}

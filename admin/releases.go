@@ -1,0 +1,63 @@
+package admin
+
+import (
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+)
+
+func listReleases(q *request) error {
+	installs, err := q.number("installs")
+	if err != nil {
+		return err
+	}
+	// An install may print a secret that its node doesn't recognise.
+	trusted := q.needs(fsm.AdminDeploy) == nil || q.needs(fsm.AdminAll) == nil
+	out := api.ReleaseList{Releases: []api.Release{}}
+	_, err = q.viewFiles(func(b *fsm.Bot) error {
+		rs := &b.Releases
+		out.Revision, out.Current, out.Next, out.Worker = rs.Rev, rs.Current, rs.Next, serving(b)
+		for _, r := range rs.List() {
+			out.Releases = append(out.Releases, describeRelease(&r))
+		}
+		for _, n := range b.WorkerNodes() {
+			out.OwnCode = out.OwnCode || !n.NeedsRelease
+			if installs != 0 {
+				out.Installs = append(out.Installs, describeInstall(&n, installs, trusted))
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return q.json(out)
+}
+
+func serving(b *fsm.Bot) api.Serving {
+	worker, _ := b.Consumer(fsm.WorkerConsumer)
+	active, _ := worker.Active()
+	out := api.Serving{Where: active.Where, Release: active.Release, Crashes: worker.Crashes, Why: worker.Why}
+	for _, cp := range worker.Copies {
+		out.Crashing = out.Crashing || cp.Crashed
+	}
+	return out
+}
+
+func describeRelease(r *fsm.Release) api.Release {
+	return api.Release{
+		Number: r.Number, ID: r.ID, State: r.State.String(), Why: r.Why, Commit: r.Commit, By: r.By, CreatedMS: r.At,
+		Files: r.Set.Len(), SizeBytes: r.Set.Size(), HasInstall: r.Install != "", HasBuild: r.Build != "",
+	}
+}
+
+func describeInstall(n *fsm.WorkerNode, release uint64, trusted bool) api.NodeInstall {
+	in := n.Installs[release]
+	out := api.NodeInstall{Node: n.Node.ID, State: in.State.String(), Why: in.Why}
+	if !n.AcceptsDeploys {
+		out.State, out.Why = "skipped", "it lacks --accept-deploys, so it can't run this release"
+	}
+	if trusted {
+		out.Output, out.Printed = in.Output, in.Printed
+	}
+	return out
+}

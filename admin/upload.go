@@ -1,0 +1,151 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/filetar"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/trust"
+)
+
+// A part whose outcome is unknown is proposed so often. Then the client had better try another node.
+const (
+	partTries = 3
+	partPause = 100 * time.Millisecond
+)
+
+// uploader brings archives into the replicated state. It takes one at a time, which bounds the node's memory.
+type uploader struct{ turn chan struct{} }
+
+func newUploader() uploader { return uploader{make(chan struct{}, 1)} }
+
+// upload says what is to become of a request's archive.
+type upload struct {
+	cmd      fsm.WriteFiles
+	maxBytes int64
+	// admit sees the bot before the body is read, and may complete the command. It returns the number of an upload
+	// with the same id, if it knows one.
+	admit func(*fsm.Bot, *fsm.WriteFiles) (uint64, error)
+	check func(fileset.Set) error
+}
+
+// store returns the number of the release, or of the put.
+func (u uploader) store(q *request, up upload) (number uint64, err error) {
+	cmd := &up.cmd
+	if cmd.ID, err = q.number("id"); err != nil {
+		return 0, err
+	}
+	cmd.ID = cmp.Or(cmd.ID, rand.Uint64()|1)
+	q.clearDeadlines()
+	defer q.extendDeadline()
+	select {
+	case u.turn <- struct{}{}:
+		defer func() { <-u.turn }()
+	case <-q.shutdown.Done():
+		return 0, fmt.Errorf("%w: this node is stopping", errs.ErrNotReady)
+	}
+	var base fileset.Set
+	cmd.Bot, err = q.viewCommitted(func(b *fsm.Bot) (err error) {
+		base, cmd.Rev = b.Base(cmd.To)
+		number, err = up.admit(b, cmd)
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	if number != 0 { // a client that is still sending might miss the answer
+		_, _ = io.CopyN(io.Discard, pacedBody{q}, 2*up.maxBytes)
+		return number, nil
+	}
+	set, err := q.archive(base, up.maxBytes)
+	if err == nil {
+		err = up.check(set)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return q.writeFiles(cmd, base, set)
+}
+
+// archive reads the body.
+func (q *request) archive(base fileset.Set, maxBytes int64) (fileset.Set, error) {
+	set, err := filetar.Read(pacedBody{q}, base, maxBytes)
+	switch {
+	case errors.Is(err, filetar.ErrUnknownSum):
+		return set, errs.WithHint(fmt.Errorf("%w: %w", errs.ErrConflict, err), "another deploy came first; try again")
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return set, fmt.Errorf("%w: the upload has stalled for %s", errs.ErrNotReady, streamTimeout)
+	case err != nil:
+		return set, fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
+	case set.Len() == 0:
+		return set, fmt.Errorf("%w: the archive has no files", errs.ErrBadRequest)
+	}
+	return set, nil
+}
+
+// writeFiles goes on without the client, since half an upload would stay in every node's memory.
+func (q *request) writeFiles(cmd *fsm.WriteFiles, base, set fileset.Set) (uint64, error) {
+	for part := range cmd.Parts(base, set) {
+		res, err := q.state.Command(q.shutdown, part)
+		for try := 1; try < partTries && errors.Is(err, errs.ErrUnknownOutcome); try++ {
+			if pause.For(q.shutdown, partPause) != nil {
+				break
+			}
+			again, failed := q.state.Command(q.shutdown, part)
+			if !errors.Is(failed, errs.ErrNoQuorum) { // which says nothing of the first attempt
+				res, err = again, failed
+			}
+		}
+		if err != nil || res.Version != 0 { // an earlier request may have finished the upload
+			return res.Version, err
+		}
+	}
+	return 0, fmt.Errorf("%w: another upload has used this id; choose a new one", errs.ErrConflict)
+}
+
+// viewCommitted is viewFiles after all that is committed.
+func (q *request) viewCommitted(f func(*fsm.Bot) error) (bot string, err error) {
+	if !q.state.Member() {
+		return "", errs.ErrNotInCluster
+	}
+	if err := q.state.Sync(q.Context()); err != nil {
+		return "", err
+	}
+	return q.viewFiles(f)
+}
+
+// viewRecent is viewCommitted if there is a quorum. Without one, the files may be needed the most.
+func (q *request) viewRecent(f func(*fsm.Bot) error) (bot string, err error) {
+	ctx, cancel := context.WithTimeout(q.Context(), syncTimeout)
+	defer cancel()
+	_ = q.state.Sync(ctx)
+	return q.viewFiles(f)
+}
+
+// viewFiles shows the request's bot, if the rules in force have files and releases.
+func (q *request) viewFiles(f func(*fsm.Bot) error) (bot string, err error) {
+	if bot, err = q.bot(); err != nil {
+		return "", err
+	}
+	if err := q.needsRules(fsm.KindWriteFiles, "deploys and replicated files"); err != nil {
+		return "", err
+	}
+	gone := q.viewBot(bot, func(b *fsm.Bot) { err = f(b) })
+	return bot, cmp.Or(gone, err)
+}
+
+// sender returns the name of the request's admin token, or "".
+func (q *request) sender() string {
+	token, _ := trust.ParseAdminToken(tokenOf(q.Request))
+	return token.Name
+}

@@ -1,0 +1,180 @@
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/filelist"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/filetar"
+	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/node/backup"
+)
+
+// fileCommands manage the replicated files of a bot's worker.
+type fileCommands struct{ *caller }
+
+func (a fileCommands) command() *cobra.Command {
+	return group("files", "Manage the worker's replicated files (see --files)", nil,
+		a.list(), a.get(), a.put(), a.acceptLoss(), a.forgetFiles())
+}
+
+// fileSource reads files from a node, or from a backup.
+type fileSource struct {
+	backup, keyFile string
+	set             fileset.Set // the backup's, after list
+}
+
+func fileSourceFlags(c *cobra.Command) *fileSource {
+	s := new(fileSource)
+	c.Flags().StringVar(&s.backup, "backup", "", "read the backup in `FILE` instead of a node")
+	c.Flags().StringVar(&s.keyFile, "key-file", "", keyFileUsage)
+	return s
+}
+
+func (s *fileSource) list(ctx context.Context, c *api.Client, _ []string) (api.FileList, error) {
+	switch {
+	case s.backup == "" && s.keyFile != "":
+		return api.FileList{}, usagef("--key-file needs --backup")
+	case s.backup == "":
+		ctx, cancel := context.WithTimeout(ctx, readTimeout)
+		defer cancel()
+		return c.Files().List(ctx)
+	}
+	bot, err := s.readBackup(c.Bot)
+	if err != nil {
+		return api.FileList{}, err
+	}
+	s.set = bot.Files.Set
+	out := filelist.Describe(bot)
+	out.Files = filelist.Of(s.set)
+	return out, nil
+}
+
+func (s *fileSource) readBackup(bot string) (*fsm.Bot, error) {
+	unseal, err := readBackupKeys(s.keyFile)
+	if err != nil {
+		return nil, err
+	}
+	f, err := os.Open(s.backup)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	b, err := backup.Read(bufio.NewReaderSize(f, 1<<20), unseal)
+	if err != nil {
+		return nil, fileError(s.backup, err)
+	}
+	names := b.State.BotNames()
+	if bot == "" && len(names) == 1 {
+		bot = names[0]
+	}
+	if found := b.State.Bot(bot); found != nil {
+		return found, nil
+	}
+	return nil, usagef("--bot must name one of the backup's bots: %s", orDash(strings.Join(names, ", ")))
+}
+
+// get follows list.
+func (s *fileSource) get(ctx context.Context, c *api.Client, name string) (fileset.Set, error) {
+	if s.backup != "" {
+		return filelist.Select(s.set, name)
+	}
+	archive, err := c.Files().Get(ctx, name)
+	if err != nil {
+		return fileset.Set{}, err
+	}
+	defer func() { _ = archive.Close() }()
+	set, err := filetar.Read(archive, fileset.Set{}, fileset.MaxBytes)
+	if err != nil {
+		return set, fmt.Errorf("%w: the download has failed, and nothing was written: %w", errs.ErrUnreachable, err)
+	}
+	return filelist.Select(set, name)
+}
+
+func (a fileCommands) list() *cobra.Command {
+	c := &cobra.Command{Use: "list", Short: "List the replicated files", Args: exactly()}
+	return query(a.caller, c, fileSourceFlags(c).list, func(list api.FileList) {
+		t := newTable(a.style, "path", "kind", ">size")
+		for _, f := range list.Files {
+			t.add(cmp.Or(string(f.RawPath), f.Path), f.Kind, bytesText(uint64(f.SizeBytes)))
+		}
+		if list.Count > 0 {
+			a.printf("%s\n", t)
+		}
+		paths := orDash(strings.Join(list.Paths, ", "))
+		a.printf("%s; --files: %s\n", amountText(list.Count, list.SizeBytes), visible(paths))
+		a.warnOfNewer(&list)
+	})
+}
+
+func amountText(files int, size int64) string {
+	return plural.Of(files, "file") + ", " + bytesText(uint64(size))
+}
+
+func (a fileCommands) warnOfNewer(list *api.FileList) {
+	if list.Unreplicated != "" {
+		a.warnf("node %s has newer files, which aren't replicated: %s\n", visible(list.Node), visible(list.Unreplicated))
+	}
+	if list.PutWaits {
+		a.warnf("a put is waiting for the worker to stop, and its files aren't among these\n")
+	}
+}
+
+func (a fileCommands) get() *cobra.Command {
+	c := &cobra.Command{
+		Use: "get PATH", Short: "Copy a replicated file or folder to this machine", Args: exactly("PATH"),
+		Long: "Copy one consistent version of a file or a folder, readable only by you. " +
+			"A SQLite database comes with its -wal or -journal file: keep them together. " +
+			"Needs the admin right, or a backup.",
+		Example: "  botnode files get data/bot.db\n  botnode files get data --backup monday.backup --out monday",
+	}
+	from := fileSourceFlags(c)
+	out := c.Flags().String("out", "", "the `FILE` or folder to create (default: the last part of PATH)")
+	force := forceFlag(c)
+	asJSON := c.Flags().Bool("json", false, "print JSON")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
+		name, err := pack.CleanPath(args[0])
+		if err != nil {
+			return &usageError{err}
+		}
+		local := cmp.Or(*out, path.Base(name))
+		if err := pack.CheckFree(local, *force); err != nil {
+			return err
+		}
+		list, err := from.list(ctx, client, nil)
+		if err != nil {
+			return err
+		}
+		a.warnOfNewer(&list)
+		set, err := from.get(ctx, client, name)
+		if err != nil {
+			return err
+		}
+		if err := pack.Save(set, name, local, *force); err != nil {
+			return err
+		}
+		if *asJSON {
+			return a.printJSON(map[string]any{"out": local, "files": filelist.Of(set)})
+		}
+		written := local
+		for _, suffix := range fileset.Journals("") {
+			if set.Get(name+suffix) != nil {
+				written += " and " + local + suffix
+			}
+		}
+		a.printf("wrote %s (%s)\n", visible(written), amountText(set.Len(), set.Size()))
+		return nil
+	})
+}

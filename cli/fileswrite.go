@@ -1,0 +1,175 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/filelist"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/filetar"
+	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/internal/pause"
+)
+
+func (a fileCommands) put() *cobra.Command {
+	c := &cobra.Command{
+		Use: "put PATH", Short: "Add or replace replicated files, and restart the worker", Args: exactly("PATH"),
+		Long: "Copy a file or a folder to PATH, which must be within the nodes' --files. " +
+			"A SQLite database goes with its -wal or -journal file. Other files in a folder stay. " +
+			"The worker stops first, and starts again with the new files; the exit code is 5 if it doesn't get ready. " +
+			"Needs a token with the deploy right.",
+		Example: "  botnode files put .env\n  botnode files put data/bot.db --from old/bot.db",
+	}
+	from := c.Flags().String("from", "", "the local `FILE` or folder (default: PATH)")
+	return a.deploying(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {
+		name, err := pack.CleanPath(args[0])
+		if err != nil {
+			return nil, errs.WithHint(&usageError{err}, "PATH is the name on the nodes, and --from the one here")
+		}
+		set, err := pack.Load(cmp.Or(*from, args[0]), name)
+		if err != nil {
+			return nil, err
+		}
+		before, err := awaitFiles(ctx, n, func(*api.FileList) bool { return true })
+		if err != nil {
+			return nil, err
+		}
+		n.printf("sending %s (%s)\n", visible(name), amountText(set.Len(), set.Size()))
+		now, err := putFiles(ctx, n, set)
+		if err != nil {
+			return nil, err
+		}
+		n.printf("the cluster has taken %s\n", visible(name))
+		if before.Worker.Where != "" {
+			now, err = awaitWorker(ctx, n, now.Worker.Crashes)
+		}
+		return map[string]any{"files": filelist.Of(set), "worker": now.Worker}, err
+	})
+}
+
+// putFiles returns when the set is among the replicated files.
+func putFiles(ctx context.Context, n *anyNode, set fileset.Set) (now api.FileList, err error) {
+	var number uint64
+	id := rand.Uint64() | 1
+	err = n.upload(ctx, func(ctx context.Context, c *api.Client) (err error) {
+		archive := filetar.Stream(set, nil)
+		defer func() { _ = archive.Close() }()
+		number, err = c.Files().Put(ctx, archive, id)
+		return err
+	})
+	if err != nil {
+		return now, err
+	}
+	slow := newProgress(n.out)
+	now, err = awaitFiles(ctx, n, func(l *api.FileList) bool {
+		slow.printf("waiting for the worker to stop\n")
+		return l.LastPut != number || !l.PutWaits
+	})
+	switch {
+	case err != nil:
+	case now.DroppedPut == number:
+		why := cmp.Or(now.Unreplicated, "they no longer fit beside what the worker has written meanwhile")
+		err = fmt.Errorf("%w: the files weren't taken: %s", errs.ErrRefused, why)
+	case now.LastPut != number:
+		err = errs.WithHint(fmt.Errorf("%w: another put or a restore has followed this one", errs.ErrUnknownOutcome),
+			"`botnode files list` shows the files")
+	}
+	return now, err
+}
+
+// awaitWorker waits for the start after a put. crashes is their count before it.
+func awaitWorker(ctx context.Context, n *anyNode, crashes uint64) (api.FileList, error) {
+	now, err := awaitFiles(ctx, n, func(l *api.FileList) bool {
+		return l.Worker.Where != "" || l.Worker.Crashes >= crashes+startCrashes && !l.Worker.Crashing
+	})
+	switch {
+	case err != nil:
+	case now.Worker.Where == "":
+		err = fmt.Errorf("the worker doesn't get ready with the new files, which stay: %s", now.Worker.Why)
+		err = errs.WithHint(codedError{err, exitStartFailed}, hintWorkerOutput)
+	default:
+		n.printf("the worker is active again on %s\n", visible(now.Worker.Where))
+	}
+	return now, err
+}
+
+func awaitFiles(ctx context.Context, n *anyNode, done func(*api.FileList) bool) (list api.FileList, err error) {
+	stopped := pause.Poll(ctx, progressEvery, func() bool {
+		err = n.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
+			list, err = c.Files().Summary(ctx)
+			return err
+		})
+		return err != nil || done(&list)
+	})
+	return list, cmp.Or(err, stopped)
+}
+
+func (a fileCommands) acceptLoss() *cobra.Command {
+	c := &cobra.Command{
+		Use: "accept-loss", Short: "Go on with the last replicated files, without the newer ones", Args: exactly(),
+		Long: "While a node has files that aren't replicated, no other node starts the worker. " +
+			"If that node won't come back, this gives up what the bot has written since. Needs the admin right.",
+	}
+	warning := func(list *api.FileList) (string, error) {
+		if list.Unreplicated == "" {
+			return "", fmt.Errorf("%w: the files are replicated, so there is no loss to accept", errs.ErrRefused)
+		}
+		return fmt.Sprintf("This gives up what the bot has written on node %s since its files were last replicated.",
+			visible(list.Node)), nil
+	}
+	return a.reset(c, warning, api.FileClient.AcceptLoss, "the worker goes on with the last replicated files")
+}
+
+func (a fileCommands) forgetFiles() *cobra.Command {
+	c := &cobra.Command{
+		Use: "forget", Short: "Drop the cluster's copy of the files", Args: exactly(),
+		Long: "Drop the cluster's copy of all replicated files, after you have taken a path out of --files. " +
+			"The nodes' disks keep theirs, and the next node that runs the worker with --files supplies new ones. " +
+			"It is refused while the worker runs with --files. Needs the admin right.",
+	}
+	warning := func(list *api.FileList) (string, error) {
+		return fmt.Sprintf("This drops the cluster's copy of the worker's files (%s).",
+			amountText(list.Count, list.SizeBytes)), nil
+	}
+	return a.reset(c, warning, api.FileClient.Forget, "the cluster has dropped its copy of the files")
+}
+
+// reset makes c do something to the very revision of the files for which the user has confirmed it.
+func (a fileCommands) reset(
+	c *cobra.Command, warning func(*api.FileList) (string, error),
+	do func(api.FileClient, context.Context, uint64) error, done string,
+) *cobra.Command {
+	yes := c.Flags().Bool("yes", false, "skip the confirmation prompt")
+	asJSON := c.Flags().Bool("json", false, "print JSON")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
+		reading, stop := context.WithTimeout(ctx, readTimeout)
+		defer stop()
+		list, err := client.Files().Summary(reading)
+		if err != nil {
+			return err
+		}
+		what, err := warning(&list)
+		if err == nil && !*yes {
+			err = a.confirm(what, c.Name())
+		}
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+		defer cancel()
+		if err := do(client.Files(), ctx, list.Revision); err != nil {
+			return err
+		}
+		if *asJSON {
+			return a.printJSON(map[string]bool{"ok": true})
+		}
+		a.printf("%s\n", done)
+		return nil
+	})
+}

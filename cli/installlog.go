@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"maps"
+	"strings"
+
+	"github.com/botnode/botnode/admin/api"
+)
+
+// installLog prints what is new of each node's install.
+type installLog struct {
+	*printer
+	shown map[string]api.NodeInstall // by node
+}
+
+func (l installLog) show(installs []api.NodeInstall) {
+	before := maps.Clone(l.shown)
+	for _, in := range installs {
+		was := before[in.Node]
+		delete(before, in.Node)
+		changed := in.State != "waiting" && (in.State != was.State || in.Why != was.Why)
+		if changed && in.State == "running" {
+			l.showState(in)
+		}
+		l.showOutput(in, was.Printed)
+		if changed && in.State != "running" {
+			l.showState(in)
+		}
+		l.shown[in.Node] = in
+	}
+	for node := range before {
+		l.printf("%s: down; it gets the current release when it is back\n", visible(node))
+		delete(l.shown, node)
+	}
+}
+
+func (l installLog) showState(in api.NodeInstall) {
+	text := in.State
+	switch {
+	case in.Why != "" && in.State == "running":
+		text = in.Why
+	case in.Why != "":
+		text += ": " + in.Why
+	}
+	l.printf("%s: %s\n", visible(in.Node), visible(text))
+}
+
+// showOutput prints the lines after so many bytes.
+func (l installLog) showOutput(in api.NodeInstall, shown uint64) {
+	if shown > in.Printed { // the node has begun again
+		shown = 0
+	}
+	fresh := in.Output
+	if missed := int(in.Printed-shown) - len(fresh); missed > 0 {
+		l.printf("%s | (%s left out)\n", visible(in.Node), bytesText(uint64(missed)))
+	} else {
+		fresh = fresh[-missed:]
+	}
+	for line := range strings.Lines(fresh) {
+		l.printf("%s | %s\n", visible(in.Node), visibleLines(strings.TrimRight(line, "\r\n")))
+	}
+}

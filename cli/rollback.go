@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+)
+
+func (a deployCommands) rollback() *cobra.Command {
+	c := &cobra.Command{
+		Use: "rollback [NUMBER]", Short: "Go back to an earlier release", Args: optionally("NUMBER"),
+		Long: "Deploy a release again: by default the newest older one that has served. " +
+			"0 is the code in the nodes' own folders. The bot's files stay as they are. " +
+			"Needs a token with the deploy right, and has the exit codes of `botnode deploy`.",
+	}
+	return a.deploying(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {
+		r, err := newRollout(ctx, n)
+		if err != nil {
+			return nil, err
+		}
+		if r.number, err = rollbackTarget(&r.list, args); err != nil {
+			return nil, err
+		}
+		r.id = findRelease(&r.list, r.number).ID
+		err = n.ask(ctx, func(ctx context.Context, c *api.Client) error {
+			return c.Releases().Rollback(ctx, r.number, r.list.Revision)
+		})
+		if err != nil {
+			return nil, err
+		}
+		return r.follow(ctx, 0)
+	})
+}
+
+// rollbackTarget is the current release while a newer one is being installed, which calls that deploy off.
+func rollbackTarget(list *api.ReleaseList, args []string) (uint64, error) {
+	if len(args) > 0 {
+		number, err := strconv.ParseUint(args[0], 10, 64)
+		if err != nil {
+			return 0, usagef("%q is not the number of a release; `botnode releases` lists them", args[0])
+		}
+		return number, nil
+	}
+	from := list.Current
+	if list.Next > from {
+		from++
+	}
+	served := []string{api.ReleaseTrial, api.ReleaseLive, api.ReleaseReplaced}
+	for _, r := range slices.Backward(list.Releases) {
+		if r.Number < from && (slices.Contains(served, r.State) || r.Number == list.Next) {
+			return r.Number, nil
+		}
+	}
+	if from == 0 || !list.OwnCode {
+		return 0, errs.WithHint(fmt.Errorf("%w: there is no older release that has served", errs.ErrRefused),
+			"`botnode releases` lists those that are kept")
+	}
+	return 0, nil
+}
+
+func (a deployCommands) releases() *cobra.Command {
+	c := &cobra.Command{Use: "releases", Short: "List the releases of the bot's code", Args: exactly()}
+	return query(a.caller, c, func(ctx context.Context, c *api.Client, _ []string) (api.ReleaseList, error) {
+		return c.Releases().List(ctx)
+	}, a.showReleases)
+}
+
+func (a deployCommands) showReleases(list api.ReleaseList) {
+	if len(list.Releases) == 0 {
+		a.printf("there are no releases; `botnode deploy` makes one\n")
+		return
+	}
+	t := newTable(a.style, ">release", "state", "commit", "created", "by", ">files", ">size", "")
+	for _, r := range slices.Backward(list.Releases) {
+		created := time.UnixMilli(r.CreatedMS).Local().Format(time.DateTime)
+		t.add(r.Number, r.State, orDash(r.Commit), created, r.By, r.Files, bytesText(uint64(r.SizeBytes)), r.Why)
+	}
+	a.printf("%s\n%s\n", t, visible(servingText(&list)))
+}
+
+// findRelease returns only the number of a release that isn't listed.
+func findRelease(list *api.ReleaseList, number uint64) api.Release {
+	if i := slices.IndexFunc(list.Releases, func(r api.Release) bool { return r.Number == number }); i >= 0 {
+		return list.Releases[i]
+	}
+	return api.Release{Number: number}
+}
+
+func releaseTitle(r api.Release) string {
+	switch {
+	case r.Number == 0:
+		return "the code in the nodes' own folders"
+	case r.Commit == "":
+		return fmt.Sprintf("release %d", r.Number)
+	}
+	return fmt.Sprintf("release %d (commit %s)", r.Number, r.Commit)
+}
+
+// servingText says what runs.
+func servingText(list *api.ReleaseList) string {
+	switch w := list.Worker; {
+	case w.Where != "":
+		return releaseTitle(findRelease(list, w.Release)) + " serves on " + w.Where
+	case list.Current == 0 && !list.OwnCode:
+		return "the bot doesn't run until a deploy succeeds"
+	}
+	return "no worker process is active, and botnode tries to start " + releaseTitle(findRelease(list, list.Current))
+}

@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/pause"
+)
+
+// The exit codes of a deploy that has failed.
+const (
+	exitInstallFailed = 4
+	exitStartFailed   = 5
+	exitCrashed       = 6
+)
+
+const (
+	// recoveryWait is how long a failed deploy waits for the release before to serve again.
+	recoveryWait = 10 * time.Second
+	// startCrashes end the wait for a start that nothing rolls back. One may be a node's death.
+	startCrashes = 2
+
+	hintWorkerOutput = "the worker's output is in the log of the node that started it"
+)
+
+// deployFailures describe the states in which a deploy has failed.
+var deployFailures = map[string]struct {
+	what, hint string
+	code       int
+}{
+	api.ReleaseCancelled: {"was cancelled", "`botnode releases` shows what has come instead", errs.ExitFailed},
+	api.ReleaseRefused:   {"was refused", "", errs.ExitFailed},
+	api.ReleaseInstallFailed: {
+		"failed to install", "the node's output is above; --install and --build set the commands", exitInstallFailed,
+	},
+	api.ReleaseStartFailed: {"didn't get ready", hintWorkerOutput, exitStartFailed},
+	api.ReleaseCrashed:     {"kept crashing", hintWorkerOutput, exitCrashed},
+}
+
+// rollout follows a deploy or a rollback. The cluster takes each step by itself.
+type rollout struct {
+	*anyNode
+	number, id   uint64          // of the release; its number alone may repeat after a restore
+	before, list api.ReleaseList // at the beginning, and now
+	installs     installLog
+	begun        time.Time
+}
+
+// rolloutResult is the output of `deploy --json` and `rollback --json`.
+type rolloutResult struct {
+	api.Release
+	Current uint64      `json:"current"`
+	Worker  api.Serving `json:"worker"`
+}
+
+func newRollout(ctx context.Context, n *anyNode) (*rollout, error) {
+	r := &rollout{anyNode: n, begun: time.Now(), installs: installLog{n.printer, map[string]api.NodeInstall{}}}
+	err := r.until(ctx, func() bool { return true })
+	r.before = r.list
+	return r, err
+}
+
+// until polls the releases and shows the installs, until done returns true.
+func (r *rollout) until(ctx context.Context, done func() bool) error {
+	for {
+		err := r.ask(ctx, func(ctx context.Context, c *api.Client) error {
+			list, err := c.Releases().Progress(ctx, r.number)
+			if err == nil {
+				r.list = list
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		r.installs.show(r.list.Installs)
+		if done() {
+			return nil
+		}
+		// After a minute of installing, nobody notices half a second.
+		every := min(max(progressEvery, time.Since(r.begun)/100), 10*progressEvery)
+		if err := pause.For(ctx, every); err != nil {
+			return err
+		}
+	}
+}
+
+// release returns the one that is followed. The cluster keeps no state for the nodes' own code, so that is derived.
+func (r *rollout) release() api.Release {
+	switch found, w := findRelease(&r.list, r.number), r.list.Worker; {
+	case found.ID != r.id, r.number == 0 && r.list.Current != 0:
+		return api.Release{Number: r.number, State: api.ReleaseCancelled, Why: "a restore or a deploy took its place"}
+	case r.number != 0:
+		return found
+	case w.Where != "" && w.Release == 0:
+		return api.Release{State: api.ReleaseLive}
+	case w.Crashes >= r.before.Worker.Crashes+startCrashes:
+		return api.Release{State: api.ReleaseStartFailed, Why: w.Why}
+	}
+	return api.Release{State: api.ReleaseStarting}
+}
+
+func (r *rollout) is(state string) bool { return r.release().State == state }
+
+func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) {
+	if err := r.awaitStart(ctx); err != nil {
+		return nil, err
+	}
+	if watch > 0 && r.is(api.ReleaseTrial) {
+		r.printf("watching it for up to %s\n", durationText(watch))
+		end := time.Now().Add(watch)
+		if err := r.until(ctx, func() bool { return !r.is(api.ReleaseTrial) || time.Now().After(end) }); err != nil {
+			return nil, err
+		}
+	}
+	err := r.outcome(ctx)
+	return rolloutResult{r.release(), r.list.Current, r.list.Worker}, err
+}
+
+func (r *rollout) awaitStart(ctx context.Context) error {
+	told := ""
+	err := r.until(ctx, func() bool {
+		now := r.release()
+		waits := now.State == api.ReleaseInstalling || now.State == api.ReleaseStarting
+		if waits && now.State != told {
+			told = now.State
+			r.printf("%s is %s\n", visible(releaseTitle(now)), now.State)
+		}
+		return !waits
+	})
+	if err == nil && (r.is(api.ReleaseTrial) || r.is(api.ReleaseLive)) {
+		r.printf("%s after %s\n", visible(servingText(&r.list)), durationText(time.Since(r.begun)))
+	}
+	return err
+}
+
+// outcome returns nil if the release has served, and else says why not, and what runs now.
+func (r *rollout) outcome(ctx context.Context) error {
+	failure, failed := deployFailures[r.release().State]
+	switch {
+	case r.is(api.ReleaseTrial):
+		r.printf("it is rolled back if it keeps crashing in its first minutes\n")
+	case r.is(api.ReleaseReplaced):
+		r.printf("release %d has served, and another has replaced it\n", r.number)
+	}
+	if !failed {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, recoveryWait)
+	defer cancel()
+	_ = r.until(ctx, func() bool { // after a timeout, the text says what is missing
+		return !r.list.Worker.Crashing && (r.list.Worker.Where != "" || r.list.Current == 0 && !r.list.OwnCode)
+	})
+	now := r.release()
+	text := fmt.Sprintf("%s %s: %s\n%s", releaseTitle(now), failure.what, now.Why, servingText(&r.list))
+	return errs.WithHint(codedError{errors.New(text), failure.code}, failure.hint)
+}

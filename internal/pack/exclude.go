@@ -1,0 +1,68 @@
+package pack
+
+import (
+	"bytes"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/textfile"
+)
+
+const (
+	dotEnv = ".env"
+	// whyLocal is the reason that nobody needs to be told.
+	whyLocal = "it belongs to this machine, and each node makes what it needs"
+	// maxKeyFile bounds the files that are looked into.
+	maxKeyFile = 4 << 10
+)
+
+// localNames are left out at any depth.
+var localNames = []string{
+	".git", "node_modules", ".venv", "__pycache__", "botnode-data", "botnode-releases", "botnode-aside",
+}
+
+// credential matches what --out writes for an admin token, a join token or a backup key.
+var credential = regexp.MustCompile(`^bn(admin|join|backup)\.\S+\.[\w-]{32,}(\s|$)`)
+
+// excluded returns why a path is in no release, whatever .gitignore and --include say, or "".
+func (p *packer) excluded(name string, info fs.FileInfo) string {
+	switch local := p.local(name); {
+	case slices.Contains(localNames, info.Name()), strings.HasPrefix(info.Name(), ".botnode-"),
+		!info.Mode().IsRegular() && exists(filepath.Join(local, "pyvenv.cfg")):
+		return whyLocal
+	case fileset.Covers(p.Replicated, name):
+		return "the nodes have it in --files, so only `botnode files put " + name + "` replaces it"
+	case info.Name() == dotEnv:
+		return "for secrets, start the nodes with `--files " + name + "`, and run `botnode files put " + name + "`"
+	case info.IsDir() && isDataDir(local):
+		return "it is a node's data directory"
+	case info.IsDir(), info.Mode()&fs.ModeSymlink != 0:
+		return ""
+	case !info.Mode().IsRegular():
+		return "it is not a regular file"
+	case os.SameFile(info, p.token), info.Size() <= maxKeyFile && credential.Match(smallText(local)):
+		return "it has a token or a key of the cluster"
+	}
+	return ""
+}
+
+// isDataDir doesn't go by the name node.json alone, which a bot may have for its Lavalink node.
+func isDataDir(dir string) bool {
+	return exists(filepath.Join(dir, "node.lock")) ||
+		bytes.Contains(smallText(filepath.Join(dir, "node.json")), []byte(`"incarnation"`))
+}
+
+func smallText(file string) []byte {
+	text, _ := textfile.Read(file, maxKeyFile) // what isn't a small text is none of botnode's
+	return text
+}
+
+func exists(file string) bool {
+	_, err := os.Lstat(file)
+	return err == nil
+}
