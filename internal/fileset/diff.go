@@ -125,7 +125,7 @@ func (d *differ) changed(old, now Contents, from, to int64) {
 	shrunk := min(max(old.size-now.size, 0), runBlocks*BlockSize)
 	begin := from - min(max(now.size-old.size, 0), runBlocks*BlockSize, from)
 	rest := now.slice(from, to)
-	for m := range matches(old.slice(begin, to+shrunk), rest) {
+	for m := range matches(old.slice(begin, to+shrunk), rest, int(from-begin+old.size-now.size)) {
 		d.literal(rest[:m.skipped])
 		d.copy(begin+int64(m.from), begin+int64(m.from+m.length))
 		rest = rest[m.skipped+m.length:]

@@ -13,16 +13,22 @@ const window = 32
 // match is a range of the old bytes that the new ones have too, after so many that are skipped.
 type match struct{ skipped, from, length int }
 
-// matches yields what now has of old, in the order of now. Its time is linear in their lengths.
-func matches(old, now []byte) iter.Seq[match] {
+// matches yields what now has of old, in the order of now. Its time is linear in their lengths. likely is a
+// distance to try before the index, which finds only short matches among similar records.
+func matches(old, now []byte, likely int) iter.Seq[match] {
 	return func(yield func(match) bool) {
 		index := make([]int32, 1<<bits.Len(uint(2*len(old)/window)))
 		for i := len(old)/window*window - window; i >= 0; i -= window {
 			index[slot(old[i:], len(index))] = int32(i)
 		}
-		has := func(from, at int) bool { return from <= len(old) && bytes.HasPrefix(old[from:], now[at:at+window]) }
+		has := func(from, at int) bool {
+			return from >= 0 && from <= len(old) && bytes.HasPrefix(old[from:], now[at:at+window])
+		}
 		for at, done, shift := 0, 0, 0; at+window <= len(now); {
 			from := at + shift
+			if !has(from, at) {
+				from = at + likely
+			}
 			if !has(from, at) {
 				from = int(index[slot(now[at:], len(index))])
 			}
