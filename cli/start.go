@@ -91,6 +91,9 @@ func (a *starter) command() *cobra.Command {
 			if err := a.addWorker(cfg, cmd.Flags(), command); err != nil {
 				return err
 			}
+			if err := cfg.readFiles(cmd.Flags(), command); err != nil {
+				return err
+			}
 			if dumps != nil {
 				cfg.notes = append(cfg.notes,
 					"can't disable core dumps, so a crash may write secrets to disk: "+dumps.Error())
@@ -175,6 +178,7 @@ func (r *running) processOptions(c *startConfig) process.Options {
 		LogDropped:  c.logDropped,
 		Proxy:       process.Endpoint{Addr: c.proxy.addr, CertFile: c.proxy.cert, KeyFile: c.proxy.key},
 		ProxyURL:    c.proxy.publicURL,
+		Files:       c.files,
 		Worker:      c.worker,
 		Survey:      true,
 		Offsite:     c.offsite,

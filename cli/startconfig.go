@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/files"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -28,6 +29,7 @@ type startConfig struct {
 	proxy       proxyConfig
 	settings    link.Settings   // of a worker
 	worker      *worker.Options // nil without a command
+	files       files.Paths
 	adminToken  string
 	rejoin      bool
 	notes       []string // notes on the configuration, logged at startup

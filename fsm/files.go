@@ -173,6 +173,7 @@ func (c *ResetFiles) apply(s *State) Result {
 			return errFilesChanged
 		case c.Forget:
 			f.Set, f.Paths = fileset.Set{}, nil
+			f.PutRev++ // tells the nodes that the next files don't descend from theirs
 		case f.Unreplicated == "":
 			return refused("the files are replicated, so there is no loss to accept")
 		}

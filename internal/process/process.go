@@ -26,6 +26,7 @@ import (
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/files"
 )
 
 // remoteTimeout bounds the hand-over of the workers that `botnode run` runs through this node.
@@ -54,6 +55,8 @@ type Options struct {
 	Proxy Endpoint
 	// ProxyURL is the address that clients use, if it isn't Proxy's own.
 	ProxyURL string
+	// Files are the files of Worker that are replicated.
+	Files files.Paths
 	// Worker is the node's worker; nil for none.
 	Worker *worker.Options
 	// Survey has the node report the code and the state files in its worker's folder.
@@ -73,6 +76,7 @@ type Process struct {
 	metrics              http.Handler   // nil without Options.Metrics
 	proxyOptions         proxy.Options
 	proxy                *proxy.Server      // nil before Start, and without listeners
+	files                *files.Keeper      // nil without Options.Files
 	supervisor           *worker.Supervisor // nil without a worker
 	copier               *copier            // nil without Options.Offsite
 
@@ -140,6 +144,7 @@ func (p *Process) Start() error {
 		p.startReleases()
 		p.supervisor.Start()
 	}
+	p.startFiles()
 	for _, s := range p.adminServers {
 		s.Start()
 	}

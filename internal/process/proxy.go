@@ -63,6 +63,7 @@ func (p *Process) openWorker() (err error) {
 	o.Nodes = []worker.Node{{Addr: p.proxyOptions.Local.Addr().String()}}
 	o.Key = p.proxyOptions.LocalSecret
 	o.Logger = p.node.Logger().Named("worker")
+	p.openFiles(&o)
 	p.openReleases(&o)
 	if p.supervisor, err = worker.New(o); err != nil {
 		return err

@@ -37,6 +37,15 @@ function resolve(given) {
   return NO_STATE.test(file) ? undefined : file;
 }
 
+/** @param {string} file returns it without links. A release has links to its files, which atomic writers follow. */
+function withoutLinks(file) {
+  try {
+    return fs.realpathSync.native(file);
+  } catch {
+    return file;
+  }
+}
+
 /**
  * @param {unknown} given
  * @param {'read' | 'checked' | 'listed'} how
@@ -44,7 +53,9 @@ function resolve(given) {
 function read(given, how) {
   const file = resolve(given);
   if (!file) return;
-  if (seen.size < MAX_FILES && (how !== 'checked' || !seen.has(file))) seen.set(file, how);
+  if (seen.size < MAX_FILES && seen.get(file) !== how && (how !== 'checked' || !seen.has(file))) {
+    seen.set(file, how).set(withoutLinks(file), how);
+  }
   const looksFor = how === 'checked' && path.extname(file) && !SQLITE.test(file);
   if ((how === 'read' || looksFor) && !ASSET.test(file)) report(READS, `has read ${file}, and may write it`);
 }

@@ -22,6 +22,7 @@ for (const [code, why] of [
   [`try { require('./b.json'); } catch { fs.writeFileSync('b.json', '{}'); }`, /^keeps state/],
   [`fs.existsSync('bans.txt'); fs.appendFileSync('bans.txt', '1')`, /^keeps state/],
   [`fs.readFile('notes.md', () => {}); fs.writeFileSync('notes.md', '')`, /^keeps state/],
+  [`fs.writeFileSync('b', ''); fs.symlinkSync('b', 'c'); fs.readFileSync('c'); fs.writeFileSync('b', '')`, /^keeps/],
   [`fs.readFile('bot.sqlite', () => {})`, /^has read/],
   [`require('./module.cjs')`, /^keeps state/],
   [`require('node:http').createServer().listen('./api')`, /^listens on/],

@@ -164,8 +164,9 @@ def _resolve(path: Any) -> str:
 
 def _read(path: Any, how: str) -> None:
     file = _resolve(path)
-    if file and len(_seen) < MAX_FILES and (how != "checked" or file not in _seen):
+    if file and len(_seen) < MAX_FILES and _seen.get(file) != how and (how != "checked" or file not in _seen):
         _seen[file] = how
+        _seen[os.path.realpath(file)] = how  # a release has links to its files, which atomic writers follow
     looked_for = how == "checked" and os.path.splitext(file)[1] not in ("", *_DATABASES)
     if file and (how == "read" or looked_for) and not file.lower().endswith(_ASSETS):
         report(READS, f"has read {file}, and may write it")

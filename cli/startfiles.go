@@ -1,0 +1,28 @@
+package cli
+
+import (
+	"github.com/spf13/pflag"
+
+	"github.com/botnode/botnode/worker/files"
+)
+
+// readFiles reads --files. It returns only usage errors.
+func (c *startConfig) readFiles(fs *pflag.FlagSet, command []string) (err error) {
+	values := list(fs, "files")
+	switch {
+	case len(values) == 0:
+		return nil
+	case len(command) == 0:
+		return usagef("--files needs the bot's command, as in --files data -- node bot.js; " +
+			"a node without one stores the files anyway")
+	case c.settings.Standby:
+		return usagef("--files and --standby are mutually exclusive: only one machine at a time has the files")
+	case c.workDir == "":
+		return usagef("--files: the working directory is gone; start botnode in the bot's folder")
+	}
+	c.files, err = files.ParsePaths(c.workDir, values, c.node.DataDir, c.node.Backup.Dir, text(fs, "data-key-file"))
+	if err != nil {
+		return usagef("--files: %v", err)
+	}
+	return nil
+}

@@ -1,0 +1,158 @@
+package files
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+func (n *node) openFile(path string, flags int) *os.File {
+	file, err := os.OpenFile(n.at(path), os.O_RDWR|flags, 0o600)
+	check(n.t, err)
+	n.t.Cleanup(func() { _ = file.Close() })
+	return file
+}
+
+func TestARewriteIsAwaited(t *testing.T) {
+	n, _ := running(t, texts{"data/a": "before"})
+	file := n.openFile("data/a", os.O_TRUNC)
+	fmt.Fprint(file, "half")
+	n.holds()
+	fmt.Fprint(file, " and half")
+	check(t, file.Close())
+	n.commits(texts{"data/a": "half and half"})
+}
+
+func TestAFileThatIsHeldOpenIsAwaitedOnce(t *testing.T) {
+	n, _ := running(t, texts{"data/a": "1"})
+	file := n.openFile("data/a", os.O_APPEND)
+	fmt.Fprint(file, "2")
+	n.commits(texts{"data/a": "12"})
+	began := time.Now()
+	for i := range 20 {
+		check(t, file.Truncate(0))
+		fmt.Fprint(file, i)
+		n.commits(texts{"data/a": strconv.Itoa(i)})
+	}
+	if took := time.Since(began); took > 10*defaultTimes.open {
+		t.Errorf("it took %v", took)
+	}
+}
+
+func TestAProgramMayAnswerInMidRewriteOrBreakItsFile(t *testing.T) {
+	n := newCluster(t).node("joe", "data")
+	n.o.times.stalled = 20 * time.Millisecond
+	n.write(texts{"data/a": "[1]"})
+	n.start("")
+	file := n.openFile("data/a", os.O_TRUNC)
+	fmt.Fprint(file, "[2,")
+	n.commits(texts{"data/a": "[1]"})
+	check(t, file.Close())
+	n.commits(texts{"data/a": "[2,"})
+}
+
+func TestDeathCompletesNoWrite(t *testing.T) {
+	for _, tt := range []struct{ dies, path, whole, torn string }{
+		{"worker", "data/a", "[1]", "[2,3,"}, {"worker", "data/a.yml", "a: 1", ""},
+		{"node", "data/a", "[1]", ""}, {"slow worker", "data/a", "a long text", "short"},
+	} {
+		n, r := running(t, texts{tt.path: tt.whole})
+		const script = "import signal; f = open(%q, 'w'); f.write(%q); f.flush(); print(); signal.pause()"
+		p := n.python(r, fmt.Sprintf(script, tt.path, tt.torn))
+		p.lines.Scan()
+		if tt.dies == "slow worker" {
+			n.holds()
+			n.holds()
+			n.holds()
+		}
+		p.kill()
+		n.commits(texts{tt.path: tt.whole})
+		if tt.dies == "node" {
+			n.crash()
+			n.start("")
+		} else {
+			r.Close(t.Context(), true)
+		}
+		n.commits(texts{tt.path: tt.whole})
+		same(t, n.disk("data"), texts{filepath.Base(tt.path): tt.whole})
+		same(t, n.aside(), texts{tt.path: tt.torn})
+	}
+}
+
+// restless runs a statement without a break, for i = 1, 2 and so on. each gets cuts, with the last i before them.
+func restless(t *testing.T, setup, statement string, each func(told int, cut texts)) {
+	n := newCluster(t).node("joe", "x.db")
+	const script = "import os, sqlite3\n%s\nfor i in range(1, 10**9):\n %s\n print(i)"
+	p := n.python(n.start("release"), fmt.Sprintf(script, setup, statement))
+	var told atomic.Int64
+	go func() {
+		for p.lines.Scan() {
+			told.Add(1)
+		}
+	}()
+	var slowest time.Duration
+	for i, last := 0, int64(0); i < 15; i++ {
+		wait.Until(t, "a write", func() bool { return told.Load() > last })
+		last = told.Load()
+		began := time.Now()
+		check(t, n.Commit(t.Context()))
+		slowest = max(slowest, time.Since(began))
+		each(int(last), n.committed())
+	}
+	t.Log("the slowest commit took", slowest)
+}
+
+func TestARestlessRewriterIsTakenWhole(t *testing.T) {
+	const write = "f.write('[ %d ' % i); f.flush(); f.write(',0' * 9000 + ']'); f.flush(); "
+	for name, tt := range map[string][2]string{
+		"JSON":           {"", "f = open('x.db', 'w'); " + write + "f.close()"},
+		"text":           {"", "f = open('x.db', 'w'); f.write('x'); " + write + "f.close()"},
+		"one descriptor": {"f = open('x.db', 'w')", "f.seek(0); f.truncate(); " + write},
+		"renamed":        {"", "f = open('t', 'w'); " + write + "f.close(); os.rename('t', 'x.db')"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			restless(t, tt[0], tt[1], func(told int, cut texts) {
+				got, text := 0, cut["x.db"]
+				if _, _ = fmt.Sscan(text, new(string), &got); got < told || !strings.HasSuffix(text, "]") {
+					t.Fatalf("after write %d the cut has %.20q, %d bytes", told, text, len(text))
+				}
+			})
+		})
+	}
+}
+
+func TestEachCutOfADatabaseIsSound(t *testing.T) {
+	const setup = `db = sqlite3.connect('x.db')
+db.executescript('''pragma journal_mode=%s; pragma synchronous=%s; pragma wal_autocheckpoint=50;
+create table t(k primary key, i, b); create index x on t(i)''')`
+	const write = "db.execute('replace into t values(?, ?, randomblob(5000))', (i % 100, i)); db.commit()"
+	const verify = `import sqlite3, sys
+for dir in sys.argv[1:]:
+ db = sqlite3.connect(dir + '/x.db')
+ assert db.execute('pragma integrity_check').fetchall() == [('ok',)]
+ assert db.execute('select max(i) from t').fetchone()[0] >= int(open(dir + '/told').read())`
+	for _, mode := range [][]any{{"delete", "full"}, {"persist", "off"}, {"wal", "off"}} {
+		t.Run(fmt.Sprint(mode[0]), func(t *testing.T) {
+			t.Parallel()
+			args := []string{"-c", verify}
+			restless(t, fmt.Sprintf(setup, mode...), write, func(told int, cut texts) {
+				dir := t.TempDir()
+				args, cut["told"] = append(args, dir), strconv.Itoa(told)
+				for path, text := range cut {
+					check(t, os.WriteFile(filepath.Join(dir, path), []byte(text), 0o600))
+				}
+			})
+			if out, err := exec.Command("python3", args...).CombinedOutput(); err != nil {
+				t.Fatalf("%v: %s", err, out)
+			}
+		})
+	}
+}

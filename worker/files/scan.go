@@ -1,0 +1,132 @@
+package files
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// listing has what was found on the disk, by path.
+type listing map[string]fs.FileInfo
+
+// version is a file as it was read.
+type version struct {
+	*fileset.File
+	open   bool // somebody had it open for writing
+	leased bool // nobody could write it meanwhile
+}
+
+// list returns what is at and below the paths, and the deletions of what no longer is. It watches each folder before
+// it looks into it, and checks the limits before anything is read.
+func (c *cut) list(paths dirty) (listing, fileset.Changes, error) {
+	if err := c.followRoots(paths); err != nil {
+		return nil, nil, err
+	}
+	found, size := listing{}, int64(0)
+	visit := func(path string, info fs.FileInfo) error {
+		found[path] = info
+		if !info.IsDir() {
+			size += info.Size()
+		}
+		if size > fileset.MaxBytes || len(found) > fileset.MaxFiles {
+			return fileset.ErrTooLarge
+		}
+		if err := fileset.CheckPath(path); err != nil || !info.IsDir() {
+			return err
+		}
+		return c.watcher.watch(c.location(path), "", path)
+	}
+	for path := range paths {
+		if !paths.has(filepath.Dir(path)) {
+			if err := walk(c.location(path), path, visit); err != nil {
+				return nil, nil, err
+			}
+		}
+		if found[path] == nil {
+			c.rewrites.forget(path)
+		}
+	}
+	return found, c.deletions(paths, found), nil
+}
+
+func (c *cut) deletions(paths dirty, found listing) fileset.Changes {
+	changes, folders := fileset.Changes{}, false
+	for path := range paths {
+		old := c.set.Get(path)
+		folders = folders || isFolder(old) || found[path] != nil && found[path].IsDir()
+		if old != nil && found[path] == nil {
+			changes[path] = nil
+			awaitRename(c.location(path))
+		}
+	}
+	if !folders {
+		return changes
+	}
+	for file := range c.set.All() {
+		if found[file.Path] == nil && paths.has(file.Path) {
+			changes[file.Path] = nil
+		}
+	}
+	return changes
+}
+
+// awaitRename returns when the events of a rename that has taken a file away are queued, or a cut could have it under
+// neither name. The kernel holds the folder's lock until then.
+func awaitRename(from string) {
+	if dir, err := os.OpenFile(filepath.Dir(from), readFlags, 0); err == nil {
+		_, _ = dir.Readdirnames(1) // only for its lock
+		_ = dir.Close()
+	}
+}
+
+// readAll returns the regular files, and adds the others to changes.
+func (c *cut) readAll(found listing, changes fileset.Changes) (versions []version, err error) {
+	for path, info := range found {
+		var v version
+		if info.Mode().IsRegular() {
+			v, err = c.read(path, time.Time{})
+		} else {
+			v.File, err = load(c.location(path), path, info, fileset.Contents{})
+		}
+		switch {
+		case isMissing(err), err != nil && !hasType(c.location(path), info.Mode().Type()):
+			c.watcher.mark(path) // it has changed since it was listed
+		case err != nil:
+			return nil, err
+		case !info.Mode().IsRegular():
+			changes[path] = v.File
+		default:
+			versions = append(versions, v)
+		}
+	}
+	return versions, nil
+}
+
+// read reads a regular file, after waiting up to a time for its writers to close it.
+func (c *cut) read(path string, until time.Time) (v version, err error) {
+	file, err := os.OpenFile(c.location(path), readFlags, 0)
+	if err != nil {
+		return v, err
+	}
+	defer file.Close()
+	err = lease(file)
+	for ; errors.Is(err, errOpen) && time.Now().Before(until); err = lease(file) {
+		if c.closes[path] < 2 { // else the gap between two rewrites is too short to sleep
+			time.Sleep(100 * time.Microsecond)
+		}
+	}
+	if err == nil {
+		defer endLease(file)
+	}
+	v.leased, v.open = err == nil, errors.Is(err, errOpen) || err != nil && c.watcher.isUnclosed(path)
+	v.File, err = readRegular(file, path, c.set.Contents(path))
+	if err != nil {
+		return v, fmt.Errorf("%q: %w", path, err)
+	}
+	return v, nil
+}

@@ -1,0 +1,108 @@
+package files
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// readFlags are safe for a file that has just become a link or a pipe.
+const readFlags = os.O_RDONLY | unix.O_NOFOLLOW | unix.O_NONBLOCK
+
+func supported() error { return nil }
+
+// queue is an instance of inotify. fsnotify doesn't serve: its caller can't know that it has all events so far.
+type queue struct {
+	fd  int
+	buf [32 << 10]byte
+}
+
+func newQueue() (*queue, error) {
+	fd, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
+	if err != nil {
+		return nil, fmt.Errorf("can't watch files: %w; raise the sysctl fs.inotify.max_user_instances", err)
+	}
+	return &queue{fd: fd}, nil
+}
+
+func (q *queue) add(at string) (int, error) {
+	id, err := unix.InotifyAddWatch(q.fd, at, unix.IN_MODIFY|unix.IN_CLOSE_WRITE|unix.IN_ATTRIB|
+		unix.IN_CREATE|unix.IN_DELETE|unix.IN_MOVE|unix.IN_DONT_FOLLOW|unix.IN_EXCL_UNLINK)
+	switch {
+	case errors.Is(err, unix.ENOSPC):
+		return 0, errors.New("too many folders to watch; raise the sysctl fs.inotify.max_user_watches")
+	case err != nil:
+		return 0, &fs.PathError{Op: "watch", Path: at, Err: err}
+	}
+	return id, nil
+}
+
+func (q *queue) remove(id int) { _, _ = unix.InotifyRmWatch(q.fd, uint32(id)) } // fails if its folder is gone
+
+func (q *queue) close() { _ = unix.Close(q.fd) }
+
+// read handles all events that were queued before the call.
+func (q *queue) read(handle func(event)) {
+	for full := true; full; {
+		n, err := unix.Read(q.fd, q.buf[:])
+		if err != nil {
+			if !errors.Is(err, unix.EAGAIN) {
+				handle(event{kind: overflowed})
+			}
+			return
+		}
+		for b := q.buf[:n]; len(b) > 0; {
+			id, mask := binary.NativeEndian.Uint32(b), binary.NativeEndian.Uint32(b[4:])
+			end := unix.SizeofInotifyEvent + binary.NativeEndian.Uint32(b[12:])
+			if mask != unix.IN_ATTRIB|unix.IN_ISDIR {
+				handle(event{int(id), unix.ByteSliceToString(b[unix.SizeofInotifyEvent:end]), kindOf(mask)})
+			}
+			b = b[end:]
+		}
+		full = n > len(q.buf)-unix.PathMax
+	}
+}
+
+func kindOf(mask uint32) eventKind {
+	switch {
+	case mask&(unix.IN_Q_OVERFLOW|unix.IN_UNMOUNT) != 0:
+		return overflowed
+	case mask&unix.IN_IGNORED != 0:
+		return unwatched
+	case mask&unix.IN_MODIFY != 0:
+		return written
+	case mask&unix.IN_CLOSE_WRITE != 0:
+		return closed
+	case mask&unix.IN_ATTRIB != 0:
+		return touched
+	case mask == unix.IN_MOVED_FROM|unix.IN_ISDIR:
+		return folderMoved
+	}
+	return replaced
+}
+
+// lease makes those wait who open a file for writing (fcntl(2)), or returns errOpen if somebody has. It fails otherwise
+// for another user's file, and on some file systems. Go ignores the SIGIO that tells of a waiting writer.
+func lease(file *os.File) error {
+	_, err := unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_RDLCK)
+	if errors.Is(err, unix.EAGAIN) {
+		return errOpen
+	}
+	return err
+}
+
+// endLease doesn't leave that to Close, since a child between fork and exec shares the descriptor.
+func endLease(file *os.File) { _, _ = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_UNLCK) }
+
+func syncFileSystem(file *os.File) error { return unix.Syncfs(int(file.Fd())) }
+
+// bootID is "" if it is unknown.
+func bootID() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return strings.TrimSpace(string(id))
+}

@@ -1,0 +1,29 @@
+//go:build !linux
+
+package files
+
+import (
+	"errors"
+	"os"
+)
+
+// supported refuses the flag here. Nothing below is reached.
+func supported() error {
+	return errors.New("replicating files requires Linux, which reports each write at once: use a container")
+}
+
+const readFlags = os.O_RDONLY
+
+type queue struct{}
+
+func newQueue() (*queue, error) { return nil, supported() }
+
+func (*queue) add(string) (int, error) { return 0, supported() }
+func (*queue) remove(int)              {}
+func (*queue) close()                  {}
+func (*queue) read(func(event))        {}
+
+func lease(*os.File) error          { return supported() }
+func endLease(*os.File)             {}
+func syncFileSystem(*os.File) error { return supported() }
+func bootID() string                { return "" }
