@@ -43,10 +43,11 @@ func (q *request) remains(subject fsm.Subject, pending map[string]int, down []st
 // remainsIn lists what one bot still has of a subject.
 func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out []api.Remainder) {
 	var held *fsm.Holdings
-	var guilds, keys int
+	var guilds, keys, files int
 	var present bool
 	_, err := q.state.Bot(bot, func(b *fsm.Bot) {
 		held, keys = b.Holdings(), b.KeyCount()+b.TimerCount()
+		files = b.Files.Set.Len()
 		guilds = len(slices.Collect(b.Cache().UserGuilds(subject.User)))
 		_, present = b.Cache().Home(subject.Guild)
 	})
@@ -70,5 +71,6 @@ func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out [
 	}
 	add("store", keys, "the bot's own store and timers (%s), "+
 		"which `botnode forget` doesn't search", plural.Of(keys, "key"))
+	add("files", files, "the bot's own files (%s), which `botnode forget` doesn't search", plural.Of(files, "file"))
 	return out
 }

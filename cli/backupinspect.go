@@ -40,6 +40,12 @@ type botReport struct {
 	Unacked     int    `json:"unacked"`
 	DeadLetters int    `json:"dead_letters"`
 	LastPos     uint64 `json:"last_pos"`
+	// The rest is its worker's. Release is the current one, or 0.
+	Files             int    `json:"files"`
+	FilesBytes        int64  `json:"files_bytes"`
+	FilesUnreplicated bool   `json:"files_unreplicated"`
+	Releases          int    `json:"releases"`
+	Release           uint64 `json:"release"`
 }
 
 func (a backupCommands) inspect() *cobra.Command {
@@ -105,6 +111,8 @@ func inspectBackup(path string, unseal backupfile.Unseal) (*backupReport, error)
 func reportBot(name string, bot *fsm.Bot) botReport {
 	r := botReport{
 		Name: name, Shards: len(bot.Shards()), Keys: bot.KeyCount(), DeadLetters: bot.DeadCount(), LastPos: bot.LastPos,
+		Files: bot.Files.Set.Len(), FilesBytes: bot.Files.Set.Size(), FilesUnreplicated: bot.Files.Unreplicated != "",
+		Releases: len(bot.Releases.List()), Release: bot.Releases.Current,
 	}
 	r.Unacked, _ = bot.Pending()
 	for range bot.Cache().Guilds() {
@@ -122,7 +130,17 @@ func (a backupCommands) printReport(r *backupReport) {
 	for _, b := range r.Bots {
 		t.add(b.Name, b.Shards, b.Guilds, b.Keys, b.Unacked, b.DeadLetters, b.LastPos)
 	}
-	a.printf("\n%s\nall checksums are valid, and the state matches the digest in the header\n", t)
+	a.printf("\n%s\n", t)
+	for _, b := range r.Bots {
+		if b.Files > 0 || b.Releases > 0 {
+			a.printf("bot %s has %s (%s) and %s\n", visible(b.Name), plural.Of(b.Files, "file"),
+				bytesText(uint64(b.FilesBytes)), plural.Of(b.Releases, "release"))
+		}
+		if b.FilesUnreplicated {
+			a.printf("%s\n", a.style.red("the files of bot "+b.Name+" weren't replicated: writes are missing"))
+		}
+	}
+	a.printf("all checksums are valid, and the state matches the digest in the header\n")
 }
 
 func (a backupCommands) header(h backupfile.Header, size int64) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -104,7 +103,7 @@ func (a workerCommands) awaitRestart(
 	ctx context.Context, c *api.Client, version uint64, progress func(*api.Worker),
 ) (w api.Worker, err error) {
 	f := follower{printer: a.printer, reached: true}
-	seen := time.Now() // when there was a copy or an offer last
+	seen := time.Now() // when a start was last possible
 	for {
 		var gone error
 		err := f.ask(ctx, func(ctx context.Context) (err error) {
@@ -122,11 +121,14 @@ func (a workerCommands) awaitRestart(
 			return w, nil
 		}
 		progress(&w)
-		if len(w.Copies) > 0 {
+		if why := whyNoStart(&w); why == "" {
 			seen = time.Now()
 		} else if time.Since(seen) > offerWait {
-			err := fmt.Errorf("%w: no node or `botnode run` process is available to run the worker", errs.ErrRefused)
-			return w, errs.WithHint(err, "start a node with the bot's command: `botnode start ... -- COMMAND`")
+			hint := "`botnode status` says what to do; the restart happens once a node can start the worker"
+			if len(w.Copies) == 0 {
+				hint = "start a node with the bot's command: `botnode start ... -- COMMAND`"
+			}
+			return w, errs.WithHint(fmt.Errorf("%w: %s", errs.ErrRefused, why), hint)
 		}
 		if err := pause.For(ctx, restartEvery); err != nil {
 			return w, err
@@ -179,101 +181,4 @@ func restartFailed(w *api.Worker) error {
 	}
 	return errs.WithHint(fmt.Errorf("the new worker process exited before it was ready (on %s); %s", w.Why, now),
 		"the worker's output is in the log of the node or `botnode run` process that started it")
-}
-
-func (a workerCommands) show(w api.Worker) {
-	a.printf("%s", workerTable(a.style, []api.Worker{w}))
-	var offers []string
-	copies := newTable(a.style, "process", "state", "where", "node")
-	for _, c := range w.Copies {
-		if c.State == "offered" {
-			offers = append(offers, c.Where)
-		} else {
-			copies.add(c.ID, copyState(a.style, c), c.Where, c.Node)
-		}
-	}
-	if len(offers) < len(w.Copies) {
-		a.printf("\n%s", copies)
-	}
-	for _, c := range w.Copies {
-		if c.Lingers != "" {
-			a.printf("%s lingers for %s; `botnode worker end-lingering` ends it\n", visible(c.ID), visible(c.Lingers))
-		}
-	}
-	slices.Sort(offers)
-	a.printf("\na new worker process can start on: %s\n", visible(orDash(strings.Join(slices.Compact(offers), ", "))))
-	if w.Overlap != "" {
-		a.printf("at a deploy, %s\n", overlapText(&w))
-	}
-	a.printf("\nlisteners that ended with an error: %d\nevents that timed out:              %d\n", w.Thrown, w.TimedOut)
-	a.printf("requests after the event finished:  %d\ninteractions too old to answer:     %d\n", w.Late, w.Stale)
-	a.printf("interactions that botnode deferred: %d\n", w.Deferred)
-	if w.Why != "" {
-		a.printf("last crash: %s\n", visible(w.Why))
-	}
-}
-
-func copyState(s style, c api.WorkerCopy) painted {
-	switch {
-	case c.Crashed:
-		return s.red("crashed")
-	case c.Lingers != "":
-		return s.grade(c.State) + " (lingering)"
-	case c.Standby:
-		return s.grade(c.State) + " (standby)"
-	}
-	return s.grade(c.State)
-}
-
-// workersText is the status's section about workers, "" if no bot has one.
-func workersText(s style, st *api.Status) string {
-	var workers []api.Worker
-	for _, b := range st.Bots {
-		if b.Worker != nil {
-			workers = append(workers, *b.Worker)
-		}
-	}
-	if len(workers) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("\n%s\n%s", s.bold("workers"), workerTable(s, workers).indent("  "))
-}
-
-func workerTable(s style, workers []api.Worker) *table {
-	t := newTable(s, "bot", "state", "where", "standby", ">restarts", ">crashes", ">unfinished", ">oldest", ">lost")
-	for _, w := range workers {
-		var standbys []string
-		for _, c := range w.Copies {
-			if c.Standby && c.State == "ready" {
-				standbys = append(standbys, c.Where)
-			}
-		}
-		oldest := "-"
-		if w.Unfinished > 0 {
-			oldest = durationText(time.Duration(w.OldestMS) * time.Millisecond)
-		}
-		t.add(w.Bot, s.grade(w.State), orDash(w.Where), orDash(strings.Join(standbys, ", ")),
-			w.Version, w.Crashes, w.Unfinished, oldest, w.Lost)
-	}
-	return t
-}
-
-// noActiveWorker is the condition of `wait --for worker`.
-func noActiveWorker(st *api.Status) string {
-	missing := "no bot has a worker"
-	for _, b := range st.Bots {
-		switch {
-		case b.Worker == nil:
-		case b.Worker.State != api.WorkerActive && b.Worker.RecentCrashes > 0:
-			return fmt.Sprintf("the worker of bot %s is %s; last crash: %s", b.Name, b.Worker.State, b.Worker.Why)
-		case b.Worker.State != api.WorkerActive:
-			return "the worker of bot " + b.Name + " is " + b.Worker.State
-		default:
-			missing = ""
-		}
-	}
-	if missing == "" && st.Health == "down" {
-		return "the cluster is down"
-	}
-	return missing
 }

@@ -186,6 +186,9 @@ func (x *scanStep) errors() (more bool) {
 			c.Why = erasedError
 		}
 	}
+	for _, r := range x.b.Releases.all {
+		x.b.Releases.explainFailure(r.Number, erasedError)
+	}
 	var keys []string
 	for key, item := range x.b.KVScan(TimelinePrefix, x.key) {
 		x.key = key

@@ -27,16 +27,16 @@ type Files struct {
 	PutDropped uint64
 }
 
-func (f *Files) obstacle(n *WorkerNode) string {
+func (f *Files) obstacle(n *WorkerNode) (ObstacleKind, string) {
 	for _, path := range f.Paths {
 		if !fileset.Covers(n.Paths, path) {
-			return "it lacks --files " + path
+			return LacksPath, "it lacks --files " + path
 		}
 	}
 	if f.Unreplicated != "" && n.Node.ID != f.Node {
-		return "only node " + f.Node + " has the newest files"
+		return LacksWrites, "only node " + f.Node + " has the newest files"
 	}
-	return ""
+	return NoObstacle, ""
 }
 
 // takePut moves an operator's files into the set. SQLite would apply an old journal to a new database.

@@ -71,6 +71,8 @@ type Releases struct {
 	Rev uint64
 	// New copies run Current. Next is being installed, or is 0. Previous served before Current.
 	Current, Next, Previous uint64
+	// RolledBack is the release of the last deploy if that was rolled back by itself, or 0.
+	RolledBack uint64
 }
 
 // List returns the releases, the oldest first.
@@ -108,18 +110,18 @@ func (rs *Releases) setState(number uint64, state ReleaseState, why string) {
 	}
 }
 
-func (rs *Releases) obstacle(n *WorkerNode) string {
+func (rs *Releases) obstacle(n *WorkerNode) (ObstacleKind, string) {
 	switch in := n.Installs[rs.Current]; {
 	case rs.Current == 0 && n.NeedsRelease:
-		return "its folder has no program, and nothing is deployed"
+		return LacksProgram, "its folder has no program, and nothing is deployed"
 	case rs.Current == 0, in.State == InstallDone:
-		return ""
+		return NoObstacle, ""
 	case !n.AcceptsDeploys:
-		return "it lacks --accept-deploys"
+		return RefusesDeploys, "it lacks --accept-deploys"
 	case in.State > InstallDone:
-		return fmt.Sprintf("it has failed to install release %d: %s", rs.Current, in.Why)
+		return FailedToInstall, fmt.Sprintf("it has failed to install release %d: %s", rs.Current, in.Why)
 	}
-	return fmt.Sprintf("it is installing release %d", rs.Current)
+	return StillInstalls, fmt.Sprintf("it is installing release %d", rs.Current)
 }
 
 func (b *Bot) addRelease(r Release) Result {

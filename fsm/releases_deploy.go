@@ -14,6 +14,7 @@ func (b *Bot) deploy(number uint64) {
 	if number != rs.Current && rs.in(rs.Current, ReleaseStarting) != nil {
 		b.rollBack(ReleaseCancelled, why)
 	}
+	rs.RolledBack = 0
 	switch number {
 	case rs.Current:
 	case 0:
@@ -61,6 +62,7 @@ func (b *Bot) switchTo(number uint64) {
 	rs.setState(rs.Current, ReleaseReplaced, "")
 	rs.setState(number, ReleaseStarting, "")
 	rs.Previous, rs.Current, rs.Next = rs.Current, number, 0
+	rs.RolledBack = 0
 	b.restartWorker()
 }
 
@@ -72,7 +74,7 @@ func (b *Bot) rollBack(state ReleaseState, why string) {
 	if rs.Next == rs.Previous {
 		rs.Next = 0
 	}
-	rs.Current, rs.Previous = rs.Previous, 0
+	rs.RolledBack, rs.Current, rs.Previous = rs.Current, rs.Previous, 0
 	b.restartWorker()
 }
 

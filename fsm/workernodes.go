@@ -84,11 +84,31 @@ func (b *Bot) nodeOf(cp *Copy) WorkerNode {
 	return WorkerNode{}
 }
 
+// ObstacleKind is a reason why an offered copy of the worker can't start.
+type ObstacleKind uint8
+
+// The kinds of obstacle.
+const (
+	NoObstacle ObstacleKind = iota
+	LacksPath
+	LacksWrites
+	LacksProgram
+	RefusesDeploys
+	FailedToInstall
+	StillInstalls
+)
+
 // Obstacle says for people why an offered copy of the worker can't start; "" if it can.
 func (b *Bot) Obstacle(cp *Copy) string {
+	_, why := b.ObstacleOf(cp)
+	return why
+}
+
+// ObstacleOf is Obstacle with its kind.
+func (b *Bot) ObstacleOf(cp *Copy) (ObstacleKind, string) {
 	n := b.nodeOf(cp)
-	if why := b.Files.obstacle(&n); why != "" {
-		return why
+	if kind, why := b.Files.obstacle(&n); kind != NoObstacle {
+		return kind, why
 	}
 	return b.Releases.obstacle(&n)
 }

@@ -40,7 +40,7 @@ type ForgetNode struct {
 
 // Remainder is something that forgetting has left.
 type Remainder struct {
-	// Kind is pending_events, members, guild, store, nodes, quotes, backups or logs.
+	// Kind is pending_events, members, guild, store, files, nodes, quotes, backups or logs.
 	Kind string `json:"kind"`
 	Bot  string `json:"bot,omitempty"`
 	// Count is 0 where the cluster can't know it.

@@ -45,10 +45,15 @@ const (
 	HappenedPlaced   = "placed"   // shards without an owner got one
 	HappenedTakeover = "takeover" // shards of a dead node got another owner
 	HappenedMove     = "moved"    // shards moved as planned
-	HappenedDeploy   = "deployed" // a restart of a worker that was asked for has succeeded
+	HappenedDeploy   = "deployed" // a worker runs a newer release, or was restarted as asked (Code is restart)
 	HappenedDown     = "down"     // no node had a leader, from SinceMS to AtMS
 	HappenedGap      = "gap"      // events may be lost; Code says why
 	HappenedWarning  = "warning"  // a line of a node's log, with its code
+
+	HappenedRollback      = "rolled_back"   // a worker runs an older release
+	HappenedDeployFailure = "deploy_failed" // a release was given up; Code is its state
+	HappenedUnreplicated  = "unreplicated"  // a worker's writes stay on one node
+	HappenedReplicated    = "replicated"    // that has ended; Code is loss_accepted if they were given up
 )
 
 // Happening is an item of the cluster's timeline. Fields that don't apply to its kind are omitted.
@@ -76,6 +81,9 @@ type Happening struct {
 	Channel string `json:"channel_id,omitempty"`
 	User    string `json:"user_id,omitempty"`
 	Pos     uint64 `json:"pos,omitempty"`
+	// Release and Commit name a worker's code.
+	Release uint64 `json:"release,omitempty"`
+	Commit  string `json:"commit,omitempty"`
 }
 
 // Series is the answer to GET /v1/series: what all nodes did for a bot, or for one of its handlers.

@@ -97,6 +97,9 @@ type Step struct {
 	Version string `json:"version,omitempty"`
 	Handler string `json:"handler,omitempty"`
 	Attempt int    `json:"attempt,omitempty"`
+	// Release and Commit name the code of a worker's run, if that was deployed.
+	Release uint64 `json:"release,omitempty"`
+	Commit  string `json:"commit,omitempty"`
 	// Outcome is how a run ended, or why a handler was skipped.
 	Outcome string `json:"outcome,omitempty"`
 	// WaitedMS is the time from the event to a run, or the part of a request's TookMS that a rate limit took.

@@ -11,6 +11,7 @@ const (
 	WorkerReplacing = "replacing" // one copy has stopped as planned, and the next isn't active yet
 	WorkerStarting  = "starting"  // a copy starts, and none has served just before
 	WorkerDown      = "down"      // no copy runs
+	WorkerWaiting   = "waiting"   // none has ever run, since nothing is deployed yet
 )
 
 // How far the processes of a worker overlap at a deploy.
@@ -23,7 +24,7 @@ const (
 // Worker is the program that the cluster runs for a bot, and the answer to GET /v1/worker.
 type Worker struct {
 	Bot   string `json:"bot"`
-	State string `json:"state"` // active, replacing, starting, down
+	State string `json:"state"` // active, replacing, starting, down, waiting
 	// Node and Where are those of the active copy, or "".
 	Node  string `json:"node"`
 	Where string `json:"where"`
@@ -36,6 +37,16 @@ type Worker struct {
 	OverlapWhy string `json:"overlap_why,omitempty"`
 	// Handover names a timer or a port that the active copy gives up when its successor starts, or is "".
 	Handover string `json:"handover,omitempty"`
+
+	// Release is what new copies run; nil for the code in the nodes' own folders. NextRelease is being installed.
+	// RolledBack is the release of the last deploy, if that was rolled back by itself.
+	Release     *WorkerRelease `json:"release,omitempty"`
+	NextRelease *WorkerRelease `json:"next_release,omitempty"`
+	RolledBack  *WorkerRelease `json:"rolled_back,omitempty"`
+	// Files is nil if the cluster has none of the worker's.
+	Files *WorkerFiles `json:"files,omitempty"`
+	// Folders has an item for each living node with the worker's command.
+	Folders []WorkerFolder `json:"folders,omitempty"`
 
 	// Version counts the restarts that were asked for. One has succeeded when Started reaches its version, and else
 	// has failed when Failed does.
@@ -74,6 +85,12 @@ type WorkerCopy struct {
 	Crashed bool `json:"crashed,omitempty"`
 	// Lingers says what a draining copy stays for, or is "".
 	Lingers string `json:"lingers,omitempty"`
+	// Release and Commit name the code of a copy that has been started. Release is 0 for its node's own.
+	Release uint64 `json:"release,omitempty"`
+	Commit  string `json:"commit,omitempty"`
+	// Obstacle is why an offered copy can't start, such as WorkerLacksPath, or "". ObstacleWhy says it for people.
+	Obstacle    string `json:"obstacle,omitempty"`
+	ObstacleWhy string `json:"obstacle_why,omitempty"`
 }
 
 // WorkerRestart is the answer to POST /v1/worker/restart.

@@ -120,3 +120,22 @@ tests:
             exp_annotations:
               summary: "`botnode status` shows the problem worker_lags"
               action: Look up the problem's code in docs/errors.md
+
+  - name: files aren't replicated for a while, and a node that is cut off doesn't learn of the end
+    interval: 15s
+    input_series:
+      - {series: 'botnode_stale{job="botnode",instance="a"}', values: '0x60'}
+      - {series: 'botnode_stale{job="botnode",instance="b"}', values: '0x20 1x39'}
+      - {series: 'botnode_worker_files_unreplicated{job="botnode",instance="a",bot="default"}', values: '0x8 1x30 0x20'}
+      - {series: 'botnode_worker_files_unreplicated{job="botnode",instance="b",bot="default"}', values: '0x8 1x51'}
+      - {series: 'botnode_problem{job="botnode",instance="a",code="files_unreplicated"}', values: '_x9 1x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: BotnodeFilesUnreplicated
+        exp_alerts:
+          - exp_labels: {severity: page, job: botnode, bot: default}
+            exp_annotations:
+              summary: The newest files of bot default are on one machine only, and no other node can take over
+              action: "Run `botnode status` to see the cause and the fix"
+      - {eval_time: 9m, alertname: BotnodeProblem}
+      - {eval_time: 12m, alertname: BotnodeFilesUnreplicated}

@@ -39,6 +39,13 @@ groups:
         annotations:
           summary: Bot {{ $labels.bot }} has no active worker, so its events are not being handled
           action: "`botnode status` shows why the last worker process exited. The worker's output is in the log of the node that ran it"
+      - alert: BotnodeFilesUnreplicated
+        expr: max by (job, bot) (botnode_worker_files_unreplicated{job="botnode"} and on (instance) (botnode_stale == 0)) == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: The newest files of bot {{ $labels.bot }} are on one machine only, and no other node can take over
+          action: "Run `botnode status` to see the cause and the fix"
       - alert: BotnodeNodeDown
         expr: max by (job, node) (botnode_node_up{job="botnode"} and on (instance) (botnode_stale == 0)) == 0
         for: 2m
@@ -92,7 +99,7 @@ groups:
       - alert: BotnodeProblem
         # Excludes problems that have their own alert above, resolve by themselves, or result from an operator's choice.
         expr: |-
-          max by (job, code) (botnode_problem{job="botnode", code!~"shards_not_ready|bot_refused|backlog_full|no_room|node_down|no_leader|stale|catching_up|joining|not_in_cluster|few_voters|node_draining|insecure|shards_disconnected|sessions_outdated|backup_not_copied|worker_down|worker_crashing"}) > 0
+          max by (job, code) (botnode_problem{job="botnode", code!~"shards_not_ready|bot_refused|backlog_full|no_room|node_down|no_leader|stale|catching_up|joining|not_in_cluster|few_voters|node_draining|insecure|shards_disconnected|sessions_outdated|backup_not_copied|worker_down|worker_crashing|worker_not_deployed|files_unreplicated"}) > 0
         for: 5m
         labels: {severity: warn}
         annotations:

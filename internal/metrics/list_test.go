@@ -23,6 +23,7 @@ type fullNode struct{}
 
 func (fullNode) Status(context.Context) (api.Status, error) {
 	worker := &api.Worker{Copies: []api.WorkerCopy{{Node: "mike", State: "active"}}}
+	worker.Release, worker.Files = &api.WorkerRelease{Number: 1, Commit: "3f2a9c1"}, &api.WorkerFiles{}
 	return api.Status{
 		ID:       "mike",
 		Problems: []api.Problem{{Code: "few_voters"}},

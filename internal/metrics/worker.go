@@ -1,13 +1,34 @@
 package metrics
 
-import "github.com/botnode/botnode/admin/api"
+import (
+	"strings"
+
+	"github.com/botnode/botnode/admin/api"
+)
 
 // workerMetrics are those of a bot that has a worker.
 var workerMetrics = []metric[*api.Worker]{
-	{"worker_up", "1 while a worker process is active, or is being replaced as planned.", gauge, botLabels,
-		func(w *api.Worker, out sample) {
-			out(boolValue(w.State == api.WorkerActive || w.State == api.WorkerReplacing))
+	{"worker_up", "1 while a worker process is active, or is being replaced as planned. Absent until a first deploy.",
+		gauge, botLabels, func(w *api.Worker, out sample) {
+			if w.State != api.WorkerWaiting {
+				out(boolValue(w.State == api.WorkerActive || w.State == api.WorkerReplacing))
+			}
 		}},
+	{"worker_release", "Number of the worker's current release, if one is deployed.", gauge, []string{"bot", "commit"},
+		func(w *api.Worker, out sample) {
+			if w.Release != nil {
+				out(float64(w.Release.Number), strings.ToValidUTF8(w.Release.Commit, ""))
+			}
+		}},
+	{"worker_files_bytes", "Size of the worker's replicated files, if it has any.", gauge, botLabels,
+		func(w *api.Worker, out sample) {
+			if w.Files != nil {
+				out(float64(w.Files.Bytes))
+			}
+		}},
+	{"worker_files_unreplicated", "1 while the newest writes to the paths of --files are on one node only.",
+		gauge, botLabels,
+		func(w *api.Worker, out sample) { out(boolValue(w.Files != nil && w.Files.Unreplicated != "")) }},
 	{"worker_copies",
 		"Worker processes by node and state: offered (not started yet), starting, ready, active, draining, stopping.",
 		gauge, []string{"bot", "node", "state"}, func(w *api.Worker, out sample) {

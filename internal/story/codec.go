@@ -2,6 +2,7 @@ package story
 
 import (
 	"encoding/binary"
+	"slices"
 	"strings"
 	"time"
 
@@ -84,7 +85,19 @@ func appendRecord(dst []byte, r *Record) []byte {
 	for i := range r.Runs {
 		e.run(&r.Runs[i])
 	}
+	e.releases(r.Runs)
 	return e.b
+}
+
+// releases come last, where versions that don't know them stop reading.
+func (e *encoder) releases(runs []Run) {
+	if !slices.ContainsFunc(runs, func(r Run) bool { return r.Release != 0 || r.Commit != "" }) {
+		return
+	}
+	for i := range runs {
+		e.uint(runs[i].Release)
+		e.text(runs[i].Commit)
+	}
 }
 
 func (e *encoder) arrival(a *Arrival) {
@@ -203,6 +216,11 @@ func decodeRecord(b []byte) (r Record, ok bool) {
 		r.Arrival = &Arrival{Wanted: list(d, d.Text), Skipped: list(d, d.skip), NoContent: d.bool()}
 	}
 	r.Runs = list(d, d.run)
+	if len(d.Rest) > 0 {
+		for i := range r.Runs {
+			r.Runs[i].Release, r.Runs[i].Commit = d.uint(), d.Text()
+		}
+	}
 	return r, !d.Bad
 }
 

@@ -64,6 +64,21 @@ func TestEveryFieldIsStoredAndSent(t *testing.T) {
 	}
 }
 
+// TestReleasesOnlyExtendARecord: versions that don't know them write the shorter form, and read no further.
+func TestReleasesOnlyExtendARecord(t *testing.T) {
+	old := filled(1)
+	for i := range old.Runs {
+		old.Runs[i].Release, old.Runs[i].Commit = 0, ""
+	}
+	short := appendRecord(nil, &old)
+	if got, ok := decodeRecord(short); !ok || !reflect.DeepEqual(got, old) {
+		t.Errorf("got %+v", got)
+	}
+	if !bytes.HasPrefix(appendRecord(nil, new(filled(1))), short) {
+		t.Error("a release changes the fields before it")
+	}
+}
+
 func TestLongTextsAreCut(t *testing.T) {
 	r, _ := decodeRecord(appendRecord(nil, &Record{Runs: []Run{{Err: strings.Repeat("€", maxText)}}}))
 	if got := r.Runs[0].Err; len(got) != maxText/3*3 || !utf8.ValidString(got) {

@@ -76,6 +76,9 @@ const (
 type Run struct {
 	Handler string
 	Attempt int
+	// Release and Commit name a worker's code. Release is 0 unless that was deployed.
+	Release uint64 `json:",omitempty"`
+	Commit  string `json:",omitempty"`
 	// Began minus the event's At is the run's wait.
 	Began time.Time
 	Took  time.Duration

@@ -132,6 +132,12 @@ func (t *Tracer) emitRun(ctx context.Context, e *story.Event, run *story.Run) {
 		t.child(ctx, "set timer", trace.SpanKindProducer, ended, name, due).End(trace.WithTimestamp(ended))
 	}
 	span.SetAttributes(attribute.String("botnode.end", string(run.End)), attribute.Int("botnode.writes", run.Writes))
+	if run.Release != 0 {
+		span.SetAttributes(attribute.Int64("botnode.release", int64(run.Release)))
+	}
+	if run.Commit != "" {
+		span.SetAttributes(attribute.String("botnode.commit", run.Commit))
+	}
 	if run.ErrorID != "" {
 		span.SetAttributes(attribute.String("botnode.error_id", run.ErrorID))
 	}

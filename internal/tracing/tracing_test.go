@@ -86,7 +86,9 @@ func TestRunsOnTwoNodesAreOneTrace(t *testing.T) {
 	e := message(7)
 	ann.Record(arrival(e))
 	ann.Record(skip(message(8), "", story.NoHandler))
-	ann.Record(ran(e, story.Run{Handler: "log", Began: noon, End: story.Failed, Err: "broken \xff"}))
+	ann.Record(ran(e, story.Run{
+		Handler: "log", Began: noon, End: story.Failed, Err: "broken \xff", Release: 3, Commit: "abc",
+	}))
 	bob.Record(skip(e, "x", story.TooOld))
 
 	run := story.Run{Handler: "greet", Attempt: 2, Began: noon.Add(time.Second), End: story.Running}
@@ -110,7 +112,9 @@ func TestRunsOnTwoNodesAreOneTrace(t *testing.T) {
 			"discord.user.id": "3", "botnode.wanted": "[greet]",
 			"service.instance.id": "ann", "service.name": "greeter", "stage": "test",
 		},
-		root + " > run log": {"botnode.end": "failed", "error.type": "failed"},
+		root + " > run log": {
+			"botnode.end": "failed", "error.type": "failed", "botnode.release": "3", "botnode.commit": "abc",
+		},
 		root + " > skip":    {"botnode.skipped": "[x: too_old]"},
 		root + " > PUT /y":  {"error.type": "no_response"},
 		greet:               {"botnode.attempt": "2", "botnode.wait_ms": "1000", "own": "[1 2]", "error.type": ""},

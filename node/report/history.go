@@ -174,17 +174,14 @@ func (h *History) count() {
 	}
 }
 
-// noteWorkers records the workers' active copies. A node that replays its log would record old deploys as new.
+// noteWorkers records what happens to the workers. A node that replays its log would record old deploys as new.
 func (h *History) noteWorkers() {
 	if !h.State.CaughtUp() {
 		return
 	}
 	h.State.View(func(s *fsm.State) {
 		for _, name := range s.BotNames() {
-			c, _ := s.Bot(name).Consumer(fsm.WorkerConsumer)
-			if active, ok := c.Active(); ok {
-				h.Recorder.WorkerRuns(name, active)
-			}
+			h.Recorder.WatchWorker(s.Bot(name), s.Generation)
 		}
 	})
 }

@@ -61,7 +61,7 @@ func marks(all []api.Happening, bot string, fromMS int64) []api.Happening {
 		case api.HappenedStart:
 			marked = versions[event.Node] != event.Version
 			versions[event.Node] = event.Version
-		case api.HappenedDeploy, api.HappenedTakeover:
+		case api.HappenedDeploy, api.HappenedRollback, api.HappenedTakeover:
 			marked = event.Bot == bot
 		case api.HappenedDown:
 			marked = true

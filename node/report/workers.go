@@ -14,7 +14,7 @@ func (c *Cluster) watchWorkers(ctx context.Context) {
 		live := c.State.CaughtUp()
 		c.State.View(func(s *fsm.State) {
 			for _, name := range s.BotNames() {
-				c.workers.Observe(s.Bot(name), time.Now(), live)
+				c.workers.Observe(s, s.Bot(name), time.Now(), live)
 			}
 		})
 	})

@@ -20,9 +20,7 @@ type botCounters struct {
 	totals                   Totals
 	events, answers, failure secondRing
 	handlers                 map[string]*handlerStats
-	// workerVersion is that of the last active copy, once hasWorker is set.
-	workerVersion uint64
-	hasWorker     bool
+	worker                   *workerWatch // nil before the first look
 }
 
 // secondRing is a ring of counts, one for each recent second.

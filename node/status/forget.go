@@ -12,13 +12,15 @@ func withoutErrorUpTo(h api.Happening, ms int64) api.Happening {
 	return h
 }
 
-// ForgetErrors drops the errors and stacks of the warnings up to a time, also of those that are logged late.
+// ForgetErrors drops the errors and stacks of the happenings up to a time, also of those that are logged late.
 func (r *Recorder) ForgetErrors(ms int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.forgotten = ms
-	for i, n := range r.warnings.list {
-		r.warnings.list[i].Happening = withoutErrorUpTo(n.Happening, ms)
+	for _, list := range [][]ringItem{r.warnings.list, r.seen.list} {
+		for i, n := range list {
+			list[i].Happening = withoutErrorUpTo(n.Happening, ms)
+		}
 	}
 }
 

@@ -104,20 +104,6 @@ func (r *Recorder) Leads(id string, term uint64) {
 	r.happened(api.Happening{AtMS: time.Now().UnixMilli(), Kind: api.HappenedLeader, Node: id}, term)
 }
 
-// WorkerRuns notes a bot's active copy, and a deploy if its version is newer than the last one's. It is called each
-// second.
-func (r *Recorder) WorkerRuns(bot string, active fsm.Copy) {
-	r.mu.Lock()
-	b := r.bot(bot)
-	deployed := b.hasWorker && active.Version > b.workerVersion
-	b.hasWorker, b.workerVersion = true, active.Version
-	r.mu.Unlock()
-	if deployed {
-		h := api.Happening{AtMS: time.Now().UnixMilli(), Kind: api.HappenedDeploy, Node: active.Node.ID, Bot: bot}
-		r.happened(h, active.ID)
-	}
-}
-
 // Ended notes the end of another process. planned means that the process had announced it.
 func (r *Recorder) Ended(peer fsm.NodeRef, planned bool, at time.Time) {
 	kind := api.HappenedDeath

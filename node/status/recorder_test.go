@@ -157,17 +157,23 @@ func TestActivity(t *testing.T) {
 	})
 }
 
-// TestWorkerDeploys: only a newer version is a deploy, and all nodes tell it as one.
+// TestWorkerDeploys: only another copy with a newer version is a deploy, and all nodes tell it as one.
 func TestWorkerDeploys(t *testing.T) {
 	var timeline Timeline
 	for _, self := range []fsm.NodeRef{joe, mike} {
 		r := NewRecorder(self)
-		for _, active := range []fsm.Copy{{ID: 1, Version: 3}, {ID: 2, Version: 3}, {ID: 3, Version: 4, Node: robert}, {ID: 4, Version: 4}} {
-			r.WorkerRuns("b", active)
+		var watch workerWatch
+		for _, active := range []fsm.Copy{
+			{ID: 1, Version: 3}, {ID: 2, Version: 3}, {ID: 3, Version: 4, Node: robert}, {ID: 4, Version: 4},
+			{ID: 4, Version: 5},
+		} {
+			for _, h := range watch.deploys(&fsm.Releases{}, active) {
+				r.happened(h, h.ID)
+			}
 		}
 		timeline.Merge(self.ID, r.UpdateAfter(Cursor{}))
 	}
-	if got := briefs(timeline.List(nil)); !slices.Equal(got, []string{"deployed robert< [] 0 *0"}) {
+	if got := briefs(timeline.List(nil)); !slices.Equal(got, []string{"deployed robert< [] 0 restart*0"}) {
 		t.Errorf("%q", got)
 	}
 }

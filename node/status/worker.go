@@ -67,7 +67,7 @@ func (p *workerHistory) state(c *fsm.Consumer, now time.Time) string {
 
 // Observe describes a bot's worker, or returns nil if it has none. Call it about once a second. live is false while the
 // node still replays its log, in which nothing happens now.
-func (ws *Workers) Observe(b *fsm.Bot, now time.Time, live bool) *api.Worker {
+func (ws *Workers) Observe(s *fsm.State, b *fsm.Bot, now time.Time, live bool) *api.Worker {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	c, found := b.Consumer(fsm.WorkerConsumer)
@@ -86,13 +86,16 @@ func (ws *Workers) Observe(b *fsm.Bot, now time.Time, live bool) *api.Worker {
 		ws.seen[b.Name] = past
 	}
 	past.note(&c, now)
-	w := describeWorker(b, &c, now)
+	w := describeWorker(s, b, &c, now)
 	w.State, w.RecentCrashes = past.state(&c, now), len(past.crashed)
+	if w.State == api.WorkerDown && awaitsDeploy(b, &c) {
+		w.State = api.WorkerWaiting
+	}
 	return w
 }
 
 // describeWorker returns what the replicated state says of a worker.
-func describeWorker(b *fsm.Bot, c *fsm.Consumer, now time.Time) *api.Worker {
+func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *api.Worker {
 	w := &api.Worker{
 		Bot: b.Name, Copies: []api.WorkerCopy{}, Intents: c.Intents,
 		Version: c.Version, Started: c.Started, Failed: c.Failed, Crashes: c.Crashes, Why: c.LastCrash(),
@@ -102,20 +105,29 @@ func describeWorker(b *fsm.Bot, c *fsm.Consumer, now time.Time) *api.Worker {
 		w.Node, w.Where, w.Handover = active.Node.ID, active.Where, active.Handover
 	}
 	for _, cp := range c.Copies {
-		if cp.State != fsm.CopyDraining {
-			cp.Lingers = ""
-		}
-		w.Copies = append(w.Copies, api.WorkerCopy{
-			ID: strconv.FormatUint(cp.ID, 16), Node: cp.Node.ID, Where: cp.Where, State: cp.State.String(),
-			Standby: cp.Standby && cp.State < fsm.CopyActive, Crashed: cp.Crashed, Lingers: cp.Lingers,
-		})
+		w.Copies = append(w.Copies, describeCopy(s, b, &cp))
 	}
+	describeFiles(w, b)
 	w.Overlap, w.OverlapWhy = overlap(c)
 	if c.Begun {
 		w.Unfinished = uint64(len(c.Open)) + b.LastPos - c.Read
 		w.OldestMS, w.WaitingMS = ageAfter(b, c.Watermark(), now), ageAfter(b, c.Read, now)
 	}
 	return w
+}
+
+func describeCopy(s *fsm.State, b *fsm.Bot, cp *fsm.Copy) api.WorkerCopy {
+	release, _ := b.Releases.Get(cp.Release)
+	out := api.WorkerCopy{
+		ID: strconv.FormatUint(cp.ID, 16), Node: cp.Node.ID, Where: cp.Where, State: cp.State.String(),
+		Standby: cp.Standby && cp.State < fsm.CopyActive, Crashed: cp.Crashed,
+		Release: cp.Release, Commit: release.Commit,
+	}
+	if cp.State == fsm.CopyDraining {
+		out.Lingers = cp.Lingers
+	}
+	out.Obstacle, out.ObstacleWhy = obstacle(s, b, cp)
+	return out
 }
 
 // overlap says how the active copy, or else one that is ending, is replaced.

@@ -26,7 +26,10 @@ func (f *finder) worker(b *api.Bot) {
 	if w == nil {
 		return
 	}
+	f.files(w)
 	switch {
+	case w.State == api.WorkerWaiting:
+		f.notDeployed(w)
 	case w.State == api.WorkerDown || w.State == api.WorkerStarting:
 		f.workerDown(w)
 	case w.WaitingMS > waitingLimitMS || w.OldestMS > fsm.InteractionLife+waitingLimitMS:
@@ -35,15 +38,16 @@ func (f *finder) worker(b *api.Bot) {
 			"the worker of bot %s has %s unfinished, the oldest for %s", b.Name, events(w.Unfinished), age(w.OldestMS))
 	}
 	if w.RecentCrashes >= crashLoop {
-		f.add("worker_crashing", hintWorkerOutput+"; fix the crash, then run `botnode worker restart`",
+		f.add("worker_crashing", hintWorkerOutput+"; fix the crash, then run "+deployCommand(w),
 			"the worker of bot %s has crashed %d times in five minutes; last crash: %s",
 			b.Name, w.RecentCrashes, w.Why)
 	}
-	if w.State == api.WorkerActive && w.Failed > w.Started {
-		f.add("worker_deploy_failed", "fix the program or put the old files back, then run `botnode worker restart`",
-			"the new version of bot %s's worker failed to start, so the old process can't be replaced if it ends; "+
-				"last crash: %s", b.Name, w.Why)
+	f.failedDeploy(w)
+	if w.State == api.WorkerActive || w.State == api.WorkerReplacing { // else worker_down says it
+		f.cannotTakeOver(w)
 	}
+	f.stateFiles(w)
+	f.differentCode(w)
 	unsafe := w.Handover
 	if w.Overlap == api.OverlapNone {
 		unsafe = w.OverlapWhy
@@ -59,19 +63,64 @@ func (f *finder) worker(b *api.Bot) {
 	}
 }
 
+// deployCommand returns the command that brings changed code into service.
+func deployCommand(w *api.Worker) string {
+	if w.Release != nil || w.RolledBack != nil {
+		return "`botnode deploy`"
+	}
+	return "`botnode worker restart`"
+}
+
+func (f *finder) notDeployed(w *api.Worker) {
+	message, next := "is waiting for its first deploy", api.WorkerLacksProgram
+	if w.NextRelease != nil {
+		message, next = "starts when "+w.NextRelease.String()+" is installed", api.WorkerInstalling
+	}
+	f.add("worker_not_deployed", obstacleCures[next], "bot %s %s", w.Bot, message)
+}
+
+// failedDeploy reports new code that doesn't serve. A rollback begins a version of its own, so Failed is below Version
+// then, unless the code that serves has failed to start too.
+func (f *finder) failedDeploy(w *api.Worker) {
+	if r := w.RolledBack; r != nil {
+		how := "didn't get ready"
+		if r.State == fsm.ReleaseCrashed.String() {
+			how = "kept crashing"
+		}
+		f.add("worker_rolled_back", hintWorkerOutput+"; fix the program, then run `botnode deploy`",
+			"%s of bot %s %s, and was rolled back: %s", r, w.Bot, how, r.Why)
+	}
+	if w.State != api.WorkerActive || w.Failed <= w.Started || w.RolledBack != nil && w.Failed < w.Version {
+		return
+	}
+	hint := "fix the program or put the old files back, then run `botnode worker restart`"
+	if w.Release != nil {
+		hint = hintWorkerOutput + "; fix the cause, then run `botnode worker restart` or `botnode deploy`"
+	}
+	f.add("worker_deploy_failed", hint,
+		"the new version of bot %s's worker failed to start, so the old process can't be replaced if it ends; "+
+			"last crash: %s", w.Bot, w.Why)
+}
+
 // workerDown says why no copy is active.
 func (f *finder) workerDown(w *api.Worker) {
 	message := "bot " + w.Bot + " has no active worker"
 	hint := "start a node with your bot's command: `botnode start ... -- COMMAND`. " +
 		"If the bot no longer needs a worker, run `botnode worker remove`"
+	blocked, cure := obstacles(w)
 	switch i := slices.IndexFunc(w.Copies, starts); {
 	case i >= 0:
 		message += ": a worker process is starting on " + w.Copies[i].Where
 		hint = "wait with `botnode wait --for worker`; if it persists, " + hintWorkerOutput
+	case blocked != "" && !awaitsRetry(w):
+		hint = cure
 	case w.RecentCrashes > 0:
 		hint = "botnode restarts the worker automatically after a delay; " + hintWorkerOutput
 	case len(w.Copies) > 0:
 		hint = "check `botnode worker status`; note that a draining node doesn't start worker processes"
+	}
+	if blocked != "" {
+		message += "; it can't start " + blocked
 	}
 	if w.Unfinished > 0 {
 		message += "; " + events(w.Unfinished) + " waiting, the oldest for " + age(w.OldestMS)
@@ -80,6 +129,14 @@ func (f *finder) workerDown(w *api.Worker) {
 		message += "; last crash: " + w.Why
 	}
 	f.add("worker_down", hint, "%s", message)
+}
+
+// awaitsRetry reports whether a node pauses after a crash. It has no offer then.
+func awaitsRetry(w *api.Worker) bool {
+	return w.RecentCrashes > 0 && slices.ContainsFunc(w.Folders, func(folder api.WorkerFolder) bool {
+		blocked := func(c api.WorkerCopy) bool { return c.Node == folder.Node && c.Obstacle != "" }
+		return !slices.ContainsFunc(w.Copies, blocked)
+	})
 }
 
 func starts(c api.WorkerCopy) bool {

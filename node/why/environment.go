@@ -77,6 +77,9 @@ func (env *environment) botsHeld() (api.Verdict, bool) {
 
 func (env *environment) noWorker() (api.Verdict, bool) {
 	worker := env.bot.Worker
+	if worker != nil && worker.State == api.WorkerWaiting {
+		return workerDown.suspect("run `botnode deploy` in the bot's folder", "the bot isn't deployed yet"), true
+	}
 	if worker == nil || worker.State != api.WorkerDown && worker.State != api.WorkerStarting {
 		return api.Verdict{}, false
 	}

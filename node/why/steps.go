@@ -141,11 +141,14 @@ func (f *facts) runStep(r *run) api.Step {
 	s := api.Step{
 		Kind: "run", AtMS: r.Began.UnixMilli(), Failed: r.hasFailed(), Node: r.node, Version: r.version,
 		Handler: r.Handler, Attempt: r.Attempt, Outcome: string(r.End), WaitedMS: milliseconds(r.Began.Sub(f.At)),
-		TookMS: milliseconds(r.Took), Error: r.Err, ErrorID: r.ErrorID,
+		TookMS: milliseconds(r.Took), Error: r.Err, ErrorID: r.ErrorID, Release: r.Release, Commit: r.Commit,
 	}
 	s.Message = fmt.Sprintf("%s on %s", who(r.Handler), r.node)
 	if r.version != "" {
 		s.Message += fmt.Sprintf(" (node version %s)", r.version)
+	}
+	if r.Release != 0 {
+		s.Message += " with " + api.WorkerRelease{Number: r.Release, Commit: r.Commit}.String()
 	}
 	s.Message += f.attempt(r)
 	switch r.End {

@@ -254,3 +254,11 @@ func TestPermissionsAreListedByRecordedRoutes(t *testing.T) {
 		}
 	}
 }
+
+func TestRunNamesItsRelease(t *testing.T) {
+	f := message(story.Run{Handler: workerHandler, End: story.Done, Release: 3, Commit: "abc"})
+	s := f.runStep(f.runs[0])
+	if s.Release != 3 || s.Commit != "abc" || !strings.Contains(s.Message, "with release 3 (commit abc) succeeded") {
+		t.Errorf("%+v", s)
+	}
+}

@@ -49,7 +49,7 @@ func (c *Copy) Fail(why string) { c.host.input(func() { c.rules.Fail(why) }) }
 func (h *Host) start(a protocol.Start) {
 	id, ref := a.Copy.ID, a.Copy.Ref
 	c := &Copy{
-		host: h, rules: a.Copy, supervised: a.Supervisor != nil, runs: h.newRuns(ref),
+		host: h, rules: a.Copy, supervised: a.Supervisor != nil, runs: h.newRuns(ref, a.Copy.Release),
 		attempts: map[uint64]*rest.Attempt{},
 	}
 	c.serving, c.stopServing = context.WithCancel(h.ctx)

@@ -25,6 +25,8 @@ type runs struct {
 	recorder   story.Recorder
 	handler    string
 	generation uint64
+	release    uint64
+	commit     string
 
 	mu       sync.Mutex      // guards what follows, and the runs
 	running  map[uint64]*run // by position
@@ -41,12 +43,18 @@ type run struct {
 }
 
 // newRuns returns nil if the host records no stories.
-func (h *Host) newRuns(ref fsm.ConsumerRef) *runs {
+func (h *Host) newRuns(ref fsm.ConsumerRef, release uint64) *runs {
 	if h.o.Stories == nil {
 		return nil
 	}
 	r := &runs{recorder: h.o.Stories, handler: fsm.ConsumerHandler + ref.Consumer, running: map[uint64]*run{}}
-	h.o.Backend.View(func(s *fsm.State) { r.generation = s.Generation }) // a restore ends all copies
+	h.o.Backend.View(func(s *fsm.State) {
+		r.generation, r.release = s.Generation, release // a restore ends all copies
+		if b := s.Bot(ref.Bot); b != nil {
+			deployed, _ := b.Releases.Get(release)
+			r.commit = deployed.Commit
+		}
+	})
 	return r
 }
 
@@ -70,6 +78,7 @@ func (r *runs) begin(e *fsm.Entry, deaths uint32) {
 	}
 	x := &run{event: shard.StoryEvent(e, r.generation)}
 	x.Handler, x.Attempt, x.Began = r.handler, int(deaths)+1, time.Now()
+	x.Release, x.Commit = r.release, r.commit
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.running[e.Pos] = x
@@ -192,6 +201,6 @@ func (r *runs) observe(pos uint64, request story.Request, waits story.Wait) bool
 func (r *runs) late(e *fsm.Entry, request story.Request) {
 	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Runs: []story.Run{{
 		Handler: r.handler, Began: request.Began, Took: request.Took, End: story.Late,
-		Requests: []story.Request{request},
+		Requests: []story.Request{request}, Release: r.release, Commit: r.commit,
 	}}})
 }

@@ -49,3 +49,5 @@ export function ranges(list) {
 }
 
 export const shards = (list) => (list.length === 1 ? 'shard ' : 'shards ') + (list.length > 40 ? `(${list.length})` : ranges(list))
+
+export const release = (n, commit) => `release ${n}${commit ? ` (commit ${commit})` : ''}`

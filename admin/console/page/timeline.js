@@ -2,7 +2,7 @@
 // What happened, the newest first.
 import { h } from './dom.js'
 import { origin } from './parts.js'
-import { clock, day, full, ms, shards } from './text.js'
+import { clock, day, full, ms, release, shards } from './text.js'
 
 const gaps = {
   session: 'got a new session; events in between are lost', planned: 'got a new session, as planned',
@@ -10,12 +10,27 @@ const gaps = {
   elsewhere: 'ran in another cluster in between', state: 'resumed a session without its cached guilds',
 }
 
+const failures = {
+  refused: 'was refused', install_failed: 'failed to install',
+  start_failed: 'didn\'t get ready, and was rolled back', crashed: 'kept crashing, and was rolled back',
+}
+
 const name = (text) => h('b', {}, text)
+const code = (x) => (x.release ? release(x.release, x.commit) : 'the code in the node\'s own folder')
 
 // sentences describe each kind of happening.
 const sentences = {
   started: (x) => [name(x.node), ' started', x.version && `, version ${x.version}`],
-  deployed: (x) => ['a new version of the worker runs on ', name(x.node)],
+  deployed: (x) => [
+    x.release ? `${code(x)} was ${x.code === 'restart' ? 'restarted' : 'deployed'}, and` : 'a new version of the worker',
+    ' runs on ', name(x.node),
+  ],
+  rolled_back: (x) => [`the worker went back to ${code(x)} on `, name(x.node)],
+  deploy_failed: (x) => [`${code(x)} ${failures[x.code] ?? x.code}`],
+  unreplicated: (x) => ['the worker\'s files are no longer replicated: new writes are only on ', name(x.node)],
+  replicated: (x) => [x.code === 'loss_accepted'
+    ? 'an operator accepted the loss of the writes that weren\'t replicated'
+    : 'the worker\'s files are replicated again'],
   died: (x) => [name(x.node), ' died'],
   stopped: (x) => [name(x.node), ' shut down cleanly'],
   leader: (x) => [name(x.node), ' became leader'],

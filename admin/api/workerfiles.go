@@ -1,0 +1,50 @@
+package api
+
+import "fmt"
+
+// WorkerRelease names a release of a worker's code.
+type WorkerRelease struct {
+	Number uint64 `json:"number"`
+	Commit string `json:"commit,omitempty"` // git's
+	State  string `json:"state"`            // as in the list of releases
+	Why    string `json:"why,omitempty"`    // where and how it has failed
+}
+
+// String returns the release's name, such as "release 7 (commit 3f2a9c1)".
+func (r WorkerRelease) String() string {
+	if r.Commit == "" {
+		return fmt.Sprintf("release %d", r.Number)
+	}
+	return fmt.Sprintf("release %d (commit %s)", r.Number, r.Commit)
+}
+
+// WorkerFiles sums up the files of --files, as they were last replicated.
+type WorkerFiles struct {
+	Paths []string `json:"paths"`
+	Count int      `json:"count"`
+	Bytes int64    `json:"bytes"`
+	// Node has written them last.
+	Node string `json:"node"`
+	// Unreplicated says why the newest writes are only on Node; "" while they are replicated.
+	Unreplicated string `json:"unreplicated,omitempty"`
+}
+
+// WorkerFolder is what a node with the worker's command has found where that runs.
+type WorkerFolder struct {
+	Node string `json:"node"`
+	// Code is a hash of code that was copied there by hand, or "".
+	Code string `json:"code,omitempty"`
+	// StateFiles are files that the program writes outside of --files.
+	StateFiles []string `json:"state_files,omitempty"`
+}
+
+// The reasons why an offered copy of a worker can't start.
+const (
+	WorkerLacksPath      = "lacks_path"      // the cluster has files that the node's --files don't name
+	WorkerLacksWrites    = "lacks_writes"    // another node has writes that aren't replicated
+	WorkerLacksProgram   = "lacks_program"   // its folder has none, and nothing is deployed
+	WorkerRefusesDeploys = "refuses_deploys" // it lacks --accept-deploys
+	WorkerInstallFailed  = "install_failed"  // it couldn't install the current release
+	WorkerInstalling     = "installing"      // it is installing the current release, or the first one
+	WorkerNodeDraining   = "node_draining"   // an operator has drained the node
+)

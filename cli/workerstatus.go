@@ -1,0 +1,196 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/plural"
+)
+
+func (a workerCommands) show(w api.Worker) {
+	a.printf("%s", workerTable(a.style, []api.Worker{w}))
+	for _, line := range workerFacts(a.style, &w) {
+		a.printf("%s\n", line)
+	}
+	a.showProcesses(&w)
+	for _, c := range w.Copies {
+		if c.Lingers != "" {
+			a.printf("%s lingers for %s; `botnode worker end-lingering` ends it\n", visible(c.ID), visible(c.Lingers))
+		}
+	}
+	able, unable := workerOffers(&w)
+	a.printf("\na new worker process can start on: %s\n", visible(orDash(strings.Join(able, ", "))))
+	for _, why := range unable {
+		a.printf("  not on %s\n", visible(why))
+	}
+	if w.Overlap != "" {
+		a.printf("at a deploy, %s\n", overlapText(&w))
+	}
+	a.printf("\nlisteners that ended with an error: %d\nevents that timed out:              %d\n", w.Thrown, w.TimedOut)
+	a.printf("requests after the event finished:  %d\ninteractions too old to answer:     %d\n", w.Late, w.Stale)
+	a.printf("interactions that botnode deferred: %d\n", w.Deferred)
+	if w.Why != "" {
+		a.printf("last crash: %s\n", visible(w.Why))
+	}
+}
+
+func (a workerCommands) showProcesses(w *api.Worker) {
+	started := slices.DeleteFunc(slices.Clone(w.Copies), func(c api.WorkerCopy) bool { return c.State == "offered" })
+	if len(started) == 0 {
+		return
+	}
+	columns := []string{"process", "state", "where", "node"}
+	if slices.ContainsFunc(started, func(c api.WorkerCopy) bool { return c.Release != 0 }) {
+		columns = append(columns, ">release", "commit")
+	}
+	t := newTable(a.style, columns...)
+	for _, c := range started {
+		cells := []any{c.ID, copyState(a.style, c), c.Where, c.Node, c.Release, orDash(c.Commit)}
+		t.add(cells[:len(columns)]...)
+	}
+	a.printf("\n%s", t)
+}
+
+// workerOffers lists where a new process can start, and where it can't, with the reason.
+func workerOffers(w *api.Worker) (able, unable []string) {
+	for _, c := range w.Copies {
+		if c.Obstacle != "" {
+			unable = append(unable, c.Where+": "+c.ObstacleWhy)
+		} else if c.State == "offered" {
+			able = append(able, c.Where)
+		}
+	}
+	slices.Sort(able)
+	slices.Sort(unable)
+	return slices.Compact(able), slices.Compact(unable)
+}
+
+// whyNoStart says why no process starts unless an operator acts; "" if one may.
+func whyNoStart(w *api.Worker) string {
+	able, unable := workerOffers(w)
+	coming := slices.ContainsFunc(w.Copies, func(c api.WorkerCopy) bool {
+		return c.Obstacle == api.WorkerInstalling || c.Crashed ||
+			!c.Standby && (c.State == "starting" || c.State == "ready")
+	})
+	switch {
+	case len(w.Copies) == 0:
+		return "no node or `botnode run` process is available to run the worker"
+	case coming || len(able) > 0 || len(unable) == 0:
+		return ""
+	}
+	return "no node can start the worker (" + strings.Join(unable, "; ") + ")"
+}
+
+// workerFacts has a line for each release that matters now, and one for the files.
+func workerFacts(s style, w *api.Worker) (lines []painted) {
+	for _, r := range []*api.WorkerRelease{w.Release, w.NextRelease} {
+		if r != nil {
+			lines = append(lines, visible(r.String()+": "+r.State))
+		}
+	}
+	if r := w.RolledBack; r != nil {
+		lines = append(lines, s.yellow(r.String()+": "+r.State+", rolled back"))
+	}
+	switch f := w.Files; {
+	case f == nil:
+	case f.Unreplicated != "":
+		lines = append(lines, s.red("files: NOT REPLICATED, only on "+f.Node+": "+f.Unreplicated))
+	default:
+		text := fmt.Sprintf("files: %s in %s, replicated", bytesText(uint64(f.Bytes)), plural.Of(f.Count, "file"))
+		if len(f.Paths) > 0 {
+			text += " (" + strings.Join(f.Paths, ", ") + ")"
+		}
+		lines = append(lines, visible(text))
+	}
+	return lines
+}
+
+func copyState(s style, c api.WorkerCopy) painted {
+	switch {
+	case c.Crashed:
+		return s.red("crashed")
+	case c.Lingers != "":
+		return s.grade(c.State) + " (lingering)"
+	case c.Standby:
+		return s.grade(c.State) + " (standby)"
+	}
+	return s.grade(c.State)
+}
+
+// workersText is the status's section about workers, "" if no bot has one.
+func workersText(s style, st *api.Status) string {
+	var workers []api.Worker
+	for _, b := range st.Bots {
+		if b.Worker != nil {
+			workers = append(workers, *b.Worker)
+		}
+	}
+	if len(workers) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "\n%s\n%s", s.bold("workers"), workerTable(s, workers).indent("  "))
+	for _, w := range workers {
+		for _, line := range workerFacts(s, &w) {
+			if len(workers) > 1 {
+				line = visible(w.Bot+": ") + line
+			}
+			fmt.Fprintf(&b, "  %s\n", line)
+		}
+	}
+	return b.String()
+}
+
+func workerTable(s style, workers []api.Worker) *table {
+	t := newTable(s, "bot", "state", "where", "standby", ">restarts", ">crashes", ">unfinished", ">oldest", ">lost")
+	for _, w := range workers {
+		var standbys []string
+		for _, c := range w.Copies {
+			if c.Standby && c.State == "ready" {
+				standbys = append(standbys, c.Where)
+			}
+		}
+		oldest := "-"
+		if w.Unfinished > 0 {
+			oldest = durationText(time.Duration(w.OldestMS) * time.Millisecond)
+		}
+		t.add(w.Bot, s.grade(w.State), orDash(w.Where), orDash(strings.Join(standbys, ", ")),
+			w.Version, w.Crashes, w.Unfinished, oldest, w.Lost)
+	}
+	return t
+}
+
+// noActiveWorker is the condition of `wait --for worker`.
+func noActiveWorker(st *api.Status) string {
+	missing := "no bot has a worker"
+	for _, b := range st.Bots {
+		switch {
+		case b.Worker == nil:
+		case b.Worker.State != api.WorkerActive:
+			return whyInactive(b.Worker)
+		default:
+			missing = ""
+		}
+	}
+	if missing == "" && st.Health == "down" {
+		return "the cluster is down"
+	}
+	return missing
+}
+
+func whyInactive(w *api.Worker) string {
+	text := "the worker of bot " + w.Bot + " is " + w.State
+	if w.State == api.WorkerWaiting && w.NextRelease == nil {
+		return text + " for its first `botnode deploy`"
+	}
+	if _, unable := workerOffers(w); len(unable) > 0 {
+		text += "; it can't start on " + strings.Join(unable, "; nor on ")
+	}
+	if w.RecentCrashes > 0 {
+		text += "; last crash: " + w.Why
+	}
+	return text
+}

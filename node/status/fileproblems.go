@@ -1,0 +1,150 @@
+package status
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// nearLimitPercent is the share of a limit from which a worker's files are reported.
+const nearLimitPercent = 80
+
+const hintShrinkFiles = "delete what the bot doesn't need, and keep logs and downloads outside of --files"
+
+// files finds what endangers a worker's replicated files.
+func (f *finder) files(w *api.Worker) {
+	switch files := w.Files; {
+	case files == nil:
+	case files.Unreplicated != "":
+		f.add("files_unreplicated",
+			"remove that cause on node "+files.Node+", and replication resumes by itself. If its disk is lost, "+
+				"`botnode files accept-loss` goes on with the last replicated files",
+			"the files of bot %s are NOT REPLICATED: %s. Only node %s has the newest writes, backups lack them, "+
+				"and no other node starts the bot until you accept their loss", w.Bot, files.Unreplicated, files.Node)
+	case files.Bytes*100 >= fileset.MaxBytes*nearLimitPercent, files.Count*100 >= fileset.MaxFiles*nearLimitPercent:
+		f.add("files_near_limit", "see them with `botnode files list`; "+hintShrinkFiles,
+			"the files of bot %s are near the limit, past which they aren't replicated: %d of %d MiB, %d of %d files",
+			w.Bot, files.Bytes>>20, fileset.MaxBytes>>20, files.Count, fileset.MaxFiles)
+	}
+}
+
+// stateFiles finds the files that a take-over or a deploy would leave behind.
+func (f *finder) stateFiles(w *api.Worker) {
+	var paths []string
+	for _, folder := range w.Folders {
+		paths = append(paths, folder.StateFiles...)
+	}
+	slices.Sort(paths)
+	paths = slices.Compact(paths)
+	var successors []string
+	if len(w.Folders) > 1 {
+		successors = append(successors, "another node")
+	}
+	if w.Release != nil || w.NextRelease != nil {
+		successors = append(successors, "the next release")
+	}
+	if len(paths) > 0 && len(successors) > 0 {
+		f.add("worker_state_files", "restart each node with `"+filesFlags(paths)+"` added, or name their folder",
+			"the worker of bot %s writes files outside of --files, so %s would start without their data: %s",
+			w.Bot, strings.Join(successors, " or "), strings.Join(paths, ", "))
+	}
+}
+
+// plainPath matches what is safe to paste into a shell. A bot may name its files after what users have typed.
+var plainPath = regexp.MustCompile(`^[\w.][\w./-]*$`)
+
+func filesFlags(paths []string) string {
+	var flags []string
+	for _, path := range paths {
+		if !plainPath.MatchString(path) || fileset.CheckPath(path) != nil {
+			path = "PATH"
+		}
+		flags = append(flags, "--files "+path)
+	}
+	return strings.Join(slices.Compact(flags), " ")
+}
+
+// differentCode compares the code that was copied to the nodes by hand.
+func (f *finder) differentCode(w *api.Worker) {
+	var codes groups
+	for _, folder := range w.Folders {
+		codes.add(folder.Code, folder.Node)
+	}
+	if w.Release != nil || len(codes) < 2 {
+		return
+	}
+	var versions []string
+	for _, g := range codes {
+		versions = append(versions, "one on "+g.String())
+	}
+	f.add("worker_code_differs",
+		"copy the same files to every machine, or start the nodes with --accept-deploys and use `botnode deploy`",
+		"the nodes have different versions of bot %s's code, so a take-over may change the version: %s",
+		w.Bot, strings.Join(versions, "; "))
+}
+
+// obstacleCures are the hints for the reasons why a copy can't start.
+var obstacleCures = map[string]string{
+	api.WorkerLacksPath: "give `botnode start` the same --files on every node. To drop a path on purpose, " +
+		"take it out on every node, and run `botnode files forget`",
+	api.WorkerLacksWrites: "bring back the node that has the newest files, " +
+		"or go on with the last replicated ones: `botnode files accept-loss`",
+	api.WorkerLacksProgram:   "run `botnode deploy` in the bot's folder",
+	api.WorkerRefusesDeploys: "run the bot's command there with `botnode start --accept-deploys`",
+	api.WorkerInstallFailed:  "fix that on the machine and restart its node, or fix the code and run `botnode deploy`",
+	api.WorkerInstalling:     "wait with `botnode wait --for worker`",
+	api.WorkerNodeDraining:   "a draining node doesn't start worker processes; `botnode undrain NODE` ends that",
+}
+
+// obstacles says where the worker can't start and why, and what cures that. It leaves out some kinds of obstacle.
+func obstacles(w *api.Worker, except ...string) (message, hint string) {
+	var reasons groups
+	var cures, parts []string
+	for _, c := range slices.SortedFunc(slices.Values(w.Copies), byWhere) {
+		if c.Obstacle == "" || slices.Contains(except, c.Obstacle) {
+			continue
+		}
+		reasons.add(c.ObstacleWhy, c.Where)
+		if cure := obstacleCures[c.Obstacle]; !slices.Contains(cures, cure) {
+			cures = append(cures, cure)
+		}
+	}
+	for _, g := range reasons {
+		parts = append(parts, "on "+g.String()+" ("+g.key+")")
+	}
+	return strings.Join(parts, ", nor "), strings.Join(cures, "; ")
+}
+
+func byWhere(a, b api.WorkerCopy) int { return cmp.Compare(a.Where, b.Where) }
+
+// cannotTakeOver leaves out what passes by itself, and what has a problem of its own.
+func (f *finder) cannotTakeOver(w *api.Worker) {
+	if where, hint := obstacles(w, api.WorkerInstalling, api.WorkerLacksWrites, api.WorkerNodeDraining); where != "" {
+		f.add("worker_cannot_take_over", hint, "after a failure, the worker of bot %s couldn't start %s", w.Bot, where)
+	}
+}
+
+// groups has names by a key, in the order in which they were added.
+type groups []group
+
+type group struct {
+	key   string
+	names []string
+}
+
+func (g group) String() string { return strings.Join(g.names, ", ") }
+
+// add ignores an empty key.
+func (gs *groups) add(key, name string) {
+	switch i := slices.IndexFunc(*gs, func(g group) bool { return g.key == key }); {
+	case key == "":
+	case i < 0:
+		*gs = append(*gs, group{key, []string{name}})
+	case !slices.Contains((*gs)[i].names, name):
+		(*gs)[i].names = append((*gs)[i].names, name)
+	}
+}

@@ -1,0 +1,67 @@
+package status
+
+import (
+	"fmt"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+)
+
+// describeFiles adds a worker's releases, files and folders.
+func describeFiles(w *api.Worker, b *fsm.Bot) {
+	w.Release = describeRelease(b, b.Releases.Current)
+	w.NextRelease = describeRelease(b, b.Releases.Next)
+	w.RolledBack = describeRelease(b, b.Releases.RolledBack)
+	if f := &b.Files; len(f.Paths) > 0 || f.Set.Len() > 0 || f.Unreplicated != "" {
+		w.Files = &api.WorkerFiles{
+			Paths: append([]string{}, f.Paths...), Count: f.Set.Len(), Bytes: f.Set.Size(), Node: f.Node,
+			Unreplicated: f.Unreplicated,
+		}
+	}
+	for _, n := range b.WorkerNodes() {
+		w.Folders = append(w.Folders, api.WorkerFolder{Node: n.Node.ID, Code: n.Code, StateFiles: n.StateFiles})
+	}
+}
+
+// describeRelease returns nil for the code in the nodes' own folders.
+func describeRelease(b *fsm.Bot, number uint64) *api.WorkerRelease {
+	r, found := b.Releases.Get(number)
+	if !found {
+		return nil
+	}
+	return &api.WorkerRelease{Number: r.Number, Commit: r.Commit, State: r.State.String(), Why: r.Why}
+}
+
+var obstacleCodes = map[fsm.ObstacleKind]string{
+	fsm.LacksPath:       api.WorkerLacksPath,
+	fsm.LacksWrites:     api.WorkerLacksWrites,
+	fsm.LacksProgram:    api.WorkerLacksProgram,
+	fsm.RefusesDeploys:  api.WorkerRefusesDeploys,
+	fsm.FailedToInstall: api.WorkerInstallFailed,
+	fsm.StillInstalls:   api.WorkerInstalling,
+}
+
+// obstacle says why an offered copy can't start. Both results are "" for any other.
+func obstacle(s *fsm.State, b *fsm.Bot, cp *fsm.Copy) (code, why string) {
+	if cp.State != fsm.CopyOffered {
+		return "", ""
+	}
+	if n, _ := s.Node(cp.Node.ID); n.Draining {
+		return api.WorkerNodeDraining, "node " + cp.Node.ID + " is draining"
+	}
+	kind, why := b.ObstacleOf(cp)
+	if kind == fsm.LacksProgram && b.Releases.Next != 0 {
+		return api.WorkerInstalling, fmt.Sprintf("it is installing release %d", b.Releases.Next)
+	}
+	return obstacleCodes[kind], why
+}
+
+// awaitsDeploy reports whether a worker has never run, because no node has had a program.
+func awaitsDeploy(b *fsm.Bot, c *fsm.Consumer) bool {
+	for i := range c.Copies {
+		if kind, _ := b.ObstacleOf(&c.Copies[i]); kind != fsm.LacksProgram {
+			return false
+		}
+	}
+	return len(c.Copies) > 0 && !c.Begun && c.Crashes == 0
+}

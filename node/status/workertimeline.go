@@ -1,0 +1,123 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+)
+
+// workerWatch finds happenings by comparing a worker with the last look at it. Nodes look at different moments, so
+// a happening's id is made of what stays the same for a while.
+type workerWatch struct {
+	generation uint64
+	// active is the last active copy. Before the first, only its Release is set.
+	active fsm.Copy
+	failed []uint64 // the ids of the releases whose deploy has failed
+
+	unreplicated    bool
+	filesRev, claim uint64
+}
+
+// WatchWorker notes a bot's deploys and rollbacks, and when its files cease or begin again to be replicated. It is
+// called each second.
+func (r *Recorder) WatchWorker(b *fsm.Bot, generation uint64) {
+	r.mu.Lock()
+	counters := r.bot(b.Name)
+	if counters.worker == nil || counters.worker.generation != generation { // what a restore brings isn't news
+		counters.worker = newWorkerWatch(b, generation)
+	}
+	news := counters.worker.look(b)
+	r.mu.Unlock()
+	for _, h := range news {
+		h.AtMS, h.Bot = time.Now().UnixMilli(), b.Name
+		r.happened(h, h.ID)
+	}
+}
+
+func newWorkerWatch(b *fsm.Bot, generation uint64) *workerWatch {
+	w := &workerWatch{generation: generation, active: fsm.Copy{Release: b.Releases.Current}}
+	if r, _ := b.Releases.Get(b.Releases.Current); r.State == fsm.ReleaseStarting {
+		w.active.Release = b.Releases.Previous
+	}
+	w.failures(&b.Releases)
+	w.look(b)
+	return w
+}
+
+// look returns what is new. The ids lack their kinds.
+func (w *workerWatch) look(b *fsm.Bot) []api.Happening {
+	news := w.replication(&b.Files)
+	c, _ := b.Consumer(fsm.WorkerConsumer)
+	// How a copy has ended is known once its processes are gone.
+	if !slices.ContainsFunc(c.Copies, func(cp fsm.Copy) bool { return cp.Crashed }) {
+		news = append(news, w.failures(&b.Releases)...)
+	}
+	if active, ok := c.Active(); ok {
+		news = append(news, w.deploys(&b.Releases, active)...)
+	}
+	return news
+}
+
+func (w *workerWatch) deploys(rs *fsm.Releases, active fsm.Copy) []api.Happening {
+	last := w.active
+	w.active = active
+	r, _ := rs.Get(active.Release)
+	h := api.Happening{
+		ID: fmt.Sprintf("%d/%d", r.ID, active.Version), Kind: api.HappenedDeploy, Node: active.Node.ID,
+		Release: r.Number, Commit: r.Commit,
+	}
+	switch {
+	case active.Release < last.Release:
+		h.Kind = api.HappenedRollback
+	case active.Release > last.Release:
+	case last.ID == 0, active.Version <= last.Version:
+		return nil
+	case active.ID == last.ID: // a failed restart raises the version of the copy that stays
+		return nil
+	default:
+		h.Code = "restart"
+	}
+	if active.Release == 0 {
+		h.ID = fmt.Sprint(active.ID)
+	}
+	return []api.Happening{h}
+}
+
+func (w *workerWatch) failures(rs *fsm.Releases) (news []api.Happening) {
+	known := w.failed
+	w.failed = nil
+	for _, r := range rs.List() {
+		if r.State < fsm.ReleaseRefused {
+			continue
+		}
+		w.failed = append(w.failed, r.ID)
+		if !slices.Contains(known, r.ID) {
+			news = append(news, api.Happening{
+				ID: fmt.Sprintf("%d/%s", r.ID, r.State), Kind: api.HappenedDeployFailure,
+				Release: r.Number, Commit: r.Commit, Code: r.State.String(), Error: r.Why,
+			})
+		}
+	}
+	return news
+}
+
+func (w *workerWatch) replication(f *fsm.Files) []api.Happening {
+	was := w.unreplicated
+	w.unreplicated = f.Unreplicated != ""
+	if w.unreplicated {
+		w.filesRev, w.claim = f.Rev, f.Claim
+	}
+	if w.unreplicated == was {
+		return nil
+	}
+	h := api.Happening{ID: fmt.Sprintf("%d/%d", w.claim, w.filesRev), Kind: api.HappenedReplicated}
+	if w.unreplicated {
+		h.Kind, h.Node, h.Error = api.HappenedUnreplicated, f.Node, f.Unreplicated
+	} else if f.Claim != w.claim {
+		h.Code = "loss_accepted"
+	}
+	return []api.Happening{h}
+}
