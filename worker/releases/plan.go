@@ -34,7 +34,8 @@ type plan struct {
 	note   string // for the operator
 }
 
-// planFor chooses by the release's files. command is the worker's.
+// planFor chooses by the release's files. command is the worker's. pnpm and uv are told to copy from their caches:
+// through their hard links, a build could write into a running release.
 func planFor(r *fsm.Release, command []string) (p plan) {
 	p.addPython(r, command[0])
 	manifest := gjson.ParseBytes(r.Set.Contents("package.json").Bytes())
@@ -63,7 +64,7 @@ func (p *plan) addNode(set fileset.Set, hooks []string) {
 	tool, args := "npm", "install --no-package-lock --no-audit --no-fund"
 	switch {
 	case has(set, "pnpm-lock.yaml"):
-		tool, args = "pnpm", "install --frozen-lockfile"
+		tool, args = "pnpm", "install --frozen-lockfile --package-import-method=clone-or-copy"
 	case strings.Contains(string(set.Contents("yarn.lock").Bytes()), "\n__metadata:"): // from Yarn 2 on
 		tool, args = "yarn", "install --immutable"
 		hooks = slices.DeleteFunc(slices.Clone(hooks), func(name string) bool { return name == "prepare" })
@@ -93,7 +94,7 @@ func (p *plan) addPython(r *fsm.Release, program string) {
 	create := python + " -m venv " + venv
 	switch {
 	case has(r.Set, "uv.lock") && r.Install == "":
-		p.commands = []string{"uv sync --frozen --compile-bytecode"}
+		p.commands = []string{"uv sync --frozen --compile-bytecode --link-mode=copy"}
 	case strings.Contains(r.Install, "uv sync"), strings.Contains(r.Install, "venv "): // it makes its own
 	case r.Install != "":
 		p.commands = []string{create}
