@@ -238,6 +238,9 @@ func (l *lateBed) arrive(kind string) {
 			`"data":{"name":"x","custom_id":"x"},"message":%s}`, in.ID, number, in.Token, guildID(0), message.Raw))
 }
 
+// awaitUser has the running event's listener wait for a user.
+func (l *lateBed) awaitUser() { l.program.tell(link.Message{Op: link.OpFinal, Event: l.pos}) }
+
 // finish ends the event, and leaves time for a stub's deletion.
 func (l *lateBed) finish() {
 	if l.program != nil {

@@ -260,3 +260,15 @@ func TestRerunOfALateAnswer(t *testing.T) {
 		})
 	}
 }
+
+func TestRerunThatWaitsIsNoBacklog(t *testing.T) {
+	onLateBed(t, "a slow modal", deferringWorker, func(l *lateBed) {
+		l.use("command")
+		l.crash()
+		l.answer("reply:a")
+		l.awaitUser()
+		l.use("click")
+		l.pass(2500 * time.Millisecond)
+		l.answer("open:form")
+	})
+}

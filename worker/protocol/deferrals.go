@@ -160,7 +160,7 @@ func (d deferrer) deferAfter(in *Interaction) (after time.Duration, needed bool)
 	was, _ := w.Opened(in.Pos)
 	runs := in.runner != nil && in.runner.phase == serving && (in.running || in.mayLag)
 	switch {
-	case runs && in.runner.anyRunning(func(e *Event) bool { return e.Again }): // a backlog slows the node too
+	case runs && in.runner.anyRunning((*Event).isBacklog): // a backlog slows the node too
 		return max(deferral.After-delay, beatEvery), true
 	case runs:
 		return deferRunningAfter, true
@@ -173,6 +173,9 @@ func (d deferrer) deferAfter(in *Interaction) (after time.Duration, needed bool)
 	}
 	return deferral.After - delay, true
 }
+
+// isBacklog is false for an event that waits for a user: it may run for minutes, and is no work meanwhile.
+func (e *Event) isBacklog() bool { return e.Again && !e.final }
 
 // isAbandoned reports whether no answer is to be expected for a deferral.
 func (d deferrer) isAbandoned(in *Interaction, r *deferral.Record, age time.Duration) bool {
