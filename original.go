@@ -18,7 +18,7 @@ func isLoading(m *dgo.Message) bool { return m.Flags.Has(dgo.MessageFlagLoading)
 
 func isPrivate(m *dgo.Message) bool { return m.Flags.Has(dgo.MessageFlagEphemeral) }
 
-func isStub(m *dgo.Message) bool { return interactions.IsStub(m.Content, int(m.Flags)) }
+func isStub(m *dgo.Message) bool { return deferral.IsStub(m.Content, int(m.Flags)) }
 
 // original returns the interaction's first answer, or nil if that is deleted or no message.
 func (a *announcement) original(client disgorest.Rest) (*dgo.Message, error) {

@@ -6,7 +6,7 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/author/interactions"
+	"github.com/botnode/botnode/internal/deferral"
 )
 
 // Option configures Start.
@@ -81,6 +81,6 @@ func (o *options) world() sim.Options {
 	for _, f := range o.discord {
 		f(&w)
 	}
-	w.KeepShown, w.IsStub = true, interactions.IsStub
+	w.KeepShown, w.IsStub = true, deferral.IsStub
 	return w
 }

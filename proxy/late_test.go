@@ -255,3 +255,11 @@ func TestEditAfterItsRecordWasDropped(t *testing.T) {
 		l.wantShown("menu (a)")
 	})
 }
+
+func TestPlaceholderHidesNoEmbeds(t *testing.T) {
+	onLateBed(t, "click", deferringWorker, func(l *lateBed) {
+		l.use("click")
+		l.pass(tooLate)
+		l.want("the flags", l.answer("defer get").Get("flags").Int(), int64(0))
+	})
+}

@@ -239,6 +239,7 @@ func TestRerunOfALateAnswer(t *testing.T) {
 		{deferringWorker, "command", "reply:a", "reply:a follow:a", "a a"},
 		{deferringWorker, "command", "reply:a", "(defer) edit:b", "a (b)"},
 		{deferringWorker, "command", "reply:a delete", "reply:a", "a"},
+		{deferringWorker, "command", "(reply:…)", "(reply:a)", "(…) (a)"}, // it only looks like a stub
 		{deferringWorker, "click", "ack", "(defer) edit:a", "menu (a)"},
 		{deferringWorker, "click", "(reply:a)", "update:b edit:c", "c (a)"},
 		{deferringWorker, "click", "defer", "(reply:a)", "menu (a)"},

@@ -16,7 +16,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/author/interactions"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node"
@@ -64,7 +64,7 @@ func start(ctx context.Context, o Options) (*session, error) {
 		Discord: sim.Options{
 			Guilds: 1, Members: 10, Channels: 3, GlobalLimit: -1, NoRouteLimits: true, ReplayBuffer: -1,
 			NewApplication: o.NewApplication, BotPermissions: sim.Administrator, KeepShown: true,
-			IsStub: interactions.IsStub,
+			IsStub: deferral.IsStub,
 		},
 		ExcuseStalls: true,
 		Servers:      s.servers,

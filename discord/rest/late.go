@@ -142,6 +142,7 @@ const (
 // look fetches a follow-up, or with 0 the real @original.
 func (l *Late) look(ctx context.Context, id discord.Snowflake) (m shown, err error) {
 	m.raw, err = l.webhook(WithObserver(ctx, nil), http.MethodGet, messagePath(id), content{})
+	flags := int(gjson.GetBytes(m.raw, "flags").Int())
 	switch status, code := refusalOf(err); {
 	case code == codeUnknownWebhook: // it has expired without any answer
 		return m, unknownInteraction()
@@ -150,9 +151,9 @@ func (l *Late) look(ctx context.Context, id discord.Snowflake) (m shown, err err
 		return m, err
 	case l.Source != 0 && m.id() == l.Source:
 		m.is = source
-	case gjson.GetBytes(m.raw, "flags").Int()&deferral.FlagLoading != 0:
+	case flags&deferral.FlagLoading != 0:
 		m.is = loading
-	case id == 0 && gjson.GetBytes(m.raw, "content").Str == deferral.Stub:
+	case id == 0 && deferral.IsStub(gjson.GetBytes(m.raw, "content").Str, flags):
 		m.is = stub
 	case id != 0 && l.Record.Placeholder:
 		m.is = placeholder
@@ -174,7 +175,14 @@ func (l *Late) endLoading(ctx context.Context, m shown) error {
 	return err
 }
 
-func stubMessage() content { return content{payload: []byte(`{"content":"` + deferral.Stub + `"}`)} }
+func stubMessage() content {
+	return content{payload: fmt.Appendf(nil, `{"content":%q,"flags":%d}`, deferral.Stub, deferral.StubFlag)}
+}
+
+// placeholderMessage lacks the stub's flag, which would hide the embeds of the edit that fills it.
+func placeholderMessage() content {
+	return content{payload: fmt.Appendf(nil, `{"content":%q}`, deferral.Stub)}
+}
 
 // webhook calls the interaction's webhook. Only a follow-up would act twice.
 func (l *Late) webhook(ctx context.Context, method, path string, body content) ([]byte, error) {

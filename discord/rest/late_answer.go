@@ -165,7 +165,7 @@ func (d *delivery) run(ctx context.Context) (err error) {
 	case d.Type == deferral.Deferred && (seen || usable && private == d.Private):
 		return nil
 	case d.Type == deferral.Deferred: // no follow-up can be a deferral
-		return d.followUp(ctx, stubMessage().withPrivacy(d.Private), placeholder)
+		return d.followUp(ctx, placeholderMessage().withPrivacy(d.Private), placeholder)
 	}
 	return d.withoutMessage(ctx)
 }

@@ -36,6 +36,12 @@ const After = 2 * time.Second
 // after its deletion (api-docs#3087). So the order is: stub, follow-up, deletion of the stub.
 const Stub = "…"
 
+// StubFlag is SUPPRESS_EMBEDS, of which users see nothing. It tells a stub from a bot's own message with the same text.
+const StubFlag = 1 << 2
+
+// IsStub reports whether a message is a deferral that was ended with Stub and StubFlag.
+func IsStub(content string, flags int) bool { return content == Stub && flags&StubFlag != 0 }
+
 // Private reports whether only the interaction's user sees a message, which is JSON.
 func Private(message []byte) bool { return gjson.GetBytes(message, "flags").Int()&FlagPrivate != 0 }
 
