@@ -22,6 +22,7 @@ func (h *Host) record(bot, token string) (r deferral.Record) {
 	return r
 }
 
+// newLate leaves it to the caller to read the record.
 func (h *Host) newLate(bot, api string, in deferral.Interaction, send sender) *rest.Late {
 	save := func(ctx context.Context, change func(*deferral.Record)) (deferral.Record, error) {
 		for {
@@ -38,7 +39,7 @@ func (h *Host) newLate(bot, api string, in deferral.Interaction, send sender) *r
 			}
 		}
 	}
-	return &rest.Late{Interaction: in, API: api, Send: send, Record: h.record(bot, in.Token), Save: save}
+	return &rest.Late{Interaction: in, API: api, Send: send, Save: save}
 }
 
 // callLate makes the node's own requests for an interaction. The lock is held.
@@ -46,7 +47,9 @@ func (h *Host) callLate(call *protocol.Call, in *protocol.Interaction, do func(c
 	h.call(call, callbackTimeout, func(ctx context.Context) (fsm.Result, error) {
 		trip, api, err := h.o.Backend.REST(in.Bot)
 		if err == nil {
-			err = do(ctx, h.newLate(in.Bot, api, in.Interaction, trip.RoundTrip))
+			late := h.newLate(in.Bot, api, in.Interaction, trip.RoundTrip)
+			late.Record = h.record(in.Bot, in.Token)
+			err = do(ctx, late)
 		}
 		return fsm.Result{}, err
 	})
