@@ -154,6 +154,15 @@ func TestWhatIsNotDeferred(t *testing.T) {
 			l.pass(tooLate)
 			l.want("requests", l.requests(), "")
 		})
+		onLateBed(t, "an earlier process's "+kind, deferringWorker, func(l *lateBed) {
+			l.use("command")
+			l.answer("reply:menu")
+			l.awaitUser()
+			l.use(kind)
+			l.finish()
+			l.pass(tooLate)
+			l.want("requests", l.requests(), "")
+		})
 	}
 }
 
@@ -208,10 +217,11 @@ func TestUnansweredDeferralIsWithdrawn(t *testing.T) {
 func TestLateAnswerUnderAnotherEvent(t *testing.T) {
 	onLateBed(t, "an awaited click", deferringWorker, func(l *lateBed) {
 		l.use("command")
-		l.answer("reply:a")
+		l.answer("reply:menu")
 		command := l.pos
-		_ = l.program.addon.Send(link.Message{Op: link.OpFinal, Event: command})
-		l.use("click")
+		l.awaitUser()
+		l.click()
+		l.awaitRun()
 		l.finish()
 		l.pass(tooLate)
 		l.pos = command

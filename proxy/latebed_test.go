@@ -225,6 +225,16 @@ func (l *lateBed) arrive(kind string) {
 	if kind == "click" || kind == "menu's form" {
 		message = l.direct("POST", fmt.Sprintf("/channels/%d/messages", l.channel), `{"content":"menu"}`)
 	}
+	l.interact(number, message)
+}
+
+// click uses a button of the current interaction's answer.
+func (l *lateBed) click() {
+	history := l.discord.History(l.channel)
+	l.interact(3, gjson.ParseBytes(history[len(history)-1]))
+}
+
+func (l *lateBed) interact(number int, message gjson.Result) {
 	in, err := l.discord.Interact(sim.Interact{
 		Channel: l.channel, Type: number, Data: map[string]any{}, Message: sim.ID(message.Get("id").Uint()),
 	})

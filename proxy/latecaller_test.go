@@ -66,6 +66,8 @@ var specialPosts = map[string]struct {
 	"silent": {flags: 1 << 12},
 	"v2":     {fields: `"components":[{"type":10,"content":"v2"}]`, flags: 1 << 15},
 	"poll":   {fields: `"poll":{"question":{"text":"poll"},"answers":[{"poll_media":{"text":"a"}}],"duration":1}`},
+	"menu": {fields: `"content":"menu",` +
+		`"components":[{"type":1,"components":[{"type":2,"custom_id":"x","label":"x","style":1}]}]`},
 	"form": {fields: `"custom_id":"f","title":"f",` +
 		`"components":[{"type":1,"components":[{"type":4,"custom_id":"i","label":"i","style":1}]}]`},
 }

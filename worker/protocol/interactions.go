@@ -125,10 +125,11 @@ func (c *Copy) beginInteraction(e *Event) {
 }
 
 // endInteraction notes the end of such a run. A listener may have left the work to a promise that it doesn't await.
-// But a click or a form that nothing waits for is dead, and its user should see that it has failed.
+// But a click or a form that nothing waits for is dead, and its user should see that it has failed. A listener
+// is taken to wait only for the menus of its own copy.
 func (c *Copy) endInteraction(e *Event) {
 	if in := c.interaction(e.Entry); in != nil && in.runner == c {
-		awaited := in.Kind == origin.Command || c.anyRunning(func(e *Event) bool { return e.final })
+		awaited := in.Kind == origin.Command || c.lastWrite(in) > 0 && c.anyRunning(func(e *Event) bool { return e.final })
 		in.running, in.mayLag = false, awaited && (!e.final || e.early)
 	}
 }
