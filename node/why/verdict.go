@@ -285,5 +285,12 @@ func (f *facts) unansweredInteraction(ran string) api.Verdict {
 			}
 		}
 	}
+	byWorker := slices.ContainsFunc(f.runs, func(r *run) bool { return r.Handler == workerHandler })
+	if byWorker && (f.Kind == origin.Component || f.Kind == origin.Modal) {
+		return noAnswer.suspect("have the user run the command again; "+
+			"`botnode worker status` shows crashes, and whether processes overlap at a deploy",
+			"no listener answered %s: its collector or view may have timed out, or ended at a deploy or a crash",
+			f.subject())
+	}
 	return noAnswer.say("send an answer on every code path of the handler", "%s returned without an answer", ran)
 }

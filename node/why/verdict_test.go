@@ -188,6 +188,12 @@ func TestVerdict(t *testing.T) {
 			"worker_down: the event has waited for 1 min: the bot has no active worker"},
 		{"too old for a new worker", command().skipping(workerHandler, story.WorkerDown), nil,
 			"worker_down: the worker was down"},
+		{"a worker's dead button",
+			command(story.Run{Handler: workerHandler, End: story.Done}).with(func(f *facts) {
+				f.Kind, f.Name = origin.Component, "next"
+			}), nil, `no_answer?: no listener answered component "next": its collector or view may have`},
+		{"a worker's silent command", command(story.Run{Handler: workerHandler, End: story.Done}), nil,
+			"no_answer: the worker returned without an answer"},
 		{"just finished",
 			message(ran(story.Done, "")).waitingFor("chat").with(func(f *facts) { f.dropJustFinished(t0) }), nil,
 			"handled: "},
