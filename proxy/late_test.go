@@ -273,3 +273,31 @@ func TestPlaceholderHidesNoEmbeds(t *testing.T) {
 		l.want("the flags", l.answer("defer get").Get("flags").Int(), int64(0))
 	})
 }
+
+func TestClickWaitsForItsCollector(t *testing.T) {
+	const response = 300 * time.Millisecond // until the program has it
+	for name, c := range map[string]struct {
+		delay time.Duration
+		then  string
+		want  time.Duration
+	}{
+		"the listener waits":   {tooLate, link.OpFinal, response},
+		"the listener ends":    {tooLate, link.OpDone, response},
+		"the listener goes on": {tooLate, link.OpBegan, time.Second},
+		"an answer in time":    {0, link.OpBegan, 0},
+	} {
+		onLateBed(t, name, deferringWorker, func(l *lateBed) {
+			l.use("command")
+			l.pass(c.delay)
+			l.answer("reply:menu")
+			m := link.Message{Op: c.then, Event: l.pos, Events: []uint64{l.pos}}
+			defer time.AfterFunc(response, func() { _ = l.program.addon.Send(m) }).Stop()
+			began := time.Now()
+			for range 2 {
+				l.click()
+				l.awaitRun()
+				l.want("the wait", time.Since(began).Round(100*time.Millisecond), c.want)
+			}
+		})
+	}
+}

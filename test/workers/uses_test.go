@@ -151,8 +151,7 @@ func (g *usage) clickCollected(uses []use, after time.Time) (clicks int) {
 		if u.clicked != 0 || !u.late() || clicks == enough {
 			continue
 		}
-		// As users do, it leaves the bot time to hear that its answer is shown.
-		if at := u.answers[0].At; at.After(after) && time.Since(at) > time.Second {
+		if u.answers[0].At.After(after) {
 			_, err := g.send(clickOn(u.channel, u.answers[0].Message, "collected"), "collected")
 			g.Must(err)
 			g.uses[len(g.uses)-1].command = &u

@@ -61,6 +61,8 @@ type Event struct {
 	suspect  bool // it runs alone while it is young
 	ping     uint64
 	finished bool
+
+	interaction *Interaction // nil unless it is one, and a worker's copy has begun it
 	rerun
 	requests
 	delegation
@@ -333,11 +335,11 @@ func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
 	return true
 }
 
-// begin marks an event as running. It reports false if the event has to wait for young ones.
+// begin marks an event as running. It reports false if the event has to wait for others.
 func (c *Copy) begin(v *view, e *Event) bool {
 	was, _ := v.consumer.Opened(e.Pos)
 	suspect, again := was.Deaths >= fsm.AloneAfter && !c.plain, e.Again || e.Pos <= c.takeover
-	if c.runsAlone() || suspect && len(c.young) > 0 || again && len(c.young) >= maxYoung {
+	if c.runsAlone() || suspect && len(c.young) > 0 || again && len(c.young) >= maxYoung || c.isEarlyClick(e) {
 		return false
 	}
 	e.running, e.begun, e.suspect, e.ping = true, c.host.at.Now, suspect, c.pings+1

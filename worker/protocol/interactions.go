@@ -28,6 +28,8 @@ type Interaction struct {
 	answers  int  // the runner's first answers that are on their way or have succeeded
 	answered bool // one has succeeded at this node
 	deferred bool // it has had a record with a deferral
+
+	clickedAt int64 // when the first click came that had to wait for its listener
 	watch
 }
 
@@ -113,9 +115,31 @@ func (c *Copy) interaction(e *fsm.Entry) *Interaction {
 	return nil
 }
 
+// isEarlyClick reports whether an event is a click that might miss its collector. Users see a late answer before the
+// program gets its response, which waits for commits. Later events wait too, so a listener gets that time only once.
+func (c *Copy) isEarlyClick(e *Event) bool {
+	click := c.interaction(e.Entry)
+	if click == nil || click.Parent == 0 || c.plain {
+		return false
+	}
+	i := slices.IndexFunc(c.open, func(o *Event) bool {
+		return o.running && !o.final && o.interaction != nil && o.interaction.ID == click.Parent
+	})
+	if i < 0 || !c.open[i].interaction.deferred {
+		return false
+	}
+	parent, at := c.open[i].interaction, c.host.at
+	if parent.clickedAt == 0 {
+		parent.clickedAt = min(click.at, at.Wall) // another node's clock may be ahead
+	}
+	waited := millis(at.Wall - parent.clickedAt)
+	return waited >= 0 && !c.host.due(at.Now+youngFor-waited)
+}
+
 // beginInteraction notes that the copy runs an event, if that is an interaction.
 func (c *Copy) beginInteraction(e *Event) {
 	if in := c.interaction(e.Entry); in != nil && c.supervisor != nil {
+		e.interaction = in
 		in.runner, in.running, in.again, in.answers = c, true, e.Again, 0
 		in.reached = in.reached || e.answered
 		if c.lastWrite(in) > 0 {
@@ -128,7 +152,7 @@ func (c *Copy) beginInteraction(e *Event) {
 // But a click or a form that nothing waits for is dead, and its user should see that it has failed. A listener
 // is taken to wait only for the menus of its own copy.
 func (c *Copy) endInteraction(e *Event) {
-	if in := c.interaction(e.Entry); in != nil && in.runner == c {
+	if in := e.interaction; in != nil && in.runner == c {
 		awaited := in.Kind == origin.Command || c.lastWrite(in) > 0 && c.anyRunning(func(e *Event) bool { return e.final })
 		in.running, in.mayLag = false, awaited && (!e.final || e.early)
 	}
