@@ -102,6 +102,7 @@ func (c content) hash() uint64 {
 	if object := decodeObject(payload); object != nil {
 		delete(object, "nonce")
 		delete(object, "enforce_nonce")
+		dropColors(object)
 		payload, _ = json.Marshal(mapStrings("", object, stable)) // it was JSON. This sorts the keys
 	}
 	add("", "", payload)
@@ -111,6 +112,22 @@ func (c content) hash() uint64 {
 		}
 	}
 	return binary.BigEndian.Uint64(h.Sum(nil))
+}
+
+// dropColors removes the colors of a message's embeds and containers, which many bots pick at random.
+func dropColors(message map[string]any) {
+	for list, color := range map[string]string{"embeds": "color", "components": "accent_color"} {
+		items, _ := message[list].([]any)
+		for _, item := range items {
+			object, _ := item.(map[string]any)
+			delete(object, color)
+		}
+	}
+	for _, field := range []string{"data", "message"} { // of a first answer, and of a forum's thread
+		if inner, ok := message[field].(map[string]any); ok {
+			dropColors(inner)
+		}
+	}
 }
 
 // decodeObject returns nil for anything but a JSON object within maxCompared.

@@ -31,6 +31,10 @@ func TestWhatIsCompared(t *testing.T) {
 		{`{"content":"$ coins"}`, "1790000000000", "1790000000123", false},
 		{`{"url":"https://cdn.example/$.png"}`, hex1, hex2, false},
 		{`{"scheduled_start_time":"$"}`, time1, time2, false},
+		{`{"embeds":[null,{"color":$}]}`, "1", "2", true},
+		{`{"type":4,"data":{"embeds":[{"color":$}]}}`, "1", "2", true},
+		{`{"message":{"components":[{"accent_color":$}]}}`, "1", "2", true},
+		{`{"name":"a role","color":$}`, "1", "2", false},
 		{`{"flags":$}`, "0", "64", false},
 		{`{"cut":$`, "1", "2", false},
 	} {
