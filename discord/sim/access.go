@@ -112,13 +112,14 @@ func (b *messageBody) permissions(files []attached) (p Permissions) {
 	return p
 }
 
-// mayWriteTo checks a direct message of the bot. A user whom the world never had counts as reachable.
+// mayWriteTo checks a direct message of the bot. A user whom the world never had counts as reachable. So does
+// the application's owner, who is in no guild here, but shares one with any real bot.
 func (w *world) mayWriteTo(user ID) *reply {
 	if w.closedDMs[user] {
 		return refuse(http.StatusForbidden, 50007, "Cannot send messages to this user")
 	}
 	shared := func(g *guild) bool { return g.lenient || w.byID[g.id] == g && g.members.has(user) }
-	if _, known := w.user(user); known && !slices.ContainsFunc(w.guilds, shared) {
+	if _, known := w.user(user); known && user != OwnerID && !slices.ContainsFunc(w.guilds, shared) {
 		return refuse(http.StatusForbidden, 50278, "Cannot send messages to this user due to having no mutual guilds")
 	}
 	return nil

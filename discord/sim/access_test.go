@@ -229,6 +229,15 @@ func TestClosedDMsCountAsInvalidRequests(t *testing.T) {
 	p.expect(inChannel, "429 0") // the address is banned
 }
 
+func TestApplicationsOwnerGetsDMs(t *testing.T) {
+	p := newPlace(t, sim.Options{})
+	dm := p.expect(fmt.Sprintf(`POST /users/@me/channels {"recipient_id":"%d"}`, sim.OwnerID), "ok")
+	write := fmt.Sprintf(`POST /channels/%s/messages {"content":"x"}`, dm.body["id"])
+	p.expect(write, "ok")
+	p.CloseDMs(sim.OwnerID)
+	p.expect(write, "403 50007")
+}
+
 func TestArchivedAndLockedThreads(t *testing.T) {
 	p := newPlace(t, sim.Options{})
 	edit := fmt.Sprintf(`PATCH /channels/$thread/messages/%s {"content":"y"}`, p.expect(inThread, "ok").body["id"])
