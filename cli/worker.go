@@ -40,15 +40,32 @@ func (a workerCommands) command() *cobra.Command {
 	}, "the worker is removed", func(ctx context.Context, c *api.Client, _ []string) error {
 		return c.Worker().Remove(ctx)
 	})
-	end := a.act(&cobra.Command{
+	return group("worker", "Manage the bot's worker (its discord.js or discord.py process)", []string{"workers"},
+		status, a.restart(), a.endLingering(), remove)
+}
+
+func (a workerCommands) endLingering() *cobra.Command {
+	return a.remote(&cobra.Command{
 		Use: "end-lingering", Short: "End the old worker processes that stay after a deploy", Args: exactly(),
 		Long: "After a deploy, the old process lingers for its open menus, questions, timers and voice connections. " +
 			"This ends them. Listeners that are at work get --worker-drain-timeout to finish.",
-	}, "any old worker process is ending now", func(ctx context.Context, c *api.Client, _ []string) error {
-		return c.Worker().EndLingering(ctx)
+	}, commandTimeout, func(ctx context.Context, client *api.Client, _ []string) error {
+		w, err := client.Worker().Status(ctx)
+		if err != nil {
+			return err
+		}
+		if err := client.Worker().EndLingering(ctx); err != nil { // in any case, since the status may lag
+			return err
+		}
+		old := slices.DeleteFunc(w.Copies, func(c api.WorkerCopy) bool { return c.State != "draining" })
+		if len(old) == 0 {
+			a.printf("no old worker process lingers\n")
+		}
+		for _, c := range old {
+			a.printf("the old worker process %s on %s is ending\n", visible(c.ID), visible(c.Where))
+		}
+		return nil
 	})
-	return group("worker", "Manage the bot's worker (its discord.js or discord.py process)", []string{"workers"},
-		status, a.restart(), end, remove)
 }
 
 func (a workerCommands) restart() *cobra.Command {

@@ -161,11 +161,12 @@ func TestLingeringIsShownAndEnded(t *testing.T) {
 		b.offer(1)
 		b.ready(1)
 		b.commit(&fsm.DescribeCopy{ConsumerRef: theWorker, ID: 1, Handover: "a port"})
+		b.run("worker end-lingering", 0, "^no old worker process lingers\n$")
 		b.offer(2)
 		b.during(func() { b.ready(2) }, "worker restart", 0, "stop when the new process starts: a port")
 		b.commit(&fsm.DescribeCopy{ConsumerRef: theWorker, ID: 1, Lingers: "1 timer"})
 		b.run("worker status", 0, `\n1 +draining \(lingering\)`, "1 lingers for 1 timer")
-		b.run("worker end-lingering", 0)
+		b.run("worker end-lingering", 0, "^the old worker process 1 on joe is ending\n$")
 		b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool {
 			c, _ := s.Bot(DefaultBot).Consumer(fsm.WorkerConsumer)
 			return c.Copies[0].Dismissed && !c.Copies[1].Dismissed
