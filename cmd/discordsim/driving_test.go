@@ -3,6 +3,8 @@ package main
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -35,5 +37,25 @@ func TestWhatIsPrintedWorks(t *testing.T) {
 	}
 	if n := srv.Ledger().Summary().Interactions.Sent; n != 1 {
 		t.Errorf("%d commands were run", n)
+	}
+}
+
+func TestManualsClickAndFormWork(t *testing.T) {
+	srv := sim.New(sim.Options{Latency: -1})
+	defer srv.Close()
+	page, err := os.ReadFile("../../docs/dev.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	fill := strings.NewReplacer(`"ID"`, `"1"`, `"wait_ms":3000,`, "") // no bot answers here
+	for _, l := range regexp.MustCompile(`(/_sim/interact) -d '([^']*)'`).FindAllStringSubmatch(string(page), -1) {
+		w := httptest.NewRecorder()
+		srv.ServeHTTP(w, httptest.NewRequest(http.MethodPost, l[1], strings.NewReader(fill.Replace(l[2]))))
+		if w.Code != http.StatusOK {
+			t.Errorf("%s: %d %s", l[0], w.Code, w.Body)
+		}
+	}
+	if n := srv.Ledger().Summary().Interactions.Sent; n != 2 {
+		t.Errorf("%d interactions were sent", n)
 	}
 }
