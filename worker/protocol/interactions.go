@@ -153,7 +153,8 @@ func (c *Copy) beginInteraction(e *Event) {
 // is taken to wait only for the menus of its own copy.
 func (c *Copy) endInteraction(e *Event) {
 	if in := e.interaction; in != nil && in.runner == c {
-		awaited := in.Kind == origin.Command || c.lastWrite(in) > 0 && c.anyRunning(func(e *Event) bool { return e.final })
+		awaited := in.Kind == origin.Command ||
+			c.lastWrite(in) > 0 && c.anyRunning(func(e *Event) bool { return e.final })
 		in.running, in.mayLag = false, awaited && (!e.final || e.early)
 	}
 }
