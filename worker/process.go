@@ -144,6 +144,7 @@ func (p *process) launch(key string) (err error) {
 
 // wait carries out stop and kill, and returns how the copy has ended once none of its processes is left.
 func (p *process) wait() string {
+	began := time.Now()
 	select {
 	case <-p.exited:
 	case <-p.stopping.Done():
@@ -164,10 +165,18 @@ func (p *process) wait() string {
 	}
 	p.byItself = p.cmd.ProcessState.ExitCode() == 0
 	why := p.cmd.ProcessState.String()
-	if last := p.output.lastErrors(); last != "" && endedItself(p.cmd.ProcessState) {
+	if last := p.output.lastErrors(); last != "" && endedItself(p.cmd.ProcessState) && !p.endedCleanly(began) {
 		why += ": " + last
 	}
 	return why
+}
+
+// earlyExit is the age below which even the status 0 needs a reason: many bots catch a failed login, and print it.
+const earlyExit = time.Minute
+
+// endedCleanly reports whether the copy has exited with 0 when it was asked to, or long after it began.
+func (p *process) endedCleanly(began time.Time) bool {
+	return p.cmd.ProcessState.ExitCode() == 0 && (p.stopping.Err() != nil || time.Since(began) >= earlyExit)
 }
 
 // terminate signals the processes, and gives them time to end. That holds for all of them: a shell or npm ends at

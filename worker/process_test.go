@@ -115,6 +115,22 @@ func TestWhyQuotesTheError(t *testing.T) {
 	}
 }
 
+func TestCleanStopQuotesNothing(t *testing.T) {
+	b := newBed(t, `trap "exit 0" TERM; echo old news >&2; while :; do sleep 0.05; done`)
+	l := b.started()
+	b.line()
+	l.send(link.Message{Op: link.OpStop, Copy: 1})
+	if m := l.expect(link.OpEnded); m.Why != "exit status 0" {
+		t.Errorf("%+v", m)
+	}
+}
+
+func TestEarlyExitIsExplained(t *testing.T) {
+	if m := newBed(t, `echo no config >&2`).started().expect(link.OpEnded); m.Why != "exit status 0: no config" {
+		t.Errorf("%+v", m)
+	}
+}
+
 func TestAProgramThatHasGoneIsReported(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "bot")
 	if err := os.WriteFile(program, []byte("#!/bin/sh\n"), 0o700); err != nil {
