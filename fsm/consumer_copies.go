@@ -203,9 +203,9 @@ func (c *UpdateCopy) stop(b *Bot, consumer *Consumer, cp *Copy) {
 	case why == "":
 	case running:
 		consumer.crash(cp, why)
-		if b.blameRelease(cp, c.Failed, consumer.Why) {
+		if b.blameRelease(consumer, cp, c.Failed) {
 			failed = false
-		} else {
+		} else if consumer.Name != WorkerConsumer || cp.Release == b.Releases.Current {
 			b.countCrash(consumer, c.Suspects)
 		}
 	case cp.Crashed:

@@ -111,7 +111,7 @@ func (x reconciler) stopNeedless() {
 		old := x.isOld(cp)
 		switch {
 		case !x.waits(cp):
-		case x.leaves(cp),
+		case x.leaves(cp), x.b.Releases.hasFailed(cp.Release),
 			!settled && x.hindered(cp, HazardExclusive),
 			!cp.Standby && (old || settled),
 			cp.Standby && settled && (old || !active.WantsStandby || cp.Supervisor == active.Supervisor):

@@ -62,6 +62,20 @@ type Release struct {
 	State   ReleaseState
 	Why     string // where and how it has failed
 	Crashes uint64 // on trial
+	// unproven means that it was replaced on trial. That goes on if it comes back, with before as the previous one.
+	unproven bool
+	before   uint64
+}
+
+func (r *Release) encode(w *writer) {
+	r.ReleaseInfo.encode(w)
+	w.bool(r.unproven)
+	w.uint(r.before)
+}
+
+func (r *Release) decode(from *reader) {
+	r.ReleaseInfo.decode(from)
+	r.unproven, r.before = from.bool(), from.uint()
 }
 
 // Releases are the versions of a worker's code. The number 0 stands for the code in the nodes' own folders.
@@ -88,6 +102,17 @@ func (rs *Releases) Get(number uint64) (Release, bool) {
 
 // OnTrial reports whether a release is rolled back if it keeps crashing.
 func (rs *Releases) OnTrial(number uint64) bool { return rs.in(number, ReleaseTrial) != nil }
+
+// InDoubt reports whether a release is on trial, or has ended without passing it.
+func (rs *Releases) InDoubt(number uint64) bool {
+	r := rs.find(number)
+	return r != nil && r.State != ReleaseLive && (r.State != ReleaseReplaced || r.unproven)
+}
+
+func (rs *Releases) hasFailed(number uint64) bool {
+	r := rs.find(number)
+	return r != nil && r.State >= ReleaseStartFailed
+}
 
 func (rs *Releases) find(number uint64) *Release {
 	if i := slices.IndexFunc(rs.all, func(r Release) bool { return r.Number == number }); i >= 0 {
@@ -191,7 +216,7 @@ func (c *Rollback) apply(s *State) Result {
 			return Result{} // a repeat
 		case c.Rev != rs.Rev:
 			return errFilesChanged
-		case c.Release == 0 && !b.hasOwnCode():
+		case c.Release == 0 && !b.canRun(0):
 			return refused("no node has a program in its own folder")
 		case c.Release != 0 && rs.find(c.Release) == nil:
 			return refused("no such release; `botnode releases` lists those that are kept")

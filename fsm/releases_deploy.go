@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // The state itself takes a deploy from step to step, so that it needs no node or client to survive.
 
@@ -29,36 +32,48 @@ func (b *Bot) deploy(number uint64) {
 }
 
 // followInstalls switches to the next release once the nodes that accept it have installed it. It doesn't wait for one
-// without a copy or an offer, which may be cut off.
+// without a copy or an offer, which may be cut off. The way back to an older release is urgent: it waits only for the
+// active copy's node, and fails only if all nodes do.
 func (b *Bot) followInstalls(worker *Consumer) {
 	rs := &b.Releases
 	if rs.Next == 0 {
 		return
 	}
-	done, waits := false, false
+	back := rs.Next < rs.Current
+	active, _ := worker.Active()
+	var done, busy, waits bool
+	var failed *WorkerNode
 	for _, n := range b.WorkerNodes() {
-		in, state := n.Installs[rs.Next], ReleaseInstallFailed
-		if in.State == InstallRefused {
-			state = ReleaseRefused
-		}
-		if in.State > InstallDone {
-			rs.setState(rs.Next, state, n.Node.ID+": "+in.Why)
-			rs.Next = 0
-			return
-		}
-		if in.State == InstallDone {
+		switch state := n.Installs[rs.Next].State; {
+		case state > InstallDone:
+			failed = cmp.Or(failed, &n)
+		case state == InstallDone:
 			done = true
-		} else if n.AcceptsDeploys && nil != worker.find(func(cp *Copy) bool { return cp.Node == n.Node }) {
-			waits = true
+		case n.AcceptsDeploys && nil != worker.find(func(cp *Copy) bool { return cp.Node == n.Node }):
+			busy, waits = true, waits || !back || n.Node == active.Node
 		}
 	}
-	if done && !waits {
+	if failed != nil && (!back || !done && !busy) {
+		rs.failInstall(failed)
+	} else if done && !waits {
 		b.switchTo(rs.Next)
 	}
 }
 
+func (rs *Releases) failInstall(n *WorkerNode) {
+	in, state := n.Installs[rs.Next], ReleaseInstallFailed
+	if in.State == InstallRefused {
+		state = ReleaseRefused
+	}
+	rs.setState(rs.Next, state, n.Node.ID+": "+in.Why)
+	rs.Next = 0
+}
+
 func (b *Bot) switchTo(number uint64) {
 	rs := &b.Releases
+	if r := rs.find(rs.Current); r != nil {
+		r.unproven, r.before = r.State == ReleaseTrial, rs.Previous
+	}
 	rs.setState(rs.Current, ReleaseReplaced, "")
 	rs.setState(number, ReleaseStarting, "")
 	rs.Previous, rs.Current, rs.Next = rs.Current, number, 0
@@ -75,6 +90,9 @@ func (b *Bot) rollBack(state ReleaseState, why string) {
 		rs.Next = 0
 	}
 	rs.RolledBack, rs.Current, rs.Previous = rs.Current, rs.Previous, 0
+	if r := rs.find(rs.Current); r != nil && r.unproven && b.canRun(r.before) {
+		r.State, rs.Previous = ReleaseTrial, r.before
+	}
 	b.restartWorker()
 }
 
@@ -107,28 +125,38 @@ func (b *Bot) releaseServes(number uint64) {
 	rs := &b.Releases
 	switch r := rs.in(number, ReleaseStarting); {
 	case r == nil:
-	case rs.Previous < number && (rs.Previous != 0 || b.hasOwnCode()):
+	case rs.Previous < number && (rs.Previous != 0 || b.canRun(0)):
 		r.State = ReleaseTrial
 	default:
 		r.State = ReleaseLive
 	}
 }
 
-func (b *Bot) hasOwnCode() bool {
-	return slices.ContainsFunc(b.WorkerNodes(), func(n WorkerNode) bool { return !n.NeedsRelease })
+// canRun reports whether there is a supervisor that has a release, or may get it. One on another host has its own code.
+func (b *Bot) canRun(number uint64) bool {
+	if number == 0 {
+		worker, _ := b.Consumer(WorkerConsumer)
+		return slices.ContainsFunc(b.WorkerNodes(), func(n WorkerNode) bool { return !n.NeedsRelease }) ||
+			nil != worker.find(func(cp *Copy) bool { return !b.nodeOf(cp).NeedsRelease })
+	}
+	installs := func(n WorkerNode) bool { return n.AcceptsDeploys && n.Installs[number].State <= InstallDone }
+	rs := &b.Releases
+	return rs.find(number) != nil && !rs.hasFailed(number) && slices.ContainsFunc(b.WorkerNodes(), installs)
 }
 
 // blameRelease counts a copy's crash against its release, and reports whether that is rolled back now.
-func (b *Bot) blameRelease(cp *Copy, failed bool, why string) bool {
+func (b *Bot) blameRelease(c *Consumer, cp *Copy, failed bool) bool {
+	active, _ := c.Active()
 	switch r := b.Releases.find(cp.Release); {
 	case r == nil, cp.Standby && !cp.Serves():
+	case !cp.Serves() && active.Release == cp.Release: // it serves elsewhere, so the node is the likelier cause
 	case r.State == ReleaseStarting && failed:
-		b.rollBack(ReleaseStartFailed, why)
+		b.rollBack(ReleaseStartFailed, c.Why)
 		return true
 	case r.State == ReleaseTrial:
 		r.Crashes++
-		if r.Crashes >= TrialCrashes {
-			b.rollBack(ReleaseCrashed, why)
+		if r.Crashes >= TrialCrashes && b.canRun(b.Releases.Previous) {
+			b.rollBack(ReleaseCrashed, c.Why)
 			return true
 		}
 	}
@@ -137,7 +165,7 @@ func (b *Bot) blameRelease(cp *Copy, failed bool, why string) bool {
 
 // explainFailure takes a better reason for the crash that has ended a release.
 func (rs *Releases) explainFailure(number uint64, why string) {
-	if r := rs.find(number); r != nil && r.State >= ReleaseStartFailed {
-		r.Why = shorten(why)
+	if rs.hasFailed(number) {
+		rs.find(number).Why = shorten(why)
 	}
 }

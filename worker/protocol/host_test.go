@@ -32,7 +32,7 @@ func newRig() *rig {
 	r.apply(&fsm.Configure{Bot: "default", Config: []byte("{}")})
 	r.apply(&fsm.Up{Node: r.Self, Weight: 1})
 	r.supervisor = r.Connect(nil, Key{}, link.Settings{
-		Supervisor: 1, StartTimeoutMS: 60_000, DrainTimeoutMS: 30_000, LingerMS: 900_000,
+		Supervisor: 1, StartTimeoutMS: 60_000, DrainTimeoutMS: 30_000, LingerMS: 900_000, AcceptsDeploys: true,
 	})
 	r.run(0)
 	return r

@@ -11,14 +11,15 @@ const TrialTime = 5 * time.Minute
 
 // trial is a copy's part in the trial of its release.
 type trial struct {
-	// onTrial means that an event which crashes the copy runs again, at last in the release before.
+	// onTrial means that an event which crashes the copy runs again, at last in another release.
 	onTrial  bool
 	endTrial *Call
 }
 
 func (c *Copy) checkTrial(v *view) {
-	c.onTrial = v.bot.Releases.OnTrial(c.Release)
-	if c.onTrial && c.state == fsm.CopyActive && c.host.at.Now-c.activeAt >= TrialTime && c.host.committed(c.endTrial) {
+	c.onTrial = v.bot.Releases.InDoubt(c.Release)
+	passed := c.state == fsm.CopyActive && c.host.at.Now-c.activeAt >= TrialTime && !c.isBlocked()
+	if passed && v.bot.Releases.OnTrial(c.Release) && c.host.committed(c.endTrial) {
 		c.endTrial = c.host.propose(&fsm.EndTrial{ConsumerRef: c.Ref, ID: c.ID})
 	}
 }

@@ -1,0 +1,59 @@
+package protocol
+
+import (
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// deploy makes a release the current one.
+func (r *rig) deploy(number uint64) {
+	head := fsm.WriteFiles{Bot: "default", To: fsm.ToRelease, Rev: number - 1, ID: number}
+	for part := range head.Parts(fileset.Set{}, fileset.Set{}) {
+		r.apply(part)
+	}
+	done := fsm.Install{State: fsm.InstallDone, Seq: number}
+	r.apply(&fsm.ReportInstall{Bot: "default", Node: r.Self, Release: number, ID: number, Install: done})
+	r.run(0)
+}
+
+// newTrial returns the copy of a release on trial, which runs the event 1.
+func newTrial() (*rig, *Copy) {
+	r := newRig()
+	r.deploy(1)
+	r.exit(r.started[0])
+	r.run(time.Second)
+	c := r.serve()
+	c.confirms, c.running = true, 1
+	c.open = []*Event{{Entry: &fsm.Entry{Pos: 1}, stream: c.streams[0], running: true}}
+	return r, c
+}
+
+func TestCrashLeavesItsEventToTheFix(t *testing.T) {
+	r, c := newTrial()
+	r.deploy(2)
+	c.Handle(nil, link.Message{Op: link.OpError, Event: 1})
+	r.exit(c)
+	if c.isLastRun(c.open[0]) {
+		t.Error("the event counts as finished")
+	}
+}
+
+func TestBlockedCopyDoesNotPassItsTrial(t *testing.T) {
+	for _, blocked := range []bool{false, true} {
+		r, c := newTrial()
+		if !blocked {
+			c.done(1, 0)
+		}
+		c.settings.EventTimeoutMS = time.Hour.Milliseconds()
+		r.run(TrialTime + time.Second)
+		r.m.View(func(_ uint64, s *fsm.State) {
+			if got := s.Bot("default").Releases.OnTrial(1); got != blocked {
+				t.Errorf("blocked: %v, on trial: %v", blocked, got)
+			}
+		})
+	}
+}
