@@ -301,3 +301,15 @@ func TestClickWaitsForItsCollector(t *testing.T) {
 		})
 	}
 }
+
+func TestClickWaitsForALateUpdate(t *testing.T) {
+	onLateBed(t, "a second page", deferringWorker, func(l *lateBed) {
+		l.use("click")
+		l.pass(tooLate)
+		l.answer("update:page")
+		began := time.Now()
+		l.click()
+		l.awaitRun()
+		l.want("the wait", time.Since(began).Round(100*time.Millisecond), time.Second)
+	})
+}

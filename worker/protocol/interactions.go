@@ -28,6 +28,7 @@ type Interaction struct {
 	answers  int  // the runner's first answers that are on their way or have succeeded
 	answered bool // one has succeeded at this node
 	deferred bool // it has had a record with a deferral
+	updates  bool // its last first answer edits the clicked message
 
 	clickedAt int64 // when the first click came that had to wait for its listener
 	watch
@@ -119,16 +120,18 @@ func (c *Copy) interaction(e *fsm.Entry) *Interaction {
 // program gets its response, which waits for commits. Later events wait too, so a listener gets that time only once.
 func (c *Copy) isEarlyClick(e *Event) bool {
 	click := c.interaction(e.Entry)
-	if click == nil || click.Parent == 0 || c.plain {
-		return false
-	}
-	i := slices.IndexFunc(c.open, func(o *Event) bool {
-		return o.running && !o.final && o.interaction != nil && o.interaction.ID == click.Parent
+	return click != nil && !c.plain && c.anyRunning(func(o *Event) bool {
+		return !o.final && o.interaction != nil && c.holdsClick(o.interaction, click)
 	})
-	if i < 0 || !c.open[i].interaction.deferred {
+}
+
+func (c *Copy) holdsClick(parent, click *Interaction) bool {
+	// A message that was updated still names the interaction that has made it.
+	updated := click.Source != 0 && click.Source == parent.Source && parent.updates
+	if !parent.deferred || click.Parent != parent.ID && !updated {
 		return false
 	}
-	parent, at := c.open[i].interaction, c.host.at
+	at := c.host.at
 	if parent.clickedAt == 0 {
 		parent.clickedAt = min(click.at, at.Wall) // another node's clock may be ahead
 	}
@@ -173,7 +176,7 @@ type Answer struct {
 func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int, private bool) Answer {
 	a := Answer{Only: in.answers == 0, Repeated: in.again || in.reached, Reached: in.reached, runner: in.runner}
 	in.answers++
-	in.reached = true
+	in.reached, in.updates = true, kind == deferral.Update
 	for _, c := range h.copies {
 		if e := c.opened(in.Pos); e != nil && c.Ref.Bot == in.Bot && c.supervisor != nil {
 			e.answered, c.dirty = true, true
