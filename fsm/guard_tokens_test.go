@@ -26,7 +26,7 @@ func adminTokenCases() []guardCase {
 		{name: "first without all rights", cmd: &PutAdminToken{Token: token("ci", 2, AdminOperate, 0)}, code: Refused, msg: "the first admin token"},
 		{name: "first that expires", cmd: &PutAdminToken{Token: token("ops", 2, AdminAll, 9)}, code: Refused, msg: "no expiry"},
 		{name: "without a right", before: []Command{first}, cmd: &PutAdminToken{Rev: 1, Token: token("x", 2, 0, 0)}, code: Refused, msg: "invalid admin token right"},
-		{name: "with more than all rights", before: []Command{first}, cmd: &PutAdminToken{Rev: 1, Token: token("x", 2, 4, 0)}, code: Refused},
+		{name: "with more than all rights", before: []Command{first}, cmd: &PutAdminToken{Rev: 1, Token: token("x", 2, 5, 0)}, code: Refused},
 		{name: "without a name", before: []Command{first}, cmd: &PutAdminToken{Rev: 1, Token: token("", 2, AdminAll, 0)}, code: Refused},
 		{name: "of a known name", before: []Command{first}, cmd: &PutAdminToken{Rev: 1, Token: token("ops", 2, AdminAll, 0)}, code: Conflict, msg: "already exists"},
 		{name: "one that was revoked doesn't come back", before: []Command{first, second, drop("ci", 2)}, cmd: second, code: Conflict},
