@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -72,6 +74,12 @@ func beginsAsJSON(c fileset.Contents) bool {
 
 // isJSON accepts only an object or an array, since no beginning of those is valid by itself.
 func isJSON(c fileset.Contents) bool { return beginsAsJSON(c) && json.Valid(c.Bytes()) }
+
+// isUnfinishedJSON needs no version before: the name says what the file is to become.
+func isUnfinishedJSON(file *fileset.File) bool {
+	return filepath.Ext(file.Path) == ".json" &&
+		errors.Is(json.NewDecoder(file.Reader()).Decode(new(json.RawMessage)), io.ErrUnexpectedEOF)
+}
 
 // isTorn reports whether a file is visibly incomplete, while the version before was whole.
 func isTorn(file *fileset.File, old fileset.Contents) bool {

@@ -108,7 +108,7 @@ func (r *rewrites) inDoubt(file *fileset.File) bool {
 func (r *rewrites) judgeOpen(file *fileset.File, old fileset.Contents, began time.Time) verdict {
 	o, now := r.openingOf(file), time.Now()
 	emptied := file.Size() == 0 && (old.Size() > 0 || isDocument(file.Path))
-	torn := emptied || isTorn(file, old)
+	torn := emptied || isTorn(file, old) || old.Size() == 0 && isUnfinishedJSON(file)
 	unchanged := file.Size() > 0 && file.Sum() == old.Sum() && !o.truncated
 	if !torn && (o.held || unchanged || isJSON(file.Contents)) {
 		*o = opening{held: o.held, stalled: o.stalled}

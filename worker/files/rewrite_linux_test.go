@@ -54,6 +54,7 @@ func TestAProgramMayAnswerInMidRewriteOrBreakItsFile(t *testing.T) {
 	n.start("")
 	file := n.openFile("data/a", os.O_TRUNC)
 	fmt.Fprint(file, "[2,")
+	fmt.Fprint(n.openFile("data/new.json", os.O_CREATE), "{")
 	n.commits(texts{"data/a": "[1]"})
 	check(t, file.Close())
 	n.commits(texts{"data/a": "[2,"})

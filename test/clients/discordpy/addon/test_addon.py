@@ -213,6 +213,7 @@ class Worker(WithNode):
             "open('a.json'); open('tmp', 'w'); os.replace('tmp', 'a.json')": 2,
             "p = pathlib.Path('new.json'); p.exists() or p.write_text('{}')": 2,
             "open('a.json'); os.remove('a.json')": 2,
+            "os.symlink('a.json', 'link'); open('link'); open('a.json', 'w')": 2,
             "os.listdir(); open('guild', 'w')": 2,
             "fcntl.flock(open('b', 'w'), fcntl.LOCK_EX)": 2,
             "socket.socket(socket.AF_UNIX).bind('api')": 2,
