@@ -128,6 +128,18 @@ func TestUnreplicatedAndBack(t *testing.T) {
 	}
 }
 
+func TestAnUnreadableFileIsNamed(t *testing.T) {
+	if os.Geteuid() == 0 {
+		t.Skip("root reads everything")
+	}
+	n, _ := running(t, texts{"data/a": "1"})
+	n.sh("chmod 0 data/a")
+	n.commits(texts{"data/a": "1"})
+	if why := n.files().Unreplicated; !strings.Contains(why, "data/a") {
+		t.Errorf("%q", why)
+	}
+}
+
 func TestAWipeIsNotReplicated(t *testing.T) {
 	n, r := running(t, texts{"data/a": "1"})
 	n.sh("rm -r data")

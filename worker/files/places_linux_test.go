@@ -87,6 +87,23 @@ func TestADeployByHandMayRepointTheHome(t *testing.T) {
 	n.commits(texts{"data/a": "1"})
 }
 
+func TestARootOnAnotherFileSystem(t *testing.T) {
+	disk, err := os.MkdirTemp("/dev/shm", "botnode")
+	if err != nil {
+		t.Skip(err)
+	}
+	defer os.RemoveAll(disk)
+	joe, _ := running(t, texts{"data/a": "1"})
+	bob := joe.node("bob", "data")
+	bob.sh("ln -s " + disk + "/d data; mkdir " + disk + "/d; printf 0 >data/old")
+	r := bob.start("r1")
+	bob.sh("cd r1; rm data; mkdir data; printf 2 >data/b")
+	r.Close(t.Context(), false)
+	bob.commits(texts{"data/b": "2"})
+	same(t, bob.disk("data"), texts{"b": "2"})
+	same(t, bob.aside(), texts{"data/old": "0", "data/a": "1"})
+}
+
 func TestCopyAll(t *testing.T) {
 	n := newCluster(t).node("joe", "data")
 	n.sh("mkdir -p a/b; printf 1 >a/b/c; chmod +x a/b/c; ln -s b/c a/link")
