@@ -34,6 +34,7 @@ type cut struct {
 	unfinished map[string]bool // files that are being written, of which set has an earlier version
 	taken      map[string]bool // files of which set has a version from after began
 	closes     map[string]int  // in how many rounds a file had been closed
+	leaseless  bool            // a file grants no leases
 }
 
 func (f *folder) newCut(from fileset.Set) *cut {
@@ -45,8 +46,8 @@ func (f *folder) newCut(from fileset.Set) *cut {
 
 func (c *cut) take(ctx context.Context) error {
 	first := c.watcher.count()
-	for {
-		if err := c.settle(ctx); err != nil {
+	for pauseFirst := false; ; {
+		if err := c.settle(ctx, pauseFirst); err != nil {
 			return err
 		}
 		path := c.awaited()
@@ -57,6 +58,7 @@ func (c *cut) take(ctx context.Context) error {
 			return fmt.Errorf("%q is always being rewritten; write another file, and rename it", path)
 		}
 		c.awaitClose(path)
+		pauseFirst = c.leaseless && c.closes[path] >= 2 // only a pause can hit the gap between two rewrites
 	}
 	if len(c.unfinished) > 0 {
 		c.count = first
@@ -87,8 +89,12 @@ func (c *cut) awaitClose(path string) {
 }
 
 // settle runs rounds until one is undisturbed. A pause only makes that likely, so it needn't be complete.
-func (c *cut) settle(ctx context.Context) error {
-	began, paused := time.Now(), false
+func (c *cut) settle(ctx context.Context, paused bool) error {
+	began := time.Now()
+	if paused {
+		defer c.runs.pause()()
+		time.Sleep(closeWait) // for the system call in progress
+	}
 	for n := 1; ctx.Err() == nil; n++ {
 		calm, err := c.round()
 		switch {

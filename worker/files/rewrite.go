@@ -83,7 +83,7 @@ func (c *cut) judge(v version) verdict {
 		return omit
 	case database, databaseOf(v.Path) != v.Path, filepath.Ext(v.Path) == ".log":
 	case v.open:
-		return c.rewrites.judgeOpen(v.File, old, c.began)
+		return c.rewrites.judgeOpen(v, old, c.began)
 	case len(c.runs) == 0 || !isTorn(v.File, old) && !c.rewrites.isCutShort(v.File, old):
 	case c.rewrites.inDoubt(v.File) && !c.runs.ending():
 		return retry
@@ -105,9 +105,9 @@ func (r *rewrites) inDoubt(file *fileset.File) bool {
 }
 
 // judgeOpen judges a file that is open for writing, for a cut that began at some time.
-func (r *rewrites) judgeOpen(file *fileset.File, old fileset.Contents, began time.Time) verdict {
-	o, now := r.openingOf(file), time.Now()
-	emptied := file.Size() == 0 && (old.Size() > 0 || isDocument(file.Path))
+func (r *rewrites) judgeOpen(v version, old fileset.Contents, began time.Time) verdict {
+	file, o, now := v.File, r.openingOf(v.File), time.Now()
+	emptied := file.Size() == 0 && (v.emptied || old.Size() > 0 || isDocument(file.Path))
 	torn := emptied || isTorn(file, old) || old.Size() == 0 && isUnfinishedJSON(file)
 	unchanged := file.Size() > 0 && file.Sum() == old.Sum() && !o.truncated
 	if !torn && (o.held || unchanged || isJSON(file.Contents)) {
@@ -150,7 +150,7 @@ func (o *opening) observe(now time.Time, size int64, truncated bool) {
 	if o.since.IsZero() {
 		o.since, o.grew = now, now
 	}
-	if size > o.size {
+	if size > o.size || size == 0 && o.size > 0 {
 		o.grew = now
 	}
 	o.size, o.truncated = size, o.truncated || truncated

@@ -17,8 +17,9 @@ type listing map[string]fs.FileInfo
 // version is a file as it was read.
 type version struct {
 	*fileset.File
-	open   bool // somebody had it open for writing
-	leased bool // nobody could write it meanwhile
+	open    bool // somebody had it open for writing
+	leased  bool // nobody could write it meanwhile
+	emptied bool // it is empty, though it has been written
 }
 
 // list returns what is at and below the paths, and the deletions of what no longer is. It watches each folder before
@@ -123,10 +124,17 @@ func (c *cut) read(path string, until time.Time) (v version, err error) {
 	if err == nil {
 		defer endLease(file)
 	}
-	v.leased, v.open = err == nil, errors.Is(err, errOpen) || err != nil && c.watcher.isUnclosed(path)
+	v.leased, v.open = err == nil, errors.Is(err, errOpen)
+	if !v.leased && !v.open {
+		v.open, c.leaseless = c.watcher.isUnclosed(path), true
+	}
 	v.File, err = readRegular(file, path, c.set.Contents(path))
 	if err != nil {
 		return v, fmt.Errorf("%q: %w", path, err)
+	}
+	if !v.leased && (v.Size() == 0 || !v.open) { // so a slow disk doesn't look like a stalled program either
+		awaitTruncation(file)
+		v.emptied = v.Size() == 0 && c.watcher.isUnclosed(path)
 	}
 	return v, nil
 }

@@ -99,6 +99,9 @@ func lease(file *os.File) error {
 // endLease doesn't leave that to Close, since a child between fork and exec shares the descriptor.
 func endLease(file *os.File) { _, _ = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_UNLCK) }
 
+// awaitTruncation returns when the event of a truncation in progress is queued. This seek takes the same lock.
+func awaitTruncation(file *os.File) { _, _ = file.Seek(0, unix.SEEK_DATA) }
+
 func syncFileSystem(file *os.File) error { return unix.Syncfs(int(file.Fd())) }
 
 // bootID is "" if it is unknown.

@@ -25,5 +25,6 @@ func (*queue) read(func(event))        {}
 
 func lease(*os.File) error          { return supported() }
 func endLease(*os.File)             {}
+func awaitTruncation(*os.File)      {}
 func syncFileSystem(*os.File) error { return supported() }
 func bootID() string                { return "" }
