@@ -77,7 +77,9 @@ func (info *ReleaseInfo) decode(r *reader) {
 // fileNumbers lists the numbers of the bot's files and releases, in the order of a snapshot.
 func (b *Bot) fileNumbers() []*uint64 {
 	f, rs := &b.Files, &b.Releases
-	all := []*uint64{&f.Rev, &f.Claim, &f.PutRev, &f.PutDropped, &rs.Rev, &rs.Current, &rs.Next, &rs.Previous, &rs.RolledBack}
+	all := []*uint64{
+		&f.Rev, &f.Claim, &f.PutRev, &f.PutDropped, &rs.Rev, &rs.Current, &rs.Next, &rs.Previous, &rs.RolledBack,
+	}
 	for i := range b.uploads {
 		u := &b.uploads[i]
 		all = append(all, &u.id, &u.patches, &u.finished, &u.version)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
@@ -39,6 +41,9 @@ func (r *recorded) lines(id discord.Snowflake) (out []string) {
 		}
 		for _, run := range record.Runs {
 			words := []string{fmt.Sprint(run.Attempt, " ", run.End)}
+			if run.Release != 0 {
+				words = append(words, fmt.Sprint("release ", run.Release, " ", run.Commit))
+			}
 			if run.Err != "" {
 				words = append(words, run.Err)
 			}
@@ -153,5 +158,22 @@ func TestStoryOfAnEventThatKills(t *testing.T) {
 		// Discord has refused the repeated answers, which is no failure.
 		const tail = " | the worker's process ended: signal: killed | POST /interactions/{id}/{token}/callback "
 		b.wantStory(5, "1 stopped"+tail+"200 0", "2 stopped"+tail+"204 0", "3 dead_letter"+tail+"204 0")
+	})
+}
+
+func TestStoriesNameTheRelease(t *testing.T) {
+	onRunningEvent(t, link.Settings{AcceptsDeploys: true}, func(b *bed, old *fakeCopy, a tagged) {
+		old.done(a)
+		b.must(&fsm.WriteFiles{
+			Bot: bedBot, To: fsm.ToRelease, ID: 1, Last: true, Sum: fileset.Sum{}.String(),
+			Release: fsm.ReleaseInfo{Commit: "abc"},
+		}, &fsm.ReportInstall{
+			Bot: bedBot, Node: b.nodes[0].self, Release: 1, ID: 1, Install: fsm.Install{State: fsm.InstallDone, Seq: 1},
+		})
+		c := old.s.launch()
+		old.exit()
+		b.write(5)
+		c.done(c.skipTo("run x"))
+		b.wantStory(5, "1 done | release 1 abc")
 	})
 }

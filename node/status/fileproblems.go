@@ -13,8 +13,6 @@ import (
 // nearLimitPercent is the share of a limit from which a worker's files are reported.
 const nearLimitPercent = 80
 
-const hintShrinkFiles = "delete what the bot doesn't need, and keep logs and downloads outside of --files"
-
 // files finds what endangers a worker's replicated files.
 func (f *finder) files(w *api.Worker) {
 	switch files := w.Files; {
@@ -26,7 +24,8 @@ func (f *finder) files(w *api.Worker) {
 			"the files of bot %s are NOT REPLICATED: %s. Only node %s has the newest writes, backups lack them, "+
 				"and no other node starts the bot until you accept their loss", w.Bot, files.Unreplicated, files.Node)
 	case files.Bytes*100 >= fileset.MaxBytes*nearLimitPercent, files.Count*100 >= fileset.MaxFiles*nearLimitPercent:
-		f.add("files_near_limit", "see them with `botnode files list`; "+hintShrinkFiles,
+		f.add("files_near_limit", "see them with `botnode files list`; "+
+			"delete what the bot doesn't need, and keep logs and downloads outside of --files",
 			"the files of bot %s are near the limit, past which they aren't replicated: %d of %d MiB, %d of %d files",
 			w.Bot, files.Bytes>>20, fileset.MaxBytes>>20, files.Count, fileset.MaxFiles)
 	}
@@ -95,7 +94,7 @@ var obstacleCures = map[string]string{
 		"or go on with the last replicated ones: `botnode files accept-loss`",
 	api.WorkerLacksProgram:   "run `botnode deploy` in the bot's folder",
 	api.WorkerRefusesDeploys: "run the bot's command there with `botnode start --accept-deploys`",
-	api.WorkerInstallFailed:  "fix that on the machine and restart its node, or fix the code and run `botnode deploy`",
+	api.WorkerInstallFailed:  "fix that on the machine; its node tries again within five minutes",
 	api.WorkerInstalling:     "wait with `botnode wait --for worker`",
 	api.WorkerNodeDraining:   "a draining node doesn't start worker processes; `botnode undrain NODE` ends that",
 }

@@ -191,7 +191,8 @@ func TestAlerts(t *testing.T) {
 	if err != nil {
 		t.Skip("there is no prometheus here; `make test-deploy` gets it on Debian")
 	}
-	c := newCluster(t, testcluster.Options(3))
+	home := t.TempDir()
+	c := &cluster{testcluster.New(t, testcluster.Real{Dir: home}, testcluster.Options(3))}
 	c.Program.Bot = testbot.Talk
 	nowhere, err := freeport.Addr()
 	must(t, err)
@@ -202,7 +203,7 @@ func TestAlerts(t *testing.T) {
 	must(t, err)
 	cert, key := c.shortLived()
 	stranger := c.New("stranger", "--bootstrap", "--proxy-addr", proxy, "--proxy-tls-cert", cert, "--proxy-tls-key", key)
-	stranger.Args = append(stranger.Args, "--", "false")
+	stranger.Args = append(stranger.Args, "--files", "data", "--", "false")
 	w := c.Watch(prometheus, c.Nodes["joe"], c.Nodes["mike"], c.Nodes["robert"], stranger)
 	w.WaitAlert("BotnodeBackupsNotCopied", "botnode") // nothing listens there
 	w.WaitQuiet("BotnodeBackupsNotCopied")
@@ -232,6 +233,10 @@ func TestAlerts(t *testing.T) {
 		{"BotnodeTwoClusters", "botnode", func() {}}, // the stranger's
 		{"BotnodeWorkerDown", "default", func() {}},  // its worker ends at once
 		{"BotnodeWorkerCrashes", "default", func() {}},
+		{"BotnodeFilesUnreplicated", "default", func() {
+			must(t, os.WriteFile(filepath.Join(home, "data"), nil, 0o600))
+			must(t, os.Truncate(filepath.Join(home, "data"), 1<<30))
+		}},
 		{"BotnodeNodeDown", "robert", func() {
 			c.Kill9("stranger")
 			c.Kill9("robert")
