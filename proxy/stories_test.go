@@ -172,8 +172,8 @@ func TestStoriesNameTheRelease(t *testing.T) {
 		})
 		c := old.s.launch()
 		old.exit()
-		b.write(5)
+		b.write(9005)
 		c.done(c.skipTo("run x"))
-		b.wantStory(5, "1 done | release 1 abc")
+		b.wantStory(9005, "1 done | release 1 abc")
 	})
 }

@@ -33,9 +33,11 @@ func (f *finder) files(w *api.Worker) {
 
 // stateFiles finds the files that a take-over or a deploy would leave behind.
 func (f *finder) stateFiles(w *api.Worker) {
-	var paths []string
+	var paths, nodes []string
 	for _, folder := range w.Folders {
-		paths = append(paths, folder.StateFiles...)
+		if len(folder.StateFiles) > 0 {
+			paths, nodes = append(paths, folder.StateFiles...), append(nodes, folder.Node)
+		}
 	}
 	slices.Sort(paths)
 	paths = slices.Compact(paths)
@@ -47,9 +49,11 @@ func (f *finder) stateFiles(w *api.Worker) {
 		successors = append(successors, "the next release")
 	}
 	if len(paths) > 0 && len(successors) > 0 {
-		f.add("worker_state_files", "restart each node with `"+filesFlags(paths)+"` added, or name their folder",
-			"the worker of bot %s writes files outside of --files, so %s would start without their data: %s",
-			w.Bot, strings.Join(successors, " or "), strings.Join(paths, ", "))
+		f.add("worker_state_files",
+			"restart each node with `"+filesFlags(paths)+"` added. The cluster takes them from the node that runs "+
+				"the bot next; if that hasn't the newest, bring those in with `botnode files put PATH`",
+			"the worker of bot %s writes files outside of --files, so %s would start without their data: %s on %s",
+			w.Bot, strings.Join(successors, " or "), strings.Join(paths, ", "), strings.Join(nodes, ", "))
 	}
 }
 
@@ -88,8 +92,8 @@ func (f *finder) differentCode(w *api.Worker) {
 
 // obstacleCures are the hints for the reasons why a copy can't start.
 var obstacleCures = map[string]string{
-	api.WorkerLacksPath: "give `botnode start` the same --files on every node. To drop a path on purpose, " +
-		"take it out on every node, and run `botnode files forget`",
+	api.WorkerLacksPath: "start every node with the same --files. To drop a path on purpose, take it out everywhere; " +
+		"`botnode files forget` then drops all replicated files, and takes those of the node that runs the bot next",
 	api.WorkerLacksWrites: "bring back the node that has the newest files, " +
 		"or go on with the last replicated ones: `botnode files accept-loss`",
 	api.WorkerLacksProgram:   "run `botnode deploy` in the bot's folder",
@@ -115,7 +119,7 @@ func obstacles(w *api.Worker, except ...string) (message, hint string) {
 	for _, g := range reasons {
 		parts = append(parts, "on "+g.String()+" ("+g.key+")")
 	}
-	return strings.Join(parts, ", nor "), strings.Join(cures, "; ")
+	return strings.Join(parts, ", nor "), strings.Join(cures, ". Also: ")
 }
 
 func byWhere(a, b api.WorkerCopy) int { return cmp.Compare(a.Where, b.Where) }
@@ -123,7 +127,7 @@ func byWhere(a, b api.WorkerCopy) int { return cmp.Compare(a.Where, b.Where) }
 // cannotTakeOver leaves out what passes by itself, and what has a problem of its own.
 func (f *finder) cannotTakeOver(w *api.Worker) {
 	if where, hint := obstacles(w, api.WorkerInstalling, api.WorkerLacksWrites, api.WorkerNodeDraining); where != "" {
-		f.add("worker_cannot_take_over", hint, "after a failure, the worker of bot %s couldn't start %s", w.Bot, where)
+		f.add("worker_cannot_take_over", hint, "the worker of bot %s can't take over %s", w.Bot, where)
 	}
 }
 

@@ -234,8 +234,8 @@ func TestAlerts(t *testing.T) {
 		{"BotnodeWorkerDown", "default", func() {}},  // its worker ends at once
 		{"BotnodeWorkerCrashes", "default", func() {}},
 		{"BotnodeFilesUnreplicated", "default", func() {
-			must(t, os.WriteFile(filepath.Join(home, "data"), nil, 0o600))
-			must(t, os.Truncate(filepath.Join(home, "data"), 1<<30))
+			must(t, os.WriteFile(filepath.Join(home, "data", "large"), nil, 0o600))
+			must(t, os.Truncate(filepath.Join(home, "data", "large"), 1<<30))
 		}},
 		{"BotnodeNodeDown", "robert", func() {
 			c.Kill9("stranger")

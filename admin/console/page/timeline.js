@@ -53,9 +53,11 @@ export const sentence = (x) => capital(sentences[x.kind]?.(x) ?? [x.kind])
 
 // Handlers' warnings are shown among the bot's errors instead.
 const ofHandler = (x) => x.kind === 'warning' && x.handler
+// These warnings have a happening of their own.
+const told = (x) => x.kind === 'warning' && ['node_dead', 'files_unreplicated'].includes(x.code)
 
 export function timeline(list) {
-  const shown = list.filter((x) => !ofHandler(x) && !(x.kind === 'warning' && x.code === 'node_dead')).slice(0, 120)
+  const shown = list.filter((x) => !ofHandler(x) && !told(x)).slice(0, 120)
   if (shown.length === 0) return h('p', { class: 'empty' }, 'Nothing yet. Node failures, takeovers and shard moves appear here as they happen.')
   let today = day(Date.now())
   return h('ol', { class: 'timeline' }, shown.map((x) => {
