@@ -214,6 +214,7 @@ func (x reconciler) promote(cp *Copy) {
 	x.remove(func(o *Copy) bool { return o.ID == next.ID })
 	x.Copies = append(x.Copies, next)
 	x.b.releaseServes(next.Release)
+	x.noteFolder(&next)
 }
 
 // start accepts an offer, which may be nil.

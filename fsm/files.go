@@ -12,10 +12,10 @@ type Files struct {
 	Set fileset.Set
 	// Paths are those for which Set is complete: the --files of the last node that has committed.
 	Paths []string
-	// Rev rises with each change of the other fields, Put aside.
+	// Rev rises with each change of the other fields, Put and Node aside.
 	Rev uint64
 	// Claim is a random number, which the folder has too whose files are Set or ahead of it; 0 if no folder's are.
-	// Node is the id of the node that has made the last claim.
+	// Node is the id of the node that has made the last claim or, before the first, has run the worker last.
 	Claim uint64
 	Node  string
 	// Unreplicated says why that folder's writes aren't committed, or is "".
@@ -33,10 +33,22 @@ func (f *Files) obstacle(n *WorkerNode) (ObstacleKind, string) {
 			return LacksPath, "it lacks --files " + path
 		}
 	}
-	if f.Unreplicated != "" && n.Node.ID != f.Node {
+	// Its folder would become the cluster's files, and push the real ones aside.
+	usurps := f.awaitsFirstCut() && (f.Claim != 0 || len(n.Paths) > 0 && !n.HasFiles)
+	if (f.Unreplicated != "" || usurps) && n.Node.ID != f.Node {
 		return LacksWrites, "only node " + f.Node + " has the newest files"
 	}
 	return NoObstacle, ""
+}
+
+// awaitsFirstCut reports whether the worker's files, if it has any, are only at Node.
+func (f *Files) awaitsFirstCut() bool { return len(f.Paths) == 0 && f.Node != "" }
+
+// noteFolder records where a worker serves whose files the cluster doesn't have.
+func (x reconciler) noteFolder(cp *Copy) {
+	if f := &x.b.Files; x.isWorker() && len(f.Paths) == 0 && f.Claim == 0 {
+		f.Node = x.b.nodeOf(cp).Node.ID
+	}
 }
 
 // takePut moves an operator's files into the set. SQLite would apply an old journal to a new database.
@@ -82,7 +94,7 @@ func (x reconciler) hasFiles(cp *Copy) bool { return x.isWorker() && len(x.b.nod
 // bringsFiles reports whether a copy's node has files that the cluster has yet to get.
 func (x reconciler) bringsFiles(cp *Copy) bool {
 	f := &x.b.Files
-	return len(f.Paths) == 0 && x.isWorker() && (f.Node == cp.Node.ID || f.Node == "" && x.b.nodeOf(cp).HasFiles)
+	return len(f.Paths) == 0 && x.hasFiles(cp) && (f.Node == cp.Node.ID || f.Node == "" && x.b.nodeOf(cp).HasFiles)
 }
 
 var errFilesChanged = Result{Code: Conflict, Msg: "the worker's files or releases were changed meanwhile; try again"}
@@ -174,6 +186,8 @@ func (c *ResetFiles) apply(s *State) Result {
 		case c.Forget:
 			f.Set, f.Paths = fileset.Set{}, nil
 			f.PutRev++ // tells the nodes that the next files don't descend from theirs
+		case f.awaitsFirstCut():
+			f.Node = ""
 		case f.Unreplicated == "":
 			return refused("the files are replicated, so there is no loss to accept")
 		}

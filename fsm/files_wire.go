@@ -106,7 +106,8 @@ func (b *Bot) fileSets() []*fileset.Set {
 }
 
 func (b *Bot) usesFiles() bool {
-	return len(b.workerNodes) > 0 || slices.ContainsFunc(b.fileNumbers(), func(n *uint64) bool { return *n != 0 })
+	return len(b.workerNodes) > 0 || b.Files.Node != "" ||
+		slices.ContainsFunc(b.fileNumbers(), func(n *uint64) bool { return *n != 0 })
 }
 
 func (s *State) botsWithFiles() []*Bot {
@@ -208,8 +209,9 @@ func (l *loader) files() {
 	*sets[i] = base
 	for patch := l.borrow(); patch != nil; patch = l.borrow() {
 		var err error
-		if *sets[i], err = fileset.Apply(base, *sets[i], patch); err != nil {
+		if *sets[i], err = fileset.ApplyWithin(base, *sets[i], patch, l.meter.count); err != nil {
 			l.fail("files: " + err.Error())
+			return
 		}
 	}
 }

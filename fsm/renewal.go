@@ -40,6 +40,10 @@ func (s *State) Renew(index uint64, r Renewal) (*Capture, Result) {
 }
 
 func (s *State) renew(r Renewal) Result {
+	files := make(map[*Bot]Files)
+	for _, b := range s.bots {
+		files[b] = b.Files
+	}
 	if res := (&Renew{Generation: r.Generation, KeepSessions: r.KeepSessions}).apply(s); res.Code != OK {
 		return res
 	}
@@ -47,6 +51,9 @@ func (s *State) renew(r Renewal) Result {
 	s.ClusterID = r.ClusterID
 	if r.Alone {
 		s.trust.keep(r.Members)
+		for b, was := range files { // a recovery undoes nothing, and the folder may have writes that this log lacks
+			b.Files = was
+		}
 	}
 	for _, b := range s.botsAndRemoved() {
 		b.LastPos += renewalSkip

@@ -33,6 +33,7 @@ func readSnapshot(from io.Reader, room func(unpacked int64) error, had func(*Ent
 	m := &meter{from: s2.NewReader(from, s2.ReaderAllocBlock(64<<10)), room: room}
 	l := &loader{
 		sectionReader: sectionReader{r: bufio.NewReaderSize(m, 64<<10), hash: xxh3.New()},
+		meter:         m,
 		s:             NewState(),
 		entries:       entryLoader{had: had, names: make(map[string]string)},
 	}
@@ -75,12 +76,18 @@ func (m *meter) Read(b []byte) (int, error) {
 		return 0, m.err
 	}
 	n, err := m.from.Read(b)
-	m.read += int64(n)
-	if m.room != nil && m.read-m.asked >= roomEvery {
+	_ = m.count(int64(n)) // the next Read returns it
+	return n, err
+}
+
+// count is also for what a few bytes of the stream make.
+func (m *meter) count(n int64) error {
+	m.read += n
+	if m.room != nil && m.err == nil && m.read-m.asked >= roomEvery {
 		m.asked = m.read
 		m.err = m.room(m.read)
 	}
-	return n, err
+	return m.err
 }
 
 func readMagic(from io.Reader) error {
@@ -101,6 +108,7 @@ func readMagic(from io.Reader) error {
 // loader fills a state with the sections of a snapshot.
 type loader struct {
 	sectionReader
+	meter   *meter
 	s       *State
 	index   uint64
 	digest  Digest

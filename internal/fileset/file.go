@@ -121,6 +121,7 @@ type builder struct {
 	blocks  []*block
 	tail    []byte // less than a block
 	size    int64
+	copied  int64 // the bytes that copy couldn't share
 }
 
 func (b *builder) write(p []byte) {
@@ -156,6 +157,7 @@ func (b *builder) copy(c Contents, from, to int64) {
 			b.blocks, b.size = append(b.blocks, source), b.size+BlockSize
 		} else {
 			b.write(data)
+			b.copied += int64(len(data))
 		}
 		from += int64(len(data))
 	}

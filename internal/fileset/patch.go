@@ -1,6 +1,7 @@
 package fileset
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"math"
@@ -16,12 +17,28 @@ const (
 	opCopy    byte = 5 // offset and length in the base's file of the same path
 )
 
+// What is told to the room of ApplyWithin.
+const (
+	pointerSize = 8
+	fileSize    = 128
+	copyAtOnce  = 64 * BlockSize
+)
+
 var errPatch = errors.New("invalid patch of files")
 
 // Apply applies one result of Diff(base, ...). partial is base for the first, and else the result of the one before.
 // It keeps none of the patch's memory.
 func Apply(base, partial Set, patch []byte) (Set, error) {
-	p := patcher{base: base, partial: partial, rest: patch, changes: Changes{}}
+	return ApplyWithin(base, partial, patch, func(int64) error { return nil })
+}
+
+// ApplyWithin is Apply for an untrusted patch, of which a few bytes may make a large file. It tells room of the memory
+// that it takes beyond the patch's size, a little at a time, and stops at an error.
+func ApplyWithin(base, partial Set, patch []byte, room func(bytes int64) error) (Set, error) {
+	p := patcher{base: base, partial: partial, rest: patch, changes: Changes{}, room: room}
+	if partial.sum == base.sum { // later patches only replace this list
+		p.err = room(pointerSize * int64(base.Len()))
+	}
 	for len(p.rest) > 0 && p.err == nil {
 		p.step()
 	}
@@ -38,6 +55,7 @@ func Apply(base, partial Set, patch []byte) (Set, error) {
 
 type patcher struct {
 	base, partial Set
+	room          func(int64) error
 	rest          []byte
 	err           error
 	changes       Changes
@@ -55,7 +73,7 @@ func (p *patcher) step() {
 	case op == opCopy && p.file != nil:
 		old := p.out.earlier
 		from := p.number(old.size)
-		p.out.copy(old, from, from+p.number(old.size-from))
+		p.copy(from, from+p.number(old.size-from))
 	default:
 		p.err = errPatch
 	}
@@ -64,8 +82,19 @@ func (p *patcher) step() {
 	}
 }
 
+// copy appends a range of the base's file. Blocks that stay whole are shared.
+func (p *patcher) copy(from, to int64) {
+	for from < to && p.err == nil {
+		end, before := min(from-from%copyAtOnce+copyAtOnce, to), p.out.copied
+		p.out.copy(p.out.earlier, from, end)
+		p.err = p.room(p.out.copied - before + (end-from)/BlockSize*pointerSize)
+		from = end
+	}
+}
+
 func (p *patcher) beginFile(op byte) {
 	p.endFile()
+	p.err = cmp.Or(p.err, p.room(fileSize))
 	path := string(p.bytes())
 	p.out = builder{earlier: p.base.Contents(path)}
 	switch begun := p.partial.Get(path); {
@@ -80,6 +109,7 @@ func (p *patcher) beginFile(op byte) {
 	default:
 		p.file = &File{Path: path, Kind: begun.Kind}
 		p.out.copy(begun.Contents, 0, begun.size)
+		p.err = cmp.Or(p.err, p.room(p.out.copied))
 	}
 }
 
