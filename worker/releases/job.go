@@ -90,7 +90,7 @@ func (in *Installer) refuses(j *job) bool {
 		return false
 	}
 	j.progress.set(fsm.InstallRefused, "the bot has written "+someOf(files)+", which a new release wouldn't have: "+
-		"keep state with --files on every node, or deploy with --leave-files")
+		"stop all nodes and start them with --files, this one first; or deploy with --leave-files")
 	return true
 }
 
