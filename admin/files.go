@@ -126,7 +126,7 @@ func (r fileRoutes) reset(forget bool) func(*request) error {
 		case err == nil:
 			r.log.Info("worker's files reset by an operator", zap.Bool("forget", forget), zap.String("by", q.sender()))
 		case forget && errors.Is(err, errs.ErrRefused):
-			return errs.WithHint(err, "first restart all nodes without the paths of --files that you want to give up")
+			return errs.WithHint(err, "first restart all nodes without --files")
 		}
 		return q.done(err)
 	}

@@ -39,6 +39,7 @@ func serving(b *fsm.Bot) api.Serving {
 	out := api.Serving{Where: active.Where, Release: active.Release, Crashes: worker.Crashes, Why: worker.Why}
 	for _, cp := range worker.Copies {
 		out.Crashing = out.Crashing || cp.Crashed
+		out.Starting = out.Starting || cp.State == fsm.CopyStarting
 	}
 	return out
 }

@@ -173,7 +173,7 @@ func limits() [][3]string {
 // TestLimitsSayWhatIsSaid: the words in the table of limits are those of a refusal.
 func TestLimitsSayWhatIsSaid(t *testing.T) {
 	var code strings.Builder
-	for _, dir := range []string{"admin", "fsm", "node", "proxy", "proxy/api", "internal/kvjson", "internal/errs"} {
+	for _, dir := range []string{"admin", "fsm", "node", "proxy", "proxy/api", "internal/kvjson", "internal/errs", "internal/filetar"} {
 		files, err := filepath.Glob(filepath.Join("..", dir, "*.go"))
 		must(t, err)
 		for _, path := range files {

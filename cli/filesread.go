@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -14,6 +15,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/filetar"
@@ -73,6 +75,9 @@ func (s *fileSource) readBackup(bot string) (*fsm.Bot, error) {
 	}
 	defer func() { _ = f.Close() }()
 	b, err := backup.Read(bufio.NewReaderSize(f, 1<<20), unseal)
+	if errors.Is(err, backupfile.ErrSealed) {
+		return nil, errs.WithHint(fileError(s.backup, err), "pass --key-file with the key of `botnode tls backup-key`")
+	}
 	if err != nil {
 		return nil, fileError(s.backup, err)
 	}
@@ -125,7 +130,7 @@ func amountText(files int, size int64) string {
 
 func (a fileCommands) warnOfNewer(list *api.FileList) {
 	if list.Unreplicated != "" {
-		a.warnf("node %s has newer files, which aren't replicated: %s\n", visible(list.Node), visible(list.Unreplicated))
+		a.warnf("node %s has newer files that aren't replicated: %s\n", visible(list.Node), visible(list.Unreplicated))
 	}
 	if list.PutWaits {
 		a.warnf("a put is waiting for the worker to stop, and its files aren't among these\n")
@@ -168,13 +173,13 @@ func (a fileCommands) get() *cobra.Command {
 		if *asJSON {
 			return a.printJSON(map[string]any{"out": local, "files": filelist.Of(set)})
 		}
-		written := local
+		written := []string{local}
 		for _, suffix := range fileset.Journals("") {
 			if set.Get(name+suffix) != nil {
-				written += " and " + local + suffix
+				written = append(written, local+suffix)
 			}
 		}
-		a.printf("wrote %s (%s)\n", visible(written), amountText(set.Len(), set.Size()))
+		a.printf("wrote %s (%s)\n", visible(strings.Join(written, " and ")), amountText(set.Len(), set.Size()))
 		return nil
 	})
 }

@@ -22,7 +22,7 @@ func (a fileCommands) put() *cobra.Command {
 		Use: "put PATH", Short: "Add or replace replicated files, and restart the worker", Args: exactly("PATH"),
 		Long: "Copy a file or a folder to PATH, which must be within the nodes' --files. " +
 			"A SQLite database goes with its -wal or -journal file. Other files in a folder stay. " +
-			"The worker stops first, and starts again with the new files; the exit code is 5 if it doesn't get ready. " +
+			"The worker stops first, and starts again with the new files. Exits with 5 if it doesn't get ready. " +
 			"Needs a token with the deploy right.",
 		Example: "  botnode files put .env\n  botnode files put data/bot.db --from old/bot.db",
 	}
@@ -46,8 +46,10 @@ func (a fileCommands) put() *cobra.Command {
 			return nil, err
 		}
 		n.printf("the cluster has taken %s\n", visible(name))
-		if before.Worker.Where != "" {
+		if before.Worker.Where != "" || now.Worker.Where != "" || now.Worker.Starting {
 			now, err = awaitWorker(ctx, n, now.Worker.Crashes)
+		} else {
+			n.printf("the worker isn't running, and gets the files at its next start\n")
 		}
 		return map[string]any{"files": filelist.Of(set), "worker": now.Worker}, err
 	})
@@ -129,7 +131,7 @@ func (a fileCommands) acceptLoss() *cobra.Command {
 func (a fileCommands) forgetFiles() *cobra.Command {
 	c := &cobra.Command{
 		Use: "forget", Short: "Drop the cluster's copy of the files", Args: exactly(),
-		Long: "Drop the cluster's copy of all replicated files, after you have taken a path out of --files. " +
+		Long: "Drop the cluster's copy of all replicated files, to stop replicating a path. " +
 			"The nodes' disks keep theirs, and the next node that runs the worker with --files supplies new ones. " +
 			"It is refused while the worker runs with --files. Needs the admin right.",
 	}

@@ -19,7 +19,8 @@ func (l installLog) show(installs []api.NodeInstall) {
 		was := before[in.Node]
 		delete(before, in.Node)
 		changed := in.State != "waiting" && (in.State != was.State || in.Why != was.Why)
-		if changed && in.State == "running" {
+		echoed := strings.Contains(in.Output, "$ "+in.Why+"\n")
+		if changed && in.State == "running" && !echoed {
 			l.showState(in)
 		}
 		l.showOutput(in, was.Printed)

@@ -56,7 +56,8 @@ func (f FileClient) Summary(ctx context.Context) (out FileList, err error) {
 // Get returns one version of a folder, or of a file with SQLite's journals, as a tar archive in gzip. The caller
 // closes it.
 func (f FileClient) Get(ctx context.Context, path string) (io.ReadCloser, error) {
-	res, err := f.c.open(ctx, call{method: http.MethodGet, path: "/v1/files/archive", query: url.Values{"path": {path}}})
+	q := url.Values{"path": {path}}
+	res, err := f.c.open(ctx, call{method: http.MethodGet, path: "/v1/files/archive", query: q})
 	if err != nil {
 		return nil, err
 	}

@@ -44,6 +44,8 @@ type Serving struct {
 	// Where and Release are those of the active process. Where is "" without one.
 	Where   string `json:"where"`
 	Release uint64 `json:"release"`
+	// Starting is set while a process is getting ready.
+	Starting bool `json:"starting,omitempty"`
 	// Crashes and Why are those of Worker. While Crashing, a process is ending, and Why may still change.
 	Crashes  uint64 `json:"crashes"`
 	Why      string `json:"why,omitempty"`

@@ -42,7 +42,7 @@ func Release(o Options) (fileset.Set, []Omission, error) {
 	}
 	set := fileset.Set{}.With(p.files)
 	if set.Size() == 0 {
-		return set, p.omitted, fmt.Errorf("%s has no code to deploy; name the bot's folder, and check .gitignore", p.Dir)
+		return set, p.omitted, fmt.Errorf("%s has no code to deploy; check the folder and .gitignore", p.Dir)
 	}
 	return set, p.omitted, errors.Join(set.Check(), set.CheckLinks())
 }
