@@ -132,7 +132,7 @@ func (c *cluster) node(id string, values ...string) *node {
 	n.Keeper, n.logs = New(Options{Cluster: n, Bot: "b", Home: n.home, Paths: paths, Logger: zap.New(core)}), logs
 	n.o.times.tick = time.Hour
 	c.t.Cleanup(func() { _ = n.Close() })
-	setup := fsm.WorkerSetup{Node: n.Self(), Supervisor: 1, Paths: paths.Names(), AcceptsDeploys: true}
+	setup := fsm.WorkerSetup{Node: n.Self(), Supervisor: 1, Paths: paths.Names(), HasFiles: true, AcceptsDeploys: true}
 	c.must(&fsm.Up{Node: n.Self()}, &fsm.SetUpWorker{Bot: "b", WorkerSetup: setup})
 	return n
 }

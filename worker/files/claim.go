@@ -23,8 +23,8 @@ var errConflict = errors.New("the cluster's files have changed meanwhile")
 // claim is a folder's side of the log.
 type claim struct {
 	o *Options
-	// id is in force from the revision since. Neither changes after open.
-	id, since uint64
+	// id is in force from the revision since, in one generation. None changes after open.
+	id, since, generation uint64
 	// files are the state's after this node's last command, which the node itself may not have applied yet.
 	files fsm.Files
 }
@@ -44,8 +44,8 @@ func (c *claim) applied() (files fsm.Files, l lineage) {
 
 // isLost is safe for concurrent use.
 func (c *claim) isLost() bool {
-	files, _ := c.applied()
-	return files.Rev >= c.since && files.Claim != c.id
+	files, l := c.applied()
+	return l.Generation != c.generation || files.Rev >= c.since && files.Claim != c.id
 }
 
 // shareMemory drops the blocks that were read from the disk for the state's equal ones.

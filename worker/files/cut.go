@@ -139,6 +139,9 @@ func (c *cut) round() (calm bool, err error) {
 func (c *cut) takeDirty() (paths dirty) {
 	paths, c.count = c.watcher.take()
 	for path, closed := range paths {
+		if database := databaseOf(path); database != path { // an earlier version doesn't fit this journal
+			delete(c.taken, database)
+		}
 		if closed {
 			c.closes[path]++
 			c.rewrites.noteClose(path)

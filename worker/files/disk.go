@@ -41,10 +41,16 @@ func hasType(at string, t fs.FileMode) bool {
 
 func isFolder(file *fileset.File) bool { return file != nil && file.Kind == fileset.Folder }
 
+// isPlaceholder is true of the files that keep an empty folder in git.
+func isPlaceholder(path string) bool {
+	name := filepath.Base(path)
+	return name == ".gitkeep" || name == ".gitignore" || name == ".keep"
+}
+
 // hasFiles reports whether a regular file is at or below a location. What can't be read may have one.
 func hasFiles(at string) bool {
-	return nil != walk(at, "", func(_ string, info fs.FileInfo) error {
-		if info.Mode().IsRegular() {
+	return nil != walk(at, "", func(below string, info fs.FileInfo) error {
+		if info.Mode().IsRegular() && !isPlaceholder(below) {
 			return fs.SkipAll
 		}
 		return nil
@@ -153,12 +159,21 @@ func copyAll(from, to string) error {
 	})
 }
 
+// compareAges is positive if a was written after b, and 0 for two names of one file.
+func compareAges(a, b string) int {
+	x, _ := os.Lstat(a)
+	y, _ := os.Lstat(b)
+	switch {
+	case os.SameFile(x, y):
+		return 0
+	case x != nil && y != nil && x.ModTime().After(y.ModTime()):
+		return 1
+	}
+	return -1
+}
+
 // hardLink gives a file a second name, which it replaces atomically.
 func hardLink(from, to string) error {
-	a, _ := os.Lstat(from) // Link reports it
-	if b, err := os.Lstat(to); err == nil && os.SameFile(a, b) {
-		return nil
-	}
 	_ = os.Remove(to + tempSuffix) // left by a crash
 	if err := os.Link(from, to+tempSuffix); err != nil {
 		return err

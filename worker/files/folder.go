@@ -22,6 +22,8 @@ type folder struct {
 	rewrites rewrites
 	retryAt  time.Time // of the next cut, while the files are unreplicated
 
+	unrepaired []string // half-written files, which the last cut leaves as they were committed
+
 	wake  chan struct{}
 	ended chan struct{} // closed when serve has returned
 	err   error         // of the last cut; others read it after ended

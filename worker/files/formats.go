@@ -89,5 +89,15 @@ func isTorn(file *fileset.File, old fileset.Contents) bool {
 	case file.Size() == 0 && isDocument(file.Path):
 		return true
 	}
-	return beginsAsJSON(old) && !json.Valid(file.Bytes()) && isJSON(old)
+	return beginsAsJSON(old) && !isJSONLines(file.Bytes()) && isJSON(old)
+}
+
+// isJSONLines accepts one value, or one on each line.
+func isJSONLines(b []byte) bool {
+	for line := range bytes.Lines(b) {
+		if !json.Valid(line) {
+			return json.Valid(b)
+		}
+	}
+	return len(b) > 0
 }

@@ -102,7 +102,9 @@ func (k *Keeper) open(ctx context.Context, dir string) (*run, error) {
 	}
 	if f := k.current.Load(); f != nil {
 		if f.addUser() {
-			return r, f.join(ctx, r, home)
+			if err := f.join(ctx, r, home); !errors.Is(err, errEnding) {
+				return r, err
+			}
 		}
 		if err := await(ctx, f.ended); err != nil {
 			return nil, err
@@ -118,7 +120,7 @@ func (k *Keeper) open(ctx context.Context, dir string) (*run, error) {
 	}
 	k.current.Store(f)
 	go f.serve(k.ctx)
-	return r, nil
+	return r, f.begin(ctx, r)
 }
 
 // Commit returns when all that was written before the call is committed, or the cluster has recorded that it won't be.

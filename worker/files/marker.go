@@ -66,7 +66,7 @@ func (f *folder) isAhead(m marker, files *fsm.Files) bool {
 	case m.Node != f.o.Cluster.Self().ID || m.Home != f.home:
 		return false
 	case m.Rev != 0:
-		return m.Rev == files.Rev
+		return m.Rev >= files.Rev // a recovered state may lack the last cuts
 	}
 	return m.Boot != "" && m.Boot == bootID() // a power cut loses writes that cuts have read from the kernel's cache
 }

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/fileset"
 )
 
-// open makes the files on the disk and in the cluster the same, for a first run.
+// open gives the disk the cluster's files or later ones, for a first run.
 func (f *folder) open(ctx context.Context, r *run) error {
 	err := errConflict
 	for errors.Is(err, errConflict) && ctx.Err() == nil {
@@ -20,17 +18,12 @@ func (f *folder) open(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	f.claim.since = f.claim.files.Rev
+	f.claim.since, f.claim.generation = f.claim.files.Rev, f.marker.Lineage.Generation
 	if err := f.makeRoots(); err != nil {
 		return err
 	}
-	if err := f.enterPlace(r.dir); err != nil {
-		return err
-	}
 	f.watcher.markAll()
-	err = f.replicate(ctx)
-	r.folder, f.runs = f, runs{r}
-	return err
+	return f.enterPlace(r.dir)
 }
 
 // takeClaim also renews a claim that the folder has. That fences a cut of an earlier process that is still on its way.
@@ -65,7 +58,7 @@ func (f *folder) takeClaim(ctx context.Context, dir string) error {
 // stayAhead ends the marker's clean state before the revision rises, which would make the folder look old.
 func (f *folder) stayAhead(old marker) error {
 	if old.Rev == 0 {
-		if err := f.repair(); err != nil {
+		if err := f.repair(true); err != nil {
 			return err
 		}
 	}
@@ -84,43 +77,13 @@ func (f *folder) staleRoots(old marker, dir string) (stale []*root, err error) {
 		lost := !ahead || r.hasFilesIn(files.Set) && !hasFiles(r.at)
 		switch {
 		case lost && files.Unreplicated != "":
-			return nil, fmt.Errorf("the newest files weren't replicated, and %s doesn't have them; "+
-				"`botnode files accept-loss` goes on with the last replicated ones", r.at)
+			return nil, fmt.Errorf("the newest files weren't replicated, and %s may not have them; "+
+				"`botnode files accept-loss` goes on with the last replicated ones, "+
+				"and `botnode files forget` with those on this disk", r.at)
 		case files.Unreplicated != "":
 		case lost, slices.Contains(unlinked, r), !slices.Contains(old.Paths, r.path):
 			stale = append(stale, r)
 		}
 	}
 	return stale, nil
-}
-
-// repair gives the files that a kill has left half written their committed versions back. No process runs.
-func (f *folder) repair() error {
-	if f.claim.files.Unreplicated != "" { // those versions may be of any age
-		return nil
-	}
-	a := f.newAside("the worker was killed while it rewrote them, and gets their last whole versions")
-	defer a.report()
-	for whole := range f.own().All() {
-		if !beginsAsJSON(whole.Contents) && !isDocument(whole.Path) && f.rewrites.open[whole.Path] == nil {
-			continue
-		}
-		at := f.location(whole.Path)
-		info, err := os.Lstat(at)
-		if err != nil || !info.Mode().IsRegular() || whole.Kind > fileset.Executable {
-			continue
-		}
-		now, err := load(at, whole.Path, info, whole.Contents)
-		if err != nil || !isTorn(now, whole.Contents) && !f.rewrites.isCutShort(now, whole.Contents) {
-			continue // the next cut reports an error
-		}
-		// The file never goes missing, which would count as the program's deletion after a crash.
-		if err := a.put(at, whole.Path, copyAll); err != nil {
-			return err
-		}
-		if err := f.write(whole, info); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -97,10 +97,9 @@ func (f *folder) relink(dir string, r *root, a *aside) error {
 // the source is complete until the last step.
 func (f *folder) bringHome(from string, r *root) error {
 	to := f.atHome(r.path)
-	if !hasType(from, 0) || !hasType(to, 0) { // whoever has removed a link may not have meant what is behind it
-		a := f.newAside("their link in the release was removed")
-		defer a.report()
-		if err := a.takeRoot(to, r.path); err != nil {
+	// Whoever has removed a link may not have meant what is behind it.
+	if !hasType(from, 0) || !hasType(to, 0) || compareAges(to, from) > 0 {
+		if err := f.clearHome(r); err != nil {
 			return err
 		}
 	}
@@ -129,17 +128,27 @@ func (f *folder) bringHome(from string, r *root) error {
 	return nil
 }
 
+// clearHome moves a root aside that the release no longer reads, and that somebody may have edited.
+func (f *folder) clearHome(r *root) error {
+	a := f.newAside("their link in the release was replaced or removed; change such files with `botnode files put`")
+	defer a.report()
+	return a.takeRoot(f.atHome(r.path), r.path)
+}
+
 // mirror shows the files in the home that are in a place, for people. A database must not have two names.
 func (f *folder) mirror() {
 	for _, r := range f.roots {
-		if now := f.claim.files.Set.Contents(r.path); r.place != "" && now.Size() > 0 && !isSQLite(now) {
+		if now := f.claim.files.Set.Contents(r.path); r.place == "" || now.Size() == 0 || isSQLite(now) {
+			continue
+		}
+		if age := compareAges(f.atHome(r.path), r.at); age < 0 || age > 0 && f.clearHome(r) == nil {
 			_ = hardLink(r.at, f.atHome(r.path)) // leavePlace doesn't rely on it
 		}
 	}
 }
 
 // collect brings home what a crash has left in places, and what a release has written before --files named it. It
-// returns the roots whose links are gone, so that the home may have an old version.
+// returns the roots whose links are gone, or that have two versions, so that the home may have the wrong one.
 func (f *folder) collect(old marker, dir string) (unlinked []*root, err error) {
 	for _, r := range f.roots {
 		places := old.Places
@@ -151,7 +160,7 @@ func (f *folder) collect(old marker, dir string) (unlinked []*root, err error) {
 			continue
 		}
 		for _, place := range places {
-			if at := filepath.Join(place, r.path); !exists(at) {
+			if at := filepath.Join(place, r.path); !exists(at) || hasType(at, 0) && compareAges(r.at, at) > 0 {
 				unlinked = append(unlinked, r)
 			} else if isReplaced(at) && fileset.Within(resolve(at), place) {
 				if err := f.bringHome(at, r); err != nil {

@@ -79,6 +79,8 @@ func (c *cut) judge(v version) verdict {
 	database := isDatabase(v.File, at)
 	c.watcher.ignoreCloses(v.Path, database)
 	switch {
+	case slices.Contains(c.unrepaired, v.Path):
+		return keep
 	case isIdleJournal(v.File, at):
 		return omit
 	case database, databaseOf(v.Path) != v.Path, filepath.Ext(v.Path) == ".log":

@@ -22,7 +22,7 @@ type root struct {
 
 func (r *root) hasFilesIn(set fileset.Set) bool {
 	for file := range set.All() {
-		if file.Kind <= fileset.Executable && fileset.Within(file.Path, r.path) {
+		if file.Kind <= fileset.Executable && fileset.Within(file.Path, r.path) && !isPlaceholder(file.Path) {
 			return true
 		}
 	}

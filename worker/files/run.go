@@ -13,6 +13,8 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
+var errEnding = errors.New("the folder's other copies have ended")
+
 // run is one copy's use of a folder.
 type run struct {
 	folder    *folder
@@ -54,10 +56,31 @@ func (f *folder) addUser() bool {
 	return true
 }
 
+// admit runs the job with which a run begins. The job goes on if ctx ends first.
+func (f *folder) admit(ctx context.Context, r *run, job func(context.Context, bool) error) error {
+	r.folder = f
+	err := f.do(ctx, 0, job)
+	if err != nil {
+		r.Close(ctx, true)
+	}
+	return err
+}
+
+// begin takes the first cut, which may take longer than a start is allowed to.
+func (f *folder) begin(ctx context.Context, r *run) error {
+	return f.admit(ctx, r, func(ctx context.Context, _ bool) error {
+		err := f.replicate(ctx)
+		f.runs = runs{r}
+		return err
+	})
+}
+
 // join lets a copy run beside the others. It follows addUser.
 func (f *folder) join(ctx context.Context, r *run, home string) error {
-	r.folder = f
-	err := f.do(ctx, 0, func(context.Context, bool) error {
+	return f.admit(ctx, r, func(context.Context, bool) error {
+		if !slices.ContainsFunc(f.runs, func(other *run) bool { return !(runs{other}).ending() }) {
+			return errEnding // what they have left half written is repaired first
+		}
 		for _, root := range f.roots {
 			if home != f.home && resolve(filepath.Join(home, root.path)) != root.at {
 				return fmt.Errorf("the working directory now leads to %s, while the running worker uses %s: "+
@@ -68,24 +91,17 @@ func (f *folder) join(ctx context.Context, r *run, home string) error {
 		f.runs = append(f.runs, r)
 		return f.enterPlace(r.dir)
 	})
-	if err != nil {
-		r.Close(ctx, true)
-	}
-	return err
 }
 
 // finish takes the last cut. It compares everything, since inotify misses writes through mmap.
-func (f *folder) finish(ctx context.Context, killed bool) error {
-	if killed && !f.claim.isLost() {
-		if err := f.repair(); err != nil {
-			f.err = f.giveUp(ctx, err) // a cut would replace a whole file with a torn one
-			return err
-		}
+func (f *folder) finish(ctx context.Context, killed bool) (err error) {
+	if !f.claim.isLost() {
+		err = f.repair(killed)
 	}
 	f.watcher.markAll()
 	f.err = f.replicate(ctx)
-	if f.err != nil {
-		return nil // the marker stays as after a crash
+	if f.err != nil || err != nil {
+		return err // the next start finds no clean end
 	}
 	return f.markClean()
 }

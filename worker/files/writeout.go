@@ -36,11 +36,26 @@ func (f *folder) writeOut(ctx context.Context, roots []*root, old marker) error 
 			}
 		}
 	}
+	return f.writeDiffering(ctx, want, differs, found)
+}
+
+// writeDiffering leaves no part of a file or a database. Each start on a full disk would move another one aside.
+func (f *folder) writeDiffering(ctx context.Context, want fileset.Set, differs map[string]bool, found listing) error {
 	for file := range want.All() {
-		if differs[databaseOf(file.Path)] {
-			if err := errors.Join(ctx.Err(), f.write(file, found[file.Path])); err != nil {
-				return err
+		database := databaseOf(file.Path)
+		if !differs[database] {
+			continue
+		}
+		if err := f.write(file, found[file.Path]); err != nil {
+			for _, path := range withJournals(database) {
+				if want.Get(path) != nil {
+					_ = os.Remove(f.location(path)) // what was there before is aside
+				}
 			}
+			return err
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
 	}
 	return nil

@@ -1,0 +1,52 @@
+package files
+
+import (
+	"cmp"
+	"errors"
+	"os"
+
+	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// repair gives the files that were left half written their committed versions back. No process runs. If that fails, as
+// on a full disk, the marker goes, so that the next start writes them out.
+func (f *folder) repair(killed bool) (failure error) {
+	if f.claim.files.Unreplicated != "" { // those versions may be of any age
+		return nil
+	}
+	a := f.newAside("the worker has ended while it rewrote them, and gets their last whole versions")
+	defer a.report()
+	for whole := range f.own().All() {
+		if !beginsAsJSON(whole.Contents) && !isDocument(whole.Path) && f.rewrites.open[whole.Path] == nil {
+			continue
+		}
+		at := f.location(whole.Path)
+		info, err := os.Lstat(at)
+		if err != nil || !info.Mode().IsRegular() || whole.Kind > fileset.Executable {
+			continue
+		}
+		now, err := load(at, whole.Path, info, whole.Contents)
+		if err != nil || !f.isHalfWritten(now, whole.Contents, killed) {
+			continue // the next cut reports an error
+		}
+		// The file never goes missing, which would count as the program's deletion after a crash.
+		if err = a.put(at, whole.Path, copyAll); err == nil {
+			err = f.write(whole, info)
+		}
+		if err != nil {
+			f.unrepaired = append(f.unrepaired, whole.Path)
+			failure = cmp.Or(failure, errors.Join(err, durable.Remove(f.home, markerName)))
+		}
+	}
+	return failure
+}
+
+// isHalfWritten doubts less after an exit with status 0, at which a program may have saved. But process.exit doesn't
+// wait for a writeFile either.
+func (f *folder) isHalfWritten(now *fileset.File, whole fileset.Contents, killed bool) bool {
+	if killed {
+		return isTorn(now, whole) || f.rewrites.isCutShort(now, whole)
+	}
+	return isTorn(now, whole) && (now.Size() == 0 && isDocument(now.Path) || isUnfinishedJSON(now))
+}
