@@ -119,7 +119,7 @@ func (a fileCommands) acceptLoss() *cobra.Command {
 			"If that node won't come back, this gives up what the bot has written since. Needs the admin right.",
 	}
 	warning := func(list *api.FileList) (string, error) {
-		if list.Unreplicated == "" && (list.Node == "" || list.Worker.Where != "") { // else it may await its first files
+		if list.Unreplicated == "" && (list.Node == "" || list.Worker.Where != "") { // else it may await first files
 			return "", fmt.Errorf("%w: the files are replicated, so there is no loss to accept", errs.ErrRefused)
 		}
 		return fmt.Sprintf("This gives up what the bot has written on node %s since its files were last replicated.",
