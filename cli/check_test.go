@@ -23,6 +23,7 @@ var badValues = map[string][]string{
 	"standby": {"maybe"}, "worker_exclusive": {"maybe"}, "worker_start_timeout": {"10", "0s"},
 	"worker_event_timeout": {"-1s"}, "worker_drain_timeout": {"2d"},
 	"worker_overlap": {"maybe"}, "worker_reruns": {"twice"}, "worker_match_by_order": {"maybe"},
+	"files": {"[.]", "[data, ../data]"}, "accept_deploys": {"maybe"},
 	"worker_defer": {"maybe"}, "worker_linger": {"-1s"}, "worker_linger_voice": {"25h"},
 	"cluster_name": {strings.Repeat("x", 65), `"a\tb"`},
 	"pause_routes": {"maybe"}, "require_intents": {"maybe"},

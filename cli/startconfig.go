@@ -153,6 +153,9 @@ func (a *starter) merge(fs *pflag.FlagSet, f *file, seeded map[string]bool) (*st
 	if c.settings, err = workerSettings(fs); err != nil {
 		return nil, err
 	}
+	if err := checkFiles(fs); err != nil {
+		return nil, err
+	}
 	if c.node, err = a.nodeOptions(fs); err != nil {
 		return nil, err
 	}

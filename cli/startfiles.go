@@ -1,10 +1,25 @@
 package cli
 
 import (
+	"path/filepath"
+
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/worker/files"
 )
+
+// checkFiles refuses the values of --files that are wrong on any machine.
+func checkFiles(fs *pflag.FlagSet) error {
+	for _, path := range list(fs, "files") {
+		switch {
+		case boolFlag(fs, "standby"):
+			return usagef("--files and --standby are mutually exclusive: only one machine at a time has the files")
+		case filepath.Clean(path) == ".", !filepath.IsAbs(path) && !filepath.IsLocal(path):
+			return usagef("--files: %q %v", path, files.ErrOutside)
+		}
+	}
+	return nil
+}
 
 // readFiles reads --files. It returns only usage errors.
 func (c *startConfig) readFiles(fs *pflag.FlagSet, command []string) (err error) {
@@ -15,8 +30,6 @@ func (c *startConfig) readFiles(fs *pflag.FlagSet, command []string) (err error)
 	case len(command) == 0:
 		return usagef("--files needs the bot's command, as in --files data -- node bot.js; " +
 			"a node without one stores the files anyway")
-	case c.settings.Standby:
-		return usagef("--files and --standby are mutually exclusive: only one machine at a time has the files")
 	case c.workDir == "":
 		return usagef("--files: the working directory is gone; start botnode in the bot's folder")
 	}

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -19,6 +20,10 @@ const (
 	releasesDir = "botnode-releases"
 )
 
+// ErrOutside follows a path that can't be replicated.
+var ErrOutside = errors.New("is not inside the working directory: name the bot's data, such as data or bot.db, " +
+	"or a symbolic link to it")
+
 // Paths are those of --files, of which none covers another. The value says whether a missing one is a folder.
 type Paths map[string]bool
 
@@ -32,8 +37,7 @@ func ParsePaths(home string, values []string, private ...string) (Paths, error) 
 	for _, value := range values {
 		path, err := filepath.Rel(home, absolute(home, value))
 		if err != nil || fileset.CheckPath(path) != nil {
-			return nil, fmt.Errorf("%q is not inside the working directory: name the bot's data, such as data or "+
-				"bot.db, or a symbolic link to it", value)
+			return nil, fmt.Errorf("%q %w", value, ErrOutside)
 		}
 		at := resolve(filepath.Join(home, path))
 		for _, other := range private {
