@@ -105,3 +105,14 @@ func TestOlderRulesLackTheRightDeploy(t *testing.T) {
 		t.Errorf("%+v", res)
 	}
 }
+
+func TestPutNeedsAcceptDeploys(t *testing.T) {
+	t.Parallel()
+	f := withTokens(t)
+	f.apply(&fsm.SetUpWorker{Bot: "default", WorkerSetup: fsm.WorkerSetup{Node: testNode, Paths: []string{"data"}}})
+	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()}), Token: ofCluster("d")}
+	_, err := c.Files().Put(t.Context(), archiveOf("data/cogs/a.py", fileset.Regular, "x"), 0)
+	if err == nil || !strings.Contains(err.Error(), "--accept-deploys") {
+		t.Errorf("a node without the flag gets a file: %v", err)
+	}
+}

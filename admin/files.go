@@ -78,7 +78,7 @@ func (r fileRoutes) put(q *request) error {
 			if len(nodes) == 0 {
 				return 0, errs.WithHint(fmt.Errorf("%w: no node replicates files", errs.ErrRefused), hintFilesFlag)
 			}
-			return 0, nil
+			return 0, acceptPuts(nodes)
 		},
 		check: func(set fileset.Set) error { return checkPut(set, nodes) },
 	})
@@ -87,6 +87,17 @@ func (r fileRoutes) put(q *request) error {
 	}
 	r.log.Info("worker's files put by an operator", zap.Uint64("put", number), zap.String("by", q.sender()))
 	return q.json(wire.Uploaded{Number: number})
+}
+
+// acceptPuts needs the consent of each node that may write the files out, since a file may be code.
+func acceptPuts(nodes []fsm.WorkerNode) error {
+	for _, n := range nodes {
+		if !n.AcceptsDeploys {
+			return errs.WithHint(fmt.Errorf("%w: node %s lacks --accept-deploys", errs.ErrRefused, n.Node.ID),
+				"add that flag on every node with --files, or change the file on the node that runs the bot")
+		}
+	}
+	return nil
 }
 
 // checkPut refuses what one of the nodes wouldn't write out.

@@ -16,6 +16,7 @@ func listReleases(q *request) error {
 	_, err = q.viewFiles(func(b *fsm.Bot) error {
 		rs := &b.Releases
 		out.Revision, out.Current, out.Next, out.Worker = rs.Rev, rs.Current, rs.Next, serving(b)
+		out.Previous = rs.Previous
 		for _, r := range rs.List() {
 			out.Releases = append(out.Releases, describeRelease(&r))
 		}

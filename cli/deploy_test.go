@@ -125,6 +125,8 @@ func TestDeployAndRollback(t *testing.T) {
 			}
 		}, deploy+" --watch 1m", 6, "7 kept crashing: joe: exit 2\nrelease 2 serves")
 		b.run("releases", 0, `6 +cancelled`, `2 +live .* ci +3 `)
+		b.during(b.serves(20, 5+fsm.TrialCrashes), deploy, 0, "release 8 serves")
+		b.during(b.serves(21, 20), "rollback", 0, "release 2 serves") // not 5, which was rolled back
 		b.run("rollback 99", 1, "no such release")
 		b.run("rollback 0", 1, "no node has a program")
 		b.run("rollback last", 2)

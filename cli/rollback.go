@@ -16,7 +16,7 @@ import (
 func (a deployCommands) rollback() *cobra.Command {
 	c := &cobra.Command{
 		Use: "rollback [NUMBER]", Short: "Go back to an earlier release", Args: optionally("NUMBER"),
-		Long: "Deploy a release again: by default the newest older one that has served. " +
+		Long: "Deploy a release again: by default the older one that served last. " +
 			"0 is the code in the nodes' own folders. The bot's files stay as they are. " +
 			"Needs a token with the deploy right, and has the exit codes of `botnode deploy`.",
 	}
@@ -51,6 +51,8 @@ func rollbackTarget(list *api.ReleaseList, args []string) (uint64, error) {
 	from := list.Current
 	if list.Next > from {
 		from++
+	} else if list.Previous != 0 && list.Previous < from { // those between were rolled back
+		return list.Previous, nil
 	}
 	served := []string{api.ReleaseTrial, api.ReleaseLive, api.ReleaseReplaced}
 	for _, r := range slices.Backward(list.Releases) {

@@ -43,7 +43,8 @@ var (
 type output struct {
 	reads, writes [2]*os.File // the pipes of stdout and stderr
 	hide          func(string) string
-	closed        chan struct{} // closed when both pipes were read to their ends
+	hideCause     func(string) string // see Place.Hide
+	closed        chan struct{}       // closed when both pipes were read to their ends
 
 	mu   sync.Mutex // guards last
 	last []string   // the newest lines of stderr that may name a cause
@@ -123,6 +124,9 @@ func (o *output) clean(text string, cut bool) string {
 func (o *output) remember(text string) {
 	if noCause.MatchString(text) {
 		return
+	}
+	if o.hideCause != nil {
+		text = o.hideCause(text)
 	}
 	if len(text) > errorBytes {
 		text = strings.ToValidUTF8(text[:errorBytes], "") + "..."

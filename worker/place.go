@@ -26,6 +26,8 @@ type Place struct {
 	Dir string
 	// Bin are folders that come first in its PATH, and Env are further variables.
 	Bin, Env []string
+	// Hide removes the program's own secrets from the lines that say why it has ended. May be nil.
+	Hide func(string) string
 }
 
 // Keeper has a part in the start and the end of each copy.

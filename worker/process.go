@@ -110,15 +110,16 @@ func (p *process) start(at *Place, url, key string) error {
 		return err
 	}
 	p.cmd = p.s.command(at, url, key)
-	return p.launch(key)
+	return p.launch(at, key)
 }
 
 // launch starts cmd. The key is hidden in its output.
-func (p *process) launch(key string) (err error) {
+func (p *process) launch(at *Place, key string) (err error) {
 	s := p.s
 	if p.output, err = newOutput(p.cmd, key, s.o.Hide); err != nil {
 		return err
 	}
+	p.output.hideCause = at.Hide
 	if p.temp, err = isolatePM2(p.cmd); err != nil {
 		return errors.Join(err, p.output.discard())
 	}

@@ -4,6 +4,7 @@ package worker
 
 import (
 	"bufio"
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -176,5 +177,24 @@ func TestCheck(t *testing.T) {
 		if err := Check([]string{name}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", name, err, want)
 		}
+	}
+}
+
+// hidingKeeper knows a secret of the program.
+type hidingKeeper struct{}
+
+func (k hidingKeeper) Open(_ context.Context, at *Place) (Run, error) {
+	at.Hide = strings.NewReplacer("s3cret", "***").Replace
+	return k, nil
+}
+
+func (hidingKeeper) Started(Processes)           {}
+func (hidingKeeper) Close(context.Context, bool) {}
+
+func TestAnEndHidesTheProgramsSecrets(t *testing.T) {
+	keep := func(o *Options, _ *fakeNode) { o.Keepers = []Keeper{hidingKeeper{}} }
+	b := newBed(t, "echo bad password s3cret >&2; exit 1", keep)
+	if why := b.started().expect(link.OpEnded).Why; why != "exit status 1: bad password ***" {
+		t.Error(why)
 	}
 }

@@ -18,7 +18,7 @@ func RunScript(ctx context.Context, o Options, at *Place, script string) error {
 	p.cmd = exec.Command("/bin/sh", "-c", script)
 	p.cmd.Env = o.Environment.inherited("")
 	at.enter(p.cmd, &o.Environment)
-	if err := p.launch(""); err != nil {
+	if err := p.launch(at, ""); err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, p.kill)()

@@ -31,6 +31,8 @@ type ReleaseList struct {
 	// New processes run Current. Next is being installed, or is 0.
 	Current uint64 `json:"current"`
 	Next    uint64 `json:"next"`
+	// Previous served before Current; 0 also after an automatic rollback.
+	Previous uint64 `json:"previous"`
 	// OwnCode is set if a node has a program in its own folder.
 	OwnCode  bool      `json:"own_code"`
 	Worker   Serving   `json:"worker"`

@@ -189,3 +189,11 @@ func TestNodesShareAHome(t *testing.T) {
 	}
 	b.expect(dir, bot)
 }
+
+func TestACopyKnowsItsSecrets(t *testing.T) {
+	b := newBed(t)
+	b.write(b.home, ".env", "A=s3cret")
+	if hide := b.place(b.send(bot, plain)).Hide; hide == nil || hide("s3cret") == "s3cret" {
+		t.Error("a crash may quote .env")
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"sync"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker"
@@ -29,6 +30,8 @@ func (in *Installer) Open(_ context.Context, at *worker.Place) (worker.Run, erro
 	}
 	enter(at, rec.Dir)
 	at.Env = append(at.Env, "UV_NO_SYNC=1") // or `uv run` would install at a start
+	hider := sync.OnceValue(func() func(string) string { return in.hider(r.Set) }) // a start shouldn't wait for it
+	at.Hide = func(text string) string { return hider()(text) }
 	return in.use(name), nil
 }
 
