@@ -68,10 +68,11 @@ test-clients:
 test-workers:
 	test/workers/run -short -parallel 3
 	NODE_PATH=$(CURDIR)/test/clients/discordjs/node_modules go test -count=1 ./cli/demo -run 'WorkerDemo$$'
+	@echo "Not run here, since it compiles for minutes: the bots with better-sqlite3 (docs/benchmarks-files.md)"
 
 # The same ten times, one test after the other, with the bounds of time. Needs a quiet machine.
 workers:
-	test/workers/run -v -parallel 1 -times 10
+	test/workers/run -v -parallel 1 -times 10 -timeout 120m
 
 # The console in Chromium, on nodes that are killed under it. Skipped where no browser is.
 test-browser:

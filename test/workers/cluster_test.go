@@ -5,6 +5,7 @@ package workers
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -24,6 +25,9 @@ type setup struct {
 	standby bool
 	oneNode bool
 	oneHost bool // all nodes share the first host, and talk over loopback
+	// homes gives each node a working directory of its own, which begins with the files of testdata that copied names.
+	homes  bool
+	copied []string
 }
 
 var nodes = []string{"joe", "mike", "robert"}
@@ -47,29 +51,37 @@ func newCluster(s *site, o setup) *cluster {
 	if o.dir != "" {
 		c.System = testcluster.Real{Net: c.System.(testcluster.Real).Net, Dir: o.dir}
 	}
+	c.bootstrap()
+	return c
+}
+
+func (c *cluster) bootstrap() {
+	c.T.Helper()
 	c.add("joe", "--bootstrap")
-	if o.oneNode {
-		return c
+	if !c.setup.oneNode {
+		c.join("joe", nodes[1:]...)
 	}
+}
+
+// join starts nodes without data, which join a member.
+func (c *cluster) join(member string, ids ...string) {
+	c.T.Helper()
+	token := filepath.Join(c.T.TempDir(), "join-token")
 	wait.For(c.T, "there is a join token", func() error {
-		res := c.CLI("joe", "join-token", "create", "--ttl", "24h", "--out", c.path("join-token"))
+		res := c.CLI(member, "join-token", "create", "--ttl", "24h", "--out", token)
 		return wait.That(res.Code == 0, "%s", res.Stderr)
 	})
-	for _, id := range nodes[1:] {
-		c.add(id, "--join", c.Nodes["joe"].Addr, "--join-token-file", c.path("join-token"))
+	for _, id := range ids {
+		c.add(id, "--join", c.Nodes[member].Addr, "--join-token-file", token)
 	}
-	return c
 }
 
 // add starts a node, and waits until it follows a leader and knows all nodes that were started so far.
 func (c *cluster) add(id string, joining ...string) {
 	c.T.Helper()
-	n := c.New(id, slices.Concat(joining, []string{"--cluster-tls"}, c.setup.flags)...)
+	n := c.node(id)
+	n.Args = slices.Concat(joining, []string{"--cluster-tls"}, c.setup.flags)
 	n.Env = append([]string{"DISCORD_TOKEN=" + c.Sim.Token(), "CALLS=" + c.calls.path}, c.setup.env...)
-	if c.setup.oneHost {
-		n.Machine = c.Nodes["joe"].Machine
-		n.Addr = c.Addr(n, true)
-	}
 	if c.setup.standby {
 		n.Args = append(n.Args, "--standby")
 	}
@@ -79,9 +91,27 @@ func (c *cluster) add(id string, joining ...string) {
 	c.Launch(n)
 	wait.For(c.T, id+" has joined", func() error {
 		st, err := c.status(id)
-		joined := len(st.Nodes) == len(c.Nodes) && st.Leader != nil && !st.Stale
+		joined := len(st.Nodes) == len(c.Alive()) && st.Leader != nil && !st.Stale
 		return cmp.Or(err, wait.That(joined, "%d nodes, leader %v, stale %v", len(st.Nodes), st.Leader, st.Stale))
 	})
+}
+
+// node returns a node, which gets its machine at the first call.
+func (c *cluster) node(id string) *testcluster.Node {
+	c.T.Helper()
+	if n := c.Nodes[id]; n != nil {
+		return n
+	}
+	n := c.New(id)
+	if c.setup.oneHost {
+		n.Machine = c.Nodes["joe"].Machine
+		n.Addr = c.Addr(n, true)
+	}
+	if c.setup.homes {
+		n.Home, n.Dir = n.Dir, filepath.Join(n.Dir, "botnode-data")
+		c.wipe(id)
+	}
+	return n
 }
 
 // end sends nodes a signal at the same time, and waits until they have ended.
@@ -106,7 +136,7 @@ func (c *cluster) launch(ids ...string) {
 
 // says returns nil if the output of a client command has a text.
 func (c *cluster) says(text string, args ...string) error {
-	res := c.CLI("joe", args...)
+	res := c.CLI(c.living(), args...)
 	return wait.That(strings.Contains(res.Stdout+res.Stderr, text), "no %q in:\n%s%s", text, res.Stdout, res.Stderr)
 }
 
@@ -160,9 +190,9 @@ func (c *cluster) serving() {
 	c.awaitStandby()
 }
 
-// worker returns what the first node says of the worker.
+// worker returns what a node says of the worker.
 func (c *cluster) worker() (api.Worker, error) {
-	return c.Client("joe").Worker().Status(c.T.Context())
+	return c.Client(c.living()).Worker().Status(c.T.Context())
 }
 
 // awaitStandby waits until a standby is ready, if there is to be one.

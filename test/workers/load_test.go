@@ -84,16 +84,20 @@ func (s *site) say(m sim.Say) (sim.ID, error) {
 }
 
 // messages starts 50 messages a second, which the bots in testdata answer.
-func (s *site) messages() *load {
-	l := &load{site: s, answered: func(_ []question, p sim.Posted) int {
-		i, err := strconv.Atoi(strings.TrimPrefix(p.Content, "echo "))
+func (s *site) messages() *load { return s.numbered(50, "echo") }
+
+// numbered starts messages "!VERB NUMBER", whose answers begin with "VERB NUMBER".
+func (s *site) numbered(perSecond int, verb string) *load {
+	l := &load{site: s, posted: len(s.Sim.Ledger().PostedFrom(0)), answered: func(_ []question, p sim.Posted) int {
+		number, _, _ := strings.Cut(strings.TrimPrefix(p.Content, verb+" "), " ")
+		i, err := strconv.Atoi(number)
 		if err != nil {
 			return -1
 		}
 		return i
 	}}
-	return l.ask(50, func(i int, channel sim.ID) (sim.ID, error) {
-		return s.say(sim.Say{Channel: channel, Content: fmt.Sprint("!echo ", i)})
+	return l.ask(perSecond, func(i int, channel sim.ID) (sim.ID, error) {
+		return s.say(sim.Say{Channel: channel, Content: fmt.Sprintf("!%s %d", verb, i)})
 	})
 }
 

@@ -92,16 +92,19 @@ func (q question) meets(kind func(stop) bool) func(outage) bool {
 func (c *cluster) disturb(l *load, stops ...stop) (outages []outage) {
 	c.T.Helper()
 	settled := l.settle()
-	for range *times {
-		for _, s := range stops {
-			if *only == "" || slices.Contains(strings.Split(*only, ","), s.name) {
-				o := c.interrupt(l, s)
-				o.firstAsked, settled = settled, o.lastAsked
-				outages = append(outages, o)
-			}
-		}
+	for _, s := range chosen(stops...) {
+		o := c.interrupt(l, s)
+		o.firstAsked, settled = settled, o.lastAsked
+		outages = append(outages, o)
 	}
 	return outages
+}
+
+// chosen applies -times and -stops.
+func chosen(stops ...stop) []stop {
+	return slices.DeleteFunc(slices.Repeat(stops, *times), func(s stop) bool {
+		return *only != "" && !slices.Contains(strings.Split(*only, ","), s.name)
+	})
 }
 
 // interrupt makes a stop, and waits until another process answers and the cluster is well.

@@ -65,6 +65,8 @@ type Node struct {
 	Proxy                        string // "" for none
 	Machine                      int
 	Program                      Program
+	// Home is the working directory of its processes on Real; "" for that of the system.
+	Home string
 	// Args follow the flags that every node has.
 	Args, Env []string
 	// Proc is the last process.
@@ -211,7 +213,7 @@ func (c *Cluster) Spawn(n *Node) (Process, error) {
 		args = append(args, "--config", c.Config)
 	}
 	return c.System.Start(n.Machine, n.Program.Bot, testproc.Options{
-		Path: n.Program.Path, Args: append(args, n.Args...), Log: n.LogFile,
+		Path: n.Program.Path, Args: append(args, n.Args...), Log: n.LogFile, Dir: n.Home,
 		Env: slices.Concat([]string{"BOTNODE_TOKEN=" + c.Token}, c.Env, n.Env),
 	})
 }

@@ -1,0 +1,95 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// The exit codes of a deploy that fails.
+const (
+	exitRefused = 1
+	exitInstall = 4
+	exitStart   = 5
+	exitCrashed = 6
+)
+
+func TestDeployThatFailsLosesNoMessage(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.deploy("good")
+	p.serving()
+	l := p.numbered(10, "echo")
+	p.fails("uninstallable", exitInstall, "NO COMPILER", "--install", "echo no compiler | tr a-z A-Z; exit 9")
+	p.fails("unready", exitStart, "exit status 1", "--install", "")
+	for _, version := range []string{"throws", "exits"} {
+		p.fails(version, exitCrashed, "crash", "--watch", "90s")
+		l.served(0)
+	}
+	l.finish()
+	for _, q := range l.read() {
+		if answer := q.answers[0].Content; !strings.HasSuffix(answer, " good") {
+			t.Errorf("a release that has failed has answered %q", answer)
+		}
+	}
+	p.noDeadLetters()
+	if number := p.settled(); number != 1 {
+		t.Errorf("release %d serves", number)
+	}
+}
+
+func TestDeployOfOneFileIsQuick(t *testing.T) {
+	if !long() {
+		t.Skip("long form: it measures, on a quiet machine; `make workers` runs it")
+	}
+	const maxAdded = 2 * time.Second
+	p := newProject(t, "--files", "data")
+	p.deploy("first", "--install", `cp -R "$NODE_PATH/." node_modules`) // dependencies of a real size
+	p.serving()
+	l := p.numbered(20, "echo")
+	var added, starts []time.Duration
+	for i := range *times {
+		began := time.Now()
+		p.deploy(fmt.Sprint(i))
+		took := time.Since(began)
+		p.serves(fmt.Sprint(i))
+		calls := p.calls.read()
+		start, err := time.ParseDuration(strings.Fields(calls[len(calls)-1].text)[2])
+		p.Must(err)
+		added, starts = append(added, took-start), append(starts, start)
+		p.settled()
+	}
+	l.finish()
+	t.Logf("FIGURE the bot starts in %.2f s; a deploy takes %.2f s more, at most %.2f s",
+		median(starts).Seconds(), median(added).Seconds(), slices.Max(added).Seconds())
+	if slices.Max(added) > maxAdded {
+		t.Errorf("want at most %v more: %v", maxAdded, added)
+	}
+}
+
+func TestDeployInstallsByTheLockFile(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: npm runs on three nodes")
+	}
+	p := newProject(t)
+	const needs = `{"dependencies": {"word": "file:word"}}`
+	p.write("package.json", needs)
+	p.write("package-lock.json", `{"lockfileVersion": 3, "packages": {"": `+needs+`,
+		"node_modules/word": {"resolved": "word", "link": true}, "word": {"version": "1.0.0"}}}`)
+	p.write("word/package.json", `{"name": "word", "version": "1.0.0"}`)
+	p.write("word/text", "installed")
+	const npmSays = "added 1 package"
+	if out := p.deploy("one"); strings.Count(out, npmSays) != len(nodes) {
+		t.Errorf("want npm's output from each node:\n%s", out)
+	}
+	p.serving()
+	if out := p.deploy("two"); strings.Contains(out, npmSays) {
+		t.Errorf("unchanged dependencies were installed again:\n%s", out)
+	}
+	p.answers("!read node_modules/word/text", "installed")
+}

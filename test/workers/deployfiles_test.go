@@ -1,0 +1,151 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// stateFlags name a folder, a single file and the secrets. The bot replaces whatever it writes by renaming.
+var stateFlags = []string{"--files", "data", "--files", "settings.json", "--files", ".env"}
+
+// has asserts what `files get` returns.
+func (p *project) has(path, want string, flags ...string) {
+	p.T.Helper()
+	out := filepath.Join(p.T.TempDir(), "got")
+	p.OK(p.living(), append([]string{"files", "get", path, "--out", out}, flags...)...)
+	if got := p.contents(out); got != want {
+		p.T.Fatalf("files get %s %q: %q, want %q", path, flags, got, want)
+	}
+}
+
+// bothHave appends a letter to the single file and to one in the folder, which then have to have a text.
+func (p *project) bothHave(letter, want string) {
+	p.T.Helper()
+	p.answers("!append settings.json "+letter, want)
+	p.answers("!append data/scores.json "+letter, want)
+	p.awaitWorker("no listener would run again", func(w api.Worker) bool { return w.Unfinished == 0 })
+}
+
+// projectWithState returns when version "one" serves with the author's data and secret, and has written "a".
+func projectWithState(t *testing.T) *project {
+	t.Helper()
+	const secret = "correct-horse-battery"
+	p := newProject(t, stateFlags...)
+	p.write(".env", "KEY="+secret)
+	p.write("data/old.json", "brought")
+	p.write("settings.json", "the author's own")
+	out := p.run(0, "files", "put", ".env") + p.run(0, "files", "put", "data") + p.deploy("one")
+	p.serving()
+	p.answers("!read .env", "KEY="+secret)
+	p.answers("!read data/old.json", "brought")
+	p.bothHave("a", "a")
+	for _, n := range p.Nodes {
+		out += n.Proc.Log()
+	}
+	if strings.Contains(out, secret) {
+		t.Errorf("the secret is in a log or an output:\n%s", out)
+	}
+	return p
+}
+
+func TestDeployKeepsTheFiles(t *testing.T) {
+	t.Parallel()
+	p := projectWithState(t)
+
+	away := p.Other(p.host())
+	p.kill(away)
+	p.deploy("two")
+	p.bothHave("b", "ab")
+	p.launch(away)
+	p.moveTo(away)
+	p.serves("two")
+	p.bothHave("c", "abc")
+
+	p.run(0, "rollback")
+	p.serves("one")
+	p.bothHave("d", "abcd")
+	p.has("settings.json", "abcd")
+
+	p.write("new.json", "put")
+	p.run(0, "files", "put", "settings.json", "--from", "new.json")
+	p.answers("!read settings.json", "put")
+
+	p.answers("!append notes.json left", "left")
+	p.fails("three", exitRefused, "notes.json")
+	p.serves("one")
+	p.deploy("three", "--leave-files")
+	p.answers("!read notes.json", "")
+	p.answers("!read data/scores.json", "abcd")
+}
+
+func TestDeployIsRestoredOntoNewMachines(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: a restored bot waits ten seconds for its sessions")
+	}
+	p := projectWithState(t)
+	installed := p.path("installed")
+	p.deploy("two", "--install", "touch "+installed)
+	p.OK("joe", "backup", "save", p.path("early.backup"))
+	p.OK("joe", "tls", "backup-key", "--out", p.path("early.key"))
+	p.bothHave("b", "ab")
+	p.has("settings.json", "a", "--backup", p.path("early.backup"), "--key-file", p.path("early.key"))
+
+	p.Must(os.Remove(installed))
+	starts := len(p.calls.read())
+	p.moveByBackup(stateFlags...)
+	p.awaitObstacle(api.WorkerRefusesDeploys)
+	p.Must(p.says(acceptDeploys, "status"))
+	if _, err := os.Stat(installed); err == nil || len(p.calls.read()) != starts {
+		t.Fatalf("a node without %s has run code of the backup", acceptDeploys)
+	}
+
+	p.moveByBackup(append([]string{acceptDeploys}, stateFlags...)...)
+	p.serving()
+	p.serves("two")
+	p.bothHave("c", "abc")
+	p.createTokens()
+	p.run(0, "rollback")
+	p.serves("one")
+	p.bothHave("d", "abcd")
+}
+
+func TestDeployedBotPastTheLimit(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: it loses a node twice")
+	}
+	p := projectWithState(t)
+	host := p.host()
+	p.Must(os.Truncate(p.File(host+"/data/huge", ""), fileset.MaxBytes+1))
+	p.bothHave("b", "ab")
+	p.Problem(p.Other(host), "files_unreplicated")
+
+	p.kill(host)
+	p.awaitObstacle(api.WorkerLacksWrites)
+	p.launch(host)
+	p.bothHave("c", "abc")
+
+	p.kill(host)
+	p.awaitObstacle(api.WorkerLacksWrites)
+	p.OK(p.living(), "files", "accept-loss", "--yes")
+	p.bothHave("d", "ad")
+
+	p.launch(host)
+	p.moveTo(host)
+	p.bothHave("e", "ade")
+	for _, name := range []string{"settings.json", "data/scores.json"} {
+		aside, _ := filepath.Glob(filepath.Join(p.Nodes[host].Home, "botnode-aside", "*", name))
+		if !slices.ContainsFunc(aside, func(path string) bool { return p.contents(path) == "abc" }) {
+			t.Errorf("the writes to %s that were given up aren't in %q", name, aside)
+		}
+	}
+}

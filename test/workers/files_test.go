@@ -1,0 +1,123 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+var betterSQLite = flag.String("better-sqlite3", "", "a node_modules folder with better-sqlite3, as an absolute path")
+
+const lacksSQLite = "better-sqlite3 compiles for minutes, and is left out without -better-sqlite3 FOLDER"
+
+func nodePathWithSQLite() string { return "NODE_PATH=" + os.Getenv("NODE_PATH") + ":" + *betterSQLite }
+
+// copyThenRun keeps the files as each process finds them, in a folder with its id.
+const copyThenRun = `mkdir -p data && cp -R data "$SITE/$$" && mv "$SITE/$$" "$SITE/found-$$" && exec "$@"`
+
+func TestFilesFollowTheBot(t *testing.T) {
+	t.Parallel()
+	t.Run(discordJS.name, func(t *testing.T) {
+		stores := []string{"in-place.json", "in-place-async.json", "renamed.json"}
+		if *betterSQLite == "" {
+			t.Log(lacksSQLite)
+		} else {
+			stores = append(stores, "delete.db", "wal.db")
+		}
+		filesFollow(t, discordJS, stores)
+	})
+	t.Run(discordPy.name, func(t *testing.T) {
+		filesFollow(t, discordPy, []string{"in-place.json", "renamed.json", "delete.db", "wal.db"})
+	})
+}
+
+func filesFollow(t *testing.T, lib library, stores []string) {
+	t.Parallel()
+	command := withProgram(lib.command(t), "stores")
+	if _, err := exec.LookPath(discordPy.runtime); err != nil {
+		t.Skipf("it needs Python to read the files: %v", err)
+	}
+	s := newSite(t, 4)
+	c := newCluster(s, setup{
+		command: append([]string{"sh", "-c", copyThenRun, "sh"}, command...),
+		flags:   []string{"--files", "data"}, homes: true, copied: command[1:],
+		env: []string{"SITE=" + s.Dir, "STORES=" + strings.Join(stores, " "), nodePathWithSQLite()},
+	})
+	c.serving()
+	l := c.numbered(20, "write")
+	l.served(0)
+	faults := chosen(wipeNode, cutNode, killWorker, killNode)
+	for _, fault := range faults {
+		c.interrupt(l, fault)
+		pid := c.active().pid
+		c.checkFound(pid, stores, receipts(l.read(), pid))
+	}
+
+	l.stop()
+	wait.Until(t, "each message has a receipt", func() bool { // a second run sends another
+		return !slices.ContainsFunc(l.read(), func(q question) bool { return len(q.answers) == 0 })
+	})
+	c.OK("joe", "worker", "restart")
+	pid, questions := c.active().pid, l.read()
+	want := receipts(questions, pid)
+	for i := range questions { // no request follows this write, so only the report of the listener's end waits for it
+		want = append(want, fmt.Sprint("finished ", i))
+	}
+	c.checkFound(pid, stores, want)
+	t.Logf("FIGURE %d faults; the writes of all %d messages are in each of %q", len(faults), len(questions), stores)
+}
+
+// receipts returns what users were told by all processes but one.
+func receipts(questions []question, except int) (told []string) {
+	for _, q := range questions {
+		for _, a := range q.answers {
+			if !strings.Contains(a.Content, fmt.Sprintf(" by %d ", except)) {
+				told = append(told, a.Content)
+			}
+		}
+	}
+	return told
+}
+
+// checkFound asserts that a process has found some entries in each store, and that no process has found a damaged one.
+func (s *site) checkFound(pid int, stores, want []string) {
+	s.T.Helper()
+	found := s.takeStored(s.path(fmt.Sprint("found-", pid)))
+	for _, store := range stores {
+		slices.Sort(found[store])
+		lost := slices.DeleteFunc(slices.Clone(want), func(entry string) bool {
+			_, has := slices.BinarySearch(found[store], entry)
+			return has
+		})
+		if len(lost) > 0 {
+			s.T.Fatalf("%s lacks %d of %d writes: %q", store, len(lost), len(want), lost[:min(5, len(lost))])
+		}
+	}
+	others, err := filepath.Glob(s.path("found-*"))
+	s.Must(err)
+	for _, dir := range others {
+		s.takeStored(dir)
+	}
+}
+
+// takeStored returns the entries of the stores in a folder, and removes it.
+func (s *site) takeStored(dir string) (entries map[string][]string) {
+	s.T.Helper()
+	out, err := exec.CommandContext(s.T.Context(), discordPy.runtime, s.path("stored.py"), dir).CombinedOutput()
+	if err != nil {
+		s.T.Fatalf("%v: %s", err, out)
+	}
+	s.Must(json.Unmarshal(out, &entries))
+	s.Must(os.RemoveAll(dir))
+	return entries
+}

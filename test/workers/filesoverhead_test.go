@@ -1,0 +1,123 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// What --files may cost.
+const (
+	maxHold        = 15 * time.Millisecond // with a database of smallMiB
+	maxLogPerWrite = 32 << 10              // bytes, with any database
+	// resolution is how far the medians of two equal clusters may be apart.
+	resolution = 500 * time.Microsecond
+
+	smallMiB, largeMiB = 10, 256
+)
+
+func TestFilesOverhead(t *testing.T) {
+	if !long() {
+		t.Skip("long form: it measures, on a quiet machine; `make workers` runs it")
+	}
+	if *betterSQLite == "" {
+		t.Skip(lacksSQLite)
+	}
+	for _, mib := range []int{smallMiB, largeMiB} {
+		for _, journal := range []string{"delete", "wal"} {
+			t.Run(fmt.Sprintf("%dMiB-%s", mib, journal), func(t *testing.T) { filesOverhead(t, mib, journal) })
+		}
+	}
+}
+
+func filesOverhead(t *testing.T, mib int, journal string) {
+	plain, replicated := withDatabase(t, mib, journal), withDatabase(t, mib, journal, "--files", "data")
+	before := replicated.memory()
+	later, logged := compareCosts(replicated, plain, "write")
+	if mib == smallMiB && later > maxHold || logged > maxLogPerWrite {
+		t.Errorf("a write costs %v and %.0f bytes; want at most %v and %d", later, logged, maxHold, maxLogPerWrite)
+	}
+	if later, _ = compareCosts(replicated, plain, "read"); later > resolution {
+		t.Errorf("an answer that wrote nothing comes %v later", later)
+	}
+	t.Logf("FIGURE MiB of memory, with the worker on %s: %v, before the load %v, without --files %v",
+		replicated.active().node, replicated.memory(), before, plain.memory())
+	plain.kill(nodes...)
+
+	l := replicated.numbered(20, "write")
+	l.settle()
+	var outages []outage
+	for range 3 {
+		outages = append(outages, replicated.interrupt(l, wipeNode))
+	}
+	l.finish()
+	var answers []time.Time
+	for _, q := range l.read() {
+		answers = append(answers, q.answers[0].At)
+	}
+	typical, longest := silences(outages, answers)
+	t.Logf("FIGURE a take-over by a machine without the files: silence of %v, at most %v", typical, longest)
+}
+
+// withDatabase returns a cluster whose bot has filled its database, and has warmed up.
+func withDatabase(t *testing.T, mib int, journal string, flags ...string) *cluster {
+	command, began := withProgram(discordJS.command(t), "database"), time.Now()
+	c := newCluster(newSite(t, 4), setup{
+		command: command, flags: flags, oneHost: true, homes: true, copied: command[1:],
+		env: []string{fmt.Sprint("MIB=", mib), "JOURNAL=" + journal, nodePathWithSQLite()},
+	})
+	c.serving()
+	l := c.numbered(20, "write")
+	l.served(0)
+	t.Logf("FIGURE flags %q: the first answer after %.1f s and %.1f MiB of log",
+		flags, time.Since(began).Seconds(), c.logBytes("joe")/(1<<20))
+	l.served(5 * time.Second)
+	l.finish()
+	return c
+}
+
+// cost is what the messages of several rounds have taken.
+type cost struct {
+	answers  []time.Duration
+	logBytes float64
+}
+
+func (x *cost) addRound(c *cluster, verb string) {
+	before, l := c.logBytes("joe"), c.numbered(20, verb)
+	l.served(2 * time.Second)
+	l.finish()
+	x.logBytes += c.logBytes("joe") - before
+	for _, q := range l.read() {
+		x.answers = append(x.answers, q.answers[0].At.Sub(q.at).Round(10*time.Microsecond))
+	}
+}
+
+func (x *cost) logPerMessage() float64 { return x.logBytes / float64(len(x.answers)) }
+
+func (x *cost) String() string {
+	return fmt.Sprintf("median %v, at most %v, %.0f bytes of log",
+		median(x.answers), slices.Max(x.answers), x.logPerMessage())
+}
+
+// compareCosts returns what --files adds to a message. The clusters take turns, since they share a disk.
+func compareCosts(replicated, plain *cluster, verb string) (later time.Duration, logBytes float64) {
+	var with, without cost
+	for range *times {
+		with.addRound(replicated, verb)
+		without.addRound(plain, verb)
+	}
+	plain.T.Logf("FIGURE %d times %s: %v; without --files %v", len(with.answers), verb, &with, &without)
+	return median(with.answers) - median(without.answers), with.logPerMessage() - without.logPerMessage()
+}
+
+// memory returns each node's mebibytes.
+func (c *cluster) memory() map[string]int {
+	mib := map[string]int{}
+	for _, id := range nodes {
+		mib[id] = int(c.metric(id, "botnode_memory_bytes")) >> 20
+	}
+	return mib
+}

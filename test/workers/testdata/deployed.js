@@ -1,0 +1,42 @@
+// An ordinary discord.js bot that is deployed. version.js has its name, whose words say what is wrong with it.
+'use strict';
+
+const fs = require('node:fs');
+const { setTimeout: sleep } = require('node:timers/promises');
+const version = require('./version.js');
+
+if (version.includes('unready')) throw new Error('this version has a typo');
+
+const { Client, Events } = require('discord.js');
+
+const { CALLS, DISCORD_TOKEN, GATES } = process.env;
+
+async function passGate(name) {
+  fs.mkdirSync(`${GATES}/${name}.reached`, { recursive: true });
+  // Looking for the file itself would count as a read, and keep two releases from overlapping.
+  while (!fs.readdirSync(GATES).includes(`${name}.open`)) await sleep(50);
+  return 'passed';
+}
+
+const read = (path) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '');
+
+function append(path, text) {
+  fs.writeFileSync(`${path}.tmp`, read(path) + text);
+  fs.renameSync(`${path}.tmp`, path);
+  return read(path);
+}
+
+const verbs = { '!echo': () => version, '!read': read, '!append': append, '!wait': passGate };
+
+const client = new Client({ intents: ['Guilds', 'GuildMembers', 'GuildMessages', 'MessageContent'] });
+client.once(Events.ClientReady, () => {
+  fs.appendFileSync(CALLS, `${process.pid} ${Date.now()}000 ready 0 ${process.uptime()}s\n`);
+});
+client.on(Events.MessageCreate, async (message) => {
+  const [verb, subject, text] = message.content.split(' ');
+  if (!verbs[verb]) return;
+  if (version.includes('throws')) throw new Error('this version has a bug');
+  if (version.includes('exits')) process.exit(1);
+  await message.channel.send(`${verb.slice(1)} ${subject} ${await verbs[verb](subject, text)}`);
+});
+Promise.resolve(version.startsWith('start') && passGate(version)).then(() => client.login(DISCORD_TOKEN));
