@@ -80,6 +80,9 @@ func (x reconciler) settlePut() (waits bool) {
 		f.Put, f.PutDropped = fileset.Set{}, f.PutRev
 	default:
 		f.takePut()
+		if rs := &x.b.Releases; rs.OnTrial(rs.Current) { // from now on the files are the likelier cause of a crash
+			rs.setState(rs.Current, ReleaseLive, "")
+		}
 	}
 	return false
 }

@@ -118,3 +118,13 @@ func TestOldReleasesGoAndTheOthersShare(t *testing.T) {
 		t.Errorf("a snapshot of %d bytes", size)
 	}
 }
+
+func TestPutEndsATrial(t *testing.T) {
+	b := deployBench(t)
+	b.install(2, InstallDone, mike)
+	b.must(raise(3, CopyReady), raise(1, CopyGone))
+	b.must(b.parts(ToPut, filesOf("data/a.json", "{,"))...)
+	b.wantReleases("replaced trial")
+	b.must(raise(3, CopyGone))
+	b.wantReleases("replaced live")
+}
