@@ -220,7 +220,7 @@ func audit(t *testing.T, c *cluster, secrets map[string][]byte, canary string) {
 			t.Skip("no /proc here")
 		}
 		look(id+"'s arguments", argv, "--proxy-addr")
-		look(id+"'s metrics", c.answer(id, "/metrics"), "botnode_is_leader")
+		look(id+"'s metrics", c.answer(id, "/metrics", c.Admin), "botnode_is_leader")
 		auditRoutes(t, c, id, look, canary)
 	}
 	c.Unharmed()
@@ -247,13 +247,18 @@ func auditRoutes(t *testing.T, c *cluster, id string, look func(where string, te
 		"{kind}", "members", "/users/{id}", "/users/1", "{key...}", "canary", "{profile}", "goroutine", "/bundle", "/bundle?seconds=0")
 	seen := map[string]string{"/kv": canary, "/kv/{key...}": canary, "/nodes": c.Nodes["joe"].Addr,
 		"/admin-tokens": "canary-token", "/events": "event"}
+	deployer := strings.TrimSpace(c.OK(id, "admin-token", "create", "deploy-"+id, "--right", "deploy"))
 	read := 0
 	for _, r := range admin.Routes() {
 		path, reads := strings.CutPrefix(r.Pattern, "GET ")
 		if !reads || path == "/tls/backup-key" {
 			continue
 		}
-		look(id+": "+r.Pattern, c.answer(id, "/v1"+fill.Replace(path)), seen[path])
+		token := c.Admin
+		if r.Right == fsm.AdminDeploy {
+			token = deployer
+		}
+		look(id+": "+r.Pattern, c.answer(id, "/v1"+fill.Replace(path), token), seen[path])
 		read++
 	}
 	if read < 20 {
@@ -262,22 +267,21 @@ func auditRoutes(t *testing.T, c *cluster, id string, look func(where string, te
 }
 
 // answer reads what a path of a node's API says, for a while where it doesn't end.
-func (c *cluster) answer(id, path string) []byte {
+func (c *cluster) answer(id, path, token string) []byte {
 	c.T.Helper()
-	limit := 2 * time.Second
-	if strings.Contains(path, "/bundle") { // which asks all nodes
-		limit = 20 * time.Second
-	}
-	ctx, cancel := context.WithTimeout(c.T.Context(), limit)
+	ctx, cancel := context.WithTimeout(c.T.Context(), wait.Patience)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+c.Nodes[id].HTTP+path, http.NoBody)
 	c.Must(err)
-	req.Header.Set("Authorization", "Bearer "+c.Admin)
+	req.Header.Set("Authorization", "Bearer "+token)
 	res, err := c.HTTP(c.Nodes[id]).Do(req)
 	if err != nil {
 		c.T.Fatalf("%s %s: %v", id, path, err)
 	}
 	defer func() { _ = res.Body.Close() }()
+	if !strings.Contains(path, "/bundle") { // which asks all nodes
+		defer time.AfterFunc(2*time.Second, cancel).Stop()
+	}
 	b, _ := io.ReadAll(res.Body) // a stream ends with its context
 	if res.StatusCode == http.StatusUnauthorized || res.StatusCode == http.StatusForbidden {
 		c.T.Errorf("%s %s: %s", id, path, res.Status)
