@@ -75,7 +75,7 @@ func TestDeployEndsOnOneReleaseWhenNodesAreKilled(t *testing.T) {
 	p, serving := newProject(t, "--files", "data"), "first"
 	p.deploy(serving)
 	p.serving()
-	l := p.numbered(10, "echo")
+	l := p.numbered(10, "ping") // an answer with the version would be sent again if the next release repeats its event
 	for round, choose := range victims {
 		for _, ph := range phases {
 			before, version := p.settled(), fmt.Sprint(ph.name, round)

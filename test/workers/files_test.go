@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -67,7 +68,9 @@ func filesFollow(t *testing.T, lib library, stores []string) {
 	wait.Until(t, "each message has a receipt", func() bool { // a second run sends another
 		return !slices.ContainsFunc(l.read(), func(q question) bool { return len(q.answers) == 0 })
 	})
-	c.OK("joe", "worker", "restart")
+	last := c.awaitWorker("all listeners have ended", func(w api.Worker) bool { return w.Unfinished == 0 })
+	c.kill(last.Node)
+	c.awaitWorker("another node takes over", func(w api.Worker) bool { return w.Node != "" && w.Node != last.Node })
 	pid, questions := c.active().pid, l.read()
 	want := receipts(questions, pid)
 	for i := range questions { // no request follows this write, so only the report of the listener's end waits for it

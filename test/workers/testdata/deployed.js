@@ -26,7 +26,7 @@ function append(path, text) {
   return read(path);
 }
 
-const verbs = { '!echo': () => version, '!read': read, '!append': append, '!wait': passGate };
+const verbs = { '!ping': () => 'pong', '!echo': () => version, '!read': read, '!append': append, '!wait': passGate };
 
 const client = new Client({ intents: ['Guilds', 'GuildMembers', 'GuildMessages', 'MessageContent'] });
 client.once(Events.ClientReady, () => {
