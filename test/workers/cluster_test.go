@@ -148,14 +148,14 @@ func (c *cluster) status(id string) (api.Status, error) {
 	return c.StatusAt(id)
 }
 
-// well returns nil if a worker is active, and no node sees a problem other than the crashes that the test has caused.
+// well returns nil if a worker is active, and no node sees a problem that the test hasn't caused.
 func (c *cluster) well() error {
 	for _, id := range nodes {
 		st, err := c.status(id)
 		if err != nil {
 			return err
 		}
-		troubled := slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code != "worker_crashing" })
+		troubled := slices.ContainsFunc(st.Problems, c.isUnexpected)
 		active := slices.ContainsFunc(st.Bots, func(b api.Bot) bool {
 			return b.Worker != nil && b.Worker.State == api.WorkerActive
 		})
@@ -164,6 +164,13 @@ func (c *cluster) well() error {
 		}
 	}
 	return nil
+}
+
+func (c *cluster) isUnexpected(p api.Problem) bool {
+	if p.Code == "worker_state_files" {
+		return slices.Contains(c.setup.flags, "--files")
+	}
+	return p.Code != "worker_crashing"
 }
 
 // serving waits until the bot in testdata is ready, and the cluster gets all events that it asks for.

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -57,9 +58,9 @@ func filesFollow(t *testing.T, lib library, stores []string) {
 	c.serving()
 	l := c.numbered(20, "write")
 	l.served(0)
-	faults := chosen(wipeNode, cutNode, killWorker, killNode)
-	for _, fault := range faults {
-		c.interrupt(l, fault)
+	var outages []outage
+	for _, fault := range chosen(wipeNode, cutNode, killWorker, killNode) {
+		outages = append(outages, c.interrupt(l, fault))
 		pid := c.active().pid
 		c.checkFound(pid, stores, receipts(l.read(), pid))
 	}
@@ -77,7 +78,23 @@ func filesFollow(t *testing.T, lib library, stores []string) {
 		want = append(want, fmt.Sprint("finished ", i))
 	}
 	c.checkFound(pid, stores, want)
-	t.Logf("FIGURE %d faults; the writes of all %d messages are in each of %q", len(faults), len(questions), stores)
+	t.Logf("FIGURE %d faults; the writes of all %d messages are in each of %q", len(outages), len(questions), stores)
+	l.logSilences(outages)
+	if n := c.Logged("files_unreplicated"); n > 0 {
+		t.Errorf("the files were unreplicated %d times", n)
+	}
+}
+
+// logSilences prints for each kind of stop how long no answer came.
+func (l *load) logSilences(outages []outage) {
+	var answers []time.Time
+	for _, q := range l.read() {
+		answers = append(answers, q.answers[0].At)
+	}
+	for _, group := range byStop(outages) {
+		typical, longest := silences(group, answers)
+		l.T.Logf("FIGURE %s: silence of %v, at most %v", group[0].name, typical, longest)
+	}
 }
 
 // receipts returns what users were told by all processes but one.

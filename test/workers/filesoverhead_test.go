@@ -54,12 +54,7 @@ func filesOverhead(t *testing.T, mib int, journal string) {
 		outages = append(outages, replicated.interrupt(l, wipeNode))
 	}
 	l.finish()
-	var answers []time.Time
-	for _, q := range l.read() {
-		answers = append(answers, q.answers[0].At)
-	}
-	typical, longest := silences(outages, answers)
-	t.Logf("FIGURE a take-over by a machine without the files: silence of %v, at most %v", typical, longest)
+	l.logSilences(outages)
 }
 
 // withDatabase returns a cluster whose bot has filled its database, and has warmed up.
