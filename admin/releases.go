@@ -23,7 +23,7 @@ func listReleases(q *request) error {
 		for _, n := range b.WorkerNodes() {
 			out.OwnCode = out.OwnCode || !n.NeedsRelease
 			if installs != 0 {
-				out.Installs = append(out.Installs, describeInstall(&n, installs, trusted))
+				out.Installs = append(out.Installs, describeInstall(rs, &n, installs, trusted))
 			}
 		}
 		return nil
@@ -52,9 +52,12 @@ func describeRelease(r *fsm.Release) api.Release {
 	}
 }
 
-func describeInstall(n *fsm.WorkerNode, release uint64, trusted bool) api.NodeInstall {
+func describeInstall(rs *fsm.Releases, n *fsm.WorkerNode, release uint64, trusted bool) api.NodeInstall {
 	in := n.Installs[release]
 	out := api.NodeInstall{Node: n.Node.ID, State: in.State.String(), Why: in.Why}
+	if in.State == fsm.InstallRunning && release != rs.Current && release != rs.Next && release != rs.Previous {
+		out.State, out.Why = "cancelled", "" // the node ends it without a report
+	}
 	if !n.AcceptsDeploys {
 		out.State, out.Why = "skipped", "it lacks --accept-deploys, so it can't run this release"
 	}

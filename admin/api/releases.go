@@ -73,7 +73,7 @@ type Release struct {
 // NodeInstall is one node's work on a release.
 type NodeInstall struct {
 	Node  string `json:"node"`
-	State string `json:"state"`         // waiting, running, done, failed, refused, skipped
+	State string `json:"state"`         // waiting, running, done, failed, refused, cancelled, skipped
 	Why   string `json:"why,omitempty"` // what it does, or why it has failed
 	// Output is the end of what its commands have printed, and Printed counts all those bytes. They are shown only
 	// with the right deploy or admin.

@@ -21,7 +21,13 @@ VOLUME /data
 # A hand-over takes longer than the ten seconds that Docker waits: give `docker run` --stop-timeout 135.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["botnode"]
-# For `botnode deploy`, leave out the lines that copy and install the bot, and add "--accept-deploys" below. Releases and
-# npm's cache then belong on the volume: WORKDIR /data, ENV BOTNODE_DATA_DIR=/data/botnode-data HOME=/data/.home
+# --files and --accept-deploys write to the working directory, so they need these two lines. On a volume that a node has
+# used already, first move all that is in /data to /data/botnode-data.
+#WORKDIR /data
+#ENV BOTNODE_DATA_DIR=/data/botnode-data HOME=/data/.home
+# For `botnode deploy`, also leave out the lines that copy and install the bot, and end with:
+#   CMD ["start", "--files", "data", "--files", ".env", "--accept-deploys", "--", "node", "bot.js"]
+# With --files alone, the bot has to find its data by the working directory, not by __dirname:
+#   CMD ["start", "--files", "data", "--", "node", "/app/bot.js"]
 # To connect to nodes that run elsewhere, replace "start" with "run", and set BOTNODE_PROXY and BOTNODE_CLIENT_KEY.
 CMD ["start", "--", "node", "bot.js"]

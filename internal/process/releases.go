@@ -15,14 +15,21 @@ func (p *Process) openReleases(o *worker.Options) {
 	if !p.o.Survey && !o.Settings.AcceptsDeploys {
 		return
 	}
+	var installer *releases.Installer // nil without --accept-deploys
 	s := survey.New(survey.Options{
-		Cluster: p.node, Settings: o.Settings, Home: o.Dir,
+		Cluster: p.node, Settings: o.Settings, Home: o.Dir, Logger: o.Logger,
 		DataDir: p.o.Node.DataDir, BackupDir: p.o.Node.Backup.Dir, InstalledAt: releases.InstalledAt,
+		Served: func() []string {
+			if installer == nil {
+				return nil
+			}
+			return installer.Served()
+		},
 	})
 	keepers := []worker.Keeper{s}
 	p.releaseLoops = append(p.releaseLoops, s.Run)
 	if o.Settings.AcceptsDeploys {
-		installer := releases.New(releases.Options{Cluster: p.node, Worker: *o, StateFiles: s.StateFiles})
+		installer = releases.New(releases.Options{Cluster: p.node, Worker: *o, StateFiles: s.StateFiles})
 		keepers = []worker.Keeper{installer, s}
 		p.releaseLoops = append(p.releaseLoops, installer.Run)
 	}

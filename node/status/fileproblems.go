@@ -50,8 +50,9 @@ func (f *finder) stateFiles(w *api.Worker) {
 	}
 	if len(paths) > 0 && len(successors) > 0 {
 		f.add("worker_state_files",
-			"restart each node with `"+filesFlags(paths)+"` added. The cluster takes them from the node that runs "+
-				"the bot next; if that hasn't the newest, bring those in with `botnode files put PATH`",
+			"`botnode drain` all nodes but the one with the data; once the bot runs there, restart that one with `"+
+				filesFlags(paths)+"` added; when it answers, restart the others with that, and undrain them. "+
+				"A node's log has the full paths, under state_file_found",
 			"the worker of bot %s writes files outside of --files, so %s would start without their data: %s on %s",
 			w.Bot, strings.Join(successors, " or "), strings.Join(paths, ", "), strings.Join(nodes, ", "))
 	}

@@ -149,3 +149,52 @@ func TestDeployedBotPastTheLimit(t *testing.T) {
 		}
 	}
 }
+
+// The steps are those of docs/deploy.md.
+func TestDeployWaitsForAForgottenFile(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: it restarts every node")
+	}
+	for name, flags := range map[string][]string{"the first path": nil, "a further path": stateFlags} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			newProject(t, flags...).addForgottenFile()
+		})
+	}
+}
+
+func (p *project) addForgottenFile() {
+	restart := func(id string, flags ...string) {
+		p.Term(id)
+		n := p.Nodes[id]
+		n.Args = slices.Insert(slices.Clone(n.Args), slices.Index(n.Args, "--"), flags...)
+		p.launch(id)
+		p.WaitServing(id)
+	}
+	p.deploy("one")
+	p.serving()
+	p.answers("!append notes.json kept", "kept")
+	host := p.host()
+	restart(host)
+	p.settled()
+	p.Problem(host, "worker_state_files")
+	p.fails("two", exitRefused, "--leave-files")
+
+	others := []string{p.Other(host), p.Other(host, p.Other(host))}
+	for _, id := range others {
+		p.OK(host, "drain", id)
+	}
+	p.awaitWorker("the bot is back", func(w api.Worker) bool { return w.Node == host })
+	l := p.numbered(10, "echo")
+	restart(host, "--files", "notes.json")
+	p.answers("!read notes.json", "kept")
+	for _, id := range others {
+		restart(id, "--files", "notes.json")
+		p.OK(host, "undrain", id)
+	}
+	l.finish()
+	p.deploy("two")
+	p.moveTo(others[0])
+	p.answers("!read notes.json", "kept")
+}

@@ -166,6 +166,9 @@ func (in *Installer) report(j *job, recorded fsm.Install) (settled bool) {
 	if now == recorded || now.State == fsm.InstallWaiting || j.ctx.Err() != nil {
 		return now.State == fsm.InstallDone
 	}
+	if now.State == fsm.InstallRunning && recorded.State == fsm.InstallFailed {
+		return false // the failure stands until a retry has a result
+	}
 	if now.State == j.reported && time.Since(j.reportedAt) < in.o.times.report {
 		return false
 	}

@@ -80,6 +80,18 @@ func TestALostFolderIsInstalledUntilItWorks(t *testing.T) {
 	b.expect(b.place(1).Dir, bot)
 }
 
+func TestAFailureStandsDuringARetry(t *testing.T) {
+	b := newBed(t)
+	failed := b.await(b.send(bot, fsm.ReleaseInfo{Build: "false"}), fsm.InstallFailed)
+	b.stop()
+	j := &job{ctx: t.Context()}
+	b.in.withBot(func(bot *fsm.Bot) { j.release, _ = bot.Releases.Get(1) })
+	j.progress.set(fsm.InstallRunning, "unpacking")
+	if b.in.report(j, failed) || b.in.view().installs[1] != failed {
+		t.Errorf("%+v", b.in.view().installs[1])
+	}
+}
+
 func TestAnInstallEnds(t *testing.T) {
 	for name, end := range map[string]func(*bed){
 		"with another deploy": func(b *bed) { b.deploy(bot, plain) },

@@ -89,8 +89,10 @@ func (in *Installer) refuses(j *job) bool {
 	if len(files) == 0 {
 		return false
 	}
-	j.progress.set(fsm.InstallRefused, "the bot has written "+someOf(files)+", which a new release wouldn't have: "+
-		"stop all nodes and start them with --files, this one first; or deploy with --leave-files")
+	j.progress.set(fsm.InstallRefused, "the bot has written "+someOf(files)+", which a new release wouldn't have "+
+		"(this node's log has the full paths, under state_file_found). To keep that data: `botnode drain` the other "+
+		"nodes; once the bot runs here, restart this one with --files PATH added; when it answers, restart the "+
+		"others with that, and undrain them. Or deploy with --leave-files")
 	return true
 }
 
@@ -99,7 +101,7 @@ func someOf(files []string) string {
 	text := fmt.Sprintf("%.100q", files[0])
 	for i, name := range files[1:] {
 		longer := fmt.Sprintf("%s, %q", text, name)
-		if len(longer) > fsm.MaxKey/2 {
+		if len(longer) > fsm.MaxKey/5 {
 			return fmt.Sprintf("%s and %d more", text, len(files)-1-i)
 		}
 		text = longer

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/botnode/botnode/fsm"
@@ -30,9 +31,26 @@ func (in *Installer) Open(_ context.Context, at *worker.Place) (worker.Run, erro
 	}
 	enter(at, rec.Dir)
 	at.Env = append(at.Env, "UV_NO_SYNC=1") // or `uv run` would install at a start
+
 	hider := sync.OnceValue(func() func(string) string { return in.hider(r.Set) }) // a start shouldn't wait for it
 	at.Hide = func(text string) string { return hider()(text) }
 	return in.use(name), nil
+}
+
+// Served returns the folders of the current release, and of those that have served since the last one with
+// --leave-files. Some may not exist.
+func (in *Installer) Served() (dirs []string) {
+	in.withBot(func(b *fsm.Bot) {
+		left := false
+		for _, r := range slices.Backward(b.Releases.List()) {
+			served := r.State >= fsm.ReleaseTrial && r.State <= fsm.ReleaseReplaced
+			if r.Number == b.Releases.Current || !left && (served || r.State == fsm.ReleaseCrashed) {
+				dirs = append(dirs, in.store.files(folderOf(&r)))
+			}
+			left = left || served && r.LeavesFiles
+		}
+	})
+	return dirs
 }
 
 // enter moves a place to a release's files.

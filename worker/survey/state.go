@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/durable"
 )
@@ -19,6 +21,8 @@ const (
 	keepsState = "keeps state in "
 	// provenFile is in the data directory.
 	provenFile = "state-files.json"
+	// maxLogged bounds the log of a bot that keeps making new files.
+	maxLogged = 1000
 )
 
 func (s *Survey) look(now situation) (found fsm.Folder) {
@@ -26,6 +30,7 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 	switch {
 	case now.release != 0 && ran:
 		found.StateFiles = s.inRelease(&r, now.hazard)
+		s.logNew(r.dir, found.StateFiles)
 	case now.release == 0 && !s.o.Settings.NeedsRelease:
 		f := s.list(resolve(s.o.Home))
 		found.Code = s.hashes.of(f)
@@ -37,8 +42,36 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 			sure, likely = f.writtenBy(&r, now.hazard)
 		}
 		found.StateFiles = f.stateFiles(slices.Concat(s.proven.add(f, sure), likely))
+		s.logNew(f.dir, found.StateFiles)
 	}
+	found.StateFiles = append(found.StateFiles, s.leftBehind(r.dir)...)
+	slices.Sort(found.StateFiles)
+	found.StateFiles = slices.Compact(found.StateFiles)
 	return found
+}
+
+// leftBehind returns what was written in releases before the node's restart, or before a rollback.
+func (s *Survey) leftBehind(except string) (all []string) {
+	for _, dir := range s.o.Served() {
+		if installed, err := s.o.InstalledAt(dir); err == nil && dir != except {
+			f := s.list(dir)
+			files := f.stateFiles(f.changedSince(installed))
+			s.logNew(dir, files)
+			all = append(all, files...)
+		}
+	}
+	return all
+}
+
+// logNew says where the files are, since the state has only their names.
+func (s *Survey) logNew(dir string, files []string) {
+	for _, name := range files[:min(len(files), fsm.MaxStateFiles)] {
+		if path := filepath.Join(dir, name); !s.logged[path] && len(s.logged) < maxLogged {
+			s.logged[path] = true
+			s.o.Logger.Info("the bot has written a file outside of --files, which only this node has",
+				zap.String("code", "state_file_found"), zap.String("path", path))
+		}
+	}
 }
 
 // inRelease takes all that is newer than the install, since only the program writes there.

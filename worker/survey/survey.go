@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/worker"
@@ -35,6 +37,9 @@ type Options struct {
 	DataDir, BackupDir string
 	// InstalledAt returns when the install in a release's folder has ended.
 	InstalledAt func(dir string) (time.Time, error)
+	// Served returns the folders of the releases whose state files count, wherever the worker runs now.
+	Served func() []string
+	Logger *zap.Logger
 }
 
 // Survey is the keeper that learns where copies run, and the loop that looks there.
@@ -45,6 +50,7 @@ type Survey struct {
 	// These belong to Run.
 	hashes hashes
 	proven proven
+	logged map[string]bool // by full path
 
 	mu   sync.Mutex // guards runs, and their ended
 	runs []*run     // the oldest first; those that have ended stay until the next start
@@ -53,7 +59,9 @@ type Survey struct {
 var _ worker.Keeper = (*Survey)(nil)
 
 // New returns a survey, which does nothing until Run.
-func New(o Options) *Survey { return &Survey{o: o, asks: make(chan chan []string)} }
+func New(o Options) *Survey {
+	return &Survey{o: o, asks: make(chan chan []string), logged: make(map[string]bool)}
+}
 
 // StateFiles has Run look now, and returns the state files; none if ctx ends.
 func (s *Survey) StateFiles(ctx context.Context) []string {

@@ -15,6 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/memlog"
 	"github.com/botnode/botnode/worker"
@@ -47,7 +50,8 @@ func surveyOf(t *testing.T, words string) *Survey {
 	home := resolve(t.TempDir())
 	write(t, home, words+" own/node.json")
 	s := New(Options{
-		Home: home, DataDir: filepath.Join(home, "own"),
+		Home: home, DataDir: filepath.Join(home, "own"), Logger: zap.NewNop(),
+		Served:      func() []string { return nil },
 		Settings:    link.Settings{Bot: "b", Files: []string{"data", "kept.json"}},
 		InstalledAt: func(string) (time.Time, error) { return time.Now().Add(-time.Hour), nil },
 	})
@@ -113,6 +117,20 @@ func TestStateFilesInARelease(t *testing.T) {
 	if code := s.look(situation{release: 1}).Code; code != "" {
 		t.Error(code)
 	}
+}
+
+func TestStateFilesOutlastTheirCopy(t *testing.T) {
+	s := surveyOf(t, "bot.js xp.json kept.json")
+	core, logs := observer.New(zap.InfoLevel)
+	s.o.Logger, s.o.Served = zap.New(core), func() []string { return []string{s.o.Home} }
+	expect(t, s, situation{release: 2}, "xp.json")
+	expect(t, s, situation{release: 1}, "xp.json")
+	path := filepath.Join(s.o.Home, "xp.json")
+	if logs.FilterField(zap.String("path", path)).Len() != 1 {
+		t.Errorf("want the path once: %v", logs.All())
+	}
+	must(t, os.Remove(path))
+	expect(t, s, situation{release: 1}, "")
 }
 
 func TestOnlyOpenFilesCountInAUsersHome(t *testing.T) {
