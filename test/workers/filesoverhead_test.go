@@ -64,6 +64,7 @@ func withDatabase(t *testing.T, mib int, journal string, flags ...string) *clust
 		command: command, flags: flags, oneHost: true, homes: true, copied: command[1:],
 		env: []string{fmt.Sprint("MIB=", mib), "JOURNAL=" + journal, nodePathWithSQLite()},
 	})
+	c.OK("joe", "config", "set", "event_delay=off") // its wait for other events would blur both medians
 	c.serving()
 	l := c.numbered(20, "write")
 	l.served(0)
