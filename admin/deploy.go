@@ -39,10 +39,10 @@ func acceptsDeploys(b *fsm.Bot) error {
 
 func listSums(q *request) error {
 	var base fileset.Set
-	out := api.ReleaseSums{Sums: []string{}}
+	out := api.ReleaseSums{Sums: []string{}, Paths: []string{}}
 	_, err := q.viewCommitted(func(b *fsm.Bot) error {
 		base, _ = b.Base(fsm.ToRelease)
-		out.Replicated = filelist.Paths(b)
+		out.Replicated, out.Absent = filelist.Paths(b), filelist.Absent(b)
 		return acceptsDeploys(b)
 	})
 	if err != nil {
@@ -50,6 +50,7 @@ func listSums(q *request) error {
 	}
 	for f := range base.All() {
 		out.Sums = append(out.Sums, f.Sum().String())
+		out.Paths = append(out.Paths, f.Path)
 	}
 	return q.json(out)
 }

@@ -46,6 +46,25 @@ func listFiles(q *request) error {
 	return q.json(out)
 }
 
+// listFileSums is only for those who may run code beside the files: a short secret can be guessed from its sum.
+func listFileSums(q *request) error {
+	var out api.FileList
+	var set fileset.Set
+	_, err := q.viewCommitted(func(b *fsm.Bot) error {
+		out, set = filelist.Describe(b), b.Files.Set
+		out.Worker = serving(b)
+		return acceptPuts(nodesWithFiles(b))
+	})
+	if err != nil {
+		return err
+	}
+	out.Files = filelist.Of(set)
+	for i, f := range slices.Collect(set.All()) {
+		out.Files[i].Sum = f.Sum().String()
+	}
+	return q.json(out)
+}
+
 func (r fileRoutes) get(q *request) error {
 	var set fileset.Set
 	_, err := q.viewRecent(func(b *fsm.Bot) error {
@@ -74,10 +93,7 @@ func (r fileRoutes) put(q *request) error {
 	number, err := r.store(q, upload{
 		cmd: fsm.WriteFiles{To: fsm.ToPut}, maxBytes: fileset.MaxBytes,
 		admit: func(b *fsm.Bot, _ *fsm.WriteFiles) (uint64, error) {
-			nodes = slices.DeleteFunc(b.WorkerNodes(), func(n fsm.WorkerNode) bool { return len(n.Paths) == 0 })
-			if len(nodes) == 0 {
-				return 0, errs.WithHint(fmt.Errorf("%w: no node replicates files", errs.ErrRefused), hintFilesFlag)
-			}
+			nodes = nodesWithFiles(b)
 			return 0, acceptPuts(nodes)
 		},
 		check: func(set fileset.Set) error { return checkPut(set, nodes) },
@@ -89,8 +105,15 @@ func (r fileRoutes) put(q *request) error {
 	return q.json(wire.Uploaded{Number: number})
 }
 
+func nodesWithFiles(b *fsm.Bot) []fsm.WorkerNode {
+	return slices.DeleteFunc(b.WorkerNodes(), func(n fsm.WorkerNode) bool { return len(n.Paths) == 0 })
+}
+
 // acceptPuts needs the consent of each node that may write the files out, since a file may be code.
 func acceptPuts(nodes []fsm.WorkerNode) error {
+	if len(nodes) == 0 {
+		return errs.WithHint(fmt.Errorf("%w: no node replicates files", errs.ErrRefused), hintFilesFlag)
+	}
 	for _, n := range nodes {
 		if !n.AcceptsDeploys {
 			return errs.WithHint(fmt.Errorf("%w: node %s lacks --accept-deploys", errs.ErrRefused, n.Node.ID),
@@ -109,7 +132,8 @@ func checkPut(set fileset.Set, nodes []fsm.WorkerNode) error {
 		for _, n := range nodes {
 			if !fileset.Covers(n.Paths, f.Path) {
 				return errs.WithHint(fmt.Errorf("%w: %q is outside the --files of node %s (%s)",
-					errs.ErrRefused, f.Path, n.Node.ID, strings.Join(n.Paths, ", ")), hintFilesFlag)
+					errs.ErrRefused, f.Path, n.Node.ID, strings.Join(n.Paths, ", ")),
+					"to send it under one of those names, run `botnode files put PATH --from LOCAL`; or "+hintFilesFlag)
 			}
 		}
 	}

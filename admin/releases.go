@@ -48,7 +48,7 @@ func serving(b *fsm.Bot) api.Serving {
 func describeRelease(r *fsm.Release) api.Release {
 	return api.Release{
 		Number: r.Number, ID: r.ID, State: r.State.String(), Why: r.Why, Commit: r.Commit, By: r.By, CreatedMS: r.At,
-		Files: r.Set.Len(), SizeBytes: r.Set.Size(), HasInstall: r.Install != "", HasBuild: r.Build != "",
+		Files: r.Set.Files(), SizeBytes: r.Set.Size(), HasInstall: r.Install != "", HasBuild: r.Build != "",
 	}
 }
 

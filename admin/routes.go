@@ -106,6 +106,7 @@ func (s *Server) routes() []route {
 		{"POST /releases", fsm.AdminDeploy, unlessHeld(releases.deploy)},
 		{"POST /releases/rollback", fsm.AdminDeploy, unlessHeld(releases.rollBack)},
 		{"GET /files", fsm.AdminRead, listFiles},
+		{"GET /files/sums", fsm.AdminDeploy, unlessHeld(listFileSums)},
 		{"GET /files/archive", fsm.AdminAll, files.get},
 		{"POST /files", fsm.AdminDeploy, unlessHeld(files.put)},
 		{"POST /files/accept-loss", fsm.AdminAll, files.reset(false)},

@@ -178,6 +178,7 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/releases/sums", "", 403, "--right admin --out ops-token", ""},
 		{"POST /v1/releases", "", 403, "--right deploy", ""},
 		{"POST /v1/releases/rollback", "", 403, "--right deploy", ""},
+		{"GET /v1/files/sums", "", 403, "--right deploy", ""},
 		{"POST /v1/files", "", 403, "--right deploy", ""},
 		{"GET /v1/files", "", 200, `"files":[]`, "sync"},
 		{"GET /v1/files/archive?path=x", "", 404, "`botnode files list`", "sync"},
@@ -303,7 +304,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 95 {
+	if n := len(s.routes()); n != 96 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

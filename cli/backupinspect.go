@@ -111,7 +111,7 @@ func inspectBackup(path string, unseal backupfile.Unseal) (*backupReport, error)
 func reportBot(name string, bot *fsm.Bot) botReport {
 	r := botReport{
 		Name: name, Shards: len(bot.Shards()), Keys: bot.KeyCount(), DeadLetters: bot.DeadCount(), LastPos: bot.LastPos,
-		Files: bot.Files.Set.Len(), FilesBytes: bot.Files.Set.Size(), FilesUnreplicated: bot.Files.Unreplicated != "",
+		Files: bot.Files.Set.Files(), FilesBytes: bot.Files.Set.Size(), FilesUnreplicated: bot.Files.Unreplicated != "",
 		Releases: len(bot.Releases.List()), Release: bot.Releases.Current,
 	}
 	r.Unacked, _ = bot.Pending()

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -76,7 +78,7 @@ func (a deployCommands) deploy() *cobra.Command {
 		Long: "Make a release of DIR, or of the working directory. Each node that has --accept-deploys installs it, " +
 			"and then the worker restarts. A release that fails is rolled back. " +
 			"Needs a token with the deploy right.\n\n" +
-			"Left out are what .gitignore names, installed dependencies, .env and the paths of --files.\n\n" +
+			"Left out are what .gitignore names, installed dependencies, .env, .env.* and the paths of --files.\n\n" +
 			"Returns when the release serves. Exits with 4 if it fails to install, with 5 if it doesn't get ready, " +
 			"and with 6 if it keeps crashing during --watch. The deploy continues if the command is interrupted.",
 		Example: "  BOTNODE_ADMIN_TOKEN_FILE=deploy-token botnode deploy --build 'npm run build' --watch 1m",
@@ -136,7 +138,7 @@ func (r *rollout) send(ctx context.Context, from pack.Options, o api.DeployOptio
 	if err != nil {
 		return err
 	}
-	from.Replicated = base.Replicated
+	from.Replicated, from.Absent = base.Replicated, base.Absent
 	set, omitted, err := pack.Release(from)
 	for _, each := range omitted {
 		r.warnf("left out %s: %s\n", visible(each.Path), visible(r.withProgramName(each.Why)))
@@ -149,6 +151,9 @@ func (r *rollout) send(ctx context.Context, from pack.Options, o api.DeployOptio
 		known[sum] = true
 	}
 	r.printf("sending %s\n", changesText(set, known))
+	if added := newFiles(set, slices.Sorted(slices.Values(base.Paths))); len(base.Paths) > 0 && len(added) > 0 {
+		r.printf("new in this release: %s\n", visible(fewPaths(added)))
+	}
 	r.id = rand.Uint64() | 1
 	o.ID, o.Commit = r.id, pack.Commit(ctx, from.Dir)
 	return r.upload(ctx, func(ctx context.Context, c *api.Client) (err error) {
@@ -162,9 +167,27 @@ func (r *rollout) send(ctx context.Context, from pack.Options, o api.DeployOptio
 func changesText(set fileset.Set, known map[string]bool) string {
 	count, size := 0, int64(0)
 	for f := range set.All() {
-		if !known[f.Sum().String()] {
+		if f.Kind != fileset.Folder && !known[f.Sum().String()] {
 			count, size = count+1, size+f.Size()
 		}
 	}
-	return fmt.Sprintf("%d of %s (%s)", count, plural.Of(set.Len(), "file"), bytesText(uint64(size)))
+	return fmt.Sprintf("%d of %s (%s)", count, plural.Of(set.Files(), "file"), bytesText(uint64(size)))
+}
+
+// newFiles returns the paths that aren't among the sorted ones of before.
+func newFiles(set fileset.Set, before []string) (added []string) {
+	for f := range set.All() {
+		if _, had := slices.BinarySearch(before, f.Path); !had && f.Kind != fileset.Folder {
+			added = append(added, f.Path)
+		}
+	}
+	return added
+}
+
+func fewPaths(paths []string) string {
+	const few = 5
+	if len(paths) > few {
+		return fmt.Sprintf("%s and %d more", strings.Join(paths[:few], ", "), len(paths)-few)
+	}
+	return strings.Join(paths, ", ")
 }

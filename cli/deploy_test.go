@@ -137,7 +137,7 @@ func TestFilesCommands(t *testing.T) {
 	onDeployBed(t, func(b *deployBed) {
 		from, out := " --from "+b.dir+"/a.db", b.TempDir()
 		b.run("files put data/\xff.db"+from, 0, "has taken")
-		b.run("files put bot.db"+from, 1, `outside the --files of node joe \(data\)`)
+		b.run("files put bot.db"+from, 1, `outside the --files of node joe \(data\)`, "--from")
 		b.run("files put ../bot.db"+from, 2)
 		b.run("files list", 0, `data/\\xff.db-wal +file +8 B`, "2 files, 12 B; --files: data")
 		b.during(b.serves(1, 0), "deploy "+b.dir, 0)
@@ -171,6 +171,37 @@ func TestFilesCommands(t *testing.T) {
 		if got, err := os.ReadFile(out + "/all/b.db-wal"); string(got) != "a.db-wal" {
 			t.Errorf("%q, %v", got, err)
 		}
+	})
+}
+
+func TestFilesAreNotReplacedInSilence(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		b.must(os.MkdirAll(b.dir+"/data/empty", 0o700))
+		b.run("files put data --from "+b.dir+"/data", 0, "0 files")
+		fail := func() { b.install(fsm.InstallFailed) }
+		b.during(fail, "deploy "+b.dir, 4, "doesn't have it yet; `botnode files put data`")
+		put := "files put data/a --from " + b.dir
+		b.run(put+"/a.db", 0)
+		b.run(put+"/a.db", 0)
+		b.as("ops")
+		b.run(put+"/bot.js", 1, "--right deploy") // refused before any sum is compared
+		b.run("files get data/a --out -", 1, "not a single file")
+		b.as("ci")
+		b.must(os.Rename(b.dir+"/a.db-wal", b.dir+"/new.js"))
+		b.run(put+"/a.db", 2, "another version of data/a-wal", "--yes")
+		b.run(put+"/bot.js --yes", 0, "replaced data/a, data/a-wal; .*no node keeps it")
+		b.during(b.serves(1, 0), "deploy "+b.dir, 0, "new in this release: new.js\n", "the nodes have it")
+		b.commit(&fsm.ClaimFiles{Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Rev: 4, Claim: 1})
+		b.as("ops")
+		b.run("files get data/a --out -", 0, `^bot.js\s*$`)
+		b.run("files get data --out -", 1, "not a single file")
+		b.run("files get data --out "+b.dir+"/copy", 0, "1 file,")
+		b.run("worker status", 0, "in 1 file,")
+		b.as("ci")
+		b.during(func() {
+			b.await(func(bot *fsm.Bot) bool { return bot.Files.Put.Len() > 0 })
+			b.end(1, fsm.CopyGone, "")
+		}, put+"/a.db --yes --timeout 5s", 3, "on node joe, in botnode-aside.*or still in its place")
 	})
 }
 

@@ -120,6 +120,7 @@ func TestInspectAsJSON(t *testing.T) {
 		c.Wants("backup save", 0, 0, saved, fmt.Sprintf("\"size_bytes\": %d\n", stat.Size()), `"node": "joe"`)
 		c.run("joe", "tls backup-key --out "+key, 0)
 		c.Term("joe")
+		c.run("joe", "files get data --backup "+file, errs.ExitUsage, "botnode tls backup-key --out", "--key-file")
 		for keyFile, fields := range map[string][]string{
 			"":  {`"node": "joe"`, `"state_verified": false`, `"bots": []`},
 			key: {`"node": "joe"`, `"state_verified": true`, `"name": "default"`},

@@ -76,7 +76,8 @@ func (s *fileSource) readBackup(bot string) (*fsm.Bot, error) {
 	defer func() { _ = f.Close() }()
 	b, err := backup.Read(bufio.NewReaderSize(f, 1<<20), unseal)
 	if errors.Is(err, backupfile.ErrSealed) {
-		return nil, errs.WithHint(fileError(s.backup, err), "pass --key-file with the key of `botnode tls backup-key`")
+		return nil, errs.WithHint(fileError(s.backup, err),
+			"save the key with `botnode tls backup-key --out backup.key`, and pass `--key-file backup.key`")
 	}
 	if err != nil {
 		return nil, fileError(s.backup, err)
@@ -115,7 +116,7 @@ func (a fileCommands) list() *cobra.Command {
 		for _, f := range list.Files {
 			t.add(cmp.Or(string(f.RawPath), f.Path), f.Kind, bytesText(uint64(f.SizeBytes)))
 		}
-		if list.Count > 0 {
+		if len(list.Files) > 0 {
 			a.printf("%s\n", t)
 		}
 		paths := orDash(strings.Join(list.Paths, ", "))
@@ -146,7 +147,8 @@ func (a fileCommands) get() *cobra.Command {
 		Example: "  botnode files get data/bot.db\n  botnode files get data --backup monday.backup --out monday",
 	}
 	from := fileSourceFlags(c)
-	out := c.Flags().String("out", "", "the `FILE` or folder to create (default: the last part of PATH)")
+	out := c.Flags().String("out", "",
+		"the `FILE` or folder to create, or - for standard output (default: the last part of PATH)")
 	force := forceFlag(c)
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
@@ -155,7 +157,12 @@ func (a fileCommands) get() *cobra.Command {
 			return &usageError{err}
 		}
 		local := cmp.Or(*out, path.Base(name))
-		if err := pack.CheckFree(local, *force); err != nil {
+		if *out != "-" {
+			err = pack.CheckFree(local, *force)
+		} else if *asJSON {
+			err = usagef("--json and --out - both need standard output; drop one")
+		}
+		if err != nil {
 			return err
 		}
 		list, err := from.list(ctx, client, nil)
@@ -167,19 +174,26 @@ func (a fileCommands) get() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if *out == "-" {
+			return pack.Print(a.out, set, name)
+		}
 		if err := pack.Save(set, name, local, *force); err != nil {
 			return err
 		}
 		if *asJSON {
 			return a.printJSON(map[string]any{"out": local, "files": filelist.Of(set)})
 		}
-		written := []string{local}
-		for _, suffix := range fileset.Journals("") {
-			if set.Get(name+suffix) != nil {
-				written = append(written, local+suffix)
-			}
-		}
-		a.printf("wrote %s (%s)\n", visible(strings.Join(written, " and ")), amountText(set.Len(), set.Size()))
+		a.printf("wrote %s (%s)\n", visible(writtenText(set, name, local)), amountText(set.Files(), set.Size()))
 		return nil
 	})
+}
+
+func writtenText(set fileset.Set, name, local string) string {
+	written := []string{local}
+	for _, suffix := range fileset.Journals("") {
+		if set.Get(name+suffix) != nil {
+			written = append(written, local+suffix)
+		}
+	}
+	return strings.Join(written, " and ")
 }

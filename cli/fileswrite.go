@@ -23,10 +23,11 @@ func (a fileCommands) put() *cobra.Command {
 		Long: "Copy a file or a folder to PATH, which must be within the nodes' --files. " +
 			"A SQLite database goes with its -wal or -journal file. Other files in a folder stay. " +
 			"The worker stops first, and starts again with the new files. Exits with 5 if it doesn't get ready. " +
-			"Needs a token with the deploy right.",
+			"Replacing a file that differs needs confirmation. Needs a token with the deploy right.",
 		Example: "  botnode files put .env\n  botnode files put data/bot.db --from old/bot.db",
 	}
 	from := c.Flags().String("from", "", "the local `FILE` or folder (default: PATH)")
+	yes := c.Flags().Bool("yes", false, "skip the confirmation prompt")
 	return a.deploying(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {
 		name, err := pack.CleanPath(args[0])
 		if err != nil {
@@ -36,11 +37,11 @@ func (a fileCommands) put() *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
-		before, err := awaitFiles(ctx, n, func(*api.FileList) bool { return true })
+		before, replaced, err := a.confirmPut(ctx, n, set, *yes)
 		if err != nil {
 			return nil, err
 		}
-		n.printf("sending %s (%s)\n", visible(name), amountText(set.Len(), set.Size()))
+		n.printf("sending %s (%s)\n", visible(name), amountText(set.Files(), set.Size()))
 		now, err := putFiles(ctx, n, set)
 		if err != nil {
 			return nil, err
@@ -50,6 +51,9 @@ func (a fileCommands) put() *cobra.Command {
 			now, err = awaitWorker(ctx, n, now.Worker.Crashes)
 		} else {
 			n.printf("the worker isn't running, and gets the files at its next start\n")
+		}
+		if len(replaced) > 0 {
+			n.printf("replaced %s; %s\n", visible(fewPaths(replaced)), visible(keptText(before.Node, now.Worker.Where)))
 		}
 		return map[string]any{"files": filelist.Of(set), "worker": now.Worker}, err
 	})

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path"
 	"regexp"
 	"strings"
 	"sync"
@@ -37,6 +38,9 @@ var (
 	// noCause matches what runtimes print around an error's message: frames, which are indented, and trailers.
 	noCause = regexp.MustCompile(`^(\s|\W*$|(/|node:|file:)\S*:\d+$|Node\.js v\d|Emitted '|Require stack:|- /|` +
 		`Traceback \(|The above exception |During handling of |npm (ERR!|error) )`)
+	// location matches the file and the line that Node.js or Python prints above a syntax error.
+	location    = regexp.MustCompile(`^(?:file:)?(/.*):(\d+)$|^\s+File "(.*)", line (\d+)$`)
+	syntaxError = regexp.MustCompile(`^(Syntax|Indentation|Tab)Error\b`)
 )
 
 // output reads what a copy prints. A copy that prints faster than the lines are taken has to wait.
@@ -45,6 +49,7 @@ type output struct {
 	hide          func(string) string
 	hideCause     func(string) string // see Place.Hide
 	closed        chan struct{}       // closed when both pipes were read to their ends
+	at            string              // the last location; only for the reader of stderr
 
 	mu   sync.Mutex // guards last
 	last []string   // the newest lines of stderr that may name a cause
@@ -122,8 +127,18 @@ func (o *output) clean(text string, cut bool) string {
 }
 
 func (o *output) remember(text string) {
+	if m := location.FindStringSubmatch(text); m != nil {
+		o.at = m[1] + m[3] + ":" + m[2] + m[4]
+		return
+	}
+	if strings.HasPrefix(text, "    at ") { // the location's error is over
+		o.at = ""
+	}
 	if noCause.MatchString(text) {
 		return
+	}
+	if o.at != "" && syntaxError.MatchString(text) {
+		text, o.at = path.Base(o.at)+": "+text, ""
 	}
 	if o.hideCause != nil {
 		text = o.hideCause(text)

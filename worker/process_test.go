@@ -116,6 +116,23 @@ func TestWhyQuotesTheError(t *testing.T) {
 	}
 }
 
+func TestASyntaxErrorHasItsLocation(t *testing.T) {
+	for want, lines := range map[string][]string{
+		"f(; | a.js:3: SyntaxError: x": {"/my app/a.js:3", "f(;", "  ^", "SyntaxError: x", "    at wrapSafe"},
+		"a.mjs:3: SyntaxError: x":      {"file:///app/a.mjs:3", "  f(;", "SyntaxError: x"},
+		"a.py:2: IndentationError: x":  {`  File "/app/a.py", line 2`, "    f()", "IndentationError: x"},
+		"Error: x | SyntaxError: y":    {"/app/a.js:3", "Error: x", "    at main", "SyntaxError: y"},
+	} {
+		var o output
+		for _, line := range lines {
+			o.remember(line)
+		}
+		if got := o.lastErrors(); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
 func TestCleanStopQuotesNothing(t *testing.T) {
 	b := newBed(t, `trap "exit 0" TERM; echo old news >&2; while :; do sleep 0.05; done`)
 	l := b.started()

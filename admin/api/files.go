@@ -35,6 +35,7 @@ type File struct {
 	RawPath   []byte `json:"raw_path,omitempty"`
 	Kind      string `json:"kind"` // file, executable, folder, link
 	SizeBytes int64  `json:"size_bytes"`
+	Sum       string `json:"sum,omitempty"` // of the contents; only from FileClient.Sums
 }
 
 // Files returns the client of the worker's replicated files.
@@ -51,6 +52,11 @@ func (f FileClient) List(ctx context.Context) (out FileList, err error) {
 // Summary is a linearizable List whose Files are empty.
 func (f FileClient) Summary(ctx context.Context) (out FileList, err error) {
 	return out, f.c.get(ctx, "/files", url.Values{"list": {"false"}, "consistency": {"linearizable"}}, &out)
+}
+
+// Sums is a linearizable List with each file's sum. It prepares a Put, and is refused if that would be.
+func (f FileClient) Sums(ctx context.Context) (out FileList, err error) {
+	return out, f.c.get(ctx, "/files/sums", nil, &out)
 }
 
 // Get returns one version of a folder, or of a file with SQLite's journals, as a tar archive in gzip. The caller

@@ -85,6 +85,8 @@ type NodeInstall struct {
 type ReleaseSums struct {
 	Sums       []string `json:"sums"`       // of the contents of the newest release's files
 	Replicated []string `json:"replicated"` // the paths of --files
+	Absent     []string `json:"absent"`     // those of them in which the cluster has no file
+	Paths      []string `json:"paths"`      // of the newest release's files
 }
 
 // DeployOptions describe a new release.

@@ -23,6 +23,8 @@ type WorkerFiles struct {
 	Paths []string `json:"paths"`
 	Count int      `json:"count"`
 	Bytes int64    `json:"bytes"`
+	// Folders aren't in Count, but count toward the limit.
+	Folders int `json:"folders,omitempty"`
 	// Node has written them last.
 	Node string `json:"node"`
 	// Unreplicated says why the newest writes are only on Node; "" while they are replicated.

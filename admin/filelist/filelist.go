@@ -20,7 +20,7 @@ var kinds = [...]string{
 func Describe(b *fsm.Bot) api.FileList {
 	f := &b.Files
 	return api.FileList{
-		Revision: f.Rev, Paths: Paths(b), Count: f.Set.Len(), SizeBytes: f.Set.Size(), Node: f.Node,
+		Revision: f.Rev, Paths: Paths(b), Count: f.Set.Files(), SizeBytes: f.Set.Size(), Node: f.Node,
 		Unreplicated: f.Unreplicated, LastPut: f.PutRev, PutWaits: f.Put.Len() > 0, DroppedPut: f.PutDropped,
 		Files: []api.File{},
 	}
@@ -63,4 +63,16 @@ func Select(set fileset.Set, path string) (fileset.Set, error) {
 		return fileset.Set{}, errs.WithHint(err, "`botnode files list` shows the replicated files")
 	}
 	return fileset.Set{}.With(files), nil
+}
+
+// Absent returns those of Paths in which the cluster has no file.
+func Absent(b *fsm.Bot) []string {
+	return slices.DeleteFunc(Paths(b), func(path string) bool {
+		for f := range b.Files.Set.All() {
+			if f.Kind != fileset.Folder && fileset.Within(f.Path, path) {
+				return true
+			}
+		}
+		return false
+	})
 }

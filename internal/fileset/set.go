@@ -32,6 +32,16 @@ type Set struct {
 // Len returns the number of files.
 func (s Set) Len() int { return len(s.files) }
 
+// Files is Len without the folders.
+func (s Set) Files() (n int) {
+	for _, f := range s.files {
+		if f.Kind != Folder {
+			n++
+		}
+	}
+	return n
+}
+
 // Size returns the bytes of all files.
 func (s Set) Size() int64 { return s.size }
 

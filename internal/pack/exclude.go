@@ -29,16 +29,21 @@ var localNames = []string{
 // credential matches what --out writes for an admin token, a join token or a backup key.
 var credential = regexp.MustCompile(`^bn(admin|join|backup)\.\S+\.[\w-]{32,}(\s|$)`)
 
-// excluded returns why a path is in no release, whatever .gitignore and --include say, or "".
+// excluded returns why a path is left out, whatever .gitignore says, or "".
 func (p *packer) excluded(name string, info fs.FileInfo) string {
 	switch local := p.local(name); {
 	case slices.Contains(localNames, info.Name()), strings.HasPrefix(info.Name(), ".botnode-"),
 		!info.Mode().IsRegular() && exists(filepath.Join(local, "pyvenv.cfg")):
 		return whyLocal
+	case slices.Contains(p.Absent, name):
+		return whyAbsent(name)
 	case fileset.Covers(p.Replicated, name):
 		return "the nodes have it in --files, so only `botnode files put " + name + "` replaces it"
 	case info.Name() == dotEnv:
 		return "for secrets, start the nodes with `--files " + name + "`, and run `botnode files put " + name + "`"
+	case !info.IsDir() && isEnvVariant(info.Name()) && !slices.Contains(p.Include, name):
+		return "it may have secrets; `botnode files put .env --from " + name + "` sends it as .env, and `--include " +
+			name + "` as code"
 	case info.IsDir() && isDataDir(local):
 		return "it is a node's data directory"
 	case info.IsDir(), info.Mode()&fs.ModeSymlink != 0:
@@ -49,6 +54,15 @@ func (p *packer) excluded(name string, info fs.FileInfo) string {
 		return "it has a token or a key of the cluster"
 	}
 	return ""
+}
+
+func whyAbsent(name string) string {
+	return "it is in --files, but the cluster doesn't have it yet; `botnode files put " + name + "` sends it"
+}
+
+func isEnvVariant(base string) bool {
+	return strings.HasPrefix(base, dotEnv+".") &&
+		!slices.Contains([]string{".example", ".sample", ".template"}, filepath.Ext(base))
 }
 
 // isDataDir doesn't go by the name node.json alone, which a bot may have for its Lavalink node.

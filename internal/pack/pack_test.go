@@ -70,6 +70,8 @@ func TestRelease(t *testing.T) {
 		{name: "include", include: []string{"./dist/x/"}, want: "dist/x/a", files: []string{
 			".gitignore=dist", "dist/x/a", "dist/x/.env", "dist/y",
 		}},
+		{name: "variants of .env", include: []string{".env.public", "a"}, want: ".env.a.example .env.public .envrc",
+			files: []string{".env.production", "a/.env.local", ".env.a.example", ".env.public", ".envrc"}},
 		{name: "include a secret", files: []string{".env"}, include: []string{".env"}, refused: "files put .env"},
 		{name: "include a typo", files: []string{"a"}, include: []string{"b"}, refused: "no such file"},
 		{name: "include a parent", files: []string{"a"}, include: []string{".."}, refused: "not a path inside"},
@@ -94,6 +96,18 @@ func TestRelease(t *testing.T) {
 				t.Errorf("%q, %v; want %q", names(set), err, tt.want+tt.refused)
 			}
 		})
+	}
+}
+
+func TestDataThatTheClusterLacksIsNamed(t *testing.T) {
+	absent := []string{".env", "data", "var/db", "var/none"}
+	_, omitted, err := Release(Options{
+		Dir: folder(t, ".gitignore=data/\nvar\nhad", ".env", "data/a", "var/db", "had"), MaxBytes: 1 << 20,
+		Replicated: append([]string{"had"}, absent...), Absent: absent,
+	})
+	must(t, err)
+	if !slices.EqualFunc(omitted, absent[:3], func(o Omission, name string) bool { return o.Why == whyAbsent(name) }) {
+		t.Error(omitted)
 	}
 }
 

@@ -21,8 +21,8 @@ type Options struct {
 	Dir string
 	// Include are paths in Dir that are packed although a .gitignore names them.
 	Include []string
-	// Replicated are the paths of --files.
-	Replicated []string
+	// Replicated are the paths of --files, and Absent those of them in which the cluster has no file.
+	Replicated, Absent []string
 	// TokenFile is the file with the admin token in use, or "".
 	TokenFile string
 	MaxBytes  int64
@@ -111,7 +111,9 @@ func (p *packer) addFolder(dir string, ignored bool) error {
 
 func (p *packer) visit(name string, e fs.DirEntry, ignored bool) error {
 	asked := slices.ContainsFunc(p.Include, func(in string) bool { return fileset.Within(in, name) })
-	if ignored && !asked && !fileset.Covers(p.Include, name) && name != dotEnv { // a missing .env is always told
+	missed := name == dotEnv || slices.Contains(p.Absent, name) // told even if ignored
+	if ignored && !asked && !fileset.Covers(p.Include, name) && !missed {
+		p.noteAbsentBelow(name)
 		return nil
 	}
 	info, err := e.Info()
@@ -127,6 +129,15 @@ func (p *packer) visit(name string, e fs.DirEntry, ignored bool) error {
 		p.omitted = append(p.omitted, Omission{name, why})
 	}
 	return nil
+}
+
+// noteAbsentBelow tells of the data that the cluster lacks in a folder that isn't entered.
+func (p *packer) noteAbsentBelow(dir string) {
+	for _, name := range p.Absent {
+		if fileset.Within(name, dir) && exists(p.local(name)) {
+			p.omitted = append(p.omitted, Omission{name, whyAbsent(name)})
+		}
+	}
 }
 
 func (p *packer) add(name string, info fs.FileInfo, ignored bool) (err error) {

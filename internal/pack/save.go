@@ -43,6 +43,17 @@ func Save(set fileset.Set, name, local string, force bool) error {
 	return durable.Rename(staged, local)
 }
 
+// Print writes the contents of a single file. It refuses a database that would be incomplete without its journal.
+func Print(to io.Writer, set fileset.Set, name string) error {
+	f := set.Get(name)
+	if f == nil || f.Kind == fileset.Folder || f.Kind == fileset.Link || f.Size() != set.Size() {
+		return errs.WithHint(fmt.Errorf("%w: %s is not a single file", errs.ErrRefused, name),
+			"a folder, a link, or a database with its journal needs a name for --out")
+	}
+	_, err := io.Copy(to, f.Reader())
+	return err
+}
+
 // CheckFree returns why Save would refuse to write to local.
 func CheckFree(local string, force bool) error {
 	for _, old := range append([]string{local}, fileset.Journals(local)...) {

@@ -23,11 +23,12 @@ func (f *finder) files(w *api.Worker) {
 				"`botnode files accept-loss` goes on with the last replicated files",
 			"the files of bot %s are NOT REPLICATED: %s. Only node %s has the newest writes, backups lack them, "+
 				"and no other node starts the bot until you accept their loss", w.Bot, files.Unreplicated, files.Node)
-	case files.Bytes*100 >= fileset.MaxBytes*nearLimitPercent, files.Count*100 >= fileset.MaxFiles*nearLimitPercent:
+	case files.Bytes*100 >= fileset.MaxBytes*nearLimitPercent,
+		(files.Count+files.Folders)*100 >= fileset.MaxFiles*nearLimitPercent:
 		f.add("files_near_limit", "see them with `botnode files list`; "+
 			"delete what the bot doesn't need, and keep logs and downloads outside of --files",
 			"the files of bot %s are near the limit, past which they aren't replicated: %d of %d MiB, %d of %d files",
-			w.Bot, files.Bytes>>20, fileset.MaxBytes>>20, files.Count, fileset.MaxFiles)
+			w.Bot, files.Bytes>>20, fileset.MaxBytes>>20, files.Count+files.Folders, fileset.MaxFiles)
 	}
 }
 

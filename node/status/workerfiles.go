@@ -14,8 +14,8 @@ func describeFiles(w *api.Worker, b *fsm.Bot) {
 	w.RolledBack = describeRelease(b, b.Releases.RolledBack)
 	if f := &b.Files; len(f.Paths) > 0 || f.Set.Len() > 0 || f.Unreplicated != "" {
 		w.Files = &api.WorkerFiles{
-			Paths: append([]string{}, f.Paths...), Count: f.Set.Len(), Bytes: f.Set.Size(), Node: f.Node,
-			Unreplicated: f.Unreplicated,
+			Paths: append([]string{}, f.Paths...), Count: f.Set.Files(), Bytes: f.Set.Size(), Node: f.Node,
+			Folders: f.Set.Len() - f.Set.Files(), Unreplicated: f.Unreplicated,
 		}
 	}
 	for _, n := range b.WorkerNodes() {

@@ -75,8 +75,19 @@ func TestDeployKeepsTheFiles(t *testing.T) {
 	p.has("settings.json", "abcd")
 
 	p.write("new.json", "put")
-	p.run(0, "files", "put", "settings.json", "--from", "new.json")
+	p.run(2, "files", "put", "settings.json", "--from", "new.json")
+	last := p.host()
+	kept := "on node " + last + ", in botnode-aside"
+	if out := p.run(0, "files", "put", "settings.json", "--from", "new.json", "--yes"); !strings.Contains(out, kept) {
+		t.Errorf("want %q in:\n%s", kept, out)
+	}
 	p.answers("!read settings.json", "put")
+	if p.host() == last { // else that node has yet to move it
+		aside, _ := filepath.Glob(p.Nodes[last].Home + "/botnode-aside/*/settings.json")
+		if len(aside) == 0 || p.contents(aside[len(aside)-1]) != "abcd" {
+			t.Errorf("the previous version is not the last of %q", aside)
+		}
+	}
 
 	p.answers("!append notes.json left", "left")
 	p.fails("three", exitRefused, "notes.json")

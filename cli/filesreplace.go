@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// confirmPut returns the cluster's files, and those of them that a put replaces, once the user has agreed to that.
+func (a fileCommands) confirmPut(
+	ctx context.Context, n *anyNode, put fileset.Set, yes bool,
+) (list api.FileList, replaced []string, err error) {
+	err = n.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
+		list, err = c.Files().Sums(ctx)
+		return err
+	})
+	if replaced = replacedBy(put, list.Files); err != nil || yes || len(replaced) == 0 {
+		return list, replaced, err
+	}
+	// As a warning, the reason is also seen without a terminal.
+	a.warnf("the cluster has another version of %s\n", visible(fewPaths(replaced)))
+	asker := *a.caller
+	asker.printer = n.printer // keeps the prompt out of --json
+	return list, replaced, asker.confirm("This replaces it, with all that the bot has written there.", "replace")
+}
+
+// replacedBy returns the files whose contents a put changes or drops. A database drops its old journals.
+func replacedBy(put fileset.Set, files []api.File) (paths []string) {
+	sums := map[string]string{}
+	for f := range put.All() {
+		for _, journal := range fileset.Journals(f.Path) {
+			sums[journal] = ""
+		}
+		sums[f.Path] = f.Sum().String()
+	}
+	for _, f := range files {
+		path := cmp.Or(string(f.RawPath), f.Path)
+		if sum, touched := sums[path]; touched && sum != f.Sum {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+// keptText says where replaced files are. Only the node that ran the bot last has them, and it moves them aside when
+// it starts the worker.
+func keptText(last, active string) string {
+	const kept = "what the bot used last is on node %s, in botnode-aside/<time>/ of its working directory"
+	switch last {
+	case "":
+		return "the bot hasn't run with the previous version, so no node keeps it"
+	case active:
+		return fmt.Sprintf(kept, last)
+	}
+	return fmt.Sprintf(kept+", or still in its place until that node tries to start the worker", last)
+}
