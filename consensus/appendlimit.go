@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -13,7 +14,32 @@ const (
 	// maxPortion and minPortion are the range of a follower's bound, in bytes.
 	maxPortion = 1 << 20
 	minPortion = 64 << 10
+	// catchUpTime is how long further portions of one request are begun. A failure makes raft send them all again.
+	catchUpTime = 500 * time.Millisecond
 )
+
+// AppendEntries sends portions of a request, and shortens it to those. Raft reads maxEntries from the disk for each
+// request, so with one portion each it would read large entries dozens of times. Only a portion that is committed
+// already is followed by another: no commit waits for its response.
+func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
+	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	all, began := req.Entries, time.Now()
+	err := w.appendPortion(id, target, req, resp)
+	for err == nil && resp.Success && len(req.Entries) < len(all) && time.Since(began) < catchUpTime {
+		sent := len(req.Entries)
+		last := all[sent-1]
+		if last.Index > req.LeaderCommitIndex || !w.wanted(req.Term, id) {
+			break
+		}
+		next := *req
+		next.PrevLogEntry, next.PrevLogTerm, next.Entries = last.Index, last.Term, all[sent:]
+		*resp = raft.AppendEntriesResponse{}
+		err = w.appendPortion(id, target, &next, resp)
+		req.Entries = all[:sent+len(next.Entries)]
+	}
+	return err
+}
 
 // appendLimits bounds the bytes of one message to a follower, since it must arrive within a timeout; raft bounds only
 // the number of entries. A failed message sets the bound to half its size; each delivered message doubles the bound.
@@ -25,7 +51,7 @@ type appendLimits struct {
 
 func newAppendLimits() *appendLimits { return &appendLimits{bytes: make(map[raft.ServerID]int)} }
 
-// truncate shortens a message to the follower's bound, but not below one entry. Raft sends the rest next.
+// truncate shortens a message to the follower's bound, but not below one entry.
 func (p *appendLimits) truncate(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -35,6 +35,27 @@ func TestFollowerCatchesUpWithFewSyncs(t *testing.T) {
 	})
 }
 
+func TestCatchUpReadsLargeEntriesOnce(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 3, func(o *Options) { o.CacheBytes = 1 })
+		l, away := c.Leader(), c.Follower()
+		c.Partition(away)
+		const missed = 48
+		for i := range missed {
+			if _, _, err := l.Propose(fmt.Appendf(nil, "e%d %0*d", i, maxPortion/4, 1)).Result(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		before := l.disk.gets.Load()
+		c.Heal(away)
+		c.WaitApplied(l.CommitIndex())
+		if n := l.disk.gets.Load() - before; n > 2*missed {
+			t.Errorf("%d reads for %d entries", n, missed)
+		}
+		c.EnsureSame()
+	})
+}
+
 // TestPortions: a message is bounded by its bytes, holds at least one entry, and follows what the line carries.
 func TestPortions(t *testing.T) {
 	t.Parallel()

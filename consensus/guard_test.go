@@ -24,6 +24,7 @@ type faultyLog struct {
 	hang  chan struct{} // writes wait until it is closed
 	reads error
 	calls atomic.Int64
+	gets  atomic.Int64
 }
 
 func (f *faultyLog) StoreLog(l *raft.Log) error { return f.StoreLogs([]*raft.Log{l}) }
@@ -55,6 +56,7 @@ func (f *faultyLog) hangs() (release func()) {
 }
 
 func (f *faultyLog) GetLog(i uint64, l *raft.Log) error {
+	f.gets.Add(1)
 	if f.reads != nil {
 		return f.reads
 	}

@@ -173,7 +173,7 @@ func (w *wire) Close() error {
 // unreachableWait is how often an unreachable follower is dialled.
 const unreachableWait = 50 * time.Millisecond
 
-// AppendEntries sends entries to a follower.
+// appendPortion sends a heartbeat or entries to a follower. It shortens req to what it has sent.
 //
 // It blocks and retries while the follower can't be dialed. Raft would back off for up to 10 s between attempts, even
 // once the follower is back. A late request does no harm: it is idempotent, and rejected if its term is over.
@@ -181,7 +181,7 @@ const unreachableWait = 50 * time.Millisecond
 //
 // A heartbeat that would tell nothing new isn't sent, and counts as accepted. That can prolong the lease by
 // Timeouts.Pace. It can't pass a check of the leadership, which counts only requests that were sent: see acks.
-func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
+func (w *wire) appendPortion(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	send := func() error {
