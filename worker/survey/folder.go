@@ -16,7 +16,7 @@ const maxEntries = 20_000
 
 // foreignMarks are files by which a folder is known, whatever its name: a virtual environment, a cache, or the data
 // directory of another node.
-var foreignMarks = []string{"pyvenv.cfg", "conda-meta", "CACHEDIR.TAG", "raft.db"}
+var foreignMarks = []string{"pyvenv.cfg", "conda-meta", "CACHEDIR.TAG", "node.lock"}
 
 // folder is a listing of where a bot runs.
 type folder struct {
