@@ -45,6 +45,7 @@ func TestRecordsExpireByThemselves(t *testing.T) {
 		files := func(after time.Duration, want int) {
 			t.Helper()
 			time.Sleep(time.Until(begun.Add(after)))
+			synctest.Wait() // for a flush that is due at the same instant
 			if names, _ := folder.names(); len(names) != want+1 {
 				t.Errorf("after %v: %v", after, names)
 			}
