@@ -81,7 +81,7 @@ func TestStateFilesAtHome(t *testing.T) {
 		"bot.log bot.log.1 logs/a.json nohup.out cache/a .git/HEAD": "",
 		"data/a.db kept.json kept.json.123 xp.json.tmp":             "",
 		"node_modules/a/a.db env/pyvenv.cfg env/a.json":             "",
-		"mike/raft.db mike/wal/1 botnode-aside/a.db .botnode-files": "",
+		"joe/node.lock joe/wal/1 botnode-aside/a.db .botnode-files": "",
 		"dist/a.js dist/a.json dist/bot.db":                         "dist/bot.db",
 		"bot.js words.json words.db":                                "",
 		"config.json .env package-lock.json":                        "",
