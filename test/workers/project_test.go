@@ -132,8 +132,10 @@ func (p *project) serves(version string) {
 // moveTo has a node run the worker.
 func (c *cluster) moveTo(id string) {
 	c.T.Helper()
-	c.WaitServing(id)
-	c.OK(id, "config", "set", "placement=prefer:"+id)
+	wait.For(c.T, id+" has caught up, and takes the placement", func() error {
+		res := c.CLI(id, "config", "set", "placement=prefer:"+id)
+		return wait.That(res.Code == 0, "%s", res.Stderr)
+	})
 	c.awaitWorker("the worker is on "+id, func(w api.Worker) bool { return w.Node == id })
 }
 
