@@ -47,7 +47,7 @@ func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out [
 	var present bool
 	_, err := q.state.Bot(bot, func(b *fsm.Bot) {
 		held, keys = b.Holdings(), b.KeyCount()+b.TimerCount()
-		files = b.Files.Set.Len()
+		files = b.Files.Set.Files()
 		guilds = len(slices.Collect(b.Cache().UserGuilds(subject.User)))
 		_, present = b.Cache().Home(subject.Guild)
 	})

@@ -37,7 +37,7 @@ func listReleases(q *request) error {
 func serving(b *fsm.Bot) api.Serving {
 	worker, _ := b.Consumer(fsm.WorkerConsumer)
 	active, _ := worker.Active()
-	out := api.Serving{Where: active.Where, Release: active.Release, Crashes: worker.Crashes, Why: worker.Why}
+	out := api.Serving{Where: active.Where, Release: active.Release, Crashes: worker.Crashes, Why: worker.LastCrash()}
 	for _, cp := range worker.Copies {
 		out.Crashing = out.Crashing || cp.Crashed
 		out.Starting = out.Starting || cp.State == fsm.CopyStarting
