@@ -96,13 +96,10 @@ func findRelease(list *api.ReleaseList, number uint64) api.Release {
 }
 
 func releaseTitle(r api.Release) string {
-	switch {
-	case r.Number == 0:
+	if r.Number == 0 {
 		return "the code in the nodes' own folders"
-	case r.Commit == "":
-		return fmt.Sprintf("release %d", r.Number)
 	}
-	return fmt.Sprintf("release %d (commit %s)", r.Number, r.Commit)
+	return api.WorkerRelease{Number: r.Number, Commit: r.Commit}.String()
 }
 
 // servingText says what runs.

@@ -60,7 +60,8 @@ func (x reconciler) isOld(cp *Copy) bool {
 
 // mayStart reports whether a copy's node has what the program needs.
 func (x reconciler) mayStart(cp *Copy) bool {
-	return !x.leaves(cp) && (!x.isWorker() || x.b.Obstacle(cp) == "")
+	obstacle, _ := x.b.ObstacleOf(cp)
+	return !x.leaves(cp) && (!x.isWorker() || obstacle == NoObstacle)
 }
 
 // endAll ends all copies that have been started. active may be nil.

@@ -98,13 +98,7 @@ const (
 	StillInstalls
 )
 
-// Obstacle says for people why an offered copy of the worker can't start; "" if it can.
-func (b *Bot) Obstacle(cp *Copy) string {
-	_, why := b.ObstacleOf(cp)
-	return why
-}
-
-// ObstacleOf is Obstacle with its kind.
+// ObstacleOf says why an offered copy of the worker can't start, also in words for people.
 func (b *Bot) ObstacleOf(cp *Copy) (ObstacleKind, string) {
 	n := b.nodeOf(cp)
 	if kind, why := b.Files.obstacle(&n); kind != NoObstacle {

@@ -1,9 +1,7 @@
 package process
 
 import (
-	"context"
 	"slices"
-	"sync"
 
 	"go.uber.org/zap"
 
@@ -21,27 +19,14 @@ func (p *Process) openFiles(o *worker.Options) error {
 		return err
 	}
 	p.cleanups.Add("lock of the working directory", unlock)
-	p.files = files.New(files.Options{
+	keeper := files.New(files.Options{
 		Cluster: p.node, Bot: o.Settings.Bot, Home: o.Dir, Paths: p.o.Files,
 		Logger: o.Logger.With(zap.String("bot", o.Settings.Bot)),
 	})
-	p.cleanups.Add("files", p.files.Close)
-	p.proxyOptions.CommitFiles = p.files.Commit
+	p.cleanups.Add("files", keeper.Close)
+	p.proxyOptions.CommitFiles = keeper.Commit
 	o.Settings.Files, o.Settings.HasFiles = p.o.Files.Names(), p.o.Files.HasFiles(o.Dir)
-	o.Keepers = append(slices.Clip(o.Keepers), p.files)
+	p.keeperLoops = append(p.keeperLoops, keeper.WarnOfOldRules)
+	o.Keepers = append(slices.Clip(o.Keepers), keeper)
 	return nil
-}
-
-func (p *Process) startFiles() {
-	if p.files == nil {
-		return
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { p.files.WarnOfOldRules(ctx) })
-	p.cleanups.Add("check of the rules", func() error {
-		cancel()
-		running.Wait()
-		return nil
-	})
 }

@@ -76,11 +76,10 @@ type Process struct {
 	metrics              http.Handler   // nil without Options.Metrics
 	proxyOptions         proxy.Options
 	proxy                *proxy.Server      // nil before Start, and without listeners
-	files                *files.Keeper      // nil without Options.Files
 	supervisor           *worker.Supervisor // nil without a worker
 	copier               *copier            // nil without Options.Offsite
 
-	releaseLoops []func(context.Context) // of the survey and the installer
+	keeperLoops []func(context.Context) // the background work of the worker's keepers
 
 	cleanups                cleanup.Stack // of everything but the node
 	closeWorker, closeProxy func()        // run their cleanups early
@@ -141,10 +140,9 @@ func (p *Process) Start() error {
 		return err
 	}
 	if p.supervisor != nil {
-		p.startReleases()
+		p.startKeepers()
 		p.supervisor.Start()
 	}
-	p.startFiles()
 	for _, s := range p.adminServers {
 		s.Start()
 	}

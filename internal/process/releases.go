@@ -27,22 +27,22 @@ func (p *Process) openReleases(o *worker.Options) {
 		},
 	})
 	keepers := []worker.Keeper{s}
-	p.releaseLoops = append(p.releaseLoops, s.Run)
+	p.keeperLoops = append(p.keeperLoops, s.Run)
 	if o.Settings.AcceptsDeploys {
 		installer = releases.New(releases.Options{Cluster: p.node, Worker: *o, StateFiles: s.StateFiles})
 		keepers = []worker.Keeper{installer, s}
-		p.releaseLoops = append(p.releaseLoops, installer.Run)
+		p.keeperLoops = append(p.keeperLoops, installer.Run)
 	}
 	o.Keepers = slices.Concat(keepers, o.Keepers)
 }
 
-func (p *Process) startReleases() {
+func (p *Process) startKeepers() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	for _, run := range p.releaseLoops {
+	for _, run := range p.keeperLoops {
 		running.Go(func() { run(ctx) })
 	}
-	p.cleanups.Add("releases", func() error {
+	p.cleanups.Add("keepers", func() error {
 		cancel()
 		running.Wait()
 		return nil

@@ -13,9 +13,10 @@ func describeFiles(w *api.Worker, b *fsm.Bot) {
 	w.NextRelease = describeRelease(b, b.Releases.Next)
 	w.RolledBack = describeRelease(b, b.Releases.RolledBack)
 	if f := &b.Files; len(f.Paths) > 0 || f.Set.Len() > 0 || f.Unreplicated != "" {
+		count := f.Set.Files()
 		w.Files = &api.WorkerFiles{
-			Paths: append([]string{}, f.Paths...), Count: f.Set.Files(), Bytes: f.Set.Size(), Node: f.Node,
-			Folders: f.Set.Len() - f.Set.Files(), Unreplicated: f.Unreplicated,
+			Paths: append([]string{}, f.Paths...), Count: count, Bytes: f.Set.Size(), Node: f.Node,
+			Folders: f.Set.Len() - count, Unreplicated: f.Unreplicated,
 		}
 	}
 	for _, n := range b.WorkerNodes() {

@@ -5,9 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/worker"
 )
 
 // aside is a folder for files that are in the way. It is made for the first of them.
@@ -19,8 +20,7 @@ type aside struct {
 }
 
 func (f *folder) newAside(why string) *aside {
-	name := time.Now().UTC().Format("2006-01-02T15-04-05.000000Z")
-	return &aside{log: f.o.Logger, dir: filepath.Join(f.home, asideDir, name), why: why}
+	return &aside{log: f.o.Logger, dir: worker.AsideFolder(f.home), why: why}
 }
 
 // take frees a location.

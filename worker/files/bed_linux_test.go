@@ -199,7 +199,7 @@ func (n *node) disk(pattern string) texts {
 	return all
 }
 
-func (n *node) aside() texts { return n.disk(asideDir + "/*") }
+func (n *node) aside() texts { return n.disk(worker.AsideDir + "/*") }
 
 func (n *node) logged(code string) int { return n.logs.FilterField(zap.String("code", code)).Len() }
 
@@ -248,7 +248,7 @@ type program struct {
 func (n *node) python(r worker.Run, script string) *program {
 	p := &program{cmd: exec.Command("python3", "-uc", script)}
 	if p.cmd.Err != nil {
-		n.t.Skip(p.cmd.Err)
+		n.t.Skipf("the program that writes the files needs Python 3: %v", p.cmd.Err)
 	}
 	p.cmd.Dir, p.cmd.Stderr = r.(*run).dir, os.Stderr
 	out, err := p.cmd.StdoutPipe()

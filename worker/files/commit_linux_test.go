@@ -37,7 +37,7 @@ func TestOverflowOfTheQueue(t *testing.T) {
 	b, _ := os.ReadFile("/proc/sys/fs/inotify/max_queued_events")
 	most, err := strconv.Atoi(strings.TrimSpace(string(b)))
 	if err != nil || most > 100_000 {
-		t.Skip("the queue is too long")
+		t.Skip("it fills inotify's queue, so the sysctl fs.inotify.max_queued_events must be at most 100000")
 	}
 	n, _ := running(t, texts{"data/0": "", "data/1": ""})
 	for i := range most + 1 {
@@ -130,7 +130,7 @@ func TestUnreplicatedAndBack(t *testing.T) {
 
 func TestAnUnreadableFileIsNamed(t *testing.T) {
 	if os.Geteuid() == 0 {
-		t.Skip("root reads everything")
+		t.Skip("no mode makes a file unreadable for root: run it as another user")
 	}
 	n, _ := running(t, texts{"data/a": "1"})
 	n.sh("chmod 0 data/a")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/worker"
 )
 
 // dead are processes that have ended.
@@ -147,7 +148,7 @@ func TestAnEditBesideAReleasesFileIsKept(t *testing.T) {
 		n.sh("printf edited >t; mv t a.txt")
 		r.Close(t.Context(), false)
 		n.start("r1")
-		n.sh("grep -r edited " + asideDir)
+		n.sh("grep -r edited " + worker.AsideDir)
 	}
 }
 

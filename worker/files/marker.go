@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/durable"
 	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/worker"
 )
 
 // marker is the file that says how a home's files relate to the cluster's.
@@ -68,7 +69,8 @@ func (f *folder) isAhead(m marker, files *fsm.Files) bool {
 	case m.Rev != 0:
 		return m.Rev >= files.Rev // a recovered state may lack the last cuts
 	}
-	return m.Boot != "" && m.Boot == bootID() // a power cut loses writes that cuts have read from the kernel's cache
+	// A power cut loses writes that cuts have read from the kernel's cache.
+	return m.Boot != "" && m.Boot == worker.BootID()
 }
 
 // markClean follows the last cut.

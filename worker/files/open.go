@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/worker"
 )
 
 // open gives the disk the cluster's files or later ones, for a first run.
@@ -32,7 +33,7 @@ func (f *folder) takeClaim(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	f.marker = marker{Claim: old.Claim, Paths: f.o.Paths.Names(), Node: f.o.Cluster.Self().ID, Boot: bootID()}
+	f.marker = marker{Claim: old.Claim, Paths: f.o.Paths.Names(), Node: f.o.Cluster.Self().ID, Boot: worker.BootID()}
 	f.claim.files, f.marker.Lineage = f.claim.applied()
 	stale, err := f.staleRoots(old, dir)
 	if err != nil {

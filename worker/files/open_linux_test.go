@@ -9,6 +9,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/worker"
 )
 
 func TestWhichFilesCountAtAStart(t *testing.T) {
@@ -146,7 +147,7 @@ func TestARootMayBeALink(t *testing.T) {
 func TestParsePaths(t *testing.T) {
 	home := t.TempDir()
 	check(t, os.Symlink(".", home+"/self"))
-	for _, bad := range []string{".", "..", "../x", "/x", "self", "var", "var/node/x", asideDir, markerName} {
+	for _, bad := range []string{".", "..", "../x", "/x", "self", "var", "var/node/x", worker.AsideDir, markerName} {
 		if _, err := ParsePaths(home, []string{bad}, "var/node"); err == nil {
 			t.Errorf("%q is accepted", bad)
 		}

@@ -11,14 +11,11 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/worker"
 )
 
-// What botnode keeps in the home.
-const (
-	markerName  = ".botnode-files"
-	asideDir    = "botnode-aside"
-	releasesDir = "botnode-releases"
-)
+// markerName is the marker's file in the home.
+const markerName = ".botnode-files"
 
 // ErrOutside follows a path that can't be replicated.
 var ErrOutside = errors.New("is not inside the working directory: name the bot's data, such as data or bot.db, " +
@@ -32,7 +29,7 @@ func ParsePaths(home string, values []string, private ...string) (Paths, error) 
 	if err := supported(); err != nil {
 		return nil, err
 	}
-	private = append([]string{markerName, asideDir, releasesDir, "botnode-data"}, private...)
+	private = append([]string{markerName, worker.AsideDir, worker.ReleasesDir, "botnode-data"}, private...)
 	paths := Paths{}
 	for _, value := range values {
 		path, err := filepath.Rel(home, absolute(home, value))
@@ -58,7 +55,7 @@ func (p Paths) Names() []string { return slices.Sorted(maps.Keys(p)) }
 
 // HasFiles reports whether any of the paths has a file, in the home or in a release that has run without the flag.
 func (p Paths) HasFiles(home string) bool {
-	releases, _ := fs.Glob(os.DirFS(home), releasesDir+"/*/*/app") // the pattern is valid
+	releases, _ := fs.Glob(os.DirFS(home), worker.ReleasesDir+"/*/*/app") // the pattern is valid
 	for path := range p {
 		inRelease := func(dir string) bool { return hasFiles(filepath.Join(home, dir, path)) }
 		if hasFiles(resolve(filepath.Join(home, path))) || slices.ContainsFunc(releases, inRelease) {

@@ -90,7 +90,7 @@ func TestADeployByHandMayRepointTheHome(t *testing.T) {
 func TestARootOnAnotherFileSystem(t *testing.T) {
 	disk, err := os.MkdirTemp("/dev/shm", "botnode")
 	if err != nil {
-		t.Skip(err)
+		t.Skipf("it needs /dev/shm as a second file system: %v", err)
 	}
 	defer os.RemoveAll(disk)
 	joe, _ := running(t, texts{"data/a": "1"})

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -103,9 +102,3 @@ func endLease(file *os.File) { _, _ = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, 
 func awaitTruncation(file *os.File) { _, _ = file.Seek(0, unix.SEEK_DATA) }
 
 func syncFileSystem(file *os.File) error { return unix.Syncfs(int(file.Fd())) }
-
-// bootID is "" if it is unknown.
-func bootID() string {
-	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	return strings.TrimSpace(string(id))
-}

@@ -27,4 +27,3 @@ func lease(*os.File) error          { return supported() }
 func endLease(*os.File)             {}
 func awaitTruncation(*os.File)      {}
 func syncFileSystem(*os.File) error { return supported() }
-func bootID() string                { return "" }

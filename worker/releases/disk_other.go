@@ -4,6 +4,4 @@ package releases
 
 import "os/exec"
 
-func bootID() string { return "" }
-
 func syncDisk(string) error { return exec.Command("/bin/sync").Run() }

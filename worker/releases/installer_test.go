@@ -181,7 +181,7 @@ func TestOldFoldersGoButTheirStateStays(t *testing.T) {
 	wait.Until(t, "the used one is gone", func() bool {
 		return !strings.Contains(strings.Join(b.in.store.list(), " "), filepath.Base(filepath.Dir(first)))
 	})
-	aside, _ := filepath.Glob(filepath.Join(b.home, asideDir, "*", "*"))
+	aside, _ := filepath.Glob(filepath.Join(b.home, worker.AsideDir, "*", "*"))
 	if len(aside) != 1 {
 		t.Fatal(aside)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/survey"
 )
 
@@ -77,8 +78,7 @@ func (s *store) rescue(folder string, installed time.Time) error {
 	if err != nil || len(files) == 0 {
 		return err
 	}
-	aside := filepath.Join(s.home, asideDir, time.Now().UTC().Format("2006-01-02T15-04-05.000000Z"),
-		"release-"+strings.TrimPrefix(folder, trashPrefix))
+	aside := filepath.Join(worker.AsideFolder(s.home), "release-"+strings.TrimPrefix(folder, trashPrefix))
 	for _, name := range files {
 		to := filepath.Join(aside, name)
 		if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {

@@ -18,13 +18,11 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/worker"
 )
 
 // The names on a node's disk.
 const (
-	releasesDir = "botnode-releases" // in the home, with a store for each node
-	asideDir    = "botnode-aside"    // in the home
-
 	depsPrefix  = "deps-"  // of a store's folder with dependencies as their install has left them
 	trashPrefix = "trash-" // of one that waits to be deleted
 
@@ -39,7 +37,7 @@ var liveFolder = regexp.MustCompile(`^(\d+|deps)-[0-9a-f]{16,}$`)
 // store has the folders of one node.
 type store struct {
 	home, dir string
-	boot      string // see bootID
+	boot      string // see worker.BootID
 	lock      *flock.Flock
 	log       *zap.Logger
 	changed   chan struct{} // capacity 1; wakes maintain
@@ -60,9 +58,9 @@ func newStore(home, node string, log *zap.Logger) *store {
 	if abs, err := filepath.Abs(home); err == nil {
 		home = abs
 	}
-	dir := filepath.Join(resolved(filepath.Join(resolved(home), releasesDir)), "node-"+node)
+	dir := filepath.Join(resolved(filepath.Join(resolved(home), worker.ReleasesDir)), "node-"+node)
 	return &store{
-		home: home, dir: dir, boot: bootID(), lock: flock.New(filepath.Join(dir, "lock")), log: log,
+		home: home, dir: dir, boot: worker.BootID(), lock: flock.New(filepath.Join(dir, "lock")), log: log,
 		changed: make(chan struct{}, 1),
 	}
 }
