@@ -101,6 +101,10 @@ linters:
       - path: _test\.go
         linters: [revive]
         text: "(unused-parameter|exported|context-as-argument)"
+      # Tests keep botnode's deprecated names working. internal/testkit/layout keeps them out of the examples.
+      - path: (_test\.go$|^test/|^internal/testkit/)
+        linters: [staticcheck]
+        text: 'is deprecated: Use \[[A-Z]'
 
 formatters:
   enable:

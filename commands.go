@@ -12,24 +12,26 @@ import (
 	"github.com/botnode/botnode/internal/story"
 )
 
-// InteractionsHandler is the name under which Command, Component, Modal and
-// Autocomplete handle interactions: one handler in the journal, whatever the
-// number of commands.
+// InteractionsHandler is the name under which commands, components, modals and autocompletions are handled: one
+// handler in the journal, whatever the number of commands.
 const InteractionsHandler = "interactions"
 
 // Command registers an application command, and f to handle it. The definition
 // is sent to Discord by the cluster's leader, see CommandsIn. A command with
-// subcommands has its functions registered by Subcommand, and f is nil. [Slash] derives the definition
-// from a struct instead. [Bot.With] gives a command options.
+// subcommands has its functions registered by Subcommand, and f is nil. [Bot.With] gives a command options.
 //
 // Like all registrations it panics on a programming error, or on what Discord would refuse: two commands of one name,
 // a name with capitals, an option twice, 26 choices.
+//
+// Deprecated: Use [Slash], [UserCommand] or [MessageCommand]. [Customize] sets any field of a slash command.
 func (b *Bot) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
 	b.With().Command(def, f)
 }
 
 // Subcommand registers the function of a subcommand by its path, such as "config/set" or "config/roles/add". Register
 // its command first.
+//
+// Deprecated: Use [Slash] in a [Bot.Group].
 func (b *Bot) Subcommand(path string, f func(*Interaction) error) {
 	b.With().Subcommand(path, f)
 }
@@ -51,6 +53,8 @@ func (b *Bot) Modal(pattern string, f func(*Interaction) error) {
 
 // Autocomplete registers a function that completes the options of a slash
 // command, by the command's path. It runs only for users who pass the command's checks.
+//
+// Deprecated: Use [Complete], an option of [Slash].
 func (b *Bot) Autocomplete(path string, f func(*Interaction) error) {
 	r := b.With().route(f)
 	r.completes = path

@@ -10,17 +10,12 @@ import (
 
 // A poll: a command with an option, buttons that carry the poll in their
 // custom_id, and a count that no failure changes.
-func ExampleBot_Command() {
+func ExampleBot_Component() {
 	bot := botnode.New()
-	bot.Command(dgo.SlashCommandCreate{
-		Name: "poll", Description: "Ask everybody",
-		Options: []dgo.ApplicationCommandOption{
-			dgo.ApplicationCommandOptionString{Name: "question", Description: "What to ask", Required: true},
-		},
-	}, func(i *botnode.Interaction) error {
+	botnode.Slash(bot, "poll", "Ask everybody", func(i *botnode.Interaction, o struct{ Question string }) error {
 		id := i.ID().String()
 		return i.Respond(dgo.MessageCreate{
-			Content: i.Options().String("question"),
+			Content: o.Question,
 			Components: []dgo.LayoutComponent{dgo.NewActionRow(
 				dgo.NewPrimaryButton("Yes", "vote/"+id+"/yes"), dgo.NewSecondaryButton("No", "vote/"+id+"/no"),
 			)},

@@ -91,7 +91,9 @@ func decodeAs[E gateway.EventData](c *Context) (E, error) {
 // deletion it is a list of messages.
 func (c *Context) Before() []byte { return c.entry.Before }
 
-// Guild returns the event's guild, 0 if it has none. [Context.Origin] has it in the type that the cache and disgo take.
+// Guild returns the event's guild, 0 if it has none.
+//
+// Deprecated: Use [Context.Origin], whose Guild has the type that the cache and disgo take.
 func (c *Context) Guild() discord.Snowflake { return c.entry.Guild }
 
 // Shard returns the shard that the event came from, and the number of shards.
@@ -177,11 +179,15 @@ func (c *Context) Reply(content string) error {
 }
 
 // SendIn sends a message to a channel, given its ID in disgo's type.
+//
+// Deprecated: Use [Context.SendMessage] with [Text].
 func (c *Context) SendIn(channel snowflake.ID, content string) error {
 	return c.Send(discord.Snowflake(channel), content)
 }
 
-// Send is [Context.SendIn] for an id of botnode's own type. Prefer SendIn, which takes the ids of [Origin] and disgo.
+// Send is [Context.SendIn] for an id of botnode's own type.
+//
+// Deprecated: Use [Context.SendMessage] with [Text].
 func (c *Context) Send(channel discord.Snowflake, content string) error {
 	return c.api.Send(channel, content)
 }

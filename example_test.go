@@ -64,13 +64,13 @@ func ExampleUpdate() {
 
 // Every node keeps a setting at hand, and hears of it when an operator changes it
 // (`botnode kv put`).
-func ExampleStore_Watch() {
+func ExampleStore_Changes() {
 	var greeting atomic.Value // of the only node here
 	newBot := func() *botnode.Bot {
 		bot := botnode.New()
 		bot.OnStart(func(t *botnode.Task, _ botnode.Start) error {
-			for change := range t.Store().Watch(t, "config/") {
-				if change.Key == "config/greeting" {
+			for change, err := range t.Store().Changes(t, "config/") {
+				if err == nil && change.Key == "config/greeting" {
 					greeting.Store(string(change.Value))
 				}
 			}

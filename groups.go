@@ -57,12 +57,12 @@ func (g *Group) Group(name, description string, opts ...Option) *Group {
 }
 
 // Command is [Bot.Command] with the group's options. They also apply to the command's subcommands.
+//
+// Deprecated: Use [Slash], [UserCommand] or [MessageCommand]. [Customize] sets any field of a slash command.
 func (g *Group) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
 	name := def.CommandName()
 	if g.named() != nil {
-		panic(fmt.Errorf("botnode: command %q can't be a subcommand of %s: "+
-			"use botnode.Slash for a subcommand, or Bot.Command for a top-level command",
-			name, g.title()))
+		panic(fmt.Errorf("botnode: command %q can't be a subcommand of %s: use botnode.Slash", name, g.title()))
 	}
 	if len(g.settings().completions) > 0 {
 		panic(fmt.Errorf("botnode: command %q: the Complete option works only for commands added with botnode.Slash: "+
@@ -75,6 +75,8 @@ func (g *Group) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) e
 }
 
 // Subcommand is [Bot.Subcommand] with the group's options, after those of the subcommand's command.
+//
+// Deprecated: Use [Slash] in a [Bot.Group].
 func (g *Group) Subcommand(path string, f func(*Interaction) error) {
 	r := g.route(f)
 	r.inherit(g.bot.definedIn(path))

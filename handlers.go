@@ -106,18 +106,19 @@ func Filter(want func(raw []byte) bool) Option { return func(h *handler) { h.fil
 // warn of a missing intent for such a handler.
 func Upcoming() Option { return func(h *handler) { h.upcoming = true } }
 
-// AnyAge lets the handler run for interactions that are too old to be answered:
-// see LateInteractions.
-func AnyAge() Option { return func(h *handler) { h.anyAge = true } }
-
-// LateInteractions sets the option AnyAge on handlers that are already registered. An interaction is late when its
-// three-second deadline has passed, as after an outage of the bot. Other handlers skip it, since no answer would
-// arrive. The event then counts as handled, and is counted in the metric botnode_interactions_skipped_total.
+// AnyAge lets the handler run for interactions whose three-second deadline has passed, as after an outage of the bot.
+// Other handlers skip them, since no answer would arrive. The event then counts as handled, and is counted in the
+// metric botnode_interactions_skipped_total.
 //
 // A handler that started in time needs no option. If it defers and its node dies, the
 // next node runs it again: the repeated Defer succeeds, and follow-ups arrive as long
 // as the interaction's token is valid, 15 minutes. Once Discord reports that the
 // interaction has expired, no handler is retried.
+func AnyAge() Option { return func(h *handler) { h.anyAge = true } }
+
+// LateInteractions sets the option AnyAge on handlers that are already registered.
+//
+// Deprecated: Use [AnyAge], at the registration or with [Bot.SetOptions].
 func (b *Bot) LateInteractions(handlers ...string) {
 	for _, name := range handlers {
 		b.SetOptions(name, AnyAge())
@@ -165,6 +166,8 @@ func InOrder(o Order) Option { return func(h *handler) { h.order = &o } }
 
 // OrderHandlers is InOrder for handlers that are registered already, by name. All
 // commands, components and modals are the one named [InteractionsHandler].
+//
+// Deprecated: Use [InOrder], at the registration or with [Bot.SetOptions].
 func (b *Bot) OrderHandlers(o Order, names ...string) {
 	for _, name := range names {
 		b.SetOptions(name, InOrder(o))

@@ -44,11 +44,11 @@ func ExampleOnUpdate() {
 	t := faket.New() // in a test: its *testing.T
 	defer t.End()
 	tb := botnodetest.Start(t, newBot)
-	guild := tb.Guilds()[0]
+	guild := tb.GuildIDs()[0]
 	for _, nick := range []string{"ada", "grace"} { // of the first name nobody knows what was before
 		tb.Emit(discord.EventGuildMemberUpdate, map[string]any{
 			"guild_id": guild, "nick": nick, "roles": []string{}, "joined_at": "2026-01-02T03:04:05Z",
-			"user": map[string]any{"id": tb.Members(guild)[0], "username": "user1"},
+			"user": map[string]any{"id": tb.Users(guild)[0].ID, "username": "user1"},
 		})
 	}
 	fmt.Println(tb.KV("renamed"))
@@ -133,7 +133,7 @@ func ExampleBot_Use() {
 		bot := botnode.New()
 		bot.Use(func(next botnode.HandlerFunc) botnode.HandlerFunc {
 			return func(c *botnode.Context) error {
-				_, err := c.KV().Get("blocked/" + c.Guild().String())
+				_, err := c.KV().Get("blocked/" + c.Origin().Guild.String())
 				switch {
 				case errors.Is(err, botnode.ErrNotFound):
 					return next(c)
@@ -155,10 +155,10 @@ func ExampleBot_Use() {
 	t := faket.New() // in a test: its *testing.T
 	defer t.End()
 	tb := botnodetest.Start(t, newBot)
-	good, bad := tb.Guilds()[0], tb.Guilds()[1]
+	good, bad := tb.GuildIDs()[0], tb.GuildIDs()[1]
 	tb.PutKV("blocked/"+bad.String(), "")
-	fmt.Println(tb.SayIn(tb.Channels(good)[0], "hello").Answer())
-	tb.SayIn(tb.Channels(bad)[0], "hello").ExpectNone()
+	fmt.Println(tb.Users(good)[0].Say("hello").Answer())
+	tb.Users(bad)[0].Say("hello").ExpectNone()
 	fmt.Println("skipped:", tb.KV("skipped"))
 	// Output:
 	// hello

@@ -8,7 +8,7 @@ import (
 // the methods of Context and those of disgo's Interaction: User, Member, GuildID, Channel, Locale and so on.
 //
 // An interaction needs a first answer within three seconds: Respond, Reply, RespondEphemeral, Announce, UpdateMessage,
-// Modal, Choices, Defer or DeferUpdate. All but Modal and Choices can also come later: they then complete a deferred
+// Modal, Defer or DeferUpdate. All but Modal can also come later: they then complete a deferred
 // response, or send a follow-up. Another node may repeat them after a failover without showing them twice.
 type Interaction struct {
 	*Context

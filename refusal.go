@@ -60,7 +60,7 @@ type storedRefusal struct {
 const refusalListener = "botnode.refused"
 
 // OnRefused registers a function that is called for each [Refusal], for instance to forget a log channel that its
-// guild has deleted. It runs like a function of [OnTimer], with the guild and the channel of the refused event. If a
+// guild has deleted. It runs like a function of [NewTimer], with the guild and the channel of the refused event. If a
 // node dies it may be called twice. It isn't called when its own requests or announcements are refused.
 func (b *Bot) OnRefused(f func(*Context, Refusal) error, opts ...Option) {
 	if f == nil {

@@ -271,6 +271,8 @@ func (i *Interaction) Modal(m dgo.ModalCreate) error {
 }
 
 // Choices answers an autocompletion with at most 25 choices.
+//
+// Deprecated: Use [Complete], whose function returns the choices.
 func (i *Interaction) Choices(choices ...dgo.AutocompleteChoice) error {
 	if choices == nil {
 		choices = []dgo.AutocompleteChoice{} // null isn't a list

@@ -38,7 +38,7 @@ func (i *Interaction) Announcef(format string, args ...any) error {
 	return i.Announce(fmt.Sprintf(format, args...))
 }
 
-// SendMessage is [Context.SendIn] for a whole message.
+// SendMessage sends a message to any channel.
 func (c *Context) SendMessage(channel snowflake.ID, m dgo.MessageCreate) error {
 	client, err := c.REST()
 	if err != nil {

@@ -74,8 +74,7 @@ func ExampleUserCommand() {
 
 func ExampleBot_With() {
 	bot := botnode.New()
-	ping := discord.SlashCommandCreate{Name: "ping", Description: "Is the bot there?"}
-	bot.With(botnode.OwnerOnly()).Command(ping, func(i *botnode.Interaction) error { return i.Reply("pong") })
+	bot.With(botnode.OwnerOnly()).Component("ping", func(i *botnode.Interaction) error { return i.Reply("pong") })
 	// Output:
 }
 

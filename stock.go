@@ -19,11 +19,15 @@ import (
 
 // Main is [Bot.Main], or with a nil Bot the stock binary: that has the commands demo and new, and no handlers but
 // those that `start --builtin` names. A program that calls Bot.Main instead doesn't link these.
+//
+// Deprecated: Use [Bot.Main].
 func Main(b *Bot) {
 	os.Exit(Run(context.Background(), b, os.Args[1:])) //nolint:revive // it stands for the program's main
 }
 
 // Run is [Bot.Run], or with a nil Bot the command line of the stock binary.
+//
+// Deprecated: Use [Bot.Run].
 func Run(ctx context.Context, b *Bot, args []string) int {
 	if b != nil {
 		return b.Run(ctx, args)

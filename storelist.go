@@ -21,14 +21,18 @@ type Item struct {
 
 // Items returns the keys with a prefix and their values, in order of keys, from one consistent snapshot. It fails if
 // the node hasn't started, or doesn't have the bot yet.
+//
+// Deprecated: Use [Store.Range].
 func (s *Store) Items(prefix string) ([]Item, error) { return s.Range(Range{Prefix: prefix}) }
 
 // List is [Store.Items] without the error: a store that can't be read looks empty, and a warning is logged.
+//
+// Deprecated: Use [Store.Range].
 func (s *Store) List(prefix string) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		items, err := s.Items(prefix)
 		if err != nil {
-			s.warnUnread("Store.List can't read the store; use Store.Items to handle the error", err)
+			s.warnUnread("Store.List can't read the store; use Store.Range to handle the error", err)
 		}
 		for _, item := range items {
 			if !yield(item.Key, item.Value) {
@@ -38,7 +42,7 @@ func (s *Store) List(prefix string) iter.Seq2[string, []byte] {
 	}
 }
 
-// KeyChange is a change of a key that [Store.Changes] or [Store.Watch] reports.
+// KeyChange is a change of a key that [Store.Changes] reports.
 type KeyChange struct {
 	Key     string
 	Value   []byte // nil if the key was deleted
@@ -77,6 +81,8 @@ func (s *Store) Changes(ctx context.Context, prefix string) iter.Seq2[KeyChange,
 
 // Watch is [Store.Changes] but logs errors instead of yielding them. It ends with ctx, or at once if the node hasn't
 // started.
+//
+// Deprecated: Use [Store.Changes].
 func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq[KeyChange] {
 	return func(yield func(KeyChange) bool) {
 		for change, err := range s.Changes(ctx, prefix) {

@@ -48,6 +48,8 @@ func (kv *KV) Range(r Range) iter.Seq2[string, []byte] {
 }
 
 // List is [KV.Range] over the keys with a prefix, in order of keys.
+//
+// Deprecated: Use [KV.Range].
 func (kv *KV) List(prefix string) iter.Seq2[string, []byte] { return kv.Range(Range{Prefix: prefix}) }
 
 // Range returns keys and their values, from one consistent snapshot. It fails if the node hasn't started, or doesn't
@@ -77,7 +79,7 @@ func (kv *KV) DeletePrefix(prefix string) error {
 	if kv.bot.deletesPrefixes() {
 		return kv.change(fsm.KVChange{Key: prefix, DeletePrefix: true})
 	}
-	for key := range kv.List(prefix) {
+	for key := range kv.Range(Range{Prefix: prefix}) {
 		if fsm.PrefixDeletes(prefix, key) {
 			kv.Delete(key)
 		}
@@ -93,7 +95,7 @@ func (s *Store) DeletePrefix(prefix string) error {
 	if s.bot.deletesPrefixes() {
 		return s.change(fsm.KVChange{Key: prefix, DeletePrefix: true})
 	}
-	items, err := s.Items(prefix)
+	items, err := s.Range(Range{Prefix: prefix})
 	for _, item := range items {
 		if err == nil && fsm.PrefixDeletes(prefix, item.Key) {
 			err = s.Delete(item.Key)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/testkit/faket"
 )
 
@@ -47,7 +46,7 @@ func ExampleBot_Cron() {
 			if err != nil {
 				return err
 			}
-			return c.Send(discord.Snowflake(channel), "A good week to all!")
+			return c.SendMessage(channel, botnode.Text("A good week to all!"))
 		})
 		return bot
 	}
@@ -55,7 +54,7 @@ func ExampleBot_Cron() {
 	t := faket.New() // in a test: its *testing.T
 	defer t.End()
 	tb := botnodetest.Start(t, newBot)
-	tb.PutKV("channel", tb.Channels(tb.Guilds()[0])[1].String())
+	tb.PutKV("channel", tb.Channel("news").String())
 	fmt.Println(tb.Tick("monday").Answer())
 	// Output: A good week to all!
 }

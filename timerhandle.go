@@ -41,7 +41,8 @@ func NewTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Opt
 	return TimerHandle[T]{name}
 }
 
-// After schedules the function to run with value after d. With d = 0 it runs right after the commit.
+// After schedules the function to run with value after d. With d = 0 it runs right after the commit. The timer fires
+// once, and its function is retried like any handler.
 func (h TimerHandle[T]) After(s TimerScope, d time.Duration, value T, opts ...TimerOption) error {
 	return s.After(h.function, d, value, opts...)
 }
@@ -55,4 +56,10 @@ func (h TimerHandle[T]) At(s TimerScope, t time.Time, value T, opts ...TimerOpti
 // running, its writes to the store are discarded. False means that the timer has run or never existed.
 func (h TimerHandle[T]) Cancel(s TimerScope, key string) (bool, error) {
 	return s.cancelTimer(h.function, key)
+}
+
+// Pending returns the timers that haven't fired and whose keys begin with a prefix, in the order of the keys, as this
+// node knows them.
+func (h TimerHandle[T]) Pending(s *Store, prefix string) ([]Timer, error) {
+	return s.Timers(h.function, prefix)
 }

@@ -23,7 +23,9 @@ import (
 )
 
 // OnTimer is [NewTimer] without the handle: its timers are set by the function's name, with [Context.After] or
-// [Store.After]. Prefer NewTimer, with which a wrong name or value doesn't compile.
+// [Store.After].
+//
+// Deprecated: Use [NewTimer], with which a wrong name or value doesn't compile. Pending timers carry over.
 func OnTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Option) {
 	if strings.Contains(name, "/") {
 		panic(fmt.Errorf("botnode: timer function name %q must not contain a slash", name))
@@ -81,12 +83,16 @@ var ErrNotYet = errors.New("botnode: this feature needs a newer botnode version 
 
 // After schedules a function registered with [OnTimer] to run with value after d. The timer is set when the handler's
 // writes commit, or not at all. It fires once, and its function is retried like any handler. With d = 0 it fires right
-// after the commit. [TimerHandle.After] is the typed form.
+// after the commit.
+//
+// Deprecated: Use [TimerHandle.After].
 func (c *Context) After(function string, d time.Duration, value any, opts ...TimerOption) error {
 	return c.At(function, c.Now().Add(d), value, opts...)
 }
 
 // At is After for a point in time. A time in the past means now.
+//
+// Deprecated: Use [TimerHandle.At].
 func (c *Context) At(function string, t time.Time, value any, opts ...TimerOption) error {
 	c.timers++
 	s := timerSetting{key: c.Key() + "." + strconv.Itoa(c.timers), origin: c.Origin()}
@@ -109,6 +115,8 @@ func (c *Context) passesUrgency(function string) bool {
 
 // CancelTimer cancels a timer. If it returns true, the timer's function won't run, or, if it is running, its writes to
 // the store are discarded. False means that the timer has run or never existed.
+//
+// Deprecated: Use [TimerHandle.Cancel].
 func (c *Context) CancelTimer(function, key string) (bool, error) {
 	if err := c.rt.bot.checkTimer(function); err != nil {
 		return false, err
@@ -147,11 +155,15 @@ func (c *Context) channel() discord.Snowflake {
 }
 
 // After is [Context.After] for code outside of handlers: the timer is set when it returns nil.
+//
+// Deprecated: Use [TimerHandle.After].
 func (s *Store) After(function string, d time.Duration, value any, opts ...TimerOption) error {
 	return s.At(function, s.bot.Now().Add(d), value, opts...)
 }
 
 // At is [Context.At] for code outside of handlers.
+//
+// Deprecated: Use [TimerHandle.At].
 func (s *Store) At(function string, t time.Time, value any, opts ...TimerOption) error {
 	ch, err := s.bot.timer(function, t, value, timerSetting{key: "s" + strconv.FormatUint(rand.Uint64(), 36)}, opts)
 	if err != nil {
@@ -161,6 +173,8 @@ func (s *Store) At(function string, t time.Time, value any, opts ...TimerOption)
 }
 
 // CancelTimer cancels a timer, unless its function has run: see [Context.CancelTimer].
+//
+// Deprecated: Use [TimerHandle.Cancel].
 func (s *Store) CancelTimer(function, key string) error {
 	if err := s.bot.checkTimer(function); err != nil {
 		return err
@@ -204,6 +218,8 @@ type Timer struct {
 
 // Timers returns the timers of a function whose keys begin with a prefix, in the order of the
 // keys, as this node knows them.
+//
+// Deprecated: Use [TimerHandle.Pending].
 func (s *Store) Timers(function, prefix string) (out []Timer, err error) {
 	err = s.read(func(b *fsm.Bot) {
 		for key, item := range b.KVScan(fsm.TimerKey(function, prefix), "") {

@@ -13,7 +13,7 @@ import (
 // to schedule it. The value is stored with the handler's writes, as JSON. If they commit, f runs with it and commits
 // once, even if nodes die. If they don't, f doesn't run.
 //
-// f is a function of [botnode.OnTimer] with this name. It is retried for about twenty minutes, and then becomes a dead
+// f is a function of [botnode.NewTimer] with this name. It is retried for about twenty minutes, and then becomes a dead
 // letter. The transactions of one guild run in the order of their handlers' commits. opts can override the retries and
 // the order.
 func AfterCommit[T any](
@@ -24,6 +24,7 @@ func AfterCommit[T any](
 	}
 	order := botnode.InOrder(botnode.Order(protocol.OrderGuildApart))
 	opts = append([]botnode.Option{botnode.Retries(20, time.Second), order}, opts...)
+	//nolint:staticcheck // NewTimer refuses some types of value that AfterCommit has always taken
 	botnode.OnTimer(db.bot, name, func(c *botnode.Context, value T) error {
 		_, err := once(c, db, name, func(tx *sql.Tx) (struct{}, error) { return struct{}{}, f(tx, value) })
 		return err

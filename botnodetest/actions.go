@@ -3,6 +3,7 @@ package botnodetest
 import (
 	"fmt"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/node/lab"
 )
@@ -33,7 +34,13 @@ func (u *User) Say(content string) *Sent {
 // React reacts to a message from Say, with an emoji such as "⭐".
 func (u *User) React(message *Sent, emoji string) *Sent {
 	u.c.t.Helper()
-	return u.c.React(message, sim.ID(u.ID), emoji)
+	return u.c.reaction(discord.EventMessageReactionAdd, message, sim.ID(u.ID), emoji)
+}
+
+// Unreact removes a reaction.
+func (u *User) Unreact(message *Sent, emoji string) *Sent {
+	u.c.t.Helper()
+	return u.c.reaction(discord.EventMessageReactionRemove, message, sim.ID(u.ID), emoji)
 }
 
 // Command runs a slash command, as [Cluster.Command] does.

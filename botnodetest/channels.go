@@ -25,7 +25,7 @@ func (c *Cluster) Channel(name string) snowflake.ID {
 func (c *Cluster) CreatedChannels() (created []dgo.GuildChannel) {
 	c.t.Helper()
 	c.Settle()
-	for _, guild := range c.Guilds() {
+	for _, guild := range c.Discord().GuildIDs() {
 		truth, _ := c.Discord().Truth(guild)
 		maps.Copy(truth.Channels, truth.Threads)
 		for id, object := range truth.Channels {

@@ -27,20 +27,7 @@ import (
 //	tb.Command("ban", map[string]any{"user": id, "days": 7}).Expect("banned")
 func (c *Cluster) Command(name string, options map[string]any) *Sent {
 	c.t.Helper()
-	return c.CommandIn(0, name, options)
-}
-
-// CommandIn simulates a user running a slash command in a channel, as Command does; 0 is the first channel of the
-// first guild.
-func (c *Cluster) CommandIn(channel discord.Snowflake, name string, options map[string]any) *Sent {
-	c.t.Helper()
-	return c.CommandAs(0, channel, name, options)
-}
-
-// CommandAs is [Cluster.CommandIn] for the given user.
-func (c *Cluster) CommandAs(user, channel discord.Snowflake, name string, options map[string]any) *Sent {
-	c.t.Helper()
-	return c.command(sim.Interact{User: user, Channel: channel}, name, options)
+	return c.command(sim.Interact{}, name, options)
 }
 
 func (c *Cluster) command(in sim.Interact, path string, options map[string]any) *Sent {
@@ -107,13 +94,7 @@ func (c *Cluster) invoke(what, details string, in sim.Interact) *Sent {
 // with this custom_id, or else with this label.
 func (c *Cluster) Click(customID string, values ...string) *Sent {
 	c.t.Helper()
-	return c.ClickAs(0, customID, values...)
-}
-
-// ClickAs is Click for the given user.
-func (c *Cluster) ClickAs(user discord.Snowflake, customID string, values ...string) *Sent {
-	c.t.Helper()
-	return c.click(lab.Click{By: sim.Interact{User: user}, Name: customID, Values: values, Unchecked: true})
+	return c.click(lab.Click{Name: customID, Values: values, Unchecked: true})
 }
 
 func (c *Cluster) click(click lab.Click) *Sent {

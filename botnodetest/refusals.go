@@ -36,7 +36,7 @@ func (c *Cluster) DeleteChannel(channel ID) {
 func (c *Cluster) changed(doing string, where discord.Snowflake, err error) {
 	c.t.Helper()
 	if err != nil {
-		c.fail("%s %d: %v; get valid IDs from Cluster.Guilds, Cluster.Channels or Cluster.Members", doing, where, err)
+		c.fail("%s %d: %v; get valid IDs from Cluster.GuildIDs, ChannelIDs or Users", doing, where, err)
 	}
 	c.Settle()
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/disgoorg/snowflake/v2"
+
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/author/transcript"
@@ -27,19 +29,13 @@ type Sent struct {
 	interaction *sim.Interacted   // nil for a message or an event
 }
 
-// ID returns the id of the message from Say, or of the command's interaction; 0 for an event.
-func (s *Sent) ID() discord.Snowflake { return s.id }
+// DiscordID returns the id of the message from Say, or of the command's interaction; 0 for an event.
+func (s *Sent) DiscordID() snowflake.ID { return snowflake.ID(s.id) }
 
 // Say simulates a user writing a message in the first channel of the first guild.
 func (c *Cluster) Say(content string) *Sent {
 	c.t.Helper()
-	return c.SayIn(0, content)
-}
-
-// SayIn simulates a user writing a message in a channel; 0 is the first channel of the first guild.
-func (c *Cluster) SayIn(channel discord.Snowflake, content string) *Sent {
-	c.t.Helper()
-	return c.say(sim.Say{Channel: sim.ID(channel), Content: content})
+	return c.say(sim.Say{Content: content})
 }
 
 func (c *Cluster) say(what sim.Say) *Sent {
@@ -72,7 +68,7 @@ func (c *Cluster) Emit(event string, data any) *Sent {
 	n, err := c.lab.Emit(event, data)
 	switch {
 	case errors.Is(err, sim.ErrUnknown):
-		c.fail("the event %s names a guild that the bot isn't in: use an ID from Cluster.Guilds", event)
+		c.fail("the event %s names a guild that the bot isn't in: use an ID from Cluster.GuildIDs", event)
 	case err != nil:
 		c.fail("sending the event %s: %v", event, err)
 	case n == 0:
@@ -139,21 +135,21 @@ func (c *Cluster) Advance(d time.Duration) *Sent {
 	return s
 }
 
-// SayAs simulates a user writing a message in a channel; 0 is as in [Cluster.SayIn].
-func (c *Cluster) SayAs(user, channel discord.Snowflake, content string) *Sent {
+// NewMember adds a new user to a guild. Any message of the bot, in any channel, counts as an answer.
+func (c *Cluster) NewMember(guild ID) (user *User, joined *Sent) {
 	c.t.Helper()
-	return c.say(sim.Say{User: sim.ID(user), Channel: sim.ID(channel), Content: content})
+	id, joined := c.join(simID(guild))
+	return c.userIn(id, simID(guild)), joined
 }
 
-// Join adds a new user to a guild. Any message of the bot, in any channel, counts as an answer.
-func (c *Cluster) Join(guild discord.Snowflake) (user discord.Snowflake, joined *Sent) {
+func (c *Cluster) join(guild sim.ID) (user sim.ID, joined *Sent) {
 	c.t.Helper()
 	joined = c.sending("the member join")
-	id, err := c.Discord().Join(sim.ID(guild))
+	user, err := c.Discord().Join(guild)
 	if err != nil {
-		c.fail("can't join guild %d: use an ID from Cluster.Guilds", guild)
+		c.fail("can't join guild %d: use an ID from Cluster.GuildIDs", guild)
 	}
-	return discord.Snowflake(id), joined
+	return user, joined
 }
 
 // RemoveBot removes the bot from a guild, as a kick does. Any message of the bot, in any channel, counts as an answer.
@@ -161,7 +157,7 @@ func (c *Cluster) RemoveBot(guild ID) *Sent {
 	c.t.Helper()
 	s := c.sending("the bot's removal from guild " + guild.String())
 	if c.Discord().RemoveGuild(simID(guild)) != nil {
-		c.fail("can't remove the bot from guild %s: use an ID from Cluster.Guilds", guild)
+		c.fail("can't remove the bot from guild %s: use an ID from Cluster.GuildIDs", guild)
 	}
 	return s
 }

@@ -2,6 +2,7 @@ package botnodetest
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
@@ -11,7 +12,7 @@ import (
 	"github.com/botnode/botnode/internal/author/transcript"
 )
 
-// ID is an id of disgo's type snowflake.ID, or of botnode's discord.Snowflake.
+// ID is a snowflake.ID of disgo, as handlers and this package return it. The simulator's ids are accepted too.
 type ID interface {
 	String() string
 	Time() time.Time
@@ -68,17 +69,22 @@ func (c *Cluster) Bot() *User {
 	return c.User(sim.BotID)
 }
 
-// User returns the user with an id, such as one of Members, in the first channel of the first guild.
+// User returns the user with an id, in the first channel of the first guild.
 func (c *Cluster) User(id ID) *User {
 	c.t.Helper()
-	u := &User{ID: snowflake.ID(simID(id)), Name: transcript.UserName(c.Discord(), simID(id)), c: c}
-	u.Guild, u.Channel = c.locate(c.firstGuild())
+	return c.userIn(simID(id), c.firstGuild())
+}
+
+func (c *Cluster) userIn(id, guild sim.ID) *User {
+	c.t.Helper()
+	u := &User{ID: snowflake.ID(id), Name: transcript.UserName(c.Discord(), id), c: c}
+	u.Guild, u.Channel = c.locate(guild)
 	return u
 }
 
 func (c *Cluster) firstGuild() sim.ID {
 	c.t.Helper()
-	guilds := c.Guilds()
+	guilds := c.Discord().GuildIDs()
 	if len(guilds) == 0 {
 		c.fail("the bot is not in any guild")
 	}
@@ -91,7 +97,7 @@ func (c *Cluster) locate(where sim.ID) (guild, channel snowflake.ID) {
 	if guild, isChannel := c.Discord().ChannelGuild(where); isChannel {
 		return snowflake.ID(guild), snowflake.ID(where)
 	}
-	channels := c.Channels(where)
+	channels := c.Discord().TextChannels(where)
 	if len(channels) == 0 {
 		c.fail("ID %d is neither a channel nor a guild with a text channel", where)
 	}
@@ -154,6 +160,12 @@ func (u *User) Member() *dgo.Member {
 	m := &dgo.Member{GuildID: u.Guild}
 	u.c.decode(object, m)
 	return m
+}
+
+// Banned reports whether the user is banned from Guild now.
+func (u *User) Banned() bool {
+	truth, _ := u.c.Discord().Truth(sim.ID(u.Guild))
+	return slices.Contains(truth.Bans, sim.ID(u.ID))
 }
 
 // Can reports whether the user has these permissions in Channel now.

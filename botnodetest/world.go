@@ -4,31 +4,30 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
+
+	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 )
 
-// Guilds returns the guilds that the bot is in.
-func (c *Cluster) Guilds() []discord.Snowflake { return snowflakes(c.Discord().GuildIDs()) }
+// GuildIDs returns the guilds that the bot is in.
+func (c *Cluster) GuildIDs() []snowflake.ID { return convertIDs[snowflake.ID](c.Discord().GuildIDs()) }
 
-// Channels returns a guild's text channels.
-func (c *Cluster) Channels(guild discord.Snowflake) []discord.Snowflake {
-	return snowflakes(c.Discord().TextChannels(sim.ID(guild)))
+// ChannelIDs returns a guild's text channels.
+func (c *Cluster) ChannelIDs(guild ID) []snowflake.ID {
+	return convertIDs[snowflake.ID](c.Discord().TextChannels(simID(guild)))
 }
 
-// Members returns the users who are in a guild now, without the bot itself, in
-// the order of their ids.
-func (c *Cluster) Members(guild discord.Snowflake) []discord.Snowflake {
-	return snowflakes(c.Discord().Members(sim.ID(guild)))
-}
-
-// Banned returns the users who are banned from a guild now, in the order of their bans.
-func (c *Cluster) Banned(guild discord.Snowflake) []discord.Snowflake {
-	truth, _ := c.Discord().Truth(sim.ID(guild))
-	return snowflakes(truth.Bans)
+// Users returns the members that a guild has now, without the bot, in the order of their ids. They act in the
+// guild's first channel.
+func (c *Cluster) Users(guild ID) (users []*User) {
+	c.t.Helper()
+	for _, id := range c.Discord().Members(simID(guild)) {
+		users = append(users, c.userIn(id, simID(guild)))
+	}
+	return users
 }
 
 // Messages returns what the bot has written so far, in the order in which Discord received it. A
@@ -42,32 +41,20 @@ func (c *Cluster) Messages() (contents []string) {
 	return contents
 }
 
-// Shown returns what a user sees in a channel: the current text of its recent messages, by any
+// History returns what a user sees in a channel: the current text of its recent messages, by any
 // author, without deleted ones. Use it instead of Messages for bots that edit and delete.
-func (c *Cluster) Shown(channel discord.Snowflake) (contents []string) {
+func (c *Cluster) History(channel ID) (contents []string) {
 	c.t.Helper()
-	for _, raw := range c.Discord().History(sim.ID(channel)) {
+	for _, raw := range c.Discord().History(simID(channel)) {
 		var m struct {
 			Content string `json:"content"`
 		}
 		if err := json.Unmarshal(raw, &m); err != nil {
-			c.fail("reading a message of channel %d: %v", channel, err)
+			c.fail("reading a message of channel %s: %v", channel, err)
 		}
 		contents = append(contents, m.Content)
 	}
 	return contents
-}
-
-// React simulates a user reacting to a message from Say, with an emoji such as "⭐".
-func (c *Cluster) React(message *Sent, user discord.Snowflake, emoji string) *Sent {
-	c.t.Helper()
-	return c.reaction(discord.EventMessageReactionAdd, message, user, emoji)
-}
-
-// Unreact simulates a user removing a reaction.
-func (c *Cluster) Unreact(message *Sent, user discord.Snowflake, emoji string) *Sent {
-	c.t.Helper()
-	return c.reaction(discord.EventMessageReactionRemove, message, user, emoji)
 }
 
 func (c *Cluster) reaction(event string, message *Sent, user discord.Snowflake, emoji string) *Sent {
@@ -128,10 +115,10 @@ func (s *Sent) delivered(sessions int, err error) {
 	}
 }
 
-func snowflakes(ids []sim.ID) []discord.Snowflake {
-	out := make([]discord.Snowflake, 0, len(ids))
-	for _, id := range ids {
-		out = append(out, discord.Snowflake(id))
+func convertIDs[T ~uint64](ids []sim.ID) []T {
+	out := make([]T, len(ids))
+	for i, id := range ids {
+		out[i] = T(id)
 	}
-	return slices.Clip(out)
+	return out
 }

@@ -1,7 +1,7 @@
 // Package disgobot runs an existing disgo bot on a cluster.
 //
 // A bot that is written against disgo's client keeps its listeners. Its main builds the client with
-// New instead of disgo.New, and ends in botnode.Main instead of waiting for a signal:
+// New instead of disgo.New, and ends in Bot.Main instead of waiting for a signal:
 //
 //	b := botnode.New()
 //	client, err := disgobot.New(b, token, options...)

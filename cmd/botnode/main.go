@@ -5,4 +5,4 @@ package main
 
 import "github.com/botnode/botnode"
 
-func main() { botnode.Main(nil) }
+func main() { botnode.Main(nil) } //nolint:staticcheck // the stock binary has no Bot

@@ -41,7 +41,7 @@ func enter(i *botnode.Interaction) error {
 func draw(c *botnode.Context, p prize) error {
 	c.KV().Delete("open/" + p.Giveaway)
 	var users []string
-	for key := range c.KV().List("entries/" + p.Giveaway + "/") {
+	for key := range c.KV().Range(botnode.Range{Prefix: "entries/" + p.Giveaway + "/"}) {
 		users = append(users, path.Base(key))
 		c.KV().Delete(key)
 	}

@@ -16,41 +16,42 @@ import (
 func TestGiveawaySurvivesTheLeader(t *testing.T) {
 	t.Parallel()
 	tb := botnodetest.Start(t, newBot, botnodetest.Nodes(3))
-	users := tb.Members(tb.Guilds()[0])[:5]
+	users := tb.Users(tb.GuildIDs()[0])[:5]
 	asked := tb.Command("giveaway", map[string]any{"in": "24h", "what": "a cake"}).Expect("Who wants a cake?")
 	for _, user := range users {
-		tb.ClickAs(user, fmt.Sprint("enter/", asked.ID())).Expect("Good luck!")
+		user.Click(fmt.Sprint("enter/", asked.DiscordID())).Expect("Good luck!")
 	}
 	ended := tb.Advance(24 * time.Hour)
 	tb.KillLeader()
 	said := ended.Answer()
 	ended.ExpectNone()
-	winner := tb.KV(fmt.Sprint("winner/", asked.ID()))
-	if said != "<@"+winner+"> wins a cake!" || !strings.Contains(fmt.Sprint(users), winner) {
-		t.Errorf("announced %q, stored %q, entered %v", said, winner, users)
+	winner := tb.KV(fmt.Sprint("winner/", asked.DiscordID()))
+	entered := slices.ContainsFunc(users, func(u *botnodetest.User) bool { return u.ID.String() == winner })
+	if said != "<@"+winner+"> wins a cake!" || !entered {
+		t.Errorf("announced %q, stored %q, entered %v", said, winner, entered)
 	}
-	tb.ClickAs(users[0], fmt.Sprint("enter/", asked.ID())).Expect("This giveaway is over.")
+	users[0].Click(fmt.Sprint("enter/", asked.DiscordID())).Expect("This giveaway is over.")
 }
 
 func TestRemindersWelcomesAndTheTop(t *testing.T) {
 	t.Parallel()
 	tb := botnodetest.Start(t, newBot)
-	users := tb.Members(tb.Guilds()[0])
+	users := tb.Users(tb.GuildIDs()[0])
 	tb.Command("remind", map[string]any{"in": "72h", "what": "tea"}).Expect("I'll remind you.")
 	tb.Settle()
 	tb.Advance(71 * time.Hour).ExpectNone()
 	if said := tb.Advance(time.Hour).Answer(); !strings.HasSuffix(said, ">: tea") {
 		t.Errorf("the reminder says %q", said)
 	}
-	user, joined := tb.Join(tb.Guilds()[0])
-	joined.Expect(fmt.Sprintf("Welcome, <@%d>!", user))
+	user, joined := tb.NewMember(tb.GuildIDs()[0])
+	joined.Expect(fmt.Sprintf("Welcome, <@%d>!", user.ID))
 	for i, user := range users[:2] {
 		for range i + 1 {
-			tb.SayAs(user, 0, "hello")
+			user.Say("hello")
 		}
 	}
 	tb.Settle()
-	tb.Command("top", nil).Expect(fmt.Sprintf("Who writes most:\n     2 <@%d>\n     1 <@%d>", users[1], users[0]))
+	tb.Command("top", nil).Expect(fmt.Sprintf("Who writes most:\n     2 <@%d>\n     1 <@%d>", users[1].ID, users[0].ID))
 }
 
 func TestCommandsInDirectMessages(t *testing.T) {
@@ -73,12 +74,12 @@ func TestCommandsInDirectMessages(t *testing.T) {
 func TestRemindersPingOnlyTheirUser(t *testing.T) {
 	t.Parallel()
 	tb := botnodetest.Start(t, newBot)
-	users := tb.Members(tb.Guilds()[0])
-	what := fmt.Sprintf("@everyone <@%d>", users[3])
-	tb.CommandAs(users[2], 0, "remind", map[string]any{"in": "1h", "what": what}).Expect("I'll remind you.")
+	users := tb.Users(tb.GuildIDs()[0])
+	what := fmt.Sprintf("@everyone <@%d>", users[3].ID)
+	users[2].Command("remind", map[string]any{"in": "1h", "what": what}).Expect("I'll remind you.")
 	tb.Settle()
 	tb.Advance(time.Hour).Answer()
-	if got := tb.Pinged(); !slices.Equal(got, []string{fmt.Sprintf("<@%d>", users[2])}) {
+	if got := tb.Pinged(); !slices.Equal(got, []string{users[2].Mention()}) {
 		t.Errorf("pinged %q", got)
 	}
 }

@@ -1,5 +1,5 @@
 // Command disgobot is an ordinary disgo bot that runs on a cluster: disgobot.New replaces
-// disgo.New, and botnode.Main replaces the wait for a signal. The listeners need no changes.
+// disgo.New, and Bot.Main replaces the wait for a signal. The listeners need no changes.
 package main
 
 import (

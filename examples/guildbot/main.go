@@ -30,7 +30,7 @@ func newBot() *botnode.Bot {
 		if !c.Invited() || e.SystemChannelID == nil {
 			return nil
 		}
-		return c.SendIn(*e.SystemChannelID, "Thanks for the invitation! Try /daily.")
+		return c.SendMessage(*e.SystemChannelID, botnode.Text("Thanks for the invitation! Try /daily."))
 	})
 	botnode.On(bot, "left", func(c *botnode.Context, e gateway.EventGuildDelete) error {
 		if e.Unavailable {

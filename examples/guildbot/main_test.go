@@ -77,10 +77,10 @@ func TestBanEndsAfterTheLeaderDied(t *testing.T) {
 	banned := mod.Command("ban", options{"user": spammer, "reason": "spam", "for": "7d"}).ExpectContains("is banned")
 	banned.In(log).Embed("Ban", spammer.Mention(), "spam")
 	tb.KillLeader()
-	for _, want := range []int{1, 0} {
+	for _, want := range []bool{true, false} {
 		tb.Advance(4 * 24 * time.Hour)
-		if bans := tb.Banned(tb.Guilds()[0]); len(bans) != want {
-			t.Errorf("banned are %v, want %d", bans, want)
+		if got := spammer.Banned(); got != want {
+			t.Errorf("banned: %v, want %v", got, want)
 		}
 	}
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/rest"
-	"github.com/disgoorg/omit"
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode"
@@ -28,26 +27,19 @@ func main() { newBot().Main() }
 
 func newBot() *botnode.Bot {
 	b := botnode.New()
-	b.Command(discord.SlashCommandCreate{
-		Name: "tips", Description: "Post a tip in this channel every morning",
-		Contexts:                 []discord.InteractionContextType{discord.InteractionContextTypeGuild},
-		DefaultMemberPermissions: omit.NewPtr(discord.PermissionManageChannels),
-		Options: []discord.ApplicationCommandOption{
-			discord.ApplicationCommandOptionSubCommand{Name: "on", Description: "Subscribe this channel"},
-			discord.ApplicationCommandOptionSubCommand{Name: "off", Description: "Unsubscribe it"},
-		},
-	}, nil)
-	b.Subcommand("tips/on", subscribe)
-	b.Subcommand("tips/off", unsubscribe)
-	b.Cron("tip", "CRON_TZ=Europe/Berlin 0 8 * * *", post)
-	botnode.OnTimer(b, "deliver", deliver, botnode.Retries(20, time.Second)) // outlasts an outage of Discord
+	group := b.Group("tips", "Post a tip in this channel every morning",
+		botnode.Requires(discord.PermissionManageChannels))
+	botnode.Slash(group, "on", "Subscribe this channel", subscribe)
+	botnode.Slash(group, "off", "Unsubscribe it", unsubscribe)
+	timer := botnode.NewTimer(b, "deliver", deliver, botnode.Retries(20, time.Second)) // outlasts an outage of Discord
+	b.Cron("tip", "CRON_TZ=Europe/Berlin 0 8 * * *", func(c *botnode.Context) error { return post(c, timer) })
 	return b
 }
 
 const subscribers = "subscriber/" // prefix of a key for each channel
 
-func subscribe(i *botnode.Interaction) error {
-	added, err := i.KV().PutIfAbsent(subscribers+i.Channel().ID().String(), nil)
+func subscribe(i *botnode.Interaction, _ struct{}) error {
+	added, err := i.KV().PutIfAbsent(subscribers+i.Origin().Channel.String(), nil)
 	switch {
 	case err != nil:
 		return err
@@ -57,8 +49,8 @@ func subscribe(i *botnode.Interaction) error {
 	return i.Announce("I'll post a tip here every morning.") // once the key is committed
 }
 
-func unsubscribe(i *botnode.Interaction) error {
-	i.KV().Delete(subscribers + i.Channel().ID().String())
+func unsubscribe(i *botnode.Interaction, _ struct{}) error {
+	i.KV().Delete(subscribers + i.Origin().Channel.String())
 	return i.Announce("No more tips here.")
 }
 
@@ -72,20 +64,20 @@ type delivery struct {
 }
 
 // post sets the timers of the next tip. They commit together with its number.
-func post(c *botnode.Context) error {
+func post(c *botnode.Context, timer botnode.TimerHandle[delivery]) error {
 	n, err := c.KV().Increment("tips", 1)
 	if err != nil {
 		return err
 	}
 	text := fmt.Sprintf("Tip %d: %s", n, tips[int(n-1)%len(tips)])
 	var wait time.Duration
-	for key := range c.KV().List(subscribers) {
+	for key := range c.KV().Range(botnode.Range{Prefix: subscribers}) {
 		channel, err := snowflake.Parse(strings.TrimPrefix(key, subscribers))
 		if err != nil {
 			c.Logger().Warn("invalid channel ID in a subscription", "key", key)
 			continue
 		}
-		if err := c.After("deliver", wait, delivery{channel, text}); err != nil {
+		if err := timer.After(c, wait, delivery{channel, text}); err != nil {
 			return err
 		}
 		wait += spacing
@@ -95,7 +87,7 @@ func post(c *botnode.Context) error {
 
 // deliver sends a tip. If its node dies and it runs again, Discord recognizes the message by its nonce.
 func deliver(c *botnode.Context, d delivery) error {
-	err := c.SendIn(d.Channel, d.Text)
+	err := c.SendMessage(d.Channel, botnode.Text("%s", d.Text))
 	switch {
 	case rest.IsJSONErrorCode(err, rest.JSONErrorCodeUnknownChannel):
 		c.KV().Delete(subscribers + d.Channel.String())

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/botnodetest"
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -17,11 +17,12 @@ import (
 // once, in order, and the others have none.
 func TestEachTipOnceInEachChannel(t *testing.T) {
 	t.Parallel()
-	tb := botnodetest.Start(t, newBot, botnodetest.Nodes(3))
-	var channels []discord.Snowflake
-	for _, guild := range tb.Guilds() {
-		for _, id := range tb.Channels(guild)[:2] {
-			tb.CommandIn(id, "tips", map[string]any{"on": map[string]any{}}).Expect("I'll post a tip here every morning.")
+	tb := botnodetest.Start(t, newBot, botnodetest.Nodes(3), botnodetest.Permissions(0))
+	var channels []snowflake.ID
+	for _, guild := range tb.GuildIDs() {
+		admin := tb.Users(guild)[0] // the owner
+		for _, id := range tb.ChannelIDs(guild)[:2] {
+			admin.In(id).Command("tips on", nil).Expect("I'll post a tip here every morning.")
 			channels = append(channels, id)
 		}
 	}
@@ -43,14 +44,14 @@ func TestEachTipOnceInEachChannel(t *testing.T) {
 		for day := range mornings {
 			want = append(want, text(day+1))
 		}
-		if got := tb.Shown(id); !slices.Equal(got, want) {
+		if got := tb.History(id); !slices.Equal(got, want) {
 			t.Errorf("channel %d shows %q, want %q", id, got, want)
 		}
 	}
 	if got := tb.KV("tips"); got != fmt.Sprint(mornings) {
 		t.Errorf("%s tips are counted, want %d", got, mornings)
 	}
-	if got := tb.Shown(tb.Channels(tb.Guilds()[0])[2]); len(got) > 0 {
+	if got := tb.History(tb.ChannelIDs(tb.GuildIDs()[0])[2]); len(got) > 0 {
 		t.Errorf("a channel that has not subscribed shows %q", got)
 	}
 }
@@ -58,12 +59,12 @@ func TestEachTipOnceInEachChannel(t *testing.T) {
 func TestSubscriptionsEnd(t *testing.T) {
 	t.Parallel()
 	tb := botnodetest.Start(t, newBot, botnodetest.Nodes(3))
-	on, off := map[string]any{"on": map[string]any{}}, map[string]any{"off": map[string]any{}}
-	tb.Command("tips", on).Expect("I'll post a tip here every morning.")
+	admin := tb.Member(dgo.PermissionManageChannels)
+	admin.Command("tips on", nil).Expect("I'll post a tip here every morning.")
 	tb.KillLeader()
-	tb.Command("tips", on).Expect("This channel is already subscribed.")
+	admin.Command("tips on", nil).Expect("This channel is already subscribed.")
 	tb.Tick("tip").Expect(text(1))
-	tb.Command("tips", off).Expect("No more tips here.")
+	admin.Command("tips off", nil).Expect("No more tips here.")
 	tb.Settle()
 	tb.Tick("tip").ExpectNone()
 }
@@ -73,9 +74,9 @@ func TestRefusingChannelsKeepNoOtherFromItsTip(t *testing.T) {
 	t.Parallel()
 	tb := botnodetest.Start(t, newBot, botnodetest.Timeout(2*time.Minute),
 		botnodetest.Discord(func(o *sim.Options) { o.Guilds, o.Channels, o.GlobalLimit = 2, 200, 50 }))
-	var channels []discord.Snowflake
-	for _, guild := range tb.Guilds() {
-		channels = append(channels, tb.Channels(guild)...)
+	var channels []snowflake.ID
+	for _, guild := range tb.GuildIDs() {
+		channels = append(channels, tb.ChannelIDs(guild)...)
 	}
 	for _, id := range channels {
 		tb.PutKV(subscribers+id.String(), "subscribed")
@@ -87,7 +88,7 @@ func TestRefusingChannelsKeepNoOtherFromItsTip(t *testing.T) {
 	tb.Wait("398 tips", func() bool { return len(tb.Messages()) >= 398 })
 	tb.Settle()
 	for _, id := range channels {
-		if got := tb.Shown(id); id != deleted && id != denied && !slices.Equal(got, []string{text(1)}) {
+		if got := tb.History(id); id != deleted && id != denied && !slices.Equal(got, []string{text(1)}) {
 			t.Errorf("channel %d shows %q", id, got)
 		}
 	}

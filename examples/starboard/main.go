@@ -12,7 +12,6 @@ import (
 
 	"github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
-	"github.com/disgoorg/omit"
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode"
@@ -28,11 +27,8 @@ func main() { newBot().Main() }
 func newBot() *botnode.Bot {
 	b := botnode.New()
 	b.AllowedMentions = &discord.AllowedMentions{} // a copy doesn't ping again
-	b.Command(discord.SlashCommandCreate{
-		Name: "starboard", Description: "Show starred messages in this channel",
-		Contexts:                 []discord.InteractionContextType{discord.InteractionContextTypeGuild},
-		DefaultMemberPermissions: omit.NewPtr(discord.PermissionManageGuild),
-	}, choose)
+	botnode.Slash(b, "starboard", "Show starred messages in this channel", choose,
+		botnode.Requires(discord.PermissionManageGuild))
 	botnode.On(b, "starred", func(c *botnode.Context, e gateway.EventMessageReactionAdd) error {
 		if e.GuildID == nil || e.Emoji.Name == nil || *e.Emoji.Name != star {
 			return nil
@@ -55,11 +51,8 @@ func newBot() *botnode.Bot {
 }
 
 // choose makes the channel of the command the guild's board.
-func choose(i *botnode.Interaction) error {
-	if i.GuildID() == nil {
-		return i.RespondEphemeral("This works in servers only.")
-	}
-	if err := i.KV().Put(board(*i.GuildID()), []byte(i.Channel().ID().String())); err != nil {
+func choose(i *botnode.Interaction, _ struct{}) error {
+	if err := i.KV().Put(board(i.Origin().Guild), []byte(i.Origin().Channel.String())); err != nil {
 		return err
 	}
 	return i.Announce("Messages with enough stars are shown here.")
@@ -86,7 +79,7 @@ func (m message) show(c *botnode.Context) error {
 		return err
 	}
 	stars := 0
-	for range c.KV().List(m.stars()) {
+	for range c.KV().Range(botnode.Range{Prefix: m.stars()}) {
 		stars++
 	}
 	post, err := id(c.KV(), m.post())

@@ -6,8 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/disgoorg/snowflake/v2"
+
 	"github.com/botnode/botnode/botnodetest"
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -16,22 +17,22 @@ import (
 func TestOnePostForEachMessageWhateverDies(t *testing.T) {
 	t.Parallel()
 	tb := botnodetest.Start(t, newBot, botnodetest.Nodes(3))
-	guild := tb.Guilds()[0]
-	talk, board, users := tb.Channels(guild)[0], tb.Channels(guild)[1], tb.Members(guild)[:5]
-	tb.CommandIn(board, "starboard", nil).Expect("Messages with enough stars are shown here.")
+	guild := tb.GuildIDs()[0]
+	talk, board, users := tb.ChannelIDs(guild)[0], tb.ChannelIDs(guild)[1], tb.Users(guild)[:5]
+	tb.GuildOwner().In(board).Command("starboard", nil).Expect("Messages with enough stars are shown here.")
 
 	const messages = 4
 	var said []*botnodetest.Sent
 	for i := range messages {
-		said = append(said, tb.SayIn(talk, fmt.Sprintf("joke %d", i)))
+		said = append(said, users[0].In(talk).Say(fmt.Sprintf("joke %d", i)))
 	}
 	for k, user := range users {
 		for i, message := range said {
 			if k == enough-1 && i == messages/2 { // between the posts of two messages
 				tb.KillLeader()
 			}
-			tb.React(message, user, star)
-			tb.React(message, user, "👍") // isn't a star
+			user.React(message, star)
+			user.React(message, "👍") // isn't a star
 		}
 	}
 	tb.Settle()
@@ -39,7 +40,7 @@ func TestOnePostForEachMessageWhateverDies(t *testing.T) {
 		t.Errorf("the board shows %q, want %q", got, want)
 	}
 	for i, message := range said {
-		if got := tb.KV(fmt.Sprintf("post/%d", message.ID())); got == "" {
+		if got := tb.KV(fmt.Sprintf("post/%d", message.DiscordID())); got == "" {
 			t.Errorf("the post of message %d isn't noted", i)
 		}
 	}
@@ -49,8 +50,8 @@ func TestOnePostForEachMessageWhateverDies(t *testing.T) {
 
 	// A star that is taken back is gone, one that is given twice counts once.
 	for _, message := range said {
-		tb.Unreact(message, users[0], star)
-		tb.React(message, users[1], star)
+		users[0].Unreact(message, star)
+		users[1].React(message, star)
 	}
 	tb.Settle()
 	if got, want := shown(tb, board), posts(messages, len(users)-1); !slices.Equal(got, want) {
@@ -61,18 +62,18 @@ func TestOnePostForEachMessageWhateverDies(t *testing.T) {
 func TestNoPostWithTooFewStarsOrWithoutABoard(t *testing.T) {
 	t.Parallel()
 	tb := botnodetest.Start(t, newBot)
-	users := tb.Members(tb.Guilds()[0])
-	board := tb.Channels(tb.Guilds()[0])[1]
+	users := tb.Users(tb.GuildIDs()[0])
+	board := tb.ChannelIDs(tb.GuildIDs()[0])[1]
 	first := tb.Say("before there is a board")
 	for _, user := range users[:enough] {
-		tb.React(first, user, star)
+		user.React(first, star)
 	}
 	tb.Settle()
-	tb.CommandIn(board, "starboard", nil).Answer()
+	tb.GuildOwner().In(board).Command("starboard", nil).Answer()
 	second := tb.Say("hardly funny")
 	for range 2 { // each counts once
 		for _, user := range users[:enough-1] {
-			tb.React(second, user, star)
+			user.React(second, star)
 		}
 	}
 	tb.Settle()
@@ -84,32 +85,32 @@ func TestNoPostWithTooFewStarsOrWithoutABoard(t *testing.T) {
 func TestLongHiddenAndRefusedMessages(t *testing.T) {
 	t.Parallel()
 	tb := botnodetest.Start(t, newBot)
-	guild := tb.Guilds()[0]
-	talk, board, hidden, users := tb.Channels(guild)[0], tb.Channels(guild)[1], tb.Channels(guild)[2], tb.Members(guild)
-	tb.CommandIn(board, "starboard", nil).Answer()
+	guild := tb.GuildIDs()[0]
+	talk, board, hidden, users := tb.ChannelIDs(guild)[0], tb.ChannelIDs(guild)[1], tb.ChannelIDs(guild)[2], tb.Users(guild)
+	tb.GuildOwner().In(board).Command("starboard", nil).Answer()
 	starred := func(message *botnodetest.Sent) {
 		for _, user := range users[:enough] {
-			tb.React(message, user, star)
+			user.React(message, star)
 		}
 		tb.Settle() // fails if a handler has given up
 	}
-	secret := tb.SayIn(hidden, "among moderators")
-	if err := tb.Discord().Deny(guild, hidden, sim.ViewChannel); err != nil {
+	secret := users[0].In(hidden).Say("among moderators")
+	if err := tb.Discord().Deny(sim.ID(guild), sim.ID(hidden), sim.ViewChannel); err != nil {
 		t.Fatal(err)
 	}
 	tb.Settle()
 	starred(secret)
-	starred(tb.SayIn(talk, fmt.Sprintf("<@%d> @everyone %s", users[1], strings.Repeat("ä", 1960))))
+	starred(users[0].In(talk).Say(fmt.Sprintf("<@%d> @everyone %s", users[1].ID, strings.Repeat("ä", 1960))))
 	if got := shown(tb, board); len(got) != 1 || !strings.Contains(got[0], "@everyone") || len(tb.Pinged()) > 0 {
 		t.Errorf("the board shows %q, and has pinged %q", got, tb.Pinged())
 	}
 	tb.DeleteChannel(board)
-	starred(tb.SayIn(talk, "too late"))
+	starred(users[0].In(talk).Say("too late"))
 }
 
 // shown is what the board shows besides the answer to /starboard, sorted.
-func shown(tb *botnodetest.Cluster, board discord.Snowflake) []string {
-	return slices.Sorted(slices.Values(tb.Shown(board)[1:]))
+func shown(tb *botnodetest.Cluster, board snowflake.ID) []string {
+	return slices.Sorted(slices.Values(tb.History(board)[1:]))
 }
 
 // posts are those of messages with a number of stars.
