@@ -17,7 +17,9 @@ const reservedPrefix = fsm.ReservedPrefix
 
 // ownPrefixes are the parts of reservedPrefix that botnode uses. Any other key there was stored by the program
 // before that was refused, or by an operator.
-var ownPrefixes = []string{"botnode/asked/", "botnode/commands/", limitsPrefix, "botnode/timeline/", "botnode/timer/"}
+var ownPrefixes = []string{
+	"botnode/asked/", "botnode/commands/", limitsPrefix, oncePrefix, "botnode/timeline/", "botnode/timer/",
+}
 
 // ErrReservedKey is returned for a key that begins with "botnode/", where botnode keeps its timers and the like.
 // Lists leave such keys out. See [Bot.UnreservedPrefixes].

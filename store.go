@@ -188,12 +188,12 @@ func (s *Store) change(ch fsm.KVChange) error {
 	return s.write(ch, nil)
 }
 
-func (s *Store) write(ch fsm.KVChange, ifVersion *uint64) error {
+func (s *Store) write(ch fsm.KVChange, ifVersion *uint64, also ...fsm.KVChange) error {
 	rt, n, err := s.bot.running()
 	if err != nil {
 		return err
 	}
-	cmd := &fsm.KVWrite{Bot: rt.name, Change: ch, Lock: s.lock, Fence: s.fence}
+	cmd := &fsm.KVWrite{Bot: rt.name, Change: ch, Also: also, Lock: s.lock, Fence: s.fence}
 	if ifVersion != nil {
 		cmd.Conditional, cmd.IfVersion = true, *ifVersion
 	}

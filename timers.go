@@ -62,10 +62,12 @@ type TimerOption func(*timerSetting)
 type timerSetting struct {
 	key    string
 	origin Origin
-	urgent bool // a person waits for its function
+	urgent bool       // a person waits for its function
+	once   *timerOnce // nil without TimerOnce
 }
 
-// TimerKey names a timer. A new timer of the same function and key replaces it.
+// TimerKey names a timer. A new timer of the same function and key replaces it, or runs again if it has run: to
+// drop duplicates, use [TimerOnce].
 func TimerKey(key string) TimerOption { return func(s *timerSetting) { s.key = key } }
 
 // inChannel gives a timer another channel than the event's.
@@ -100,6 +102,9 @@ func (c *Context) At(function string, t time.Time, value any, opts ...TimerOptio
 	ch, err := c.rt.bot.timer(function, t, value, s, opts)
 	if err != nil {
 		return err
+	}
+	if once := onceOf(opts); once != nil {
+		return c.setOnce(ch, function, once)
 	}
 	return c.kv.txn.Change(ch)
 }
@@ -168,6 +173,9 @@ func (s *Store) At(function string, t time.Time, value any, opts ...TimerOption)
 	ch, err := s.bot.timer(function, t, value, timerSetting{key: "s" + strconv.FormatUint(rand.Uint64(), 36)}, opts)
 	if err != nil {
 		return err
+	}
+	if once := onceOf(opts); once != nil {
+		return s.setOnce(ch, function, once)
 	}
 	return s.write(ch, nil)
 }

@@ -181,7 +181,11 @@ type KVWrite struct {
 	Change      KVChange
 	Lock        string
 	Fence       uint64
+	// Also is written together with Change, under the same guard. It needs RulesWriteAlso.
+	Also []KVChange
 }
+
+func (c *KVWrite) changes() []KVChange { return append([]KVChange{c.Change}, c.Also...) }
 
 // Kind implements Command.
 func (*KVWrite) Kind() Kind { return KindKVWrite }
@@ -191,7 +195,7 @@ func (c *KVWrite) encode(w *writer) {
 	w.uint(c.ID)
 	w.bool(c.Conditional)
 	w.uint(c.IfVersion)
-	encodeChanges(w, []KVChange{c.Change})
+	encodeChanges(w, c.changes())
 	w.string(c.Lock)
 	w.uint(c.Fence)
 }
@@ -199,11 +203,12 @@ func (c *KVWrite) encode(w *writer) {
 func (c *KVWrite) decode(r *reader) {
 	c.Bot, c.ID, c.Conditional, c.IfVersion = r.string(), r.uint(), r.bool(), r.uint()
 	changes := decodeChanges(r)
-	if len(changes) != 1 {
-		r.fail("a key-value write must have exactly one key")
+	if len(changes) == 0 {
+		r.fail("a key-value write must have a key")
 		return
 	}
 	c.Change = changes[0]
+	c.Also = append([]KVChange(nil), changes[1:]...)
 	c.Lock, c.Fence = r.string(), r.uint()
 }
 
@@ -212,7 +217,10 @@ func (c *KVWrite) apply(s *State) Result {
 	if b == nil {
 		return noBot
 	}
-	changes := []KVChange{c.Change}
+	if len(c.Also) > 0 && !s.hasRules(RulesWriteAlso) {
+		return needsRules(RulesWriteAlso)
+	}
+	changes := c.changes()
 	if res, settled := b.kv.admit(c.ID, changes); settled {
 		return res
 	}

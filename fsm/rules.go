@@ -62,6 +62,9 @@ const RulesDoneTogether = 7
 // RulesFiredVersion are the first rules under which a KVWrite may be conditional on a timer that has fired.
 const RulesFiredVersion = 7
 
+// RulesWriteAlso are the first rules under which a KVWrite may change several keys.
+const RulesWriteAlso = 8
+
 // RulesFewHeartbeats are the first rules whose nodes all wait long enough for a leader that leaves heartbeats out.
 const RulesFewHeartbeats = 7
 

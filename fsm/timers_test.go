@@ -270,3 +270,22 @@ func TestTimersInSnapshots(t *testing.T) {
 		t.Errorf("timers: %v, fired: %v", left, back.journal.fired)
 	}
 }
+
+// TestTimerSharesTheGuardOfItsWrite: both keys are written or neither, and only once all nodes can read the command.
+func TestTimerSharesTheGuardOfItsWrite(t *testing.T) {
+	guarded := func(id uint64) *KVWrite {
+		return &KVWrite{
+			Bot: testBot, ID: id, Conditional: true, Change: KVChange{Key: "seen", Value: []byte("1")},
+			Also: []KVChange{timer("remind", fmt.Sprint(id), -5)},
+		}
+	}
+	b := timerSetup(t)
+	b.must(guarded(1), guarded(1))
+	b.want(Conflict, guarded(2))
+	if ran := b.ran(); len(ran) != 1 {
+		t.Errorf("fired: %q, want one", ran)
+	}
+	b = setup(t)
+	b.must(&Rules{N: RulesWriteAlso - 1})
+	b.want(Refused, guarded(1))
+}

@@ -11,8 +11,10 @@ import (
 // WriteKV changes a key of a bot's store, and returns the key's new version. It gives the command a random ID, by
 // which the log recognizes a duplicate.
 func (r *Replica) WriteKV(ctx context.Context, cmd *fsm.KVWrite) (version uint64, err error) {
-	if err := r.checkKV(cmd.Change); err != nil {
-		return 0, err
+	for _, change := range append([]fsm.KVChange{cmd.Change}, cmd.Also...) {
+		if err := r.checkKV(change); err != nil {
+			return 0, err
+		}
 	}
 	cmd.ID = rand.Uint64() | 1
 	res, err := r.Command(ctx, cmd)
