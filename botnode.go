@@ -76,12 +76,14 @@ type Bot struct {
 	router     *routes.Table[*route] // routes interactions; nil if the bot handles none
 	guilds     []snowflake.ID        // where the commands are registered; nil for globally
 	unrouted   func(*Interaction) error
-	questions  map[string]func(*Context, []byte, Answer) error // the functions of OnAnswer, by name
-	rt         atomic.Pointer[runtime]                         // nil until the bot is attached to a node
+	questions  map[string]*answerFunction // the functions of OnAnswer, by name
+	rt         atomic.Pointer[runtime]    // nil until the bot is attached to a node
 
-	onError     func(*Interaction, error) error // nil for the usual message
-	hideErrors  bool                            // OnError(nil) was called
-	slashGroups map[string]*Group               // the group that has defined each slash command, by name
+	onError      func(*Interaction, error) error // nil for the usual message
+	hideErrors   bool                            // OnError(nil) was called
+	slashGroups  map[string]*Group               // the group that has defined each slash command, by name
+	groups       []*Group                        // those in which something is registered
+	userInstalls bool                            // a command has the option UserInstall
 
 	routerMiddleware int // middleware[:routerMiddleware] is around InteractionsHandler
 	middlewareUsed   int // middleware[:middlewareUsed] is around something

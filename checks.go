@@ -21,18 +21,25 @@ func Check(f func(*Interaction) error) Option {
 	if f == nil {
 		panic(errors.New("botnode: Check: function is nil"))
 	}
-	return func(h *handler) { h.checks = append(slices.Clip(h.checks), f) }
+	return func(h *handler) {
+		h.checks = append(slices.Clip(h.checks), f)
+		h.checksInteraction = true
+	}
+}
+
+// runChecked runs f if the interaction passes a handler's checks and limits.
+func (i *Interaction) runChecked(h *handler, f func(*Interaction) error) error {
+	for _, check := range h.checks {
+		if err := check(i); err != nil {
+			return err
+		}
+	}
+	return i.runWithLimits(h.limits, f)
 }
 
 // GuildOnly is a [Check] that refuses direct messages. So GuildID and Member aren't nil in the function. Discord
 // doesn't offer such a command there, unless only some of its subcommands have the option.
-func GuildOnly() Option {
-	check := Check(inGuild)
-	return func(h *handler) {
-		h.guildOnly = true
-		check(h)
-	}
-}
+func GuildOnly() Option { return Requires(0) }
 
 func inGuild(i *Interaction) error {
 	if i.GuildID() == nil || i.Member() == nil {
@@ -45,16 +52,16 @@ func inGuild(i *Interaction) error {
 // Discord hides such a command from other members, unless only some of its subcommands have the option. A guild's
 // administrators can show it to them, but the check still refuses them.
 func Requires(p dgo.Permissions) Option {
-	check := Check(func(i *Interaction) error {
+	check := func(i *Interaction) error {
 		if err := inGuild(i); err != nil {
 			return err
 		}
 		return checkPermissions("You need", p, i.Member().Permissions)
-	})
+	}
 	return func(h *handler) {
 		h.guildOnly = true
 		h.permissions |= p
-		check(h)
+		h.checks = append(slices.Clip(h.checks), check)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/author/commands"
 	"github.com/botnode/botnode/internal/author/routes"
 	"github.com/botnode/botnode/internal/story"
 )
@@ -86,6 +87,17 @@ func (b *Bot) routes() *routes.Table[*route] {
 		OnRaw(b, InteractionsHandler, discord.EventInteractionCreate, b.route)
 	}
 	return b.router
+}
+
+// definitions returns the commands as Discord is told them.
+func (b *Bot) definitions() []dgo.ApplicationCommandCreate {
+	switch {
+	case b.router == nil:
+		return nil
+	case b.userInstalls:
+		return commands.DefaultToGuildInstalls(b.router.Defined)
+	}
+	return b.router.Defined
 }
 
 // route handles an interaction. It is the handler InteractionsHandler.

@@ -8,7 +8,6 @@ import (
 	disgorest "github.com/disgoorg/disgo/rest"
 
 	"github.com/botnode/botnode/internal/author/messages"
-	"github.com/botnode/botnode/internal/author/questions"
 	"github.com/botnode/botnode/internal/author/refusal"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
@@ -24,7 +23,7 @@ func (c *Context) send(a announcement) error {
 		return Final(err)
 	}
 	if err == nil && a.Question != "" && message != nil {
-		err = c.kv.PutFor(questionMessageKey(a.Question), []byte(message.ID.String()), questions.MessageKept)
+		err = c.recordQuestion(&a, message.ID)
 	}
 	if err != nil || len(a.Next) == 0 {
 		return err

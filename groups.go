@@ -18,6 +18,7 @@ type Group struct {
 	bot    *Bot
 	parent *Group // nil for the outermost
 	opts   []Option
+	uses   registration // what is registered in it
 
 	// The rest is zero for a group of With.
 	name, description string
@@ -147,6 +148,10 @@ func (g *Group) publish() {
 		panic(fmt.Errorf("botnode: %s: the Customize option applies to a whole command: "+
 			"pass it to the top-level group /%s", g.title(), g.path()[0]))
 	}
+	if h.userInstall && !above.settings().userInstall {
+		panic(fmt.Errorf("botnode: %s: the UserInstall option applies to a whole command: "+
+			"pass it to the top-level group /%s", g.title(), g.path()[0]))
+	}
 	if g.position == 0 {
 		above.options = append(above.options, nil)
 		g.position = len(above.options)
@@ -172,6 +177,8 @@ func (g *Group) asOption() dgo.ApplicationCommandOption {
 func (g *Group) define(def dgo.ApplicationCommandCreate, hasFunction bool, position int) int {
 	table := g.bot.routes()
 	def = g.settings().amend(def)
+	g.noteUse(forCommand)
+	g.bot.userInstalls = g.bot.userInstalls || g.settings().userInstall
 	others := table.Defined
 	if position > 0 {
 		others = nil
@@ -185,6 +192,7 @@ func (g *Group) define(def dgo.ApplicationCommandCreate, hasFunction bool, posit
 	}
 	table.Define(def)
 	if def.Type() == dgo.ApplicationCommandTypeSlash {
+		g.noteUse(forSlash)
 		g.bot.slashGroups[def.CommandName()] = g
 	}
 	return len(table.Defined)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
@@ -50,6 +51,9 @@ func (a Answer) TimedOut() bool { return a.Message == nil && a.Click == nil }
 //
 // To read answers that are messages the bot needs the Message Content Intent. A function whose
 // questions all have buttons can take the option [Clicks], and then needs no such intent.
+//
+// Checks say who may answer. A click that fails one is refused, a message is ignored, and the question stays open.
+// [Requires] and [GuildOnly] work for both. With other checks, [Cooldown] or [MaxConcurrent], a question needs buttons.
 func OnAnswer[T any](b *Bot, name string, f func(*Context, T, Answer) error, opts ...Option) {
 	if f == nil || name == "" {
 		panic(errors.New("botnode: OnAnswer needs a name and a function"))
@@ -57,25 +61,37 @@ func OnAnswer[T any](b *Bot, name string, f func(*Context, T, Answer) error, opt
 	if b.questions[name] != nil {
 		panic(fmt.Errorf("botnode: OnAnswer: duplicate name %q", name))
 	}
-	var h handler
+	h := new(handler)
 	for _, o := range opts {
-		o(&h)
+		o(h)
 	}
-	h.checkFor(name)
 	b.listenForAnswers(h.clicks)
 	around := slices.Clone(b.middleware)
 	b.middlewareUsed = len(around)
-	b.questions[name] = func(c *Context, value []byte, a Answer) error {
+	b.questions[name] = &answerFunction{options: h, run: func(c *Context, value []byte, a Answer) error {
 		v, err := valueOf[T](b, value)
 		if err != nil {
 			return fmt.Errorf("OnAnswer %q: %w", name, err)
 		}
 		run := func(c *Context) error { return f(c, v, a) }
 		if a.Click != nil { // a click has passed the middleware of InteractionsHandler
-			return wrap(run, around[b.routerMiddleware:])(c)
+			return wrap(func(c *Context) error {
+				return a.Click.runChecked(h, func(*Interaction) error { return run(c) })
+			}, around[b.routerMiddleware:])(c)
 		}
 		return wrap(run, around)(c)
-	}
+	}}
+}
+
+// answerFunction is what OnAnswer has registered.
+type answerFunction struct {
+	options *handler
+	run     func(c *Context, value []byte, a Answer) error
+}
+
+// needsClick reports whether the function has an option that can't be applied to a message.
+func (f *answerFunction) needsClick() bool {
+	return f.options.checksInteraction || len(f.options.limits) > 0
 }
 
 // Clicks is an option of [OnAnswer]: all of its questions have buttons or menus.
@@ -100,9 +116,13 @@ const (
 	answerListener = "botnode.answers"  // the handler that hears answers
 )
 
+// rulesManyQuestions are the first rules whose nodes find a question that has a key of its own.
+const rulesManyQuestions = 8
+
 // Ask asks a question. The answer goes to the function that [OnAnswer] registered under name. The
 // question is sent when the handler's writes commit. A user has at most one open question in a
-// channel: a new one replaces it.
+// channel: a new one replaces it. So it is with questions to Anyone, unless they have buttons or menus: any number of
+// those can be open.
 func (c *Context) Ask(name string, q Question, value any) error {
 	return c.ask(name, q, value, c.toChannel)
 }
@@ -134,8 +154,15 @@ func (c *Context) ask(name string, q Question, value any, to func(snowflake.ID, 
 		Function: name, Value: value, Clicks: customIDs(q.Message.Components), Channel: q.Channel, After: c.entry.Pos,
 	}
 	key, within := questionKey(q.Channel, q.User), cmp.Or(q.Within, questions.DefaultWithin)
-	if len(open.Clicks) > 0 {
+	switch {
+	case len(open.Clicks) > 0 && q.Anyone && c.rt.rules() >= rulesManyQuestions:
+		key += "/" + c.Key() + "." + strconv.Itoa(c.timers)
+		open.ID = key
+	case len(open.Clicks) > 0:
 		open.ID = key + "/" + c.Key()
+	case c.rt.bot.questions[name].needsClick():
+		return Final(fmt.Errorf("botnode: Ask: OnAnswer %q has a check or a limit that works only for clicks: "+
+			"give the question a button, or use only Requires or GuildOnly", name))
 	}
 	a := to(q.Channel, q.Message)
 	if err := a.check(); err != nil {
@@ -181,7 +208,7 @@ func (b *Bot) listenForAnswers(clicks bool) {
 	b.middleware = nil
 	defer func() { b.middleware = around }()
 	if b.questions == nil {
-		b.questions = make(map[string]func(*Context, []byte, Answer) error)
+		b.questions = make(map[string]*answerFunction)
 		OnTimer(b, questionTimer, func(c *Context, _ struct{}) error {
 			return c.runAnswer(jsonscan.Get(c.entry.Raw, "value"), Answer{})
 		})
@@ -191,9 +218,7 @@ func (b *Bot) listenForAnswers(clicks bool) {
 			if !fromUser(&e.Message) {
 				return nil
 			}
-			c.awaitShown(fsm.TimerKey(questionTimer, questionKey(e.ChannelID, e.Author.ID)))
-			c.awaitShown(fsm.TimerKey(questionTimer, questionKey(e.ChannelID, 0)))
-			return c.answered(e.ChannelID, e.Author.ID, "", Answer{Message: &e.Message})
+			return c.heard(&e.Message)
 		}, Filter(b.isAsked))
 	}
 }
@@ -221,61 +246,6 @@ func (b *Bot) isAsked(raw []byte) (open bool) {
 	return open
 }
 
-// clicked runs the function of the question that a click answers, and reports whether there is one.
-func (i *Interaction) clicked() (bool, error) {
-	x, ok := i.Interaction.(dgo.ComponentInteraction)
-	if !ok || len(i.rt.bot.questions) == 0 {
-		return false, nil
-	}
-	err := i.answered(snowflake.ID(i.channel()), x.User().ID, x.Data.CustomID(), Answer{Click: i})
-	if errors.Is(err, errNotAsked) {
-		return false, nil
-	}
-	return true, err
-}
-
-var errNotAsked = errors.New("botnode: question not found")
-
-// answered runs the function of the question that a answers. click is the component's custom id, or "".
-func (c *Context) answered(channel, user snowflake.ID, click string, a Answer) error {
-	for _, who := range []snowflake.ID{user, 0} {
-		key := fsm.TimerKey(questionTimer, questionKey(channel, who))
-		body, err := c.kv.Get(key)
-		if errors.Is(err, ErrNotFound) {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		if body == nil {
-			continue // it has timed out, and its timer runs the function
-		}
-		open := jsonscan.Get(body, "value")
-		q, err := valueOf[openQuestion](c.rt.bot, open)
-		if err != nil {
-			return err
-		}
-		if c.entry.Pos <= q.After {
-			continue
-		}
-		if click == "" && len(q.Clicks) == 0 || slices.Contains(q.Clicks, click) && c.isQuestionMessage(a.Click, q.ID) {
-			c.kv.Delete(key)
-			return c.runAnswer(open, a)
-		}
-	}
-	if click != "" {
-		return errNotAsked
-	}
-	return nil
-}
-
-// isQuestionMessage reports whether the clicked message is this question's. A question to another user may have
-// the same buttons.
-func (c *Context) isQuestionMessage(click *Interaction, question string) bool {
-	asked, err := c.kv.Get(questionMessageKey(question))
-	return err != nil || string(asked) == click.Message().ID.String()
-}
-
 // runAnswer runs the function of a question.
 func (c *Context) runAnswer(open []byte, a Answer) error {
 	function := jsonscan.String(jsonscan.Get(open, "function"))
@@ -286,5 +256,5 @@ func (c *Context) runAnswer(open []byte, a Answer) error {
 	if a.Click != nil {
 		c.command = "answer " + function
 	}
-	return f(c, jsonscan.Get(open, "value"), a)
+	return f.run(c, jsonscan.Get(open, "value"), a)
 }

@@ -3,6 +3,9 @@ package botnode
 import (
 	"context"
 	"errors"
+	"strings"
+
+	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/questions"
@@ -14,6 +17,16 @@ import (
 // announcementKey returns the store key of the announcement of a question, given the question's timer.
 func announcementKey(timer []byte) string {
 	return jsonscan.String(jsonscan.Get(jsonscan.Get(timer, "value"), "sent"))
+}
+
+// recordQuestion stores the id of the message that shows a question, until some time after the question's end.
+func (c *Context) recordQuestion(a *announcement, message snowflake.ID) error {
+	var timer fsm.Timer
+	c.rt.readBot(func(b *fsm.Bot) { timer, _ = b.Timer(questionTimer, a.Asks) })
+	return c.kv.change(fsm.KVChange{
+		Key: questionMessageKey(a.Question), Value: []byte(message.String()),
+		Expires: max(timer.Due, c.Now().UnixMilli()) + questions.MessageKept.Milliseconds(),
+	})
 }
 
 // endQuestions lets the questions of an announcement that was given up time out now.
@@ -39,17 +52,28 @@ func (c *Context) endQuestions(store *Store, given *announcement) error {
 // awaitShown waits while the message of an open question is being sent. Until then it isn't known
 // whether the user has seen the question: Discord may have shown it already, or may refuse it.
 func (c *Context) awaitShown(question string) {
-	if c.rt.bot.orderOf(c.rt.bot.handlers[answerListener]) == protocol.OrderChannel {
-		return // the announcement has this order too: it is done, or waits for this handler
-	}
+	c.awaitSent(func(b *fsm.Bot) bool {
+		item, _ := b.KVGet(question)
+		return c.isSending(b, item.Value)
+	})
+}
+
+// isSending reports whether the message of a question, given by its timer, is being sent without waiting for this
+// handler. Announcements to a channel have the order ByChannel.
+func (c *Context) isSending(b *fsm.Bot, timer []byte) bool {
+	key := announcementKey(timer)
+	sameOrder := c.rt.bot.orderOf(c.rt.bot.handlerFor(c.entry, c.handler)) == protocol.OrderChannel
+	queued := sameOrder && strings.HasPrefix(key, fsm.TimerKey(announcer, ""))
+	return b.TimerRuns(key) && !queued
+}
+
+// awaitSent waits while isSending reports true, for a limited time.
+func (c *Context) awaitSent(isSending func(*fsm.Bot) bool) {
 	ctx, cancel := context.WithTimeout(c, questions.ShownWithin)
 	defer cancel()
 	for ctx.Err() == nil {
 		changed, sending := c.rt.changed(), false
-		c.rt.readBot(func(b *fsm.Bot) {
-			item, _ := b.KVGet(question)
-			sending = b.TimerRuns(announcementKey(item.Value))
-		})
+		c.rt.readBot(func(b *fsm.Bot) { sending = isSending(b) })
 		if !sending {
 			return
 		}

@@ -23,10 +23,13 @@ type route struct {
 type commandOptions struct {
 	checks []func(*Interaction) error
 	limits []limit
+	// checksInteraction: a check needs more than permissions and guildOnly say, so a message can't pass it.
+	checksInteraction bool
 
 	// The rest goes into a command's definition.
 	permissions  dgo.Permissions
 	guildOnly    bool
+	userInstall  bool
 	completions  []completion
 	translations []commands.Translation
 	edits        []func(*dgo.SlashCommandCreate)
@@ -41,15 +44,10 @@ func (g *Group) route(f func(*Interaction) error) *route {
 		panic(errors.New("botnode: the options Filter, Upcoming, Clicks and QueueRuns " +
 			"don't apply to commands, components or modals: remove them. To reject an interaction, use Check"))
 	}
+	g.noteUse(forRoute)
 	g.bot.routes() // before wrapRoute, which must know the middleware that is around the handler
 	return &route{groups: g.chain(), run: g.bot.wrapRoute(func(i *Interaction) error {
-		h := g.bot.handlerFor(i.entry, InteractionsHandler)
-		for _, check := range h.checks {
-			if err := check(i); err != nil {
-				return err
-			}
-		}
-		return i.runWithLimits(h.limits, f)
+		return i.runChecked(g.bot.handlerFor(i.entry, InteractionsHandler), f)
 	})}
 }
 
@@ -104,7 +102,11 @@ func (o *commandOptions) amend(def dgo.ApplicationCommandCreate) dgo.Application
 		}
 		def = slash
 	}
-	return commands.Translate(commands.Restrict(def, o.permissions, o.guildOnly), o.translations)
+	def = commands.Restrict(def, o.permissions, o.guildOnly)
+	if o.userInstall {
+		def = commands.ForUserInstalls(def)
+	}
+	return commands.Translate(def, o.translations)
 }
 
 // checkFor panics if a handler has one of these options. Its author would believe that it is guarded. That goes for

@@ -75,6 +75,7 @@ func (rt *runtime) attach(n *node.Node) {
 	rt.bot.rt.Store(rt)
 	rt.warnUnusedMiddleware()
 	rt.warnLiteralBraces()
+	rt.warnIgnoredOptions()
 	rt.startJobs(n)
 }
 
@@ -371,9 +372,6 @@ func (rt *runtime) lead(ctx context.Context, n *node.Node, log *zap.Logger) {
 	sweeper := interactions.Sweeper{Bot: rt.name, Node: n, Log: log, Skips: skips}
 	rt.jobs.Go(func() { sweeper.Run(ctx) })
 	rt.jobs.Go(func() { refusal.Sweep(ctx, n, rt.name) })
-	syncer := commands.Syncer{Bot: rt.name, Node: n, Log: log, Guilds: rt.bot.guilds}
-	if r := rt.bot.router; r != nil {
-		syncer.Defined = r.Defined
-	}
+	syncer := commands.Syncer{Bot: rt.name, Node: n, Log: log, Guilds: rt.bot.guilds, Defined: rt.bot.definitions()}
 	syncer.Run(ctx)
 }

@@ -38,6 +38,7 @@ func Slash[T any](in Registrar, name, description string, f func(*Interaction, T
 		panic(fmt.Errorf("botnode: command %s: %w", g.title(), err))
 	}
 	g.publish()
+	g.noteUse(forCommand | forSlash)
 	r := g.route(func(i *Interaction) error {
 		var values T
 		if problem := form.Fill(&values, i.Options()); problem != "" {
@@ -131,8 +132,16 @@ func Localize(locale dgo.Locale, texts map[string]string) Option {
 	}
 }
 
+// UserInstall offers a command also to users who have added the application to their account. They can run it in
+// any guild and in all direct messages; with [GuildOnly] or [Requires], in any guild. Turn on User Install in Discord's
+// developer portal first. The bot's other commands are then offered only where a guild has installed it.
+//
+// Where the bot isn't a member, it can only answer the interaction, with five follow-ups at most. It can't send to the
+// channel, gets no messages from there, and has nothing of it in its cache.
+func UserInstall() Option { return func(h *handler) { h.userInstall = true } }
+
 // Customize changes the definition of a slash command before Discord gets it, for fields that have no dedicated
-// option: NSFW, IntegrationTypes, or DefaultMemberPermissions that a guild may override. edit may be called several
+// option: NSFW, Contexts, or DefaultMemberPermissions that a guild may override. edit may be called several
 // times, each time with a new definition.
 func Customize(edit func(*dgo.SlashCommandCreate)) Option {
 	return func(h *handler) { h.edits = append(slices.Clip(h.edits), edit) }

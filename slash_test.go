@@ -173,3 +173,20 @@ func TestWaitsAreRoundedUp(t *testing.T) {
 		}
 	}
 }
+
+// TestOneUserInstallKeepsOtherCommandsInGuilds, since Discord's default would now include user installs.
+func TestOneUserInstallKeepsOtherCommandsInGuilds(t *testing.T) {
+	t.Parallel()
+	b := New()
+	Slash(b, "ban", "B", nothing[struct{}])
+	installs := func() []dgo.ApplicationIntegrationType {
+		return b.definitions()[0].(dgo.SlashCommandCreate).IntegrationTypes
+	}
+	if got := installs(); got != nil {
+		t.Errorf("without the option, /ban has the integration types %v", got)
+	}
+	Slash(b, "ask", "A", nothing[struct{}], UserInstall())
+	if got := installs(); len(got) != 1 || got[0] != dgo.ApplicationIntegrationTypeGuildInstall {
+		t.Errorf("/ban has the integration types %v", got)
+	}
+}

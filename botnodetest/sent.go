@@ -45,6 +45,7 @@ func (c *Cluster) say(what sim.Say) *Sent {
 	switch {
 	case err != nil:
 		c.fail("sending %q in channel %d: %v", what.Content, what.Channel, err)
+	case sim.IsForeign(m.Channel): // it can be the target of a message command
 	case m.Delivered == 0 && what.DM:
 		c.fail("the bot didn't receive the message %q: check that its Intents include direct messages", what.Content)
 	case m.Delivered == 0:

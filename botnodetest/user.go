@@ -125,6 +125,19 @@ func (u *User) InDM() *User {
 	return &there
 }
 
+// InForeignGuild returns a copy of the user that acts in a guild without the bot. Only commands with
+// [botnode.UserInstall] work there. The bot can't use the channel, and has five follow-ups for each interaction.
+func (u *User) InForeignGuild() *User { return u.inForeign(sim.ForeignGuild, sim.ForeignChannel) }
+
+// InGroupDM is [User.InForeignGuild] for direct messages among users.
+func (u *User) InGroupDM() *User { return u.inForeign(0, sim.GroupDM) }
+
+func (u *User) inForeign(guild, channel sim.ID) *User {
+	there := *u
+	there.Guild, there.Channel, there.channelSet = snowflake.ID(guild), snowflake.ID(channel), true
+	return &there
+}
+
 // WithLocale returns a copy of the user with another language, such as "de".
 func (u *User) WithLocale(locale dgo.Locale) *User {
 	other := *u

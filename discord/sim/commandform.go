@@ -34,6 +34,7 @@ type commandForm struct {
 	// Who may use it, and where.
 	Permissions *Permissions `json:"default_member_permissions"`
 	Contexts    []int        `json:"contexts"`
+	Installs    []int        `json:"integration_types"`
 	InDMs       *bool        `json:"dm_permission"`
 }
 

@@ -23,6 +23,7 @@ type interaction struct {
 	updatable   bool   // it comes from a component, or from a modal that a component opened
 	original    ID     // the message that "@original" names
 	posted      bool   // the ledger has a message of it
+	followUps   int
 	callback    Callback
 }
 
@@ -43,7 +44,7 @@ func newInteractions() *interactions {
 
 // Interact is a slash command that a user runs.
 type Interact struct {
-	// Guild and Channel are as in Say.
+	// Guild and Channel are as in Say. ForeignChannel or GroupDM makes it the use of a user install.
 	Guild   ID `json:"guild,omitempty"`
 	Channel ID `json:"channel,omitempty"`
 	// User is the user who runs the command; 0 picks a member.
@@ -195,15 +196,18 @@ func (s *Server) interactionEvent(x *interaction, a actor, data obj, locale stri
 	body := obj{
 		"id": x.id, "application_id": BotID, "type": x.kind, "data": data, "channel_id": x.channel, "token": x.token,
 		"version": 1, "app_permissions": w.may(BotID, x.channel), "locale": locale, "entitlements": []any{},
-		"authorizing_integration_owners": obj{"0": x.guild.String()}, "attachment_size_limit": 26214400,
+		"authorizing_integration_owners": x.owners(), "attachment_size_limit": 26214400,
 	}
-	if g := a.guild; g != nil {
+	switch g := a.guild; {
+	case IsForeign(x.channel):
+		w.describeForeign(body, x)
+	case g != nil:
 		member, _ := g.members.get(x.user)
 		body["member"] = splice(member, "permissions", encode(w.may(x.user, x.channel)))
-		body["guild_id"], body["guild_locale"], body["context"] = g.id, "en-US", 0
+		body["guild_id"], body["guild_locale"], body["context"] = g.id, "en-US", contextGuild
 		body["guild"] = obj{"id": g.id, "locale": "en-US", "features": []any{}}
 		body["channel"] = g.in(g.row(x.channel))
-	} else {
+	default:
 		body["user"], _ = w.user(x.user)
 		body["context"], body["channel"] = contextBotDM, s.world.dmObject(x.channel, x.user)
 	}

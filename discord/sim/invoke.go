@@ -33,7 +33,7 @@ func (s *Server) invoked(in *Interact, by actor, resolved obj) error {
 	if !found {
 		return nil
 	}
-	if err := f.offeredTo(by); err != nil && !s.opts.AllRights {
+	if err := s.offers(&f, by); err != nil {
 		return err
 	}
 	if err := fits("/"+f.Name, in.Locale, f.Options, given); err != nil {
@@ -43,9 +43,6 @@ func (s *Server) invoked(in *Interact, by actor, resolved obj) error {
 	in.Options = nil
 	return json.Unmarshal(encode(given), &in.Options)
 }
-
-// contextBotDM is the context of the direct messages with the bot.
-const contextBotDM = 1
 
 // offeredTo returns an error if Discord doesn't offer the command to a user in a channel
 // (interactions/application-commands.mdx, "Permissions" and "Contexts").

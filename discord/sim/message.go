@@ -150,6 +150,9 @@ func stripped(r raw) raw {
 // emitMessage dispatches a message that isn't the bot's own; g is nil for a direct message. The caller holds
 // the world's lock.
 func (s *Server) emitMessage(g *guild, channel ID, kind string, r raw) int {
+	if IsForeign(channel) {
+		return 0
+	}
 	if g == nil {
 		return s.hub.deliver(0, kind, r, nil, true)
 	}

@@ -56,6 +56,8 @@ func (w *world) resolveID(out obj, a actor, kind int, id ID) {
 			delete(m, "mute")
 			m["permissions"] = w.may(id, a.channel)
 			put(out, "members", id, m)
+		} else if a.channel == ForeignChannel && id != BotID {
+			put(out, "members", id, foreignMember())
 		}
 	case kind == optionChannel && g != nil && g.row(id) != nil: // also one that the bot can't view
 		put(out, "channels", id,

@@ -28,7 +28,7 @@ func (c *call) postFor(x *interaction, b *messageBody) raw {
 	more := m.fields(w, x.channel)
 	more["type"], more["application_id"], more["webhook_id"] = 20, BotID, BotID
 	more["interaction_metadata"] = obj{
-		"id": x.id, "type": x.kind, "user": user, "authorizing_integration_owners": obj{"0": x.guild.String()},
+		"id": x.id, "type": x.kind, "user": user, "authorizing_integration_owners": x.owners(),
 	}
 	if x.kind == interactionCommand { // deprecated, but older libraries find a message's buttons by it
 		more["interaction"] = obj{"id": x.id, "type": x.kind, "name": x.name, "user": user}
@@ -108,7 +108,15 @@ func followUp(c *call) reply {
 		if c.loading(x) || c.srv.world.history(x.channel).deletedLoading[x.original] {
 			return c.editFor(x, x.original)
 		}
-		return c.postBody(x)
+		if IsForeign(x.channel) && x.followUps == maxUserInstallFollowUps {
+			return apiError(http.StatusBadRequest, 40094,
+				"This interaction has hit the maximum number of follow up messages")
+		}
+		r := c.postBody(x)
+		if r.status == http.StatusOK {
+			x.followUps++
+		}
+		return r
 	})
 }
 

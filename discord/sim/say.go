@@ -49,7 +49,7 @@ func (m *Said) Answer(ctx context.Context) (Posted, error) {
 
 // actor is a user who acts in a channel.
 type actor struct {
-	guild         *guild // nil in direct messages
+	guild         *guild // nil in direct messages, and in a foreign channel
 	channel, user ID
 }
 
@@ -59,7 +59,7 @@ func (w *world) actor(guildID, channel, user ID, dm bool) (actor, error) {
 		return actor{channel: channel, user: recipient}, nil
 	}
 	g := w.at(0)
-	if channel != 0 {
+	if channel != 0 && !IsForeign(channel) {
 		g = w.owner[channel]
 	} else if guildID != 0 {
 		g = w.guildOf(guildID)
@@ -67,7 +67,11 @@ func (w *world) actor(guildID, channel, user ID, dm bool) (actor, error) {
 	if user == 0 && g != nil {
 		user = g.members.author(0)
 	}
-	if _, known := w.user(user); dm && known && user != BotID {
+	_, known := w.user(user)
+	if IsForeign(channel) && known && user != BotID {
+		return actor{channel: channel, user: user}, nil
+	}
+	if dm && known && user != BotID {
 		channel, _ = w.dmWith(user)
 		return actor{channel: channel, user: user}, nil
 	}

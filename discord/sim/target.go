@@ -29,8 +29,8 @@ func (s *Server) contextMenu(in *Interact, a actor) (obj, error) {
 		return nil, fmt.Errorf("%w: target %v is neither a user nor a message in channel %v",
 			ErrUnknown, in.Target, a.channel)
 	}
-	if f, found := s.apps.command(commandKey{in.Name, kind}, in.Guild); found && !s.opts.AllRights {
-		if err := f.offeredTo(a); err != nil {
+	if f, found := s.apps.command(commandKey{in.Name, kind}, in.Guild); found {
+		if err := s.offers(&f, a); err != nil {
 			return nil, err
 		}
 	}

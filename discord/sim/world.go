@@ -28,7 +28,7 @@ type world struct {
 
 	dmOf      map[ID]ID   // recipient -> channel
 	closedDMs map[ID]bool // by user
-	left      map[ID]bool // the channels of guilds that the bot was removed from
+	left      map[ID]bool // the channels of guilds that the bot was removed from, and the foreign ones
 }
 
 // guild is one guild. Its rows never hold guild_id: GUILD_CREATE leaves it out
@@ -69,8 +69,8 @@ func newRand(seed int64) *rand.Rand { return rand.New(rand.NewPCG(uint64(seed), 
 func newWorld(o *Options) *world {
 	w := &world{
 		byID: map[ID]*guild{}, owner: map[ID]*guild{}, dms: map[ID]ID{}, msgs: map[ID]*history{},
-		rng: newRand(o.Seed), dmOf: map[ID]ID{}, closedDMs: map[ID]bool{}, left: map[ID]bool{},
-		people: plainUsers{},
+		rng: newRand(o.Seed), dmOf: map[ID]ID{}, closedDMs: map[ID]bool{},
+		left: map[ID]bool{ForeignChannel: true, GroupDM: true}, people: plainUsers{},
 	}
 	if o.Varied {
 		w.people = variedUsers{}

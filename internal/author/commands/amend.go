@@ -18,10 +18,39 @@ func Restrict(def dgo.ApplicationCommandCreate, p dgo.Permissions, guildOnly boo
 	if f := v.FieldByName("DefaultMemberPermissions"); p != 0 && f.IsZero() {
 		f.Set(reflect.ValueOf(omit.New(&p)))
 	}
-	if f := v.FieldByName("Contexts"); guildOnly && f.Len() == 0 {
-		f.Set(reflect.ValueOf([]dgo.InteractionContextType{dgo.InteractionContextTypeGuild}))
+	if guildOnly {
+		setDefault(v, "Contexts", dgo.InteractionContextTypeGuild)
 	}
 	return v.Interface().(dgo.ApplicationCommandCreate)
+}
+
+// ForUserInstalls returns a command that Discord offers for both kinds of install, everywhere. What the definition
+// says about either stays (interactions/application-commands.mdx, "Contexts").
+func ForUserInstalls(def dgo.ApplicationCommandCreate) dgo.ApplicationCommandCreate {
+	v := copyOf(reflect.ValueOf(def))
+	setDefault(v, "IntegrationTypes",
+		dgo.ApplicationIntegrationTypeGuildInstall, dgo.ApplicationIntegrationTypeUserInstall)
+	setDefault(v, "Contexts",
+		dgo.InteractionContextTypeGuild, dgo.InteractionContextTypeBotDM, dgo.InteractionContextTypePrivateChannel)
+	return v.Interface().(dgo.ApplicationCommandCreate)
+}
+
+// DefaultToGuildInstalls limits the commands that name no kind of install to guild installs. Discord's default is all
+// kinds that the application supports.
+func DefaultToGuildInstalls(defs []dgo.ApplicationCommandCreate) (out []dgo.ApplicationCommandCreate) {
+	for _, def := range defs {
+		v := copyOf(reflect.ValueOf(def))
+		setDefault(v, "IntegrationTypes", dgo.ApplicationIntegrationTypeGuildInstall)
+		out = append(out, v.Interface().(dgo.ApplicationCommandCreate))
+	}
+	return out
+}
+
+// setDefault fills a list of a struct, if it is empty.
+func setDefault[T any](v reflect.Value, field string, list ...T) {
+	if f := v.FieldByName(field); f.Len() == 0 {
+		f.Set(reflect.ValueOf(list))
+	}
 }
 
 // Translation has names and descriptions in one language, by their original text.

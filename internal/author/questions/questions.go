@@ -9,7 +9,6 @@ const (
 	// ShownWithin is how long a message waits to learn whether the question that it may answer was shown.
 	// Afterwards it counts as the answer.
 	ShownWithin = 10 * time.Second
-	// MessageKept is how long the id of a question's message is stored. Afterwards a click is matched by its
-	// custom_id alone.
-	MessageKept = 30 * 24 * time.Hour
+	// MessageKept is how long the id of a question's message outlasts the question's time, since a timer can be late.
+	MessageKept = 24 * time.Hour
 )

@@ -1,0 +1,111 @@
+package botnode
+
+import (
+	"fmt"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+)
+
+// This file warns of options that have no effect where they are given. They don't panic, since programs that have
+// them do run.
+
+// registration is a set of the kinds of function that take options.
+type registration uint8
+
+const (
+	forEvent       registration = 1 << iota // On and OnRaw
+	forInteraction                          // those of them that handle INTERACTION_CREATE
+	forTimer
+	forSchedule
+	forAnswer
+	forRoute   // a command, a component or a modal
+	forCommand // a slash command or a context menu
+	forSlash
+)
+
+// optionUse says whether an option is given, where it works, and why nowhere else.
+type optionUse struct {
+	name  string
+	given bool
+	works registration
+	hint  string
+}
+
+// optionUses lists all options but the checks and limits: those panic where they don't work.
+func (h *handler) optionUses() []optionUse {
+	const shared = "all functions of OnAnswer share their handlers: let the function set a timer that has the option"
+	return []optionUse{
+		{"Timeout", h.policy.Timeout != 0, ^forAnswer, shared},
+		{"Retries", h.policy.Attempts != 0, ^forAnswer, shared},
+		{"InOrder", h.order != nil, ^forAnswer, shared},
+		{"Filter", h.filter != nil, ^forAnswer, "answers aren't filtered: return a UserError to reject one"},
+		{"AutoDefer", h.autoDefer, forRoute, "only commands, components and modals are deferred automatically: " +
+			"give a slow handler a Timeout, and in OnAnswer call Click.Defer"},
+		{"AnyAge", h.anyAge, forRoute | forInteraction, "it applies only to handlers of interactions: remove it"},
+		{"Upcoming", h.upcoming, forEvent, "it applies only to OnRaw: remove it"},
+		{"Clicks", h.clicks, forAnswer, "it applies only to OnAnswer: remove it"},
+		{"QueueRuns", h.queued, forSchedule, "it applies only to Every and Cron: to queue events, use InOrder"},
+		{"Complete", len(h.completions) > 0, forSlash, "only slash commands have options: pass it to Slash"},
+		{"Customize", len(h.edits) > 0, forSlash, "it edits the definition of a slash command: pass it to Slash"},
+		{"Localize", len(h.translations) > 0, forCommand, "it translates only definitions: pass it to a command"},
+		{"UserInstall", h.userInstall, forCommand, "Discord installs only commands: pass it to a command"},
+	}
+}
+
+// registeredAs returns the kind of the handler with this name.
+func (h *handler) registeredAs(name string) registration {
+	switch {
+	case h.event == fsm.EventTimer:
+		return forTimer
+	case h.event == fsm.EventTick:
+		return forSchedule
+	case h.event != discord.EventInteractionCreate:
+		return forEvent
+	case name == InteractionsHandler:
+		return forRoute
+	}
+	return forEvent | forInteraction
+}
+
+// noteUse records what is registered in g. An option of a group needs to work for only one of its functions.
+func (g *Group) noteUse(kind registration) {
+	for _, outer := range g.chain() {
+		if outer.uses == 0 {
+			g.bot.groups = append(g.bot.groups, outer)
+		}
+		outer.uses |= kind
+	}
+}
+
+// ignoredOptions calls report for each option without effect.
+func (b *Bot) ignoredOptions(report func(option, where, hint string)) {
+	check := func(h *handler, kind registration, where string) {
+		for _, use := range h.optionUses() {
+			if use.given && use.works&kind == 0 {
+				report(use.name, where, use.hint)
+			}
+		}
+	}
+	for name, h := range b.handlers {
+		check(h, h.registeredAs(name), fmt.Sprintf("handler %q", name))
+	}
+	for name, f := range b.questions {
+		check(f.options, forAnswer, fmt.Sprintf("OnAnswer %q", name))
+	}
+	for _, g := range b.groups {
+		check(new(handler).with([]*Group{g}), g.uses, "a context menu, component or modal")
+	}
+	if b.userInstalls && len(b.guilds) > 0 {
+		report("UserInstall", "a command", "users can install only global commands: remove CommandsIn")
+	}
+}
+
+func (rt *runtime) warnIgnoredOptions() {
+	rt.bot.ignoredOptions(func(option, where, hint string) {
+		rt.log().Warn("an option has no effect where it is given", zap.String("code", "option_ignored"),
+			zap.String("option", option), zap.String("given_to", where), zap.String("hint", hint))
+	})
+}
