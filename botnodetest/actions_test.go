@@ -88,8 +88,8 @@ func TestStepsThatDiscordWouldRefuseFail(t *testing.T) {
 				`one of ["A" "Other"], got "Andere"`: func() {
 					tb.Command("quiz add", map[string]any{"right": "Andere"})
 				},
-				"with RemoveBot first": func() { tb.InviteBot(tb.Guilds()[0]) },
-				"from Cluster.Guilds":  func() { tb.RemoveBot(tb.Bot().ID) },
+				"with RemoveBot first":  func() { tb.InviteBot(tb.Guilds()[0]) },
+				"from Cluster.GuildIDs": func() { tb.RemoveBot(tb.Bot().ID) },
 			})
 		})
 	})

@@ -379,6 +379,9 @@ func (g *gen) entry(b *Bot, sh *Shard) Command {
 		if g.n("batch", 0, 3) == 0 {
 			return &KVBatch{Bot: b.Name, ID: g.requests, Changes: []KVChange{change, {Key: "batched", Value: []byte("1")}}}
 		}
+		if g.n("also", 0, 5) == 0 {
+			return &KVWrite{Bot: b.Name, ID: g.requests, Conditional: true, Change: KVChange{Key: "batched", Value: []byte("1")}, Also: []KVChange{change}}
+		}
 		return &KVWrite{Bot: b.Name, ID: g.requests, Conditional: rapid.Bool().Draw(g.t, "if"), IfVersion: g.near(item.Version), Change: change}
 	}
 	runner := e.Runner

@@ -281,11 +281,15 @@ func TestTimerSharesTheGuardOfItsWrite(t *testing.T) {
 	}
 	b := timerSetup(t)
 	b.must(guarded(1), guarded(1))
-	b.want(Conflict, guarded(2))
+	if res := b.do(guarded(2))[0]; res.Code != Conflict {
+		t.Errorf("got %+v, want Conflict", res)
+	}
 	if ran := b.ran(); len(ran) != 1 {
 		t.Errorf("fired: %q, want one", ran)
 	}
 	b = setup(t)
 	b.must(&Rules{N: RulesWriteAlso - 1})
-	b.want(Refused, guarded(1))
+	if res := b.do(guarded(1))[0]; res.Code != Refused {
+		t.Errorf("got %+v, want Refused", res)
+	}
 }
