@@ -43,7 +43,7 @@ func TestWebHookDeliveredTwiceIsPostedOnce(t *testing.T) {
 		channel := tb.Channel("pushes")
 		deliver := func(nodes int, option botnode.TimerOption) {
 			var wg sync.WaitGroup
-			for _, b := range h.all[len(h.all)-nodes:] {
+			for _, b := range slices.Repeat(h.all[len(h.all)-nodes:], nodes*nodes) { // enough for some to overlap
 				wg.Go(func() {
 					if err := h.post.After(b.Store(bounded(t)), 0, channel, option); err != nil {
 						t.Error(err)
