@@ -58,6 +58,8 @@ type Bot struct {
 	// ResendRequests makes a retried handler send its requests again, instead of receiving the stored responses of its
 	// earlier runs. It is for a program that checks by itself what an earlier run has created.
 	ResendRequests bool
+	// RetryTimeouts retries a handler that has run out of time, even if it has no [Retries] of its own.
+	RetryTimeouts bool
 	// SkipVersionChecks runs a command whose options don't fit its definition, and a timer or an answer whose value
 	// seems to have a renamed field. Missing options and fields are zero. It is for a program that deals with that
 	// itself.

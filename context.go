@@ -45,6 +45,7 @@ type Context struct {
 	sending *announcement // set if this is the run that sends one
 	rand    *rand.Rand    // made by Rand
 
+	steps     runSteps
 	reply     replyState
 	autoDefer bool // the handler has the option AutoDefer
 	failed    bool // this is no run of the handler, but follows its last one

@@ -87,6 +87,8 @@ type Option func(*handler)
 // Timeout bounds one attempt of the handler. The default is 30 s, or 15 minutes for a handler that has deferred its
 // interaction. Time spent waiting for rate limits doesn't count. On timeout the handler's context is canceled. A
 // handler that doesn't return within 5 s more is abandoned: its requests and writes are refused.
+//
+// A handler that runs out of time isn't retried, unless it has [Retries] or has mostly waited for Discord to answer.
 func Timeout(d time.Duration) Option { return func(h *handler) { h.policy.Timeout = d } }
 
 // Retries sets how often a failed handler is retried, and the wait before the first retry. The wait doubles each time,

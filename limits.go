@@ -2,6 +2,7 @@ package botnode
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -29,10 +30,29 @@ const (
 //
 // Each command of a group is counted separately. A command may have several cooldowns.
 func Cooldown(n int, per time.Duration, scope Scope) Option {
+	return cooldown(n, per, scope).option("Cooldown")
+}
+
+func cooldown(n int, per time.Duration, scope Scope) limit {
 	if per < time.Millisecond {
 		panic(fmt.Errorf("botnode: Cooldown needs a duration such as 5*time.Second, not %v", per))
 	}
-	return limit{n: n, per: per, scope: scope}.option("Cooldown")
+	return limit{n: n, per: per, scope: scope}
+}
+
+// UseCooldown is [Cooldown] for a handler of messages or other events, which has to look at an event before it knows
+// whether that is a use. It returns 0 and counts a use, or else how long the user has to wait. The use counts even if
+// the handler fails, and a later run for the same event keeps it. Handlers and commands that pass the same name,
+// duration and scope share the cooldown.
+func UseCooldown(c HandlerContext, name string, n int, per time.Duration, scope Scope) (wait time.Duration, err error) {
+	l := cooldown(n, per, scope)
+	l.check("UseCooldown")
+	key := l.key(c.base(), "named "+url.PathEscape(name))
+	until, wait, err := c.base().reserve(l, key)
+	if err != nil || wait > 0 {
+		return wait, err
+	}
+	return 0, c.base().rt.bot.Store(c).write(c.base().finishedUse(key, until), nil)
 }
 
 // MaxConcurrent is an option of commands, components and modals: at most n uses are handled at a time, in the whole
@@ -49,14 +69,19 @@ type limit struct {
 	scope Scope
 }
 
-// option returns the option that adds the limit. It replaces one that differs only in n, since they have one key.
-func (l limit) option(name string) Option {
+// check panics if the arguments of the named function are invalid.
+func (l limit) check(name string) {
 	if l.n < 1 {
 		panic(fmt.Errorf("botnode: %s must allow at least 1 use, not %d", name, l.n))
 	}
 	if l.scope > PerBot {
 		panic(fmt.Errorf("botnode: %s: unknown scope %d: use a constant such as PerUser", name, l.scope))
 	}
+}
+
+// option returns the option that adds the limit. It replaces one that differs only in n, since they have one key.
+func (l limit) option(name string) Option {
+	l.check(name)
 	return func(h *handler) {
 		same := func(other limit) bool { return other.per == l.per && other.scope == l.scope }
 		h.limits = append(slices.DeleteFunc(slices.Clone(h.limits), same), l)
@@ -66,27 +91,27 @@ func (l limit) option(name string) Option {
 // limitsPrefix begins the keys of limits.
 const limitsPrefix = "botnode/limits/"
 
-// key returns the key under which an interaction's uses are counted.
-func (l limit) key(i *Interaction) string {
+// key returns the key under which the uses of a command or a name are counted.
+func (l limit) key(c *Context, name string) string {
 	kind := "running"
 	if l.per > 0 {
 		kind = "cooldown " + l.per.String()
 	}
-	return limitsPrefix + i.routeKey() + "/" + kind + "/" + l.scope.of(i)
+	return limitsPrefix + name + "/" + kind + "/" + l.scope.of(c.Origin())
 }
 
 // of names the user, channel or guild whose uses count together.
-func (s Scope) of(i *Interaction) string {
-	guild := i.entry.Guild
+func (s Scope) of(o Origin) string {
+	guild := o.Guild
 	switch {
 	case s == PerUser:
-		return "user " + i.User().ID.String()
+		return "user " + o.User.String()
 	case s == PerMember:
-		return "member " + guild.String() + " " + i.User().ID.String()
+		return "member " + guild.String() + " " + o.User.String()
 	case s == PerChannel:
-		return "channel " + i.channel().String()
+		return "channel " + o.Channel.String()
 	case s == PerGuild && guild == 0:
-		return "dm " + i.channel().String()
+		return "dm " + o.Channel.String()
 	case s == PerGuild:
 		return "guild " + guild.String()
 	}

@@ -1,9 +1,11 @@
 package botnode
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -14,18 +16,22 @@ import (
 
 // This file counts the uses of a limit. docs/design/limits.md gives the reasons.
 
-// reservation is an interaction that a limit has admitted. It counts while the journal has the interaction as
-// unhandled, so nobody has to take it back.
+// reservation is an event that a limit has admitted. It counts while the journal has the event as unhandled, so
+// nobody has to take it back.
 type reservation struct {
 	Layout uint32 `json:"layout"`
 	Shard  uint32 `json:"shard"`
 	Pos    uint64 `json:"pos"`
 	Until  int64  `json:"until"` // when it stops counting at the latest, in Unix milliseconds
+
+	Handler string `json:"handler,omitempty"` // older versions leave out InteractionsHandler
 }
+
+func (r reservation) handler() string { return cmp.Or(r.Handler, InteractionsHandler) }
 
 func (r reservation) pending(b *fsm.Bot) bool {
 	e, ok := b.Entry(fsm.ShardKey{Layout: r.Layout, Index: r.Shard}, r.Pos)
-	return ok && slices.Contains(e.Handlers, InteractionsHandler)
+	return ok && slices.Contains(e.Handlers, r.handler())
 }
 
 const (
@@ -42,18 +48,19 @@ const (
 func (i *Interaction) runWithLimits(limits []limit, f func(*Interaction) error) error {
 	// Look first, so that a use which one limit refuses takes no slot of another.
 	for _, l := range limits {
-		if _, err := i.awaitSlot(l); err != nil {
-			return err
+		if _, wait, err := i.awaitSlot(l, l.key(i.Context, i.routeKey())); err != nil || wait > 0 {
+			return cmp.Or(err, l.refusal(wait))
 		}
 	}
 	var uses []fsm.KVChange
 	for _, l := range limits {
-		until, err := i.reserve(l)
-		if err != nil {
-			return err
+		key := l.key(i.Context, i.routeKey())
+		until, wait, err := i.reserve(l, key)
+		if err != nil || wait > 0 {
+			return cmp.Or(err, l.refusal(wait))
 		}
 		if l.per > 0 {
-			uses = append(uses, fsm.KVChange{Key: l.key(i) + "/" + i.ID().String(), Value: []byte("1"), Expires: until})
+			uses = append(uses, i.finishedUse(key, until))
 		}
 	}
 	if err := f(i); err != nil {
@@ -68,53 +75,62 @@ func (i *Interaction) runWithLimits(limits []limit, f func(*Interaction) error) 
 	return nil
 }
 
-// reserve commits the interaction's reservation, unless an earlier run has. It returns when the reservation ends.
-func (i *Interaction) reserve(l limit) (until int64, err error) {
+func useKey(key string, pos uint64, handler string) string {
+	return fmt.Sprint(key, "/", pos, " ", handler)
+}
+
+func (c *Context) finishedUse(key string, until int64) fsm.KVChange {
+	return fsm.KVChange{Key: useKey(key, c.entry.Pos, c.handler), Value: []byte("1"), Expires: until}
+}
+
+// reserve commits the event's reservation, unless an earlier run has. It returns when the reservation ends, or how long
+// it is until the limit has room.
+func (c *Context) reserve(l limit, key string) (until int64, wait time.Duration, err error) {
 	for {
-		u, err := i.awaitSlot(l)
-		if err != nil || u.own != 0 {
-			return u.own, err
+		u, wait, err := c.awaitSlot(l, key)
+		if err != nil || wait > 0 || u.own != 0 {
+			return u.own, wait, err
 		}
 		counts, kept := l.per, interactions.TokenWindow
 		if l.per == 0 {
 			counts, kept = maxReservation, maxReservation
 		}
-		own := reservation{Layout: i.entry.Shard.Layout, Shard: i.entry.Shard.Index, Pos: i.entry.Pos}
-		own.Until = u.now.Add(counts).UnixMilli()
+		own := reservation{Layout: c.entry.Shard.Layout, Shard: c.entry.Shard.Index, Pos: c.entry.Pos}
+		own.Handler, own.Until = c.handler, u.now.Add(counts).UnixMilli()
 		value, err := json.Marshal(append(u.reserved, own))
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
-		change := fsm.KVChange{Key: l.key(i), Value: value, Expires: u.now.Add(kept).UnixMilli()}
-		if err := i.rt.bot.Store(i.Context).write(change, &u.version); !errors.Is(err, errs.ErrConflict) {
-			return own.Until, err
+		change := fsm.KVChange{Key: key, Value: value, Expires: u.now.Add(kept).UnixMilli()}
+		if err := c.rt.bot.Store(c.Context).write(change, &u.version); !errors.Is(err, errs.ErrConflict) {
+			return own.Until, 0, err
 		}
 		select {
 		case <-u.changed: // the conflicting write may not be applied here yet
-		case <-i.Done():
-			return 0, context.Cause(i.Context)
+		case <-c.Done():
+			return 0, 0, context.Cause(c.Context)
 		}
 	}
 }
 
-// awaitSlot returns a limit's usage if that admits the interaction, and else a user error.
-func (i *Interaction) awaitSlot(l limit) (usage, error) {
-	timeout := time.NewTimer(min(admissionWait, admissionAge-i.Age()))
+// awaitSlot returns a limit's usage, and the time until it has room if it doesn't admit the event.
+func (c *Context) awaitSlot(l limit, key string) (usage, time.Duration, error) {
+	timeout := time.NewTimer(min(admissionWait, admissionAge-c.Age()))
 	defer timeout.Stop()
 	for last := false; ; {
-		u := i.usage(l.key(i))
+		u := c.usage(key)
 		if u.own != 0 || len(u.ends) < l.n {
-			return u, nil
+			return u, 0, nil
 		}
 		if last || u.finished >= l.n {
-			return u, l.refusal(time.UnixMilli(u.ends[len(u.ends)-l.n]).Sub(u.now))
+			return u, time.UnixMilli(u.ends[len(u.ends)-l.n]).Sub(u.now), nil
 		}
 		select {
 		case <-u.changed:
 		case <-timeout.C:
 			last = true
-		case <-i.Done():
-			return u, context.Cause(i.Context)
+		case <-c.Done():
+			return u, 0, context.Cause(c.Context)
 		}
 	}
 }
@@ -126,7 +142,7 @@ type usage struct {
 	version uint64          // of the limit's key
 
 	reserved []reservation // those that are pending
-	own      int64         // the Until of this interaction's reservation; 0 for none
+	own      int64         // the Until of this run's reservation; 0 for none
 	ends     []int64       // when each use stops counting, sorted
 	finished int           // how many of ends are no reservations
 }
@@ -145,16 +161,18 @@ func (c *Context) usage(key string) usage {
 				u.ends = append(u.ends, use.Expires)
 			}
 		}
+		u.finished = len(u.ends)
+		own, _ := b.KVGet(useKey(key, c.entry.Pos, c.handler))
+		u.own = own.Expires
+		for _, r := range u.reserved {
+			if r.Pos == c.entry.Pos && r.handler() == c.handler {
+				u.own = r.Until
+			}
+			if _, counted := b.KVGet(useKey(key, r.Pos, r.handler())); !counted && r.Until > now {
+				u.ends = append(u.ends, r.Until)
+			}
+		}
 	})
-	u.finished = len(u.ends)
-	for _, r := range u.reserved {
-		if r.Pos == c.entry.Pos {
-			u.own = r.Until
-		}
-		if r.Until > now {
-			u.ends = append(u.ends, r.Until)
-		}
-	}
 	slices.Sort(u.ends)
 	return u
 }

@@ -115,6 +115,6 @@ func (o *commandOptions) checkFor(name string) {
 	if len(o.checks)+len(o.limits)+len(o.completions)+len(o.translations)+len(o.edits) > 0 {
 		panic(fmt.Errorf("botnode: event handler %q has an option that applies only to commands (a check, Cooldown, "+
 			"MaxConcurrent, Complete, Localize or Customize). Pass that option to Slash, Group or With instead. "+
-			"To restrict an event handler, use Filter or middleware", name))
+			"To restrict an event handler, use Filter or middleware, or call UseCooldown in it", name))
 	}
 }

@@ -169,6 +169,7 @@ func (b *Bot) policyOf(h *handler) (p shard.HandlerPolicy) {
 	if h != nil {
 		p = h.policy
 		p.Order = b.orderOf(h)
+		p.FinalTimeout = p.Attempts == 0 && !b.RetryTimeouts
 		if !h.anyAge {
 			p.Window = interactions.AnswerWindow
 		}
@@ -237,7 +238,7 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	failed := true
 	defer func() { // also if the handler panics
 		if c != nil {
-			c.endRun(h, failed && (d.Gate == nil || d.Gate() == nil))
+			c.endRun(h, failed && (d.Gate == nil || d.Gate() == nil || errors.Is(d.Gate(), shard.ErrFinishing)))
 		}
 		if failed {
 			keepAnswers(attempt)
@@ -250,6 +251,7 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 		attempt = rt.newAttempt(d, t)
 		t.OnCommit = attempt.Discard
 		c = rt.newContext(ctx, d, t, attempt)
+		c.steps.gate, t.OnRerun = d.Steps, c.warnOfSlowRerun
 		c.autoDefer = h.autoDefer
 		c.reply.private.Store(h.ephemeral)
 		c.planDeferral(h, d.Gate)
@@ -332,7 +334,7 @@ func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 		err = settled()
 	}
 	if err != nil {
-		return shard.Outcome{Err: h.failure(err), Postpone: c.api.Postponed()}
+		return shard.Outcome{Err: h.failure(err), Postpone: c.api.Postponed(), Waited: c.api.Waited()}
 	}
 	c.coverMissedTicks(h)
 	return shard.Outcome{}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -40,6 +41,9 @@ var nodeFlags = []flagDef{
 	{scope: scopeStart, name: "max-backlog", value: "SIZE", def: mebibytes(256 << 20),
 		usage: "pause reading from Discord when unhandled and failed events use this much memory. " +
 			"In MiB or with a unit; at least 16 MiB, or 0 for no limit. Use the same value on all nodes"},
+	{scope: scopeStart, name: "handler-drain-timeout", value: "DURATION", def: node.DefaultHandlerDrainTimeout,
+		usage: "how long a stopping node waits for running Go handlers, at most 15m. " +
+			"Give the supervisor ten seconds more"},
 }
 
 var botFlags = []flagDef{

@@ -62,6 +62,9 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 	if o.MaxBacklog, err = maxBacklog(size(fs, "max-backlog")); err != nil {
 		return o, err
 	}
+	if o.HandlerDrainTimeout, err = handlerDrainTimeout(text(fs, "handler-drain-timeout")); err != nil {
+		return o, err
+	}
 	if o.Stories, err = storyLimits(fs); err != nil {
 		return o, err
 	}
@@ -122,6 +125,15 @@ func nodeID(given, dir string) (string, error) {
 // minBacklog is the smallest allowed backlog limit, in MiB: events come in batches, and one event
 // may have several MiB.
 const minBacklog = 16
+
+// handlerDrainTimeout refuses a wait that is longer than the leader leaves events with an earlier owner.
+func handlerDrainTimeout(given string) (time.Duration, error) {
+	d, err := time.ParseDuration(given)
+	if err != nil || d < 0 || d > 15*time.Minute {
+		return 0, usagef("--handler-drain-timeout: invalid duration %q: must be between 0s and 15m", given)
+	}
+	return max(d, 1), nil // the node takes 0 for its default
+}
 
 // maxBacklog checks the bound of the backlog.
 func maxBacklog(bytes int64) (int64, error) {

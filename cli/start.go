@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -33,11 +32,11 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-// stopTimeout bounds a graceful shutdown. The node's own timeout for its hand-over is shorter.
-const stopTimeout = 25 * time.Second
+// stopMargin is what a graceful shutdown may take beyond the wait for handlers.
+const stopMargin = 8 * time.Second
 
 // errStopHangs ends a process whose shutdown waits for something that can't be interrupted.
-var errStopHangs = fmt.Errorf("shutdown timed out after %v; exiting anyway", stopTimeout)
+var errStopHangs = errors.New("shutdown timed out; exiting anyway")
 
 // duplicateSignal is how long after the first signal further signals count as duplicates. `timeout` and
 // some supervisors send two at once, to the process and to its group.
@@ -115,13 +114,14 @@ type running struct {
 	log     *zap.Logger
 	process *process.Process
 	fatal   chan error
-	host    Host // nil outside of tests
+	host    Host          // nil outside of tests
+	drain   time.Duration // of --handler-drain-timeout
 }
 
 func (a *starter) start(ctx context.Context, c *startConfig) error {
 	signals, stopSignals := a.signals()
 	defer stopSignals()
-	r := &running{log: a.logger(c), fatal: make(chan error, 1), host: a.o.Host}
+	r := &running{log: a.logger(c), fatal: make(chan error, 1), host: a.o.Host, drain: c.node.HandlerDrainTimeout}
 	c.logNotes(r.log)
 	var heap int64
 	if r.host == nil {
@@ -291,7 +291,7 @@ func (r *running) stopAndWipe(stop func(context.Context) error, dir string) erro
 // shutdown shuts down gracefully, unless a second signal or a fatal error arrives, or it takes too long.
 func (r *running) shutdown(signals <-chan os.Signal, stop func(context.Context) error) error {
 	done := make(chan error, 1)
-	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), max(r.drain, node.DefaultHandlerDrainTimeout)+stopMargin)
 	defer cancel()
 	go func() { done <- stop(ctx) }()
 	for begun := time.Now(); ; {

@@ -77,7 +77,7 @@ func (c *Changes) note(cmd Command) {
 		c.touch(cmd.Bot, cmd.Shard)
 		c.Events = append(c.Events, cmd)
 		return
-	case *Done, *Fail, *ResolveDeadLetter, *KVWrite, *KVBatch, *Tick, *Fire,
+	case *Done, *Fail, *Yield, *ResolveDeadLetter, *KVWrite, *KVBatch, *Tick, *Fire,
 		*Expire, *Import, *TouchClient, *BeginClient, *Part,
 		*RememberAnswers, *Ack, *Erased:
 		return

@@ -42,6 +42,7 @@ const (
 	KindPart              Kind = 27
 	KindDone              Kind = 30
 	KindFail              Kind = 31
+	KindYield             Kind = 103
 	KindResolveDeadLetter Kind = 32
 	KindRegisterHandlers  Kind = 33
 	KindTick              Kind = 34
@@ -159,6 +160,7 @@ var table = map[Kind]func() Command{
 	KindPart:              func() Command { return new(Part) },
 	KindDone:              func() Command { return new(Done) },
 	KindFail:              func() Command { return new(Fail) },
+	KindYield:             func() Command { return new(Yield) },
 	KindResolveDeadLetter: func() Command { return new(ResolveDeadLetter) },
 	KindRegisterHandlers:  func() Command { return new(RegisterHandlers) },
 	KindTick:              func() Command { return new(Tick) },

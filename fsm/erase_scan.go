@@ -41,7 +41,8 @@ type scanStep struct {
 	match          matcher
 	b              *Bot
 	counts         *Erasure
-	objects, bytes int // what the step may still look at
+	knowsSteps     bool // by the rules in force
+	objects, bytes int  // what the step may still look at
 }
 
 // stepScan advances the bot's first scan by up to most objects.
@@ -49,7 +50,7 @@ func (b *Bot) stepScan(s *State, most int) {
 	sc := &b.scans[0]
 	step := scanStep{
 		scan: sc, match: matcher{sc.Subject, sc.before, b.cache}, b: b, counts: s.erasure(sc.n),
-		objects: most, bytes: scanBytes,
+		objects: most, bytes: scanBytes, knowsSteps: s.hasRules(rulesSlowWork),
 	}
 	for ; int(sc.stage) < len(scanStages); sc.stage++ {
 		if scanStages[sc.stage](&step) {
@@ -144,10 +145,25 @@ func (x *scanStep) letters() bool {
 		} else if next := x.match.erase(d.Entry); next != nil {
 			j.removeDeadLetter(d)
 			j.putDeadLetter(&DeadLetter{Entry: next, Err: d.erasedErr()})
+			x.dropSteps(d.Entry.Pos)
 			x.counts.DeadLetters++
 		}
 	}
 	return more
+}
+
+// dropSteps removes the results of a dead letter's steps. They have no known form, so no part of one can be kept.
+func (x *scanStep) dropSteps(pos uint64) {
+	for name := range x.b.answers.byEvent[pos] {
+		if a, _ := x.b.answers.byName.Get(name); x.knowsSteps && a.Status == StatusStep {
+			x.b.answers.drop(name)
+		}
+	}
+}
+
+// isNamedIn reports whether a text has the subject's id.
+func (m *matcher) isNamedIn(text []byte) bool {
+	return bytes.Contains(text, []byte(max(m.User, m.Guild).String()))
 }
 
 // erasedErr returns an error without text for which Refused says the same.
@@ -166,6 +182,10 @@ func (x *scanStep) answers() bool {
 		if x.n == 0 {
 			if a.pos == 0 && a.expires-AnswerLife < x.before {
 				all.drop(a.Name)
+			}
+		} else if x.knowsSteps && a.Status == StatusStep {
+			if _, dead := x.b.journal.dead.Get(a.pos); dead && x.match.isNamedIn(a.Body) {
+				x.dropSteps(a.pos)
 			}
 		} else if body := x.match.blankMessages(a.Body, 0); !bytes.Equal(body, a.Body) {
 			a.Body = body

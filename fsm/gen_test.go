@@ -388,6 +388,9 @@ func (g *gen) entry(b *Bot, sh *Shard) Command {
 	if g.n("stranger", 0, 5) == 0 {
 		runner = g.node()
 	}
+	if g.n("yield", 0, 7) == 0 {
+		return &Yield{Bot: b.Name, Shard: sh.Key, Pos: e.Pos, Runner: runner, Attempts: e.Attempts, Retries: e.Retries}
+	}
 	if g.n("fail", 0, 2) == 0 {
 		return &Fail{Bot: b.Name, Shard: sh.Key, Pos: e.Pos, Runner: runner, Attempts: e.Attempts, Retries: uint32(g.near(uint64(e.Retries))), Alone: g.n("alone", 0, 2) == 0, Failed: g.failed(e)}
 	}

@@ -136,6 +136,7 @@ func samples() map[Kind]Command {
 			Ranges: []KVRange{{Prefix: "p/", To: "p/q", Sum: 300}},
 		},
 		KindFail:              &Fail{Bot: testBot, Shard: shard1, Pos: 1, Runner: joe, Attempts: 2, Alone: true, Failed: []HandlerError{{Handler: "ping", Err: "boom", Limit: 9}}},
+		KindYield:             &Yield{Bot: testBot, Shard: shard1, Pos: 1, Runner: joe, Attempts: 2, Retries: 3, Begun: true},
 		KindResolveDeadLetter: &ResolveDeadLetter{Bot: testBot, Pos: 1, Retry: true},
 		KindKVBatch:           &KVBatch{Bot: testBot, ID: 77, Changes: []KVChange{{Key: "a", Value: []byte("1"), Expires: 9}}},
 		KindRememberAnswers: &RememberAnswers{Bot: testBot, Pos: 1, Now: 9, Deleted: "/channels/6", Answers: []Answer{

@@ -97,10 +97,10 @@ func (s *State) dropOldHandlers(before NodeRef) {
 }
 
 // registeredProcesses returns the processes whose handlers are known, in order.
-func (s *State) registeredProcesses() []NodeRef {
-	return sortedKeys(s.handlers, func(x, y NodeRef) int {
-		return cmp.Or(strings.Compare(x.ID, y.ID), cmp.Compare(x.Inc, y.Inc))
-	})
+func (s *State) registeredProcesses() []NodeRef { return sortedKeys(s.handlers, compareRefs) }
+
+func compareRefs(x, y NodeRef) int {
+	return cmp.Or(strings.Compare(x.ID, y.ID), cmp.Compare(x.Inc, y.Inc))
 }
 
 // handlersByBot holds a process's handlers.

@@ -114,6 +114,7 @@ func (j *journal) add(s *State, sh *Shard, e *Entry, retain int64, keep uint64) 
 func (j *journal) addPending(sh *Shard, e *Entry) {
 	e.sum = e.digest(&j.scratch)
 	sh.pending.Load(e.Pos, e) // like Set, but fast for appends, the usual case
+	sh.countRunner(e.Runner, 1)
 	j.pending++
 	j.pbytes += e.Weight()
 	j.digest.add(e.sum)
@@ -125,6 +126,10 @@ func (j *journal) addPending(sh *Shard, e *Entry) {
 func (j *journal) replace(s *State, sh *Shard, old, e *Entry) {
 	e.sum = e.digest(&j.scratch)
 	sh.pending.Set(e.Pos, e)
+	if e.Runner != old.Runner {
+		sh.countRunner(old.Runner, -1)
+		sh.countRunner(e.Runner, 1)
+	}
 	j.digest.sub(old.sum)
 	j.digest.add(e.sum)
 	j.counts.replaced(old, e)
@@ -135,6 +140,7 @@ func (j *journal) replace(s *State, sh *Shard, old, e *Entry) {
 // remove removes a pending entry.
 func (j *journal) remove(s *State, sh *Shard, e *Entry) {
 	sh.pending.Delete(e.Pos)
+	sh.countRunner(e.Runner, -1)
 	j.pending--
 	j.pbytes -= e.Weight()
 	j.digest.sub(e.sum)

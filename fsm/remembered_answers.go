@@ -25,6 +25,8 @@ type storedAnswer struct {
 }
 
 const (
+	// StatusStep is the Status of an answer that holds the result of a handler's step.
+	StatusStep = 1
 	// AnswerLife is how long an answer without an event is kept, in milliseconds.
 	AnswerLife = 15 * 60 * 1000
 	// MaxExpiringAnswers bounds the bytes of those answers. Above it the first to expire are dropped early.

@@ -17,6 +17,8 @@ var rulesOf = map[Kind]uint64{
 	KindFire: 5,
 	KindPart: 6,
 
+	KindYield: rulesSlowWork,
+
 	KindRemoveBot:       7,
 	KindRewind:          7,
 	KindKVBatch:         7,
@@ -98,6 +100,7 @@ const (
 	rulesShardZero   = 7 // what Discord sends to shard 0 whatever its guild moves with that shard when a bot grows
 
 	rulesNewerPin = 8 // a planned move yields to a pin that was set after it was decided
+	rulesSlowWork = 8 // entries that wait follow their shard, and erasures know the results of steps
 	rulesHazards  = 8 // hazards keep copies apart, and a copy that must end first drains with NoCut
 	rulesNewLogin = 8 // a copy that has caught up may begin again
 	rulesLinger   = 8 // copies hand over their jobs and ports, and linger

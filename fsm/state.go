@@ -84,6 +84,7 @@ type Shard struct {
 	listed  bool
 	owed    map[uint64]uint32 // counts of those events, by Event.Fingerprint
 	pending pendingTree       // entries with handlers left, by position
+	runners map[NodeRef]int   // counts them by their runner
 }
 
 // Why says for what reason a shard changed its owner.

@@ -122,18 +122,6 @@ func (sh *Shard) OldestBut(skip func(*Entry) bool) (oldest *Entry) {
 	return oldest
 }
 
-// RunBy returns how many pending entries of a shard ref may run.
-func (sh *Shard) RunBy(ref NodeRef) int {
-	n := 0
-	sh.pending.Scan(func(_ uint64, e *Entry) bool {
-		if e.Runner == ref {
-			n++
-		}
-		return true
-	})
-	return n
-}
-
 // RetainedFrom returns retained entries at or above pos, in order. They show the event but not its
 // progress: handlers, runner and attempts are as they were when the entry was added.
 func (j *journal) RetainedFrom(pos uint64) iter.Seq[*Entry] {

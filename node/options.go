@@ -176,6 +176,8 @@ type Options struct {
 	HandlerTimeout time.Duration
 	// StopTimeout bounds how long Stop waits for shards to move away.
 	StopTimeout time.Duration
+	// HandlerDrainTimeout bounds how long Stop waits for running handlers.
+	HandlerDrainTimeout time.Duration
 	// Backup has the node save backups while it leads.
 	Backup backup.Schedule
 	// Stories says what the node keeps of what became of events; nil for the defaults.
@@ -246,6 +248,9 @@ func (o *Options) validate() error {
 	}
 	if o.Stories == nil {
 		o.Stories = new(story.DefaultLimits())
+	}
+	if o.HandlerDrainTimeout == 0 {
+		o.HandlerDrainTimeout = DefaultHandlerDrainTimeout
 	}
 	if o.StopTimeout == 0 {
 		o.StopTimeout = 15 * time.Second

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
@@ -73,6 +75,16 @@ func (n *Node) REST(bot string) (http.RoundTripper, string, error) {
 		return nil, "", fmt.Errorf("unknown bot %q: this program doesn't define it", bot)
 	}
 	return b.Client()
+}
+
+// Steps returns what remembers the steps of one of the program's bots.
+func (n *Node) Steps(bot string) (*rest.RoundTripper, error) {
+	allowed := false
+	n.View(func(s *fsm.State) { allowed = s.Allows(fsm.KindRememberAnswers) })
+	if !allowed {
+		return nil, errors.New("steps need rules version 7: upgrade all nodes, and run `botnode upgrade finalize`")
+	}
+	return n.bots.Bot(bot).Steps()
 }
 
 // programs returns what this node's programs want of their bots.

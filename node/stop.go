@@ -17,6 +17,9 @@ func (n *Node) Kill() error {
 	return n.stopErr
 }
 
+// DefaultHandlerDrainTimeout leaves time for the rest of a stop within the 30 s that deploy's units allow.
+const DefaultHandlerDrainTimeout = 20 * time.Second
+
 // Stop hands the node's shards and its leadership over, then ends the node. It stays a member. Stop is
 // idempotent. ctx bounds the hand-over, which ends sooner if it makes no progress.
 func (n *Node) Stop(ctx context.Context) error { return n.StopWith(ctx, func() {}) }
@@ -27,12 +30,17 @@ func (n *Node) StopWith(ctx context.Context, between func()) error {
 	n.stopOnce.Do(func() {
 		hand, cancel := context.WithTimeout(ctx, n.o.StopTimeout)
 		defer cancel()
+		handlers, endHandlers := context.WithTimeout(ctx, n.o.HandlerDrainTimeout)
+		defer endHandlers()
 		n.member.StopAdmitting(hand)
 		n.backups.Finish(hand)
-		n.member.HandOver(ctx, hand)
+		n.member.HandOver(ctx, hand, handlers)
 		between()
-		n.bots.Finish(hand)
-		if err := n.raft.Load().Rest(hand); err != nil {
+		deadline, _ := hand.Deadline() // handlers may have taken longer
+		rest, endRest := context.WithTimeout(ctx, max(time.Until(deadline), time.Second))
+		defer endRest()
+		n.bots.Finish(rest)
+		if err := n.raft.Load().Rest(rest); err != nil {
 			n.log.Debug("failed to take a snapshot at shutdown", zap.Error(err)) // the next start takes longer
 		}
 		n.stopErr = n.end()

@@ -1,6 +1,8 @@
 package shard
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +32,7 @@ type dispatchInput struct {
 	ended    *runReport
 	returned *protocol.Run // a run that was abandoned as hanging and has now returned
 	retry    *pendingAck
+	active   chan<- []*execution // gets the runs in progress
 }
 
 // pendingAck is an acknowledgement whose outcome is unknown.
@@ -53,6 +56,7 @@ type dispatcher struct {
 	timers       *mailbox[*execution] // see startTimers
 	wg           sync.WaitGroup
 	idle         idleExecutors
+	finishing    atomic.Bool  // see FinishRuns
 	deferredAcks atomic.Int64 // acknowledgements that were held back and have no outcome yet
 
 	added    []addedEntry  // oldest first; see recordSlowRuns
@@ -212,6 +216,8 @@ func (d *dispatcher) handleInput(in dispatchInput) {
 		d.finish(in.ended)
 	case in.returned != nil:
 		d.lanes.Returned(in.returned)
+	case in.active != nil:
+		in.active <- slices.Collect(maps.Values(d.running))
 	case in.retry != nil:
 		d.retries = append(d.retries, *in.retry)
 	}
@@ -235,6 +241,11 @@ func (d *dispatcher) startReady() {
 		// Positions may belong to other events now. The lanes are stale, and the log will refuse the acknowledgements
 		// of active runs.
 		d.handleInput(dispatchInput{restored: true})
+	}
+	var yields []*fsm.Yield
+	d.m.o.Machine.View(func(_ uint64, s *fsm.State) { yields = d.lanes.Yields(d.m.now(), s) })
+	for _, y := range yields {
+		d.acknowledge(protocol.EntryKey{Bot: y.Bot, Pos: y.Pos}, generation, y)
 	}
 	start, record := d.lanes.Next(d.m.now())
 	for _, f := range record {

@@ -45,6 +45,7 @@ type execution struct {
 	spent      time.Duration // by the handler itself, not by waiting for others or for limits
 	generation uint64        // the generation in which the entry was read
 	ran        bool          // the handler was already invoked in this run, and had a conflict
+	stalled    bool          // it ran out of time because Discord was slow
 }
 
 // runReport carries an execution's outcome to the dispatcher's loop.
@@ -85,6 +86,8 @@ func (x *execution) execute() {
 		x.report(func(l *protocol.Lanes, _ protocol.Time) { l.Settled(x.run, false) })
 	case errors.Is(err, errRefused):
 		x.report(func(l *protocol.Lanes, _ protocol.Time) { l.Settled(x.run, true) })
+	case errors.Is(context.Cause(x.ctx), ErrFinishing):
+		x.report(func(l *protocol.Lanes, now protocol.Time) { l.Postponed(x.run, now+untilStopped) })
 	case x.excused(err):
 		x.report(func(l *protocol.Lanes, _ protocol.Time) { l.Interrupted(x.run) })
 	case errors.As(err, &later):
@@ -143,7 +146,7 @@ func (x *execution) abandon(inv *invocation) {
 // once a leader answers; a new runner starts it from scratch.
 func (x *execution) excused(err error) bool {
 	cause := context.Cause(x.ctx)
-	return errors.Is(err, ErrNotFresh) || errors.Is(cause, ErrNotRunner) ||
+	return errors.Is(err, ErrNotFresh) || errors.Is(cause, ErrNotFresh) || errors.Is(cause, ErrNotRunner) ||
 		errors.Is(cause, errStopping) || x.d.m.ctx.Err() != nil
 }
 
@@ -156,6 +159,12 @@ func (x *execution) fail(err error) {
 	}
 	if errors.Is(err, ErrNoHandler) || errors.Is(err, ErrUnreadable) || errors.Is(err, ErrFinal) || x.expired() {
 		f.Limit = 1
+	}
+	if errors.Is(err, errDeadline) && !x.stalled && x.d.m.Fresh() { // else the handler isn't what was slow
+		x.logTimeout()
+		if p.FinalTimeout {
+			f.Limit = 1
+		}
 	}
 	limit := cmp.Or(f.Limit, x.d.m.maxAttempts(x.run.Entry.Bot))
 	spent := limit > 0 && failures >= limit

@@ -82,6 +82,15 @@ func (x *execution) logFailure(err string, last, over bool) {
 		zap.Uint32("attempts", x.run.Attempt), zap.Bool("last", last), zap.String("error", err))
 }
 
+func (x *execution) logTimeout() {
+	hint := "it has " + x.timeout().String() + ": give it more with the option botnode.Timeout"
+	if x.expired() {
+		hint = "an interaction ends after 15 minutes: do longer work in a timer with the option botnode.Timeout"
+	}
+	x.d.m.logHandler(zap.WarnLevel, "handler ran out of time", x.run.Entry, x.run.Handler,
+		zap.String("code", "handler_timeout"), zap.String("hint", hint))
+}
+
 // logRefusal logs an attempt that has failed because of a guild or a user.
 func (x *execution) logRefusal(err string, last bool) {
 	x.d.m.logHandler(zap.InfoLevel, "discord rejected a handler's request", x.run.Entry, x.run.Handler,

@@ -29,11 +29,19 @@ type Delivery struct {
 	// Gate returns nil if the handler may write to Discord now: this node is
 	// fresh and still the entry's runner.
 	Gate func() error
+	// Steps is asked before each step. It is nil after the last attempt.
+	Steps StepGate
 	// Extend gives the run so much time from now on, if it has less. It is nil unless the entry is an interaction
 	// and the handler has no Timeout of its own.
 	Extend func(time.Duration)
 	// Notes takes what the run's story is to tell. It is nil if no stories are recorded.
 	Notes *story.Notes
+}
+
+// StepGate decides whether a run may begin a slow call to another service.
+type StepGate interface {
+	// BeforeStep returns nil if it may. Otherwise the run is over, and is repeated without counting as a failure.
+	BeforeStep() error
 }
 
 // Outcome is the result of a handler's run.
@@ -57,6 +65,8 @@ type Outcome struct {
 	// Postpone, together with Err, is how long the handler has to wait before it can do its work. That counts as
 	// neither a failure nor an attempt.
 	Postpone time.Duration
+	// Waited, together with Err, is how long the run's requests to Discord have taken, with their waits for limits.
+	Waited time.Duration
 }
 
 // Handlers run the handlers of a bot's program. Handle is called on many
@@ -84,6 +94,8 @@ type HandlerPolicy struct {
 	// Backoff is the wait after the first failure. It doubles with each further failure, up to a hundred times the
 	// first; default 100 ms.
 	Backoff time.Duration
+	// FinalTimeout says that an attempt which runs out of time is the last.
+	FinalTimeout bool
 	// Order is the order in which the handler wants its events.
 	Order protocol.Order
 	// Window is how old an interaction may be before the handler has no use for it;

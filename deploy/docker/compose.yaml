@@ -14,7 +14,7 @@ x-node: &node
   image: botnode
   # Not on-failure: a reboot stops a node with exit code 0.
   restart: unless-stopped
-  stop_grace_period: 10s
+  stop_grace_period: 30s
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

@@ -35,6 +35,7 @@ type RoundTripper struct {
 	limited   logthrottle.Log[Scope]  // 429s, for the log
 	differing logthrottle.Log[string] // repeats with another body, by route
 	underway  InProgress
+	steps     InProgress
 	sentAs    recent[string]  // the nonce that Discord got, by the one that a worker has enforced
 	open      context.Context //nolint:containedctx // it ends with Close
 	cancel    context.CancelFunc

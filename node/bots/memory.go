@@ -71,6 +71,12 @@ func (m memory) Sync(ctx context.Context) error {
 	return m.bots.o.State.Sync(ctx)
 }
 
+// Steps returns the bot's transport, which remembers steps as it does answers.
+func (b *Bot) Steps() (*rest.RoundTripper, error) {
+	trip, _, err := b.client()
+	return trip, err
+}
+
 // finishWithin bounds Finish, which may wait for a leader that no longer comes.
 const finishWithin = 5 * time.Second
 

@@ -16,38 +16,79 @@ const (
 	// moveTimeout is how long to wait for the next shard to move. If none does, there is no majority,
 	// or the other nodes are stopping, too.
 	moveTimeout = 3 * time.Second
-	// runTimeout is how long handlers may go on once the shards are gone. Then they are
-	// cancelled, and run again on another node.
-	runTimeout = 4 * time.Second
+	// settleTimeout is how long the last acknowledgements and yields may take once the handlers have returned.
+	settleTimeout = 2 * time.Second
 	// transferTimeout bounds the transfer of the leadership.
 	transferTimeout = time.Second
 )
 
-// HandOver hands the node's shards over until the context shards ends, and then its leadership. It does
-// nothing on a node that is alone.
-func (m *Member) HandOver(ctx, shards context.Context) {
+// HandOver hands the node's shards over until the context shards ends, waits for its handlers until the context
+// handlers ends, and then hands its leadership over. A node that is alone only waits.
+func (m *Member) HandOver(ctx, shards, handlers context.Context) {
 	if m.o.Peers.Alone() {
+		m.finishRuns(handlers)
 		return
 	}
 	m.addHandOver(1)
 	moving, end := m.whileMoving(shards)
-	m.awaitIdle(moving)
+	moved := m.await(moving, func() bool { return m.ownedShards() == 0 })
 	end()
+	if !moved {
+		m.o.Log.Warn("stopping although some shards could not be moved to other nodes",
+			zap.String("code", "handover_incomplete"))
+	}
+	for m.finishRuns(handlers) && moved {
+		settling, cancel := context.WithTimeout(handlers, settleTimeout)
+		idle := m.await(settling, m.o.Manager.Idle)
+		cancel()
+		// Entries that can't be yielded go on here.
+		if _, running := m.o.Manager.Handling(); idle || running == 0 {
+			break
+		}
+	}
 	m.handLeadershipOver(ctx)
 }
 
-// awaitIdle waits until the node has no shard and runs nothing, or until ctx ends.
-func (m *Member) awaitIdle(ctx context.Context) {
-	for !m.o.Manager.Idle() {
+// finishRuns waits for the handlers that run, and reports whether all have returned. Without a leader they can commit
+// nothing, so it gives up after moveTimeout.
+func (m *Member) finishRuns(ctx context.Context) bool {
+	if _, running := m.o.Manager.Handling(); running > 0 {
+		m.o.Log.Info("waiting for running handlers", zap.Int("handlers", running))
+	}
+	fresh := time.Now()
+	ctx, end := cancelOnError(ctx, func(now time.Time) error {
+		if m.o.Manager.Fresh() {
+			fresh = now
+		}
+		if now.Sub(fresh) >= moveTimeout {
+			return errStuck
+		}
+		return nil
+	})
+	defer end()
+	left := m.o.Manager.FinishRuns(ctx)
+	if left > 0 {
+		hint := "raise --handler-drain-timeout, and the supervisor's stop timeout with it"
+		if errors.Is(context.Cause(ctx), errStuck) {
+			hint = "the cluster has no leader: stop one node at a time"
+		}
+		m.o.Log.Warn("stopping although handlers still run; they will run again",
+			zap.String("code", "handlers_interrupted"), zap.Int("handlers", left), zap.String("hint", hint))
+	}
+	return left == 0
+}
+
+// await reports whether done becomes true before ctx ends.
+func (m *Member) await(ctx context.Context, done func() bool) bool {
+	for !done() {
 		select {
 		case <-m.o.State.Changed():
 		case <-time.After(50 * time.Millisecond):
 		case <-ctx.Done():
-			m.o.Log.Warn("stopping although some shards could not be moved to other nodes",
-				zap.String("code", "handover_incomplete"))
-			return
+			return false
 		}
 	}
+	return true
 }
 
 // handLeadershipOver gives the leadership away, if this node has it.
@@ -73,10 +114,7 @@ func (p *progress) stuck(now time.Time, shards int) bool {
 	if shards < p.shards {
 		p.shards, p.last = shards, now
 	}
-	if shards > 0 {
-		return now.Sub(p.last) >= moveTimeout
-	}
-	return now.Sub(p.last) >= runTimeout
+	return now.Sub(p.last) >= moveTimeout
 }
 
 var errStuck = errors.New("moving this node's shards to other nodes is making no progress")

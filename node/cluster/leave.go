@@ -143,7 +143,7 @@ func cancelOnError(ctx context.Context, on func(now time.Time) error) (_ context
 // removeSelf hands everything over and has the leader remove this node.
 func (m *Member) removeSelf(ctx context.Context) error {
 	if !m.o.Peers.Alone() {
-		m.awaitIdle(ctx)
+		m.await(ctx, m.o.Manager.Idle)
 	}
 	err := stepDown(ctx, m.o.Self.ID, m.o.Raft)
 	if err == nil {

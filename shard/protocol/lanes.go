@@ -57,6 +57,10 @@ type Lanes struct {
 	failQueue []*job  // jobs with a failure to record in the log
 	promoted  []*Run  // see TakePromoted
 
+	leftovers  []*job // see findLeftovers
+	nextSearch Time   // for them
+	yieldAgain []*job
+
 	running         int
 	crashCandidates int // runs active for less than SlowAfter, which may yet crash the process
 
@@ -228,7 +232,7 @@ func (l *Lanes) update(j *job, e *fsm.Entry, unsure bool) (cancel []*Run) {
 		}
 		kept = append(kept, t)
 		switch {
-		case moved:
+		case moved, t.phase == yielded && (retried || counted):
 			t.runnerChanged = true
 			if t.run != nil && e.Runner != l.Self {
 				cancel = append(cancel, t.run)
@@ -252,6 +256,9 @@ func (l *Lanes) update(j *job, e *fsm.Entry, unsure bool) (cancel []*Run) {
 		}
 	}
 	j.runs = kept
+	if unsure && j.isYielded() { // the entry may have left and come back
+		l.yieldAgain = append(l.yieldAgain, j)
+	}
 	for _, h := range e.Handlers {
 		if j.find(h) == nil {
 			l.addPending(j, h, 0) // an operator has retried its dead letter

@@ -20,7 +20,7 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 		case sh.Planned, sh.Succession, sh.SID == "" && !sh.Owner.None():
 			return // let this shard finish first
 		case sh.SID == "" || sh.Intents == b.Config.Intents || next.SID != "":
-		case l.moves[shardID{b.Name, sh.Key}] != nil || live[sh.Owner.ID].ref != sh.Owner:
+		case l.Moving(b.Name, sh.Key) || live[sh.Owner.ID].ref != sh.Owner:
 		default:
 			next = sh
 		}

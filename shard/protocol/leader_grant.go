@@ -190,36 +190,47 @@ func (l *Leader) grant(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, to fsm.
 // adoptLeftEntries hands unfinished journal entries from an earlier owner to the current one. It does so when the
 // earlier owner is gone, or when its drain time after a planned move is over. It reports whether it has proposed that.
 func (l *Leader) adoptLeftEntries(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, live map[string]liveNode) bool {
-	e := sh.Oldest()
-	if e == nil || e.Runner == sh.Owner {
+	others := sh.OtherRunners()
+	if len(others) == 0 {
 		return false
 	}
 	id := shardID{b.Name, sh.Key}
-	if n, ok := live[e.Runner.ID]; ok && n.ref == e.Runner {
+	from, gone := goneRunner(&sh, live)
+	if !gone {
+		from = others[0]
 		m := l.moves[id]
 		if m == nil {
 			// An earlier leader made the move. Count the drain time from now.
 			l.moves[id] = &move{to: sh.Owner, epoch: sh.Epoch, phase: draining, since: now}
 			return false
 		}
-		if m.phase != draining || now < m.since+l.drainTime(&sh, n) {
+		if m.phase != draining || now < m.since+l.drainTime(s, &sh, live[from.ID]) {
 			return false
 		}
 	}
 	delete(l.moves, id)
 	l.propose(now, s, proposalKey("adopt", b, sh), &fsm.Grant{
-		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: sh.Owner, Adopt: true, Why: fsm.WhyFailover, From: e.Runner,
+		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: sh.Owner, Adopt: true, Why: fsm.WhyFailover, From: from,
 	})
 	return true
 }
 
-// drainTime returns how long an earlier owner may run a shard's entries. A deferred interaction's handler has as
-// long as its token lasts, unless the node is to stop or doesn't reach Discord, or a third node has entries too:
-// those are adopted only after these.
-func (l *Leader) drainTime(sh *fsm.Shard, runner liveNode) time.Duration {
+// goneRunner finds an earlier owner that has entries of a shard, and is down or silent.
+func goneRunner(sh *fsm.Shard, live map[string]liveNode) (fsm.NodeRef, bool) {
+	for _, ref := range sh.OtherRunners() {
+		if n, ok := live[ref.ID]; !ok || n.ref != ref {
+			return ref, true
+		}
+	}
+	return fsm.NodeRef{}, false
+}
+
+// drainTime returns how long an earlier owner may run a shard's entries. One that reaches Discord and yields what
+// waits has as long as a deferred interaction lasts. Under older rules only such an interaction has, on a node that
+// stays.
+func (l *Leader) drainTime(s *fsm.State, sh *fsm.Shard, runner liveNode) time.Duration {
 	other := func(e *fsm.Entry) bool { return e.Runner != runner.ref || e.Type != discord.EventInteractionCreate }
-	known := func(e *fsm.Entry) bool { return e.Runner == runner.ref || e.Runner == sh.Owner }
-	if runner.target && sh.Why != fsm.WhyFailover && sh.OldestBut(other) != nil && sh.OldestBut(known) == nil {
+	if sh.Why != fsm.WhyFailover && (s.Allows(fsm.KindYield) || runner.target && sh.OldestBut(other) != nil) {
 		return max(l.Timing.Drain, fsm.InteractionLife*time.Millisecond)
 	}
 	return l.Timing.Drain

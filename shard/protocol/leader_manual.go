@@ -11,11 +11,8 @@ func (l *Leader) planParked(
 	now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, where fsm.Placement, live map[string]liveNode,
 ) {
 	delete(l.moves, shardID{b.Name, sh.Key})
-	e := sh.Oldest()
-	if e == nil {
-		return
-	}
-	if n, ok := live[e.Runner.ID]; ok && n.ref == e.Runner {
+	from, gone := goneRunner(&sh, live)
+	if !gone {
 		return
 	}
 	to := Assign([]Assignment{{Bot: b.Name, Index: sh.Key.Index}}, l.targets(b, where, live), false)[0]
@@ -24,6 +21,6 @@ func (l *Leader) planParked(
 	}
 	l.propose(now, s, proposalKey("entries", b, sh), &fsm.Grant{
 		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: live[to].ref,
-		Adopt: true, Why: fsm.WhyFailover, From: e.Runner,
+		Adopt: true, Why: fsm.WhyFailover, From: from,
 	})
 }

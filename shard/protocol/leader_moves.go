@@ -86,7 +86,7 @@ func (l *Leader) planMove(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, m *m
 		m.phase, m.since = draining, now
 		l.moveGranted(now, b.Name, m)
 	case m.phase == draining:
-		if e := sh.Oldest(); e == nil || e.Runner == sh.Owner {
+		if len(sh.OtherRunners()) == 0 {
 			delete(l.moves, id)
 		}
 	case !alive || target.ref != m.to:

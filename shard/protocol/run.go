@@ -44,6 +44,8 @@ const (
 	decided
 	// failed: over, and a Fail has to be applied before it may begin again.
 	failed
+	// yielded: a Yield is in flight, which is refused only if the entry has changed.
+	yielded
 )
 
 // pendingRun is a handler that an entry still names. Each of its attempts is a Run.

@@ -57,6 +57,11 @@ func (n *node) dispatch() {
 	if gen != n.lanes.Generation() {
 		n.resetLanes()
 	}
+	var yields []*fsm.Yield
+	n.view(func(s *fsm.State, _ *fsm.Bot) { yields = n.lanes.Yields(n.local(), s) })
+	for _, y := range yields {
+		n.acknowledge(y.Shard, y.Pos, gen, y)
+	}
 	start, record := n.lanes.Next(n.local())
 	for _, f := range record {
 		n.acknowledge(f.Shard, f.Pos, gen, f)

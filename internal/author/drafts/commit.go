@@ -39,6 +39,7 @@ func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 func (t *Txn) rerun(ctx context.Context) (shard.Outcome, bool) {
 	defer t.startDelayTimer(ctx)()
 	t.withdraw()
+	t.reportRerun()
 	if err := t.d.awaitRerun(ctx, t); err != nil {
 		return shard.Outcome{Err: err}, true
 	}

@@ -40,6 +40,9 @@ func (d *Drafts) Handle(
 			t.begin(keys)
 		}
 		out, done, again = t.handle(ctx, f)
+		if again {
+			t.reportRerun()
+		}
 		r.wasted = max(r.wasted, t.took)
 		if n >= lockKeysAfter {
 			keys = t.usedKeys()
@@ -83,13 +86,25 @@ func (t *Txn) BeforeRequest() error {
 		}
 		return nil // a request from a goroutine that the handler left behind
 	}
-	if !t.validate() {
+	if t.allowed == 0 && !t.validate() {
 		t.markStale()
 		return ErrStale
 	}
 	t.sent = true
 	t.unlockAll()
 	return nil
+}
+
+// AllowRequests lets requests pass even if the run's reads go stale, until end is called. It is for a step, whose
+// result outlasts the run, and would be lost with a request that fails.
+func (t *Txn) AllowRequests() (end func()) {
+	add := func(n int) {
+		t.d.mu.Lock()
+		defer t.d.mu.Unlock()
+		t.allowed += n
+	}
+	add(1)
+	return func() { add(-1) }
 }
 
 // Gate wraps next so that BeforeRequest is checked again right before a write to Discord, since the write may have

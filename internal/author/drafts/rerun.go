@@ -63,6 +63,33 @@ func (d *Drafts) awaitRerun(ctx context.Context, t *Txn) error {
 	}
 }
 
+// reportRerun calls OnRerun for a transaction that has been withdrawn.
+func (t *Txn) reportRerun() {
+	if t.OnRerun != nil {
+		t.OnRerun(t.changedKey(), t.took)
+	}
+}
+
+// changedKey returns a key that no longer has what the transaction has read. If there is none, a range has changed, or
+// a key has changed back: then it returns the first that was read.
+func (t *Txn) changedKey() (first string) {
+	t.d.mu.Lock()
+	defer t.d.mu.Unlock()
+	if len(t.ranges) > 0 {
+		first = t.ranges[0].Prefix + "*"
+	}
+	for _, key := range t.keys() {
+		was, read := t.readOf(key)
+		if read && !t.d.same(was, t.d.tail(key)) {
+			return key
+		}
+		if read && first == "" {
+			first = key
+		}
+	}
+	return first
+}
+
 // wasted returns the longest of a transaction's discarded runs.
 func (d *Drafts) wasted(id txnID) time.Duration {
 	d.mu.Lock()

@@ -37,6 +37,7 @@ type runState struct {
 	allowStale bool // after allowStaleAfter reruns, requests go out even if reads are stale
 	yields     bool // until it sends a request, it reruns itself rather than make others rerun
 
+	allowed int // see AllowRequests
 	begun   time.Time
 	took    time.Duration // set when the handler returns
 	wasted  time.Duration // the longest of the handler's discarded runs at this entry
@@ -125,6 +126,8 @@ func (t *Txn) empty() bool {
 type Txn struct {
 	// OnCommit, if set before the handler runs, is called when an outcome with reads or writes has committed.
 	OnCommit func()
+	// OnRerun, likewise, is called when the run is discarded because a key has changed.
+	OnRerun func(key string, took time.Duration)
 
 	d *Drafts
 	runState

@@ -40,6 +40,7 @@ type RunClient struct {
 	answeredBefore atomic.Bool  // it was answered before this run
 	retryAfter     atomic.Int64 // see noteRateLimit
 	answer         atomic.Int32 // see Answer
+	waited         atomic.Int64 // see Waited
 }
 
 // Late reports whether Discord has said that the event's interaction is too old to be answered.
@@ -127,8 +128,7 @@ func (t *runTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		// A callback is safe to retry when its outcome is unknown: Discord accepts only one answer.
 		req = req.WithContext(rest.Safe(req.Context()))
 	}
-	res, err := t.next.RoundTrip(req)
-	t.run.noteRateLimit(res, err)
+	res, err := t.run.roundTrip(t.next, req)
 	if err != nil {
 		return nil, rest.Redact(err)
 	}

@@ -33,8 +33,7 @@ func (c *RunClient) Send(channel discord.Snowflake, content string) error {
 	if err := c.BeforeRequest(); err != nil {
 		return err
 	}
-	res, err := trip.RoundTrip(req)
-	c.noteRateLimit(res, err)
+	res, err := c.roundTrip(trip, req)
 	if err != nil {
 		return rest.Redact(err)
 	}

@@ -9,6 +9,18 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 )
 
+// roundTrip sends a request, and records how it has held the run up.
+func (c *RunClient) roundTrip(next http.RoundTripper, req *http.Request) (*http.Response, error) {
+	begun := time.Now()
+	res, err := next.RoundTrip(req)
+	c.waited.Add(int64(time.Since(begun)))
+	c.noteRateLimit(res, err)
+	return res, err
+}
+
+// Waited returns the sum of the times that the run's requests have taken.
+func (c *RunClient) Waited() time.Duration { return time.Duration(c.waited.Load()) }
+
 // noteRateLimit records the wait that a rate limit imposed on the run's latest request, if the request failed for that
 // reason. The error that a handler returns doesn't always carry it.
 func (c *RunClient) noteRateLimit(res *http.Response, err error) {

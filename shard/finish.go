@@ -1,0 +1,56 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// ErrFinishing ends a run that would begin a step on a node that is about to stop.
+var ErrFinishing = errors.New("this node is stopping, so the step is left to the next one")
+
+// untilStopped is longer than any stop.
+const untilStopped = 24 * time.Hour
+
+// FinishRuns waits for the runs that are in progress, and returns how many of them outlast ctx. The node must stop
+// afterwards: other runs still begin, but no step does.
+func (m *Manager) FinishRuns(ctx context.Context) (left int) {
+	m.disp.finishing.Store(true)
+	active := make(chan []*execution, 1)
+	m.disp.mail.push(dispatchInput{active: active})
+	var runs []*execution
+	select {
+	case runs = <-active:
+	case <-ctx.Done():
+		_, left = m.Handling()
+	}
+	for _, x := range runs {
+		select {
+		case <-x.ctx.Done():
+		case <-ctx.Done():
+		}
+		if x.ctx.Err() == nil {
+			left++
+		}
+	}
+	return left
+}
+
+// BeforeStep implements StepGate. It ends the run with its refusal, since a handler may take any error of a step for
+// a failure of the service, and tell its user so.
+func (x *execution) BeforeStep() error {
+	err := x.gate()
+	if err == nil && x.d.finishing.Load() {
+		x.d.m.o.Machine.View(func(_ uint64, s *fsm.State) {
+			if !s.OwnerLacksHandler(x.run.Entry) {
+				err = ErrFinishing
+			}
+		})
+	}
+	if err != nil {
+		x.cancel(err)
+	}
+	return err
+}

@@ -1,0 +1,65 @@
+package protocol
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// Yields returns the commands that pass this node's waiting entries to the new owners of their shards. None of those
+// entries begins here until it has changed. Call it before Next.
+func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
+	if now >= l.nextSearch {
+		l.nextSearch = now + l.SlowAfter
+		l.findLeftovers(s)
+	}
+	for _, j := range l.yieldAgain {
+		if j.isYielded() {
+			yields = append(yields, j.yield())
+		}
+	}
+	l.yieldAgain = nil
+	l.leftovers = slices.DeleteFunc(l.leftovers, func(j *job) bool {
+		e := j.entry
+		if e.Runner != l.Self || len(j.runs) == 0 {
+			return true
+		}
+		busy := slices.ContainsFunc(j.runs, func(t *pendingRun) bool { return t.phase != waiting })
+		if busy || e.Alone || j == l.awaited || j.failInFlight {
+			return false
+		}
+		if s.MayYield(e) {
+			yields = append(yields, j.yield())
+		}
+		return true
+	})
+	return yields
+}
+
+// findLeftovers lists this node's entries in shards that have moved away.
+func (l *Lanes) findLeftovers(s *fsm.State) {
+	l.leftovers = nil
+	moved := func(sh fsm.Shard) bool { return sh.Owner != l.Self && sh.RunBy(l.Self) > 0 }
+	hasMoved := func(bot string) bool { return slices.ContainsFunc(s.Bot(bot).Shards(), moved) }
+	if len(l.jobs) == 0 || !slices.ContainsFunc(s.BotNames(), hasMoved) {
+		return
+	}
+	for _, j := range l.jobs {
+		if j.entry.Runner == l.Self && s.MayYield(j.entry) {
+			l.leftovers = append(l.leftovers, j)
+		}
+	}
+	slices.SortFunc(l.leftovers, (*job).compare)
+}
+
+func (j *job) isYielded() bool { return len(j.runs) > 0 && j.runs[0].phase == yielded }
+
+func (j *job) yield() *fsm.Yield {
+	e := j.entry
+	y := &fsm.Yield{Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Runner: e.Runner, Attempts: e.Attempts, Retries: e.Retries}
+	for _, t := range j.runs {
+		t.phase = yielded
+		y.Begun = y.Begun || t.everStarted
+	}
+	return y
+}

@@ -1,0 +1,180 @@
+package botnode
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/disgoorg/snowflake/v2"
+
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/author/stored"
+	"github.com/botnode/botnode/shard"
+)
+
+// HandlerContext is a handler's [*Context] or [*Interaction].
+type HandlerContext interface {
+	context.Context
+	base() *Context
+	interaction() *Interaction
+}
+
+func (c *Context) base() *Context                { return c }
+func (*Context) interaction() *Interaction       { return nil }
+func (i *Interaction) interaction() *Interaction { return i }
+
+// ErrInterrupted is the error of a step with [AtMostOnce] whose call may or may not have happened. A handler that
+// returns it isn't retried.
+var ErrInterrupted = rest.ErrInterrupted
+
+// StepOption is a setting of [Step] or [Stream].
+type StepOption func(*stepOptions)
+
+type stepOptions struct {
+	atMostOnce bool
+	channel    snowflake.ID
+}
+
+func collectStepOptions(opts []StepOption) (o stepOptions) {
+	for _, set := range opts {
+		set(&o)
+	}
+	return o
+}
+
+// AtMostOnce keeps a step's function from ever being called a second time. If it has left no result, because of a
+// crash, a panic or an error, later runs get [ErrInterrupted]. The option costs one more commit.
+func AtMostOnce() StepOption { return func(o *stepOptions) { o.atMostOnce = true } }
+
+// Step calls f, and keeps its result until the event is done. If the handler runs again, after a conflict, an error, a
+// move or a crash, it gets that result, and f isn't called. Use it for calls that are slow or paid.
+//
+// An error isn't kept, and a crash during f loses its result. Then f is called again, with the same key: send that to
+// the service as an idempotency key, or see [AtMostOnce].
+//
+// The name tells a handler's steps apart, so number those in a loop. Steps may run in goroutines. The result is stored
+// as JSON, of at most 256 KiB. f must not use the handler's store, timers or announcements: a later run would skip
+// that.
+func Step[T any](
+	c HandlerContext, name string, f func(ctx context.Context, key string) (T, error), opts ...StepOption,
+) (T, error) {
+	var zero T
+	if err := stored.CheckType(reflect.TypeFor[T]()); err != nil {
+		return zero, stepError(name, err)
+	}
+	raw, err := c.base().step(name, collectStepOptions(opts), func(key string) ([]byte, error) {
+		result, err := f(c, key)
+		if err != nil {
+			return nil, err
+		}
+		raw, err := json.Marshal(result)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", rest.ErrResult, err)
+		}
+		return raw, nil
+	})
+	if err != nil {
+		return zero, err
+	}
+	result, err := stored.Decode[T](raw) // in the first run too, so that all runs see the same
+	if err != nil {
+		return zero, stepError(name, err)
+	}
+	return result, nil
+}
+
+// stepError is a failure that another attempt would meet too, perhaps after paying again.
+func stepError(name string, err error) error {
+	return Final(fmt.Errorf("botnode: step %q: %w", name, err))
+}
+
+// runSteps is what a run knows of its steps.
+type runSteps struct {
+	gate  shard.StepGate
+	names sync.Map     // of those that run or have succeeded
+	took  atomic.Int64 // the sum of their times
+
+	mu    sync.Mutex // guards calls
+	calls int        // steps that have passed beginCall, and haven't returned
+}
+
+// stepKey is the same in each attempt. part tells botnode's own records for a step from its result.
+func (c *Context) stepKey(name, part string) string {
+	return rest.Nonce(rest.NonceParts{Handler: c.Key(), Route: name, Key: part})
+}
+
+func (c *Context) step(name string, o stepOptions, call func(key string) ([]byte, error)) ([]byte, error) {
+	steps, err := c.rt.node.Load().Steps(c.rt.name)
+	if err != nil {
+		return nil, stepError(name, err)
+	}
+	if _, used := c.steps.names.LoadOrStore(name, true); used {
+		return nil, stepError(name, errors.New("the handler has used this name already: give each step its own"))
+	}
+	begun, key := time.Now(), c.stepKey(name, "")
+	endCall := func() {}
+	defer func() { endCall() }()
+	raw, err := steps.Step(c, rest.Step{
+		Event: c.entry.Pos, Name: key, AtMostOnce: o.atMostOnce,
+		Gate: func() (err error) {
+			endCall, err = c.beginCall()
+			return err
+		},
+		Call: func() ([]byte, error) {
+			defer c.kv.txn.AllowRequests()()
+			return call(key)
+		},
+	})
+	c.steps.took.Add(int64(time.Since(begun)))
+	if err != nil {
+		c.steps.names.Delete(name)
+	}
+	if errors.Is(err, rest.ErrInterrupted) || errors.Is(err, rest.ErrResult) {
+		err = stepError(name, err)
+	}
+	return raw, err
+}
+
+// beginCall refuses a call whose input is stale already, or that this node may be unable to finish. It refuses none
+// beside another, which would end with the run.
+func (c *Context) beginCall() (end func(), err error) {
+	s := &c.steps
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.calls == 0 {
+		err = c.kv.txn.BeforeRequest()
+		if err == nil && s.gate != nil {
+			err = s.gate.BeforeStep()
+		}
+	}
+	if err != nil {
+		return func() {}, err
+	}
+	s.calls++
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.calls--
+	}, nil
+}
+
+// slowRun is how long a handler works outside of steps and requests before its rerun is worth a warning.
+const slowRun = time.Second
+
+// warnOfSlowRerun is called when a run is discarded because a key has changed.
+func (c *Context) warnOfSlowRerun(key string, took time.Duration) {
+	if took-time.Duration(c.steps.took.Load())-c.api.Waited() < slowRun {
+		return
+	}
+	log := c.Logger()
+	c.rt.warnings.Add("rerun of "+c.handler+" "+c.command, func(times int) {
+		log.Warn("a slow handler runs again, because a key that it read has changed",
+			"code", "slow_rerun", "key", key, "took", took, "times", times,
+			"hint", "put the slow call into botnode.Step. If it depends on the key, add the option botnode.InOrder too")
+	})
+}

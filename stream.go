@@ -1,0 +1,109 @@
+package botnode
+
+import (
+	"context"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/disgoorg/snowflake/v2"
+
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/author/refusal"
+	"github.com/botnode/botnode/internal/pause"
+)
+
+// streamPace is the pause between two updates. Discord allows about five edits in five seconds.
+const streamPace = 1200 * time.Millisecond
+
+// StreamIn has [Stream] write into a channel or thread of the caller's choice.
+func StreamIn(channel snowflake.ID) StepOption { return func(o *stepOptions) { o.channel = channel } }
+
+// Stream is a [Step] whose result is a text, which the user sees while f writes it. It answers an [*Interaction], which
+// it defers, or else writes into the event's channel. The message is edited about once a second, and continues in a new
+// one past 2,000 characters. It pings nobody. A blank text is shown as "…".
+//
+// If f has to be called again, the earlier messages stay as they are until the new text is complete or needs a further
+// message. Then it replaces them.
+//
+// Writing never waits for Discord, and fails only past 256 KiB. If the text can't be shown, Stream returns it with the
+// error.
+func Stream(
+	c HandlerContext, name string, f func(ctx context.Context, key string, w io.Writer) error, opts ...StepOption,
+) (string, error) {
+	o := collectStepOptions(opts)
+	view, err := newStreamView(c, name, o.channel)
+	if err != nil {
+		return "", err
+	}
+	defer view.showing.Wait() // if f panics
+	raw, err := c.base().step(name, o, func(key string) ([]byte, error) {
+		w := &streamBuffer{grown: make(chan struct{}, 1)}
+		defer w.showIn(c, view)()
+		err := f(c, key, w)
+		text, full := w.read()
+		if full {
+			err = rest.ErrLargeResult
+		}
+		return []byte(text), err
+	})
+	view.showing.Wait() // only now, so that a slow Discord doesn't keep the result from being stored
+	if err != nil {
+		return "", err
+	}
+	defer c.base().kv.txn.AllowRequests()() // the next run may take another branch, and leave half a text
+	return string(raw), view.finish(string(raw))
+}
+
+// streamBuffer collects what the function of a Stream writes.
+type streamBuffer struct {
+	grown chan struct{}
+
+	mu   sync.Mutex // guards what follows
+	text strings.Builder
+	full bool
+}
+
+// Write implements io.Writer.
+func (w *streamBuffer) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.full = w.full || w.text.Len()+len(p) > rest.MaxStepResult
+	if w.full {
+		return 0, rest.ErrLargeResult
+	}
+	if len(p) > 0 { // services begin with an empty chunk, which would delay the first word by a pause
+		select {
+		case w.grown <- struct{}{}:
+		default:
+		}
+	}
+	return w.text.Write(p)
+}
+
+func (w *streamBuffer) read() (text string, full bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.text.String(), w.full
+}
+
+// showIn keeps a view up to date until stop is called. An error doesn't end the paid call: finish meets it again.
+func (w *streamBuffer) showIn(ctx context.Context, view *streamView) (stop func()) {
+	ctx, stop = context.WithCancel(ctx)
+	view.showing.Go(func() {
+		for {
+			select {
+			case <-w.grown:
+			case <-ctx.Done():
+				return
+			}
+			text, _ := w.read()
+			err := view.update(text)
+			if err != nil && refusal.Of(err) != refusal.Temporary || pause.For(ctx, streamPace) != nil {
+				return
+			}
+		}
+	})
+	return stop
+}
