@@ -2,15 +2,15 @@ package node
 
 import (
 	"net"
+	"os"
 	"strings"
 	"testing"
 
-	"go.uber.org/goleak"
-
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/leak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { os.Exit(leak.Check(m.Run())) }
 
 // TestNewOnATakenPort fails after some things have been acquired: they are
 // released, and the error names the flag.

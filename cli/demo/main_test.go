@@ -8,12 +8,12 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"go.uber.org/goleak"
+	"github.com/botnode/botnode/internal/testkit/leak"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { os.Exit(leak.Check(m.Run())) }
 
 // golden compares lines with a file of testdata.
 func golden(t *testing.T, name string, lines []string) {

@@ -2,20 +2,20 @@ package cluster_test
 
 import (
 	"context"
+	"os"
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/leak"
 	"github.com/botnode/botnode/internal/testkit/logtest"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/cluster"
 	"github.com/botnode/botnode/node/lab"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { os.Exit(leak.Check(m.Run())) }
 
 // memberOf returns a node's membership.
 func memberOf(n *node.Node) *cluster.Member {

@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"go.uber.org/goleak"
+	"github.com/botnode/botnode/internal/testkit/leak"
 )
 
 // Main runs a package's tests with a folder of their own, which use is told and
@@ -19,10 +19,5 @@ func Main(m *testing.M, name string, use func(dir string)) int {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	use(dir)
-	code := m.Run()
-	if err := goleak.Find(); err != nil && code == 0 {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return code
+	return leak.Check(m.Run())
 }
