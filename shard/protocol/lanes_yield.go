@@ -21,7 +21,7 @@ func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
 	l.yieldAgain = nil
 	l.leftovers = slices.DeleteFunc(l.leftovers, func(j *job) bool {
 		e := j.entry
-		if e.Runner != l.Self || len(j.runs) == 0 {
+		if e.Runner != l.Self || len(j.runs) == 0 || slices.ContainsFunc(j.runs, waitsBriefly) {
 			return true
 		}
 		busy := slices.ContainsFunc(j.runs, func(t *pendingRun) bool { return t.phase != waiting })
@@ -35,6 +35,10 @@ func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
 	})
 	return yields
 }
+
+// waitsBriefly reports whether a run is in a lane that moves on within SlowAfter. It stays: the other nodes have given
+// up its place in the order by now, or may do so before it arrives.
+func waitsBriefly(t *pendingRun) bool { return t.lane != nil && !t.lane.key.order.strict }
 
 // findLeftovers lists this node's entries in shards that have moved away.
 func (l *Lanes) findLeftovers(s *fsm.State) {
