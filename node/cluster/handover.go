@@ -10,7 +10,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Supervisors kill a process that hasn't ended ten seconds after SIGTERM. A killed node hands nothing
+// Supervisors kill a process that hasn't ended 10 or 30 s after SIGTERM. A killed node hands nothing
 // over, so a stopping node gives up earlier on a hand-over that makes no progress.
 const (
 	// moveTimeout is how long to wait for the next shard to move. If none does, there is no majority,

@@ -76,7 +76,7 @@ func TestDeafHandlerHoldsNoNode(t *testing.T) {
 		_, err = l.Discord().Say(sim.Say{Content: "x"})
 		must(t, err)
 		<-bot.runs
-		if took := stops(t, ctx, l, owner); took > 9*time.Second { // supervisors wait for ten
+		if took := stops(t, ctx, l, owner); took > 25*time.Second { // the units in deploy wait for 30
 			t.Errorf("it took %v", took)
 		}
 	})

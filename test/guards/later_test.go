@@ -4,6 +4,20 @@ package guards
 func laterGuards() []guard {
 	return []guard{
 		{
+			name: "later/step-claim", protects: "A step with AtMostOnce isn't called by a second run.",
+			file: "discord/rest/step.go",
+			cut:  "return ErrInterrupted",
+			with: "return nil",
+			pkg:  "test/scenario/author", test: "TestStepAtMostOnce",
+		},
+		{
+			name: "later/yielded", protects: "An entry that is on its way to another node doesn't begin here.",
+			file: "shard/protocol/lanes_yield.go",
+			cut:  "t.phase = yielded",
+			with: "t.phase = waiting",
+			test: "TestWhatWaitsFollowsItsShard",
+		},
+		{
 			name: "later/taken-back", protects: "A timer that was replaced or cancelled doesn't run, though it has fired.",
 			file: "fsm/timers.go",
 			cut:  "b.cancelFired(s, e)\n",
