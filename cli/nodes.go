@@ -96,7 +96,7 @@ func (a nodeCommands) waitDrained(ctx context.Context, client *api.Client, id st
 func (a nodeCommands) table(nodes []api.Node) *table {
 	t := newTable(a.style, "id", "state", "status", "voter", "cluster", "http", ">shards", "version")
 	for _, n := range nodes {
-		status := a.style.grade(n.Status)
+		status := a.style.grade(n.Condition())
 		if n.Draining {
 			status += a.style.yellow(" draining")
 		}
@@ -108,7 +108,7 @@ func (a nodeCommands) table(nodes []api.Node) *table {
 
 func (a nodeCommands) show(n api.Node) {
 	a.printFields([][2]any{
-		{"id", n.ID}, {"state", a.style.grade(n.State)}, {"status", a.style.grade(n.Status)}, {"voter", yesNo(n.Voter)},
+		{"id", n.ID}, {"state", a.style.grade(n.State)}, {"status", a.style.grade(n.Condition())}, {"voter", yesNo(n.Voter)},
 		{"fresh", yesNo(n.Fresh)}, {"draining", yesNo(n.Draining)}, {"cluster", orDash(n.ClusterAddr)},
 		{"http", orDash(n.HTTPAddr)},
 		{"proxy", proxyText(n)},

@@ -194,7 +194,7 @@ func nodeTable(s style, st *api.Status) *table {
 		if !n.Voter && n.State != "nonvoter" {
 			state += s.dim(" (nonvoter)")
 		}
-		status := s.grade(n.Status)
+		status := s.grade(n.Condition())
 		if n.Draining {
 			status += s.yellow(" draining")
 		}

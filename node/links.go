@@ -57,7 +57,7 @@ func (n *Node) recordLink(e transport.LinkEvent) {
 	n.recorder.LinkDown(peer, e.Since)
 	if e.State == transport.Dead {
 		m, _ := n.gossip.Lookup(e.Peer.ID)
-		planned := m.Flags.Has(membership.Draining) || m.Flags.Has(membership.Leaving)
+		planned := n.peers.Stopped(peer) || m.Flags.Has(membership.Leaving)
 		n.recorder.Ended(peer, planned, e.At)
 	}
 }

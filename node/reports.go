@@ -44,6 +44,7 @@ func (n *Node) openReports() {
 func (n *Node) peerHandlers() map[string]peers.Handler {
 	all := n.member.PeerHandlers()
 	all[why.SearchKind] = n.stories.Answer
+	all[peers.StopKind] = n.peers.AnswerStop
 	maps.Copy(all, n.history.Handlers())
 	return all
 }

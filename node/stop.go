@@ -43,6 +43,7 @@ func (n *Node) StopWith(ctx context.Context, between func()) error {
 		if err := n.raft.Load().Rest(rest); err != nil {
 			n.log.Debug("failed to take a snapshot at shutdown", zap.Error(err)) // the next start takes longer
 		}
+		n.peers.AnnounceStop(ctx, n.self) // last, since a process that is killed during its hand-over has died
 		n.stopErr = n.end()
 	})
 	return n.stopErr

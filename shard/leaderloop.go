@@ -331,6 +331,10 @@ func (l *leaderLoop) log(a protocol.LeaderPropose) {
 			zap.String("code", "schedule_ahead"),
 			zap.String("bot", c.Bot), zap.String("schedule", c.Name), zap.Time("last", time.UnixMilli(c.From)))
 	case *fsm.Down:
+		if l.m.o.Stopped != nil && l.m.o.Stopped(c.Node) {
+			l.m.log.Info("node has stopped as planned", zap.Stringer("peer", c.Node))
+			return
+		}
 		l.m.log.Warn("node is dead", zap.String("code", "node_dead"), zap.Stringer("peer", c.Node))
 	}
 }

@@ -121,6 +121,8 @@ type Options struct {
 	OnFull func()
 	// Metrics may be nil.
 	Metrics Metrics
+	// Stopped reports whether another node's process has ended as planned. May be nil.
+	Stopped func(fsm.NodeRef) bool
 	// Hide removes secrets from the errors and panics of handlers. May be nil.
 	Hide func(string) string
 	// Observer may be nil.

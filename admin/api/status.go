@@ -76,6 +76,8 @@ type Node struct {
 	EventsPerS    float64 `json:"events_per_s"`
 	MemoryBytes   uint64  `json:"memory_bytes"`
 	Fresh         bool    `json:"fresh"`
+	// Stopped is set if the node isn't alive because its process has ended as planned.
+	Stopped bool `json:"stopped,omitempty"`
 	// CatchingUp is set if the node's process is up but the cluster doesn't count on it yet.
 	CatchingUp bool   `json:"catching_up,omitempty"`
 	Weight     int    `json:"weight"`     // share of the shards
@@ -88,6 +90,14 @@ type Node struct {
 	Lagging bool `json:"lagging,omitempty"`
 	// Backups is nil if the node has no --backup-dir, or doesn't answer.
 	Backups *NodeBackups `json:"backups,omitempty"`
+}
+
+// Condition is Status, or "stopped" for a node that has ended as planned.
+func (n Node) Condition() string {
+	if n.Stopped {
+		return "stopped"
+	}
+	return n.Status
 }
 
 // Bot is one bot.

@@ -36,6 +36,7 @@ type Peers struct {
 	handlers atomic.Pointer[map[string]Handler]    // nil until Serve
 	watched  sync.Map                              // node id -> watched address
 	linked   sync.Map                              // node id -> incarnation of the process that a link reaches
+	stopped  sync.Map                              // node id -> incarnation of the last process that announced its end
 	refresh  chan struct{}                         // capacity 1: the peers may have changed
 }
 

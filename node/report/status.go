@@ -213,6 +213,7 @@ func (c *Cluster) nodes(reports map[string]status.Report) []api.Node {
 		c.State.View(func(st *fsm.State) {
 			known, _ := st.Node(s.ID)
 			node.Draining, node.Weight, node.MaxShards = known.Draining, int(known.Weight), int(known.MaxShards)
+			node.Stopped = !node.Alive && c.Peers.Stopped(fsm.NodeRef{ID: s.ID, Inc: known.Inc})
 		})
 		out = append(out, node)
 	}

@@ -245,10 +245,10 @@ func (f *finder) nodes() {
 		case !node.Alive && noQuorum(f.Status):
 			f.add("node_down", "restart the node; removing it isn't possible while the cluster has no quorum",
 				"node %s is %s",
-				node.ID, node.Status)
+				node.ID, node.Condition())
 		case !node.Alive:
 			f.add("node_down", "restart the node, or remove it with `botnode node remove "+node.ID+"`",
-				"node %s is %s", node.ID, node.Status)
+				"node %s is %s", node.ID, node.Condition())
 		case noQuorum(f.Status):
 		case node.Lagging && node.Voter:
 			f.lagging(&node)

@@ -177,3 +177,15 @@ func TestWorkerDeploys(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestOneWitnessOfAPlannedStopIsEnough(t *testing.T) {
+	var timeline Timeline
+	for id, told := range map[string]bool{"mike": true, "robert": false} {
+		r := NewRecorder(fsm.NodeRef{ID: id, Inc: 1})
+		r.Ended(fsm.NodeRef{ID: "joe", Inc: 1}, told, time.Now())
+		timeline.Merge(id, r.UpdateAfter(Cursor{}))
+	}
+	if list := timeline.List(nil); len(list) != 1 || list[0].Kind != api.HappenedStop {
+		t.Errorf("%+v", list)
+	}
+}

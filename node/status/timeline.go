@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/botnode/botnode/admin/api"
@@ -52,7 +53,7 @@ func (t *Timeline) List(more []api.Happening) []api.Happening {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	list := slices.DeleteFunc(more, func(h api.Happening) bool { _, known := t.all[h.ID]; return known })
-	list = slices.AppendSeq(list, maps.Values(t.all))
+	list = t.withoutFalseDeaths(slices.AppendSeq(list, maps.Values(t.all)))
 	slices.SortFunc(list, func(x, y api.Happening) int {
 		return cmp.Or(cmp.Compare(y.AtMS, x.AtMS), cmp.Compare(x.ID, y.ID))
 	})
@@ -60,6 +61,20 @@ func (t *Timeline) List(more []api.Happening) []api.Happening {
 		delete(t.all, h.ID)
 	}
 	return list[:min(maxTimeline, len(list))]
+}
+
+// withoutFalseDeaths drops the death of a process that has told some node of its stop. Another may have missed that, or
+// be too old to understand it.
+func (t *Timeline) withoutFalseDeaths(list []api.Happening) []api.Happening {
+	wrong := make(map[string]bool)
+	for _, h := range list {
+		if h.Kind == api.HappenedStop {
+			death := api.HappenedDeath + strings.TrimPrefix(h.ID, api.HappenedStop)
+			wrong[death] = true
+			delete(t.all, death)
+		}
+	}
+	return slices.DeleteFunc(list, func(h api.Happening) bool { return wrong[h.ID] })
 }
 
 // Activity sums up the nodes' counters, by bot.

@@ -4,9 +4,11 @@ package scenario
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -38,6 +40,48 @@ func TestRollingRestart(t *testing.T) {
 		c.Intact()
 		c.HandledOnce()
 		c.report("rolling restart of three nodes", moveMost, all...)
+	})
+}
+
+// TestPlannedStopIsNoDeath: SIGTERM, also of the leader, leaves no warning. A kill of the node's next process does.
+func TestPlannedStopIsNoDeath(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.Options(3))
+		c.Three()
+		began := time.Now().UnixMilli()
+		timelineHas := func(stops, deaths, warnings int) {
+			wait.For(t, "the timeline", func() error {
+				overview, err := c.Client("mike").Overview(t.Context())
+				n := make(map[string]int)
+				for _, h := range overview.Timeline {
+					if h.AtMS >= began {
+						n[h.Kind]++
+					}
+				}
+				ok := n[api.HappenedStop] == stops && n[api.HappenedDeath] == deaths && n[api.HappenedWarning] == warnings
+				return wait.That(ok, "%+v, %v", overview.Timeline, err)
+			})
+		}
+		for _, leader := range []string{"joe", "mike"} {
+			c.Lead(leader)
+			c.Term("joe")
+			if p := c.Problem("mike", "node_down"); p.Message != "node joe is stopped" {
+				t.Errorf("the status says: %s", p.Message)
+			}
+			time.Sleep(15 * time.Second) // the node stays away for longer than gossip takes to notice
+			c.Restart("joe")
+			c.WaitReady()
+		}
+		timelineHas(2, 0, 0)
+		for _, id := range []string{"mike", "robert"} {
+			for line := range strings.Lines(c.Nodes[id].Proc.Log()) {
+				if strings.Contains(line, `"level":"warn"`) || strings.Contains(line, `"level":"error"`) {
+					t.Errorf("%s has logged %s", id, line)
+				}
+			}
+		}
+		c.Kill9("joe")
+		timelineHas(2, 1, 1)
 	})
 }
 

@@ -76,7 +76,7 @@ function fate(shards, st) {
 
 function node(n, st, bot) {
   const mine = st.shards.filter((s) => s.owner === n.id && s.bot === bot)
-  const state = !n.alive ? (n.status === 'left' ? 'has left' : 'down') : n.catching_up ? 'catching up' : n.lagging ? 'lagging: not ready for failover' : roles[n.state] ?? n.state
+  const state = !n.alive ? (n.status === 'left' ? 'has left' : n.stopped ? 'stopped' : 'down') : n.catching_up ? 'catching up' : n.lagging ? 'lagging: not ready for failover' : roles[n.state] ?? n.state
   const facts = n.alive && n.state === 'unknown' ? plural(mine.length, 'shard') : n.alive && [
     plural(mine.length, 'shard'), `${rate(n.events_per_s)} events/s`, n.memory_bytes > 0 && bytes(n.memory_bytes),
     n.clients > 0 && plural(n.clients, 'client'), `up ${since(n.uptime_s)}`, n.version,
