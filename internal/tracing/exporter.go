@@ -4,11 +4,12 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.uber.org/zap"
@@ -17,17 +18,18 @@ import (
 	"github.com/botnode/botnode/internal/logthrottle"
 )
 
-// maxResponse bounds what is read of a collector's response, so that its connection can be used again.
-const maxResponse = 64 << 10
-
-// exporter sends spans by OTLP over HTTP. It tries each batch once.
+// exporter sends spans by OTLP over HTTP.
 type exporter struct {
 	settings
-	client   *http.Client
-	log      *zap.Logger
-	failures logthrottle.Log[struct{}]
-	ctx      context.Context //nolint:containedctx // it ends with giveUp
-	giveUp   context.CancelFunc
+	client *http.Client
+	log    *zap.Logger
+	lines  logthrottle.Log[*atomic.Int64] // by the count of a loss; nil for the collector's warnings
+	ctx    context.Context                //nolint:containedctx // it ends with giveUp
+	giveUp context.CancelFunc
+
+	waiting atomic.Int64 // spans in the queue
+	// The spans that were lost since their last line in the log: with their batch, at the collector, and at the queue.
+	failed, rejected, dropped atomic.Int64
 }
 
 func newExporter(s settings, log *zap.Logger) *exporter {
@@ -50,39 +52,70 @@ func (e *exporter) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) er
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(e.ctx, cancel)()
-	if err := e.send(ctx, spans); err != nil {
-		at := logthrottle.Now()
-		e.failures.Add(struct{}{}, func(times int) {
-			e.log.Warn("failed to export spans; check the collector and OTEL_EXPORTER_OTLP_ENDPOINT",
-				zap.String("code", "spans_lost"), zap.Int("batches", times), at, zap.Error(err))
+	e.waiting.Add(-int64(len(spans)))
+	partial, err := e.send(ctx, spans)
+	switch rejected, why := partial.GetRejectedSpans(), partial.GetErrorMessage(); {
+	case err != nil:
+		e.lose(&e.failed, int64(len(spans)), err)
+	case rejected > 0:
+		e.lose(&e.rejected, rejected, fmt.Errorf("the collector rejected a part of a batch: %.*s", maxQuoted, why))
+	case why != "":
+		e.lines.Add(nil, func(int) {
+			e.log.Info("the collector accepted spans with a warning",
+				zap.String("warning", fmt.Sprintf("%.*s", maxQuoted, why)))
 		})
 	}
 	return nil
 }
 
-func (e *exporter) send(ctx context.Context, spans []sdk.ReadOnlySpan) error {
+// maxQuoted bounds the characters of a collector's message in the log.
+const maxQuoted = 300
+
+// lose adds spans to one of the counts of losses, and has that logged.
+func (e *exporter) lose(count *atomic.Int64, spans int64, err error) {
+	count.Add(spans)
+	at := logthrottle.Now()
+	e.lines.Add(count, func(batches int) {
+		if count == &e.dropped {
+			batches = 0 // these spans never got into one
+		}
+		e.log.Warn("failed to export spans; check the collector and OTEL_EXPORTER_OTLP_ENDPOINT",
+			zap.String("code", "spans_lost"), zap.Int64("spans", count.Swap(0)), zap.Int("batches", batches), at,
+			zap.Error(err))
+	})
+}
+
+// send delivers a batch. The result is nil if the collector has taken all of it without remark.
+func (e *exporter) send(ctx context.Context, spans []sdk.ReadOnlySpan) (partial *partialSuccess, err error) {
 	body, err := proto.Marshal(encode(spans))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if e.gzip {
 		body = compress(body)
 	}
+	err = retry(ctx, func(ctx context.Context) (err error) {
+		partial, err = e.post(ctx, body)
+		return err
+	})
+	return partial, err
+}
+
+func (e *exporter) post(ctx context.Context, body []byte) (*partialSuccess, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, bytes.NewReader(body))
 	if err != nil {
-		return withoutURL(err)
+		return nil, withoutURL(err)
 	}
 	req.Header = e.header.Clone()
 	res, err := e.client.Do(req)
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
+		return nil, withoutURL(err)
+	}
 	if err != nil {
-		return withoutURL(err)
+		return nil, temporaryError{error: withoutURL(err)}
 	}
 	defer func() { _ = res.Body.Close() }()
-	_, _ = io.CopyN(io.Discard, res.Body, maxResponse)
-	if res.StatusCode/100 != 2 {
-		return fmt.Errorf("the collector returned HTTP status %d", res.StatusCode)
-	}
-	return nil
+	return readResponse(res)
 }
 
 // withoutURL leaves the URL out of an error: some services take their key in it.
@@ -105,6 +138,6 @@ func compress(body []byte) []byte {
 func (e *exporter) Shutdown(context.Context) error {
 	e.giveUp()
 	e.client.CloseIdleConnections()
-	e.failures.Close()
+	e.lines.Close()
 	return nil
 }

@@ -61,7 +61,7 @@ func New(o Options) (*Tracer, error) {
 	), resource.WithTelemetrySDK(), resource.WithFromEnv())
 	t := &Tracer{next: o.Next, exporter: newExporter(s, o.Logger)}
 	t.provider = sdk.NewTracerProvider(
-		sdk.WithBatcher(t.exporter), sdk.WithResource(process), sdk.WithIDGenerator(ids{}))
+		sdk.WithSpanProcessor(newQueue(t.exporter)), sdk.WithResource(process), sdk.WithIDGenerator(ids{}))
 	t.tracer = t.provider.Tracer(scopeName)
 	return t, nil
 }

@@ -194,9 +194,14 @@ func TestHungCollectorHoldsNothingUp(t *testing.T) {
 	if n := tracer.next.(*counter).records; n != 2*events {
 		t.Errorf("the store got %d records", n)
 	}
+	if lost := lostSpans(logs); lost != 2*events {
+		t.Errorf("the log counts %d lost spans of %d", lost, 2*events)
+	}
 	lines := logs.FilterField(zap.String("code", "spans_lost")).All()
-	if len(lines) == 0 || strings.Contains(fmt.Sprint(lines[0].ContextMap()), "secret") {
-		t.Errorf("log: %+v", logs.All())
+	for _, line := range lines {
+		if strings.Contains(fmt.Sprint(line.ContextMap()), "secret") {
+			t.Errorf("log: %+v", line)
+		}
 	}
 }
 
