@@ -140,8 +140,13 @@ func updateNow(c *call, x *interaction, data raw) *reply {
 	if x.message == 0 { // the test named no message for its component
 		return nil
 	}
-	if _, no := c.srv.edit(edit{x.channel, x.message, data, c.files, interactionMentions}); no != nil {
+	e, no := c.srv.edit(edit{x.channel, x.message, data, c.files, interactionMentions})
+	if no != nil {
 		return no
+	}
+	x.update = &Posted{
+		At: time.Now(), ID: x.message, Channel: x.channel, Content: e.body.Content, Flags: e.body.Flags,
+		Interaction: x.id, Edited: true,
 	}
 	x.original = x.message
 	c.show(Shown{Kind: ShownEdit, Channel: x.channel, Message: x.message, Interaction: x.id})

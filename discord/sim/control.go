@@ -35,6 +35,8 @@ type SayResponse struct {
 	Delivered int     `json:"delivered"`
 	Answer    *Posted `json:"answer,omitempty"`
 	TookMS    float64 `json:"took_ms,omitempty"`
+	// Callback is an interaction's first answer. With a modal, choices or a deferred update there may be no Answer.
+	Callback Callback `json:"callback,omitzero"`
 }
 
 // InteractRequest is POST /_sim/interact.
@@ -177,7 +179,11 @@ func controlSay(s *Server, _ http.ResponseWriter, r *http.Request) (any, error) 
 		return nil, err
 	}
 	out := SayResponse{ID: said.ID, Channel: said.Channel, Delivered: said.Delivered}
-	return s.waited(r, q.WaitMS, out, start, said.Answer)
+	return s.waited(r, q.WaitMS, out, start, func(ctx context.Context, out *SayResponse) error {
+		p, err := said.Answer(ctx)
+		out.Answer = &p
+		return err
+	})
 }
 
 func controlInteract(s *Server, _ http.ResponseWriter, r *http.Request) (any, error) {
@@ -190,12 +196,12 @@ func controlInteract(s *Server, _ http.ResponseWriter, r *http.Request) (any, er
 	if err != nil {
 		return nil, err
 	}
-	return s.waited(r, q.WaitMS, SayResponse{ID: x.ID, Token: x.Token, Delivered: x.Delivered}, start, x.Answer)
+	return s.waited(r, q.WaitMS, SayResponse{ID: x.ID, Token: x.Token, Delivered: x.Delivered}, start, x.awaitOutcome)
 }
 
 // waited fills in the answer, if one is waited for.
 func (s *Server) waited(r *http.Request, ms int, out SayResponse, start time.Time,
-	answer func(context.Context) (Posted, error),
+	await func(context.Context, *SayResponse) error,
 ) (any, error) {
 	if ms <= 0 {
 		return out, nil
@@ -204,11 +210,10 @@ func (s *Server) waited(r *http.Request, ms int, out SayResponse, start time.Tim
 	defer cancel()
 	stop := context.AfterFunc(s.closing, cancel)
 	defer stop()
-	p, err := answer(ctx)
-	if err != nil {
+	if err := await(ctx, &out); err != nil {
 		return nil, fmt.Errorf("sent with id %d, but the bot didn't answer: %w", out.ID, err)
 	}
-	out.Answer, out.TookMS = &p, millis(time.Since(start))
+	out.TookMS = millis(time.Since(start))
 	return out, nil
 }
 

@@ -25,6 +25,7 @@ type interaction struct {
 	posted      bool   // the ledger has a message of it
 	followUps   int
 	callback    Callback
+	update      *Posted // the component's message after a CallbackUpdate
 }
 
 // interactions indexes all interactions. A token is never reused.

@@ -89,7 +89,8 @@ func leaveGuild(c *call) reply {
 	return noContent()
 }
 
-// createDM opens the direct messages with a user; asking again gives the same channel.
+// createDM opens the direct messages with a user; asking again gives the same channel. Since API v8 no
+// CHANNEL_CREATE follows (change-log.mdx).
 func createDM(c *call) reply {
 	var b struct {
 		Recipient ID `json:"recipient_id"`
@@ -100,11 +101,7 @@ func createDM(c *call) reply {
 	w := c.srv.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	id, isNew := w.dmWith(b.Recipient)
-	if isNew {
-		c.srv.hub.deliver(0, "CHANNEL_CREATE", w.dmObject(id, b.Recipient), nil, true)
-	}
-	return ok(w.dmObject(id, b.Recipient))
+	return ok(w.dmObject(w.dmWith(b.Recipient), b.Recipient))
 }
 
 func (w *world) dmObject(id, user ID) raw {

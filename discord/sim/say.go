@@ -72,8 +72,7 @@ func (w *world) actor(guildID, channel, user ID, dm bool) (actor, error) {
 		return actor{channel: channel, user: user}, nil
 	}
 	if dm && known && user != BotID {
-		channel, _ = w.dmWith(user)
-		return actor{channel: channel, user: user}, nil
+		return actor{channel: w.dmWith(user), user: user}, nil
 	}
 	if channel == 0 && g != nil && len(g.text) > 0 {
 		channel = g.text[0]

@@ -47,3 +47,24 @@ func (l *Ledger) WaitSessions(ctx context.Context, n int) error {
 func (l *Ledger) WaitAnswered(ctx context.Context) error {
 	return l.Wait(ctx, func() bool { return len(l.Summary().Unanswered) == 0 })
 }
+
+// awaitOutcome waits for what the user of an interaction gets to see.
+func (i *Interacted) awaitOutcome(ctx context.Context, out *SayResponse) (err error) {
+	if out.Callback, err = i.Callback(ctx); err != nil {
+		return err
+	}
+	switch out.Callback.Type {
+	case CallbackUpdate:
+		i.acts.mu.Lock()
+		defer i.acts.mu.Unlock()
+		out.Answer = i.acts.byID[i.ID].update
+	case CallbackMessage, CallbackDeferred, CallbackDeferredUpdate:
+		p, err := i.Answer(ctx)
+		if err == nil {
+			out.Answer = &p
+		} else if out.Callback.Type != CallbackDeferredUpdate { // that shows no loading state, so nothing has to follow
+			return err
+		}
+	}
+	return nil
+}

@@ -195,15 +195,15 @@ func (w *world) user(id ID) (raw, bool) {
 	return w.people.render(id, number), id == BotID || number >= 1 && number < w.users && w.people.id(number) == id
 }
 
-// dmWith returns the channel of the direct messages with a user, and whether it is new.
-func (w *world) dmWith(user ID) (channel ID, created bool) {
-	channel = w.dmOf[user]
+// dmWith returns the channel of the direct messages with a user.
+func (w *world) dmWith(user ID) ID {
+	channel := w.dmOf[user]
 	if channel != 0 {
-		return channel, false
+		return channel
 	}
 	channel = w.ids.next()
 	w.dms[channel], w.dmOf[user] = user, channel
-	return channel, true
+	return channel
 }
 
 // exists reports whether a channel exists, even if the bot has no access to it.
