@@ -65,8 +65,8 @@ func listDeadLetterGroups(q *request) error {
 	out := make([]api.DeadLetterGroup, len(groups))
 	for i, g := range groups {
 		out[i] = api.DeadLetterGroup{
-			ID: g.id, Cause: errpattern.Of(g.latest.Reason()), Count: g.count, FirstMS: g.first,
-			Latest: letterOf(g.latest),
+			ID: g.id, Cause: q.errorText(errpattern.Of(g.latest.Reason())), Count: g.count, FirstMS: g.first,
+			Latest: q.letterOf(g.latest),
 		}
 	}
 	return q.json(out)

@@ -15,12 +15,12 @@ import (
 )
 
 // letterOf describes a dead letter.
-func letterOf(d *fsm.DeadLetter) api.DeadLetter {
+func (q *request) letterOf(d *fsm.DeadLetter) api.DeadLetter {
 	e := d.Entry
 	about := origin.Of(e.Type, e.Raw)
 	return api.DeadLetter{
 		Pos: e.Pos, Bot: e.Bot, Shard: int(e.Shard.Index), Type: e.Type, Handlers: e.Handlers,
-		Attempts: int(e.Attempts), Error: d.Reason(), AtMS: e.At, Refused: d.Refused(), Group: groupOf(d),
+		Attempts: int(e.Attempts), Error: q.errorText(d.Reason()), AtMS: e.At, Refused: d.Refused(), Group: groupOf(d),
 		Guild: idText(e.Guild), Channel: idText(about.Channel), User: idText(about.User),
 		Message: idText(about.Message),
 	}
@@ -101,7 +101,7 @@ func listDeadLetters(q *request) error {
 			q.w.Header().Set(wire.CursorHeader, wire.Number(d.Entry.Pos))
 			return false
 		}
-		out = append(out, letterOf(d))
+		out = append(out, q.letterOf(d))
 		return true
 	})
 	if err != nil {
@@ -139,8 +139,8 @@ func getDeadLetter(q *request) error {
 		return errs.WithHint(fmt.Errorf("%w: dead letter %d", errs.ErrNotFound, pos),
 			"it may have been retried or dropped: `botnode dead-letter list` shows those that are left")
 	}
-	out := api.DeadLetterDetail{DeadLetter: letterOf(next)}
-	if q.needs(fsm.AdminOperate) == nil && json.Valid(next.Entry.Raw) {
+	out := api.DeadLetterDetail{DeadLetter: q.letterOf(next)}
+	if q.seesText() && json.Valid(next.Entry.Raw) {
 		out.Payload = next.Entry.Raw
 	}
 	return q.json(out)

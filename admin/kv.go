@@ -84,7 +84,7 @@ func listKV(q *request) error {
 	q.headerSent = true
 	out := &arrayWriter{q: q}
 	for i, key := range p.keys {
-		if err := out.object(wire.EncodeJSON(kvItem(key, p.items[i]))); err != nil {
+		if err := out.object(wire.EncodeJSON(q.visibleItem(key, p.items[i]))); err != nil {
 			return err
 		}
 	}
@@ -102,7 +102,7 @@ func getKV(q *request) error {
 		return errs.WithHint(fmt.Errorf("%w: key %q", errs.ErrNotFound, key), "`botnode kv list` shows the keys")
 	}
 	q.w.Header().Set("ETag", `"`+strconv.FormatUint(it.Version, 10)+`"`)
-	return q.json(kvItem(key, it))
+	return q.json(q.visibleItem(key, it))
 }
 
 // putKV stores the body unchanged as the value. With ?expires_ms= the key expires at that time.

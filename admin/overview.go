@@ -23,9 +23,11 @@ type overviews struct {
 	read    func(context.Context) (api.Overview, error)
 	lock    chan struct{} // lock for the fields below; holds a token while free
 	at      time.Time
-	plain   []byte
-	gzipped []byte // plain, compressed
+	latest  api.Overview
+	encoded map[bool]encodedOverview // latest, with its texts and without
 }
+
+type encodedOverview struct{ plain, gzipped []byte }
 
 // newOverviews builds overviews with read, or from the status alone if read is nil.
 func newOverviews(read func(context.Context) (api.Overview, error), reporter Reporter) *overviews {
@@ -43,26 +45,36 @@ func newOverviews(read func(context.Context) (api.Overview, error), reporter Rep
 }
 
 // get returns an overview that is current, as JSON and compressed.
-func (o *overviews) get(ctx context.Context) (plain, gzipped []byte, err error) {
+func (o *overviews) get(ctx context.Context, withText bool) (plain, gzipped []byte, err error) {
 	select {
 	case <-o.lock:
 		defer func() { o.lock <- struct{}{} }()
 	case <-ctx.Done():
 		return nil, nil, ctx.Err()
 	}
-	if time.Since(o.at) < overviewTTL {
-		return o.plain, o.gzipped, nil
+	if time.Since(o.at) >= overviewTTL {
+		// Other requests may be waiting for this overview, so finish it even if this client disconnects.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), overviewTimeout)
+		defer cancel()
+		if o.latest, err = o.read(ctx); err != nil {
+			return nil, nil, err
+		}
+		o.at, o.encoded = time.Now(), make(map[bool]encodedOverview)
 	}
-	// Other requests may be waiting for this overview, so finish it even if this client disconnects.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), overviewTimeout)
-	defer cancel()
-	v, err := o.read(ctx)
-	if err != nil {
-		return nil, nil, err
+	e, ok := o.encoded[withText]
+	if !ok {
+		e = encodeOverview(o.latest, withText)
+		o.encoded[withText] = e
 	}
-	plain = wire.EncodeJSON(v)
-	o.at, o.plain, o.gzipped = time.Now(), plain, compressed(plain)
-	return o.plain, o.gzipped, nil
+	return e.plain, e.gzipped, nil
+}
+
+func encodeOverview(v api.Overview, withText bool) encodedOverview {
+	if !withText {
+		v.Status, v.Timeline = statusWithoutOutput(v.Status), timelineWithoutText(v.Timeline)
+	}
+	plain := wire.EncodeJSON(v)
+	return encodedOverview{plain, compressed(plain)}
 }
 
 func compressed(b []byte) []byte {
@@ -75,7 +87,7 @@ func compressed(b []byte) []byte {
 
 // serve responds with an overview that may be up to a second old.
 func (o *overviews) serve(q *request) error {
-	plain, gzipped, err := o.get(q.Context())
+	plain, gzipped, err := o.get(q.Context(), q.seesText())
 	if err != nil {
 		return err
 	}

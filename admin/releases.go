@@ -31,6 +31,15 @@ func listReleases(q *request) error {
 	if err != nil {
 		return err
 	}
+	if !q.seesOutput() {
+		hideOutput(&out.Worker.Why)
+		for i := range out.Releases {
+			hideOutput(&out.Releases[i].Why)
+		}
+		for i := range out.Installs {
+			hideOutput(&out.Installs[i].Why)
+		}
+	}
 	return q.json(out)
 }
 

@@ -40,9 +40,18 @@ type Check struct {
 // reportRoutes report the cluster's condition.
 type reportRoutes struct{ Reporter }
 
+// visibleStatus returns the status as the caller may see it.
+func (r reportRoutes) visibleStatus(q *request) (api.Status, error) {
+	st, err := r.Status(q.Context())
+	if !q.seesOutput() {
+		st = statusWithoutOutput(st)
+	}
+	return st, err
+}
+
 // read reads the status and sets the headers that go with it.
 func (r reportRoutes) read(q *request) (api.Status, error) {
-	st, err := r.Status(q.Context())
+	st, err := r.visibleStatus(q)
 	if err != nil {
 		return st, err
 	}

@@ -1,13 +1,13 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/userinput"
 )
@@ -23,7 +23,8 @@ type Explainer interface {
 type whyRoutes struct{ Explainer }
 
 func (r whyRoutes) get(q *request) error {
-	if err := q.onlyParameters("user", "guild", "channel", "command", "ref", "failed", "since", "limit"); err != nil {
+	err := q.onlyParameters("user", "guild", "channel", "command", "ref", "failed", "since", "limit", "no_text")
+	if err != nil {
 		return err
 	}
 	query, err := q.whyQuery()
@@ -40,11 +41,6 @@ func (r whyRoutes) get(q *request) error {
 	why, err := r.Why(q.Context(), bot, query)
 	if err != nil {
 		return err
-	}
-	if q.needs(fsm.AdminOperate) != nil { // as for the events themselves
-		for i := range why.Stories {
-			why.Stories[i].Text = "" // those that followed are timers, which have none
-		}
 	}
 	return q.json(why)
 }
@@ -65,11 +61,13 @@ func (q *request) whyQuery() (out api.WhyQuery, err error) {
 			return out, fmt.Errorf("%w: since=%s is not a positive duration, such as 90m", errs.ErrBadRequest, text)
 		}
 	}
-	if text := values.Get("failed"); text != "" {
-		if out.Failed, err = strconv.ParseBool(text); err != nil {
-			return out, fmt.Errorf("%w: invalid value %q for failed: must be true or false", errs.ErrBadRequest, text)
+	for name, flag := range map[string]*bool{"failed": &out.Failed, "no_text": &out.NoText} {
+		text := values.Get(name)
+		if *flag, err = strconv.ParseBool(cmp.Or(text, "false")); err != nil {
+			return out, fmt.Errorf("%w: invalid value %q for %s: must be true or false", errs.ErrBadRequest, text, name)
 		}
 	}
+	out.NoText = out.NoText || !q.seesText()
 	if values.Get("limit") != "" {
 		out.Limit, err = q.limit(maxStories)
 	}

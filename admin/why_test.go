@@ -13,7 +13,10 @@ import (
 // withText explains every query by one message.
 type withText struct{}
 
-func (withText) Why(context.Context, string, api.WhyQuery) (api.Why, error) {
+func (withText) Why(_ context.Context, _ string, q api.WhyQuery) (api.Why, error) {
+	if q.NoText {
+		return api.Why{Stories: []api.Story{{}}}, nil
+	}
 	return api.Why{Stories: []api.Story{{Text: "hello"}}}, nil
 }
 

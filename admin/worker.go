@@ -48,7 +48,7 @@ func (r reportRoutes) worker(q *request) error {
 	if err != nil {
 		return err
 	}
-	st, err := r.Status(q.Context())
+	st, err := r.visibleStatus(q)
 	if err != nil {
 		return err
 	}

@@ -222,3 +222,6 @@ func (c *Cache) MissingGuilds(shard, total int, ready []byte) []discord.Snowflak
 	}
 	return missing
 }
+
+// SelfID returns the id of the bot's own user, or 0 before the first READY.
+func (c *Cache) SelfID() discord.Snowflake { return discord.Snowflake(idOf(c.Self())) }

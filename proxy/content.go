@@ -4,6 +4,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/origin"
 )
 
 // contentless has the values that replace a message's content for an app without the MESSAGE_CONTENT
@@ -50,7 +51,7 @@ func (f *filter) guild(d []byte) (out []byte, same bool) {
 // blank takes the content out of a message that isn't the bot's own and doesn't
 // mention it.
 func (f *filter) blank(message []byte) (d []byte, same bool) {
-	if f.shown(message) {
+	if origin.ShowsContent(message, f.self) {
 		return message, true
 	}
 	out := make([]byte, 0, len(message))
@@ -91,17 +92,4 @@ func escapeKey(key []byte) []byte {
 		}
 	}
 	return key
-}
-
-// shown reports whether the bot may see a message's content without the intent.
-func (f *filter) shown(message []byte) bool {
-	if f.isSelf(jsonscan.Get(jsonscan.Get(message, "author"), "id")) {
-		return true
-	}
-	mentioned := false
-	_ = jsonscan.Elements(jsonscan.Get(message, "mentions"), func(user []byte) bool {
-		mentioned = f.isSelf(jsonscan.Get(user, "id"))
-		return !mentioned
-	})
-	return mentioned
 }

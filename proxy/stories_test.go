@@ -36,7 +36,9 @@ func (r *recorded) lines(id discord.Snowflake) (out []string) {
 		if record.Event.Message != id {
 			continue
 		}
-		if record.Arrival != nil {
+		if record.Arrival != nil && record.Arrival.NoContent {
+			out = append(out, "no text")
+		} else if record.Arrival != nil {
 			out = append(out, fmt.Sprint(record.Arrival.Skipped))
 		}
 		for _, run := range record.Runs {
@@ -175,5 +177,22 @@ func TestStoriesNameTheRelease(t *testing.T) {
 		b.write(9005)
 		c.done(c.skipTo("run x"))
 		b.wantStory(9005, "1 done | release 1 abc")
+	})
+}
+
+func TestStoriesTellThatAWorkerGotNoText(t *testing.T) {
+	onRunningEvent(t, link.Settings{}, func(b *bed, old *fakeCopy, a tagged) {
+		old.done(a)
+		old.s.lacks = discord.IntentMessageContent
+		b.restartWorker()
+		c := old.s.launch()
+		old.exit()
+		b.write(9005)
+		c.done(c.skipTo("run MESSAGE_CREATE"))
+		b.wantStory(9005, "no text", "1 done")
+		b.emit(discord.EventMessageCreate, guildID(0),
+			fmt.Appendf(nil, `{"id":"9006","content":"x","mentions":[{"id":"%d"}]}`, bedSelf))
+		c.done(c.skipTo("run x"))
+		b.wantStory(9006, "1 done")
 	})
 }

@@ -21,6 +21,7 @@ type fakeSupervisor struct {
 	busy     bool              // its programs don't finish their start
 	confirms bool              // their add-on is of this version
 	process  string            // and can linger
+	lacks    discord.Intents   // what they don't ask for
 	fresh    atomic.Bool       // as the last beat said
 }
 
@@ -148,7 +149,7 @@ func (s *fakeSupervisor) launch() *fakeCopy {
 	c.addon, _ = s.n.greet(link.PathAddon, c.key, link.Message{Library: "none", Confirms: s.confirms, Process: s.process})
 	c.client = s.n.dial("v=10")
 	c.catchesUp = true
-	c.send(discord.OpIdentify, fmt.Sprintf(`{"token":%q,"intents":%d}`, c.key, discord.IntentsAll))
+	c.send(discord.OpIdentify, fmt.Sprintf(`{"token":%q,"intents":%d}`, c.key, discord.IntentsAll&^s.lacks))
 	for range c.isReady().Guilds {
 		c.guilds = append(c.guilds, string(c.event(discord.EventGuildCreate).D))
 	}

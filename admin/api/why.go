@@ -23,7 +23,12 @@ type WhyQuery struct {
 	Since time.Duration
 	// Limit is the most stories to return; 0 for 20.
 	Limit int
+	// NoText leaves out the texts of messages and errors, as for a token without the right operator.
+	NoText bool
 }
+
+// HiddenText stands for an error or a worker's output, which may quote a message.
+const HiddenText = "(hidden: the text needs the right operator)"
 
 // Why is the answer to GET /v1/why: what became of the events that match a query, and what may have kept others from
 // coming. Its texts hold names that users chose.
@@ -126,6 +131,7 @@ func (c *Client) Why(ctx context.Context, q WhyQuery) (out Why, err error) {
 	set("channel", q.Channel.String(), q.Channel != 0)
 	set("command", q.Command, q.Command != "")
 	set("failed", "true", q.Failed)
+	set("no_text", "true", q.NoText)
 	set("ref", q.Ref, q.Ref != "")
 	set("since", q.Since.String(), q.Since != 0)
 	set("limit", strconv.Itoa(q.Limit), q.Limit != 0)

@@ -18,12 +18,12 @@ type Result struct {
 
 // search is a search under way.
 type search struct {
-	want       *head
-	generation uint64
-	times      span // shrinks once enough events are found
-	found      *newest
-	gaps       []Gap
-	reader     reader
+	want   *head
+	query  Query
+	times  span // shrinks once enough events are found
+	found  *newest
+	gaps   []Gap
+	reader reader
 }
 
 // Search returns the newest events that match, with all of their records, also those that were just recorded. It fails
@@ -55,7 +55,7 @@ func newSearch(q Query, c cipher.AEAD) *search {
 		Bot: q.Bot, Guild: q.Guild, Channel: q.Channel, User: q.User, Message: q.Message, Pos: q.Pos, Name: q.Name,
 	}
 	se := &search{
-		want: headOf(&ev), generation: q.Generation, times: span{nanos(q.Since), math.MaxInt64},
+		want: headOf(&ev), query: q, times: span{nanos(q.Since), math.MaxInt64},
 		found: newNewest(q.Limit, maxAnswer), reader: reader{cipher: c},
 	}
 	if !q.Until.IsZero() {
@@ -138,7 +138,7 @@ func (se *search) take(b []byte) bool {
 		return true
 	}
 	r, ok := decodeRecord(b)
-	if ok && (se.generation == 0 || se.generation == r.Event.Generation) {
+	if q := &se.query; ok && !q.Excludes(&r.Event) && (q.Generation == 0 || q.Generation == r.Event.Generation) {
 		se.found.add(r, len(b))
 		se.times.from = max(se.times.from, nanos(se.found.floor))
 	}

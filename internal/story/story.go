@@ -49,6 +49,7 @@ type Arrival struct {
 	// Skipped lists those that didn't get it. Its handler is empty for a reason that holds for all.
 	Skipped []Skip
 	// NoContent says that Discord left out the message's text, as it does without the intent MESSAGE_CONTENT.
+	// Without Wanted and Skipped it says that the program of the record's run hadn't asked for that intent.
 	NoContent bool
 }
 
@@ -165,6 +166,8 @@ type Query struct {
 	Bot                           string
 	Guild, Channel, User, Message discord.Snowflake
 	Pos                           uint64
+	// NotUser leaves out a user's events. Older versions ignore it.
+	NotUser discord.Snowflake `json:",omitempty"`
 	// Generation is that of Pos; 0 for any.
 	Generation uint64
 	// Name is an Event's Name.
@@ -173,6 +176,9 @@ type Query struct {
 	// Limit bounds the number of events, of which the newest are returned.
 	Limit int
 }
+
+// Excludes reports whether NotUser leaves an event out.
+func (q *Query) Excludes(e *Event) bool { return q.NotUser != 0 && q.NotUser == e.User }
 
 // Recorder takes records. Record never blocks, and the caller doesn't use the record afterwards. Records may share
 // the lists of their arrivals, which nobody changes in place.

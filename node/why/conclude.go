@@ -25,7 +25,8 @@ func conclude(stories []api.Story, findings []api.Verdict) api.Verdict {
 	case len(stories) > 0:
 		return stories[0].Verdict
 	}
-	return nothing.say("check the ids and --since; events that no handler acted on are kept only briefly",
+	return nothing.say(
+		"check the ids and --since, and add --channel; events that no handler acted on are kept only briefly",
 		"%s, and no known problem explains that", absent)
 }
 

@@ -2,6 +2,7 @@ package why
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
@@ -88,7 +89,22 @@ func (env *environment) noWorker() (api.Verdict, bool) {
 		"the bot has no active worker"), true
 }
 
+// workerLacksIntent reports whether an event was left to a worker whose intents don't bring it.
+func (env *environment) workerLacksIntent(f *facts) bool {
+	worker := env.bot.Worker
+	others := slices.ContainsFunc(f.Wanted, func(handler string) bool { return handler != workerHandler })
+	return worker != nil && f.reader != "" && len(f.runs) == 0 && !others &&
+		worker.Intents != 0 && !discord.Intents(worker.Intents).Brings(f.Type, f.Guild != 0)
+}
+
+// hintProgramIntent is for workers and clients, which get only what they ask for, whatever the cluster has.
+const hintProgramIntent = "add the intent in the bot's code, and deploy that; " +
+	"a privileged one must also be enabled in Discord's developer portal"
+
 func (env *environment) hintIntent(lacks discord.Intents) string {
+	if worker := env.bot.Worker; worker != nil && !discord.Intents(worker.Intents).Has(lacks) {
+		return hintProgramIntent
+	}
 	hint := fmt.Sprintf("`botnode config set intents=%s`", (env.intents | lacks).Setting(0))
 	if lacks&discord.IntentsPrivileged != 0 {
 		return "enable the intent in Discord's developer portal, then " + hint

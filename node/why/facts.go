@@ -18,6 +18,8 @@ type facts struct {
 	// reader is the node that recorded the arrival; "" if that record is missing.
 	reader, version string
 	runs            []*run // by their beginnings
+	// textless names the worker or client that got the message without its text, since it hadn't asked for that.
+	textless string
 
 	// pending names the handlers and consumers that haven't finished the event.
 	pending []string
@@ -73,7 +75,11 @@ const ownPrefix = "botnode."
 
 func (f *facts) add(r *story.Record) {
 	f.Name, f.Text = cmp.Or(f.Name, r.Event.Name), cmp.Or(f.Text, r.Event.Text)
-	if a := r.Arrival; a != nil {
+	switch a := r.Arrival; {
+	case a == nil:
+	case a.NoContent && len(a.Wanted)+len(a.Skipped) == 0 && len(r.Runs) > 0:
+		f.textless = r.Runs[0].Handler
+	default:
 		if f.reader == "" || len(a.Wanted) > 0 { // a later skip may come from another node
 			f.reader, f.version = r.Node, r.Version
 		}

@@ -112,7 +112,7 @@ func (f *facts) canBeRetried() bool {
 
 func (env *environment) failedRun(f *facts, r *run) api.Verdict {
 	name := f.handlerName(r.Handler)
-	_, value, hasValue := strings.Cut(r.Err, "panic: ")
+	_, value, hasValue := strings.Cut(r.Err, panicMark)
 	if r.End == story.Panicked || r.End == story.DeadLetter && hasValue {
 		return panicked.say("see the stack trace in the node's log",
 			"%s panicked: %s", name, brief(cmp.Or(value, r.Err)))
@@ -131,7 +131,7 @@ func (env *environment) failedRun(f *facts, r *run) api.Verdict {
 
 // timedOut reports whether a run took too long. Of the last attempt only the error says so.
 func (r *run) timedOut() bool {
-	return r.End == story.TimedOut || r.End == story.DeadLetter && strings.Contains(r.Err, "did not return in time")
+	return r.End == story.TimedOut || r.End == story.DeadLetter && strings.Contains(r.Err, timeoutMark)
 }
 
 // failedAnswer returns the run's last attempt to answer, if that failed.

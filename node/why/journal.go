@@ -51,6 +51,9 @@ func matching(entries []*fsm.Entry, generation uint64, q story.Query) (records [
 			continue
 		}
 		e := shard.StoryEvent(entry, generation)
+		if q.Excludes(&e) {
+			continue
+		}
 		if fits(q.User, e.User) && fits(q.Channel, e.Channel) && fits(q.Message, e.Message) && fits(q.Name, e.Name) {
 			records = append(records, story.Record{Event: e})
 		}

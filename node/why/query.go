@@ -35,6 +35,8 @@ var (
 // query is a query with its ref resolved.
 type query struct {
 	story.Query
+	// withOwn includes the events that the bot itself has caused, even if the query doesn't name them.
+	withOwn bool
 	// errorID is that which the event must have, or "".
 	errorID string
 	// id is of a kind that the ref doesn't tell.

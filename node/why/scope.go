@@ -17,8 +17,8 @@ import (
 	"github.com/botnode/botnode/internal/story"
 )
 
-// maxGuildsInspected bounds the guilds of a user whose channels are checked, since the state is locked meanwhile.
-const maxGuildsInspected = 5
+// maxGuildsInspected bounds the guilds whose channels are checked for a user.
+const maxGuildsInspected = 100
 
 // guildsOf returns the guilds from which a query's events would have come, 0 for direct messages; nil for any.
 func guildsOf(c *cache.Cache, q story.Query, events []*facts) (guilds []discord.Snowflake) {
@@ -56,8 +56,7 @@ func (env *environment) readScope(b *fsm.Bot, q story.Query, events []*facts) {
 			env.left = append(env.left, guild)
 		}
 	}
-	env.readHidden(c, q, guilds, events)
-	for _, id := range slices.Concat(guilds[:min(len(guilds), maxListed)], env.unavailable, env.hidden) {
+	for _, id := range slices.Concat(guilds[:min(len(guilds), maxListed)], env.unavailable) {
 		env.names.read(c, id)
 	}
 }
@@ -69,40 +68,57 @@ func (env *environment) knowsGuilds(b *fsm.Bot, guild discord.Snowflake) bool {
 }
 
 // readHidden finds the channels that the bot can't see: the one in query, or else those of the user.
-func (env *environment) readHidden(c *cache.Cache, q story.Query, guilds []discord.Snowflake, events []*facts) {
-	if len(events) > 0 && events[0].isInteraction() { // interactions come from any channel
-		return
-	}
-	if q.Channel != 0 {
+func (env *environment) readHidden(c *cache.Cache, q story.Query, events []*facts) {
+	switch {
+	case len(events) > 0 && events[0].isInteraction(): // interactions come from any channel
+	case q.Channel != 0:
 		if may, known := botMay(c, q.Channel, dgo.PermissionViewChannel, env.now); known && !may {
 			env.hidden, env.hiddenIsAsked = []discord.Snowflake{q.Channel}, true
 		}
-		return
-	}
-	for _, guild := range guilds[:min(len(guilds), maxGuildsInspected)] {
-		user, isMember := member(c, guild, q.User)
-		self, isIn := member(c, guild, selfID(c))
-		// A user who has written only in hidden channels may not be cached, but the query can name the guild.
-		if !isIn || !isMember && (q.User == 0 || q.Guild == 0) {
-			continue
-		}
-		for channel, raw := range c.GuildChannels(guild) {
-			kind, _ := jsonscan.Int(jsonscan.Get(raw, "type"))
-			own, err := cacheview.Permissions(c, &self, channel, env.now)
-			if err != nil || own.Has(dgo.PermissionViewChannel) || kind == int64(dgo.ChannelTypeGuildCategory) {
-				continue
-			}
-			// As a rule Discord doesn't tell a bot who may use a channel that it can't see.
-			p, err := cacheview.Permissions(c, &user, channel, env.now)
-			if !isMember || err != nil || p.Has(dgo.PermissionSendMessages) {
-				env.hidden = append(env.hidden, channel)
-			}
+	case q.User != 0:
+		for _, guild := range guildsToInspect(c, q, events) {
+			env.hidden = append(env.hidden, hiddenIn(c, guild, q.User, env.now)...)
 		}
 	}
+	env.names.read(c, env.hidden[:min(len(env.hidden), maxListed)]...)
 }
 
-func selfID(c *cache.Cache) discord.Snowflake {
-	return discord.Snowflake(jsonscan.ID(jsonscan.Get(c.Self(), "id")))
+// guildsToInspect returns some guilds of a query's user. One who writes only in hidden channels isn't cached, and may
+// be in any.
+func guildsToInspect(c *cache.Cache, q story.Query, events []*facts) []discord.Snowflake {
+	guilds := slices.DeleteFunc(guildsOf(c, q, events), func(guild discord.Snowflake) bool { return guild == 0 })
+	if len(guilds) > 0 {
+		return guilds[:min(len(guilds), maxGuildsInspected)]
+	}
+	for guild := range c.Guilds() {
+		if len(guilds) == maxGuildsInspected {
+			break
+		}
+		guilds = append(guilds, guild)
+	}
+	return guilds
+}
+
+// hiddenIn returns the channels of a guild that the bot can't see, unless the user is known not to write there.
+func hiddenIn(c *cache.Cache, guild, userID discord.Snowflake, now time.Time) (hidden []discord.Snowflake) {
+	user, isMember := member(c, guild, userID)
+	self, isIn := member(c, guild, c.SelfID())
+	if !isIn {
+		return nil
+	}
+	for channel, raw := range c.GuildChannels(guild) {
+		kind, _ := jsonscan.Int(jsonscan.Get(raw, "type"))
+		own, err := cacheview.Permissions(c, &self, channel, now)
+		if err != nil || own.Has(dgo.PermissionViewChannel) || kind == int64(dgo.ChannelTypeGuildCategory) {
+			continue
+		}
+		// As a rule Discord doesn't tell a bot who may use a channel that it can't see.
+		p, err := cacheview.Permissions(c, &user, channel, now)
+		if !isMember || err != nil || p.Has(dgo.PermissionSendMessages) {
+			hidden = append(hidden, channel)
+		}
+	}
+	return hidden
 }
 
 func member(c *cache.Cache, guild, user discord.Snowflake) (dgo.Member, bool) {
@@ -117,7 +133,7 @@ func member(c *cache.Cache, guild, user discord.Snowflake) (dgo.Member, bool) {
 // botMay reports whether the bot has a permission in a channel, if the caches tell.
 func botMay(c *cache.Cache, channel discord.Snowflake, p dgo.Permissions, now time.Time) (may, known bool) {
 	guild, _ := c.ChannelGuild(channel)
-	self, ok := member(c, guild, selfID(c))
+	self, ok := member(c, guild, c.SelfID())
 	if !ok {
 		return false, false
 	}

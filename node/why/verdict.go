@@ -223,6 +223,9 @@ func (env *environment) unanswered(f *facts) api.Verdict {
 	case next >= 0:
 		t := f.timers()[next]
 		return scheduled.say("", "no answer yet: timer %s is %s", t.Name, env.due(t.Due))
+	case len(filters) == 0 && env.workerLacksIntent(f):
+		return missingIntent.suspect(hintProgramIntent,
+			"the worker doesn't ask for the intent that brings this %s", f.Type)
 	case !f.recorded() && env.now.Sub(f.At) < nodeSkew:
 		return unknown.say("repeat the search in a moment",
 			"the event is finished, but its records haven't been written yet")
@@ -230,6 +233,10 @@ func (env *environment) unanswered(f *facts) api.Verdict {
 		return unknown.say("", "the event is finished, but no reachable node has a record of the outcome")
 	case refusal != nil:
 		return env.failedRequest(f, refusedRun, refusal)
+	case f.textless != "":
+		return missingIntent.suspect(hintProgramIntent,
+			"no answer: %s got the message without its text, since it doesn't ask for the intent MESSAGE_CONTENT",
+			who(f.textless))
 	case f.NoContent && (len(f.Wanted) > 0 || len(filters) > 0):
 		return missingIntent.suspect(env.hintIntent(discord.IntentMessageContent),
 			"no answer: the message came without its text, since the bot lacks the intent MESSAGE_CONTENT")

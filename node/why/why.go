@@ -14,6 +14,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
@@ -61,7 +62,7 @@ func (e *Explainer) Why(ctx context.Context, bot string, q api.WhyQuery) (api.Wh
 	q.Limit = cmp.Or(q.Limit, defaultLimit)
 	asked.Limit = min(eventsPerStory*q.Limit, story.MaxLimit)
 	if q.Failed {
-		asked.Limit = story.MaxLimit
+		asked.Limit, asked.withOwn = story.MaxLimit, true
 	}
 	env := &environment{names: make(names), writable: make(map[discord.Snowflake]bool)}
 	var wg sync.WaitGroup
@@ -106,15 +107,22 @@ func (f *facts) isUnderWay(now time.Time) bool { return now.Sub(f.At) < youngFor
 // find tries the interpretations of a query until one has events.
 func (e *Explainer) find(ctx context.Context, asked *query) (first search, err error) {
 	var interpretations []story.Query
-	_, err = e.State.Bot(asked.Bot, func(b *fsm.Bot) { interpretations = asked.interpretations(b.Cache()) })
+	var self discord.Snowflake
+	_, err = e.State.Bot(asked.Bot, func(b *fsm.Bot) {
+		interpretations, self = asked.interpretations(b.Cache()), b.Cache().SelfID()
+	})
 	if err != nil {
 		return first, fmt.Errorf("%w: %s", errs.ErrUnknownBot, asked.Bot)
 	}
 	for i, q := range interpretations {
+		if !asked.withOwn && q.User == 0 && q.Message == 0 && q.Pos == 0 {
+			q.NotUser = self // an answer and its edits would push the user's message out
+		}
 		s := search{query: q}
 		if s.Found, err = e.Search(ctx, q); err != nil {
 			return s, err
 		}
+		s.Records = slices.DeleteFunc(s.Records, func(r story.Record) bool { return q.Excludes(&r.Event) })
 		s.events = slices.DeleteFunc(merge(append(s.Records, e.fromJournal(q)...)), asked.excludes)
 		if len(s.events) > 0 {
 			return s, nil
@@ -154,6 +162,7 @@ func (e *Explainer) readStatus(ctx context.Context, bot string, env *environment
 // readState adds what the replicated state knows to the environment and to the events.
 func (e *Explainer) readState(env *environment, s *search) (err error) {
 	env.now = e.Now()
+	var caches *cache.Cache
 	e.State.View(func(st *fsm.State) {
 		b := st.Bot(s.query.Bot)
 		if b == nil {
@@ -174,13 +183,22 @@ func (e *Explainer) readState(env *environment, s *search) (err error) {
 			env.readNames(b.Cache(), f)
 		}
 		env.readScope(b, s.query, s.events)
+		caches = b.Cache().Freeze()
 	})
+	if err == nil {
+		env.readHidden(caches, s.query, s.events)
+	}
 	return err
 }
 
 // explain writes the answer.
 func (env *environment) explain(s *search, q api.WhyQuery) api.Why {
 	why := api.Why{Bot: s.query.Bot, Stories: []api.Story{}, Findings: []api.Verdict{}, Names: env.names}
+	if q.NoText {
+		for _, f := range withFollowed(s.events) {
+			f.hideText()
+		}
+	}
 	since := s.query.Since
 	if !since.IsZero() {
 		why.SinceMS = since.UnixMilli()

@@ -102,6 +102,7 @@ func (c *Copy) beginCursor(ctx context.Context, intents discord.Intents, first, 
 		return protocol.ErrStopped
 	}
 	guilds, cluster := past.Cache(), ""
+	c.runs.identify(intents, guilds)
 	if !plain {
 		o.History = c.history(guilds, o.From)
 	}

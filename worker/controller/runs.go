@@ -1,13 +1,16 @@
 package controller
 
 import (
-	"regexp"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/bundle"
+	"github.com/botnode/botnode/internal/errpattern"
+	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/shard"
 )
@@ -32,6 +35,9 @@ type runs struct {
 	running  map[uint64]*run // by position
 	subjects subjects
 	looked   time.Time // when recordSlow last did its work
+	// noContent says that the copy hasn't asked for the intent MESSAGE_CONTENT. self is the bot's user.
+	noContent bool
+	self      discord.Snowflake
 }
 
 // run is an event from its delivery until the copy reports it as finished.
@@ -39,7 +45,8 @@ type run struct {
 	story.Run
 	event    story.Event
 	requests story.Requests
-	recorded bool // it is on record as it is now
+	recorded bool           // it is on record as it is now
+	arrival  *story.Arrival // set if the copy got a message without its text
 }
 
 // newRuns returns nil if the host records no stories.
@@ -56,6 +63,16 @@ func (h *Host) newRuns(ref fsm.ConsumerRef, release uint64) *runs {
 		}
 	})
 	return r
+}
+
+// identify notes what the copy has asked for.
+func (r *runs) identify(intents discord.Intents, guilds *cache.Cache) {
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.noContent, r.self = !intents.Has(discord.IntentMessageContent), guilds.SelfID()
 }
 
 // tooOld records that the copy doesn't get an interaction, which can't be answered any more.
@@ -81,6 +98,10 @@ func (r *runs) begin(e *fsm.Entry, deaths uint32) {
 	x.Release, x.Commit = r.release, r.commit
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	hasText := e.Type == discord.EventMessageCreate || e.Type == discord.EventMessageUpdate
+	if r.noContent && hasText && e.Guild != 0 && !origin.ShowsContent(e.Raw, r.self) {
+		x.arrival = &story.Arrival{NoContent: true}
+	}
 	r.running[e.Pos] = x
 	r.subjects.add(e, x.event.Message)
 }
@@ -140,13 +161,9 @@ func (r *runs) stop(at time.Time, why string, suspects []uint64) {
 	}
 }
 
-// exitWithOutput matches how a process has ended, and the last lines of its stderr that the supervisor has added.
-var exitWithOutput = regexp.MustCompile(`(?s)^(exit status \w+|signal: [^:]+): .*`)
-
 // withoutOutput keeps a process's last lines out of an event's story: they may be about other events and other users.
 func withoutOutput(why string) string {
-	return exitWithOutput.ReplaceAllString(why,
-		"$1 (for the worker's last output, see `botnode worker status` or the log)")
+	return errpattern.WithoutOutput(why, "(for the worker's last output, see `botnode worker status` or the log)")
 }
 
 // recordSlow records the runs that take long. It is cheap to call often.
@@ -182,7 +199,7 @@ func (r *runs) record(x *run, end story.End, at time.Time) {
 			return q.Status == 0 && q.Err == ""
 		})
 	}
-	r.recorder.Record(&story.Record{Event: x.event, Runs: []story.Run{out}})
+	r.recorder.Record(&story.Record{Event: x.event, Arrival: x.arrival, Runs: []story.Run{out}})
 }
 
 // observe adds a request to an event's run. It reports false if the event isn't running.

@@ -131,6 +131,44 @@ func TestWhyNamesTheCause(t *testing.T) {
 	})
 }
 
+func TestWhyIsAboutTheUsersMessage(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		b := newWhyBed(t, 1, sim.Options{Guilds: 8, NoRouteLimits: true}, func(*whyBed) *botnode.Bot {
+			b := botnode.New()
+			botnode.On(b, "stream", func(c *botnode.Context, e gateway.EventMessageCreate) error {
+				rest, err := c.REST()
+				if err != nil || e.Author.Bot {
+					return err
+				}
+				m, err := rest.CreateMessage(e.ChannelID, dgo.MessageCreate{Content: "..."})
+				for i := 0; i < 10 && err == nil; i++ {
+					_, err = rest.UpdateMessage(e.ChannelID, m.ID, dgo.MessageUpdate{Content: new(fmt.Sprint(i))})
+				}
+				return err
+			})
+			return b
+		})
+		a := b.newAsker(b.sim.GuildIDs()[0])
+		b.answered(a)
+		wait.Until(t, "the answer and its edits are on record", func() bool {
+			return len(b.ask("joe", api.WhyQuery{User: sim.BotID, Channel: a.channel}).Stories) == 11
+		})
+		for _, q := range []api.WhyQuery{{Channel: a.channel, Limit: 1}, {Ref: a.guild.String()}} {
+			if why := b.ask("joe", q); why.Verdict.Cause != "answered" || why.Stories[0].User != a.user.String() {
+				t.Errorf("%+v: %+v", q, why)
+			}
+		}
+
+		stranger := b.newAsker(b.sim.GuildIDs()[7]) // without the intent GUILD_MEMBERS the bot doesn't learn of it
+		must(t, b.sim.Deny(sim.BotID, stranger.channel, sim.ViewChannel))
+		b.tell(stranger, "!ping")
+		wait.For(t, "the hidden channel is named", func() error {
+			v := b.ask("joe", stranger.query()).Verdict
+			return wait.That(v.Cause == "channel_hidden" && v.Possible, "%+v", v)
+		})
+	})
+}
+
 // checkRefs finds stories by a link, an error id and a dead letter's position, the last also without their node.
 func (b *whyBed) checkRefs(guild sim.ID) {
 	wants := func(id, ref, cause string) (why api.Why) {

@@ -2,6 +2,7 @@ package author
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -99,6 +100,7 @@ func (b *whyBed) check(cases ...staging) {
 					named := why.Verdict.Cause == c.cause && strings.Contains(why.Verdict.Message, c.words)
 					return wait.That(named, "want %s, %q; got %+v", c.cause, c.words, why)
 				})
+				b.checkWithoutText(id, askers[i].query(), c.cause)
 			}
 		}
 	}
@@ -108,6 +110,17 @@ func (b *whyBed) check(cases ...staging) {
 	b.restart(leader)
 	must(b.t, b.WaitServing(b.ctx))
 	judge()
+}
+
+// checkWithoutText wants the same cause for a token that may not read the handlers' errors.
+func (b *whyBed) checkWithoutText(id string, q api.WhyQuery, cause string) {
+	b.t.Helper()
+	q.NoText = true
+	why := b.ask(id, q)
+	text := fmt.Sprint(why)
+	if why.Verdict.Cause != cause || strings.Contains(text, "database") || strings.Contains(text, "luck") {
+		b.t.Errorf("want %s without the error; got %+v", cause, why)
+	}
 }
 
 // awaitHandlers waits until a kill would make no handler run again, except the one that waits for a limit.

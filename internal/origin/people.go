@@ -1,0 +1,44 @@
+package origin
+
+import (
+	"strings"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/jsonscan"
+)
+
+// Recipient returns the user of a direct message that one of botnode's own timers sends, or reports as refused. It is
+// 0 for any other event.
+func Recipient(event string, raw []byte) discord.Snowflake {
+	if event != timer || !strings.HasPrefix(jsonscan.String(jsonscan.Get(raw, "name")), "botnode.") {
+		return 0
+	}
+	return id(jsonscan.Get(jsonscan.Get(raw, "value"), "user"))
+}
+
+// Concerns reports whether an event is about a user in another way than Origin.User tells.
+func Concerns(event string, raw []byte, user discord.Snowflake) bool {
+	switch event {
+	case discord.EventInviteCreate:
+		return firstID(jsonscan.Get(raw, "inviter")) == user || firstID(jsonscan.Get(raw, "target_user")) == user
+	case discord.EventGuildAuditLogEntryCreate: // the options name the member of a permission overwrite
+		return id(jsonscan.Get(raw, "target_id")) == user || firstID(jsonscan.Get(raw, "options")) == user
+	}
+	return Recipient(event, raw) == user
+}
+
+// ByBot reports whether a message's author is a bot. In direct messages that can only be the bot itself.
+func ByBot(message []byte) bool {
+	return string(jsonscan.Get(jsonscan.Get(message, "author"), "bot")) == "true"
+}
+
+// ShowsContent reports whether a bot gets the content of a guild's message without the intent MESSAGE_CONTENT: it has
+// written the message, or is mentioned (events/gateway.mdx, "Message Content Intent").
+func ShowsContent(message []byte, bot discord.Snowflake) (shown bool) {
+	shown = firstID(jsonscan.Get(message, "author")) == bot
+	_ = jsonscan.Elements(jsonscan.Get(message, "mentions"), func(user []byte) bool {
+		shown = shown || firstID(user) == bot
+		return !shown
+	})
+	return shown && bot != 0
+}
