@@ -29,6 +29,7 @@ func (r reportRoutes) forget(q *request) error {
 		return fmt.Errorf(`%w: the body must be {"user":"ID"} or {"guild":"ID"}`, errs.ErrBadRequest)
 	}
 	subject := fsm.Subject(body)
+	members := q.membersOf(subject.User)
 	n, err := q.erase(subject)
 	if err != nil {
 		return err
@@ -39,12 +40,14 @@ func (r reportRoutes) forget(q *request) error {
 	defer cancel()
 	defer context.AfterFunc(q.shutdown, cancel)()
 	var out api.Forgotten
+	var nodes []api.Node
 	_ = pause.Poll(ctx, forgetPoll, func() bool { // the answer names the nodes that aren't done
 		st, err := r.Status(ctx)
 		if err != nil {
 			return false
 		}
-		q.state.View(func(s *fsm.State) { out = progress(s, n, st.Nodes) })
+		nodes = st.Nodes
+		q.state.View(func(s *fsm.State) { out = progress(s, n, nodes) })
 		return len(out.Nodes) > 0 && len(nodesIn(out, api.ForgetWorking)) == 0
 	})
 	if len(out.Nodes) == 0 {
@@ -52,7 +55,8 @@ func (r reportRoutes) forget(q *request) error {
 			fmt.Errorf("%w: the erasure has started, but no node reports its progress", errs.ErrUnknownOutcome),
 			"check `botnode status`; it is safe to run `botnode forget` again")
 	}
-	out.Remains = q.remains(subject, pending, nodesIn(out, api.ForgetDown))
+	out.Members = max(members-q.membersOf(subject.User), 0)
+	out.Remains = append(q.remains(subject, pending, nodesIn(out, api.ForgetDown)), stoodDown(nodes)...)
 	q.extendDeadline()
 	return q.json(out)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/plural"
 )
@@ -23,11 +24,45 @@ func (q *request) pendingOf(subject fsm.Subject) map[string]int {
 	return pending
 }
 
+// membersOf counts a user's cached members in all bots.
+func (q *request) membersOf(user discord.Snowflake) (n int) {
+	q.state.View(func(s *fsm.State) {
+		for _, bot := range s.BotNames() {
+			n += len(slices.Collect(s.Bot(bot).Cache().UserGuilds(user)))
+		}
+	})
+	return n
+}
+
+// stoodDown lists the folders of the clusters that nodes have given up.
+func stoodDown(nodes []api.Node) (out []api.Remainder) {
+	for _, node := range nodes {
+		if node.StoodDown == nil {
+			continue
+		}
+		for _, folder := range node.StoodDown.Folders {
+			what := "the store, timers and files"
+			if folder.Events {
+				what = "all data, events included,"
+			}
+			out = append(out, api.Remainder{Kind: "stood_down", Message: fmt.Sprintf(
+				"%s in %s in the data directory of node %s: delete that folder", what, folder.Name, node.ID)})
+		}
+	}
+	return out
+}
+
 // remains lists what an erasure has left of a subject. pending is pendingOf at its beginning.
 func (q *request) remains(subject fsm.Subject, pending map[string]int, down []string) (out []api.Remainder) {
 	for _, bot := range q.botNames() {
 		out = append(out, q.remainsIn(bot, subject, pending[bot])...)
 	}
+	q.state.View(func(s *fsm.State) {
+		if subject.User != 0 && s.Rules < fsm.RulesEraseNames {
+			out = append(out, api.Remainder{Kind: "upgrade", Message: "direct messages to the user, and the user's " +
+				"name in caches and in others' events: finish the upgrade, then run `botnode forget` again"})
+		}
+	})
 	if len(down) > 0 {
 		out = append(out, api.Remainder{Kind: "nodes", Count: len(down), Message: "data on the nodes that are down " +
 			"(" + strings.Join(down, ", ") + "): each node erases it when it is back"})
@@ -45,10 +80,16 @@ func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out [
 	var held *fsm.Holdings
 	var guilds, keys, files int
 	var present bool
+	until := "kept until the user leaves"
 	_, err := q.state.Bot(bot, func(b *fsm.Bot) {
 		held, keys = b.Holdings(), b.KeyCount()+b.TimerCount()
 		files = b.Files.Set.Files()
-		guilds = len(slices.Collect(b.Cache().UserGuilds(subject.User)))
+		for guild := range b.Cache().UserGuilds(subject.User) {
+			guilds++
+			if !b.HearsOfMembers(guild) { // the user has acted since, or older rules hold
+				until = "kept until `botnode forget` is run again"
+			}
+		}
 		_, present = b.Cache().Home(subject.Guild)
 	})
 	if err != nil {
@@ -64,8 +105,7 @@ func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out [
 		"%s that handlers hadn't finished, or that arrived during the erasure: "+
 			"run `botnode forget` again once handlers and workers are done",
 		plural.Of(events, "event"))
-	add("members", guilds, "the user's cached member data in %s, "+
-		"kept until the user leaves", plural.Of(guilds, "guild"))
+	add("members", guilds, "the user's cached member data in %s, %s", plural.Of(guilds, "guild"), until)
 	if present {
 		add("guild", 1, "the cached guild with its channels and members, until the bot leaves it")
 	}

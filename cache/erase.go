@@ -55,3 +55,17 @@ func (c *Cache) FreezeWithoutMessages() *Cache {
 	f.index.messageCounts = tree[uint64]{}
 	return f
 }
+
+// EraseMember drops a user's members and presences, and with the last member the user. It spares the bot itself, and a
+// member that is known to be in its guild: current tells the guilds from which Discord reports departures.
+func (c *Cache) EraseMember(user discord.Snowflake, current func(guild discord.Snowflake) bool) {
+	if user == c.SelfID() {
+		return
+	}
+	for _, guild := range c.index.userGuilds.ids(uint64(user)) {
+		if k := (key{guild, uint64(user)}); !current(discord.Snowflake(guild)) || c.stores.unverified.has(k) {
+			c.by.drop(Members, k)
+			c.by.drop(Presences, k)
+		}
+	}
+}

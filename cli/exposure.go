@@ -13,6 +13,7 @@ import (
 	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/durable"
 	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -33,7 +34,7 @@ func hideFromGit(dir string) error {
 }
 
 func ownFiles() []string {
-	return append([]string{gitIgnoreFile, "node.lock", addonDir}, stateFiles...)
+	return append([]string{gitIgnoreFile, "node.lock", addonDir, node.StoodDownPrefix + "*"}, stateFiles...)
 }
 
 func holdsOtherFiles(dir string) bool {

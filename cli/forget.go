@@ -107,10 +107,14 @@ func erasedText(res *api.Forgotten) string {
 	known := slices.ContainsFunc(res.Remains, func(r api.Remainder) bool {
 		return r.Kind == "pending_events" || r.Kind == "members" || r.Kind == "guild"
 	})
-	if res.Events+res.DeadLetters+res.Messages == 0 && !known {
+	if res.Events+res.DeadLetters+res.Messages == 0 && res.Members == 0 && !known {
 		return "found no event, dead letter or cached object with this id: either the id is wrong, " +
 			"or the data is already erased. Each node still deletes any `botnode why` records with this id"
 	}
-	return fmt.Sprintf("erased the data from %s, %s and %s", plural.Of(int(res.Events), "event"),
+	text := fmt.Sprintf("erased the data from %s, %s and %s", plural.Of(int(res.Events), "event"),
 		plural.Of(int(res.DeadLetters), "dead letter"), plural.Of(int(res.Messages), "cached message"))
+	if res.Members > 0 {
+		text += ", and the cached member in " + plural.Of(res.Members, "guild")
+	}
+	return text
 }

@@ -34,7 +34,7 @@ var errStoodDown = errors.New("another cluster already runs this bot: restart th
 // stopAndRedirect ends a node whose cluster has stood down. That cluster's state is set aside, not deleted.
 func (r *running) stopAndRedirect(dir string) error {
 	to := r.process.Node().Elsewhere()
-	e := redirect{Cluster: to.Cluster, Addr: to.Addr, Aside: "stood-down-" + r.process.Node().ClusterID()}
+	e := redirect{Cluster: to.Cluster, Addr: to.Addr, Aside: node.StoodDownPrefix + r.process.Node().ClusterID()}
 	if err := e.write(dir); err != nil { // first, so that it survives a crash
 		return err
 	}

@@ -242,6 +242,7 @@ func (r *running) wait(ctx context.Context, signals <-chan os.Signal, c *startCo
 				return err
 			}
 		}
+		defer r.process.Node().StripStoodDown() // no purge will follow
 		return r.stopAndWipe(r.process.Stop, dir)
 	case s := <-signals:
 		r.log.Info(stoppingText(c.worker != nil), zap.Stringer("signal", s))

@@ -180,6 +180,9 @@ func (f *Offline) Discard() error {
 	return f.store.Log.DeleteRange(first, last)
 }
 
+// Purge removes from the disk the snapshots before that of Found, and what is left of the log after Discard.
+func (f *Offline) Purge() error { return f.store.Purge() }
+
 // Founded reports whether Found has written the state of the new cluster.
 func (f *Offline) Founded(index uint64) (bool, error) {
 	list, err := f.store.Snapshots.List()

@@ -37,7 +37,7 @@ func (h *Holdings) EventsOf(subject Subject) int {
 func (h *Holdings) PendingOf(subject Subject) int { return h.count(h.pending, subject) }
 
 func (h *Holdings) count(entries []*Entry, subject Subject) int {
-	m := matcher{Subject: subject, cache: h.cache}
+	m := matcher{Subject: subject, cache: h.cache, names: subject.User != 0}
 	found := make(map[uint64]bool)
 	for _, e := range entries {
 		if m.erase(e) != nil {

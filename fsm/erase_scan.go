@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -27,6 +28,7 @@ type scan struct {
 // entry may copy one.
 var scanStages = [...]func(*scanStep) (more bool){
 	(*scanStep).messages, (*scanStep).events, (*scanStep).letters, (*scanStep).answers, (*scanStep).errors,
+	(*scanStep).members,
 }
 
 // scanBytes is how many bytes one step looks at, or else one object.
@@ -48,8 +50,9 @@ type scanStep struct {
 // stepScan advances the bot's first scan by up to most objects.
 func (b *Bot) stepScan(s *State, most int) {
 	sc := &b.scans[0]
+	names := sc.User != 0 && s.hasRules(RulesEraseNames)
 	step := scanStep{
-		scan: sc, match: matcher{sc.Subject, sc.before, b.cache}, b: b, counts: s.erasure(sc.n),
+		scan: sc, match: matcher{sc.Subject, sc.before, b.cache, names}, b: b, counts: s.erasure(sc.n),
 		objects: most, bytes: scanBytes, knowsSteps: s.hasRules(rulesSlowWork),
 	}
 	for ; int(sc.stage) < len(scanStages); sc.stage++ {
@@ -88,6 +91,9 @@ func nextObjects[K uint64 | string, V any](x *scanStep, t tree[K, V], at *K, siz
 func (x *scanStep) messages() (more bool) {
 	x.message, more = x.b.cache.EditMessages(x.message, x.objects, func(message []byte) []byte {
 		x.take(len(message))
+		if x.match.sentDirectly(message) {
+			return nil
+		}
 		edited := message
 		if x.match.matchesMessage(message) {
 			edited = nil
@@ -113,10 +119,15 @@ func (x *scanStep) events() bool {
 		if e.At < x.before && e.Pos == j.RetainedFirst() && !x.b.consumers.replays(e.Pos) {
 			j.retained.PopMin()
 			j.bytes -= e.Weight()
-		} else if next := x.match.erase(e); next != nil {
+			continue
+		}
+		erased := x.match.erase(e)
+		if erased != nil {
+			x.counts.Events++
+		}
+		if next := cmp.Or(x.match.withoutSent(e), erased); next != nil {
 			j.retained.Set(e.Pos, next)
 			j.bytes += next.Weight() - e.Weight()
-			x.counts.Events++
 		}
 	}
 	return more && x.pos <= x.end
@@ -187,6 +198,9 @@ func (x *scanStep) answers() bool {
 			if _, dead := x.b.journal.dead.Get(a.pos); dead && x.match.isNamedIn(a.Body) {
 				x.dropSteps(a.pos)
 			}
+		} else if a.pos == 0 && x.match.sentDirectly(a.Body) { // another user's unfinished event keeps its own
+			a.Body = emptyMessage(a.Body)
+			all.put(a)
 		} else if body := x.match.blankMessages(a.Body, 0); !bytes.Equal(body, a.Body) {
 			a.Body = body
 			all.put(a)

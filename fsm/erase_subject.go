@@ -30,6 +30,7 @@ type matcher struct {
 	Subject
 	before int64        // Unix milliseconds
 	cache  *cache.Cache // tells the bot's own user, and the guild of a channel
+	names  bool         // the subject is a user, and RulesEraseNames hold
 }
 
 // matchesEntry reports whether a whole event is to go.
@@ -42,7 +43,8 @@ func (m *matcher) matchesEntry(e *Entry) bool {
 	case e.Type == discord.EventMessageUpdate && m.matchesMessage(e.Before): // the update may lack the author
 		return true
 	}
-	return m.mayHave(e.Raw) && origin.Of(e.Type, e.Raw).User == m.User
+	return m.mayHave(e.Raw) &&
+		(origin.Of(e.Type, e.Raw).User == m.User || m.names && origin.Concerns(e.Type, e.Raw, m.User))
 }
 
 func idIn(obj []byte, key string) discord.Snowflake {
@@ -69,13 +71,16 @@ func (m *matcher) matchesMessage(obj []byte) bool {
 	return idIn(obj, "id").Time().UnixMilli() < m.before
 }
 
-// blankMessages returns a JSON value in which the messages that are to go are emptied.
+// blankMessages returns a JSON value in which the messages that are to go are emptied, and the user has no names.
 func (m *matcher) blankMessages(val []byte, depth int) []byte {
-	if depth > maxQuoteDepth || !m.mayHave(val) || !bytes.Contains(val, []byte(`"author"`)) {
+	if depth > maxQuoteDepth || !m.mayHave(val) || !m.names && !bytes.Contains(val, []byte(`"author"`)) {
 		return val
 	}
 	if m.matchesMessage(val) {
 		return emptyMessage(val)
+	}
+	if m.names {
+		val = m.withoutNames(val)
 	}
 	var parts [][]byte
 	changed := false
@@ -118,7 +123,7 @@ func (m *matcher) keepsPayload(e *Entry) bool {
 		return true
 	case discord.EventGuildMemberUpdate, discord.EventThreadMembersUpdate:
 		// Whether a session counts these depends on their naming the bot itself.
-		return bytes.Contains(e.Raw, []byte(idIn(m.cache.Self(), "id").String()))
+		return bytes.Contains(e.Raw, []byte(m.cache.SelfID().String()))
 	}
 	return false
 }

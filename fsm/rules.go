@@ -73,6 +73,10 @@ const RulesFewHeartbeats = 7
 // RulesMatchByContent are the first rules whose nodes all can name a worker's requests by what they contain.
 const RulesMatchByContent = 8
 
+// RulesEraseNames are the first rules under which an erasure also takes a user's names, stale members, direct messages
+// to the user, and events that others have caused.
+const RulesEraseNames = 8
+
 // Effects that later rules added to existing commands.
 const (
 	rulesInteractions = 2 // Events note the tokens of interactions

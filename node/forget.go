@@ -17,6 +17,6 @@ func (n *Node) newEraser() *forget.Eraser {
 			_, err := n.stories.Forget(ctx, story.Subject{User: of.User, Guild: of.Guild})
 			return err
 		},
-		Errors: n.history.ForgetErrors, Tail: n.o.ForgetLog,
+		Errors: n.history.ForgetErrors, Tail: n.o.ForgetLog, StoodDown: n.StripStoodDown,
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -15,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/klauspost/compress/s2"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
@@ -146,7 +144,7 @@ func (a *archive) served(id string) map[string][]byte {
 	must(a.t, errors.Join(err, n.DebugBundle(a.ctx, &debug, 0)))
 	payload, err := backupfile.NewReader(&backup, nil)
 	must(a.t, err)
-	out["backup"], out["bundle"] = unpackSnapshot(a.t, payload), unzip(a.t, debug.Bytes())
+	out["backup"], out["bundle"] = datadir.Unpack(a.t, payload), unzip(a.t, debug.Bytes())
 	return out
 }
 
@@ -164,29 +162,10 @@ func unzip(t *testing.T, file []byte) []byte {
 	return all.Bytes()
 }
 
-func unpackSnapshot(t *testing.T, r io.Reader) []byte {
-	t.Helper()
-	_, err := io.CopyN(io.Discard, r, int64(len("BNSNAP\x00\x01")))
-	must(t, err)
-	plain, err := io.ReadAll(s2.NewReader(r))
-	must(t, err)
-	return plain
-}
-
 // kept returns all entries and snapshots of a stopped node, decrypted and unpacked.
 func (a *archive) kept(id string) map[string][]byte {
 	a.t.Helper()
-	entries, snapshots := datadir.Decrypted(a.t, filepath.Join(a.dir, id))
-	var all []byte
-	for _, entry := range entries {
-		if cmds, err := fsm.SplitBatch(entry); err == nil { // the others are raft's own
-			all = append(all, bytes.Join(cmds, nil)...)
-		}
-	}
-	for _, snapshot := range snapshots {
-		all = append(all, unpackSnapshot(a.t, bytes.NewReader(snapshot))...)
-	}
-	return map[string][]byte{"disk": all}
+	return map[string][]byte{"disk": datadir.Plain(a.t, filepath.Join(a.dir, id))}
 }
 
 // expect checks in which sources a text is: in those that are named, and if none is, in none.
@@ -240,7 +219,7 @@ func TestForgetAUser(t *testing.T) {
 		for _, r := range res.Remains {
 			kinds = append(kinds, r.Kind)
 		}
-		if want := []string{"members", "nodes", "quotes", "backups", "logs"}; !slices.Equal(kinds, want) {
+		if want := []string{"nodes", "quotes", "backups", "logs"}; !slices.Equal(kinds, want) || res.Members != 1 {
 			t.Errorf("what remains: %+v", res.Remains)
 		}
 		must(t, a.Restart(a.ctx, "node3"))

@@ -79,6 +79,8 @@ type Node struct {
 	stopOnce sync.Once
 	stopErr  error
 	killed   bool // set under stopOnce
+
+	stoodDown []string // see findStoodDown
 }
 
 // New acquires the node's resources. Nothing runs until Start.

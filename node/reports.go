@@ -21,12 +21,14 @@ func (n *Node) openReports() {
 	n.hashes = &report.HashChecker{
 		State: n.Replica, Machine: n.machine, Raft: r, Peers: n.peers, Interval: n.o.hashInterval(), Log: n.log,
 	}
+	n.stoodDown = findStoodDown(n.o.stateDir())
 	n.report = &report.Cluster{
 		Local: &report.Local{
 			Self: n.self, Version: n.o.Version, Dir: n.o.stateDir(),
 			Started: n.started, ClusterID: n.ClusterID, State: n.Replica,
 			Identity: n.identity, Raft: r, Manager: n.manager, Bots: n.bots, Backups: n.backups, Peers: n.peers,
 			CatchingUp: n.member.CatchingUp, Problems: &n.problems, ClusterName: n.o.ClusterName,
+			StoodDown: n.stoodDownFolders,
 		},
 		HTTPAddr: n.o.HTTPAddr, Insecure: n.o.Insecure, Members: n.gossip,
 		Transport: n.transport, Keys: n.keys, Hashes: n.hashes,

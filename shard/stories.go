@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/bundle"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
 )
@@ -149,7 +150,8 @@ func (s *stories) recordsOf(queued []arrival) []story.Record {
 // describe is the function of that name, with the text if the operator has asked for it.
 func (s *stories) describe(event *story.Event, raw []byte) (content []byte) {
 	content = describe(event, raw)
-	if s.o.StoryText {
+	// The bot's direct messages don't name their recipient, so `botnode forget` wouldn't find their text.
+	if s.o.StoryText && (event.Guild != 0 || !origin.ByBot(raw)) {
 		event.Text = jsonscan.String(content)
 	}
 	return content

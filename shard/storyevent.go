@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -36,7 +37,8 @@ const maxStoryName = 400
 // describe completes an event from its payload, and returns a message's text as a JSON string.
 func describe(event *story.Event, raw []byte) (content []byte) {
 	o := origin.Of(event.Type, raw)
-	event.Channel, event.User, event.Message = o.Channel, o.User, o.Message
+	event.Channel, event.Message = o.Channel, o.Message
+	event.User = cmp.Or(origin.Recipient(event.Type, raw), o.User) // an error names the recipient
 	event.Name, event.Kind = truncate(o.Name, maxStoryName), o.Kind
 	return o.Content
 }

@@ -19,6 +19,8 @@ type Forgotten struct {
 	Events      uint64 `json:"events"`
 	DeadLetters uint64 `json:"dead_letters"`
 	Messages    uint64 `json:"messages"`
+	// Members counts the user's cached members that were dropped.
+	Members int `json:"members,omitempty"`
 	// Nodes says how far each node is with its stories, its log and its snapshots.
 	Nodes []ForgetNode `json:"nodes"`
 	// Remains lists what the cluster still has, or can't reach.
@@ -40,7 +42,7 @@ type ForgetNode struct {
 
 // Remainder is something that forgetting has left.
 type Remainder struct {
-	// Kind is pending_events, members, guild, store, files, nodes, quotes, backups or logs.
+	// Kind is pending_events, members, guild, store, files, upgrade, nodes, stood_down, quotes, backups or logs.
 	Kind string `json:"kind"`
 	Bot  string `json:"bot,omitempty"`
 	// Count is 0 where the cluster can't know it.

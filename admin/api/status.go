@@ -90,6 +90,20 @@ type Node struct {
 	Lagging bool `json:"lagging,omitempty"`
 	// Backups is nil if the node has no --backup-dir, or doesn't answer.
 	Backups *NodeBackups `json:"backups,omitempty"`
+	// StoodDown is nil if the node's data directory has no such folder, or the node doesn't answer.
+	StoodDown *StoodDown `json:"stood_down,omitempty"`
+}
+
+// StoodDown lists the folders with the state of clusters that a node had created by mistake.
+type StoodDown struct {
+	Folders []StoodDownFolder `json:"folders"`
+}
+
+// StoodDownFolder is one of them. It has that cluster's store, timers and files.
+type StoodDownFolder struct {
+	Name string `json:"name"`
+	// Events is set until its events and caches are removed.
+	Events bool `json:"events"`
 }
 
 // Condition is Status, or "stopped" for a node that has ended as planned.

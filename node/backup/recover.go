@@ -114,7 +114,19 @@ type Recovery struct {
 }
 
 // OpenRecovery reads a directory to the end of its log, and changes nothing.
-func OpenRecovery(dir string, outside datakey.Outside, log *zap.Logger) (_ *Recovery, err error) {
+func OpenRecovery(dir string, outside datakey.Outside, log *zap.Logger) (*Recovery, error) {
+	r, err := openDirectory(dir, outside, log)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.check(); err != nil {
+		return r, errors.Join(err, r.Close())
+	}
+	return r, nil
+}
+
+// openDirectory is OpenRecovery for any stopped node's directory.
+func openDirectory(dir string, outside datakey.Outside, log *zap.Logger) (_ *Recovery, err error) {
 	r := &Recovery{dir: dir}
 	if r.identity, err = membership.OpenExisting(dir); err != nil {
 		return nil, err
@@ -151,7 +163,7 @@ func OpenRecovery(dir string, outside datakey.Outside, log *zap.Logger) (_ *Reco
 	if err := r.replay(); err != nil {
 		return nil, err
 	}
-	return r, r.check()
+	return r, nil
 }
 
 // Close closes the directory.

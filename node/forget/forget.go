@@ -24,7 +24,7 @@ type Log interface {
 	Servers() []consensus.Server
 }
 
-// Eraser erases a node's data. All fields but Dir and Tail are required.
+// Eraser erases a node's data. All fields but Dir, Tail and StoodDown are required.
 type Eraser struct {
 	ID    string
 	Dir   string // data directory, "" for memory
@@ -35,6 +35,8 @@ type Eraser struct {
 	// Errors drops the texts of the errors up to a time that this node has in memory, and Tail its log's last lines.
 	Errors func(upTo time.Time)
 	Tail   func()
+	// StoodDown drops the events of the clusters that this node has given up.
+	StoodDown func()
 	// Reached is clock.Clock.Reached.
 	Reached func() (t time.Time, sure bool)
 	Log     *zap.Logger

@@ -43,6 +43,9 @@ func (e *Eraser) purge(ctx context.Context) error {
 	if err := e.Raft.Purge(ctx); err != nil {
 		return fmt.Errorf("can't purge the Raft log: %w", err)
 	}
+	if e.StoodDown != nil {
+		e.StoodDown()
+	}
 	e.purged = e.markPurged()
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/disk"
@@ -35,6 +36,8 @@ type Local struct {
 	// CatchingUp reports whether this process has yet to catch up or register.
 	CatchingUp func() bool
 	Problems   *Problems
+	// StoodDown lists the folders of clusters that this node has given up.
+	StoodDown func() []api.StoodDownFolder
 	// ClusterName is this node's name for its cluster; may be "".
 	ClusterName string
 
@@ -98,6 +101,7 @@ func (l *Local) Report() status.Report {
 		Problems:    l.Problems.list(),
 		Followers:   l.followers(),
 		ClusterName: l.ClusterName,
+		StoodDown:   l.StoodDown(),
 	}
 	if p := l.proxy.Load(); p != nil {
 		rep.ProxyAddr, rep.Clients = p.addr, p.clients()

@@ -204,6 +204,9 @@ func (c *Cluster) nodes(reports map[string]status.Report) []api.Node {
 			node.Fresh, node.CatchingUp = rep.Fresh, rep.CatchingUp
 			node.ProxyAddr, node.Clients = rep.ProxyAddr, rep.Clients
 			node.LastContactMS = 0
+			if len(rep.StoodDown) > 0 {
+				node.StoodDown = &api.StoodDown{Folders: rep.StoodDown}
+			}
 			node.Backups = (*api.NodeBackups)(rep.Backup)
 		}
 		status.AddProgress(&node, &leader)

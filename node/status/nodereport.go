@@ -41,6 +41,8 @@ type Report struct {
 	Followers map[string]Follower `json:"followers,omitempty"`
 	// Refused says by bot why Discord's REST API refuses it.
 	Refused map[string]string `json:"refused,omitempty"`
+	// StoodDown is as in api.Node.
+	StoodDown []api.StoodDownFolder `json:"stood_down,omitempty"`
 	// Problems are those that the node's programs have reported.
 	Problems []api.Problem `json:"problems,omitempty"`
 }

@@ -1,0 +1,37 @@
+package fsm
+
+import (
+	"github.com/botnode/botnode/cache"
+)
+
+// StripEvents leaves each bot only its configuration and what its program has stored: keys, timers, files and releases.
+// The bots are held for a reason, if the rules allow that. It is for a machine that applies no more entries.
+func (m *Machine) StripEvents(held string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.state
+	for name, b := range s.bots {
+		s.bots[name] = b.stripped()
+	}
+	if s.hasRules(RulesHoldBots) {
+		s.BotsHeld = held
+	}
+}
+
+// stripped copies what is to stay, so that a field that is added to Bot later goes. It uses b up.
+func (b *Bot) stripped() *Bot {
+	next := b.tombstone()
+	next.Config, next.kv, next.Files, next.Releases = b.Config, b.kv, b.Files, b.Releases
+	next.cache = cache.New(b.cache.Policies())
+	var timeline []string
+	for key := range next.KVScan(TimelinePrefix, "") {
+		timeline = append(timeline, key)
+	}
+	for _, key := range timeline {
+		next.kv.drop(key)
+	}
+	for _, r := range next.Releases.all {
+		next.Releases.explainFailure(r.Number, erasedError)
+	}
+	return next
+}

@@ -1,0 +1,73 @@
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/node/backup"
+	"github.com/botnode/botnode/node/why"
+)
+
+// StoodDownPrefix begins the name of a folder in the data directory that has the state of a cluster which this node
+// had created by mistake. That cluster's id follows.
+const StoodDownPrefix = "stood-down-"
+
+// strippedFile marks such a folder whose events are gone.
+const strippedFile = "stripped"
+
+// findStoodDown returns the names of those folders. None is added while the node runs.
+func findStoodDown(dir string) (names []string) {
+	entries, _ := os.ReadDir(dir) // a node in memory has no directory
+	for _, e := range entries {
+		if e.IsDir() && strings.HasPrefix(e.Name(), StoodDownPrefix) {
+			names = append(names, e.Name())
+		}
+	}
+	return names
+}
+
+// stoodDownFolders describes the folders that an operator hasn't deleted since the start.
+func (n *Node) stoodDownFolders() (folders []api.StoodDownFolder) {
+	for _, name := range n.stoodDown {
+		dir := filepath.Join(n.o.DataDir, name)
+		if _, err := os.Stat(dir); err == nil {
+			_, err = os.Stat(filepath.Join(dir, strippedFile))
+			folders = append(folders, api.StoodDownFolder{Name: name, Events: err != nil})
+		}
+	}
+	return folders
+}
+
+// StripStoodDown removes the events from those folders. No cluster runs there that would expire or erase them. A
+// failure is only logged: a damaged folder must not hold up the erasure of the node's own data.
+func (n *Node) StripStoodDown() {
+	for _, folder := range n.stoodDownFolders() {
+		if !folder.Events {
+			continue
+		}
+		dir := filepath.Join(n.o.DataDir, folder.Name)
+		if err := n.strip(dir); err != nil {
+			n.log.Warn("can't remove the events of an abandoned cluster; delete its folder unless you need its store",
+				zap.String("code", "stood_down_kept"), zap.String("dir", dir), zap.Error(err))
+			continue
+		}
+		n.log.Info("removed the events of an abandoned cluster; its store, timers and files stay",
+			zap.String("dir", dir))
+	}
+}
+
+func (n *Node) strip(dir string) error {
+	const held = "this cluster has stood down for another one that runs the same bot"
+	if err := backup.StripEvents(dir, held, n.o.OutsideKeys, n.log); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(filepath.Join(dir, why.StoriesDir)); err != nil {
+		return err
+	}
+	return durable.WriteFile(dir, strippedFile, nil)
+}
