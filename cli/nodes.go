@@ -108,7 +108,8 @@ func (a nodeCommands) table(nodes []api.Node) *table {
 
 func (a nodeCommands) show(n api.Node) {
 	a.printFields([][2]any{
-		{"id", n.ID}, {"state", a.style.grade(n.State)}, {"status", a.style.grade(n.Condition())}, {"voter", yesNo(n.Voter)},
+		{"id", n.ID}, {"state", a.style.grade(n.State)}, {"status", a.style.grade(n.Condition())},
+		{"voter", yesNo(n.Voter)},
 		{"fresh", yesNo(n.Fresh)}, {"draining", yesNo(n.Draining)}, {"cluster", orDash(n.ClusterAddr)},
 		{"http", orDash(n.HTTPAddr)},
 		{"proxy", proxyText(n)},

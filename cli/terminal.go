@@ -81,7 +81,7 @@ func (s style) grade(word string) painted {
 	case "ok", "ready", "alive", "leader", "active":
 		return s.green(word)
 	case "degraded", "suspect", "moving", "resuming", "connecting", "joining", "idle", "nonvoter", "candidate",
-		"starting", "replacing", "waiting":
+		"starting", "replacing", "waiting", "stopped":
 		return s.yellow(word)
 	case "down", "dead", "left", "unassigned", "refused", "stalled", "unknown":
 		return s.red(word)

@@ -58,16 +58,17 @@ func TestPlannedStopIsNoDeath(t *testing.T) {
 						n[h.Kind]++
 					}
 				}
-				ok := n[api.HappenedStop] == stops && n[api.HappenedDeath] == deaths && n[api.HappenedWarning] == warnings
+				ok := n[api.HappenedStop] == stops && n[api.HappenedDeath] == deaths &&
+					n[api.HappenedWarning] == warnings
 				return wait.That(ok, "%+v, %v", overview.Timeline, err)
 			})
 		}
 		for _, leader := range []string{"joe", "mike"} {
 			c.Lead(leader)
 			c.Term("joe")
-			if p := c.Problem("mike", "node_down"); p.Message != "node joe is stopped" {
-				t.Errorf("the status says: %s", p.Message)
-			}
+			wait.Until(t, "the status says so", func() bool {
+				return c.Problem("mike", "node_down").Message == "node joe is stopped"
+			})
 			time.Sleep(15 * time.Second) // the node stays away for longer than gossip takes to notice
 			c.Restart("joe")
 			c.WaitReady()

@@ -27,7 +27,7 @@ func TestStoodDownFolderKeepsOnlyTheStore(t *testing.T) {
 			c.Kill9(id)
 		}
 		c.Must(os.RemoveAll(joe.Dir))
-		joe.Args = []string{"--bootstrap"}
+		joe.Args = append(joe.Args, "--bootstrap")
 		c.Restart("joe")
 		c.OK("joe", "wait", "--for", "ready")
 		c.OK("joe", "kv", "put", "coins", "4711")
@@ -66,7 +66,7 @@ func TestStoodDownFolderKeepsOnlyTheStore(t *testing.T) {
 		old.Dir = folders[0]
 		aside.Launch(old)
 		aside.WaitServing("joe")
-		aside.Problem("joe", "bots_held")
+		wait.Until(t, "its bots are held", func() bool { return aside.Problem("joe", "bots_held").Code != "" })
 		aside.Wants("the export", 0, 0, aside.OK("joe", "kv", "list", "--json"), "4711", "remind/later")
 	})
 }

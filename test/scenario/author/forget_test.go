@@ -73,7 +73,7 @@ func TestForgetTheRecipientOfADM(t *testing.T) {
 func (b *whyBed) plainState() []byte {
 	b.t.Helper()
 	var backup bytes.Buffer
-	must(b.t, b.Node("joe").Admin().Backups.Snapshot(b.ctx, &backup))
+	must(b.t, b.Node("joe").Admin().Backups.SaveSnapshot(b.ctx, &backup))
 	payload, err := backupfile.NewReader(&backup, nil)
 	must(b.t, err)
 	return datadir.Unpack(b.t, payload)
