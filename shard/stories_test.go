@@ -361,3 +361,14 @@ func TestAnInteractionThatCameTooLate(t *testing.T) {
 		}
 	})
 }
+
+func TestStoriesLackTheTextOfTheBotsDMs(t *testing.T) {
+	s := newStories(&Options{StoryText: true})
+	for author, want := range map[string]string{`{"id":"9","bot":true}`: "", `{"id":"7"}`: "hello"} {
+		event := story.Event{Type: "MESSAGE_CREATE"}
+		s.describe(&event, []byte(`{"content":"hello","author":`+author+`}`))
+		if event.Text != want {
+			t.Errorf("a direct message of %s has the text %q", author, event.Text)
+		}
+	}
+}
