@@ -86,11 +86,11 @@ func TestDeadLetterShowsItsPayloadToOperators(t *testing.T) {
 	for token, sees := range map[string]bool{"r": false, "o": true} {
 		d, err := (&api.Client{BaseURL: base, Token: ofCluster(token)}).DeadLetterAt(t.Context(), 2)
 		must(t, err)
-		if got := []string{d.Guild, d.Channel, d.User, d.Message, d.Error}; !slices.Equal(got, []string{"7", "4", "5", "3", "disk full"}) {
+		if got := []string{d.Guild, d.Channel, d.User, d.Message}; !slices.Equal(got, []string{"7", "4", "5", "3"}) {
 			t.Errorf("%q", got)
 		}
-		if strings.Contains(string(d.Payload), "hello") != sees {
-			t.Errorf("token %s gets the payload %s", token, d.Payload)
+		if strings.Contains(string(d.Payload), "hello") != sees || (d.Error == "disk full") != sees {
+			t.Errorf("token %s gets the payload %s and the error %q", token, d.Payload, d.Error)
 		}
 	}
 }

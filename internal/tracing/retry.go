@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// The rules are those of opentelemetry-proto's docs/specification.md, from "OTLP/HTTP Response" on.
+// The rules are those of the OTLP specification, from "OTLP/HTTP Response" on.
 const (
 	// retryFor bounds the time of a batch with all of its attempts, unless OTEL_BSP_EXPORT_TIMEOUT does.
 	retryFor = 30 * time.Second
