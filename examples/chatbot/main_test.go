@@ -18,6 +18,7 @@ import (
 	"github.com/botnode/botnode/internal/memnet"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // model is an endpoint that counts its calls. It writes a word a second.
@@ -118,7 +119,7 @@ func TestCallsForEachQuestion(t *testing.T) {
 				want = append(want, c.model.answer(question, 2*n))
 			}
 			for n := range questions {
-				c.Wait("the next answer begins", func() bool { return len(c.answers()) > n })
+				wait.Until(t, "the next answer begins", func() bool { return len(c.answers()) > n })
 				if c.answers()[n] == want[n] {
 					t.Fatalf("answer %d is complete before the fault", n)
 				}
