@@ -9,6 +9,7 @@ import (
 	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/disgo/gateway"
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/cli"
@@ -64,11 +65,19 @@ func showcase() cli.Program {
 		}
 		return i.Reply("opened")
 	})
+	botnode.On(b, "mentions", func(c *botnode.Context, e gateway.EventMessageCreate) error {
+		if e.Author.Bot || len(e.Mentions) == 0 {
+			return nil
+		}
+		return c.Replyf("%d mentions", len(e.Mentions))
+	})
 	return botnode.Program(b)
 }
 
 // promptDialogue has the lines to type, after "> ", and what dev prints.
-const promptDialogue = `> /me
+const promptDialogue = `> @bot ask @user3, not @nobody or me@user4
+bot: 2 mentions
+> /me
 bot: en-US admin=true bans=true app=false
 > :as moderator
 > :locale de

@@ -48,7 +48,7 @@ func collectStepOptions(opts []StepOption) (o stepOptions) {
 }
 
 // AtMostOnce keeps a step's function from ever being called a second time. If it has left no result, because of a
-// crash, a panic or an error, later runs get [ErrInterrupted]. The option costs one more commit.
+// crash, a panic or an error, the step returns [ErrInterrupted]. The option costs one more commit.
 func AtMostOnce() StepOption { return func(o *stepOptions) { o.atMostOnce = true } }
 
 // Step calls f, and keeps its result until the event is done. If the handler runs again, after a conflict, an error, a
@@ -127,7 +127,11 @@ func (c *Context) step(name string, o stepOptions, call func(key string) ([]byte
 		},
 		Call: func() ([]byte, error) {
 			defer c.kv.txn.AllowRequests()()
-			return call(key)
+			raw, err := call(key)
+			if o.atMostOnce && err != nil && asUserError(err) == nil {
+				err = fmt.Errorf("%w: %w", ErrInterrupted, err) // as later runs get it
+			}
+			return raw, err
 		},
 	})
 	c.steps.took.Add(int64(time.Since(begun)))

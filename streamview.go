@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"unicode/utf8"
 
 	dgo "github.com/disgoorg/disgo/discord"
 	disgorest "github.com/disgoorg/disgo/rest"
@@ -70,10 +71,15 @@ func (v *streamView) once(key string, call func() ([]byte, error)) ([]byte, erro
 
 // update shows a text that will grow, unless an earlier run may have shown more.
 func (v *streamView) update(text string) error {
-	if parts := messages.Split(text, maxContent); len(parts) > v.earlier {
-		return v.show(parts)
+	parts := messages.Split(text, maxContent)
+	if len(parts) <= v.earlier {
+		return nil
 	}
-	return nil
+	// If the call fails, half a text must not look like the whole.
+	if unfinished := parts[len(parts)-1] + " …"; utf8.RuneCountInString(unfinished) <= maxContent {
+		parts[len(parts)-1] = unfinished
+	}
+	return v.show(parts)
 }
 
 // finish shows the whole text, and deletes what a longer one of an earlier run has left.

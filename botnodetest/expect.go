@@ -68,11 +68,16 @@ func (s *Sent) Answer() string {
 }
 
 // ExpectNone waits until everything sent so far has been handled, and fails if there is a new message
-// that no Expect or Answer has taken.
+// that no Expect or Answer has taken, neither as it was sent nor after an edit.
 func (s *Sent) ExpectNone() {
 	s.c.t.Helper()
 	s.c.Settle()
-	if a := s.find((*answer).isPosted); a != nil {
+	unexpected := func(a *answer) bool {
+		return a.Posted && !slices.ContainsFunc(s.c.shown[a.index:], func(later *answer) bool {
+			return later.Message == a.Message && s.c.taken[later.index]
+		})
+	}
+	if a := s.find(unexpected); a != nil {
 		s.c.fail("expected no answer to %s, got %q", s.what, a.Content.Content)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -104,6 +105,21 @@ func (s *session) memberNamed(name string) (sim.ID, error) {
 		return 0, fmt.Errorf("unknown member %s; \":members\" lists the members", name)
 	}
 	return id, nil
+}
+
+var typedMention = regexp.MustCompile(`\B@\w+`)
+
+// withMentions turns the names of members into mentions, as Discord's client does.
+func (s *session) withMentions(line string) string {
+	return typedMention.ReplaceAllStringFunc(line, func(name string) string {
+		if name == "@bot" {
+			return fmt.Sprintf("<@%d>", sim.BotID)
+		}
+		if id, err := s.memberNamed(name); err == nil {
+			return fmt.Sprintf("<@%d>", id)
+		}
+		return name
+	})
 }
 
 func (s *session) members(context.Context, string) error {

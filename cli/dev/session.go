@@ -230,6 +230,7 @@ func (s *session) line(ctx context.Context, line string) error {
 		}
 		return s.settle(ctx)
 	}
+	line = s.withMentions(line)
 	m, err := s.lab.Discord().Say(sim.Say{User: s.actor.User, Channel: s.actor.Channel, DM: s.actor.DM, Content: line})
 	if err != nil {
 		return err

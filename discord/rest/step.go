@@ -20,7 +20,7 @@ const MaxStepResult = maxRemembered
 
 // Errors of steps.
 var (
-	ErrInterrupted = errors.New("an earlier run began the call, and its outcome is unknown")
+	ErrInterrupted = errors.New("the call has left no result, and isn't repeated")
 	// ErrResult is from a call that has succeeded.
 	ErrResult      = errors.New("can't store the result")
 	ErrLargeResult = fmt.Errorf("%w: it is over %d KiB; keep it elsewhere, and return its key",
@@ -68,7 +68,7 @@ func (t *RoundTripper) Step(ctx context.Context, s Step) ([]byte, error) {
 		return nil, err
 	}
 	if len(result) > MaxStepResult {
-		return nil, ErrLargeResult
+		return nil, fmt.Errorf("%d KiB of JSON: %w", len(result)>>10, ErrLargeResult)
 	}
 	return r.store(ctx, Remembered{Name: s.Name, Status: StatusStep, Body: result})
 }

@@ -120,7 +120,7 @@ func TestCallsForEachQuestion(t *testing.T) {
 			}
 			for n := range questions {
 				wait.Until(t, "the next answer begins", func() bool { return len(c.answers()) > n })
-				if c.answers()[n] == want[n] {
+				if !strings.HasSuffix(c.answers()[n], " …") {
 					t.Fatalf("answer %d is complete before the fault", n)
 				}
 				tt.fault(c)
@@ -140,6 +140,12 @@ func TestCallsForEachQuestion(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnswer(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		converse(t, 3).user.Say("a").Expect("re:a:0 word word").ExpectNone()
+	})
 }
 
 func TestLength(t *testing.T) {
