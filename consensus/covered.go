@@ -1,62 +1,89 @@
 package consensus
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // Raft expects much log behind a snapshot, and Purge leaves none. This file makes up for that.
 
-// intercept sees each request before raft does. It may change the request, or answer it and report true.
-func (r *Raft) intercept(w *wire, rpc raft.RPC) (answered bool) {
+// receive hands a request to raft, or answers it. It gets one at a time, and none before raft runs.
+func (r *Raft) receive(rpc raft.RPC) {
+	var err error
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		// Raft would commit up to the end of this node's log, which may go on with a deposed leader's entries.
 		req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))
-		r.skipCovered(req)
+		if err = r.skipCovered(req); err == nil {
+			r.wire.deliver(rpc)
+		}
 	case *raft.InstallSnapshotRequest:
-		return r.skipApplied(w, rpc, req)
+		err = r.receiveSnapshot(rpc, req)
+	default:
+		r.wire.deliver(rpc)
 	}
-	return false
+	if err != nil {
+		rpc.Respond(nil, err)
+	}
 }
 
-// skipCovered removes from a leader's request the part that this node's snapshot covers, if the request agrees with
-// the snapshot's last entry. Raft would look for those entries in the log, and refuse the request for ever.
-func (r *Raft) skipCovered(req *raft.AppendEntriesRequest) {
+// skipCovered removes from a leader's request the part that this node's snapshot covers. Raft would look for those
+// entries in the log, and refuse the request for ever. It fails if the leader lacks the snapshot's last entry.
+func (r *Raft) skipCovered(req *raft.AppendEntriesRequest) error {
 	index, term := r.store.Snapshots.LastEntry()
-	if req.PrevLogEntry > index || index > r.fsm.applied.load() {
-		return
-	}
-	covered, theirs := min(index-req.PrevLogEntry, uint64(len(req.Entries))), req.PrevLogTerm
+	covered, theirs := min(index-min(req.PrevLogEntry, index), uint64(len(req.Entries))), req.PrevLogTerm
 	if covered > 0 {
 		theirs = req.Entries[covered-1].Term
 	}
-	// A request that ends below the snapshot can't be compared, but every leader has the committed entries.
-	if theirs == term || theirs < term && req.PrevLogEntry+covered < index {
+	// Terms never fall within a log.
+	if at := req.PrevLogEntry + covered; at <= index && theirs > term || at >= index && theirs < term {
+		return r.endUncommitted(index, req.Term)
+	}
+	if req.PrevLogEntry <= index && index <= r.fsm.applied.load() { // a damaged snapshot isn't applied
 		req.PrevLogEntry, req.Entries = 0, req.Entries[covered:] // raft compares nothing with entry 0
 	}
+	return nil
 }
 
-// skipApplied accepts a snapshot without installing it, if this node has applied as much. A leader sends one when it
-// has missed an answer. Raft would go back to its state, delete the entries above it, and refuse all that follow.
-func (r *Raft) skipApplied(w *wire, rpc raft.RPC, req *raft.InstallSnapshotRequest) bool {
-	if index, term := r.store.Snapshots.LastEntry(); req.LastLogIndex <= index && req.LastLogTerm > term {
-		return false // this node has a restored state that was never committed
+// receiveSnapshot installs a snapshot only if this node lacks its last entry. A leader also sends one when it has
+// missed an answer. Raft would then go back to the snapshot's state and members, and wouldn't look for later members
+// in the entries that it has already.
+func (r *Raft) receiveSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) error {
+	probe := &raft.AppendEntriesRequest{
+		RPCHeader: req.RPCHeader, Term: req.Term, PrevLogEntry: req.LastLogIndex, PrevLogTerm: req.LastLogTerm,
 	}
-	// Raft checks the term of a heartbeat, and answers it only after the snapshot that it may be installing now.
-	answer, ok := w.dispatch(&raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term})
-	beat, _ := answer.Response.(*raft.AppendEntriesResponse)
-	rf := r.live.Load()
-	if !ok || beat == nil || rf != nil && req.LastLogIndex > rf.AppliedIndex() {
-		return false
+	if err := r.skipCovered(probe); err != nil {
+		return err
+	}
+	answer, _ := r.wire.dispatch(probe)
+	has, ok := answer.Response.(*raft.AppendEntriesResponse)
+	if !ok {
+		return cmp.Or(answer.Error, ErrShutdown)
+	}
+	if !has.Success && has.Term == req.Term {
+		return r.install(rpc)
 	}
 	_, err := io.Copy(io.Discard, rpc.Reader)
-	accepted := beat.Success && rf != nil // a node that is still starting can't tell, and the leader sends it again
-	rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: beat.RPCHeader, Term: beat.Term, Success: accepted}, err)
-	return true
+	rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: has.RPCHeader, Term: has.Term, Success: has.Success}, err)
+	return nil
+}
+
+// install has raft install a snapshot, and waits for that, so that the next request is compared with it. A snapshot of
+// this node's own ends first: raft takes whichever ends last for the newest.
+func (r *Raft) install(rpc raft.RPC) error {
+	if pause.Until(r.ctx, r.snapshots.one.TryLock) != nil {
+		return ErrShutdown
+	}
+	defer r.snapshots.one.Unlock()
+	r.wire.deliver(rpc)
+	r.wire.flush()
+	return nil
 }
 
 // dropContradicted deletes a log that disagrees with the snapshot's last entry. A crash during the installation of a
@@ -80,7 +107,7 @@ func (r *Raft) dropContradicted() error {
 }
 
 // tailLog keeps the entries above a snapshot that raft has installed. Raft deletes the whole log then, but remembers
-// its end, and would refuse all later entries. Those that are kept are replaced like any others that conflict.
+// its end, and would refuse all later entries. They are a deposed leader's, and the next entry replaces them.
 type tailLog struct {
 	raft.LogStore
 	// snapshot returns the index of the newest snapshot.

@@ -2,9 +2,13 @@ package consensus
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"io"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -18,7 +22,10 @@ type scripted struct {
 	from, to *testNode
 }
 
-var scriptedMembers = raft.Configuration{Servers: []raft.Server{{ID: "n2", Address: "n2"}}}
+var (
+	scriptedMembers = raft.Configuration{Servers: []raft.Server{{ID: "n2", Address: "n2"}}}
+	otherMembers    = raft.Configuration{Servers: []raft.Server{{ID: "n2", Address: "n2"}, {ID: "n3", Address: "n3"}}}
+)
 
 func newScripted(t *testing.T) *scripted {
 	t.Helper()
@@ -30,20 +37,34 @@ func (s *scripted) header() raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2"), Addr: []byte(s.from.addr)}
 }
 
-// send sends entries of a term that follow prev, and fails unless they are accepted.
-func (s *scripted) send(term, prev, prevTerm, commit uint64, ids ...string) {
-	s.t.Helper()
+// request returns entries of a term that follow prev. The id "members" stands for a change to otherMembers.
+func (s *scripted) request(term, prev, prevTerm, commit uint64, ids ...string) *raft.AppendEntriesRequest {
 	req := &raft.AppendEntriesRequest{
 		RPCHeader: s.header(), Term: term, PrevLogEntry: prev, PrevLogTerm: prevTerm, LeaderCommitIndex: commit,
 	}
 	for i, id := range ids {
-		req.Entries = append(req.Entries, &raft.Log{Index: prev + 1 + uint64(i), Term: term, Data: []byte(id + " 1")})
+		e := &raft.Log{Index: prev + 1 + uint64(i), Term: term, Data: []byte(id + " 1")}
+		if id == "members" {
+			e.Type, e.Data = raft.LogConfiguration, raft.EncodeConfiguration(otherMembers)
+		}
+		req.Entries = append(req.Entries, e)
 	}
+	return req
+}
+
+// accepts sends a request, and reports whether it is accepted.
+func (s *scripted) accepts(req *raft.AppendEntriesRequest) bool {
 	var resp raft.AppendEntriesResponse
-	must(s.t, retryDeadConn(func() error {
+	err := retryDeadConn(func() error {
 		return s.from.wire.NetworkTransport.AppendEntries("n1", raft.ServerAddress(s.to.addr), req, &resp)
-	}))
-	if !resp.Success {
+	})
+	return err == nil && resp.Success
+}
+
+// send sends a request, and fails unless it is accepted.
+func (s *scripted) send(term, prev, prevTerm, commit uint64, ids ...string) {
+	s.t.Helper()
+	if !s.accepts(s.request(term, prev, prevTerm, commit, ids...)) {
 		s.t.Fatalf("%v after entry %d are refused", ids, prev)
 	}
 }
@@ -61,6 +82,12 @@ func stateAfter(ids ...string) toySnapshot {
 // install sends the snapshot of entries of a term, and fails unless it is accepted.
 func (s *scripted) install(term uint64, ids ...string) {
 	s.t.Helper()
+	if !s.acceptsSnapshot(term, ids...) {
+		s.t.Fatalf("the snapshot of %v is refused", ids)
+	}
+}
+
+func (s *scripted) acceptsSnapshot(term uint64, ids ...string) bool {
 	state := stateAfter(ids...)
 	req := &raft.InstallSnapshotRequest{
 		RPCHeader: s.header(), SnapshotVersion: raft.SnapshotVersionMax, Term: term, Size: int64(len(state)),
@@ -69,9 +96,21 @@ func (s *scripted) install(term uint64, ids ...string) {
 	}
 	var resp raft.InstallSnapshotResponse
 	at := raft.ServerAddress(s.to.addr)
-	must(s.t, s.from.wire.NetworkTransport.InstallSnapshot("n1", at, req, &resp, bytes.NewReader(state)))
-	if !resp.Success {
-		s.t.Fatalf("the snapshot of %v is refused", ids)
+	s.from.wire.CloseStreams() // they may lead to an earlier process
+	err := s.from.wire.NetworkTransport.InstallSnapshot("n1", at, req, &resp, bytes.NewReader(state))
+	return err == nil && resp.Success
+}
+
+// retune starts the follower anew, with other options.
+func (s *scripted) retune(tune func(*Options)) {
+	s.tune = tune
+	s.to = s.Restart(s.to)
+}
+
+func (s *scripted) hasMembers(want raft.Configuration) {
+	s.t.Helper()
+	if got := s.to.Servers(); !slices.Equal(got, servers(want)) {
+		s.t.Errorf("the members are %v, want %v", got, servers(want))
 	}
 }
 
@@ -179,20 +218,120 @@ func TestTwoDeletionsOfTheWholeLog(t *testing.T) {
 	})
 }
 
-// TestARestoreThatWasNeverCommitted: a follower has installed it, and the next leader's snapshot is below it.
-func TestARestoreThatWasNeverCommitted(t *testing.T) {
+// TestMembersAboveASnapshot: the follower dies before it answers, and the leader purges.
+func TestMembersAboveASnapshot(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		s := newScripted(t)
-		s.Close(s.to)
-		s.tune = encrypted(t) // a Memory keeps only its highest snapshot
-		s.to = s.Start("n1")
-		s.install(1, "w", "x", "y", "z")
-		s.install(2, "a", "b")
+		s.send(1, 0, 0, 0, "a", "b", "members")
+		s.to = s.Restart(s.to)
+		s.install(1, "a", "b")
+		s.send(1, 2, 1, 3, "members")
 		s.applies("a", "b")
-		s.send(2, 2, 2, 3, "c", "d")
-		s.applies("a", "b", "c")
-		t.Log(s.to.Purge(t.Context())) // it may fail, but must leave the entry that isn't applied
-		s.send(2, 4, 2, 4)
-		s.applies("a", "b", "c", "d")
+		s.hasMembers(otherMembers)
+	})
+}
+
+// slowMachine takes a second to read a snapshot, and two to write one.
+type slowMachine struct{ Machine }
+
+type slowSnapshot struct{ Snapshot }
+
+func slowSnapshots(o *Options) { o.Machine = slowMachine{o.Machine} }
+
+func (m slowMachine) Restore(r io.Reader) error {
+	time.Sleep(time.Second)
+	return m.Machine.Restore(r)
+}
+
+func (m slowMachine) Capture() (Snapshot, error) {
+	s, err := m.Machine.Capture()
+	return slowSnapshot{s}, err
+}
+
+func (s slowSnapshot) WriteTo(w io.Writer) (int64, error) {
+	time.Sleep(2 * time.Second)
+	return s.Snapshot.WriteTo(w)
+}
+
+// TestMembersBelowASnapshot: a late request with an older change of members arrives during the installation.
+func TestMembersBelowASnapshot(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s := newScripted(t)
+		s.retune(slowSnapshots)
+		installed := make(chan bool, 1)
+		go func() { installed <- s.acceptsSnapshot(1, "a", "b", "c") }()
+		synctest.Wait()
+		s.send(1, 0, 0, 0, "members")
+		if !receive(t, installed) {
+			t.Error("the snapshot is refused")
+		}
+		s.hasMembers(scriptedMembers)
+	})
+}
+
+// TestAnOlderSnapshotEndsLast: raft would forget the installed one. As a leader it would then send that without end,
+// since it finds the last entry neither there nor in the log.
+func TestAnOlderSnapshotEndsLast(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s := newScripted(t)
+		s.retune(slowSnapshots)
+		s.send(1, 0, 0, 1, "a")
+		s.applies("a")
+		taken := make(chan error, 1)
+		go func() { taken <- s.to.Snapshot(t.Context()) }()
+		synctest.Wait()
+		s.install(1, "a", "b", "c")
+		must(t, receive(t, taken))
+		if got := s.to.LastIndex(); got != 3 {
+			t.Errorf("the last entry is %d, want 3", got)
+		}
+	})
+}
+
+// TestARestoreThatWasNeverCommitted: a follower has installed it, and hears of the next leader by a heartbeat first.
+func TestARestoreThatWasNeverCommitted(t *testing.T) {
+	for name, accepts := range map[string]func(*scripted) bool{
+		"entries below":  func(s *scripted) bool { return s.accepts(s.request(3, 1, 2, 2, "b")) },
+		"entries across": func(s *scripted) bool { return s.accepts(s.request(3, 3, 2, 2, "d", "e")) },
+		"entries above":  func(s *scripted) bool { return s.accepts(s.request(3, 9, 1, 2, "j")) },
+		"snapshot":       func(s *scripted) bool { return s.acceptsSnapshot(3, "a", "b") },
+	} {
+		simtest.Sub(t, name, func(t *testing.T) {
+			s, fatal := newScripted(t), make(chan error, 1)
+			s.retune(onDisk(simtest.Dir(t), fatal))
+			s.install(2, "w", "x", "y", "z")
+			s.send(3, 0, 0, 0)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if s.to.WaitApplied(ctx, 2) == nil {
+				t.Error("a linearizable read passes")
+			}
+			if s.to.Vouch(3) {
+				t.Error("it may become fresh")
+			}
+			if accepts(s) {
+				t.Error("the request is accepted")
+			}
+			if err := receive(t, fatal); !errors.Is(err, ErrRestoreUnfinished) {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// TestALeaderLacksACommittedSnapshot: that is usual for a deposed leader, and impossible for a later one.
+func TestALeaderLacksACommittedSnapshot(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s, fatal := newScripted(t), make(chan error, 1)
+		s.retune(onDisk(simtest.Dir(t), fatal))
+		s.install(2, "a", "b")
+		s.send(2, 2, 2, 2)
+		if s.accepts(s.request(1, 1, 1, 0, "x", "y")) || s.acceptsSnapshot(1, "a", "x", "y") || len(fatal) > 0 {
+			t.Fatal("a deposed leader's request has had an effect")
+		}
+		s.accepts(s.request(3, 1, 1, 0, "x"))
+		if err := receive(t, fatal); !errors.Is(err, ErrContradicted) {
+			t.Error(err)
+		}
 	})
 }

@@ -70,12 +70,8 @@ func (r *Raft) awaitFollowers(ctx context.Context, index uint64) {
 }
 
 func (r *Raft) purgeTo(index uint64) error {
-	list, err := r.store.Snapshots.List()
-	if err = errors.Join(err, r.store.CheckRoom(r.sizes.above())); err != nil {
+	if err := r.store.CheckRoom(r.sizes.above()); err != nil {
 		return err
-	}
-	if len(list) > 0 {
-		index = min(index, list[0].Index) // lower if it has replaced a restored state that was never committed
 	}
 	first, err := r.logs.FirstIndex()
 	if err == nil && first > 0 && first <= index {

@@ -105,7 +105,7 @@ func (r *Raft) start() error {
 		fatal: r.fatal, running: func() bool { return r.live.Load() != nil }, worked: r.snapshots.noteApplied,
 	}
 	addrs := &addresses{self: r.opts.ID, addr: r.opts.Addr, resolve: r.opts.Resolve, servers: r.Servers}
-	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit, r.intercept)
+	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit)
 	r.wire.durable = r.parallel.durable
 	r.fsm.committed = r.wire.push.poke
 	rf, err := r.newRaft(&guardedStable{g, r.store.Vote})
@@ -156,6 +156,7 @@ func (r *Raft) run(rf *raft.Raft) error {
 	r.elector.start()
 	r.snapshots.start()
 	r.wg.Go(r.watchStalls)
+	r.wire.wg.Go(func() { r.wire.pump(r.receive) })
 	if r.soleVoter() {
 		r.electSelf()
 	}

@@ -57,11 +57,11 @@ func (r *Raft) LinearizableIndex(ctx context.Context) (uint64, error) {
 // waitPoll is how often WaitApplied polls for raft's internal entries, which commit without a notification.
 const waitPoll = 2 * time.Millisecond
 
-// WaitApplied waits until the machine's state covers index.
+// WaitApplied waits until the machine's state covers index, and is known to be committed.
 func (r *Raft) WaitApplied(ctx context.Context, index uint64) error {
 	for {
 		applied, raised := r.fsm.applied.next()
-		if applied >= index || r.coversTail(index, applied) {
+		if (applied >= index || r.coversTail(index, applied)) && r.snapshotCommitted() {
 			return nil
 		}
 		select {

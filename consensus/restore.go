@@ -22,8 +22,8 @@ import (
 var (
 	// ErrNotRestored says that nothing was restored, and nothing has changed.
 	ErrNotRestored = errors.New("backup not restored")
-	// ErrRestoreUnfinished says that this node led a restore and doesn't know whether the cluster committed it.
-	ErrRestoreUnfinished = errors.New("a backup restore was interrupted while this node was the leader")
+	// ErrRestoreUnfinished says that this node has a restored state that the cluster may not have committed.
+	ErrRestoreUnfinished = errors.New("a backup restore was interrupted after it had replaced this node's state")
 	// ErrRestoring rejects a leadership transfer or a member change while this node restores.
 	ErrRestoring = errors.New("a backup is being restored: wait until it finishes")
 )
@@ -107,6 +107,25 @@ func (r *Raft) restore(to Restoration, b *restoreBody) error {
 	}
 	return r.unmarkRestore()
 }
+
+// endUncommitted ends a follower whose snapshot, at index, the leader of a term lacks: it is a restore that reached
+// only a minority. The follower can't go back, since it has deleted the entries that it had acknowledged.
+func (r *Raft) endUncommitted(index, term uint64) error {
+	if term < r.Term() {
+		return nil // a deposed leader may lack what is committed, and raft refuses its request
+	}
+	err := fmt.Errorf("%w: the leader lacks entry %d", ErrContradicted, index)
+	if index > r.CommitIndex() {
+		err = fmt.Errorf("%w, and the cluster has continued without it", ErrRestoreUnfinished)
+		err = errors.Join(err, r.markRestore(restoreMark{}))
+	}
+	r.fatal(err)
+	return err
+}
+
+// snapshotCommitted reports whether a leader has confirmed the newest snapshot. Until then it may be a restore that
+// will fail, whose high index says nothing about the entries below it.
+func (r *Raft) snapshotCommitted() bool { return r.store.Snapshots.Reach() <= r.CommitIndex() }
 
 // applyPending proposes an empty entry after a failed restore, so that pending entries are applied. Raft has reported
 // them as aborted, and applies them only together with an entry that a caller waits for.

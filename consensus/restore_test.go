@@ -7,11 +7,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
 
+	"github.com/botnode/botnode/internal/memnet"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -109,6 +111,35 @@ func TestRestoreOfADeposedLeader(t *testing.T) {
 		}
 		c.commit("b 2") // the others don't need it
 		c.EnsureSame()
+	})
+}
+
+// TestRestoreThatReachedAMinority: of five voters, one follower gets the restore and the entry after it.
+func TestRestoreThatReachedAMinority(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		fatal := make(chan error, 5)
+		c, l, saved := savedCluster(t, 5, onDisk(simtest.Dir(t), fatal))
+		n := c.Follower()
+		rest := slices.DeleteFunc(c.Others(l), func(x *testNode) bool { return x == n })
+		heal := c.Break(rest, []*testNode{n}, memnet.Link{Cut: true})
+		to := restoration(saved, func() { c.Break([]*testNode{l}, rest, memnet.Link{Cut: true}) })
+		if err := l.RestoreSnapshot(t.Context(), to); err == nil || n.LastIndex() != n.snapshotIndex()+1 {
+			t.Fatalf("the follower has a snapshot at %d, a log up to %d: %v", n.snapshotIndex(), n.LastIndex(), err)
+		}
+		t.Log(receive(t, fatal))
+		c.Close(l)
+		c.commit("b 2")
+		n = c.Restart(n)
+		heal()
+		if err := receive(t, fatal); !errors.Is(err, ErrRestoreUnfinished) {
+			t.Error(err)
+		}
+		c.Close(n)
+		if err := c.reopen(n); !errors.Is(err, ErrRestoreUnfinished) {
+			t.Errorf("opened again: %v", err)
+		}
+		c.commit("c 3")
+		c.agree("a", "b", "c")
 	})
 }
 

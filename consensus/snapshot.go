@@ -20,7 +20,7 @@ type snapshotter struct {
 	due, slow chan struct{}
 	// effort is Options.Effort when the last snapshot began.
 	effort atomic.Int64
-	// one serializes snapshots and restores, so that a restore can tell whether it wrote the newest snapshot.
+	// one serializes snapshots, installations, purges and restores, so that each knows which snapshot is the newest.
 	one pause.Mutex
 }
 

@@ -54,9 +54,12 @@ func (s *support) before(term uint64) time.Time {
 
 // Vouch reports whether this node is still in a term. A node that has sent its term to the leader calls it before it
 // relies on the answer, so that a later leader learns of that: see Vouched and EarlierTermsEnded.
+//
+// It reports false while the node's state may be an earlier leader's failed restore.
 func (r *Raft) Vouch(term uint64) bool {
 	r.wire.support.note(term)
-	return r.Term() == term
+	_, snapshotTerm := r.store.Snapshots.LastEntry()
+	return r.Term() == term && (snapshotTerm == term || r.snapshotCommitted())
 }
 
 // Vouched reports whether this node led in term when the voter id sent that term as its own. It needs no request if the

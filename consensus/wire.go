@@ -60,7 +60,6 @@ const connsPerPeer = 3
 // newWire starts the transport's listener, as raft's own constructor does.
 func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 	wanted func(term uint64, id raft.ServerID) bool, follows func(term uint64) bool, commit func() uint64,
-	screen func(*wire, raft.RPC) (answered bool),
 ) *wire {
 	l := newLayer(o.Layer, o.Peer)
 	w := &wire{
@@ -77,29 +76,28 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 		}),
 	}
 	w.push = newPusher(w, commit)
-	w.wg.Go(func() { w.pump(screen) })
 	w.wg.Go(w.push.run)
 	return w
 }
 
-// pump relays incoming requests to raft through rpcs, so that timeoutNow can inject its own. screen sees each
-// request first.
-func (w *wire) pump(screen func(*wire, raft.RPC) (answered bool)) {
+// pump passes incoming requests to receive, which delivers or answers them, until the wire is closed.
+func (w *wire) pump(receive func(raft.RPC)) {
 	for {
 		select {
 		case rpc := <-w.NetworkTransport.Consumer():
 			w.received(rpc)
-			if screen(w, rpc) {
-				continue
-			}
-			select {
-			case w.rpcs <- rpc:
-			case <-w.done:
-				return
-			}
+			receive(rpc)
 		case <-w.done:
 			return
 		}
+	}
+}
+
+// deliver hands a request to raft's main loop, unless the wire is closed first.
+func (w *wire) deliver(rpc raft.RPC) {
+	select {
+	case w.rpcs <- rpc:
+	case <-w.done:
 	}
 }
 
@@ -108,10 +106,7 @@ func (w *wire) dispatch(command any) (raft.RPCResponse, bool) {
 	answer := make(chan raft.RPCResponse, 1)
 	rpc := raft.RPC{Command: command, RespChan: answer}
 	w.received(rpc)
-	select {
-	case w.rpcs <- rpc:
-	case <-w.done:
-	}
+	w.deliver(rpc)
 	select {
 	case a := <-answer:
 		return a, true
@@ -145,10 +140,7 @@ func (w *wire) SetHeartbeatHandler(f func(raft.RPC)) {
 			f(rpc)
 			return
 		}
-		select {
-		case w.rpcs <- rpc:
-		case <-w.done:
-		}
+		w.deliver(rpc)
 	})
 }
 

@@ -138,6 +138,20 @@ func restoreGuards() []guard {
 			test: "TestRestoreOfADeposedLeader",
 		},
 		{
+			name: "install/minority", protects: "A follower doesn't keep a restore that the cluster went on without.",
+			file: "consensus/covered.go",
+			cut:  "return r.endUncommitted(index, req.Term)",
+			with: "return nil",
+			test: "TestRestoreThatReachedAMinority",
+		},
+		{
+			name: "install/members", protects: "A snapshot doesn't undo a later change of members.",
+			file: "consensus/covered.go",
+			cut:  "if !has.Success && has.Term == req.Term {",
+			with: "if req.LastLogIndex > r.raft.AppliedIndex() && has.Term == req.Term {",
+			test: "TestMembersAboveASnapshot",
+		},
+		{
 			name: "restore/bomb", protects: "A small backup that unpacks without end takes no node's memory.",
 			file: "fsm/snapshot_read.go",
 			cut:  "m.err = m.room(m.read)",
