@@ -14,31 +14,38 @@ const (
 	// maxPortion and minPortion are the range of a follower's bound, in bytes.
 	maxPortion = 1 << 20
 	minPortion = 64 << 10
-	// catchUpTime is how long further portions of one request are begun. A failure makes raft send them all again.
+	// catchUpTime is how long further portions of one request are begun.
 	catchUpTime = 500 * time.Millisecond
 )
 
 // AppendEntries sends portions of a request, and shortens it to those. Raft reads maxEntries from the disk for each
-// request, so with one portion each it would read large entries dozens of times. Only a portion that is committed
-// already is followed by another: no commit waits for its response.
+// request, so with one portion each it would read large entries dozens of times. A portion is followed by another
+// only if no commit waits for its response: it is committed already, or of an earlier term.
+//
+// If a later portion fails, raft learns of those that have arrived. It would else send them again, and never get
+// further on a line that fails at the same point each time.
 func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	all, began := req.Entries, time.Now()
-	err := w.appendPortion(id, target, req, resp)
-	for err == nil && resp.Success && len(req.Entries) < len(all) && time.Since(began) < catchUpTime {
+	if err := w.appendPortion(id, target, req, resp); err != nil {
+		return err
+	}
+	for resp.Success && len(req.Entries) < len(all) && time.Since(began) < catchUpTime {
 		sent := len(req.Entries)
 		last := all[sent-1]
-		if last.Index > req.LeaderCommitIndex || !w.wanted(req.Term, id) {
+		if last.Index > req.LeaderCommitIndex && last.Term == req.Term || !w.wanted(req.Term, id) {
 			break
 		}
 		next := *req
 		next.PrevLogEntry, next.PrevLogTerm, next.Entries = last.Index, last.Term, all[sent:]
-		*resp = raft.AppendEntriesResponse{}
-		err = w.appendPortion(id, target, &next, resp)
-		req.Entries = all[:sent+len(next.Entries)]
+		var answer raft.AppendEntriesResponse
+		if w.appendPortion(id, target, &next, &answer) != nil {
+			break
+		}
+		req.Entries, *resp = all[:sent+len(next.Entries)], answer
 	}
-	return err
+	return nil
 }
 
 // appendLimits bounds the bytes of one message to a follower, since it must arrive within a timeout; raft bounds only
@@ -70,18 +77,17 @@ func (p *appendLimits) truncate(id raft.ServerID, req *raft.AppendEntriesRequest
 
 // sent adjusts the follower's bound to the outcome of a message.
 func (p *appendLimits) sent(id raft.ServerID, req *raft.AppendEntriesRequest, err error) {
-	if len(req.Entries) < 2 {
-		return
+	size := 0
+	for _, e := range req.Entries {
+		size += int(logCost(e))
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now, known := p.bytes[id]
 	switch {
+	case len(req.Entries) < 2 && (err != nil || 2*size <= now):
+		// A lower bound wouldn't have split this message, or it was too small to try the line.
 	case err != nil:
-		size := 0
-		for _, e := range req.Entries {
-			size += int(logCost(e))
-		}
 		p.bytes[id] = max(size/2, minPortion)
 	case known && 2*now < maxPortion:
 		p.bytes[id] = 2 * now
