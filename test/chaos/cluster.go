@@ -49,8 +49,8 @@ type node struct {
 
 	// hold is locked by the fault that has the node's process in its hands.
 	hold hold
-	// joining is set while it has no vote, and restoring while it may have a restored state that no majority has.
-	joining, restoring atomic.Bool
+	// joining is set while it has no vote.
+	joining atomic.Bool
 }
 
 // hold is a lock that the judge can look at. Unlike a mutex it can be held while the virtual clock moves.
@@ -191,7 +191,7 @@ func (c *cluster) start(n *node) {
 	}
 	c.wg.Go(func() {
 		code, _ := p.Wait(context.Background()) // fails only with its context
-		if l.ending.Load() || n.leftRestoreUnfinished() {
+		if l.ending.Load() || c.r.leftRestoreUnfinished(n) {
 			return
 		}
 		c.r.violate("%s has ended by itself with exit code %d: %s", n.ID, code, n.lastLines())
@@ -238,7 +238,7 @@ func (c *cluster) endsWell(n *node, after string) {
 	case err != nil:
 		c.r.violate("%s has not ended %v after %s", n.ID, termLimit, after)
 		c.kill(n)
-	case code != 0 && !n.leftRestoreUnfinished():
+	case code != 0 && !c.r.leftRestoreUnfinished(n):
 		c.r.violate("%s ended with exit code %d after %s: %s", n.ID, code, after, n.lastLines())
 	}
 }

@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -23,6 +24,8 @@ type kind struct {
 	pauses      bool // it needs processes that can be stopped
 	nodes       int  // it needs so many nodes
 	renews      bool // Discord ends a session
+	// then lists groups of kinds. A fault of each follows within moments, which chance alone would hardly ever do.
+	then []string
 	// begin does it, and returns what was done to whom and what undoes it. An
 	// error means that it could not be done as things are: that is no failure.
 	begin func(*run, fault) (what string, end func(), err error)
@@ -35,6 +38,7 @@ var kinds = []kind{
 	{name: "kill-leader", weight: 6, most: 3 * second, begin: kill(leader)},
 	{name: "kill-follower", weight: 4, most: 3 * second, begin: kill(follower)},
 	{name: "kill-owner", weight: 5, most: 3 * second, begin: kill(owner)},
+	{name: "kill-unheard", weight: 4, least: 5 * second, most: 6 * second, network: true, begin: killUnheard},
 	{name: "kill-all", weight: 2, most: 2 * second, begin: powerCut},
 	{name: "stop-leader", weight: 4, least: 2 * second, most: 20 * second, pauses: true, begin: stop(leader)},
 	{name: "stop-follower", weight: 3, least: 2 * second, most: 20 * second, pauses: true, begin: stop(follower)},
@@ -59,9 +63,14 @@ var kinds = []kind{
 	{name: "op-to-lagging", weight: 1, least: 11 * second, most: 15 * second, network: true,
 		begin: impossible(lagging)},
 	{name: "op-forget", weight: 4, begin: forget},
+	{
+		name: "op-forget-slow", weight: 4, least: second, most: 3 * second, network: true,
+		then: []string{"member", "kill"}, begin: forgetSlowly,
+	},
 	{name: "op-restore", weight: 3, most: 5 * second, begin: restore(false)},
 	{name: "op-restore-cut", weight: 2, most: 5 * second, network: true, begin: restore(true)},
 
+	{name: "member-demote", weight: 3, least: 10 * second, most: 15 * second, begin: demote},
 	{name: "member-leave", weight: 2, most: 3 * second, begin: replace(leave)},
 	{name: "member-remove", weight: 2, most: 3 * second, begin: replace(remove)},
 	{name: "member-wipe", weight: 2, most: 3 * second, begin: replace(wipe)},
@@ -132,6 +141,19 @@ func owner(r *run, rng *rand.Rand) (*node, error) {
 		return r.cluster.byID(id), nil
 	}
 	return nil, fmt.Errorf("%w: shard %d has no owner", errSkipped, shard)
+}
+
+// slowest is the node with the slowest link from the leader, or any node if there is no slow one.
+func slowest(r *run, rng *rand.Rand) (*node, error) {
+	lead, err := leader(r, rng)
+	if err != nil {
+		return nil, err
+	}
+	delay := func(n *node) time.Duration {
+		return r.cluster.System.Link(lead.Machine, n.Machine).Delay.Truncate(time.Millisecond)
+	}
+	all := append([]*node{r.anyNode(rng)}, r.cluster.nodes...) // the first wins among equals
+	return slices.MaxFunc(all, func(a, b *node) int { return cmp.Compare(delay(a), delay(b)) }), nil
 }
 
 func anyone(r *run, rng *rand.Rand) (*node, error) { return r.anyNode(rng), nil }

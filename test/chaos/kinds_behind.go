@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -87,6 +89,44 @@ func (n *node) hasApplied(index uint64) error {
 		return fmt.Errorf("it has applied %d of %d", d.AppliedIndex, index)
 	}
 	return err
+}
+
+// forgetSlowly has a user forgotten while a follower's links are slow. It returns in the middle of the leader's purge,
+// which has its snapshot then, and waits for that follower.
+func forgetSlowly(r *run, f fault) (string, func(), error) {
+	rng := f.rng()
+	request, err := r.forgetRequest(rng)
+	if err != nil {
+		return "", nil, err
+	}
+	lead, err := chooser(leader).held(r, f) // its directory is read
+	if err != nil {
+		return "", nil, err
+	}
+	pattern := filepath.Join(lead.Dir, "snapshots", "*")
+	lead.hold.Unlock()
+	snapshots := func() []string {
+		all, _ := filepath.Glob(pattern) // fails only for a malformed pattern
+		return all
+	}
+	n := r.nodesBut(lead)[rng.IntN(len(r.cluster.nodes)-1)]
+	heal := r.around([]int{n.Machine}, r.others(n), memnet.Link{Delay: between(rng, second/8, second/4)})
+	before, done := snapshots(), make(chan struct{})
+	go func() {
+		defer close(done)
+		ctx, cancel := context.WithTimeout(context.Background(), 5*second) // the majority may need that follower
+		defer cancel()
+		_, _ = lead.client.Forget(ctx, request) // a refusal is no failure
+	}()
+	for sleep(done, 5*time.Millisecond) {
+		if !slices.Equal(snapshots(), before) {
+			break
+		}
+	}
+	return lead.ID + " purges while " + n.ID + " is slow", func() {
+		heal()
+		<-done
+	}, nil
 }
 
 // harm makes a follower unable to lead or to own a shard.

@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,29 @@ func replace(how func(*run, *node) string) func(*run, fault) (string, func(), er
 			r.rejoin(n)
 		}, nil
 	}
+}
+
+// demote takes a node's vote away until the fault is over.
+func demote(r *run, f fault) (string, func(), error) {
+	lead, errLead := leader(r, f.rng())
+	n, err := slowest(r, f.rng())
+	if err = cmp.Or(errLead, err); err != nil {
+		return "", nil, err
+	}
+	r.members.Lock()
+	n.joining.Store(true)
+	ctx, cancel := context.WithTimeout(context.Background(), 10*second)
+	defer cancel()
+	if err = lead.client.SetVoter(ctx, n.ID, false); err == nil {
+		r.did("demote")
+	}
+	return fmt.Sprintf("%s is demoted: %v", n.ID, err), func() { // it may have happened despite an error
+		defer r.members.Unlock()
+		defer n.joining.Store(false)
+		r.insist(n.ID+" gets no vote", func(ctx context.Context, at *node) error {
+			return at.client.SetVoter(ctx, n.ID, true)
+		})
+	}, nil
 }
 
 func wipe(r *run, n *node) string {

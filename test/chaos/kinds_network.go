@@ -59,6 +59,23 @@ func oneWay(out bool) func(*run, fault) (string, func(), error) {
 	}
 }
 
+// killUnheard kills a node whose last answers were lost: its disk has more than the others know. The cut has to
+// outlast a request's timeout, or they would arrive after all.
+func killUnheard(r *run, f fault) (string, func(), error) {
+	n, err := chooser(slowest).held(r, f)
+	if err != nil {
+		return "", nil, err
+	}
+	heal := r.cluster.System.Break(memnet.Fault{From: []int{n.Machine}, To: r.others(n), Link: severed})
+	r.sleep(between(f.rng(), 0, moment))
+	r.cluster.kill(n)
+	return "kill -9 " + n.ID + ", which was not heard", func() {
+		defer n.hold.Unlock()
+		heal()
+		r.cluster.start(n)
+	}, nil
+}
+
 // pair cuts the leader off one follower: the others see both.
 func pair(r *run, f fault) (string, func(), error) {
 	a, err := leader(r, f.rng())

@@ -5,6 +5,7 @@ package chaos
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"time"
@@ -70,20 +71,26 @@ func rotate(r *run, f fault) (string, func(), error) {
 
 // forget erases one of the users who write, for which each node purges its log. No message may be lost for that.
 func forget(r *run, f fault) (string, func(), error) {
-	guilds := r.cluster.Sim.GuildIDs()
-	user, err := r.cluster.Sim.GuildOwner(guilds[f.rng().IntN(len(guilds))])
+	request, err := r.forgetRequest(f.rng())
 	if err != nil {
 		return "", nil, err
 	}
 	var answer api.Forgotten
 	r.insist("a user is not forgotten", func(ctx context.Context, n *node) (err error) {
-		answer, err = n.client.Forget(ctx, api.ForgetRequest{User: discord.Snowflake(user)})
+		answer, err = n.client.Forget(ctx, request)
 		return err
 	})
 	if slices.ContainsFunc(answer.Nodes, func(n api.ForgetNode) bool { return n.State == api.ForgetDone }) {
 		r.did("forget")
 	}
 	return fmt.Sprintf("a user is forgotten: %d events, nodes %v", answer.Events, answer.Nodes), func() {}, nil
+}
+
+// forgetRequest names one of the users who write.
+func (r *run) forgetRequest(rng *rand.Rand) (api.ForgetRequest, error) {
+	guilds := r.cluster.Sim.GuildIDs()
+	user, err := r.cluster.Sim.GuildOwner(guilds[rng.IntN(len(guilds))])
+	return api.ForgetRequest{User: discord.Snowflake(user)}, err
 }
 
 // insist asks one node after the other until one does it.

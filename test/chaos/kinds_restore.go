@@ -77,6 +77,8 @@ func (n *node) has(ctx context.Context, key string) (bool, error) {
 func (r *run) restore(x *restoration, rng *rand.Rand, interrupt bool) {
 	var n *node
 	var answer error
+	r.restoring.Store(true)
+	defer r.restoring.Store(false)
 	err := wait.Try(healLimit, func() error {
 		n = r.oftenLeader(rng)
 		// The manual allows that only if no session has begun since the backup.
@@ -84,10 +86,8 @@ func (r *run) restore(x *restoration, rng *rand.Rand, interrupt bool) {
 			return id.At.After(x.saved.from)
 		})
 		x.restored.from = time.Now()
-		n.restoring.Store(true)
 		r.generation.Add(1)
 		if answer = r.upload(x, n, rng, interrupt); answer != nil && !errors.Is(answer, errs.ErrUnknownOutcome) {
-			n.restoring.Store(false)
 			r.generation.Add(-1)
 			return answer
 		}
@@ -114,12 +114,38 @@ func (r *run) restore(x *restoration, rng *rand.Rand, interrupt bool) {
 	} else if !x.happened {
 		r.violate("%s has restored a backup, but a later key is still there", n.ID)
 	}
-	n.restoring.Store(false)
+	for _, other := range r.nodesBut(n) {
+		r.agrees(x, other)
+	}
 	if x.happened {
 		r.did("restore")
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.restores = append(r.restores, x)
+	}
+}
+
+// agrees judges that a node comes to know what came of a restore. It may end instead if that has failed.
+func (r *run) agrees(x *restoration, n *node) {
+	err := wait.Try(3*healLimit, func() error { // generous, since other faults may hold it back
+		if r.cluster.closed.Load() {
+			return nil
+		}
+		if !x.happened && !n.proc().Alive() && r.leftRestoreUnfinished(n) {
+			r.did("follower ended")
+			r.replaceIfEnded(n)
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), 5*second)
+		defer cancel()
+		there, err := n.has(ctx, x.witness)
+		if err == nil && there == x.happened {
+			r.violate("a linearizable read at %s contradicts the others about a restore", n.ID)
+			r.cluster.stop() // as in askStatus
+		}
+		return err
+	})
+	if err != nil {
+		r.violate("%s answers no read after a restore: %v", n.ID, err)
 	}
 }
 
@@ -148,9 +174,9 @@ func (r *run) upload(x *restoration, n *node, rng *rand.Rand, interrupt bool) er
 	return err
 }
 
-// leftRestoreUnfinished reports whether a process has ended because it doesn't know what came of its restore.
-func (n *node) leftRestoreUnfinished() bool {
-	return n.restoring.Load() && strings.Contains(n.lastLines(), consensus.ErrRestoreUnfinished.Error())
+// leftRestoreUnfinished reports whether a process has ended because its restored state may be uncommitted.
+func (r *run) leftRestoreUnfinished(n *node) bool {
+	return r.restoring.Load() && strings.Contains(n.lastLines(), consensus.ErrRestoreUnfinished.Error())
 }
 
 // replaceIfEnded does what the manual says of a node whose restore was interrupted, if it refuses to start.

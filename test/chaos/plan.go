@@ -19,10 +19,16 @@ type fault struct {
 	seed uint64
 	// again marks the second of a pair, whose silence is measured.
 	again bool
+	// then are the faults that follow it at once. Their times count from when it has begun.
+	then []fault
 }
 
 func (f fault) String() string {
-	return fmt.Sprintf("%3d  %6.1fs  %-16s for %.1fs", f.n, f.at.Seconds(), f.kind.name, f.length.Seconds())
+	parts := []string{fmt.Sprintf("%3d  %6.1fs  %-16s for %.1fs", f.n, f.at.Seconds(), f.kind.name, f.length.Seconds())}
+	for _, next := range f.then {
+		parts = append(parts, next.kind.name)
+	}
+	return strings.Join(parts, ", then ")
 }
 
 // rng is what the fault draws from.
@@ -34,23 +40,20 @@ const calm = time.Second
 // plan makes a schedule of some length, in which so many of ten faults begin while
 // the one before still lasts. Equal arguments make equal schedules.
 func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault {
-	total := 0
-	for _, k := range kinds {
-		total += k.weight
-	}
 	rng := rand.New(rand.NewPCG(seed, 1))
 	var out []fault
 	end, last := time.Duration(0), fault{}
 	for at := calm; ; {
-		k := pick(rng, kinds, total)
-		// A short run has short faults, or it would have one.
-		most := max(k.least, min(k.most, length/4))
-		f := fault{n: len(out) + 1, kind: k, at: at, length: between(rng, k.least, most), seed: rng.Uint64()}
+		f := draw(rng, kinds, length)
+		f.n, f.at = len(out)+1, at
 		if f.at+f.length+calm > length {
 			return out
 		}
 		out, last = append(out, f), f
 		end = max(end, f.at+f.length)
+		for _, next := range f.then {
+			end = max(end, f.at+next.at+next.length)
+		}
 		at = end + between(rng, 200*time.Millisecond, 1500*time.Millisecond)
 		if rng.IntN(10) < overlap {
 			at = between(rng, last.at+100*time.Millisecond, end)
@@ -58,7 +61,32 @@ func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault
 	}
 }
 
-func pick(rng *rand.Rand, kinds []*kind, total int) *kind {
+// moment is the longest time between faults that follow each other at once: about a round trip on a slow link.
+const moment = 300 * time.Millisecond
+
+// draw returns a fault for a run of some length, with those that follow it at once.
+func draw(rng *rand.Rand, kinds []*kind, length time.Duration) fault {
+	k := pick(rng, kinds)
+	most := max(k.least, min(k.most, length/4)) // a short run has short faults, or it would have one
+	f := fault{kind: k, length: between(rng, k.least, most), seed: rng.Uint64()}
+	var at time.Duration
+	for _, name := range k.then {
+		group := slices.DeleteFunc(slices.Clone(kinds), func(k *kind) bool { return !strings.HasPrefix(k.name, name) })
+		if len(group) > 0 {
+			next := draw(rng, group, length)
+			at += between(rng, 0, moment)
+			next.at = at
+			f.then = append(f.then, next)
+		}
+	}
+	return f
+}
+
+func pick(rng *rand.Rand, kinds []*kind) *kind {
+	total := 0
+	for _, k := range kinds {
+		total += k.weight
+	}
 	n := rng.IntN(total)
 	for _, k := range kinds {
 		n -= k.weight

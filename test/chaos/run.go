@@ -75,6 +75,8 @@ type run struct {
 	backups hold // held from a backup to its restore
 	// generation counts the restores that have happened, and one that still may.
 	generation atomic.Int64
+	// restoring is set while a node may have a restored state that no majority has.
+	restoring atomic.Bool
 
 	mu         sync.Mutex // guards what follows
 	violations []string
@@ -256,6 +258,14 @@ func (r *run) happen(ctx context.Context, f fault) {
 		return
 	}
 	r.o.logf("%7.1fs  %s: %s", r.since(begun), f, what)
+	var following sync.WaitGroup
+	defer following.Wait()
+	for _, next := range f.then {
+		following.Go(func() {
+			sleep(ctx.Done(), next.at)
+			r.happen(ctx, next)
+		})
+	}
 	sleep(ctx.Done(), f.length)
 	end()
 	r.mu.Lock()

@@ -30,6 +30,7 @@ type seen struct {
 	leaders map[string]string  // by the node that says so
 	shards  map[int]shardEpoch // the newest that was heard of
 	seqs    map[string]int64   // committed, by session
+	views   map[string]view    // by the node that has it
 	// compared counts the indexes at which several nodes told a digest.
 	compared int
 	answers  int
@@ -50,7 +51,7 @@ type shardEpoch struct {
 func newSeen(r *run) *seen {
 	return &seen{
 		r: r, digests: map[uint64]told{}, owners: map[shardEpoch]told{}, leaders: map[string]string{},
-		shards: map[int]shardEpoch{}, seqs: map[string]int64{},
+		shards: map[int]shardEpoch{}, seqs: map[string]int64{}, views: map[string]view{},
 	}
 }
 
@@ -95,6 +96,9 @@ func (s *seen) askStatus(ctx context.Context, n *node) {
 		s.leaders[n.ID] = st.Leader.ID
 	}
 	s.mu.Unlock()
+	if err := s.members(n.ID, st); err != nil {
+		s.r.violate("%v", err)
+	}
 	if err != nil || len(st.Bots) == 0 {
 		n.sound = time.Now()
 		return
@@ -129,6 +133,42 @@ func (s *seen) digest(by string, d api.Digest) error {
 		first.agreed = true
 		s.digests[d.AppliedIndex] = first
 		s.compared++
+	}
+	return nil
+}
+
+// view is the members that a node has told in each status of a term, while it applied the indexes from and to. The
+// first status doesn't count, since members change before their entry is applied; from is 0 until a later index.
+type view struct {
+	members        string
+	term, from, to uint64
+}
+
+// members compares a leader's members with those that its followers had at the same indexes. No digest covers them.
+func (s *seen) members(by string, st api.Status) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if st.Leader == nil {
+		delete(s.views, by)
+		return nil
+	}
+	votes := map[string]bool{}
+	for _, n := range st.Nodes {
+		votes[n.ID] = n.Voter
+	}
+	v := view{members: fmt.Sprint(votes), term: st.Term, to: st.AppliedIndex}
+	if old := s.views[by]; old.members == v.members && old.term == v.term && old.to < v.to {
+		v.from = cmp.Or(old.from, v.to)
+	}
+	s.views[by] = v
+	if st.Leader.ID != by {
+		return nil
+	}
+	for id, o := range s.views {
+		meanwhile := o.term == v.term && min(o.from, v.from) > 0 && max(o.from, v.from) < o.to && o.to <= v.to
+		if meanwhile && o.members != v.members {
+			return fmt.Errorf("members differ at index %d: %s has %s, %s has %s", o.to, by, v.members, id, o.members)
+		}
 	}
 	return nil
 }

@@ -58,6 +58,27 @@ func TestOwnersThatContradict(t *testing.T) {
 	}
 }
 
+func TestMembersThatContradict(t *testing.T) {
+	s := newSeen(nil)
+	for _, tt := range []struct {
+		by        string
+		index     uint64
+		votes, ok bool
+	}{
+		{"mike", 1, true, true}, {"mike", 2, true, true}, {"mike", 4, true, true},
+		{"joe", 3, false, true}, {"joe", 5, false, true}, {"joe", 6, false, true}, // mike is behind
+		{"mike", 7, true, true}, {"joe", 8, false, false},
+		{"mike", 9, false, true}, {"joe", 10, false, true},
+	} {
+		st := api.Status{
+			Leader: &api.LeaderID{ID: "joe"}, AppliedIndex: tt.index, Nodes: []api.Node{{ID: "mike", Voter: tt.votes}},
+		}
+		if err := s.members(tt.by, st); (err == nil) != tt.ok {
+			t.Errorf("%+v: %v", tt, err)
+		}
+	}
+}
+
 func TestLeaderOfMost(t *testing.T) {
 	s := newSeen(nil)
 	if got := s.leader(); got != "" {
