@@ -126,7 +126,7 @@ func TestRestoreThatReachedAMinority(t *testing.T) {
 		if err := l.RestoreSnapshot(t.Context(), to); err == nil || n.LastIndex() != n.snapshotIndex()+1 {
 			t.Fatalf("the follower has a snapshot at %d, a log up to %d: %v", n.snapshotIndex(), n.LastIndex(), err)
 		}
-		t.Log(receive(t, fatal))
+		_ = receive(t, fatal) // the leader ends
 		c.Close(l)
 		c.commit("b 2")
 		n = c.Restart(n)
