@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/author/payload"
+	"github.com/botnode/botnode/internal/stack"
 	"github.com/botnode/botnode/internal/suggest"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/shard/protocol"
@@ -180,6 +181,7 @@ func (b *Bot) OrderHandlers(o Order, names ...string) {
 type handler struct {
 	event    string
 	run      HandlerFunc
+	site     stack.Stack           // where it was registered
 	filter   func(raw []byte) bool // nil for all events
 	anyAge   bool                  // wants interactions that are too old to be answered
 	readsOld bool                  // it is a handler of OnUpdate
@@ -222,7 +224,7 @@ func (b *Bot) register(name, event string, run HandlerFunc, opts []Option) {
 		panic(fmt.Errorf("botnode: handler %q has no function", name))
 	}
 	b.middlewareUsed = len(b.middleware)
-	h := &handler{event: event, run: wrap(run, b.middleware)}
+	h := &handler{event: event, run: wrap(run, b.middleware), site: stack.Program()}
 	for _, o := range opts {
 		o(h)
 	}

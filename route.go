@@ -9,6 +9,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/commands"
+	"github.com/botnode/botnode/internal/stack"
 )
 
 // route is the function of a command, a component, a modal or an autocompletion, with its options.
@@ -17,6 +18,7 @@ type route struct {
 	groups    []*Group                 // whose options apply, the outermost first
 	completes string                   // for an autocompletion, the path of its command
 	bounded   bool                     // run checks the bounds of the options itself
+	site      stack.Stack              // where it was registered
 }
 
 // commandOptions is what the options say that only commands, components and modals take.
@@ -46,7 +48,7 @@ func (g *Group) route(f func(*Interaction) error) *route {
 	}
 	g.noteUse(forRoute)
 	g.bot.routes() // before wrapRoute, which must know the middleware that is around the handler
-	return &route{groups: g.chain(), run: g.bot.wrapRoute(func(i *Interaction) error {
+	return &route{groups: g.chain(), site: stack.Program(), run: g.bot.wrapRoute(func(i *Interaction) error {
 		return i.runChecked(g.bot.handlerFor(i.entry, InteractionsHandler), f)
 	})}
 }

@@ -24,6 +24,7 @@ type Backend struct {
 	Bots     Bots
 	Origins  Origins
 	History  History
+	Errors   ErrorList
 	// Explainer tells what became of events; nil for a node that keeps no stories.
 	Explainer Explainer
 	// Flush, if set, returns when the events that the cluster has read from Discord are committed.

@@ -46,7 +46,7 @@ type fake struct {
 func (f *fake) backend() Backend {
 	return Backend{
 		Replica: f.r, Reporter: f, Member: f, Nodes: f, Placer: f, Sessions: f, Accounts: f, Secrets: f, Tokens: f, Backups: f,
-		Upgrades: f, Bots: f, Origins: f, History: f,
+		Upgrades: f, Bots: f, Origins: f, History: f, Errors: f,
 	}
 }
 

@@ -3,11 +3,9 @@ package admin
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errpattern"
 	"github.com/botnode/botnode/internal/errs"
 )
 
@@ -52,40 +50,4 @@ func (h historyRoutes) schedules(q *request) error {
 		return err
 	}
 	return q.json(append([]api.Schedule{}, h.Schedules(bot)...))
-}
-
-// errors lists the timeline's warnings by cause, the newest first. ?bot= leaves out those of other bots, and ?handler=
-// all but a handler's.
-func (h historyRoutes) errors(q *request) error {
-	if err := q.onlyParameters("handler"); err != nil {
-		return err
-	}
-	bot, handler := q.URL.Query().Get("bot"), q.URL.Query().Get("handler")
-	if bot != "" && !slices.Contains(q.botNames(), bot) {
-		return q.unknownBot(bot)
-	}
-	return q.json(errorGroups(slices.DeleteFunc(h.Timeline(q.Context()), func(w api.Happening) bool {
-		ofOtherBot := bot != "" && w.Bot != "" && w.Bot != bot
-		return w.Kind != api.HappenedWarning || ofOtherBot || handler != "" && w.Handler != handler
-	})))
-}
-
-// errorGroups groups warnings, of which the newest come first.
-func errorGroups(warnings []api.Happening) []api.ErrorGroup {
-	groups := []api.ErrorGroup{}
-	for _, w := range warnings {
-		why := errpattern.Of(w.Error)
-		id := groupID(w.Bot, w.Code, errpattern.Of(w.Message), w.Handler, why)
-		i := slices.IndexFunc(groups, func(g api.ErrorGroup) bool { return g.ID == id })
-		if i < 0 {
-			i = len(groups)
-			groups = append(groups, api.ErrorGroup{ID: id, Cause: why, Latest: w})
-		}
-		g := &groups[i]
-		g.Count += w.Times
-		if at, has := slices.BinarySearch(g.Nodes, w.Node); !has {
-			g.Nodes = slices.Insert(g.Nodes, at, w.Node)
-		}
-	}
-	return groups
 }

@@ -55,7 +55,7 @@ func (s *Server) routes() []route {
 		{"GET /status", fsm.AdminRead, reports.status},
 		{"GET /overview", fsm.AdminRead, s.overviews.serve},
 		{"GET /series", fsm.AdminRead, history.series},
-		{"GET /errors", fsm.AdminRead, history.errors},
+		{"GET /errors", fsm.AdminRead, errorRoutes{b.Errors}.list},
 		{"GET /schedules", fsm.AdminRead, history.schedules},
 		{"GET /guilds/{id}", fsm.AdminRead, describeGuild},
 		{"GET /session", fsm.AdminRead, s.logins.get},

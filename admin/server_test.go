@@ -145,6 +145,7 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/dead-letters/drop?group=", "", 400, "group is empty", ""},
 		{"GET /v1/series?span=day&handler=ban", "", 200, `"step_ms":5`, "series default ban 24h0m0s"},
 		{"GET /v1/series?span=week", "", 400, "must be hour or day", ""},
+		{"GET /v1/errors?bot=default", "", 200, "[]", ""},
 		{"GET /v1/errors?handler=none", "", 200, "[]", ""},
 		{"GET /v1/schedules", "", 200, "[]", ""},
 		{"GET /v1/guilds/5", "", 404, "not in guild 5", ""},

@@ -28,8 +28,8 @@ var badValues = map[string][]string{
 	"cluster_name": {strings.Repeat("x", 65), `"a\tb"`},
 	"pause_routes": {"maybe"}, "require_intents": {"maybe"},
 	"stories_keep": {"1", "1s", "721h"}, "stories_keep_seen": {"-1h"}, "stories_size": {"-1", "2_000_000"},
-	"stories_text": {"maybe"},
-	"join":         {"joe", "[joe:1, 'mike:x']", "joe:0", "127.0.0.1:7101"}, "bootstrap_expect": {"3", "-1", "three"}, "sync_nodes": {`"a b"`},
+	"stories_text": {"maybe"}, "alert_error_text": {"maybe"},
+	"join": {"joe", "[joe:1, 'mike:x']", "joe:0", "127.0.0.1:7101"}, "bootstrap_expect": {"3", "-1", "three"}, "sync_nodes": {`"a b"`},
 	"sync_timeout": {"10", "-1s"}, "backup_every": {"1", "1ms"}, "backup_keep": {"-1", "1.5"},
 	"backup_s3": {"s3://bucket", "http://s3.example.org/bucket", "https://key:word@s3.example.org/bucket", "https://s3.example.org/bucket"},
 	"weight":    {"-1", "1_000_001", "x"}, "max_shards": {"-1", "1e9"}, "max_backlog": {"3", "-1", "1.5"},
@@ -71,7 +71,7 @@ func TestCheckRefusesWhatStartDoes(t *testing.T) {
 	}
 	for _, d := range flags(scopeStart) {
 		anyPath := d.key() == "backup_dir" || d.key() == "data_key_file" || strings.HasSuffix(d.key(), "token_file")
-		if d.noFile || anyPath {
+		if d.noFile || anyPath || d.key() == "alert_webhook_file" {
 			continue // any path may be right, on another machine
 		}
 		if len(badValues[d.key()]) == 0 {

@@ -208,7 +208,9 @@ func (a *app) command() *cobra.Command {
 		a.forget(),
 	)
 	deploys, files := deployCommands{a.caller}, fileCommands{a.caller}
-	for _, c := range []*cobra.Command{deploys.deploy(), deploys.rollback(), deploys.releases(), files.command()} {
+	for _, c := range []*cobra.Command{
+		deploys.deploy(), deploys.rollback(), deploys.releases(), files.command(), errorsCommand(a.caller),
+	} {
 		if !a.o.hasExtra(c.Name()) { // an author's command may have had the name first
 			root.AddCommand(c)
 		}

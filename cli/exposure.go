@@ -46,7 +46,9 @@ func holdsOtherFiles(dir string) bool {
 func (a *starter) keyFiles(fs *pflag.FlagSet, f *file, dataDir string) []string {
 	admins, _ := a.env("BOTNODE_ADMIN_TOKEN_FILE")
 	paths := []string{admins, filepath.Join(dataDir, datakey.FileName), filepath.Join(dataDir, trust.FileName)}
-	for _, flag := range []string{"data-key-file", "token-file", "join-token-file", "http-tls-key", "proxy-tls-key"} {
+	for _, flag := range []string{
+		"data-key-file", "token-file", "join-token-file", "http-tls-key", "proxy-tls-key", "alert-webhook-file",
+	} {
 		paths = append(paths, text(fs, flag))
 	}
 	for _, bot := range f.bots {

@@ -218,6 +218,11 @@ var logFlags = []flagDef{
 	{scope: scopeStart | scopeRun, name: "log-format", value: "json|console", def: "json",
 		words: []string{"json", "console"},
 		usage: "format of the log on standard error"},
+	{scope: scopeStart, name: "alert-webhook-file", value: "FILE", def: "",
+		usage: "file with the URL of a Discord webhook, which is told of new errors and of a cluster that isn't ok. " +
+			"Use it on all nodes"},
+	{scope: scopeStart, name: "alert-error-text", def: false,
+		usage: "send the text of errors to the webhook too, although it may quote users' messages"},
 	{scope: scopeStart, name: "stories-keep", value: "DURATION", def: story.DefaultLimits().Keep,
 		usage: "how long to keep the records (stories) that botnode why shows, for events that the bot acted on " +
 			"or failed on; at most 720h. 0 turns recording off and deletes all records"},

@@ -26,7 +26,7 @@ var rootGroups = []commandGroup{
 	{"Develop a bot", []string{"new", "dev", "demo"}},
 	{"Run a bot", []string{"start", "run"}},
 	{"Deploy a worker", []string{"deploy", "rollback", "releases", "files"}},
-	{"Monitor and troubleshoot", []string{"status", "doctor", "why", "events", "wait", "debug"}},
+	{"Monitor and troubleshoot", []string{"status", "doctor", "errors", "why", "events", "wait", "debug"}},
 	{"Manage the cluster", []string{"init", "join", "leave", "node", "drain", "undrain", "leader", "upgrade"}},
 	{"Manage bots and shards", []string{"config", "bot", "worker", "shard", "takeover", "reshard"}},
 	{"Manage a bot's data", []string{"kv", "timer", "dead-letter", "cache", "forget"}},

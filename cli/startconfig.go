@@ -80,6 +80,11 @@ func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 	if err != nil {
 		return nil, err
 	}
+	webhook, err := c.alerts(fs)
+	if err != nil {
+		return nil, err
+	}
+	own.Secrets = append(own.Secrets, webhook)
 	c.node.Hide = redact.New(own.Secrets)
 	c.self = newInspector(c, fs)
 	c.self.secrets = slices.Concat(c.self.secrets, own.Secrets, own.Others)

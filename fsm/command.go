@@ -104,6 +104,9 @@ const (
 	KindErased       Kind = 101
 	KindExpireEvents Kind = 102
 
+	// The list of a bot's errors.
+	KindReportErrors Kind = 106
+
 	// Certificates and the cluster's secret.
 	KindInitCA        Kind = 70
 	KindPutJoinToken  Kind = 71
@@ -214,6 +217,8 @@ var table = map[Kind]func() Command{
 	KindErase:        func() Command { return new(Erase) },
 	KindErased:       func() Command { return new(Erased) },
 	KindExpireEvents: func() Command { return new(ExpireEvents) },
+
+	KindReportErrors: func() Command { return new(ReportErrors) },
 
 	KindInitCA:        func() Command { return new(InitCA) },
 	KindPutJoinToken:  func() Command { return new(PutJoinToken) },

@@ -90,6 +90,7 @@ func (s *State) Digest() Digest {
 		sum.add(b.kv.digest)
 		sum.add(b.interactions.digest)
 		sum.add(b.answers.digest)
+		sum.add(b.errors.sum)
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.sum }))
 		sum.add(b.parts.digest())
 		sum.add(Digest(b.cache.Digest()))
@@ -129,6 +130,7 @@ func (s *State) Recompute() Digest {
 		})
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.digest(&scratch) }))
 		sum.add(b.parts.digest())
+		sum.add(b.errors.digest())
 		sum.add(Digest(b.cache.Recompute()))
 	}
 	return sum

@@ -10,6 +10,7 @@ import (
 type Holdings struct {
 	pending, retained []*Entry
 	letters           []*DeadLetter
+	errors            ErrorList
 	cache             *cache.Cache
 	firstAnswer       due // of those that expire; zero if there is none
 }
@@ -18,7 +19,7 @@ type Holdings struct {
 func (b *Bot) Holdings() *Holdings {
 	h := &Holdings{
 		pending: slices.Collect(b.PendingEntries()), retained: b.journal.retained.Values(),
-		letters: b.DeadLetters(), cache: b.cache.Freeze(),
+		letters: b.DeadLetters(), cache: b.cache.Freeze(), errors: b.Errors(),
 	}
 	h.firstAnswer, _ = b.answers.expiry.Min()
 	return h
@@ -51,7 +52,7 @@ func (h *Holdings) count(entries []*Entry, subject Subject) int {
 func (h *Holdings) HasBefore(before int64) bool {
 	m := matcher{before: before, cache: h.cache}
 	oldest := h.cache.OldestMessage()
-	return oldest != 0 && oldest.Time().UnixMilli() < before ||
+	return oldest != 0 && oldest.Time().UnixMilli() < before || h.errors.hasBefore(before) ||
 		h.firstAnswer != due{} && h.firstAnswer.at-AnswerLife < before ||
 		slices.ContainsFunc(h.letters, func(d *DeadLetter) bool {
 			return m.matchesEntry(d.Entry) || m.erase(d.Entry) != nil

@@ -61,6 +61,7 @@ func (b *Bot) stepScan(s *State, most int) {
 		}
 		sc.pos, sc.key = 0, ""
 	}
+	b.errors.erase(sc)
 	b.scans = slices.Delete(b.scans, 0, 1)
 	b.ScansEnded++
 }

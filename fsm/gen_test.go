@@ -102,7 +102,11 @@ func (g *gen) command(s *State) Command {
 
 func (g *gen) rare(s *State) Command {
 	bot := g.botName(s)
-	switch g.n("rare", 0, 26) {
+	switch g.n("rare", 0, 27) {
+	case 27:
+		g.requests++
+		failed := errorAt("site", fmt.Sprint(g.n("cause", 0, 7)), ann, int64(g.n("at", 0, 3))*1000)
+		return &ReportErrors{Bot: bot, ID: g.requests, Erased: g.near(s.LastErasure()), Groups: ErrorList{failed}}
 	case 26:
 		return &ExpireEvents{Bot: bot, Before: int64(g.n("before", 0, 3)) * 1000}
 	case 25:

@@ -149,6 +149,11 @@ func samples() map[Kind]Command {
 		KindRegisterHandlers: &RegisterHandlers{Node: joe, Bots: []BotHandlers{
 			{Bot: testBot, Handlers: []Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"ping"}}}},
 		}},
+		KindReportErrors: &ReportErrors{Bot: testBot, ID: 7, Erased: 2, Alerted: []string{"b"}, Groups: ErrorList{{
+			ID: "a", Site: "s", Kind: "k", Title: "t", Handler: "h", Place: "p", Stack: "f", Text: "x", Version: "v", Commit: "c",
+			Count: 3, First: 4, Last: 5, Release: 6, Nodes: []string{"joe"}, Guilds: DistinctOf(40), Users: DistinctOf(300),
+			Events: []FailedEvent{{At: 4, Guild: 40, User: 300, Record: []byte("r")}}, Alerted: true,
+		}}},
 		KindErase:        &Erase{N: 3, Subject: Subject{User: 300}},
 		KindErased:       &Erased{Node: "joe", N: 3},
 		KindExpireEvents: &ExpireEvents{Bot: testBot, Before: 1700000000000},

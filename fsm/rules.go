@@ -47,6 +47,8 @@ var rulesOf = map[Kind]uint64{
 	KindRollback:      rulesFiles,
 	KindEndTrial:      rulesFiles,
 
+	KindReportErrors: 8,
+
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
 	KindExpireEvents: rulesErasure,

@@ -30,12 +30,13 @@ const (
 	sectionDead     byte = 4
 	sectionKV       byte = 5
 	sectionCache    byte = 6
-	// The next five are left out where they would be empty.
+	// The next six are left out where they would be empty.
 	sectionInteractions byte = 7
 	sectionArrivals     byte = 8
 	sectionParts        byte = 9
 	sectionCheckpoints  byte = 10 // after the caches
 	sectionFiles        byte = 11
+	sectionErrors       byte = 12
 	sectionEnd          byte = 0xff
 )
 
@@ -73,6 +74,7 @@ type botCapture struct {
 	parts        parts
 	frozen       []*cache.Cache // see frozenCaches
 	files        []fileset.Set
+	errors       botErrors
 }
 
 // capture costs little time: trees and caches are captured by reference.
@@ -96,6 +98,7 @@ func (s *State) capture(index uint64) *Capture {
 			parts:        maps.Clone(b.parts),
 			frozen:       b.frozenCaches(),
 			files:        b.captureFiles(),
+			errors:       b.errors,
 		}
 		for _, sh := range b.sortedShards() {
 			bc.pending = append(bc.pending, sh.pending.Copy())

@@ -143,6 +143,8 @@ func (l *loader) section(id byte, sum []byte) {
 		l.checkpoints()
 	case sectionFiles:
 		l.files()
+	case sectionErrors:
+		l.each(l.chunk, l.s.loadErrors)
 	case sectionEnd:
 		l.end(sum)
 	default:

@@ -99,6 +99,7 @@ func (b *botCapture) write(w *sectionWriter, format byte) {
 	w.end()
 	b.writeCheckpoints(w)
 	b.writeFiles(w)
+	b.errors.write(w, b.name)
 }
 
 // sectionWriter frames sections and hashes what it writes. Its first error

@@ -199,6 +199,7 @@ type Bot struct {
 	// interactions are those that clients may answer without a key.
 	interactions interactions
 	answers      answerStore
+	errors       botErrors
 	consumers    consumers
 	histories    map[uint64]deferral.History
 	// Deferred counts the interactions that the nodes have deferred for workers and clients.

@@ -23,6 +23,8 @@
 //	forget     erases data about people, on command and when it expires
 //	status     what a node records about itself, and what counts as a problem; no I/O
 //	report     collects status, history, diagnostics and state hashes from all nodes
+//	errorlist  groups the bot's errors, and has the cluster replicate them
+//	alert      tells a Discord webhook of new errors and of the cluster's health
 //	why        keeps the stories of events, and explains what became of one
 //
 // Package lab is no part of a node: it runs several in one process, for tests and `botnode dev`.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/story"
@@ -17,6 +18,10 @@ func (n *Node) newEraser() *forget.Eraser {
 			_, err := n.stories.Forget(ctx, story.Subject{User: of.User, Guild: of.Guild})
 			return err
 		},
-		Errors: n.history.ForgetErrors, Tail: n.o.ForgetLog, StoodDown: n.StripStoodDown,
+		Errors: func(upTo time.Time) {
+			n.history.ForgetErrors(upTo)
+			n.errorList.Forget(upTo)
+		},
+		Tail: n.o.ForgetLog, StoodDown: n.StripStoodDown,
 	}
 }

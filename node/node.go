@@ -22,6 +22,7 @@ import (
 	"github.com/botnode/botnode/node/bots"
 	"github.com/botnode/botnode/node/clock"
 	"github.com/botnode/botnode/node/cluster"
+	"github.com/botnode/botnode/node/errorlist"
 	"github.com/botnode/botnode/node/intents"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/node/peers"
@@ -61,7 +62,8 @@ type Node struct {
 	hashes    *report.HashChecker
 	recorder  *status.Recorder // data for the console
 	stories   *why.Stories
-	record    story.Recorder // nil if nothing is recorded
+	record    story.Recorder
+	errorList *errorlist.Collector
 	backlog   backlogWatch
 	clock     *clock.Clock
 	member    *cluster.Member
@@ -116,6 +118,7 @@ func New(o Options) (_ *Node, err error) {
 		return nil, err
 	}
 	n.openStories()
+	n.openErrorList()
 	n.openTracing()
 	n.openBots()
 	n.makeManager()
@@ -199,6 +202,7 @@ func (n *Node) Start() error {
 		eraser.Follow, eraser.FollowAges,
 		n.backups.Run, n.warnIfNotHeld, n.encryptExisting,
 		n.stories.Write, n.stories.FollowBots,
+		n.errorList.Run, n.newAlerter().Run,
 		n.keys.Follow, n.keys.CloseRemoved,
 	} {
 		n.run(follow)

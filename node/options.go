@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/node/alert"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/cluster"
 	"github.com/botnode/botnode/node/report"
@@ -182,6 +183,8 @@ type Options struct {
 	Backup backup.Schedule
 	// Stories says what the node keeps of what became of events; nil for the defaults.
 	Stories *story.Limits
+	// Alerts says where the node tells of new errors, and of a cluster that isn't ok.
+	Alerts alert.Options
 	// TracingEnv reads the variables that say where OpenTelemetry spans go, as os.Getenv does; nil for no spans.
 	TracingEnv func(name string) string
 	// HoldRules keeps newer rules than these from coming into force until an operator finalizes the

@@ -62,6 +62,7 @@ func (n *Node) Admin() admin.Backend {
 		Nodes:  n.member.Nodes(),
 		Placer: shards, Sessions: shards, Accounts: n.bots, Secrets: n.keys, Tokens: n.bots, Backups: n.backups,
 		Upgrades: n.member.Leader(), Bots: n.bots, Origins: n.backups, History: n.history, Flush: n.manager.Flush,
+		Errors: n.errorList,
 		Explainer: &why.Explainer{
 			State: n.Replica, Search: n.stories.Search, Status: n.Status, Outages: n.history.Outages, Now: n.Wall,
 		},
@@ -72,7 +73,11 @@ func (n *Node) Admin() admin.Backend {
 func (n *Node) Status(ctx context.Context) (api.Status, error) { return n.report.Status(ctx) }
 
 // Overview returns what the console shows.
-func (n *Node) Overview(ctx context.Context) (api.Overview, error) { return n.history.Overview(ctx) }
+func (n *Node) Overview(ctx context.Context) (api.Overview, error) {
+	o, err := n.history.Overview(ctx)
+	o.Errors = n.errorList.Recent(n.Wall().Add(-24 * time.Hour))
+	return o, err
+}
 
 // DebugBundle implements admin.Debugger.
 func (n *Node) DebugBundle(ctx context.Context, w io.Writer, profile time.Duration) error {

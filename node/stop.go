@@ -40,6 +40,7 @@ func (n *Node) StopWith(ctx context.Context, between func()) error {
 		rest, endRest := context.WithTimeout(ctx, max(time.Until(deadline), time.Second))
 		defer endRest()
 		n.bots.Finish(rest)
+		n.errorList.Report(rest)
 		if err := n.raft.Load().Rest(rest); err != nil {
 			n.log.Debug("failed to take a snapshot at shutdown", zap.Error(err)) // the next start takes longer
 		}

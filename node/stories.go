@@ -32,7 +32,7 @@ func (n *Node) openStories() {
 	})
 }
 
-// Recorder returns what takes the records of this node's stories; nil if nothing does.
+// Recorder returns what takes the records of this node's stories.
 func (n *Node) Recorder() story.Recorder { return n.record }
 
 // Stories returns the node's stories, and its search of the cluster's.

@@ -88,7 +88,7 @@ func TestStoriesOfAllNodes(t *testing.T) {
 			restart(ctx, t, l, "node3")
 			f := searched(ctx, t, one, story.Query{})
 			expectRecorders(t, f, "node2", "node1")
-			if !hasGap(f, "node3", story.Off) || (l.Node("node3").Recorder() == nil) != off {
+			if !hasGap(f, "node3", story.Off) || (l.Node("node3").Stories().Recorder() == nil) != off {
 				t.Errorf("off: %v; gaps: %+v", off, f.Gaps)
 			}
 		}

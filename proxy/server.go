@@ -43,6 +43,8 @@ type Options struct {
 	Metrics api.Metrics
 	// Stories records what workers do with their events. May be nil.
 	Stories story.Recorder
+	// Errors takes the errors of workers that belong in no story. May be nil.
+	Errors story.Recorder
 	// Logger may be nil.
 	Logger *zap.Logger
 
@@ -115,7 +117,7 @@ func New(o Options) (*Server, error) {
 	s.keys = clients.New(s.ctx, o.Backend)
 	s.host = controller.New(controller.Options{
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
-		CommitFiles: o.CommitFiles, Stories: o.Stories, Logger: s.log,
+		CommitFiles: o.CommitFiles, Stories: o.Stories, Errors: o.Errors, Logger: s.log,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,

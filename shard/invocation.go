@@ -98,6 +98,7 @@ func (x *execution) measure(inv *invocation, result string) {
 func (x *execution) callHandler(ctx context.Context, d Delivery) (out Outcome, panicked bool) {
 	defer func() {
 		if p := recover(); p != nil {
+			d.Notes.Panicked()
 			text := x.d.m.o.Hide(fmt.Sprint(p))
 			x.d.m.logHandler(zap.ErrorLevel, "handler panicked",
 				x.run.Entry, x.run.Handler, zap.String("code", "handler_panicked"),

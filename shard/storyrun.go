@@ -122,6 +122,7 @@ func (x *execution) record(run story.Run) {
 			q.skipped = story.TooOld
 		}
 	}
+	x.d.m.locate(q.entry, &q.run)
 	x.d.m.stories.ran(&q, nil)
 }
 

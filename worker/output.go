@@ -50,6 +50,7 @@ type output struct {
 	hideCause     func(string) string // see Place.Hide
 	closed        chan struct{}       // closed when both pipes were read to their ends
 	at            string              // the last location; only for the reader of stderr
+	tail          tail
 
 	mu   sync.Mutex // guards last
 	last []string   // the newest lines of stderr that may name a cause
@@ -84,6 +85,7 @@ func (o *output) read(pid int, to func(Line)) {
 			o.scan(o.reads[i], func(text string) {
 				if stream == "stderr" {
 					o.remember(text)
+					o.tail.add(text)
 				}
 				to(Line{PID: pid, Stream: stream, Text: text})
 			})

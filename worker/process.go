@@ -31,7 +31,8 @@ type process struct {
 
 	stopping, killed context.Context // end with stop and kill
 	stop, kill       context.CancelFunc
-	byItself         bool // its first process has exited with 0
+	byItself         bool   // its first process has exited with 0
+	lastOutput       string // what it printed just before it failed
 
 	mu      sync.Mutex // guards what follows
 	pauses  int
@@ -168,6 +169,7 @@ func (p *process) wait() string {
 	why := p.cmd.ProcessState.String()
 	if last := p.output.lastErrors(); last != "" && endedItself(p.cmd.ProcessState) && !p.endedCleanly(began) {
 		why += ": " + last
+		p.lastOutput = p.output.tail.recent(p.output.hideCause)
 	}
 	return why
 }

@@ -149,7 +149,10 @@ func (x *session) start(ctx context.Context, m link.Message) {
 	if !x.paused.IsZero() {
 		p.Pause()
 	}
-	go func() { x.ended <- link.Message{Op: link.OpEnded, Copy: m.Copy, Why: p.run(ctx, x.url, m, x.log)} }()
+	go func() {
+		why := p.run(ctx, x.url, m, x.log)
+		x.ended <- link.Message{Op: link.OpEnded, Copy: m.Copy, Why: why, Stack: p.lastOutput}
+	}()
 }
 
 func (x *session) stop(m link.Message) {

@@ -8,6 +8,8 @@ type Overview struct {
 	Status   Status      `json:"status"` // with all shards
 	Activity []Activity  `json:"activity"`
 	Timeline []Happening `json:"timeline"` // the newest first
+	// Errors counts the groups of errors that occurred in the last 24 hours, by bot.
+	Errors map[string]int `json:"errors,omitempty"`
 }
 
 // Activity is what the nodes recently did for a bot.
@@ -107,16 +109,6 @@ type Point struct {
 	P95MS    float64 `json:"p95_ms"`
 	Requests uint64  `json:"requests"`
 	Limited  uint64  `json:"limited"` // responses with the status 429
-}
-
-// ErrorGroup is an item of GET /v1/errors: the timeline's warnings that have the same cause.
-type ErrorGroup struct {
-	ID string `json:"id"`
-	// Cause is the error's first line, with placeholders for its ids and numbers.
-	Cause  string    `json:"cause"`
-	Count  int       `json:"count"`
-	Nodes  []string  `json:"nodes"`
-	Latest Happening `json:"latest"`
 }
 
 // Overview returns what the console shows.

@@ -68,16 +68,17 @@ func (o *observation) end(res *http.Response, err error) {
 	if o == nil {
 		return
 	}
-	code := 0
+	var code int
+	var body []byte
 	if err == nil && res.StatusCode >= http.StatusBadRequest {
-		code, _ = errorCode(res)
+		code, body = errorCode(res)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if err != nil {
 		o.request.Err = Redact(err).Error()
 	} else {
-		o.request.Status, o.request.Code = res.StatusCode, code
+		o.request.Status, o.request.Code, o.request.Field = res.StatusCode, code, invalidField(body)
 		o.request.Remembered = o.waits != story.ForResponse || res.Header.Get(HeaderReplayed) != ""
 	}
 	o.report("")

@@ -13,7 +13,8 @@ import (
 func (p *Process) openProxy() error {
 	p.proxyOptions = proxy.Options{
 		Listener: p.proxyPort.listener, TLS: p.proxyPort.cert != nil, PublicURL: p.o.ProxyURL,
-		Backend: p.node, Stories: p.node.Recorder(), Logger: p.o.Node.Logger.Named("proxy"),
+		Backend: p.node, Stories: p.node.Recorder(), Errors: p.node.ErrorRecorder(),
+		Logger: p.o.Node.Logger.Named("proxy"),
 	}
 	if p.meter != nil {
 		p.proxyOptions.Metrics = p.meter

@@ -85,18 +85,38 @@ func appendRecord(dst []byte, r *Record) []byte {
 	for i := range r.Runs {
 		e.run(&r.Runs[i])
 	}
-	e.releases(r.Runs)
+	e.additions(r.Runs)
 	return e.b
 }
 
-// releases come last, where versions that don't know them stop reading.
-func (e *encoder) releases(runs []Run) {
-	if !slices.ContainsFunc(runs, func(r Run) bool { return r.Release != 0 || r.Commit != "" }) {
+// Encode returns the record as a store has it.
+func (r *Record) Encode() []byte { return appendRecord(nil, r) }
+
+// Decode reverses Encode.
+func Decode(b []byte) (r Record, ok bool) { return decodeRecord(b) }
+
+// additions come last, where versions that don't know them stop reading: releases, and then invalid fields.
+func (e *encoder) additions(runs []Run) {
+	fields := slices.ContainsFunc(runs, func(r Run) bool {
+		return slices.ContainsFunc(r.Requests, func(q Request) bool { return q.Field != "" })
+	})
+	if !fields && !slices.ContainsFunc(runs, func(r Run) bool { return r.Release != 0 || r.Commit != "" }) {
 		return
 	}
 	for i := range runs {
 		e.uint(runs[i].Release)
 		e.text(runs[i].Commit)
+	}
+	if fields {
+		eachRequest(runs, func(q *Request) { e.text(q.Field) })
+	}
+}
+
+func eachRequest(runs []Run, f func(*Request)) {
+	for i := range runs {
+		for j := range runs[i].Requests {
+			f(&runs[i].Requests[j])
+		}
 	}
 }
 
@@ -220,6 +240,9 @@ func decodeRecord(b []byte) (r Record, ok bool) {
 		for i := range r.Runs {
 			r.Runs[i].Release, r.Runs[i].Commit = d.uint(), d.Text()
 		}
+	}
+	if len(d.Rest) > 0 {
+		eachRequest(r.Runs, func(q *Request) { q.Field = d.Text() })
 	}
 	return r, !d.Bad
 }

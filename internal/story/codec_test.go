@@ -70,6 +70,7 @@ func TestReleasesOnlyExtendARecord(t *testing.T) {
 	for i := range old.Runs {
 		old.Runs[i].Release, old.Runs[i].Commit = 0, ""
 	}
+	eachRequest(old.Runs, func(q *Request) { q.Field = "" })
 	short := appendRecord(nil, &old)
 	if got, ok := decodeRecord(short); !ok || !reflect.DeepEqual(got, old) {
 		t.Errorf("got %+v", got)

@@ -1,6 +1,11 @@
 package story
 
-import "sync"
+import (
+	"maps"
+	"sync"
+
+	"github.com/botnode/botnode/internal/stack"
+)
 
 // Notes collects what only a handler's own side knows of a run. The zero value is empty. It is safe for concurrent
 // use, and its own methods accept a nil receiver.
@@ -17,6 +22,9 @@ type noted struct {
 	text     string // of the rejection
 	errorID  string
 	timers   []Timer
+
+	panicked  stack.Stack
+	refusedAt map[int]stack.Stack
 }
 
 func (n *Notes) change(f func(*noted)) {
@@ -46,6 +54,19 @@ func (n *Notes) SetErrorID(id string) { n.change(func(d *noted) { d.errorID = id
 // AddTimer notes a timer that was stored for the run apart from its commit.
 func (n *Notes) AddTimer(t Timer) { n.change(func(d *noted) { d.timers = append(d.timers, t) }) }
 
+// Panicked notes the stack of the caller's panic.
+func (n *Notes) Panicked() { n.change(func(d *noted) { d.panicked = stack.Here() }) }
+
+// Refused notes where the program has made the caller's request, which has got a status of refusal.
+func (n *Notes) Refused(status int) {
+	n.change(func(d *noted) {
+		if d.refusedAt == nil {
+			d.refusedAt = make(map[int]stack.Stack)
+		}
+		d.refusedAt[status] = stack.Program()
+	})
+}
+
 // CopyTo completes a run whose End is set. It returns why the author's function wasn't called, or "".
 func (n *Notes) CopyTo(run *Run) (skipped Reason) {
 	if waits := n.Requests.CopyTo(run); waits != "" && run.End == Running {
@@ -61,5 +82,6 @@ func (n *Notes) CopyTo(run *Run) (skipped Reason) {
 		run.End, run.Err = Rejected, d.text
 	}
 	run.ErrorID, run.Timers = d.errorID, append(run.Timers, d.timers...)
+	run.Stack, run.RefusedAt = d.panicked, maps.Clone(d.refusedAt)
 	return d.skipped
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/stack"
 )
 
 // Record is what one node saw of an event at one time: its arrival, runs, or both. The records of one event, in the
@@ -101,6 +102,14 @@ type Run struct {
 	Timers []Timer
 	// Span is what Trace has begun for the run. It isn't stored.
 	Span any `json:"-"`
+
+	// The rest is for the list of errors, and isn't stored either. Command is the registered name of an interaction's
+	// function. Stack is that of Err, and RefusedAt that of the last request with each status of refusal.
+	Command   string              `json:"-"`
+	Stack     stack.Stack         `json:"-"`
+	RefusedAt map[int]stack.Stack `json:"-"`
+	// Crash says how a worker's process has ended at this run. Stack is then that of the crash.
+	Crash string `json:"-"`
 }
 
 // End says how a run ended.
@@ -146,6 +155,8 @@ type Request struct {
 	Took, Waited time.Duration
 	// Status is 0 if no response came, and Code is Discord's error code.
 	Status, Code int
+	// Field is the first field of the body that Discord found invalid, such as "embeds.0.title".
+	Field string `json:",omitempty"`
 	// Err says why no response came, or why the request wasn't sent.
 	Err string
 	// Remembered says that nothing was sent: the node has repeated an earlier refusal, or an earlier response.

@@ -216,6 +216,8 @@ func (env *environment) failedRequest(f *facts, r *run, q *story.Request) api.Ve
 		return failed.say("", "%s got no response: %s", route, brief(cmp.Or(q.Err, r.Err)))
 	case q.Status >= http.StatusInternalServerError:
 		return discordFailed.say("", "Discord server error on %s: status %d", route, q.Status)
+	case q.Field != "":
+		return refused.say("", "Discord refused: the field %s of the request's body is invalid", q.Field)
 	case refusals[q.Code] != "":
 		return refused.say("", "Discord refused: %s", refusals[q.Code])
 	}

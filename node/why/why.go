@@ -123,6 +123,7 @@ func (e *Explainer) find(ctx context.Context, asked *query) (first search, err e
 			return s, err
 		}
 		s.Records = slices.DeleteFunc(s.Records, func(r story.Record) bool { return q.Excludes(&r.Event) })
+		s.Records = append(s.Records, e.fromErrorList(q, s.Records)...)
 		s.events = slices.DeleteFunc(merge(append(s.Records, e.fromJournal(q)...)), asked.excludes)
 		if len(s.events) > 0 {
 			return s, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(testcluster.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testcluster.Main(m, failingBot)) }
 
 // cluster is nodes as processes, and their Discord.
 type cluster struct{ *testcluster.Cluster }

@@ -25,7 +25,9 @@ var (
 	seedFlag      = flag.Uint64("seed", 0, "seed of what is killed and said; 0 is a new one")
 )
 
-func TestMain(m *testing.M) { os.Exit(testcluster.Main(m, busyBot, eagerBot, loadBot, publicBot)) }
+func TestMain(m *testing.M) {
+	os.Exit(testcluster.Main(m, busyBot, eagerBot, failingBot, loadBot, publicBot))
+}
 
 // run runs a scenario.
 func run(t *testing.T, f func(*testing.T)) {

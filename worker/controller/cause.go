@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"errors"
 	"hash/maphash"
 	"io"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
 const (
@@ -92,11 +94,11 @@ func (c *Copy) sendRecorded(r Request) (*http.Response, error) {
 		return c.sendRequest(r)
 	}
 	o := &observer{copy: c, pos: c.runs.causeOf(r)}
-	if o.pos == 0 {
-		return c.sendRequest(r)
-	}
 	r.Request = r.WithContext(rest.WithObserver(r.Context(), o))
 	res, err := c.sendRequest(r)
+	if errors.Is(err, protocol.ErrStopped) {
+		c.runs.refusing.Store(true)
+	}
 	o.finish(r.Method, res)
 	return res, err
 }
@@ -104,7 +106,7 @@ func (c *Copy) sendRecorded(r Request) (*http.Response, error) {
 // observer follows what is sent to Discord for one request of a copy.
 type observer struct {
 	copy *Copy
-	pos  uint64
+	pos  uint64 // 0 if no event has caused it
 
 	mu    sync.Mutex // guards ended
 	ended []story.Request
@@ -135,6 +137,8 @@ func (o *observer) finish(method string, res *http.Response) {
 		}
 		if e := o.copy.host.recent(o.copy.rules.Ref.Bot, o.pos); e != nil {
 			o.copy.runs.late(e, r)
+		} else {
+			o.copy.runs.list(story.Event{}, story.Run{End: story.Late, Requests: []story.Request{r}})
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -25,7 +24,7 @@ const requestsWait = 30 * time.Second
 type Copy struct {
 	host        *Host
 	rules       *protocol.Copy
-	supervised  bool
+	supervisor  *peer // nil for a client
 	keyHash     [32]byte
 	runs        *runs
 	serving     context.Context //nolint:containedctx // it ends when the copy begins to stop
@@ -49,20 +48,21 @@ func (c *Copy) Fail(why string) { c.host.input(func() { c.rules.Fail(why) }) }
 func (h *Host) start(a protocol.Start) {
 	id, ref := a.Copy.ID, a.Copy.Ref
 	c := &Copy{
-		host: h, rules: a.Copy, supervised: a.Supervisor != nil, runs: h.newRuns(ref, a.Copy.Release),
+		host: h, rules: a.Copy, runs: h.newRuns(ref, a.Copy.Release),
 		attempts: map[uint64]*rest.Attempt{},
 	}
 	c.serving, c.stopServing = context.WithCancel(h.ctx)
 	h.copies[id] = c
-	if !c.supervised {
+	if a.Supervisor == nil {
 		return
 	}
+	c.supervisor = a.Supervisor.(*peer)
 	key, hash := trust.NewClientKey(a.User)
 	c.keyHash = hash
 	h.o.Keys.Add(clients.Client{
 		Bot: ref.Bot, Name: fsm.WorkerConsumer, Rights: fsm.RightEvents | fsm.RightREST, Hash: hash, Copy: id,
 	})
-	a.Supervisor.(*peer).send(link.Message{
+	c.supervisor.send(link.Message{
 		Op: link.OpStart, Copy: id, Key: key, Standby: a.Copy.Standby, Release: a.Copy.Release,
 	})
 }
@@ -99,7 +99,7 @@ func rememberAnswers(ctx context.Context, attempts []*rest.Attempt) {
 }
 
 func (c *Copy) exited(a protocol.Exited) {
-	c.runs.stop(c.haltedAt, cmp.Or(a.Why, "botnode stopped or replaced it"), a.Suspects)
+	c.runs.stop(c.haltedAt, a)
 }
 
 func (c *Copy) gone(why string) {

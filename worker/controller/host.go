@@ -48,7 +48,9 @@ type Options struct {
 	Warmup time.Duration
 	// Stories records what the copies do with their events. May be nil.
 	Stories story.Recorder
-	Logger  *zap.Logger
+	// Errors takes their errors that belong in no story. May be nil.
+	Errors story.Recorder
+	Logger *zap.Logger
 }
 
 // Host has the copies of one node.

@@ -58,7 +58,7 @@ func (c *Copy) Begin(ctx context.Context, id protocol.Identify) (s *Stream, guil
 	if err == nil {
 		s, guilds, err = c.addStream(id)
 	}
-	if err != nil && !c.supervised {
+	if err != nil && c.supervisor == nil {
 		c.Fail(err.Error())
 	}
 	return s, guilds, err

@@ -54,7 +54,12 @@ func (h *Host) ServeSupervisor(w http.ResponseWriter, r *http.Request, wrongKey 
 	}
 	p.serve(within, func(m link.Message) {
 		if m.Op != link.OpBeat { // it only shows that the link lives
-			h.input(func() { s.Handle(m) })
+			h.input(func() {
+				if c := h.copies[m.Copy]; c != nil && c.supervisor == p {
+					c.runs.hear(&m)
+				}
+				s.Handle(m)
+			})
 		}
 	})
 	h.input(s.Disconnected)
@@ -108,9 +113,7 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 	}
 	defer h.wg.Done()
 	p.serve(0, func(m link.Message) {
-		if m.Op == link.OpError {
-			c.runs.fail(m.Event, m.Why)
-		}
+		c.runs.hear(&m)
 		h.input(func() { c.rules.Handle(p, m) })
 	})
 	h.input(func() { c.rules.DropLink(p) })

@@ -128,7 +128,7 @@ func (x *request) admit(pos uint64) (err error) {
 func (c *Copy) matchesByContent() bool {
 	var rules uint64
 	c.host.o.Backend.View(func(s *fsm.State) { rules = s.Rules })
-	return c.supervised && !c.rules.MatchByOrder && rules >= fsm.RulesMatchByContent
+	return c.supervisor != nil && !c.rules.MatchByOrder && rules >= fsm.RulesMatchByContent
 }
 
 // gate returns why the request must not write now, or nil.

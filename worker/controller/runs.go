@@ -1,18 +1,20 @@
 package controller
 
 import (
+	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/bundle"
 	"github.com/botnode/botnode/internal/errpattern"
 	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/shard"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
 const (
@@ -26,10 +28,13 @@ const (
 // Host.mu, and accept a nil receiver, which records nothing.
 type runs struct {
 	recorder   story.Recorder
+	errors     story.Recorder // may be nil
+	bot        string
 	handler    string
 	generation uint64
 	release    uint64
 	commit     string
+	refusing   atomic.Bool // the copy stops, and the node has refused one of its requests
 
 	mu       sync.Mutex      // guards what follows, and the runs
 	running  map[uint64]*run // by position
@@ -38,6 +43,7 @@ type runs struct {
 	// noContent says that the copy hasn't asked for the intent MESSAGE_CONTENT. self is the bot's user.
 	noContent bool
 	self      discord.Snowflake
+	exit      exit
 }
 
 // run is an event from its delivery until the copy reports it as finished.
@@ -54,7 +60,10 @@ func (h *Host) newRuns(ref fsm.ConsumerRef, release uint64) *runs {
 	if h.o.Stories == nil {
 		return nil
 	}
-	r := &runs{recorder: h.o.Stories, handler: fsm.ConsumerHandler + ref.Consumer, running: map[uint64]*run{}}
+	r := &runs{
+		recorder: h.o.Stories, errors: h.o.Errors, bot: ref.Bot, handler: fsm.ConsumerHandler + ref.Consumer,
+		running: map[uint64]*run{},
+	}
 	h.o.Backend.View(func(s *fsm.State) {
 		r.generation, r.release = s.Generation, release // a restore ends all copies
 		if b := s.Bot(ref.Bot); b != nil {
@@ -106,19 +115,6 @@ func (r *runs) begin(e *fsm.Entry, deaths uint32) {
 	r.subjects.add(e, x.event.Message)
 }
 
-// fail notes the first error of an event's listeners. The node doesn't know the program's secrets, only their shapes.
-func (r *runs) fail(pos uint64, text string) {
-	if r == nil {
-		return
-	}
-	hidden := bundle.Redact([]byte(text), nil)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if x := r.running[pos]; x != nil && x.Err == "" {
-		x.Err, x.recorded = string(hidden[:min(len(hidden), maxError)]), false
-	}
-}
-
 // done records a finished event. If timeout isn't 0, one that took as long has timed out.
 func (r *runs) done(pos uint64, timeout time.Duration) {
 	if r == nil {
@@ -141,21 +137,30 @@ func (r *runs) done(pos uint64, timeout time.Duration) {
 	r.record(x, end, time.Now())
 }
 
-// stop records the events that were unfinished when the copy stopped. suspects are those that its crash counts against.
-func (r *runs) stop(at time.Time, why string, suspects []uint64) {
+// stop records the events that were unfinished when the copy stopped.
+func (r *runs) stop(at time.Time, a protocol.Exited) {
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if a.Why != "" && !a.Blameless {
+		r.noteCrash(a)
+	}
+	ended := "the worker's process ended: " + withoutOutput(cmp.Or(a.Why, "botnode stopped or replaced it"))
 	for pos, x := range r.running {
-		if x.Err != "" {
-			x.Err += "; "
-		}
-		x.Err += "the worker's process ended: " + withoutOutput(why)
 		end := story.Stopped
-		if x.Attempt > fsm.AloneAfter && slices.Contains(suspects, pos) {
-			end, x.Final = story.DeadLetter, true
+		switch {
+		case x.Attempt > fsm.AloneAfter && slices.Contains(a.Suspects, pos):
+			end = story.DeadLetter
+		case (x.Err != "" || x.Crash != "") && slices.Contains(a.Last, pos):
+			end = story.Failed
+		}
+		x.Final = end != story.Stopped
+		if x.Err == "" {
+			x.Err = ended
+		} else if end != story.Failed {
+			x.Err += "; " + ended
 		}
 		r.record(x, end, at)
 	}

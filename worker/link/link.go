@@ -83,6 +83,8 @@ type Message struct {
 	Exits bool `json:"exits,omitempty"`
 	// Why is the reason of a stop that wasn't planned, or how a copy has ended: "exit status 1".
 	Why string `json:"why,omitempty"`
+	// Stack, in error and with Exits, has the calls as the runtime prints them. In ended it is the last output.
+	Stack string `json:"stack,omitempty"`
 	// Fresh, in the node's beat, means that the node is in contact with its cluster.
 	Fresh bool `json:"fresh,omitempty"`
 

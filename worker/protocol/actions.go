@@ -111,6 +111,10 @@ type (
 		Copy     uint64
 		Why      string
 		Suspects []uint64
+		// Last lists the unfinished events that don't run again.
+		Last []uint64
+		// Blameless says that the program isn't the cause.
+		Blameless bool
 	}
 	// Gone tells that the host is done with the copy, whose key ends.
 	Gone struct {

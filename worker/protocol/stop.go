@@ -35,6 +35,7 @@ type end struct {
 	blameless bool
 	givesUp   bool     // the events that have begun don't run again
 	suspects  []uint64 // the events that a crash counts against
+	last      []uint64 // the unfinished events that don't run again
 	failed    bool     // it had not run for long
 	ordered   bool     // the supervisor has been told to stop it
 }
@@ -131,7 +132,7 @@ func (c *Copy) nextPhase(state *fsm.State) {
 		c.call = &Call{}
 		h.emit(Remember{c.call, c.ID})
 	case acking:
-		e.suspects = c.suspects()
+		e.suspects, e.last = c.suspects(), c.lastRuns()
 		if c.served {
 			c.call = h.propose(c.ack())
 		}
@@ -143,7 +144,7 @@ func (c *Copy) nextPhase(state *fsm.State) {
 		c.answerLeaves()
 	case removing:
 		c.releaseVoice(state)
-		h.emit(Exited{Copy: c.ID, Why: c.why(), Suspects: e.suspects})
+		h.emit(Exited{Copy: c.ID, Why: c.why(), Suspects: e.suspects, Last: e.last, Blameless: e.blameless})
 		gone := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyGone}
 		if e.vague {
 			gone.Why = c.exit
@@ -197,6 +198,15 @@ func (c *Copy) suspects() (positions []uint64) {
 	return positions
 }
 
+func (c *Copy) lastRuns() (positions []uint64) {
+	for _, e := range c.open {
+		if e.running && c.isLastRun(e) {
+			positions = append(positions, e.Pos)
+		}
+	}
+	return positions
+}
+
 // endProcesses has the supervisor end the copy. It reports whether a process is left.
 func (c *Copy) endProcesses() (left bool) {
 	if c.supervisor == nil || c.exit != "" {
@@ -214,7 +224,7 @@ func (c *Copy) endProcesses() (left bool) {
 func (c *Copy) abort() {
 	c.halt(end{blameless: true})
 	if c.phase < removing {
-		c.host.emit(Exited{Copy: c.ID, Why: c.why(), Suspects: c.suspects()})
+		c.host.emit(Exited{Copy: c.ID, Why: c.why(), Suspects: c.suspects(), Blameless: c.end.blameless})
 	}
 	if c.phase < idling {
 		c.host.emit(Gone{Copy: c.ID, Why: c.why()})

@@ -1,14 +1,29 @@
-// Handlers' errors in groups by cause, and the page that shows them beside the dead letters.
+// The bot's errors in groups by cause and place, and the page that shows them beside the dead letters.
 import { h } from './dom.js'
 import { firstLine, letterGroups } from './letters.js'
 import { commandLink, empty, joined, link, loaded, origin, pager, time } from './parts.js'
 import { namer, reader } from './read.js'
 import { address } from './route.js'
-import { number } from './text.js'
+import { number, plural } from './text.js'
 /** @import { Reader } from './read.js' */
 /** @import { Happening, Names, Overview, Page } from './types.js' */
 
-/** @typedef {{ id: string, cause: string, count: number, nodes: string[], latest: Happening }} ErrorGroup */
+/**
+ * @typedef {object} ErrorGroup
+ * @property {string} id
+ * @property {'failed' | 'panicked' | 'crashed' | 'refused'} kind
+ * @property {string} [place]
+ * @property {boolean} [mixed]
+ * @property {number} count
+ * @property {number} guilds
+ * @property {number} users
+ * @property {number} first_ms
+ * @property {number} [release]
+ * @property {string} [commit]
+ * @property {string} [version]
+ * @property {string[]} nodes
+ * @property {Happening} latest
+ */
 
 /** @type {Reader<ErrorGroup[]>} */
 const read = reader(2)
@@ -16,25 +31,39 @@ const readNames = namer()
 
 const pageSize = 10
 
+/** @param {ErrorGroup} group */
+function broughtBy({ release, commit, version }) {
+  if (release) return ` with release ${release}${commit ? ` (${commit.slice(0, 7)})` : ''}`
+  return version && ` with version ${version}`
+}
+
 /**
  * @param {ErrorGroup} group
  * @param {Names} names
  */
-function errorGroup({ id, cause, count, nodes, latest }, names) {
-  const { handler, pos } = latest
-  const when = pos ? link('story', { ref: pos }, time(latest.at_ms)) : time(latest.at_ms)
-  const error = latest.error || latest.message || ''
-  return h('li', { key: id, 'data-error': id },
+function errorGroup(group, names) {
+  const { id, kind, place, mixed, count, guilds, users, nodes, latest } = group
+  const { handler, pos, message, stack, error = '' } = latest
+  const line = firstLine(error)
+  const whole = [error !== line && error.trim(), stack].filter(Boolean).join('\n\n')
+  return h('li', { key: id, 'data-error': id, 'data-kind': kind },
     h('b', { class: 'count' }, number(count)),
     h('div', {},
-      h('pre', { title: cause }, firstLine(error)),
-      latest.error && h('p', { class: 'facts' }, latest.message),
-      h('p', { class: 'facts' },
-        joined([handler && commandLink(handler), `on ${nodes.join(', ')}`, ['last ', when], origin(latest, names)])),
-      (latest.stack || error !== firstLine(error)) &&
-        h('details', {},
-          h('summary', {}, latest.stack ? 'Latest error and stack' : 'Latest error'),
-          h('pre', {}, error, latest.stack && `\n\n${latest.stack}`))))
+      h('p', { class: 'title' }, h('b', {}, message), place && [' at ', h('code', {}, place)],
+        handler && [' in ', commandLink(handler)]),
+      line && h('pre', {}, line),
+      h('p', { class: 'facts' }, joined([
+        mixed && 'various causes',
+        users > 0 && plural(users, 'user'),
+        guilds > 0 && plural(guilds, 'guild'),
+        ['first ', time(group.first_ms), broughtBy(group)],
+        ['last ', time(latest.at_ms)],
+        pos && link('story', { ref: pos }, 'Story'),
+      ])),
+      h('details', {},
+        h('summary', {}, stack ? 'Stack and details' : 'Details'),
+        whole && h('pre', {}, whole),
+        h('p', { class: 'facts' }, joined([`id ${id}`, `on ${nodes.join(', ')}`, origin(latest, names)])))))
 }
 
 /**
@@ -50,12 +79,11 @@ export const errorGroups = (overview, draw, params) => loaded(read(overview, dra
   const names = readNames(overview, params.bot, draw, shown.map((group) => group.latest))
   return [
     h('ul', { class: 'groups' }, shown.map((group) => errorGroup(group, names))),
-    h('p', { class: 'legend' }, 'The counts are approximate, and may lag by a minute.'),
     pager('skip', next < groups.length && String(next)),
   ]
 })
 
 /** @type {Page} */
-export const errorsPage = (overview, bot, draw) => h('div', { class: 'columns even' },
-  h('section', {}, h('h2', {}, 'Dead letters'), letterGroups(overview, draw, { bot })),
-  h('section', {}, h('h2', {}, 'Errors'), errorGroups(overview, draw, { bot })))
+export const errorsPage = (overview, bot, draw) => h('div', { class: 'columns' },
+  h('section', {}, h('h2', {}, 'Errors'), errorGroups(overview, draw, { bot })),
+  h('section', {}, h('h2', {}, 'Dead letters'), letterGroups(overview, draw, { bot })))

@@ -19,11 +19,13 @@ const rights = {
 /**
  * @param {Status} status
  * @param {boolean} lost
+ * @param {number} errors
  */
-function health(status, lost) {
+function health(status, lost, errors) {
   if (lost) return `${status.id} is unreachable`
   if (status.health === 'down') return 'The cluster is down'
-  return status.health === 'ok' ? 'All is well' : plural(status.problems.length, 'problem')
+  if (status.health !== 'ok') return plural(status.problems.length, 'problem')
+  return errors > 0 ? `Up, ${plural(errors, 'error')} in 24 h` : 'All is well'
 }
 
 /** @param {Status} status */
@@ -90,11 +92,12 @@ const account = (status, logout) => h('span', { key: 'via', class: 'via' },
  * @param {object} state
  * @param {Status} [state.status] undefined before a login
  * @param {Bot} [state.bot]
+ * @param {Record<string, number>} [state.errors] the last day's groups of errors, by bot
  * @param {boolean} state.lost whether the node has stopped responding
  * @param {string} state.tab
  * @param {() => void} state.logout
  */
-export function showHeader({ status, bot, lost, tab, logout }) {
+export function showHeader({ status, bot, errors, lost, tab, logout }) {
   const logo = h('a', { key: 'logo', class: 'logo', href: href('now') }, 'botnode')
   top.classList.toggle('known', Boolean(status))
   if (!status) {
@@ -103,11 +106,12 @@ export function showHeader({ status, bot, lost, tab, logout }) {
     return
   }
   const state = lost ? 'lost' : status.health
-  const title = [health(status, lost), bot?.user_name || bot?.name, clusterName(status)].filter(Boolean).join(' · ')
+  const summary = health(status, lost, (bot && errors?.[bot.name]) ?? 0)
+  const title = [summary, bot?.user_name || bot?.name, clusterName(status)].filter(Boolean).join(' · ')
   document.title = `${state === 'ok' ? '✓' : '⚠'} ${title}`
   top.style.setProperty('--hue', String(hue(status)))
   show(top, logo, identity(status, bot),
-    h('span', { key: 'health', class: `health ${state}`, 'data-health': state }, h('i', {}), health(status, lost)),
+    h('span', { key: 'health', class: `health ${state}`, 'data-health': state }, h('i', {}), summary),
     account(status, logout), navigation(tab, bot), searchField())
 }
 

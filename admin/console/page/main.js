@@ -40,7 +40,9 @@ const selected = () => {
   return seen?.status.bots.find((b) => !name || b.name === name)
 }
 
-const header = () => showHeader({ status: seen?.status, bot: selected(), lost: !!lost, tab: pages[view()][1], logout })
+const header = () => showHeader({
+  status: seen?.status, bot: selected(), errors: seen?.errors, lost: !!lost, tab: pages[view()][1], logout,
+})
 
 function content() {
   const name = selected()?.name

@@ -39,7 +39,7 @@ const sentences = {
   takeover: (x) => [name(x.node), x.from === x.node ? ` has ${shards(x.shards)} again` : [` took over ${shards(x.shards)} from `, name(x.from)]],
   moved: (x) => [`${shards(x.shards)} moved to `, name(x.node), x.from && [' from ', name(x.from)]],
   gap: (x) => [x.message ?? `${shards(x.shards)} ${gaps[x.code] ?? x.code}`],
-  warning: (x) => [name(x.node), `: ${x.message}`, x.times > 1 && ` (${x.times} times)`],
+  warning: (x) => [name(x.node), x.handler && `, ${x.handler}`, `: ${x.message}`, x.times > 1 && ` (${x.times} times)`],
 }
 
 const capital = (parts) => {
@@ -51,8 +51,8 @@ const capital = (parts) => {
 // sentence describes a happening.
 export const sentence = (x) => capital(sentences[x.kind]?.(x) ?? [x.kind])
 
-// Handlers' warnings are shown among the bot's errors instead.
-const ofHandler = (x) => x.kind === 'warning' && x.handler
+// Handlers' failures are shown among the bot's errors instead.
+const ofHandler = (x) => ['handler_failed', 'handler_panicked', 'command_failed'].includes(x.code)
 // These warnings have a happening of their own.
 const told = (x) => x.kind === 'warning' && ['node_dead', 'files_unreplicated'].includes(x.code)
 

@@ -6,6 +6,7 @@
  * @property {number} number counts the polls of this tab
  * @property {number} at_ms
  * @property {Status} status
+ * @property {Record<string, number>} [errors]
  *
  * @typedef {object} Status
  * @property {string} id

@@ -132,6 +132,9 @@ func (t *runTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, rest.Redact(err)
 	}
+	if res.StatusCode/100 == 4 {
+		t.run.Notes.Refused(res.StatusCode)
+	}
 	if callback {
 		return t.answer(req, res)
 	}

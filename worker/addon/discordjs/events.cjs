@@ -9,6 +9,17 @@ const { reportOpen } = require('./open.cjs');
 
 /** How much of an error's text the node is told. */
 const ERROR_LENGTH = 500;
+/** How much of its stack. */
+const STACK_LENGTH = 8000;
+
+/**
+ * Returns an error's stack without its message, in which a user could have written what looks like a call.
+ * @param {unknown} error
+ */
+function callsOf(error) {
+  if (!(error instanceof Error) || typeof error.stack !== 'string') return undefined;
+  return error.stack.replace(`: ${error.message}`, '').slice(0, STACK_LENGTH);
+}
 
 /**
  * What has caused the running code: an event, a job's timer, or input such as a request to the program's server.
@@ -104,9 +115,8 @@ class RunningEvent {
   fail(error) {
     this.failed = true;
     count('failed');
-    if (!this.position) return;
     const why = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error, { depth: 0 });
-    link.send({ op: 'error', event: this.position, why: why.slice(0, ERROR_LENGTH) });
+    link.send({ op: 'error', event: this.position, why: why.slice(0, ERROR_LENGTH), stack: callsOf(error) });
   }
 
   /**
@@ -114,7 +124,9 @@ class RunningEvent {
    * @param {true} [exits] it ends the process with an error
    */
   makeFinal(exits) {
-    if (this.open && this.position && !this.#final) link.send({ op: 'final', event: this.position, exits });
+    // Node.js prints the stack of an exception, but not that of a call of exit.
+    const cause = exits && !this.failed && { why: 'process.exit() was called', stack: callsOf(new Error()) };
+    if (this.open && this.position && !this.#final) link.send({ op: 'final', event: this.position, exits, ...cause });
     this.#final = true;
   }
 

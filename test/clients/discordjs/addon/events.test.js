@@ -49,7 +49,9 @@ test('an event is done when its listeners and requests are', async (t) => {
   await node.finished(4);
   await node.printed('error rejected');
   assert.equal(node.count('failed'), 1);
-  assert.deepEqual(await node.received('error'), { op: 'error', event: 4, why: 'Error: rejected' });
+  const { stack, ...error } = await node.received('error');
+  assert.deepEqual(error, { op: 'error', event: 4, why: 'Error: rejected' });
+  assert.match(stack, /^Error\n {4}at .*:\d+:\d+/);
 
   send(5, 'collect');
   send(6, 'collected');

@@ -21,6 +21,9 @@ REPORT_INTERVAL = 0.025
 # How much of an error's text the node is told.
 ERROR_LENGTH = 500
 
+# How many of its innermost calls.
+STACK_DEPTH = 30
+
 # The event for which the running code works. Tasks inherit it.
 current: ContextVar[Event | None] = ContextVar("botnode_event", default=None)
 
@@ -49,7 +52,7 @@ class Event:
         """Is also a task's callback. A task may have been cancelled by a stop, so its report waits for Tracker.stop."""
         error = getattr(task, "_exception", None)  # exception() would keep asyncio from logging it
         if isinstance(error, SystemExit):
-            self.tracker.exit(self, error.code)
+            self.tracker.exit(self, error)
         self._pending -= 1
         if self._pending == 0 and self.mode == RUN:
             self.tracker.finish(self, may_wait=task is not None)
@@ -99,19 +102,19 @@ class Tracker:
     def fail(self, event: Event, error: BaseException | None) -> None:
         """Counts a listener's exception, and tells the node what it was."""
         self.count("failed")
-        if event.mode == RUN and error is not None:
+        if event.mode in (RUN, DONE) and error is not None:
             why = "".join(traceback.format_exception_only(type(error), error)).strip()
-            self._link.send("error", event=event.pos, why=why[:ERROR_LENGTH])
+            self._link.send("error", event=event.pos, why=why[:ERROR_LENGTH], stack=_calls_of(error))
 
-    def make_final(self, event: Event, exits: bool = False) -> None:
+    def make_final(self, event: Event, exits: bool = False, **cause: str) -> None:
         """Tells the node that this run is the event's last, however it ends."""
         if event.mode == RUN:
-            self._link.send("final", event=event.pos, exits=exits)
+            self._link.send("final", event=event.pos, exits=exits, **cause)
 
-    def exit(self, event: Event, status: object) -> None:
+    def exit(self, event: Event, error: SystemExit) -> None:
         """Is called when an event ends the process. It would end the next one too."""
-        if status:
-            self.make_final(event, exits=True)
+        if error.code:
+            self.make_final(event, exits=True, why=f"SystemExit: {error}"[:ERROR_LENGTH], stack=_calls_of(error))
         else:
             self.quit(event)
 
@@ -155,6 +158,13 @@ class Tracker:
         self._expiry_due = bool(self._running)
         if self._running:
             self.loop.call_at(next(iter(self._running.values())).deadline, self._expire)
+
+
+def _calls_of(error: BaseException) -> str:
+    """Returns a traceback without its source lines, which would have to be read from disk."""
+    raised = list(traceback.walk_tb(error.__traceback__))
+    calls = (raised or list(traceback.walk_stack(sys._getframe()))[::-1])[-STACK_DEPTH:]  # os._exit raises nothing
+    return "".join(f'  File "{f.f_code.co_filename}", line {line}, in {f.f_code.co_name}\n' for f, line in calls)
 
 
 def own_event() -> Event | None:

@@ -72,7 +72,7 @@ async def _call_listener(event: Event, listener: Any, /, *args: Any, **kwargs: A
         if isinstance(error, Exception):
             event.tracker.fail(event, error)
         if isinstance(error, SystemExit):
-            event.tracker.exit(event, error.code)
+            event.tracker.exit(event, error)
         if task := asyncio.current_task():
             task.add_done_callback(event.exit)  # on_error is still to come
         raise

@@ -40,7 +40,7 @@ def _wait(original: Any, /, *args: Any, **kwargs: Any) -> Any:
 
 def _exit(original: Any, status: int) -> None:
     if event := own_event():
-        event.tracker.exit(event, status)
+        event.tracker.exit(event, SystemExit(status))
     original(status)
 
 

@@ -1,0 +1,36 @@
+package admin
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/admin/api"
+)
+
+// ErrorList answers GET /v1/errors.
+type ErrorList interface {
+	// Groups returns the errors of all bots, the latest first. The caller may change them.
+	Groups() []api.ErrorGroup
+}
+
+type errorRoutes struct{ ErrorList }
+
+// list lists the groups. ?bot= leaves out those of other bots, and ?handler= all but a handler's.
+func (r errorRoutes) list(q *request) error {
+	if err := q.onlyParameters("handler"); err != nil {
+		return err
+	}
+	bot, handler := q.URL.Query().Get("bot"), q.URL.Query().Get("handler")
+	if bot != "" && !slices.Contains(q.botNames(), bot) {
+		return q.unknownBot(bot)
+	}
+	groups := slices.DeleteFunc(r.Groups(), func(g api.ErrorGroup) bool {
+		return bot != "" && g.Latest.Bot != bot || handler != "" && g.Latest.Handler != handler
+	})
+	if !q.seesText() {
+		for i := range groups {
+			groups[i].Cause = api.HiddenText
+			hideError(&groups[i].Latest)
+		}
+	}
+	return q.json(groups)
+}

@@ -1,0 +1,105 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/plural"
+)
+
+// errorsCommand lists the bot's errors, or shows one group in full.
+func errorsCommand(a *caller) *cobra.Command {
+	c := &cobra.Command{
+		Use: "errors [ID]", Short: "List the bot's errors by cause, or show one with its stack",
+		Args: cobra.MaximumNArgs(1),
+	}
+	handler := c.Flags().String("handler", "", "only errors of the command or handler `NAME`")
+	since := c.Flags().Duration("since", 0, "only errors that occurred within this time")
+	var id string
+	return query(a, c, func(ctx context.Context, client *api.Client, args []string) ([]api.ErrorGroup, error) {
+		if *since < 0 {
+			return nil, usagef("--since must not be negative")
+		}
+		id = strings.Join(args, "")
+		groups, err := client.Errors(ctx, *handler)
+		groups = slices.DeleteFunc(groups, func(g api.ErrorGroup) bool {
+			return id != "" && g.ID != id || *since > 0 && time.Since(time.UnixMilli(g.Latest.AtMS)) > *since
+		})
+		if err == nil && id != "" && len(groups) == 0 {
+			err = errs.WithHint(fmt.Errorf("%w: group of errors %q", errs.ErrNotFound, id),
+				"`botnode errors` lists the groups; for the error id in a command's reply, use `botnode why`")
+		}
+		return groups, err
+	}, func(groups []api.ErrorGroup) {
+		switch {
+		case len(groups) == 0:
+			a.printf("no errors\n")
+		case id != "":
+			a.printErrorGroup(&groups[0])
+		default:
+			a.printErrorGroups(groups)
+		}
+	})
+}
+
+func (p *printer) printErrorGroups(groups []api.ErrorGroup) {
+	t := newTable(p.style, "ID", "COUNT", "GUILDS", "USERS", "LAST", "WHERE", "ERROR")
+	for _, g := range groups {
+		ago := durationText(max(time.Since(time.UnixMilli(g.Latest.AtMS)), time.Second)) + " ago"
+		t.add(g.ID, g.Count, g.Guilds, g.Users, ago, orDash(cmp.Or(g.Place, g.Latest.Handler)), errorSummary(&g))
+	}
+	p.printf("%s\n`botnode errors ID` shows one with its stack\n", t)
+}
+
+// errorSummary says in one line what went wrong.
+func errorSummary(g *api.ErrorGroup) string {
+	text, _, _ := strings.Cut(g.Latest.Error, "\n")
+	switch {
+	case text == "" || text == api.HiddenText || g.Kind == api.ErrorRefused:
+		return g.Latest.Message
+	case g.Kind == api.ErrorCrashed:
+		text = g.Latest.Message + ": " + text
+	}
+	return shorten(text, 100)
+}
+
+func (p *printer) printErrorGroup(g *api.ErrorGroup) {
+	at := func(ms int64) string { return time.UnixMilli(ms).Local().Format(time.DateTime) }
+	count := fmt.Sprintf("%d, by %s in %s", g.Count, plural.Of(g.Users, "user"), plural.Of(g.Guilds, "guild"))
+	if g.Mixed {
+		count += "; of various causes"
+	}
+	p.printFields([][2]any{
+		{"error", g.Latest.Message}, {"bot", g.Latest.Bot}, {"handler", orDash(g.Latest.Handler)},
+		{"place", orDash(g.Place)}, {"count", count}, {"first", at(g.FirstMS) + broughtBy(g)},
+		{"last", at(g.Latest.AtMS) + " on " + g.Latest.Node},
+	})
+	for _, text := range []string{g.Latest.Error, g.Latest.Stack} {
+		if text != "" {
+			p.printf("\n  %s\n", strings.ReplaceAll(visibleLines(strings.TrimSpace(text)), "\n", "\n  "))
+		}
+	}
+	if g.Latest.Pos != 0 {
+		p.printf("\n`botnode why %d` tells the story of its latest event\n", g.Latest.Pos)
+	}
+}
+
+func broughtBy(g *api.ErrorGroup) string {
+	switch {
+	case g.Commit != "":
+		return fmt.Sprintf(" with release %d (commit %.7s)", g.Release, g.Commit)
+	case g.Release != 0:
+		return fmt.Sprintf(" with release %d", g.Release)
+	case g.Version != "":
+		return " with version " + g.Version
+	}
+	return ""
+}

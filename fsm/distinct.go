@@ -1,0 +1,83 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"math/bits"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/botnode/botnode/discord"
+)
+
+// maxDistinct is the number up to which a Distinct is exact.
+const maxDistinct = 256
+
+// Distinct counts different ids in bounded space, by adaptive sampling: whenever it is full, it goes on with half of
+// all hashes. Unlike HyperLogLog it is exact for a few, and an id can be taken out. It is immutable.
+type Distinct struct {
+	level  uint8    // it keeps the hashes that end in as many zero bits
+	hashes []uint32 // sorted
+}
+
+// DistinctOf counts one id, unless that is 0.
+func DistinctOf(id discord.Snowflake) Distinct {
+	if id == 0 {
+		return Distinct{}
+	}
+	return Distinct{hashes: []uint32{hashID(id)}}
+}
+
+func hashID(id discord.Snowflake) uint32 {
+	return uint32(xxh3.Hash(binary.BigEndian.AppendUint64(nil, uint64(id))))
+}
+
+// Count returns the number of ids.
+func (d Distinct) Count() int { return len(d.hashes) << d.level }
+
+// with adds the ids of another. It copies nothing for those that are known or left out, as most are in a flood.
+func (d Distinct) with(more Distinct) Distinct {
+	for d.level < more.level {
+		d = d.halved()
+	}
+	for _, h := range more.hashes {
+		if i, known := slices.BinarySearch(d.hashes, h); !known && !d.leavesOut(h) {
+			d.hashes = slices.Concat(d.hashes[:i], []uint32{h}, d.hashes[i:])
+		}
+		for len(d.hashes) > maxDistinct {
+			d = d.halved()
+		}
+	}
+	return d
+}
+
+func (d Distinct) leavesOut(hash uint32) bool { return bits.TrailingZeros32(hash) < int(d.level) }
+
+func (d Distinct) halved() Distinct {
+	d.level++
+	d.hashes = slices.DeleteFunc(slices.Clone(d.hashes), d.leavesOut)
+	return d
+}
+
+func (d Distinct) without(id discord.Snowflake) Distinct {
+	if i := slices.Index(d.hashes, hashID(id)); i >= 0 {
+		d.hashes = slices.Concat(d.hashes[:i], d.hashes[i+1:])
+	}
+	return d
+}
+
+func (d Distinct) encode(w *writer) {
+	w.byte(d.level)
+	w.uint(uint64(len(d.hashes)))
+	for _, h := range d.hashes {
+		w.uint(uint64(h))
+	}
+}
+
+func decodeDistinct(r *reader) Distinct {
+	d := Distinct{level: r.byte()}
+	for range r.count(1) {
+		d.hashes = append(d.hashes, r.uint32())
+	}
+	return d
+}

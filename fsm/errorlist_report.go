@@ -1,0 +1,83 @@
+package fsm
+
+import "slices"
+
+// maxErrorReports is within how many other reports a repeat is recognized.
+const maxErrorReports = 256
+
+// botErrors is a bot's list of errors in the state. Its slices are never changed in place.
+type botErrors struct {
+	list    ErrorList
+	reports []uint64 // the IDs of the last reports
+	sum     Digest
+}
+
+// Errors returns the bot's list of errors.
+func (b *Bot) Errors() ErrorList { return b.errors.list }
+
+func (e *botErrors) set(list ErrorList) {
+	e.list = list
+	e.sum = e.digest()
+}
+
+// ReportErrors adds what a node has seen to a bot's list of errors, and notes the groups that its owner was told of.
+//
+// Guard: ID, a random number, isn't that of a recent report.
+type ReportErrors struct {
+	Bot string
+	ID  uint64
+	// Erased is the last erasure that the node had carried out before it saw these errors. If there is a later one,
+	// they are only counted.
+	Erased  uint64
+	Groups  ErrorList
+	Alerted []string
+}
+
+// Kind implements Command.
+func (*ReportErrors) Kind() Kind { return KindReportErrors }
+
+func (c *ReportErrors) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.ID)
+	w.uint(c.Erased)
+	c.Groups.encode(w)
+	w.strings(c.Alerted)
+}
+
+func (c *ReportErrors) decode(r *reader) {
+	c.Bot, c.ID, c.Erased = r.string(), r.uint(), r.uint()
+	c.Groups, c.Alerted = decodeErrorList(r), r.strings()
+}
+
+func (c *ReportErrors) apply(s *State) Result {
+	b := s.bots[c.Bot]
+	if b == nil {
+		return noBot
+	}
+	e := &b.errors
+	if slices.Contains(e.reports, c.ID) {
+		return Result{Code: Old}
+	}
+	e.reports = append(slices.Clip(e.reports[max(len(e.reports)+1-maxErrorReports, 0):]), c.ID)
+	list, more := e.list, c.Groups
+	if c.Erased < s.LastErasure() {
+		more = more.Anonymous()
+	}
+	for _, g := range more {
+		list = list.With(*g)
+	}
+	e.set(list.edited(func(g *ErrorGroup) bool {
+		g.Alerted = g.Alerted || slices.Contains(c.Alerted, g.ID)
+		return true
+	}))
+	return Result{}
+}
+
+// erase carries out an erasure or an expiry. The list is small enough for one step.
+func (e *botErrors) erase(sc *scan) {
+	if sc.n == 0 {
+		e.set(e.list.since(sc.before))
+	} else {
+		e.set(e.list.without(sc.Subject))
+	}
+}

@@ -1,0 +1,89 @@
+package stack
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+var (
+	nodeFrame = regexp.MustCompile(`^    at (?:async )?(?:(.*?) \()?(?:file://)?(.+):(\d+):\d+\)?(?: \{)?$`)
+	// nodeSource is what Node.js prints above an uncaught error. A syntax error has no other trace of its file.
+	nodeSource  = regexp.MustCompile(`^(?:file://)?(/.+):(\d+)$`)
+	nodeError   = regexp.MustCompile(`^\w*(Error|Exception)\b`)
+	pythonFrame = regexp.MustCompile(`^  File "(.+)", line (\d+)(?:, in (.+))?$`)
+	// libraryFile matches the beginning of a file that isn't the program's. A folder there is left out.
+	libraryFile = regexp.MustCompile(
+		`^(node:|<)|^.*[/\\](?:node_modules|(?:site|dist)-packages|lib(?:64)?/python[\d.]+|` +
+			`addon[/\\]discord(?:js|py))[/\\]`)
+)
+
+// Parse returns the last stack that Node.js or Python has printed in a text, and the first line of its error.
+func Parse(text string) (s Stack, message string) {
+	var p parser
+	for line := range strings.Lines(text) {
+		p.read(strings.TrimRight(line, "\r\n"))
+	}
+	return p.stack, p.message
+}
+
+type parser struct {
+	stack   Stack
+	message string
+
+	inNode, inPython bool   // the last line was part of a stack
+	emitted          bool   // the stack that follows says where an error was emitted, not where it was thrown
+	heading          string // the last line that looks like an error of Node.js
+	source           Frame
+}
+
+func (p *parser) read(line string) {
+	switch {
+	case strings.HasPrefix(line, "    at "):
+		p.readNode(line)
+	case strings.HasPrefix(line, " "):
+		p.readPython(line)
+	case p.inPython:
+		p.message, p.inPython = line, false
+	default:
+		p.inNode, p.emitted = false, strings.HasPrefix(line, "Emitted '")
+		if m := nodeSource.FindStringSubmatch(line); m != nil {
+			p.source = frame("", m[1], m[2])
+		} else if nodeError.MatchString(line) {
+			p.heading = line
+		}
+	}
+}
+
+func (p *parser) readNode(line string) {
+	if p.emitted {
+		return
+	}
+	if !p.inNode {
+		p.stack, p.message = nil, p.heading
+		if p.source.File != "" && strings.HasPrefix(p.heading, "SyntaxError") {
+			p.stack = Stack{p.source}
+		}
+		p.inNode, p.heading, p.source = true, "", Frame{}
+	}
+	if m := nodeFrame.FindStringSubmatch(line); m != nil {
+		p.stack = append(p.stack, frame(m[1], m[2], m[3]))
+	}
+}
+
+func (p *parser) readPython(line string) {
+	m := pythonFrame.FindStringSubmatch(line)
+	if m == nil {
+		return
+	}
+	if !p.inPython {
+		p.stack, p.message, p.inPython = nil, "", true
+	}
+	p.stack = slices.Insert(p.stack, 0, frame(m[3], m[1], m[2]))
+}
+
+func frame(function, file, line string) Frame {
+	n, _ := strconv.Atoi(line) // it has only digits
+	return Frame{function, libraryFile.ReplaceAllString(file, "$1"), n, libraryFile.MatchString(file)}
+}

@@ -1,0 +1,54 @@
+package stack
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestParse(t *testing.T) {
+	for want, text := range map[string]string{
+		"bot.mjs:7 TypeError: late": `Error: survived
+    at old (/srv/old.js:1:1)
+node:events:497
+      throw er; // Unhandled 'error' event
+TypeError: late
+a second line
+    at JSON.parse (<anonymous>)
+    at send (/srv/node_modules/discord.js/src/a.js:5:1)
+    at async file:///srv/bot.mjs:7:3
+Emitted 'error' event on Client instance at:
+    at emit (/srv/other.js:9:1) {
+  code: 1
+}
+Node.js v22.1.0`,
+		"bot.js:3 SyntaxError: Unexpected token": "/srv/bot.js:3\n}}\n ^\nSyntaxError: Unexpected token\n" +
+			"    at wrapSafe (node:internal/modules/cjs/loader:1:2)",
+		"bot.js:4 Error": "Error\r\n    at Client.<anonymous> (C:\\Bots (old)\\bot.js:4:2)\r\n",
+		"cog.py:8 KeyError: 'x'": `Traceback (most recent call last):
+  File "/srv/old.py", line 1, in f
+ValueError: first
+Traceback (most recent call last):
+  File "/srv/bot.py", line 2, in <module>
+    main()
+  File "/srv/cog.py", line 8, in main
+  File "/usr/lib/python3.11/json/decoder.py", line 3, in decode
+  File "<frozen os>", line 679, in __getitem__
+KeyError: 'x'
+Unclosed client session`,
+		" ": "Error: without a stack",
+	} {
+		if s, message := Parse(text); s.Own().Place()+" "+message != want {
+			t.Errorf("want %q, got %q at\n%s", want, message, s)
+		}
+	}
+}
+
+func TestHereBeginsAtThePanic(t *testing.T) {
+	defer func() {
+		_ = recover()
+		if s := Here(); s[0].Function != "strings.Repeat" || s.Own().Function != "stack."+t.Name() {
+			t.Errorf("the stack is\n%s", s)
+		}
+	}()
+	t.Log(strings.Repeat("x", -len(t.Name())))
+}

@@ -1,0 +1,136 @@
+// Package alert (not public API) tells a Discord webhook of new groups of errors, and of a cluster that isn't ok. See
+// docs/design/errorlist.md.
+package alert
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/replica"
+)
+
+const (
+	lookEvery = 10 * time.Second
+	// errorsEvery is the least time between two messages about a bot's errors.
+	errorsEvery = time.Minute
+	// settleTime is how long the health must have changed, so that a restart alerts nobody.
+	settleTime = time.Minute
+)
+
+// Options say where alerts go.
+type Options struct {
+	// URL is the webhook's, and a secret; "" for no alerts.
+	URL string
+	// Text adds the errors' texts, which may quote users.
+	Text bool
+}
+
+// Alerter sends a node's alerts. All exported fields are required.
+type Alerter struct {
+	Options
+	State     *replica.Replica
+	Status    func(context.Context) (api.Status, error)
+	Transport http.RoundTripper
+	Log       *zap.Logger
+
+	retryAt, errorsAt time.Time // the earliest times of the next message, and of the next about errors
+	told              []string  // the symptoms that were sent since the cluster was last ok
+	changed           time.Time // since when there is news of the health; zero if there is none
+	began             time.Time // when the cluster ceased to be ok
+	wasOK             bool
+}
+
+// Run sends alerts until ctx ends.
+func (a *Alerter) Run(ctx context.Context) {
+	if a.URL == "" {
+		return
+	}
+	pause.Every(ctx, lookEvery, func(now time.Time) {
+		st, err := a.Status(ctx)
+		if err != nil || !a.State.Member() {
+			return
+		}
+		a.alertHealth(ctx, &st, now)
+		if st.State == "leader" && !st.Stale && !now.Before(a.errorsAt) {
+			a.alertErrors(ctx, &st, now)
+		}
+	})
+}
+
+// alertHealth needs no quorum. The nodes that don't send keep track too, so that any of them can go on.
+func (a *Alerter) alertHealth(ctx context.Context, st *api.Status, now time.Time) {
+	ok := st.Health == "ok"
+	fresh := slices.DeleteFunc(append(problemCodes(st), st.Health), func(symptom string) bool {
+		return slices.Contains(a.told, symptom)
+	})
+	switch {
+	case ok && a.told == nil, !ok && len(fresh) == 0:
+		a.changed = time.Time{}
+	case a.changed.IsZero() || ok != a.wasOK:
+		a.changed, a.wasOK = now, ok
+		if a.told == nil {
+			a.began = now
+		}
+	case now.Sub(a.changed) < settleTime:
+	case a.sends(st, now) && !a.send(ctx, healthMessage(st)):
+	case ok:
+		a.told, a.changed = nil, time.Time{}
+	default:
+		a.told, a.changed = append(a.told, fresh...), time.Time{}
+	}
+}
+
+// sends reports whether this is the first of the nodes that have run since the cluster was last ok. One that has
+// started later doesn't know what was sent.
+func (a *Alerter) sends(st *api.Status, now time.Time) bool {
+	return !slices.ContainsFunc(st.Nodes, func(n api.Node) bool {
+		return n.ID < st.ID && n.Alive && time.Duration(n.UptimeS)*time.Second > now.Sub(a.began)
+	})
+}
+
+func (a *Alerter) alertErrors(ctx context.Context, st *api.Status, now time.Time) {
+	fresh := make(map[string]fsm.ErrorList)
+	a.State.View(func(s *fsm.State) {
+		for _, bot := range s.BotNames() {
+			for _, g := range s.Bot(bot).Errors() {
+				if !g.Alerted {
+					fresh[bot] = append(fresh[bot], g)
+				}
+			}
+		}
+	})
+	for _, bot := range slices.Sorted(maps.Keys(fresh)) {
+		if !a.send(ctx, errorsMessage(st, bot, fresh[bot], a.Text)) {
+			return
+		}
+		a.errorsAt = now.Add(errorsEvery)
+		done := &fsm.ReportErrors{Bot: bot, ID: rand.Uint64()}
+		for _, g := range fresh[bot] {
+			done.Alerted = append(done.Alerted, g.ID)
+		}
+		_, _ = a.State.Command(ctx, done) // at worst they are sent again
+	}
+}
+
+// send reports whether Discord has taken a message.
+func (a *Alerter) send(ctx context.Context, content string) bool {
+	if time.Now().Before(a.retryAt) {
+		return false
+	}
+	wait, err := a.post(ctx, content)
+	if err != nil && ctx.Err() == nil {
+		a.retryAt = time.Now().Add(wait)
+		a.Log.Warn("can't send an alert to the webhook of --alert-webhook-file; will retry",
+			zap.String("code", "alert_failed"), zap.Duration("after", wait), zap.Error(err))
+	}
+	return err == nil
+}

@@ -1,0 +1,72 @@
+package alert
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/transport"
+)
+
+const (
+	postTimeout = 10 * time.Second
+	// retryAfter is the pause after a failure, and refusedPause after one that only a new URL mends: Discord bans an
+	// address for too many of those.
+	retryAfter, refusedPause = time.Minute, time.Hour
+	// suppressEmbeds is the flag of a message whose links get no preview.
+	suppressEmbeds = 1 << 2
+)
+
+// Secret checks a webhook's URL, and returns its token. The error doesn't quote it.
+func Secret(address string) (token string, err error) {
+	u, err := url.Parse(address)
+	if err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http" && transport.IsLoopback(u.Hostname())) {
+		_, rest, _ := strings.Cut(u.Path, "/webhooks/")
+		_, token, _ = strings.Cut(rest, "/")
+	}
+	if token == "" {
+		return "", errors.New("expected a URL like https://discord.com/api/webhooks/ID/TOKEN: " +
+			"copy it from the channel's settings, under Integrations")
+	}
+	return token, nil
+}
+
+// post sends a message that pings nobody. After an error, which has no URL, it says how long to wait. It follows no
+// redirect.
+func (a *Alerter) post(ctx context.Context, content string) (wait time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, postTimeout)
+	defer cancel()
+	body, _ := json.Marshal(map[string]any{ // these types can be encoded
+		"content": content, "flags": suppressEmbeds, "allowed_mentions": map[string]any{"parse": []string{}},
+	})
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, a.URL, bytes.NewReader(body))
+	if err != nil {
+		return refusedPause, errors.New("the URL is invalid")
+	}
+	query := req.URL.Query()
+	query.Set("wait", "true") // or Discord doesn't tell of a message that it fails to save
+	req.URL.RawQuery = query.Encode()
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("User-Agent", "DiscordBot (https://github.com/botnode/botnode, alerts)")
+	res, err := a.Transport.RoundTrip(req)
+	if err != nil {
+		return retryAfter, err
+	}
+	_ = res.Body.Close() // the status says it all
+	switch status := res.StatusCode; {
+	case status/100 == 2:
+		return 0, nil
+	case status == http.StatusTooManyRequests || status/100 == 5:
+		seconds, _ := strconv.ParseFloat(res.Header.Get("Retry-After"), 64) // 0 without one
+		wait = max(retryAfter, time.Duration(min(seconds, refusedPause.Seconds())*float64(time.Second)))
+		return wait, fmt.Errorf("status %d", status)
+	}
+	return refusedPause, fmt.Errorf("status %d: check that the webhook still exists", res.StatusCode)
+}

@@ -1,0 +1,166 @@
+// Package errorlist (not public API) makes the list of a bot's errors from the records of its runs, has the cluster
+// replicate it, and reads it. See docs/design/errorlist.md.
+package errorlist
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/replica"
+)
+
+// reportEvery is the least time between two reports of a node, however often a bot fails.
+const reportEvery = time.Second
+
+// Collector groups the errors that a node sees, and reports them to the cluster.
+type Collector struct {
+	Node, Version string
+	State         *replica.Replica
+	// Hide removes secrets from a text.
+	Hide func(string) string
+	// KeepEvents says that the node keeps stories, and may thus replicate those of failed events.
+	KeepEvents bool
+
+	mu      sync.Mutex               // guards pending
+	pending map[string]fsm.ErrorList // by bot
+
+	reporting pause.Mutex // guards what follows
+	erased    *uint64     // fsm.ReportErrors.Erased for what is pending; nil until the node has caught up
+	unsent    []*fsm.ReportErrors
+}
+
+// Record implements story.Recorder.
+func (c *Collector) Record(r *story.Record) {
+	for i := range r.Runs {
+		for _, f := range failuresOf(&r.Runs[i]) {
+			c.add(r.Event.Bot, c.groupOf(f, r, &r.Runs[i]))
+		}
+	}
+}
+
+func (c *Collector) groupOf(f failure, r *story.Record, run *story.Run) fsm.ErrorGroup {
+	f.text = c.Hide(f.text)
+	g := f.group(&r.Event, run)
+	g.Nodes = []string{c.Node}
+	if !ofWorker(run) {
+		g.Version = c.Version
+	}
+	if e := &r.Event; c.KeepEvents && e.Pos != 0 {
+		g.Events = []fsm.FailedEvent{{At: e.At.UnixMilli(), Guild: e.Guild, User: e.User, Record: c.encode(r, *run)}}
+	}
+	return g
+}
+
+// encode returns what is replicated of an event. That has the run only if it was the last: a later success isn't
+// replicated, so the verdict would be wrong.
+func (c *Collector) encode(r *story.Record, run story.Run) []byte {
+	kept := story.Record{Event: r.Event, Node: c.Node, Version: c.Version}
+	kept.Event.Text = ""
+	if run.Final || run.End == story.Done || run.End == story.Late {
+		run.Err = cut(c.Hide(run.Err), maxText)
+		kept.Arrival, kept.Runs = r.Arrival, []story.Run{run}
+	}
+	return kept.Encode()
+}
+
+func (c *Collector) add(bot string, g fsm.ErrorGroup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pending == nil {
+		c.pending = make(map[string]fsm.ErrorList)
+	}
+	c.pending[bot] = c.pending[bot].With(g)
+}
+
+// Run reports until ctx ends.
+func (c *Collector) Run(ctx context.Context) {
+	pause.Every(ctx, reportEvery, func(time.Time) { c.Report(ctx) })
+}
+
+// Report proposes what is pending. A report that may have been lost is repeated as it was, so it counts once.
+func (c *Collector) Report(ctx context.Context) {
+	c.reporting.Lock()
+	defer c.reporting.Unlock()
+	if len(c.unsent) == 0 && c.State.CaughtUp() {
+		c.take()
+	}
+	for len(c.unsent) > 0 && c.State.Freshness().Leader != "" {
+		if c.propose(ctx, c.unsent[0]) != nil {
+			return
+		}
+		c.unsent = c.unsent[1:]
+	}
+}
+
+// propose waits only briefly, since a node that stops waits for it. A report for a removed bot is refused for good.
+func (c *Collector) propose(ctx context.Context, report *fsm.ReportErrors) error {
+	ctx, cancel := context.WithTimeout(ctx, reportEvery)
+	defer cancel()
+	c.State.View(func(s *fsm.State) {
+		if report.Erased < s.LastErasure() { // the state would drop it, but the log may be purged already
+			report.Groups = report.Groups.Anonymous()
+		}
+	})
+	if _, err := c.State.Command(ctx, report); !errors.Is(err, replica.ErrRefused) {
+		return err
+	}
+	return nil
+}
+
+// take makes reports of what is pending. Under older rules that stays, as this node's own list.
+func (c *Collector) take() {
+	var erased uint64
+	var allowed bool
+	c.State.View(func(s *fsm.State) { erased, allowed = s.ErasedBy(c.Node), s.Allows(fsm.KindReportErrors) })
+	before := erased
+	if c.erased != nil {
+		before = *c.erased
+	}
+	c.erased = &erased
+	if !allowed {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for bot, list := range c.pending {
+		c.unsent = append(c.unsent, &fsm.ReportErrors{Bot: bot, ID: rand.Uint64(), Erased: before, Groups: list})
+	}
+	c.pending = nil
+}
+
+// Forget drops what isn't reported yet about users and guilds, if any of it is from before a time.
+func (c *Collector) Forget(upTo time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for bot, list := range c.pending {
+		if slices.ContainsFunc(list, func(g *fsm.ErrorGroup) bool { return g.First <= upTo.UnixMilli() }) {
+			c.pending[bot] = list.Anonymous()
+		}
+	}
+}
+
+// lists returns the lists by bot, and the state's generation.
+func (c *Collector) lists() (lists map[string]fsm.ErrorList, generation uint64) {
+	c.mu.Lock()
+	own := maps.Clone(c.pending)
+	c.mu.Unlock()
+	lists = make(map[string]fsm.ErrorList)
+	c.State.View(func(s *fsm.State) {
+		generation = s.Generation
+		for _, bot := range s.BotNames() {
+			lists[bot] = own[bot]
+			if s.Allows(fsm.KindReportErrors) {
+				lists[bot] = s.Bot(bot).Errors()
+			}
+		}
+	})
+	return lists, generation
+}

@@ -1,0 +1,89 @@
+package errorlist
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/stack"
+	"github.com/botnode/botnode/internal/story"
+)
+
+func threw(text, file string, line int) story.Run {
+	return story.Run{
+		Handler: fsm.ConsumerHandler + fsm.WorkerConsumer, End: story.Failed, Final: true, Err: text,
+		Stack: stack.Stack{{Function: "run", File: file, Line: line}},
+	}
+}
+
+func newCollector() *Collector {
+	return &Collector{Hide: redact.New([]string{"hunter22"}), KeepEvents: true}
+}
+
+func collect(runs ...story.Run) fsm.ErrorList {
+	c := newCollector()
+	c.Record(&story.Record{Event: story.Event{Pos: 1, Text: "the message"}, Runs: runs})
+	return c.pending[""]
+}
+
+func TestGrouping(t *testing.T) {
+	here := func(text string) story.Run { return threw(text, "bot.js", 1) }
+	asked := func(end story.End, err, method string, status int, field string) story.Run {
+		q := story.Request{Method: method, Route: "/x", Status: status, Code: 50035, Field: field}
+		return story.Run{End: end, Err: err, Requests: []story.Request{q}}
+	}
+	const refused = "Discord refused POST /x: 400 with code 50035"
+	for _, c := range []struct {
+		want string
+		runs []story.Run
+	}{
+		{"KeyError", []story.Run{threw("KeyError: 'a'", "/1/bot.py", 1), threw("KeyError: 'b'", "/2/bot.py", 9)}},
+		{"Error; Error", []story.Run{here("Error: x"), threw("Error: x", "other.js", 1)}},
+		{"TypeError; TypeError", []story.Run{here("TypeError: (reading 'a')"), here("TypeError: (reading 'b')")}},
+		{"Error; Error", []story.Run{here("'Private: text'"), {End: story.Failed, Err: "Private: text"}}},
+		{"Panic", []story.Run{{End: story.Panicked, Err: "panic: 1"}, {End: story.DeadLetter, Err: "panic: 2"}}},
+		{"The worker crashed (exit status 1)", []story.Run{
+			{Crash: "exit status 1: some output"}, {Crash: "exit status 1"},
+		}},
+		{refused + ", invalid field embeds.1", []story.Run{
+			asked(story.Failed, "50035: no", "POST", 400, "embeds.0"), asked(story.Done, "", "POST", 400, "embeds.1"),
+		}},
+		{refused + "; Error", []story.Run{asked(story.Failed, "disk full", "POST", 400, "")}},
+		{"", []story.Run{
+			asked(story.Done, "", "GET", 404, ""), asked(story.Done, "", "POST", 429, ""),
+			asked(story.Running, "", "POST", 400, ""), {End: story.Rejected, Err: "no"}, {End: story.Stopped, Err: "x"},
+		}},
+	} {
+		var titles []string
+		for _, g := range collect(c.runs...) {
+			titles = append(titles, g.Title)
+		}
+		if got := strings.Join(titles, "; "); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
+func TestWhatIsKeptOfAnEvent(t *testing.T) {
+	last := threw("Error: hunter22", "bot.js", 1)
+	retried := last
+	retried.Final = false
+	g := collect(retried, last)[0]
+	for runs, e := range g.Events {
+		r, _ := story.Decode(e.Record)
+		if len(r.Runs) != runs || r.Event.Text != "" || strings.Contains(g.Text+string(e.Record), "hunter22") {
+			t.Errorf("%q, with the record %+v", g.Text, r)
+		}
+	}
+}
+
+func BenchmarkFlood(b *testing.B) {
+	c, r := newCollector(), story.Record{Runs: []story.Run{threw("KeyError: 'a'", "bot.py", 1)}}
+	for b.Loop() {
+		r.Event.Pos++
+		r.Event.User, r.Event.Guild = discord.Snowflake(r.Event.Pos), discord.Snowflake(r.Event.Pos%200)
+		c.Record(&r)
+	}
+}

@@ -1,0 +1,76 @@
+package errorlist
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/story"
+)
+
+// Groups implements admin.ErrorList.
+func (c *Collector) Groups() []api.ErrorGroup {
+	groups := []api.ErrorGroup{}
+	lists, generation := c.lists()
+	for bot, list := range lists {
+		for _, g := range list {
+			groups = append(groups, describe(bot, g, generation))
+		}
+	}
+	slices.SortFunc(groups, func(a, b api.ErrorGroup) int {
+		return cmp.Or(cmp.Compare(b.Latest.AtMS, a.Latest.AtMS), cmp.Compare(a.ID, b.ID))
+	})
+	return groups
+}
+
+// Recent counts each bot's groups that have occurred since a time.
+func (c *Collector) Recent(since time.Time) map[string]int {
+	counts := make(map[string]int)
+	lists, _ := c.lists()
+	for bot, list := range lists {
+		for _, g := range list {
+			if g.Last >= since.UnixMilli() {
+				counts[bot]++
+			}
+		}
+	}
+	return counts
+}
+
+// logCodes are the codes under which the log has the kinds of error.
+var logCodes = map[string]string{
+	api.ErrorFailed: "handler_failed", api.ErrorPanicked: "handler_panicked",
+	api.ErrorRefused: "handler_refused", api.ErrorCrashed: "worker_ended",
+}
+
+func describe(bot string, g *fsm.ErrorGroup, generation uint64) api.ErrorGroup {
+	latest := api.Happening{
+		ID: g.ID, AtMS: g.Last, Kind: api.HappenedWarning, Bot: bot, Code: logCodes[g.Kind], Message: g.Title,
+		Handler: g.Handler, Error: g.Text, Stack: g.Stack, Times: int(g.Count),
+	}
+	if n := len(g.Nodes); n > 0 {
+		latest.Node = g.Nodes[n-1]
+	}
+	if n := len(g.Events); n > 0 {
+		r, _ := story.Decode(g.Events[n-1].Record) // the node that reported it has encoded it
+		latest.Guild, latest.Channel, latest.User = id(r.Event.Guild), id(r.Event.Channel), id(r.Event.User)
+		if r.Event.Generation == generation { // after a restore its position is another event's
+			latest.Pos = r.Event.Pos
+		}
+	}
+	return api.ErrorGroup{
+		ID: g.ID, Cause: causeOf(g.Text), Count: int(g.Count), Nodes: slices.Sorted(slices.Values(g.Nodes)),
+		Latest: latest, Kind: g.Kind, Place: g.Place, Mixed: g.ID == g.Site, FirstMS: g.First,
+		Release: g.Release, Commit: g.Commit, Version: g.Version, Guilds: g.Guilds.Count(), Users: g.Users.Count(),
+	}
+}
+
+func id(s discord.Snowflake) string {
+	if s == 0 {
+		return ""
+	}
+	return s.String()
+}
