@@ -74,7 +74,8 @@ var botKeyTable = []botKey{
 	{name: "catch_up_time", usage: "how long unhandled events stay queued for a worker; 0 means the default, 24h",
 		set: setCatchUpTime, effect: effectImmediate},
 	{name: "event_delay", set: setEventDelay, effect: effectImmediate,
-		usage: "how long an event may wait to be batched with others: up to 1s, off, or default (30ms)"},
+		usage: "how long an event may wait to be batched with others: up to 1s, off, or default " +
+			"(100ms, and no wait for a message that the bot is likely to answer)"},
 	{name: "max_attempts", usage: "number of attempts to handle an event before it is set aside as a dead letter",
 		set: setNumber(func(c *fsm.Config, n int64) { c.MaxAttempts = int(n) }), effect: effectImmediate},
 	{name: "identify_reserve",

@@ -11,7 +11,7 @@ import (
 
 // The milliseconds that an event may wait for others, so that they share an entry of the log.
 const (
-	DefaultEventDelayMS = 30
+	DefaultEventDelayMS = 100
 	MaxEventDelayMS     = 1000
 )
 

@@ -203,6 +203,7 @@ func (n *Node) openRaft() error {
 	n.proposer = forward.New(forward.Options{
 		Raft: r, Caller: caller(methodPropose), Encode: fsm.EncodeBatch, MaxCommandBytes: fsm.MaxCommand,
 		EncodeResult: encodeResults, SplitResults: fsm.SplitResults, Logger: n.log.Named("proposer"),
+		BatchComes: n.manager.Collects,
 	})
 	n.late.p.Store(n.proposer)
 	n.cleanups.Add("proposer", n.proposer.Close)

@@ -52,6 +52,7 @@ func (m *Manager) flushOwn(ctx context.Context) {
 		select {
 		case m.findOwnerLoop(ref).events <- f: // behind what its connection has read
 			waits = append(waits, f.done)
+			signal(m.findOwnerLoop(ref).urgent)
 		case <-ctx.Done():
 		}
 	}

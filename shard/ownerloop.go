@@ -13,6 +13,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/urgency"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -48,6 +49,10 @@ type ownerLoop struct {
 	conn         atomic.Pointer[gateway.Conn]
 
 	permitAt atomic.Int64 // Time until which the leader gives no permit
+
+	guesser  *urgency.Guesser
+	urgent   chan struct{} // capacity 1: events has an input that can't wait for the next batch
+	collects atomic.Bool   // the loop doesn't watch events: see collect
 
 	flushes          []flush
 	presence         presenceState
@@ -92,8 +97,10 @@ func newOwnerLoop(m *Manager, bot *BotOptions, ref fsm.ShardRef) *ownerLoop {
 		owner: &protocol.Owner{
 			Bot: ref.Bot, Shard: ref.Shard, Self: m.o.Self, Timing: m.o.Timing, Rand: rand.Float64,
 		},
-		events: make(chan protocol.Input, 1024),
-		mail:   newMailbox[protocol.Input](),
+		events:  make(chan protocol.Input, 1024),
+		mail:    newMailbox[protocol.Input](),
+		urgent:  make(chan struct{}, 1),
+		guesser: m.guesserOf(ref.Bot),
 	}
 	ol.status.Store(&Status{})
 	ol.beat.Store(&heartbeat{})
@@ -130,6 +137,11 @@ func (ol *ownerLoop) run() {
 		if !ol.canRead() {
 			events = nil
 		}
+		var urgent chan struct{}
+		if ol.owner.Collects(ol.stepped) {
+			events, urgent = nil, ol.urgent
+		}
+		ol.collects.Store(urgent != nil)
 		select {
 		case <-ol.ctx.Done():
 			ol.disconnect(false)
@@ -137,7 +149,10 @@ func (ol *ownerLoop) run() {
 			ol.callOnGone()
 			ol.wg.Wait()
 			return
+		case <-urgent:
+			ol.collect()
 		case <-ol.mail.wake:
+			ol.collect()
 			ol.refresh()
 			for _, in := range ol.mail.take() {
 				ol.step(in)
@@ -147,6 +162,7 @@ func (ol *ownerLoop) run() {
 			ol.step(in)
 			ol.drain()
 		case <-timer.C:
+			ol.collect()
 			ol.refresh()
 			ol.step(protocol.Tick{})
 			if ol.presence.behind {
@@ -242,6 +258,7 @@ func (ol *ownerLoop) live(now protocol.Time) {
 		ol.m.o.Observer.Arrived(ol.ref, *t)
 	}
 	ol.failure.Store(nil)
+	ol.tellGuesser()
 	ol.syncPresence()
 }
 

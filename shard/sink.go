@@ -13,6 +13,7 @@ import (
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/urgency"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -60,6 +61,9 @@ func (s *sink) pace(bytes int) {
 func (s *sink) push(in protocol.Input) {
 	select {
 	case s.loop.events <- in:
+		if !canWait(in) || len(s.loop.events) > cap(s.loop.events)/2 {
+			signal(s.loop.urgent)
+		}
 	case <-s.gone:
 	case <-s.loop.ctx.Done():
 	}
@@ -145,14 +149,19 @@ func (s *sink) Dispatch(d gateway.Dispatch) {
 		return
 	}
 	e := fsm.Event{S: d.Seq, Type: d.Type, Deep: d.Deep, Raw: d.Data}
+	level := urgency.Soon
 	if !d.Deep {
 		found := cache.Slice(d.Data, d.Fields...)
 		e.Slices = found.Slices
 		e.Guild, e.Lane = protocol.GuildAndLane(d.Type, found.Guild, found.ID, found.Channel)
+		level = s.loop.guesser.Guess(&urgency.Event{
+			Type: d.Type, ID: found.ID, Channel: found.Channel, Guild: found.Guild,
+			At: at, Raw: d.Data, Fields: d.Fields,
+		})
 		if s, ok := s.loop.bot.Handlers.(Skipper); ok {
 			e.Skips = s.Skips(d.Type, d.Data)
 		}
 	}
-	s.push(protocol.EventRead{Conn: s.conn, At: at, Event: e})
+	s.push(protocol.EventRead{Conn: s.conn, At: at, Event: e, Urgency: level})
 	s.pace(len(d.Data))
 }

@@ -34,9 +34,10 @@ type Options struct {
 	MaxInFlight int
 	// QueueBytes bounds the commands that wait to be sent (default 8 MiB).
 	QueueBytes int
-	// Linger is how long a rider (see SubmitRider) waits for a batch to join (default 50 ms, which is
-	// longer than the time between two batches of events).
+	// Linger is how long a rider (see SubmitRider) waits for a batch to join (default 50 ms).
 	Linger time.Duration
+	// BatchComes, if set, reports whether a batch is about to be submitted. Riders then wait three times as long.
+	BatchComes func() bool
 	// CallTimeout bounds one batch (default 5 s, plus time for the bytes in flight); then its outcome is unknown.
 	CallTimeout time.Duration
 	// HoldTimeout is how long a command waits for a leader to be known (default 1 s), before it fails with
@@ -98,7 +99,7 @@ func New(o Options) *Proposer {
 		o: o, session: rand.Uint64(), space: make(chan struct{}), wake: make(chan struct{}, 1),
 		stop: make(chan struct{}), stopped: make(chan struct{}), deliver: newDeliverer(),
 	}
-	p.linger = time.AfterFunc(time.Hour, p.FlushRiders)
+	p.linger = time.AfterFunc(time.Hour, p.endLinger)
 	p.linger.Stop()
 	return p
 }

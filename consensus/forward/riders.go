@@ -46,6 +46,23 @@ func (p *Proposer) SubmitRider(cmd []byte, done func(res []byte, err error)) {
 	p.mu.Unlock()
 }
 
+// endLinger sends the riders, unless a batch will take them along soon.
+func (p *Proposer) endLinger() {
+	comes := p.o.BatchComes != nil && p.o.BatchComes()
+	p.mu.Lock()
+	var left time.Duration
+	if comes && len(p.riders) > 0 {
+		left = 3*p.o.Linger - time.Since(p.riders[0].at)
+	}
+	if left > 0 {
+		p.linger.Reset(left)
+	}
+	p.mu.Unlock()
+	if left <= 0 {
+		p.FlushRiders()
+	}
+}
+
 // FlushRiders sends the riders now, if need be in a batch of their own.
 func (p *Proposer) FlushRiders() {
 	p.mu.Lock()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"github.com/botnode/botnode/internal/rawio"
 )
 
 // If the network path to Discord dies silently, as when a cable is pulled, the zombie rule notices within
@@ -28,5 +30,6 @@ func dialTCP(ctx context.Context, network, addr string) (net.Conn, error) {
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: probeAfter, Interval: probeEvery, Count: probes},
 		Control:         boundUnacked,
 	}
-	return d.DialContext(ctx, network, addr)
+	c, err := d.DialContext(ctx, network, addr)
+	return rawio.Wrap(c), err
 }

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -25,7 +26,7 @@ func TestKernelWatchesTheWay(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = c.Close() }()
-	raw, err := c.(*net.TCPConn).SyscallConn()
+	raw, err := c.(syscall.Conn).SyscallConn()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -43,6 +43,8 @@ type View struct {
 	// Delay is how long an event may wait for others, in whole milliseconds; 0 for not at all.
 	Delay    time.Duration
 	Audience fsm.Audience
+	// Guesses says that urgent events wait less than Delay.
+	Guesses bool
 }
 
 // Phase is the state of an owner's connection.
@@ -198,7 +200,9 @@ func (o *Owner) Step(now Time, in Input) []Action {
 	if !o.stepSuccessor(now, in) {
 		in.step(o, now)
 	}
-	o.decide(now)
+	if e, _ := in.(EventRead); !e.More {
+		o.decide(now)
+	}
 	return o.out
 }
 

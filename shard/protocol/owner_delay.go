@@ -6,6 +6,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/urgency"
 )
 
 // An entry of the log costs far more than an event, so events wait for each other. Discord keeps what RESUME and
@@ -33,6 +34,7 @@ func (Flush) step(o *Owner, _ Time) {
 // dueAt returns when an event that has just been read is to be proposed; 0 for at once.
 func (o *Owner) dueAt(now Time, in *EventRead) Time {
 	delay := o.view.Delay
+	now -= min(max(in.Queued, 0), delay)
 	switch e := &in.Event; {
 	case delay <= 0, e.Type == discord.EventInteractionCreate, isReply(e.Type):
 		return 0
@@ -41,8 +43,11 @@ func (o *Owner) dueAt(now Time, in *EventRead) Time {
 	}
 	quiet := now >= o.quietAt
 	o.quietAt = now + quietAfter
-	if quiet {
+	if quiet || o.view.Guesses && in.Urgency == urgency.Now {
 		return 0
+	}
+	if o.view.Guesses && in.Urgency == urgency.Soon {
+		delay /= 4
 	}
 	// By the wall clock all shards of all nodes propose at the same moments, and so share writes to the disks. A wrong
 	// clock loses only that.
@@ -56,6 +61,14 @@ func (o *Owner) waitsUntil() Time {
 		return 0
 	}
 	return o.due
+}
+
+// Collects reports whether the next batch leaves within the delay. An event that isn't urgent then changes nothing
+// until it does.
+func (o *Owner) Collects(now Time) bool {
+	until := o.waitsUntil()
+	return o.conn.phase == Live && o.inflight == nil && !o.full && until > now && until <= o.quietAt &&
+		until <= now+o.view.Delay
 }
 
 // flushBeforeClose proposes what waits before a connection is given up, in case Discord refuses the RESUME.

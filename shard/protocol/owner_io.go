@@ -5,6 +5,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/urgency"
 )
 
 // Input is something that happened, passed to Owner.Step.
@@ -32,9 +33,14 @@ type (
 	}
 	// EventRead reports a dispatch event other than READY.
 	EventRead struct {
-		Conn  uint64
-		At    int64
-		Event fsm.Event
+		Conn    uint64
+		At      int64
+		Event   fsm.Event
+		Urgency urgency.Level
+		// More says that another input follows at once. Nothing is proposed before that.
+		More bool
+		// Queued is how long ago the event was read.
+		Queued Time
 	}
 	// Invalidated reports op 9.
 	Invalidated struct {

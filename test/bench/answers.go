@@ -103,7 +103,7 @@ func (g *goals) addAnswers() {
 		libraries    bool // their figures stand in this row
 	}{
 		{threeNodes, "answer to a command: p50, p99", command, command, noLonger, true},
-		{threeNodes, "answer to a message", message, message, waits{25, 60}, true},
+		{threeNodes, "answer to a message", message, message, waits{5, 20}, true},
 		{threeNodes, "to a message after a quiet moment", quiet, quiet, noLonger, true},
 		{threeNodes, "to a message with `event_delay=off`", undelayed, message, noLonger, false},
 		{withWorker, "a worker's answer to a command", command, command, waits{}, false},

@@ -63,8 +63,12 @@ func (g *goals) silence(ctx context.Context) error {
 // kill measures what users see of kill -9 where Discord is a round trip of 50 ms away: of the leader, which has the
 // shard, and of the single process of a library. That is started again at once, as a supervisor does it.
 func (g *goals) kill(ctx context.Context) error {
-	const most = 230 // milliseconds
-	c, err := side{name: threeNodes, bin: botBinary}.warmed(ctx, killWorld())
+	const most = 280 // milliseconds, of which TLS takes a round trip
+	world, err := killWorld()
+	if err != nil {
+		return err
+	}
+	c, err := side{name: threeNodes, bin: botBinary}.warmed(ctx, world)
 	if err != nil {
 		return err
 	}
@@ -81,7 +85,7 @@ func (g *goals) kill(ctx context.Context) error {
 	var wg sync.WaitGroup
 	for i, l := range libraries {
 		if named(peers, string(l)) {
-			wg.Go(func() { bots[i], errs[i] = side{name: string(l)}.warmed(ctx, killWorld()) })
+			wg.Go(func() { bots[i], errs[i] = side{name: string(l)}.warmed(ctx, world) })
 		}
 	}
 	wg.Wait()
@@ -101,17 +105,18 @@ func (g *goals) kill(ctx context.Context) error {
 			silence.theirs[l], lost.theirs[l] = fmt.Sprintf("%.0f ms", its.silence[0]), fmt.Sprintf("%.0f", its.lost[0])
 		}
 	}
-	g.add(all.slowestRow("kill -9, Discord 50 ms away: slowest answer", most))
+	g.add(all.slowestRow("kill -9, Discord 50 ms away, with TLS: slowest answer", most))
 	g.add(silence)
 	g.add(lost)
 	return failed
 }
 
-func killWorld() sim.Options {
-	o := deathWorld()
+func killWorld() (o sim.Options, err error) {
+	o = deathWorld()
 	// A bot that is killed has run for longer than the five seconds between two new sessions.
 	o.RoundTrip, o.IdentifyWindow = 50*time.Millisecond, time.Nanosecond
-	return o
+	o.TLS, err = trustedTLS()
+	return o, err
 }
 
 // kill measures the deaths of a cluster's leader or of a library's process, and closes the cluster.

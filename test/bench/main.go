@@ -32,7 +32,7 @@ const (
 )
 
 // allSides are the names of all ways to run the ordinary bot.
-const allSides = "three,one,worker,discord.js,discordgo,disgo"
+const allSides = "three,one,worker,one-worker,discord.js,discordgo,disgo"
 
 // named reports whether a list with commas has a name.
 func named(list, name string) bool { return strings.Contains(","+list+",", ","+name+",") }

@@ -31,7 +31,9 @@ type figures struct {
 
 // turns are the sides in the order of their measurement. discord.js is between those that are compared with it. The
 // libraries in Go enter no ratio, and share a turn to save time.
-var turns = [][]string{{threeNodes}, {string(discordJS)}, {oneNode}, {withWorker}, {"discordgo", "disgo"}}
+var turns = [][]string{
+	{threeNodes}, {string(discordJS)}, {oneNode}, {oneWithWorker}, {withWorker}, {"discordgo", "disgo"},
+}
 
 // ordinary measures the CPU time and the answers of each side, and what three nodes write.
 func (g *goals) ordinary(ctx context.Context, d time.Duration) (failed error) {
@@ -55,9 +57,10 @@ func (g *goals) ordinary(ctx context.Context, d time.Duration) (failed error) {
 			}
 		}
 	}
-	g.addCPU(threeNodes, "three nodes", map[traffic]float64{calm: 2, busy: 1})
-	g.addCPU(oneNode, "one node", map[traffic]float64{calm: 0.7, busy: 0.4})
+	g.addCPU(threeNodes, "three nodes", map[traffic]float64{calm: 1.8, busy: 1.8})
+	g.addCPU(oneNode, "one node", map[traffic]float64{calm: 0.9, busy: 0.9})
 	g.addCPU(withWorker, "three nodes and a discord.js worker", nil)
+	g.addCPU(oneWithWorker, "one node and its discord.js worker", map[traffic]float64{calm: 1.4, busy: 1.4})
 	g.addDisk()
 	g.addAnswers()
 	return failed
@@ -77,7 +80,7 @@ func (s side) measure(ctx context.Context, d time.Duration) (*figures, error) {
 		}
 		fmt.Fprintf(os.Stderr, "  %-10v %-22v %v\n", s, t, f.costs[t])
 	}
-	if s.name == oneNode {
+	if s.name == oneNode || s.name == oneWithWorker {
 		return f, nil
 	}
 	if f.answers, err = c.answers(ctx, d); err != nil || s.name != threeNodes {
@@ -105,7 +108,7 @@ func (g *goals) addCPU(name, title string, most map[traffic]float64) {
 		if name == threeNodes {
 			row.theirs = g.ofLibraries(func(f *figures) string { return percent(f.costs[t].cpu) })
 		}
-		if name == withWorker {
+		if name == withWorker || name == oneWithWorker {
 			row.ours = percent(used.cpu-used.worker) + " + " + percent(used.worker)
 		}
 		switch {

@@ -15,9 +15,10 @@ import (
 
 // Names of the sides that aren't libraries.
 const (
-	threeNodes = "three"
-	oneNode    = "one"
-	withWorker = "worker"
+	threeNodes    = "three"
+	oneNode       = "one"
+	withWorker    = "worker"
+	oneWithWorker = "one-worker"
 )
 
 // side is one way to run the ordinary bot.
@@ -43,7 +44,7 @@ func sidesOf(names, binaries string, further int) ([]side, error) {
 			for bin := range strings.SplitSeq(binaries, ",") {
 				sides = append(sides, side{name, bin, further})
 			}
-		case name == withWorker || slices.Contains(libraries, library(name)):
+		case name == withWorker || name == oneWithWorker || slices.Contains(libraries, library(name)):
 			sides = append(sides, side{name: name})
 		default:
 			return nil, fmt.Errorf("-sides: there is no %q; choose of %s", name, allSides)
@@ -68,10 +69,8 @@ func (s side) warmed(ctx context.Context, o sim.Options) (c *cluster, err error)
 	p := benchBot(s.further, "")
 	p.bin = s.bin
 	switch s.name {
-	case threeNodes:
-	case oneNode:
-		p.nodes = 1
-	case withWorker:
+	case threeNodes, oneNode:
+	case withWorker, oneWithWorker:
 		if p, err = worker(ctx); err != nil {
 			return nil, err
 		}
@@ -80,6 +79,9 @@ func (s side) warmed(ctx context.Context, o sim.Options) (c *cluster, err error)
 			return nil, err
 		}
 		return c.warm(ctx)
+	}
+	if s.name == oneNode || s.name == oneWithWorker {
+		p.nodes = 1
 	}
 	return warmed(ctx, p, o)
 }
