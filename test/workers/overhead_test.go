@@ -3,7 +3,9 @@
 package workers
 
 import (
+	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -72,4 +74,45 @@ func TestOverhead(t *testing.T) {
 			t.Errorf("want at most %v more, and %v times the CPU", maxAddedLatency, maxCPURatio)
 		}
 	})
+}
+
+// The program's own start is the time until its first answer when it connects directly.
+func TestRestartAfterAKill(t *testing.T) {
+	if !long() {
+		t.Skip("long form: it measures, on a quiet machine; `make workers` runs it")
+	}
+	const maxAdded = 300 * time.Millisecond
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		c, alone := newCluster(newSite(t, 4), setup{command: command, oneHost: true}), newSite(t, 4)
+		c.serving()
+		behind, direct := c.messages(), alone.messages()
+		var restarts, starts []time.Duration
+		for i := range *times {
+			behind.served(5 * time.Second) // Discord's pause between two sessions
+			w := c.active()
+			killed := time.Now()
+			c.Must(syscall.Kill(w.pid, syscall.SIGKILL))
+			restarts = append(restarts, behind.firstAnswerSince(killed))
+			started := time.Now()
+			bot, _ := alone.direct(fmt.Sprint("bot", i), command)
+			starts = append(starts, direct.firstAnswerSince(started))
+			c.Must(syscall.Kill(bot.PID(), syscall.SIGKILL))
+		}
+		t.Logf("FIGURE the next answer after %v; the program's own start takes %v", median(restarts), median(starts))
+		if median(restarts)-median(starts) > maxAdded {
+			t.Errorf("want at most %v more: %v, %v", maxAdded, restarts, starts)
+		}
+	})
+}
+
+// firstAnswerSince returns how long it takes until a question that was asked since then is answered.
+func (l *load) firstAnswerSince(then time.Time) time.Duration {
+	l.served(0)
+	first := time.Since(then)
+	for _, q := range l.read() {
+		if q.at.After(then) && len(q.answers) > 0 {
+			first = min(first, q.answers[0].At.Sub(then))
+		}
+	}
+	return first.Round(time.Millisecond)
 }

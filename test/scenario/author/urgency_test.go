@@ -53,7 +53,7 @@ func TestWhatIsAnsweredDoesNotWait(t *testing.T) {
 			}, botnode.InOrder(botnode.Unordered))
 			c := start(t, just(b), setup{discord: sim.Options{Guilds: 40, Shards: 1}})
 			c.configure(func(config *fsm.Config) { config.EventDelayMS = tt.delay })
-			before := c.status().Raft.Applied
+			before := c.status().AppliedIndex
 			others, pace := c.sim.StartLoad(sim.Load{Kind: "blend", Rate: 200}), time.Tick(251*ms)
 			for _, guild := range c.sim.GuildIDs() {
 				<-pace
@@ -61,7 +61,7 @@ func TestWhatIsAnsweredDoesNotWait(t *testing.T) {
 			}
 			must(t, others.Stop())
 			c.settle()
-			waited, entries := time.Duration(longest.Load()), (c.status().Raft.Applied-before)/10
+			waited, entries := time.Duration(longest.Load()), (c.status().AppliedIndex-before)/10
 			t.Logf("longest wait %v, %d entries a second", waited, entries)
 			if seen.Load() != 40 || waited < tt.least || waited > tt.most || entries > tt.entries {
 				t.Errorf("%d messages; want %v to %v, and %d entries", seen.Load(), tt.least, tt.most, tt.entries)
