@@ -47,19 +47,28 @@ type Guesser struct {
 }
 
 // score is the share of answered messages among the last few dozen.
-type score struct{ seen, answered uint8 }
+type score struct{ seen, answered, deleted uint8 }
 
 func (s *score) see() {
 	if s.seen == 64 {
-		s.seen, s.answered = s.seen/2, s.answered/2
+		s.seen, s.answered, s.deleted = s.seen/2, s.answered/2, s.deleted/2
 	}
 	s.seen++
 }
 
-func (s *score) answer() { s.answered = min(s.answered+1, s.seen) }
+func (s *score) answer(event string) {
+	if event == discord.EventMessageDelete {
+		s.deleted = min(s.deleted+1, s.seen)
+	} else {
+		s.answered = min(s.answered+1, s.seen)
+	}
+}
 
-// oneIn reports whether at least one message in n was answered.
-func (s *score) oneIn(n int) bool { return s.answered > 0 && int(s.answered)*n >= int(s.seen) }
+// oneIn reports whether at least one message in n was answered, or most were deleted. A deletion proves less: Discord
+// doesn't say whose it is.
+func (s *score) oneIn(n int) bool {
+	return s.answered > 0 && int(s.answered)*n >= int(s.seen) || s.deleted >= 3 && 2*s.deleted > s.seen
+}
 
 // message is one that the bot hasn't answered yet.
 type message struct {
@@ -135,7 +144,7 @@ func (g *Guesser) level(e *Event) Level {
 			return nowIf(g.names(e.get("message_author_id")), Later)
 		}
 		g.seeAnswer(e, jsonscan.ID(e.get("message_id")))
-	case discord.EventMessageDelete: // it doesn't say by whom, but people are rarely that quick
+	case discord.EventMessageDelete:
 		g.seeAnswer(e, e.ID)
 	case discord.EventMessageUpdate, discord.EventPresenceUpdate, discord.EventGuildMemberUpdate:
 	default:
@@ -204,8 +213,8 @@ func (g *Guesser) seeAnswer(e *Event, id uint64) {
 		return
 	}
 	if found.start != nil {
-		found.start.answer()
-		g.all.answer()
+		found.start.answer(e.Type)
+		g.all.answer(e.Type)
 	}
 	g.answered = g.answered || e.Type == discord.EventMessageCreate
 	*found = message{at: found.at}

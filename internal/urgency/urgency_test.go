@@ -51,7 +51,7 @@ func TestLearnsWhatTheBotAnswers(t *testing.T) {
 			if round < 50 {
 				answer(s, id)
 			}
-			if (round == 0 || round > 150) && got != Later || round > 0 && round <= 50 && got != Now {
+			if (round == 0 || round > 150) && got != Later || round > 2 && round <= 50 && got != Now {
 				t.Fatalf("%s, round %d: level %d", name, round, got)
 			}
 		}
