@@ -140,12 +140,16 @@ func (f *file) applyKey(c botConfig, k botKey, e entry) error {
 	return nil
 }
 
-func setAPI(c botConfig, v string) error {
+func setAPI(c botConfig, v string) (err error) {
+	c.API, err = parseAPI(v)
+	return err
+}
+
+func parseAPI(v string) (string, error) {
 	if !strings.HasPrefix(v, "http://") && !strings.HasPrefix(v, "https://") {
-		return fmt.Errorf("%q is not an http or https address", v)
+		return "", fmt.Errorf("%q is not an http or https address", v)
 	}
-	c.API = strings.TrimRight(v, "/")
-	return nil
+	return strings.TrimRight(v, "/"), nil
 }
 
 func setIntents(c botConfig, v string) error {

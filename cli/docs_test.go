@@ -71,7 +71,7 @@ func commandTables(b *strings.Builder, root *cobra.Command) {
 	b.WriteString("\n## Commands\n\n`botnode COMMAND --help` explains the flags. Those of `start` and `run` are above.\n\n" +
 		"| command | | flags |\n|---|---|---|\n")
 	walk(root, func(c *cobra.Command) {
-		if c.HasSubCommands() || c.Name() == "help" {
+		if c.HasSubCommands() && c.Name() != "doctor" || c.Name() == "help" {
 			return
 		}
 		var names []string
@@ -102,7 +102,9 @@ func commandTables(b *strings.Builder, root *cobra.Command) {
 		"a `hint`. The name is a [problem's code](errors.md), or one of `reachable`, `version`, `ready`, `worker`, " +
 		"`state`, `clock`, `fsync`, `log_store`, `tcp`, `udp`, `disk`, `lag` and `certificate`; it may repeat. " +
 		"Problems and the last five checks are listed only when they fail. " +
-		"If the checks couldn't finish, `error` says why.\n\n" +
+		"If the checks couldn't finish, `error` says why. " +
+		"`doctor discord --json` has the same form, with [its own names](real-discord.md#what-it-checks); " +
+		"a check that wasn't made has `skipped`.\n\n" +
 		"`backup inspect --json` prints the header (`cluster`, `node`, `version`, `created`, `index`, `term`, " +
 		"`generation`, `digest`, `counts`, `encryption`, `addrs`, `tls`), `format`, `size_bytes`, `state_verified` " +
 		"and a list of `bots` with their counts. For an encrypted backup without its key, `state_verified` is false " +

@@ -16,24 +16,18 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-func (a viewCommands) doctor() *cobra.Command {
+func (a viewCommands) doctor(discord *cobra.Command) *cobra.Command {
 	c := &cobra.Command{
-		Use: "doctor", Short: "Check a node and its cluster, and suggest fixes", Args: exactly(),
+		Use: "doctor [flags]", Short: "Check a node and its cluster, and suggest fixes", Args: exactly(),
 		Long: "Check that the node is reachable, is ready, and has the same version as this program. " +
 			"Compare the nodes' states. On every node, check the clock, disk space, " +
 			"fsync latency, TCP and UDP connectivity, replication lag and certificate. Exits with 1 if a check fails.",
 	}
+	c.AddCommand(discord)
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	return a.remote(c, readTimeout, func(ctx context.Context, client *api.Client, _ []string) error {
 		d := &doctor{a: a.caller, quiet: *asJSON, checks: []doctorCheck{}}
-		err := d.examine(ctx, client)
-		if *asJSON {
-			err = cmp.Or(err, a.printJSON(d.report(err)))
-		}
-		if err == nil && d.failed > 0 {
-			return fmt.Errorf("%w: %s", errs.ErrNotHealthy, plural.Of(d.failed, "failed check"))
-		}
-		return err
+		return d.finish(d.examine(ctx, client))
 	})
 }
 
@@ -48,6 +42,7 @@ type doctorReport struct {
 type doctorCheck struct {
 	Name    string `json:"name"`
 	OK      bool   `json:"ok"`
+	Skipped bool   `json:"skipped,omitempty"` // neither ok nor failed
 	Message string `json:"message"`
 	Hint    string `json:"hint,omitempty"`
 }
@@ -79,6 +74,17 @@ func (d *doctor) record(label painted, c doctorCheck) {
 	if c.Hint != "" {
 		d.a.printf("     %s\n", d.a.style.dim(c.Hint))
 	}
+}
+
+// finish prints the results unless they are printed already, and returns the command's error.
+func (d *doctor) finish(err error) error {
+	if d.quiet {
+		err = cmp.Or(err, d.a.printJSON(d.report(err)))
+	}
+	if err == nil && d.failed > 0 {
+		return fmt.Errorf("%w: %s", errs.ErrNotHealthy, plural.Of(d.failed, "failed check"))
+	}
+	return err
 }
 
 // report returns the results, given the error that ended the checks early, if any.

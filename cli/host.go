@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"context"
+	"net"
 	"net/http"
 	"os"
 
@@ -12,6 +14,8 @@ import (
 type Host interface {
 	// RoundTripper carries the requests to a node's admin API.
 	http.RoundTripper
+	// DialContext carries the connections to Discord of a command that runs no node.
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 	// Signals delivers the signals that end a node.
 	Signals() <-chan os.Signal
 	// NewProcess is process.New on the host's network. What `start` leaves running, the host has to kill.

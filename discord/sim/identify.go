@@ -259,7 +259,7 @@ func (c *conn) tryResume(rec *Resume, token string) int {
 		return sayInvalid
 	}
 	rec.Result, rec.Replayed = "ok", n
-	if old != nil {
+	if old != nil && !o.ReplacedStays {
 		rec.Replaced = old.remote
 		old.stop(max(o.ReplacedCode, dropTCP))
 	}

@@ -181,6 +181,8 @@ type Switches struct {
 	// ReplacedCode closes the old connection of a resumed session; default 4000,
 	// negative drops TCP.
 	ReplacedCode int
+	// ReplacedStays leaves that connection open, without events.
+	ReplacedStays bool
 	// RefusedIdentifyFree doesn't count refused IDENTIFYs against the budget.
 	RefusedIdentifyFree bool
 	// NoTokenReset only refuses IDENTIFYs above the budget, instead of ending all

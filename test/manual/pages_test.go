@@ -38,6 +38,8 @@ var notHere = map[string]string{
 	"botnode status --http http://127.0.0.1:7209":                            trial,
 	"botnode kv list --http http://127.0.0.1:7209":                           trial,
 
+	"BOTNODE_TOKEN=... botnode doctor discord CHANNEL": "it takes minutes; TestDoctorDiscord of package cli runs it",
+
 	"BOTNODE_TOKEN=... go run . start --bootstrap": "it builds a program of the reader's own",
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -110,6 +111,11 @@ func (p *virtualProcess) NewProcess(o process.Options) (_ *process.Process, err 
 	}
 	p.node, err = process.New(o)
 	return p.node, err
+}
+
+// DialContext implements cli.Host.
+func (p *virtualProcess) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	return p.host.DialContext(ctx, network, addr)
 }
 
 // Signals implements cli.Host.

@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"runtime"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/botnode/botnode/cli/discordcheck"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
+)
+
+func (a *app) doctorDiscord() *cobra.Command {
+	c := &cobra.Command{
+		Use: "discord CHANNEL", Short: "Check that Discord behaves as the guarantees assume", Args: exactly("CHANNEL"),
+		Long: "Check resumed sessions, nonces and deferred interactions with a test bot, in about three minutes. " +
+			"CHANNEL is the ID or link of a text channel, where you are asked to click a button. No node is needed. " +
+			"The command deletes its messages, and leaves the bot's commands alone. " +
+			"Its report has no tokens, IDs or message texts. Exits with 1 if a check fails or can't finish.",
+		Example: "  botnode doctor discord 1234567890123456789 --token-file token",
+	}
+	c.Flags().String("token-file", "", "`FILE` with the test bot's token (default: BOTNODE_TOKEN, then DISCORD_TOKEN)")
+	c.Flags().String("discord-api", "", "base `URL` of the REST API (default: BOTNODE_DISCORD_API, then Discord's)")
+	asJSON := c.Flags().Bool("json", false, "print JSON")
+	click := c.Flags().Duration("click-timeout", time.Minute, "how long to wait for the click; 0 skips its checks")
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		o, err := a.discordOptions(cmd.Flags(), args[0])
+		if err != nil {
+			return &usageError{err}
+		}
+		o.ClickTimeout = *click
+		if o.ClickTimeout < 0 {
+			return usagef("--click-timeout must not be negative")
+		}
+		ctx, stop := a.untilSignal(cmd.Context())
+		defer stop()
+		d := &doctor{a: a.caller, quiet: *asJSON}
+		return d.finish(d.examineDiscord(ctx, o, cmp.Or(a.o.Library, a.version)))
+	}
+	return c
+}
+
+// channelLink matches what Discord's "Copy Link" puts before a channel's ID.
+var channelLink = regexp.MustCompile(`^https://[\w.]+/channels/(\d+|@me)/`)
+
+func (a *app) discordOptions(fs *pflag.FlagSet, channel string) (o discordcheck.Options, err error) {
+	o.Channel, err = discord.ParseSnowflake(channelLink.ReplaceAllString(channel, ""))
+	if err != nil || o.Channel == 0 { // not quoted, since it may be a misplaced token
+		return o, errors.New("CHANNEL must be a channel's ID or link: right-click the channel, and choose Copy Link")
+	}
+	api, _ := a.env("BOTNODE_DISCORD_API")
+	api = cmp.Or(api, rest.DefaultBaseURL)
+	if fs.Changed("discord-api") {
+		api = text(fs, "discord-api")
+	}
+	if o.API, err = parseAPI(api); err != nil {
+		return o, fmt.Errorf("--discord-api: %w", err)
+	}
+	if a.o.Host != nil {
+		o.Dial = a.o.Host.DialContext
+	}
+	o.Token, err = a.env.botToken(text(fs, "token-file"), "BOTNODE_TOKEN", "DISCORD_TOKEN")
+	if errors.Is(err, errNoToken) { // its advice is for a node
+		err = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN to a test bot's, or pass --token-file")
+	}
+	return o, err
+}
+
+// untilSignal returns a context that the first signal ends. A second one kills the process.
+func (a *app) untilSignal(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	signals, release := a.start.signals()
+	go func() {
+		defer release()
+		select {
+		case <-signals:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
+func (d *doctor) examineDiscord(ctx context.Context, o discordcheck.Options, version string) error {
+	target := "discord.com"
+	if o.API != rest.DefaultBaseURL {
+		target = "a custom --discord-api"
+	}
+	d.ok("version", "version: %s on %s/%s, %s, against %s",
+		orDash(version), runtime.GOOS, runtime.GOARCH, time.Now().UTC().Format(time.DateOnly), target)
+	o.Prompt = func(text string) { d.a.warnf("%s\n", text) }
+	o.Report = func(r discordcheck.Result) {
+		switch r.Outcome {
+		case discordcheck.Passed:
+			d.ok(r.Name, "%s: %s", r.Name, r.Message)
+		case discordcheck.Failed:
+			d.fail(r.Name, r.Hint, "%s: %s", r.Name, r.Message)
+		case discordcheck.NotChecked:
+			message := fmt.Sprintf("%s: not checked: %s", r.Name, visible(r.Message))
+			d.record(d.a.style.yellow("skip"), doctorCheck{Name: r.Name, Skipped: true, Message: message})
+		}
+	}
+	return discordcheck.Run(ctx, o)
+}
