@@ -64,7 +64,7 @@ func laterGuards() []guard {
 			protects: "A message doesn't answer a question that Discord is about to refuse.",
 			file:     "questionsend.go",
 			cut:      "if !sending {",
-			with:     "if !sending || question != \"\" {",
+			with:     "if !sending || c != nil {",
 			pkg:      "test/scenario/author", test: "TestRefusedQuestionEndsUnanswered",
 		},
 	}
