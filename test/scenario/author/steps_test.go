@@ -92,8 +92,9 @@ func TestSlowCommandsShareACounter(t *testing.T) {
 				return errors.Join(err, i.Reply("done"))
 			})
 			c := start(t, just(b), setup{})
-			for range 5 {
+			for n := range int64(5) { // in turn, so that the second ends before the first
 				c.interact(sim.Interact{Name: "ask"})
+				wait.Until(t, "its call", func() bool { return api.calls.Load() > n })
 			}
 			c.wantValue("quota", "5")
 			warned := c.warnings("slow_rerun").All()
