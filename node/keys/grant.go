@@ -77,7 +77,8 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 		up = ok && have.Up
 	})
 	if up { // Enrol's guard has the last word
-		return trust.Grant{}, fmt.Errorf("%w: a node with that id is up and running", errs.ErrRefused)
+		return trust.Grant{}, fmt.Errorf("%w: a node with that id is up and running, as far as the cluster knows; "+
+			"if it is gone, run `botnode node remove %s` first", errs.ErrRefused, req.ID)
 	}
 	if err := k.node.CheckIDFree(req.ID, addr, req.Cluster); err != nil {
 		return trust.Grant{}, err
