@@ -99,19 +99,20 @@ func (d *differ) literal(b []byte) {
 func (d *differ) file(old Contents, f *File) {
 	d.beginFile(opCreate, f.Path)
 	d.patch = append(d.patch, byte(f.Kind))
-	same := func(i int) bool {
-		return i < len(old.blocks) && (old.blocks[i] == f.blocks[i] || old.blocks[i].sum == f.blocks[i].sum)
-	}
-	for i, end := 0, 0; i < len(f.blocks) && !d.stopped; i = end {
+	same := func(i int) bool { return i < old.blocks() && old.block(i).sum == f.block(i).sum }
+	for i, end := 0, 0; i < f.blocks() && !d.stopped; i = end {
 		end = i + 1
 		from := int64(i) * BlockSize
-		switch {
+		switch g := i / groupBlocks; {
+		case g < len(old.groups) && old.groups[g].sum == f.groups[g].sum:
+			end = (g + 1) * groupBlocks
+			d.copy(from, min(int64(end)*BlockSize, f.size))
 		case same(i):
 			d.copy(from, min(from+BlockSize, f.size))
-		case i >= len(old.blocks):
-			d.literal(f.blocks[i].data)
+		case i >= old.blocks():
+			d.literal([]byte(f.block(i).data.Value()))
 		default:
-			for end < len(f.blocks) && end-i < runBlocks && !same(end) {
+			for end < f.blocks() && end-i < runBlocks && !same(end) {
 				end++
 			}
 			d.changed(old, f.Contents, from, int64(end)*BlockSize)

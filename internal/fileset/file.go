@@ -1,18 +1,23 @@
 package fileset
 
 import (
-	"bytes"
-	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"io"
-	"slices"
+	"strings"
+	"unique"
 
 	"github.com/zeebo/xxh3"
 )
 
 // BlockSize is the unit in which versions of a file share memory. Sums depend on it.
 const BlockSize = 16 << 10
+
+// Sums depend on these, too.
+const (
+	groupBlocks = 64
+	groupSize   = groupBlocks * BlockSize
+)
 
 // Sum identifies contents. It shows differences, and is no defence against forgery.
 type Sum [16]byte
@@ -42,14 +47,31 @@ type File struct {
 
 // Contents are immutable bytes. The zero value is empty.
 type Contents struct {
-	blocks []*block // all but the last have BlockSize bytes
+	groups []*group // all but the last have groupSize bytes
 	size   int64
 	sum    Sum
 }
 
+// group lets a new version share many blocks and their sum at once.
+type group struct {
+	blocks []*block // all but a file's last have BlockSize bytes
+	sum    Sum
+}
+
 type block struct {
-	data []byte
+	// data is interned, since a node gets the same bytes twice: from a disk or an upload, and then from the log.
+	data unique.Handle[string]
 	sum  Sum
+}
+
+func (c Contents) blocks() int { return int((c.size + BlockSize - 1) / BlockSize) }
+
+// block returns nil past the end.
+func (c Contents) block(i int) *block {
+	if i >= c.blocks() {
+		return nil
+	}
+	return c.groups[i/groupBlocks].blocks[i%groupBlocks]
 }
 
 // Size returns the number of bytes.
@@ -65,7 +87,7 @@ func (c Contents) ReadAt(p []byte, at int64) (n int, err error) {
 		if pos < 0 || pos >= c.size {
 			return n, io.EOF
 		}
-		n += copy(p[n:], c.blocks[pos/BlockSize].data[pos%BlockSize:])
+		n += copy(p[n:], c.block(int(pos / BlockSize)).data.Value()[pos%BlockSize:])
 	}
 	return n, nil
 }
@@ -85,9 +107,15 @@ func (c Contents) slice(from, to int64) []byte {
 
 // HasPrefix reports whether c begins with all of other.
 func (c Contents) HasPrefix(other Contents) bool {
-	return other.size <= c.size && slices.EqualFunc(c.blocks[:len(other.blocks)], other.blocks, func(a, b *block) bool {
-		return a.sum == b.sum || bytes.HasPrefix(a.data, b.data)
-	})
+	if other.size > c.size {
+		return false
+	}
+	for i := range other.blocks() {
+		if a, b := c.block(i), other.block(i); a.sum != b.sum && !strings.HasPrefix(a.data.Value(), b.data.Value()) {
+			return false
+		}
+	}
+	return true
 }
 
 // Of returns contents with a copy of b.
@@ -97,82 +125,43 @@ func Of(b []byte) Contents {
 	return out.contents()
 }
 
-// Read reads to the end of r. The result shares the blocks that are unchanged with an earlier version.
+// Read reads to the end of r. That is faster where the bytes are those of an earlier version.
 func Read(r io.Reader, earlier Contents) (Contents, error) {
 	out := builder{earlier: earlier}
-	buf := make([]byte, min(earlier.size/BlockSize+1, 8)*BlockSize)
+	return out.finishWith(r)
+}
+
+// Reread is Read for a file that differs from its earlier version only in some blocks, whose numbers ascend, and from
+// an offset on. The file must reach that offset.
+func Reread(r io.ReaderAt, earlier Contents, blocks []int64, from int64) (Contents, error) {
+	out, buf := builder{earlier: earlier}, make([]byte, BlockSize)
+	end := min(from, earlier.size) / BlockSize
+	for _, i := range blocks {
+		if i >= end {
+			break
+		}
+		out.copy(earlier, out.size, i*BlockSize)
+		if n, err := r.ReadAt(buf, out.size); n < len(buf) {
+			return Contents{}, err
+		}
+		out.write(buf)
+	}
+	out.copy(earlier, out.size, end*BlockSize)
+	return out.finishWith(io.NewSectionReader(r, out.size, MaxBytes+1))
+}
+
+func (b *builder) finishWith(r io.Reader) (Contents, error) {
+	buf := make([]byte, min((b.earlier.size-b.size)/BlockSize+1, 8)*BlockSize)
 	for {
 		n, err := r.Read(buf)
-		out.write(buf[:n])
+		b.write(buf[:n])
 		switch {
-		case out.size > MaxBytes:
+		case b.size > MaxBytes:
 			return Contents{}, ErrTooLarge
 		case errors.Is(err, io.EOF):
-			return out.contents(), nil
+			return b.contents(), nil
 		case err != nil:
 			return Contents{}, err
 		}
 	}
-}
-
-// builder makes Contents from their beginning to their end.
-type builder struct {
-	earlier Contents
-	blocks  []*block
-	tail    []byte // less than a block
-	size    int64
-	copied  int64 // the bytes that copy couldn't share
-}
-
-func (b *builder) write(p []byte) {
-	b.size += int64(len(p))
-	for len(b.tail)+len(p) >= BlockSize {
-		n := BlockSize - len(b.tail)
-		whole := p[:n]
-		if n < BlockSize {
-			b.tail = append(b.tail, whole...)
-			whole = b.tail
-		}
-		b.addBlock(whole)
-		b.tail, p = b.tail[:0], p[n:]
-	}
-	b.tail = append(b.tail, p...)
-}
-
-func (b *builder) addBlock(data []byte) {
-	if i := len(b.blocks); i < len(b.earlier.blocks) && bytes.Equal(b.earlier.blocks[i].data, data) {
-		b.blocks = append(b.blocks, b.earlier.blocks[i])
-		return
-	}
-	b.blocks = append(b.blocks, &block{bytes.Clone(data), sumOf(data)})
-}
-
-// copy appends a range that c has.
-func (b *builder) copy(c Contents, from, to int64) {
-	for from < to {
-		source := c.blocks[from/BlockSize]
-		data := source.data[from%BlockSize:]
-		data = data[:min(int64(len(data)), to-from)]
-		if len(data) == BlockSize && len(b.tail) == 0 {
-			b.blocks, b.size = append(b.blocks, source), b.size+BlockSize
-		} else {
-			b.write(data)
-			b.copied += int64(len(data))
-		}
-		from += int64(len(data))
-	}
-}
-
-func (b *builder) contents() Contents {
-	if b.size == 0 {
-		return Contents{}
-	}
-	if len(b.tail) > 0 {
-		b.addBlock(b.tail)
-	}
-	sums := binary.AppendVarint(make([]byte, 0, len(Sum{})*(len(b.blocks)+1)), b.size)
-	for _, each := range b.blocks {
-		sums = append(sums, each.sum[:]...)
-	}
-	return Contents{b.blocks, b.size, sumOf(sums)}
 }

@@ -105,9 +105,39 @@ func TestVersionsShareTheirMemory(t *testing.T) {
 	}
 	patched, _ := transfer(t, base, setOf(map[string][]byte{"f": data}))
 	for _, c := range []Contents{read, patched.Contents("f")} {
-		for i, b := range c.blocks {
-			if (b == old.blocks[i]) != (i != 3) {
+		for i := range c.blocks() {
+			if (c.block(i) == old.block(i)) != (i != 3) {
 				t.Errorf("block %d", i)
+			}
+		}
+	}
+}
+
+func TestEqualBytesAreInMemoryOnce(t *testing.T) {
+	read := setOf(map[string][]byte{"f": noise(1, BlockSize)})
+	applied, _ := transfer(t, Set{}, read)
+	if read.Contents("f").block(0).data != applied.Contents("f").block(0).data {
+		t.Error("the state has a copy")
+	}
+}
+
+func TestRereadAroundTheEndsOfGroups(t *testing.T) {
+	sizes := []int{0, 5, groupSize - 1, groupSize, groupSize + 1, 3*groupSize - BlockSize, 3 * groupSize}
+	old := noise(1, 3*groupSize)
+	now := bytes.Clone(old)
+	now[groupSize]++
+	for _, was := range sizes {
+		base := setOf(map[string][]byte{"f": old[:was]})
+		for _, size := range sizes {
+			read, err := Reread(bytes.NewReader(now[:size]), base.Contents("f"), []int64{groupBlocks}, int64(size))
+			patched, _ := transfer(t, base, setOf(map[string][]byte{"f": now[:size]}))
+			for _, c := range []Contents{read, patched.Contents("f")} {
+				if err != nil || c.Sum() != Of(now[:size]).Sum() || !bytes.Equal(c.Bytes(), now[:size]) {
+					t.Fatalf("from %d to %d bytes: other contents, %v", was, size, err)
+				}
+				if min(was, size) >= groupSize && c.groups[0] != base.Contents("f").groups[0] {
+					t.Errorf("from %d to %d bytes: an unchanged group was built again", was, size)
+				}
 			}
 		}
 	}

@@ -20,8 +20,7 @@ const (
 // What is told to the room of ApplyWithin.
 const (
 	pointerSize = 8
-	fileSize    = 128
-	copyAtOnce  = 64 * BlockSize
+	fileSize    = 384
 )
 
 var errPatch = errors.New("invalid patch of files")
@@ -85,7 +84,7 @@ func (p *patcher) step() {
 // copy appends a range of the base's file. Blocks that stay whole are shared.
 func (p *patcher) copy(from, to int64) {
 	for from < to && p.err == nil {
-		end, before := min(from-from%copyAtOnce+copyAtOnce, to), p.out.copied
+		end, before := min(from-from%groupSize+groupSize, to), p.out.copied
 		p.out.copy(p.out.earlier, from, end)
 		p.err = p.room(p.out.copied - before + (end-from)/BlockSize*pointerSize)
 		from = end

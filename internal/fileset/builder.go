@@ -1,0 +1,102 @@
+package fileset
+
+import (
+	"encoding/binary"
+	"unique"
+)
+
+// builder makes Contents from their beginning to their end.
+type builder struct {
+	earlier Contents
+	groups  []*group
+	blocks  []*block // less than a group
+	tail    []byte   // less than a block
+	size    int64
+	copied  int64 // the bytes that copy couldn't share
+}
+
+func (b *builder) write(p []byte) {
+	b.size += int64(len(p))
+	for len(b.tail)+len(p) >= BlockSize {
+		n := BlockSize - len(b.tail)
+		whole := p[:n]
+		if n < BlockSize {
+			b.tail = append(b.tail, whole...)
+			whole = b.tail
+		}
+		b.addBlock(b.blockOf(whole))
+		b.tail, p = b.tail[:0], p[n:]
+	}
+	b.tail = append(b.tail, p...)
+}
+
+// blockOf compares first, which is faster than hashing.
+func (b *builder) blockOf(data []byte) *block {
+	old := b.earlier.block(len(b.groups)*groupBlocks + len(b.blocks))
+	if old != nil && old.data.Value() == string(data) {
+		return old
+	}
+	return &block{unique.Make(string(data)), sumOf(data)}
+}
+
+func (b *builder) addBlock(next *block) {
+	b.blocks = append(b.blocks, next)
+	if len(b.blocks) == groupBlocks {
+		b.endGroup()
+	}
+}
+
+func (b *builder) endGroup() {
+	last := len(b.blocks) - 1
+	size := last*BlockSize + len(b.blocks[last].data.Value())
+	sum := sumOfParts(int64(size), b.blocks, func(each *block) Sum { return each.sum })
+	b.groups, b.blocks = append(b.groups, &group{b.blocks, sum}), nil
+}
+
+// copy appends a range that c has.
+func (b *builder) copy(c Contents, from, to int64) {
+	fits := func(unit int64) bool { return from%unit == 0 && b.size%unit == 0 && to-from >= unit }
+	var buf []byte
+	for from < to {
+		source, before := c.block(int(from/BlockSize)), b.size
+		switch {
+		case fits(groupSize):
+			b.groups = append(b.groups, c.groups[from/groupSize])
+			b.size += groupSize
+		case fits(BlockSize):
+			b.addBlock(source)
+			b.size += BlockSize
+		default:
+			data := source.data.Value()[from%BlockSize:]
+			buf = append(buf[:0], data[:min(int64(len(data)), to-from)]...)
+			b.write(buf)
+			b.copied += int64(len(buf))
+		}
+		from += b.size - before
+	}
+}
+
+func (b *builder) contents() Contents {
+	if len(b.tail) > 0 {
+		b.addBlock(b.blockOf(b.tail))
+	}
+	if len(b.blocks) > 0 {
+		b.endGroup()
+	}
+	switch len(b.groups) {
+	case 0:
+		return Contents{}
+	case 1:
+		return Contents{b.groups, b.size, b.groups[0].sum}
+	}
+	return Contents{b.groups, b.size, sumOfParts(b.size, b.groups, func(each *group) Sum { return each.sum })}
+}
+
+func sumOfParts[T any](size int64, parts []T, sumOfPart func(T) Sum) Sum {
+	sums := binary.AppendVarint(make([]byte, 0, len(Sum{})*(len(parts)+1)), size)
+	for _, part := range parts {
+		sum := sumOfPart(part)
+		sums = append(sums, sum[:]...)
+	}
+	return sumOf(sums)
+}
