@@ -72,7 +72,7 @@ const (
 type Server struct {
 	o      Options
 	log    *zap.Logger
-	http   *http.Server
+	http   []*http.Server // one for each listener
 	peers  *connlimit.Limiter
 	api    *api.Handler
 	keys   *clients.Keys
@@ -122,18 +122,27 @@ func New(o Options) (*Server, error) {
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,
 	})
-	s.http = &http.Server{
-		Handler: s, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes,
-		ConnState: s.peers.State, ConnContext: connlimit.Conn,
-		ErrorLog: zap.NewStdLog(o.Logger.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))),
-	}
 	s.startTouches()
 	s.wg.Go(s.watch)
 	s.wg.Go(s.keys.Run)
 	for _, ln := range s.listeners() {
-		s.wg.Go(func() { _ = s.http.Serve(ln) }) // ends with Close
+		s.serveOn(ln)
 	}
 	return s, nil
+}
+
+func (s *Server) serveOn(ln net.Listener) {
+	server := &http.Server{
+		Handler: s, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes,
+		ConnState: s.peers.State, ConnContext: connlimit.Conn,
+		ErrorLog: zap.NewStdLog(s.log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))),
+	}
+	// A worker may be busy or paused between connecting and sending, and discord.js throws if the socket is closed then.
+	if ln != s.o.Local {
+		server.ReadHeaderTimeout = headerTimeout
+	}
+	s.http = append(s.http, server)
+	s.wg.Go(func() { _ = server.Serve(ln) }) // ends with Close
 }
 
 func (s *Server) listeners() []net.Listener {
@@ -172,7 +181,7 @@ func (s *Server) Close() error {
 		err = s.shutdown(breakTimeout)
 	}
 	if err != nil { // some clients don't read their answers
-		err = s.http.Close()
+		err = s.closeHTTP()
 	}
 	s.wg.Wait()
 	return err
@@ -193,15 +202,25 @@ func (s *Server) Abort() {
 	s.serving.Wait()
 	s.cancel()
 	s.api.CancelWaiting()
-	_ = s.http.Close()
+	_ = s.closeHTTP()
 	s.wg.Wait()
 }
 
 // shutdown lets requests finish for a while.
-func (s *Server) shutdown(d time.Duration) error {
+func (s *Server) shutdown(d time.Duration) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
-	return s.http.Shutdown(ctx)
+	for _, server := range s.http {
+		err = errors.Join(err, server.Shutdown(ctx))
+	}
+	return err
+}
+
+func (s *Server) closeHTTP() (err error) {
+	for _, server := range s.http {
+		err = errors.Join(err, server.Close())
+	}
+	return err
 }
 
 // ServeHTTP implements http.Handler.

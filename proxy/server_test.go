@@ -55,6 +55,26 @@ func TestHalfOpen(t *testing.T) {
 	})
 }
 
+func TestOnlyTheOwnWorkerMayBeLateWithItsRequest(t *testing.T) {
+	onBed(t, bedOptions{}, func(t *testing.T, b *bed) {
+		n := b.nodes[0]
+		stranger := n.open("")
+		defer n.server.Close()
+		n.server = b.serve(Options{Local: b.listener(), Backend: n})
+		worker := n.open("")
+		time.Sleep(2 * headerTimeout) // on the virtual clock
+		_ = worker.SetDeadline(time.Now().Add(time.Second))
+		fmt.Fprint(worker, "GET /api/v10/gateway HTTP/1.1\r\nHost: x\r\n\r\n")
+		if status, text := testproc.Response(t, worker); status != 200 {
+			t.Error(status, text)
+		}
+		_ = stranger.SetDeadline(time.Now().Add(time.Second))
+		if _, err := io.ReadAll(stranger); err != nil {
+			t.Errorf("another client's connection wasn't closed: %v", err)
+		}
+	})
+}
+
 // TestUnreadBody: a request that is refused before its body was read ends soon
 // whatever becomes of the body, and what is left of it is never taken for a
 // request.
