@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 )
@@ -52,6 +53,8 @@ type Processes interface {
 	// Pause sends SIGSTOP. They go on when each Pause has had its Resume.
 	Pause()
 	Resume()
+	// Terminated is when they got SIGTERM, once all have ended after it without being killed; else zero.
+	Terminated() time.Time
 }
 
 // prepared is a place that the keepers have opened.

@@ -34,9 +34,10 @@ type process struct {
 	byItself         bool   // its first process has exited with 0
 	lastOutput       string // what it printed just before it failed
 
-	mu      sync.Mutex // guards what follows
-	pauses  int
-	running bool
+	mu         sync.Mutex // guards what follows
+	pauses     int
+	running    bool
+	terminated time.Time
 }
 
 func (s *Supervisor) newProcess() *process {
@@ -185,14 +186,27 @@ func (p *process) endedCleanly(began time.Time) bool {
 // terminate signals the processes, and gives them time to end. That holds for all of them: a shell or npm ends at
 // once, while the program below it is still closing its files.
 func (p *process) terminate() {
+	signalled := time.Now()
 	p.tree.terminate()
 	grace, cancel := context.WithTimeout(p.killed, p.s.o.times.grace)
 	defer cancel()
-	if errors.Is(p.awaitExit(grace, p.tree.waitTerminated), context.DeadlineExceeded) {
+	switch err := p.awaitExit(grace, p.tree.waitTerminated); {
+	case err == nil:
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.terminated = signalled
+	case errors.Is(err, context.DeadlineExceeded):
 		p.s.log.Warn(
 			"killing the worker, which didn't exit after SIGTERM: make sure that its signal handler exits the process",
 			zap.String("code", "worker_killed"), zap.Int("pid", p.pid), zap.Duration("after", p.s.o.times.grace))
 	}
+}
+
+// Terminated implements Processes.
+func (p *process) Terminated() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.terminated
 }
 
 // awaitExit waits for the copy's first process, and then for the others.

@@ -215,3 +215,24 @@ func TestAnEndHidesTheProgramsSecrets(t *testing.T) {
 		t.Error(why)
 	}
 }
+
+// watchingKeeper passes on the processes of each copy.
+type watchingKeeper chan Processes
+
+func (k watchingKeeper) Open(context.Context, *Place) (Run, error) { return k, nil }
+func (k watchingKeeper) Started(p Processes)                       { k <- p }
+func (watchingKeeper) Close(context.Context, bool)                 {}
+
+func TestKeepersLearnWhetherSIGTERMSufficed(t *testing.T) {
+	for trap, grace := range map[string]time.Duration{"": time.Hour, `trap "" TERM; `: 200 * time.Millisecond} {
+		k := make(watchingKeeper, 1)
+		b := newBed(t, trap+family, func(o *Options, _ *fakeNode) { o.Keepers, o.times.grace = []Keeper{k}, grace })
+		l := b.started()
+		b.line()
+		l.send(link.Message{Op: link.OpStop, Copy: 1})
+		l.expect(link.OpEnded)
+		if at := (<-k).Terminated(); at.IsZero() != (trap != "") {
+			t.Errorf("with %q: terminated at %v", trap, at)
+		}
+	}
+}

@@ -263,6 +263,8 @@ func (n *node) python(r worker.Run, script string) *program {
 func (p *program) Pause()  { _ = p.cmd.Process.Signal(syscall.SIGSTOP) }
 func (p *program) Resume() { _ = p.cmd.Process.Signal(syscall.SIGCONT) }
 
+func (*program) Terminated() time.Time { return time.Time{} }
+
 func (p *program) Group() int {
 	if p.dead.Load() {
 		return 0

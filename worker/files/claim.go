@@ -48,13 +48,6 @@ func (c *claim) isLost() bool {
 	return l.Generation != c.generation || files.Rev >= c.since && files.Claim != c.id
 }
 
-// shareMemory drops the blocks that were read from the disk for the state's equal ones.
-func (c *claim) shareMemory() {
-	if files, _ := c.applied(); files.Set.Sum() == c.files.Set.Sum() {
-		c.files.Set = files.Set
-	}
-}
-
 // propose repeats a command until it has a result, and returns its version.
 func (c *claim) propose(ctx context.Context, cmd fsm.Command) (uint64, error) {
 	var res fsm.Result

@@ -35,11 +35,13 @@ type cut struct {
 	taken      map[string]bool // files of which set has a version from after began
 	closes     map[string]int  // in how many rounds a file had been closed
 	leaseless  bool            // a file grants no leases
+
+	lastRead map[string]fileset.Contents // also if the file was written meanwhile, so that set lacks that version
 }
 
 func (f *folder) newCut(from fileset.Set) *cut {
 	return &cut{
-		folder: f, began: time.Now(), set: from,
+		folder: f, began: time.Now(), set: from, lastRead: map[string]fileset.Contents{},
 		unfinished: map[string]bool{}, taken: map[string]bool{}, closes: map[string]int{},
 	}
 }

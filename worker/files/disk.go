@@ -84,29 +84,33 @@ func load(at, path string, info fs.FileInfo, earlier fileset.Contents) (*fileset
 		target, err := os.Readlink(at)
 		return &fileset.File{Path: path, Kind: fileset.Link, Contents: fileset.Of([]byte(target))}, err
 	}
-	file, err := os.OpenFile(at, readFlags, 0)
+	from, err := os.OpenFile(at, readFlags, 0)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	return readRegular(file, path, earlier)
+	defer from.Close()
+	file, _, err := describe(from, path)
+	if err == nil {
+		file.Contents, err = fileset.Read(from, earlier)
+	}
+	return file, err
 }
 
-func readRegular(from *os.File, path string, earlier fileset.Contents) (*fileset.File, error) {
-	file := &fileset.File{Path: path}
+// describe returns a regular file without its contents.
+func describe(from *os.File, path string) (file *fileset.File, size int64, err error) {
+	file = &fileset.File{Path: path}
 	info, err := from.Stat()
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, 0, err
 	case !info.Mode().IsRegular():
-		return nil, fs.ErrNotExist
+		return nil, 0, fs.ErrNotExist
 	case info.Size() > fileset.MaxBytes:
-		return nil, fileset.ErrTooLarge
+		return nil, 0, fileset.ErrTooLarge
 	case info.Mode()&0o100 != 0:
 		file.Kind = fileset.Executable
 	}
-	file.Contents, err = fileset.Read(from, earlier)
-	return file, err
+	return file, info.Size(), nil
 }
 
 // move renames, or else copies and removes, as between file systems.

@@ -131,7 +131,6 @@ func (f *folder) serve(ctx context.Context) {
 		case <-f.wake:
 			more = f.step(ctx, 0)
 		case <-tick.C:
-			f.claim.shareMemory()
 			f.mirror()
 			more = f.step(ctx, f.watcher.count())
 		case <-ctx.Done():

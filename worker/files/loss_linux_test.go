@@ -15,7 +15,9 @@ import (
 )
 
 // dead are processes that have ended.
-type dead struct{}
+type dead struct{ terminated time.Time }
+
+func (d dead) Terminated() time.Time { return d.terminated }
 
 func (dead) Group() int { return 0 }
 func (dead) Pause()     {}
@@ -64,6 +66,22 @@ func TestAnExitInMidRewriteCompletesNoWrite(t *testing.T) {
 		n.write(texts{"data/a.json": left})
 		r.Close(t.Context(), false)
 		n.commits(texts{"data/a.json": want})
+	}
+}
+
+func TestASlowSaveAfterSIGTERMIsKept(t *testing.T) {
+	for signalIn, want := range map[time.Duration]string{0: "short", time.Hour: "a long text"} {
+		n, r := running(t, texts{"data/a": "a long text"})
+		end := dead{terminated: time.Now().Add(signalIn)}
+		file := n.openFile("data/a", os.O_TRUNC)
+		fmt.Fprint(file, "short")
+		for range 3 {
+			n.holds()
+		}
+		r.Started(end)
+		check(t, file.Close())
+		r.Close(t.Context(), true)
+		n.commits(texts{"data/a": want})
 	}
 }
 

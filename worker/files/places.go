@@ -135,7 +135,8 @@ func (f *folder) clearHome(r *root) error {
 	return a.takeRoot(f.atHome(r.path), r.path)
 }
 
-// mirror shows the files in the home that are in a place, for people. A database must not have two names.
+// mirror shows the files in the home that are in a place, for people. It also saves their edits there, which
+// bringHome can't tell from an old version once the program has written again. A database must not have two names.
 func (f *folder) mirror() {
 	for _, r := range f.roots {
 		if now := f.claim.files.Set.Contents(r.path); r.place == "" || now.Size() == 0 || isSQLite(now) {

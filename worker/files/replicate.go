@@ -15,7 +15,6 @@ func (f *folder) replicate(ctx context.Context) error {
 	if f.claim.isLost() {
 		return errClaimLost
 	}
-	f.claim.shareMemory()
 	resuming := f.claim.files.Unreplicated != ""
 	c := f.newCut(f.claim.files.Set)
 	err := c.take(ctx)

@@ -34,8 +34,8 @@ type rewrites struct {
 type opening struct {
 	since, grew time.Time
 	size        int64
-	truncated   bool // it has been shorter than the version before, or torn
-	slow        bool // and that for slowRewrite
+	truncated   bool      // it has been shorter than the version before, or torn
+	slowSince   time.Time // its beginning, once that has lasted for slowRewrite
 	stalled     bool
 	held        bool // the program keeps it open, so no close is to be waited for
 	closed      bool
@@ -68,10 +68,20 @@ func (r *rewrites) forget(path string) {
 
 func (r *rewrites) doubted() []string { return slices.Collect(maps.Keys(r.doubts)) }
 
+// trustSaves takes the slow rewrites that followed SIGTERM for complete: the signal can't have interrupted them. The
+// exit status doesn't show that, since a shell dies of the signal, and many handlers raise it again.
+func (r *rewrites) trustSaves(terminated time.Time) {
+	for _, o := range r.open {
+		if !terminated.IsZero() && o.slowSince.After(terminated) {
+			o.slowSince = time.Time{}
+		}
+	}
+}
+
 // isCutShort reports whether a rewrite that was seen under way has ended below the size of the version before.
 func (r *rewrites) isCutShort(file *fileset.File, old fileset.Contents) bool {
 	o := r.open[file.Path]
-	return o != nil && o.slow && file.Size() < old.Size() && !isJSON(file.Contents)
+	return o != nil && !o.slowSince.IsZero() && file.Size() < old.Size() && !isJSON(file.Contents)
 }
 
 func (c *cut) judge(v version) verdict {
@@ -143,7 +153,10 @@ func (r *rewrites) openingOf(file *fileset.File) *opening {
 		o = &opening{}
 		r.open[file.Path] = o
 	case o.closed: // a close is reported a moment before it is complete, so this may still be the same one
-		*o = opening{again: true, slow: o.slow && o.size == file.Size(), stalled: o.stalled}
+		if o.size != file.Size() {
+			o.slowSince = time.Time{}
+		}
+		*o = opening{again: true, slowSince: o.slowSince, stalled: o.stalled}
 	}
 	return o
 }
@@ -156,5 +169,7 @@ func (o *opening) observe(now time.Time, size int64, truncated bool) {
 		o.grew = now
 	}
 	o.size, o.truncated = size, o.truncated || truncated
-	o.slow = o.slow || o.truncated && now.Sub(o.since) >= slowRewrite
+	if o.slowSince.IsZero() && o.truncated && now.Sub(o.since) >= slowRewrite {
+		o.slowSince = o.since
+	}
 }

@@ -30,6 +30,9 @@ func (r *run) Close(ctx context.Context, killed bool) {
 	f := r.folder
 	_ = f.do(ctx, 1, func(ctx context.Context, last bool) error { // it goes on after ctx, and logs its failure
 		f.runs = slices.DeleteFunc(f.runs, func(other *run) bool { return other == r })
+		if p := r.processes.Load(); p != nil {
+			f.rewrites.trustSaves((*p).Terminated())
+		}
 		err := f.leavePlace(r.dir)
 		if last {
 			err = errors.Join(err, f.finish(ctx, killed))

@@ -128,7 +128,7 @@ func (c *cut) read(path string, until time.Time) (v version, err error) {
 	if !v.leased && !v.open {
 		v.open, c.leaseless = c.watcher.isUnclosed(path), true
 	}
-	v.File, err = readRegular(file, path, c.set.Contents(path))
+	v.File, err = c.reread(file, path)
 	if err != nil {
 		return v, fmt.Errorf("%q: %w", path, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,6 +20,9 @@ func supported() error { return nil }
 type queue struct {
 	fd  int
 	buf [32 << 10]byte
+
+	polled   *os.File // it owns fd after notify
+	notifier sync.WaitGroup
 }
 
 func newQueue() (*queue, error) {
@@ -43,7 +47,29 @@ func (q *queue) add(at string) (int, error) {
 
 func (q *queue) remove(id int) { _, _ = unix.InotifyRmWatch(q.fd, uint32(id)) } // fails if its folder is gone
 
-func (q *queue) close() { _ = unix.Close(q.fd) }
+// notify has a goroutine call a function whenever events arrive, until close. Only the first call counts.
+func (q *queue) notify(arrived func()) {
+	if q.polled != nil {
+		return
+	}
+	q.polled = os.NewFile(uintptr(q.fd), "inotify")
+	conn, _ := q.polled.SyscallConn() // it fails only for nil
+	q.notifier.Go(func() {
+		_ = conn.Read(func(uintptr) (done bool) { // close ends it
+			arrived()
+			return false
+		})
+	})
+}
+
+func (q *queue) close() {
+	if q.polled == nil {
+		_ = unix.Close(q.fd)
+		return
+	}
+	_ = q.polled.Close()
+	q.notifier.Wait()
+}
 
 // read handles all events that were queued before the call.
 func (q *queue) read(handle func(event)) {
@@ -79,6 +105,8 @@ func kindOf(mask uint32) eventKind {
 		return closed
 	case mask&unix.IN_ATTRIB != 0:
 		return touched
+	case mask == unix.IN_CREATE:
+		return created
 	case mask == unix.IN_MOVED_FROM|unix.IN_ISDIR:
 		return folderMoved
 	}

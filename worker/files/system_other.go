@@ -20,6 +20,7 @@ func newQueue() (*queue, error) { return nil, supported() }
 
 func (*queue) add(string) (int, error) { return 0, supported() }
 func (*queue) remove(int)              {}
+func (*queue) notify(func())           {}
 func (*queue) close()                  {}
 func (*queue) read(func(event))        {}
 

@@ -29,7 +29,8 @@ const (
 	written     eventKind = iota
 	closed                // by a writer
 	touched               // its mode or its times
-	replaced              // created, removed or renamed
+	created               // as a new file
+	replaced              // removed or renamed, or created as a folder
 	folderMoved           // away from this name
 	unwatched
 	overflowed
@@ -41,8 +42,8 @@ type event struct {
 	kind  eventKind
 }
 
-// watcher knows which paths have changed. It has no goroutine: the kernel queues a write's event before the write
-// returns, so whoever empties the queue knows of all earlier writes. Its methods are safe for concurrent use.
+// watcher knows which paths have changed. The kernel queues a write's event before the write returns, so whoever
+// empties the queue knows of all earlier writes. Its methods are safe for concurrent use.
 type watcher struct {
 	roots []string
 
@@ -53,13 +54,16 @@ type watcher struct {
 	changes   uint64 // counts them
 	unclosed  map[string]bool
 	databases map[string]bool
+	trackers  map[string]*tracker // by the database's path
+	pass      uint64              // counts how often the queue was emptied
+	opened    bool                // a journal was opened in this pass
 }
 
 func newWatcher(roots []string) (*watcher, error) {
 	q, err := newQueue()
 	return &watcher{
 		roots: roots, queue: q, watches: map[int]map[string][]string{},
-		dirty: dirty{}, unclosed: map[string]bool{}, databases: map[string]bool{},
+		dirty: dirty{}, unclosed: map[string]bool{}, databases: map[string]bool{}, trackers: map[string]*tracker{},
 	}, err
 }
 
@@ -67,6 +71,9 @@ func (w *watcher) close() {
 	w.mu.Lock()
 	q := w.queue
 	w.queue = nil
+	for _, t := range w.trackers {
+		t.endTransaction()
+	}
 	w.mu.Unlock()
 	q.close() // it takes milliseconds
 }
@@ -145,8 +152,11 @@ func (w *watcher) ignoreCloses(path string, ignore bool) {
 	}
 }
 
+// drain makes a further pass after a journal was opened. If that doesn't find its removal, it was the right one.
 func (w *watcher) drain() {
-	if w.queue != nil {
+	for more := w.queue != nil; more; more = w.opened {
+		w.opened = false
+		w.pass++
 		w.queue.read(w.handle)
 	}
 }
@@ -176,6 +186,7 @@ func (w *watcher) handle(e event) {
 }
 
 func (w *watcher) note(path string, kind eventKind) {
+	w.noteForTrackers(path, kind)
 	switch kind {
 	case written:
 		w.unclosed[path] = true
@@ -184,13 +195,17 @@ func (w *watcher) note(path string, kind eventKind) {
 		if w.databases[path] {
 			return
 		}
-	case replaced:
+	case created, replaced:
 		delete(w.unclosed, path)
 		delete(w.databases, path)
 	case folderMoved:
 		w.unwatch(path)
 	}
-	w.dirty[path] = w.dirty[path] || kind == closed || kind == replaced
+	w.noteChange(path, kind == closed || kind == created || kind == replaced)
+}
+
+func (w *watcher) noteChange(path string, ended bool) {
+	w.dirty[path] = w.dirty[path] || ended
 	w.changes++
 }
 

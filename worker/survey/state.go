@@ -19,8 +19,8 @@ const (
 	copyWindow = 2 * time.Second
 	// keepsState begins the hazard with which both add-ons name a state file.
 	keepsState = "keeps state in "
-	// provenFile is in the data directory.
-	provenFile = "state-files.json"
+	// ProvenFile, in the data directory, names the state files that the program is known to write.
+	ProvenFile = "state-files.json"
 	// maxLogged bounds the log of a bot that keeps making new files.
 	maxLogged = 1000
 )
@@ -168,7 +168,7 @@ type proven struct {
 
 func (p *proven) load(dataDir string) {
 	p.dataDir = dataDir
-	if raw, err := os.ReadFile(filepath.Join(dataDir, provenFile)); err == nil && dataDir != "" {
+	if raw, err := os.ReadFile(filepath.Join(dataDir, ProvenFile)); err == nil && dataDir != "" {
 		_ = json.Unmarshal(raw, &p.files) // at worst they are found again
 	}
 }
@@ -179,7 +179,7 @@ func (p *proven) add(f *folder, names []string) []string {
 	files = files[:min(len(files), fsm.MaxStateFiles)]
 	if !slices.Equal(files, p.files) && p.dataDir != "" {
 		raw, _ := json.Marshal(files)
-		_ = durable.WriteFile(p.dataDir, provenFile, raw) // as above
+		_ = durable.WriteFile(p.dataDir, ProvenFile, raw) // as above
 	}
 	p.files = files
 	return files

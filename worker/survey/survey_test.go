@@ -30,6 +30,8 @@ func (g group) Group() int { return int(g) }
 func (group) Pause()       {}
 func (group) Resume()      {}
 
+func (group) Terminated() time.Time { return time.Time{} }
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
