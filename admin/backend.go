@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/replica"
 )
 
@@ -10,6 +11,7 @@ import (
 // Everything else has an interface, declared in the file of the routes that use it. A field may be
 // nil only if its routes are never called.
 type Backend struct {
+	Self     fsm.NodeRef
 	Replica  *replica.Replica
 	Reporter Reporter
 	Member   Member

@@ -116,3 +116,15 @@ func TestPutNeedsAcceptDeploys(t *testing.T) {
 		t.Errorf("a node without the flag gets a file: %v", err)
 	}
 }
+
+func TestAnotherHostHasItsOwnCode(t *testing.T) {
+	t.Parallel()
+	f := withTokens(t)
+	worker := fsm.ConsumerRef{Bot: "default", Consumer: fsm.WorkerConsumer}
+	f.apply(&fsm.Offer{ConsumerRef: worker, Copy: fsm.Copy{ID: 1, Node: testNode, Supervisor: 2}})
+	url := serve(t, ServerOptions{Backend: f.backend()}) + "/v1/releases"
+	got := ask(t, "GET", url, "", "Authorization", "Bearer "+ofCluster("r")).body
+	if !strings.Contains(got, `"own_code":true`) {
+		t.Error(got)
+	}
+}

@@ -16,12 +16,11 @@ func listReleases(q *request) error {
 	_, err = q.viewFiles(func(b *fsm.Bot) error {
 		rs := &b.Releases
 		out.Revision, out.Current, out.Next, out.Worker = rs.Rev, rs.Current, rs.Next, serving(b)
-		out.Previous = rs.Previous
+		out.Previous, out.OwnCode = rs.Previous, b.HasOwnCode()
 		for _, r := range rs.List() {
 			out.Releases = append(out.Releases, describeRelease(&r))
 		}
 		for _, n := range b.WorkerNodes() {
-			out.OwnCode = out.OwnCode || !n.NeedsRelease
 			if installs != 0 {
 				out.Installs = append(out.Installs, describeInstall(rs, &n, installs, trusted))
 			}

@@ -48,7 +48,7 @@ func (s *Server) routes() []route {
 	secrets := secretRoutes{b.Secrets}
 	debug := debugRoutes{s.o.Debugger}
 	history := historyRoutes{b.History}
-	uploads := newUploader()
+	uploads := newUploader(b.Self)
 	releases := releaseRoutes{uploads, s.log}
 	files := fileRoutes{uploads, s.log}
 	return []route{

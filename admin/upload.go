@@ -25,9 +25,12 @@ const (
 )
 
 // uploader brings archives into the replicated state. It takes one at a time, which bounds the node's memory.
-type uploader struct{ turn chan struct{} }
+type uploader struct {
+	self fsm.NodeRef
+	turn chan struct{}
+}
 
-func newUploader() uploader { return uploader{make(chan struct{}, 1)} }
+func newUploader(self fsm.NodeRef) uploader { return uploader{self, make(chan struct{}, 1)} }
 
 // upload says what is to become of a request's archive.
 type upload struct {
@@ -42,6 +45,7 @@ type upload struct {
 // store returns the number of the release, or of the put.
 func (u uploader) store(q *request, up upload) (number uint64, err error) {
 	cmd := &up.cmd
+	cmd.Sender = u.self
 	if cmd.ID, err = q.number("id"); err != nil {
 		return 0, err
 	}

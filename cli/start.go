@@ -30,6 +30,7 @@ import (
 	"github.com/botnode/botnode/transport"
 	"github.com/botnode/botnode/trust"
 	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/survey"
 )
 
 // stopMargin is what a graceful shutdown may take beyond the wait for handlers.
@@ -316,7 +317,7 @@ func (r *running) shutdown(signals <-chan os.Signal, stop func(context.Context) 
 var stateFiles = []string{
 	"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding",
 	trust.FileName, datakey.FileName, redirectFile,
-	report.AnsweredFile, report.SeriesFile, why.StoriesDir, forget.PurgedFile,
+	report.AnsweredFile, report.SeriesFile, why.StoriesDir, forget.PurgedFile, survey.ProvenFile,
 }
 
 // wipe clears the data directory of a node that has left its cluster. It removes only the files

@@ -137,6 +137,21 @@ func TestLargeCutTakesEffectAsAWhole(t *testing.T) {
 	b.wantFiles(firstFiles)
 }
 
+func TestAnUploadEndsWithItsLastSender(t *testing.T) {
+	b := filesBench(t)
+	first := b.parts(ToPut, filesOf("data/a.db", strings.Repeat("page ", 200_000)))[0].(*WriteFiles)
+	for _, first.Sender = range []NodeRef{joe, mike} {
+		b.must(first)
+	}
+	for _, node := range []NodeRef{joe, mike} {
+		b.must(&Down{Node: node})
+		b.throughSnapshot()
+		if kept := b.bot().uploads[ToPut].partial.Size(); (kept > 0) != (node == joe) {
+			t.Errorf("after the end of %s, %d bytes are kept", node.ID, kept)
+		}
+	}
+}
+
 func TestUnreplicatedFilesKeepTheWorker(t *testing.T) {
 	b := filesBench(t)
 	b.must(b.claim(joe, 11, "too large"))

@@ -130,6 +130,9 @@ func (s *State) encodeFiles(w *writer) {
 			w.byte(byte(release.State))
 			w.string(release.Why)
 		}
+		for _, u := range b.uploads {
+			w.ref(u.sender)
+		}
 		for _, n := range b.fileNumbers() {
 			w.uint(*n)
 		}
@@ -157,6 +160,9 @@ func (s *State) decodeFiles(r *reader) {
 			release.decode(r)
 			release.State, release.Why = ReleaseState(r.byte()), r.string()
 			b.Releases.all = append(b.Releases.all, release)
+		}
+		for i := range b.uploads {
+			b.uploads[i].sender = r.ref()
 		}
 		for _, n := range b.fileNumbers() {
 			*n = r.uint()

@@ -21,8 +21,18 @@ const (
 type upload struct {
 	id, patches uint64
 	partial     fileset.Set
+	sender      NodeRef
 	// finished is the id of the last upload that was completed, and version that of its result.
 	finished, version uint64
+}
+
+// dropUploads frees the memory of the sets that a process has left unfinished.
+func (b *Bot) dropUploads(sender NodeRef) {
+	for to, u := range b.uploads {
+		if u.sender == sender {
+			b.uploads[to] = upload{finished: u.finished, version: u.version}
+		}
+	}
 }
 
 // Base returns the set from which the patches for a target start, and the revision that guards them.
@@ -49,6 +59,8 @@ type WriteFiles struct {
 	To  Target
 	Rev uint64
 	ID  uint64 // random, and the same in all parts
+	// Sender is the process with whose end the patches are dropped. A cut needs none: the next claim drops its patches.
+	Sender NodeRef
 
 	Claim   uint64   // of a cut
 	Paths   []string // of a cut
@@ -85,6 +97,7 @@ func (c *WriteFiles) encode(w *writer) {
 		w.uint(n)
 	}
 	w.strings(c.Paths)
+	w.ref(c.Sender)
 	c.Release.encode(w)
 	w.bool(c.Last)
 	w.string(c.Sum)
@@ -94,6 +107,7 @@ func (c *WriteFiles) encode(w *writer) {
 func (c *WriteFiles) decode(r *reader) {
 	c.Bot, c.To = r.string(), Target(r.byte())
 	c.Rev, c.ID, c.Claim, c.Seq, c.Paths = r.uint(), r.uint(), r.uint(), r.uint(), r.strings()
+	c.Sender = r.ref()
 	c.Release.decode(r)
 	c.Last, c.Sum, c.Patch = r.bool(), r.string(), r.bytes()
 	if c.To >= targets || c.ID == 0 {
@@ -116,7 +130,8 @@ func (c *WriteFiles) write(b *Bot) Result {
 		return Result{Code: Fenced, Msg: "another node has taken over the worker's files"}
 	case c.Rev != rev, c.Seq > u.patches:
 		return errFilesChanged
-	case c.Seq < u.patches:
+	case c.Seq < u.patches: // the client may have turned to another node
+		b.uploads[c.To].sender = c.Sender
 		return Result{}
 	}
 	var err error
@@ -124,6 +139,7 @@ func (c *WriteFiles) write(b *Bot) Result {
 		return refused(err.Error())
 	}
 	u.patches++
+	u.sender = c.Sender
 	if !c.Last {
 		b.uploads[c.To] = u
 		return Result{}

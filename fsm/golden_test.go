@@ -125,7 +125,7 @@ func samples() map[Kind]Command {
 		KindRollback:      &Rollback{Bot: "b", Rev: 1, Release: 2},
 		KindEndTrial:      &EndTrial{ConsumerRef: theWorker, ID: 7},
 		KindWriteFiles: slices.Collect((&WriteFiles{
-			Bot: "b", To: ToRelease, Rev: 1, ID: 3, Claim: 4, Paths: dataPaths,
+			Bot: "b", To: ToRelease, Rev: 1, ID: 3, Sender: joe, Claim: 4, Paths: dataPaths,
 			Release: ReleaseInfo{Commit: "c", By: "t", At: 5, Install: "i", Build: "m", LeavesFiles: true},
 		}).Parts(filesOf("a", "", "b", strings.Repeat("x", 40)), filesOf("b", strings.Repeat("x", 41))))[0],
 

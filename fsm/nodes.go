@@ -102,6 +102,7 @@ func (s *State) release(ref NodeRef) {
 		}
 		b.unlock(func(holder NodeRef) bool { return holder == ref })
 		b.dropCopies(func(node NodeRef) bool { return node == ref }, reasonNodeEnded)
+		b.dropUploads(ref)
 	}
 	s.reconcileConsumers()
 }

@@ -132,12 +132,17 @@ func (b *Bot) releaseServes(number uint64) {
 	}
 }
 
-// canRun reports whether there is a supervisor that has a release, or may get it. One on another host has its own code.
+// HasOwnCode reports whether a supervisor can run the worker without a release, as each on another host does.
+func (b *Bot) HasOwnCode() bool {
+	worker, _ := b.Consumer(WorkerConsumer)
+	return slices.ContainsFunc(b.WorkerNodes(), func(n WorkerNode) bool { return !n.NeedsRelease }) ||
+		nil != worker.find(func(cp *Copy) bool { return !b.nodeOf(cp).NeedsRelease })
+}
+
+// canRun reports whether there is a supervisor that has a release, or may get it.
 func (b *Bot) canRun(number uint64) bool {
 	if number == 0 {
-		worker, _ := b.Consumer(WorkerConsumer)
-		return slices.ContainsFunc(b.WorkerNodes(), func(n WorkerNode) bool { return !n.NeedsRelease }) ||
-			nil != worker.find(func(cp *Copy) bool { return !b.nodeOf(cp).NeedsRelease })
+		return b.HasOwnCode()
 	}
 	installs := func(n WorkerNode) bool { return n.AcceptsDeploys && n.Installs[number].State <= InstallDone }
 	rs := &b.Releases

@@ -58,7 +58,7 @@ func (n *Node) Admin() admin.Backend {
 		Node: shardsView{n.peers, n.report, n.manager}, Log: n.log,
 	})
 	return admin.Backend{
-		Replica: n.Replica, Reporter: n.report, Member: n.member,
+		Self: n.self, Replica: n.Replica, Reporter: n.report, Member: n.member,
 		Nodes:  n.member.Nodes(),
 		Placer: shards, Sessions: shards, Accounts: n.bots, Secrets: n.keys, Tokens: n.bots, Backups: n.backups,
 		Upgrades: n.member.Leader(), Bots: n.bots, Origins: n.backups, History: n.history, Flush: n.manager.Flush,

@@ -33,7 +33,7 @@ type ReleaseList struct {
 	Next    uint64 `json:"next"`
 	// Previous served before Current; 0 also after an automatic rollback.
 	Previous uint64 `json:"previous"`
-	// OwnCode is set if a node has a program in its own folder.
+	// OwnCode is set if a node, or a host with `botnode run`, has a program in its own folder.
 	OwnCode  bool      `json:"own_code"`
 	Worker   Serving   `json:"worker"`
 	Releases []Release `json:"releases"` // the oldest first
