@@ -137,7 +137,7 @@ func (s *Server) serveOn(ln net.Listener) {
 		ConnState: s.peers.State, ConnContext: connlimit.Conn,
 		ErrorLog: zap.NewStdLog(s.log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))),
 	}
-	// A worker may be busy or paused between connecting and sending, and discord.js throws if the socket is closed then.
+	// A worker may be busy or paused between connecting and sending, and discord.js throws on a closed socket.
 	if ln != s.o.Local {
 		server.ReadHeaderTimeout = headerTimeout
 	}

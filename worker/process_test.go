@@ -225,14 +225,18 @@ func (watchingKeeper) Close(context.Context, bool)                 {}
 
 func TestKeepersLearnWhetherSIGTERMSufficed(t *testing.T) {
 	for trap, grace := range map[string]time.Duration{"": time.Hour, `trap "" TERM; `: 200 * time.Millisecond} {
-		k := make(watchingKeeper, 1)
-		b := newBed(t, trap+family, func(o *Options, _ *fakeNode) { o.Keepers, o.times.grace = []Keeper{k}, grace })
-		l := b.started()
-		b.line()
-		l.send(link.Message{Op: link.OpStop, Copy: 1})
-		l.expect(link.OpEnded)
-		if at := (<-k).Terminated(); at.IsZero() != (trap != "") {
-			t.Errorf("with %q: terminated at %v", trap, at)
-		}
+		t.Run(grace.String(), func(t *testing.T) {
+			k := make(watchingKeeper, 1)
+			b := newBed(t, trap+family, func(o *Options, _ *fakeNode) {
+				o.Keepers, o.times.grace = []Keeper{k}, grace
+			})
+			l := b.started()
+			b.line()
+			l.send(link.Message{Op: link.OpStop, Copy: 1})
+			l.expect(link.OpEnded)
+			if at := (<-k).Terminated(); at.IsZero() != (trap != "") {
+				t.Errorf("with %q: terminated at %v", trap, at)
+			}
+		})
 	}
 }

@@ -154,7 +154,7 @@ func TestAWipeIsNotReplicated(t *testing.T) {
 	same(t, n.disk("data"), texts{"a": "1"})
 }
 
-// BenchmarkCommit changes 100 bytes of a database that is held open.
+// BenchmarkCommit changes 100 bytes of a database that is held open, without a journal.
 func BenchmarkCommit(b *testing.B) {
 	for _, size := range []int{0, 4, 10, 256} {
 		b.Run(fmt.Sprint(size, "MiB"), func(b *testing.B) {

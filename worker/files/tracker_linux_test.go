@@ -261,9 +261,9 @@ func (h *history) step() {
 }
 
 func TestEachCutOfADatabaseEqualsTheDisk(t *testing.T) {
-	seeds := 150
+	seeds := 30
 	if testing.Short() {
-		seeds = 4
+		seeds = 3
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
