@@ -3,6 +3,7 @@ package files
 import (
 	"os"
 	"strings"
+	"sync"
 
 	"github.com/botnode/botnode/internal/fileset"
 )
@@ -17,6 +18,7 @@ const maxTransactions = 100_000
 // docs/design/files.md has the reasons. The watcher's lock guards it.
 type tracker struct {
 	at      string
+	closing *sync.WaitGroup
 	last    reading      // only cuts use it, without the lock
 	written *writes      // nil if that is unknown
 	current *transaction // nil if no journal accounts for a write now
@@ -29,9 +31,11 @@ type transaction struct {
 	addedTo *writes
 }
 
+// endTransaction doesn't wait for the close, which frees a removed journal's blocks. That can take as long as the next
+// journal exists.
 func (t *tracker) endTransaction() {
-	if t.current != nil {
-		_ = t.current.journal.Close() // it was only read
+	if x := t.current; x != nil {
+		t.closing.Go(func() { _ = x.journal.Close() }) // it was only read
 		t.current = nil
 	}
 }
@@ -61,7 +65,7 @@ func (w *watcher) track(path, at string) (written *writes, last *reading) {
 	t := w.trackers[path]
 	if t == nil || t.at != at {
 		w.untrack(path)
-		t = &tracker{at: at}
+		t = &tracker{at: at, closing: &w.closing}
 		w.trackers[path] = t
 		w.queue.notify(func() { w.count() }) // a journal exists only for milliseconds
 	}

@@ -45,7 +45,8 @@ type event struct {
 // watcher knows which paths have changed. The kernel queues a write's event before the write returns, so whoever
 // empties the queue knows of all earlier writes. Its methods are safe for concurrent use.
 type watcher struct {
-	roots []string
+	roots   []string
+	closing sync.WaitGroup // of journals
 
 	mu        sync.Mutex                  // guards what follows; reading the queue never blocks
 	queue     *queue                      // nil after close
@@ -76,6 +77,7 @@ func (w *watcher) close() {
 	}
 	w.mu.Unlock()
 	q.close() // it takes milliseconds
+	w.closing.Wait()
 }
 
 // watch has the changes of one name in a folder count for a path. Without a name, the location is the path's own.
