@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"runtime"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -21,7 +22,8 @@ type queue struct {
 	fd  int
 	buf [32 << 10]byte
 
-	polled   *os.File // it owns fd after notify
+	stop     int // an eventfd, which ends the notifier
+	once     sync.Once
 	notifier sync.WaitGroup
 }
 
@@ -30,7 +32,12 @@ func newQueue() (*queue, error) {
 	if err != nil {
 		return nil, fmt.Errorf("can't watch files: %w; raise the sysctl fs.inotify.max_user_instances", err)
 	}
-	return &queue{fd: fd}, nil
+	stop, err := unix.Eventfd(0, unix.EFD_CLOEXEC)
+	if err != nil {
+		_ = unix.Close(fd)
+		return nil, fmt.Errorf("can't watch files: %w; raise the limit of open files", err)
+	}
+	return &queue{fd: fd, stop: stop}, nil
 }
 
 func (q *queue) add(at string) (int, error) {
@@ -49,26 +56,27 @@ func (q *queue) remove(id int) { _, _ = unix.InotifyRmWatch(q.fd, uint32(id)) } 
 
 // notify has a goroutine call a function whenever events arrive, until close. Only the first call counts.
 func (q *queue) notify(arrived func()) {
-	if q.polled != nil {
-		return
+	q.once.Do(func() { q.notifier.Go(func() { q.poll(arrived) }) })
+}
+
+// poll has a thread of its own, since Go's poller may be late while the node is busy.
+func (q *queue) poll(arrived func()) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread() // a thread's end would kill the workers that it has started
+	fds := []unix.PollFd{{Fd: int32(q.stop), Events: unix.POLLIN}, {Fd: int32(q.fd), Events: unix.POLLIN}}
+	for fds[0].Revents == 0 {
+		if _, err := unix.Poll(fds, -1); err != nil && !errors.Is(err, unix.EINTR) {
+			return // cuts compare in full
+		}
+		arrived()
 	}
-	q.polled = os.NewFile(uintptr(q.fd), "inotify")
-	conn, _ := q.polled.SyscallConn() // it fails only for nil
-	q.notifier.Go(func() {
-		_ = conn.Read(func(uintptr) (done bool) { // close ends it
-			arrived()
-			return false
-		})
-	})
 }
 
 func (q *queue) close() {
-	if q.polled == nil {
-		_ = unix.Close(q.fd)
-		return
-	}
-	_ = q.polled.Close()
+	_, _ = unix.Write(q.stop, binary.NativeEndian.AppendUint64(nil, 1))
 	q.notifier.Wait()
+	_ = unix.Close(q.stop)
+	_ = unix.Close(q.fd)
 }
 
 // read handles all events that were queued before the call.
