@@ -82,6 +82,7 @@ func TestASlowSaveAfterSIGTERMIsKept(t *testing.T) {
 		check(t, file.Close())
 		r.Close(t.Context(), true)
 		n.commits(texts{"data/a": want})
+		n.sh("grep -r 'a long text' data " + worker.AsideDir)
 	}
 }
 

@@ -27,8 +27,14 @@ func (f *folder) repair(killed bool) (failure error) {
 			continue
 		}
 		now, err := load(at, whole.Path, info, whole.Contents)
-		if err != nil || !f.isHalfWritten(now, whole.Contents, killed) {
-			continue // the next cut reports an error
+		if err != nil {
+			continue // the next cut reports it
+		}
+		if !f.isHalfWritten(now, whole.Contents, killed) {
+			if o := f.rewrites.open[whole.Path]; killed && o != nil && o.trusted && now.Size() < whole.Size() {
+				f.keepEarlier(whole)
+			}
+			continue
 		}
 		// The file never goes missing, which would count as the program's deletion after a crash.
 		if err = a.put(at, whole.Path, copyAll); err == nil {
@@ -40,6 +46,14 @@ func (f *folder) repair(killed bool) (failure error) {
 		}
 	}
 	return failure
+}
+
+// keepEarlier puts a committed version aside before a doubtful one replaces it.
+func (f *folder) keepEarlier(whole *fileset.File) {
+	a := f.newAside("these are the versions before a save at its stop, which was shorter and may be incomplete")
+	if a.put("", whole.Path, func(_, to string) error { return os.WriteFile(to, whole.Bytes(), 0o600) }) == nil {
+		a.report()
+	}
 }
 
 // isHalfWritten doubts less after an exit with status 0, at which a program may have saved. But process.exit doesn't

@@ -39,6 +39,7 @@ type opening struct {
 	stalled     bool
 	held        bool // the program keeps it open, so no close is to be waited for
 	closed      bool
+	trusted     bool // see trustSaves
 	again       bool // it follows another one at once
 }
 
@@ -69,11 +70,12 @@ func (r *rewrites) forget(path string) {
 func (r *rewrites) doubted() []string { return slices.Collect(maps.Keys(r.doubts)) }
 
 // trustSaves takes the slow rewrites that followed SIGTERM for complete: the signal can't have interrupted them. The
-// exit status doesn't show that, since a shell dies of the signal, and many handlers raise it again.
+// exit status doesn't show that, since a shell dies of the signal, and many handlers raise it again. But the handler
+// may have failed, so repair puts the version before aside.
 func (r *rewrites) trustSaves(terminated time.Time) {
 	for _, o := range r.open {
 		if !terminated.IsZero() && o.slowSince.After(terminated) {
-			o.slowSince = time.Time{}
+			o.slowSince, o.trusted = time.Time{}, true
 		}
 	}
 }
