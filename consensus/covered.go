@@ -25,12 +25,27 @@ func (r *Raft) receive(rpc raft.RPC) {
 		}
 	case *raft.InstallSnapshotRequest:
 		err = r.receiveSnapshot(rpc, req)
+	case *raft.RequestVoteRequest:
+		req.LastLogTerm = r.candidateTerm(req.LastLogIndex, req.LastLogTerm)
+		r.wire.deliver(rpc)
+	case *raft.RequestPreVoteRequest:
+		req.LastLogTerm = r.candidateTerm(req.LastLogIndex, req.LastLogTerm)
+		r.wire.deliver(rpc)
 	default:
 		r.wire.deliver(rpc)
 	}
 	if err != nil {
 		rpc.Respond(nil, err)
 	}
+}
+
+// candidateTerm returns the term of a candidate's last entry, or 0, which raft refuses, if the entry is below this
+// node's snapshot. Raft prefers a later term to a longer log, since entries can be replaced; a restore can't.
+func (r *Raft) candidateTerm(index, term uint64) uint64 {
+	if index < r.store.Snapshots.Reach() {
+		return 0
+	}
+	return term
 }
 
 // skipCovered removes from a leader's request the part that this node's snapshot covers. Raft would look for those
@@ -67,23 +82,38 @@ func (r *Raft) receiveSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) e
 		return cmp.Or(answer.Error, ErrShutdown)
 	}
 	if !has.Success && has.Term == req.Term {
-		return r.install(rpc)
+		r.install(rpc)
+		return nil
 	}
-	_, err := io.Copy(io.Discard, rpc.Reader)
-	rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: has.RPCHeader, Term: has.Term, Success: has.Success}, err)
+	r.wire.wg.Go(func() { // votes don't wait for a large body
+		_, err := io.Copy(io.Discard, rpc.Reader)
+		rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: has.RPCHeader, Term: has.Term, Success: has.Success}, err)
+	})
 	return nil
 }
 
 // install has raft install a snapshot, and waits for that, so that the next request is compared with it. A snapshot of
 // this node's own ends first: raft takes whichever ends last for the newest.
-func (r *Raft) install(rpc raft.RPC) error {
-	if pause.Until(r.ctx, r.snapshots.one.TryLock) != nil {
-		return ErrShutdown
+func (r *Raft) install(rpc raft.RPC) {
+	if !r.snapshots.one.TryLock() {
+		r.wire.wg.Go(func() { r.refuseSnapshot(rpc) }) // votes don't wait for that end
+		return
 	}
 	defer r.snapshots.one.Unlock()
 	r.wire.deliver(rpc)
 	r.wire.flush()
-	return nil
+}
+
+var errSnapshotBusy = errors.New("the follower was busy with its own snapshot, and needs this one again")
+
+// refuseSnapshot discards a leader's snapshot. It answers only when this node's own has ended: the leader would else
+// send the whole state many times, and back off for up to 10 s.
+func (r *Raft) refuseSnapshot(rpc raft.RPC) {
+	_, err := io.Copy(io.Discard, rpc.Reader)
+	if err == nil && pause.Until(r.ctx, r.snapshots.one.TryLock) == nil {
+		r.snapshots.one.Unlock()
+	}
+	rpc.Respond(nil, cmp.Or(err, errSnapshotBusy))
 }
 
 // dropContradicted deletes a log that disagrees with the snapshot's last entry. A crash during the installation of a

@@ -280,7 +280,9 @@ func TestAnOlderSnapshotEndsLast(t *testing.T) {
 		taken := make(chan error, 1)
 		go func() { taken <- s.to.Snapshot(t.Context()) }()
 		synctest.Wait()
-		s.install(1, "a", "b", "c")
+		if !s.acceptsSnapshot(1, "a", "b", "c") {
+			s.install(1, "a", "b", "c") // a leader's second attempt
+		}
 		must(t, receive(t, taken))
 		if got := s.to.LastIndex(); got != 3 {
 			t.Errorf("the last entry is %d, want 3", got)
@@ -333,5 +335,77 @@ func TestALeaderLacksACommittedSnapshot(t *testing.T) {
 		if err := receive(t, fatal); !errors.Is(err, ErrContradicted) {
 			t.Error(err)
 		}
+	})
+}
+
+// TestAContradictionAfterARestart: raft has forgotten its commit index, but the disk has it.
+func TestAContradictionAfterARestart(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s, fatal := newScripted(t), make(chan error, 1)
+		s.retune(onDisk(simtest.Dir(t), fatal))
+		s.install(2, "a", "b")
+		s.send(2, 2, 2, 2)
+		s.send(2, 2, 2, 2, "c")
+		s.to = s.Restart(s.to)
+		s.accepts(s.request(3, 1, 1, 0, "x"))
+		if err := receive(t, fatal); !errors.Is(err, ErrContradicted) {
+			t.Error(err)
+		}
+	})
+}
+
+// votes asks for a pre-vote and a vote, for a log that ends with the entry last, and checks both answers.
+func (s *scripted) votes(term, last, lastTerm uint64, want bool) {
+	s.t.Helper()
+	at := raft.ServerAddress(s.to.addr)
+	var pre raft.RequestPreVoteResponse
+	must(s.t, s.from.wire.RequestPreVote("n1", at, &raft.RequestPreVoteRequest{
+		RPCHeader: s.header(), Term: term, LastLogIndex: last, LastLogTerm: lastTerm,
+	}, &pre))
+	var vote raft.RequestVoteResponse
+	must(s.t, s.from.wire.RequestVote("n1", at, &raft.RequestVoteRequest{
+		RPCHeader: s.header(), Term: term, LastLogIndex: last, LastLogTerm: lastTerm,
+	}, &vote))
+	if pre.Granted != want || vote.Granted != want || vote.Term != term {
+		s.t.Errorf("a log up to %d: pre-vote %v, vote %v in term %d; want %v in term %d",
+			last, pre.Granted, vote.Granted, vote.Term, want, term)
+	}
+}
+
+// TestNoVoteBelowASnapshot: the candidate's last entry is of a later term than a restore that it lacks.
+func TestNoVoteBelowASnapshot(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s := newScripted(t)
+		s.install(1, "a", "b", "c")
+		s.votes(4, 2, 2, false)
+		s.to = s.Restart(s.to)
+		s.votes(5, 2, 2, false)
+		s.votes(6, 3, 1, true)
+		s.send(6, 3, 1, 3, "d", "e")
+		s.votes(8, 4, 7, true) // above the snapshot, a shorter log of a later term wins as usual
+	})
+}
+
+// TestVotesWhileASnapshotWaits: the leader's snapshot arrives while the follower writes its own.
+func TestVotesWhileASnapshotWaits(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s := newScripted(t)
+		s.retune(slowSnapshots)
+		s.send(1, 0, 0, 1, "a")
+		s.applies("a")
+		taken, installed := make(chan error, 1), make(chan bool, 1)
+		go func() { taken <- s.to.Snapshot(t.Context()) }()
+		synctest.Wait()
+		go func() { installed <- s.acceptsSnapshot(1, "a", "b", "c") }()
+		synctest.Wait()
+		asked := time.Now()
+		s.votes(2, 3, 1, true)
+		if took := time.Since(asked); took > 0 {
+			t.Errorf("the votes took %v", took)
+		}
+		if receive(t, installed) {
+			t.Error("the deposed leader's snapshot is accepted")
+		}
+		must(t, receive(t, taken))
 	})
 }

@@ -109,13 +109,13 @@ func (r *Raft) restore(to Restoration, b *restoreBody) error {
 }
 
 // endUncommitted ends a follower whose snapshot, at index, the leader of a term lacks: it is a restore that reached
-// only a minority. The follower can't go back, since it has deleted the entries that it had acknowledged.
+// only a minority (see candidateTerm). The follower can't go back: it has deleted entries that it had acknowledged.
 func (r *Raft) endUncommitted(index, term uint64) error {
 	if term < r.Term() {
 		return nil // a deposed leader may lack what is committed, and raft refuses its request
 	}
 	err := fmt.Errorf("%w: the leader lacks entry %d", ErrContradicted, index)
-	if index > r.CommitIndex() {
+	if index > r.CommitIndex() && !r.wasCommitted(index) { // raft's commit index is 0 after a start
 		err = fmt.Errorf("%w, and the cluster has continued without it", ErrRestoreUnfinished)
 		err = errors.Join(err, r.markRestore(restoreMark{}))
 	}

@@ -121,6 +121,8 @@ func (s *Store) Committed() uint64 {
 	if s.log == nil {
 		return 0
 	}
+	s.log.mu.Lock()
+	defer s.log.mu.Unlock()
 	return s.log.extent.now.Commit
 }
 
