@@ -4,6 +4,7 @@ package urgency
 
 import (
 	"bytes"
+	"cmp"
 	"sync"
 
 	"github.com/botnode/botnode/discord"
@@ -29,7 +30,7 @@ const (
 	nowBurst = 40 * nowEvery
 )
 
-// replies is how many events of a channel are urgent after a message of the bot.
+// replies is how many messages of a channel are urgent after a message of the bot.
 const replies = 3
 
 // Guesser is safe for concurrent use. The zero value knows nothing yet.
@@ -72,18 +73,27 @@ func (s *score) oneIn(n int) bool {
 
 // message is one that the bot hasn't answered yet.
 type message struct {
-	id, channel uint64
-	at          int64
-	start       *score // nil if it was urgent whatever its text
-	expected    bool
+	id, channel, user uint64
+	at                int64
+	start             *score // nil if it was urgent whatever its text
+	expected          bool
 }
 
 // spoken is a channel in which the bot has sent a message.
 type spoken struct {
 	channel uint64
+	user    uint64 // whom it has answered, or 0
 	at      int64
 	left    int
 }
+
+// awaits reports whether a message may be a reply to the bot.
+func (s *spoken) awaits(m *message) bool {
+	since := m.at - s.at
+	return s.channel == m.channel && s.left > 0 && (since < answerWithin || since < replyWithin && s.user == m.user)
+}
+
+func idOf(user []byte) uint64 { return jsonscan.ID(jsonscan.Get(user, "id")) }
 
 // SetSelf names the bot's user.
 func (g *Guesser) SetSelf(id discord.Snowflake) {
@@ -137,8 +147,9 @@ func (g *Guesser) level(e *Event) Level {
 		if !g.names(e.get("author")) {
 			return g.seeMessage(e)
 		}
-		*g.spokenIn(e.Channel) = spoken{e.Channel, e.At, replies}
-		g.seeAnswer(e, jsonscan.ID(jsonscan.Get(e.get("message_reference"), "message_id")))
+		user := g.seeAnswer(e, jsonscan.ID(jsonscan.Get(e.get("message_reference"), "message_id")))
+		invoker := idOf(jsonscan.Get(e.get("interaction_metadata"), "user"))
+		*g.spokenIn(e.Channel) = spoken{e.Channel, cmp.Or(invoker, user), e.At, replies}
 	case discord.EventMessageReactionAdd, discord.EventTypingStart:
 		if !g.names(e.get("user_id")) {
 			return nowIf(g.names(e.get("message_author_id")), Later)
@@ -169,7 +180,7 @@ func hash(n uint64) int { return int(n * 0x9e3779b97f4a7c15 >> 48) }
 // seeMessage judges how likely an answer to a message is.
 func (g *Guesser) seeMessage(e *Event) Level {
 	unexpected := Later
-	m := message{id: e.ID, channel: e.Channel, at: e.At}
+	m := message{id: e.ID, channel: e.Channel, user: idOf(e.get("author")), at: e.At}
 	m.expected = e.Guild == 0 || g.names(e.get("mentions")) || g.names(e.get("referenced_message"))
 	if !m.expected {
 		var first [3]byte // with the quote
@@ -186,7 +197,7 @@ func (g *Guesser) seeMessage(e *Event) Level {
 	}
 	g.recent[g.next] = m
 	g.next = (g.next + 1) % len(g.recent)
-	if s := g.spokenIn(e.Channel); s.channel == e.Channel && s.left > 0 && e.At-s.at < replyWithin {
+	if s := g.spokenIn(e.Channel); s.awaits(&m) {
 		s.left--
 		return Now
 	}
@@ -196,8 +207,8 @@ func (g *Guesser) seeMessage(e *Event) Level {
 func isCommandPrefix(c byte) bool { return bytes.IndexByte([]byte("!?$%&+-.,;=~"), c) >= 0 }
 
 // seeAnswer credits the message with an id. For 0 that is the channel's newest for which an answer was expected, or
-// else its newest.
-func (g *Guesser) seeAnswer(e *Event, id uint64) {
+// else its newest. It returns the author, or 0.
+func (g *Guesser) seeAnswer(e *Event, id uint64) (user uint64) {
 	var found *message
 	for back := range len(g.recent) {
 		m := &g.recent[(g.next-1-back+len(g.recent))%len(g.recent)]
@@ -210,12 +221,13 @@ func (g *Guesser) seeAnswer(e *Event, id uint64) {
 		}
 	}
 	if found == nil {
-		return
+		return 0
 	}
 	if found.start != nil {
 		found.start.answer(e.Type)
 		g.all.answer(e.Type)
 	}
 	g.answered = g.answered || e.Type == discord.EventMessageCreate
-	*found = message{at: found.at}
+	found.channel = 0 // it is credited once
+	return found.user
 }

@@ -99,3 +99,16 @@ func TestFloodSharesCommits(t *testing.T) {
 		t.Error(levels)
 	}
 }
+
+func TestLateReplyIsUrgentOnlyFromWhoWasAnswered(t *testing.T) {
+	s := newStream()
+	for range 5 {
+		s.say(2, 1, "hello", "")
+	}
+	s.say(9, 1, "!setup", "")
+	s.say(9, 7, "Your name?", "")
+	s.last += 200
+	if other, asked := s.say(9, 2, "hello", ""), s.say(9, 1, "Ann", ""); other != Later || asked != Now {
+		t.Errorf("levels %d and %d", other, asked)
+	}
+}
