@@ -18,9 +18,13 @@ func (n *Node) newEraser() *forget.Eraser {
 			_, err := n.stories.Forget(ctx, story.Subject{User: of.User, Guild: of.Guild})
 			return err
 		},
-		Errors: func(upTo time.Time) {
+		Errors: func(upTo time.Time, erasure bool) {
 			n.history.ForgetErrors(upTo)
-			n.errorList.Forget(upTo)
+			if erasure {
+				n.errorList.Forget()
+			} else {
+				n.errorList.Expire(upTo)
+			}
 		},
 		Tail: n.o.ForgetLog, StoodDown: n.StripStoodDown,
 	}

@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/stack"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -170,7 +171,7 @@ func (p *process) wait() string {
 	why := p.cmd.ProcessState.String()
 	if last := p.output.lastErrors(); last != "" && endedItself(p.cmd.ProcessState) && !p.endedCleanly(began) {
 		why += ": " + last
-		p.lastOutput = p.output.tail.recent(p.output.hideCause)
+		p.lastOutput = stack.Trusted(p.output.tail.recent(p.output.hideCause), p.cmd.Dir)
 	}
 	return why
 }

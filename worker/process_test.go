@@ -111,8 +111,8 @@ func TestWhyQuotesTheError(t *testing.T) {
 		"Error: bad key $DISCORD_TOKEN" "    at main (bot.js:3:9)" "Emitted 'error' event on Client instance at:" \
 		"}" "Node.js v22.1.0" >&2; exit 7`)
 	const want = "exit status 7: connecting | Error: bad key [hidden]"
-	if m := b.started().expect(link.OpEnded); m.Why != want {
-		t.Errorf("%q, want %q", m.Why, want)
+	if m := b.started().expect(link.OpEnded); m.Why != want || strings.Contains(m.Stack, "at main") {
+		t.Errorf("%+v, want %q and no call in a missing file", m, want)
 	}
 }
 

@@ -52,3 +52,16 @@ func TestHereBeginsAtThePanic(t *testing.T) {
 	}()
 	t.Log(strings.Repeat("x", -len(t.Name())))
 }
+
+func TestAMessageAddsNoCall(t *testing.T) {
+	const message = "SyntaxError: x\n    at any words:1:1\n    at any words (node:fs:1:1)\n    at node:any words:1:1\n" +
+		"  File \"any words\", line 1\n"
+	for _, output := range []string{
+		"/any words:1\n" + message + "    at f (stack.go:3:1)\n    at node:internal/main:1:1\n",
+		"  File \"stack.go\", line 3, in f\n" + message,
+	} {
+		if s, text := Parse(Trusted(output, ".")); s.String() != "f (stack.go:3)" || text != "SyntaxError: x" {
+			t.Errorf("%q at\n%s", text, s)
+		}
+	}
+}

@@ -45,7 +45,6 @@ type Alerter struct {
 	retryAt, errorsAt time.Time // the earliest times of the next message, and of the next about errors
 	told              []string  // the symptoms that were sent since the cluster was last ok
 	changed           time.Time // since when there is news of the health; zero if there is none
-	began             time.Time // when the cluster ceased to be ok
 	wasOK             bool
 }
 
@@ -66,7 +65,7 @@ func (a *Alerter) Run(ctx context.Context) {
 	})
 }
 
-// alertHealth needs no quorum. The nodes that don't send keep track too, so that any of them can go on.
+// alertHealth needs no quorum. Each node sends, since none knows whether another can.
 func (a *Alerter) alertHealth(ctx context.Context, st *api.Status, now time.Time) {
 	ok := st.Health == "ok"
 	fresh := slices.DeleteFunc(append(problemCodes(st), st.Health), func(symptom string) bool {
@@ -77,24 +76,13 @@ func (a *Alerter) alertHealth(ctx context.Context, st *api.Status, now time.Time
 		a.changed = time.Time{}
 	case a.changed.IsZero() || ok != a.wasOK:
 		a.changed, a.wasOK = now, ok
-		if a.told == nil {
-			a.began = now
-		}
 	case now.Sub(a.changed) < settleTime:
-	case a.sends(st, now) && !a.send(ctx, healthMessage(st)):
+	case !a.send(ctx, healthMessage(st)):
 	case ok:
 		a.told, a.changed = nil, time.Time{}
 	default:
 		a.told, a.changed = append(a.told, fresh...), time.Time{}
 	}
-}
-
-// sends reports whether this is the first of the nodes that have run since the cluster was last ok. One that has
-// started later doesn't know what was sent.
-func (a *Alerter) sends(st *api.Status, now time.Time) bool {
-	return !slices.ContainsFunc(st.Nodes, func(n api.Node) bool {
-		return n.ID < st.ID && n.Alive && time.Duration(n.UptimeS)*time.Second > now.Sub(a.began)
-	})
 }
 
 func (a *Alerter) alertErrors(ctx context.Context, st *api.Status, now time.Time) {

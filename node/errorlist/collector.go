@@ -89,13 +89,15 @@ func (c *Collector) Run(ctx context.Context) {
 func (c *Collector) Report(ctx context.Context) {
 	c.reporting.Lock()
 	defer c.reporting.Unlock()
+	c.flush(ctx)
 	if len(c.unsent) == 0 && c.State.CaughtUp() {
 		c.take()
+		c.flush(ctx)
 	}
-	for len(c.unsent) > 0 && c.State.Freshness().Leader != "" {
-		if c.propose(ctx, c.unsent[0]) != nil {
-			return
-		}
+}
+
+func (c *Collector) flush(ctx context.Context) {
+	for len(c.unsent) > 0 && c.State.Freshness().Leader != "" && c.propose(ctx, c.unsent[0]) == nil {
 		c.unsent = c.unsent[1:]
 	}
 }
@@ -136,14 +138,30 @@ func (c *Collector) take() {
 	c.pending = nil
 }
 
-// Forget drops what isn't reported yet about users and guilds, if any of it is from before a time.
-func (c *Collector) Forget(upTo time.Time) {
+// Forget drops what isn't reported yet about users and guilds.
+func (c *Collector) Forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for bot, list := range c.pending {
-		if slices.ContainsFunc(list, func(g *fsm.ErrorGroup) bool { return g.First <= upTo.UnixMilli() }) {
-			c.pending[bot] = list.Anonymous()
+		c.pending[bot] = list.Anonymous()
+	}
+}
+
+// Expire drops the unreported groups and events from before a time, as the state does with the reported ones.
+func (c *Collector) Expire(before time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	at := before.UnixMilli()
+	expired := func(e fsm.FailedEvent) bool { return e.At < at }
+	for bot, list := range c.pending {
+		var kept fsm.ErrorList
+		for _, g := range list {
+			if own := *g; g.Last >= at {
+				own.Events = slices.DeleteFunc(slices.Clone(g.Events), expired)
+				kept = append(kept, &own)
+			}
 		}
+		c.pending[bot] = kept
 	}
 }
 

@@ -86,7 +86,7 @@ func expected(q *story.Request) bool {
 var index = regexp.MustCompile(`\b\d+\b`)
 
 func refusal(q *story.Request, r *story.Run) failure {
-	title := fmt.Sprintf("Discord refused %s %s: %d with code %d", q.Method, q.Route, q.Status, q.Code)
+	title := fmt.Sprintf("Discord refused %s %s: %d with code %d", q.Method, publicRoute(q.Route), q.Status, q.Code)
 	f := failure{kind: api.ErrorRefused, title: title, cause: title, stack: r.RefusedAt[q.Status]}
 	if q.Field != "" {
 		f.title += ", invalid field " + q.Field

@@ -31,10 +31,10 @@ func collect(runs ...story.Run) fsm.ErrorList {
 func TestGrouping(t *testing.T) {
 	here := func(text string) story.Run { return threw(text, "bot.js", 1) }
 	asked := func(end story.End, err, method string, status int, field string) story.Run {
-		q := story.Request{Method: method, Route: "/x", Status: status, Code: 50035, Field: field}
+		q := story.Request{Method: method, Route: "/users", Status: status, Code: 50035, Field: field}
 		return story.Run{End: end, Err: err, Requests: []story.Request{q}}
 	}
-	const refused = "Discord refused POST /x: 400 with code 50035"
+	const refused = "Discord refused POST /users: 400 with code 50035"
 	for _, c := range []struct {
 		want string
 		runs []story.Run

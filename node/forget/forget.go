@@ -33,7 +33,7 @@ type Eraser struct {
 	// Stories drops this node's stories of a subject.
 	Stories func(context.Context, fsm.Subject) error
 	// Errors drops the texts of the errors up to a time that this node has in memory, and Tail its log's last lines.
-	Errors func(upTo time.Time)
+	Errors func(upTo time.Time, erasure bool)
 	Tail   func()
 	// StoodDown drops the events of the clusters that this node has given up.
 	StoodDown func()
@@ -95,7 +95,7 @@ func (e *Eraser) erase(ctx context.Context) error {
 	})
 	if len(waiting) == 0 {
 		if now, sure := e.Reached(); sure {
-			e.Errors(now.Add(-dueAfter * every))
+			e.Errors(now.Add(-dueAfter*every), false)
 		}
 		return e.purge(ctx)
 	}
@@ -110,7 +110,7 @@ func (e *Eraser) erase(ctx context.Context) error {
 	if err := e.purge(ctx); err != nil {
 		return err
 	}
-	e.Errors(time.Now())
+	e.Errors(time.Now(), true)
 	if e.Tail != nil {
 		e.Tail()
 	}

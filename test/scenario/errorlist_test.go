@@ -146,6 +146,7 @@ func TestAlerts(t *testing.T) {
 
 		c.Kill9(first)
 		next("**degraded**")
+		next("**degraded**") // neither node relies on the other
 		second := c.Leader()
 		c.Kill9(second)
 		next("**down**")

@@ -14,11 +14,15 @@ const STACK_LENGTH = 8000;
 
 /**
  * Returns an error's stack without its message, in which a user could have written what looks like a call.
+ * Returns nothing if the stack has another message, since nothing tells where that ends.
  * @param {unknown} error
  */
 function callsOf(error) {
   if (!(error instanceof Error) || typeof error.stack !== 'string') return undefined;
-  return error.stack.replace(`: ${error.message}`, '').slice(0, STACK_LENGTH);
+  const [name] = error.stack.split(/: |\n/, 1);
+  const heading = error.message ? `${name}: ${error.message}\n` : `${name}\n`;
+  if (!error.stack.startsWith(heading)) return undefined;
+  return `${name}\n${error.stack.slice(heading.length)}`.slice(0, STACK_LENGTH);
 }
 
 /**

@@ -128,3 +128,17 @@ test('a standby keeps its cache, and makes the held calls with the objects as th
   assert.deepEqual(node.lines, calls);
   assert.deepEqual(node.done.slice(1), [2, 4, 5]);
 });
+
+test('an error whose message was changed has no stack', async (t) => {
+  const node = await FakeNode.run(t, { 'bot.js': `${CLIENT}
+    client.on('error', () => {});
+    client.on('messageCreate', async (m) => {
+      const error = new Error(m.content);
+      void error.stack;
+      throw Object.assign(error, { message: 'changed' });
+    });
+  ` });
+  await node.received('ready');
+  node.event('run', 1, 'MESSAGE_CREATE', message(1, 'x\n    at any words:1:1'));
+  assert.deepEqual(await node.received('error'), { op: 'error', event: 1, why: 'Error: changed' });
+});

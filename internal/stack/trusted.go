@@ -1,0 +1,57 @@
+package stack
+
+import (
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+var (
+	functionName = regexp.MustCompile(`^(?:(?:new|get|set) )?\S*(?: \[as \S+\])?$`)
+	nodeBuiltin  = regexp.MustCompile(`^node:[\w/]+$`)
+	// networkPath matches what Windows would ask another host for.
+	networkPath = regexp.MustCompile(`^[/\\][/\\?]`)
+)
+
+// Trusted returns the output of a program that ran in dir, without the calls in files that don't exist. An error's
+// message is printed with its stack, and a user may have written what looks like a call.
+func Trusted(output, dir string) string {
+	var out strings.Builder
+	for line := range strings.Lines(output) {
+		if trusted(strings.TrimRight(line, "\r\n"), dir) {
+			out.WriteString(line)
+		}
+	}
+	return out.String()
+}
+
+func trusted(line, dir string) bool {
+	if m := nodeFrame.FindStringSubmatch(line); m != nil {
+		return functionName.MatchString(m[1]) && (nodeBuiltin.MatchString(m[2]) || exists(m[2], dir))
+	}
+	if m := pythonFrame.FindStringSubmatch(line); m != nil {
+		return functionName.MatchString(m[3]) && exists(m[1], dir)
+	}
+	m := nodeSource.FindStringSubmatch(line)
+	return m == nil || exists(m[1], dir)
+}
+
+// exists also takes the path of a file URL, by which Node.js names an ES module.
+func exists(file, dir string) bool {
+	if path, err := url.PathUnescape(file); err == nil {
+		file = path
+	}
+	if filepath.VolumeName(file[1:]) != "" { // "/C:/bot.mjs"
+		file = file[1:]
+	}
+	if networkPath.MatchString(file) {
+		return false
+	}
+	if !filepath.IsAbs(file) && dir != "" {
+		file = dir + "/" + file // Join would accept "any words/../bot.js"
+	}
+	info, err := os.Stat(file)
+	return err == nil && info.Mode().IsRegular()
+}
