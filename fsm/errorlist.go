@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/botnode/botnode/discord"
@@ -88,10 +87,13 @@ func (l ErrorList) edited(edit func(*ErrorGroup) (keep bool)) (out ErrorList) {
 
 // continues adds the earlier errors of the group.
 func (g *ErrorGroup) continues(old *ErrorGroup) {
+	if g.Last < old.Last { // the text expires by Last, so it must be that of the latest error
+		g.Text = old.Text
+	}
 	g.Count += old.Count
 	g.First, g.Last = min(g.First, old.First), max(g.Last, old.Last)
 	g.Version, g.Release, g.Commit = old.Version, old.Release, old.Commit
-	g.Text, g.Alerted = cmp.Or(g.Text, old.Text), old.Alerted
+	g.Alerted = old.Alerted
 	g.Guilds, g.Users = old.Guilds.with(g.Guilds), old.Users.with(g.Users)
 	g.Events = slices.Concat(old.Events, g.Events)
 	nodes := slices.DeleteFunc(slices.Clone(old.Nodes), func(id string) bool { return slices.Contains(g.Nodes, id) })
