@@ -68,7 +68,7 @@ test-clients:
 test-workers:
 	test/workers/run -short -parallel 3
 	NODE_PATH=$(CURDIR)/test/clients/discordjs/node_modules go test -count=1 ./cli/demo -run 'WorkerDemo$$'
-	@echo "Not run here, since it compiles for minutes: the bots with better-sqlite3 (docs/benchmarks-files.md)"
+	@echo "Not run here, since it compiles for minutes: the bots with better-sqlite3 (docs/benchmarks.md)"
 
 # The same ten times, one test after the other, with the bounds of time. Needs a quiet machine.
 workers:

@@ -145,7 +145,7 @@ func limitTable(b *strings.Builder) {
 		"The lists of dead letters and of their groups, and `POST /dead-letters/retry` and `/drop`, filter by `?group=`, `?handler=` and `?guild=`. " +
 		"A dead letter's payload requires operator. `GET /series` takes `?span=hour` or `day`, and `?handler=`. " +
 		"`GET /cache/search?q=` takes part of a name, or comma-separated IDs. " +
-		"`POST /kv` writes a list of keys in the form of [`kv import`](import.md). " +
+		"`POST /kv` writes a list of keys in the form of [`kv import`](recovery.md#import-and-export-keys). " +
 		"Timers are sorted by due time; `Botnode-Total` says how many there are, `?function=` filters by function. Timers are stored as keys, which `GET /kv?timers=false` leaves out.\n" +
 		"\n## Limits\n\n| what | maximum | error message |\n|---|---|---|\n")
 	for _, l := range limits() {

@@ -43,7 +43,7 @@ func TestWhatIsPrintedWorks(t *testing.T) {
 func TestManualsClickAndFormWork(t *testing.T) {
 	srv := sim.New(sim.Options{Latency: -1})
 	defer srv.Close()
-	page, err := os.ReadFile("../../docs/dev.md")
+	page, err := os.ReadFile("../../docs/test-bots.md")
 	if err != nil {
 		t.Fatal(err)
 	}

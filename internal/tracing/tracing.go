@@ -1,5 +1,5 @@
 // Package tracing sends the records of package story to an OpenTelemetry collector, as spans. The spans of an event
-// are one trace, though the nodes that make them never speak of it. docs/tracing.md lists spans and settings.
+// are one trace, though the nodes that make them never speak of it. docs/design/tracing.md lists the spans.
 //
 // It has the official SDK, but an exporter of its own: the official one for HTTP links all of gRPC.
 package tracing

@@ -54,7 +54,7 @@ func (c *cluster) WaitMembers() {
 }
 
 // TestShardMovesToAnotherCluster carries both shards of a bot, with their guilds,
-// from one cluster to another under load, by the commands of docs/advanced.md.
+// from one cluster to another under load, by the commands of docs/cluster.md.
 func TestShardMovesToAnotherCluster(t *testing.T) {
 	run(t, func(t *testing.T) {
 		a := newCluster(t, testcluster.Options(2))
@@ -291,12 +291,12 @@ func TestManualShardMovesAndNodesLeave(t *testing.T) {
 	})
 }
 
-// TestManualCommandsOfTheDocs runs the commands of docs/advanced.md about
+// TestManualCommandsOfTheDocs runs the commands of docs/cluster.md about
 // shards by hand exactly as they are printed there: only addresses and paths are those
 // of the test.
 func TestManualCommandsOfTheDocs(t *testing.T) {
 	run(t, func(t *testing.T) {
-		doc, err := os.ReadFile(filepath.Join("..", "..", "docs", "advanced.md"))
+		doc, err := os.ReadFile(filepath.Join("..", "..", "docs", "cluster.md"))
 		must(t, err)
 		_, section, found := strings.Cut(string(doc), "\n## Connect shards manually")
 		section, _, ended := strings.Cut(section, "\n## ")

@@ -161,7 +161,7 @@ func TestDeployedBotPastTheLimit(t *testing.T) {
 	}
 }
 
-// The steps are those of docs/deploy.md.
+// The steps are those of docs/files.md.
 func TestDeployWaitsForAForgottenFile(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -21,7 +21,7 @@ const (
 
 func TestFilesOverhead(t *testing.T) {
 	if !long() {
-		t.Skip("long form: it measures, on a quiet machine; docs/benchmarks-files.md has the command")
+		t.Skip("long form: it measures, on a quiet machine; docs/benchmarks.md has the command")
 	}
 	if *betterSQLite == "" {
 		t.Skip(lacksSQLite)

@@ -28,20 +28,22 @@ var compared = []string{
 
 var testRef = regexp.MustCompile(`^([\w/]+_test\.go):(Test\w+)$`)
 
-// unshown returns what is wrong with the rows of a page's tables: each must name,
-// in its last cell, tests that exist.
-func unshown(root, page string) (wrong []string) {
+// unshown returns what is wrong with the rows of a page's tables: for each, evidence must have a line
+// "feature | tests" with tests that exist.
+func unshown(root, page, evidence string) (wrong []string) {
 	rows, files := 0, map[string][]string{}
 	for line := range strings.Lines(page) {
 		line = strings.TrimSpace(line)
-		if !strings.HasPrefix(line, "|") || strings.HasPrefix(line, "|---") || line == "| feature | nostrum | botnode | test |" {
+		if !strings.HasPrefix(line, "|") || strings.HasPrefix(line, "|---") || line == "| feature | nostrum | botnode |" {
 			continue
 		}
 		rows++
 		cells := strings.Split(strings.Trim(line, "|"), "|")
-		refs := strings.Fields(cells[len(cells)-1])
-		if len(cells) != 4 || len(refs) == 0 {
-			wrong = append(wrong, fmt.Sprintf("a row of four cells that ends with a test is wanted: %s", line))
+		_, tests, _ := strings.Cut("\n"+evidence, "\n"+strings.TrimSpace(cells[0])+" | ")
+		tests, _, _ = strings.Cut(tests, "\n")
+		refs := strings.Fields(tests)
+		if len(cells) != 3 || len(refs) == 0 {
+			wrong = append(wrong, fmt.Sprintf("want three cells, and a test in testdata/compared.txt: %s", line))
 		}
 		for _, ref := range refs {
 			if err := isTest(root, ref, files); err != nil {
@@ -100,7 +102,11 @@ func TestComparisonNamesTests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, w := range unshown(root, string(page)) {
+	evidence, err := os.ReadFile("testdata/compared.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, w := range unshown(root, string(page), string(evidence)) {
 		t.Errorf("%s: %s", comparison, w)
 	}
 	for _, name := range compared {
@@ -113,18 +119,19 @@ func TestComparisonNamesTests(t *testing.T) {
 // TestComparisonCanFail shows that each mistake in a row is noticed.
 func TestComparisonCanFail(t *testing.T) {
 	const here = "internal/testkit/layout/compare_test.go:"
-	for row, wrong := range map[string]bool{
-		"| a | b | c | " + here + "TestComparisonCanFail |":                             false,
-		"| a | b | c | " + here + "TestComparisonCanFail " + here + "TestNobodyWrote |": true,
-		"| a | b | c | |":                     true,
-		"| a | b | " + here + "TestStyle |":   true,
-		"| a | b | c | it is so |":            true,
-		"| a | b | c | nowhere_test.go:TestX": true,
-		"| a | b | c | " + here + "isTest |":  true,
-		"no row":                              true,
+	const row, shown = "| a | b | c |", "a | " + here + "TestComparisonCanFail"
+	for given, wrong := range map[[2]string]bool{
+		{row, shown}: false,
+		{row, shown + " " + here + "TestNobodyWrote"}: true,
+		{"| other | b | c |", shown}:                  true,
+		{"| a | b |", shown}:                          true,
+		{row, "a | it is so"}:                         true,
+		{row, "a | nowhere_test.go:TestX"}:            true,
+		{row, "a | " + here + "isTest"}:               true,
+		{"no row", shown}:                             true,
 	} {
-		if got := unshown(filepath.Join("..", "..", ".."), row); (len(got) > 0) != wrong {
-			t.Errorf("%s: %q", row, got)
+		if got := unshown(filepath.Join("..", "..", ".."), given[0], given[1]); (len(got) > 0) != wrong {
+			t.Errorf("%q: %q", given, got)
 		}
 	}
 }

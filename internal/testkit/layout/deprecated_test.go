@@ -130,7 +130,7 @@ func TestOnlyCurrentNamesAreTaught(t *testing.T) {
 		t.Errorf("of four planted names %q are found", found)
 	}
 	for name, text := range manualPages(t) {
-		if strings.HasPrefix(name, "docs/design/") || name == "docs/upgrade-changes.md" {
+		if strings.HasPrefix(name, "docs/design/") || name == "CHANGELOG.md" {
 			continue
 		}
 		if found := a.usedInPage(text); found != nil {

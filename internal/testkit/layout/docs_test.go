@@ -2,6 +2,7 @@ package layout
 
 import (
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -9,11 +10,11 @@ import (
 	"testing"
 )
 
-// maxPageWords is the length at which a page should be split by task.
+// maxPageWords is the length at which a page is too long to read.
 const maxPageWords = 2500
 
 // lookupPages are searched rather than read, so they may be longer.
-var lookupPages = []string{"docs/reference.md", "docs/errors.md"}
+var lookupPages = []string{"docs/reference.md", "docs/errors.md", "docs/benchmarks.md"}
 
 // manualPages returns the text of the top-level pages and of those under docs, by path in the repository.
 func manualPages(t *testing.T) map[string]string {
@@ -40,7 +41,7 @@ func manualPages(t *testing.T) map[string]string {
 func TestPagesAreShort(t *testing.T) {
 	for name, text := range manualPages(t) {
 		if n := len(strings.Fields(text)); n > maxPageWords && !slices.Contains(lookupPages, name) {
-			t.Errorf("%s has %d words, want at most %d: split it by task", name, n, maxPageWords)
+			t.Errorf("%s has %d words, want at most %d", name, n, maxPageWords)
 		}
 	}
 }
@@ -66,19 +67,116 @@ func TestErrorCodesAreSorted(t *testing.T) {
 	}
 }
 
-// TestREADMELinksEveryPage requires a direct link. For the design notes, a link to their directory is enough.
-func TestREADMELinksEveryPage(t *testing.T) {
-	pages, linked := manualPages(t), map[string]bool{"README.md": true}
-	for _, m := range link.FindAllStringSubmatch(pages["README.md"], -1) {
+const manualIndex = "docs/README.md"
+
+// linkedPages returns the files that a text in dir links to, by path in the repository.
+func linkedPages(dir, text string) (names []string) {
+	for _, m := range link.FindAllStringSubmatch(text, -1) {
 		file, _, _ := strings.Cut(m[1], "#")
-		linked[file] = true
+		names = append(names, path.Join(dir, file))
 	}
+	return names
+}
+
+// pathStep matches the first link of a numbered item.
+var pathStep = regexp.MustCompile(`(?m)^\d+\. \[.*?\]\(.*?\)`)
+
+// readingPaths returns the pages of each numbered list of the index.
+func readingPaths(t *testing.T, index string) (paths [][]string) {
+	t.Helper()
+	for section := range strings.SplitSeq(index, "\n## ") {
+		if steps := pathStep.FindAllString(section, -1); steps != nil {
+			paths = append(paths, linkedPages("docs", strings.Join(steps, "\n")))
+		}
+	}
+	if len(paths) != 3 {
+		t.Fatalf("%s has %d paths, want 3", manualIndex, len(paths))
+	}
+	return paths
+}
+
+// TestIndexLinksEveryPage requires a direct link. For the design notes, a link to their directory is enough.
+func TestIndexLinksEveryPage(t *testing.T) {
+	pages := manualPages(t)
+	linked := append(linkedPages("docs", pages[manualIndex]), "README.md", manualIndex)
 	for name := range pages {
 		if strings.HasPrefix(name, "docs/design/") {
 			name = "docs/design"
 		}
-		if !linked[name] {
+		if !slices.Contains(linked, name) {
+			t.Errorf("%s has no link to %s", manualIndex, name)
+		}
+	}
+}
+
+// TestPathsCanBeFollowed: README leads to the index and to each path, and each page to the next.
+func TestPathsCanBeFollowed(t *testing.T) {
+	pages := manualPages(t)
+	entries := []string{manualIndex}
+	for _, steps := range readingPaths(t, pages[manualIndex]) {
+		entries = append(entries, steps[0])
+		for i, next := range steps[1:] {
+			_, end, _ := strings.Cut(pages[steps[i]], "\nNext: ")
+			if !slices.Equal(linkedPages("docs", end), []string{next}) {
+				t.Errorf("%s doesn't end with a link to %s", steps[i], next)
+			}
+		}
+	}
+	for _, name := range entries {
+		if !slices.Contains(linkedPages(".", pages["README.md"]), name) {
 			t.Errorf("README.md has no link to %s", name)
+		}
+	}
+}
+
+func TestFirstPathIsForNewcomers(t *testing.T) {
+	pages := manualPages(t)
+	steps := readingPaths(t, pages[manualIndex])[0]
+	if len(steps) > 5 {
+		t.Errorf("the first path has %d pages, want at most 5", len(steps))
+	}
+	internals := regexp.MustCompile(`(?i)\b(epochs?|journals?|lanes?|rules)\b`)
+	for _, name := range steps {
+		text := strings.ReplaceAll(pages[name], "`-journal`", "") // SQLite's file
+		if found := internals.FindAllString(text, -1); found != nil {
+			t.Errorf("%s uses the words %q", name, found)
+		}
+	}
+}
+
+// maxGuideWords bounds the guides together, so that splitting a page gains nothing.
+const maxGuideWords = 41_000
+
+// notGuides are the reference, the measurements and the pages for contributors. Any other page in docs counts.
+var notGuides = slices.Concat(lookupPages,
+	[]string{"docs/http-api.md", comparison, "docs/ARCHITECTURE.md", "docs/testing.md"})
+
+func TestGuidesKeepTheirBudget(t *testing.T) {
+	words := 0
+	for name, text := range manualPages(t) {
+		if path.Dir(name) == "docs" && !slices.Contains(notGuides, name) {
+			words += len(strings.Fields(text))
+		}
+	}
+	if words > maxGuideWords {
+		t.Errorf("the guides have %d words, want at most %d: state each fact once", words, maxGuideWords)
+	}
+}
+
+// TestVersionsHaveNames: a release's commit stands only in its row of upgrade.md.
+func TestVersionsHaveNames(t *testing.T) {
+	pages := manualPages(t)
+	row := regexp.MustCompile(`(?m)^\| (\d\S*) \| ([0-9a-f]{7})[0-9a-f]* \|`)
+	releases := row.FindAllStringSubmatch(pages["docs/upgrade.md"], -1)
+	if len(releases) < 3 {
+		t.Fatalf("docs/upgrade.md lists only %d releases", len(releases))
+	}
+	pages["docs/upgrade.md"] = row.ReplaceAllString(pages["docs/upgrade.md"], "")
+	for name, text := range pages {
+		for _, release := range releases {
+			if strings.Contains(text, release[2]) {
+				t.Errorf("%s names the commit %s: write %s", name, release[2], release[1])
+			}
 		}
 	}
 }
