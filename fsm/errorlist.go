@@ -132,15 +132,15 @@ func (l ErrorList) Anonymous() ErrorList {
 	})
 }
 
-// since returns the list without the groups and the events from before a time.
-func (l ErrorList) since(at int64) ErrorList {
+// Since returns the list without the groups and the events from before a time.
+func (l ErrorList) Since(at int64) ErrorList {
 	return l.edited(func(g *ErrorGroup) bool {
 		g.Events = slices.DeleteFunc(slices.Clone(g.Events), func(e FailedEvent) bool { return e.At < at })
 		return g.Last >= at
 	})
 }
 
-// hasBefore reports whether since would remove anything.
+// hasBefore reports whether Since would remove anything.
 func (l ErrorList) hasBefore(at int64) bool {
 	return slices.ContainsFunc(l, func(g *ErrorGroup) bool {
 		return g.Last < at || slices.ContainsFunc(g.Events, func(e FailedEvent) bool { return e.At < at })

@@ -76,7 +76,7 @@ func (c *ReportErrors) apply(s *State) Result {
 // erase carries out an erasure or an expiry. The list is small enough for one step.
 func (e *botErrors) erase(sc *scan) {
 	if sc.n == 0 {
-		e.set(e.list.since(sc.before))
+		e.set(e.list.Since(sc.before))
 	} else {
 		e.set(e.list.without(sc.Subject))
 	}

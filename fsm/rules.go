@@ -47,7 +47,7 @@ var rulesOf = map[Kind]uint64{
 	KindRollback:      rulesFiles,
 	KindEndTrial:      rulesFiles,
 
-	KindReportErrors: 8,
+	KindReportErrors: rulesErrors,
 
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
@@ -107,6 +107,7 @@ const (
 
 	rulesNewerPin = 8 // a planned move yields to a pin that was set after it was decided
 	rulesSlowWork = 8 // entries that wait follow their shard, and erasures know the results of steps
+	rulesErrors   = 8 // the list of a bot's errors
 	rulesHazards  = 8 // hazards keep copies apart, and a copy that must end first drains with NoCut
 	rulesNewLogin = 8 // a copy that has caught up may begin again
 	rulesLinger   = 8 // copies hand over their jobs and ports, and linger

@@ -3,9 +3,7 @@ package shard
 import (
 	"time"
 
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/urgency"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -66,7 +64,7 @@ func (m *Manager) guesserOf(bot string) *urgency.Guesser {
 func (ol *ownerLoop) tellGuesser() {
 	ol.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		if b := s.Bot(ol.ref.Bot); b != nil {
-			ol.guesser.SetSelf(discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id"))))
+			ol.guesser.SetSelf(b.Cache().SelfID())
 		}
 	})
 }

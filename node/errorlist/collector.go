@@ -7,7 +7,6 @@ import (
 	"errors"
 	"maps"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -151,17 +150,8 @@ func (c *Collector) Forget() {
 func (c *Collector) Expire(before time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at := before.UnixMilli()
-	expired := func(e fsm.FailedEvent) bool { return e.At < at }
 	for bot, list := range c.pending {
-		var kept fsm.ErrorList
-		for _, g := range list {
-			if own := *g; g.Last >= at {
-				own.Events = slices.DeleteFunc(slices.Clone(g.Events), expired)
-				kept = append(kept, &own)
-			}
-		}
-		c.pending[bot] = kept
+		c.pending[bot] = list.Since(before.UnixMilli())
 	}
 }
 
