@@ -136,7 +136,11 @@ func (c *cluster) add(ctx context.Context, id string, what program) error {
 
 // discordEnv tells a library's bot where the simulator is.
 func (c *cluster) discordEnv() []string {
-	return []string{"API=" + strings.TrimSuffix(c.sim.APIURL(), "/v10"), "TOKEN=" + c.sim.Token()}
+	env := []string{"API=" + strings.TrimSuffix(c.sim.APIURL(), "/v10"), "TOKEN=" + c.sim.Token()}
+	if strings.HasPrefix(c.sim.APIURL(), "https:") {
+		env = append(env, "SSL_CERT_FILE="+rootsFile(), "NODE_EXTRA_CA_CERTS="+rootsFile())
+	}
+	return env
 }
 
 // joining returns the flags with which the next node comes into the cluster.
