@@ -92,7 +92,7 @@ func TestAnErrorsTextExpiresWithIt(t *testing.T) {
 	old, fresh := errorAt("site", "quote", ann, 1), errorAt("site", "quote", bob, 3)
 	fresh.Text = ""
 	for _, list := range []ErrorList{ErrorList{old}.With(*fresh), ErrorList{fresh}.With(*old)} {
-		if text := list.since(2)[0].Text; text != "" {
+		if text := list.Since(2)[0].Text; text != "" {
 			t.Errorf("%q is kept", text)
 		}
 	}
