@@ -50,7 +50,7 @@ func (p *packer) excluded(name string, info fs.FileInfo) string {
 		return ""
 	case !info.Mode().IsRegular():
 		return "it is not a regular file"
-	case os.SameFile(info, p.token), info.Size() <= maxKeyFile && credential.Match(smallText(local)):
+	case os.SameFile(info, p.token), IsCredential(local, info):
 		return "it has a token or a key of the cluster"
 	}
 	return ""
@@ -79,4 +79,9 @@ func smallText(file string) []byte {
 func exists(file string) bool {
 	_, err := os.Lstat(file)
 	return err == nil
+}
+
+// IsCredential reports whether a file has an admin token, a join token or a backup key.
+func IsCredential(path string, info fs.FileInfo) bool {
+	return info.Size() <= maxKeyFile && credential.Match(smallText(path))
 }

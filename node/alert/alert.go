@@ -68,7 +68,7 @@ func (a *Alerter) Run(ctx context.Context) {
 // alertHealth needs no quorum. Each node sends, since none knows whether another can.
 func (a *Alerter) alertHealth(ctx context.Context, st *api.Status, now time.Time) {
 	ok := st.Health == "ok"
-	fresh := slices.DeleteFunc(append(problemCodes(st), st.Health), func(symptom string) bool {
+	fresh := slices.DeleteFunc(append(symptoms(st), st.Health), func(symptom string) bool {
 		return slices.Contains(a.told, symptom)
 	})
 	switch {

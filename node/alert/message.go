@@ -36,10 +36,15 @@ func clusterName(st *api.Status) string {
 	return literal(cmp.Or(st.ClusterName, fmt.Sprintf("%.8s", st.ClusterID)))
 }
 
-// problemCodes leaves the problems' messages out, which may quote an error.
-func problemCodes(st *api.Status) (codes []string) {
+// symptoms leaves the problems' messages out, which may quote an error.
+func symptoms(st *api.Status) (codes []string) {
 	for _, p := range st.Problems {
 		codes = append(codes, p.Code)
+	}
+	for _, n := range st.Nodes {
+		if !n.Alive { // so that another node's death is news, too
+			codes = append(codes, n.ID+" is down")
+		}
 	}
 	slices.Sort(codes)
 	return slices.Compact(codes)
@@ -50,7 +55,7 @@ func healthMessage(st *api.Status) string {
 		return fmt.Sprintf("Cluster %s is **ok** again.", clusterName(st))
 	}
 	return fmt.Sprintf("Cluster %s is **%s**, as node %s sees it: %s\n`botnode status` says what to do.",
-		clusterName(st), st.Health, literal(st.ID), literal(strings.Join(problemCodes(st), ", ")))
+		clusterName(st), st.Health, literal(st.ID), literal(strings.Join(symptoms(st), ", ")))
 }
 
 func errorsMessage(st *api.Status, bot string, groups fsm.ErrorList, withText bool) string {

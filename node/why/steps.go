@@ -130,7 +130,7 @@ func (f *facts) attempt(r *run) string {
 	case r.Attempt == 0:
 		return ""
 	case retried:
-		return fmt.Sprintf(", attempt %d after `dead-letter retry`,", r.Attempt)
+		return fmt.Sprintf(", attempt %d after a rollback or `dead-letter retry`,", r.Attempt)
 	case several:
 		return fmt.Sprintf(", attempt %d,", r.Attempt)
 	}

@@ -245,7 +245,8 @@ func TestARunsEndReplacesItsEarlierRecords(t *testing.T) {
 func TestAttemptsAreNumbered(t *testing.T) {
 	f := message(story.Run{Attempt: 1, End: story.Failed}, story.Run{Attempt: 2, End: story.DeadLetter},
 		story.Run{Attempt: 1, End: story.Done, Began: t0.Add(time.Second)})
-	for i, want := range []string{"attempt 1,", "attempt 2,", "attempt 1 after `dead-letter retry`,"} {
+	const anew = "attempt 1 after a rollback or `dead-letter retry`,"
+	for i, want := range []string{"attempt 1,", "attempt 2,", anew} {
 		if got := f.runStep(f.runs[i]).Message; !strings.Contains(got, want) {
 			t.Errorf("run %d: %s", i, got)
 		}

@@ -145,7 +145,7 @@ func TestAlerts(t *testing.T) {
 		c.lacks(c.Nodes[first].Proc.Log()+c.Get(first, "/v1/overview"), "sesame")
 
 		c.Kill9(first)
-		next("**degraded**")
+		next("**degraded**", first+" is down")
 		next("**degraded**") // neither node relies on the other
 		second := c.Leader()
 		c.Kill9(second)

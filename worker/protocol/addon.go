@@ -29,7 +29,7 @@ func (c *Copy) AddLink(conn Conn, hello link.Message) bool {
 	c.contacted, c.hooked = true, hello.Lacks == ""
 	c.confirms = hello.Confirms
 	if c.confirms && c.hazard.Why == "" {
-		c.hazard.Why = "the program has no state file"
+		c.hazard.Why = "the program has no state file that two processes could damage"
 	}
 	c.host.emit(Send{conn, link.Message{
 		Op: link.OpWelcome, Standby: c.Standby && !c.served, TimeoutMS: c.settings.EventTimeoutMS,

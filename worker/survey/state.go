@@ -12,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/pack"
 )
 
 const (
@@ -151,7 +152,7 @@ func (f *folder) codeArrivals(since time.Time) (times []time.Time) {
 func (f *folder) stateFiles(names []string) (files []string) {
 	for _, name := range names {
 		name = strings.TrimSuffix(strings.TrimSuffix(name, "-wal"), "-journal")
-		if f.stateFile(name) != nil {
+		if info := f.stateFile(name); info != nil && !pack.IsCredential(filepath.Join(f.dir, name), info) {
 			files = append(files, name)
 		}
 	}

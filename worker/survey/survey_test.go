@@ -95,6 +95,13 @@ func TestStateFilesAtHome(t *testing.T) {
 	}
 }
 
+func TestATokenIsNoStateFile(t *testing.T) {
+	s := surveyOf(t, "xp.json")
+	start(t, s, 0, 0)
+	must(t, os.WriteFile(filepath.Join(s.o.Home, "ops-token"), []byte("bnadmin.ops."+strings.Repeat("x", 40)), 0o600))
+	expect(t, s, situation{}, "xp.json")
+}
+
 func TestWhatTheAddonSaysIsRemembered(t *testing.T) {
 	s := surveyOf(t, "config.json edited.json")
 	start(t, s, 0, 0)
