@@ -20,7 +20,7 @@ const (
 	copyWindow = 2 * time.Second
 	// keepsState begins the hazard with which both add-ons name a state file.
 	keepsState = "keeps state in "
-	// ProvenFile, in the data directory, names the state files that the program is known to write.
+	// ProvenFile in the data directory names the state files that the program is known to write.
 	ProvenFile = "state-files.json"
 	// maxLogged bounds the log of a bot that keeps making new files.
 	maxLogged = 1000
