@@ -87,7 +87,7 @@ func (f *finder) failedDeploy(w *api.Worker) {
 		if r.State == fsm.ReleaseCrashed.String() {
 			how = "kept crashing"
 		}
-		f.add("worker_rolled_back", "see `botnode errors`, or that node's log; fix the program, then run `botnode deploy`",
+		f.add("worker_rolled_back", "see `botnode errors` or the node's log; fix the bot, then run `botnode deploy`",
 			"%s of bot %s %s, and was rolled back: %s", r, w.Bot, how, r.Why)
 	}
 	if w.State != api.WorkerActive || w.Failed <= w.Started || w.RolledBack != nil && w.Failed < w.Version {
