@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -59,6 +60,50 @@ func TestAMachineThatWouldNotBeLetInShutsNobodyOut(t *testing.T) {
 		})
 		must(t, l.Restart(ctx, "node3"))
 	})
+}
+
+// TestARunningNodeKeepsItsID asks for a certificate under the id and the address of a node that runs, while the asked
+// node or the leader doesn't reach it.
+func TestARunningNodeKeepsItsID(t *testing.T) {
+	const leader, asked, running = 0, 1, 2
+	for name, tt := range map[string]struct {
+		cut, from []int
+		heals     bool // during the request
+	}{
+		"no cut":                    {},
+		"the asked node is cut off": {[]int{asked}, []int{leader, running}, true},
+		"the two are apart":         {[]int{asked}, []int{running}, false},
+		"only a third one hears it": {[]int{running}, []int{leader, asked}, false},
+	} {
+		simtest.Sub(t, name, func(t *testing.T) {
+			l, ctx := secureLab(t, 4, nil)
+			ids := l.Nodes()
+			if id, _, _ := l.Leader(); id != ids[leader] {
+				t.Fatalf("%s leads", id)
+			}
+			token := labtest.JoinToken(ctx, t, l.Node(ids[leader]), time.Hour).Token
+			must(t, l.WaitSettled(ctx))
+			heal := func() {}
+			if tt.cut != nil {
+				heal = sync.OnceFunc(l.Net().Partition(tt.cut, tt.from))
+			}
+			time.Sleep(10 * time.Second) // on the virtual clock, and longer than gossip needs to see a death
+			if tt.heals {
+				time.AfterFunc(time.Second, heal)
+			}
+			twin := l.Node(ids[running])
+			if _, err := l.Node(ids[asked]).Enrol(ctx, token, ids[running], twin.Addr()); err == nil {
+				t.Error("the second machine got a certificate")
+			}
+			heal()
+			must(t, l.WaitSettled(ctx))
+			l.Node(ids[leader]).View(func(s *fsm.State) {
+				if !s.IsUp(twin.Self()) {
+					t.Error("the running node counts as down")
+				}
+			})
+		})
+	}
 }
 
 // TestANodeWithoutItsKeysDoesNotSpeakPlainly loses the keys of a node on

@@ -236,6 +236,8 @@ func (n *Node) openMembership() error {
 	n.cleanups.Add("membership", m.Close)
 	return n.keys.Attach(keys.Node{
 		Transport: n.transport, Members: m, Raft: n.raft.Load(), HTTPAddr: n.o.HTTPAddr,
-		CheckIDFree: func(id, addr, cluster string) error { return n.member.CheckIDFree(id, addr, cluster) },
+		FreeID: func(ctx context.Context, id, addr, cluster string) error {
+			return n.member.FreeID(ctx, id, addr, cluster)
+		},
 	})
 }

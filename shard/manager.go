@@ -318,6 +318,12 @@ func (m *Manager) Moving(bot string, k fsm.ShardKey) (moving bool) {
 	return moving
 }
 
+// Unheard reports whether this node leads, and knows that a process has stopped acting, whether or not it lives.
+func (m *Manager) Unheard(ref fsm.NodeRef) (unheard bool) {
+	_ = m.lead.update(func(l *protocol.Leader) { unheard = l.Unheard(ref) }) // it fails at a follower
+	return unheard
+}
+
 // errStopping is the cause of cancelled work when the node stops.
 var errStopping = errors.New("the node is stopping")
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/peers"
@@ -111,17 +110,6 @@ func idTaken(servers []consensus.Server, req peers.Request) (addr string, yes bo
 		}
 	}
 	return "", false
-}
-
-// CheckIDFree returns an error if id belongs to a voter that may come back. addr is the new machine's
-// address, and cluster the cluster that it already belongs to, or "".
-func (m *Member) CheckIDFree(id, addr, cluster string) error {
-	owner, taken := idTaken(m.o.Raft.Servers(), peers.Request{ID: id, Addr: addr, ClusterID: cluster})
-	if !taken {
-		return nil
-	}
-	a := refuseTaken(id, owner)
-	return errs.WithHint(fmt.Errorf("%w: %s", errs.ErrRefused, a.Refused), a.Hint)
 }
 
 func refuseTaken(id, owner string) peers.Answer {

@@ -78,6 +78,7 @@ func (m *Member) PeerHandlers() map[string]peers.Handler {
 		"member":   m.answerIfRemoved,
 		"promote":  m.leader.promote,
 		"demote":   m.leader.demote,
+		"down":     m.leader.markDown,
 		"remove":   m.leader.remove,
 		"transfer": m.leader.transfer,
 		"finalize": m.leader.answerFinalize,

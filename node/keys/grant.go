@@ -71,16 +71,7 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 	}
 	// Check before the enrolment revokes the certificates of a node that is down: a machine that would
 	// be refused afterwards must not lock that node out.
-	up := false
-	k.state.View(func(s *fsm.State) {
-		have, ok := s.Node(req.ID)
-		up = ok && have.Up
-	})
-	if up { // Enrol's guard has the last word
-		return trust.Grant{}, fmt.Errorf("%w: a node with that id is up and running, as far as the cluster knows; "+
-			"if it is gone, run `botnode node remove %s` first", errs.ErrRefused, req.ID)
-	}
-	if err := k.node.CheckIDFree(req.ID, addr, req.Cluster); err != nil {
+	if err := k.node.FreeID(ctx, req.ID, addr, req.Cluster); err != nil {
 		return trust.Grant{}, err
 	}
 	for {

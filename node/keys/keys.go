@@ -63,9 +63,9 @@ type Node struct {
 	Members   *membership.Membership
 	Raft      *consensus.Raft
 	HTTPAddr  string
-	// CheckIDFree returns an error if the id belongs to another machine, which may come back.
+	// FreeID prepares the enrolment of a machine, or returns an error if its id belongs to another one.
 	// cluster is the one that the new machine already belongs to, or "".
-	CheckIDFree func(id, addr, cluster string) error
+	FreeID func(ctx context.Context, id, addr, cluster string) error
 }
 
 // Keys are a node's keys. Without TLS between the nodes there are none, and the

@@ -33,6 +33,10 @@ func (l *Leader) unheardAfter(ref fsm.NodeRef) Time {
 	return max(l.answered[ref], l.Established, l.resumed) + l.Timing.Unheard()
 }
 
+// Unheard reports whether a process has gone unanswered for so long that its locks and its workers are free. It
+// goes by the time of the last Plan, which allows for pauses of this leader.
+func (l *Leader) Unheard(ref fsm.NodeRef) bool { return l.planned > l.unheardAfter(ref) }
+
 // NextSilence returns the earliest moment after which a live node of the last Plan counts as silent, or limit.
 func (l *Leader) NextSilence(limit Time) Time {
 	for ref := range l.firstUp {

@@ -50,3 +50,22 @@ func TestWhenASilentOwnerLosesItsShard(t *testing.T) {
 		})
 	}
 }
+
+// TestUnheard: a process has stopped acting only after a time in which this leader ran, and didn't answer it.
+func TestUnheard(t *testing.T) {
+	b := newLeaderBench(t, 1, "a", "b")
+	b.settle()
+	owner := b.shard(0).Owner
+	b.l.Answered(owner, b.now, false)
+	b.now += time.Minute
+	if b.l.Unheard(owner) {
+		t.Error("a pause of the leader counts")
+	}
+	resumed := b.now
+	for b.settle(); !b.l.Unheard(owner) && b.now < resumed+time.Minute; b.settle() {
+		b.pass(1, owner.ID)
+	}
+	if got, want := b.now-resumed, 1400*time.Millisecond; got != want { // the first step after 1.25 s
+		t.Errorf("unheard after %v, want %v", got, want)
+	}
+}

@@ -32,6 +32,13 @@ func securityGuards() []guard {
 			test: "TestGuards/trust/enrol_too_late",
 		},
 		{
+			name: "security/running-id", protects: "A join token doesn't replace a node that another node still hears.",
+			file: "node/cluster/freeid.go",
+			cut:  "seen.Status == membership.Alive || seen.Status == membership.Suspect",
+			with: "seen.Status == membership.Left",
+			pkg:  "node", test: "TestARunningNodeKeepsItsID",
+		},
+		{
 			name: "security/join-token-cluster", protects: "A machine shows its join token's secret to the cluster that made it, and to nobody else.",
 			file: "trust/token.go",
 			cut:  "if Fingerprint(root.Raw) == t.Fingerprint {",

@@ -91,6 +91,30 @@ func TestDamagedDirectory(t *testing.T) {
 	})
 }
 
+// TestDiskIsLostInAPowerFailure: all machines stop at once, so no node has seen the end of the one that comes back
+// without its disk. With TLS it needs a new certificate, which the id of a running node doesn't get.
+func TestDiskIsLostInAPowerFailure(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.Options(3))
+		c.Secure()
+		c.OK("joe", "kv", "put", "a", "1")
+		for _, id := range c.IDs() {
+			c.Kill9(id)
+		}
+		for _, id := range c.IDs() {
+			c.WaitExit(id)
+		}
+		must(t, os.RemoveAll(c.Nodes["robert"].Dir))
+		for _, id := range c.IDs() {
+			c.Launch(c.Nodes[id])
+		}
+		c.WaitPlaced(map[string]int{"joe": 1, "mike": 1, "robert": 1})
+		c.KeyIs("a", "1")
+		c.Answers(c.PingRate)
+		c.Intact()
+	})
+}
+
 // TestWipedVoterHasNoVote: a voter whose disk was lost starts under its id with
 // nothing. While another voter is down, it must not make a majority with the third
 // before it has joined anew: it may have voted, and have stored what was committed.
