@@ -197,20 +197,27 @@ func (l *Leader) adoptLeftEntries(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Sha
 	id := shardID{b.Name, sh.Key}
 	from, gone := goneRunner(&sh, live)
 	if !gone {
-		from = others[0]
 		m := l.moves[id]
 		if m == nil {
 			// An earlier leader made the move. Count the drain time from now.
 			l.moves[id] = &move{to: sh.Owner, epoch: sh.Epoch, phase: draining, since: now}
 			return false
 		}
-		if m.phase != draining || now < m.since+l.drainTime(s, &sh, live[from.ID]) {
+		late := slices.IndexFunc(others, func(ref fsm.NodeRef) bool {
+			return now >= m.since+l.drainTime(s, &sh, live[ref.ID])
+		})
+		if m.phase != draining || late < 0 {
 			return false
 		}
+		from = others[late]
 	}
-	delete(l.moves, id)
+	why := sh.Why // the other earlier owners keep their time, which a failover would shorten
+	if gone || len(others) == 1 {
+		why = fsm.WhyFailover
+		delete(l.moves, id)
+	}
 	l.propose(now, s, proposalKey("adopt", b, sh), &fsm.Grant{
-		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: sh.Owner, Adopt: true, Why: fsm.WhyFailover, From: from,
+		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: sh.Owner, Adopt: true, Why: why, From: from,
 	})
 	return true
 }

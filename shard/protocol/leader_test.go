@@ -322,6 +322,45 @@ func TestLeaderPlannedMoveWaitsForAnInteraction(t *testing.T) {
 	}
 }
 
+// Under rules without Yield, each of two earlier owners has its own time: a drained one doesn't wait for the other.
+func TestLeaderAdoptsFromEachEarlierOwnerInItsTime(t *testing.T) {
+	for _, drained := range []string{"a", "b"} {
+		b := newLeaderBench(t, 1, "a", "b", "c")
+		b.settle()
+		b.session(0)
+		const event = "INTERACTION_CREATE"
+		b.apply(&fsm.Interests{Bot: testBot, Rev: 1, List: []fsm.Interest{{Type: event, Handlers: []string{"h"}}}})
+		for _, id := range []string{"a", "b", "c"} {
+			b.pin(0, id)
+			b.settle()
+			b.l.Prepared(testBot, b.shard(0).Key, b.shard(0).Epoch+1)
+			b.settle()
+			sh := b.shard(0)
+			b.apply(&fsm.Events{
+				Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, SID: "s", Prev: sh.C,
+				Evs: []fsm.Event{{S: sh.C + 1, Type: event, Raw: []byte(`{}`)}},
+			})
+		}
+		b.apply(&fsm.Drain{ID: drained, On: true})
+		moved := b.now
+		leftAfter := func(d time.Duration) []fsm.NodeRef {
+			for ; b.now < moved+d; b.settle() {
+				b.pass(200 * time.Millisecond)
+			}
+			sh := b.shard(0)
+			return sh.OtherRunners()
+		}
+		for _, d := range []time.Duration{31 * time.Second, 14 * time.Minute} {
+			if left := leftAfter(d); len(left) != 1 || left[0].ID == drained {
+				t.Errorf("%s is drained; after %v entries are left with %v", drained, d, left)
+			}
+		}
+		if left := leftAfter(15*time.Minute + time.Second); len(left) > 0 {
+			t.Errorf("%s is drained; in the end entries are left with %v", drained, left)
+		}
+	}
+}
+
 // A shard whose owner has a permit stays until that is reported back: the session
 // that it begins would be lost with what comes in it.
 func TestLeaderMovesNoShardThatIdentifies(t *testing.T) {
