@@ -67,7 +67,11 @@ func Step[T any](
 	if err := stored.CheckType(reflect.TypeFor[T]()); err != nil {
 		return zero, stepError(name, err)
 	}
-	raw, err := c.base().step(name, collectStepOptions(opts), func(key string) ([]byte, error) {
+	o := collectStepOptions(opts)
+	if o.channel != 0 {
+		return zero, stepError(name, errors.New("a Step shows nothing in a channel: use Stream, or leave out StreamIn"))
+	}
+	raw, err := c.base().step(name, o, func(key string) ([]byte, error) {
 		result, err := f(c, key)
 		if err != nil {
 			return nil, err

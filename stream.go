@@ -17,7 +17,7 @@ import (
 // streamPace is the pause between two updates. Discord allows about five edits in five seconds.
 const streamPace = 1200 * time.Millisecond
 
-// StreamIn has [Stream] write into a channel or thread of the caller's choice.
+// StreamIn has [Stream] write into a channel or thread of the caller's choice. [Step] refuses it.
 func StreamIn(channel snowflake.ID) StepOption { return func(o *stepOptions) { o.channel = channel } }
 
 // Stream is a [Step] whose result is a text, which the user sees while f writes it. It answers an [*Interaction], which

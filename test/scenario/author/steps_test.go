@@ -191,6 +191,22 @@ func TestMisusedStepIsNotRetried(t *testing.T) {
 	}
 }
 
+func TestStepRefusesAChannel(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		api := &service{}
+		c := start(t, askedBy(func(c *botnode.Context) error {
+			_, err := botnode.Step(c, "api", api.call, botnode.StreamIn(c.Origin().Channel))
+			return err
+		}), setup{})
+		c.ask()
+		c.settle()
+		api.wantCalls(t, 0)
+		if dead := c.deadLetters(); len(dead) != 1 || !strings.Contains(dead[0].Err, "use Stream") {
+			t.Errorf("dead letters: %+v", dead)
+		}
+	})
+}
+
 func TestTimeoutIsTheLastAttempt(t *testing.T) {
 	for name, tt := range map[string]struct {
 		set   func(*botnode.Bot)
