@@ -72,7 +72,7 @@ func describeGuild(q *request) error {
 
 // findMissingPermissions fills in the permissions that the bot lacks in the guild and in its text channels.
 func findMissingPermissions(g *api.Guild, c *cache.Cache, guild discord.Snowflake) error {
-	raw, ok := c.MemberWithUser(guild, discord.Snowflake(jsonscan.ID(jsonscan.Get(c.Self(), "id"))))
+	raw, ok := c.MemberWithUser(guild, c.SelfID())
 	if !ok {
 		return errors.New("the bot's member object for this guild is not cached")
 	}

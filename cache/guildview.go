@@ -68,7 +68,7 @@ func (c *Cache) appendInUse(dst []byte, guild discord.Snowflake, presences bool)
 			dst = appendElement(dst, o)
 		}
 	}
-	add(discord.Snowflake(idOf(c.Self())))
+	add(c.SelfID())
 	for user := range c.GuildVoiceStates(guild) {
 		add(user)
 	}

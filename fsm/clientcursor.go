@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // Counting is fixed when a client's session is opened, so that each node counts the
@@ -26,7 +25,7 @@ func (b *Bot) counting(s *State) Counting {
 	if !s.hasRules(rulesCounted) {
 		return Counting{}
 	}
-	self := discord.Snowflake(jsonscan.ID(jsonscan.Get(b.cache.Self(), "id")))
+	self := b.cache.SelfID()
 	return Counting{Rules: s.Rules, Self: self, Teller: b.Teller()}
 }
 

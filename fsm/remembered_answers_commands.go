@@ -93,7 +93,7 @@ func (b *Bot) rememberOwnMessage(message []byte, at int64) {
 		return
 	}
 	author := jsonscan.ID(jsonscan.Get(jsonscan.Get(message, "author"), "id"))
-	if author == 0 || author != jsonscan.ID(jsonscan.Get(b.cache.Self(), "id")) {
+	if author == 0 || author != uint64(b.cache.SelfID()) {
 		return
 	}
 	b.answers.merge(storedAnswer{

@@ -59,7 +59,7 @@ func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
 	}
 	c.viewBot(sess, func(bot *fsm.Bot) {
 		sess.userShard, b.application = bot.Teller(), bot.Application
-		sess.self = discord.Snowflake(jsonscan.ID(jsonscan.Get(bot.Cache().Self(), "id")))
+		sess.self = bot.Cache().SelfID()
 	})
 	id := protocol.Identify{Shard: sess.shard, Shards: sess.shards, Intents: sess.intents, Passes: sess.passes}
 	stream, guilds, err := cp.Begin(ctx, id)

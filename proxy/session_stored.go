@@ -6,7 +6,6 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/worker/protocol"
 )
 
@@ -65,7 +64,7 @@ func (s *session) store(cs *fsm.ClientSession, attach uint64, b *fsm.Bot, genera
 	}
 	stored.numbers = &positionalSession{storedSession: stored, base: cs.Base, first: int64(cs.First) - cs.Base}
 	s.userShard = b.Teller()
-	s.self = discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id")))
+	s.self = b.Cache().SelfID()
 	return stored
 }
 

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // Account says which bot a name stands for, and at which Discord.
@@ -19,8 +17,8 @@ type Account struct {
 // accountOf returns the account of a bot in a state.
 func accountOf(b *fsm.Bot) Account {
 	a := Account{API: b.Config.API}
-	if id := jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id")); id != 0 {
-		a.User = discord.Snowflake(id).String()
+	if id := b.Cache().SelfID(); id != 0 {
+		a.User = id.String()
 	}
 	return a
 }

@@ -50,7 +50,7 @@ func permissionsOf(c *cache.Cache, path string) uint64 {
 	for _, role := range c.GuildRoles(guild) {
 		add(role, "permissions", "position")
 	}
-	for _, user := range append(members, discord.Snowflake(jsonscan.ID(jsonscan.Get(c.Self(), "id")))) {
+	for _, user := range append(members, c.SelfID()) {
 		member, _ := c.Member(guild, user)
 		add(member, "roles", "communication_disabled_until")
 	}

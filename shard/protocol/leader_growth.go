@@ -3,9 +3,7 @@ package protocol
 import (
 	"fmt"
 
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // MaxGuilds is the number of guilds above which Discord begins no session for a shard
@@ -97,7 +95,7 @@ func NextLayout(layout, concurrency int) int {
 // that began it.
 func VoiceCalls(b *fsm.Bot, k fsm.ShardKey) (calls int) {
 	c := b.Cache()
-	self := discord.Snowflake(jsonscan.ID(jsonscan.Get(c.Self(), "id")))
+	self := c.SelfID()
 	for guild := range c.ShardGuilds(int(k.Index), int(k.Layout)) {
 		if _, in := c.VoiceState(guild, self); in {
 			calls++

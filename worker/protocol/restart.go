@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // A worker is restarted by way of an offer. Each supervisor keeps one copy offered, and the replicated state starts
@@ -73,7 +71,7 @@ func (s *Supervisor) makeOffer(state *fsm.State) {
 		s.user, s.notBefore = 0, h.at.Now+offerAgainAfter
 		return
 	}
-	s.user = cmp.Or(discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id"))), s.user)
+	s.user = cmp.Or(b.Cache().SelfID(), s.user)
 	if s.user == 0 { // a new bot has no session yet: it waits for the intents that the program asks for
 		s.call = &Call{}
 		h.emit(FetchUser{s.call, s.ref.Bot})

@@ -53,7 +53,7 @@ func Permissions(c *cache.Cache, m *dgo.Member, channel discord.Snowflake, now t
 		return p, nil
 	}
 	if number(raw, "flags")&obfuscatedFlag != 0 { // its overwrites are placeholders
-		if jsonscan.ID(jsonscan.Get(c.Self(), "id")) == uint64(m.User.ID) {
+		if c.SelfID() == discord.Snowflake(m.User.ID) {
 			return 0, nil
 		}
 		return 0, missing(c, cache.Channels, "permission overwrites of hidden channel", channel)
