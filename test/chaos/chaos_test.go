@@ -152,7 +152,8 @@ func verdict(t *testing.T, r *run) *result {
 		r.cluster.Must(r.cluster.keep(dir))
 		t.Logf("logs in %s", dir)
 	}
-	return &r.result
+	res := r.result // a pointer into the run would keep all its nodes in memory until the last seed ends
+	return &res
 }
 
 // again is the command that does a run once more.
