@@ -123,7 +123,8 @@ func dialTLS(
 			return nil, &RefusedError{
 				Reason: ErrUntrusted, Addr: addr,
 				Message: "the peer aborted the TLS handshake (" + op.Err.Error() + "); " +
-					"it may have no certificate because it hasn't joined a cluster yet",
+					"it may have no certificate because it hasn't joined a cluster yet, " +
+					"for which it needs a token from `botnode join-token create`",
 			}
 		}
 		return nil, err

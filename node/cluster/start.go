@@ -69,9 +69,12 @@ func (m *Member) retryJoin(ctx context.Context) {
 			if err == nil {
 				return
 			}
-			m.joinFailure.Store(&JoinFailure{peer, err})
+			m.recordJoinFailure(peer, err)
 			at := logthrottle.Now()
 			failures.Add(peer, func(times int) {
+				if m.joined() {
+					return // a line that was held back would read as a failure after the success
+				}
 				fields := []zap.Field{zap.String("peer", peer), zap.Error(err), zap.String("hint", errs.Hint(err)),
 					zap.Int("times", times), at}
 				if errors.Is(err, errs.ErrRefused) {
@@ -141,5 +144,14 @@ type JoinFailure struct {
 	Err  error
 }
 
-// LastJoinFailure returns the last failure to join by --join, or nil.
+// recordJoinFailure keeps a failure for the status. One peer's answer says more than that another can't be reached.
+func (m *Member) recordJoinFailure(peer string, err error) {
+	last := m.joinFailure.Load()
+	otherAnswered := last != nil && last.Peer != peer && !errors.Is(last.Err, errs.ErrUnreachable)
+	if !otherAnswered || !errors.Is(err, errs.ErrUnreachable) {
+		m.joinFailure.Store(&JoinFailure{peer, err})
+	}
+}
+
+// LastJoinFailure returns why --join has not succeeded, or nil.
 func (m *Member) LastJoinFailure() *JoinFailure { return m.joinFailure.Load() }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -112,6 +113,30 @@ func TestDiskIsLostInAPowerFailure(t *testing.T) {
 		c.KeyIs("a", "1")
 		c.Answers(c.PingRate)
 		c.Intact()
+	})
+}
+
+// TestReplacementAtAnotherAddress: its --join names the dead node too, and last. Its status still says what to do.
+func TestReplacementAtAnotherAddress(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.Options(3))
+		c.Secure()
+		c.Kill9("robert")
+		c.WaitExit("robert")
+		n := c.Nodes["robert"]
+		must(t, os.RemoveAll(n.Dir))
+		n.Args, n.Addr = append(n.Args, "--join", n.Addr), c.Addr(n, true)
+		c.Restart("robert")
+		time.Sleep(10 * time.Second) // on the virtual clock: several attempts at each address
+		if p := c.Problem("robert", "not_in_cluster"); !strings.Contains(p.Hint, "botnode node remove robert") {
+			t.Errorf("%+v", p)
+		}
+		c.OK("joe", "node", "remove", "robert")
+		c.WaitPlaced(map[string]int{"joe": 1, "mike": 1, "robert": 1})
+		log := n.Proc.Log()
+		if after := log[strings.LastIndex(log, "joined the cluster"):]; strings.Contains(after, "retrying") {
+			t.Errorf("after the join: %s", after)
+		}
 	})
 }
 
