@@ -27,6 +27,7 @@ SQLITE = $(if $(wildcard /usr/include/sqlite3.h),-tags libsqlite3)
 # time. The long form and the race detector run goroutines truly in parallel.
 test:
 	GOMAXPROCS=1 $(TEST) $(SQLITE) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4 $(PACKAGES)
+	@echo "What says 'long form' and names no command is run by: make test-long"
 	@echo "Not run here, since they need Node.js or Chromium: make test-clients test-workers test-browser"
 
 # The same tests in their long forms: more seeds, longer loads, older versions.

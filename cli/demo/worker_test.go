@@ -16,7 +16,7 @@ import (
 // TestWorkerDemo runs the whole of it, with a discord.js that NODE_PATH names.
 func TestWorkerDemo(t *testing.T) {
 	if testing.Short() {
-		t.Skip("long form: a build, and three processes with discord.js for twenty seconds")
+		t.Skip("long form: a build, and three processes with discord.js for twenty seconds; `make test-workers` runs it")
 	}
 	if installedModules(t.Context()) == "" {
 		t.Skip("it needs Node.js, and discord.js 14 in NODE_PATH: `make test-workers` installs that and runs it")

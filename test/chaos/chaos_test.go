@@ -283,6 +283,9 @@ func total(t *testing.T, all []*result) *result {
 		sum.heal, sum.silent = max(sum.heal, res.heal), max(sum.silent, res.silent)
 		sum.violations = append(sum.violations, res.violations...)
 	}
+	if *listFlag {
+		return &sum
+	}
 	t.Logf("TOTAL of %d runs: %s", len(all), &sum)
 	for _, name := range slices.Sorted(maps.Keys(sum.silences)) {
 		d := slices.Sorted(slices.Values(sum.silences[name]))

@@ -24,7 +24,8 @@ type fault struct {
 }
 
 func (f fault) String() string {
-	parts := []string{fmt.Sprintf("%3d  %6.1fs  %-16s for %.1fs", f.n, f.at.Seconds(), f.kind.name, f.length.Seconds())}
+	parts := []string{fmt.Sprintf(
+		"fault %3d, due at %6.1fs: %-16s for %.1fs", f.n, f.at.Seconds(), f.kind.name, f.length.Seconds())}
 	for _, next := range f.then {
 		parts = append(parts, next.kind.name)
 	}

@@ -20,7 +20,8 @@ import (
 func tool(t *testing.T, name string, args ...string) {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {
-		t.Skipf("it needs %s, which is in Debian's package systemd or prometheus", name)
+		debian := map[string]string{"systemd-analyze": "systemd", "promtool": "prometheus"}
+		t.Skipf("it needs %s, which is in Debian's package %s", name, debian[name])
 	}
 	if out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput(); err != nil {
 		t.Errorf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)

@@ -28,7 +28,7 @@ const campaignStep = 2000
 func TestCampaign(t *testing.T) {
 	file := os.Getenv("BOTNODE_MODEL_CAMPAIGN")
 	if file == "" {
-		t.Skip("a long search: set BOTNODE_MODEL_CAMPAIGN to the file that says how far it is")
+		t.Skip("a long search: set BOTNODE_MODEL_CAMPAIGN to a file, new or not, that keeps its progress")
 	}
 	last := uint64(1_000_000)
 	if v := os.Getenv("BOTNODE_MODEL_SEEDS"); v != "" {

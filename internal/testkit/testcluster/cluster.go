@@ -158,7 +158,7 @@ func (c *Cluster) showLogs() {
 	defer c.T.Log("the failure is above the logs; BOTNODE_LOGS=FOLDER keeps them whole")
 	c.T.Logf("ledger: %+v", c.Summary())
 	for _, id := range c.IDs() {
-		log, _ := os.ReadFile(c.Nodes[id].LogFile)
+		log, _ := os.ReadFile(c.node(id).LogFile)
 		lines := strings.Split(strings.TrimSpace(string(log)), "\n")
 		c.T.Logf("the end of %s's log:\n%s", id, strings.Join(lines[max(0, len(lines)-20):], "\n"))
 		if dir := os.Getenv("BOTNODE_LOGS"); dir != "" {
@@ -231,7 +231,7 @@ func (c *Cluster) Launch(n *Node) {
 func (c *Cluster) Start(id string, args ...string) *Node {
 	c.T.Helper()
 	c.StartAll([]string{id}, args...)
-	return c.Nodes[id]
+	return c.node(id)
 }
 
 // StartAll is Start for several nodes at once.
@@ -267,13 +267,13 @@ func (c *Cluster) Three(args ...string) {
 // Join runs `botnode join` on a node. peer is the id of a member.
 func (c *Cluster) Join(id, peer string) {
 	c.T.Helper()
-	c.OK(id, "join", c.Nodes[peer].Addr)
+	c.OK(id, "join", c.node(peer).Addr)
 }
 
 // Restart starts a node whose process has ended, and waits until it serves.
 func (c *Cluster) Restart(id string) {
 	c.T.Helper()
-	c.Launch(c.Nodes[id])
+	c.Launch(c.node(id))
 	c.WaitServing(id)
 }
 
@@ -296,14 +296,14 @@ func (c *Cluster) RestartAll(down time.Duration) {
 func (c *Cluster) Kill9(id string) {
 	c.T.Helper()
 	c.step("kill -9 %s", id)
-	c.Must(c.Nodes[id].Proc.Kill())
+	c.Must(c.node(id).Proc.Kill())
 }
 
 // Signal sends a signal to a node's process.
 func (c *Cluster) Signal(id string, sig syscall.Signal) {
 	c.T.Helper()
 	c.step("signal %q to %s", sig, id)
-	c.Must(c.Nodes[id].Proc.Signal(sig))
+	c.Must(c.node(id).Proc.Signal(sig))
 }
 
 // Term ends a node with SIGTERM, and asserts the exit code 0.
@@ -320,7 +320,7 @@ func (c *Cluster) WaitExit(id string) int {
 	c.T.Helper()
 	ctx, cancel := context.WithTimeout(c.T.Context(), wait.Patience)
 	defer cancel()
-	code, err := c.Nodes[id].Proc.Wait(ctx)
+	code, err := c.node(id).Proc.Wait(ctx)
 	if err != nil {
 		c.T.Fatalf("%s: %v", id, err)
 	}
@@ -336,13 +336,22 @@ func (c *Cluster) step(format string, args ...any) {
 	c.T.Logf("%s %s", time.Now().UTC().Format(clock), fmt.Sprintf(format, args...))
 }
 
+// node returns a node, and ends the test if there is none with that id.
+func (c *Cluster) node(id string) *Node {
+	n := c.Nodes[id]
+	if n == nil {
+		c.T.Fatalf("there is no node %q, only %v", id, c.IDs())
+	}
+	return n
+}
+
 // IDs returns all nodes, sorted.
 func (c *Cluster) IDs() []string { return slices.Sorted(maps.Keys(c.Nodes)) }
 
 // Alive returns the nodes whose processes run, sorted.
 func (c *Cluster) Alive() []string {
 	return slices.DeleteFunc(c.IDs(), func(id string) bool {
-		p := c.Nodes[id].Proc
+		p := c.node(id).Proc
 		return p == nil || !p.Alive()
 	})
 }
@@ -365,6 +374,6 @@ func (c *Cluster) HTTP(n *Node) *http.Client {
 
 // Client is a client of a node's own API, and so of its own state.
 func (c *Cluster) Client(id string) *api.Client {
-	n := c.Nodes[id]
+	n := c.node(id)
 	return &api.Client{BaseURL: "http://" + n.HTTP, Token: c.Admin, HTTP: c.HTTP(n)}
 }

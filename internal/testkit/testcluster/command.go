@@ -26,7 +26,7 @@ func (c *Cluster) Pipe(input, id string, args ...string) testproc.Result {
 	c.T.Helper()
 	ctx, cancel := context.WithTimeout(c.T.Context(), 2*wait.Patience) // commands give up after one
 	defer cancel()
-	n := c.Nodes[id]
+	n := c.node(id)
 	res, err := c.System.Run(ctx, n.Machine, testproc.Options{
 		Path: c.Program.Path, Args: args, Stdin: input,
 		Env: []string{"BOTNODE_HTTP=http://" + n.HTTP, "BOTNODE_ADMIN_TOKEN=" + c.Admin},
@@ -95,7 +95,7 @@ func (c *Cluster) send(method, id, path string, in any) ([]byte, error) {
 		}
 		body = bytes.NewReader(b)
 	}
-	n := c.Nodes[id]
+	n := c.node(id)
 	req, err := http.NewRequestWithContext(c.T.Context(), method, "http://"+n.HTTP+path, body)
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ func (c *Cluster) send(method, id, path string, in any) ([]byte, error) {
 	defer func() { _ = res.Body.Close() }()
 	b, err := io.ReadAll(res.Body)
 	if err == nil && res.StatusCode/100 != 2 {
-		err = fmt.Errorf("%s %s: %s: %s", method, path, res.Status, b)
+		err = fmt.Errorf("%s %s at %s: %s: %s", method, path, id, res.Status, b)
 	}
 	return b, err
 }

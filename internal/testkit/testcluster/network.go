@@ -41,7 +41,7 @@ func (c *Cluster) fault(what string, faults ...memnet.Fault) (heal func()) {
 
 func (c *Cluster) machinesOf(ids []string) (machines []int) {
 	for _, id := range ids {
-		machines = append(machines, c.Nodes[id].Machine)
+		machines = append(machines, c.node(id).Machine)
 	}
 	return machines
 }

@@ -17,7 +17,7 @@ import (
 func (c *Cluster) WaitServing(id string) {
 	c.T.Helper()
 	wait.For(c.T, id+" serves", func() error {
-		if p := c.Nodes[id].Proc; !p.Alive() {
+		if p := c.node(id).Proc; !p.Alive() {
 			c.T.Fatalf("%s has ended: %s", id, p.Log())
 		}
 		return c.Request(http.MethodGet, id, "/livez", nil, nil)
@@ -188,7 +188,7 @@ func (c *Cluster) Served(st api.Status) error {
 	if st.Leader == nil || st.Stale || len(st.Shards) == 0 {
 		return fmt.Errorf("leader %v, stale %v, %d shards", st.Leader, st.Stale, len(st.Shards))
 	}
-	live := 0
+	var live []string
 	for _, n := range st.Nodes {
 		if !n.Alive {
 			continue
@@ -196,14 +196,14 @@ func (c *Cluster) Served(st api.Status) error {
 		if !n.Voter || !n.Fresh {
 			return fmt.Errorf("%s: voter %v, fresh %v", n.ID, n.Voter, n.Fresh)
 		}
-		live++
+		live = append(live, n.ID)
 	}
 	for _, s := range st.Shards {
 		if s.State != "ready" {
 			return fmt.Errorf("shard %d is %s at %s", s.ID, s.State, s.Owner)
 		}
 	}
-	return wait.That(live == len(c.Alive()), "%d nodes", live)
+	return wait.That(len(live) == len(c.Alive()), "%v are alive, want %v", live, c.Alive())
 }
 
 // even returns nil if no node has two more shards than another.
