@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/node/peers"
 )
 
@@ -18,6 +19,14 @@ func (m *Member) ForgetEnrolmentsAfter(grace time.Duration) { m.leader.grace.Sto
 func (m *Member) AskToJoin(ctx context.Context, addr, joiner string, rules uint64, prepare bool) error {
 	req := peers.Request{Kind: "join", ID: joiner, Addr: "127.0.0.1:1", Incarnation: 1, Rules: rules, Prepare: prepare}
 	_, err := m.o.Peers.Ask(ctx, addr, req)
+	return err
+}
+
+// Prepare sends the first request of a join to the node at addr.
+func (m *Member) Prepare(ctx context.Context, addr string, joiner fsm.NodeRef, joinerAddr string) error {
+	_, err := m.o.Peers.Ask(ctx, addr, peers.Request{
+		Kind: "join", ID: joiner.ID, Addr: joinerAddr, Incarnation: joiner.Inc, Rules: fsm.KnownRules, Prepare: true,
+	})
 	return err
 }
 
