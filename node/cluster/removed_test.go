@@ -38,6 +38,19 @@ func TestARemovedNodeIsTold(t *testing.T) {
 	})
 }
 
+// TestNoLinkOutlastsARemoval: a link that nobody watches any more would show the node as running for good.
+func TestNoLinkOutlastsARemoval(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := tuned(t, "", nil, "joe", "mike", "robert")
+		joe, robert := l.Node("joe"), l.Node("robert").Self()
+		if !joe.Linked(robert) {
+			t.Fatal("there is no link to begin with")
+		}
+		must(t, joe.Admin().Nodes.RemoveNode(ctx, "robert", true))
+		wait.Until(t, "the link has ended", func() bool { return !joe.Linked(robert) })
+	})
+}
+
 // TestWhoCatchesUpIsNotCounted: a node that has just started again says, and others say of
 // it, that it isn't one yet which an upgrade may rely on.
 func TestWhoCatchesUpIsNotCounted(t *testing.T) {

@@ -102,7 +102,8 @@ func (k *Keys) askGrant(ctx context.Context, peer string, t trust.JoinToken, r *
 	}
 	switch {
 	case a.Refused != "" && a.Retryable:
-		return trust.Grant{}, errs.WithHint(fmt.Errorf("%w: %s", errs.ErrNotReady, a.Refused), a.Hint)
+		reason := strings.TrimPrefix(a.Refused, errs.ErrNotReady.Error()+": ")
+		return trust.Grant{}, errs.WithHint(fmt.Errorf("%w: %s", errs.ErrNotReady, reason), a.Hint)
 	case a.Refused != "" || a.Grant == nil:
 		reason := strings.TrimPrefix(a.Refused, errs.ErrRefused.Error()+": ")
 		return trust.Grant{}, errs.WithHint(fmt.Errorf("%w: %s", errs.ErrRefused, reason), a.Hint)

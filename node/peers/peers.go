@@ -142,13 +142,13 @@ func (p *Peers) watchPeers() {
 			unknown = append(unknown, addr)
 		}
 		if old, ok := p.watched.Swap(s.ID, addr); ok && old != addr {
-			p.o.Transport.Unwatch(old.(string)) //nolint:errcheck,forcetypeassert // only strings are stored
+			p.unwatch(s.ID, old.(string)) //nolint:errcheck,forcetypeassert // only strings are stored
 		}
 		p.o.Transport.Watch(addr, s.ID)
 	}
 	p.watched.Range(func(id, addr any) bool {
 		if !present[id.(string)] { //nolint:errcheck,forcetypeassert // only strings are stored
-			p.o.Transport.Unwatch(addr.(string)) //nolint:errcheck,forcetypeassert // only strings are stored
+			p.unwatch(id.(string), addr.(string)) //nolint:errcheck,forcetypeassert // only strings are stored
 			p.watched.Delete(id)
 		}
 		return true
@@ -156,6 +156,12 @@ func (p *Peers) watchPeers() {
 	if len(unknown) > 0 {
 		_, _ = p.members.Load().Join(unknown) // tried again at the next tick
 	}
+}
+
+// unwatch ends the link to a node. The transport reports no event for that.
+func (p *Peers) unwatch(id, addr string) {
+	p.o.Transport.Unwatch(addr)
+	p.DropLink(id)
 }
 
 // liveAddr returns a node's address, and whether its process is known to be alive there.
