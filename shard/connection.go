@@ -119,6 +119,6 @@ func (ol *ownerLoop) connect(ctx context.Context, url string, s *sink) (*gateway
 			hb := ol.beat.Load()
 			return hb.seq, hb.ok && hb.conn == s.conn
 		},
-		Logger: ol.log,
+		ReadyTimeout: ol.m.o.Timing.Ready, Logger: ol.log,
 	})
 }

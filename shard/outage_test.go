@@ -61,6 +61,7 @@ func TestIdentifyIsWaitedFor(t *testing.T) {
 		wait.Until(t, "heartbeats are answered", func() bool { return m.Status()[testRef].Latency > 0 })
 		time.Sleep(m.o.Timing.Late)
 		wait.Until(t, "the log says so", func() bool { return len(p.coded("ready_late")) > 0 })
+		time.Sleep(25 * time.Minute) // the log promises half an hour
 		must(t, d.Inject(sim.Fault{Kind: "no_ready"}))
 		wait.Until(t, "the shard is live", func() bool { return m.Status()[testRef].Phase == protocol.Live })
 		if n := len(d.Ledger().Identifies()); n != 1 {
