@@ -43,6 +43,8 @@ type conn struct {
 	killer *time.Timer
 
 	sess atomic.Pointer[session]
+	// unidentified is set if a silence has swallowed the IDENTIFY.
+	unidentified atomic.Bool
 	// sent holds the times of the last minute's payloads. Only the reader uses it.
 	sent []time.Time
 	// shown holds the times of the last 20 s of presence updates. Only the reader uses it.

@@ -73,7 +73,7 @@ type restFault struct {
 //	invalid          send op 9 with Resumable; false ends the session
 //	heartbeat        ask for a heartbeat with op 1
 //	garbage          send a frame that isn't JSON (nor a compressed stream)
-//	silence          (On) ignore everything that clients send
+//	silence          (On) ignore everything that clients send; its end cuts those that sent IDENTIFY
 //	no_acks          (On) don't acknowledge heartbeats
 //	delay            write to gateways MS later
 //	outage           no gateway and no REST for MS; connections are cut
@@ -96,6 +96,9 @@ func (s *Server) Inject(f Fault) error {
 	if s.gatewayFault(f) || s.faults.set(f) {
 		if f.Kind == "outage" {
 			s.eachConn(nil, func(c *conn) { c.cut() })
+		}
+		if !s.faults.deaf() {
+			s.eachConn(nil, (*conn).cutIfUnidentified)
 		}
 		s.ledger.fault(f)
 		for _, answer := range s.faults.release() {

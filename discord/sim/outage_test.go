@@ -10,6 +10,23 @@ import (
 	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
+// TestSilenceCutsWhoIdentified: a connection doesn't go on as if its IDENTIFY had never been sent.
+func TestSilenceCutsWhoIdentified(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		srv := start(t, sim.Options{Guilds: 1})
+		old, c := login(t, srv, all).guilds(1), srv.greeted()
+		srv.inject(sim.Fault{Kind: "silence", On: true})
+		c.send(2, identify(srv.Token(), all))
+		time.Sleep(time.Second) // on the virtual clock
+		ended := time.Now()
+		srv.inject(sim.Fault{Kind: "silence"})
+		c.closed()
+		want(t, "whole seconds until the cut", time.Since(ended).Truncate(time.Second), 0)
+		old.send(1, nil)
+		want(t, "the answer to another connection", old.next().Op, 11)
+	})
+}
+
 // TestResumeOfAForgottenSession has each way in which Discord may leave such a RESUME
 // without the op 9 that it deserves.
 func TestResumeOfAForgottenSession(t *testing.T) {

@@ -31,7 +31,7 @@ func (c *conn) read() {
 			return
 		}
 		if c.srv.faults.deaf() {
-			c.alive()
+			c.ignore(msg)
 			continue
 		}
 		if c.isEnding() {
@@ -40,6 +40,23 @@ func (c *conn) read() {
 		if code := c.handle(msg); code != 0 {
 			c.fail(code)
 		}
+	}
+}
+
+// ignore drops a payload during a silence.
+func (c *conn) ignore(msg []byte) {
+	c.alive()
+	var p payload
+	if json.Unmarshal(msg, &p) == nil && p.Op != nil && *p.Op == opIdentify {
+		c.unidentified.Store(true)
+	}
+}
+
+// cutIfUnidentified ends a connection whose IDENTIFY was ignored. TCP loses no single message, and a client couldn't
+// tell that from a late READY.
+func (c *conn) cutIfUnidentified() {
+	if c.unidentified.Load() {
+		c.cut()
 	}
 }
 

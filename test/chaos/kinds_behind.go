@@ -45,6 +45,10 @@ func thinLine(r *run, f fault) (string, func(), error) {
 	if err != nil {
 		return "", nil, err
 	}
+	if !r.members.TryLock() { // a follower without a vote would make no majority, and the dead ones wait for it
+		return "", nil, fmt.Errorf("%w: the members are changing", errSkipped)
+	}
+	defer r.members.Unlock()
 	var down []*node
 	for _, n := range r.cluster.nodes {
 		if n != lead && len(down) <= len(r.cluster.nodes)/2 && n.hold.TryLock() {

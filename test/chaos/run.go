@@ -71,7 +71,7 @@ type run struct {
 	done    chan struct{} // closed when the faults are over
 	result  result
 	clocks  hold // held while a clock is wrong
-	members hold // held while a node is replaced, or may have to be
+	members hold // held while the voters change, may have to, or must not
 	backups hold // held from a backup to its restore
 	// generation counts the restores that have happened, and one that still may.
 	generation atomic.Int64
