@@ -158,13 +158,19 @@ func (w withheld) has(m said) bool {
 }
 
 // afterBackup is when a shard's messages may be missing from a restored state. Events are committed in order, so the
-// backup has all up to the newest that was answered before it.
+// backup has all up to the newest that was answered before it, unless an earlier restore had taken that one back.
 func (b *books) afterBackup(x *restoration, shard int) withheld {
+	restores := b.r.restorations()
+	inBackup := func(answered time.Time) bool {
+		return answered.Before(x.saved.from) && !slices.ContainsFunc(restores, func(y *restoration) bool {
+			return !answered.Before(y.saved.from) && !answered.After(y.restored.to)
+		})
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	w := withheld{shard: shard, to: x.restored.to}
 	for _, p := range b.r.cluster.Sim.Ledger().Posted() {
-		if n, ok := counted(p); ok && b.of[p.Channel] == shard && p.At.Before(x.saved.from) && n <= len(b.said) {
+		if n, ok := counted(p); ok && b.of[p.Channel] == shard && inBackup(p.At) && n <= len(b.said) {
 			if at := b.said[n-1].at; at.After(w.from) {
 				w.from = at.Add(1)
 			}
