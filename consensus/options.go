@@ -146,6 +146,8 @@ type Options struct {
 	SnapshotBytes int64
 	// Paced reports whether Timeouts.Pace applies now. It must not block. Nil means always.
 	Paced func() bool
+	// Joining reports whether the node has been admitted, and has no vote yet. Nil means never.
+	Joining func() bool
 	// Effort estimates the nanoseconds that all entries which Machine has applied would take again. A snapshot is also
 	// due when it has grown by two seconds. It is called on any goroutine, and must not block. It may be nil.
 	Effort func() int64

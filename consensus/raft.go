@@ -108,7 +108,7 @@ func (r *Raft) start() error {
 	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit)
 	r.wire.durable = r.parallel.durable
 	r.fsm.committed = r.wire.push.poke
-	rf, err := r.newRaft(&guardedStable{g, r.store.Vote})
+	rf, err := r.newRaft(&joinerStable{&guardedStable{g, r.store.Vote}, r})
 	if err != nil {
 		return err
 	}

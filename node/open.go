@@ -80,7 +80,7 @@ func (n *Node) listen() error {
 	o := transport.Options{
 		Bind: n.o.ClusterAddr, Advertise: n.o.AdvertiseAddr, ID: n.o.ID, Incarnation: n.self.Inc,
 		ClusterID: n.ClusterID, Former: n.past.ObsoleteHint, Network: n.o.Network, Insecure: n.o.Insecure,
-		Credentials: n.keys.Credentials(), OnLink: n.onLink,
+		Credentials: n.keys.Credentials(), OnLink: n.onLink, Joining: func() bool { return !n.identity.Pristine() },
 		OnForeign: func(b []byte) []byte { return n.member.HandleClaim(b) }, Logger: n.log.Named("transport"),
 	}
 	if n.keys.Enabled() {
@@ -192,7 +192,8 @@ func (n *Node) openRaft() error {
 		MaxEntryBytes: transport.MaxMessage - forward.Overhead, // what a follower can forward
 		Timeouts:      n.o.Timeouts, Memory: n.o.Memory.log(), Metrics: n.o.Metrics,
 		Logger: n.log.Named("raft"), Fatal: n.fatal().raft,
-		Paced: func() bool { return n.machine.Rules() >= fsm.RulesFewHeartbeats },
+		Joining: n.identity.AwaitsVote,
+		Paced:   func() bool { return n.machine.Rules() >= fsm.RulesFewHeartbeats },
 	})
 	if err != nil {
 		return err

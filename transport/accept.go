@@ -168,6 +168,7 @@ func (t *Transport) answerHello(c net.Conn, h header) (release func(), answer ki
 			return release, answer, note
 		}
 	}
+	t.awaitCluster(h)
 	answer, note = t.checkHello(h)
 	if answer != answerOK || h.kind.outside() {
 		return release, answer, note
@@ -177,6 +178,21 @@ func (t *Transport) answerHello(c net.Conn, h header) (release func(), answer ki
 		release = registered
 	}
 	return release, answer, note
+}
+
+// joinWait bounds awaitCluster.
+const joinWait = time.Second
+
+// awaitCluster lets a joining node learn its cluster before it answers a member: the leader dials before its answer to
+// the join has arrived.
+func (t *Transport) awaitCluster(h header) {
+	known := func() bool { return t.opts.ClusterID() != "" }
+	if known() || sameCluster(h.kind, h.cluster, "") || t.opts.Joining == nil || !t.opts.Joining() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(t.ctx, joinWait)
+	defer cancel()
+	_ = pause.Until(ctx, known) // if it isn't, the hello is refused
 }
 
 // checkHello checks a hello without looking at other connections.

@@ -42,6 +42,8 @@ type Options struct {
 	// ClusterID returns the cluster that the node belongs to, "" while none. It
 	// is called for every connection and must not block. Nil means none.
 	ClusterID func() string
+	// Joining, if set, reports whether a node without a cluster may get one at any moment.
+	Joining func() bool
 	// Former, if set, may return what became of another cluster, to tell a caller that still belongs to it.
 	Former func(cluster string) string
 	// Credentials, when set, put TLS over every TCP connection, in both

@@ -21,14 +21,13 @@ func (m *Member) admit(ctx context.Context, req peers.Request) (peers.Answer, er
 		return refuseStopping(), nil
 	}
 	if !m.joinMu.TryLock() {
-		if m.o.Identity.Joining() != "" {
-			return refuse(membership.DecideJoinRequest(m.joinState(req))), nil
+		if d := membership.DecideJoinRequest(m.joinState(req)); d.Action == membership.Refuse {
+			return refuse(d), nil
 		}
 		return peers.Answer{Refused: "another join is in progress on this node", Retryable: true}, nil
 	}
 	defer m.joinMu.Unlock()
-	state := m.joinState(req)
-	d := membership.DecideJoinRequest(state)
+	d := membership.DecideJoinRequest(m.joinState(req))
 	switch d.Action {
 	case membership.Refuse:
 		return refuse(d), nil
@@ -60,21 +59,13 @@ func (m *Member) admit(ctx context.Context, req peers.Request) (peers.Answer, er
 	if joinerRules(req) < rules {
 		return refuseOlder(req, rules), nil
 	}
-	if owner, taken := idTaken(m.o.Raft.Servers(), req); taken {
-		return refuseTaken(req.ID, owner), nil
-	}
-	// A joiner takes the log and votes as soon as it knows the cluster's id, so its old entry must be gone by then.
-	// One that gossips has the id already: its request may be a late repeat, and the entry its own.
-	gossips := state.Twin && state.TwinIncarnation == req.Incarnation
-	if !req.Prepare || !gossips {
-		if err := m.removeOldEntries(ctx, req); err != nil {
-			return peers.Answer{}, err
-		}
-	}
 	if req.Prepare {
 		return peers.Answer{ClusterID: m.o.ClusterID.Get(), Rules: rules}, nil
 	}
-	if err := m.o.Raft.AddNonvoter(ctx, req.ID, req.Addr); err != nil {
+	if owner, taken := idTaken(m.o.Raft.Servers(), req); taken {
+		return refuseTaken(req.ID, owner), nil
+	}
+	if err := m.addServer(ctx, req); err != nil {
 		return peers.Answer{}, err
 	}
 	m.o.Log.Info("admitted node", zap.String("joiner", req.ID), zap.String("addr", req.Addr))
@@ -147,9 +138,14 @@ func refuseOlder(req peers.Request, rules uint64) peers.Answer {
 	}
 }
 
-// removeOldEntries frees a joiner's id and address in the configuration. A server with its id has lost its log, and
-// must not keep its vote.
-func (m *Member) removeOldEntries(ctx context.Context, req peers.Request) error {
+// addServer adds a joiner as a non-voter. If its id is already in the configuration, that server has
+// lost its log and must not keep its vote.
+func (m *Member) addServer(ctx context.Context, req peers.Request) error {
+	late := false // the joiner has got in by a later request, and the entry is its own
+	m.o.State.View(func(s *fsm.State) { late = s.IsUp(fsm.NodeRef{ID: req.ID, Inc: req.Incarnation}) })
+	if late && m.o.Peers.IsMember(req.ID) {
+		return nil
+	}
 	for _, s := range m.o.Raft.Servers() {
 		var err error
 		switch {
@@ -162,7 +158,7 @@ func (m *Member) removeOldEntries(ctx context.Context, req peers.Request) error 
 			return err
 		}
 	}
-	return nil
+	return m.o.Raft.AddNonvoter(ctx, req.ID, req.Addr)
 }
 
 // admissionTimeout bounds Close's wait for a join in progress.

@@ -22,13 +22,16 @@ func (m *Member) AskToJoin(ctx context.Context, addr, joiner string, rules uint6
 	return err
 }
 
-// Prepare sends the first request of a join to the node at addr.
-func (m *Member) Prepare(ctx context.Context, addr string, joiner fsm.NodeRef, joinerAddr string) error {
+// AskAgain repeats a member's request to be admitted, at the node at addr.
+func (m *Member) AskAgain(ctx context.Context, addr string) error {
 	_, err := m.o.Peers.Ask(ctx, addr, peers.Request{
-		Kind: "join", ID: joiner.ID, Addr: joinerAddr, Incarnation: joiner.Inc, Rules: fsm.KnownRules, Prepare: true,
+		Kind: "join", ID: m.o.Self.ID, Addr: m.o.Transport.Addr(), Incarnation: m.o.Self.Inc, Rules: fsm.KnownRules,
 	})
 	return err
 }
+
+// Lists reports whether a node is in this one's Raft configuration.
+func (m *Member) Lists(id string) bool { return m.o.Peers.IsMember(id) }
 
 // Claimed gives this node a claim that was made with a bot's token. It spells the wire format out, and so pins it.
 func (m *Member) Claimed(cluster, token string) {

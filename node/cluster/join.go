@@ -40,7 +40,7 @@ func (m *Member) Join(ctx context.Context, peer, token string, stage func(string
 		return result, fmt.Errorf("%w: another join is in progress on this node", errs.ErrNotReady)
 	}
 	defer m.joinMu.Unlock()
-	if m.admitted() {
+	if m.o.State.Member() {
 		if result, err = m.joinAgain(ctx, peer); err == nil && m.o.Identity.AwaitsVote() {
 			err = m.finishJoin(ctx, reached) // an earlier join timed out after its admission
 		}
@@ -74,39 +74,29 @@ func (m *Member) Join(ctx context.Context, peer, token string, stage func(string
 	return result, nil
 }
 
-// requestAdmission first asks peer for the cluster's id, so that this node accepts the leader's first
-// connection. Then it asks to be admitted.
+// requestAdmission first asks peer for the cluster's rules, which say how the log is stored. Then it asks to be
+// admitted.
 //
-// If the second request may have succeeded, the node keeps that id and its joining mark. It may get the cluster's log
-// at any time, so it must neither bootstrap nor join another cluster. A later join asks again.
+// The node takes the cluster's id, and so its log, only afterwards. Until then the configuration may list it as the
+// voter that it was before it lost its disk.
 func (m *Member) requestAdmission(ctx context.Context, peer string) (peers.Answer, error) {
 	req := peers.Request{
 		Kind: "join", ID: m.o.Self.ID, Addr: m.o.Transport.Addr(), Incarnation: m.o.Self.Inc,
-		ClusterID: m.o.Identity.ClusterID(), Prepare: true,
+		ClusterID: m.o.ClusterID.Get(), Prepare: true,
 		Rules: fsm.KnownRules,
 	}
 	if err := m.o.Identity.MarkJoining(peer); err != nil {
 		return peers.Answer{}, fmt.Errorf("%w: %w", errs.ErrRefused, err)
 	}
-	firstTry := m.o.ClusterID.Get() == ""
 	a, err := m.askUntilDecided(ctx, peer, req)
 	if err != nil {
-		if firstTry && !errors.Is(err, transport.ErrUnknownOutcome) {
-			err = errors.Join(err, m.o.Identity.ClearJoining())
-		}
 		return a, err
 	}
 	if err := m.o.Encrypt(a.Rules); err != nil {
 		return a, err
 	}
-	m.o.ClusterID.Set(a.ClusterID)
 	req.Prepare = false
-	a, err = m.askUntilDecided(ctx, peer, req)
-	if firstTry && errors.Is(err, errs.ErrRefused) && !m.o.State.Member() {
-		m.o.ClusterID.Set("")
-		err = errors.Join(err, m.o.Identity.ClearJoining())
-	}
-	return a, err
+	return m.askUntilDecided(ctx, peer, req)
 }
 
 // askUntilDecided asks peer until it admits or refuses this node.
@@ -120,6 +110,10 @@ func (m *Member) askUntilDecided(ctx context.Context, peer string, req peers.Req
 		}
 		if errors.Is(err, errs.ErrNotReady) && try < 20 && pause.For(ctx, 100*time.Millisecond) == nil {
 			continue
+		}
+		// This node is in no configuration, unless the answer was lost.
+		if !errors.Is(err, transport.ErrUnknownOutcome) {
+			err = errors.Join(err, m.o.Identity.ClearJoining())
 		}
 		return a, joinError(peer, err)
 	}

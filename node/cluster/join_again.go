@@ -23,11 +23,10 @@ const confirmTimeout = 3 * time.Second
 // answers cuts the connection.
 const confirmRetry = 50 * time.Millisecond
 
-// admitted reports whether this node is a member, and its identity says so. After a lost answer only its log does.
-func (m *Member) admitted() bool { return m.o.State.Member() && m.o.Identity.Joining() == "" }
-
 // joined reports whether this node is a member whose join is over.
-func (m *Member) joined() bool { return m.admitted() && !m.o.Identity.AwaitsVote() }
+func (m *Member) joined() bool {
+	return m.o.State.Member() && m.o.Identity.Joining() == "" && !m.o.Identity.AwaitsVote()
+}
 
 // joinAgain answers a join at a member: it succeeds if peer is of the same cluster.
 func (m *Member) joinAgain(ctx context.Context, peer string) (api.JoinResult, error) {

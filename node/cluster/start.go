@@ -59,7 +59,7 @@ func (m *Member) retryJoin(ctx context.Context) {
 	defer failures.Close()
 	for ctx.Err() == nil {
 		for _, peer := range m.o.Join {
-			if m.admitted() {
+			if m.o.State.Member() {
 				return
 			}
 			if membership.SameAddr(peer, m.o.Transport.Addr()) || m.o.BootstrapExpect > 0 && !m.shouldJoin(ctx, peer) {

@@ -55,7 +55,8 @@ func (p *Peers) DropLink(id string) { p.linked.Delete(id) }
 // Links reports whether there is a link to any process of a node.
 func (p *Peers) Links(id string) bool {
 	_, linked := p.linked.Load(id)
-	return linked
+	_, watched := p.watched.Load(id) // an event may arrive after the watch has ended
+	return linked && watched
 }
 
 // Linked reports whether there is a link to a process.

@@ -39,6 +39,20 @@ func securityGuards() []guard {
 			pkg:  "node", test: "TestARunningNodeKeepsItsID",
 		},
 		{
+			name: "security/joiner-log", protects: "A node that has lost its disk takes no log before its old vote is gone.",
+			file: "node/cluster/join.go",
+			cut:  "req.Prepare = false",
+			with: "req.Prepare = false\n\tm.o.ClusterID.Set(a.ClusterID)",
+			test: "TestJoinAfterALostAnswer",
+		},
+		{
+			name: "security/joiner-election", protects: "A founder that has lost its disk doesn't lead a second cluster.",
+			file: "consensus/joiner.go",
+			cut:  "joining() && s.r.soleVoter()",
+			with: "joining() && !s.r.soleVoter()",
+			test: "TestJoinerDoesNotElectItself",
+		},
+		{
 			name: "security/join-token-cluster", protects: "A machine shows its join token's secret to the cluster that made it, and to nobody else.",
 			file: "trust/token.go",
 			cut:  "if Fingerprint(root.Raw) == t.Fingerprint {",
