@@ -18,7 +18,7 @@ func TestJoinerDoesNotElectItself(t *testing.T) {
 		c.Close(n)
 		n = c.Restart(n)
 		time.Sleep(time.Minute)
-		if n.Raft.IsLeader() {
+		if n.IsLeader() {
 			t.Error("it leads")
 		}
 		joining.Store(false)
