@@ -26,7 +26,7 @@ type Request struct {
 	Incarnation uint64 `json:"incarnation,omitempty"`
 	ClusterID   string `json:"cluster_id,omitempty"`
 	Forwarded   bool   `json:"forwarded,omitempty"`
-	Prepare     bool   `json:"prepare,omitempty"` // join: decide and name the cluster, but don't admit yet
+	Prepare     bool   `json:"prepare,omitempty"` // join: decide and name the rules, but don't admit yet
 	Index       uint64 `json:"index,omitempty"`   // hash: the hash point
 	Rules       uint64 `json:"rules,omitempty"`   // join: the newest rules that the joiner knows; 0 from early versions
 	Seconds     int    `json:"seconds,omitempty"` // debug: duration of the CPU profile
