@@ -35,7 +35,7 @@ func discordGuards() []guard {
 		{
 			name: "answers/author", protects: "A user's message doesn't pass for the bot's by its nonce.",
 			file: "fsm/remembered_answers_commands.go",
-			cut:  "author == 0 || author != jsonscan.ID(jsonscan.Get(b.cache.Self(), \"id\"))",
+			cut:  "author == 0 || author != uint64(b.cache.SelfID())",
 			with: "author == 0",
 			test: "TestHowLongAnswersAreKept",
 		},
