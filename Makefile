@@ -11,7 +11,7 @@ demo: build
 
 # Compilers and tests that collect garbage less often take a tenth less of the processors'
 # time. The nodes that are run as processes collect theirs as they do in production.
-test test-long test-race: export GOGC ?= 400
+test test-long test-race build-race lint: export GOGC ?= 400
 
 # gotestsum ends with the tests that were skipped, and why. `make lint` vets.
 TEST = tools/tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off -count=1
@@ -34,16 +34,21 @@ test:
 test-long:
 	$(TEST) $(SQLITE) -timeout 60m -p 2 $(PACKAGES)
 
-# The packages whose concurrency matters most, without those that start no goroutine and take long.
-RACED = ./internal/... ./discord/... ./cache/... ./fsm/... ./transport/... ./membership/... ./consensus/... \
-	./shard/... ./proxy/... ./worker/controller
+# The packages whose concurrency matters most, without those that start no goroutine and take long. The slowest
+# come first.
+RACED = ./proxy/... ./shard/... ./consensus/... ./fsm/... ./cache/... ./discord/... ./internal/... \
+	./transport/... ./membership/... ./worker/controller
 SERIAL = /(shard/protocol|internal/kvjson|internal/testkit/layout|internal/author/crontab)$$
 
+# A race's report needs no data for debuggers.
+RACE = -race -gcflags=all=-dwarf=false $$(go list $(RACED) | grep -Ev '$(SERIAL)')
+
+# Fills the build cache for test-race, and links nothing.
 build-race:
-	CGO_ENABLED=1 go test -vet=off -race -exec true $$(go list $(RACED) | grep -Ev '$(SERIAL)')
+	CGO_ENABLED=1 go list -export -test $(RACE) >/dev/null
 
 test-race:
-	CGO_ENABLED=1 $(TEST) -race -short -timeout 20m $$(go list $(RACED) | grep -Ev '$(SERIAL)')
+	CGO_ENABLED=1 $(TEST) -short -timeout 20m $(RACE)
 
 # From older versions to this one and back, node by node under load. It builds them from git's history.
 test-upgrade:
