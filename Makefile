@@ -17,7 +17,7 @@ test test-long test-race build-race lint: export GOGC ?= 400
 TEST = tools/tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off -count=1
 
 # The slowest packages start first, so that none of them runs alone at the end.
-PACKAGES = ./test/scenario ./test/process ./test/manual ./test/chaos ./test/model ./node ./...
+PACKAGES = ./test/scenario ./test/integration ./test/manual ./test/chaos ./test/model ./node ./...
 
 # The tests of botnodesql use the system's SQLite where it is: the driver's own copy takes
 # minutes to compile.
@@ -52,7 +52,7 @@ test-race:
 
 # From older versions to this one and back, node by node under load. It builds them from git's history.
 test-upgrade:
-	$(TEST) ./test/process -run 'Upgrade|GoBack|NoWayBack'
+	$(TEST) ./test/integration -run 'Upgrade|GoBack|NoWayBack'
 
 lint:
 	tools/tool golangci-lint run ./...
