@@ -7,7 +7,8 @@ package link
 const (
 	// PathSupervisor takes a supervisor. It shows a client key, or the node's own secret.
 	PathSupervisor = "/botnode/supervisor"
-	// PathAddon takes the add-on of one process. It shows its copy's key. A POST there is one OpHazard.
+	// PathAddon takes the add-on of one process. It shows its copy's key. A POST there is one OpHazard or
+	// OpFinding.
 	PathAddon = "/botnode/addon"
 )
 
@@ -52,7 +53,21 @@ const (
 	OpBegan  = "began"  // the listeners of Event are about to be called; only if the node has asked
 	OpFinal  = "final"  // Event must not run again: it waits for a user, or ends the process
 	OpQuit   = "quit"   // the program logs out on purpose, because of Event unless that is 0. Events are finished
-	OpHazard = "hazard" // the program does Why, which has the fsm.HazardLevel Level
+	OpHazard = "hazard" // the program does Why: it has a periodic job or a port, which OpPause ends
+	// OpIdle says that Events have no work left, awaited or not. It is sent at once, and only if the node has asked.
+	OpIdle = "idle"
+	// OpUsed says that the program has begun to wait for a user, or has got a user's answer. It is sent at most once
+	// a second.
+	OpUsed = "used"
+	// OpFinding says that the program keeps state which a second process wouldn't share. It is sent once for each Kind.
+	OpFinding = "finding"
+)
+
+// The kinds of OpFinding, each with what its What names.
+const (
+	FindingStateFile = "state_file" // the absolute path of a file that the program has read, and then written
+	FindingCache     = "cache"      // a package that keeps a database in memory, such as enmap
+	FindingDatabase  = "database"   // a database that the program has opened: its address, its file or its package
 )
 
 // The messages of a deploy, on the link of an add-on whose hello has a Process.
@@ -93,25 +108,31 @@ type Message struct {
 	Lacks   string `json:"lacks,omitempty"`
 	// Confirms, in the same hello, means that it knows OpBegan and OpQuit. An older `botnode run` doesn't.
 	Confirms bool `json:"confirms,omitempty"`
-	// Standby, in start and in the welcome of an add-on, holds the program's start back until the copy is active.
+	// Standby, in start and in the welcome of an add-on, holds the program's start back until the copy is active. In
+	// ready it means that the add-on does so, and that another ready follows when the program has loaded.
 	Standby bool `json:"standby,omitempty"`
 	// TimeoutMS, in the welcome of an add-on, is how long an event may stay open.
 	TimeoutMS int64 `json:"timeout_ms,omitempty"`
+	// LoadTimeoutMS, in the same welcome, is that of Settings. For 0 the add-on watches the start for ten seconds.
+	LoadTimeoutMS int64 `json:"load_timeout_ms,omitempty"`
 
 	Shards []int `json:"shards,omitempty"` // ready
-	// Busy, in ready, means that the program's own start is still running. Another ready follows.
+	// Busy, in ready, means that the program is still loading. Another ready follows.
 	Busy bool `json:"busy,omitempty"`
 
-	// Level is in hazard. 0 stands for a job or a port that OpPause ends.
+	// Level is above 0 in the hazards with which an older add-on judges overlap. The node ignores those.
 	Level uint8 `json:"level,omitempty"`
-	// Process tells a copy's processes and threads apart, in an add-on's hello, its welcome, and a hazard of level 0.
+	// Kind and What are in finding.
+	Kind string `json:"kind,omitempty"`
+	What string `json:"what,omitempty"`
+	// Process tells a copy's processes and threads apart, in an add-on's hello, its welcome, and a hazard.
 	Process string `json:"process,omitempty"`
 	// Waits and Timers are in open. They count the waits for users, and the timers, that events have begun.
 	Waits  int `json:"waits,omitempty"`
 	Timers int `json:"timers,omitempty"`
 
 	Event  uint64   `json:"event,omitempty"`  // error, began, final, quit
-	Events []uint64 `json:"events,omitempty"` // done, quit
+	Events []uint64 `json:"events,omitempty"` // done, idle, quit
 	// Failed, Late and TimedOut are in done. They count, since the last one, listeners that have thrown, requests for
 	// an event that was done already, and events that were closed after TimeoutMS.
 	Failed   uint64 `json:"failed,omitempty"`
@@ -140,9 +161,11 @@ type Settings struct {
 	NeedsRelease   bool     `json:"needs_release,omitempty"`
 	// Standby asks for a second copy under another supervisor.
 	Standby bool `json:"standby,omitempty"`
-	// Exclusive means that no two copies may run at once.
+	// StandbyStateless is the owner's word that a standby keeps nothing of the database that it has opened.
+	StandbyStateless bool `json:"standby_stateless,omitempty"`
+	// Exclusive means that no two copies may run at once. It is for older nodes: today's go by Overlap and Standby.
 	Exclusive bool `json:"exclusive,omitempty"`
-	// Overlap means that two copies may run at once, whatever their hazards.
+	// Overlap means that a successor starts and serves before the old copy has ended.
 	Overlap bool `json:"overlap,omitempty"`
 	// Reruns says which unfinished events run again. Empty stands for RerunsCrash.
 	Reruns string `json:"reruns,omitempty"`
@@ -158,6 +181,12 @@ type Settings struct {
 	VoiceLingerMS int64 `json:"voice_linger_ms,omitempty"`
 	// StartTimeoutMS is how long a copy may take to get ready.
 	StartTimeoutMS int64 `json:"start_timeout_ms"`
+	// LoadTimeoutMS is how long events wait for a copy that has logged in and is still loading; 0 for not at all.
+	LoadTimeoutMS int64 `json:"load_timeout_ms,omitempty"`
+	// Pace keeps the events of a backlog apart.
+	Pace bool `json:"pace,omitempty"`
+	// QuietTimeoutMS is how long a deploy waits for a quiet moment, unless it names another time; 0 for not at all.
+	QuietTimeoutMS int64 `json:"quiet_timeout_ms,omitempty"`
 	// EventTimeoutMS is how long an event may stay open.
 	EventTimeoutMS int64 `json:"event_timeout_ms"`
 	// DrainTimeoutMS is how long a replaced copy may take to finish its events.
