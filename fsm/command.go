@@ -84,6 +84,8 @@ const (
 	KindReportHazard    Kind = 97
 	KindDescribeCopy    Kind = 98
 	KindEndLingering    Kind = 99
+	KindReportUse       Kind = 120
+	KindReportFindings  Kind = 121
 
 	// Interactions that the nodes defer.
 	KindPutDeferral Kind = 110
@@ -202,6 +204,8 @@ var table = map[Kind]func() Command{
 	KindReportHazard:    func() Command { return new(ReportHazard) },
 	KindDescribeCopy:    func() Command { return new(DescribeCopy) },
 	KindEndLingering:    func() Command { return new(EndLingering) },
+	KindReportUse:       func() Command { return new(ReportUse) },
+	KindReportFindings:  func() Command { return new(ReportFindings) },
 	KindPutDeferral:     func() Command { return new(PutDeferral) },
 	KindAddHistory:      func() Command { return new(AddHistory) },
 

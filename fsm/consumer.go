@@ -47,6 +47,10 @@ type Consumer struct {
 	Why string
 	// Defers means that the nodes defer the interactions which it doesn't answer in time.
 	Defers bool
+	// Quiet is the restart that waits for a quiet moment. deployWait is the limit for the release that is being
+	// installed.
+	Quiet      QuietWait
+	deployWait WaitLimit
 
 	Crashes uint64 // copies that have ended unplanned
 	Lost    uint64 // events that were dropped unfinished, because they had waited too long
@@ -158,8 +162,9 @@ type Copy struct {
 	Pinned  bool
 	From    uint64
 	// Cut is the last position that a draining copy may run.
-	Cut    uint64
-	Hazard Hazard
+	Cut      uint64
+	Hazard   Hazard
+	Findings Findings
 	Lingering
 	Counters
 }

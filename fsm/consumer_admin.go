@@ -7,6 +7,8 @@ package fsm
 type RestartConsumer struct {
 	ConsumerRef
 	Version uint64
+	// Wait is NoWait under rules before RulesQuietWait.
+	Wait WaitLimit
 }
 
 // Kind implements Command.
@@ -15,17 +17,20 @@ func (*RestartConsumer) Kind() Kind { return KindRestartConsumer }
 func (c *RestartConsumer) encode(w *writer) {
 	c.ConsumerRef.encode(w)
 	w.uint(c.Version)
+	c.Wait.encodeLast(w)
 }
 
 func (c *RestartConsumer) decode(r *reader) {
 	c.ConsumerRef.decode(r)
 	c.Version = r.uint()
+	c.Wait.decodeLast(r)
 }
 
 func (c *RestartConsumer) apply(s *State) Result {
 	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
 		if c.Version == consumer.Version+1 {
 			consumer.Version++
+			consumer.beginQuietWait(c.Wait)
 		}
 		return Result{Version: min(c.Version, consumer.Version)}
 	})

@@ -8,14 +8,14 @@ import (
 // HazardLevel says how far a copy may overlap with its successor.
 type HazardLevel uint8
 
-// The levels of a hazard. The add-ons send these numbers.
+// The levels of a hazard. Only older nodes and their logs have HazardReads.
 const (
 	HazardNone      HazardLevel = iota // the successor serves while the copy drains
 	HazardReads                        // the successor starts beside the copy, and serves when that is gone
 	HazardExclusive                    // the successor starts when the copy is gone
 )
 
-// Hazard is what keeps a copy from running beside another one, such as a port or a state file.
+// Hazard is what keeps a copy from serving beside another one.
 type Hazard struct {
 	Level HazardLevel
 	Why   string // for people
@@ -68,28 +68,18 @@ func (c *ReportHazard) apply(s *State) Result {
 	})
 }
 
-// hazards returns those of all copies, in the order of a snapshot.
-func (s *State) hazards() (all []*Hazard) {
-	for _, c := range s.allConsumers() {
-		for i := range c.Copies {
-			all = append(all, &c.Copies[i].Hazard)
-		}
-	}
-	return all
-}
-
 func (s *State) anyHazard() bool {
-	return slices.ContainsFunc(s.hazards(), func(h *Hazard) bool { return *h != Hazard{} })
+	return slices.ContainsFunc(s.allCopies(), func(cp *Copy) bool { return cp.Hazard != Hazard{} })
 }
 
 func (s *State) encodeHazards(w *writer) {
-	for _, h := range s.hazards() {
-		h.encode(w)
+	for _, cp := range s.allCopies() {
+		cp.Hazard.encode(w)
 	}
 }
 
 func (s *State) decodeHazards(r *reader) {
-	for _, h := range s.hazards() {
-		h.decode(r)
+	for _, cp := range s.allCopies() {
+		cp.Hazard.decode(r)
 	}
 }

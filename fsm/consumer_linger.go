@@ -5,7 +5,7 @@ import "slices"
 // Lingering is what the state knows of a draining copy that stays for its conversations. Its node decides all else.
 type Lingering struct {
 	// Handover says for people which job or port the copy gives up when a successor starts at its node. Any other
-	// successor has to wait for its end. It is "" once a successor serves.
+	// successor has to wait for its end. It is "" once a successor serves. Only older nodes report it.
 	Handover string
 	// Lingers says for people what the copy stays for; "" if it doesn't.
 	Lingers string

@@ -30,6 +30,7 @@ func (c *Consumer) reconcile(s *State, b *Bot) {
 	if x.isWorker() {
 		b.followInstalls(c)
 	}
+	x.dropNeedlessWait()
 	x.stopNeedless()
 	if active := c.in(CopyActive); x.settlePut() {
 		x.endAll(active)
@@ -37,9 +38,11 @@ func (c *Consumer) reconcile(s *State, b *Bot) {
 		x.replace(active)
 		x.stopNeedless()
 	}
-	// While a successor waits for the end of jobs, a new standby would only be stopped again.
+	x.dropNeedlessWait() // the active copy may have begun to drain
+	// While a successor waits for the end of jobs or for a quiet moment, a new standby would only be stopped again.
 	pending := func(cp *Copy) bool { return x.waits(cp) || cp.State == CopyStopping && cp.Handover != "" }
-	if active := c.in(CopyActive); active != nil && active.WantsStandby && c.find(pending) == nil {
+	replacing := c.find(pending) != nil || c.WaitsForQuiet()
+	if active := c.in(CopyActive); active != nil && active.WantsStandby && !replacing {
 		x.start(x.bestOffer(active, true), true)
 	}
 	var intents uint64
@@ -88,7 +91,7 @@ func (x reconciler) leaves(cp *Copy) bool {
 // outdated reports whether the active copy is to be replaced, by a newer version or on a node that is preferred.
 func (x reconciler) outdated(active *Copy) bool {
 	if x.isOld(active) {
-		return true
+		return !x.WaitsForQuiet()
 	}
 	// A fail-back that ends the copy first would do so again and again if the preferred node can't start the program.
 	failback := x.b.Config.Failback && active.Hazard.Level < HazardExclusive && active.Handover == "" &&
@@ -110,6 +113,10 @@ func (x reconciler) stopNeedless() {
 	for i := range x.Copies {
 		cp := &x.Copies[i]
 		old := x.isOld(cp)
+		standsByDuringWait := cp.Standby && x.WaitsForQuiet()
+		if standsByDuringWait {
+			old = false
+		}
 		switch {
 		case !x.waits(cp):
 		case x.leaves(cp), x.b.Releases.hasFailed(cp.Release),

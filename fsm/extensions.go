@@ -23,6 +23,8 @@ const (
 	extensionLingering   uint64 = 15
 	extensionDeferrals   uint64 = 16
 	extensionFiles       uint64 = 17
+	extensionQuietWaits  uint64 = 18
+	extensionFindings    uint64 = 19
 )
 
 // extensions lists the state's extensions by number.
@@ -45,6 +47,8 @@ func (s *State) extensions() []extension {
 		{extensionLingering, s.anyLingering(), s.encodeLingering, s.decodeLingering},
 		{extensionDeferrals, len(s.botsWithDeferrals()) > 0, s.encodeDeferrals, s.decodeDeferrals},
 		{extensionFiles, len(s.botsWithFiles()) > 0, s.encodeFiles, s.decodeFiles},
+		{extensionQuietWaits, s.anyQuietWait(), s.encodeQuietWaits, s.decodeQuietWaits},
+		{extensionFindings, s.anyFindings(), s.encodeFindings, s.decodeFindings},
 	}
 }
 

@@ -65,6 +65,8 @@ type WriteFiles struct {
 	Claim   uint64   // of a cut
 	Paths   []string // of a cut
 	Release ReleaseInfo
+	// Wait is for the switch to a release. It is NoWait under rules before RulesQuietWait.
+	Wait WaitLimit
 
 	// Parts sets the rest.
 	Seq   uint64
@@ -102,6 +104,7 @@ func (c *WriteFiles) encode(w *writer) {
 	w.bool(c.Last)
 	w.string(c.Sum)
 	w.bytes(c.Patch)
+	c.Wait.encodeLast(w)
 }
 
 func (c *WriteFiles) decode(r *reader) {
@@ -110,6 +113,7 @@ func (c *WriteFiles) decode(r *reader) {
 	c.Sender = r.ref()
 	c.Release.decode(r)
 	c.Last, c.Sum, c.Patch = r.bool(), r.string(), r.bytes()
+	c.Wait.decodeLast(r)
 	if c.To >= targets || c.ID == 0 {
 		r.fail("a patch of files has an unknown target, or no id")
 	}
@@ -157,7 +161,7 @@ func (c *WriteFiles) finish(b *Bot, set fileset.Set) Result {
 	case set.Sum().String() != c.Sum:
 		return errFilesChanged
 	case c.To == ToRelease:
-		return b.addRelease(Release{ID: c.ID, ReleaseInfo: c.Release, Set: set})
+		return b.addRelease(Release{ID: c.ID, ReleaseInfo: c.Release, Set: set}, c.Wait)
 	case c.To == ToPut:
 		return f.addPut(set)
 	case set.CheckSize() != nil:

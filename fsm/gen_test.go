@@ -450,6 +450,9 @@ func (g *gen) consumer(b *Bot) Command {
 		return rapid.SampledFrom([]Command{
 			&DescribeCopy{ConsumerRef: ref, ID: cp.ID, Handover: "a port", Lingers: "a menu", Defers: true},
 			&EndLingering{ConsumerRef: ref, ID: cp.ID},
+			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version, For: "a menu", Until: 9},
+			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version},
+			&ReportFindings{ConsumerRef: ref, ID: cp.ID, Findings: Findings{StateFile: "/a", Job: "runs a timer"}},
 			&AddHistory{Bot: ref.Bot, Command: cp.ID, History: deferral.OpenedModal},
 			&PutDeferral{Bot: ref.Bot, Name: DeferralName("t"), Record: deferral.Record{
 				Type: deferral.Deferred, Outcome: deferral.Accepted, Stub: 7,
@@ -460,7 +463,7 @@ func (g *gen) consumer(b *Bot) Command {
 	case what == 12:
 		return &DropConsumer{ref}
 	case what == 11:
-		return &RestartConsumer{ConsumerRef: ref, Version: g.near(c.Version + 1)}
+		return &RestartConsumer{ConsumerRef: ref, Version: g.near(c.Version + 1), Wait: WaitLimit(g.n("wait", -1, 1))}
 	case what == 10:
 		return &Leave{ConsumerRef: ref, Supervisor: cp.Supervisor}
 	case what >= 8:
@@ -490,6 +493,7 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 	to := Target(g.n("target", 0, 2))
 	base, rev := b.Base(to)
 	head := WriteFiles{Bot: b.Name, To: to, Rev: g.near(rev), ID: g.requests, Claim: b.Files.Claim, Paths: dataPaths}
+	head.Wait = WaitLimit(g.n("wait", -1, 1))
 	next, _ := b.Releases.Get(b.Releases.Next)
 	return rapid.SampledFrom([]Command{
 		&SetUpWorker{b.Name, WorkerSetup{Node: cp.Node, Supervisor: cp.Supervisor, Paths: dataPaths, AcceptsDeploys: true}},

@@ -110,6 +110,8 @@ func samples() map[Kind]Command {
 		KindReportHazard:    &ReportHazard{ConsumerRef: theWorker, ID: 7, Hazard: Hazard{HazardExclusive, "a port"}},
 		KindDescribeCopy:    &DescribeCopy{ConsumerRef: theWorker, ID: 7, Handover: "a", Lingers: "b", Defers: true},
 		KindEndLingering:    &EndLingering{ConsumerRef: theWorker, ID: 7},
+		KindReportUse:       &ReportUse{ConsumerRef: theWorker, ID: 7, Version: 2, For: "a menu", Until: 9},
+		KindReportFindings:  &ReportFindings{ConsumerRef: theWorker, ID: 7, Findings: Findings{"a", "b", "c", "d"}},
 		KindAddHistory:      &AddHistory{Bot: "b", Command: 7, History: deferral.OpenedModal},
 		KindPutDeferral: &PutDeferral{Bot: "b", Name: DeferralName("t"), Now: 9, Record: deferral.Record{
 			Rev: 1, Type: 5, Private: true, Outcome: deferral.Accepted, ClaimedAt: 8, Sum: 2, FillSum: 3, Original: 6,

@@ -224,7 +224,8 @@ func retainsBytes(cmd Command) bool {
 		*Connect, *Import, *Sweep, *Succession, *Succeed, *Settle:
 		return false
 	case *RememberAnswers, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer,
-		*ReportHazard, *DescribeCopy, *EndLingering, *PutDeferral, *AddHistory, *ReportErrors:
+		*ReportHazard, *DescribeCopy, *EndLingering, *ReportUse, *ReportFindings, *PutDeferral, *AddHistory,
+		*ReportErrors:
 		return false
 	case *SetUpWorker, *ReportFolder, *ReportInstall, *WriteFiles, *ClaimFiles, *ResetFiles, *Rollback, *EndTrial:
 		return false

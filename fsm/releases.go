@@ -149,7 +149,7 @@ func (rs *Releases) obstacle(n *WorkerNode) (ObstacleKind, string) {
 	return StillInstalls, fmt.Sprintf("it is installing release %d", rs.Current)
 }
 
-func (b *Bot) addRelease(r Release) Result {
+func (b *Bot) addRelease(r Release, wait WaitLimit) Result {
 	rs := &b.Releases
 	if err := r.Set.Check(); err != nil {
 		return refused(err.Error())
@@ -165,7 +165,7 @@ func (b *Bot) addRelease(r Release) Result {
 		r.Number += rs.all[len(rs.all)-1].Number
 	}
 	rs.all = append(rs.all, r)
-	b.deploy(r.Number)
+	b.deploy(r.Number, wait)
 	b.dropOldReleases()
 	return Result{Version: r.Number}
 }
@@ -221,7 +221,7 @@ func (c *Rollback) apply(s *State) Result {
 		case c.Release != 0 && rs.find(c.Release) == nil:
 			return refused("no such release; `botnode releases` lists those that are kept")
 		}
-		b.deploy(c.Release)
+		b.deploy(c.Release, NoWait)
 		return Result{}
 	})
 }

@@ -7,9 +7,13 @@ import (
 
 // The state itself takes a deploy from step to step, so that it needs no node or client to survive.
 
-// deploy cancels a deploy that is under way, and has a release installed.
-func (b *Bot) deploy(number uint64) {
+// deploy cancels a deploy that is under way, and has a release installed. wait is for the switch to it.
+func (b *Bot) deploy(number uint64, wait WaitLimit) {
 	const why = "another deploy or a rollback took its place"
+	if worker := b.consumers.byName[WorkerConsumer]; worker != nil {
+		worker.Quiet = QuietWait{}
+		worker.deployWait = wait
+	}
 	rs := &b.Releases
 	rs.Rev++
 	rs.setState(rs.Next, ReleaseCancelled, why)
@@ -57,6 +61,8 @@ func (b *Bot) followInstalls(worker *Consumer) {
 		rs.failInstall(failed)
 	} else if done && !waits {
 		b.switchTo(rs.Next)
+		worker.beginQuietWait(worker.deployWait)
+		worker.deployWait = NoWait
 	}
 }
 

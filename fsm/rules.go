@@ -4,7 +4,7 @@ import "fmt"
 
 // KnownRules is the newest version of the rules that this code implements. A node that meets a
 // newer one in a log or a snapshot stops: see NewerRulesError.
-const KnownRules = 8
+const KnownRules = 9
 
 // rulesOf maps the later kinds of command to the rules that added them. An older node would stop at
 // a kind that it doesn't know. So such a command has no effect, and must not be proposed, until
@@ -35,6 +35,8 @@ var rulesOf = map[Kind]uint64{
 	KindReportHazard:    rulesHazards,
 	KindDescribeCopy:    rulesLinger,
 	KindEndLingering:    rulesLinger,
+	KindReportUse:       RulesQuietWait,
+	KindReportFindings:  rulesFindings,
 	KindPutDeferral:     rulesDefer,
 	KindAddHistory:      rulesDefer,
 
@@ -79,6 +81,9 @@ const RulesMatchByContent = 8
 // to the user, and events that others have caused.
 const RulesEraseNames = 8
 
+// RulesQuietWait are the first rules under which a restart or a deploy may wait for a quiet moment.
+const RulesQuietWait = 9
+
 // Effects that later rules added to existing commands.
 const (
 	rulesInteractions = 2 // Events note the tokens of interactions
@@ -113,6 +118,8 @@ const (
 	rulesLinger   = 8 // copies hand over their jobs and ports, and linger
 	rulesDefer    = 8 // nodes defer interactions, and RightDefer
 	rulesFiles    = 8 // a worker's files and releases, and AdminDeploy
+
+	rulesFindings = 9 // what the add-ons of copies have seen
 )
 
 // OldestHeldRules are the oldest rules under which this code writes nothing that their version

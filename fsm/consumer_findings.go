@@ -1,0 +1,92 @@
+package fsm
+
+import "slices"
+
+// Findings are what a copy's add-on has seen that a second process wouldn't share, or would repeat. They decide
+// nothing: the status warns of them. Each names the first of its kind, or is "".
+type Findings struct {
+	StateFile string // the path of a file that the program has read, and then written
+	Cache     string // a package that keeps a database in memory
+	Database  string // one that the program has opened while it was a standby
+	Job       string // a periodic job or a port, in words that continue "the program ..."
+}
+
+func (f *Findings) fields() []*string { return []*string{&f.StateFile, &f.Cache, &f.Database, &f.Job} }
+
+func (f *Findings) encode(w *writer) {
+	for _, text := range f.fields() {
+		w.string(*text)
+	}
+}
+
+func (f *Findings) decode(r *reader) {
+	for _, text := range f.fields() {
+		*text = r.string()
+	}
+}
+
+// ReportFindings adds to a copy's findings.
+//
+// Guard: none. A finding is never replaced.
+type ReportFindings struct {
+	ConsumerRef
+	ID       uint64
+	Findings Findings
+}
+
+// Kind implements Command.
+func (*ReportFindings) Kind() Kind { return KindReportFindings }
+
+func (c *ReportFindings) encode(w *writer) {
+	c.ConsumerRef.encode(w)
+	w.uint(c.ID)
+	c.Findings.encode(w)
+}
+
+func (c *ReportFindings) decode(r *reader) {
+	c.ConsumerRef.decode(r)
+	c.ID = r.uint()
+	c.Findings.decode(r)
+}
+
+func (c *ReportFindings) apply(s *State) Result {
+	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
+		cp := consumer.find(func(cp *Copy) bool { return cp.ID == c.ID })
+		if cp == nil {
+			return noCopy
+		}
+		reported := c.Findings.fields()
+		for i, known := range cp.Findings.fields() {
+			if *known == "" {
+				*known = shorten(*reported[i])
+			}
+		}
+		return Result{}
+	})
+}
+
+// allCopies returns those of all consumers, in the order of a snapshot.
+func (s *State) allCopies() (all []*Copy) {
+	for _, c := range s.allConsumers() {
+		for i := range c.Copies {
+			all = append(all, &c.Copies[i])
+		}
+	}
+	return all
+}
+
+func (s *State) anyFindings() bool {
+	return slices.ContainsFunc(s.allCopies(), func(cp *Copy) bool { return cp.Findings != Findings{} })
+}
+
+func (s *State) encodeFindings(w *writer) {
+	for _, cp := range s.allCopies() {
+		cp.Findings.encode(w)
+	}
+}
+
+func (s *State) decodeFindings(r *reader) {
+	for _, cp := range s.allCopies() {
+		cp.Findings.decode(r)
+	}
+}
