@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -60,9 +61,13 @@ func (r releaseRoutes) deploy(q *request) error {
 	if err != nil {
 		return err
 	}
+	wait, err := q.deployWait()
+	if err != nil {
+		return err
+	}
 	var replicated []string
 	number, err := r.store(q, upload{
-		cmd: fsm.WriteFiles{To: fsm.ToRelease, Release: info}, maxBytes: fsm.MaxReleaseBytes,
+		cmd: fsm.WriteFiles{To: fsm.ToRelease, Release: info, Wait: wait}, maxBytes: fsm.MaxReleaseBytes,
 		admit: func(b *fsm.Bot, cmd *fsm.WriteFiles) (uint64, error) {
 			var had fsm.Release
 			for _, had = range b.Releases.List() {
@@ -83,13 +88,24 @@ func (r releaseRoutes) deploy(q *request) error {
 	return q.json(wire.Uploaded{Number: number})
 }
 
+func (q *request) deployWait() (fsm.WaitLimit, error) {
+	if !q.URL.Query().Has("wait_ms") {
+		return q.quietWait(nil)
+	}
+	ms, err := strconv.ParseInt(q.URL.Query().Get("wait_ms"), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%w: wait_ms must be a number of milliseconds", errs.ErrBadRequest)
+	}
+	return q.quietWait(&ms)
+}
+
 func (q *request) releaseInfo() (fsm.ReleaseInfo, error) {
 	query := q.URL.Query()
 	info := fsm.ReleaseInfo{
 		Commit: query.Get("commit"), Install: query.Get("install"), Build: query.Get("build"),
 		By: q.sender(), At: time.Now().UnixMilli(),
 	}
-	if err := q.onlyParameters("id", "commit", "install", "build", "leave_files"); err != nil {
+	if err := q.onlyParameters("id", "commit", "install", "build", "leave_files", "wait_ms"); err != nil {
 		return info, err
 	}
 	for name, most := range map[string]int{"commit": maxCommit, "install": maxShellCommand, "build": maxShellCommand} {

@@ -1,7 +1,10 @@
 package admin
 
 import (
+	"time"
+
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/restartstep"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -46,6 +49,7 @@ func serving(b *fsm.Bot) api.Serving {
 	worker, _ := b.Consumer(fsm.WorkerConsumer)
 	active, _ := worker.Active()
 	out := api.Serving{Where: active.Where, Release: active.Release, Crashes: worker.Crashes, Why: worker.LastCrash()}
+	out.Restart = restartstep.Of(&worker, time.Now())
 	for _, cp := range worker.Copies {
 		out.Crashing = out.Crashing || cp.Crashed
 		out.Starting = out.Starting || cp.State == fsm.CopyStarting

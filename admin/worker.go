@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
 )
@@ -80,14 +81,44 @@ func (q *request) currentWorker(ctx context.Context) (ref fsm.ConsumerRef, c fsm
 // workerRoutes change a worker, and log that they did.
 type workerRoutes struct{ log *zap.Logger }
 
+// quietWait returns how long a restart or a deploy may wait for a quiet moment. ms is nil if the request doesn't say.
+func (q *request) quietWait(ms *int64) (limit fsm.WaitLimit, err error) {
+	if ms != nil && (*ms < 0 || *ms > api.MaxQuietWait.Milliseconds()) {
+		return 0, fmt.Errorf("%w: wait_ms must be between 0 and %d (24 hours)",
+			errs.ErrBadRequest, api.MaxQuietWait.Milliseconds())
+	}
+	limit = fsm.DefaultWait
+	if ms != nil {
+		limit = fsm.WaitLimit(*ms)
+	}
+	q.state.View(func(s *fsm.State) {
+		if s.Rules >= fsm.RulesQuietWait {
+			return
+		}
+		if limit > 0 {
+			err = oldRules(s, "waits for a quiet moment")
+		}
+		limit = fsm.NoWait
+	})
+	return limit, err
+}
+
 func (r workerRoutes) restart(q *request) error {
+	var body wire.RestartRequest
+	if err := q.body(&body); err != nil {
+		return err
+	}
 	ctx, cancel := q.command()
 	defer cancel()
 	ref, c, err := q.currentWorker(ctx)
 	if err != nil {
 		return err
 	}
-	res, err := q.state.Command(ctx, &fsm.RestartConsumer{ConsumerRef: ref, Version: c.Version + 1})
+	wait, err := q.quietWait(body.WaitMS)
+	if err != nil {
+		return err
+	}
+	res, err := q.state.Command(ctx, &fsm.RestartConsumer{ConsumerRef: ref, Version: c.Version + 1, Wait: wait})
 	switch {
 	case err != nil:
 		return err

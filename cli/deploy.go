@@ -37,7 +37,7 @@ func (a *caller) deploying(c *cobra.Command, run deployFunc) *cobra.Command {
 		if *timeout <= 0 {
 			return usagef("--timeout must be positive")
 		}
-		ctx, cancel := context.WithTimeout(ctx, *timeout)
+		ctx, cancel := context.WithTimeout(ctx, timeoutAfterWait(c.Flags()))
 		defer cancel()
 		progress := *a.printer
 		if *asJSON {
@@ -76,7 +76,8 @@ func (a deployCommands) deploy() *cobra.Command {
 	c := &cobra.Command{
 		Use: "deploy [DIR]", Short: "Send the bot's code to the nodes, and switch to it", Args: optionally("DIR"),
 		Long: "Make a release of DIR, or of the working directory. Each node that has --accept-deploys installs it, " +
-			"and then the worker restarts. A release that fails is rolled back. " +
+			"and then the worker restarts, at a moment when no menu, form or question is in use. " +
+			"A release that fails is rolled back. " +
 			"Needs a token with the deploy right.\n\n" +
 			"Left out are what .gitignore names, installed dependencies, .env, .env.* and the paths of --files.\n\n" +
 			"Returns when the release serves. Exits with 4 if it fails to install, with 5 if it doesn't get ready, " +
@@ -93,7 +94,12 @@ func (a deployCommands) deploy() *cobra.Command {
 	fs.StringArrayVar(&from.Include, "include", nil, "`PATH` in DIR to send although it is ignored; may be repeated")
 	fs.BoolVar(&o.LeaveFiles, "leave-files", false, "deploy even if state files of the running bot stay behind")
 	watch := fs.Duration("watch", 0, "how long to watch the release for crashes, at most until its trial ends")
+	addWaitFlags(fs)
 	return a.deploying(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {
+		var err error
+		if o.Wait, err = waitFlags(fs); err != nil {
+			return nil, err
+		}
 		if len(args) > 0 {
 			from.Dir = args[0]
 		}
@@ -106,6 +112,7 @@ func (a deployCommands) deploy() *cobra.Command {
 		if err := r.send(ctx, from, o); err != nil {
 			return nil, err
 		}
+		r.restart.cure = "; `botnode rollback` goes back now"
 		return r.follow(ctx, *watch)
 	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -181,19 +182,28 @@ var workerFlags = []flagDef{
 		usage: "name of this host in botnode status (default: the host name)"},
 	{scope: scopeStart | scopeRun, name: "standby", def: false,
 		usage: "keep a second worker process ready on another node or host, for immediate failover; " +
-			"its listeners don't run until it takes over"},
+			"its listeners don't run until it takes over. Only for a bot that " + status.SecondProcessCondition},
+	{scope: scopeStart | scopeRun, name: "standby-stateless", def: false,
+		usage: "don't warn that the standby has opened a database: the bot keeps nothing of it from its start"},
 	{scope: scopeStart | scopeRun, name: "worker-exclusive", def: false,
-		usage: "never run two worker processes at once, even if botnode sees no state file; " +
-			"deploys then pause the bot briefly"},
+		usage: "never run two worker processes at once; this is the default"},
 	{scope: scopeStart | scopeRun, name: "worker-overlap", def: false,
-		usage: "let the old and the new worker process overlap, even if the program has a state file"},
+		usage: "at a deploy, start the new worker process beside the old one: no pause, and menus and music go on. " +
+			"Only for a bot that " + status.SecondProcessCondition},
+	{scope: scopeStart | scopeRun, name: "worker-load-timeout", value: "DURATION", def: worker.DefaultLoadTimeout,
+		usage: "how long events wait for a new worker process that has logged in and is still loading; 0 for no wait"},
+	{scope: scopeStart | scopeRun, name: "worker-pace", def: true,
+		usage: "keep events apart that have waited for the worker, so that commands don't run at the same time"},
+	{scope: scopeStart | scopeRun, name: "worker-quiet-timeout", value: "DURATION", def: worker.DefaultQuietTimeout,
+		usage: "how long a deploy or a restart waits at most until no menu, form or question has been used for 30s, " +
+			"and the bot is in no voice channel; 0 for no wait"},
 	{scope: scopeStart | scopeRun, name: "worker-reruns", value: "WHEN", def: link.RerunsCrash,
 		usage: "when an interrupted listener runs again: crash (unless it waited for a user), never, " +
 			"or always (also then, and after the drain timeout)"},
 	{scope: scopeStart | scopeRun, name: "worker-match-by-order", def: false,
 		usage: "treat the requests of a listener that runs again as repeats by their order, even if they differ"},
 	{scope: scopeStart | scopeRun, name: "worker-start-timeout", value: "DURATION", def: worker.DefaultStartTimeout,
-		usage: "how long a worker process may take to become ready"},
+		usage: "how long a worker process may take to log in and get its guilds"},
 	{scope: scopeStart | scopeRun, name: "worker-event-timeout", value: "DURATION", def: worker.DefaultEventTimeout,
 		usage: "how long the worker's listeners may take for one event; after this time the event counts as handled"},
 	{scope: scopeStart | scopeRun, name: "worker-drain-timeout", value: "DURATION", def: worker.DefaultDrainTimeout,
@@ -205,10 +215,10 @@ var workerFlags = []flagDef{
 	{scope: scopeStart | scopeRun, name: "worker-defer", def: true,
 		usage: "defer the interactions that the worker doesn't answer in time, and deliver its answers later"},
 	{scope: scopeStart | scopeRun, name: "worker-linger", value: "DURATION", def: worker.DefaultLinger,
-		usage: "how long the old worker process may stay after a deploy for its open menus, questions and timers; " +
-			"0 turns lingering off, also for voice"},
+		usage: "with --worker-overlap, how long the old process may stay after a deploy for its open menus, " +
+			"questions and timers; 0 turns lingering off, also for voice"},
 	{scope: scopeStart | scopeRun, name: "worker-linger-voice", value: "DURATION", def: worker.DefaultVoiceLinger,
-		usage: "how long the old worker process may stay after a deploy while it is in a voice channel"},
+		usage: "with --worker-overlap, how long the old process may stay after a deploy while it is in a voice channel"},
 }
 
 var logFlags = []flagDef{

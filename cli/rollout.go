@@ -47,6 +47,7 @@ type rollout struct {
 	number, id   uint64          // of the release; its number alone may repeat after a restore
 	before, list api.ReleaseList // at the beginning, and now
 	installs     installLog
+	restart      restartProgress
 	begun        time.Time
 }
 
@@ -59,6 +60,7 @@ type rolloutResult struct {
 
 func newRollout(ctx context.Context, n *anyNode) (*rollout, error) {
 	r := &rollout{anyNode: n, begun: time.Now(), installs: installLog{n.printer, map[string]api.NodeInstall{}}}
+	r.restart.printer = n.printer
 	err := r.until(ctx, func() bool { return true })
 	r.before = r.list
 	return r, err
@@ -123,12 +125,16 @@ func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) 
 
 func (r *rollout) awaitStart(ctx context.Context) error {
 	told := ""
+	hasServed := r.before.Worker.Where != "" || r.before.Current != 0 // nobody waits for a first deploy
 	err := r.until(ctx, func() bool {
 		now := r.release()
 		waits := now.State == api.ReleaseInstalling || now.State == api.ReleaseStarting
 		if waits && now.State != told {
 			told = now.State
 			r.printf("%s is %s\n", visible(releaseTitle(now)), now.State)
+		}
+		if now.State == api.ReleaseStarting && hasServed {
+			r.restart.show(r.list.Worker.Restart)
 		}
 		return !waits
 	})

@@ -52,6 +52,7 @@ func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
 		Standby: boolFlag(fs, "standby"), Exclusive: boolFlag(fs, "worker-exclusive"),
 		Overlap: boolFlag(fs, "worker-overlap"), Reruns: text(fs, "worker-reruns"),
 		MatchByOrder: boolFlag(fs, "worker-match-by-order"), Defer: boolFlag(fs, "worker-defer"),
+		Pace: boolFlag(fs, "worker-pace"), StandbyStateless: boolFlag(fs, "standby-stateless"),
 	}
 	if !slices.Contains([]string{link.RerunsCrash, link.RerunsNever, link.RerunsAlways}, s.Reruns) {
 		return s, usagef("--worker-reruns: invalid value %q: must be crash, never or always", s.Reruns)
@@ -63,22 +64,25 @@ func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
 		return s, usagef("--standby and --worker-exclusive are mutually exclusive: " +
 			"a standby is a second worker process")
 	}
-	for name, to := range map[string]*int64{
-		"worker-start-timeout": &s.StartTimeoutMS,
-		"worker-event-timeout": &s.EventTimeoutMS,
-		"worker-drain-timeout": &s.DrainTimeoutMS,
-		"worker-linger":        &s.LingerMS,
-		"worker-linger-voice":  &s.VoiceLingerMS,
+	for _, flag := range []struct {
+		name  string
+		least time.Duration
+		to    *int64
+	}{
+		{"worker-start-timeout", time.Millisecond, &s.StartTimeoutMS},
+		{"worker-event-timeout", time.Millisecond, &s.EventTimeoutMS},
+		{"worker-drain-timeout", time.Millisecond, &s.DrainTimeoutMS},
+		{"worker-load-timeout", 0, &s.LoadTimeoutMS},
+		{"worker-quiet-timeout", 0, &s.QuietTimeoutMS},
+		{"worker-linger", 0, &s.LingerMS},
+		{"worker-linger-voice", 0, &s.VoiceLingerMS},
 	} {
-		least := time.Millisecond
-		if strings.HasPrefix(name, "worker-linger") {
-			least = 0
+		given := text(fs, flag.name)
+		d, err := time.ParseDuration(given)
+		if err != nil || d < flag.least || d > 24*time.Hour {
+			return s, usagef("--%s: invalid duration %q: must be between %v and 24h", flag.name, given, flag.least)
 		}
-		d, err := time.ParseDuration(text(fs, name))
-		if err != nil || d < least || d > 24*time.Hour {
-			return s, usagef("--%s: invalid duration %q: must be between %v and 24h", name, text(fs, name), least)
-		}
-		*to = d.Milliseconds()
+		*flag.to = d.Milliseconds()
 	}
 	return s, nil
 }

@@ -47,8 +47,8 @@ func (a workerCommands) command() *cobra.Command {
 func (a workerCommands) endLingering() *cobra.Command {
 	return a.remote(&cobra.Command{
 		Use: "end-lingering", Short: "End the old worker processes that stay after a deploy", Args: exactly(),
-		Long: "After a deploy, the old process lingers for its open menus, questions, timers and voice connections. " +
-			"This ends them. Listeners that are at work get --worker-drain-timeout to finish.",
+		Long: "With --worker-overlap, the old process lingers after a deploy for its open menus, questions, timers " +
+			"and voice connections. This ends them. Listeners that are at work get --worker-drain-timeout to finish.",
 	}, commandTimeout, func(ctx context.Context, client *api.Client, _ []string) error {
 		w, err := client.Worker().Status(ctx)
 		if err != nil {
@@ -72,30 +72,28 @@ func (a workerCommands) restart() *cobra.Command {
 	c := &cobra.Command{
 		Use: "restart", Short: "Restart the worker without losing events", Args: exactly(),
 		Long: "Start a new worker process from the bot's current files, for example to deploy a new version. " +
-			"The old process keeps serving until the new one is ready, and then finishes its conversations. " +
-			"If the program has a state file, the old one stops first.\n\n" +
+			"The old process serves until no menu, form or question is in use, and then exits. " +
+			"Events wait until the new one has loaded. With --worker-overlap the new one starts beside the old one.\n\n" +
 			"Returns when the new process is active. Exits with 1 if the new process exits first, " +
 			"or with 3 on timeout. The restart continues if the command is interrupted.",
 	}
-	timeout := c.Flags().Duration("timeout", 10*time.Minute, "how long to wait")
+	c.Flags().Duration("timeout", 10*time.Minute, "how long to wait in all")
+	addWaitFlags(c.Flags())
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
-		ctx, cancel := context.WithTimeout(ctx, *timeout)
-		defer cancel()
-		begun := time.Now()
-		var told string
-		explain := func(w *api.Worker) {
-			if w.Overlap != told && told != api.OverlapNone && w.Overlap != "" {
-				told = w.Overlap
-				a.printf("%s\n", overlapText(w))
-			}
-		}
-		before, _ := client.Worker().Status(ctx) // the restart reports the error
-		explain(&before)
-		asked, err := client.Worker().Restart(ctx)
+		wait, err := waitFlags(c.Flags())
 		if err != nil {
 			return err
 		}
-		w, err := a.awaitRestart(ctx, client, asked.Version, explain)
+		ctx, cancel := context.WithTimeout(ctx, timeoutAfterWait(c.Flags()))
+		defer cancel()
+		begun := time.Now()
+		before, _ := client.Worker().Status(ctx) // the restart reports the error
+		asked, err := askForRestart(ctx, client, wait)
+		if err != nil {
+			return err
+		}
+		progress := restartProgress{printer: a.printer}
+		w, err := a.awaitRestart(ctx, client, asked.Version, func(w *api.Worker) { progress.show(w.Restart) })
 		switch {
 		case err != nil && ctx.Err() != nil:
 			err := fmt.Errorf("no new worker process is active yet; the restart continues: %w", ctx.Err())
@@ -107,11 +105,18 @@ func (a workerCommands) restart() *cobra.Command {
 		}
 		a.printf("the new worker process is active on %s after "+
 			"%s\n", visible(orDash(w.Where)), durationText(time.Since(begun)))
-		if told == api.OverlapNone {
+		if before.Overlap != api.OverlapFull {
 			a.warnOfStale(ctx, client, before.Stale)
 		}
 		return nil
 	})
+}
+
+func askForRestart(ctx context.Context, c *api.Client, wait *time.Duration) (api.WorkerRestart, error) {
+	if wait == nil {
+		return c.Worker().Restart(ctx)
+	}
+	return c.Worker().RestartWithin(ctx, *wait)
 }
 
 // awaitRestart returns the worker once the restart of a version has succeeded or failed. Until then it calls
@@ -180,11 +185,7 @@ func overlapText(w *api.Worker) string {
 		how = "the new process starts at once, and takes over when the old one has exited"
 	}
 	text := fmt.Sprintf("%s (overlap: %s): %s", how, w.Overlap, visible(w.OverlapWhy))
-	switch {
-	case w.Overlap != api.OverlapFull:
-		text += "\nopen menus, questions and music end with the old process; to keep them, remove that cause, " +
-			"or use --worker-overlap if two processes do no harm, as when the file is only read"
-	case w.Handover != "":
+	if w.Handover != "" {
 		text += "\nits periodic jobs and ports stop when the new process starts: " + string(visible(w.Handover))
 	}
 	return text
@@ -196,6 +197,6 @@ func restartFailed(w *api.Worker) error {
 	if w.State != api.WorkerActive {
 		now = "no worker process is active, and botnode will try to start one again"
 	}
-	return errs.WithHint(fmt.Errorf("the new worker process exited before it was ready (on %s); %s", w.Why, now),
+	return errs.WithHint(fmt.Errorf("the new worker process didn't get ready (on %s); %s", w.Why, now),
 		"the worker's output is in the log of the node or `botnode run` process that started it")
 }

@@ -30,6 +30,9 @@ const (
 	maxSecret = 512
 	// errorLines lines of at most errorBytes say why a copy has ended.
 	errorLines, errorBytes = 2, 180
+	// printedLines lines of at most printedBytes say where a start has got stuck. They are part of a crash's reason,
+	// which the state cuts at 512 bytes.
+	printedLines, printedBytes = 3, 80
 )
 
 var (
@@ -52,8 +55,9 @@ type output struct {
 	at            string              // the last location; only for the reader of stderr
 	tail          tail
 
-	mu   sync.Mutex // guards last
-	last []string   // the newest lines of stderr that may name a cause
+	mu      sync.Mutex // guards what follows
+	printed []string   // the newest lines of both streams
+	last    []string   // the newest lines of stderr that may name a cause
 }
 
 // newOutput gives cmd its pipes.
@@ -87,6 +91,7 @@ func (o *output) read(pid int, to func(Line)) {
 					o.remember(text)
 					o.tail.add(text)
 				}
+				o.keepPrinted(text)
 				to(Line{PID: pid, Stream: stream, Text: text})
 			})
 		})
@@ -142,15 +147,38 @@ func (o *output) remember(text string) {
 	if o.at != "" && syntaxError.MatchString(text) {
 		text, o.at = path.Base(o.at)+": "+text, ""
 	}
-	if o.hideCause != nil {
-		text = o.hideCause(text)
-	}
-	if len(text) > errorBytes {
-		text = strings.ToValidUTF8(text[:errorBytes], "") + "..."
-	}
+	text = o.asCause(text, errorBytes)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.last = append(o.last[max(0, len(o.last)+1-errorLines):], text)
+}
+
+// asCause returns a line without secrets, and cut after so many bytes.
+func (o *output) asCause(text string, most int) string {
+	if o.hideCause != nil {
+		text = o.hideCause(text)
+	}
+	if len(text) > most {
+		text = strings.ToValidUTF8(text[:most], "") + "..."
+	}
+	return text
+}
+
+func (o *output) keepPrinted(text string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.printed = append(o.printed[max(0, len(o.printed)+1-printedLines):], text)
+}
+
+// lastLines returns the last lines of both streams, as one.
+func (o *output) lastLines() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	var lines []string
+	for _, text := range o.printed {
+		lines = append(lines, o.asCause(text, printedBytes))
+	}
+	return strings.Join(lines, " | ")
 }
 
 // lastErrors returns the last lines of stderr, as one.

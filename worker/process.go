@@ -34,6 +34,7 @@ type process struct {
 	stop, kill       context.CancelFunc
 	byItself         bool   // its first process has exited with 0
 	lastOutput       string // what it printed just before it failed
+	lastLines        string // see link.Message
 
 	mu         sync.Mutex // guards what follows
 	pauses     int
@@ -162,6 +163,7 @@ func (p *process) wait() string {
 	defer cancel()
 	err := p.awaitExit(dying, p.tree.waitKilled)
 	p.output.finish(outputTimeout)
+	p.lastLines = p.output.lastLines()
 	p.tree.release()
 	_ = os.RemoveAll(p.temp) // at worst it stays
 	if err != nil {

@@ -17,6 +17,8 @@ import (
 // The defaults of link.Settings.
 const (
 	DefaultStartTimeout = time.Minute
+	DefaultLoadTimeout  = 30 * time.Second
+	DefaultQuietTimeout = 2 * time.Minute
 	DefaultEventTimeout = 5 * time.Minute
 	DefaultDrainTimeout = 30 * time.Second
 	DefaultLinger       = 15 * time.Minute
@@ -31,7 +33,7 @@ type Options struct {
 	Dir string
 	// Keepers are opened in their order.
 	Keepers []Keeper
-	// Settings are sent to each node. New sets their Supervisor, and the timeouts that are 0.
+	// Settings are sent to each node. New sets their Supervisor, and the timeouts for which 0 has no meaning.
 	Settings link.Settings
 	Nodes    []Node
 	// Key is shown to the nodes: a client key, or the secret of the supervisor's own node.
@@ -118,6 +120,7 @@ func New(o Options) (*Supervisor, error) {
 func (o *Options) fill() {
 	set := &o.Settings
 	set.Supervisor = rand.Uint64() | 1 // 0 means none
+	set.Exclusive = set.RunsAlone()
 	set.StartTimeoutMS = cmp.Or(set.StartTimeoutMS, DefaultStartTimeout.Milliseconds())
 	set.EventTimeoutMS = cmp.Or(set.EventTimeoutMS, DefaultEventTimeout.Milliseconds())
 	set.DrainTimeoutMS = cmp.Or(set.DrainTimeoutMS, DefaultDrainTimeout.Milliseconds())

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/botnode/botnode/admin/internal/wire"
 )
@@ -52,6 +53,8 @@ type Serving struct {
 	Crashes  uint64 `json:"crashes"`
 	Why      string `json:"why,omitempty"`
 	Crashing bool   `json:"crashing,omitempty"`
+	// Restart is that of Worker.
+	Restart *RestartStep `json:"restart,omitempty"`
 }
 
 // Release is one version of a worker's code.
@@ -99,6 +102,8 @@ type DeployOptions struct {
 	Install, Build *string
 	// LeaveFiles allows the deploy to leave state files of the running bot behind.
 	LeaveFiles bool
+	// Wait bounds the wait for a quiet moment before the switch. nil takes the nodes' own bound, and 0 doesn't wait.
+	Wait *time.Duration
 }
 
 // Releases returns the client of the worker's releases.
@@ -130,6 +135,9 @@ func (r ReleaseClient) Deploy(ctx context.Context, archive io.Reader, o DeployOp
 		if command != nil {
 			q.Set(name, *command)
 		}
+	}
+	if o.Wait != nil {
+		q.Set("wait_ms", strconv.FormatInt(o.Wait.Milliseconds(), 10))
 	}
 	return r.c.upload(ctx, "/releases", archive, q)
 }

@@ -3,6 +3,9 @@ package api
 import (
 	"context"
 	"net/http"
+	"time"
+
+	"github.com/botnode/botnode/admin/internal/wire"
 )
 
 // The states of a worker.
@@ -17,9 +20,28 @@ const (
 // How far the processes of a worker overlap at a deploy.
 const (
 	OverlapFull  = "full"  // the new one serves while the old one finishes its events
-	OverlapStart = "start" // the new one starts beside the old one, and serves when that has exited
+	OverlapStart = "start" // only older nodes: the new one starts beside the old one, and serves when that has exited
 	OverlapNone  = "none"  // the old one exits before the new one starts
 )
+
+// The steps in which a worker's process is replaced.
+const (
+	StepWaiting  = "waiting"  // the old one serves as usual until a quiet moment
+	StepDraining = "draining" // it finishes its events
+	StepStarting = "starting" // no process serves, and the new one hasn't logged in
+	StepLoading  = "loading"  // it has logged in, and events wait until it has loaded
+)
+
+// MaxQuietWait is the longest wait for a quiet moment that can be asked for.
+const MaxQuietWait = 24 * time.Hour
+
+// RestartStep says how far the replacement of a worker's process has got.
+type RestartStep struct {
+	Step string `json:"step"` // waiting, draining, starting, loading
+	// While it is waiting, For says for people what is in use, and LeftMS how long it still waits at most.
+	For    string `json:"for,omitempty"`
+	LeftMS int64  `json:"left_ms,omitempty"`
+}
 
 // Worker is the program that the cluster runs for a bot, and the answer to GET /v1/worker.
 type Worker struct {
@@ -37,6 +59,8 @@ type Worker struct {
 	OverlapWhy string `json:"overlap_why,omitempty"`
 	// Handover names a timer or a port that the active copy gives up when its successor starts, or is "".
 	Handover string `json:"handover,omitempty"`
+	// Restart is nil unless a restart waits for a quiet moment, or users wait for the next process.
+	Restart *RestartStep `json:"restart,omitempty"`
 
 	// Release is what new copies run; nil for the code in the nodes' own folders. NextRelease is being installed.
 	// RolledBack is the release of the last deploy, if that was rolled back by itself.
@@ -91,6 +115,18 @@ type WorkerCopy struct {
 	// Obstacle is why an offered copy can't start, such as WorkerLacksPath, or "". ObstacleWhy says it for people.
 	Obstacle    string `json:"obstacle,omitempty"`
 	ObstacleWhy string `json:"obstacle_why,omitempty"`
+
+	// The rest is what the add-on has seen that a second process wouldn't share, or would repeat: the first of each
+	// kind, or "".
+
+	// StateFile is a file that the program has read, and then written.
+	StateFile string `json:"state_file,omitempty"`
+	// Cache is a package that keeps a database in memory.
+	Cache string `json:"cache,omitempty"`
+	// Database is one that the copy has opened as a standby.
+	Database string `json:"database,omitempty"`
+	// Job is a periodic job or a port, in words that continue "the program ...".
+	Job string `json:"job,omitempty"`
 }
 
 // WorkerRestart is the answer to POST /v1/worker/restart.
@@ -109,9 +145,14 @@ func (w WorkerClient) Status(ctx context.Context) (out Worker, err error) {
 	return out, w.c.get(ctx, "/worker", nil, &out)
 }
 
-// Restart asks for a new copy of the worker. It returns at once; Status shows the outcome.
+// Restart asks for a new copy of the worker, at a quiet moment. It returns at once; Status shows the outcome.
 func (w WorkerClient) Restart(ctx context.Context) (out WorkerRestart, err error) {
 	return out, w.c.post(ctx, "/worker/restart", struct{}{}, &out)
+}
+
+// RestartWithin is Restart with another bound on the wait for a quiet moment. With 0 the restart doesn't wait.
+func (w WorkerClient) RestartWithin(ctx context.Context, wait time.Duration) (out WorkerRestart, err error) {
+	return out, w.c.post(ctx, "/worker/restart", wire.RestartRequest{WaitMS: new(wait.Milliseconds())}, &out)
 }
 
 // EndLingering ends the replaced copies that stay for their conversations. It doesn't wait for that.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/origin"
 )
 
 // Late makes the requests for an interaction whose first answer isn't the program's: see deferral.Record. It goes by
@@ -93,13 +94,34 @@ func (l *Late) hasExpired(ctx context.Context) bool {
 	return status/100 == 4
 }
 
-// Withdraw deletes the real @original if it is a deferral or a stub. The record is Withdrawn.
+// Withdraw deletes the real @original if it is a deferral or a stub, or says that a form has got no answer. The record
+// is Withdrawn.
 func (l *Late) Withdraw(ctx context.Context) error {
-	err := l.deleteStub(ctx)
+	withdraw := l.deleteStub
+	if l.Kind == origin.Modal && l.Record.ClaimedAt == 0 && l.Record.Stub == 0 {
+		withdraw = l.sayFormIsUnanswered
+	}
+	err := withdraw(ctx)
 	if status, _ := refusalOf(err); err != nil && status/100 != 4 {
 		return err
 	}
 	return l.save(ctx, func(r *deferral.Record) { r.Deleted = true })
+}
+
+// sayFormIsUnanswered tells a user so. The deferral has closed the form as if the bot had accepted it.
+func (l *Late) sayFormIsUnanswered(ctx context.Context) error {
+	m, err := l.look(ctx, 0)
+	if err != nil {
+		return err
+	}
+	notice := content{payload: fmt.Appendf(nil, `{"content":%q}`, deferral.FormUnanswered)}
+	switch {
+	case m.is == loading:
+		_, err = l.webhook(ctx, http.MethodPatch, originalPath, notice)
+	case l.Record.Type == deferral.DeferredUpdate:
+		_, err = l.webhook(ctx, http.MethodPost, "", notice.withPrivacy(true))
+	}
+	return err
 }
 
 func (l *Late) deleteStub(ctx context.Context) error {

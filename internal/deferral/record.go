@@ -38,6 +38,9 @@ type Record struct {
 	Withdrawn, Deleted bool
 }
 
+// FormUnanswered is what the user of a deferred form is told if the program gives no answer.
+const FormUnanswered = "The bot didn't answer this form, perhaps because it was restarted. Please try again."
+
 // DeliverWithin bounds the requests that deliver one first answer.
 const DeliverWithin = 2 * time.Minute
 

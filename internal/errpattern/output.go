@@ -2,8 +2,11 @@ package errpattern
 
 import "regexp"
 
-// exitWithOutput matches how a process has ended, and the last lines of its stderr that the supervisor has added.
-var exitWithOutput = regexp.MustCompile(`(?s)(exit status \w+|signal: [^:]+): .*`)
+// LastLines stands between the reason for which a process was stopped, and what it has printed last.
+const LastLines = "; its last lines: "
+
+// exitWithOutput matches how a process has ended, and the last lines that the supervisor has added.
+var exitWithOutput = regexp.MustCompile(`(?s)(exit status \w+|signal: [^:]+|; its last lines): .*`)
 
 // WithoutOutput replaces a process's last lines by a note, in a text that ends with how the process has ended.
 func WithoutOutput(text, note string) string {

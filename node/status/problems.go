@@ -311,7 +311,8 @@ func Health(st *api.Status) string {
 		switch p.Code {
 		case "few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node",
 			"shards_growing", "intents_differ", "config_differs":
-		case "rules_held", "rules_not_held", "caches_differ", "worker_standby_unsafe":
+		case "rules_held", "rules_not_held", "caches_differ",
+			"worker_overlap_unsafe", "worker_standby_unsafe", "worker_standby_database":
 		case "worker_not_deployed", "worker_rolled_back", "worker_state_files", "worker_code_differs":
 		case "bot_removed":
 			if len(st.Bots) == 0 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/restartstep"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -102,13 +103,14 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 		Lost: c.Lost, Stale: c.Stale, Thrown: c.Thrown, Late: c.Late, TimedOut: c.TimedOut, Deferred: b.Deferred,
 	}
 	if active, ok := c.Active(); ok {
-		w.Node, w.Where, w.Handover = active.Node.ID, active.Where, active.Handover
+		w.Node, w.Where, w.Handover = active.Node.ID, active.Where, handover(&active)
 	}
 	for _, cp := range c.Copies {
 		w.Copies = append(w.Copies, describeCopy(s, b, &cp))
 	}
 	describeFiles(w, b)
 	w.Overlap, w.OverlapWhy = overlap(c)
+	w.Restart = restartstep.Of(c, now)
 	if c.Begun {
 		w.Unfinished = uint64(len(c.Open)) + b.LastPos - c.Read
 		w.OldestMS, w.WaitingMS = ageAfter(b, c.Watermark(), now), ageAfter(b, c.Read, now)
@@ -122,6 +124,7 @@ func describeCopy(s *fsm.State, b *fsm.Bot, cp *fsm.Copy) api.WorkerCopy {
 		ID: strconv.FormatUint(cp.ID, 16), Node: cp.Node.ID, Where: cp.Where, State: cp.State.String(),
 		Standby: cp.Standby && cp.State < fsm.CopyActive, Crashed: cp.Crashed,
 		Release: cp.Release, Commit: release.Commit,
+		StateFile: cp.Findings.StateFile, Cache: cp.Findings.Cache, Database: cp.Findings.Database, Job: cp.Findings.Job,
 	}
 	if cp.State == fsm.CopyDraining {
 		out.Lingers = cp.Lingers
@@ -143,13 +146,22 @@ func overlap(c *fsm.Consumer) (how, why string) {
 	case !found:
 		return "", ""
 	case cp.Exclusive:
-		return api.OverlapNone, "--worker-exclusive is set"
+		return api.OverlapNone, "--worker-overlap is not set"
 	case cp.Hazard.Level == fsm.HazardExclusive:
 		return api.OverlapNone, cp.Hazard.Why
 	case cp.Hazard.Level == fsm.HazardReads:
 		return api.OverlapStart, cp.Hazard.Why
 	}
-	return api.OverlapFull, cmp.Or(cp.Hazard.Why, "judging that needs rules version 8, and a current add-on")
+	return api.OverlapFull, cmp.Or(cp.Hazard.Why, "--worker-overlap is set, or --standby under rules version 7")
+}
+
+// handover names a job or a port that a copy gives up when its successor starts beside it.
+func handover(cp *fsm.Copy) string {
+	overlaps := !cp.Exclusive && cp.Hazard.Level == fsm.HazardNone
+	if overlaps && cp.Findings.Job != "" {
+		return "the program " + cp.Findings.Job
+	}
+	return cp.Handover
 }
 
 // ageAfter returns the age in milliseconds of the journal's first event after a position, or 0 if there is none.

@@ -48,15 +48,7 @@ func (f *finder) worker(b *api.Bot) {
 	}
 	f.stateFiles(w)
 	f.differentCode(w)
-	unsafe := w.Handover
-	if w.Overlap == api.OverlapNone {
-		unsafe = w.OverlapWhy
-	}
-	if unsafe != "" && slices.ContainsFunc(w.Copies, func(c api.WorkerCopy) bool { return c.Standby }) {
-		f.add("worker_standby_unsafe", "remove --standby, or add --worker-overlap if two processes do no harm",
-			"bot %s has a standby, but %s: the standby may repeat work, or take over with outdated data",
-			b.Name, unsafe)
-	}
+	f.secondProcess(w)
 	if lacks := discord.Intents(w.Intents&^f.Configs[b.Name].Intents) & discord.IntentsAll; lacks != 0 && w.Node != "" {
 		f.add("missing_intents", "run `botnode worker restart` to add the intents back",
 			"the worker of bot %s asks for the intents %v, which were removed from the configuration", b.Name, lacks)

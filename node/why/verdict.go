@@ -295,7 +295,7 @@ func (f *facts) unansweredInteraction(ran string) api.Verdict {
 	byWorker := slices.ContainsFunc(f.runs, func(r *run) bool { return r.Handler == workerHandler })
 	if byWorker && (f.Kind == origin.Component || f.Kind == origin.Modal) {
 		return noAnswer.suspect("have the user run the command again; "+
-			"`botnode worker status` shows crashes, and whether processes overlap at a deploy",
+			"`botnode worker status` shows crashes and restarts",
 			"no listener answered %s: its collector or view may have timed out, or ended at a deploy or a crash",
 			f.subject())
 	}

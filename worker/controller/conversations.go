@@ -36,7 +36,12 @@ func (x *request) sendNotingMenus(req *http.Request) (*http.Response, error) {
 	res, body, err := sendAndRead(x.send, req)
 	if rest.Interactive(body) { // a forum's thread has the id of its first message
 		id := discord.Snowflake(jsonscan.ID(jsonscan.Get(body, "id")))
-		x.copy.host.locked(func() { x.copy.rules.WroteMessage(id) })
+		x.copy.host.locked(func() {
+			x.copy.rules.WroteMessage(id)
+			if x.Event != "" { // a periodic job that redraws a panel is no use of it
+				x.copy.rules.NoteUse()
+			}
+		})
 	}
 	return res, err
 }

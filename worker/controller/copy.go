@@ -67,6 +67,14 @@ func (h *Host) start(a protocol.Start) {
 	})
 }
 
+// loaded logs a slow load, which would otherwise be a pause without a visible cause.
+func (h *Host) loaded(a protocol.Loaded) {
+	if c := h.copies[a.Copy]; c != nil && a.Took >= slowAfter {
+		h.o.Logger.Info("events have waited for the work that the worker begins when it is ready; "+
+			"--worker-load-timeout bounds that", zap.String("bot", c.rules.Ref.Bot), zap.Duration("for", a.Took))
+	}
+}
+
 func (c *Copy) finished(a protocol.Finished) {
 	if attempt := c.attempts[a.Pos]; attempt != nil {
 		attempt.Discard()

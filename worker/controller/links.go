@@ -21,8 +21,8 @@ const (
 	silentAfter = 3 * time.Second
 	// maxUnsent bounds the messages that wait for a link. Beats don't reach it before a write times out.
 	maxUnsent = 1024
-	// maxHazard bounds the bytes of a hazard, which may name a path.
-	maxHazard = 32 << 10
+	// maxFinding bounds the bytes of a finding, which may name a path.
+	maxFinding = 32 << 10
 )
 
 // ServeSupervisor serves a supervisor's link until it ends. wrongKey delays the answer to a key that is unknown.
@@ -100,7 +100,7 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.Method == http.MethodPost {
-		c.serveHazard(w, r)
+		c.serveFinding(w, r)
 		return
 	}
 	p, hello, ok := h.accept(w, r)
@@ -119,10 +119,11 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 	h.input(func() { c.rules.DropLink(p) })
 }
 
-// serveHazard takes a link.OpHazard from a process that may have no link.
-func (c *Copy) serveHazard(w http.ResponseWriter, r *http.Request) {
+// serveFinding takes a link.OpFinding or a link.OpHazard from a process that may have no link.
+func (c *Copy) serveFinding(w http.ResponseWriter, r *http.Request) {
 	var m link.Message
-	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxHazard)).Decode(&m) != nil || m.Op != link.OpHazard {
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxFinding)).Decode(&m)
+	if err != nil || (m.Op != link.OpFinding && m.Op != link.OpHazard) {
 		http.Error(w, "this endpoint is internal: botnode uses it to control workers", http.StatusBadRequest)
 		return
 	}

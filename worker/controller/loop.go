@@ -109,6 +109,8 @@ func (h *Host) carryOut(action protocol.Action) {
 		a.Conn.(*Stream).wake.raise()
 	case protocol.Start:
 		h.start(a)
+	case protocol.Loaded:
+		h.loaded(a)
 	case protocol.Skipped:
 		h.copies[a.Copy].runs.tooOld(a.Entry, a.WorkerDown)
 	case protocol.Began:

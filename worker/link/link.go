@@ -100,6 +100,8 @@ type Message struct {
 	Why string `json:"why,omitempty"`
 	// Stack, in error and with Exits, has the calls as the runtime prints them. In ended it is the last output.
 	Stack string `json:"stack,omitempty"`
+	// LastLines, in ended, are the last few that the copy has printed, on either stream and however long ago.
+	LastLines string `json:"last_lines,omitempty"`
 	// Fresh, in the node's beat, means that the node is in contact with its cluster.
 	Fresh bool `json:"fresh,omitempty"`
 
@@ -192,3 +194,6 @@ type Settings struct {
 	// DrainTimeoutMS is how long a replaced copy may take to finish its events.
 	DrainTimeoutMS int64 `json:"drain_timeout_ms"`
 }
+
+// RunsAlone reports whether no two copies may run at once, not even a standby.
+func (s *Settings) RunsAlone() bool { return !s.Overlap && !s.Standby }

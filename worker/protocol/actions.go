@@ -82,6 +82,11 @@ type (
 		Supervisor Conn
 		User       discord.Snowflake
 	}
+	// Loaded tells that events no longer wait for a shard's program to load.
+	Loaded struct {
+		Copy uint64
+		Took time.Duration
+	}
 	// Skipped tells of an interaction that is too old for the copy. WorkerDown means that no copy served when it came.
 	Skipped struct {
 		Copy       uint64

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -28,12 +27,9 @@ func (c *Copy) AddLink(conn Conn, hello link.Message) bool {
 	c.links = append(c.links, &addonLink{conn: conn, process: hello.Process})
 	c.contacted, c.hooked = true, hello.Lacks == ""
 	c.confirms = hello.Confirms
-	if c.confirms && c.hazard.Why == "" {
-		c.hazard.Why = "the program has no state file that two processes could damage"
-	}
 	c.host.emit(Send{conn, link.Message{
 		Op: link.OpWelcome, Standby: c.Standby && !c.served, TimeoutMS: c.settings.EventTimeoutMS,
-		Process: hello.Process,
+		LoadTimeoutMS: c.settings.LoadTimeoutMS, Process: hello.Process,
 	}})
 	return true
 }
@@ -61,8 +57,11 @@ func (c *Copy) Handle(conn Conn, m link.Message) {
 	case link.OpReady:
 		for _, shard := range m.Shards {
 			if s := c.stream(shard); s != nil && !s.over {
-				s.ready, s.busy, s.link = true, m.Busy, c.link(conn)
+				s.ready = true
+				s.link = c.link(conn)
 				s.link.quit = false
+				s.loadsAtTakeover = m.Standby
+				s.setLoading(m.Busy)
 			}
 		}
 	case link.OpDone:
@@ -81,11 +80,12 @@ func (c *Copy) Handle(conn Conn, m link.Message) {
 		c.noteRun(m)
 	case link.OpQuit:
 		c.quit(c.link(conn), m)
-	case link.OpHazard:
-		if m.Level == 0 {
-			c.addHandover(m)
-		}
-		c.AddHazard(fsm.HazardLevel(m.Level), m.Why)
+	case link.OpIdle:
+		c.pace.remove(m.Events)
+	case link.OpUsed:
+		c.NoteUse()
+	case link.OpFinding, link.OpHazard:
+		c.addFinding(m)
 	case link.OpPaused:
 		c.link(conn).unconfirmed--
 	case link.OpOpen:

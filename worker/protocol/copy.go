@@ -41,19 +41,22 @@ type Copy struct {
 	counters  fsm.Counters
 	cursor
 	reports
-	hazards
+	overlap
+	findings
+	quiet
 	logout
 	handover
 	lingering
 	trial
 	menus
+	pace  pace
 	voice map[discord.Snowflake]voiceState
 
-	phase  phase
-	end    end
-	call   *Call  // what the phase waits for
-	exit   string // how its processes have ended
-	exitAt Time
+	phase     phase
+	end       end
+	call      *Call  // what the phase waits for
+	exit      string // how its processes have ended
+	lastLines string // what they have printed last
 }
 
 // keyDrainTimeout is how long a replaced client has to confirm its events. Its machine may be dead.
@@ -71,9 +74,6 @@ func (h *Host) start(c *Copy) {
 	}
 	c.host, c.started, c.state = h, h.at.Now, fsm.CopyStarting
 	c.MatchByOrder, c.voice = c.settings.MatchByOrder, map[discord.Snowflake]voiceState{}
-	if c.settings.Overlap {
-		c.hazard.Why = "--worker-overlap is set"
-	}
 	h.copies = append(h.copies, c)
 	start := Start{Copy: c}
 	if s := c.supervisor; s != nil {
@@ -90,6 +90,7 @@ func (c *Copy) step(state *fsm.State) {
 	}
 	if c.phase == serving {
 		c.reportHazard(state)
+		c.reportFindings(state)
 		c.reportUrgent()
 		c.reportProgress()
 		return
@@ -119,6 +120,8 @@ func (c *Copy) serve(state *fsm.State) {
 	}
 	c.checkTrial(&v)
 	c.checkHandover(&v)
+	c.checkLoading()
+	c.checkQuiet(&v)
 	more := c.brokenAt == 0 && c.follow(&v, &me)
 	c.checkBroken()
 	c.checkBlocked()

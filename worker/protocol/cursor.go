@@ -161,11 +161,14 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 	case !c.following:
 		return c.startFollowing()
 	case me.State == fsm.CopyStarting && !v.hasActive():
-		return false // it is about to be promoted, and then needn't hold anything
+		return false // it is promoted when it has loaded, and then needn't hold anything
 	case me.Serves() && !c.active:
 		c.active = true
 		for _, s := range c.streams {
 			s.order(orders{Active: true})
+			if s.loadsAtTakeover {
+				s.setLoading(true)
+			}
 		}
 	}
 	blocked := c.settleHeld(v) || me.Cut == fsm.NoCut && !c.servesOn()
@@ -179,6 +182,9 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 	}
 	if c.read > v.from && me.Serves() && !c.lingered {
 		c.dirty = true
+	}
+	if c.read == v.last && !blocked {
+		c.pace.catchUp = nil
 	}
 	if c.read == v.last && !c.caughtUp {
 		c.caughtUp, c.dirty = true, true
@@ -342,6 +348,9 @@ func (c *Copy) begin(v *view, e *Event) bool {
 	if c.runsAlone() || suspect && len(c.young) > 0 || again && len(c.young) >= maxYoung || c.isEarlyClick(e) {
 		return false
 	}
+	if c.isLoading() || !c.beginPaced(e) {
+		return false
+	}
 	e.running, e.begun, e.suspect, e.ping = true, c.host.at.Now, suspect, c.pings+1
 	e.answered, e.Again = e.answered || was.Answered, again
 	c.beginInteraction(e)
@@ -416,7 +425,7 @@ func (c *Copy) sendPing() uint64 {
 // hasCaughtUp reports whether the program has started, and its library has read what came before the barrier.
 func (c *Copy) hasCaughtUp() bool {
 	for _, s := range c.streams {
-		if s.busy || s.pong < c.barrier {
+		if s.loading || s.pong < c.barrier {
 			return false
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/origin"
 )
 
 // Any host may defer an interaction, or withdraw the deferral. The one whose change of the record commits does the
@@ -99,7 +100,7 @@ func (d deferrer) step(in *Interaction) bool {
 		if won || d.due(in.changedAt+resendWait(age)) {
 			d.emit(Defer{Call: d.work(in), Interaction: in, First: won})
 		}
-	case r.Type == deferral.DeferredUpdate: // users see nothing of it
+	case r.Type == deferral.DeferredUpdate && in.Kind != origin.Modal: // users see nothing of it
 		return false
 	case d.isAbandoned(in, &r, age):
 		r.Withdrawn = true

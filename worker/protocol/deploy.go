@@ -11,8 +11,8 @@ import (
 )
 
 // A deploy replaces a running copy: an operator has asked for a restart (fsm.RestartConsumer), or the copy's
-// supervisor or node is stopping. The successor starts as in restart.go. Once it is ready, the replicated state
-// promotes it, and the old copy drains and stops.
+// supervisor or node is stopping. The old copy drains and stops, and then the successor starts as in restart.go. With
+// link.Settings.Overlap the successor starts first, and the old copy drains once the state has promoted that.
 
 // longestPause is how long new events wait for one listener of a copy that has to end before its successor serves.
 const longestPause = 5 * time.Second
@@ -20,22 +20,29 @@ const longestPause = 5 * time.Second
 // checkStart proposes that the copy is ready, or stops one that takes too long.
 func (c *Copy) checkStart(v *view) {
 	limit := millis(c.settings.StartTimeoutMS)
+	deadline := c.started + limit
+	if c.following { // it has logged in, and the time for its loading has a bound of its own
+		deadline += millis(c.settings.LoadTimeoutMS)
+	}
+	loaded := c.following && !c.isLoading()
 	switch {
-	case c.following && c.state == fsm.CopyStarting && (!v.hasActive() || c.hasCaughtUp()):
+	case loaded && c.state == fsm.CopyStarting && (!v.hasActive() || c.hasCaughtUp()):
 		c.propose(fsm.CopyReady)
-	case c.following && c.state > fsm.CopyStarting, limit == 0, c.host.at.Now-c.started < limit:
+	case c.following && c.state > fsm.CopyStarting, limit == 0, c.host.at.Now < deadline:
 	case c.loggedOut:
 		c.halt(end{why: fmt.Sprintf("the program logged out, and neither exited nor logged in again within %v", limit)})
 	case !c.contacted:
-		c.halt(end{why: fmt.Sprintf("the worker didn't connect to the node within %v. "+
-			"It was stopped, in case it was bypassing botnode and connecting to Discord directly. "+
-			"A worker must use discord.js 14 or discord.py 2, and must not overwrite NODE_OPTIONS or PYTHONPATH. "+
-			"Other libraries must connect to the URL in the environment variable %s", limit, link.EnvURL)})
+		c.haltStart(fmt.Sprintf("the worker didn't connect to the node within %v: it hasn't logged in, "+
+			"or not through botnode. It needs discord.js 14, or discord.py 2 or a fork, "+
+			"and has to keep NODE_OPTIONS and PYTHONPATH; other libraries use %s", limit, link.EnvURL))
 	default:
-		c.halt(end{why: fmt.Sprintf("the worker wasn't ready within %v (%d of %d shards have identified); "+
-			"check its output, or raise --worker-start-timeout", limit, len(c.streams), max(c.shards, 1))})
+		c.haltStart(fmt.Sprintf("the worker wasn't ready within %v (%d of %d shards have identified); "+
+			"check its output, or raise --worker-start-timeout", limit, len(c.streams), max(c.shards, 1)))
 	}
 }
+
+// haltStart stops a copy that hasn't got ready in time.
+func (c *Copy) haltStart(why string) { c.halt(end{why: why, timedOut: true}) }
 
 // checkStop drains a copy that is to end, and stops it when it has.
 func (c *Copy) checkStop(v *view, more bool) {

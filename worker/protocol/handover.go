@@ -8,34 +8,25 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// A copy pauses its periodic jobs and closes its ports before a successor starts, as they would end under a plain
-// supervisor. So the successor needs no restraint, and the copy can serve on.
+// A copy that overlaps with its successor pauses its periodic jobs and closes its ports before that starts, as they
+// would end under a plain supervisor. So the successor needs no restraint, and the copy can serve on.
 
-// pauseWait is how long a successor waits for that. Then the copy has to end first.
+// pauseWait is how long a successor waits for that.
 const pauseWait = 2 * time.Second
 
 // handover is a copy's jobs and ports.
 type handover struct {
-	held     []link.Message // the first hazard of level 0 of each process
 	paused   bool
 	pausedAt Time
 	describe *Call
 }
 
-// addHandover takes a hazard of level 0.
-func (c *Copy) addHandover(m link.Message) {
-	switch {
-	case c.settings.LingerMS == 0:
-		c.AddHazard(fsm.HazardExclusive, m.Why)
-	case len(c.held) <= len(c.links)+fsm.MaxCopies &&
-		!slices.ContainsFunc(c.held, func(o link.Message) bool { return o.Process == m.Process }):
-		c.held = append(c.held, m)
-	}
-}
+// handsOver reports whether the copy is told to pause.
+func (c *Copy) handsOver() bool { return c.settings.Overlap && c.settings.LingerMS > 0 }
 
 // checkHandover pauses the copy while it has a successor.
 func (c *Copy) checkHandover(v *view) {
-	if !c.served || c.settings.LingerMS == 0 {
+	if !c.served || !c.handsOver() {
 		return
 	}
 	if pause := c.hasSuccessor(v); pause != c.paused {
@@ -51,13 +42,6 @@ func (c *Copy) checkHandover(v *view) {
 			c.host.emit(Send{l.conn, link.Message{Op: link.OpResume}})
 		}
 		l.paused = c.paused
-	}
-	for _, m := range c.held {
-		if !slices.ContainsFunc(c.links, func(l *addonLink) bool { return l.process == m.Process }) {
-			c.AddHazard(fsm.HazardExclusive, m.Why+", in a process that has no Discord client")
-		} else if c.pauseIsOverdue() {
-			c.AddHazard(fsm.HazardExclusive, m.Why+", and was too busy to hand that over")
-		}
 	}
 }
 
@@ -80,17 +64,19 @@ func (c *Copy) pauseIsOverdue() bool {
 }
 
 // mayStart reports whether no copy of a consumer holds jobs or ports at this node.
-func (h *Host) mayStart(state *fsm.State, ref fsm.ConsumerRef) bool {
+func (h *Host) mayStart(ref fsm.ConsumerRef) bool {
 	return !slices.ContainsFunc(h.copies, func(c *Copy) bool {
 		switch {
 		case c.Ref != ref, c.exit != "", c.Standby && !c.served && c.phase == serving:
 			return false
-		case len(c.held) == 0: // one whose start is called off may yet open a port
-			return !c.served && c.settings.LingerMS > 0
-		case c.settings.Overlap || !state.Allows(fsm.KindReportHazard): // nothing will have it end first
-			return !c.hasPaused() && !c.pauseIsOverdue()
+		case !c.settings.Overlap: // the state may have dropped it
+			return c.phase != serving
+		case !c.handsOver():
+			return false
+		case c.found.Job == "": // one whose start is called off may yet open a port
+			return !c.served
 		}
-		return !c.hasPaused() || c.hazard.Level == fsm.HazardExclusive
+		return !c.hasPaused() && !c.pauseIsOverdue()
 	})
 }
 
@@ -100,9 +86,6 @@ func (c *Copy) reportDescription(state *fsm.State, v *view, me *fsm.Copy) {
 		return
 	}
 	cmd := fsm.DescribeCopy{ConsumerRef: c.Ref, ID: c.ID, Lingers: c.staysFor, Defers: c.settings.Defer && !c.plain}
-	if len(c.held) > 0 && !c.settings.Overlap {
-		cmd.Handover = "the program " + c.held[0].Why
-	}
 	if cmd.Changes(v.consumer, me) {
 		c.describe = c.host.propose(new(cmd))
 	}

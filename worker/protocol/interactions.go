@@ -145,6 +145,9 @@ func (c *Copy) beginInteraction(e *Event) {
 		e.interaction = in
 		in.runner, in.running, in.again, in.answers = c, true, e.Again, 0
 		in.reached = in.reached || e.answered
+		if in.Source != 0 || in.Kind == origin.Modal {
+			c.NoteUse()
+		}
 		if c.lastWrite(in) > 0 {
 			c.menusUntil = c.host.at.Now + menusLive
 		}

@@ -18,8 +18,8 @@ const (
 	// menusLive is how long after its last menu or click a copy expects another click. No add-on sees a game whose
 	// state is in a map.
 	menusLive = 5 * time.Minute
-	// quietFor is how long nothing must be open: a conversation has gaps, as between an answer and the next question.
-	quietFor = 5 * time.Second
+	// conversationGap is how long nothing must be open: a conversation has gaps, as between an answer and the next question.
+	conversationGap = 5 * time.Second
 )
 
 // lingering is a copy's life after its cut.
@@ -35,7 +35,7 @@ type lingering struct {
 // beginLingering is called when the copy has got its last event.
 func (c *Copy) beginLingering(v *view, me *fsm.Copy) {
 	c.replacedAt = c.host.at.Now
-	if c.plain || !v.mayLinger || c.hazard.Level != fsm.HazardNone || c.mustNotLinger(v, me) ||
+	if c.plain || !v.mayLinger || !c.settings.Overlap || c.mustNotLinger(v, me) ||
 		slices.ContainsFunc(c.links, func(l *addonLink) bool { return l.process == "" }) {
 		return
 	}
@@ -61,18 +61,17 @@ func (c *Copy) stays() bool {
 	now := c.host.at.Now
 	untold := slices.ContainsFunc(c.links, func(l *addonLink) bool { return l.open.Op == "" })
 	return c.lingers &&
-		(c.staysFor != "" && now-c.busyAt < quietFor || untold && now-c.since < millis(c.settings.DrainTimeoutMS))
+		(c.staysFor != "" && now-c.busyAt < conversationGap || untold && now-c.since < millis(c.settings.DrainTimeoutMS))
 }
 
 func (c *Copy) replacedWithin(ms int64) bool { return c.host.at.Now-c.replacedAt < millis(ms) }
 
 func (c *Copy) mustNotLinger(v *view, me *fsm.Copy) bool {
-	inVoice := c.voiceGuilds() > 0 && c.replacedWithin(c.settings.VoiceLingerMS)
+	inVoice := c.keepsVoice() && c.voiceGuilds() > 0 && c.replacedWithin(c.settings.VoiceLingerMS)
 	if !c.replacedWithin(c.settings.LingerMS) && !inVoice {
 		return true
 	}
-	if me.Dismissed || me.Leaving || c.signaled || c.draining || c.loggedOut || v.lost || c.isBlocked() ||
-		c.hazard.Level == fsm.HazardExclusive {
+	if me.Dismissed || me.Leaving || c.signaled || c.draining || c.loggedOut || v.lost || c.isBlocked() {
 		return true
 	}
 	newer := 0
@@ -81,14 +80,14 @@ func (c *Copy) mustNotLinger(v *view, me *fsm.Copy) bool {
 			newer++
 		}
 	}
-	// Only a copy at this node can pass events to it, and some successors would wait for its end. A file that it has
-	// read meanwhile may be one that another copy writes.
-	return newer >= maxLingering || c.anyOther(func(o *Copy) bool { return o.plain }) ||
-		slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
-			return cp.Exclusive || cp.State == fsm.CopyActive && cp.Node != me.Node ||
-				c.hazard.Level != fsm.HazardNone &&
-					(cp.State == fsm.CopyReady || cp.Hazard.Level == fsm.HazardExclusive)
-		})
+	if newer >= maxLingering || c.anyOther(func(o *Copy) bool { return o.plain }) {
+		return true
+	}
+	return slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
+		// Only a copy at this node can pass events to it. An exclusive one would wait for its end.
+		servesElsewhere := cp.State == fsm.CopyActive && cp.Node != me.Node
+		return servesElsewhere || cp.Exclusive
+	})
 }
 
 // conversations says for people what the copy has open; "" for nothing.
@@ -105,7 +104,9 @@ func (c *Copy) conversations() string {
 	}
 	count(waits, "open conversation")
 	count(timers, "timer")
-	count(c.voiceGuilds(), "voice connection")
+	if c.keepsVoice() {
+		count(c.voiceGuilds(), "voice connection")
+	}
 	if c.host.at.Now < c.menusUntil {
 		open = append(open, "recent buttons, menus or forms")
 	}

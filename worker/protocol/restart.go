@@ -21,11 +21,11 @@ const (
 )
 
 // followOffer starts the offered copy when the state says so, and notices when the offer is taken away.
-func (s *Supervisor) followOffer(state *fsm.State, consumer *fsm.Consumer) {
+func (s *Supervisor) followOffer(consumer *fsm.Consumer) {
 	cp, there := consumer.Copy(s.offer)
 	switch {
 	case there && cp.State == fsm.CopyOffered,
-		there && cp.State == fsm.CopyStarting && !cp.Standby && !s.host.mayStart(state, s.ref):
+		there && cp.State == fsm.CopyStarting && !cp.Standby && !s.host.mayStart(s.ref):
 		return
 	case there && cp.State < fsm.CopyStopping:
 		s.host.start(&Copy{
@@ -82,7 +82,7 @@ func (s *Supervisor) makeOffer(state *fsm.State) {
 	}
 	s.call = h.propose(&fsm.Offer{ConsumerRef: s.ref, Copy: fsm.Copy{
 		ID: s.offer, Node: h.Self, Supervisor: s.settings.Supervisor, Where: s.settings.Name,
-		WantsStandby: s.settings.Standby, Exclusive: s.settings.Exclusive,
+		WantsStandby: s.settings.Standby, Exclusive: s.settings.RunsAlone(),
 	}})
 }
 

@@ -41,6 +41,7 @@ func (c *Copy) WroteMessage(id discord.Snowflake) { c.wrote(menu{id: id}) }
 
 // WroteAnswer does so for a first answer of a type, whose response may name no message. customID is a modal's.
 func (c *Copy) WroteAnswer(in *Interaction, kind int, customID string) {
+	c.NoteUse()
 	switch kind {
 	case deferral.Message:
 		c.wrote(menu{id: in.ID})

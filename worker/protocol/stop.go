@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errpattern"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -28,9 +29,10 @@ const (
 
 // end is why a copy stops.
 type end struct {
-	why     string // empty if it was planned
-	vague   bool   // the supervisor will know a better reason
-	removed bool   // the state has dropped the copy
+	why      string // empty if it was planned
+	vague    bool   // the supervisor will know a better reason
+	removed  bool   // the state has dropped the copy
+	timedOut bool   // it hasn't got ready, and only its output can tell why
 	// blameless means that neither the program nor an event is the cause.
 	blameless bool
 	givesUp   bool     // the events that have begun don't run again
@@ -79,7 +81,7 @@ func (c *Copy) ended(how string, own bool) {
 		how += explainNoContact(how)
 	}
 	c.halt(end{why: how, blameless: !own})
-	c.exit, c.exitAt = how, c.host.at.Now
+	c.exit = how
 }
 
 // failedLogin matches the last words of a program that has taken its key to Discord itself.
@@ -106,8 +108,7 @@ func (c *Copy) waits(state *fsm.State) bool {
 	case stopping, removing:
 		return !c.host.committed(c.call)
 	case exiting:
-		// A program may first write its state file as it ends, and the state has to know that before it promotes.
-		return c.endProcesses() || len(c.links) > 0 && !c.host.due(c.exitAt+quitWait) || !c.reportHazard(state)
+		return c.endProcesses()
 	case idling:
 		// A replaced client stays connected, without events, while another one is active. If it were disconnected, it
 		// would identify again and replace the other.
@@ -146,8 +147,8 @@ func (c *Copy) nextPhase(state *fsm.State) {
 		c.releaseVoice(state)
 		h.emit(Exited{Copy: c.ID, Why: c.why(), Suspects: e.suspects, Last: e.last, Blameless: e.blameless})
 		gone := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyGone}
-		if e.vague {
-			gone.Why = c.exit
+		if e.vague || e.timedOut {
+			gone.Why = c.why()
 		}
 		c.call = h.propose(gone)
 	case idling:
@@ -180,6 +181,9 @@ func (c *Copy) judgeEnd() {
 func (c *Copy) why() string {
 	if c.end.vague {
 		return cmp.Or(c.exit, c.end.why)
+	}
+	if c.end.timedOut && c.lastLines != "" {
+		return c.end.why + errpattern.LastLines + c.lastLines
 	}
 	return c.end.why
 }

@@ -32,7 +32,6 @@ func (c *Copy) Identify() (first, plain bool, err error) {
 		return true, true, ErrStopped
 	}
 	if c.plain {
-		c.AddHazard(fsm.HazardExclusive, "runs without botnode's add-on, so its files and ports are unknown")
 		c.propose(fsm.CopyReady)
 	}
 	return true, c.plain, nil
@@ -122,9 +121,9 @@ type Stream struct {
 	link  *addonLink // of its process, once that is ready
 	queue []Item
 	ready bool
-	busy  bool // its program may still fail in its start
 	pong  uint64
 	over  bool
+	load
 }
 
 // Take returns a page of the items that wait. over means that the connection has to end. Only a full page makes a
@@ -201,6 +200,8 @@ type orders struct {
 	Drop   []uint64 `json:"drop,omitempty"`
 	// Confirm asks for link.OpBegan.
 	Confirm []uint64 `json:"confirm,omitempty"`
+	// Pace asks for link.OpIdle.
+	Pace []uint64 `json:"pace,omitempty"`
 }
 
 // order queues orders for the add-on, if there is one.

@@ -73,6 +73,7 @@ func (s *Supervisor) Handle(m link.Message) {
 	switch m.Op {
 	case link.OpEnded:
 		if i := slices.IndexFunc(s.copies, func(c *Copy) bool { return c.ID == m.Copy }); i >= 0 {
+			s.copies[i].lastLines = m.LastLines
 			s.copies[i].ended(cmp.Or(m.Why, "the worker exited"), true)
 		}
 	case link.OpLeave:
@@ -102,7 +103,7 @@ func (s *Supervisor) step(state *fsm.State) {
 	s.takeResult()
 	consumer := consumerOf(state, s.ref)
 	if s.offered {
-		s.followOffer(state, consumer)
+		s.followOffer(consumer)
 	}
 	if consumer.Version != s.version { // whoever asks for a restart has changed something
 		s.version, s.backoff, s.notBefore = consumer.Version, 0, 0

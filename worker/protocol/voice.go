@@ -17,23 +17,46 @@ import (
 // joinWait is how long a request to join counts. Discord doesn't answer one that it refuses.
 const joinWait = 10 * time.Second
 
+// joinOverdueAfter is how long the answer to such a request may wait for the program's loading, or behind a backlog.
+const joinOverdueAfter = 2 * time.Second
+
 // voiceState is a copy's in one guild.
 type voiceState struct {
 	joined     bool
+	askedAt    Time // when the program has asked to join
 	askedUntil Time
 	waiting    []byte // a request to join, until this copy serves and no other one has the guild
 }
 
 func (c *Copy) keepsVoice() bool { return c.settings.LingerMS > 0 && c.settings.VoiceLingerMS > 0 }
 
-func (c *Copy) hasVoice(guild discord.Snowflake) bool {
+// inVoice reports whether the copy is in a voice channel of a guild, or about to be.
+func (c *Copy) inVoice(guild discord.Snowflake) bool {
 	v := c.voice[guild]
-	return c.keepsVoice() && c.phase < removing && (v.joined || c.host.at.Now < v.askedUntil)
+	return c.phase < removing && (v.joined || c.host.at.Now < v.askedUntil)
 }
 
+// hasVoice reports whether a guild stays with the copy.
+func (c *Copy) hasVoice(guild discord.Snowflake) bool { return c.keepsVoice() && c.inVoice(guild) }
+
+// joinIsOverdue reports whether a request to join is still unanswered. Discord's answer is at the journal's end, and
+// libraries give up after some seconds, so no event may be held back then.
+func (c *Copy) joinIsOverdue() bool {
+	now := c.host.at.Now
+	for _, v := range c.voice {
+		unsent := v.waiting != nil && !c.served
+		unanswered := now < v.askedUntil
+		if (unsent || unanswered) && now-v.askedAt >= joinOverdueAfter {
+			return true
+		}
+	}
+	return false
+}
+
+// voiceGuilds counts those in which the copy is in a voice channel.
 func (c *Copy) voiceGuilds() (n int) {
 	for guild := range c.voice {
-		if c.hasVoice(guild) {
+		if c.inVoice(guild) {
 			n++
 		}
 	}
@@ -46,7 +69,7 @@ func (c *Copy) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) {
 		return true
 	}
 	send = c.mayJoin(guild)
-	v := voiceState{joined: c.voice[guild].joined}
+	v := voiceState{joined: c.voice[guild].joined, askedAt: c.host.at.Now}
 	switch {
 	case jsonscan.ID(jsonscan.Get(d, "channel_id")) == 0:
 	case send:
@@ -69,7 +92,7 @@ func (c *Copy) sendJoin(guild discord.Snowflake) bool {
 	if join == nil || c.phase != serving || !c.mayJoin(guild) {
 		return false
 	}
-	c.voice[guild] = voiceState{askedUntil: c.host.at.Now + joinWait}
+	c.voice[guild] = voiceState{askedAt: c.voice[guild].askedAt, askedUntil: c.host.at.Now + joinWait}
 	c.host.emit(UpdateVoice{Call: &Call{}, Bot: c.Ref.Bot, Guild: guild, D: join})
 	return true
 }
@@ -83,7 +106,7 @@ func (c *Copy) sendJoins() {
 
 // noteVoice follows the bot's voice state in the guilds that the copy has asked to join.
 func (c *Copy) noteVoice(e *fsm.Entry) {
-	if !c.hasVoice(e.Guild) {
+	if !c.inVoice(e.Guild) {
 		return
 	}
 	v := c.voice[e.Guild]

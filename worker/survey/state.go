@@ -18,8 +18,6 @@ import (
 const (
 	// copyWindow is how close to a change of the code a file has to arrive to count as copied with it.
 	copyWindow = 2 * time.Second
-	// keepsState begins the hazard with which both add-ons name a state file.
-	keepsState = "keeps state in "
 	// ProvenFile in the data directory names the state files that the program is known to write.
 	ProvenFile = "state-files.json"
 	// maxLogged bounds the log of a bot that keeps making new files.
@@ -30,7 +28,7 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 	r, ran := s.lastRun(now.release)
 	switch {
 	case now.release != 0 && ran:
-		found.StateFiles = s.inRelease(&r, now.hazard)
+		found.StateFiles = s.inRelease(&r, now.stateFile)
 		s.logNew(r.dir, found.StateFiles)
 	case now.release == 0 && !s.o.Settings.NeedsRelease:
 		f := s.list(resolve(s.o.Home))
@@ -40,7 +38,7 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 			if r.dir != f.dir { // a link has been pointed at other code
 				f = s.list(r.dir)
 			}
-			sure, likely = f.writtenBy(&r, now.hazard)
+			sure, likely = f.writtenBy(&r, now.stateFile)
 		}
 		found.StateFiles = f.stateFiles(slices.Concat(s.proven.add(f, sure), likely))
 		s.logNew(f.dir, found.StateFiles)
@@ -76,13 +74,13 @@ func (s *Survey) logNew(dir string, files []string) {
 }
 
 // inRelease takes all that is newer than the install, since only the program writes there.
-func (s *Survey) inRelease(r *run, hazard fsm.Hazard) []string {
+func (s *Survey) inRelease(r *run, stateFile string) []string {
 	installed, err := s.o.InstalledAt(r.dir)
 	if err != nil {
 		installed = r.started
 	}
 	f := s.list(r.dir)
-	seen := slices.DeleteFunc(f.seenWriting(r, hazard), func(name string) bool {
+	seen := slices.DeleteFunc(f.seenWriting(r, stateFile), func(name string) bool {
 		info := f.stateFile(name) // SQLite opens a database for writing even to look something up
 		return info == nil || info.Size() == 0 || !info.ModTime().After(installed)
 	})
@@ -90,8 +88,8 @@ func (s *Survey) inRelease(r *run, hazard fsm.Hazard) []string {
 }
 
 // writtenBy is for a folder in which people write too.
-func (f *folder) writtenBy(r *run, hazard fsm.Hazard) (sure, likely []string) {
-	sure = f.seenWriting(r, hazard)
+func (f *folder) writtenBy(r *run, stateFile string) (sure, likely []string) {
+	sure = f.seenWriting(r, stateFile)
 	changed := f.changedSince(r.started)
 	if len(changed) == 0 {
 		return sure, nil
@@ -104,7 +102,6 @@ func (f *folder) writtenBy(r *run, hazard fsm.Hazard) (sure, likely []string) {
 		case i < len(copies) && copies[i].Before(arrived.Add(copyWindow)):
 		case database.MatchString(name):
 			sure = append(sure, name)
-		case hazard.Level == fsm.HazardReads: // the add-on watches the files, and has seen no state written
 		case !configuration.MatchString(name):
 			likely = append(likely, name)
 		}
@@ -113,10 +110,10 @@ func (f *folder) writtenBy(r *run, hazard fsm.Hazard) (sure, likely []string) {
 }
 
 // seenWriting returns the files that the copy's descriptors and its add-on name.
-func (f *folder) seenWriting(r *run, hazard fsm.Hazard) (names []string) {
+func (f *folder) seenWriting(r *run, stateFile string) (names []string) {
 	paths := r.openForWriting()
-	if _, path, ok := strings.Cut(hazard.Why, keepsState); ok {
-		paths = append(paths, path)
+	if stateFile != "" {
+		paths = append(paths, stateFile)
 	}
 	for _, path := range paths {
 		if name, ok := f.relative(path); ok {

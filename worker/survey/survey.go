@@ -107,8 +107,8 @@ func (s *Survey) Run(ctx context.Context) {
 type situation struct {
 	known            bool // the node has a record, so the rules in force allow reports
 	release, version uint64
-	active           uint64     // the copy's ID
-	hazard           fsm.Hazard // the highest of this node's copies of the release
+	active           uint64 // the copy's ID
+	stateFile        string // one that an add-on has seen in this node's copies of the release
 }
 
 func (s *Survey) view() (now situation, recorded fsm.Folder) {
@@ -125,8 +125,8 @@ func (s *Survey) view() (now situation, recorded fsm.Folder) {
 		recorded = n.Folder
 		for _, cp := range c.Copies {
 			own := cp.Node == self && cp.Supervisor == n.Supervisor
-			if own && cp.Release == now.release && cp.Hazard.Level > now.hazard.Level {
-				now.hazard = cp.Hazard
+			if own && cp.Release == now.release && now.stateFile == "" {
+				now.stateFile = cp.Findings.StateFile
 			}
 		}
 	})

@@ -15,7 +15,7 @@ async function act(method, route, done) {
 }
 
 async function restart(w) {
-  const detail = 'A new worker process starts, and takes over when it is ready. No event is lost.'
+  const detail = 'A new worker process takes over at a quiet moment. No event is lost.'
   if (!await ask('Restart the worker?', detail, 'Restart')) return
   await act('POST', path`/worker/restart?bot=${w.bot}`, 'Restart requested')
 }
@@ -55,6 +55,8 @@ export function worker(w) {
     h('dl', { class: 'limits', 'data-worker': w.state },
       row('State', state(w), w.state === 'down'),
       others.map((c) => c.lingers ? row('Old process', `lingers ${at(c)} for ${c.lingers}`) : copy(c)),
+      w.restart?.step === 'waiting' &&
+        row('Restart', `waits for a quiet moment, at most ${ms(w.restart.left_ms ?? 0)}: ${w.restart.for}`),
       code('Code', w.release), code('Next', w.next_release), code('Rolled back', w.rolled_back, true),
       w.files && files(w.files),
       w.state !== 'waiting' && obstacles(w),

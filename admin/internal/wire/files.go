@@ -1,5 +1,10 @@
 package wire
 
+// RestartRequest is the body of POST /v1/worker/restart.
+type RestartRequest struct {
+	WaitMS *int64 `json:"wait_ms"`
+}
+
 // RollbackRequest is the body of POST /v1/releases/rollback.
 type RollbackRequest struct {
 	Release  *uint64 `json:"release"`

@@ -1,0 +1,31 @@
+// Package restartstep (not public API) says how far the replacement of a worker's process has got. The status and the
+// list of releases both show that.
+package restartstep
+
+import (
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+)
+
+// Of returns nil while a process serves and no restart waits, and while no process runs at all.
+func Of(worker *fsm.Consumer, now time.Time) *api.RestartStep {
+	if wait := worker.Quiet; wait.For != "" {
+		return &api.RestartStep{Step: api.StepWaiting, For: wait.For, LeftMS: max(0, wait.Until-now.UnixMilli())}
+	}
+	has := func(match func(fsm.Copy) bool) bool { return slices.ContainsFunc(worker.Copies, match) }
+	starts := func(cp fsm.Copy) bool { return cp.State == fsm.CopyStarting || cp.State == fsm.CopyReady }
+	switch _, serves := worker.Active(); {
+	case serves:
+		return nil
+	case has(func(cp fsm.Copy) bool { return cp.State == fsm.CopyDraining }):
+		return &api.RestartStep{Step: api.StepDraining}
+	case has(func(cp fsm.Copy) bool { return starts(cp) && cp.Pinned }): // it is from its IDENTIFY on
+		return &api.RestartStep{Step: api.StepLoading}
+	case has(starts):
+		return &api.RestartStep{Step: api.StepStarting}
+	}
+	return nil
+}

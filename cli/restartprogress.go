@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/botnode/botnode/admin/api"
+)
+
+// pauseReminderEvery is how often a command says again that no process serves.
+const pauseReminderEvery = 10 * time.Second
+
+// addWaitFlags gives a command that replaces the worker's process --now and --wait.
+func addWaitFlags(fs *pflag.FlagSet) {
+	fs.Bool("now", false, "don't wait for a quiet moment: open menus, forms, questions and music may end")
+	fs.Duration("wait", 0, "how long to wait at most for a quiet moment, as for music to end "+
+		"(default: the nodes' --worker-quiet-timeout)")
+}
+
+// waitFlags returns the longest wait for a quiet moment, or nil for the nodes' own. It returns only usage errors.
+func waitFlags(fs *pflag.FlagSet) (*time.Duration, error) {
+	wait, _ := fs.GetDuration("wait") // 0 for a command without the flag
+	given := fs.Changed("wait")
+	now := fs.Changed("now") && boolFlag(fs, "now")
+	switch {
+	case given && now:
+		return nil, usagef("--now and --wait are opposites: remove one")
+	case wait < 0 || wait > api.MaxQuietWait:
+		return nil, usagef("--wait: invalid duration %q: must be between 0s and 24h", wait)
+	case given || now:
+		return &wait, nil
+	}
+	return nil, nil //nolint:nilnil // neither flag is given
+}
+
+// timeoutAfterWait returns the value of --timeout. Its default leaves room for --wait.
+func timeoutAfterWait(fs *pflag.FlagSet) time.Duration {
+	timeout, _ := fs.GetDuration("timeout") // every caller has the flag
+	if wait, _ := fs.GetDuration("wait"); wait > 0 && !fs.Changed("timeout") {
+		return timeout + wait
+	}
+	return timeout
+}
+
+// restartProgress tells what a restart or a deploy is waiting for.
+type restartProgress struct {
+	*printer
+	// cure ends a reminder of the pause; "" for none.
+	cure string
+
+	told     api.RestartStep // what the last line was about
+	pausedAt time.Time       // when no process was seen serving first
+	toldAt   time.Time
+}
+
+// show prints a line if there is news. step is nil while nothing is being replaced.
+func (p *restartProgress) show(step *api.RestartStep) {
+	if step == nil {
+		return
+	}
+	paused := step.Step == api.StepStarting || step.Step == api.StepLoading
+	switch {
+	case paused && p.pausedAt.IsZero():
+		p.pausedAt = time.Now()
+		p.printf("no process serves: users are waiting for the new one, and their events are kept\n")
+	case paused && time.Since(p.toldAt) >= pauseReminderEvery:
+		p.printf("users have been waiting for %s: %s%s\n",
+			time.Since(p.pausedAt).Round(time.Second), stepText(step), p.cure)
+	case !paused && (step.Step != p.told.Step || step.For != p.told.For):
+		p.printf("%s\n", stepText(step))
+	default:
+		return
+	}
+	p.told = *step
+	p.toldAt = time.Now()
+}
+
+// stepText says how far a restart has got.
+func stepText(step *api.RestartStep) string {
+	switch step.Step {
+	case api.StepWaiting:
+		left := (time.Duration(step.LeftMS) * time.Millisecond).Round(time.Second)
+		return "waiting for a quiet moment, at most " + left.String() + ": " + string(visible(step.For)) +
+			" (`botnode worker restart --now` ends the wait)"
+	case api.StepDraining:
+		return "the old process finishes its events"
+	case api.StepLoading:
+		return "the new process has logged in, and is still loading"
+	}
+	return "the new process hasn't logged in yet"
+}
