@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
@@ -137,10 +138,10 @@ func TestWorkerCommands(t *testing.T) {
 			b.awaitStart(2)
 			b.end(2, fsm.CopyStopping, "its link has closed")
 			b.end(2, fsm.CopyGone, "exit status 1")
-		}, "worker restart", 1, `\(on joe: exit status 1\); the old process keeps running on joe`)
+		}, "worker restart --now", 1, `\(on joe: exit status 1\); the old process keeps running on joe`)
 
 		b.offer(3)
-		b.during(func() { b.ready(3) }, "worker restart", 0, "the new worker process is active on joe")
+		b.during(func() { b.ready(3) }, "worker restart --now", 0, "the new worker process is active on joe")
 		b.run("worker status", 0, `\n1 +draining +joe`, `\n3 +active +joe`, "last crash: joe: exit status 1")
 		b.end(1, fsm.CopyGone, "")
 		b.run("worker restart --timeout 1s", 3)
@@ -160,10 +161,11 @@ func TestLingeringIsShownAndEnded(t *testing.T) {
 	onWorkerBed(t, 0, func(b *workerBed) {
 		b.offer(1)
 		b.ready(1)
-		b.commit(&fsm.DescribeCopy{ConsumerRef: theWorker, ID: 1, Handover: "a port"})
+		b.commit(&fsm.ReportFindings{ConsumerRef: theWorker, ID: 1, Findings: fsm.Findings{Job: "has a port"}})
+		b.run("worker status", 0, "stop when the new process starts: the program has a port")
 		b.run("worker end-lingering", 0, "^no old worker process lingers\n$")
 		b.offer(2)
-		b.during(func() { b.ready(2) }, "worker restart", 0, "stop when the new process starts: a port")
+		b.during(func() { b.ready(2) }, "worker restart --now", 0)
 		b.commit(&fsm.DescribeCopy{ConsumerRef: theWorker, ID: 1, Lingers: "1 timer"})
 		b.run("worker status", 0, `\n1 +draining \(lingering\)`, "1 lingers for 1 timer")
 		b.run("worker end-lingering", 0, "^the old worker process 1 on joe is ending\n$")
@@ -174,39 +176,79 @@ func TestLingeringIsShownAndEnded(t *testing.T) {
 	})
 }
 
-func TestDeployWithoutOverlapTellsItsCost(t *testing.T) {
+func (b *workerBed) awaitQuietWait() (wait fsm.QuietWait) {
+	b.Helper()
+	b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool {
+		c, _ := s.Bot(DefaultBot).Consumer(fsm.WorkerConsumer)
+		wait = c.Quiet
+		return c.WaitsForQuiet()
+	}))
+	return wait
+}
+
+func TestRestartTellsWhatItWaitsFor(t *testing.T) {
 	onWorkerBed(t, 0, func(b *workerBed) {
 		b.offer(1)
 		b.ready(1)
 		b.commit(&fsm.ReportHazard{ConsumerRef: theWorker, ID: 1, Hazard: fsm.Hazard{Level: fsm.HazardExclusive}})
 		b.offer(2)
+		b.run("worker restart --now --wait 1m", 2, "opposites")
+		b.run("worker restart --wait -1s", 2, "between 0s and 24h")
+		b.run("deploy --wait 25h", 2, "between 0s and 24h")
 		b.during(func() {
-			b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool {
-				c, _ := s.Bot(DefaultBot).Consumer(fsm.WorkerConsumer)
-				return c.Version == 1
-			}))
-			b.commit(&fsm.Ack{ConsumerRef: theWorker, ID: 1, Counters: fsm.Counters{Stale: 3}})
+			if wait := b.awaitQuietWait(); wait.Limit != 3_600_000 {
+				b.Errorf("the wait is %+v", wait)
+			}
+			until := time.Now().Add(time.Hour).UnixMilli()
+			b.commit(&fsm.ReportUse{ConsumerRef: theWorker, ID: 1, Version: 1, For: "a song", Until: until})
+			b.run("status", 0, "a restart is waiting for a quiet moment, at most 1h0m0s: a song")
+			time.Sleep(20 * time.Minute) // on the virtual clock, past the default of --timeout
+			b.commit(&fsm.ReportUse{ConsumerRef: theWorker, ID: 1, Version: 1},
+				&fsm.Ack{ConsumerRef: theWorker, ID: 1, Counters: fsm.Counters{Stale: 3}})
 			b.end(1, fsm.CopyGone, "")
+			time.Sleep(pauseReminderEvery + time.Second)
 			b.ready(2)
-		}, "worker restart", 0, "overlap: none", "open menus.*--worker-overlap", "failed while no process ran: 3")
+		}, "worker restart --wait 1h", 0, `^waiting for a quiet moment, at most 1h0m0s: a song .*--now`,
+			"\nno process serves: users are waiting", "\nusers have been waiting for 10s: .* hasn't logged in yet",
+			"failed while no process ran: 3")
 	})
 }
 
-func TestUnsafeStandbyIsAProblem(t *testing.T) {
-	for _, cause := range []fsm.Command{
-		&fsm.DescribeCopy{ConsumerRef: theWorker, ID: 1, Handover: "a job"},
-		&fsm.ReportHazard{ConsumerRef: theWorker, ID: 1, Hazard: fsm.Hazard{Level: fsm.HazardExclusive, Why: "a job"}},
+func TestRestartDoesNotWaitUnderOlderRules(t *testing.T) {
+	onWorkerBed(t, fsm.RulesQuietWait-1, func(b *workerBed) {
+		b.offer(1)
+		b.ready(1)
+		b.offer(2)
+		b.run("worker restart --wait 1m", 1, "can't be used yet", "botnode upgrade finalize")
+		b.during(func() { b.ready(2) }, "worker restart", 0)
+	})
+}
+
+func TestUnsafeSecondProcessIsAProblem(t *testing.T) {
+	for name, tc := range map[string]struct {
+		hazard   fsm.HazardLevel
+		copy     uint64 // 1 is active, and 2 its standby
+		findings fsm.Findings
+		want     string
+	}{
+		"an overlap with a file":    {fsm.HazardNone, 1, fsm.Findings{StateFile: "/a"}, "overlap, but .* state in /a"},
+		"an overlap with a cache":   {fsm.HazardNone, 1, fsm.Findings{Cache: "enmap"}, "overlap, but .* uses enmap"},
+		"a standby with a file":     {fsm.HazardExclusive, 1, fsm.Findings{StateFile: "/a"}, "standby, but .* in /a"},
+		"a standby with a job":      {fsm.HazardExclusive, 2, fsm.Findings{Job: "ticks"}, "standby, but .* ticks"},
+		"a standby with a database": {fsm.HazardExclusive, 2, fsm.Findings{Database: "db:1"}, `database \(db:1\)`},
 	} {
-		onWorkerBed(t, 0, func(b *workerBed) {
-			for id := uint64(1); id <= 2; id++ {
-				b.commit(&fsm.Offer{ConsumerRef: theWorker, Copy: fsm.Copy{
-					ID: id, Node: b.lab.Node("joe").Self(), Supervisor: id, WantsStandby: true,
-				}})
-				b.ready(id)
-			}
-			b.run("status --check", 0)
-			b.commit(cause)
-			b.run("status", 0, "has a standby, but a job")
+		t.Run(name, func(t *testing.T) {
+			onWorkerBed(t, 0, func(b *workerBed) {
+				for id := uint64(1); id <= 2; id++ {
+					b.commit(&fsm.Offer{ConsumerRef: theWorker, Copy: fsm.Copy{
+						ID: id, Node: b.lab.Node("joe").Self(), Supervisor: id, WantsStandby: true,
+					}}, &fsm.ReportHazard{ConsumerRef: theWorker, ID: id, Hazard: fsm.Hazard{Level: tc.hazard}})
+					b.ready(id)
+				}
+				b.run("status --json", 0, `"problems": \[\]`)
+				b.commit(&fsm.ReportFindings{ConsumerRef: theWorker, ID: tc.copy, Findings: tc.findings})
+				b.run("status --json", 0, tc.want, "reads its database at each use", `"health": "ok"`)
+			})
 		})
 	}
 }

@@ -183,7 +183,7 @@ func TestMembersOfThePast(t *testing.T) {
 
 // TestDeployOverlaps: the old copy finishes what it has begun, and the new one holds that meanwhile.
 func TestDeployOverlaps(t *testing.T) {
-	onWorker(t, 1, link.Settings{}, func(t *testing.T, b *bed, old *fakeCopy) {
+	onWorker(t, 1, link.Settings{Overlap: true}, func(t *testing.T, b *bed, old *fakeCopy) {
 		b.say(guildID(0), "slow")
 		slow := old.gets("run slow")
 		old.s.awaitOffer()
@@ -206,7 +206,7 @@ func TestDeployOverlaps(t *testing.T) {
 
 // TestDeployWaitsForTheProgramsStart: a version that fails in its ready listener leaves the old one active.
 func TestDeployWaitsForTheProgramsStart(t *testing.T) {
-	onWorker(t, 1, link.Settings{}, func(t *testing.T, b *bed, old *fakeCopy) {
+	onWorker(t, 1, link.Settings{Overlap: true}, func(t *testing.T, b *bed, old *fakeCopy) {
 		old.s.awaitOffer()
 		old.s.busy = true
 		b.restartWorker()
@@ -225,7 +225,7 @@ func TestDeployWaitsForTheProgramsStart(t *testing.T) {
 
 // TestDrainEndsInTime: what the old copy doesn't finish runs in the new one, and the old one's requests are refused.
 func TestDrainEndsInTime(t *testing.T) {
-	onWorker(t, 1, link.Settings{DrainTimeoutMS: 10_000}, func(t *testing.T, b *bed, old *fakeCopy) {
+	onWorker(t, 1, link.Settings{Overlap: true, DrainTimeoutMS: 10_000}, func(t *testing.T, b *bed, old *fakeCopy) {
 		b.say(guildID(0), "stuck")
 		stuck := old.gets("run stuck")
 		old.s.awaitOffer()
@@ -347,7 +347,7 @@ func TestSuspectRunsAlone(t *testing.T) {
 
 // TestSignalFromElsewhere: the process may have its SIGTERM when its events are finished.
 func TestSignalFromElsewhere(t *testing.T) {
-	onWorker(t, 1, link.Settings{}, func(t *testing.T, b *bed, c *fakeCopy) {
+	onWorker(t, 1, link.Settings{Overlap: true}, func(t *testing.T, b *bed, c *fakeCopy) {
 		b.say(guildID(0), "x")
 		e := c.gets("run x")
 		_ = c.addon.Send(link.Message{Op: link.OpLeave})
@@ -394,9 +394,9 @@ func TestWhoMaySupervise(t *testing.T) {
 func TestNodeHandsRemoteCopiesOver(t *testing.T) {
 	onBed(t, bedOptions{nodes: 2, guilds: 1}, func(t *testing.T, b *bed) {
 		key, _ := b.newKey("run", fsm.RightEvents|fsm.RightREST|fsm.RightCatchUp)
-		old := b.nodes[0].supervise(key, link.Settings{}).launch()
+		old := b.nodes[0].supervise(key, link.Settings{Overlap: true}).launch()
 		old.gets("active")
-		other := b.nodes[1].supervise(key, link.Settings{})
+		other := b.nodes[1].supervise(key, link.Settings{Overlap: true})
 		ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 		defer cancel()
 		var wg sync.WaitGroup

@@ -57,7 +57,7 @@ func TestEventThatCrashesARelease(t *testing.T) {
 		"after the trial":  {link.Message{Op: link.OpError}, protocol.TrialTime, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			onRunningEvent(t, link.Settings{AcceptsDeploys: true}, func(b *bed, old *fakeCopy, a tagged) {
+			onRunningEvent(t, link.Settings{AcceptsDeploys: true, Overlap: true}, func(b *bed, old *fakeCopy, a tagged) {
 				old.done(a)
 				b.must(&fsm.WriteFiles{Bot: bedBot, To: fsm.ToRelease, ID: 1, Last: true, Sum: fileset.Sum{}.String()},
 					&fsm.ReportInstall{

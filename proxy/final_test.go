@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -94,12 +93,6 @@ func TestExitOnPurposeIsNoCrash(t *testing.T) {
 
 func TestExclusiveCopyServesWhileItDrains(t *testing.T) {
 	onRunningEvent(t, link.Settings{DrainTimeoutMS: 30_000}, func(b *bed, c *fakeCopy, a tagged) {
-		c.tell(link.Message{Op: link.OpHazard, Level: uint8(fsm.HazardExclusive)})
-		wait.Until(b.t, "the hazard is known", func() bool {
-			w := b.nodes[0].worker()
-			active, _ := w.Active()
-			return active.Hazard.Level == fsm.HazardExclusive
-		})
 		b.restartWorker()
 		began := time.Now()
 		b.say(guildID(0), "b")

@@ -11,6 +11,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -178,6 +179,19 @@ func TestDeferralFollowsTheHistory(t *testing.T) {
 			l.finish()
 		}
 	})
+}
+
+// A form whose process has ended would otherwise look as if it had been accepted.
+func TestUnansweredFormFailsVisibly(t *testing.T) {
+	for kind, want := range map[string]string{"form": "(%s)", "menu's form": "menu (%s)"} {
+		onLateBed(t, kind, deferringWorker, func(l *lateBed) {
+			l.use(kind)
+			l.pass(tooLate)
+			l.finish()
+			l.pass(20 * time.Second)
+			l.wantShown(fmt.Sprintf(want, deferral.FormUnanswered))
+		})
+	}
 }
 
 func TestUnansweredDeferralIsWithdrawn(t *testing.T) {

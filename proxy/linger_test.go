@@ -16,7 +16,7 @@ import (
 func onLingerBed(t *testing.T, test func(*bed, *fakeCopy)) {
 	onBed(t, bedOptions{nodes: 1, guilds: 1}, func(_ *testing.T, b *bed) {
 		b.api = newFakeAPI(b)
-		s := b.nodes[0].supervise(bedSecret, link.Settings{LingerMS: 10_000, VoiceLingerMS: 20_000})
+		s := b.nodes[0].supervise(bedSecret, link.Settings{Overlap: true, LingerMS: 10_000, VoiceLingerMS: 20_000})
 		s.confirms, s.process = true, "main"
 		c := s.launch()
 		c.gets("active")

@@ -164,7 +164,7 @@ func TestStoryOfAnEventThatKills(t *testing.T) {
 }
 
 func TestStoriesNameTheRelease(t *testing.T) {
-	onRunningEvent(t, link.Settings{AcceptsDeploys: true}, func(b *bed, old *fakeCopy, a tagged) {
+	onRunningEvent(t, link.Settings{AcceptsDeploys: true, Overlap: true}, func(b *bed, old *fakeCopy, a tagged) {
 		old.done(a)
 		b.must(&fsm.WriteFiles{
 			Bot: bedBot, To: fsm.ToRelease, ID: 1, Last: true, Sum: fileset.Sum{}.String(),
@@ -181,7 +181,7 @@ func TestStoriesNameTheRelease(t *testing.T) {
 }
 
 func TestStoriesTellThatAWorkerGotNoText(t *testing.T) {
-	onRunningEvent(t, link.Settings{}, func(b *bed, old *fakeCopy, a tagged) {
+	onRunningEvent(t, link.Settings{Overlap: true}, func(b *bed, old *fakeCopy, a tagged) {
 		old.done(a)
 		old.s.lacks = discord.IntentMessageContent
 		b.restartWorker()

@@ -23,8 +23,9 @@ With --open, the leader's web console opens in your browser. After the kill, the
 through another node.
 
 With --worker, the nodes run an ordinary discord.js bot. The demo kills the bot's process during a
-slash command, redeploys it while a menu is open, and kills its node. This requires Node.js. It uses
-discord.js 14 from the current directory, or downloads it with npm into a temporary one.
+slash command, redeploys it while a menu is in use, and kills its node. This takes a minute, and
+requires Node.js. It uses discord.js 14 from the current directory, or downloads it with npm into a
+temporary one.
 
 The exit code is 0 only if nothing was lost or duplicated and every gateway session was resumed.`,
 		Args:          cobra.NoArgs,

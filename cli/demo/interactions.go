@@ -43,8 +43,8 @@ func (w *workerShow) commandAcrossKill(ctx context.Context) error {
 	return nil
 }
 
-// menuAcrossDeploy deploys while a menu is open. Only the process that wrote the menu knows its page.
-func (w *workerShow) menuAcrossDeploy(ctx context.Context) error {
+// deployDuringMenu deploys while a menu is in use. Only the process that wrote the menu knows its page.
+func (w *workerShow) deployDuringMenu(ctx context.Context) error {
 	command, err := w.srv.Interact(sim.Interact{Name: "menu"})
 	if err != nil {
 		return fmt.Errorf("/menu: %w", err)
@@ -54,14 +54,16 @@ func (w *workerShow) menuAcrossDeploy(ctx context.Context) error {
 		return fmt.Errorf("/menu: %w", err)
 	}
 	w.screen.event(menu.At, "a user", "opens /menu and sees %q; its collector is in the bot's memory", menu.Content)
-	if err := w.deploy(ctx); err != nil {
-		return err
-	}
-	if err := w.clickNext(ctx, menu); err != nil {
-		return fmt.Errorf("the click after the deploy: %w", err)
-	}
-	w.screen.event(time.Now(), "a user", `clicks Next and sees "Page 2": the old process lingers for its menu`)
-	return nil
+	return w.incident(ctx, "worker restart", func(n *node) error {
+		if err := w.beginDeploy(ctx, n); err != nil {
+			return err
+		}
+		if err := w.clickNext(ctx, menu); err != nil {
+			return fmt.Errorf("the click during the deploy: %w", err)
+		}
+		w.screen.event(time.Now(), "a user", `clicks Next and sees "Page 2": the old process serves as usual`)
+		return nil
+	})
 }
 
 // clickNext clicks the button of a menu, and waits until its channel shows the second page.

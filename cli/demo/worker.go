@@ -57,7 +57,7 @@ func runWorker(ctx context.Context, o Options) error {
 		s.c.env = append(s.c.env, "NODE_PATH="+modules)
 		w := &workerShow{show: s}
 		err := playAll(ctx, s.begin, s.join, w.settle, s.open, w.ping,
-			w.commandAcrossKill, w.menuAcrossDeploy, w.killNode)
+			w.commandAcrossKill, w.deployDuringMenu, w.killNode)
 		if err != nil {
 			return err
 		}
@@ -131,12 +131,20 @@ func (w *workerShow) killCopy(ctx context.Context) error {
 	})
 }
 
-func (w *workerShow) deploy(ctx context.Context) error {
-	return w.incident(ctx, "worker restart", func(n *node) error {
-		w.screen.event(time.Now(), n.id, "botnode worker restart, as in a deploy")
-		_, err := w.c.client(n).Worker().Restart(ctx)
+// beginDeploy asks for a restart, and returns when that waits for a quiet moment.
+func (w *workerShow) beginDeploy(ctx context.Context, n *node) error {
+	w.screen.event(time.Now(), n.id, "botnode worker restart, as in a deploy")
+	if _, err := w.c.client(n).Worker().Restart(ctx); err != nil {
 		return err
+	}
+	_, err := w.c.waitStatus(ctx, n, "the deploy to notice the menu", func(st *api.Status) bool {
+		step := st.Bots[0].Worker.Restart
+		return step != nil && step.Step == api.StepWaiting
 	})
+	if err == nil {
+		w.screen.event(time.Now(), n.id, "the deploy waits until no menu has been used for 30 s")
+	}
+	return err
 }
 
 func (w *workerShow) killNode(ctx context.Context) error {
@@ -179,7 +187,7 @@ func (w *workerShow) verdict() error {
 	p, answers := w.screen.p, w.answers()
 	lines := append([]string{""}, countLines(p, &w.res, workerRate)...)
 	lines = append(lines, ledgerRow(p, "longest silence", millis(w.res.sum.LongestSilenceMS),
-		"pings wait in a queue; --standby shortens the wait with a spare process", false))
+		"pings wait in a queue until the new process has loaded", false))
 	for _, x := range w.incidents {
 		lines = append(lines, ledgerRow(p, "", short(silence(answers, w.res.load, x.window, nil)), x.name, false))
 	}

@@ -16,7 +16,7 @@ import (
 // TestWorkerDemo runs the whole of it, with a discord.js that NODE_PATH names.
 func TestWorkerDemo(t *testing.T) {
 	if testing.Short() {
-		t.Skip("long form: a build, and three processes with discord.js for twenty seconds; `make test-workers` runs it")
+		t.Skip("long form: a build, and three processes with discord.js for a minute; `make test-workers` runs it")
 	}
 	if installedModules(t.Context()) == "" {
 		t.Skip("it needs Node.js, and discord.js 14 in NODE_PATH: `make test-workers` installs that and runs it")
@@ -37,9 +37,9 @@ func TestWorkerDemo(t *testing.T) {
 	if !regexp.MustCompile(`answered once +[1-9].*\n +lost +0\n +duplicated +0`).MatchString(out.String()) {
 		t.Errorf("the ledger:\n%s", &out)
 	}
-	story := `(?s)runs /report.*kill -9.*gets the report.*"Page 1".*worker restart.*is active.*"Page 2"`
+	story := `(?s)runs /report.*kill -9.*gets the report.*"Page 1".*worker restart.*waits.*"Page 2".*is active`
 	if !regexp.MustCompile(story).MatchString(out.String()) {
-		t.Errorf("want a command that outlives a kill, and a menu that outlives a deploy:\n%s", &out)
+		t.Errorf("want a command that outlives a kill, and a deploy that waits for a menu:\n%s", &out)
 	}
 	if left, _ := os.ReadDir(tmp); len(left) > 0 {
 		t.Errorf("left behind: %v", left)

@@ -63,11 +63,32 @@ func workerGuards() []guard {
 			test: "TestEventsHaveOneOwner",
 		},
 		{
-			name: "workers/state-file", protects: "A copy that has read a file is gone before the next one serves.",
+			name: "workers/one-at-a-time", protects: "Without --worker-overlap a copy is gone before the next starts.",
+			file: "worker/protocol/overlap.go",
+			cut:  "if s.settings.Overlap {",
+			with: "if true {",
+			test: "TestSuccessorStartsWhenTheOldProcessHasEnded",
+		},
+		{
+			name: "workers/loading", protects: "No event begins before the program has loaded.",
+			file: "worker/protocol/cursor.go",
+			cut:  "c.isLoading() || !c.beginPaced(e)",
+			with: "!c.beginPaced(e)",
+			test: "TestStandbyLoadsWhenItTakesOver",
+		},
+		{
+			name: "workers/pace", protects: "Commands that came apart stay apart in Discord's replay.",
+			file: "worker/protocol/pace.go",
+			cut:  "return e.At - p.readDelay",
+			with: "return e.At",
+			test: "TestBacklogIsPaced",
+		},
+		{
+			name: "workers/quiet", protects: "A deploy waits while a menu is in use.",
 			file: "fsm/consumer_reconcile.go",
-			cut:  "x.hindered(next, HazardReads)",
-			with: "x.hindered(next, HazardExclusive)",
-			test: "TestWhichCopyRuns",
+			cut:  "return !x.WaitsForQuiet()",
+			with: "return true",
+			test: "TestRestartWaitsForAQuietMoment",
 		},
 		{
 			name: "workers/muted-ack", protects: "What a muted copy has read isn't finished.",
@@ -134,9 +155,9 @@ func workerGuards() []guard {
 		{
 			name: "workers/started", protects: "A program replaces a living one only when it has started.",
 			file: "worker/protocol/cursor.go",
-			cut:  "if s.busy || s.pong < c.barrier {",
+			cut:  "if s.loading || s.pong < c.barrier {",
 			with: "if s.pong < c.barrier {",
-			pkg:  "test/model", test: "TestScenarios/workers",
+			pkg:  "proxy", test: "TestDeployWaitsForTheProgramsStart",
 		},
 		{
 			name: "workers/held", protects: "A new copy doesn't run what the old one is running.",
@@ -182,20 +203,14 @@ func conversationGuards() []guard {
 		{
 			name: "conversations/pause", protects: "A successor starts only when the jobs are paused.",
 			file: "worker/protocol/handover.go",
-			cut:  "return !c.hasPaused() || c.hazard.Level == fsm.HazardExclusive",
-			with: "return c.hazard.Level == fsm.HazardExclusive",
+			cut:  "return !c.hasPaused() && !c.pauseIsOverdue()",
+			with: "return false",
 		},
 		{
 			name: "conversations/called-off", protects: "A start waits for the end of one that was called off.",
 			file: "worker/protocol/handover.go",
-			cut:  "return !c.served && c.settings.LingerMS > 0",
-			with: "return false",
-		},
-		{
-			name: "conversations/others-jobs", protects: "Another copy's jobs don't make the active one end first.",
-			file: "fsm/consumer_reconcile.go",
-			cut:  "cp.Serves() && cp.keepsJobsFrom(next)",
-			with: "cp.keepsJobsFrom(next)",
+			cut:  "return !c.served\n",
+			with: "return false\n",
 		},
 		{
 			name: "conversations/click", protects: "A click runs in the copy that wrote its message.",

@@ -51,7 +51,7 @@ func spared(stats *Stats) (list []stage) {
 func tuneConversations(k *Knobs) {
 	tuneWorkers(k)
 	k.Conversations, k.Chaos, k.Quiet = true, 16*time.Second, k.Quiet+deferral.DeliverWithin
-	k.Exclusive, k.Restore = false, false
+	k.Restore = false
 	// Without a session no user is heard.
 	k.Budget, k.Intents, k.Swallow, k.Refuse, k.Window = 1000, 0, 0, 0, 30*time.Second
 	if k.Calm = k.Programs; k.Calm { // drawn by chance

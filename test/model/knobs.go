@@ -80,11 +80,11 @@ type Knobs struct {
 
 	Unplugged string // a node that never reaches Discord again, once it is unplugged
 
-	Worker             bool // each node has a supervisor of a worker
-	Standby, Exclusive bool // their settings
-	Remote             bool // they have a client key, as those in other processes
-	Conversations      bool // the worker has jobs, interactions and voice, and may linger
-	Calm               bool // nothing is lost or late, so that deadlines hold
+	Worker           bool // each node has a supervisor of a worker
+	Standby, Overlap bool // their settings
+	Remote           bool // they have a client key, as those in other processes
+	Conversations    bool // the worker has jobs, interactions and voice, and may linger
+	Calm             bool // nothing is lost or late, so that deadlines hold
 
 	Await bool // a leader of a new run waits for node c, for a while
 }

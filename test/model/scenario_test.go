@@ -205,7 +205,7 @@ func scenarios() map[string]Options {
 }
 
 func tuneWorkers(k *Knobs) {
-	k.Standby, k.Exclusive, k.Remote = k.Retries, k.Curt, k.Trim // each is drawn by chance
+	k.Standby, k.Overlap, k.Remote = k.Retries, !k.Curt, k.Trim // each is drawn by chance
 	k.Worker, k.Chaos, k.Rules, k.Shards, k.EventEvery = true, 8*time.Second, false, 1, 200*time.Millisecond
 	// What doesn't touch the worker only costs time.
 	k.Clients, k.Successions, k.FailRate, k.KVRate, k.TwoRate = 0, 0, 0, 0, 0

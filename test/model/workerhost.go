@@ -12,6 +12,8 @@ import (
 const (
 	startTimeout = 2 * time.Second
 	longStart    = 8 * time.Second // the same with conversations, where a start may outlast a deferral
+	loadTimeout  = time.Minute     // no program takes so long, even if it is paused
+	quietTimeout = 700 * time.Millisecond
 	drainTimeout = 300 * time.Millisecond
 	killAfter    = time.Second // from SIGTERM
 	linkDelay    = 200 * time.Microsecond
@@ -64,8 +66,9 @@ func (h *workerHost) connect(id uint64) {
 		}
 		h.link = &supervisor{id: id}
 		settings := link.Settings{
-			Supervisor: id, Name: h.ref.ID, Standby: k.Standby, Exclusive: k.Exclusive,
+			Supervisor: id, Name: h.ref.ID, Standby: k.Standby, Overlap: k.Overlap,
 			StartTimeoutMS: startTimeout.Milliseconds(), DrainTimeoutMS: drainTimeout.Milliseconds(),
+			LoadTimeoutMS: loadTimeout.Milliseconds(), QuietTimeoutMS: quietTimeout.Milliseconds(), Pace: true,
 		}
 		if k.Conversations {
 			settings.LingerMS, settings.VoiceLingerMS = lingerFor.Milliseconds(), lingerForVoice.Milliseconds()
@@ -271,6 +274,9 @@ func (s *Sim) operateWorkers() {
 	case 11, 12, 13, 14, 15, 16:
 	default:
 		restart := &fsm.RestartConsumer{ConsumerRef: workerRef, Version: s.workers.consumer.Version + 1}
+		if s.chance(0.5) {
+			restart.Wait = fsm.DefaultWait
+		}
 		h.propose(restart, h.generation(), func(fsm.Result, bool) {})
 	}
 }

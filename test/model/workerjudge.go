@@ -27,8 +27,7 @@ type workerJudge struct {
 	users        *users
 	messages     []uint64
 	givenUp      map[uint64]bool
-	jobsAtStart  map[uint64][]uint64 // the copies whose jobs the state knew of when it started one
-	undeferredAt Time                // when the worker last didn't want deferrals
+	undeferredAt Time // when the worker last didn't want deferrals
 }
 
 type eventKey struct{ generation, pos uint64 }
@@ -38,7 +37,7 @@ func newWorkerJudge(s *Sim) *workerJudge {
 		s: s, byID: map[uint64]*program{}, removed: map[uint64]bool{},
 		runner: map[eventKey]*program{}, handled: map[eventKey]bool{},
 		users:   &users{s: s, byID: map[discord.Snowflake]*interaction{}},
-		givenUp: map[uint64]bool{}, jobsAtStart: map[uint64][]uint64{},
+		givenUp: map[uint64]bool{},
 	}
 }
 
@@ -47,13 +46,14 @@ func (w *workerJudge) fenced(p *program) bool {
 	return w.removed[p.copy.ID] || p.generation != w.s.oracle.m.generation()
 }
 
-// judgeLaunch: an exclusive worker never has two programs (W1).
+// judgeLaunch: without an overlap, a worker never has two programs, except for a standby (W1).
 func (w *workerJudge) judgeLaunch(p *program) {
 	w.s.stats.Copies++
 	w.programs = slices.DeleteFunc(w.programs, func(old *program) bool { return !old.lives() })
 	for _, old := range w.programs {
 		old.mayEnd = old.mayEnd || p.script == noAddon
-		if w.s.knobs.Exclusive && p.lives() && !w.fenced(p) && !w.fenced(old) {
+		standby := p.copy.Standby || old.copy.Standby
+		if !w.s.knobs.Overlap && !standby && p.lives() && !w.fenced(p) && !w.fenced(old) {
 			w.s.fail("W1", "copy %d starts while %d lives", p.copy.ID, old.copy.ID)
 		}
 	}
@@ -65,11 +65,15 @@ func (w *workerJudge) judgeLaunch(p *program) {
 	})
 }
 
-// judgeRun: an event runs again only if its copy has stopped before it was finished (W2).
+// judgeRun: an event runs again only if its copy has stopped before it was finished (W2), and only in a
+// program that has loaded (W15).
 func (w *workerJudge) judgeRun(id, pos uint64) {
 	p := w.byID[id]
 	if w.fenced(p) {
 		return
+	}
+	if !p.ready && p.script != noAddon {
+		w.s.fail("W15", "copy %d runs event %d before it has loaded", id, pos)
 	}
 	key := eventKey{p.generation, pos}
 	if old := w.runner[key]; old != nil && !w.fenced(old) && (!old.halted || old.finished[pos]) {
@@ -114,7 +118,7 @@ func (w *workerJudge) judgeCommand(c command, st *fsm.State) {
 		w.seen, w.waiting = b.LastPos, nil
 	}
 	if st.Generation == w.generation {
-		w.judgeCopies(c, &before, b.Config.Placement)
+		w.judgeCopies(c, &before)
 		w.judgeHandover(c, &before)
 		w.noteCopies(&before)
 		w.judgeFinished(b)
@@ -123,7 +127,7 @@ func (w *workerJudge) judgeCommand(c command, st *fsm.State) {
 }
 
 // judgeCopies: one copy is active (W4), and only a program that has started replaces it (W5).
-func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer, placement string) {
+func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer) {
 	update, _ := c.cmd.(*fsm.UpdateCopy)
 	for _, cp := range before.Copies {
 		if _, there := w.consumer.Copy(cp.ID); !there && (update == nil || c.term != 0) {
@@ -141,11 +145,7 @@ func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer, placement str
 	}
 	old, _ := before.Active()
 	another := update != nil && update.ID != old.ID && update.State >= fsm.CopyStopping
-	// No jobs are handed over to another node, where the next copy starts after the loss of a link, a new placement,
-	// or a standby's take-over.
-	moves := old.Handover != "" &&
-		(c.term != 0 || old.Standby || w.byID[old.ID].supervisor.closed || old.Placement != placement)
-	if another && !moves && old.ID != 0 && active.ID == 0 && !old.Leaving && !old.Exclusive {
+	if another && old.ID != 0 && active.ID == 0 && !old.Leaving && w.s.knobs.Overlap {
 		w.s.fail("W5", "copy %d stops serving at the end of %d", old.ID, update.ID)
 	}
 	p := w.byID[active.ID]

@@ -140,9 +140,6 @@ func (p *program) getReady() {
 	if p.script == neverReady {
 		return
 	}
-	if p.script == savesState {
-		p.send(link.Message{Op: link.OpHazard, Level: uint8(fsm.HazardReads)})
-	}
 	took := p.h.s.between(0, 50*time.Millisecond)
 	if p.script == slowStart || p.script == failsToInit {
 		took = p.h.s.between(0, startTimeout)
@@ -177,10 +174,9 @@ func (p *program) logOut() {
 	p.after(p.h.s.between(linkDelay, 50*time.Millisecond), p.identify)
 }
 
-// save writes the state file from memory, if the program has one.
+// save writes the state file from memory, if the program has one. Its owner doesn't allow an overlap then.
 func (p *program) save() {
-	if p.script == savesState && p.ready {
-		p.send(link.Message{Op: link.OpHazard, Level: uint8(fsm.HazardExclusive)})
+	if p.script == savesState && p.ready && !p.h.s.knobs.Overlap {
 		p.h.s.workers.judgeSave(p)
 	}
 }
@@ -259,6 +255,10 @@ func (p *program) finish(pos uint64) {
 		p.save()
 	}
 	p.send(link.Message{Op: link.OpDone, Events: []uint64{pos}})
+	p.send(link.Message{Op: link.OpIdle, Events: []uint64{pos}})
+	if pos%16 == 0 {
+		p.send(link.Message{Op: link.OpUsed})
+	}
 }
 
 // stop is a SIGTERM, with a SIGKILL after it or at once.

@@ -68,6 +68,7 @@ func (p *program) receive(m link.Message) {
 		most = 4 * time.Second
 	}
 	p.obeyAt = max(p.obeyAt, s.now+s.between(linkDelay, most))
+	p.pausedLate = p.pausedLate || p.obeyAt-s.now > time.Second
 	s.on(p.h.node, p.obeyAt-s.now, func() { p.obey(m.Op) })
 }
 

@@ -14,6 +14,7 @@ type talkNotes struct {
 	lingerAt    Time   // when it was told to linger; 0 if it wasn't
 	cut         uint64 // its cut then
 	mayEnd      bool   // it has had a reason not to linger
+	pausedLate  bool   // it has once taken longer for a pause than a successor waits
 	drained     bool   // it was halted by a step while it drained, and not by the news of its end
 	lastMessage uint64
 	// missedClick and missedVoice are events of its own that another program has run. That is right only if it has
@@ -21,15 +22,16 @@ type talkNotes struct {
 	missedClick, missedVoice uint64
 }
 
-// judgeJobs: two programs never run their jobs at once, except for a standby (W8). Another node can only go by what
-// the state said when it started the later one.
+// judgeJobs: two programs never run their jobs at once, except for a standby (W8). With an overlap that holds at one
+// node, and unless the old program is too busy to pause in time.
 func (w *workerJudge) judgeJobs(p *program) {
 	counts := func(p *program) bool { return p.runsJobs() && !w.fenced(p) && !p.copy.Standby }
 	for _, o := range w.programs {
 		if o == p || !counts(p) {
 			continue
 		}
-		if counts(o) && (o.h == p.h || slices.Contains(w.jobsAtStart[p.copy.ID], o.copy.ID)) {
+		handsOver := o.h == p.h && !o.pausedLate && !p.pausedLate
+		if counts(o) && (handsOver || !w.s.knobs.Overlap) {
 			w.s.fail("W8", "copies %d and %d both run their jobs", o.copy.ID, p.copy.ID)
 		}
 		if o.lives() && o.hasJobs && o.jobsPaused && o.copy.ID == p.replaces {
@@ -66,13 +68,6 @@ func (w *workerJudge) noteCopies(before *fsm.Consumer) {
 	active, hasActive := w.consumer.Active()
 	newer := 0
 	for _, cp := range slices.Backward(w.consumer.Copies) {
-		if was, _ := before.Copy(cp.ID); cp.State == fsm.CopyStarting && was.State == fsm.CopyOffered {
-			for _, o := range w.consumer.Copies {
-				if o.Handover != "" {
-					w.jobsAtStart[cp.ID] = append(w.jobsAtStart[cp.ID], o.ID)
-				}
-			}
-		}
 		if p := w.byID[cp.ID]; p != nil && cp.State == fsm.CopyDraining {
 			p.mayEnd = p.mayEnd || cp.Dismissed || cp.Leaving || newer >= 2 || hasActive && active.Node != cp.Node
 			newer++

@@ -38,10 +38,10 @@ type Copy struct {
 	since     Time // when the state was reached, or the phase if it stops
 	served    bool // it has been active
 	activeAt  Time
+	beside    bool // another copy has served while this one waited
 	counters  fsm.Counters
 	cursor
 	reports
-	overlap
 	findings
 	quiet
 	logout
@@ -89,7 +89,6 @@ func (c *Copy) step(state *fsm.State) {
 		c.serve(state)
 	}
 	if c.phase == serving {
-		c.reportHazard(state)
 		c.reportFindings(state)
 		c.reportUrgent()
 		c.reportProgress()

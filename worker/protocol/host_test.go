@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -21,19 +22,26 @@ type rig struct {
 	started    []*Copy
 	stops      []Time // when the supervisor was told to stop a copy
 	stopping   fsm.UpdateCopy
+	seq        int64  // of the last event
+	began      []Time // when each event has
 }
 
 // newRig returns when the first copy has been started.
-func newRig() *rig {
+func newRig() *rig { return newRigWith(link.Settings{Overlap: true}) }
+
+func newRigWith(settings link.Settings) *rig {
 	r := &rig{Host: &Host{Self: fsm.NodeRef{ID: "a", Inc: 1}}, m: fsm.NewMachine()}
 	r.Rand = func() uint64 { return r.index }
 	r.apply(&fsm.Init{ClusterID: "test"})
 	r.apply(&fsm.Rules{N: fsm.KnownRules})
 	r.apply(&fsm.Configure{Bot: "default", Config: []byte("{}")})
 	r.apply(&fsm.Up{Node: r.Self, Weight: 1})
-	r.supervisor = r.Connect(nil, Key{}, link.Settings{
-		Supervisor: 1, StartTimeoutMS: 60_000, DrainTimeoutMS: 30_000, LingerMS: 900_000, AcceptsDeploys: true,
-	})
+	settings.Supervisor = 1
+	settings.StartTimeoutMS = cmp.Or(settings.StartTimeoutMS, 60_000)
+	settings.DrainTimeoutMS = 30_000
+	settings.LingerMS = 900_000
+	settings.AcceptsDeploys = true
+	r.supervisor = r.Connect(nil, Key{}, settings)
 	r.run(0)
 	return r
 }
@@ -43,12 +51,17 @@ func (r *rig) apply(cmd fsm.Command) fsm.Result {
 	return r.m.Apply(r.index, fsm.EncodeBatch([][]byte{fsm.Encode(1, cmd)})).([]fsm.Result)[0]
 }
 
+func (r *rig) worker() (c *fsm.Consumer) {
+	r.m.View(func(_ uint64, s *fsm.State) { c = consumerOf(s, r.supervisor.ref) })
+	return c
+}
+
 // run takes the steps that are due within d.
 func (r *rig) run(d Time) {
 	end := r.now + d
 	for next := r.now; next <= end; {
 		r.now = next
-		r.m.View(func(_ uint64, s *fsm.State) { next = r.Step(Moment{Now: r.now, Contact: true}, s) })
+		r.m.View(func(_ uint64, s *fsm.State) { next = r.Step(Moment{Now: r.now, Wall: r.wall(), Contact: true}, s) })
 		for _, a := range r.Actions() {
 			r.carryOut(a)
 			next = r.now
@@ -69,6 +82,8 @@ func (r *rig) carryOut(action Action) {
 		a.End(fsm.Result{}, true)
 	case interface{ End(fsm.Result, bool) }:
 		a.End(fsm.Result{}, true)
+	case Began:
+		r.began = append(r.began, r.now)
 	case Start:
 		r.started = append(r.started, a.Copy)
 	case Send:
@@ -145,13 +160,13 @@ func TestEnds(t *testing.T) {
 
 func TestBackoffDoubles(t *testing.T) {
 	r := newRig()
-	for i, ms := range []int64{250, 500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000} {
+	for i, wait := range []int64{250, 500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000} {
 		r.exit(r.started[i])
-		r.run(millis(ms) - 1)
+		r.run(millis(wait) - 1)
 		early := len(r.started)
 		r.run(1)
 		if early != i+1 || len(r.started) != i+2 {
-			t.Fatalf("%d copies just before a wait of %d ms is over, and %d then", early, ms, len(r.started))
+			t.Fatalf("%d copies just before a wait of %d ms is over, and %d then", early, wait, len(r.started))
 		}
 	}
 }

@@ -7,25 +7,23 @@ import (
 )
 
 // Only the bot's owner can know whether two copies may serve at once. The replicated state keeps them apart unless
-// link.Settings.Overlap is set. An exclusive offer isn't enough for that: a copy that has a standby isn't exclusive, and
-// only a hazard keeps the state from ending a copy for a fail-back again and again.
+// link.Settings.Overlap is set. An exclusive offer isn't enough for that: a copy that has a standby isn't exclusive,
+// and only a hazard keeps the state from ending a copy for a fail-back again and again.
 
-// overlap is what a copy knows of running beside another one.
-type overlap struct {
-	hazardCall *Call
-	beside     bool // another copy has served while this one waited
-}
-
-// reportHazard proposes once whether the copy may overlap, and reports whether the state has that.
-func (c *Copy) reportHazard(state *fsm.State) bool {
-	if c.hazardCall == nil && c.supervisor != nil && state.Allows(fsm.KindReportHazard) {
-		hazard := fsm.Hazard{Level: fsm.HazardExclusive, Why: "--worker-overlap is not set"}
-		if c.settings.Overlap {
-			hazard = fsm.Hazard{Level: fsm.HazardNone, Why: "--worker-overlap is set"}
-		}
-		c.hazardCall = c.host.propose(&fsm.ReportHazard{ConsumerRef: c.Ref, ID: c.ID, Hazard: hazard})
+// reportHazard has the state record whether an offered copy may overlap, and reports whether it has. No copy starts
+// before that, or a successor wouldn't wait for it.
+func (s *Supervisor) reportHazard(state *fsm.State, offer *fsm.Copy) bool {
+	if offer.Hazard != (fsm.Hazard{}) || !state.Allows(fsm.KindReportHazard) {
+		return true
 	}
-	return c.host.committed(c.hazardCall)
+	hazard := fsm.Hazard{Level: fsm.HazardExclusive, Why: "--worker-overlap is not set"}
+	if s.settings.Overlap {
+		hazard = fsm.Hazard{Level: fsm.HazardNone, Why: "--worker-overlap is set"}
+	}
+	if s.host.committed(s.hazardCall) {
+		s.hazardCall = s.host.propose(&fsm.ReportHazard{ConsumerRef: s.ref, ID: offer.ID, Hazard: hazard})
+	}
+	return false
 }
 
 // noteOthers records whether another copy serves or stops while this one waits.

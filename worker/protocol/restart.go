@@ -21,10 +21,11 @@ const (
 )
 
 // followOffer starts the offered copy when the state says so, and notices when the offer is taken away.
-func (s *Supervisor) followOffer(consumer *fsm.Consumer) {
+func (s *Supervisor) followOffer(state *fsm.State, consumer *fsm.Consumer) {
 	cp, there := consumer.Copy(s.offer)
 	switch {
-	case there && cp.State == fsm.CopyOffered,
+	case there && cp.State < fsm.CopyStopping && !s.reportHazard(state, &cp),
+		there && cp.State == fsm.CopyOffered,
 		there && cp.State == fsm.CopyStarting && !cp.Standby && !s.host.mayStart(s.ref):
 		return
 	case there && cp.State < fsm.CopyStopping:

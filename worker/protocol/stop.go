@@ -101,7 +101,7 @@ func (c *Copy) waits(state *fsm.State) bool {
 	case closingLinks: // other processes of the copy may live on
 		return c.end.why != "" && len(c.links) > 0 && !c.host.due(c.since+linksWait)
 	case remembering:
-		return !c.reportHazard(state) || c.call.pending()
+		return c.call.pending()
 	case acking: // the report of a removed copy has no effect, and would wait for files that are no longer its own
 		_, there := consumerOf(state, c.Ref).Copy(c.ID)
 		return there && !c.host.committed(c.call)

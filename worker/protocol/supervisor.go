@@ -40,13 +40,14 @@ type Supervisor struct {
 	beatAt     Time
 	sync       *Call
 
-	user      discord.Snowflake // the bot's
-	offer     uint64            // 0 for none
-	offered   bool              // the state has had the offer
-	version   uint64            // the consumer's
-	backoff   time.Duration
-	notBefore Time // of the next offer
-	recovered bool // a copy has run well since the last failure
+	user       discord.Snowflake // the bot's
+	offer      uint64            // 0 for none
+	offered    bool              // the state has had the offer
+	hazardCall *Call
+	version    uint64 // the consumer's
+	backoff    time.Duration
+	notBefore  Time // of the next offer
+	recovered  bool // a copy has run well since the last failure
 
 	leaves   int        // how often it has sent leave
 	evicted  bool       // the node stops
@@ -83,7 +84,7 @@ func (s *Supervisor) Handle(m link.Message) {
 
 // Disconnected records that the link has ended. The supervisor then kills its copies.
 func (s *Supervisor) Disconnected() {
-	s.host.cancel(s.call, s.sync)
+	s.host.cancel(s.call, s.sync, s.hazardCall)
 	s.closed, s.call = true, nil
 }
 
@@ -103,7 +104,7 @@ func (s *Supervisor) step(state *fsm.State) {
 	s.takeResult()
 	consumer := consumerOf(state, s.ref)
 	if s.offered {
-		s.followOffer(consumer)
+		s.followOffer(state, consumer)
 	}
 	if consumer.Version != s.version { // whoever asks for a restart has changed something
 		s.version, s.backoff, s.notBefore = consumer.Version, 0, 0

@@ -105,9 +105,7 @@ func TestATokenIsNoStateFile(t *testing.T) {
 func TestWhatTheAddonSaysIsRemembered(t *testing.T) {
 	s := surveyOf(t, "config.json edited.json")
 	start(t, s, 0, 0)
-	expect(t, s, situation{hazard: fsm.Hazard{Level: fsm.HazardReads}}, "")
-	hazard := fsm.Hazard{Level: fsm.HazardExclusive, Why: "the program keeps state in " + s.o.Home + "/config.json"}
-	expect(t, s, situation{hazard: hazard}, "config.json edited.json")
+	expect(t, s, situation{stateFile: s.o.Home + "/config.json"}, "config.json edited.json")
 	s = New(s.o)
 	s.proven.load(s.o.DataDir)
 	expect(t, s, situation{}, "config.json")

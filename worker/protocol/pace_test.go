@@ -1,0 +1,144 @@
+package protocol
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/worker/link"
+)
+
+const ms = time.Millisecond
+
+// beginnings returns when the events have begun, counted from the first, without the add-on's own time.
+func (r *rig) beginnings() (all []Time) {
+	for _, at := range r.began {
+		all = append(all, (at - r.began[0]).Truncate(10*ms))
+	}
+	return all
+}
+
+func TestBacklogIsPaced(t *testing.T) {
+	for name, tc := range map[string]struct {
+		pace     bool
+		apart    time.Duration
+		work     time.Duration
+		replayed bool // the node was away, and reads them in one burst
+		want     []Time
+	}{
+		"one after the other":      {true, time.Second, 200 * ms, false, []Time{0, 200 * ms, 400 * ms}},
+		"also in Discord's replay": {true, time.Second, 200 * ms, true, []Time{0, 200 * ms, 400 * ms}},
+		"half of the time at most": {true, time.Second, time.Minute, false, []Time{0, 500 * ms, 1000 * ms}},
+		"a second at most":         {true, time.Minute, time.Minute, false, []Time{0, 1000 * ms, 2000 * ms}},
+		"ignored events":           {true, time.Second, 0, false, []Time{0, 0, 0}},
+		"those that came together": {true, 5 * ms, time.Minute, false, []Time{0, 0, 0}},
+		"switched off":             {false, time.Second, 200 * ms, false, []Time{0, 0, 0}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newOutage(link.Settings{Pace: tc.pace, StartTimeoutMS: time.Hour.Milliseconds()})
+			first := r.now
+			for range tc.want {
+				if !tc.replayed {
+					r.say()
+				}
+				r.run(tc.apart)
+			}
+			p := r.login(link.Message{}, tc.work)
+			for i := range tc.want {
+				if tc.replayed {
+					r.commit(discord.EventMessageCreate, first+Time(i)*tc.apart)
+				}
+			}
+			p.pass(5 * time.Second)
+			if got := r.beginnings(); !slices.Equal(got, tc.want) {
+				t.Errorf("the events begin at %v, want %v", got, tc.want)
+			}
+		})
+	}
+}
+
+// A reaction has no time of its own. If it counted as new, each one in a replay would wait for a second.
+func TestReactionInAReplayKeepsItsPlace(t *testing.T) {
+	r := newOutage(link.Settings{Pace: true})
+	sent := r.now
+	r.run(10 * time.Second)
+	p := r.login(link.Message{}, time.Minute)
+	r.commit(discord.EventMessageCreate, sent)
+	r.commit(discord.EventMessageReactionAdd, sent+50*ms)
+	r.commit(discord.EventMessageCreate, sent+100*ms)
+	p.pass(2 * time.Second)
+	if got, want := r.beginnings(), []Time{0, 0, 50 * ms}; !slices.Equal(got, want) {
+		t.Errorf("the events begin at %v, want %v", got, want)
+	}
+}
+
+func TestEventsInTimeAreNotPaced(t *testing.T) {
+	r := newOutage(link.Settings{Pace: true})
+	p := r.login(link.Message{}, time.Minute)
+	p.pass(time.Second)
+	r.commit(discord.EventMessageCreate, r.now-150*ms) // they are of one batch
+	r.commit(discord.EventMessageCreate, r.now-50*ms)
+	p.pass(time.Second)
+	if got := r.beginnings(); !slices.Equal(got, []Time{0, 0}) || len(p.paced) > 0 {
+		t.Errorf("the events begin at %v, and %d are paced", got, len(p.paced))
+	}
+}
+
+// In the worst case some command is always at work, and users go on as before.
+func TestBacklogIsCaughtUpWith(t *testing.T) {
+	for name, tc := range map[string]struct {
+		outage, every, work time.Duration
+		shards              int // whose events Discord replays one shard after the other; 0 if the node wasn't away
+		within              time.Duration
+	}{
+		"a short outage":           {5 * time.Second, 50 * ms, time.Second, 0, 6 * time.Second},
+		"many events":              {5 * time.Second, 5 * ms, 100 * ms, 0, 6 * time.Second},
+		"replays of three shards":  {6 * time.Second, 50 * ms, time.Second, 3, 12 * time.Second},
+		"ten minutes":              {10 * time.Minute, 250 * ms, 2 * time.Second, 0, 5 * time.Minute},
+		"an hour of a slower chat": {time.Hour, 2 * time.Second, 2 * time.Second, 0, 9 * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newOutage(link.Settings{Pace: true, StartTimeoutMS: 2 * time.Hour.Milliseconds()})
+			first, missed := r.now, int(tc.outage/tc.every)
+			for range missed {
+				if tc.shards == 0 {
+					r.say()
+				}
+				r.now += tc.every
+			}
+			for shard := range tc.shards {
+				for i := shard; i < missed; i += tc.shards {
+					r.commit(discord.EventMessageCreate, first+Time(i)*tc.every)
+				}
+			}
+			r.run(0)
+			p := r.login(link.Message{}, tc.work)
+			p.tick = tc.every / 10
+			back, said := r.now, missed
+			for len(r.began) < said && r.now-back <= tc.within {
+				r.say()
+				said++
+				p.pass(tc.every)
+			}
+			if len(r.began) < said {
+				t.Errorf("after %v, %d events still wait", r.now-back, said-len(r.began))
+			}
+			t.Logf("caught up after %v", r.now-back)
+		})
+	}
+}
+
+func TestVoiceJoinEndsThePace(t *testing.T) {
+	r := newOutage(link.Settings{Pace: true})
+	for range 10 {
+		r.say()
+		r.run(2 * time.Second)
+	}
+	p := r.login(link.Message{}, time.Minute)
+	p.copy.UpdateVoice(1, []byte(`{"channel_id":"2"}`))
+	p.pass(joinOverdueAfter + beatEvery)
+	if len(r.began) != 10 {
+		t.Errorf("%d of 10 events have begun, and Discord's answer comes after them", len(r.began))
+	}
+}

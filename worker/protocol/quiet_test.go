@@ -1,0 +1,86 @@
+package protocol
+
+import (
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+func TestRestartWaitsUntilNothingIsUsed(t *testing.T) {
+	usual := link.Settings{QuietTimeoutMS: 120_000}
+	overlap := link.Settings{QuietTimeoutMS: 120_000, Overlap: true}
+	const always = time.Hour
+	for name, tc := range map[string]struct {
+		settings link.Settings
+		limit    fsm.WaitLimit
+		usedFor  time.Duration // after the restart; below 0, the last use was so long before it
+		voice    bool
+		want     time.Duration
+	}{
+		"an idle bot":           {usual, fsm.DefaultWait, -QuietAfter, false, 0},
+		"a recent click":        {usual, fsm.DefaultWait, -10 * time.Second, false, 20 * time.Second},
+		"a game":                {usual, fsm.DefaultWait, 50 * time.Second, false, 80 * time.Second},
+		"a bot that never ends": {usual, fsm.DefaultWait, always, false, 2 * time.Minute},
+		"music":                 {usual, 600_000, -QuietAfter, true, 10 * time.Minute},
+		"now":                   {usual, fsm.NoWait, always, false, 0},
+		"switched off":          {link.Settings{}, fsm.DefaultWait, always, false, 0},
+		"an overlap":            {overlap, fsm.DefaultWait, always, false, 0},
+		"unless it is asked to": {overlap, 5000, always, false, 5 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRigWith(tc.settings)
+			c := r.serve()
+			if tc.voice {
+				c.voice[1] = voiceState{joined: true}
+			}
+			c.Handle(nil, link.Message{Op: link.OpUsed})
+			r.run(max(0, -tc.usedFor))
+			asked := r.now
+			r.apply(&fsm.RestartConsumer{ConsumerRef: c.Ref, Version: 1, Wait: tc.limit})
+			for r.run(0); len(r.started) == 1 && len(r.stops) == 0 && r.now-asked < always; r.run(time.Second) {
+				if wait := r.worker().Quiet; wait.For == "" || wait.Until <= r.wall() {
+					t.Fatalf("after %v the status can't say what the restart waits for: %+v", r.now-asked, wait)
+				}
+				if r.now-asked <= tc.usedFor {
+					c.Handle(nil, link.Message{Op: link.OpUsed})
+				}
+			}
+			if got := r.now - asked; got != tc.want {
+				t.Errorf("the restart has waited %v, want %v", got, tc.want)
+			}
+		})
+	}
+}
+
+func TestSuccessorStartsWhenTheOldProcessHasEnded(t *testing.T) {
+	for name, settings := range map[string]link.Settings{"by default": {}, "with --standby": {Standby: true}} {
+		r := newRigWith(settings)
+		old := r.serve()
+		r.apply(&fsm.RestartConsumer{ConsumerRef: old.Ref, Version: 1})
+		r.run(5 * time.Second)
+		if len(r.stops) != 1 || len(r.started) != 1 {
+			t.Errorf("%s: %d copies are stopped, and %d were started", name, len(r.stops), len(r.started))
+		}
+		r.exit(old)
+		r.run(0)
+		if len(r.started) != 2 {
+			t.Errorf("%s: no successor has started", name)
+		}
+	}
+}
+
+func TestStartTimeoutTellsTheLastLines(t *testing.T) {
+	r := newRig()
+	r.run(time.Minute)
+	r.supervisor.Handle(link.Message{
+		Op: link.OpEnded, Copy: r.started[0].ID, Why: "signal: terminated", LastLines: "connecting to the database",
+	})
+	r.run(0)
+	want := regexp.MustCompile(`didn't connect .*; its last lines: connecting to the database$`)
+	if why := r.worker().Why; !want.MatchString(why) {
+		t.Errorf("the reason is %q", why)
+	}
+}
