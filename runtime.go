@@ -58,7 +58,9 @@ var _ shard.Handlers = (*runtime)(nil)
 
 func newRuntime(b *Bot, name string) *runtime {
 	rt := &runtime{bot: b, name: name, filters: b.filtersByEvent()}
-	rt.drafts = drafts.New(rt.readBot, rt.changed, rt.rules, rt.now)
+	rt.drafts = drafts.New(drafts.Node{
+		State: rt.readBot, Changed: rt.changed, Rules: rt.rules, Generation: rt.generation, Wall: rt.now,
+	})
 	rt.jobs = jobs.New(rt.log)
 	rt.mentions = restclient.NewMentions(b.AllowedMentions, rt.warnMentionSuppressed)
 	rt.httpClient = restclient.Options(b.RESTOptions).HTTPClient()
@@ -146,6 +148,14 @@ func (rt *runtime) changed() <-chan struct{} {
 		return n.Changed()
 	}
 	return nil
+}
+
+// generation returns the generation of this node's state.
+func (rt *runtime) generation() (generation uint64) {
+	if n := rt.node.Load(); n != nil {
+		n.View(func(s *fsm.State) { generation = s.Generation })
+	}
+	return generation
 }
 
 func (rt *runtime) log() *zap.Logger {

@@ -138,6 +138,13 @@ func restoreGuards() []guard {
 			test: "TestRestoreOfADeposedLeader",
 		},
 		{
+			name: "restore/drafts", protects: "A handler doesn't wait for a commit that a restore has undone.",
+			file: "internal/author/drafts/end.go",
+			cut:  "t.generation != generation",
+			with: "t.generation > generation",
+			test: "TestHandlerIsPendingAgainAfterItsCommit/restore",
+		},
+		{
 			name: "install/minority", protects: "A follower doesn't keep a restore that the cluster went on without.",
 			file: "consensus/covered.go",
 			cut:  "return r.endUncommitted(index, req.Term)",

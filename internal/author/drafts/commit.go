@@ -87,7 +87,7 @@ func (t *Txn) prepareCommit() (out shard.Outcome, first *Txn, ok bool) {
 	for _, key := range t.order {
 		out.Writes = append(out.Writes, t.writes[key])
 	}
-	t.committing = true
+	t.markCommitting()
 	return out, nil, true
 }
 

@@ -25,6 +25,7 @@ type Drafts struct {
 	state      func(f func(*fsm.Bot)) // shows the state of this node
 	changed    func() <-chan struct{} // closed at the next change of the state
 	rules      func() uint64          // the rules in force
+	generation func() uint64          // of the state
 	now        func() time.Time
 	wall       func() time.Time // the clock by which keys expire
 	blockLimit time.Duration    // blockLimit, except in tests
@@ -41,13 +42,25 @@ type Drafts struct {
 	rangeTxns []*Txn
 }
 
-// New returns the drafts of a node. state shows the bot's state on that node, changed returns a channel that is
-// closed at the state's next change, rules returns the rules in force, and wall is the clock by which keys expire.
-func New(
-	state func(func(*fsm.Bot)), changed func() <-chan struct{}, rules func() uint64, wall func() time.Time,
-) *Drafts {
+// Node is what the drafts read of their node.
+type Node struct {
+	// State shows the bot's state on the node.
+	State func(f func(*fsm.Bot))
+	// Changed returns a channel that is closed at the state's next change.
+	Changed func() <-chan struct{}
+	// Rules returns the rules in force.
+	Rules func() uint64
+	// Generation returns the state's generation, which each restore changes.
+	Generation func() uint64
+	// Wall is the clock by which keys expire.
+	Wall func() time.Time
+}
+
+// New returns the drafts of a node.
+func New(n Node) *Drafts {
 	return &Drafts{
-		state: state, changed: changed, rules: rules, now: time.Now, wall: wall, blockLimit: blockLimit,
+		state: n.State, changed: n.Changed, rules: n.Rules, generation: n.Generation,
+		now: time.Now, wall: n.Wall, blockLimit: blockLimit,
 		queues: make(map[string]*keyQueue), index: newKeySet(), locks: make(map[string]*keyLock), reruns: newReruns(),
 	}
 }

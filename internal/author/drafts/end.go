@@ -27,15 +27,17 @@ func (d *Drafts) end(t *Txn, committed bool) {
 	d.drop(t)
 }
 
-// dropApplied removes the transactions that this node has applied.
+// dropApplied removes the transactions that this node has applied, and those that a restore has undone. The restored
+// state may have their entries pending again, and the handler's next run would wait for its earlier one for ever.
 func (d *Drafts) dropApplied() {
 	if len(d.ended) == 0 {
 		return
 	}
 	var applied []*Txn
+	generation := d.generation()
 	d.state(func(b *fsm.Bot) {
 		d.ended = slices.DeleteFunc(d.ended, func(t *Txn) bool {
-			done := !t.queued || t.applied(b)
+			done := !t.queued || t.generation != generation || t.applied(b)
 			if done {
 				applied = append(applied, t)
 			}

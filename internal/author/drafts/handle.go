@@ -31,8 +31,7 @@ func (d *Drafts) Handle(
 	ctx context.Context, e *fsm.Entry, handler string, f func(*Txn) shard.Outcome,
 ) (out shard.Outcome, done bool) {
 	var keys []string
-	r := runState{entry: e, handler: handler}
-	r.wasted = d.wasted(r.id())
+	r := d.prepareRun(e, handler)
 	for n, again := 1, true; again; n++ {
 		r.yields, r.allowStale = n <= stopYieldingAfter, n > allowStaleAfter
 		t := newTxn(d, r)
@@ -49,6 +48,16 @@ func (d *Drafts) Handle(
 		}
 	}
 	return out, done
+}
+
+// prepareRun returns the state with which a handler begins at an entry.
+func (d *Drafts) prepareRun(e *fsm.Entry, handler string) runState {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.dropApplied() // or the handler might read, and tell its user, what a restore has undone
+	r := runState{entry: e, handler: handler}
+	r.wasted = d.reruns.conflicts[r.id()].wasted
+	return r
 }
 
 // handle runs a handler once. again means that the run was stale and can be repeated at once.

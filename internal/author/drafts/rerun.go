@@ -90,13 +90,6 @@ func (t *Txn) changedKey() (first string) {
 	return first
 }
 
-// wasted returns the longest of a transaction's discarded runs.
-func (d *Drafts) wasted(id txnID) time.Duration {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.reruns.conflicts[id].wasted
-}
-
 // claimKeys takes a transaction's keys for its next run, all or none, if it has to run alone. If another transaction
 // holds one of them, claim returns the longest time to wait.
 func (d *Drafts) claimKeys(t *Txn) (wait time.Duration) {

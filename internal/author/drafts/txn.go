@@ -17,6 +17,11 @@ type position struct {
 	since      time.Time
 	left       chan struct{}       // closed when the transaction leaves, or is committed
 	queues     map[string]struct{} // the keys whose queues it is in
+
+	// generation is the state's and retries is the entry's, as of the start of the commit. A restore or the retry of a
+	// dead letter changes one of them, and may make the handler pending again at the same entry.
+	generation uint64
+	retries    uint32
 }
 
 // rank is the sort key of queues. A committing transaction can no longer wait for others, so it comes first.
@@ -44,13 +49,23 @@ type runState struct {
 	onDelay *delayHook    // see OnDelay
 }
 
-// applied reports whether the state shows the handler as finished with its entry.
-func (r *runState) applied(b *fsm.Bot) bool {
-	if r.entry == nil {
-		return false
-	}
-	e, pending := b.Entry(r.entry.Shard, r.entry.Pos)
-	return !pending || !slices.Contains(e.Handlers, r.handler)
+// markCommitting records that the transaction's commit is about to be proposed.
+func (t *Txn) markCommitting() {
+	t.committing = true
+	t.generation = t.d.generation()
+	t.retries = t.entry.Retries
+	t.d.state(func(b *fsm.Bot) {
+		if e, pending := b.Entry(t.entry.Shard, t.entry.Pos); pending {
+			t.retries = e.Retries
+		}
+	})
+}
+
+// applied reports whether the state is past the transaction's commit: the handler is finished with its entry, or an
+// operator has retried the entry since.
+func (t *Txn) applied(b *fsm.Bot) bool {
+	e, pending := b.Entry(t.entry.Shard, t.entry.Pos)
+	return !pending || !slices.Contains(e.Handlers, t.handler) || e.Retries != t.retries
 }
 
 // readOf returns the value of a key that the transaction depends on, if it depends on the key.

@@ -67,13 +67,18 @@ func (l *ledger) close() {
 
 // draftsOn returns the drafts of a node.
 func draftsOn(m *fsm.Machine) *Drafts {
-	return New(func(f func(*fsm.Bot)) {
+	state := func(f func(*fsm.Bot)) {
 		m.View(func(_ uint64, s *fsm.State) {
 			if b := s.Bot("default"); b != nil {
 				f(b)
 			}
 		})
-	}, m.Changed, m.Rules, time.Now)
+	}
+	generation := func() (generation uint64) {
+		m.View(func(_ uint64, s *fsm.State) { generation = s.Generation })
+		return generation
+	}
+	return New(Node{State: state, Changed: m.Changed, Rules: m.Rules, Generation: generation, Wall: time.Now})
 }
 
 func newLedger(t *testing.T) *ledger { return ledgerUnder(t, fsm.KnownRules) }
