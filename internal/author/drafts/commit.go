@@ -48,7 +48,7 @@ func (t *Txn) rerun(ctx context.Context) (shard.Outcome, bool) {
 
 // prepareCommit returns the outcome to commit, or a transaction that has to commit first. It returns neither if the
 // transaction's reads are stale.
-func (t *Txn) prepareCommit() (out shard.Outcome, first *Txn, ok bool) {
+func (t *Txn) prepareCommit() (out shard.Outcome, first *predecessor, ok bool) {
 	d := t.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -59,9 +59,8 @@ func (t *Txn) prepareCommit() (out shard.Outcome, first *Txn, ok bool) {
 	if !t.queued && !d.enqueue(t) {
 		return out, nil, false
 	}
-	first = d.blocker(t)
-	if first != nil {
-		return out, first, false
+	if blocker := d.blocker(t); blocker != nil {
+		return out, &predecessor{txn: blocker, left: blocker.left}, false
 	}
 	out = shard.Outcome{Again: t.afterConflict, End: t.end}
 	from := len(t.ranges) > 0 && d.rules() >= fsm.RulesRanges

@@ -49,11 +49,19 @@ func (d *Drafts) dropApplied() {
 	}
 }
 
-// await waits until t leaves the order or commits, or, once it has committed, until the state changes. It evicts t if
-// its handler has blocked others for too long.
-func (d *Drafts) await(ctx context.Context, t *Txn, changed <-chan struct{}) error {
+// predecessor is a transaction that has to commit before another one.
+type predecessor struct {
+	txn *Txn
+	// left is that of the position in which txn was found. By the time of the wait txn may have been enqueued again,
+	// behind the waiter, and then the two would wait for each other.
+	left <-chan struct{}
+}
+
+// await waits until first leaves the order or commits, or, once it has committed, until the state changes. It evicts
+// first if its handler has blocked others for too long.
+func (d *Drafts) await(ctx context.Context, first *predecessor, changed <-chan struct{}) error {
+	t, left := first.txn, first.left
 	d.mu.Lock()
-	left := t.left
 	if !t.committed {
 		changed = nil // changes of the state don't concern an uncommitted transaction
 	}

@@ -82,3 +82,35 @@ func TestRestoreEndsTheWaitForACommit(t *testing.T) {
 		}
 	})
 }
+
+// The drafts are unlocked between finding a transaction to wait for and the wait. If that transaction leaves and is
+// enqueued again in between, it is behind the waiter, and the two must not wait for each other.
+func TestAwaitedTransactionMovesBehindItsWaiter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLedger(t)
+		counter := l.kv()
+		if _, err := update(counter, "n", func(n *int) error { *n++; return nil }); err != nil {
+			t.Fatal(err)
+		}
+		counter.finish()
+		setter := l.kv()
+		if err := setter.Put("n", []byte("10")); err != nil {
+			t.Fatal(err)
+		}
+		setter.finish()
+		_, first, _ := setter.prepareCommit()
+		if first == nil {
+			t.Fatal("the setter doesn't wait for the counter")
+		}
+
+		l.write(fsm.KVChange{Key: "n", Value: []byte("5")}) // so the counter is recomputed, behind the setter
+		go counter.settle(t.Context())
+		synctest.Wait()
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := l.drafts.await(ctx, first, nil); err != nil {
+			t.Errorf("the setter waits for the counter, which waits for the setter: %v", err)
+		}
+	})
+}
