@@ -34,15 +34,24 @@ func isEarly(folder string) bool {
 	return slices.Contains([]string{"30611ae", "9f61f41f"}, filepath.Base(folder))
 }
 
+// hasDeploys is true for the releases that had `botnode deploy` and `--files`.
+func hasDeploys(folder string) bool { return !isEarly(folder) && filepath.Base(folder) != "b27c8bef" }
+
+// archives returns the data directory of each release.
+func archives(t *testing.T) []string {
+	t.Helper()
+	all, err := filepath.Glob("testdata/*/released.tar.zst")
+	if err != nil || len(all) < 4 {
+		t.Fatalf("the releases are %q: %v", all, err)
+	}
+	return all
+}
+
 // eachRelease runs a test with the folder of each release. The clock shows a minute after its data were written, since
 // unfinished events wait only for a day.
 func eachRelease(t *testing.T, test func(t *testing.T, folder string)) {
 	t.Helper()
-	archives, err := filepath.Glob("testdata/*/released.tar.zst")
-	if err != nil || len(archives) < 3 {
-		t.Fatalf("the releases are %q: %v", archives, err)
-	}
-	for _, archive := range archives {
+	for _, archive := range archives(t) {
 		folder := filepath.Dir(archive)
 		simtest.Sub(t, filepath.Base(folder), func(t *testing.T) {
 			first, err := openArchive(t, folder).Next()
@@ -111,8 +120,12 @@ func start(t *testing.T, dir string, kind store.Kind) (joe, context.Context) {
 }
 
 // holds checks what write-data had the released program write. all is false for the backup, which was made half-way.
-func holds(t *testing.T, n joe, all bool) {
+func holds(t *testing.T, n joe, folder string, all bool) {
 	t.Helper()
+	if hasDeploys(folder) {
+		holdsFiles(t, n, folder, all)
+		holdsReleases(t, n, all)
+	}
 	n.View(func(s *fsm.State) {
 		b := s.Bot("default")
 		c := b.Cache()
@@ -154,12 +167,12 @@ func directoryOpens(t *testing.T, folder string, kind store.Kind) {
 		t.Fatalf("the released directory has a message in clear: %v", has)
 	}
 	n, _ := start(t, dir, kind)
-	holds(t, n, true)
+	holds(t, n, folder, true)
 	wait.Until(t, "the directory is encrypted", func() bool { return encrypted(dir) })
 	if inClear() {
 		t.Error("a message is still in clear")
 	}
-	holds(t, n, true)
+	holds(t, n, folder, true)
 	if !isEarly(folder) {
 		n.workerRuns(t, "!hang before 2", "!hang before 4", "!hang after 2", "!hang after 4")
 	}
@@ -181,7 +194,7 @@ func backupOpens(t *testing.T, folder string) {
 	n, ctx := start(t, "", "")
 	_, err = n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{Hold: new(false)})
 	must(t, err)
-	holds(t, n, false)
+	holds(t, n, folder, false)
 	if isEarly(folder) {
 		return
 	}

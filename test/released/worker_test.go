@@ -1,6 +1,7 @@
 package released
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"slices"
@@ -79,8 +80,33 @@ func (n joe) supervise(t *testing.T) string {
 			}
 		}
 	}()
+	n.admitOwnCode(t)
 	wait.Until(t, "a copy is to start", func() bool { return len(starts) > 0 })
 	return <-starts
+}
+
+// admitOwnCode does what `botnode files forget` and `botnode rollback 0` do, if the bot has releases. Until then a
+// supervisor like `botnode run` gets no copy, since it has neither the files nor the release.
+func (n joe) admitOwnCode(t *testing.T) {
+	t.Helper()
+	var files fsm.Files
+	var releases fsm.Releases
+	n.View(func(s *fsm.State) {
+		files = s.Bot("default").Files
+		releases = s.Bot("default").Releases
+	})
+	if releases.Current == 0 {
+		return
+	}
+	for _, cmd := range []fsm.Command{
+		&fsm.ResetFiles{Bot: "default", Rev: files.Rev, Forget: true},
+		&fsm.Rollback{Bot: "default", Rev: releases.Rev},
+	} {
+		wait.For(t, "the worker may run its own code", func() error { // not before the supervisor has offered a copy
+			res, err := n.Apply(t.Context(), func(*fsm.State) fsm.Command { return cmd })
+			return cmp.Or(err, wait.That(res.Code == fsm.OK, "%s", res.Msg))
+		})
+	}
 }
 
 // greet opens a link, which ends with the test.
