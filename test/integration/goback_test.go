@@ -20,6 +20,12 @@ const (
 	heldRules   = 6
 )
 
+// The newest release, and its rules. They may still be those of the present program.
+const (
+	lastRelease = "b21134f0"
+	lastRules   = 8
+)
+
 // replace stops a node and starts it with another program, as docs/upgrade.md says.
 func (c *cluster) replace(id, bin string) {
 	c.T.Helper()
@@ -30,15 +36,17 @@ func (c *cluster) replace(id, bin string) {
 }
 
 // rulesAreHeld asserts that every node says so. A new leader raises the rules before it does anything else,
-// so a transfer shows that none does.
+// so a transfer shows that none does. If this version knows no newer rules, no node may say that any are held.
 func (c *cluster) rulesAreHeld(rules uint64) {
 	c.T.Helper()
 	c.OK("joe", "leader", "transfer", "--to", c.Follower())
 	c.WaitReady()
+	wantHeld := rules < fsm.KnownRules
 	for _, id := range c.Alive() {
 		st, err := c.StatusAt(id)
 		c.Must(err)
-		if st.Rules != rules || !st.RulesHeld || !strings.Contains(c.Problem(id, "rules_held").Hint, "finalize") {
+		saysHow := strings.Contains(c.Problem(id, "rules_held").Hint, "finalize")
+		if st.Rules != rules || st.RulesHeld != wantHeld || saysHow != wantHeld {
 			c.T.Errorf("%s: rules %d, held: %v, problems %+v", id, st.Rules, st.RulesHeld, st.Problems)
 		}
 	}
@@ -60,7 +68,7 @@ func (c *cluster) waitSnapshots() {
 // the digest, and the released one restores the present one's backup.
 func TestGoBackWhileRulesAreHeld(t *testing.T) {
 	t.Parallel()
-	for release, rules := range map[string]uint64{heldRelease: heldRules, "b27c8bef": 7} {
+	for release, rules := range map[string]uint64{heldRelease: heldRules, "b27c8bef": 7, lastRelease: lastRules} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			goBack(t, older(t, release), rules)

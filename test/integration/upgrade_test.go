@@ -74,6 +74,19 @@ func (c *cluster) rulesAt(id string) uint64 {
 	return st.Rules
 }
 
+// waitKnownRules waits until every node has the rules of this version in force.
+func (c *cluster) waitKnownRules() {
+	c.T.Helper()
+	wait.For(c.T, "the rules of this version are in force", func() error {
+		for id := range c.Nodes {
+			if n := c.rulesAt(id); n != fsm.KnownRules {
+				return fmt.Errorf("%s has rules %d", id, n)
+			}
+		}
+		return nil
+	})
+}
+
 // TestUpgradeFromTheFirstBuild replaces the program of each node by the present
 // one, under load: nothing is lost, newer rules come into force once all know
 // them and not before, and from then on the older program refuses to go on. Until then
@@ -98,14 +111,7 @@ func TestUpgradeFromTheFirstBuild(t *testing.T) {
 			}
 		}
 	})
-	wait.For(t, "the rules of this version are in force", func() error {
-		for id := range c.Nodes {
-			if n := c.rulesAt(id); n != fsm.KnownRules {
-				return fmt.Errorf("%s has rules %d", id, n)
-			}
-		}
-		return nil
-	})
+	c.waitKnownRules()
 	c.Intact()
 	t.Logf("an upgrade of four nodes: longest silence %s", r.Worst)
 

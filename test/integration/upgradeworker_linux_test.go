@@ -1,0 +1,132 @@
+package integration
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// TestUpgradeWithADeployedWorker upgrades the newest release node by node under load, with no rules held. Its worker
+// keeps its files, and the present program rolls back to code that the released one has deployed.
+func TestUpgradeWithADeployedWorker(t *testing.T) {
+	t.Parallel()
+	c := newDeployed(t, older(t, lastRelease))
+	c.deploy("two")
+	c.replaceAll(present, "two")
+	c.waitKnownRules()
+	c.asDeployer("rollback")
+	c.serves("one")
+	c.deploy("three")
+	c.Intact()
+}
+
+// TestGoBackWithADeployedWorker: while its rules are held, the newest release takes back the files, the releases and
+// the working directories that the present program has written.
+func TestGoBackWithADeployedWorker(t *testing.T) {
+	t.Parallel()
+	old := older(t, lastRelease)
+	c := newDeployed(t, old, fmt.Sprint("BOTNODE_HOLD_RULES=", lastRules))
+	c.replaceAll(present, "one")
+	c.rulesAreHeld(lastRules)
+	c.deploy("two")
+	c.OK("joe", "forget", "--yes", "--user", "1") // nobody has this id: it only has each node write a snapshot
+	c.waitSnapshots()
+	c.replaceAll(old, "two")
+	c.asDeployer("rollback")
+	c.serves("one")
+	c.Intact()
+}
+
+// deployed is three nodes that run test/released's bot, each in a working directory of its own.
+type deployed struct {
+	*cluster
+	deployToken string
+	notes       []string // that the bot has confirmed
+}
+
+// newDeployed starts the nodes with a program and an environment, and deploys the release "one".
+func newDeployed(t *testing.T, program string, env ...string) *deployed {
+	t.Helper()
+	python := testproc.DiscordPy(t)
+	c := &deployed{cluster: newCluster(t, testcluster.Options(1))}
+	c.Program.Path = program
+	c.Env = env
+	c.PingRate = 20 // the worker gets each ping too
+	for _, id := range []string{"joe", "mike", "robert"} {
+		home := filepath.Join(c.Dir, id+"-home")
+		must(t, os.Mkdir(home, 0o700))
+		c.New(id, "--builtin", "ping", "--intents", "default,message_content", "--accept-deploys",
+			"--files", "data", "--files", "notes.json", "--", python, "bot.py").Home = home
+		c.Restart(id)
+	}
+	c.Join("mike", "joe")
+	c.Join("robert", "joe")
+	c.WaitReady()
+	c.Admin = strings.TrimSpace(c.OK("joe", "admin-token", "create", "ops", "--right", "admin"))
+	c.deployToken = strings.TrimSpace(c.OK("joe", "admin-token", "create", "deployer", "--right", "deploy"))
+	c.deploy("one")
+	return c
+}
+
+// asDeployer runs a command that needs the right deploy, which an admin doesn't have.
+func (c *deployed) asDeployer(args ...string) {
+	c.T.Helper()
+	admin := c.Admin
+	c.Admin = c.deployToken
+	c.OK("joe", args...)
+	c.Admin = admin
+}
+
+func (c *deployed) deploy(name string) {
+	c.T.Helper()
+	code, err := os.ReadFile("../released/testdata/bot.py")
+	c.Must(err)
+	dir := c.T.TempDir()
+	c.Must(os.WriteFile(filepath.Join(dir, "bot.py"), code, 0o600))
+	c.Must(os.WriteFile(filepath.Join(dir, "release.py"), fmt.Appendf(nil, "NAME = %q\n", name), 0o600))
+	c.asDeployer("deploy", dir)
+	c.serves(name)
+}
+
+// replaceAll gives each node a program under load, after which the release has to serve. The worker's node is first,
+// so that the worker is handed from one version to the other.
+func (c *deployed) replaceAll(program, release string) {
+	c.T.Helper()
+	c.Program.Path = program
+	first := c.workerNode()
+	second := c.Other(first)
+	third := c.Other(first, second)
+	c.While(func() {
+		for _, id := range []string{first, second, third} {
+			c.replace(id, program)
+			c.serves(release)
+		}
+	})
+}
+
+// workerNode waits until a process of the worker is active, and returns its node.
+func (c *deployed) workerNode() (id string) {
+	c.T.Helper()
+	wait.For(c.T, "the worker is active", func() error {
+		list, err := c.Client("joe").Releases().List(c.T.Context())
+		id = list.Worker.Where
+		return wait.That(id != "", "%+v, %v", list, err)
+	})
+	return id
+}
+
+// serves has the bot save another note. Then the code of a release has to answer with all notes, from both files.
+func (c *deployed) serves(release string) {
+	c.T.Helper()
+	note := fmt.Sprint("note ", len(c.notes))
+	c.Answered(c.Say(0, "!note "+note), "noted "+note)
+	c.notes = append(c.notes, note)
+	notes := strings.Join(c.notes, ", ")
+	c.Answered(c.Say(0, "!notes"), fmt.Sprintf("release %s; JSON: %s; SQLite: %s", release, notes, notes))
+}
