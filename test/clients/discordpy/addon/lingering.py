@@ -3,7 +3,6 @@
 import asyncio
 import http.server
 import os
-import socket
 import sys
 import threading
 from asyncio import sleep
@@ -93,10 +92,6 @@ async def consumer():
 
 async def thread():
     threading.Thread(target=lambda: threading.Event().wait(), daemon=True).start()
-
-
-async def bare_socket():
-    kept.append(socket.create_server(ADDRESS))
 
 
 async def answer(path):

@@ -51,6 +51,7 @@ class Node:
     def __init__(self, welcome):
         self.messages = asyncio.Queue()  # of the link, after the hello
         self.hazards = []
+        self.findings = []  # each a kind, and what it names
         self.final = set()  # the events that must not run again
         self.requests = asyncio.Queue()  # those that write
         self.member_requests = asyncio.Queue()
@@ -111,7 +112,11 @@ class Node:
         if request.headers.get("Authorization") != "Bot " + KEY:
             return _json({"message": "401: Unauthorized", "code": 0}, 401)
         if request.path == "/botnode/addon":
-            self.hazards.append(await request.json())
+            report = await request.json()
+            if report["op"] == "finding":
+                self.findings.append((report["kind"], report["what"]))
+            else:
+                self.hazards.append(report)
             return web.Response(status=204)
         route = request.path[len("/api/v10"):]
         if request.method != "POST":

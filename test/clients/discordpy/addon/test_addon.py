@@ -199,31 +199,6 @@ class Worker(WithNode):
         await self.reports(op="ready", shards=[0])
         self.assertGreater(time.monotonic() - self.node.identified_at, 1.9)
 
-    async def test_hazards(self):
-        for code, level in {
-            "open('out.txt', 'w'); open('out.txt', 'a'); socket.socket().bind(('127.0.0.1', 0))": 0,
-            "import sqlite3; sqlite3.connect('a.db').execute('create table t (a)')": 0,
-            f"import {LIBRARY}": 0,
-            "open('a.sql', 'w'); open('a.sql'); os.path.exists('a.PNG'); os.path.isfile('a.db')": 0,
-            "os.mkdir('cogs.d'); os.listdir('cogs.d')": 0,
-            "os.path.exists('a.md'); open('a.md', 'w')": 2,
-            "open('a.json')": 1,
-            "open('a.json'); open('a.json', 'w')": 2,
-            "open('a.json', 'r+')": 2,
-            "open('a.json'); open('tmp', 'w'); os.replace('tmp', 'a.json')": 2,
-            "p = pathlib.Path('new.json'); p.exists() or p.write_text('{}')": 2,
-            "open('a.json'); os.remove('a.json')": 2,
-            "os.symlink('a.json', 'link'); open('link'); open('a.json', 'w')": 2,
-            "os.listdir(); open('guild', 'w')": 2,
-            "fcntl.flock(open('b', 'w'), fcntl.LOCK_EX)": 2,
-            "socket.socket(socket.AF_UNIX).bind('api')": 2,
-        }.items():
-            with self.subTest(code), tempfile.TemporaryDirectory() as folder:
-                pathlib.Path(folder, "a.json").write_text("{}")
-                await self.launch("-c", f"import fcntl, os, pathlib, socket; os.chdir({folder!r}); {code}")
-                self.assertEqual(await soon(self.exit), 0)
-                self.assertEqual(max([0] + [h["level"] for h in self.node.hazards]), level, self.node.hazards)
-
     async def leave(self, *ways):
         await self.start(*ways)
         self.bot.terminate()
@@ -283,7 +258,8 @@ class Start(unittest.TestCase):
         modules = "import sys; print(*sys.modules)"
         off, on = (set(self.python(modules, environment(url))) for url in ("", "http://127.0.0.1:1"))
         self.assertNotIn("botnode_addon", off)
-        parts = {f"botnode_addon.{name}" for name in ("environment", "hazards", "imports")}
+        names = ("audit", "databases", "environment", "imports", "program", "reports", "statefiles")
+        parts = {f"botnode_addon.{name}" for name in names}
         self.assertEqual(on - off - {"__future__"}, {"botnode_addon", *parts})
 
     def test_the_programs_sitecustomize_runs(self):

@@ -24,8 +24,9 @@ class Linger(WithNode):
         await self.launch(HERE / "lingering.py", str(self.address[1]), *ways, **welcome)
         await self.reports(op="ready", shards=[0])
 
-    def levels(self):
-        return [hazard["level"] for hazard in self.node.hazards]
+    def has_reported_one_hazard(self):
+        self.assertEqual([sorted(hazard) for hazard in self.node.hazards], [["op", "process", "why"]])
+        self.assertEqual(self.node.hazards[0]["process"], self.node.hello["process"])
 
     async def command(self, text):
         self.pos += 1
@@ -79,8 +80,7 @@ class Linger(WithNode):
             with self.subTest(way):
                 await self.start(way)
                 await self.pause()
-                self.assertEqual(self.levels(), [0], self.node.hazards)
-                self.assertEqual(self.node.hazards[0]["process"], self.node.hello["process"])
+                self.has_reported_one_hazard()
                 held = await self.stands_still(12)
                 resumed = time.monotonic()
                 self.node.send("resume")
@@ -93,19 +93,12 @@ class Linger(WithNode):
                 await self.prints("released")
                 self.assertNotIn("Traceback", self.stderr())
 
-    async def test_what_a_pause_cannot_hold_is_exclusive(self):
-        for way in ("consumer", "thread", "bare_socket", "saver"):
-            with self.subTest(way):
-                await self.start(way)
-                await self.pause()
-                self.assertIn(2, self.levels())
+    async def test_what_a_pause_cannot_hold_is_not_reported(self):
+        await self.start("consumer", "thread")
+        await self.pause()
+        self.assertEqual(self.node.hazards, [])
 
-    async def test_an_older_node_is_told_that_jobs_and_ports_are_exclusive(self):
-        for way in ("sleeper", "streams"):
-            await self.start(way, process=None)
-            self.assertIn(2, self.levels())
-
-    async def test_an_exclusive_process_still_pauses(self):
+    async def test_a_process_pauses_beside_what_it_cannot_hold(self):
         await self.start("saver", "consumer")
         await self.command("!begin streams")
         await self.prints("consumed !begin streams")
@@ -139,7 +132,7 @@ class Linger(WithNode):
                     socket.create_server(self.address).close()
                     self.node.send("resume")
                 await self.serves()
-                self.assertEqual(self.levels(), [0], self.node.hazards)
+                self.has_reported_one_hazard()
                 self.assertNotIn("Traceback", self.stderr())
 
     async def test_requests_finish_and_their_connections_end(self):

@@ -3,7 +3,7 @@
 Until asyncio, a library or an HTTP client is imported, nothing is loaded but this file and those that it imports.
 """
 
-from . import environment, hazards
+from . import audit, databases, environment
 from .imports import after_import
 
 # py-cord's package is called discord, too.
@@ -13,10 +13,11 @@ HTTP_CLIENTS = ("aiohttp", "http.client", "httpx", "urllib3")
 
 def install() -> None:
     """Arranges for a library to be hooked when the program imports it."""
-    hazards.watch()
+    audit.watch()
     environment.hook_launchers()
     after_import("asyncio", _hook_asyncio)
     after_import("http.server", _hook_http_server)
+    after_import("uvloop", databases.watch_uvloop)
     for name in HTTP_CLIENTS:
         after_import(name, _hook_http_client)
     for name in LIBRARIES:

@@ -7,7 +7,7 @@ import threading
 import time
 from typing import Any, Callable, Mapping
 
-from . import hazards, jobs, pause, ports, schedulers, timers, waits
+from . import jobs, pause, ports, schedulers, timers, waits
 from .gateway import Gateway
 from .link import Link
 
@@ -54,24 +54,20 @@ class Deploy:
             self._await_ticks()
         ports.update()
         if order == pause.PAUSE:
-            hazards.check_ports()
             self._link.send("paused")
         elif order == pause.LINGER:
             self._link.before_done = self._report_open
 
     def _await_ticks(self) -> None:
-        """A job that doesn't get to its timer can't be held, and the node has to know before it goes on."""
+        """Lets the jobs that are at work get to their timers, where they are held."""
         deadline = time.monotonic() + TICK_TIMEOUT
-        while busy := self._busy_jobs():
-            if time.monotonic() > deadline:
-                hazards.report(hazards.EXCLUSIVE, f"runs the task {busy[0]}")
-                return
+        while self._has_busy_job() and (time.monotonic() < deadline):
             time.sleep(TICK_POLL)
 
-    def _busy_jobs(self) -> list[str]:
-        names: list[str] = []
-        self._in_loop(lambda: names.extend(jobs.busy()))
-        return names
+    def _has_busy_job(self) -> bool:
+        answers: list[bool] = []
+        self._in_loop(lambda: answers.append(jobs.any_busy()))
+        return any(answers)
 
     def _in_loop(self, call: Callable[[], object]) -> None:
         for loop in {gateway.tracker.loop for gateway in list(self._gateways.values())}:

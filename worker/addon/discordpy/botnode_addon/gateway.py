@@ -9,7 +9,7 @@ import weakref
 from functools import partial
 from typing import Any, Callable
 
-from . import jobs, waits
+from . import databases, jobs, waits
 from .events import DONE, FEED, HOLD, MUTE, RUN, Event, Tracker, current
 from .follow import count_failure, follow_tasks, uncaused
 from .guilds import FirstGuilds
@@ -101,7 +101,8 @@ class Gateway:
     async def _report_ready(self, listeners: set[asyncio.Task[Any]]) -> None:
         if listeners:
             await asyncio.wait(listeners, timeout=ON_READY_TIMEOUT)
-        jobs.check(self._client(), asyncio.all_tasks())
+        jobs.check(asyncio.all_tasks())
+        databases.check_packages()
         deadline = self.tracker.loop.time() + LISTENER_TIMEOUT
         while not _listens(self._client()) and self.tracker.loop.time() < deadline:
             await asyncio.sleep(LISTENER_POLL)
@@ -141,7 +142,7 @@ class Gateway:
         self._confirm.update(order.get("confirm") or ())
         if order.get("active"):
             if self._link.standby:  # its on_ready is still to come
-                self.tracker.loop.call_later(ON_READY_TIMEOUT, jobs.check, self._client(), uncaused)
+                self.tracker.loop.call_later(ON_READY_TIMEOUT, jobs.check, uncaused)
             self._standby.promote()
         for pos in order.get("drop") or ():
             if event := self._held.pop(pos, None):

@@ -1,22 +1,15 @@
-"""Finds work that no event causes, and that two processes would therefore both do: jobs, and saving at the exit."""
+"""Finds the tasks and timers that no event has caused. Two processes would both run them, so a pause holds them."""
 
 from __future__ import annotations
 
 import asyncio
-import signal
-import sys
-import threading
-import traceback
 import weakref
 from typing import Any, Iterable, Iterator
 
-from . import pause, ports, timers
-from .hazards import EXCLUSIVE, PAUSABLE, check_ports, is_program, report
+from . import pause, reports, timers
 from .origin import by_event
 from .patch import find
-
-# Schedulers that can't be held (the first is APScheduler 4), and stores that cache in memory or lock in native code.
-PACKAGES = ("apscheduler._schedulers", "aiocron", "shelve", "dbm.gnu", "duckdb", "plyvel")
+from .program import is_program
 
 # The coroutines in which a server idles: asyncio's and uvicorn's.
 _SERVING = ("serve_forever", "main_loop")
@@ -25,29 +18,21 @@ _SERVING = ("serve_forever", "main_loop")
 known: weakref.WeakSet[Any] = weakref.WeakSet()
 
 
-def check(client: Any, tasks: Iterable[Any]) -> None:
+def check(tasks: Iterable[Any]) -> None:
     """Is called when the program's start is over. tasks are those that no event has caused."""
     for task in list(tasks):
         if own := _own_codes(task):
             may_sleep = any({"sleep", "sleep_until"} & set(code.co_names) for code in own)
-            level = PAUSABLE if task in known or may_sleep or _rests(task) else EXCLUSIVE
-            report(level, f"runs the task {own[0].co_name}")
+            if (task in known) or may_sleep or _rests(task):
+                reports.hazard(f"runs the task {own[0].co_name}")
             known.add(task)
     if not all(by_event(timer._context) for timer in timers.own_timers()):
-        report(PAUSABLE, "runs a timer")
-    check_ports()
-    for name in PACKAGES:
-        if name in sys.modules:
-            report(EXCLUSIVE, f"uses {name}, which is made for one process")
-    for why in _threads():
-        report(EXCLUSIVE, why)
-    for name in _stop_handlers(client):
-        report(EXCLUSIVE, f"handles {name}, and may save its state then")
+        reports.hazard("runs a timer")
 
 
-def busy() -> list[str]:
-    """Returns the names of the jobs that are at work, or wait for something that a pause doesn't hold."""
-    return [own[0].co_name for task in known if (own := _own_codes(task)) and not _rests(task)]
+def any_busy() -> bool:
+    """Reports whether a job is at work, or waits for something that a pause doesn't hold."""
+    return any(_own_codes(task) and not _rests(task) for task in known)
 
 
 def _own_codes(task: Any) -> list[Any]:
@@ -80,46 +65,6 @@ def _rests_as_part(task: Any) -> bool:
 
 def _serves(codes: list[Any]) -> bool:
     return any(code.co_name in _SERVING for code in codes)
-
-
-def _threads() -> Iterator[str]:
-    for thread in threading.enumerate():
-        is_own = any(_is_own(getattr(thread, name, None)) for name in ("run", "_target", "function"))
-        if is_own and thread.ident not in ports.threads:
-            yield f"runs the thread {thread.name}"
-    for ident, top in sys._current_frames().items():  # such as an executor's
-        frames = () if ident == threading.get_ident() or ident in ports.threads else traceback.walk_stack(top)
-        for frame, _ in frames:
-            if is_program(frame.f_code.co_filename):
-                yield f"runs {frame.f_code.co_name} in a thread"
-
-
-def _stop_handlers(client: Any) -> Iterator[str]:
-    in_loop = getattr(asyncio.get_running_loop(), "_signal_handlers", {})
-    for number in (signal.SIGTERM, signal.SIGINT):
-        handler = in_loop[number]._callback if number in in_loop else signal.getsignal(number)
-        counts = callable(handler) if number == signal.SIGTERM or number in in_loop else _is_own(handler)
-        if counts and find(handler, "__module__") != "uvicorn.server":  # which only ends its server
-            yield number.name
-    if _is_own(client.close):
-        yield "close"
-    if any(_may_save(cog) for cog in (find(client, "cogs.values") or list)()):
-        yield "cog_unload"
-    if any(hasattr(module, "teardown") for module in (find(client, "extensions.values") or list)()):
-        yield "teardown"
-
-
-def _may_save(cog: Any) -> bool:
-    """Reports whether a cog's cog_unload does more than end its tasks.loops, as the library's guide has it."""
-    if not _is_own(find(cog, "cog_unload")):
-        return False
-    names = set(cog.cog_unload.__code__.co_names) - {"cancel", "stop"}
-    return not all(find(type(cog), name + ".before_loop") for name in names)
-
-
-def _is_own(function: Any) -> bool:
-    file = find(function, "__code__.co_filename")
-    return file is not None and is_program(file)
 
 
 def _awaited(coroutine: Any) -> Iterator[Any]:

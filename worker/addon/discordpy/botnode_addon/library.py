@@ -7,7 +7,7 @@ import importlib
 import weakref
 from typing import Any
 
-from . import hazards, names, redirect, reruns, schedulers, waits
+from . import names, program, redirect, reruns, schedulers, waits
 from .connection import Connection
 from .deploy import Deploy
 from .environment import KEY, URL
@@ -50,7 +50,7 @@ def hook(package: Any) -> None:
     if find(aiohttp, "ClientSession._request") is None:
         fail(f"aiohttp {aiohttp.__version__} is not supported: use aiohttp 3, or upgrade botnode")
     for module in (package, aiohttp):  # a pause must not hold their timers
-        hazards.remove_from_program(module.__name__)
+        program.remove_package(module.__name__)
     major = str(find(package, "__version__")).partition(".")[0]
     if major.isdigit() and int(major) > MAJOR_OF.get(package.__name__, MAJOR):
         warn(f"{name} is untested: if the bot misbehaves, {_CURE}")
@@ -108,7 +108,7 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
     def login(original: Any, client: Any, /, *args: Any, **kwargs: Any) -> Any:
         home = type(client).__module__.partition(".")[0]
         if home != package.__name__:  # a bot may be installed, as Red is
-            hazards.add_to_program(home)
+            program.add_package(home)
         return original(client, *args, **kwargs)
 
     async def close(original: Any, client: Any) -> None:

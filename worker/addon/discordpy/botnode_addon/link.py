@@ -11,7 +11,7 @@ from os import _exit  # before reruns.py replaces it
 from typing import Any, Callable, NoReturn
 from urllib.parse import urlsplit
 
-from . import hazards
+from . import databases, reports
 
 # How long the link may take to open, and the pause after a node has answered that it can't serve yet, in seconds.
 OPEN_TIMEOUT = 30.0
@@ -71,7 +71,7 @@ class Link:
                 return
             try:
                 conn, lines = self._upgrade()
-                process = {"process": hazards.process()} if self.on_order else {}
+                process = {"process": reports.process()} if self.on_order else {}
                 conn.sendall(_line("hello", {**self._hello, **process}))
                 welcome = json.loads(lines.readline() or "{}")
                 if welcome.get("op") != "welcome":
@@ -82,8 +82,8 @@ class Link:
             self.standby = welcome.get("standby", False)
             self.event_timeout = welcome.get("timeout_ms", 0) / 1000
             self._socket = conn
-        if not welcome.get("process"):
-            hazards.expect_no_pause()
+        if not self.standby:
+            databases.stop_watching()
         threading.Thread(target=self._read, args=(lines,), name="botnode link", daemon=True).start()
 
     def send(self, op: str, **fields: Any) -> None:

@@ -100,7 +100,6 @@ WANTED_OF_COMMANDS: dict[str, tuple[str, ...]] = {
         "extra_events in Bot.add_listener or extra_events in Bot.on_command_error"
         " or _event_handlers in Bot.add_listener",
     ),
-    "a deploy may start the new process before the old one has saved": ("Bot.cogs", "Bot.extensions", "Cog.cog_unload"),
 }
 
 

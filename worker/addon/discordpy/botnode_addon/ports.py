@@ -9,16 +9,12 @@ import asyncio
 import contextlib
 import os
 import socket
-import threading
 from typing import Any, Callable
 
-from . import hazards, pause
+from . import audit, pause
 from .link import warn
 from .origin import begun
 from .patch import around, find
-
-# The threads that are in serve_forever.
-threads: set[int] = set()
 
 _ports: list[_Port] = []
 
@@ -57,7 +53,6 @@ class _Port:
 
     def adopt(self) -> None:
         """Takes the port over. One that was bound as a pause began is closed at once."""
-        hazards.unclosable_ports.discard(self._address[1])
         _ports.append(self)
         _Port.update(self)
 
@@ -85,10 +80,7 @@ class _Port:
         with socket.socket(self._socket.family) as new:
             for option in self._options:
                 new.setsockopt(*option)
-            try:
-                new.bind(self._address)
-            finally:
-                hazards.unclosable_ports.discard(self._address[1])
+            new.bind(self._address)
             new.listen(self._backlog)
             self._become(new)
         self.closed = False
@@ -136,7 +128,7 @@ def _end_keep_alive(protocol: Any) -> None:
 
 def _can_pass_on(sock: socket.socket) -> bool:
     """Without SO_REUSEADDR, the connections that remain would keep the next process from binding."""
-    is_fixed = sock.family != socket.AF_UNIX and sock.getsockname()[1] in hazards.fixed_ports
+    is_fixed = sock.family != socket.AF_UNIX and sock.getsockname()[1] in audit.fixed_ports
     return is_fixed and bool(sock.getsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR))
 
 
@@ -172,8 +164,4 @@ def _serve_forever(original: Any, server: Any, /, *args: Any, **kwargs: Any) -> 
     closes = find(server, "RequestHandlerClass.protocol_version") == "HTTP/1.0" or "werkzeug" in type(server).__module__
     if closes and type(server.socket) is socket.socket and _can_pass_on(server.socket):
         _Port(server.socket, server.request_queue_size).adopt()
-    threads.add(threading.get_ident())
-    try:
-        original(server, *args, **kwargs)
-    finally:
-        threads.remove(threading.get_ident())
+    original(server, *args, **kwargs)

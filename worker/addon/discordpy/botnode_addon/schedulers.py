@@ -8,7 +8,7 @@ import weakref
 from datetime import datetime, timezone
 from typing import Any
 
-from . import hazards, jobs, pause, timers
+from . import jobs, pause, reports, timers
 from .imports import after_import
 from .origin import by_event
 from .patch import around, find
@@ -31,9 +31,7 @@ def watch(package: Any, standby: Standby, can_hold: bool) -> None:
         if can_hold and by_event():
             await timers.counted(original(loop, *args, **kwargs))
             return
-        hazards.report(hazards.PAUSABLE, "runs a tasks.loop")
-        if find(loop, "_after_loop"):
-            hazards.report(hazards.EXCLUSIVE, "handles after_loop, and may save its state then")
+        reports.hazard("runs a tasks.loop")
         jobs.known.add(asyncio.current_task())
         await original(loop, *args, **kwargs)
 
@@ -68,13 +66,11 @@ async def _call_loop_function(original: Any, loop: Any, name: str, /, *args: Any
 
 def _hook_apscheduler(base: Any) -> None:
     if not find(base, "BaseScheduler._process_jobs") or not find(base, "MemoryJobStore"):
-        hazards.report(hazards.EXCLUSIVE, "uses apscheduler, which is made for one process")
         return
 
     def process(original: Any, scheduler: Any) -> Any:
-        hazards.report(hazards.PAUSABLE, "uses apscheduler")
+        reports.hazard("uses apscheduler")
         if not all(isinstance(store, base.MemoryJobStore) for store in list(scheduler._jobstores.values())):
-            hazards.report(hazards.EXCLUSIVE, "uses a job store of apscheduler, which is made for one process")
             return POLL if pause.holds() else original(scheduler)
         wait = original(scheduler)
         return POLL if pause.holds() else wait

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Callable
 
+from . import databases
 from .link import Link
 
 
@@ -32,6 +33,7 @@ class Standby:
     def promote(self) -> None:
         """Makes the calls that have waited. Those of this event loop come before the next event."""
         self._link.standby = False
+        databases.stop_watching()
         calls, self._calls = self._calls, []
         for loop, call in calls:
             if loop is asyncio.get_running_loop():

@@ -14,9 +14,9 @@ from contextvars import ContextVar
 from typing import Any, Awaitable
 
 from . import pause
-from .hazards import is_program
 from .origin import by_event
 from .patch import around, find
+from .program import is_program
 
 # The library's coroutines that sleep on the program's behalf: a tasks.loop before a retry, and delete_after.
 _RETRY = "_loop"
