@@ -64,8 +64,6 @@ async def on_connect():
 
 @bot.listen()
 async def on_ready():
-    if "slow-start" in sys.argv:
-        await bot.get_channel(20).send("hello")
     say("ready")
 
 

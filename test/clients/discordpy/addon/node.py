@@ -53,6 +53,8 @@ class Node:
         self.hazards = []
         self.findings = []  # each a kind, and what it names
         self.final = set()  # the events that must not run again
+        self.idle = asyncio.Queue()  # positions
+        self.uses = 0
         self.requests = asyncio.Queue()  # those that write
         self.member_requests = asyncio.Queue()
         self.answering = asyncio.Event()  # they wait while it is clear
@@ -103,6 +105,11 @@ class Node:
             report = json.loads(line)
             if report["op"] == "final":
                 self.final.add(report["event"])
+            elif report["op"] == "used":
+                self.uses += 1
+            elif report["op"] == "idle":
+                for pos in report["events"]:
+                    self.idle.put_nowait(pos)
             else:
                 self.messages.put_nowait(report)
 

@@ -7,7 +7,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 from node import KEY, Node, guild, interaction, member, message, user
@@ -36,7 +35,8 @@ class WithNode(unittest.IsolatedAsyncioTestCase):
         self.errors = tempfile.TemporaryFile("w+")
         self.addCleanup(self.errors.close)
         self.bot = await asyncio.create_subprocess_exec(
-            sys.executable, *arguments, env=environment(self.node.url), stdout=subprocess.PIPE, stderr=self.errors)
+            sys.executable, *arguments, env=environment(self.node.url),
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors)
         self.addAsyncCleanup(self.end_bot, self.bot, self.errors)
         self.exit = asyncio.create_task(self.bot.wait())
         self.exit.add_done_callback(lambda _: self.node.messages.put_nowait({"op": "the process has ended"}))
@@ -54,9 +54,18 @@ class WithNode(unittest.IsolatedAsyncioTestCase):
 
     async def start(self, *ways, shards=[0], **welcome):
         await self.launch(HERE / "bot.py", *ways, **welcome)
-        await self.reports(op="ready", shards=shards)
-        if not welcome.get("standby"):
+        if welcome.get("standby"):
+            await self.reports(op="ready", shards=shards, standby=True)
+        else:
+            await self.loads(shards)
             await self.prints("ready")
+
+    async def loads(self, shards=[0]):
+        """Waits for the ready that lets events in."""
+        report = await soon(self.node.messages.get())
+        if report == {"op": "ready", "shards": shards, "busy": True}:
+            report = await soon(self.node.messages.get())
+        self.assertEqual(report, {"op": "ready", "shards": shards})
 
     async def prints(self, *lines):
         self.assertEqual([await self.line() for _ in lines], list(lines))
@@ -158,6 +167,7 @@ class Worker(WithNode):
         await self.nothing_else_happens(8)
         await self.node.dispatch("BOTNODE", {"active": True, "drop": [6]})
         self.assertCountEqual([await self.line() for _ in range(3)], ["ready", "waited", "loop"])
+        await self.loads()
         await self.node.dispatch("BOTNODE", {"run": [2, 3, 7]})
         await self.prints("edit old new", "member None a anna copy", "member b c berta cached")
         await self.finishes(2, 3, 7)
@@ -191,13 +201,6 @@ class Worker(WithNode):
         await self.node.dispatch("GUILD_MEMBERS_CHUNK", {**request, "members": [], "chunk_index": 0, "chunk_count": 1})
         await self.prints("joined key-6")
         await self.finishes(6)
-
-    async def test_ready_waits_for_on_ready_but_not_for_ever(self):
-        await self.launch(HERE / "bot.py", "slow-start")
-        self.node.answering.clear()
-        await self.requests(SEND, None)
-        await self.reports(op="ready", shards=[0])
-        self.assertGreater(time.monotonic() - self.node.identified_at, 1.9)
 
     async def leave(self, *ways):
         await self.start(*ways)

@@ -22,7 +22,7 @@ class Linger(WithNode):
             self.address = free.getsockname()
         self.pos = 0
         await self.launch(HERE / "lingering.py", str(self.address[1]), *ways, **welcome)
-        await self.reports(op="ready", shards=[0])
+        await self.loads()
 
     def has_reported_one_hazard(self):
         self.assertEqual([sorted(hazard) for hazard in self.node.hazards], [["op", "process", "why"]])
@@ -94,7 +94,7 @@ class Linger(WithNode):
                 self.assertNotIn("Traceback", self.stderr())
 
     async def test_what_a_pause_cannot_hold_is_not_reported(self):
-        await self.start("consumer", "thread")
+        await self.start("thread")
         await self.pause()
         self.assertEqual(self.node.hazards, [])
 

@@ -31,7 +31,7 @@ current: ContextVar[Event | None] = ContextVar("botnode_event", default=None)
 class Event:
     """An event of the journal, from its arrival until it is finished."""
 
-    __slots__ = ("tracker", "pos", "key", "mode", "calls", "deadline", "overdue", "requests", "_pending")
+    __slots__ = ("tracker", "pos", "key", "mode", "calls", "deadline", "overdue", "requests", "pending", "on_rest")
 
     def __init__(self, tracker: Tracker, mark: dict[str, Any]) -> None:
         self.tracker = tracker
@@ -42,20 +42,25 @@ class Event:
         self.deadline = 0.0
         self.overdue = False  # its first deadline has passed
         self.requests = 0  # those under way that began before it was overdue
-        self._pending = 0
+        self.pending = 0  # its listeners, tasks and requests, also after it is finished
+        self.on_rest: Callable[[Event], None] | None = None  # is called whenever pending becomes 0
 
     def enter(self) -> None:
         """Keeps the event open until the matching exit."""
-        self._pending += 1
+        self.pending += 1
 
     def exit(self, task: object = None) -> None:
         """Is also a task's callback. A task may have been cancelled by a stop, so its report waits for Tracker.stop."""
         error = getattr(task, "_exception", None)  # exception() would keep asyncio from logging it
         if isinstance(error, SystemExit):
             self.tracker.exit(self, error)
-        self._pending -= 1
-        if self._pending == 0 and self.mode == RUN:
+        self.pending -= 1
+        if self.pending > 0:
+            return
+        if self.mode == RUN:
             self.tracker.finish(self, may_wait=task is not None)
+        if self.on_rest is not None:
+            self.on_rest(self)
 
 
 class Tracker:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import weakref
 from functools import partial, wraps
 from typing import Any
 
 from .events import Event, current, own_event
 from .origin import detached
+from .patch import find
 
 # How the names of the library's coroutines end that a listener starts but that are no part of its work: the timeouts
 # of views and modals, tasks.loop, and a voice connection.
@@ -18,9 +18,6 @@ BACKGROUND = (*VIEW_TIMEOUTS, "Loop._loop", "poll_voice_ws", "._poll_ws")
 # The commonest tasks are spared a callback, which costs a turn of the event loop: follow_listeners has the first, and
 # the second is a part of one of aiohttp's requests.
 _FOLLOWED = frozenset(("Client._run_event", "ClientRequest.write_bytes"))
-
-# The tasks that no event has caused, since the first connection.
-uncaused: weakref.WeakSet[Any] = weakref.WeakSet()
 
 
 def follow_tasks(loop: asyncio.AbstractEventLoop) -> None:
@@ -79,6 +76,13 @@ async def _call_listener(event: Event, listener: Any, /, *args: Any, **kwargs: A
     event.exit()
 
 
+def works_for_event(task: Any) -> bool:
+    """Reports whether a task is a listener of an event, or keeps one open."""
+    if any(isinstance(find(callback, "__self__"), Event) for callback, _ in task._callbacks or ()):
+        return True
+    return find(task.get_coro(), "cr_await.cr_code") is _call_listener.__code__
+
+
 def count_failure(error: BaseException | None) -> None:
     """Records that a listener of the current event has raised an exception."""
     event = own_event()
@@ -96,11 +100,7 @@ class _TaskFactory:
         context = options.get("context")
         event = current.get() if context is None else context.get(current)
         name = getattr(coro, "__qualname__", "")
-        if event is None:
-            task = self._create(loop, coro, options)
-            uncaused.add(task)
-            return task
-        if name in _FOLLOWED:
+        if (event is None) or (name in _FOLLOWED):
             return self._create(loop, coro, options)
         if name.endswith(BACKGROUND):
             with detached():

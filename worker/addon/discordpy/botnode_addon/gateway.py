@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-import asyncio
 import sys
 import traceback
 import weakref
 from functools import partial
 from typing import Any, Callable
 
-from . import databases, jobs, waits
+from . import waits
 from .events import DONE, FEED, HOLD, MUTE, RUN, Event, Tracker, current
-from .follow import count_failure, follow_tasks, uncaused
+from .follow import count_failure, follow_tasks
 from .guilds import FirstGuilds
 from .joins import Joins
 from .link import Link, warn
-from .patch import find
+from .pace import Pace
+from .ready import Ready, watch_start
 from .snapshot import Snapshot
 from .standby import Standby
 
@@ -24,15 +24,6 @@ INTERACTION = "INTERACTION_CREATE"
 
 # The library's events that belong to a program's start. "connect" doesn't: py-cord registers its commands there.
 START = frozenset(("ready", "shard_ready", "guild_available", "guild_join"))
-
-# How long the events that have waited go on waiting for on_ready to return, in seconds. Programs load their commands
-# and open their databases there, but some never return.
-ON_READY_TIMEOUT = 2.0
-
-# How long they wait for a client that has no listener for them, and how often that is checked. A script that only logs
-# in and out would otherwise use up the events that wait for the bot.
-LISTENER_TIMEOUT = 10.0
-LISTENER_POLL = 0.05
 
 
 class Gateway:
@@ -47,9 +38,9 @@ class Gateway:
         self._state = state = client._connection
         self._guilds = FirstGuilds(state)
         self._joins = Joins(state, Event(self.tracker, {"mode": MUTE}))
-        self._shards: list[int] = []
+        self._ready = Ready(client, link, self.tracker)
+        self._pace = Pace(self.tracker, link)
         self._held: dict[int, Event] = {}
-        self._reporting: asyncio.Task[None] | None = None  # the event loop keeps no reference to a task
         self._call_listeners = state.dispatch
         state.dispatch = self.dispatch
         if hasattr(state, "_get_voice_client"):
@@ -61,6 +52,7 @@ class Gateway:
         mark = data.pop("botnode", None) if isinstance(data, dict) else None
         if name == "READY":
             self.tracker.stopped = self._link.stopping = False
+            watch_start(self._client())
         if self.tracker.stopped:
             return  # the event is left to the next client
         follow_tasks(self.tracker.loop)
@@ -76,6 +68,11 @@ class Gateway:
         else:
             self._follow(Event(self.tracker, mark), name, parse)
 
+    def stop(self) -> None:
+        """Is called when the client closes."""
+        self.tracker.stop()
+        self._ready.cancel()  # it would judge the next login by the tasks of this one
+
     def dispatch(self, name: str, /, *args: Any, **kwargs: Any) -> None:
         """Is what the library's parsers call in order to have listeners called."""
         event = current.get()
@@ -89,30 +86,19 @@ class Gateway:
             waits.feed(self._client(), name, *args, **kwargs)
 
     def _dispatch_unmarked(self, name: str, call: Callable[[], None]) -> None:
-        if name == "ready":
-            others = asyncio.all_tasks()
-            self._standby.when_active(call)
-            self._reporting = asyncio.create_task(self._report_ready(asyncio.all_tasks() - others))
-        elif name in START:
+        if name in START:
             self._standby.when_active(call)
         else:
             call()
-
-    async def _report_ready(self, listeners: set[asyncio.Task[Any]]) -> None:
-        if listeners:
-            await asyncio.wait(listeners, timeout=ON_READY_TIMEOUT)
-        jobs.check(asyncio.all_tasks())
-        databases.check_packages()
-        deadline = self.tracker.loop.time() + LISTENER_TIMEOUT
-        while not _listens(self._client()) and self.tracker.loop.time() < deadline:
-            await asyncio.sleep(LISTENER_POLL)
-        if not self.tracker.stopped:
-            self._link.send("ready", shards=sorted(self._shards))
+        if name == "ready":
+            self._ready.report()
+            if self._link.standby:
+                self._standby.when_active(self._ready.report)
 
     def _follow_start(self, name: str, data: Any) -> None:
         if name == "READY":
             shard = (data.get("shard") or [0])[0]
-            self._shards.append(shard)
+            self._ready.shards.add(shard)
             self._guilds.announced(shard, data)
         elif name in ("GUILD_CREATE", "GUILD_DELETE"):
             self._guilds.arrived(data["id"])
@@ -134,17 +120,18 @@ class Gateway:
             self._confirm.remove(event.pos)
             self._link.send("began", event=event.pos)
         self.tracker.start(event)
+        self._pace.begin(event)
         event.enter()
         _within(event, calls)
         event.exit()
 
     def _obey(self, order: dict[str, Any]) -> None:
         self._confirm.update(order.get("confirm") or ())
+        self._pace.ask(order.get("pace") or ())
         if order.get("active"):
-            if self._link.standby:  # its on_ready is still to come
-                self.tracker.loop.call_later(ON_READY_TIMEOUT, jobs.check, uncaused)
             self._standby.promote()
         for pos in order.get("drop") or ():
+            self._pace.drop(pos)
             if event := self._held.pop(pos, None):
                 event.mode = MUTE
                 event.calls = []
@@ -175,19 +162,6 @@ def _voice_client(get: Callable[[Any], Any], guild_id: Any) -> Any:
     if event is not None and event.mode != RUN and sys._getframe(1).f_code.co_name.startswith("parse_voice"):
         return None
     return get(guild_id)
-
-
-def _listens(client: Any) -> bool:
-    """Is false only for a client that is known to have no listener, command or view."""
-    tree = "_connection._command_tree."
-    stores = ("extra_events", "cogs", "persistent_views", "_listeners", tree + "_global_commands",
-              tree + "_guild_commands", tree + "_context_menus")
-    if not hasattr(client._connection, "_command_tree"):  # a fork, which keeps its commands elsewhere
-        return True
-    if any(find(client, path) for path in stores) or set(getattr(client, "all_commands", ())) - {"help"}:
-        return True
-    names = {name for name in dir(client) if name.startswith("on_")} - {"on_ready", "on_connect", "on_error"}
-    return any(not str(find(client, name + ".__module__")).startswith("discord.") for name in names)
 
 
 def _within(event: Event, calls: list[Callable[[], None]]) -> None:

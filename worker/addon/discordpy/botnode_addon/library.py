@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import functools
 import importlib
 import weakref
 from typing import Any
 
-from . import names, program, redirect, reruns, schedulers, waits
+from . import names, program, ready, redirect, reruns, schedulers, waits
 from .connection import Connection
 from .deploy import Deploy
 from .environment import KEY, URL
@@ -19,6 +20,7 @@ from .link import Link, fail, warn
 from .patch import around, find
 from .sigterm import Sigterm
 from .standby import Standby
+from .usage import Usage
 
 # The newest major version that the add-on is known to fit. nextcord's 3 is as its 2.
 MAJOR = 2
@@ -69,6 +71,7 @@ def hook(package: Any) -> None:
     can_pause = names.can_pause(package)  # before the hooks hide the library's code
     Sigterm(link)
     reruns.watch(package)
+    Usage(package, link)
     _follow_events(package, link, can_pause)
     _count_failures(package)
     package.Client.before_identify_hook = _identify_at_once
@@ -109,12 +112,15 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
         home = type(client).__module__.partition(".")[0]
         if home != package.__name__:  # a bot may be installed, as Red is
             program.add_package(home)
+        if asyncio._get_running_loop():  # setup_hook runs in the login
+            ready.watch_start(client)
         return original(client, *args, **kwargs)
 
     async def close(original: Any, client: Any) -> None:
         if client in gateways:
             link.stopping = True
-            gateways[client].tracker.stop()
+            gateways[client].stop()
+        ready.end_start(client)
         await original(client)
 
     websocket.from_client = classmethod(connect)

@@ -50,6 +50,7 @@ class Link:
     def _reset(self) -> None:
         self.standby = False
         self.event_timeout = 0.0  # in seconds; 0 is no limit
+        self.load_timeout = 0.0  # in seconds; 0 if the node has named none
         self.stopping = False  # the program has begun to stop, and may be saving its state
         self._socket: socket.socket | None = None
         self._lock = threading.Lock()  # held while the link is opened or written
@@ -81,6 +82,7 @@ class Link:
             conn.settimeout(None)
             self.standby = welcome.get("standby", False)
             self.event_timeout = welcome.get("timeout_ms", 0) / 1000
+            self.load_timeout = welcome.get("load_timeout_ms", 0) / 1000
             self._socket = conn
         if not self.standby:
             databases.stop_watching()

@@ -8,10 +8,11 @@ from __future__ import annotations
 import asyncio
 import functools
 import sys
+import time
 import weakref
 from asyncio.tasks import sleep as real_sleep
 from contextvars import ContextVar
-from typing import Any, Awaitable
+from typing import Any, Awaitable, NamedTuple
 
 from . import pause
 from .origin import by_event
@@ -33,6 +34,18 @@ _pending: set[object] = set()  # the sleeps and loops that events have begun
 _places: ContextVar[frozenset[object]] = ContextVar("botnode_places", default=frozenset())
 
 
+class Sleep(NamedTuple):
+    """A call of asyncio.sleep."""
+
+    delay: float
+    ends_at: float  # by time.monotonic
+    is_repeated: bool  # the task, or one that has started it, has slept at the same place before
+
+
+# By task, unless an event has begun it.
+last_sleeps: weakref.WeakKeyDictionary[Any, Sleep] = weakref.WeakKeyDictionary()
+
+
 def watch() -> None:
     """Is called before the program can import sleep by name."""
     vars(asyncio)["sleep"] = sleep
@@ -52,9 +65,12 @@ async def sleep(delay: float, *args: Any, **kwargs: Any) -> Any:
     own = is_program(code.co_filename)
     if by_event():
         return await (counted(sleeping) if own or code.co_name in _DELETIONS else sleeping)
+    place = (code, caller.f_lasti)
+    if task := asyncio.current_task():
+        last_sleeps[task] = Sleep(delay, time.monotonic() + delay, place in _places.get())
     if not own and not (code.co_name == _RETRY and "/ext/tasks/" in code.co_filename):
         return await sleeping
-    is_job = _is_job((code, caller.f_lasti))
+    is_job = _is_job(place)
     result = await sleeping
     if is_job:
         await _hold_task()

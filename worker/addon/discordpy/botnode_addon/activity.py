@@ -1,0 +1,167 @@
+"""Judges from where a task waits whether it may still be loading. In doubt it is."""
+
+from __future__ import annotations
+
+import asyncio
+import enum
+import math
+from types import FrameType
+from typing import Any, Callable, Container, NamedTuple, Sequence
+
+from . import stacks, timers
+from .source import place_of
+
+# A loop that sleeps for less than this between its steps is in a hurry: it polls, or works through a list. In seconds.
+LONG_SLEEP = 0.5
+
+# The coroutines in which a server idles: those of asyncio, uvicorn, Hypercorn and aiohttp.
+_SERVING = ("serve_forever", "main_loop", "worker_serve", "_run_app")
+# The coroutines with which drivers and WebSockets wait for the next message.
+_RECEIVING = ("receive", "recv", "listen", "get_message", "blpop", "brpop", "ainput")
+# The Discord library's coroutines that wait for the gateway. connect is both the client's, and that of voice.
+_GATEWAY_WAITS = ("connect", "wait_until_ready")
+# The modules of Event, Lock, Queue and their kind.
+_SYNCHRONIZATION = ("asyncio.locks", "asyncio.queues")
+
+
+class Activity(enum.IntEnum):
+    """What a task does. One that awaits several others does the highest of theirs."""
+
+    SETTLED = 0  # it has loaded, whatever it does later
+    WAITING = 1  # it does nothing until something else happens
+    WORKING = 2
+
+
+class Known(NamedTuple):
+    """What a judgement needs beside the task."""
+
+    deadline: float  # of the wait for the program, by time.monotonic
+    settled: Container[Any]  # tasks
+    is_passive: Callable[[Any], bool]  # reports whether a future stands for something else than work
+
+
+def activity_of(task: Any, known: Known, waiters: Sequence[FrameType] = ()) -> Activity:
+    """Judges a task that isn't done. waiters are the frames of the tasks that await it."""
+    if task in known.settled:
+        return Activity.SETTLED
+    frames = stacks.frames_of(task)
+    if _is_past_first_run(task, frames):
+        return Activity.SETTLED
+    is_runnable = (task._fut_waiter is None) or task._fut_waiter.done()
+    if is_runnable or (not frames) or (frames[-1] in waiters):
+        return Activity.WORKING
+    own = _own_frames(frames, is_awaited=bool(waiters))
+    called = frames[frames.index(own[-1]) + 1:] if own else frames
+    in_libraries = [frame for frame in called if not stacks.in_asyncio_or_addon(frame)]
+
+    if any(map(_serves_or_awaits_discord, own[-1:] + in_libraries)):
+        return Activity.WAITING
+    if any(frame.f_code is timers.sleep.__code__ for frame in called):
+        return _sleeping(task, known, [*waiters, *frames], own, in_libraries)
+    if in_libraries:  # a driver's locks and queues are a part of its query
+        return Activity.WAITING if _receives_in_loop(own, in_libraries) else Activity.WORKING
+    if any(stacks.module_of(frame) in _SYNCHRONIZATION for frame in called):
+        return Activity.WAITING  # if a part of the start is going to wake it, then that part is working
+    if (not called) and place_of(own[-1]).awaits_new_future:
+        return Activity.SETTLED
+    futures = [future for future in stacks.futures_of(task, frames[-1]) if asyncio.isfuture(future)]
+    activities = [_awaiting(future, known, [*waiters, *frames]) for future in futures if not future.done()]
+    if not activities:
+        return Activity.WORKING
+    return max(Activity.WAITING, *activities)  # it may yet go on, after a timeout or the end of one of them
+
+
+def _awaiting(future: Any, known: Known, waiters: Sequence[FrameType]) -> Activity:
+    if hasattr(future, "_fut_waiter"):
+        return activity_of(future, known, waiters)
+    return Activity.WAITING if known.is_passive(future) else Activity.WORKING
+
+
+def _own_frames(frames: list[FrameType], is_awaited: bool) -> list[FrameType]:
+    """Returns the program's frames. In a task without any, such as an installed cog's, the first stands for them."""
+    own = [frame for frame in frames if stacks.in_program(frame)]
+    if own or is_awaited:
+        return own
+    others = [frame for frame in frames if not stacks.in_asyncio_or_addon(frame)]
+    return [frame for frame in others if not stacks.in_discord_library(frame)][:1]
+
+
+def _is_past_first_run(task: Any, frames: list[FrameType]) -> bool:
+    """Reports whether a task is that of a tasks.loop which has run once, or waits for its time of day."""
+    frames = [frame for frame in frames if not stacks.in_asyncio_or_addon(frame)]
+    if (not frames) or (frames[0].f_code.co_name != "_loop") or (not stacks.in_discord_library(frames[0])):
+        return False
+    loop = frames[0].f_locals.get("self")
+    has_run = getattr(loop, "_current_loop", 0) or getattr(loop, "_last_iteration_failed", False)
+    is_between_runs = (len(frames) == 1) and (task._fut_waiter is not None)
+    return bool(has_run or is_between_runs)
+
+
+def _serves_or_awaits_discord(frame: FrameType) -> bool:
+    name = frame.f_code.co_name
+    if not stacks.in_discord_library(frame):
+        return (name in _SERVING) and not stacks.in_program(frame)
+    awaits_view = (name == "wait") and (".ui." in stacks.module_of(frame))
+    return awaits_view or (name in _GATEWAY_WAITS)
+
+
+def _receives_in_loop(own: list[FrameType], in_libraries: list[FrameType]) -> bool:
+    # The second is for async for, whose __anext__ comes first. Further down, any query receives its answer.
+    receives = any(frame.f_code.co_name in _RECEIVING for frame in in_libraries[:2])
+    return receives and any(place_of(frame).loops for frame in own)
+
+
+def _sleeping(
+    task: Any, known: Known, stack: list[FrameType], own: list[FrameType], in_libraries: list[FrameType]
+) -> Activity:
+    sleep = timers.last_sleeps.get(task)
+    if sleep is None:
+        return Activity.WORKING
+    if sleep.ends_at > known.deadline:
+        return Activity.SETTLED
+    if in_libraries and (in_libraries[0].f_code.co_name != "sleep_until"):
+        # Such as for a rate limit. The loops of the caller say nothing about that.
+        is_endless = any(loop.endless for frame in in_libraries for loop in place_of(frame).loops)
+        return Activity.SETTLED if is_endless else Activity.WORKING
+    if any(place_of(frame).loops for frame in own):
+        return _sleeping_in_loop(sleep, stack, own)
+    if in_libraries:
+        return Activity.SETTLED  # it sleeps until a time of day
+    if own and (_is_reminder(sleep, own[-1]) or _repeats_itself(sleep, own[-1])):
+        return Activity.SETTLED
+    return Activity.WORKING
+
+
+def _sleeping_in_loop(sleep: timers.Sleep, stack: list[FrameType], own: list[FrameType]) -> Activity:
+    loops = [(frame, loop) for frame in reversed(own) for loop in place_of(frame).loops]
+    if sleep.delay < LONG_SLEEP:
+        _, innermost = loops[0]
+        return Activity.SETTLED if innermost.endless else Activity.WORKING
+    if any(loop.endless for _, loop in loops):
+        return Activity.SETTLED
+    frame, outermost = loops[-1]
+    callers = stack[:stack.index(frame)]
+    if outermost.over_items or outermost.leads_to_work or any(map(_goes_on_working, callers)):
+        return Activity.WORKING
+    return Activity.WAITING
+
+
+def _goes_on_working(caller: FrameType) -> bool:
+    if stacks.in_program(caller):
+        return place_of(caller).work_follows
+    return caller.f_code.co_name == "_call_loop_function"  # the first run follows before_loop
+
+
+def _is_reminder(sleep: timers.Sleep, frame: FrameType) -> bool:
+    """Reports whether a delay was computed from a clock. One that a person has chosen is a round number."""
+    is_round = math.isclose(sleep.delay, round(sleep.delay, 3), rel_tol=0, abs_tol=1e-9)
+    may_be_jitter = bool({"random", "uniform"} & set(frame.f_code.co_names))
+    return (sleep.delay >= LONG_SLEEP) and (not is_round) and (not may_be_jitter)
+
+
+def _repeats_itself(sleep: timers.Sleep, frame: FrameType) -> bool:
+    """Finds the loops that the source doesn't show: a function that calls itself, and one that has no source."""
+    code = frame.f_code
+    calls_itself = code.co_name in (*code.co_names, *code.co_freevars)
+    may_repeat = calls_itself or not place_of(frame).has_source
+    return (sleep.delay >= LONG_SLEEP) and sleep.is_repeated and may_repeat

@@ -1,0 +1,106 @@
+"""Tells the node when an event of a backlog has no work left, awaited or not. The next event waits for that."""
+
+from __future__ import annotations
+
+import asyncio
+from contextvars import Context
+from functools import partial
+from types import FrameType
+from typing import Any, Iterable
+
+from . import unawaited
+from .events import Event, Tracker, own_event
+from .link import Link
+
+# A timer that is longer than the node's wait is no part of an event's work, but something like a reminder. In seconds.
+SHORT_TIMER = 1.0
+# How long an event is watched, in seconds. The node has stopped waiting long before.
+WATCH_TIMEOUT = 30.0
+
+
+class Pace:
+    """The events of one client for which the node has asked for idle."""
+
+    def __init__(self, tracker: Tracker, link: Link) -> None:
+        self._tracker = tracker
+        self._loop = tracker.loop
+        self._link = link
+        self._asked: set[int] = set()  # those that haven't begun
+        self._watched: dict[Event, _Work] = {}
+        self._to_check: list[Event] = []  # not empty while a report is due
+
+    def ask(self, positions: Iterable[int]) -> None:
+        self._asked.update(positions)
+
+    def drop(self, pos: int) -> None:
+        self._asked.discard(pos)
+
+    def begin(self, event: Event) -> None:
+        """Is called before any event runs."""
+        if event.pos not in self._asked:
+            return
+        self._asked.remove(event.pos)
+        self._watched[event] = _Work(self._loop.call_later(WATCH_TIMEOUT, self._forget, event))
+        event.on_rest = self._check_soon
+        unawaited.observe(self._loop, self)
+
+    def task_created(self, task: asyncio.Task[Any], caller: FrameType) -> None:
+        # The event counts its other tasks itself.
+        if getattr(task.get_coro(), "__qualname__", "").endswith("Loop._loop"):
+            never_idle()
+
+    def executor_called(self, future: asyncio.Future[Any]) -> None:
+        event = own_event()
+        if (event is not None) and (event in self._watched):
+            self._watched[event].unawaited += 1
+            future.add_done_callback(partial(self._end_unawaited, event))
+
+    def timer_set(self, delay: float, caller: FrameType) -> None:
+        event = own_event()
+        if (event is not None) and (event in self._watched) and (delay <= SHORT_TIMER):
+            self._watched[event].unawaited += 1
+            self._loop.call_later(delay, self._end_unawaited, event)  # it is due just after the program's
+
+    def _end_unawaited(self, event: Event, future: object = None) -> None:
+        if work := self._watched.get(event):
+            work.unawaited -= 1
+            self._check_soon(event)
+
+    def _check_soon(self, event: Event) -> None:
+        """Lets the callbacks that are due run first, since they may begin more work."""
+        if not self._to_check:
+            self._loop.call_soon(self._report, context=Context())
+        self._to_check.append(event)
+
+    def _report(self) -> None:
+        idle = [event for event in dict.fromkeys(self._to_check) if self._is_idle(event)]
+        self._to_check = []
+        for event in idle:
+            self._forget(event)
+        if idle and not self._tracker.stopped:
+            self._link.send("idle", events=[event.pos for event in idle])
+
+    def _is_idle(self, event: Event) -> bool:
+        if event.on_rest is None:
+            return False
+        return (event.pending == 0) and (self._watched[event].unawaited == 0)
+
+    def _forget(self, event: Event) -> None:
+        event.on_rest = None
+        self._watched.pop(event).expiry.cancel()
+        if not self._watched:
+            unawaited.stop_observing(self._loop, self)
+
+
+class _Work:
+    """What is known of a watched event."""
+
+    def __init__(self, expiry: asyncio.TimerHandle) -> None:
+        self.expiry = expiry
+        self.unawaited = 0  # its executor calls and timers that are pending
+
+
+def never_idle() -> None:
+    """Is called when the current event causes work whose end can't be seen. The node's own bound ends its wait."""
+    if event := own_event():
+        event.on_rest = None

@@ -1,0 +1,129 @@
+"""Tells the node that a client is ready, and when its program has loaded. No event comes before that."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+import traceback
+import weakref
+from asyncio.tasks import sleep  # not the one of timers.py
+from typing import Any
+
+from . import databases, jobs
+from .events import Tracker
+from .link import Link, warn
+from .loading import Loading
+from .patch import find
+
+# How long the start is watched if the node names no time, in seconds.
+DEFAULT_LOAD_TIMEOUT = 10.0
+# The least time between two looks at a program that is loading, in seconds.
+LOAD_POLL = 0.02
+# With many tasks a look takes long. The program then gets this many times as long for itself.
+PROGRAM_SHARE = 4
+# For how many turns of the event loop a program has to be without work: a callback takes one to wake a task.
+QUIET_TURNS = 3
+
+# How long events wait for a client that has no listener for them, and how often that is checked. A script that only
+# logs in and out would otherwise use up the events that wait for the bot.
+LISTENER_TIMEOUT = 10.0
+LISTENER_POLL = 0.05
+
+_starts: weakref.WeakKeyDictionary[Any, Loading] = weakref.WeakKeyDictionary()  # by client, until it has loaded
+
+
+def watch_start(client: Any) -> Loading:
+    """Watches a client's start from now on, unless that is done already."""
+    if client not in _starts:
+        _starts[client] = Loading()
+    return _starts[client]
+
+
+def end_start(client: Any) -> None:
+    if loading := _starts.pop(client, None):
+        loading.close()
+
+
+class Ready:
+    """Sends the ready messages of one client."""
+
+    def __init__(self, client: Any, link: Link, tracker: Tracker) -> None:
+        self.shards: set[int] = set()
+        self._client = weakref.ref(client)
+        self._link = link
+        self._tracker = tracker
+        self._reporting: asyncio.Task[None] | None = None  # the event loop keeps no reference to a task
+        self._is_standing_by = False  # the last message has said so
+
+    def report(self) -> None:
+        """Is called when the library is ready, and again when a standby has made the calls that it had put off."""
+        self.cancel()
+        self._reporting = asyncio.create_task(self._report(self._client()))
+
+    def cancel(self) -> None:
+        if self._reporting:
+            self._reporting.cancel()
+            self._reporting = None
+
+    async def _report(self, client: Any) -> None:
+        loading = watch_start(client)
+        if not self._is_standing_by:
+            await _wait_for_listeners(client)
+        self._is_standing_by = self._link.standby
+        if self._is_standing_by:
+            _report_findings(loading)
+            self._send(standby=True)
+            return
+        try:
+            await self._wait_until_loaded(client, loading)
+            _report_findings(loading)
+        except Exception:
+            warn(f"can't tell whether the program has loaded:\n{traceback.format_exc().rstrip()}")
+        end_start(client)
+        self._send()
+
+    async def _wait_until_loaded(self, client: Any, loading: Loading) -> None:
+        deadline = time.monotonic() + (self._link.load_timeout or DEFAULT_LOAD_TIMEOUT)
+        has_said_busy = False
+        quiet_turns = 0
+        await sleep(0)  # most listeners end in their first step
+        while (quiet_turns < QUIET_TURNS) and (time.monotonic() < deadline):
+            cpu_before = time.thread_time()
+            if not loading.has_work(client, deadline):
+                quiet_turns += 1
+                await sleep(0)
+                continue
+            quiet_turns = 0
+            if not has_said_busy:
+                has_said_busy = True
+                self._send(busy=True)
+            cpu_used = time.thread_time() - cpu_before
+            await sleep(max(LOAD_POLL, cpu_used * PROGRAM_SHARE))
+
+    def _send(self, **state: bool) -> None:
+        if not self._tracker.stopped:
+            self._link.send("ready", shards=sorted(self.shards), **state)
+
+
+def _report_findings(loading: Loading) -> None:
+    jobs.check(loading.tasks())
+    databases.check_packages()
+
+
+async def _wait_for_listeners(client: Any) -> None:
+    deadline = time.monotonic() + LISTENER_TIMEOUT
+    while (not _listens(client)) and (time.monotonic() < deadline):
+        await sleep(LISTENER_POLL)
+
+
+def _listens(client: Any) -> bool:
+    """Is false only for a client that is known to have no listener, command or view."""
+    tree = "_connection._command_tree."
+    stores = ("extra_events", "cogs", "persistent_views", "_listeners", tree + "_global_commands",
+              tree + "_guild_commands", tree + "_context_menus")
+    if not hasattr(client._connection, "_command_tree"):  # a fork, which keeps its commands elsewhere
+        return True
+    if any(find(client, path) for path in stores) or set(getattr(client, "all_commands", ())) - {"help"}:
+        return True
+    names = {name for name in dir(client) if name.startswith("on_")} - {"on_ready", "on_connect", "on_error"}
+    return any(not str(find(client, name + ".__module__")).startswith("discord.") for name in names)

@@ -1,0 +1,82 @@
+"""Shows observers the tasks, executor calls and timers that are begun on an event loop.
+
+The loop is hooked only while it has an observer, so usual operation pays nothing. The hooks are attributes of the
+instance, which works for uvloop too, and whatever task factory the program sets.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from types import FrameType
+from typing import Any, Protocol
+
+from .program import is_program
+
+
+class Observer(Protocol):
+    """Is called in the thread and the context of the code that begins the work."""
+
+    def task_created(self, task: asyncio.Task[Any], caller: FrameType) -> None: ...
+
+    def executor_called(self, future: asyncio.Future[Any]) -> None: ...
+
+    def timer_set(self, delay: float, caller: FrameType) -> None:
+        """Is called only for the program's own calls of call_later: those of libraries are mostly timeouts."""
+
+
+_hooks: dict[asyncio.AbstractEventLoop, _Hooks] = {}
+
+
+def observe(loop: asyncio.AbstractEventLoop, observer: Observer) -> None:
+    if not hasattr(loop, "__dict__"):
+        return
+    if loop not in _hooks:
+        _hooks[loop] = _Hooks(loop)
+    _hooks[loop].observers.add(observer)
+
+
+def stop_observing(loop: asyncio.AbstractEventLoop, observer: Observer) -> None:
+    if hooks := _hooks.get(loop):
+        hooks.observers.discard(observer)
+        if not hooks.observers:
+            _hooks.pop(loop).remove()
+
+
+class _Hooks:
+    _NAMES = ("create_task", "run_in_executor", "call_later")
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.observers: set[Observer] = set()
+        self._attributes = vars(loop)
+        self._replaced = {name: self._attributes[name] for name in self._NAMES if name in self._attributes}
+        self._originals = {name: getattr(loop, name) for name in self._NAMES}
+        self._attributes.update({name: getattr(self, name) for name in self._NAMES})
+
+    def remove(self) -> None:
+        for name in self._NAMES:
+            if self._attributes.get(name) != getattr(self, name):
+                continue  # the program has put a hook of its own on top
+            del self._attributes[name]
+            if name in self._replaced:
+                self._attributes[name] = self._replaced[name]
+
+    def create_task(self, *args: Any, **options: Any) -> Any:
+        task = self._originals["create_task"](*args, **options)
+        for observer in list(self.observers):
+            observer.task_created(task, sys._getframe(1))
+        return task
+
+    def run_in_executor(self, *args: Any, **options: Any) -> Any:
+        future = self._originals["run_in_executor"](*args, **options)
+        for observer in list(self.observers):
+            observer.executor_called(future)
+        return future
+
+    def call_later(self, delay: float, *args: Any, **options: Any) -> Any:
+        timer = self._originals["call_later"](delay, *args, **options)
+        caller = sys._getframe(1)
+        if is_program(caller.f_code.co_filename):
+            for observer in list(self.observers):
+                observer.timer_set(delay, caller)
+        return timer

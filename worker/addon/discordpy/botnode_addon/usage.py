@@ -1,0 +1,66 @@
+"""Tells the node that the program is in a conversation with a user, so that a deploy waits for a quiet moment."""
+
+from __future__ import annotations
+
+import math
+import time
+from typing import Any
+
+from .imports import after_import
+from .link import Link
+from .origin import by_event
+from .pace import never_idle
+from .patch import around, find
+from .reruns import WAITS
+
+# The least time between two reports, in seconds.
+REPORT_INTERVAL = 1.0
+
+
+class Usage:
+    """Hooks the ways to wait for a user, and to get the answer."""
+
+    def __init__(self, package: Any, link: Link) -> None:
+        self._link = link
+        self._reported_at = -math.inf
+        for path in (*WAITS, "Client.add_listener"):
+            _hook(package, path, self._begin_wait)
+        _hook(package, "Client.wait_for", self._wait_for)
+        for path in ("ui.View.stop", "ui.Modal.stop"):
+            _hook(package, path, _stop_view)
+        after_import(package.__name__ + ".ext.commands", self._hook_commands)
+
+    def _hook_commands(self, commands: Any) -> None:
+        for path in ("Bot.add_listener", "AutoShardedBot.add_listener"):
+            _hook(commands, path, self._begin_wait)
+
+    def _begin_wait(self, original: Any, /, *args: Any, **kwargs: Any) -> Any:
+        self._report()
+        return original(*args, **kwargs)
+
+    def _wait_for(self, original: Any, /, *args: Any, check: Any = None, **kwargs: Any) -> Any:
+        def check_and_report(*values: Any) -> Any:
+            is_answer = True if check is None else check(*values)
+            if is_answer:
+                self._report()
+                never_idle()  # the code that has waited goes on as the work of another event
+            return is_answer
+
+        return original(*args, check=check_and_report, **kwargs)
+
+    def _report(self) -> None:
+        now = time.monotonic()
+        if by_event() and (now >= self._reported_at + REPORT_INTERVAL):
+            self._reported_at = now
+            self._link.send("used")
+
+
+def _stop_view(original: Any, /, *args: Any, **kwargs: Any) -> Any:
+    never_idle()  # the code that awaits the view goes on as the work of another event
+    return original(*args, **kwargs)
+
+
+def _hook(module: Any, path: str, wrapper: Any) -> None:
+    if find(module, path):
+        owner, _, name = path.rpartition(".")
+        around(find(module, owner), name)(wrapper)
