@@ -7,6 +7,7 @@ import asyncio
 import importlib
 import os
 import signal
+import sqlite3
 import sys
 import threading
 
@@ -64,6 +65,8 @@ async def on_connect():
 
 @bot.listen()
 async def on_ready():
+    if "database" in sys.argv:
+        sqlite3.connect("bot.db").close()
     say("ready")
 
 

@@ -9,7 +9,7 @@ from types import FrameType
 from typing import Any, Callable, Container, NamedTuple, Sequence
 
 from . import stacks, timers
-from .source import place_of
+from .source import is_in_endless_loop, place_of
 
 # A loop that sleeps for less than this between its steps is in a hurry: it polls, or works through a list. In seconds.
 LONG_SLEEP = 0.5
@@ -50,14 +50,16 @@ def activity_of(task: Any, known: Known, waiters: Sequence[FrameType] = ()) -> A
     is_runnable = (task._fut_waiter is None) or task._fut_waiter.done()
     if is_runnable or (not frames) or (frames[-1] in waiters):
         return Activity.WORKING
-    own = _own_frames(frames, is_awaited=bool(waiters))
+    own = _own_frames(frames)
     called = frames[frames.index(own[-1]) + 1:] if own else frames
     in_libraries = [frame for frame in called if not stacks.in_asyncio_or_addon(frame)]
 
-    if any(map(_serves_or_awaits_discord, own[-1:] + in_libraries)):
+    if any(map(_serves_or_awaits_discord, called)):
         return Activity.WAITING
     if any(frame.f_code is timers.sleep.__code__ for frame in called):
         return _sleeping(task, known, [*waiters, *frames], own, in_libraries)
+    if (not own) and any(map(is_in_endless_loop, in_libraries[:1])):
+        return Activity.SETTLED  # the program has started a library's service
     if in_libraries:  # a driver's locks and queues are a part of its query
         return Activity.WAITING if _receives_in_loop(own, in_libraries) else Activity.WORKING
     if any(stacks.module_of(frame) in _SYNCHRONIZATION for frame in called):
@@ -77,12 +79,12 @@ def _awaiting(future: Any, known: Known, waiters: Sequence[FrameType]) -> Activi
     return Activity.WAITING if known.is_passive(future) else Activity.WORKING
 
 
-def _own_frames(frames: list[FrameType], is_awaited: bool) -> list[FrameType]:
-    """Returns the program's frames. In a task without any, such as an installed cog's, the first stands for them."""
+def _own_frames(frames: list[FrameType]) -> list[FrameType]:
+    """Returns the program's frames. The listener or the loop of an installed cog stands for them."""
     own = [frame for frame in frames if stacks.in_program(frame)]
-    if own or is_awaited:
-        return own
     others = [frame for frame in frames if not stacks.in_asyncio_or_addon(frame)]
+    if own or (not others) or (others[0].f_code.co_name not in ("_run_event", "_loop")):
+        return own
     return [frame for frame in others if not stacks.in_discord_library(frame)][:1]
 
 
@@ -121,8 +123,7 @@ def _sleeping(
         return Activity.SETTLED
     if in_libraries and (in_libraries[0].f_code.co_name != "sleep_until"):
         # Such as for a rate limit. The loops of the caller say nothing about that.
-        is_endless = any(loop.endless for frame in in_libraries for loop in place_of(frame).loops)
-        return Activity.SETTLED if is_endless else Activity.WORKING
+        return Activity.SETTLED if any(map(is_in_endless_loop, in_libraries)) else Activity.WORKING
     if any(place_of(frame).loops for frame in own):
         return _sleeping_in_loop(sleep, stack, own)
     if in_libraries:

@@ -107,5 +107,5 @@ def _count_endless_executor_calls() -> int:
 
 def _is_endless(frame: FrameType) -> bool:
     if stacks.in_program(frame):
-        return any(loop.endless for loop in source.place_of(frame).loops)
+        return source.is_in_endless_loop(frame)
     return frame.f_code.co_name in ("serve_forever", "run_forever")

@@ -40,6 +40,10 @@ def place_of(frame: FrameType) -> Place:
     return _place(frame.f_code.co_filename, frame.f_lineno or 0)
 
 
+def is_in_endless_loop(frame: FrameType) -> bool:
+    return any(loop.endless for loop in place_of(frame).loops)
+
+
 def forget() -> None:
     """Frees the files that were parsed."""
     _parse.cache_clear()

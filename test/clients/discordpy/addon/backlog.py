@@ -1,0 +1,131 @@
+"""The bot of test_pace.py. A message names a function below. Its work lasts until the message "release"."""
+
+import asyncio
+import importlib
+import os
+import threading
+
+discord = importlib.import_module(os.environ.get("LIBRARY", "discord"))
+commands = importlib.import_module(discord.__name__ + ".ext.commands")
+tasks = importlib.import_module(discord.__name__ + ".ext.tasks")
+if os.environ.get("EVENT_LOOP"):
+    importlib.import_module(os.environ["EVENT_LOOP"]).install()
+asyncio.set_event_loop(asyncio.new_event_loop())  # the forks ask for one
+
+bot = commands.Bot(command_prefix="!", intents=discord.Intents.default())
+released = threading.Event()
+kept = []
+
+
+def say(text):
+    os.write(1, text.encode() + b"\n")
+
+
+async def work():
+    while not released.is_set():
+        await asyncio.sleep(0.01)
+
+
+def begin_work(*_):
+    kept.append(asyncio.create_task(work()))
+
+
+async def nothing():
+    pass
+
+
+async def release():
+    released.set()
+
+
+async def reset():
+    released.clear()
+
+
+async def task():
+    begin_work()
+
+
+async def request():
+    kept.append(asyncio.create_task(bot.get_channel(20).send("answer")))
+
+
+async def executor():
+    bot.loop.run_in_executor(None, released.wait)
+
+
+async def task_after_executor():
+    bot.loop.run_in_executor(None, int).add_done_callback(begin_work)
+
+
+async def callback():
+    bot.loop.call_soon(begin_work)
+
+
+async def short_timer():
+    bot.loop.call_later(0.1, begin_work)
+
+
+async def long_timer():
+    bot.loop.call_later(600, begin_work)
+
+
+async def job():
+    kept.append(tasks.loop(count=1)(work).start())
+
+
+async def hooks():
+    say(" ".join({"create_task", "run_in_executor", "call_later"} & set(vars(bot.loop))) or "none")
+
+
+async def ask():
+    await bot.wait_for("message", check=lambda message: message.content == "answer")
+
+
+async def answer():
+    pass
+
+
+async def ask_when_finished():
+    bot.loop.call_later(0.01, lambda: kept.append(asyncio.create_task(ask())))
+
+
+async def view():
+    await bot.get_channel(20).send("menu", view=make_view())
+
+
+def make_view():
+    menu = discord.ui.View(timeout=None)
+    menu.add_item(discord.ui.Button(label="a", custom_id="a"))
+    return menu
+
+
+async def listener():
+    bot.add_listener(nothing, "on_typing")
+
+
+async def ask_twice():
+    for _ in range(2):
+        kept.append(asyncio.ensure_future(bot.wait_for("typing")))
+
+
+async def pass_a_second():
+    await asyncio.sleep(1.05)
+
+
+@bot.listen()
+async def on_ready():
+    if os.environ.get("EAGER_TASKS"):
+        bot.loop.set_task_factory(asyncio.eager_task_factory)
+    # What the start sets up is no conversation.
+    bot.add_view(make_view())
+    bot.add_listener(nothing, "on_webhooks_update")
+    kept.append(asyncio.ensure_future(bot.wait_for("typing")))
+
+
+@bot.listen()
+async def on_message(message):
+    await globals()[message.content]()
+
+
+bot.run("token")

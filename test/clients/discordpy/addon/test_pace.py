@@ -1,0 +1,85 @@
+"""When the add-on says that an event is idle, and that the bot is used. backlog.py has a function for each case."""
+
+import unittest
+
+from test_addon import HERE, WithNode, soon
+
+
+class WithBacklog(WithNode):
+    async def asyncSetUp(self):
+        self.pos = 0
+        await self.launch(HERE / "backlog.py")
+        await self.loads()
+
+    async def send(self, case, paced=False, mode="run"):
+        self.pos += 1
+        if paced:
+            await self.node.dispatch("BOTNODE", {"pace": [self.pos]})
+        await self.say(self.pos, case, mode)
+        return self.pos
+
+    async def finish(self, case, paced=False):
+        pos = await self.send(case, paced)
+        while pos not in (await soon(self.node.messages.get()))["events"]:
+            pass
+        return pos
+
+
+class Pace(WithBacklog):
+    async def is_next_idle(self, pos):
+        self.assertEqual(await soon(self.node.idle.get()), pos)
+
+    async def no_other_is_idle(self):
+        await self.is_next_idle(await self.finish("nothing", paced=True))
+
+    async def test_an_event_is_idle_when_its_work_has_ended(self):
+        for case in ("work", "task", "request", "executor", "task_after_executor", "callback", "short_timer"):
+            with self.subTest(case):
+                await self.finish("reset")
+                self.node.answering.clear()
+                pos = await self.send(case, paced=True)
+                await self.no_other_is_idle()
+                self.node.answering.set()
+                await self.send("release")
+                await self.is_next_idle(pos)
+        await self.send("hooks")
+        await self.prints("none")
+
+    async def test_an_event_without_work_is_idle_at_once(self):
+        await self.is_next_idle(await self.send("long_timer", paced=True))
+        await self.node.dispatch("BOTNODE", {"pace": [100]})
+        await self.node.event("run", 100, "UNKNOWN", {})
+        await self.is_next_idle(100)
+
+        held = await self.send("nothing", mode="hold")
+        await self.node.dispatch("BOTNODE", {"pace": [held], "run": [held]})
+        await self.is_next_idle(held)
+
+    async def test_idle_is_not_sent_unasked_or_in_doubt(self):
+        await self.finish("nothing")
+        await self.finish("job", paced=True)
+        await self.send("ask")
+        await self.finish("nothing")
+        await self.finish("answer", paced=True)
+        await self.no_other_is_idle()
+
+
+class Used(WithBacklog):
+    async def test_conversations_are_reported(self):
+        for case, uses in (
+            ("nothing", 0), ("ask", 1), ("nothing", 0), ("answer", 1), ("view", 1), ("listener", 1), ("ask_twice", 1),
+            ("ask_when_finished", 1),
+        ):
+            with self.subTest(case):
+                before = self.node.uses
+                await self.send(case)
+                await self.finish("pass_a_second")
+                self.assertEqual(self.node.uses - before, uses)
+
+    async def test_the_start_is_no_conversation(self):
+        await self.finish("nothing")
+        self.assertEqual(self.node.uses, 0)
+
+
+if __name__ == "__main__":
+    unittest.main(buffer=True)
