@@ -63,7 +63,7 @@ def on(name):
 
 
 def at_login(function):
-    """Makes a coroutine function a case in which it is a task from before the connection, as those of setup_hook are."""
+    """Makes a coroutine function a case in which it is a task like those of setup_hook."""
     return lambda: begin(function())
 
 
@@ -413,7 +413,11 @@ async def server():
 @on_ready
 async def uvicorn():
     from uvicorn import Config, Server
-    begin(Server(Config(print, "127.0.0.1", 0, lifespan="off", log_level="critical")).serve())
+
+    async def app(scope, receive, send):
+        pass
+
+    begin(Server(Config(app, "127.0.0.1", 0, lifespan="off", log_level="critical")).serve())
 
 
 @on_ready

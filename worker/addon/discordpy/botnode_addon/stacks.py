@@ -58,7 +58,8 @@ def package_of(frame: FrameType) -> str:
 
 
 def in_program(frame: FrameType) -> bool:
-    return is_program(frame.f_code.co_filename)
+    # The frames of Cython, in which aiohttp, asyncpg and uvloop are written, have no globals, and files no folder.
+    return bool(frame.f_globals) and is_program(frame.f_code.co_filename)
 
 
 def in_discord_library(frame: FrameType) -> bool:

@@ -23,7 +23,7 @@ class Usage:
     def __init__(self, package: Any, link: Link) -> None:
         self._link = link
         self._reported_at = -math.inf
-        for path in (*WAITS, "Client.add_listener"):
+        for path in WAITS:
             _hook(package, path, self._begin_wait)
         _hook(package, "Client.wait_for", self._wait_for)
         for path in ("ui.View.stop", "ui.Modal.stop"):
