@@ -43,12 +43,13 @@ class FirstGuilds:
 
 
 def _time_out_at_end(queue: Any) -> None:
-    get = queue.get
+    """Hooks get_nowait, with which get ends: with eager tasks, the library's first get has begun already."""
+    get_nowait = queue.get_nowait
 
-    async def get_guild() -> Any:
-        guild = await get()
+    def get_guild() -> Any:
+        guild = get_nowait()
         if guild is _END:
             raise asyncio.TimeoutError
         return guild
 
-    queue.get = get_guild
+    queue.get_nowait = get_guild
