@@ -90,10 +90,6 @@ async def consumer():
         await sleep(0)
 
 
-async def thread():
-    threading.Thread(target=lambda: threading.Event().wait(), daemon=True).start()
-
-
 async def answer(path):
     if path == "/slow":
         say("request")

@@ -54,7 +54,7 @@ class Node:
         self.findings = []  # each a kind, and what it names
         self.final = set()  # the events that must not run again
         self.idle = asyncio.Queue()  # positions
-        self.uses = 0
+        self.uses = asyncio.Queue()
         self.requests = asyncio.Queue()  # those that write
         self.member_requests = asyncio.Queue()
         self.answering = asyncio.Event()  # they wait while it is clear
@@ -106,7 +106,7 @@ class Node:
             if report["op"] == "final":
                 self.final.add(report["event"])
             elif report["op"] == "used":
-                self.uses += 1
+                self.uses.put_nowait(report)
             elif report["op"] == "idle":
                 for pos in report["events"]:
                     self.idle.put_nowait(pos)

@@ -86,6 +86,11 @@ async def sharded_listener(shard):
     await load()
 
 
+def installed_listener():
+    driver.after_load.append(mark_loaded)
+    bot.add_listener(driver.load_on_ready, "on_ready")
+
+
 def cog_listener():
     class Cog(commands.Cog):
         @commands.Cog.listener()
@@ -312,6 +317,7 @@ async def call_itself():
 
 
 recursion = on_ready(call_itself)
+installed_listener_that_waits = on_ready(driver.wait_on_ready)
 
 
 def loop_without_source():
@@ -372,6 +378,9 @@ async def view():
 
 @on_ready
 async def voice():
+    if discord.__title__ == "pycord":  # it needs more packages even for a protocol of one's own
+        return
+
     class Voice(discord.VoiceProtocol):
         connect = driver.join_voice
 
@@ -460,12 +469,17 @@ async def run(case):
     kind = commands.AutoShardedBot if case.startswith("sharded") else commands.Bot
     bot = kind(command_prefix="!", intents=discord.Intents.default(), guild_ready_timeout=600)
     bot.loaded = False
+    bot.closing = None
     bot.add_listener(on_message)
     await bot.login("token")
     result = globals()[case]()
     if asyncio.iscoroutine(result):
         await result
-    await bot.connect()
+    try:
+        await bot.connect()
+    except RuntimeError:
+        if bot.closing is None:  # py-cord closes its session first, and so tries to connect again
+            raise
     await bot.closing
     if bot.logs_in_again:
         bot.loaded = False

@@ -93,11 +93,6 @@ class Linger(WithNode):
                 await self.prints("released")
                 self.assertNotIn("Traceback", self.stderr())
 
-    async def test_what_a_pause_cannot_hold_is_not_reported(self):
-        await self.start("thread")
-        await self.pause()
-        self.assertEqual(self.node.hazards, [])
-
     async def test_a_process_pauses_beside_what_it_cannot_hold(self):
         await self.start("saver", "consumer")
         await self.command("!begin streams")

@@ -71,14 +71,15 @@ class Used(WithBacklog):
             ("ask_when_finished", 1),
         ):
             with self.subTest(case):
-                before = self.node.uses
                 await self.send(case)
-                await self.finish("pass_a_second")
-                self.assertEqual(self.node.uses - before, uses)
+                for _ in range(uses):
+                    await soon(self.node.uses.get())
+                await self.finish("pass_a_second")  # or the next report would be left out
+                self.assertTrue(self.node.uses.empty())
 
     async def test_the_start_is_no_conversation(self):
         await self.finish("nothing")
-        self.assertEqual(self.node.uses, 0)
+        self.assertTrue(self.node.uses.empty())
 
 
 if __name__ == "__main__":

@@ -20,6 +20,8 @@ _SERVING = ("serve_forever", "main_loop", "worker_serve", "_run_app")
 _RECEIVING = ("receive", "recv", "listen", "get_message", "blpop", "brpop", "ainput")
 # The Discord library's coroutines that wait for the gateway. connect is both the client's, and that of voice.
 _GATEWAY_WAITS = ("connect", "wait_until_ready")
+# Those that run a listener, or a part of a tasks.loop.
+_RUNNERS = ("_run_event", "_loop", "_call_loop_function")
 # The modules of Event, Lock, Queue and their kind.
 _SYNCHRONIZATION = ("asyncio.locks", "asyncio.queues")
 
@@ -83,9 +85,10 @@ def _own_frames(frames: list[FrameType]) -> list[FrameType]:
     """Returns the program's frames. The listener or the loop of an installed cog stands for them."""
     own = [frame for frame in frames if stacks.in_program(frame)]
     others = [frame for frame in frames if not stacks.in_asyncio_or_addon(frame)]
-    if own or (not others) or (others[0].f_code.co_name not in ("_run_event", "_loop")):
+    if own or (not others) or (others[0].f_code.co_name not in _RUNNERS):
         return own
-    return [frame for frame in others if not stacks.in_discord_library(frame)][:1]
+    outermost = [frame for frame in others if frame.f_code.co_name not in _RUNNERS][:1]
+    return [frame for frame in outermost if not stacks.in_discord_library(frame)]
 
 
 def _is_past_first_run(task: Any, frames: list[FrameType]) -> bool:

@@ -3,6 +3,7 @@
 import asyncio
 
 monitors = []
+after_load = []
 
 
 async def query(seconds):
@@ -27,6 +28,15 @@ async def listen():
 
 async def rows():
     yield await query(0.3)
+
+
+async def load_on_ready():
+    await query(0.3)
+    after_load.pop()()
+
+
+async def wait_on_ready():
+    await asyncio.Event().wait()
 
 
 async def join_voice(protocol, **options):
