@@ -51,7 +51,10 @@ class Node:
     def __init__(self, welcome):
         self.messages = asyncio.Queue()  # of the link, after the hello
         self.hazards = []
+        self.findings = []  # each a kind, and what it names
         self.final = set()  # the events that must not run again
+        self.idle = asyncio.Queue()  # positions
+        self.uses = asyncio.Queue()
         self.requests = asyncio.Queue()  # those that write
         self.member_requests = asyncio.Queue()
         self.answering = asyncio.Event()  # they wait while it is clear
@@ -102,6 +105,11 @@ class Node:
             report = json.loads(line)
             if report["op"] == "final":
                 self.final.add(report["event"])
+            elif report["op"] == "used":
+                self.uses.put_nowait(report)
+            elif report["op"] == "idle":
+                for pos in report["events"]:
+                    self.idle.put_nowait(pos)
             else:
                 self.messages.put_nowait(report)
 
@@ -111,7 +119,11 @@ class Node:
         if request.headers.get("Authorization") != "Bot " + KEY:
             return _json({"message": "401: Unauthorized", "code": 0}, 401)
         if request.path == "/botnode/addon":
-            self.hazards.append(await request.json())
+            report = await request.json()
+            if report["op"] == "finding":
+                self.findings.append((report["kind"], report["what"]))
+            else:
+                self.hazards.append(report)
             return web.Response(status=204)
         route = request.path[len("/api/v10"):]
         if request.method != "POST":

@@ -7,7 +7,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 from node import KEY, Node, guild, interaction, member, message, user
@@ -36,7 +35,8 @@ class WithNode(unittest.IsolatedAsyncioTestCase):
         self.errors = tempfile.TemporaryFile("w+")
         self.addCleanup(self.errors.close)
         self.bot = await asyncio.create_subprocess_exec(
-            sys.executable, *arguments, env=environment(self.node.url), stdout=subprocess.PIPE, stderr=self.errors)
+            sys.executable, *arguments, env=environment(self.node.url),
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors)
         self.addAsyncCleanup(self.end_bot, self.bot, self.errors)
         self.exit = asyncio.create_task(self.bot.wait())
         self.exit.add_done_callback(lambda _: self.node.messages.put_nowait({"op": "the process has ended"}))
@@ -54,9 +54,18 @@ class WithNode(unittest.IsolatedAsyncioTestCase):
 
     async def start(self, *ways, shards=[0], **welcome):
         await self.launch(HERE / "bot.py", *ways, **welcome)
-        await self.reports(op="ready", shards=shards)
-        if not welcome.get("standby"):
+        if welcome.get("standby"):
+            await self.reports(op="ready", shards=shards, standby=True)
+        else:
+            await self.loads(shards)
             await self.prints("ready")
+
+    async def loads(self, shards=[0]):
+        """Waits for the ready that lets events in."""
+        report = await soon(self.node.messages.get())
+        if report == {"op": "ready", "shards": shards, "busy": True}:
+            report = await soon(self.node.messages.get())
+        self.assertEqual(report, {"op": "ready", "shards": shards})
 
     async def prints(self, *lines):
         self.assertEqual([await self.line() for _ in lines], list(lines))
@@ -158,6 +167,7 @@ class Worker(WithNode):
         await self.nothing_else_happens(8)
         await self.node.dispatch("BOTNODE", {"active": True, "drop": [6]})
         self.assertCountEqual([await self.line() for _ in range(3)], ["ready", "waited", "loop"])
+        await self.loads()
         await self.node.dispatch("BOTNODE", {"run": [2, 3, 7]})
         await self.prints("edit old new", "member None a anna copy", "member b c berta cached")
         await self.finishes(2, 3, 7)
@@ -191,38 +201,6 @@ class Worker(WithNode):
         await self.node.dispatch("GUILD_MEMBERS_CHUNK", {**request, "members": [], "chunk_index": 0, "chunk_count": 1})
         await self.prints("joined key-6")
         await self.finishes(6)
-
-    async def test_ready_waits_for_on_ready_but_not_for_ever(self):
-        await self.launch(HERE / "bot.py", "slow-start")
-        self.node.answering.clear()
-        await self.requests(SEND, None)
-        await self.reports(op="ready", shards=[0])
-        self.assertGreater(time.monotonic() - self.node.identified_at, 1.9)
-
-    async def test_hazards(self):
-        for code, level in {
-            "open('out.txt', 'w'); open('out.txt', 'a'); socket.socket().bind(('127.0.0.1', 0))": 0,
-            "import sqlite3; sqlite3.connect('a.db').execute('create table t (a)')": 0,
-            f"import {LIBRARY}": 0,
-            "open('a.sql', 'w'); open('a.sql'); os.path.exists('a.PNG'); os.path.isfile('a.db')": 0,
-            "os.mkdir('cogs.d'); os.listdir('cogs.d')": 0,
-            "os.path.exists('a.md'); open('a.md', 'w')": 2,
-            "open('a.json')": 1,
-            "open('a.json'); open('a.json', 'w')": 2,
-            "open('a.json', 'r+')": 2,
-            "open('a.json'); open('tmp', 'w'); os.replace('tmp', 'a.json')": 2,
-            "p = pathlib.Path('new.json'); p.exists() or p.write_text('{}')": 2,
-            "open('a.json'); os.remove('a.json')": 2,
-            "os.symlink('a.json', 'link'); open('link'); open('a.json', 'w')": 2,
-            "os.listdir(); open('guild', 'w')": 2,
-            "fcntl.flock(open('b', 'w'), fcntl.LOCK_EX)": 2,
-            "socket.socket(socket.AF_UNIX).bind('api')": 2,
-        }.items():
-            with self.subTest(code), tempfile.TemporaryDirectory() as folder:
-                pathlib.Path(folder, "a.json").write_text("{}")
-                await self.launch("-c", f"import fcntl, os, pathlib, socket; os.chdir({folder!r}); {code}")
-                self.assertEqual(await soon(self.exit), 0)
-                self.assertEqual(max([0] + [h["level"] for h in self.node.hazards]), level, self.node.hazards)
 
     async def leave(self, *ways):
         await self.start(*ways)
@@ -283,7 +261,8 @@ class Start(unittest.TestCase):
         modules = "import sys; print(*sys.modules)"
         off, on = (set(self.python(modules, environment(url))) for url in ("", "http://127.0.0.1:1"))
         self.assertNotIn("botnode_addon", off)
-        parts = {f"botnode_addon.{name}" for name in ("environment", "hazards", "imports")}
+        names = ("audit", "databases", "environment", "imports", "program", "reports", "statefiles")
+        parts = {f"botnode_addon.{name}" for name in names}
         self.assertEqual(on - off - {"__future__"}, {"botnode_addon", *parts})
 
     def test_the_programs_sitecustomize_runs(self):

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import functools
 import importlib
 import weakref
 from typing import Any
 
-from . import hazards, names, redirect, reruns, schedulers, waits
+from . import names, program, ready, redirect, reruns, schedulers, waits
 from .connection import Connection
 from .deploy import Deploy
 from .environment import KEY, URL
@@ -19,6 +20,7 @@ from .link import Link, fail, warn
 from .patch import around, find
 from .sigterm import Sigterm
 from .standby import Standby
+from .usage import Usage
 
 # The newest major version that the add-on is known to fit. nextcord's 3 is as its 2.
 MAJOR = 2
@@ -50,7 +52,7 @@ def hook(package: Any) -> None:
     if find(aiohttp, "ClientSession._request") is None:
         fail(f"aiohttp {aiohttp.__version__} is not supported: use aiohttp 3, or upgrade botnode")
     for module in (package, aiohttp):  # a pause must not hold their timers
-        hazards.remove_from_program(module.__name__)
+        program.remove_package(module.__name__)
     major = str(find(package, "__version__")).partition(".")[0]
     if major.isdigit() and int(major) > MAJOR_OF.get(package.__name__, MAJOR):
         warn(f"{name} is untested: if the bot misbehaves, {_CURE}")
@@ -69,6 +71,7 @@ def hook(package: Any) -> None:
     can_pause = names.can_pause(package)  # before the hooks hide the library's code
     Sigterm(link)
     reruns.watch(package)
+    Usage(package, link)
     _follow_events(package, link, can_pause)
     _count_failures(package)
     package.Client.before_identify_hook = _identify_at_once
@@ -108,13 +111,16 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
     def login(original: Any, client: Any, /, *args: Any, **kwargs: Any) -> Any:
         home = type(client).__module__.partition(".")[0]
         if home != package.__name__:  # a bot may be installed, as Red is
-            hazards.add_to_program(home)
+            program.add_package(home)
+        if asyncio._get_running_loop():  # setup_hook runs in the login
+            ready.watch_start(client)
         return original(client, *args, **kwargs)
 
     async def close(original: Any, client: Any) -> None:
         if client in gateways:
             link.stopping = True
-            gateways[client].tracker.stop()
+            gateways[client].stop()
+        ready.end_start(client)
         await original(client)
 
     websocket.from_client = classmethod(connect)
