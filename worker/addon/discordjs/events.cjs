@@ -6,6 +6,7 @@ const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
 const { inspect } = require('node:util');
 const link = require('./link.cjs');
 const { reportOpen } = require('./open.cjs');
+const { currentWork, outsideWork } = require('./work.cjs');
 
 /** How much of an error's text the node is told. */
 const ERROR_LENGTH = 500;
@@ -55,7 +56,7 @@ function report() {
 }
 
 function scheduleReport() {
-  if (!scheduled) setImmediate(report);
+  if (!scheduled) outsideWork(() => setImmediate(report));
   scheduled = true;
 }
 
@@ -202,22 +203,28 @@ function inEvent() {
 }
 
 /**
- * Keeps the current event open until a request has ended.
+ * Keeps the current event open, and the current work unfinished, until a request has ended.
  * @template T
  * @param {Promise<T>} promise
  * @returns {Promise<T>} takes the place of promise, so that a rejection that nobody handles stays unhandled
  */
 function track(promise) {
-  const event = current();
-  if (!event?.open) return promise;
-  event.retain('requests');
+  const event = current()?.open ? current() : undefined;
+  const work = currentWork();
+  if (!event && !work) return promise;
+  event?.retain('requests');
+  if (work) work.requests++;
+  const release = () => {
+    event?.release('requests');
+    if (work) work.requests--;
+  };
   return promise.then(
     (value) => {
-      event.release('requests');
+      release();
       return value;
     },
     (error) => {
-      event.release('requests');
+      release();
       throw error;
     },
   );

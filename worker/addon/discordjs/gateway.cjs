@@ -1,38 +1,32 @@
-// What a client gets from the gateway: events in their four modes, the node's orders, and the library's start.
+// What a client gets from the gateway: events in their four modes, and the node's orders.
 'use strict';
 
-const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
 const { RunningEvent, quit } = require('./events.cjs');
-const { checkPackages } = require('./hazards.cjs');
 const { keep } = require('./held.cjs');
-const { checkTimeouts } = require('./jobs.cjs');
 const link = require('./link.cjs');
 const { withhold } = require('./listeners.cjs');
+const { watchStart } = require('./loading.cjs');
+const { runPaced } = require('./pace.cjs');
+const { Readiness } = require('./ready.cjs');
 const { watchExits } = require('./reruns.cjs');
-const { NO_EVENT, feedWaits, watchWaits } = require('./waits.cjs');
+const { feedWaits, watchCollectors, watchWaits } = require('./waits.cjs');
+const { outsideWork } = require('./work.cjs');
 
 /** @typedef {{ mode: 'run' | 'hold' | 'mute' | 'feed', pos: number, key: string }} Mark the field that the node adds */
-/** @typedef {{ active?: boolean, run?: number[], drop?: number[], confirm?: number[] }} Order */
+/** @typedef {{ active?: boolean, run?: number[], drop?: number[], confirm?: number[], pace?: number[] }} Order */
 
-/** The events in whose listeners programs start their own work. */
-const START = new Set(['shardReady', 'ready', 'clientReady']);
-/** How long a deploy waits for the program's ready listeners. Some never return. */
-const BUSY_MS = 10_000;
-/** How often a client without listeners is checked for one. */
-const POLL_MS = 50;
+/** @type {WeakMap<object, Feed>} by the WebSocketManagers of their clients */
+const feeds = new WeakMap();
 
 /** The events of one client, of all its shards. */
 class Feed {
   /** @type {Map<number, { key: string, dispatch: () => void }>} */
   #held = new Map();
-  /**
-   * The calls that a standby has put off. It is undefined in any other copy, and once a standby is active.
-   * @type {(() => void)[] | undefined}
-   */
-  #start;
   #timeoutMs;
   /** @type {Set<number>} the events whose beginning the node wants to know */
   #confirm = new Set();
+  /** @type {Set<number>} the events of which the node wants to know when they are idle */
+  #pace = new Set();
   /** The program has destroyed the client. What still arrives is left to the next one. */
   loggedOut = false;
 
@@ -42,7 +36,7 @@ class Feed {
    */
   constructor(client, welcome) {
     this.#timeoutMs = welcome.timeout_ms;
-    if (welcome.standby) this.#putOffStart(client);
+    this.readiness = new Readiness(client, welcome);
   }
 
   /**
@@ -78,81 +72,26 @@ class Feed {
    */
   #run(position, key, dispatch) {
     if (this.#confirm.delete(position)) link.send({ op: 'began', event: position });
-    new RunningEvent(position, key).run(dispatch, this.#timeoutMs);
+    const event = new RunningEvent(position, key);
+    if (this.#pace.delete(position)) event.run(() => runPaced(position, dispatch), this.#timeoutMs);
+    else event.run(dispatch, this.#timeoutMs);
   }
 
   /** @param {Order} order */
-  #obey({ active, run, drop, confirm }) {
+  #obey({ active, run, drop, confirm, pace }) {
     for (const position of confirm ?? []) this.#confirm.add(position);
-    if (active) this.#activate();
-    for (const position of drop ?? []) this.#held.delete(position);
+    for (const position of pace ?? []) this.#pace.add(position);
+    if (active) this.readiness.activate();
+    for (const position of drop ?? []) {
+      this.#held.delete(position);
+      this.#pace.delete(position);
+    }
     for (const position of run ?? []) {
       const held = this.#held.get(position);
       this.#held.delete(position);
       if (held) this.#run(position, held.key, held.dispatch);
     }
   }
-
-  /** @param {any} client */
-  #putOffStart(client) {
-    this.#start = [];
-    // Under ShardingManager the first listener is the library's. The next shard isn't started until it is called.
-    const [tellManager] = client.shard ? client.listeners('shardReady') : [];
-    if (tellManager) client.off('shardReady', tellManager);
-    const emit = client.emit;
-    client.emit = (/** @type {string} */ name, /** @type {unknown[]} */ ...args) => {
-      if (name === 'shardReady') tellManager?.();
-      if (!this.#start || !START.has(name)) return emit.call(client, name, ...args);
-      this.#start.push(() => emit.call(client, name, ...args));
-      return false;
-    };
-  }
-
-  #activate() {
-    const calls = this.#start ?? [];
-    this.#start = undefined;
-    for (const call of calls) {
-      try {
-        call();
-      } catch (error) {
-        Promise.reject(error); // unhandled as ever, but the rest of the order is carried out
-      }
-    }
-  }
-}
-
-/**
- * Tells the node that the library is ready. While the program's listeners run, the copy is busy: it gets events, but
- * doesn't replace a living one, since those listeners may yet end the process.
- * @param {RunningEvent} start
- * @param {number[]} shards
- */
-function reportReady(start, shards) {
-  checkPackages();
-  if (!start.open) checkTimeouts();
-  link.send({ op: 'ready', shards, busy: start.open });
-  if (!start.open) return;
-  const settled = () => {
-    clearTimeout(timer);
-    start.onFinish = () => {};
-    checkTimeouts();
-    link.send({ op: 'ready', shards });
-  };
-  const timer = setTimeout(settled, BUSY_MS).unref();
-  start.onFinish = settled;
-}
-
-/**
- * Calls ready when the client has a listener for events, or after BUSY_MS. A script that only logs in and out would
- * otherwise use up the events that wait for the bot.
- * @param {any} client
- * @param {() => void} ready
- */
-function whenListening(client, ready, waited = 0) {
-  if (client.ws.destroyed) return;
-  const names = [...client.eventNames(), ...client.ws.eventNames()];
-  if (waited >= BUSY_MS || names.some((name) => !NO_EVENT.test(String(name)))) ready();
-  else setTimeout(whenListening, POLL_MS, client, ready, waited + POLL_MS).unref();
 }
 
 /**
@@ -166,10 +105,22 @@ function watchLogout(manager, feed) {
     if (!manager.destroyed) {
       feed.loggedOut = true;
       quit();
-      // The library reports only its first login as ready.
-      manager.client.on('shardReady', (/** @type {number} */ id) => link.send({ op: 'ready', shards: [id] }));
+      feed.readiness.loggedOut();
     }
     return destroy.apply(manager, args);
+  };
+}
+
+/**
+ * Watches the program's start from now on, since it may begin to load before it logs in.
+ * @param {any} clients the prototype of Client
+ */
+function watchLogin(clients) {
+  watchStart();
+  const login = clients.login;
+  clients.login = function (/** @type {unknown[]} */ ...args) {
+    watchStart();
+    return outsideWork(() => login.apply(this, args)); // or each packet of the gateway would count as loading
   };
 }
 
@@ -178,9 +129,11 @@ function watchLogout(manager, feed) {
  * @param {any} library the exports of discord.js
  * @param {() => import('./link.cjs').Welcome} welcome is called after the link has been opened
  */
-function hookGateway({ WebSocketManager: { prototype } }, welcome) {
+function hookGateway({ Client, Collector, WebSocketManager: { prototype } }, welcome) {
   const { attachEvents, triggerClientReady } = prototype;
   watchExits();
+  watchLogin(Client.prototype);
+  watchCollectors(Collector.prototype);
 
   prototype.attachEvents = function () {
     attachEvents.call(this);
@@ -189,6 +142,7 @@ function hookGateway({ WebSocketManager: { prototype } }, welcome) {
     connections.options.buildIdentifyThrottler = () => ({ waitForIdentify: async () => {} });
     connections.options.readyTimeout = null;
     const feed = new Feed(this.client, welcome());
+    feeds.set(this, feed);
     watchLogout(this, feed);
     watchWaits(this.client);
     watchWaits(this);
@@ -201,10 +155,7 @@ function hookGateway({ WebSocketManager: { prototype } }, welcome) {
   };
 
   prototype.triggerClientReady = function () {
-    const start = new RunningEvent();
-    start.run(() => triggerClientReady.call(this));
-    // By then it is closed, if its listeners have ended.
-    setImmediate(whenListening, this.client, () => reportReady(start, [...this.shards.keys()]));
+    feeds.get(this)?.readiness.libraryReady(() => triggerClientReady.call(this));
   };
 }
 

@@ -46,7 +46,7 @@ function checkTimeouts() {
 function runJob(timer, tick, late = false) {
   held.delete(timer);
   if (paused) held.set(timer, AsyncResource.bind(() => runJob(timer, tick, true)));
-  else if (current()?.open) tick(late); // the start waits for its requests
+  else if (inEvent() && current()?.open) tick(late); // the event waits for its requests
   else runAs('job', () => tick(late));
 }
 

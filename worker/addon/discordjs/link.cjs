@@ -18,7 +18,7 @@ const GRACE_MS = 10_000;
 /** Names this process or thread. A process id alone may be used again. */
 const PROCESS = `${process.pid}.${threadId}.${Date.now()}`;
 
-/** @typedef {{ standby?: boolean, timeout_ms?: number, process?: string }} Welcome */
+/** @typedef {{ standby?: boolean, timeout_ms?: number, load_timeout_ms?: number, process?: string }} Welcome */
 
 /** @type {import('node:net').Socket | undefined} */
 let socket;

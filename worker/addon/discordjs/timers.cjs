@@ -6,6 +6,8 @@ const promises = require('node:timers/promises');
 const { caller, isProgram } = require('./caller.cjs');
 const { cause, inEvent } = require('./events.cjs'); // takes setTimeout before it is hooked
 const { reportJob, runJob } = require('./jobs.cjs');
+const { setSleep } = require('./loading.cjs');
+const { outsideWork } = require('./work.cjs');
 
 /** @typedef {{ _destroyed: boolean }} Timer a Timeout, or what stands for that of a promise */
 /** @typedef {{ file: string, job: boolean, repeats: boolean }} Origin if it is no job, an event began it */
@@ -79,7 +81,10 @@ function setCallback(set, [callback, ...rest], origin) {
     const cleared = late && !timer._onTimeout;
     if (!cleared) callback.apply(timer, args);
   });
-  const timer = set(due, ...rest);
+  const setDue = () => set(due, ...rest);
+  const mayDelayLoad = !origin.repeats && isProgram(origin.file);
+  /** @type {any} */
+  const timer = mayDelayLoad ? setSleep(setDue, rest[0], callback) : outsideWork(setDue);
   return note(timer, origin);
 }
 
@@ -95,6 +100,7 @@ function turn(timer) {
 /** @type {(...args: Parameters<Setter>) => Promise<unknown>} */
 async function sleep(set, args, origin) {
   const timer = note({ _destroyed: false }, origin);
+  setSleep(() => timer, args[0]);
   try {
     const value = await set(...args);
     if (origin.job) await turn(timer);
@@ -107,6 +113,7 @@ async function sleep(set, args, origin) {
 /** @type {Setter} */
 async function* iterate(set, args, origin) {
   const timer = note({ _destroyed: false }, origin);
+  setSleep(() => timer, Infinity); // an interval is never waited for
   try {
     for (;;) {
       for await (const value of set(...args)) {

@@ -4,6 +4,7 @@
 const { caller } = require('./caller.cjs');
 const { RunningEvent, current, inEvent } = require('./events.cjs');
 const { callListeners, withhold } = require('./listeners.cjs');
+const { noteListener } = require('./loading.cjs');
 
 /** @typedef {import('node:events').EventEmitter} Emitter */
 /** @typedef {string | symbol} Name */
@@ -93,10 +94,20 @@ function watchWaits(emitter) {
     emitter[method] = (name, listener) => {
       add.call(emitter, name, listener);
       if (ANSWERS.test(String(name))) current()?.makeFinal();
+      noteListener();
       listeners.note(name, listener, inEvent() ? current() : undefined);
       return emitter;
     };
   }
+}
+
+/** @param {Emitter} collectors the prototype of Collector */
+function watchCollectors(collectors) {
+  const add = collectors.on;
+  collectors.on = function (name, listener) {
+    noteListener();
+    return add.call(this, name, listener);
+  };
 }
 
 /** Returns how many events have left a listener that waits. The last wait lasts until its answer is handled. */
@@ -123,4 +134,4 @@ function feedWaits(dispatch, timeoutMs) {
   }
 }
 
-module.exports = { NO_EVENT, countWaits, feedWaits, watchWaits };
+module.exports = { NO_EVENT, countWaits, feedWaits, watchCollectors, watchWaits };

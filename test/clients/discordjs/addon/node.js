@@ -38,6 +38,8 @@ export class FakeNode {
   /** The requests but those for the gateway's address. They wait until the test answers them. */
   requests = [];
   identifies = [];
+  /** If it is set, each request is answered after so long. */
+  answerAfterMs;
   /** The program's lines of output. */
   lines = [];
   links = [];
@@ -82,6 +84,11 @@ export class FakeNode {
     return this.until(() => this.messages.find((m) => m.op === op));
   }
 
+  /** Waits until the program says that it has loaded. */
+  loaded() {
+    return this.until(() => this.messages.find((m) => m.op === 'ready' && !m.busy && !m.standby));
+  }
+
   finished(position) {
     return this.until(() => this.done.includes(position));
   }
@@ -91,7 +98,11 @@ export class FakeNode {
   }
 
   get done() {
-    return this.messages.flatMap((m) => m.events ?? []);
+    return this.messages.flatMap((m) => (m.op === 'idle' ? [] : m.events ?? []));
+  }
+
+  get idle() {
+    return this.messages.flatMap((m) => (m.op === 'idle' ? m.events : []));
   }
 
   count(field) {
@@ -208,5 +219,6 @@ export class FakeNode {
     }
     const { authorization, 'botnode-event': event } = headers;
     this.#add(this.requests, { url, authorization, event, body: await text(request), answer });
+    if (this.answerAfterMs !== undefined) setTimeout(answer, this.answerAfterMs);
   }
 }

@@ -1,0 +1,88 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { HELPERS, database } from './database.js';
+import { CLIENT, FakeNode, message } from './node.js';
+
+/** Listeners whose work ends with `saved`. */
+const WORKING = {
+  'an awaited query': `async () => { await db.query(50); saved(); }`,
+  'an unawaited function': `() => { (async () => { await db.query(20); await db.find(20); saved(); })(); }`,
+  'a chain': `() => { db.query(20).then(() => sleep(20)).then(saved); }`,
+  'a request': `(m) => { m.reply('a').then(saved); }`,
+  'a short timer': `() => { setTimeout(saved, 50); }`,
+  'callbacks of a connection': `() => { db.call(20, () => db.call(20, saved)); }`,
+  'callbacks of fs': `() => { fs.readFile(__filename, () => fs.stat('.', saved)); }`,
+  'an event that is emitted later': `() => { setImmediate(() => client.emit('again', () => sleep(50).then(saved))); }`,
+};
+/** Listeners that leave nothing to wait for. */
+const IGNORING = {
+  'a plain listener': `() => {}`,
+  'an async listener': `async () => { await null; }`,
+  'an event that is emitted again': `() => { client.emit('again', () => {}); }`,
+  'a reminder': `() => { setTimeout(() => {}, 60_000); }`,
+  'a cleared timer': `() => { clearTimeout(setTimeout(() => {}, 500)); }`,
+  'a line of output': `() => console.log('seen')`,
+};
+
+/** Runs a program whose messages name their listener. `saved` uses the link, which keeps its order with `idle`. */
+async function run(t, listeners) {
+  const table = Object.entries(listeners).map(([name, code]) => `${JSON.stringify(name)}: ${code}`);
+  const node = await FakeNode.run(t, {
+    'bot.js': `${CLIENT} ${HELPERS}
+      const link = require(Object.keys(require.cache).find((file) => file.endsWith('/discordjs/link.cjs')));
+      const saved = () => link.send({ op: 'saved' });
+      const listeners = { ${table.join(',\n')} };
+      client.on('messageCreate', (m) => listeners[m.content](m));
+      client.on('again', async (code) => { await code(); });
+      db.query(1);`,
+    ...await database(t),
+  });
+  node.answerAfterMs = 20;
+  await node.loaded();
+  return node;
+}
+
+let position = 0;
+
+/** Runs a paced event to its end, and returns its position and the ops that have come for it. */
+async function pace(node, name, ended) {
+  const from = node.messages.length;
+  const n = ++position;
+  const ops = () => node.messages.slice(from).map((m) => m.op).filter((op) => op === 'idle' || op === 'saved');
+  node.dispatch('BOTNODE', { pace: [n] });
+  node.event('run', n, 'MESSAGE_CREATE', message(n, name));
+  await node.until(() => node.done.includes(n) && ended(ops()));
+  await node.sync();
+  return ops();
+}
+
+test('an event is idle after its work, awaited or not', async (t) => {
+  const node = await run(t, WORKING);
+  for (const name of Object.keys(WORKING)) {
+    await t.test(name, async () => {
+      // On a busy machine the work may outlast the second for which it is watched.
+      let ops = [];
+      for (let tries = 0; tries < 5 && ops.length < 2; tries++) {
+        ops = await pace(node, name, (sent) => sent.includes('saved'));
+      }
+      assert.deepEqual(ops, ['saved', 'idle']);
+    });
+  }
+});
+
+test('an event that is ignored is idle at once', async (t) => {
+  const node = await run(t, IGNORING);
+  for (const name of Object.keys(IGNORING)) {
+    await t.test(name, async () => assert.deepEqual(await pace(node, name, () => true), ['idle']));
+  }
+});
+
+test('only a paced event is reported, also a held one, and only for a second', async (t) => {
+  const node = await run(t, { ignored: '() => {}', slow: '() => { sleep(1500).then(saved); }' });
+  node.event('run', 901, 'MESSAGE_CREATE', message(1, 'ignored'));
+  node.event('hold', 902, 'MESSAGE_CREATE', message(2, 'ignored'));
+  node.dispatch('BOTNODE', { pace: [902], run: [902] });
+  await node.sync();
+  assert.deepEqual(await pace(node, 'slow', (sent) => sent.includes('saved')), ['saved']);
+  assert.deepEqual(node.idle, [902]);
+});
