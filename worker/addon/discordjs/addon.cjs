@@ -1,7 +1,7 @@
 // The add-on for discord.js 14, loaded by NODE_OPTIONS or BUN_OPTIONS. docs/design/workers.md says what it does.
 //
-// Every process and thread of a worker loads this file, npm too. So it only watches for hazards and for requests to
-// Discord, and waits for the library: the program decides which copy of it is loaded, and whether any is.
+// Every process and thread of a worker loads this file, npm too. So it only watches for jobs, ports, state and requests
+// to Discord, and waits for the library: the program decides which copy of it is loaded, and whether any is.
 'use strict';
 
 const { url } = require('./environment.cjs');
@@ -54,10 +54,11 @@ function watchModulesOfBun() {
 }
 
 if (url) {
-  require('./hazards.cjs').watchStops();
+  require('./sigterm.cjs').watchHandlers();
   require('./ports.cjs').watchPorts();
-  require('./files.cjs').watchFiles();
-  if (!process.versions.bun) require('./timers.cjs').watchTimers(); // its processes never overlap
+  require('./statefiles.cjs').watchFiles();
+  require('./databases.cjs').watchDatabases();
+  if (!process.versions.bun) require('./timers.cjs').watchTimers(); // a process in Bun is never paused
   require('./deploy.cjs').watchDeploys();
   require('./launchers.cjs').hookLaunchers();
   require('./https.cjs').hookHttps();

@@ -6,7 +6,7 @@ const { realpathSync } = require('node:fs');
 /** What lies between a caller and its hook on the stack. */
 const BETWEEN = [
   '', '[native code]', 'node:events', 'node:domain',
-  ...['caller', 'hazards', 'sigterm', 'timers', 'waits'].map((name) => `${__dirname}/${name}.cjs`),
+  ...['caller', 'sigterm', 'timers', 'waits'].map((name) => `${__dirname}/${name}.cjs`),
 ];
 
 /** @type {Map<string, boolean>} the answers of isProgram */
@@ -36,6 +36,11 @@ function isProgram(file) {
   return Boolean(known.get(file));
 }
 
+/** Reports whether this process runs one of the program's own files, and not a tool such as npm. */
+function isProgramProcess() {
+  return isProgram(process.argv[1] ?? '');
+}
+
 /** @param {string} file */
 function isOutsidePackages(file) {
   const packaged = /\/node_modules\/|\/\.pnp\.|\/(?:yarn|pnpm|corepack)[^/]*\//;
@@ -47,4 +52,4 @@ function isOutsidePackages(file) {
   }
 }
 
-module.exports = { caller, isProgram };
+module.exports = { caller, isProgram, isProgramProcess };

@@ -6,6 +6,7 @@ const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
 const { inspect } = require('node:util');
 const link = require('./link.cjs');
 const { reportOpen } = require('./open.cjs');
+const { reportUsed } = require('./used.cjs');
 const { currentWork, outsideWork } = require('./work.cjs');
 
 /** How much of an error's text the node is told. */
@@ -77,6 +78,8 @@ class RunningEvent {
   failed = false;
   /** Another process runs and reports it. Here it only reaches the listeners that wait, and has no position. */
   fed = false;
+  /** A temporary listener has seen it. A request tells that it was the answer, and wasn't ignored. */
+  seenByWait = false;
   /** Is called when it is closed. */
   onFinish = () => {};
   /** What hasn't settled. */
@@ -209,6 +212,7 @@ function inEvent() {
  * @returns {Promise<T>} takes the place of promise, so that a rejection that nobody handles stays unhandled
  */
 function track(promise) {
+  if (current()?.seenByWait) reportUsed();
   const event = current()?.open ? current() : undefined;
   const work = currentWork();
   if (!event && !work) return promise;

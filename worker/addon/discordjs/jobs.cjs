@@ -6,7 +6,7 @@ const path = require('node:path');
 const { Readable } = require('node:stream');
 const { setImmediate } = require('node:timers');
 const { cause, current, inEvent, runAs } = require('./events.cjs');
-const { PAUSABLE, report } = require('./hazards.cjs');
+const { reportJobHazard } = require('./hazards.cjs');
 
 /** So many timeouts before the library is ready are a hazard, too. */
 const MAX_EARLY = 1000;
@@ -27,7 +27,7 @@ let streamsMarked = false;
  */
 function reportJob(file, timeout) {
   if (timeout && early && early.size < MAX_EARLY) early.set(timeout, file);
-  else report(PAUSABLE, `runs a timer in ${path.basename(file)}`);
+  else reportJobHazard(path.basename(file));
 }
 
 /** Is called when the program's start is over. */

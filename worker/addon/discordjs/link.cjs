@@ -8,7 +8,6 @@ const { createInterface } = require('node:readline');
 const { setTimeout } = require('node:timers');
 const { isMainThread, threadId } = require('node:worker_threads');
 const { url, key } = require('./environment.cjs');
-const { EXCLUSIVE, PAUSABLE } = require('./hazards.cjs');
 const { delaySigterm } = require('./sigterm.cjs');
 
 /** The wait before a node that isn't ready is asked again. */
@@ -24,10 +23,8 @@ const PROCESS = `${process.pid}.${threadId}.${Date.now()}`;
 let socket;
 /** @type {Promise<Welcome> | undefined} */
 let welcome;
-/** @type {Map<number, string>} the last hazard of each level */
-const hazards = new Map();
-/** @type {boolean | undefined} whether the node will pause this process. Its welcome tells. */
-let pausable;
+/** @type {Map<string, object>} the last hazard and the findings that wait for the link, by their kinds */
+const unsent = new Map();
 /** Emits the node's messages of a deploy, by their op. */
 const orders = new EventEmitter();
 
@@ -59,16 +56,32 @@ function send(message) {
 }
 
 /**
- * Reports a hazard now, or when the link opens.
- * @param {number} level
- * @param {string} why
+ * Reports a job or a port now, or when the link opens. That repeats it, since only a link can be paused.
+ * @param {string} why continues "the program ..."
  * @param {boolean} urgent it is reported even if this process never has a link, like a dashboard beside the bot
  */
-function sendHazard(level, why, urgent) {
-  hazards.set(level, why);
-  const message = { op: 'hazard', level, why };
-  if (level === PAUSABLE) Object.assign(message, pausable === false ? { level: EXCLUSIVE } : { process: PROCESS });
-  if (socket || !urgent) return send(message);
+function sendHazard(why, urgent) {
+  const message = { op: 'hazard', why, process: PROCESS };
+  if (socket) return send(message);
+  unsent.set('hazard', message);
+  if (urgent) post(message);
+}
+
+/**
+ * Reports a finding now, or when the link opens.
+ * @param {string} kind
+ * @param {string} what
+ * @param {boolean} urgent as for a hazard
+ */
+function sendFinding(kind, what, urgent) {
+  const message = { op: 'finding', kind, what };
+  if (socket) send(message);
+  else if (urgent) post(message);
+  else unsent.set(kind, message);
+}
+
+/** @param {object} message */
+function post(message) {
   const options = { method: 'POST', headers: { Authorization: `Bot ${key}` }, agent: new http.Agent() };
   const request = http.request(`${url}/botnode/addon`, options, (response) => response.resume());
   request.on('error', () => {}); // without its node the process is about to be killed
@@ -111,8 +124,7 @@ function serve(link, welcomed) {
     const message = JSON.parse(line);
     if (message.op === 'welcome') {
       link.unref(); // a program that has nothing left to do ends as ever
-      pausable = message.process === PROCESS;
-      for (const [level, why] of hazards) sendHazard(level, why, false);
+      for (const report of unsent.values()) send(report);
       welcomed(message);
     } else if (message.op === 'left' && !left) {
       left = true;
@@ -147,4 +159,4 @@ function open(hello) {
   return welcome;
 }
 
-module.exports = { open, orders, say, send, sendHazard };
+module.exports = { open, orders, say, send, sendFinding, sendHazard };

@@ -3,6 +3,7 @@
 
 const { EventEmitter, captureRejectionSymbol, errorMonitor } = require('node:events');
 const { count, current } = require('./events.cjs');
+const { isWait, reportUsed } = require('./used.cjs');
 
 /** @typedef {{ emitter: EventEmitter, name: string | symbol, args: any[] }} Call */
 /** @typedef {(call: Call, error: unknown) => void} Rejected */
@@ -63,7 +64,11 @@ function emitAsError({ emitter, name, args }, error) {
  * @param {Call} call
  */
 function callListener(event, listener, call) {
+  const waits = isWait(listener);
+  if (waits) event.seenByWait = true;
   const result = listener.apply(call.emitter, call.args);
+  // A temporary listener removes itself when it has its answer.
+  if (waits && !call.emitter.rawListeners(call.name).includes(listener)) reportUsed();
   if (typeof result?.then !== 'function') return;
   event.retain('listeners');
   result.then(
@@ -97,6 +102,7 @@ function hookEmit({ prototype }, rejected) {
       withheld.push({ emitter: this, name, args });
       return false;
     }
+    if (name === 'collect' && isWait(this)) reportUsed();
     const event = this.listenerCount(name) > 0 ? current() : undefined;
     if (!event?.open) return EventEmitter.prototype.emit.call(this, name, ...args);
     if (name === 'error') this.emit(errorMonitor, ...args);

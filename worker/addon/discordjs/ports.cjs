@@ -5,7 +5,7 @@ const { AsyncResource } = require('node:async_hooks');
 const net = require('node:net');
 const { setTimeout } = require('node:timers');
 const { runAs } = require('./events.cjs');
-const { EXCLUSIVE, PAUSABLE, report } = require('./hazards.cjs');
+const { reportPortHazard } = require('./hazards.cjs');
 const { say } = require('./link.cjs');
 
 /** The wait before a port that is still taken is tried again. */
@@ -111,23 +111,20 @@ class Port {
 }
 
 /**
- * Reports a fixed port or socket when it is asked for, since the program may catch the error.
+ * Reports a fixed port when it is asked for, since the program may catch the error.
  * @param {unknown} address
  */
 function reportAddress(address) {
-  if (typeof address !== 'object' && Number(address) > 0) {
-    // The port of a cluster's worker is held by its primary.
-    const closable = bind && !(/** @type {any} */ (require('node:cluster')).isWorker);
-    report(closable ? PAUSABLE : EXCLUSIVE, `listens on port ${address}`, true);
-  } else if (typeof address === 'string' && address.includes('/') && !address.includes(String(process.pid))) {
-    report(EXCLUSIVE, `listens on ${address}`, true); // a new file wouldn't have the owner and mode of this one
-  }
+  const fixed = typeof address !== 'object' && Number(address) > 0;
+  if (!fixed || !bind) return;
+  // The port of a cluster's worker is held by its primary.
+  if (!(/** @type {any} */ (require('node:cluster')).isWorker)) reportPortHazard(address);
 }
 
 function watchPorts() {
   const listen = servers.listen;
   servers.listen = function (/** @type {any[]} */ ...args) {
-    reportAddress(args[0]?.port ?? args[0]?.path ?? args[0]);
+    reportAddress(args[0]?.port ?? args[0]);
     return listen.apply(this, args);
   };
   if (!bind) return;

@@ -2,8 +2,9 @@
 'use strict';
 
 const { setImmediate, setTimeout } = require('node:timers');
+const { findDrivers, stopWatchingDatabases } = require('./databases.cjs');
 const { RunningEvent } = require('./events.cjs');
-const { checkPackages } = require('./hazards.cjs');
+const { findCaches } = require('./findings.cjs');
 const { checkTimeouts } = require('./jobs.cjs');
 const link = require('./link.cjs');
 const { joinStart, runStart, whenLoaded } = require('./loading.cjs');
@@ -70,6 +71,7 @@ class Readiness {
     const calls = this.#putOff;
     this.#putOff = undefined;
     if (!calls) return;
+    stopWatchingDatabases();
     this.#callListeners(calls);
     // The node knows that a standby has yet to load. If it hasn't heard of one, the first report is still to come.
     if (this.#reportedStandby) this.#whenLoaded(() => {}, () => this.#report({ shards: this.#shards() }));
@@ -99,13 +101,12 @@ class Readiness {
 
   /** @param {(() => void)[]} calls */
   #callListeners(calls) {
+    if (calls.length === 0) return; // a standby has become active before it was ready
     const listeners = new RunningEvent();
     this.#listeners = listeners;
-    const runAll = () => {
+    runStart(() => {
       for (const call of calls) listeners.run(call);
-    };
-    if (calls.length > 0) runStart(runAll);
-    else this.#listeners = undefined;
+    });
   }
 
   /** @returns {number[]} */
@@ -140,7 +141,9 @@ class Readiness {
 
   /** @param {{ shards: number[], busy?: boolean, standby?: boolean }} fields */
   #report(fields) {
-    checkPackages();
+    findCaches();
+    findDrivers();
+    if (!fields.standby) stopWatchingDatabases();
     if (!fields.busy) checkTimeouts();
     link.send({ op: 'ready', busy: false, ...fields });
   }

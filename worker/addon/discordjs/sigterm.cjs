@@ -3,7 +3,16 @@
 
 const { constants } = require('node:os');
 const { isMainThread } = require('node:worker_threads');
-const { handled } = require('./hazards.cjs');
+const { caller, isProgram } = require('./caller.cjs');
+
+/** @type {Set<string>} which of SIGTERM and SIGINT the program's own code handles */
+const handled = new Set();
+
+function watchHandlers() {
+  process.on('newListener', (name) => {
+    if ((name === 'SIGTERM' || name === 'SIGINT') && isProgram(caller())) handled.add(name);
+  });
+}
 
 /**
  * Calls received at the first SIGTERM, and hides the signal from the program.
@@ -42,4 +51,4 @@ function delaySigterm(received) {
   };
 }
 
-module.exports = { delaySigterm };
+module.exports = { delaySigterm, watchHandlers };

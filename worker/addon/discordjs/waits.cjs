@@ -5,6 +5,7 @@ const { caller } = require('./caller.cjs');
 const { RunningEvent, current, inEvent } = require('./events.cjs');
 const { callListeners, withhold } = require('./listeners.cjs');
 const { noteListener } = require('./loading.cjs');
+const { addWait, reportUsed } = require('./used.cjs');
 
 /** @typedef {import('node:events').EventEmitter} Emitter */
 /** @typedef {string | symbol} Name */
@@ -56,6 +57,9 @@ class Listeners {
     const source = `${own.name} ${own}`;
     if (event && (ofLibrary || !this.#sources.has(source))) {
       this.#added.set(listener, { event, brief });
+      if (!ANSWERS.test(String(name))) return;
+      reportUsed();
+      if (!ofLibrary) addWait(listener); // a collector's own listeners see every message
       return;
     }
     // Every listener of events.once, and every function that resolves a promise, looks the same.
@@ -106,6 +110,7 @@ function watchCollectors(collectors) {
   const add = collectors.on;
   collectors.on = function (name, listener) {
     noteListener();
+    if (inEvent()) addWait(this); // its constructor listens to `end`
     return add.call(this, name, listener);
   };
 }

@@ -6,7 +6,7 @@
 
 const hooks = require('node:async_hooks');
 const { Socket } = require('node:net');
-const { url } = require('./environment.cjs');
+const { nodePort } = require('./environment.cjs');
 const { PromiseRecord } = require('./promises.cjs');
 
 /** Bun has these hooks only by name. */
@@ -22,7 +22,6 @@ const OPERATIONS = /^(?:FSREQCALLBACK|GETADDRINFOREQWRAP|QUERYWRAP|\w+CONNECTWRA
 /** Those that only carry a context, or have run by the next turn of the event loop. */
 const NO_OPERATIONS = /^(?:botnode|TickObject|Microtask|UNDICI_\w+)$/;
 const NODE_TYPES = /** @type {any} */ (hooks).asyncWrapProviders ?? {};
-const NODE_PORT = Number(url.split(':').at(-1));
 
 /** @type {Set<Work>} */
 const watched = new Set();
@@ -203,7 +202,7 @@ function noteWrite(socket) {
   if (!handle || socket._isStdio) return;
   const work = currentWork();
   // The link and the gateway don't answer, and requests are counted.
-  const toNode = socket.remotePort === NODE_PORT && socket.remoteAddress === '127.0.0.1';
+  const toNode = socket.remotePort === nodePort && socket.remoteAddress === '127.0.0.1';
   if (!work || toNode) {
     owners.delete(handle);
     return;

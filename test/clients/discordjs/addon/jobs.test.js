@@ -34,7 +34,6 @@ async function during(node, code = '') {
 
 test('a pause holds every kind of job, and no other timer', async (t) => {
   const node = await run(t, `
-    process.on('SIGINT', () => {}); // --worker-overlap ignores this hazard
     const loop = async (name, wait) => { for (;;) await wait(1).then(() => log(name)); };
     setInterval(log, 1, 'interval');
     (function chain() { log('chain'); setTimeout(chain, 1); })();

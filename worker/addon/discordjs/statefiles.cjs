@@ -5,24 +5,15 @@
 const fs = require('node:fs');
 const path = require('node:path');
 const { fileURLToPath } = require('node:url');
-const { EXCLUSIVE, READS, isExclusive, report } = require('./hazards.cjs');
+const { isFound, reportFinding } = require('./findings.cjs');
 
-/** Code, logs, and the files of tools and of the system. */
+/** Code, logs, locks, and the files of tools and of the system. */
 const NO_STATE = new RegExp([
-  String.raw`\.(?:[cm]?[jt]sx?|node|wasm|map|log|pem|crt)$`,
+  String.raw`\.(?:[cm]?[jt]sx?|node|wasm|map|log|lock|pid|pem|crt)$`,
   String.raw`/(?:package\.json|tsconfig[^/]*\.json|\.env[^/]*)$`,
   String.raw`/(?:node_modules|\.yarn|tsx-\d+)(?:/|$)`,
   '^/(?:proc|sys|dev(?!/shm)|usr/(?:bin|lib|share))/',
 ].join('|'));
-/** What programs ship with. It counts as state only once it is written. */
-const ASSET = new RegExp([
-  String.raw`\.(?:png|jpe?g|gif|webp|avif|bmp|ico|svg|[ot]tf|ttc|woff2?|mp[34]|ogg|opus|wav|flac|m4a|webm|pdf)$`,
-  String.raw`\.(?:sql|prisma|graphql|proto|md|html?|css|ejs|pug|hbs|njk|ftl|po|mo)$`,
-  String.raw`/(?:package-lock\.json$|(?:locales?|i18n|translations|\.git)/)`,
-].join('|'), 'i');
-/** SQLite locks its files, in native code. A program that reads one whole, as sql.js does, has state. */
-const SQLITE = /\.(?:db|sqlite)3?(?:-wal|-shm|-journal)?$/;
-const LOCK = /\.(?:lock|pid)$/;
 /** Past this many files, every file counts as read. */
 const MAX_FILES = 10_000;
 
@@ -56,8 +47,6 @@ function read(given, how) {
   if (seen.size < MAX_FILES && seen.get(file) !== how && (how !== 'checked' || !seen.has(file))) {
     seen.set(file, how).set(withoutLinks(file), how);
   }
-  const looksFor = how === 'checked' && path.extname(file) && !SQLITE.test(file);
-  if ((how === 'read' || looksFor) && !ASSET.test(file)) report(READS, `has read ${file}, and may write it`);
 }
 
 /**
@@ -69,8 +58,7 @@ function write(given, appends) {
   if (!file) return;
   // require and import read JSON by its real path, and look for it without fs.
   const mayBeRead = file.endsWith('.json') || seen.get(path.dirname(file)) === 'listed' || seen.size >= MAX_FILES;
-  if (LOCK.test(file)) report(EXCLUSIVE, `holds the lock file ${file}`);
-  else if (seen.has(file) || (mayBeRead && !appends)) report(EXCLUSIVE, `keeps state in ${file}`);
+  if (seen.has(file) || (mayBeRead && !appends)) reportFinding('state_file', file);
 }
 
 /**
@@ -115,7 +103,7 @@ function watch(owner, name, note) {
   owner[name] = new Proxy(owner[name], {
     apply(original, self, args) {
       try {
-        if (!isExclusive()) note(args[0], args[1], args[2]);
+        if (!isFound('state_file')) note(args[0], args[1], args[2]);
       } catch {
         // The original reports a bad argument, or a working directory that is gone.
       }
