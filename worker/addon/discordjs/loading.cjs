@@ -46,8 +46,8 @@ class Start {
     for (const continuation of work.continuations) {
       if (awaitsLoad(continuation, deadline)) return true;
     }
-    const lastActiveAt = work.isIdle() ? work.lastInputAt : work.lastCallbackAt;
-    return performance.now() - lastActiveAt < QUIET_MS;
+    const silentSince = work.isIdle() ? work.lastInputAt : work.lastActiveAt;
+    return performance.now() - silentSince < QUIET_MS;
   }
 
   stopUnlessAwaited() {

@@ -45,8 +45,12 @@ class Work {
   operations = new Set();
   /** How many requests to the node haven't ended. */
   requests = 0;
-  /** When its last callback began, and the last one for input or output. */
-  lastCallbackAt = performance.now();
+  /**
+   * When it last began or ended an operation, or made or continued a promise. A timer alone is no activity: MongoDB's
+   * pool sets one every 100 ms, for ever.
+   */
+  lastActiveAt = performance.now();
+  /** When it last had a callback for input or output. */
   lastInputAt = -Infinity;
 
   /** @param {() => void} [onCallback] is called before each of its callbacks */
@@ -64,6 +68,7 @@ class Work {
   run(code) {
     const scope = new hooks.AsyncResource(SCOPE);
     owners.set(scope, this);
+    this.lastActiveAt = performance.now();
     return scope.runInAsyncScope(code);
   }
 
@@ -141,6 +146,7 @@ function notePromise(promise, parent) {
   record.previous = newest;
   record.resolves = resolving;
   newest = record;
+  work.lastActiveAt = performance.now();
   owners.set(promise, work);
   records.set(promise, record);
   if (parent) work.continuations.add(record);
@@ -172,6 +178,7 @@ function noteResource(_id, type, _trigger, resource) {
     if ((resource._idleTimeout ?? 0) <= SHORT_TIMER_MS) work.operations.add(resource);
   } else if (!NO_OPERATIONS.test(type)) {
     inputs.add(resource);
+    work.lastActiveAt = performance.now();
     if (OPERATIONS.test(type) || !(type in NODE_TYPES)) work.operations.add(resource);
   }
 }
@@ -191,8 +198,8 @@ function noteCallback() {
     return;
   }
   if (inputs.has(resource)) work.lastInputAt = performance.now();
-  const housekeeping = !inputs.has(resource) && resource.hasRef?.() === false;
-  if (!housekeeping) work.lastCallbackAt = performance.now();
+  const isImmediate = Boolean(resource._onImmediate);
+  if (record || isImmediate || inputs.has(resource)) work.lastActiveAt = performance.now();
   work.onCallback();
 }
 
@@ -210,6 +217,7 @@ function noteWrite(socket) {
   owners.set(handle, work);
   inputs.add(handle);
   work.operations.add(handle);
+  work.lastActiveAt = performance.now();
 }
 
 /** Returns a function that removes the hooks again. */

@@ -25,7 +25,7 @@ const DRIVER = `
     await exports.query(1);
     (async () => { await new Promise(() => {}); })();
     (function monitor() { setTimeout(() => exports.call(1, monitor), 1000); })();
-    (function sweep() { setTimeout(sweep, 50).unref(); })();
+    (function sweep() { setTimeout(() => process.nextTick(sweep), 100); })();
     setInterval(() => {}, 50);
   };
   exports.restore = async (steps, done) => {

@@ -65,6 +65,7 @@ describe('the first event waits for', { concurrency: 4 }, () => {
       await sleep(1000); await sleep(1000); await promises.setTimeout(1000); await sleep(600); load();
     })`,
     'a load in a timer': `ready(() => { setTimeout(load, 1000); })`,
+    'a callback in a timer': `ready(() => { setTimeout(() => db.call(100, loaded), 1000); })`,
     '150 requests': `ready(async () => { for (let i = 0; i < 150; i++) await client.rest.get('/a'); loaded(); })`,
     '150 short sleeps': `ready(async () => { for (let i = 0; i < 150; i++) await sleep(25); loaded(); })`,
     'a load beside a loop': `ready(async () => { loop(500); await load(3500); })`,
