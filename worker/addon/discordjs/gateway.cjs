@@ -4,7 +4,7 @@
 const { RunningEvent, quit } = require('./events.cjs');
 const { keep } = require('./held.cjs');
 const link = require('./link.cjs');
-const { withhold } = require('./listeners.cjs');
+const { exposeEmitHook, withhold } = require('./listeners.cjs');
 const { watchStart } = require('./loading.cjs');
 const { runPaced } = require('./pace.cjs');
 const { Readiness } = require('./ready.cjs');
@@ -141,6 +141,7 @@ function hookGateway({ Client, Collector, WebSocketManager: { prototype } }, wel
     // The node has no limit on IDENTIFY, and answers it late if the cluster has to follow new intents.
     connections.options.buildIdentifyThrottler = () => ({ waitForIdentify: async () => {} });
     connections.options.readyTimeout = null;
+    exposeEmitHook(this.client);
     const feed = new Feed(this.client, welcome());
     feeds.set(this, feed);
     watchLogout(this, feed);

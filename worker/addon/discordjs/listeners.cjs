@@ -121,4 +121,12 @@ function hookListeners(library) {
   hookEmit(library.Collector, leaveUnhandled);
 }
 
-module.exports = { callListeners, hookListeners, withhold };
+/**
+ * Removes the `emit` that Bun gives each emitter with captureRejections, since it hides the hook of the class.
+ * @param {EventEmitter} client
+ */
+function exposeEmitHook(client) {
+  if (client.emit === new EventEmitter({ captureRejections: true }).emit) Reflect.deleteProperty(client, 'emit');
+}
+
+module.exports = { callListeners, exposeEmitHook, hookListeners, withhold };
