@@ -6,6 +6,8 @@ const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
 const { inspect } = require('node:util');
 const link = require('./link.cjs');
 const { reportOpen } = require('./open.cjs');
+const { reportUsed } = require('./used.cjs');
+const { currentWork, outsideWork } = require('./work.cjs');
 
 /** How much of an error's text the node is told. */
 const ERROR_LENGTH = 500;
@@ -55,7 +57,7 @@ function report() {
 }
 
 function scheduleReport() {
-  if (!scheduled) setImmediate(report);
+  if (!scheduled) outsideWork(() => setImmediate(report));
   scheduled = true;
 }
 
@@ -76,6 +78,8 @@ class RunningEvent {
   failed = false;
   /** Another process runs and reports it. Here it only reaches the listeners that wait, and has no position. */
   fed = false;
+  /** A temporary listener has seen it. A request tells that it was the answer, and wasn't ignored. */
+  seenByWait = false;
   /** Is called when it is closed. */
   onFinish = () => {};
   /** What hasn't settled. */
@@ -202,22 +206,29 @@ function inEvent() {
 }
 
 /**
- * Keeps the current event open until a request has ended.
+ * Keeps the current event open, and the current work unfinished, until a request has ended.
  * @template T
  * @param {Promise<T>} promise
  * @returns {Promise<T>} takes the place of promise, so that a rejection that nobody handles stays unhandled
  */
 function track(promise) {
-  const event = current();
-  if (!event?.open) return promise;
-  event.retain('requests');
+  if (current()?.seenByWait) reportUsed();
+  const event = current()?.open ? current() : undefined;
+  const work = currentWork();
+  if (!event && !work) return promise;
+  event?.retain('requests');
+  if (work) work.requests++;
+  const release = () => {
+    event?.release('requests');
+    if (work) work.requests--;
+  };
   return promise.then(
     (value) => {
-      event.release('requests');
+      release();
       return value;
     },
     (error) => {
-      event.release('requests');
+      release();
       throw error;
     },
   );

@@ -4,6 +4,8 @@
 const { caller } = require('./caller.cjs');
 const { RunningEvent, current, inEvent } = require('./events.cjs');
 const { callListeners, withhold } = require('./listeners.cjs');
+const { noteListener } = require('./loading.cjs');
+const { addWait, reportUsed } = require('./used.cjs');
 
 /** @typedef {import('node:events').EventEmitter} Emitter */
 /** @typedef {string | symbol} Name */
@@ -55,6 +57,9 @@ class Listeners {
     const source = `${own.name} ${own}`;
     if (event && (ofLibrary || !this.#sources.has(source))) {
       this.#added.set(listener, { event, brief });
+      if (!ANSWERS.test(String(name))) return;
+      reportUsed();
+      if (!ofLibrary) addWait(listener); // a collector's own listeners see every message
       return;
     }
     // Every listener of events.once, and every function that resolves a promise, looks the same.
@@ -93,10 +98,21 @@ function watchWaits(emitter) {
     emitter[method] = (name, listener) => {
       add.call(emitter, name, listener);
       if (ANSWERS.test(String(name))) current()?.makeFinal();
+      noteListener();
       listeners.note(name, listener, inEvent() ? current() : undefined);
       return emitter;
     };
   }
+}
+
+/** @param {Emitter} collectors the prototype of Collector */
+function watchCollectors(collectors) {
+  const add = collectors.on;
+  collectors.on = function (name, listener) {
+    noteListener();
+    if (inEvent()) addWait(this); // its constructor listens to `end`
+    return add.call(this, name, listener);
+  };
 }
 
 /** Returns how many events have left a listener that waits. The last wait lasts until its answer is handled. */
@@ -123,4 +139,4 @@ function feedWaits(dispatch, timeoutMs) {
   }
 }
 
-module.exports = { NO_EVENT, countWaits, feedWaits, watchWaits };
+module.exports = { NO_EVENT, countWaits, feedWaits, watchCollectors, watchWaits };
