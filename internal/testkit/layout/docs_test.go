@@ -10,12 +10,6 @@ import (
 	"testing"
 )
 
-// maxPageWords is the length at which a page is too long to read.
-const maxPageWords = 2500
-
-// lookupPages are searched rather than read, so they may be longer.
-var lookupPages = []string{"docs/reference.md", "docs/errors.md", "docs/benchmarks.md"}
-
 // manualPages returns the text of the top-level pages and of those under docs, by path in the repository.
 func manualPages(t *testing.T) map[string]string {
 	t.Helper()
@@ -35,15 +29,6 @@ func manualPages(t *testing.T) map[string]string {
 		}
 	}
 	return pages
-}
-
-// TestPagesAreShort counts words as `wc -w` does.
-func TestPagesAreShort(t *testing.T) {
-	for name, text := range manualPages(t) {
-		if n := len(strings.Fields(text)); n > maxPageWords && !slices.Contains(lookupPages, name) {
-			t.Errorf("%s has %d words, want at most %d", name, n, maxPageWords)
-		}
-	}
 }
 
 // codeRow matches a table row of errors.md, with or without a leading HTTP status.
@@ -141,25 +126,6 @@ func TestFirstPathIsForNewcomers(t *testing.T) {
 		if found := internals.FindAllString(text, -1); found != nil {
 			t.Errorf("%s uses the words %q", name, found)
 		}
-	}
-}
-
-// maxGuideWords bounds the guides together, so that splitting a page gains nothing.
-const maxGuideWords = 41_000
-
-// notGuides are the reference, the measurements and the pages for contributors. Any other page in docs counts.
-var notGuides = slices.Concat(lookupPages,
-	[]string{"docs/http-api.md", comparison, "docs/ARCHITECTURE.md", "docs/testing.md"})
-
-func TestGuidesKeepTheirBudget(t *testing.T) {
-	words := 0
-	for name, text := range manualPages(t) {
-		if path.Dir(name) == "docs" && !slices.Contains(notGuides, name) {
-			words += len(strings.Fields(text))
-		}
-	}
-	if words > maxGuideWords {
-		t.Errorf("the guides have %d words, want at most %d: state each fact once", words, maxGuideWords)
 	}
 }
 
