@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -110,6 +111,7 @@ func TestDeployAndRollback(t *testing.T) {
 		b.during(func() {
 			b.install(fsm.InstallDone)
 			b.offer(2)
+			b.awaitStart(2)
 			b.commit(&fsm.UpdateCopy{ConsumerRef: theWorker, ID: 2, State: fsm.CopyGone, Why: "exit 1", Failed: true})
 		}, deploy+" --json", 5, `^\{\n  "number": 4`, `"state": "start_failed"`, "get ready: joe: exit 1\nrelease 2 serves")
 		b.during(b.serves(3, 1), deploy+" --watch 1s", 0, "release 5 serves", "watching")
@@ -127,6 +129,16 @@ func TestDeployAndRollback(t *testing.T) {
 		b.run("releases", 0, `6 +cancelled`, `2 +live .* ci +3 `)
 		b.during(b.serves(20, 5+fsm.TrialCrashes), deploy, 0, "release 8 serves")
 		b.during(b.serves(21, 20), "rollback", 0, "release 2 serves") // not 5, which was rolled back
+		b.during(func() {
+			b.install(fsm.InstallDone)
+			wait := b.awaitQuietWait()
+			b.commit(&fsm.ReportUse{
+				ConsumerRef: theWorker, ID: wait.Copy, Version: wait.Version, For: "a game",
+				Until: time.Now().UnixMilli() + int64(wait.Limit),
+			})
+			time.Sleep(time.Second) // on the virtual clock, for the command's next look
+			b.run("rollback", 0, "release 2 serves")
+		}, deploy+" --wait 5m", 1, "waiting for a quiet moment, at most 5m0s: a game", "release 9 was cancelled")
 		b.run("rollback 99", 1, "no such release")
 		b.run("rollback 0", 1, "no node has a program")
 		b.run("rollback last", 2)

@@ -218,7 +218,7 @@ var workerFlags = []flagDef{
 		usage: "with --worker-overlap, how long the old process may stay after a deploy for its open menus, " +
 			"questions and timers; 0 turns lingering off, also for voice"},
 	{scope: scopeStart | scopeRun, name: "worker-linger-voice", value: "DURATION", def: worker.DefaultVoiceLinger,
-		usage: "with --worker-overlap, how long the old process may stay after a deploy while it is in a voice channel"},
+		usage: "with --worker-overlap, how long the old process may stay after a deploy for a voice channel"},
 }
 
 var logFlags = []flagDef{

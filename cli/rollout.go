@@ -19,8 +19,9 @@ const (
 )
 
 const (
-	// recoveryWait is how long a failed deploy waits for the release before to serve again.
-	recoveryWait = 10 * time.Second
+	// recoveryWait is how long a failed deploy waits for the release before to serve again. The failed process
+	// has ten seconds to exit, and its last lines are known only then.
+	recoveryWait = 15 * time.Second
 	// startCrashes end the wait for a start that nothing rolls back. One may be a node's death.
 	startCrashes = 2
 

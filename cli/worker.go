@@ -73,7 +73,7 @@ func (a workerCommands) restart() *cobra.Command {
 		Use: "restart", Short: "Restart the worker without losing events", Args: exactly(),
 		Long: "Start a new worker process from the bot's current files, for example to deploy a new version. " +
 			"The old process serves until no menu, form or question is in use, and then exits. " +
-			"Events wait until the new one has loaded. With --worker-overlap the new one starts beside the old one.\n\n" +
+			"Events wait until the new one has loaded. With --worker-overlap it starts beside the old one.\n\n" +
 			"Returns when the new process is active. Exits with 1 if the new process exits first, " +
 			"or with 3 on timeout. The restart continues if the command is interrupted.",
 	}

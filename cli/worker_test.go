@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
@@ -93,13 +95,19 @@ func (b *workerBed) ready(id uint64) {
 		&fsm.UpdateCopy{ConsumerRef: theWorker, ID: id, State: fsm.CopyReady})
 }
 
+// awaitStart waits until a copy is started. If a restart waits for a quiet moment first, the bot is idle.
 func (b *workerBed) awaitStart(id uint64) {
 	b.Helper()
+	var c fsm.Consumer
 	b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool {
-		c, _ := s.Bot(DefaultBot).Consumer(fsm.WorkerConsumer)
+		c, _ = s.Bot(DefaultBot).Consumer(fsm.WorkerConsumer)
 		cp, _ := c.Copy(id)
-		return cp.State == fsm.CopyStarting
+		return cp.State == fsm.CopyStarting || c.WaitsForQuiet()
 	}))
+	if c.WaitsForQuiet() {
+		b.commit(&fsm.ReportUse{ConsumerRef: theWorker, ID: c.Quiet.Copy, Version: c.Quiet.Version})
+		b.awaitStart(id)
+	}
 }
 
 func (b *workerBed) end(id uint64, state fsm.CopyState, why string) {
@@ -138,7 +146,7 @@ func TestWorkerCommands(t *testing.T) {
 			b.awaitStart(2)
 			b.end(2, fsm.CopyStopping, "its link has closed")
 			b.end(2, fsm.CopyGone, "exit status 1")
-		}, "worker restart --now", 1, `\(on joe: exit status 1\); the old process keeps running on joe`)
+		}, "worker restart", 1, `\(on joe: exit status 1\); the old process keeps running on joe`)
 
 		b.offer(3)
 		b.during(func() { b.ready(3) }, "worker restart --now", 0, "the new worker process is active on joe")
@@ -202,7 +210,7 @@ func TestRestartTellsWhatItWaitsFor(t *testing.T) {
 			until := time.Now().Add(time.Hour).UnixMilli()
 			b.commit(&fsm.ReportUse{ConsumerRef: theWorker, ID: 1, Version: 1, For: "a song", Until: until})
 			b.run("status", 0, "a restart is waiting for a quiet moment, at most 1h0m0s: a song")
-			time.Sleep(20 * time.Minute) // on the virtual clock, past the default of --timeout
+			b.run("wait --for worker --timeout 1s", 3, "waiting for a quiet moment")
 			b.commit(&fsm.ReportUse{ConsumerRef: theWorker, ID: 1, Version: 1},
 				&fsm.Ack{ConsumerRef: theWorker, ID: 1, Counters: fsm.Counters{Stale: 3}})
 			b.end(1, fsm.CopyGone, "")
@@ -212,6 +220,20 @@ func TestRestartTellsWhatItWaitsFor(t *testing.T) {
 			"\nno process serves: users are waiting", "\nusers have been waiting for 10s: .* hasn't logged in yet",
 			"failed while no process ran: 3")
 	})
+}
+
+func TestTimeoutLeavesRoomForTheWait(t *testing.T) {
+	for line, want := range map[string]time.Duration{
+		"": time.Minute, "--wait 1h": 61 * time.Minute, "--wait 1h --timeout 5s": 5 * time.Second,
+	} {
+		fs := pflag.NewFlagSet("", pflag.ContinueOnError)
+		fs.Duration("timeout", time.Minute, "")
+		addWaitFlags(fs)
+		must(t, fs.Parse(strings.Fields(line)))
+		if got := timeoutAfterWait(fs); got != want {
+			t.Errorf("%q: %v, want %v", line, got, want)
+		}
+	}
 }
 
 func TestRestartDoesNotWaitUnderOlderRules(t *testing.T) {
@@ -245,7 +267,7 @@ func TestUnsafeSecondProcessIsAProblem(t *testing.T) {
 					}}, &fsm.ReportHazard{ConsumerRef: theWorker, ID: id, Hazard: fsm.Hazard{Level: tc.hazard}})
 					b.ready(id)
 				}
-				b.run("status --json", 0, `"problems": \[\]`)
+				b.run("status --json", 0, `"problems": \[\s+\{\s+"code": "few_voters"[^}]+\}\s+\]`)
 				b.commit(&fsm.ReportFindings{ConsumerRef: theWorker, ID: tc.copy, Findings: tc.findings})
 				b.run("status --json", 0, tc.want, "reads its database at each use", `"health": "ok"`)
 			})

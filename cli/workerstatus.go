@@ -174,6 +174,8 @@ func noActiveWorker(st *api.Status) string {
 		case b.Worker == nil:
 		case b.Worker.State != api.WorkerActive:
 			return whyInactive(b.Worker)
+		case b.Worker.Restart != nil:
+			return "a restart of bot " + b.Name + " is " + stepText(b.Worker.Restart)
 		default:
 			missing = ""
 		}

@@ -80,6 +80,14 @@ func TestDeployWaitsAndRollbackDoesNot(t *testing.T) {
 		b.install(1, InstallDone, joe)
 		b.wantStarted("3 active, 4 starting")
 	})
+	t.Run("a restart goes on waiting during the install", func(t *testing.T) {
+		b := trialBench(t)
+		b.must(&RestartConsumer{ConsumerRef: theWorker, Version: b.worker().Version + 1, Wait: DefaultWait})
+		parts := b.parts(ToRelease, filesOf("bot.js", "third"))
+		parts[len(parts)-1].(*WriteFiles).Wait = DefaultWait
+		b.must(parts...)
+		b.wantStarted("3 active")
+	})
 	t.Run("a crash brings the new release", func(t *testing.T) {
 		b := waiting(t)
 		b.must(crash(3, false), raise(4, CopyReady))

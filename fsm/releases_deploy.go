@@ -11,8 +11,10 @@ import (
 func (b *Bot) deploy(number uint64, wait WaitLimit) {
 	const why = "another deploy or a rollback took its place"
 	if worker := b.consumers.byName[WorkerConsumer]; worker != nil {
-		worker.Quiet = QuietWait{}
 		worker.deployWait = wait
+		if wait == NoWait {
+			worker.Quiet = QuietWait{}
+		}
 	}
 	rs := &b.Releases
 	rs.Rev++

@@ -153,6 +153,7 @@ func (p *process) wait() string {
 	select {
 	case <-p.exited:
 	case <-p.stopping.Done():
+		p.lastLines = p.output.lastLines() // before what it prints as it is stopped
 		if p.killed.Err() == nil {
 			p.terminate()
 		}
@@ -163,7 +164,6 @@ func (p *process) wait() string {
 	defer cancel()
 	err := p.awaitExit(dying, p.tree.waitKilled)
 	p.output.finish(outputTimeout)
-	p.lastLines = p.output.lastLines()
 	p.tree.release()
 	_ = os.RemoveAll(p.temp) // at worst it stays
 	if err != nil {

@@ -120,7 +120,7 @@ func New(o Options) (*Supervisor, error) {
 func (o *Options) fill() {
 	set := &o.Settings
 	set.Supervisor = rand.Uint64() | 1 // 0 means none
-	set.Exclusive = set.RunsAlone()
+	set.Exclusive = !set.Overlap
 	set.StartTimeoutMS = cmp.Or(set.StartTimeoutMS, DefaultStartTimeout.Milliseconds())
 	set.EventTimeoutMS = cmp.Or(set.EventTimeoutMS, DefaultEventTimeout.Milliseconds())
 	set.DrainTimeoutMS = cmp.Or(set.DrainTimeoutMS, DefaultDrainTimeout.Milliseconds())

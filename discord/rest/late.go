@@ -97,11 +97,10 @@ func (l *Late) hasExpired(ctx context.Context) bool {
 // Withdraw deletes the real @original if it is a deferral or a stub, or says that a form has got no answer. The record
 // is Withdrawn.
 func (l *Late) Withdraw(ctx context.Context) error {
-	withdraw := l.deleteStub
 	if l.Kind == origin.Modal && l.Record.ClaimedAt == 0 && l.Record.Stub == 0 {
-		withdraw = l.sayFormIsUnanswered
+		return l.sayFormIsUnanswered(ctx)
 	}
-	err := withdraw(ctx)
+	err := l.deleteStub(ctx)
 	if status, _ := refusalOf(err); err != nil && status/100 != 4 {
 		return err
 	}
@@ -110,15 +109,21 @@ func (l *Late) Withdraw(ctx context.Context) error {
 
 // sayFormIsUnanswered tells a user so. The deferral has closed the form as if the bot had accepted it.
 func (l *Late) sayFormIsUnanswered(ctx context.Context) error {
+	notice := content{payload: fmt.Appendf(nil, `{"content":%q}`, deferral.FormUnanswered)}
 	m, err := l.look(ctx, 0)
-	if err != nil {
+	if err == nil && m.is == loading {
+		_, err = l.webhook(ctx, http.MethodPatch, originalPath, notice)
+	}
+	if status, _ := refusalOf(err); err != nil && status/100 != 4 {
 		return err
 	}
-	notice := content{payload: fmt.Appendf(nil, `{"content":%q}`, deferral.FormUnanswered)}
-	switch {
-	case m.is == loading:
-		_, err = l.webhook(ctx, http.MethodPatch, originalPath, notice)
-	case l.Record.Type == deferral.DeferredUpdate:
+	// A follow-up would show twice, so only the node sends it whose change ends the record.
+	var first bool
+	err = l.save(ctx, func(r *deferral.Record) {
+		first = !r.Deleted
+		r.Deleted = true
+	})
+	if err == nil && first && l.Record.Type == deferral.DeferredUpdate {
 		_, err = l.webhook(ctx, http.MethodPost, "", notice.withPrivacy(true))
 	}
 	return err

@@ -124,7 +124,8 @@ func describeCopy(s *fsm.State, b *fsm.Bot, cp *fsm.Copy) api.WorkerCopy {
 		ID: strconv.FormatUint(cp.ID, 16), Node: cp.Node.ID, Where: cp.Where, State: cp.State.String(),
 		Standby: cp.Standby && cp.State < fsm.CopyActive, Crashed: cp.Crashed,
 		Release: cp.Release, Commit: release.Commit,
-		StateFile: cp.Findings.StateFile, Cache: cp.Findings.Cache, Database: cp.Findings.Database, Job: cp.Findings.Job,
+		StateFile: cp.Findings.StateFile, Cache: cp.Findings.Cache,
+		Database: cp.Findings.Database, Job: cp.Findings.Job,
 	}
 	if cp.State == fsm.CopyDraining {
 		out.Lingers = cp.Lingers

@@ -24,7 +24,7 @@ func (s *Stream) Take() (items []protocol.Item, wake <-chan struct{}, over bool)
 	h.locked(func() {
 		items, over = s.rules.Take()
 		for _, it := range items {
-			if it.Entry != nil && !protocol.ForRequester(it.Type) {
+			if it.Entry != nil && !it.Ahead {
 				s.taken = max(s.taken, it.Pos)
 			}
 		}

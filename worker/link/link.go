@@ -100,7 +100,7 @@ type Message struct {
 	Why string `json:"why,omitempty"`
 	// Stack, in error and with Exits, has the calls as the runtime prints them. In ended it is the last output.
 	Stack string `json:"stack,omitempty"`
-	// LastLines, in ended, are the last few that the copy has printed, on either stream and however long ago.
+	// LastLines, in ended, are the last few that the copy had printed on either stream when it was told to stop.
 	LastLines string `json:"last_lines,omitempty"`
 	// Fresh, in the node's beat, means that the node is in contact with its cluster.
 	Fresh bool `json:"fresh,omitempty"`
@@ -165,7 +165,7 @@ type Settings struct {
 	Standby bool `json:"standby,omitempty"`
 	// StandbyStateless is the owner's word that a standby keeps nothing of the database that it has opened.
 	StandbyStateless bool `json:"standby_stateless,omitempty"`
-	// Exclusive means that no two copies may run at once. It is for older nodes: today's go by Overlap and Standby.
+	// Exclusive is the opposite of Overlap, for older nodes. They then start no standby either.
 	Exclusive bool `json:"exclusive,omitempty"`
 	// Overlap means that a successor starts and serves before the old copy has ended.
 	Overlap bool `json:"overlap,omitempty"`
@@ -194,6 +194,3 @@ type Settings struct {
 	// DrainTimeoutMS is how long a replaced copy may take to finish its events.
 	DrainTimeoutMS int64 `json:"drain_timeout_ms"`
 }
-
-// RunsAlone reports whether no two copies may run at once, not even a standby.
-func (s *Settings) RunsAlone() bool { return !s.Overlap && !s.Standby }

@@ -40,6 +40,9 @@ type cursor struct {
 	running  int      // how many of them
 	takeover uint64   // the journal's last position when the copy began to serve
 
+	voiceRead uint64          // the last position that sendVoiceAhead has looked at
+	sentAhead map[uint64]bool // what it has sent, until read gets there
+
 	caughtUp bool   // it has reached the journal's end once
 	barrier  uint64 // the ping that follows what it needs to be ready; 0 until it is sent
 	pings    uint64
@@ -149,8 +152,11 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 	c.answers = max(c.answers, v.answered)
 	for _, e := range v.answers {
 		for _, s := range c.streams {
-			s.push(Item{Entry: e})
+			s.push(Item{Entry: e, Ahead: true})
 		}
+	}
+	if c.following {
+		c.sendVoiceAhead(v)
 	}
 	switch {
 	case v.lost && !c.last:
@@ -173,12 +179,16 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 	}
 	blocked := c.settleHeld(v) || me.Cut == fsm.NoCut && !c.servesOn()
 	for _, e := range v.entries {
-		blocked = blocked || !c.take(v, me, e)
+		sentAhead := c.sentAhead[e.Pos] && !c.lingers // else its successor may have delegated the event to it
+		blocked = blocked || (!sentAhead && !c.take(v, me, e))
 		if blocked {
 			break
 		}
 		c.read = e.Pos
-		c.noteVoice(e)
+		delete(c.sentAhead, e.Pos)
+		if !sentAhead {
+			c.noteVoice(e)
+		}
 	}
 	if c.read > v.from && me.Serves() && !c.lingered {
 		c.dirty = true

@@ -13,6 +13,9 @@ import (
 // rigEpoch is the wall time of a rig's start.
 var rigEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
+// rigGuild has all events.
+const rigGuild = 1
+
 func (r *rig) wall() int64 { return rigEpoch.Add(r.now).UnixMilli() }
 
 // connectShard gives the bot a session, so that events can be committed.
@@ -36,7 +39,7 @@ func (r *rig) commit(event string, sent Time) {
 	raw := fmt.Appendf(nil, `{"id":"%d","channel_id":"1"}`, id)
 	cmd := &fsm.Events{
 		Bot: "default", Shard: fsm.ShardKey{Layout: 1}, Epoch: 1, SID: "s", Prev: r.seq, At: r.wall(),
-		Evs: []fsm.Event{{S: r.seq + 1, Type: event, Raw: raw}},
+		Evs: []fsm.Event{{S: r.seq + 1, Type: event, Guild: rigGuild, Raw: raw}},
 	}
 	if res := r.apply(cmd); res.Code != fsm.OK {
 		panic(fmt.Sprintf("%+v", res))
@@ -52,7 +55,8 @@ type program struct {
 	*rig
 	copy  *Copy
 	work  time.Duration
-	tick  time.Duration // how long the add-on takes to answer
+	tick  time.Duration  // how long the add-on takes to answer
+	got   map[string]int // counts the events of each type
 	paced map[uint64]bool
 	ends  []runEnd // the earliest first
 }
@@ -69,7 +73,10 @@ func (r *rig) login(ready link.Message, work time.Duration) *program {
 	from := r.apply(&fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID, Now: r.wall()}).Version
 	c.Begin(Origin{From: from, Last: from, KeyPrefix: "k"})
 	_, _ = c.AddStream(r.now, nil, Identify{Shards: 1, Passes: func(*fsm.Entry) bool { return true }})
-	p := &program{rig: r, copy: c, work: work, tick: time.Millisecond, paced: map[uint64]bool{}}
+	p := &program{
+		rig: r, copy: c, work: work, tick: time.Millisecond,
+		got: map[string]int{}, paced: map[uint64]bool{},
+	}
 	p.sendReady(ready)
 	return p
 }
@@ -113,7 +120,10 @@ func (p *program) read() {
 			for _, pos := range o.Pace {
 				p.paced[pos] = true
 			}
+		case it.Ahead:
+			p.got[it.Type]++
 		default:
+			p.got[it.Type]++
 			p.ends = append(p.ends, runEnd{it.Pos, p.now + p.work + time.Millisecond})
 		}
 	}

@@ -21,12 +21,9 @@ type handover struct {
 	describe *Call
 }
 
-// handsOver reports whether the copy is told to pause.
-func (c *Copy) handsOver() bool { return c.settings.Overlap && c.settings.LingerMS > 0 }
-
 // checkHandover pauses the copy while it has a successor.
 func (c *Copy) checkHandover(v *view) {
-	if !c.served || !c.handsOver() {
+	if !c.served || !c.settings.Overlap {
 		return
 	}
 	if pause := c.hasSuccessor(v); pause != c.paused {
@@ -71,8 +68,6 @@ func (h *Host) mayStart(ref fsm.ConsumerRef) bool {
 			return false
 		case !c.settings.Overlap: // the state may have dropped it
 			return c.phase != serving
-		case !c.handsOver():
-			return false
 		case c.found.Job == "": // one whose start is called off may yet open a port
 			return !c.served
 		}

@@ -18,7 +18,7 @@ const (
 	// menusLive is how long after its last menu or click a copy expects another click. No add-on sees a game whose
 	// state is in a map.
 	menusLive = 5 * time.Minute
-	// conversationGap is how long nothing must be open: a conversation has gaps, as between an answer and the next question.
+	// conversationGap is how long nothing must be open. There is such a gap between an answer and the next question.
 	conversationGap = 5 * time.Second
 )
 

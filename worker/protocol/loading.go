@@ -31,14 +31,14 @@ func (c *Copy) isLoading() bool {
 	return c.waitsForLoading() && slices.ContainsFunc(c.streams, func(s *Stream) bool { return s.loading })
 }
 
-// checkLoading ends the wait when its time is up, or when the program may itself be waiting for a voice connection.
+// checkLoading ends the wait when its time is up, or when the program may itself be waiting to take over.
 func (c *Copy) checkLoading() {
 	if !c.isLoading() {
 		return
 	}
-	needsEvents := c.joinIsOverdue()
+	needsToServe := c.joinIsOverdue()
 	for _, s := range c.streams {
-		if s.loading && (needsEvents || c.host.due(s.loadingSince+millis(c.settings.LoadTimeoutMS))) {
+		if s.loading && (needsToServe || c.host.due(s.loadingSince+millis(c.settings.LoadTimeoutMS))) {
 			s.setLoading(false)
 		}
 	}

@@ -1,9 +1,12 @@
 package protocol
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -21,10 +24,7 @@ func TestNoEventBeginsWhileTheProgramLoads(t *testing.T) {
 		}, 3 * time.Second},
 		"it never says so":         {timeout, 0, func(*program) {}, timeout},
 		"beyond the start timeout": {timeout, 50 * time.Second, func(*program) {}, timeout},
-		"it joins a voice channel": {timeout, 0, func(p *program) {
-			p.copy.UpdateVoice(1, []byte(`{"channel_id":"2"}`))
-		}, joinOverdueAfter},
-		"switched off": {0, 0, func(*program) {}, 0},
+		"switched off":             {0, 0, func(*program) {}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newOutage(link.Settings{LoadTimeoutMS: tc.timeout.Milliseconds()})
@@ -39,6 +39,48 @@ func TestNoEventBeginsWhileTheProgramLoads(t *testing.T) {
 				t.Errorf("logged in at %v; the event begins at %v, want %v later", loggedIn, r.began, tc.want)
 			}
 		})
+	}
+}
+
+// A music bot joins its channel when it is ready, and may await the connection before it loads the rest.
+func TestVoiceAnswersOvertakeTheEventsThatWait(t *testing.T) {
+	r := newOutage(link.Settings{LoadTimeoutMS: 30_000, Pace: true})
+	for range 3 {
+		r.say()
+		r.run(time.Second)
+	}
+	p := r.login(link.Message{Busy: true}, time.Minute)
+	if !p.copy.UpdateVoice(rigGuild, []byte(`{"channel_id":"2"}`)) {
+		t.Fatal("the request to join doesn't go to Discord")
+	}
+	r.commit(discord.EventVoiceServerUpdate, r.now)
+	p.pass(10 * time.Second)
+	if p.got[discord.EventVoiceServerUpdate] != 1 || len(r.began) != 0 {
+		t.Fatalf("while it loads, the program has got %v", p.got)
+	}
+	p.sendReady(link.Message{})
+	p.pass(2 * time.Second)
+	if want := []Time{0, 500 * ms, 1000 * ms}; !slices.Equal(r.beginnings(), want) {
+		t.Errorf("the events begin at %v, want %v", r.beginnings(), want)
+	}
+	if p.got[discord.EventVoiceServerUpdate] != 1 || r.worker().Read != p.copy.voiceRead {
+		t.Errorf("the program has got %v, and read up to %d", p.got, r.worker().Read)
+	}
+}
+
+// Beside an active copy it can't join, so it must not wait for that until its library gives up.
+func TestJoinEndsTheWaitOfAnOverlappingCopy(t *testing.T) {
+	r := newRigWith(link.Settings{LoadTimeoutMS: 30_000, Overlap: true})
+	old := r.login(link.Message{}, 0)
+	r.apply(&fsm.RestartConsumer{ConsumerRef: old.copy.Ref, Version: 1})
+	r.run(0)
+	p := r.login(link.Message{Busy: true}, 0)
+	p.copy.UpdateVoice(rigGuild, []byte(`{"channel_id":"2"}`))
+	p.pass(unsentJoinWait - beatEvery)
+	early := p.copy.served
+	p.pass(2 * beatEvery)
+	if early || !p.copy.served {
+		t.Errorf("it serves before the wait is over: %t; afterwards: %t", early, p.copy.served)
 	}
 }
 

@@ -10,10 +10,10 @@ import (
 // link.Settings.Overlap is set. An exclusive offer isn't enough for that: a copy that has a standby isn't exclusive,
 // and only a hazard keeps the state from ending a copy for a fail-back again and again.
 
-// reportHazard has the state record whether an offered copy may overlap, and reports whether it has. No copy starts
-// before that, or a successor wouldn't wait for it.
-func (s *Supervisor) reportHazard(state *fsm.State, offer *fsm.Copy) bool {
-	if offer.Hazard != (fsm.Hazard{}) || !state.Allows(fsm.KindReportHazard) {
+// reportHazard has the state record whether a copy may overlap, and reports whether it has. No copy starts before
+// that, or a successor wouldn't wait for it.
+func (s *Supervisor) reportHazard(state *fsm.State, cp *fsm.Copy) bool {
+	if cp.Hazard != (fsm.Hazard{}) || !state.Allows(fsm.KindReportHazard) {
 		return true
 	}
 	hazard := fsm.Hazard{Level: fsm.HazardExclusive, Why: "--worker-overlap is not set"}
@@ -21,7 +21,7 @@ func (s *Supervisor) reportHazard(state *fsm.State, offer *fsm.Copy) bool {
 		hazard = fsm.Hazard{Level: fsm.HazardNone, Why: "--worker-overlap is set"}
 	}
 	if s.host.committed(s.hazardCall) {
-		s.hazardCall = s.host.propose(&fsm.ReportHazard{ConsumerRef: s.ref, ID: offer.ID, Hazard: hazard})
+		s.hazardCall = s.host.propose(&fsm.ReportHazard{ConsumerRef: s.ref, ID: cp.ID, Hazard: hazard})
 	}
 	return false
 }

@@ -20,8 +20,8 @@ const (
 	longestPaceWait = time.Second
 	// shortestPaceWait lets events that came close together begin together, since each wait also costs a step.
 	shortestPaceWait = 10 * time.Millisecond
-	// The waits are halved each time that catching up has taken as long as the first event was late, though within
-	// these bounds. That happens after a long absence, or when Discord replays one shard after the other.
+	// The waits are halved each time that catching up has taken as long as the outage, though within these
+	// bounds. That happens after a long absence, or when Discord replays one shard after the other.
 	shortestHalvingPeriod = 5 * time.Second
 	longestHalvingPeriod  = 2 * time.Minute
 	// maxHalvings ends the pace for a program that can't catch up with it.
@@ -62,10 +62,14 @@ func (c *Copy) beginPaced(e *Event) bool {
 	mustWait := earliest > at.Now
 	late := delay >= lateAfter || e.Pos <= c.takeover
 	if p.catchUp == nil && (late || mustWait) {
-		period := min(max(delay, shortestHalvingPeriod), longestHalvingPeriod)
-		p.catchUp = &catchUp{began: at.Now, halvingPeriod: period}
+		p.catchUp = &catchUp{began: at.Now, halvingPeriod: shortestHalvingPeriod}
 	}
-	if mustWait && !c.joinIsOverdue() {
+	if p.catchUp != nil {
+		// The first event of a replay may have no time of its own, so a later one tells how long the outage was.
+		delayAtFirst := delay - (at.Now - p.catchUp.began)
+		p.catchUp.halvingPeriod = min(max(p.catchUp.halvingPeriod, delayAtFirst), longestHalvingPeriod)
+	}
+	if mustWait {
 		c.host.due(earliest) // asks for a step then
 		return false
 	}
@@ -76,9 +80,9 @@ func (c *Copy) beginPaced(e *Event) bool {
 	return true
 }
 
-// sentAt returns when Discord has first sent an event, in Unix milliseconds. The time of reading doesn't tell that after
-// a node's absence, when Discord replays its events in one burst. Messages and interactions have the time in their ids.
-// Any other event is taken to be as late as the last of those in its burst.
+// sentAt returns when Discord has first sent an event, in Unix milliseconds. The time of reading doesn't tell that
+// after a node's absence, when Discord replays its events in one burst. Messages and interactions have the time in
+// their ids. Any other event is taken to be as late as the last of those in its burst.
 func (p *pace) sentAt(e *fsm.Entry) int64 {
 	if e.Type == discord.EventMessageCreate || e.Type == discord.EventInteractionCreate {
 		if id := discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "id"))); id != 0 {

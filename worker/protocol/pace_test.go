@@ -129,16 +129,19 @@ func TestBacklogIsCaughtUpWith(t *testing.T) {
 	}
 }
 
-func TestVoiceJoinEndsThePace(t *testing.T) {
-	r := newOutage(link.Settings{Pace: true})
-	for range 10 {
-		r.say()
-		r.run(2 * time.Second)
+// Only a later event tells how long the node was away.
+func TestPaceLastsIfAReplayBeginsWithAReaction(t *testing.T) {
+	r := newOutage(link.Settings{Pace: true, StartTimeoutMS: time.Hour.Milliseconds()})
+	first := r.now
+	r.run(40 * time.Second)
+	r.commit(discord.EventMessageReactionAdd, first)
+	for i := range 40 {
+		r.commit(discord.EventMessageCreate, first+Time(i)*time.Second)
 	}
 	p := r.login(link.Message{}, time.Minute)
-	p.copy.UpdateVoice(1, []byte(`{"channel_id":"2"}`))
-	p.pass(joinOverdueAfter + beatEvery)
-	if len(r.began) != 10 {
-		t.Errorf("%d of 10 events have begun, and Discord's answer comes after them", len(r.began))
+	p.tick = 50 * ms
+	p.pass(30 * time.Second)
+	if len(r.began) != 41 || r.began[40]-r.began[39] != 500*ms {
+		t.Errorf("the events begin at %v", r.beginnings())
 	}
 }

@@ -83,7 +83,7 @@ func (s *Supervisor) makeOffer(state *fsm.State) {
 	}
 	s.call = h.propose(&fsm.Offer{ConsumerRef: s.ref, Copy: fsm.Copy{
 		ID: s.offer, Node: h.Self, Supervisor: s.settings.Supervisor, Where: s.settings.Name,
-		WantsStandby: s.settings.Standby, Exclusive: s.settings.RunsAlone(),
+		WantsStandby: s.settings.Standby, Exclusive: !s.settings.Overlap && !s.settings.Standby,
 	}})
 }
 

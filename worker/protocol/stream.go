@@ -28,7 +28,7 @@ func (c *Copy) Identify() (first, plain bool, err error) {
 	c.plain = !c.hooked
 	if c.plain && c.Standby {
 		c.Fail("a standby needs botnode's add-on, which didn't load in this worker or doesn't support its library; " +
-			"use discord.js 14 or discord.py 2, or remove --standby")
+			"use discord.js 14, or discord.py 2 or a fork, or remove --standby")
 		return true, true, ErrStopped
 	}
 	if c.plain {
@@ -106,6 +106,8 @@ type Item struct {
 	*fsm.Entry
 	// Tag, unless it is nil, is the value of the field "botnode" in the event's d.
 	Tag []byte
+	// Ahead means that the event overtakes earlier ones.
+	Ahead bool
 	// Ping is the number that Stream.Pong gets back.
 	Ping uint64
 }

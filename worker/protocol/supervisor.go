@@ -103,6 +103,9 @@ func (s *Supervisor) step(state *fsm.State) {
 	}
 	s.takeResult()
 	consumer := consumerOf(state, s.ref)
+	if active, ok := consumer.Active(); ok && active.Node == s.host.Self && active.Supervisor == s.settings.Supervisor {
+		s.reportHazard(state, &active) // it may have started under rules that have no hazards
+	}
 	if s.offered {
 		s.followOffer(state, consumer)
 	}

@@ -17,8 +17,9 @@ import (
 // joinWait is how long a request to join counts. Discord doesn't answer one that it refuses.
 const joinWait = 10 * time.Second
 
-// joinOverdueAfter is how long the answer to such a request may wait for the program's loading, or behind a backlog.
-const joinOverdueAfter = 2 * time.Second
+// unsentJoinWait is how long a copy that loads beside the active one has its request to join put off, before it takes
+// over all the same. It may be waiting for the connection, and libraries give up after some seconds.
+const unsentJoinWait = 2 * time.Second
 
 // voiceState is a copy's in one guild.
 type voiceState struct {
@@ -39,14 +40,10 @@ func (c *Copy) inVoice(guild discord.Snowflake) bool {
 // hasVoice reports whether a guild stays with the copy.
 func (c *Copy) hasVoice(guild discord.Snowflake) bool { return c.keepsVoice() && c.inVoice(guild) }
 
-// joinIsOverdue reports whether a request to join is still unanswered. Discord's answer is at the journal's end, and
-// libraries give up after some seconds, so no event may be held back then.
+// joinIsOverdue reports whether a request to join has waited too long for the copy to serve.
 func (c *Copy) joinIsOverdue() bool {
-	now := c.host.at.Now
 	for _, v := range c.voice {
-		unsent := v.waiting != nil && !c.served
-		unanswered := now < v.askedUntil
-		if (unsent || unanswered) && now-v.askedAt >= joinOverdueAfter {
+		if v.waiting != nil && !c.served && c.host.at.Now-v.askedAt >= unsentJoinWait {
 			return true
 		}
 	}
@@ -78,12 +75,14 @@ func (c *Copy) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) {
 		v.waiting = d
 	}
 	c.voice[guild] = v
+	c.voiceRead = 0 // earlier events of this guild were passed over
 	return send
 }
 
-// mayJoin is false until the copy serves, since Discord's answers would be another copy's events.
+// mayJoin is false while Discord's answers would be another copy's events.
 func (c *Copy) mayJoin(guild discord.Snowflake) bool {
-	return c.served && !c.anyOther(func(o *Copy) bool { return o.hasVoice(guild) })
+	startsAlone := !c.settings.Overlap && !c.Standby
+	return (c.served || startsAlone) && !c.anyOther(func(o *Copy) bool { return o.hasVoice(guild) })
 }
 
 // sendJoin sends the request that waits for a guild, and reports whether it has.
@@ -92,7 +91,8 @@ func (c *Copy) sendJoin(guild discord.Snowflake) bool {
 	if join == nil || c.phase != serving || !c.mayJoin(guild) {
 		return false
 	}
-	c.voice[guild] = voiceState{askedAt: c.voice[guild].askedAt, askedUntil: c.host.at.Now + joinWait}
+	c.voice[guild] = voiceState{askedUntil: c.host.at.Now + joinWait}
+	c.voiceRead = 0
 	c.host.emit(UpdateVoice{Call: &Call{}, Bot: c.Ref.Bot, Guild: guild, D: join})
 	return true
 }
@@ -102,6 +102,42 @@ func (c *Copy) sendJoins() {
 	for _, guild := range slices.Sorted(maps.Keys(c.voice)) {
 		c.sendJoin(guild)
 	}
+}
+
+// sendVoiceAhead gives the copy Discord's answers to its requests to join, while it loads or works on a backlog. They
+// are at the journal's end, and its library would give up before their turn came. Earlier events of the bot's own
+// voice connection in those guilds go with them, so that they keep their order.
+func (c *Copy) sendVoiceAhead(v *view) {
+	if len(c.voice) == 0 || c.last || (!c.isLoading() && c.pace.catchUp == nil) {
+		return
+	}
+	for e := range v.bot.RetainedFrom(max(c.read, c.voiceRead) + 1) {
+		if !c.isOwnVoiceEvent(e) || !c.inVoice(e.Guild) || c.sentAhead[e.Pos] {
+			continue
+		}
+		stream := c.streamOf(e)
+		if stream == nil {
+			continue
+		}
+		item := Item{Entry: e, Ahead: true}
+		if v.consumer.Finished(e.Pos) {
+			item.Tag = muted
+		}
+		stream.push(item)
+		c.noteVoice(e)
+		if c.sentAhead == nil {
+			c.sentAhead = map[uint64]bool{}
+		}
+		c.sentAhead[e.Pos] = true
+	}
+	c.voiceRead = v.last
+}
+
+func (c *Copy) isOwnVoiceEvent(e *fsm.Entry) bool {
+	if e.Type == discord.EventVoiceStateUpdate {
+		return discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "user_id"))) == c.supervisor.user
+	}
+	return e.Type == discord.EventVoiceServerUpdate
 }
 
 // noteVoice follows the bot's voice state in the guilds that the copy has asked to join.
@@ -115,8 +151,7 @@ func (c *Copy) noteVoice(e *fsm.Entry) {
 		v = voiceState{joined: true}
 	case e.Type == discord.EventGuildDelete && string(jsonscan.Get(e.Raw, "unavailable")) != "true":
 		v = voiceState{}
-	case e.Type != discord.EventVoiceStateUpdate,
-		discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "user_id"))) != c.supervisor.user:
+	case !c.isOwnVoiceEvent(e):
 	case jsonscan.ID(jsonscan.Get(e.Raw, "channel_id")) != 0:
 		v = voiceState{joined: true}
 	default: // it may have asked to join again since

@@ -61,7 +61,8 @@ var closed = map[string][]string{
 	"discord/sim":    {"discord"},
 	"shard/protocol": {"discord", "fsm", "internal", "shard/succession"},
 	"worker/protocol": {
-		"discord", "fsm", "internal/deferral", "internal/jsonscan", "internal/origin", "internal/plural", "worker/link",
+		"discord", "fsm", "internal/deferral", "internal/errpattern", "internal/jsonscan", "internal/origin",
+		"internal/plural", "worker/link",
 	},
 	"shard/succession": {},
 	"shard/silence":    {},

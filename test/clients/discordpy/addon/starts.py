@@ -377,16 +377,15 @@ async def view():
 
 
 @on_ready
-async def voice():
-    if discord.__title__ == "pycord":  # it needs more packages even for a protocol of one's own
-        return
-
+async def voice_then_load():
     class Voice(discord.VoiceProtocol):
         connect = driver.join_voice
 
-    data = {"id": "21", "type": 2, "name": "voice", "position": 0, "bitrate": 8000, "user_limit": 0}
-    channel = discord.VoiceChannel(state=bot._connection, guild=bot.get_channel(20).guild, data=data)
-    await channel.connect(cls=Voice)
+    if discord.__title__ != "pycord":  # it needs more packages even for a protocol of one's own
+        data = {"id": "21", "type": 2, "name": "voice", "position": 0, "bitrate": 8000, "user_limit": 0}
+        channel = discord.VoiceChannel(state=bot._connection, guild=bot.get_channel(20).guild, data=data)
+        await channel.connect(cls=Voice)
+    await load()
 
 
 @on_ready

@@ -18,8 +18,10 @@ LONG_SLEEP = 0.5
 _SERVING = ("serve_forever", "main_loop", "worker_serve", "_run_app")
 # The coroutines with which drivers and WebSockets wait for the next message.
 _RECEIVING = ("receive", "recv", "listen", "get_message", "blpop", "brpop", "ainput")
-# The Discord library's coroutines that wait for the gateway. connect is both the client's, and that of voice.
+# The Discord library's coroutines that wait for the gateway, and the modules of its clients. Voice has a connect too,
+# which is work: the node answers that while the program loads.
 _GATEWAY_WAITS = ("connect", "wait_until_ready")
+_CLIENT_MODULES = (".client", ".shard", ".bot")
 # Those that run a listener, or a part of a tasks.loop.
 _RUNNERS = ("_run_event", "_loop", "_call_loop_function")
 # The modules of Event, Lock, Queue and their kind.
@@ -107,7 +109,8 @@ def _serves_or_awaits_discord(frame: FrameType) -> bool:
     if not stacks.in_discord_library(frame):
         return (name in _SERVING) and not stacks.in_program(frame)
     awaits_view = (name == "wait") and (".ui." in stacks.module_of(frame))
-    return awaits_view or (name in _GATEWAY_WAITS)
+    awaits_gateway = (name in _GATEWAY_WAITS) and stacks.module_of(frame).endswith(_CLIENT_MODULES)
+    return awaits_view or awaits_gateway
 
 
 def _receives_in_loop(own: list[FrameType], in_libraries: list[FrameType]) -> bool:

@@ -40,4 +40,4 @@ async def wait_on_ready():
 
 
 async def join_voice(protocol, **options):
-    await query(3600)
+    await query(0.3)
