@@ -68,6 +68,31 @@ func TestLateAnswers(t *testing.T) {
 	}
 }
 
+// TestURLEncodedAnswers: an answer in a URL-encoded form has the effect of its JSON, late or in time.
+func TestURLEncodedAnswers(t *testing.T) {
+	for _, c := range []struct{ kind, steps, want string }{
+		{"command", "reply:a&b+é", "a&b+é"},
+		{"public", "(reply:a) follow:b", "(a) b"},
+		{"public", "(defer) follow:a follow:b", "(a) b"},
+		{"click", "update:a", "a"},
+		{"click", "(defer) edit:a", "menu (a)"},
+		{"form", "reply:a edit:b", "b"},
+	} {
+		for name, o := range map[string]lateOptions{"worker": deferringWorker, "client": deferringClient} {
+			onLateBed(t, name+" "+c.kind+" "+c.steps, o, func(l *lateBed) {
+				l.urlEncodes = true
+				for _, delay := range []time.Duration{tooLate, 0} {
+					l.use(c.kind)
+					l.pass(delay)
+					l.answer(c.steps)
+					l.finish()
+					l.wantShown(c.want)
+				}
+			})
+		}
+	}
+}
+
 func TestRequestsOfALateAnswer(t *testing.T) {
 	const edit, followUp = "callback GET PATCH", "callback GET PATCH POST DELETE"
 	for step, want := range map[string]string{

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/tidwall/gjson"
@@ -20,6 +21,7 @@ type caller struct {
 	pos         uint64 // of the event that its requests name
 	idempotency string
 	in          *sim.Interacted
+	urlEncodes  bool // it sends JSON in a URL-encoded form, as py-cord does
 }
 
 func (c caller) webhook() string  { return "/webhooks/99/" + c.in.Token }
@@ -96,9 +98,12 @@ func (c caller) call(method, route, body string) (int, gjson.Result) {
 		const part = "--b\r\nContent-Disposition: form-data; name=%s\r\n\r\n%s\r\n"
 		kind = "multipart/form-data; boundary=b"
 		body = fmt.Sprintf(part+part+"--b--\r\n", `"files[0]"; filename="file"`, "data", "payload_json", body)
+	} else if c.urlEncodes && body != "" {
+		kind = "application/x-www-form-urlencoded"
+		body = url.Values{"payload_json": {body}}.Encode()
 	}
-	url := "http://" + c.node.server.Addr().String() + "/api/v10" + route
-	req, _ := http.NewRequestWithContext(c.node.t.Context(), method, url, strings.NewReader(body))
+	address := "http://" + c.node.server.Addr().String() + "/api/v10" + route
+	req, _ := http.NewRequestWithContext(c.node.t.Context(), method, address, strings.NewReader(body))
 	req.Header = http.Header{"Authorization": {"Bot " + c.token}, "Content-Type": {kind}}
 	req.Header.Set(link.HeaderEvent, fmt.Sprint(c.pos))
 	if c.idempotency != "" {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"mime"
 	"mime/multipart"
+	"net/url"
 	"strings"
 )
 
@@ -16,17 +17,41 @@ var errBody = errors.New("sim: unreadable body")
 // maxBody bounds a request; Discord's own limit is 25 MiB for a bot's files.
 const maxBody = 32 << 20
 
-// readBody reads a JSON body, or payload_json and files[n] of a multipart one
-// (reference.mdx, "Uploading Files").
+// readBody reads a JSON body, a URL-encoded form, or payload_json and files[n] of a multipart one
+// (reference.mdx, "Content Type" and "Uploading Files").
 func (c *call) readBody() error {
 	kind, params, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
 	if kind == "multipart/form-data" {
 		return c.readParts(multipart.NewReader(bytes.NewReader(c.sent), params["boundary"]))
 	}
-	if len(c.sent) > 0 && !json.Valid(c.sent) {
+	if len(c.sent) == 0 || json.Valid(c.sent) {
+		c.body = c.sent
+		return nil
+	}
+	if kind == "application/x-www-form-urlencoded" {
+		return c.readFields()
+	}
+	return errBody
+}
+
+// readFields reads a URL-encoded form. As in a multipart one, payload_json takes the place of the other fields.
+func (c *call) readFields() error {
+	fields, err := url.ParseQuery(string(c.sent))
+	if err != nil {
 		return errBody
 	}
-	c.body = c.sent
+	if fields.Has("payload_json") {
+		c.body = []byte(fields.Get("payload_json"))
+		if !json.Valid(c.body) {
+			return errBody
+		}
+		return nil
+	}
+	loose := obj{}
+	for name := range fields {
+		loose[name] = fields.Get(name)
+	}
+	c.body = encode(loose)
 	return nil
 }
 

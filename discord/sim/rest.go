@@ -40,7 +40,7 @@ type call struct {
 	r    *http.Request
 	p    []string // what the "{x}" matched
 	sent []byte   // the body as it came
-	body []byte   // the JSON body, or payload_json of a multipart one
+	body []byte   // the JSON body, or payload_json of a form
 	// files are the names of the attached files.
 	files []attached
 }

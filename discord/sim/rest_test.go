@@ -266,6 +266,27 @@ func TestMultipart(t *testing.T) {
 	})
 }
 
+func TestURLEncodedForm(t *testing.T) {
+	onServer(t, free(sim.Options{Guilds: 1}), func(t *testing.T, srv *server) {
+		for _, c := range []struct {
+			form    string
+			status  int
+			content any
+		}{
+			{"payload_json=%7B%22content%22%3A%22a+%26+%C3%A9%22%7D", 200, "a & é"},
+			{"content=a+field", 200, "a field"},
+			{`content=ignored&payload_json={"content":"both"}`, 200, "both"},
+			{"payload_json=%7B", 400, nil},
+			{"content=%zz", 400, nil},
+		} {
+			a := srv.do("POST", srv.APIURL()+room(srv)+"/messages", bytes.NewBufferString(c.form),
+				"Authorization", "Bot "+srv.Token(), "Content-Type", "application/x-www-form-urlencoded")
+			want(t, "status of "+c.form, a.status, c.status)
+			want(t, "content of "+c.form, a.body["content"], c.content)
+		}
+	})
+}
+
 func TestInteractions(t *testing.T) {
 	onServer(t, sim.Options{Guilds: 1}, func(t *testing.T, srv *server) {
 		c := login(t, srv, all).guilds(1)

@@ -160,6 +160,10 @@ func (p *payload) load(r *http.Request) *apiError {
 		p.out.Body = http.NoBody
 		return nil
 	}
+	if plain, ok := rest.FormPayload(p.out.Header.Get("Content-Type"), head); ok {
+		head = plain
+		p.out.Header.Set("Content-Type", "application/json")
+	}
 	p.out.Body, p.out.ContentLength = io.NopCloser(bytes.NewReader(head)), int64(len(head))
 	p.out.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(head)), nil }
 	if !p.route.CreateMessage() {

@@ -57,6 +57,29 @@ func TestForward(t *testing.T) {
 	})
 }
 
+// TestURLEncodedMessage: a message in a URL-encoded form gets a nonce, and a form without JSON passes as it is.
+func TestURLEncodedMessage(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		st, srv := onSim(t, sim.Options{})
+		for i, c := range []struct {
+			form  string
+			nonce int // its length
+		}{
+			{"payload_json=%7B%22content%22%3A%22a+%26+b%22%7D", 24},
+			{"content=a+%26+b", 0},
+		} {
+			g := st.do("POST", "/api/v10"+channelPath(srv)+"/messages", bytes.NewBufferString(c.form),
+				"Content-Type", "application/x-www-form-urlencoded")
+			if g.status != 200 || g.body["content"] != "a & b" {
+				t.Fatalf("%s: %d %s", c.form, g.status, g.text)
+			}
+			if p := srv.Ledger().Posted()[i]; len(p.Nonce) != c.nonce {
+				t.Errorf("%s: nonce %q", c.form, p.Nonce)
+			}
+		}
+	})
+}
+
 // form writes a message with a file.
 func form(t *testing.T, payload string, file []byte) (body *bytes.Buffer, kind string) {
 	t.Helper()

@@ -16,6 +16,7 @@ import (
 	disgorest "github.com/disgoorg/disgo/rest"
 	"github.com/disgoorg/snowflake/v2"
 
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
@@ -133,16 +134,21 @@ func namesGroup(object []byte) bool {
 // withPayload returns a copy of a request whose JSON has passed edit. It closes the request's body.
 func withPayload(req *http.Request, edit func([]byte) []byte) (*http.Request, error) {
 	var body []byte
+	out := *req
 	kind, params, err := mime.ParseMediaType(req.Header.Get("Content-Type"))
 	if err == nil && kind == "multipart/form-data" {
 		body, err = editForm(req.Body, params["boundary"], edit)
 	} else if body, err = io.ReadAll(req.Body); err == nil {
+		if plain, ok := rest.FormPayload(kind, body); ok {
+			body = plain
+			out.Header = req.Header.Clone()
+			out.Header.Set("Content-Type", "application/json")
+		}
 		body = edit(body)
 	}
 	if err := errors.Join(err, req.Body.Close()); err != nil {
 		return nil, err
 	}
-	out := *req
 	out.ContentLength = int64(len(body))
 	out.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
 	out.Body = io.NopCloser(bytes.NewReader(body))

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -58,6 +59,10 @@ func messageCalls(api disgorest.Rest, text string, own *dgo.AllowedMentions) map
 		"webhook": func() error {
 			m := dgo.WebhookMessageCreate{Content: text, AllowedMentions: own}
 			return sent(api.CreateWebhookMessage(1, "t", m, disgorest.CreateWebhookMessageParams{Wait: true}))
+		},
+		"own form": func() error {
+			payload, _ := json.Marshal(map[string]any{"content": text, "allowed_mentions": own})
+			return api.Do(disgorest.CreateMessage.Compile(nil, 1), url.Values{"payload_json": {string(payload)}}, nil)
 		},
 		"own body": func() error {
 			body := map[string]any{"content": text, "allowed_mentions": own}
