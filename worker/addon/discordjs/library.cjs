@@ -52,6 +52,22 @@ function hookManager({ ShardingManager }, open) {
 }
 
 /**
+ * Returns what may go wrong with a copy of discord.js.
+ * @param {any} library
+ * @param {string} name
+ * @returns {string[]}
+ */
+function findWarnings(library, name) {
+  const warnings = [];
+  if (parseInt(library.version, 10) > MAJOR) {
+    warnings.push(`${name} is untested: if the bot misbehaves, install ${MAJOR}.x or upgrade botnode`);
+  }
+  const lacks = findLacking(library);
+  const limits = lacks ? [`${lacks}, so events in progress are lost when the worker stops`] : findLimits(library);
+  return [...warnings, ...limits.map((limit) => `${name} lacks ${limit}: install the latest ${MAJOR}.x`)];
+}
+
+/**
  * Hooks a copy of discord.js that has just been loaded.
  * @param {any} library its exports
  * @param {string} file
@@ -59,23 +75,22 @@ function hookManager({ ShardingManager }, open) {
 function hookLibrary(library, file) {
   const name = `discord.js ${library.version}`;
   const major = parseInt(library.version, 10);
-  if (major > MAJOR) link.say(`${name} is untested: if the bot misbehaves, install ${MAJOR}.x or upgrade botnode`);
   const lacks = findLacking(library);
+  // They are found before the hooks hide the library's code, and said at its first login: a dependency of the bot may
+  // load a copy of its own, and never log in with it.
+  const warnings = findWarnings(library, name);
   /** @type {import('./link.cjs').Welcome} */
   let welcome = {};
   const open = async () => {
     if (major < MAJOR) throw new Error(`botnode can't run ${name}: install discord.js ${MAJOR}`);
+    for (const warning of warnings.splice(0)) link.say(warning);
     welcome = await link.open({ library: name, lacks });
   };
   hookRest(library, file); // in case its own file wasn't seen
   hookLogin(library, open);
   hookManager(library, open);
   Object.assign(globalThis, { botnode: { eventKey: () => current()?.key } });
-  if (lacks) {
-    link.say(`${name} lacks ${lacks}, so events in progress are lost when the worker stops: install the latest 14.x`);
-    return;
-  }
-  for (const limit of findLimits(library)) link.say(`${name} lacks ${limit}: install the latest 14.x`);
+  if (lacks) return;
   hookListeners(library);
   hookGateway(library, () => welcome);
 }

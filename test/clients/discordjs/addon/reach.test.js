@@ -171,10 +171,39 @@ test('a lesser name that the library lacks draws a warning', async (t) => {
     const entry = require.resolve('discord.js');
     require(entry.replace('index.js', 'client/Client.js')); // the library's modules load in this order alone
     delete require(entry.replace('index.js', 'structures/Base.js')).prototype._patch;
-    require('discord.js');
+    ${CLIENT}
   ` });
+  await node.until(() => node.lines.length > 0);
+  assert.match(node.lines[0], /^botnode: discord.js \S+ lacks Base._patch, so .*$/);
+});
+
+/** Returns the files of a program that has loaded another version of discord.js as `other`, as a dependency would. */
+function withOtherLibrary(version, program) {
+  return {
+    'bot.js': `
+      require('node:fs').cpSync('other.js', 'dependency/discord.js/src/index.js');
+      const other = require('./dependency/discord.js/src/index.js');
+      ${program}
+    `,
+    'other.js': `exports.version = '${version}'; exports.Client = class { async login() {} };`,
+  };
+}
+
+for (const version of ['13.17.1', '14.0.3', '15.0.0']) {
+  test(`a copy of discord.js ${version} that never logs in draws no warning`, async (t) => {
+    const program = `${CLIENT} client.once('ready', () => console.error('ready'));`; // warnings go to the same stream
+    const node = await FakeNode.run(t, withOtherLibrary(version, program));
+    await node.printed('ready');
+    assert.deepEqual(node.lines, ['ready']);
+    assert.ok(!(await node.received('hello')).lacks);
+  });
+}
+
+test('discord.js 13 is refused when it logs in', async (t) => {
+  const program = 'new other.Client().login().catch((error) => console.log(error.message));';
+  const node = await FakeNode.run(t, withOtherLibrary('13.17.1', program));
   await node.ended;
-  assert.match(node.lines.join('\n'), /^botnode: discord.js \S+ lacks Base._patch, so .*$/);
+  assert.deepEqual(node.lines, ["botnode can't run discord.js 13.17.1: install discord.js 14"]);
 });
 
 test('the manager of discord-hybrid-sharding has a link, the key, and one pause', async (t) => {
