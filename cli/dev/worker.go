@@ -61,7 +61,7 @@ func (s *session) workerStarted(ctx context.Context, first bool) error {
 	case late == nil:
 		return errors.New("the worker failed to start: " + strings.TrimPrefix(c.Why, nodeID+": "))
 	}
-	return fmt.Errorf("the worker didn't log in with discord.js or discord.py: %w", late)
+	return fmt.Errorf("the worker didn't log in with discord.js, discord.py, py-cord, nextcord or disnake: %w", late)
 }
 
 // stopping reports whether a copy is being ended. Its supervisor then tells better why.

@@ -65,7 +65,10 @@ def gateway(url: str, headers: Any) -> str:
     else:
         from .link import warn
 
-        warn("the add-on hasn't found the bot's library, and can't follow its events: install discord.py 2")
+        warn(
+            "the add-on hasn't found the bot's library, and can't follow its events: "
+            "install discord.py 2, py-cord, nextcord or disnake"
+        )
     query = re.sub(r"&compress=[^&]*", "", found["query"])  # on loopback it only costs time
     return f"ws{URL[len('http'):]}/{query}"
 
