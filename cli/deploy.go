@@ -108,6 +108,7 @@ func (a deployCommands) deploy() *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
+		r.warnOfOverlap(r.before.Worker.OverlapUnsafe)
 		o.Install, o.Build = r.shellCommands(fs)
 		if err := r.send(ctx, from, o); err != nil {
 			return nil, err

@@ -49,9 +49,10 @@ type restartProgress struct {
 	// cure ends a reminder of the pause; "" for none.
 	cure string
 
-	told     api.RestartStep // what the last line was about
-	pausedAt time.Time       // when no process was seen serving first
-	toldAt   time.Time
+	told       api.RestartStep // what the last line was about
+	pausedAt   time.Time       // when no process was seen serving first
+	toldAt     time.Time
+	waitEndsAt time.Time // at the latest
 }
 
 // show prints a line if there is news. step is nil while nothing is being replaced.
@@ -59,6 +60,10 @@ func (p *restartProgress) show(step *api.RestartStep) {
 	if step == nil {
 		return
 	}
+	if p.told.Step == api.StepWaiting && step.Step != api.StepWaiting && time.Until(p.waitEndsAt) < time.Second {
+		p.printf("no quiet moment has come in time, so the restart goes ahead: %s\n", visible(p.told.For))
+	}
+	p.waitEndsAt = time.Now().Add(time.Duration(step.LeftMS) * time.Millisecond)
 	paused := step.Step == api.StepStarting || step.Step == api.StepLoading
 	switch {
 	case paused && p.pausedAt.IsZero():
@@ -76,15 +81,27 @@ func (p *restartProgress) show(step *api.RestartStep) {
 	p.toldAt = time.Now()
 }
 
+// warnOfOverlap takes a worker's OverlapUnsafe.
+func (p *printer) warnOfOverlap(unsafe string) {
+	if unsafe != "" {
+		p.warnf("%s\n", unsafeOverlapText(unsafe))
+	}
+}
+
+func unsafeOverlapText(unsafe string) string {
+	return "the program " + string(visible(unsafe)) + ", so with --worker-overlap the old and the new process can " +
+		"overwrite each other's data: remove that flag from the nodes"
+}
+
 // stepText says how far a restart has got.
 func stepText(step *api.RestartStep) string {
 	switch step.Step {
 	case api.StepWaiting:
 		left := (time.Duration(step.LeftMS) * time.Millisecond).Round(time.Second)
 		return "waiting for a quiet moment, at most " + left.String() + ": " + string(visible(step.For)) +
-			" (`botnode worker restart --now` ends the wait)"
+			" (to end the wait, deploy or restart with --now)"
 	case api.StepDraining:
-		return "the old process finishes its events"
+		return "the old process finishes its events, for --worker-drain-timeout at most"
 	case api.StepLoading:
 		return "the new process has logged in, and is still loading"
 	}

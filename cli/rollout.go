@@ -109,6 +109,9 @@ func (r *rollout) release() api.Release {
 
 func (r *rollout) is(state string) bool { return r.release().State == state }
 
+// serves goes by the release's state.
+func (r *rollout) serves() bool { return r.is(api.ReleaseTrial) || r.is(api.ReleaseLive) }
+
 func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) {
 	if err := r.awaitStart(ctx); err != nil {
 		return nil, err
@@ -134,12 +137,15 @@ func (r *rollout) awaitStart(ctx context.Context) error {
 			told = now.State
 			r.printf("%s is %s\n", visible(releaseTitle(now)), now.State)
 		}
-		if now.State == api.ReleaseStarting && hasServed {
+		// A rollback that calls a deploy off makes the release before live at once, though its process may have ended.
+		keepsCrashing := r.list.Worker.Crashes >= r.before.Worker.Crashes+startCrashes
+		returns := r.serves() && r.list.Worker.Where == "" && !keepsCrashing
+		if (now.State == api.ReleaseStarting || returns) && hasServed {
 			r.restart.show(r.list.Worker.Restart)
 		}
-		return !waits
+		return !waits && !returns
 	})
-	if err == nil && (r.is(api.ReleaseTrial) || r.is(api.ReleaseLive)) {
+	if err == nil && r.serves() {
 		r.printf("%s after %s\n", visible(servingText(&r.list)), durationText(time.Since(r.begun)))
 	}
 	return err

@@ -88,6 +88,7 @@ func (a workerCommands) restart() *cobra.Command {
 		defer cancel()
 		begun := time.Now()
 		before, _ := client.Worker().Status(ctx) // the restart reports the error
+		a.warnOfOverlap(before.OverlapUnsafe)
 		asked, err := askForRestart(ctx, client, wait)
 		if err != nil {
 			return err
@@ -185,6 +186,9 @@ func overlapText(w *api.Worker) string {
 		how = "the new process starts at once, and takes over when the old one has exited"
 	}
 	text := fmt.Sprintf("%s (overlap: %s): %s", how, w.Overlap, visible(w.OverlapWhy))
+	if w.OverlapUnsafe != "" {
+		text += "\n" + unsafeOverlapText(w.OverlapUnsafe)
+	}
 	if w.Handover != "" {
 		text += "\nits periodic jobs and ports stop when the new process starts: " + string(visible(w.Handover))
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
@@ -209,8 +210,8 @@ func TestRestartTellsWhatItWaitsFor(t *testing.T) {
 			}
 			until := time.Now().Add(time.Hour).UnixMilli()
 			b.commit(&fsm.ReportUse{ConsumerRef: theWorker, ID: 1, Version: 1, For: "a song", Until: until})
-			b.run("status", 0, "a restart is waiting for a quiet moment, at most 1h0m0s: a song")
-			b.run("wait --for worker --timeout 1s", 3, "waiting for a quiet moment")
+			b.run("status", 0, "\n  waiting for a quiet moment, at most 1h0m0s: a song")
+			b.run("wait --for worker --timeout 1s", 1, "waiting for a quiet moment")
 			b.commit(&fsm.ReportUse{ConsumerRef: theWorker, ID: 1, Version: 1},
 				&fsm.Ack{ConsumerRef: theWorker, ID: 1, Counters: fsm.Counters{Stale: 3}})
 			b.end(1, fsm.CopyGone, "")
@@ -220,6 +221,18 @@ func TestRestartTellsWhatItWaitsFor(t *testing.T) {
 			"\nno process serves: users are waiting", "\nusers have been waiting for 10s: .* hasn't logged in yet",
 			"failed while no process ran: 3")
 	})
+}
+
+func TestRestartSaysThatItsWaitHasRunOut(t *testing.T) {
+	for leftMS, want := range map[int64]bool{100: true, 60_000: false} {
+		var out strings.Builder
+		progress := restartProgress{printer: &printer{out: &out}}
+		progress.show(&api.RestartStep{Step: api.StepWaiting, For: "a game", LeftMS: leftMS})
+		progress.show(&api.RestartStep{Step: api.StepStarting})
+		if strings.Contains(out.String(), "so the restart goes ahead: a game") != want {
+			t.Errorf("with %d ms left:\n%s", leftMS, &out)
+		}
+	}
 }
 
 func TestTimeoutLeavesRoomForTheWait(t *testing.T) {
@@ -269,6 +282,10 @@ func TestUnsafeSecondProcessIsAProblem(t *testing.T) {
 				}
 				b.run("status --json", 0, `"problems": \[\s+\{\s+"code": "few_voters"[^}]+\}\s+\]`)
 				b.commit(&fsm.ReportFindings{ConsumerRef: theWorker, ID: tc.copy, Findings: tc.findings})
+				if tc.hazard == fsm.HazardNone {
+					b.run("worker status", 0, "can overwrite each other's data")
+					b.run("worker restart --timeout 1s", 3, "note: the program .* remove that flag")
+				}
 				b.run("status --json", 0, tc.want, "reads its database at each use", `"health": "ok"`)
 			})
 		})

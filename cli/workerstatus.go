@@ -84,7 +84,7 @@ func whyNoStart(w *api.Worker) string {
 	return "no node can start the worker (" + strings.Join(unable, "; ") + ")"
 }
 
-// workerFacts has a line for each release that matters now, one for a restart that waits, and one for the files.
+// workerFacts has a line for each release that matters now, one for a restart that is under way, and one for the files.
 func workerFacts(s style, w *api.Worker) (lines []painted) {
 	for _, r := range []*api.WorkerRelease{w.Release, w.NextRelease} {
 		if r != nil {
@@ -94,8 +94,8 @@ func workerFacts(s style, w *api.Worker) (lines []painted) {
 	if r := w.RolledBack; r != nil {
 		lines = append(lines, s.yellow(r.String()+": "+r.State+", rolled back"))
 	}
-	if step := w.Restart; step != nil && step.Step == api.StepWaiting {
-		lines = append(lines, painted("a restart is "+stepText(step)))
+	if step := w.Restart; step != nil {
+		lines = append(lines, painted(stepText(step)))
 	}
 	switch f := w.Files; {
 	case f == nil:

@@ -11,6 +11,29 @@ type Findings struct {
 	Job       string // a periodic job or a port, in words that continue "the program ..."
 }
 
+// OwnState says what the program keeps that a second process would overwrite, in words that continue "the program ...";
+// "" for nothing.
+func (f *Findings) OwnState() string {
+	switch {
+	case f.StateFile != "":
+		return "keeps state in " + f.StateFile
+	case f.Cache != "":
+		return "uses " + f.Cache + ", which is made for one process"
+	}
+	return ""
+}
+
+// Overlaps reports whether the copy's successor starts beside it.
+func (c *Copy) Overlaps() bool { return !c.Exclusive && c.Hazard.Level == HazardNone }
+
+// UnsafeOverlap returns the OwnState of a copy that overlaps with its successor, or "".
+func (c *Consumer) UnsafeOverlap() string {
+	if cp := c.find(func(cp *Copy) bool { return cp.Overlaps() && cp.Findings.OwnState() != "" }); cp != nil {
+		return cp.Findings.OwnState()
+	}
+	return ""
+}
+
 func (f *Findings) fields() []*string { return []*string{&f.StateFile, &f.Cache, &f.Database, &f.Job} }
 
 func (f *Findings) encode(w *writer) {

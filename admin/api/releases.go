@@ -53,8 +53,9 @@ type Serving struct {
 	Crashes  uint64 `json:"crashes"`
 	Why      string `json:"why,omitempty"`
 	Crashing bool   `json:"crashing,omitempty"`
-	// Restart is that of Worker.
-	Restart *RestartStep `json:"restart,omitempty"`
+	// OverlapUnsafe and Restart are those of Worker.
+	OverlapUnsafe string       `json:"overlap_unsafe,omitempty"`
+	Restart       *RestartStep `json:"restart,omitempty"`
 }
 
 // Release is one version of a worker's code.

@@ -57,6 +57,8 @@ type Worker struct {
 	// Overlap says how the copy that serves or stops is replaced, and OverlapWhy says why. Both are "" without one.
 	Overlap    string `json:"overlap,omitempty"` // full, start, none
 	OverlapWhy string `json:"overlap_why,omitempty"`
+	// OverlapUnsafe is a sign that the program loses data at an overlap, in words that continue "the program ...".
+	OverlapUnsafe string `json:"overlap_unsafe,omitempty"`
 	// Handover names a timer or a port that the active copy gives up when its successor starts, or is "".
 	Handover string `json:"handover,omitempty"`
 	// Restart is nil unless a restart waits for a quiet moment, or users wait for the next process.

@@ -1,9 +1,11 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 )
 
 // SecondProcessCondition is what --worker-overlap and --standby need of a bot.
@@ -12,21 +14,19 @@ const SecondProcessCondition = "reads its database at each use, keeps nothing of
 
 // secondProcess finds signs that a bot which runs in two processes doesn't meet the condition for that.
 func (f *finder) secondProcess(w *api.Worker) {
-	if w.Overlap == api.OverlapFull {
-		if why := firstFinding(w.Copies, ownState); why != "" {
-			f.add("worker_overlap_unsafe",
-				"remove --worker-overlap, which is only for a bot that "+SecondProcessCondition,
-				"bot %s runs with --worker-overlap, but the program %s: "+
-					"at a deploy the new process loads old data, and then overwrites what users were told is saved",
-				w.Bot, why)
-		}
-		return
+	if w.OverlapUnsafe != "" {
+		f.add("worker_overlap_unsafe",
+			"remove --worker-overlap, which is only for a bot that "+SecondProcessCondition,
+			"bot %s runs with --worker-overlap, but the program %s: "+
+				"at a deploy the two processes overwrite each other's data", w.Bot, w.OverlapUnsafe)
 	}
 	standbys := slices.DeleteFunc(slices.Clone(w.Copies), func(c api.WorkerCopy) bool { return !c.Standby })
-	if len(standbys) == 0 {
+	if len(standbys) == 0 || w.Overlap == api.OverlapFull {
 		return
 	}
-	if why := firstFinding(w.Copies, ownStateOrJob); why != "" {
+	// A job that begins when the program is ready doesn't run in a standby.
+	job := firstFinding(standbys, func(c *api.WorkerCopy) string { return c.Job })
+	if why := cmp.Or(firstFinding(w.Copies, ownState), job); why != "" {
 		f.add("worker_standby_unsafe",
 			"remove --standby, which is only for a bot that "+SecondProcessCondition+
 				", and that starts its jobs when it is ready",
@@ -50,20 +50,7 @@ func firstFinding(copies []api.WorkerCopy, of func(*api.WorkerCopy) string) stri
 	return ""
 }
 
-// ownState continues "the program ...", or is "".
 func ownState(c *api.WorkerCopy) string {
-	switch {
-	case c.StateFile != "":
-		return "keeps state in " + c.StateFile
-	case c.Cache != "":
-		return "uses " + c.Cache + ", which is made for one process"
-	}
-	return ""
-}
-
-func ownStateOrJob(c *api.WorkerCopy) string {
-	if why := ownState(c); why != "" {
-		return why
-	}
-	return c.Job
+	findings := fsm.Findings{StateFile: c.StateFile, Cache: c.Cache}
+	return findings.OwnState()
 }

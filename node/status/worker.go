@@ -110,6 +110,7 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 	}
 	describeFiles(w, b)
 	w.Overlap, w.OverlapWhy = overlap(c)
+	w.OverlapUnsafe = c.UnsafeOverlap()
 	w.Restart = restartstep.Of(c, now)
 	if c.Begun {
 		w.Unfinished = uint64(len(c.Open)) + b.LastPos - c.Read
@@ -158,8 +159,7 @@ func overlap(c *fsm.Consumer) (how, why string) {
 
 // handover names a job or a port that a copy gives up when its successor starts beside it.
 func handover(cp *fsm.Copy) string {
-	overlaps := !cp.Exclusive && cp.Hazard.Level == fsm.HazardNone
-	if overlaps && cp.Findings.Job != "" {
+	if cp.Overlaps() && cp.Findings.Job != "" {
 		return "the program " + cp.Findings.Job
 	}
 	return cp.Handover

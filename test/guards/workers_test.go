@@ -84,6 +84,13 @@ func workerGuards() []guard {
 			test: "TestBacklogIsPaced",
 		},
 		{
+			name: "workers/rate-limit", protects: "Commands of a backlog don't pile up behind a rate limit.",
+			file: "worker/protocol/pace.go",
+			cut:  "earlier.began+wait, afterLimit)",
+			with: "earlier.began+wait, min(afterLimit, 0))",
+			test: "TestCommandsStayApartBehindARateLimit",
+		},
+		{
 			name: "workers/quiet", protects: "A deploy waits while a menu is in use.",
 			file: "fsm/consumer_reconcile.go",
 			cut:  "return !x.WaitsForQuiet()",

@@ -68,6 +68,9 @@ func (c *Copy) sendRequest(r Request) (res *http.Response, err error) {
 	default:
 		res, err = x.sendNotingMenus(r.Request)
 	}
+	if err == nil {
+		c.noteRateLimit(res)
+	}
 	switch {
 	case x.event == nil:
 	case err != nil && c.serving.Err() != nil:
@@ -78,6 +81,18 @@ func (c *Copy) sendRequest(r Request) (res *http.Response, err error) {
 		return &http.Response{StatusCode: http.StatusNoContent, Header: header, Body: http.NoBody}, nil
 	}
 	return res, err
+}
+
+// noteRateLimit tells the rules if the copy's library is going to hold its next request back.
+func (c *Copy) noteRateLimit(res *http.Response) {
+	answer := rest.ParseAnswer(res.StatusCode, res.Header)
+	wait := answer.RetryAfter
+	if answer.Bucket != "" && answer.Remaining == 0 {
+		wait = max(wait, answer.ResetAfter)
+	}
+	if wait > 0 {
+		c.host.locked(func() { c.rules.NoteRateLimit(wait) })
+	}
 }
 
 // sendAndRead also returns the response's body, which can still be read, from memory.

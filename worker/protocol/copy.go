@@ -120,7 +120,7 @@ func (c *Copy) serve(state *fsm.State) {
 	c.checkTrial(&v)
 	c.checkHandover(&v)
 	c.checkLoading()
-	c.checkQuiet(&v)
+	c.checkQuiet(&v, &me)
 	more := c.brokenAt == 0 && c.follow(&v, &me)
 	c.checkBroken()
 	c.checkBlocked()

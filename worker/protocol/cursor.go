@@ -83,6 +83,7 @@ type requests struct {
 type view struct {
 	bot       *fsm.Bot
 	mayLinger bool // the rules in force allow it
+	mayWait   bool // and a wait for a quiet moment
 	consumer  *fsm.Consumer
 	last      uint64
 	from      uint64 // the cursor's read when the view was taken
@@ -111,6 +112,7 @@ func (c *Copy) readState(state *fsm.State) (v view) {
 		return v
 	}
 	v.bot, v.last, v.mayLinger = b, b.LastPos, state.Allows(fsm.KindDescribeCopy)
+	v.mayWait = state.Allows(fsm.KindReportUse)
 	if c.keyPrefix == "" {
 		return v
 	}
@@ -194,7 +196,7 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 		c.dirty = true
 	}
 	if c.read == v.last && !blocked {
-		c.pace.catchUp = nil
+		c.pace.reachedEnd(c.host.at.Now)
 	}
 	if c.read == v.last && !c.caughtUp {
 		c.caughtUp, c.dirty = true, true

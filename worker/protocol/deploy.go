@@ -63,7 +63,8 @@ func (c *Copy) checkStop(v *view, more bool) {
 
 // waitsInVain reports whether all that a draining copy still runs waits for users, whose answers it won't get.
 func (c *Copy) waitsInVain() bool {
-	return c.last && c.host.at.Now-c.since >= youngFor && !c.hasDelegated() &&
+	getsNoAnswers := c.last || c.hurried
+	return getsNoAnswers && c.host.at.Now-c.since >= youngFor && !c.hasDelegated() &&
 		!c.anyRunning(func(e *Event) bool { return !e.final })
 }
 
@@ -73,7 +74,8 @@ func (c *Copy) servesOn() bool {
 	return c.host.at.Now-c.since < millis(c.settings.DrainTimeoutMS) &&
 		slices.ContainsFunc(c.open, func(e *Event) bool {
 			run := cmp.Or(e.run, e) // it waits for a delegate too
-			return run.running && !c.endsSoon(run)
+			worthWaiting := !run.final || !c.hurried
+			return run.running && worthWaiting && !c.endsSoon(run)
 		})
 }
 

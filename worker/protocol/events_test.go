@@ -13,6 +13,8 @@ import (
 // rigEpoch is the wall time of a rig's start.
 var rigEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
+var rigWorker = fsm.ConsumerRef{Bot: "default", Consumer: fsm.WorkerConsumer}
+
 // rigGuild has all events.
 const rigGuild = 1
 
@@ -53,12 +55,16 @@ func (r *rig) say() { r.commit(discord.EventMessageCreate, r.now) }
 // program plays the add-on of a copy, whose events each have work for a time.
 type program struct {
 	*rig
-	copy  *Copy
-	work  time.Duration
-	tick  time.Duration  // how long the add-on takes to answer
-	got   map[string]int // counts the events of each type
-	paced map[uint64]bool
-	ends  []runEnd // the earliest first
+	copy *Copy
+	work time.Duration
+	tick time.Duration // how long the add-on takes to answer
+	// If limit isn't 0, each event makes a request, of which Discord allows so many in five seconds.
+	limit, used int
+	resetAt     Time
+	got         map[string]int // counts the events of each type
+	paced       map[uint64]bool
+	mostAtOnce  int      // of the events that have run together
+	ends        []runEnd // the earliest first
 }
 
 type runEnd struct {
@@ -124,9 +130,27 @@ func (p *program) read() {
 			p.got[it.Type]++
 		default:
 			p.got[it.Type]++
-			p.ends = append(p.ends, runEnd{it.Pos, p.now + p.work + time.Millisecond})
+			p.mostAtOnce = max(p.mostAtOnce, len(p.ends)+1)
+			p.ends = append(p.ends, runEnd{it.Pos, p.awaitLimit() + p.work + time.Millisecond})
 		}
 	}
+}
+
+// awaitLimit returns when an event's request may go.
+func (p *program) awaitLimit() Time {
+	const window = 5 * time.Second
+	if p.limit == 0 {
+		return p.now
+	}
+	if p.now >= p.resetAt || p.used == p.limit {
+		p.resetAt = max(p.now, p.resetAt) + window
+		p.used = 0
+	}
+	p.used++
+	if p.used == p.limit {
+		p.copy.NoteRateLimit(p.resetAt - p.now)
+	}
+	return max(p.now, p.resetAt-window)
 }
 
 // newOutage returns a rig whose first copy has served and crashed, so that events wait for the second.

@@ -26,6 +26,10 @@ const (
 	longestHalvingPeriod  = 2 * time.Minute
 	// maxHalvings ends the pace for a program that can't catch up with it.
 	maxHalvings = 6
+	// longestLimitWait bounds the wait for a rate limit. Longer limits aren't those of a bot's usual answers.
+	longestLimitWait = 10 * time.Second
+	// halvingsWithLimitWaits is the number of halvings from which rate limits aren't waited for.
+	halvingsWithLimitWaits = 2
 	// sameBurst is how close together the events of one replay are read.
 	sameBurst = time.Second
 )
@@ -38,16 +42,21 @@ type pace struct {
 	readAt, readDelay int64
 }
 
-// catchUp is the time from a late event until the copy has reached the journal's end.
+// catchUp is the time from a late event until the copy is in time again.
 type catchUp struct {
-	began         Time
-	halvingPeriod time.Duration
+	began Time
+	// outage is how late the oldest event was then.
+	outage time.Duration
+	// lateAt is when the last late event has begun, and limitedUntil when the rate limits end that it has used up.
+	lateAt, limitedUntil Time
 }
 
 type pacedEvent struct {
 	pos    uint64
 	sentAt int64 // Unix milliseconds
 	began  Time
+	// limitedUntil is how long its requests may have to wait for a rate limit.
+	limitedUntil Time
 }
 
 // beginPaced reports whether an event may begin now. If so, it records that it does.
@@ -58,26 +67,57 @@ func (c *Copy) beginPaced(e *Event) bool {
 	p, at := &c.pace, c.host.at
 	sentAt := p.sentAt(e.Entry)
 	delay := millis(at.Wall - sentAt)
-	earliest := p.earliestBeginning(sentAt, at.Now)
-	mustWait := earliest > at.Now
 	late := delay >= lateAfter || e.Pos <= c.takeover
-	if p.catchUp == nil && (late || mustWait) {
-		p.catchUp = &catchUp{began: at.Now, halvingPeriod: shortestHalvingPeriod}
+	if late {
+		p.noteLate(delay, at.Now)
 	}
-	if p.catchUp != nil {
-		// The first event of a replay may have no time of its own, so a later one tells how long the outage was.
-		delayAtFirst := delay - (at.Now - p.catchUp.began)
-		p.catchUp.halvingPeriod = min(max(p.catchUp.halvingPeriod, delayAtFirst), longestHalvingPeriod)
-	}
-	if mustWait {
-		c.host.due(earliest) // asks for a step then
+	if earliest := p.earliestBeginning(sentAt, delay, at.Now); !c.host.due(earliest) {
+		p.beginCatchUp(at.Now) // the events behind it get late too
 		return false
 	}
 	if p.catchUp != nil && p.halvings(at.Now) < maxHalvings {
-		p.working = append(p.working, pacedEvent{pos: e.Pos, sentAt: sentAt, began: at.Now})
+		paced := pacedEvent{pos: e.Pos, sentAt: sentAt, began: at.Now, limitedUntil: p.catchUp.limitedUntil}
+		p.working = append(p.working, paced)
 		e.stream.order(orders{Pace: []uint64{e.Pos}})
 	}
 	return true
+}
+
+func (p *pace) beginCatchUp(now Time) {
+	if p.catchUp == nil {
+		p.catchUp = &catchUp{began: now}
+	}
+}
+
+func (p *pace) noteLate(delay time.Duration, now Time) {
+	p.beginCatchUp(now)
+	p.catchUp.lateAt = now
+	// The first event of a replay may have no time of its own, so a later one may tell how long the outage was.
+	p.catchUp.outage = max(p.catchUp.outage, delay-(now-p.catchUp.began))
+}
+
+// reachedEnd is called when no event waits. New ones are still paced while the late ones may use up a rate limit.
+func (p *pace) reachedEnd(now Time) {
+	if p.catchUp != nil && now >= max(p.catchUp.lateAt+longestPaceWait, p.catchUp.limitedUntil) {
+		p.catchUp = nil
+	}
+}
+
+// NoteRateLimit records that a request has used up a rate limit for a time. Catching up does that where users didn't,
+// and a quick command then waits for seconds between its read and its save. Libraries wait in queues of their own, so
+// nothing tells which command does.
+func (c *Copy) NoteRateLimit(resetAfter time.Duration) {
+	p, now := &c.pace, c.host.at.Now
+	if p.catchUp == nil || p.halvings(now) >= halvingsWithLimitWaits || resetAfter > longestLimitWait {
+		return
+	}
+	until := now + resetAfter
+	p.catchUp.limitedUntil = max(p.catchUp.limitedUntil, until)
+	for i := range p.working {
+		if e := &p.working[i]; now-e.began < longestPaceWait {
+			e.limitedUntil = max(e.limitedUntil, until)
+		}
+	}
 }
 
 // sentAt returns when Discord has first sent an event, in Unix milliseconds. The time of reading doesn't tell that
@@ -96,16 +136,23 @@ func (p *pace) sentAt(e *fsm.Entry) int64 {
 	return e.At
 }
 
-// earliestBeginning returns when an event may begin at the latest, or sooner if the events before it get idle.
-func (p *pace) earliestBeginning(sentAt int64, now Time) (earliest Time) {
-	for len(p.working) > 0 && now-p.working[0].began >= longestPaceWait {
-		p.working = p.working[1:]
+// earliestBeginning returns when an event that is late by delay may begin, unless those before it get idle sooner.
+func (p *pace) earliestBeginning(sentAt int64, delay time.Duration, now Time) (earliest Time) {
+	p.working = slices.DeleteFunc(p.working, func(e pacedEvent) bool {
+		return now-max(e.began, e.limitedUntil) >= longestPaceWait
+	})
+	// A wait for a rate limit only uses up the time that has been gained, so the backlog doesn't grow.
+	var asLateAsAtFirst Time
+	if p.catchUp != nil {
+		asLateAsAtFirst = now + p.catchUp.outage - delay
 	}
 	halvings := 1 + p.halvings(now)
 	for _, earlier := range p.working {
 		apart := millis(sentAt - earlier.sentAt).Abs() // the replays of two shards each begin at the outage
-		if wait := min(apart>>halvings, longestPaceWait); wait >= shortestPaceWait {
-			earliest = max(earliest, earlier.began+wait)
+		wait := min(apart>>halvings, longestPaceWait)
+		if wait >= shortestPaceWait {
+			afterLimit := min(earlier.limitedUntil+wait, asLateAsAtFirst)
+			earliest = max(earliest, earlier.began+wait, afterLimit)
 		}
 	}
 	return earliest
@@ -116,7 +163,8 @@ func (p *pace) halvings(now Time) int64 {
 	if p.catchUp == nil {
 		return 0
 	}
-	return int64((now - p.catchUp.began) / p.catchUp.halvingPeriod)
+	period := min(max(p.catchUp.outage, shortestHalvingPeriod), longestHalvingPeriod)
+	return int64((now - p.catchUp.began) / period)
 }
 
 // remove forgets the events that have no work left.

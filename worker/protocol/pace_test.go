@@ -129,6 +129,39 @@ func TestBacklogIsCaughtUpWith(t *testing.T) {
 	}
 }
 
+// A channel takes five messages in five seconds. Users stay below that, but catching up doesn't.
+func TestCommandsStayApartBehindARateLimit(t *testing.T) {
+	for name, tc := range map[string]struct {
+		apart         time.Duration
+		missed, later int
+	}{
+		"a long outage":                 {5 * time.Second, 12, 0},
+		"users go on":                   {2500 * ms, 12, 6},
+		"the backlog only uses it up":   {1200 * ms, 5, 8},
+		"they were close to that limit": {1100 * ms, 8, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newOutage(link.Settings{Pace: true, StartTimeoutMS: time.Hour.Milliseconds(), LoadTimeoutMS: 1000})
+			for range tc.missed {
+				r.say()
+				r.run(tc.apart)
+			}
+			p := r.login(link.Message{Busy: true}, 150*ms)
+			p.limit = 5
+			p.sendReady(link.Message{})
+			p.tick = 10 * ms
+			for range tc.later {
+				r.say()
+				p.pass(tc.apart)
+			}
+			p.pass(15 * time.Second)
+			if len(r.began) != tc.missed+tc.later || p.mostAtOnce != 1 {
+				t.Errorf("%d commands have run at once; they began at %v", p.mostAtOnce, r.beginnings())
+			}
+		})
+	}
+}
+
 // Only a later event tells how long the node was away.
 func TestPaceLastsIfAReplayBeginsWithAReaction(t *testing.T) {
 	r := newOutage(link.Settings{Pace: true, StartTimeoutMS: time.Hour.Milliseconds()})

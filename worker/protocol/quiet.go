@@ -20,13 +20,17 @@ type quiet struct {
 	waitVersion uint64
 	waitEnd     Time
 	useCall     *Call
+	// hurried means that the copy ends for a restart that wasn't to wait. Its drain then waits for no user either.
+	hurried bool
 }
 
 // NoteUse records that a user has got, or has used, a menu, a form or a question.
 func (c *Copy) NoteUse() { c.inUseUntil = c.host.at.Now + QuietAfter }
 
 // checkQuiet tells the state what a restart waits for, and when the wait is over.
-func (c *Copy) checkQuiet(v *view) {
+func (c *Copy) checkQuiet(v *view, me *fsm.Copy) {
+	restarted := me.Cut == fsm.NoCut && me.Version < v.consumer.Version
+	c.hurried = v.mayWait && restarted && c.waitVersion != v.consumer.Version
 	wait, now := v.consumer.Quiet, c.host.at.Now
 	if !c.host.committed(c.useCall) || wait.Copy != c.ID {
 		return

@@ -55,6 +55,32 @@ func TestRestartWaitsUntilNothingIsUsed(t *testing.T) {
 	}
 }
 
+func TestOnlyAHurriedDrainGivesUpOnUsers(t *testing.T) {
+	for name, tc := range map[string]struct {
+		cmd  fsm.Command
+		want time.Duration
+	}{
+		"--now, or a rollback": {&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1}, youngFor},
+		"a usual restart": {
+			&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1, Wait: fsm.DefaultWait}, 30 * time.Second,
+		},
+	} {
+		r := newRigWith(link.Settings{QuietTimeoutMS: 120_000})
+		r.connectShard()
+		p := r.login(link.Message{}, time.Hour)
+		p.tick = beatEvery
+		r.say()
+		p.pass(time.Minute)
+		p.copy.Handle(nil, link.Message{Op: link.OpFinal, Event: p.ends[0].pos})
+		asked := r.now
+		r.apply(tc.cmd)
+		p.pass(time.Minute)
+		if len(r.stops) != 1 || r.stops[0]-asked != tc.want {
+			t.Errorf("%s: asked at %v, and stopped at %v; want %v later", name, asked, r.stops, tc.want)
+		}
+	}
+}
+
 func TestSuccessorStartsWhenTheOldProcessHasEnded(t *testing.T) {
 	for name, settings := range map[string]link.Settings{"by default": {}, "with --standby": {Standby: true}} {
 		r := newRigWith(settings)
