@@ -65,4 +65,6 @@ if (url) {
   require('./fetch.cjs').hookFetch();
   if (process.versions.bun) watchModulesOfBun();
   else watchModules();
+  const isMain = require('./caller.cjs').isProgramProcess() && require('node:worker_threads').isMainThread;
+  if (isMain) require('./loading.cjs').watchProgram();
 }

@@ -1,17 +1,22 @@
-// Decides when the program has loaded: when its own files await nothing and have no timer pending, its requests have
-// ended, and whatever else it has begun has been silent for QUIET_MS. Waits for events, and the sleeps that sleeps.cjs
-// puts in the background, don't count.
+// Decides when the program has loaded: when its own files await nothing and have no timer pending, its requests and
+// queries have ended, and whatever else it has begun has been silent for QUIET_MS. Waits for events, and the sleeps
+// that sleeps.cjs puts in the background, don't count.
 'use strict';
 
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
 const { Sleeps } = require('./sleeps.cjs');
+const { forgetSources } = require('./source.cjs');
 const { Stack } = require('./stacks.cjs');
 const { Work, currentWork, newestPromise, outsideWork } = require('./work.cjs');
 
 /** @typedef {import('./promises.cjs').PromiseRecord} PromiseRecord */
 
 const QUIET_MS = 300;
+/** How long something counts that may be a load, or may never end: a query without an answer, an unknown await. */
+const DOUBT_MS = 3000;
 const POLL_MS = 20;
+/** How long a process is watched that doesn't load discord.js, such as a script of the program. */
+const LIBRARY_MS = 5000;
 /** How long a process is watched that doesn't log in, such as a sharding manager. */
 const LOGIN_MS = 60_000;
 /** How many frames lead from the hook, through a collector's constructor, to the program. */
@@ -31,7 +36,14 @@ class Start {
   mayNeverReturn = false;
   /** How many calls of whenLoaded haven't ended. */
   waiters = 0;
-  timer = outsideWork(() => setTimeout(() => this.stopUnlessAwaited(), LOGIN_MS).unref());
+  /** @type {NodeJS.Timeout | undefined} */
+  #timer;
+
+  /** @param {number} ms how long from now it is watched, unless whenLoaded is called */
+  watchFor(ms) {
+    clearTimeout(this.#timer);
+    this.#timer = outsideWork(() => setTimeout(() => this.stopUnlessAwaited(), ms).unref());
+  }
 
   /**
    * @param {boolean} listening a ready listener hasn't returned
@@ -39,36 +51,45 @@ class Start {
    */
   isLoading(listening, deadline) {
     const { work } = this;
-    const sleeps = this.sleeps.pending();
-    if (work.requests > 0 || sleeps.some((sleep) => sleep.dueAt <= deadline)) return true;
-    // The listener may be a package's, whose awaits aren't counted.
-    if (listening && !this.mayNeverReturn && sleeps.length === 0) return true;
-    for (const continuation of work.continuations) {
-      if (awaitsLoad(continuation, deadline)) return true;
+    const now = performance.now();
+    if (work.requests > 0 || this.sleeps.callsBackBefore(deadline)) return true;
+    for (const askedAt of work.unanswered.values()) {
+      if (now - askedAt < DOUBT_MS) return true;
     }
+    for (const continuation of work.continuations) {
+      if (this.#awaitsLoad(continuation, deadline)) return true;
+    }
+    // The listener may be a package's, whose awaits aren't counted.
+    if (listening && !this.mayNeverReturn) return true;
     const silentSince = work.isIdle() ? work.lastInputAt : work.lastActiveAt;
-    return performance.now() - silentSince < QUIET_MS;
+    return now - silentSince < QUIET_MS;
+  }
+
+  /**
+   * Reports whether the program waits here for something that may be a load.
+   * @param {PromiseRecord} continuation
+   * @param {number} deadline
+   */
+  #awaitsLoad(continuation, deadline) {
+    const { parent } = continuation;
+    const age = performance.now() - continuation.madeAt;
+    const sleep = parent?.sleep;
+    if (parent?.awaitsEvent || sleep?.inBackground) return false;
+    if (!continuation.hasStack) return age < DOUBT_MS;
+    if (!continuation.isOfProgram() || parent?.isDerived() || continuation.hasLostRace()) return false;
+    // Reading the source takes time, which most awaits are spared.
+    const outlastsStart = sleep ? sleep.dueAt > deadline : age >= QUIET_MS && continuation.neverGoesOn();
+    if (outlastsStart) this.mayNeverReturn = true;
+    return !outlastsStart;
   }
 
   stopUnlessAwaited() {
     if (this.waiters > 0) return;
-    clearTimeout(this.timer);
+    clearTimeout(this.#timer);
     this.work.stop();
+    forgetSources();
     start = undefined;
   }
-}
-
-/**
- * Reports whether the program waits here for something that may be a load.
- * @param {PromiseRecord} continuation
- * @param {number} deadline
- */
-function awaitsLoad(continuation, deadline) {
-  const { parent } = continuation;
-  const sleep = parent?.sleep;
-  const sleepsTooLong = Boolean(sleep && (sleep.inBackground || sleep.dueAt > deadline));
-  if (sleepsTooLong || parent?.awaitsEvent) return false;
-  return continuation.isOfProgram() && !parent?.isDerived() && !continuation.hasLostRace();
 }
 
 /**
@@ -92,16 +113,30 @@ function inExecutor(stack) {
   return stack.frames.some((frame) => frame.source === 'engine' && frame.name === 'Promise');
 }
 
+/**
+ * Reports whether that function has itself called the add-on. TypeScript's __awaiter runs whole functions in one.
+ * @param {Stack} stack
+ */
+function isCalledByExecutor(stack) {
+  const [, second] = stack.frames.filter((frame) => !frame.file.startsWith(__dirname));
+  return second?.source === 'engine' && second.name === 'Promise';
+}
+
 /** Returns the start, if the running code is a part of it. */
 function currentStart() {
   return start && currentWork() === start.work ? start : undefined;
 }
 
 /** Makes all that the running code goes on to do a part of the start. */
-function watchStart() {
+function watchStart(ms = LOGIN_MS) {
   start ??= new Start();
-  start.timer.refresh();
+  start.watchFor(ms);
   start.work.includeCaller();
+}
+
+/** Is called before the program's first line, since it may begin a load before it loads discord.js. */
+function watchProgram() {
+  watchStart(LIBRARY_MS);
 }
 
 /**
@@ -110,7 +145,7 @@ function watchStart() {
  */
 function runStart(callListeners) {
   start ??= new Start();
-  start.timer.refresh();
+  start.watchFor(LOGIN_MS);
   start.mayNeverReturn = false;
   start.work.run(callListeners);
 }
@@ -125,7 +160,7 @@ function joinStart(code) {
 }
 
 /**
- * Sets a timer of the program's own files, and notes it if the program is starting.
+ * Sets a timer of the program's own files or of a package for sleeping, and notes it if the program is starting.
  * @param {() => import('./timers.cjs').Timer} set
  * @param {unknown} ms
  * @param {Function} [callback] the timer of a promise has none
@@ -134,12 +169,12 @@ function setSleep(set, ms, callback) {
   const starting = currentStart();
   if (!starting) return set();
   const stack = new Stack(DEPTH);
-  const sleep = starting.sleeps.add(Number(ms) || 0, stack.places);
-  const resolves = !callback || (inExecutor(stack) && !TIME_LIMIT.test(String(callback)));
-  for (const record of resolves ? promisesUnder(stack) : []) {
-    record.sleep = sleep;
-    if (sleep.inBackground) starting.mayNeverReturn = true;
-  }
+  const isInPromise = !callback || isCalledByExecutor(stack);
+  if (isInPromise && TIME_LIMIT.test(String(callback))) return set();
+  const promises = isInPromise ? promisesUnder(stack) : [];
+  const sleep = starting.sleeps.add(Number(ms) || 0, stack, isInPromise ? undefined : callback);
+  for (const record of promises) record.sleep = sleep;
+  if (isInPromise && sleep.inBackground) starting.mayNeverReturn = true;
   sleep.timer = sleep.inBackground ? outsideWork(set) : set();
   return sleep.timer;
 }
@@ -182,4 +217,4 @@ function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
   outsideWork(() => setImmediate(check, true));
 }
 
-module.exports = { joinStart, noteListener, runStart, setSleep, watchStart, whenLoaded };
+module.exports = { joinStart, noteListener, runStart, setSleep, watchProgram, watchStart, whenLoaded };

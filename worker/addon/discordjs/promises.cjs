@@ -3,6 +3,7 @@
 // V8 makes a promise for each `await` and each `then`. Such a continuation has the awaited promise as its parent.
 'use strict';
 
+const { awaitsSubscription, makesEndlessPromise } = require('./source.cjs');
 const { Stack } = require('./stacks.cjs');
 
 /** How many frames lead from the hook, through a function such as events.once, to the program. */
@@ -11,9 +12,27 @@ const DEPTH = 12;
 const THEN = /(?:^|\.)(?:then|catch|finally)$/;
 const COMBINES = /^(?:all|allSettled|race|any)$/;
 const RACES = /^(?:race|any)$/;
+/** A stack takes some 30 µs and 1 KiB, and a program may make a promise for each row of its database. */
+const STACKS_PER_SECOND = 10_000;
+
+let stacksLeft = 0;
+let renewedAt = -Infinity;
+
+/** @param {number} now */
+function mayCaptureStack(now) {
+  if (now - renewedAt >= 1000) {
+    renewedAt = now;
+    stacksLeft = STACKS_PER_SECOND;
+  }
+  stacksLeft--;
+  return stacksLeft >= 0;
+}
 
 class PromiseRecord {
-  stack = new Stack(DEPTH);
+  madeAt = performance.now();
+  /** Without a stack, nobody knows who has made it. */
+  hasStack = mayCaptureStack(this.madeAt);
+  stack = new Stack(this.hasStack ? DEPTH : 0);
   settled = false;
   /** Its callback has begun. If that returns a promise, V8 calls back once more to wait for it. */
   called = false;
@@ -27,6 +46,10 @@ class PromiseRecord {
   previous;
   /** @type {PromiseRecord | undefined} it was made to resolve this one, which has been resolved with a promise */
   resolves;
+  /** @type {boolean | undefined} the answer of neverGoesOn */
+  #neverGoesOn;
+  /** @type {PromiseRecord | undefined} the answer of findRace */
+  #race;
 
   /** @param {boolean} continues it has a parent */
   constructor(continues) {
@@ -39,10 +62,29 @@ class PromiseRecord {
    */
   hasLostRace() {
     if (!this.#madeBy(RACES)) return Boolean(this.resolves?.hasLostRace());
-    // The race's own promise is the first that its call has made.
-    const { previous } = this;
-    const sameCall = previous && previous.#madeBy(RACES) && previous.#maker()?.place === this.#maker()?.place;
-    return sameCall ? previous.hasLostRace() : this.settled;
+    this.#race ??= this.#findRace();
+    return this.#race.settled;
+  }
+
+  /** Returns the race's own promise, which is the first that its call has made. */
+  #findRace() {
+    const place = this.#maker()?.place;
+    /** @type {PromiseRecord} */
+    let first = this;
+    while (first.previous && first.previous.#madeBy(RACES) && first.previous.#maker()?.place === place) {
+      first = first.previous.#race ?? first.previous;
+    }
+    return first;
+  }
+
+  /** Reports whether the program's source shows that it awaits a subscription, or a promise that can't settle. */
+  neverGoesOn() {
+    if (this.#neverGoesOn !== undefined) return this.#neverGoesOn;
+    const maker = this.#maker();
+    const parentMaker = this.parent && this.parent.#maker();
+    const subscribes = maker?.source === 'program' && awaitsSubscription(maker);
+    this.#neverGoesOn = subscribes || (parentMaker?.source === 'program' && makesEndlessPromise(parentMaker));
+    return this.#neverGoesOn;
   }
 
   /** Reports whether it is an `await` or a `then` in the program's own files, or a promise that those return. */

@@ -7,7 +7,12 @@ const { isProgram } = require('./caller.cjs');
  * @typedef {object} Frame
  * @property {string} name the function's
  * @property {'program' | 'engine' | 'other'} source the engine has Promise and its methods
- * @property {string} place the file, line and column
+ * @property {boolean} suspended it isn't running, but awaits the frame before it
+ * @property {string} file
+ * @property {number} offset in the file's text
+ * @property {string} place the file and the offset
+ * @property {number} functionLine where its function begins, counted from 1 like the column
+ * @property {number} functionColumn
  */
 
 const HOOKS = /^node:internal\/(?:async|promise)_hooks$/;
@@ -18,8 +23,9 @@ class Stack {
   /** @type {Frame[]} */
   #frames = [];
 
-  /** @param {number} depth how many frames to keep, with those of the add-on */
+  /** @param {number} depth how many frames to keep, with those of the add-on. 0 costs nothing. */
   constructor(depth) {
+    if (depth === 0) return;
     const limit = Error.stackTraceLimit;
     Error.stackTraceLimit = depth;
     this.#error = new Error();
@@ -28,14 +34,23 @@ class Stack {
 
   /** The calls that were running, innermost first, without the hooks that have captured them. */
   get frames() {
-    if (this.#error) this.#frames = readFrames(this.#error);
-    this.#error = undefined;
-    return this.#frames;
+    return this.#read().filter((frame) => !frame.suspended);
+  }
+
+  /** The program's own calls that were running, and then its async functions that awaited those. */
+  get awaiters() {
+    return this.#read().filter((frame) => frame.source === 'program');
   }
 
   /** The places of the program's own frames. */
   get places() {
     return this.frames.filter((frame) => frame.source === 'program').map((frame) => frame.place);
+  }
+
+  #read() {
+    if (this.#error) this.#frames = readFrames(this.#error);
+    this.#error = undefined;
+    return this.#frames;
   }
 }
 
@@ -46,9 +61,8 @@ function readFrames(error) {
   const sites = /** @type {unknown} */ (error.stack);
   Error.prepareStackTrace = prepare;
   if (!Array.isArray(sites)) return [];
-  const running = sites.filter((site) => !site.isAsync());
-  const first = running.findIndex((site) => !isHook(site.getFileName() ?? ''));
-  return first < 0 ? [] : running.slice(first).map(describe);
+  const first = sites.findIndex((site) => !isHook(site.getFileName() ?? ''));
+  return first < 0 ? [] : sites.slice(first).map(describe);
 }
 
 /** @param {string} file */
@@ -61,12 +75,26 @@ function isHook(file) {
  * @returns {Frame}
  */
 function describe(site) {
-  const file = site.getFileName();
-  const name = site.getFunctionName() ?? '';
-  if (!file) return { name, source: 'engine', place: '' };
+  const file = site.getFileName() ?? '';
+  const offset = site.getPosition();
+  return {
+    name: site.getFunctionName() ?? '',
+    source: sourceOf(file),
+    suspended: site.isAsync(),
+    file,
+    offset,
+    place: file && `${file}:${offset}`,
+    functionLine: site.getEnclosingLineNumber() ?? 1,
+    functionColumn: site.getEnclosingColumnNumber() ?? 1,
+  };
+}
+
+/** @param {string} file */
+function sourceOf(file) {
+  if (!file) return 'engine';
+  if (file.includes('/node_modules/tslib/')) return 'program'; // its __awaiter stands for the program's `await`
   const own = !file.startsWith('node:') && !file.startsWith(__dirname) && isProgram(file);
-  const place = `${file}:${site.getLineNumber()}:${site.getColumnNumber()}`;
-  return { name, source: own ? 'program' : 'other', place };
+  return own ? 'program' : 'other';
 }
 
 module.exports = { Stack };

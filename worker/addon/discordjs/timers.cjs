@@ -7,7 +7,7 @@ const { caller, isProgram } = require('./caller.cjs');
 const { cause, inEvent } = require('./events.cjs'); // takes setTimeout before it is hooked
 const { reportJob, runJob } = require('./jobs.cjs');
 const { setSleep } = require('./loading.cjs');
-const { outsideWork } = require('./work.cjs');
+const { currentWork, outsideWork } = require('./work.cjs');
 
 /** @typedef {{ _destroyed: boolean }} Timer a Timeout, or what stands for that of a promise */
 /** @typedef {{ file: string, job: boolean, repeats: boolean }} Origin if it is no job, an event began it */
@@ -16,6 +16,8 @@ const { outsideWork } = require('./work.cjs');
 const SCHEDULERS = /\/node_modules\/[^/]*(?:cron|schedule|agenda|bree|giveaways|long-timeout|set-interval)/;
 /** Schedulers with one list for all jobs, so that an event may set the timer of any. The first is node-schedule's. */
 const SHARED = /\/node_modules\/[^/]*(?:long-timeout|agenda|giveaways)/;
+/** Packages that only sleep for their caller: delay, sleep-promise, and the sleep of @sapphire/utilities. */
+const SLEEPERS = /\/(?:delay|sleep)[\w-]*(?:\/index|\/build\/\w+)?\.[cm]?js$/;
 /** The timeout of requests to the node. Nobody else has this number, so their timers are known without a stack. */
 const NEVER_MS = 2 ** 31 - 17;
 /** How many frames lead from caller to the code that sets a timer. */
@@ -137,7 +139,10 @@ function hook(owner, name, setter) {
   owner[name] = new Proxy(owner[name], {
     apply(set, self, args) {
       const origin = findOrigin(args, name === 'setInterval');
-      return origin ? setter(set.bind(self), args, origin) : Reflect.apply(set, self, args);
+      if (origin) return setter(set.bind(self), args, origin);
+      const setPlain = () => Reflect.apply(set, self, args);
+      const isSleep = setter === setCallback && currentWork() && SLEEPERS.test(caller(DEPTH));
+      return isSleep ? setSleep(setPlain, args[1]) : setPlain();
     },
   });
 }

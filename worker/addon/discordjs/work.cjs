@@ -19,6 +19,8 @@ const SCOPE = 'botnode';
 const PASSIVE = /^(?:\w+SERVERWRAP|SIGNALWRAP|UDPWRAP|FSEVENTWRAP|STATWATCHER)$/;
 /** Those of Node.js that call back when an operation has ended. Any type of a package is taken for one too. */
 const OPERATIONS = /^(?:FSREQCALLBACK|GETADDRINFOREQWRAP|QUERYWRAP|\w+CONNECTWRAP|PROCESSWRAP|WORKER)$/;
+/** The operations that may last as long as the process. */
+const SERVICES = /^(?:PROCESSWRAP|WORKER)$/;
 /** Those that only carry a context, or have run by the next turn of the event loop. */
 const NO_OPERATIONS = /^(?:botnode|TickObject|Microtask|UNDICI_\w+)$/;
 const NODE_TYPES = /** @type {any} */ (hooks).asyncWrapProviders ?? {};
@@ -28,7 +30,7 @@ const watched = new Set();
 /** @type {WeakMap<object, Work>} */
 const owners = new WeakMap();
 /** @type {WeakMap<object, PromiseRecord>} */
-const records = new WeakMap();
+let records = new WeakMap();
 /** @type {WeakSet<object>} the resources whose callbacks are input or output */
 const inputs = new WeakSet();
 /** @type {PromiseRecord | undefined} the last promise that the running callback has made */
@@ -43,6 +45,8 @@ class Work {
   continuations = new Set();
   /** @type {Set<any>} the operations and short timers that haven't called back, and sockets without an answer */
   operations = new Set();
+  /** @type {Map<object, number>} the operations that may be queries, and since when each has had no answer */
+  unanswered = new Map();
   /** How many requests to the node haven't ended. */
   requests = 0;
   /**
@@ -97,9 +101,11 @@ class Work {
     watched.delete(this);
     this.continuations.clear();
     this.operations.clear();
+    this.unanswered.clear();
     if (watched.size > 0) return;
     removeHooks?.();
     removeHooks = undefined;
+    records = new WeakMap(); // a promise that the program keeps would keep the records of all before it
     newest = undefined;
     resolving = undefined;
   }
@@ -179,7 +185,9 @@ function noteResource(_id, type, _trigger, resource) {
   } else if (!NO_OPERATIONS.test(type)) {
     inputs.add(resource);
     work.lastActiveAt = performance.now();
-    if (OPERATIONS.test(type) || !(type in NODE_TYPES)) work.operations.add(resource);
+    if (!OPERATIONS.test(type) && type in NODE_TYPES) return;
+    work.operations.add(resource);
+    if (!SERVICES.test(type)) work.unanswered.set(resource, performance.now());
   }
 }
 
@@ -192,6 +200,7 @@ function noteCallback() {
   const work = currentWork();
   if (!work) return;
   work.operations.delete(resource);
+  work.unanswered.delete(resource);
   if (record) work.continuations.delete(record);
   if (record?.parent?.sleep?.inBackground) {
     owners.delete(resource); // the later rounds of a loop are no part of the start
@@ -203,8 +212,22 @@ function noteCallback() {
   work.onCallback();
 }
 
-/** @param {any} socket */
-function noteWrite(socket) {
+/**
+ * Is false for a pipe, whose answer comes through another one, and for MongoDB's monitor, which asks its server to
+ * answer only after ten seconds.
+ * @param {any} socket
+ * @param {unknown} data
+ */
+function mayBeQuery(socket, data) {
+  const isNetwork = socket.connecting || socket.remotePort !== undefined;
+  return isNetwork && !(Buffer.isBuffer(data) && data.includes('maxAwaitTimeMS'));
+}
+
+/**
+ * @param {any} socket
+ * @param {unknown} data
+ */
+function noteWrite(socket, data) {
   const handle = socket._handle;
   if (!handle || socket._isStdio) return;
   const work = currentWork();
@@ -217,6 +240,7 @@ function noteWrite(socket) {
   owners.set(handle, work);
   inputs.add(handle);
   work.operations.add(handle);
+  if (!work.unanswered.has(handle) && mayBeQuery(socket, data)) work.unanswered.set(handle, performance.now());
   work.lastActiveAt = performance.now();
 }
 
@@ -229,7 +253,7 @@ function addHooks() {
   const write = sockets.write;
   /** @this {Socket} */
   function watchedWrite(/** @type {unknown[]} */ ...args) {
-    noteWrite(this);
+    noteWrite(this, args[0]);
     return write.apply(this, args);
   }
   sockets.write = watchedWrite;

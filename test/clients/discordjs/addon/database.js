@@ -32,6 +32,10 @@ const DRIVER = `
     for (let i = 0; i < steps; i++) await exports.query(20);
     done();
   };
+  exports.tell = (text) => require('node:net').connect(PORT, '127.0.0.1').write(text);
+  exports.later = (ms, callback) => { setTimeout(callback, ms); };
+  exports.watch = async function* () { await new Promise(() => {}); };
+  exports.cursor = async function* () { yield await exports.query(3500); };
   exports.listener = (run) => async () => { await run(); };
   exports.loader = (done) => async () => { await exports.query(1500); done(); };
 `;
@@ -54,5 +58,5 @@ export async function database(t) {
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
-  return { 'lib/node_modules/driver/index.js': DRIVER.replace('PORT', server.address().port) };
+  return { 'lib/node_modules/driver/index.js': DRIVER.replaceAll('PORT', server.address().port) };
 }

@@ -6,20 +6,36 @@ import { CLIENT, FakeNode, message } from './node.js';
 /** Longer than a test waits, so that no test passes by the bound. */
 const BOUND = { load_timeout_ms: 600_000 };
 const CRON = 'module.exports = function every(f) { setTimeout(() => { f(); every(f); }, 100); };';
+const DELAY = `module.exports = (ms, fails) => new Promise((resolve, reject) => {
+  setTimeout(() => (fails ? reject() : resolve()), ms);
+});`;
+/** What TypeScript makes of an async function, without its handling of errors. */
+const TSLIB = `exports.awaiter = (body) => new Promise((resolve) => {
+  const generator = body();
+  (function step(result) {
+    if (result.done) resolve(result.value);
+    else new Promise((adopt) => adopt(result.value)).then((value) => step(generator.next(value)));
+  })(generator.next());
+});`;
 
 /** Runs a program that prints at each message whether it has called `loaded`. */
-async function run(t, code, welcome = BOUND) {
+async function run(t, code, welcome = BOUND, beforeLibrary = '') {
   const node = await FakeNode.run(t, {
-    'bot.js': `${CLIENT} ${HELPERS}
+    'bot.js': `${HELPERS}
+      const { awaiter } = require('./lib/node_modules/tslib');
       let state = 'loading';
       const loaded = () => { state = 'loaded'; };
       const ready = (listener) => client.once('ready', listener);
       const channel = () => client.channels.cache.first();
       async function load(ms = 400) { await db.query(ms); loaded(); }
       async function loop(ms, wait = sleep) { for (;;) { await client.rest.get('/status'); await wait(ms); } }
+      ${beforeLibrary}
+      ${CLIENT}
       client.on('messageCreate', () => console.log(state));
       ${code}`,
     'lib/node_modules/cron/index.js': CRON,
+    'lib/node_modules/delay/index.js': DELAY,
+    'lib/node_modules/tslib/index.js': TSLIB,
     ...await database(t),
   }, welcome);
   node.answerAfterMs = 10;
@@ -35,7 +51,8 @@ async function stateAtFirstEvent(node) {
 
 const readies = (node) => node.messages.filter((m) => m.op === 'ready');
 
-describe('the first event waits for', { concurrency: 4 }, () => {
+// These programs mostly sleep, so many run at once.
+describe('the first event waits for', { concurrency: 8 }, () => {
   for (const [name, code] of Object.entries({
     'an awaited load': `ready(async () => { await load(1500); })`,
     'an unawaited load': `ready(() => { load(1500); })`,
@@ -53,7 +70,27 @@ describe('the first event waits for', { concurrency: 4 }, () => {
       }).then(loaded);
     })`,
     "a package's listener": `ready(db.loader(loaded))`,
-    'a load after a sleep': `ready(async () => { await sleep(3000); load(); })`,
+    'a load after a sleep': `ready(async () => { await sleep(5100); load(); })`,
+    'a loop over items, whose function sleeps': `ready(async () => {
+      const restore = async () => { await db.query(1); await sleep(700); };
+      for (const item of 'abcde') await restore(item);
+      loaded();
+    })`,
+    'a loop that tries again': `ready(async () => {
+      let tries = 0;
+      while (true) { if (++tries > 5) break; await sleep(700); }
+      load();
+    })`,
+    "TypeScript's awaiter": `ready(() => {
+      awaiter(function* () { yield sleep(1); yield db.find(3500); loaded(); });
+    })`,
+    "a timer in TypeScript's awaiter": `ready(() => awaiter(function* () { setTimeout(load, 1000); }))`,
+    'a cursor': `ready(async () => { for await (const _ of db.cursor()) loaded(); })`,
+    'a query with a callback': `ready(() => { db.call(1500, loaded); })`,
+    'a load among very many promises': `ready(() => {
+      for (let i = 0; i < 30_000; i++) Promise.resolve();
+      sleep(1000).then(loaded);
+    })`,
     'a load after several sleeps': `ready(async () => {
       await sleep(1000); await sleep(1000); await promises.setTimeout(1000); await sleep(600); load();
     })`,
@@ -70,16 +107,6 @@ describe('the first event waits for', { concurrency: 4 }, () => {
     'a load from before the login': `load(3000)`,
     'a load after an awaited ready': `once(client, 'ready').then(() => load(1500))`,
     'a load in shardReady': `client.on('shardReady', () => { load(1500); })`,
-  })) {
-    test(name, async (t) => {
-      const node = await run(t, code);
-      assert.equal(await stateAtFirstEvent(node), 'loaded');
-    });
-  }
-});
-
-describe('the first event waits for 300 ms of silence after', () => {
-  for (const [name, code] of Object.entries({
     'callbacks of a connection': `db.call(1, () => {});
       ready(() => { (function next(n) { db.call(20, n ? () => next(n - 1) : loaded); })(40); })`,
     'callbacks of fs': `ready(() => {
@@ -90,19 +117,47 @@ describe('the first event waits for 300 ms of silence after', () => {
     'a callback in a timer': `ready(() => { setTimeout(() => db.call(50, loaded), 1000); })`,
   })) {
     test(name, async (t) => {
-      // A busy machine may stall the database for 300 ms.
-      let state;
-      for (let tries = 0; tries < 3 && state !== 'loaded'; tries++) state = await stateAtFirstEvent(await run(t, code));
-      assert.equal(state, 'loaded');
+      const node = await run(t, code);
+      assert.equal(await stateAtFirstEvent(node), 'loaded');
     });
   }
+
+  test('a load from before discord.js', async (t) => {
+    const node = await run(t, '', BOUND, 'load(4000);');
+    assert.equal(await stateAtFirstEvent(node), 'loaded');
+  });
 });
 
 describe("the first event doesn't wait for", { concurrency: 4 }, () => {
   for (const [name, code] of Object.entries({
-    'a loop of half a second': `ready(() => loop(500))`,
-    'a loop of three seconds': `ready(async () => { await loop(3000); })`,
-    'a loop of an hour': `ready(() => loop(3_600_000))`,
+    'a loop of a fifth of a second': `ready(() => loop(200))`,
+    'a loop of two minutes': `ready(async () => { await loop(120_000); })`,
+    'a loop that only its inner blocks leave': `ready(async () => {
+      while (!client.stopped) {
+        [1].forEach(() => { return 'break }'; }); // return {
+        switch (/[}]/.test(state)) { default: break; }
+        for (const status of 'ab') await sleep(120_000, status);
+      }
+    })`,
+    "a loop with a package's sleep": `ready(() => loop(120_000, require('./lib/node_modules/delay')))`,
+    'a loop with promisify': `ready(() => loop(200, require('node:util').promisify(setTimeout)))`,
+    "a loop in TypeScript's awaiter": `ready(() => awaiter(function* () { while (true) yield sleep(200); }))`,
+    'a slow recursive timer': `ready(function tick() { setTimeout(() => tick(), 120_000); })`,
+    'a sleep past the bound': `ready(async () => { await sleep(3_600_000); })`,
+    'time limits that have lost their races': `ready(async () => {
+      await Promise.race([db.query(1), sleep(120_000)]);
+      await Promise.race([db.query(1), new Promise((_, reject) => setTimeout(() => reject(new Error()), 120_000))]);
+    })`,
+    'the many losers of a race': `ready(async () => {
+      await Promise.race([sleep(1), ...Array.from({ length: 3000 }, () => new Promise((resolve) => resolve))]);
+    })`,
+    'events.on': `ready(async () => { for await (const _ of require('node:events').on(client, 'guildCreate')); })`,
+    'a change stream': `ready(async () => { for await (const _ of db.watch()); })`,
+    'a promise that nothing can settle': `ready(async () => { await new Promise(() => {}); })`,
+    "MongoDB's monitor": `ready(() => {
+      setImmediate(function monitor() { db.tell(Buffer.from('maxAwaitTimeMS')); db.later(1000, monitor); });
+    })`,
+    'a connection that never answers': `ready(() => { db.tell('a line for the log'); })`,
     'a loop with timers/promises': `ready(() => loop(500, promises.setTimeout))`,
     'loops with async sleeps, which leave no silence': `ready(async () => {
       for (let i = 0; i < 5; i++) {
@@ -116,7 +171,7 @@ describe("the first event doesn't wait for", { concurrency: 4 }, () => {
     'an interval': `ready(async () => { await db.query(1); setInterval(() => db.query(50).then(() => {}), 40); })`,
     'an awaited interval': `ready(async () => { for await (const _ of promises.setInterval(100)) await db.query(1); })`,
     'cron': `ready(() => require('./lib/node_modules/cron')(() => load(1)))`,
-    'reminders': `ready(() => { for (let i = 1; i < 1000; i++) sleep(i * 100_000).then(loaded); })`,
+    'reminders': `ready(() => { for (let i = 1; i < 1000; i++) sleep(i * 100_000 - 17).then(loaded); })`,
     'awaitMessages': `ready(async () => { await channel().awaitMessages({ max: 1 }); })`,
     'the end of a collector': `ready(async () => { await once(channel().createMessageCollector(), 'end'); })`,
     'the items of a collector': `ready(async () => { for await (const _ of channel().createMessageCollector()); })`,
@@ -146,16 +201,26 @@ test('a program that loads nothing is never busy, and is watched no longer', asy
   assert.notEqual(node.lines[2], 'watchedWrite');
 });
 
-test('the bound ends a load that never does', async (t) => {
-  const node = await run(t, 'ready(() => new Promise(() => {}))', { load_timeout_ms: 500 });
-  await node.loaded();
-  assert.deepEqual(readies(node).map((m) => m.busy), [true, false]);
+test('what is known of its promises is freed when a program has loaded', async (t) => {
+  const node = await run(t, `
+    require('node:v8').setFlagsFromString('--expose-gc');
+    const collect = require('node:vm').runInNewContext('gc');
+    const megabytes = () => { collect(); return process.memoryUsage().heapUsed / 1e6; };
+    const before = megabytes();
+    ready(() => {
+      for (let i = 0; i < 200_000; i++) client.kept = Promise.resolve();
+    });
+    client.on('messageCreate', () => console.log(megabytes() - before));
+  `);
+  await stateAtFirstEvent(node);
+  const grown = Number(await node.until(() => node.lines[1]));
+  assert.ok(grown < 15, `the heap has grown by ${grown} MB`);
 });
 
-test("a sleep that ends after the bound isn't waited for", async (t) => {
-  const code = `ready(async () => { setInterval(loaded, 4000); await sleep(5000); })`;
-  const node = await run(t, code, { load_timeout_ms: 4500 });
-  assert.equal(await stateAtFirstEvent(node), 'loading');
+test('the bound ends a load that never does', async (t) => {
+  const node = await run(t, 'ready(() => load(600_000))', { load_timeout_ms: 500 });
+  await node.loaded();
+  assert.deepEqual(readies(node).map((m) => m.busy), [true, false]);
 });
 
 for (const code of ['ready(() => { load(1000); })', 'loaded()']) {

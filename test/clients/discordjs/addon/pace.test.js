@@ -24,11 +24,18 @@ const IGNORING = {
   'a line of output': `() => console.log('seen')`,
 };
 
+/** Has the add-on watch an event for a minute, since on a busy machine any work may outlast the usual second. */
+const WATCH_LONGER = `
+  const timers = require('node:timers');
+  const set = timers.setTimeout;
+  timers.setTimeout = (callback, ms, ...args) => set(callback, callback.name === 'forget' ? 60_000 : ms, ...args);
+`;
+
 /** Runs a program whose messages name their listener. `saved` uses the link, which keeps its order with `idle`. */
-async function run(t, listeners) {
+async function run(t, listeners, beforeLibrary = WATCH_LONGER) {
   const table = Object.entries(listeners).map(([name, code]) => `${JSON.stringify(name)}: ${code}`);
   const node = await FakeNode.run(t, {
-    'bot.js': `${CLIENT} ${HELPERS}
+    'bot.js': `${beforeLibrary} ${CLIENT} ${HELPERS}
       const link = require(Object.keys(require.cache).find((file) => file.endsWith('/discordjs/link.cjs')));
       const saved = () => link.send({ op: 'saved' });
       const listeners = { ${table.join(',\n')} };
@@ -60,12 +67,7 @@ test('an event is idle after its work, awaited or not', async (t) => {
   const node = await run(t, WORKING);
   for (const name of Object.keys(WORKING)) {
     await t.test(name, async () => {
-      // On a busy machine the work may outlast the second for which it is watched.
-      let ops = [];
-      for (let tries = 0; tries < 5 && ops.length < 2; tries++) {
-        ops = await pace(node, name, (sent) => sent.includes('saved'));
-      }
-      assert.deepEqual(ops, ['saved', 'idle']);
+      assert.deepEqual(await pace(node, name, (sent) => sent.includes('idle')), ['saved', 'idle']);
     });
   }
 });
@@ -77,12 +79,16 @@ test('an event that is ignored is idle at once', async (t) => {
   }
 });
 
-test('only a paced event is reported, also a held one, and only for a second', async (t) => {
-  const node = await run(t, { ignored: '() => {}', slow: '() => { sleep(1500).then(saved); }' });
+test('only a paced event is reported, also a held one', async (t) => {
+  const node = await run(t, { ignored: '() => {}' });
   node.event('run', 901, 'MESSAGE_CREATE', message(1, 'ignored'));
   node.event('hold', 902, 'MESSAGE_CREATE', message(2, 'ignored'));
   node.dispatch('BOTNODE', { pace: [902], run: [902] });
-  await node.sync();
-  assert.deepEqual(await pace(node, 'slow', (sent) => sent.includes('saved')), ['saved']);
+  await node.received('idle');
   assert.deepEqual(node.idle, [902]);
+});
+
+test('an event is watched only for a second', async (t) => {
+  const node = await run(t, { slow: '() => { sleep(1100).then(saved); }' }, '');
+  assert.deepEqual(await pace(node, 'slow', (sent) => sent.includes('saved')), ['saved']);
 });
