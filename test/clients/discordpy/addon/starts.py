@@ -187,6 +187,24 @@ async def restore_with_long_sleeps():
 
 
 @on_ready
+async def restore_while_items_are_left():
+    items = [1, 2]
+    while items:
+        await sleep(0.5)
+        items.pop()
+        bot.loaded = not items
+
+
+@on_ready
+async def restore_while_counting():
+    count = 0
+    while count < 2:
+        await sleep(0.5)
+        count += 1
+        bot.loaded = count == 2
+
+
+@on_ready
 async def restore_in_an_endless_loop():
     while True:
         for _ in range(30):
@@ -410,6 +428,12 @@ async def task_group():
 @on_ready
 async def subscription():
     async for _ in driver.listen():
+        pass
+
+
+@on_ready
+async def change_stream():
+    async for _ in driver.ChangeStream():
         pass
 
 

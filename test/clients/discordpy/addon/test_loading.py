@@ -12,6 +12,7 @@ LOADING = (
     "unawaited_silent_query", "unawaited_task_of_a_driver", "unawaited_executor", "awaited_executor", "timer", "cursor",
     "wait_until_ready", "first_run_of_a_loop", "before_loop", "polling_before_loop",
     "sleep_then_load", "restore_with_requests", "restore_with_sleeps", "restore_with_long_sleeps",
+    "restore_while_items_are_left", "restore_while_counting",
     "restore_in_an_endless_loop", "polling", "polling_in_a_helper", "retry",
     "load_beside_a_status_loop", "event_that_the_start_sets", "voice_then_load",
 )
@@ -20,7 +21,7 @@ NOT_LOADING = (
     "nothing", "fast_loop", "slow_loop", "loops_that_are_never_all_asleep", "until_closed", "while_running",
     "statuses_in_turn", "cycle", "recursion", "loop_without_source", "chain_of_timers", "sleep_past_the_bound",
     "later_runs_of_a_loop", "loop_between_runs", "loop_at_a_time_of_day", "reminders",
-    "wait_for", "view", "events_and_queues", "subscription", "installed_listener_that_waits",
+    "wait_for", "view", "events_and_queues", "subscription", "change_stream", "installed_listener_that_waits",
     "server", "server_in_an_executor", "monitor_of_a_driver", "service_of_a_library",
     *(["task_group"] if sys.version_info >= (3, 11) else []),
     *(["uvicorn"] if importlib.util.find_spec("uvicorn") else []),

@@ -64,6 +64,8 @@ def activity_of(task: Any, known: Known, waiters: Sequence[FrameType] = ()) -> A
         return _sleeping(task, known, [*waiters, *frames], own, in_libraries)
     if (not own) and any(map(is_in_endless_loop, in_libraries[:1])):
         return Activity.SETTLED  # the program has started a library's service
+    if any(map(_awaits_changes, in_libraries[:1])):
+        return Activity.SETTLED  # not only waiting, since Motor keeps calling an executor for it
     if in_libraries:  # a driver's locks and queues are a part of its query
         return Activity.WAITING if _receives_in_loop(own, in_libraries) else Activity.WORKING
     if any(stacks.module_of(frame) in _SYNCHRONIZATION for frame in called):
@@ -111,6 +113,13 @@ def _serves_or_awaits_discord(frame: FrameType) -> bool:
     awaits_view = (name == "wait") and (".ui." in stacks.module_of(frame))
     awaits_gateway = (name in _GATEWAY_WAITS) and stacks.module_of(frame).endswith(_CLIENT_MODULES)
     return awaits_view or awaits_gateway
+
+
+def _awaits_changes(frame: FrameType) -> bool:
+    """Reports whether a frame waits for the next item of a change stream of MongoDB."""
+    if frame.f_code.co_name not in ("next", "__anext__"):
+        return False
+    return type(frame.f_locals.get("self")).__name__.endswith("ChangeStream")
 
 
 def _receives_in_loop(own: list[FrameType], in_libraries: list[FrameType]) -> bool:

@@ -14,6 +14,8 @@ from typing import Iterable, Iterator, NamedTuple
 
 # The calls that only write to the log.
 _LOGGING = frozenset(("print", "print_exc", "log", "debug", "info", "warn", "warning", "error", "exception"))
+# The calls that take an item out of a collection.
+_TAKING = frozenset(("pop", "popleft", "popitem", "heappop", "get_nowait"))
 
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _LOOPS = (ast.While, ast.For, ast.AsyncFor)
@@ -22,7 +24,7 @@ _LOOPS = (ast.While, ast.For, ast.AsyncFor)
 class Loop(NamedTuple):
     """A loop that encloses a line."""
 
-    over_items: bool  # it is a for loop, and not over a cycle
+    over_items: bool  # it works through items or counts, so it ends by itself
     endless: bool  # only an exception or the client's end leaves it
     leads_to_work: bool  # its function does something when it leaves it
 
@@ -93,8 +95,8 @@ def _loop(path: list[ast.AST], index: int) -> Loop:
     node = path[index]
     exits = list(_exits(node, breaks=True))
     if isinstance(node, ast.While):
-        over_items = False
         has_end = not _is_always_true(node.test)
+        over_items = has_end and _counts_or_takes_items(node)
     else:
         over_items = _called_name(getattr(node, "iter")) != "cycle"
         has_end = over_items
@@ -111,6 +113,12 @@ def _is_always_true(test: ast.AST) -> bool:
     if isinstance(test, ast.UnaryOp) and isinstance(test.op, ast.Not):
         return _called_name(test.operand) == "is_closed"
     return isinstance(test, ast.Constant)
+
+
+def _counts_or_takes_items(loop: ast.While) -> bool:
+    compares_sizes = any(isinstance(node, (ast.Lt, ast.LtE, ast.Gt, ast.GtE)) for node in ast.walk(loop.test))
+    takes_items = any(_called_name(node) in _TAKING for node in ast.walk(loop))
+    return compares_sizes or takes_items
 
 
 def _exits(node: ast.AST, breaks: bool) -> Iterator[list[ast.AST]]:

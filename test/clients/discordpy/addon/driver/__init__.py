@@ -1,6 +1,7 @@
 """Stands for a database driver and other installed packages in starts.py."""
 
 import asyncio
+import time
 
 monitors = []
 after_load = []
@@ -24,6 +25,17 @@ async def connect():
 
 async def listen():
     yield await query(3600)
+
+
+class ChangeStream:
+    """Asks in a thread until there is a change, as Motor's does."""
+
+    def __aiter__(self):
+        return self
+
+    async def __anext__(self):
+        while not await asyncio.get_running_loop().run_in_executor(None, time.sleep, 0.1):
+            pass
 
 
 async def rows():
