@@ -99,7 +99,7 @@ test('other bots and users go to Discord as themselves, and a second bot may not
   assert.deepEqual(node.identifies, []);
 });
 
-test('a request with a token of its own is judged by that, and a new major version is named', async (t) => {
+test('a request with a token of its own is judged by that', async (t) => {
   const node = await FakeNode.run(t, { 'bot.js': program(`
     require(require.resolve('discord.js').replace('src/index.js', 'package.json')).version = '15.0.0';
     const { REST, RequestManager } = require('discord.js');
@@ -115,8 +115,7 @@ test('a request with a token of its own is judged by that, and a new major versi
     await rest.get('/other', { auth: { token: '${OTHER}' } });
   `) });
   await serve(node, '/own');
-  assert.match(node.lines[0], /^botnode: discord.js 15.0.0 is untested/);
-  assert.deepEqual(node.lines.slice(1), ['/user Bearer x', `/other Bot ${OTHER}`, 'end']);
+  assert.deepEqual(node.lines, ['/user Bearer x', `/other Bot ${OTHER}`, 'end']);
 });
 
 test(`a simulator plays the author's bot, and no bot's token leaves it`, async (t) => {
@@ -175,6 +174,14 @@ test('a lesser name that the library lacks draws a warning', async (t) => {
   ` });
   await node.until(() => node.lines.length > 0);
   assert.match(node.lines[0], /^botnode: discord.js \S+ lacks Base._patch, so .*$/);
+});
+
+test('a new major version is named when it logs in', async (t) => {
+  const node = await FakeNode.run(t, { 'bot.js': `
+    require(require.resolve('discord.js').replace('src/index.js', 'package.json')).version = '15.0.0';
+    ${CLIENT}
+  ` });
+  assert.match(await node.until(() => node.lines[0]), /^botnode: discord.js 15.0.0 is untested/);
 });
 
 /** Returns the files of a program that has loaded another version of discord.js as `other`, as a dependency would. */
