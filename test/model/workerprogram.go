@@ -197,6 +197,9 @@ func (p *program) read() {
 		case it.Entry == nil:
 			stream := p.stream
 			p.h.input(func() { stream.Pong(it.Ping) })
+		case it.Ahead: // its listeners run, but no add-on reports on it
+			p.noteVoice(it.Entry)
+			p.h.s.workers.handled[eventKey{p.generation, it.Pos}] = true
 		case p.script == noAddon:
 			p.h.s.workers.handled[eventKey{p.generation, it.Pos}] = true
 		case bytes.HasSuffix(it.Tag, []byte(`"run"}`)):

@@ -40,8 +40,8 @@ type cursor struct {
 	running  int      // how many of them
 	takeover uint64   // the journal's last position when the copy began to serve
 
-	voiceRead uint64          // the last position that sendVoiceAhead has looked at
-	sentAhead map[uint64]bool // what it has sent, until read gets there
+	voiceRead uint64            // the last position that sendVoiceAhead has looked at
+	sentAhead map[uint64]uint64 // what it has sent, each with the ping that follows it
 
 	caughtUp bool   // it has reached the journal's end once
 	barrier  uint64 // the ping that follows what it needs to be ready; 0 until it is sent
@@ -181,16 +181,11 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 	}
 	blocked := c.settleHeld(v) || me.Cut == fsm.NoCut && !c.servesOn()
 	for _, e := range v.entries {
-		sentAhead := c.sentAhead[e.Pos] && !c.lingers // else its successor may have delegated the event to it
-		blocked = blocked || (!sentAhead && !c.take(v, me, e))
+		blocked = blocked || !c.takeOrPass(v, me, e)
 		if blocked {
 			break
 		}
 		c.read = e.Pos
-		delete(c.sentAhead, e.Pos)
-		if !sentAhead {
-			c.noteVoice(e)
-		}
 	}
 	if c.read > v.from && me.Serves() && !c.lingered {
 		c.dirty = true

@@ -112,7 +112,7 @@ func (c *Copy) sendVoiceAhead(v *view) {
 		return
 	}
 	for e := range v.bot.RetainedFrom(max(c.read, c.voiceRead) + 1) {
-		if !c.isOwnVoiceEvent(e) || !c.inVoice(e.Guild) || c.sentAhead[e.Pos] {
+		if !c.isOwnVoiceEvent(e) || !c.inVoice(e.Guild) || c.sentAhead[e.Pos] != 0 {
 			continue
 		}
 		stream := c.streamOf(e)
@@ -126,11 +126,28 @@ func (c *Copy) sendVoiceAhead(v *view) {
 		stream.push(item)
 		c.noteVoice(e)
 		if c.sentAhead == nil {
-			c.sentAhead = map[uint64]bool{}
+			c.sentAhead = map[uint64]uint64{}
 		}
-		c.sentAhead[e.Pos] = true
+		c.sentAhead[e.Pos] = c.sendPing()
 	}
 	c.voiceRead = v.last
+}
+
+// takeOrPass is take, except for an event that was sent ahead. That is finished once the program has read it.
+func (c *Copy) takeOrPass(v *view, me *fsm.Copy, e *fsm.Entry) bool {
+	ping := c.sentAhead[e.Pos]
+	if ping == 0 || c.lingers { // a lingering copy's successor may have delegated the event to it
+		taken := c.take(v, me, e)
+		if taken {
+			c.noteVoice(e)
+		}
+		return taken
+	}
+	if stream := c.streamOf(e); stream == nil || stream.pong < ping {
+		return false
+	}
+	delete(c.sentAhead, e.Pos)
+	return true
 }
 
 func (c *Copy) isOwnVoiceEvent(e *fsm.Entry) bool {
