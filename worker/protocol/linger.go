@@ -60,8 +60,9 @@ func (c *Copy) checkLingering(v *view, me *fsm.Copy) {
 func (c *Copy) stays() bool {
 	now := c.host.at.Now
 	untold := slices.ContainsFunc(c.links, func(l *addonLink) bool { return l.open.Op == "" })
-	return c.lingers &&
-		(c.staysFor != "" && now-c.busyAt < conversationGap || untold && now-c.since < millis(c.settings.DrainTimeoutMS))
+	recentlyOpen := c.staysFor != "" && now-c.busyAt < conversationGap
+	mayYetTell := untold && now-c.since < millis(c.settings.DrainTimeoutMS)
+	return c.lingers && (recentlyOpen || mayYetTell)
 }
 
 func (c *Copy) replacedWithin(ms int64) bool { return c.host.at.Now-c.replacedAt < millis(ms) }
