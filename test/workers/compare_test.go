@@ -56,7 +56,7 @@ func compareHarm(t *testing.T, k kind, line, how string) {
 	}
 }
 
-// botRun is a bot under one node, or under a plain supervisor: that sends SIGINT, as pm2 does, and starts the bot again
+// botRun is a bot under botnode, or under a plain supervisor: that sends SIGINT, as pm2 does, and starts the bot again
 // when it has ended.
 type botRun struct {
 	*site
@@ -69,24 +69,35 @@ type botRun struct {
 
 func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool) *botRun {
 	s := newSite(t, 1)
-	x := &botRun{site: s, how: how, calls: &recording{path: s.path("worker.calls")}}
+	x := &botRun{site: s, how: how}
 	s.File("settings.json", "[]")
 	s.Env = append(s.Env, "KIND="+k.name)
 	if botnode {
 		limits := []string{"--worker-drain-timeout", "3s", "--worker-linger", "1s"} // held commands never end
 		flags := slices.Concat(limits, k.flags, strings.Fields(*foreignFlags))
-		x.node = newCluster(s, setup{command: command, flags: flags, oneNode: true})
+		x.startNodes(setup{command: command, flags: flags, oneNode: true})
 	} else {
-		env := s.directEnv(x.calls)
-		x.start = func() {
-			s.spawn("plain", testcluster.Discord, testproc.Options{Path: command[0], Args: command[1:], Env: env})
-		}
-		x.start()
+		x.startPlain(command)
 	}
 	x.await("ready", 1)
 	x.pid = x.records("ready")[0].pid
 	x.ping("first")
 	return x
+}
+
+func (x *botRun) startNodes(o setup) {
+	x.T.Helper()
+	x.node = newCluster(x.site, o)
+	x.calls = x.node.calls
+}
+
+func (x *botRun) startPlain(command []string) {
+	x.calls = &recording{path: x.path("worker.calls")}
+	env := x.directEnv(x.calls)
+	x.start = func() {
+		x.spawn("plain", testcluster.Discord, testproc.Options{Path: command[0], Args: command[1:], Env: env})
+	}
+	x.start()
 }
 
 // restart ends the bot's process, and returns when the next one answers.

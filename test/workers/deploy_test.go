@@ -42,6 +42,35 @@ func TestDeployThatFailsLosesNoMessage(t *testing.T) {
 	}
 }
 
+// The old process has ended when the new one starts, so users wait until the start timeout and the rollback.
+func TestReleaseThatNeverLogsInLosesNoCommand(t *testing.T) {
+	t.Parallel()
+	var flags []string
+	if testing.Short() {
+		flags = []string{"--worker-start-timeout", "10s"}
+	}
+	p := newProject(t, flags...)
+	p.deploy("good")
+	p.serving()
+	l := p.numbered(2, "echo")
+	l.served(0)
+
+	const version = "start-for-ever" // nobody opens its gate
+	p.setVersion(version)
+	command := p.begin("joe", "deploy")
+	code := p.exitCode(command)
+	p.Wants(version, code, exitStart, command.Log(), "users are waiting", "at the gate "+version)
+	l.served(0)
+	l.finish()
+	p.noDeadLetters()
+	if number := p.settled(); number != 1 {
+		t.Errorf("release %d serves", number)
+	}
+	away, behind := recovery(l.read(), time.Second)
+	t.Logf("FIGURE users waited for %.0f s, and answers were prompt %.0f s later. The deploy said:\n%s",
+		away.Seconds(), behind.Seconds(), command.Log())
+}
+
 func TestDeployOfOneFileIsQuick(t *testing.T) {
 	if !long() {
 		t.Skip("long form: it measures, on a quiet machine; `make workers` runs it")

@@ -73,12 +73,12 @@ func (p *project) begin(id string, args ...string) testcluster.Process {
 	})
 }
 
-func (p *project) exitCode(command testcluster.Process) int {
-	p.T.Helper()
-	ctx, cancel := context.WithTimeout(p.T.Context(), 2*wait.Patience)
+func (s *site) exitCode(command testcluster.Process) int {
+	s.T.Helper()
+	ctx, cancel := context.WithTimeout(s.T.Context(), 2*wait.Patience)
 	defer cancel()
 	code, err := command.Wait(ctx)
-	p.Must(err)
+	s.Must(err)
 	return code
 }
 

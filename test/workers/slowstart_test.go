@@ -50,10 +50,7 @@ func TestSlowStartFailsNoInteraction(t *testing.T) {
 // disturb is cluster.disturb, and after each stop tries the collectors of the late answers.
 func (g *usage) disturb(c *cluster, start time.Duration, stops []stop, made func(outage)) {
 	settled := g.settle()
-	for _, s := range slices.Repeat(stops, *times) {
-		if *only != "" && !slices.Contains(strings.Split(*only, ","), s.name) {
-			continue
-		}
+	for _, s := range chosen(stops...) {
 		o := c.interrupt(g.load, s)
 		if g.clickCollected(g.between(o.from, o.to), o.from.Add(start)) == 0 {
 			g.T.Errorf("%s: no command was answered late", s.name)

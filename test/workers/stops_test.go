@@ -102,9 +102,11 @@ func (c *cluster) disturb(l *load, stops ...stop) (outages []outage) {
 
 // chosen applies -times and -stops.
 func chosen(stops ...stop) []stop {
-	return slices.DeleteFunc(slices.Repeat(stops, *times), func(s stop) bool {
-		return *only != "" && !slices.Contains(strings.Split(*only, ","), s.name)
-	})
+	return slices.DeleteFunc(slices.Repeat(stops, *times), func(s stop) bool { return !isChosen(s.name) })
+}
+
+func isChosen(name string) bool {
+	return *only == "" || slices.Contains(strings.Split(*only, ","), name)
 }
 
 // interrupt makes a stop, and waits until another process answers and the cluster is well.

@@ -25,24 +25,7 @@ type voiceServer struct {
 func (s *site) newVoiceServer() *voiceServer {
 	ln := s.Listen()
 	v := &voiceServer{addr: ln.Addr().String(), conns: map[string]net.Conn{}, heard: map[string][]string{}}
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for {
-			conn, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			wg.Go(func() { v.serve(conn) })
-			wg.Go(func() {
-				<-s.T.Context().Done()
-				_ = conn.Close()
-			})
-		}
-	})
-	s.T.Cleanup(func() {
-		_ = ln.Close()
-		wg.Wait()
-	})
+	s.serve(ln, v.serve)
 	return v
 }
 

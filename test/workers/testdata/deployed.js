@@ -13,8 +13,8 @@ const { CALLS, DISCORD_TOKEN, GATES } = process.env;
 
 async function passGate(name) {
   fs.mkdirSync(`${GATES}/${name}.reached`, { recursive: true });
-  // Looking for the file itself would count as a read, and keep two releases from overlapping.
-  while (!fs.readdirSync(GATES).includes(`${name}.open`)) await sleep(50);
+  console.log(`at the gate ${name}`);
+  while (!fs.existsSync(`${GATES}/${name}.open`)) await sleep(50);
   return 'passed';
 }
 

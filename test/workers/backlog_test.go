@@ -1,0 +1,157 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"fmt"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// backlog has users give commands while the bot is away. Two of them need what the bot loads at its start. Then three
+// users pay the same user, a second apart.
+func (b *bank) backlog(send sender, takeAway func() (bringBack func())) {
+	coins := b.db.get("coins:bob")
+	b.db.set("bank:dan", 0)
+	payers := []string{"ann", "bob", "cat"}
+	for _, payer := range payers {
+		b.db.set("bank:"+payer, openingBalance)
+	}
+
+	bringBack := takeAway()
+	balance := send(b, "balance", "lee")
+	deposit := send(b, "deposit", "bob")
+	var payments []string
+	each(time.Second, func(i int) bool {
+		payments = append(payments, send(b, "pay", payers[i], "dan"))
+		return len(payments) < len(payers)
+	})
+	bringBack()
+	b.awaitProcess()
+
+	wrongBalances := 0
+	if told := b.told(balance); told != "" && told != fmt.Sprint(b.db.get("coins:lee")) {
+		wrongBalances++
+	}
+	b.count("wrong balances that users were told", wrongBalances)
+	b.count("confirmed deposits that aren't stored", len(b.thoseTold("done", deposit))-(b.db.get("coins:bob")-coins))
+	confirmed := 100 * len(b.thoseTold("done", payments...))
+	debited := 0
+	for _, payer := range payers {
+		debited += openingBalance - b.db.get("bank:"+payer)
+	}
+	b.count("coins that were debited, and not confirmed", debited-confirmed)
+	b.count("coins that were confirmed, and not credited", confirmed-b.db.get("bank:dan"))
+	b.count("commands without an answer", len(b.thoseTold("", append(payments, balance, deposit)...)))
+}
+
+// killProcess ends the bot with kill -9, and keeps the next process from logging in.
+func (b *bank) killProcess() (bringBack func()) {
+	release := b.hold("start")
+	if b.node == nil {
+		b.stopPlain(syscall.SIGKILL)
+		return release
+	}
+	b.Must(syscall.Kill(b.pid, syscall.SIGKILL))
+	b.awaitEnd()
+	return release
+}
+
+// deployIdleBot begins a deploy, and keeps the next process from logging in.
+func (b *bank) deployIdleBot() (bringBack func()) {
+	release := b.hold("start")
+	starts := len(b.records("started"))
+	command := b.beginDeploy()
+	b.await("started", starts+1)
+	if err := ended(b.pid); err != nil {
+		b.T.Errorf("the new process has started beside the old one: %v", err)
+	}
+	return func() {
+		release()
+		b.succeeds(command)
+	}
+}
+
+// killMachines ends all nodes. When they are back, Discord replays in one burst what they have missed.
+func (b *bank) killMachines() (bringBack func()) {
+	if b.node == nil {
+		return b.killProcess()
+	}
+	b.node.kill(nodes...)
+	return func() {
+		b.node.launch(nodes...)
+		wait.For(b.T, "the cluster is well", b.node.well)
+	}
+}
+
+// catchUp has a deploy take five seconds more than the bot's start, under 20 commands a second.
+func (b *bank) catchUp() {
+	const prompt = time.Second
+	l := b.commands(20, "work")
+	l.served(0)
+	bringBack := b.deployIdleBot()
+	asked := len(l.read())
+	wait.Until(b.T, "100 commands wait", func() bool { return len(l.read()) >= asked+100 })
+	bringBack()
+	wait.For(b.T, "answers are prompt again", func() error {
+		questions := l.read()
+		second := questions[len(questions)-40 : len(questions)-20]
+		late := slices.ContainsFunc(second, func(q question) bool { return !q.answeredWithin(prompt) })
+		return wait.That(!late, "a command of %s has waited", second[0].at.Format(time.StampMilli))
+	})
+	l.stop()
+	b.awaitProcess()
+
+	unanswered := 0
+	wrong := 0
+	for _, q := range l.read() {
+		switch {
+		case len(q.answers) == 0:
+			unanswered++
+		case len(q.answers) > 1 || b.db.get(fmt.Sprint("work:", q.id)) != 1:
+			wrong++
+		}
+	}
+	b.count("commands without an answer", unanswered)
+	b.count("confirmed commands that aren't stored and answered once", wrong)
+	if b.node == nil {
+		return
+	}
+	away, behind := recovery(l.read(), prompt)
+	b.T.Logf("FIGURE after %.1f s without an answer, answers were prompt again within %.1f s",
+		away.Seconds(), behind.Seconds())
+	if long() && behind > 2*away {
+		b.T.Errorf("the bot took %v to catch up with %v", behind, away)
+	}
+}
+
+func (q question) answeredWithin(limit time.Duration) bool {
+	return len(q.answers) > 0 && q.answers[0].At.Sub(q.at) <= limit
+}
+
+// recovery returns the longest time without an answer, and the time from its end to the last answer that was late.
+func recovery(questions []question, prompt time.Duration) (away, behind time.Duration) {
+	var answers []time.Time
+	var back, lastLate time.Time
+	for _, q := range questions {
+		if len(q.answers) == 0 {
+			continue
+		}
+		at := q.answers[0].At
+		answers = append(answers, at)
+		if !q.answeredWithin(prompt) && at.After(lastLate) {
+			lastLate = at
+		}
+	}
+	slices.SortFunc(answers, time.Time.Compare)
+	for i := 1; i < len(answers); i++ {
+		if silence := answers[i].Sub(answers[i-1]); silence > away {
+			away = silence
+			back = answers[i]
+		}
+	}
+	return away, max(0, lastLate.Sub(back))
+}

@@ -1,0 +1,57 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+const standbyDatabase = "worker_standby_database"
+
+// A standby that has opened a database may take over with what it loaded long ago.
+func TestStandbyWithADatabaseDrawsAWarning(t *testing.T) {
+	t.Parallel()
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Parallel()
+		c := newBankWithStandby(t, command)
+		c.warns(standbyDatabase, "database", "--standby-stateless")
+	})
+}
+
+func TestStatelessStandbyDrawsNoWarning(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: a variant of TestStandbyWithADatabaseDrawsAWarning")
+	}
+	t.Parallel()
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Parallel()
+		c := newBankWithStandby(t, command, "--standby-stateless")
+		c.serving() // it fails while there is any problem
+		c.Must(c.well())
+	})
+}
+
+// newBankWithStandby returns when the standby is ready. It has opened its database before it logged in.
+func newBankWithStandby(t *testing.T, command []string, flags ...string) *cluster {
+	t.Helper()
+	s, _ := newBankSite(t, awaited)
+	c := newCluster(s, setup{command: withProgram(command, "bank"), flags: flags, standby: true, oneHost: true})
+	c.awaitStandby()
+	return c
+}
+
+// warns waits until the status has a problem, and asserts that `botnode status` explains it with some words.
+func (c *cluster) warns(code string, words ...string) {
+	c.T.Helper()
+	wait.Until(c.T, "the status has the problem "+code, func() bool { return c.Problem("joe", code).Code != "" })
+	res := c.CLI("joe", "status")
+	said := strings.Join(strings.Fields(res.Stdout), " ")
+	for _, word := range words {
+		if !strings.Contains(said, word) {
+			c.T.Errorf("%s: no %q in:\n%s", code, word, res.Stdout)
+		}
+	}
+}
