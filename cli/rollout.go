@@ -19,8 +19,9 @@ const (
 )
 
 const (
-	// recoveryWait is how long a failed deploy waits for the release before to serve again.
-	recoveryWait = 10 * time.Second
+	// recoveryWait is how long a failed deploy waits for the release before to serve again. The failed process
+	// has ten seconds to exit, and its last lines are known only then.
+	recoveryWait = 15 * time.Second
 	// startCrashes end the wait for a start that nothing rolls back. One may be a node's death.
 	startCrashes = 2
 
@@ -47,6 +48,7 @@ type rollout struct {
 	number, id   uint64          // of the release; its number alone may repeat after a restore
 	before, list api.ReleaseList // at the beginning, and now
 	installs     installLog
+	restart      restartProgress
 	begun        time.Time
 }
 
@@ -59,6 +61,7 @@ type rolloutResult struct {
 
 func newRollout(ctx context.Context, n *anyNode) (*rollout, error) {
 	r := &rollout{anyNode: n, begun: time.Now(), installs: installLog{n.printer, map[string]api.NodeInstall{}}}
+	r.restart.printer = n.printer
 	err := r.until(ctx, func() bool { return true })
 	r.before = r.list
 	return r, err
@@ -123,12 +126,16 @@ func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) 
 
 func (r *rollout) awaitStart(ctx context.Context) error {
 	told := ""
+	hasServed := r.before.Worker.Where != "" || r.before.Current != 0 // nobody waits for a first deploy
 	err := r.until(ctx, func() bool {
 		now := r.release()
 		waits := now.State == api.ReleaseInstalling || now.State == api.ReleaseStarting
 		if waits && now.State != told {
 			told = now.State
 			r.printf("%s is %s\n", visible(releaseTitle(now)), now.State)
+		}
+		if now.State == api.ReleaseStarting && hasServed {
+			r.restart.show(r.list.Worker.Restart)
 		}
 		return !waits
 	})

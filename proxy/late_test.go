@@ -11,6 +11,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -65,6 +66,31 @@ func TestLateAnswers(t *testing.T) {
 			}
 			l.want("the response", run(c.kind, tooLate), run(c.kind, 0))
 		})
+	}
+}
+
+// TestURLEncodedAnswers: an answer in a URL-encoded form has the effect of its JSON, late or in time.
+func TestURLEncodedAnswers(t *testing.T) {
+	for _, c := range []struct{ kind, steps, want string }{
+		{"command", "reply:a&b+é", "a&b+é"},
+		{"public", "(reply:a) follow:b", "(a) b"},
+		{"public", "(defer) follow:a follow:b", "(a) b"},
+		{"click", "update:a", "a"},
+		{"click", "(defer) edit:a", "menu (a)"},
+		{"form", "reply:a edit:b", "b"},
+	} {
+		for name, o := range map[string]lateOptions{"worker": deferringWorker, "client": deferringClient} {
+			onLateBed(t, name+" "+c.kind+" "+c.steps, o, func(l *lateBed) {
+				l.urlEncodes = true
+				for _, delay := range []time.Duration{tooLate, 0} {
+					l.use(c.kind)
+					l.pass(delay)
+					l.answer(c.steps)
+					l.finish()
+					l.wantShown(c.want)
+				}
+			})
+		}
 	}
 }
 
@@ -178,6 +204,19 @@ func TestDeferralFollowsTheHistory(t *testing.T) {
 			l.finish()
 		}
 	})
+}
+
+// A form whose process has ended would otherwise look as if it had been accepted.
+func TestUnansweredFormFailsVisibly(t *testing.T) {
+	for kind, want := range map[string]string{"form": "(%s)", "menu's form": "menu (%s)"} {
+		onLateBed(t, kind, deferringWorker, func(l *lateBed) {
+			l.use(kind)
+			l.pass(tooLate)
+			l.finish()
+			l.pass(20 * time.Second)
+			l.wantShown(fmt.Sprintf(want, deferral.FormUnanswered))
+		})
+	}
 }
 
 func TestUnansweredDeferralIsWithdrawn(t *testing.T) {

@@ -34,6 +34,7 @@ type process struct {
 	stop, kill       context.CancelFunc
 	byItself         bool   // its first process has exited with 0
 	lastOutput       string // what it printed just before it failed
+	lastLines        string // see link.Message
 
 	mu         sync.Mutex // guards what follows
 	pauses     int
@@ -152,6 +153,7 @@ func (p *process) wait() string {
 	select {
 	case <-p.exited:
 	case <-p.stopping.Done():
+		p.lastLines = p.output.lastLines() // before what it prints as it is stopped
 		if p.killed.Err() == nil {
 			p.terminate()
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/origin"
 )
 
 // Late makes the requests for an interaction whose first answer isn't the program's: see deferral.Record. It goes by
@@ -93,13 +94,39 @@ func (l *Late) hasExpired(ctx context.Context) bool {
 	return status/100 == 4
 }
 
-// Withdraw deletes the real @original if it is a deferral or a stub. The record is Withdrawn.
+// Withdraw deletes the real @original if it is a deferral or a stub, or says that a form has got no answer. The record
+// is Withdrawn.
 func (l *Late) Withdraw(ctx context.Context) error {
+	if l.Kind == origin.Modal && l.Record.ClaimedAt == 0 && l.Record.Stub == 0 {
+		return l.sayFormIsUnanswered(ctx)
+	}
 	err := l.deleteStub(ctx)
 	if status, _ := refusalOf(err); err != nil && status/100 != 4 {
 		return err
 	}
 	return l.save(ctx, func(r *deferral.Record) { r.Deleted = true })
+}
+
+// sayFormIsUnanswered tells a user so. The deferral has closed the form as if the bot had accepted it.
+func (l *Late) sayFormIsUnanswered(ctx context.Context) error {
+	notice := content{payload: fmt.Appendf(nil, `{"content":%q}`, deferral.FormUnanswered)}
+	m, err := l.look(ctx, 0)
+	if err == nil && m.is == loading {
+		_, err = l.webhook(ctx, http.MethodPatch, originalPath, notice)
+	}
+	if status, _ := refusalOf(err); err != nil && status/100 != 4 {
+		return err
+	}
+	// A follow-up would show twice, so only the node sends it whose change ends the record.
+	var first bool
+	err = l.save(ctx, func(r *deferral.Record) {
+		first = !r.Deleted
+		r.Deleted = true
+	})
+	if err == nil && first && l.Record.Type == deferral.DeferredUpdate {
+		_, err = l.webhook(ctx, http.MethodPost, "", notice.withPrivacy(true))
+	}
+	return err
 }
 
 func (l *Late) deleteStub(ctx context.Context) error {

@@ -40,6 +40,9 @@ type cursor struct {
 	running  int      // how many of them
 	takeover uint64   // the journal's last position when the copy began to serve
 
+	voiceRead uint64          // the last position that sendVoiceAhead has looked at
+	sentAhead map[uint64]bool // what it has sent, until read gets there
+
 	caughtUp bool   // it has reached the journal's end once
 	barrier  uint64 // the ping that follows what it needs to be ready; 0 until it is sent
 	pings    uint64
@@ -149,8 +152,11 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 	c.answers = max(c.answers, v.answered)
 	for _, e := range v.answers {
 		for _, s := range c.streams {
-			s.push(Item{Entry: e})
+			s.push(Item{Entry: e, Ahead: true})
 		}
+	}
+	if c.following {
+		c.sendVoiceAhead(v)
 	}
 	switch {
 	case v.lost && !c.last:
@@ -161,24 +167,34 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 	case !c.following:
 		return c.startFollowing()
 	case me.State == fsm.CopyStarting && !v.hasActive():
-		return false // it is about to be promoted, and then needn't hold anything
+		return false // it is promoted when it has loaded, and then needn't hold anything
 	case me.Serves() && !c.active:
 		c.active = true
 		for _, s := range c.streams {
 			s.order(orders{Active: true})
+			if s.loadsAtTakeover {
+				s.setLoading(true)
+			}
 		}
 	}
 	blocked := c.settleHeld(v) || me.Cut == fsm.NoCut && !c.servesOn()
 	for _, e := range v.entries {
-		blocked = blocked || !c.take(v, me, e)
+		sentAhead := c.sentAhead[e.Pos] && !c.lingers // else its successor may have delegated the event to it
+		blocked = blocked || (!sentAhead && !c.take(v, me, e))
 		if blocked {
 			break
 		}
 		c.read = e.Pos
-		c.noteVoice(e)
+		delete(c.sentAhead, e.Pos)
+		if !sentAhead {
+			c.noteVoice(e)
+		}
 	}
 	if c.read > v.from && me.Serves() && !c.lingered {
 		c.dirty = true
+	}
+	if c.read == v.last && !blocked {
+		c.pace.catchUp = nil
 	}
 	if c.read == v.last && !c.caughtUp {
 		c.caughtUp, c.dirty = true, true
@@ -342,6 +358,9 @@ func (c *Copy) begin(v *view, e *Event) bool {
 	if c.runsAlone() || suspect && len(c.young) > 0 || again && len(c.young) >= maxYoung || c.isEarlyClick(e) {
 		return false
 	}
+	if c.isLoading() || !c.beginPaced(e) {
+		return false
+	}
 	e.running, e.begun, e.suspect, e.ping = true, c.host.at.Now, suspect, c.pings+1
 	e.answered, e.Again = e.answered || was.Answered, again
 	c.beginInteraction(e)
@@ -416,7 +435,7 @@ func (c *Copy) sendPing() uint64 {
 // hasCaughtUp reports whether the program has started, and its library has read what came before the barrier.
 func (c *Copy) hasCaughtUp() bool {
 	for _, s := range c.streams {
-		if s.busy || s.pong < c.barrier {
+		if s.loading || s.pong < c.barrier {
 			return false
 		}
 	}

@@ -24,8 +24,9 @@ const (
 func (s *Supervisor) followOffer(state *fsm.State, consumer *fsm.Consumer) {
 	cp, there := consumer.Copy(s.offer)
 	switch {
-	case there && cp.State == fsm.CopyOffered,
-		there && cp.State == fsm.CopyStarting && !cp.Standby && !s.host.mayStart(state, s.ref):
+	case there && cp.State < fsm.CopyStopping && !s.reportHazard(state, &cp),
+		there && cp.State == fsm.CopyOffered,
+		there && cp.State == fsm.CopyStarting && !cp.Standby && !s.host.mayStart(s.ref):
 		return
 	case there && cp.State < fsm.CopyStopping:
 		s.host.start(&Copy{
@@ -82,7 +83,7 @@ func (s *Supervisor) makeOffer(state *fsm.State) {
 	}
 	s.call = h.propose(&fsm.Offer{ConsumerRef: s.ref, Copy: fsm.Copy{
 		ID: s.offer, Node: h.Self, Supervisor: s.settings.Supervisor, Where: s.settings.Name,
-		WantsStandby: s.settings.Standby, Exclusive: s.settings.Exclusive,
+		WantsStandby: s.settings.Standby, Exclusive: !s.settings.Overlap && !s.settings.Standby,
 	}})
 }
 

@@ -28,11 +28,10 @@ func (c *Copy) Identify() (first, plain bool, err error) {
 	c.plain = !c.hooked
 	if c.plain && c.Standby {
 		c.Fail("a standby needs botnode's add-on, which didn't load in this worker or doesn't support its library; " +
-			"use discord.js 14 or discord.py 2, or remove --standby")
+			"use discord.js 14, or discord.py 2 or a fork, or remove --standby")
 		return true, true, ErrStopped
 	}
 	if c.plain {
-		c.AddHazard(fsm.HazardExclusive, "runs without botnode's add-on, so its files and ports are unknown")
 		c.propose(fsm.CopyReady)
 	}
 	return true, c.plain, nil
@@ -107,6 +106,8 @@ type Item struct {
 	*fsm.Entry
 	// Tag, unless it is nil, is the value of the field "botnode" in the event's d.
 	Tag []byte
+	// Ahead means that the event overtakes earlier ones.
+	Ahead bool
 	// Ping is the number that Stream.Pong gets back.
 	Ping uint64
 }
@@ -122,9 +123,9 @@ type Stream struct {
 	link  *addonLink // of its process, once that is ready
 	queue []Item
 	ready bool
-	busy  bool // its program may still fail in its start
 	pong  uint64
 	over  bool
+	load
 }
 
 // Take returns a page of the items that wait. over means that the connection has to end. Only a full page makes a
@@ -201,6 +202,8 @@ type orders struct {
 	Drop   []uint64 `json:"drop,omitempty"`
 	// Confirm asks for link.OpBegan.
 	Confirm []uint64 `json:"confirm,omitempty"`
+	// Pace asks for link.OpIdle.
+	Pace []uint64 `json:"pace,omitempty"`
 }
 
 // order queues orders for the add-on, if there is one.

@@ -40,13 +40,14 @@ type Supervisor struct {
 	beatAt     Time
 	sync       *Call
 
-	user      discord.Snowflake // the bot's
-	offer     uint64            // 0 for none
-	offered   bool              // the state has had the offer
-	version   uint64            // the consumer's
-	backoff   time.Duration
-	notBefore Time // of the next offer
-	recovered bool // a copy has run well since the last failure
+	user       discord.Snowflake // the bot's
+	offer      uint64            // 0 for none
+	offered    bool              // the state has had the offer
+	hazardCall *Call
+	version    uint64 // the consumer's
+	backoff    time.Duration
+	notBefore  Time // of the next offer
+	recovered  bool // a copy has run well since the last failure
 
 	leaves   int        // how often it has sent leave
 	evicted  bool       // the node stops
@@ -73,6 +74,7 @@ func (s *Supervisor) Handle(m link.Message) {
 	switch m.Op {
 	case link.OpEnded:
 		if i := slices.IndexFunc(s.copies, func(c *Copy) bool { return c.ID == m.Copy }); i >= 0 {
+			s.copies[i].lastLines = m.LastLines
 			s.copies[i].ended(cmp.Or(m.Why, "the worker exited"), true)
 		}
 	case link.OpLeave:
@@ -82,7 +84,7 @@ func (s *Supervisor) Handle(m link.Message) {
 
 // Disconnected records that the link has ended. The supervisor then kills its copies.
 func (s *Supervisor) Disconnected() {
-	s.host.cancel(s.call, s.sync)
+	s.host.cancel(s.call, s.sync, s.hazardCall)
 	s.closed, s.call = true, nil
 }
 
@@ -101,6 +103,9 @@ func (s *Supervisor) step(state *fsm.State) {
 	}
 	s.takeResult()
 	consumer := consumerOf(state, s.ref)
+	if active, ok := consumer.Active(); ok && active.Node == s.host.Self && active.Supervisor == s.settings.Supervisor {
+		s.reportHazard(state, &active) // it may have started under rules that have no hazards
+	}
 	if s.offered {
 		s.followOffer(state, consumer)
 	}

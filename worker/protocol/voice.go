@@ -17,23 +17,43 @@ import (
 // joinWait is how long a request to join counts. Discord doesn't answer one that it refuses.
 const joinWait = 10 * time.Second
 
+// unsentJoinWait is how long a copy that loads beside the active one has its request to join put off, before it takes
+// over all the same. It may be waiting for the connection, and libraries give up after some seconds.
+const unsentJoinWait = 2 * time.Second
+
 // voiceState is a copy's in one guild.
 type voiceState struct {
 	joined     bool
+	askedAt    Time // when the program has asked to join
 	askedUntil Time
 	waiting    []byte // a request to join, until this copy serves and no other one has the guild
 }
 
 func (c *Copy) keepsVoice() bool { return c.settings.LingerMS > 0 && c.settings.VoiceLingerMS > 0 }
 
-func (c *Copy) hasVoice(guild discord.Snowflake) bool {
+// inVoice reports whether the copy is in a voice channel of a guild, or about to be.
+func (c *Copy) inVoice(guild discord.Snowflake) bool {
 	v := c.voice[guild]
-	return c.keepsVoice() && c.phase < removing && (v.joined || c.host.at.Now < v.askedUntil)
+	return c.phase < removing && (v.joined || c.host.at.Now < v.askedUntil)
 }
 
+// hasVoice reports whether a guild stays with the copy.
+func (c *Copy) hasVoice(guild discord.Snowflake) bool { return c.keepsVoice() && c.inVoice(guild) }
+
+// joinIsOverdue reports whether a request to join has waited too long for the copy to serve.
+func (c *Copy) joinIsOverdue() bool {
+	for _, v := range c.voice {
+		if v.waiting != nil && !c.served && c.host.at.Now-v.askedAt >= unsentJoinWait {
+			return true
+		}
+	}
+	return false
+}
+
+// voiceGuilds counts those in which the copy is in a voice channel.
 func (c *Copy) voiceGuilds() (n int) {
 	for guild := range c.voice {
-		if c.hasVoice(guild) {
+		if c.inVoice(guild) {
 			n++
 		}
 	}
@@ -46,7 +66,7 @@ func (c *Copy) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) {
 		return true
 	}
 	send = c.mayJoin(guild)
-	v := voiceState{joined: c.voice[guild].joined}
+	v := voiceState{joined: c.voice[guild].joined, askedAt: c.host.at.Now}
 	switch {
 	case jsonscan.ID(jsonscan.Get(d, "channel_id")) == 0:
 	case send:
@@ -55,12 +75,14 @@ func (c *Copy) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) {
 		v.waiting = d
 	}
 	c.voice[guild] = v
+	c.voiceRead = 0 // earlier events of this guild were passed over
 	return send
 }
 
-// mayJoin is false until the copy serves, since Discord's answers would be another copy's events.
+// mayJoin is false while Discord's answers would be another copy's events.
 func (c *Copy) mayJoin(guild discord.Snowflake) bool {
-	return c.served && !c.anyOther(func(o *Copy) bool { return o.hasVoice(guild) })
+	startsAlone := !c.settings.Overlap && !c.Standby
+	return (c.served || startsAlone) && !c.anyOther(func(o *Copy) bool { return o.hasVoice(guild) })
 }
 
 // sendJoin sends the request that waits for a guild, and reports whether it has.
@@ -70,6 +92,7 @@ func (c *Copy) sendJoin(guild discord.Snowflake) bool {
 		return false
 	}
 	c.voice[guild] = voiceState{askedUntil: c.host.at.Now + joinWait}
+	c.voiceRead = 0
 	c.host.emit(UpdateVoice{Call: &Call{}, Bot: c.Ref.Bot, Guild: guild, D: join})
 	return true
 }
@@ -81,9 +104,45 @@ func (c *Copy) sendJoins() {
 	}
 }
 
+// sendVoiceAhead gives the copy Discord's answers to its requests to join, while it loads or works on a backlog. They
+// are at the journal's end, and its library would give up before their turn came. Earlier events of the bot's own
+// voice connection in those guilds go with them, so that they keep their order.
+func (c *Copy) sendVoiceAhead(v *view) {
+	if len(c.voice) == 0 || c.last || (!c.isLoading() && c.pace.catchUp == nil) {
+		return
+	}
+	for e := range v.bot.RetainedFrom(max(c.read, c.voiceRead) + 1) {
+		if !c.isOwnVoiceEvent(e) || !c.inVoice(e.Guild) || c.sentAhead[e.Pos] {
+			continue
+		}
+		stream := c.streamOf(e)
+		if stream == nil {
+			continue
+		}
+		item := Item{Entry: e, Ahead: true}
+		if v.consumer.Finished(e.Pos) {
+			item.Tag = muted
+		}
+		stream.push(item)
+		c.noteVoice(e)
+		if c.sentAhead == nil {
+			c.sentAhead = map[uint64]bool{}
+		}
+		c.sentAhead[e.Pos] = true
+	}
+	c.voiceRead = v.last
+}
+
+func (c *Copy) isOwnVoiceEvent(e *fsm.Entry) bool {
+	if e.Type == discord.EventVoiceStateUpdate {
+		return discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "user_id"))) == c.supervisor.user
+	}
+	return e.Type == discord.EventVoiceServerUpdate
+}
+
 // noteVoice follows the bot's voice state in the guilds that the copy has asked to join.
 func (c *Copy) noteVoice(e *fsm.Entry) {
-	if !c.hasVoice(e.Guild) {
+	if !c.inVoice(e.Guild) {
 		return
 	}
 	v := c.voice[e.Guild]
@@ -92,8 +151,7 @@ func (c *Copy) noteVoice(e *fsm.Entry) {
 		v = voiceState{joined: true}
 	case e.Type == discord.EventGuildDelete && string(jsonscan.Get(e.Raw, "unavailable")) != "true":
 		v = voiceState{}
-	case e.Type != discord.EventVoiceStateUpdate,
-		discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "user_id"))) != c.supervisor.user:
+	case !c.isOwnVoiceEvent(e):
 	case jsonscan.ID(jsonscan.Get(e.Raw, "channel_id")) != 0:
 		v = voiceState{joined: true}
 	default: // it may have asked to join again since

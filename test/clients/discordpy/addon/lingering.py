@@ -3,7 +3,6 @@
 import asyncio
 import http.server
 import os
-import socket
 import sys
 import threading
 from asyncio import sleep
@@ -89,14 +88,6 @@ async def consumer():
     while True:
         say("consumed", (await bot.wait_for("message")).content)
         await sleep(0)
-
-
-async def thread():
-    threading.Thread(target=lambda: threading.Event().wait(), daemon=True).start()
-
-
-async def bare_socket():
-    kept.append(socket.create_server(ADDRESS))
 
 
 async def answer(path):

@@ -8,15 +8,16 @@ from __future__ import annotations
 import asyncio
 import functools
 import sys
+import time
 import weakref
 from asyncio.tasks import sleep as real_sleep
 from contextvars import ContextVar
-from typing import Any, Awaitable
+from typing import Any, Awaitable, NamedTuple
 
 from . import pause
-from .hazards import is_program
 from .origin import by_event
 from .patch import around, find
+from .program import is_program
 
 # The library's coroutines that sleep on the program's behalf: a tasks.loop before a retry, and delete_after.
 _RETRY = "_loop"
@@ -31,6 +32,18 @@ _before_pause: weakref.WeakSet[Any] = weakref.WeakSet()  # the tasks that the la
 _pending: set[object] = set()  # the sleeps and loops that events have begun
 # Where the running code, and the code that has started it, have set timers.
 _places: ContextVar[frozenset[object]] = ContextVar("botnode_places", default=frozenset())
+
+
+class Sleep(NamedTuple):
+    """A call of asyncio.sleep."""
+
+    delay: float
+    ends_at: float  # by time.monotonic
+    is_repeated: bool  # the task, or one that has started it, has slept at the same place before
+
+
+# By task, unless an event has begun it.
+last_sleeps: weakref.WeakKeyDictionary[Any, Sleep] = weakref.WeakKeyDictionary()
 
 
 def watch() -> None:
@@ -52,9 +65,12 @@ async def sleep(delay: float, *args: Any, **kwargs: Any) -> Any:
     own = is_program(code.co_filename)
     if by_event():
         return await (counted(sleeping) if own or code.co_name in _DELETIONS else sleeping)
+    place = (code, caller.f_lasti)
+    if task := asyncio.current_task():
+        last_sleeps[task] = Sleep(delay, time.monotonic() + delay, place in _places.get())
     if not own and not (code.co_name == _RETRY and "/ext/tasks/" in code.co_filename):
         return await sleeping
-    is_job = _is_job((code, caller.f_lasti))
+    is_job = _is_job(place)
     result = await sleeping
     if is_job:
         await _hold_task()
