@@ -5,7 +5,6 @@ package workers
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
@@ -39,7 +38,7 @@ type form struct {
 	submission sim.ID
 }
 
-// busyDeploy deploys while a game is in progress, and a menu and two forms are open. All the while users transfer coins
+// busyDeploy deploys while a game is in progress, and a menu and two forms are open. Meanwhile users transfer coins
 // and open tickets. One form is submitted during the deploy, and the other after it.
 func (b *bank) busyDeploy() {
 	coins := b.db.get("coins:eve")
@@ -49,15 +48,15 @@ func (b *bank) busyDeploy() {
 	c.forms = []form{c.openForm(), c.openForm()}
 
 	began := time.Now()
+	starts := len(b.records("started"))
 	command := b.beginDeploy()
-	c.act(command)
+	c.act(command, starts)
 	b.succeeds(command)
 	b.awaitProcess()
 	if command != nil {
-		b.T.Logf("FIGURE the deploy took %v, and said:\n%s", time.Since(began).Round(time.Second), command.Log())
-		if !strings.Contains(command.Log(), "--now") {
-			b.T.Error("the deploy doesn't say that it waits, and how to skip that")
-		}
+		took := time.Since(began).Round(time.Second)
+		b.T.Logf("FIGURE the deploy took %v, and said:\n%s", took, command.Log())
+		b.Wants("the deploy", 0, 0, command.Log(), "waiting for a quiet moment, at most", "a menu", "--now")
 	}
 
 	confirmed := len(b.thoseTold("done", c.transfers...))
@@ -80,9 +79,7 @@ func (c *crowd) openGame() string {
 func (c *crowd) openForm() form {
 	request := c.slash("giveaway")
 	wait.Until(c.T, "the form is shown", func() bool {
-		return slices.ContainsFunc(c.Sim.Ledger().ShownFrom(0), func(s sim.Shown) bool {
-			return postingOf(s.Data).Title == "form-"+numberOf(request)
-		})
+		return c.hasShown(func(v visible) bool { return v.Title == "form-"+numberOf(request) })
 	})
 	c.settle()
 	return form{request: request}
@@ -93,17 +90,20 @@ func (c *crowd) submit(f *form) {
 	f.submission = c.interact(lab.Submission(sim.Interact{}, "form-"+numberOf(f.request), inputs))
 }
 
-// act returns when the game's last move is made, and the new process has served for a while.
-func (c *crowd) act(command testcluster.Process) {
+// act returns when the game's last move is made, and the new process has served for a while. starts counts the
+// processes before that one.
+func (c *crowd) act(command testcluster.Process, starts int) {
 	const longestDeploy = 4 * time.Minute // the wait for a quiet moment, a drain and a start
 	began := time.Now()
 	beatsServed := 0 // by the new process
 	each(beat, func(i int) bool {
 		c.transfers = append(c.transfers, c.slash("transfer", "ann", "eve"))
-		if i%ticketBeats == 0 {
+		playing := i < gameMoves*moveBeats
+		// A ticket's button counts as a menu, so tickets without a break would leave no quiet moment.
+		newProcessStarted := len(c.records("started")) > starts
+		if (playing || newProcessStarted) && i%ticketBeats == 0 {
 			c.tickets = append(c.tickets, c.slash("ticket"))
 		}
-		playing := i < gameMoves*moveBeats
 		if playing && i%moveBeats == 0 {
 			c.click(c.game, "hit")
 		}
@@ -129,7 +129,7 @@ func (c *crowd) deployHasEnded(command testcluster.Process) bool {
 }
 
 func (c *crowd) gamesCutOff() int {
-	won := c.told(c.game) == fmt.Sprint("score ", gameMoves)
+	won := c.hasShown(func(v visible) bool { return v.Content == fmt.Sprint(c.game, " score ", gameMoves) })
 	if won && c.db.get("prize:"+numberOf(c.game)) == gameMoves {
 		return 0
 	}
@@ -174,6 +174,13 @@ func (c *crowd) lostGiveaways() (lost int) {
 		}
 	}
 	return lost
+}
+
+// hasShown looks at all messages, edits and forms so far.
+func (s *site) hasShown(is func(visible) bool) bool {
+	return slices.ContainsFunc(s.Sim.Ledger().ShownFrom(0), func(shown sim.Shown) bool {
+		return is(postingOf(shown.Data).visible)
+	})
 }
 
 func (s *site) interaction(id sim.ID) sim.InteractionRecord {

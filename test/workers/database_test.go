@@ -13,8 +13,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/botnode/botnode/internal/testkit/testcluster"
 )
 
 // databaseDistance is the time that each query takes.
@@ -33,11 +31,9 @@ type database struct {
 	rows map[string]int
 }
 
-// newDatabase serves on Discord's machine. It has the port of Redis, by which the add-ons know it for a database.
+// newDatabase serves on Discord's machine.
 func (s *site) newDatabase() *database {
-	host := s.System.(testcluster.Real).Net.Host(testcluster.Discord)
-	ln, err := host.Listen("tcp", host.Addr.String()+":6379")
-	s.Must(err)
+	ln := s.Listen()
 	d := &database{addr: ln.Addr().String(), rows: map[string]int{}}
 	s.serve(ln, d.serve)
 	return d

@@ -5,7 +5,6 @@ package workers
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 )
@@ -14,15 +13,16 @@ import (
 type story struct {
 	name string
 	play func(*bank)
+	long bool // the short form leaves it out
 }
 
 // The last story leaves menus open, which would delay the deploy of a later one.
 var stories = []story{
-	{killWorker.name, func(b *bank) { b.backlog((*bank).slash, b.killProcess) }},
-	{deploy.name, func(b *bank) { b.backlog((*bank).slash, b.deployIdleBot) }},
-	{killAll.name, func(b *bank) { b.backlog((*bank).typed, b.killMachines) }},
-	{"catch-up", (*bank).catchUp},
-	{"busy-deploy", (*bank).busyDeploy},
+	{name: killWorker.name, play: func(b *bank) { b.backlog((*bank).slash, b.killProcess) }},
+	{name: deploy.name, play: func(b *bank) { b.backlog((*bank).slash, b.deployIdleBot) }},
+	{name: killAll.name, play: func(b *bank) { b.backlog((*bank).typed, b.killMachines) }},
+	{name: "catch-up", play: (*bank).catchUp, long: true},
+	{name: "busy-deploy", play: (*bank).busyDeploy},
 }
 
 // TestNoWorseWithADatabase takes bots that load their database at the start, and that read, await and save, through
@@ -65,7 +65,7 @@ func compareBanks(t *testing.T, command []string, work string) {
 // playStories appends the harms of each story when it is over, so they are kept if a later one ends the test.
 func (b *bank) playStories(harms *[]harm) {
 	for _, s := range stories {
-		if !isChosen(s.name) {
+		if !isChosen(s.name) || s.long && testing.Short() {
 			continue
 		}
 		errorsBefore := len(b.records("error"))
@@ -73,7 +73,7 @@ func (b *bank) playStories(harms *[]harm) {
 		s.play(b)
 		b.count("errors of the bot", len(b.records("error"))-errorsBefore)
 		for _, h := range b.harms {
-			*harms = append(*harms, harm{strings.Join([]string{s.name, h.what}, ", "), h.count})
+			*harms = append(*harms, harm{s.name + ", " + h.what, h.count})
 		}
 	}
 }

@@ -8,7 +8,7 @@ const fs = require('node:fs');
 const net = require('node:net');
 const readline = require('node:readline');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { ButtonStyle, Client, ComponentType, Events, TextInputStyle } = require('discord.js');
+const { ButtonStyle, Client, ComponentType, Events, RESTJSONErrorCodes, TextInputStyle } = require('discord.js');
 
 const { CALLS, DATABASE, DISCORD_API, DISCORD_TOKEN, WORK } = process.env;
 const config = JSON.parse(fs.readFileSync('config.json', 'utf8'));
@@ -73,11 +73,13 @@ const commands = {
 
   // It reads the database at each use.
   async pay({ answer, source }, from, to) {
+    record('pays');
     const has = await query('GET', `bank:${from}`);
     const gets = await query('GET', `bank:${to}`);
     await source.channel.sendTyping();
     await query('SET', `bank:${from}`, has - 100);
     await query('SET', `bank:${to}`, gets + 100);
+    record('paid');
     await answer('done');
   },
 
@@ -143,7 +145,7 @@ function run(source, text) {
   const answer = (result, components) => source.reply({ content: `${verb} ${number} ${result}`, components });
   const work = commands[verb]({ answer, source, number }, ...words).catch((error) => {
     record('error');
-    throw error;
+    if (error.code !== RESTJSONErrorCodes.UnknownInteraction) throw error;
   });
   if (verb !== 'giveaway') running.add(work);
   return work.finally(() => running.delete(work));

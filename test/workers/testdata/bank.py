@@ -137,11 +137,13 @@ class Command:
 
     async def pay(self, payer, recipient):
         """It reads the database at each use."""
+        record("pays")
         has = await query("GET", f"bank:{payer}")
         gets = await query("GET", f"bank:{recipient}")
         await self.source.channel.typing()
         await query("SET", f"bank:{payer}", has - 100)
         await query("SET", f"bank:{recipient}", gets + 100)
+        record("paid")
         await self.answer("done")
 
     async def work(self):
