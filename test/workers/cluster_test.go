@@ -30,6 +30,9 @@ type setup struct {
 	copied []string
 }
 
+// workerOverlap is the flag with which a new process starts beside the old one.
+const workerOverlap = "--worker-overlap"
+
 var nodes = []string{"joe", "mike", "robert"}
 
 // cluster is three nodes on a site.

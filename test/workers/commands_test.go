@@ -54,6 +54,9 @@ func TestCommands(t *testing.T) {
 	}
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Run("standby", func(t *testing.T) { testCommands(t, setup{command: command, standby: true}) })
+		t.Run("standby-with-overlap", func(t *testing.T) {
+			testCommands(t, setup{command: command, standby: true, flags: []string{workerOverlap}})
+		})
 		t.Run("alone", func(t *testing.T) { testCommands(t, setup{command: command}) })
 	})
 }
@@ -88,7 +91,9 @@ func testCommands(t *testing.T, o setup) {
 		if s.doubled > 0 && !kind.losesNode() {
 			t.Errorf("%s: %d follow-ups are shown twice, though their node lived", kind.name, s.doubled)
 		}
-		if long() && o.standby && longest >= standbySilence {
+		// A standby has the old code, so a deploy pauses the bot unless its processes overlap.
+		pauses := !o.standby || kind.planned && !slices.Contains(o.flags, workerOverlap)
+		if long() && !pauses && longest >= standbySilence {
 			t.Errorf("%s: silent for %v with a standby", kind.name, longest)
 		}
 	}

@@ -32,7 +32,7 @@ func TestNoWorseThanAPlainSupervisor(t *testing.T) {
 		for _, k := range botKinds {
 			for i, how := range k.stops {
 				if !testing.Short() || i == 0 && !k.long {
-					t.Run(k.name+"/"+how, func(t *testing.T) { compareHarm(t, k, line, how) })
+					t.Run(k.title()+"/"+how, func(t *testing.T) { compareHarm(t, k, line, how) })
 				}
 			}
 		}
@@ -73,8 +73,11 @@ func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool)
 	s.File("settings.json", "[]")
 	s.Env = append(s.Env, "KIND="+k.name)
 	if botnode {
-		limits := []string{"--worker-drain-timeout", "3s", "--worker-linger", "1s"} // held commands never end
-		flags := slices.Concat(limits, k.flags, strings.Fields(*foreignFlags))
+		limit := []string{"--worker-drain-timeout", "3s"} // held commands never end
+		flags := slices.Concat(limit, k.flags, strings.Fields(*foreignFlags))
+		if k.overlap {
+			flags = append(flags, workerOverlap, "--worker-linger", "1s")
+		}
 		x.startNodes(setup{command: command, flags: flags, oneNode: true})
 	} else {
 		x.startPlain(command)
@@ -119,7 +122,7 @@ func (x *botRun) beginRestart() {
 	case x.how == byCtrlC:
 		x.node.restart(syscall.SIGINT, "joe")
 	default:
-		_, err := x.Client("joe").Worker().Restart(x.T.Context())
+		_, err := x.Client("joe").Worker().RestartWithin(x.T.Context(), 0) // the deploy is to interrupt what is open
 		x.Must(err)
 	}
 	if x.node == nil {

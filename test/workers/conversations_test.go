@@ -18,8 +18,9 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// Users play the same scripts with a bot that is deployed, and with one that is connected directly and never stops.
-// One round of them begins before the first deploy, and another before the second, so two processes linger.
+// Users play the same scripts with a bot that is deployed with --worker-overlap, and with one that is connected
+// directly and never stops. One round of them begins before the first deploy, and another before the second, so two
+// processes linger.
 func TestConversationsOutliveDeploys(t *testing.T) {
 	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
@@ -30,7 +31,9 @@ func TestConversationsOutliveDeploys(t *testing.T) {
 
 func testConversations(t *testing.T, command []string) {
 	plain, deployed := newVenue(t, "without deploys"), newVenue(t, "with deploys")
-	c := newCluster(deployed.site, setup{command: command, env: []string{"VOICE=" + deployed.voice.addr}})
+	c := newCluster(deployed.site, setup{
+		command: command, flags: []string{workerOverlap}, env: []string{"VOICE=" + deployed.voice.addr},
+	})
 	deployed.calls = c.calls
 	_, plain.calls = plain.direct("undisturbed", command, "VOICE="+plain.voice.addr)
 	c.serving()

@@ -37,9 +37,8 @@ var phases = []phase{
 		_, err := p.say(sim.Say{Content: "!wait " + version})
 		p.Must(err)
 		p.awaitGate(version)
-		defer p.awaitWorker("one release drains, and the next is on trial", func(w api.Worker) bool {
-			return w.Release != nil && w.Release.State == api.ReleaseTrial &&
-				slices.ContainsFunc(w.Copies, func(cp api.WorkerCopy) bool { return cp.State == "draining" })
+		defer p.awaitWorker("the old release drains", func(w api.Worker) bool {
+			return slices.ContainsFunc(w.Copies, func(cp api.WorkerCopy) bool { return cp.State == "draining" })
 		})
 		return p.begin(through, "deploy")
 	}},

@@ -22,9 +22,9 @@ func (l *load) finish() {
 	wait.For(l.T, "each message has one answer", func() error { return shown(l.read(), 1) })
 }
 
-func TestBrokenVersionLeavesTheOldOneRunning(t *testing.T) {
+func TestBrokenVersionLeavesTheOldOneRunningWithOverlap(t *testing.T) {
 	t.Parallel()
-	c := newCluster(newSite(t, 4), setup{command: discordJS.command(t), oneHost: true})
+	c := newCluster(newSite(t, 4), setup{command: discordJS.command(t), flags: []string{workerOverlap}, oneHost: true})
 	c.serving()
 	l, old := c.messages(), c.active()
 

@@ -24,11 +24,14 @@ type kind struct {
 	long   bool // the short form leaves it out
 	// repeats marks the one exception: a listener that a crash interrupts repeats its write.
 	repeats bool
+	// overlap runs the bot with --worker-overlap. Such a bot has no file of its own, and loads nothing.
+	overlap bool
 }
 
 var (
 	deployFirst = []string{byDeploy, byKill, byCtrlC}
 	killFirst   = []string{byKill, byDeploy, byCtrlC}
+	onlyDeploy  = []string{byDeploy}
 )
 
 var botKinds = []kind{
@@ -36,8 +39,8 @@ var botKinds = []kind{
 	{name: "quiet-settings", stops: deployFirst, harm: setDuringTheStart, counts: "lost settings"},
 	{name: "saves-in-handler", stops: deployFirst, harm: setInMemory, counts: "lost settings", long: true},
 	{name: "saves-at-exit", stops: deployFirst, harm: setInMemory, counts: "lost settings"},
-	{name: "port", stops: deployFirst, harm: usePort, counts: "failures of the port"},
-	{name: "timer", stops: deployFirst, harm: tick, counts: "double ticks"},
+	{name: "port", stops: deployFirst, harm: usePort, counts: "failures of the port", long: true},
+	{name: "timer", stops: deployFirst, harm: tick, counts: "double ticks", long: true},
 	{name: "bet", stops: killFirst, harm: bet, counts: "charges"},
 	{name: "form", stops: killFirst, harm: fillForm, counts: "wrong fields", long: true},
 	{name: "rows", stops: killFirst, harm: sendRows, counts: "rows that are marked, and not sent once"},
@@ -48,8 +51,22 @@ var botKinds = []kind{
 	{name: "no-reruns", stops: killFirst, harm: interrupt, counts: "charges", flags: []string{"--worker-reruns=never"}},
 	{name: "setup", stops: killFirst, harm: runSetup, counts: "runs of the script", long: true},
 	{name: "setup-with-listeners", stops: killFirst, harm: runSetup, counts: "runs of the script"},
-	{name: "blocked-deploy", stops: []string{byDeploy}, harm: interruptBlock, counts: "charges", long: true},
+	{name: "blocked-deploy", stops: onlyDeploy, harm: interruptBlock, counts: "charges", long: true},
 	{name: "blocked", stops: []string{"none"}, harm: block, counts: "charges", long: true},
+
+	{name: "port", overlap: true, stops: onlyDeploy, harm: usePort, counts: "failures of the port"},
+	{name: "timer", overlap: true, stops: onlyDeploy, harm: tick, counts: "double ticks"},
+	{name: "bet", overlap: true, stops: onlyDeploy, harm: bet, counts: "charges", long: true},
+	{name: "form", overlap: true, stops: onlyDeploy, harm: fillForm, counts: "wrong fields", long: true},
+	{name: "slow", overlap: true, stops: onlyDeploy, harm: interrupt, counts: "charges", long: true},
+	{name: "setup", overlap: true, stops: onlyDeploy, harm: runSetup, counts: "runs of the script", long: true},
+}
+
+func (k kind) title() string {
+	if k.overlap {
+		return k.name + "-with-overlap"
+	}
+	return k.name
 }
 
 // lostSettings counts those that the bot has confirmed, and that its file lacks.
@@ -115,6 +132,8 @@ func usePort(x *botRun) int {
 	machine := testcluster.Discord
 	if x.node != nil {
 		machine = x.Nodes["joe"].Machine
+	}
+	if x.node != nil && slices.Contains(x.node.setup.flags, workerOverlap) {
 		x.Must(x.node.says("the program listens on port 8080", "worker", "status"))
 	}
 	conn, err := x.System.Dial(x.T.Context(), machine, "127.0.0.1:8080")

@@ -140,6 +140,22 @@ func TestListenersAreCalledAsIfTheBotNeverStopped(t *testing.T) {
 	})
 }
 
+func TestListenersAreCalledOnceWithOverlap(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: a variant of TestListenersAreCalledAsIfTheBotNeverStopped")
+	}
+	t.Parallel()
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Parallel()
+		s := newSite(t, 4)
+		c := newCluster(s, setup{command: command, flags: []string{workerOverlap}, standby: *standby})
+		_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
+		c.serving()
+		tr := s.begin(undisturbed)
+		tr.judge(c.calls, c.disturb(tr.load, deploy, rolling))
+	})
+}
+
 func TestShardingManager(t *testing.T) {
 	t.Parallel()
 	command := discordJS.command(t)

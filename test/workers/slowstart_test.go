@@ -15,7 +15,7 @@ import (
 )
 
 func TestSlowStartFailsNoInteraction(t *testing.T) {
-	start, stops := 10*time.Second, []stop{deploy, killWorker, killNode, cutNode}
+	start, stops := 10*time.Second, []stop{deployNow, killWorker, killNode, cutNode}
 	if testing.Short() {
 		t.Parallel()
 		start, stops = 4*time.Second, []stop{killWorker}
@@ -23,14 +23,9 @@ func TestSlowStartFailsNoInteraction(t *testing.T) {
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
 		s := newSite(t, 8) // enough channels that none forgets a message
-		s.File("starts.json", "0")
 		env := []string{fmt.Sprint("START_SECONDS=", start.Seconds())}
 		c := newCluster(s, setup{command: withProgram(command, "slow"), env: env})
 		c.serving()
-		wait.For(t, "processes don't overlap", func() error {
-			w, err := c.worker()
-			return errors.Join(err, wait.That(w.Overlap == "none", "the overlap is %q", w.Overlap))
-		})
 		g := s.commandsAndClicks()
 		var outages []outage
 		defer func() { g.judge(outages, start) }() // also if a wait fails

@@ -34,6 +34,10 @@ var (
 	deploy = stop{"restart", true, func(c *cluster, _ worker, _ *load) {
 		c.OK("joe", "worker", "restart")
 	}}
+	// deployNow is for a bot whose menus are always in use, so that no quiet moment comes.
+	deployNow = stop{deploy.name, true, func(c *cluster, _ worker, _ *load) {
+		c.OK("joe", "worker", "restart", "--now")
+	}}
 	killNode = stop{"kill-node", false, func(c *cluster, w worker, l *load) {
 		c.end(syscall.SIGKILL, w.node)
 		wait.For(c.T, "the worker has ended with its node", func() error { return ended(w.pid) })

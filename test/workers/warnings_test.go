@@ -34,6 +34,32 @@ func TestStatelessStandbyDrawsNoWarning(t *testing.T) {
 	})
 }
 
+// The bot has read its settings from a file, and a command has it write them.
+func TestOverlapWithAStateFileDrawsAWarning(t *testing.T) {
+	t.Parallel()
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Parallel()
+		x := newBotRun(t, kind{name: "settings", overlap: true}, withProgram(command, "kinds"), "", true)
+		if p := x.Problem("joe", "worker_overlap_unsafe"); p.Code != "" {
+			t.Errorf("a file that is only read draws a warning: %+v", p)
+		}
+		x.set("first")
+		x.node.warns("worker_overlap_unsafe", "settings.json", "reads its database at each use")
+	})
+}
+
+func TestStandbyWithAPortDrawsAWarning(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: a variant of TestStandbyWithADatabaseDrawsAWarning")
+	}
+	t.Parallel()
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Parallel()
+		o := setup{command: withProgram(command, "kinds"), env: []string{"KIND=port"}, standby: true}
+		newCluster(newSite(t, 1), o).warns("worker_standby_unsafe", "port 8080")
+	})
+}
+
 // newBankWithStandby returns when the standby is ready. It has opened its database before it logged in.
 func newBankWithStandby(t *testing.T, command []string, flags ...string) *cluster {
 	t.Helper()

@@ -1,5 +1,5 @@
-// An ordinary discord.js bot that needs START_SECONDS to start. It counts its starts in a file, so two of its
-// processes can't overlap. The words in the name of a command or a button say how it answers.
+// An ordinary discord.js bot that needs START_SECONDS to start. The words in the name of a command or a button say
+// how it answers.
 'use strict';
 
 const fs = require('node:fs');
@@ -7,8 +7,6 @@ const { ButtonStyle, Client, ComponentType, Events, MessageFlags } = require('di
 
 const { CALLS, DISCORD_TOKEN, START_SECONDS } = process.env;
 const BUTTONS = ['update', 'public-file', 'private', 'private-later', 'collected'];
-
-fs.writeFileSync('starts.json', String(Number(fs.readFileSync('starts.json', 'utf8')) + 1));
 
 const client = new Client({ intents: ['Guilds', 'GuildMembers', 'GuildMessages', 'MessageContent'] });
 

@@ -2,7 +2,6 @@
 
 import io
 import os
-import pathlib
 import time
 from typing import Any
 
@@ -10,9 +9,6 @@ import discord
 
 BUTTONS = ["update", "public-file", "private", "private-later"]
 GUILD_WAIT = 0.5
-
-starts = pathlib.Path("starts.json")
-starts.write_text(str(int(starts.read_text()) + 1))
 
 intents = discord.Intents(guilds=True, members=True, guild_messages=True, message_content=True)
 bot = discord.Client(intents=intents, guild_ready_timeout=GUILD_WAIT)
