@@ -67,7 +67,7 @@ func newBank(t *testing.T, command []string, work string, botnode bool) *bank {
 	s, db := newBankSite(t, work)
 	b := &bank{botRun: &botRun{site: s}, db: db, channel: s.channels[0]}
 	if botnode {
-		b.startNodes(setup{command: command, flags: strings.Fields(*foreignFlags)})
+		b.startNodes(setup{command: command})
 		b.node.serving()
 	} else {
 		b.startPlain(command)

@@ -4,6 +4,7 @@ package workers
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -29,6 +30,8 @@ type setup struct {
 	homes  bool
 	copied []string
 }
+
+var nodeFlags = flag.String("bot.flags", "", "flags of `botnode start` for all nodes, such as --worker-overlap")
 
 // workerOverlap is the flag with which a new process starts beside the old one.
 const workerOverlap = "--worker-overlap"
@@ -83,7 +86,7 @@ func (c *cluster) join(member string, ids ...string) {
 func (c *cluster) add(id string, joining ...string) {
 	c.T.Helper()
 	n := c.node(id)
-	n.Args = slices.Concat(joining, []string{"--cluster-tls"}, c.setup.flags)
+	n.Args = slices.Concat(joining, []string{"--cluster-tls"}, c.setup.flags, strings.Fields(*nodeFlags))
 	n.Env = append([]string{"DISCORD_TOKEN=" + c.Sim.Token(), "CALLS=" + c.calls.path}, c.setup.env...)
 	if c.setup.standby {
 		n.Args = append(n.Args, "--standby")

@@ -74,7 +74,7 @@ func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool)
 	s.Env = append(s.Env, "KIND="+k.name)
 	if botnode {
 		limit := []string{"--worker-drain-timeout", "3s"} // held commands never end
-		flags := slices.Concat(limit, k.flags, strings.Fields(*foreignFlags))
+		flags := slices.Concat(limit, k.flags)
 		if k.overlap {
 			flags = append(flags, workerOverlap, "--worker-linger", "1s")
 		}

@@ -17,7 +17,6 @@ var (
 	foreignCommand = flag.String("bot", "", "the command of a bot that TestForeignBot runs")
 	foreignDir     = flag.String("bot.dir", "", "its folder")
 	foreignEnv     = flag.String("bot.env", "", "its environment, as NAME=VALUE with spaces between them")
-	foreignFlags   = flag.String("bot.flags", "", "flags of `botnode start`, such as --worker-overlap")
 	foreignTrigger = flag.String("bot.trigger", "!ping", "a message that it answers, or /NAME for a slash command")
 	foreignRate    = flag.Int("bot.rate", 5, "triggers a second")
 )
@@ -50,7 +49,6 @@ func TestForeignBot(t *testing.T) {
 	s := newSite(t, 100)
 	c := newCluster(s, setup{
 		command: strings.Fields(*foreignCommand), dir: *foreignDir, env: strings.Fields(*foreignEnv),
-		flags: strings.Fields(*foreignFlags),
 	})
 	wait.For(c.T, "the cluster is well", c.well)
 	l := s.triggers(*foreignRate, *foreignTrigger)
@@ -90,5 +88,5 @@ func TestForeignBot(t *testing.T) {
 // pauses reports whether the old process ends before the new one is ready.
 func (s stop) pauses() bool {
 	canOverlap := s.name == deploy.name || s.name == rolling.name
-	return !canOverlap || !strings.Contains(*foreignFlags, workerOverlap)
+	return !canOverlap || !strings.Contains(*nodeFlags, workerOverlap)
 }
