@@ -21,7 +21,7 @@ func TestStandbyWithADatabaseDrawsAWarning(t *testing.T) {
 	})
 }
 
-func TestStatelessStandbyDrawsNoWarning(t *testing.T) {
+func TestStatelessStandbyDrawsNoWarningOfItsDatabase(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long form: a variant of TestStandbyWithADatabaseDrawsAWarning")
 	}
@@ -29,8 +29,10 @@ func TestStatelessStandbyDrawsNoWarning(t *testing.T) {
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
 		c := newBankWithStandby(t, command, "--standby-stateless")
-		c.serving() // it fails while there is any problem
-		c.Must(c.well())
+		c.warns("worker_standby_unsafe") // of the job that ends giveaways, which the flag doesn't excuse
+		if p := c.Problem("joe", standbyDatabase); p.Code != "" {
+			t.Errorf("the status has %+v", p)
+		}
 	})
 }
 
