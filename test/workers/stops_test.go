@@ -34,6 +34,10 @@ var (
 	deploy = stop{"restart", true, func(c *cluster, _ worker, _ *load) {
 		c.OK("joe", "worker", "restart")
 	}}
+	// deployNow is for a bot whose menus are always in use, so that no quiet moment comes.
+	deployNow = stop{deploy.name, true, func(c *cluster, _ worker, _ *load) {
+		c.OK("joe", "worker", "restart", "--now")
+	}}
 	killNode = stop{"kill-node", false, func(c *cluster, w worker, l *load) {
 		c.end(syscall.SIGKILL, w.node)
 		wait.For(c.T, "the worker has ended with its node", func() error { return ended(w.pid) })
@@ -102,9 +106,11 @@ func (c *cluster) disturb(l *load, stops ...stop) (outages []outage) {
 
 // chosen applies -times and -stops.
 func chosen(stops ...stop) []stop {
-	return slices.DeleteFunc(slices.Repeat(stops, *times), func(s stop) bool {
-		return *only != "" && !slices.Contains(strings.Split(*only, ","), s.name)
-	})
+	return slices.DeleteFunc(slices.Repeat(stops, *times), func(s stop) bool { return !isChosen(s.name) })
+}
+
+func isChosen(name string) bool {
+	return *only == "" || slices.Contains(strings.Split(*only, ","), name)
 }
 
 // interrupt makes a stop, and waits until another process answers and the cluster is well.
