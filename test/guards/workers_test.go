@@ -86,8 +86,8 @@ func workerGuards() []guard {
 		{
 			name: "workers/rate-limit", protects: "Commands of a backlog don't pile up behind a rate limit.",
 			file: "worker/protocol/pace.go",
-			cut:  "earlier.began+wait, afterLimit)",
-			with: "earlier.began+wait, min(afterLimit, 0))",
+			cut:  "afterWhole, afterLimit)",
+			with: "afterWhole, min(afterLimit, 0))",
 			test: "TestCommandsStayApartBehindARateLimit",
 		},
 		{

@@ -46,29 +46,11 @@ func (b *bank) backlog(send sender, takeAway func() (bringBack func())) {
 	}
 	b.count("coins that were debited, and not confirmed", debited-confirmed)
 	lost := confirmed - b.db.get("bank:dan")
-	if steps := b.calls.read()[earlierCalls:]; lost > 0 && !long() && paymentsBeganApart(steps) {
-		b.T.Logf("%d coins are lost only because this machine is too slow for the pace: %q", lost, timeline(steps))
-	} else {
-		b.count("coins that were confirmed, and not credited", lost)
+	if lost > 0 {
+		b.T.Logf("the steps of the payments: %q", timeline(b.calls.read()[earlierCalls:]))
 	}
+	b.count("coins that were confirmed, and not credited", lost)
 	b.count("commands without an answer", len(b.thoseTold("", append(payments, balance, deposit)...)))
-}
-
-// paymentsBeganApart reports whether each payment had the time that it needs on a quiet machine, where it takes 0.18 s.
-// The pace gives it half a second, which a busy machine may exceed. Only the long form asserts speed.
-func paymentsBeganApart(steps []call) bool {
-	const enough = 300 * time.Millisecond
-	var previous time.Time
-	for _, c := range steps {
-		if c.kind != "pays" {
-			continue
-		}
-		if c.at.Sub(previous) < enough {
-			return false
-		}
-		previous = c.at
-	}
-	return true
 }
 
 func timeline(calls []call) (steps []string) {

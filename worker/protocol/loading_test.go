@@ -59,8 +59,8 @@ func TestVoiceAnswersOvertakeTheEventsThatWait(t *testing.T) {
 		t.Fatalf("while it loads, the program has got %v", p.got)
 	}
 	p.sendReady(link.Message{})
-	p.pass(2 * time.Second)
-	if want := []Time{0, 500 * ms, 1000 * ms}; !slices.Equal(r.beginnings(), want) {
+	p.pass(3 * time.Second)
+	if want := []Time{0, 1000 * ms, 2000 * ms}; !slices.Equal(r.beginnings(), want) {
 		t.Errorf("the events begin at %v, want %v", r.beginnings(), want)
 	}
 	if p.got[discord.EventVoiceServerUpdate] != 1 || r.worker().Read != p.copy.voiceRead {

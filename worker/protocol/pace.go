@@ -10,14 +10,16 @@ import (
 )
 
 // Most bots read a value, await something, and save it. That is safe at the pace of people, but not when a backlog
-// begins at once. So an event waits while a late one before it has work left, for at most half of the time that lay
-// between the two. The backlog then shrinks at least as fast as it has grown.
+// begins at once. So an event waits while a late one before it has work left, for at most the time that lay
+// between the two. If the backlog would then shrink more slowly than it has grown, it waits for half of that time.
 
 const (
 	// lateAfter is the delay from which an event is part of a backlog. The usual way through the cluster is shorter.
 	lateAfter = 500 * time.Millisecond
 	// longestPaceWait bounds the wait, counted from the earlier event's beginning: that one may wait for a later one.
 	longestPaceWait = time.Second
+	// paceSlack is how far a backlog may fall behind twice its original speed. So a short one gets the whole waits.
+	paceSlack = time.Second
 	// shortestPaceWait lets events that came close together begin together, since each wait also costs a step.
 	shortestPaceWait = 10 * time.Millisecond
 	// The waits are halved each time that catching up has taken as long as the outage, though within these
@@ -141,19 +143,26 @@ func (p *pace) earliestBeginning(sentAt int64, delay time.Duration, now Time) (e
 	p.working = slices.DeleteFunc(p.working, func(e pacedEvent) bool {
 		return now-max(e.began, e.limitedUntil) >= longestPaceWait
 	})
-	// A wait for a rate limit only uses up the time that has been gained, so the backlog doesn't grow.
-	var asLateAsAtFirst Time
-	if p.catchUp != nil {
-		asLateAsAtFirst = now + p.catchUp.outage - delay
+	halvings := p.halvings(now)
+	// Each longer wait has a bound, by which it only uses up time that has been gained.
+	var atTwiceTheSpeed, atTheOriginalSpeed Time
+	if c := p.catchUp; c != nil {
+		sinceFirst := c.outage + (now - c.began) - delay // when it was sent, counted from the oldest event
+		atTheOriginalSpeed = c.began + sinceFirst
+		if halvings == 0 {
+			atTwiceTheSpeed = c.began + paceSlack + sinceFirst/2
+		}
 	}
-	halvings := 1 + p.halvings(now)
 	for _, earlier := range p.working {
 		apart := millis(sentAt - earlier.sentAt).Abs() // the replays of two shards each begin at the outage
-		wait := min(apart>>halvings, longestPaceWait)
-		if wait >= shortestPaceWait {
-			afterLimit := min(earlier.limitedUntil+wait, asLateAsAtFirst)
-			earliest = max(earliest, earlier.began+wait, afterLimit)
+		apart >>= halvings
+		half := min(apart/2, longestPaceWait)
+		if half < shortestPaceWait {
+			continue
 		}
+		afterWhole := min(earlier.began+min(apart, longestPaceWait), atTwiceTheSpeed)
+		afterLimit := min(earlier.limitedUntil+half, atTheOriginalSpeed)
+		earliest = max(earliest, earlier.began+half, afterWhole, afterLimit)
 	}
 	return earliest
 }

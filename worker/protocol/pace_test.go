@@ -29,7 +29,9 @@ func TestBacklogIsPaced(t *testing.T) {
 	}{
 		"one after the other":      {true, time.Second, 200 * ms, false, []Time{0, 200 * ms, 400 * ms}},
 		"also in Discord's replay": {true, time.Second, 200 * ms, true, []Time{0, 200 * ms, 400 * ms}},
-		"half of the time at most": {true, time.Second, time.Minute, false, []Time{0, 500 * ms, 1000 * ms}},
+		"at first the whole time, then half": {
+			true, time.Second, time.Minute, false, []Time{0, 1000 * ms, 2000 * ms, 2500 * ms, 3000 * ms},
+		},
 		"a second at most":         {true, time.Minute, time.Minute, false, []Time{0, 1000 * ms, 2000 * ms}},
 		"ignored events":           {true, time.Second, 0, false, []Time{0, 0, 0}},
 		"those that came together": {true, 5 * ms, time.Minute, false, []Time{0, 0, 0}},
@@ -68,7 +70,7 @@ func TestReactionInAReplayKeepsItsPlace(t *testing.T) {
 	r.commit(discord.EventMessageReactionAdd, sent+50*ms)
 	r.commit(discord.EventMessageCreate, sent+100*ms)
 	p.pass(2 * time.Second)
-	if got, want := r.beginnings(), []Time{0, 0, 50 * ms}; !slices.Equal(got, want) {
+	if got, want := r.beginnings(), []Time{0, 0, 100 * ms}; !slices.Equal(got, want) {
 		t.Errorf("the events begin at %v, want %v", got, want)
 	}
 }
@@ -94,7 +96,7 @@ func TestBacklogIsCaughtUpWith(t *testing.T) {
 	}{
 		"a short outage":           {5 * time.Second, 50 * ms, time.Second, 0, 6 * time.Second},
 		"many events":              {5 * time.Second, 5 * ms, 100 * ms, 0, 6 * time.Second},
-		"replays of three shards":  {6 * time.Second, 50 * ms, time.Second, 3, 12 * time.Second},
+		"replays of three shards":  {6 * time.Second, 50 * ms, time.Second, 3, 12*time.Second + paceSlack},
 		"ten minutes":              {10 * time.Minute, 250 * ms, 2 * time.Second, 0, 5 * time.Minute},
 		"an hour of a slower chat": {time.Hour, 2 * time.Second, 2 * time.Second, 0, 9 * time.Minute},
 	} {
