@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -166,6 +167,14 @@ func (r releases) fail(current string) {
 		r.T.Fatalf("the deploy of a broken program ends with %+v", res)
 	}
 	r.serves(current)
+	// A node rests for a moment after a failed start. A deploy would then go to another node, and not linger.
+	wait.For(r.T, "the worker's node can start a process again", func() error {
+		w, err := r.worker()
+		offers := slices.ContainsFunc(w.Copies, func(c api.WorkerCopy) bool {
+			return c.State == "offered" && c.Node == w.Node
+		})
+		return errors.Join(err, wait.That(offers, "the copies are %+v", w.Copies))
+	})
 }
 
 // serves checks that a version gets the very next command, and has the port and the job.
