@@ -60,7 +60,7 @@ func (c *Copy) pauseIsOverdue() bool {
 	return c.paused && !c.hasPaused() && c.host.at.Now-c.pausedAt >= pauseWait
 }
 
-// mayStart reports whether no copy of a consumer holds jobs or ports at this node.
+// mayStart reports whether each copy of a consumer at this node has ended, or has handed over its jobs and ports.
 func (h *Host) mayStart(ref fsm.ConsumerRef) bool {
 	return !slices.ContainsFunc(h.copies, func(c *Copy) bool {
 		switch {

@@ -144,7 +144,8 @@ func (p *pace) earliestBeginning(sentAt int64, delay time.Duration, now Time) (e
 		return now-max(e.began, e.limitedUntil) >= longestPaceWait
 	})
 	halvings := p.halvings(now)
-	// Each longer wait has a bound, by which it only uses up time that has been gained.
+	// A wait of more than half of the time may only use up time that has been gained. So it ends when the event would
+	// be due at a steady speed.
 	var atTwiceTheSpeed, atTheOriginalSpeed Time
 	if c := p.catchUp; c != nil {
 		sinceFirst := c.outage + (now - c.began) - delay // when it was sent, counted from the oldest event
