@@ -69,7 +69,8 @@ func (c *Copy) beginPaced(e *Event) bool {
 	p, at := &c.pace, c.host.at
 	sentAt := p.sentAt(e.Entry)
 	delay := millis(at.Wall - sentAt)
-	late := delay >= lateAfter || e.Pos <= c.takeover
+	waitedForStart := e.Pos <= c.takeover && !c.Standby // a standby takes over while its events are still in time
+	late := delay >= lateAfter || waitedForStart
 	if late {
 		p.noteLate(delay, at.Now)
 	}
