@@ -133,7 +133,7 @@ func (l *nodeLink) dial(ctx context.Context) (net.Conn, error) {
 	if l.node.Dial != nil {
 		return l.node.Dial(ctx)
 	}
-	return new(net.Dialer).DialContext(ctx, "tcp", l.node.Addr)
+	return l.s.o.System.DialContext(ctx, "tcp", l.node.Addr)
 }
 
 func (l *nodeLink) sendHello(raw net.Conn) (*link.Conn, error) {

@@ -15,10 +15,11 @@ func RunScript(ctx context.Context, o Options, at *Place, script string) error {
 	o.fill()
 	p := (&Supervisor{o: o, log: o.Logger}).newProcess()
 	defer p.kill()
-	p.cmd = exec.Command("/bin/sh", "-c", script)
-	p.cmd.Env = o.Environment.inherited("")
-	at.enter(p.cmd, &o.Environment)
-	if err := p.launch(at, ""); err != nil {
+	cmd := exec.Command("/bin/sh", "-c", script)
+	cmd.Env = o.Environment.inherited("")
+	at.enter(cmd, &o.Environment)
+	var err error
+	if p.program, err = launchCommand(cmd, &o, at, ""); err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, p.kill)()

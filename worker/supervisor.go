@@ -47,6 +47,8 @@ type Options struct {
 	// Hide removes secrets from a line. May be nil.
 	Hide   func(string) string
 	Logger *zap.Logger
+	// System starts the copies; nil for the operating system, which runs Command.
+	System System
 
 	times times // the zero value stands for usualTimes
 }
@@ -98,6 +100,9 @@ func New(o Options) (*Supervisor, error) {
 	}
 	o.fill()
 	s := &Supervisor{o: o, log: o.Logger, refused: make(chan error, 1)}
+	if o.System == nil {
+		s.o.System = &operatingSystem{s: s}
+	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.leaving, s.leave = context.WithCancel(s.ctx)
 	s.hurrying, s.hurry = context.WithCancel(s.ctx)

@@ -3,7 +3,6 @@ package process
 import (
 	"crypto/rand"
 	"fmt"
-	"net"
 
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/worker"
@@ -20,7 +19,7 @@ func (p *Process) openProxy() error {
 		p.proxyOptions.Metrics = p.meter
 	}
 	if p.o.Worker != nil {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
+		ln, err := p.o.Worker.ListenOnLoopback()
 		if err != nil {
 			return fmt.Errorf("can't bind a loopback port for the worker: %w", err)
 		}

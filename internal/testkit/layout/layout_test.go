@@ -44,7 +44,8 @@ var ranks = map[string]int{
 	"internal/testkit/labtest": 11,
 	"cmd":                      14,
 
-	"internal/testkit/testbot": 13, "internal/testkit/simbot": 14, "internal/testkit/testcluster": 14,
+	"internal/testkit/testworker": 13,
+	"internal/testkit/testbot":    13, "internal/testkit/simbot": 14, "internal/testkit/testcluster": 14,
 }
 
 // unranked may import anything: tests over the whole, and tools beside it.

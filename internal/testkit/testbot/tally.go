@@ -44,7 +44,8 @@ func (m message) after(prefix string) (string, bool) {
 
 // Tally counts the same messages in every way that the replicated store has, fails on command, and ends its process
 // between an effect and its acknowledgement. A message is "!tally N WORDS": each word asks for something beside the
-// counting. With TALLYBOT_CLOCK it also has what a wrong clock would damage.
+// counting. With TALLYBOT_CLOCK it also has what a wrong clock would damage, and with TALLYBOT_PAYMENTS steps, slow
+// handlers and announcements. TALLYBOT_COMMANDS gives it slash commands.
 var Tally = Bot{"tally", func(p *Process) *botnode.Bot {
 	b := botnode.New()
 	// A handler that loses a race for its keys, or finds no leader for a write of
@@ -66,6 +67,12 @@ var Tally = Bot{"tally", func(p *Process) *botnode.Bot {
 	botnode.OnRaw(b, "chatter", "MESSAGE_CREATE", chatter, botnode.Filter(ordinary), patience)
 	if p.Getenv(ClockFile) != "" {
 		keepTime(b, patience)
+	}
+	if url := p.Getenv(PaymentsURL); url != "" {
+		on("order", "order", newPayments(p, url).order)
+	}
+	if p.Getenv(HasCommands) != "" {
+		addCommands(b, patience)
 	}
 	return b
 }}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"slices"
 
@@ -28,6 +29,8 @@ type Process struct {
 	// Exit ends the process. On a virtual clock it returns once the node is gone.
 	Exit   func(code int)
 	Stderr io.Writer
+	// DialContext connects to a service of the test.
+	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // Main runs the command line of the bot that Variable names, one of this package or of more, and exits.
@@ -42,6 +45,6 @@ func Main(more ...Bot) {
 		panic(fmt.Sprintf("unknown %s=%q", Variable, name))
 	}
 	self := &Process{Context: context.Background(), PID: os.Getpid(), Getenv: os.Getenv, Exit: os.Exit,
-		Stderr: os.Stderr}
+		Stderr: os.Stderr, DialContext: new(net.Dialer).DialContext}
 	all[i].New(self).Main()
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/internal/memnet"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/testworker"
 )
 
 // maxMachines is how many machines Virtual has.
@@ -27,9 +28,11 @@ const maxMachines = 16
 var lan = memnet.Link{Delay: 200 * time.Microsecond, Jitter: 200 * time.Microsecond}
 
 // Virtual runs the command line of each process inside the test, which must be on the clock of package simtest. The
-// network is in memory, and the files are real. A process can't be paused, and can't run a worker.
+// network is in memory, and the files are real. A node's process can't be paused.
 type Virtual struct {
 	*memnet.Net
+	// Worker runs in place of the command of each node that has one. It has to be set before they start.
+	Worker testworker.Script
 
 	mu      sync.Mutex // guards what follows
 	ports   int
@@ -68,6 +71,8 @@ func (v *Virtual) Start(machine int, bot testbot.Bot, o testproc.Options) (Proce
 		return nil, err
 	}
 	p := newVirtualProcess(v.HostOn(machine), log)
+	p.dir = o.Dir
+	p.worker = v.Worker
 	v.mu.Lock()
 	earlier := slices.Clone(v.started)
 	p.machine, p.pid = machine, len(earlier)+1

@@ -19,6 +19,7 @@ import (
 	"github.com/botnode/botnode/internal/process"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/testworker"
 )
 
 var errKilled = errors.New("killed")
@@ -31,6 +32,8 @@ type virtualProcess struct {
 	http.RoundTripper
 	machine, pid int
 	host         *memnet.Host
+	dir          string // its working directory, which only a worker uses
+	worker       testworker.Script
 	log          *os.File
 	signals      chan os.Signal
 	life         context.Context // ends with the process
@@ -56,7 +59,7 @@ func (p *virtualProcess) run(bot testbot.Bot, o cli.Options) {
 	cleaning, cleaned := context.WithCancel(context.Background())
 	defer cleaned()
 	defer close(p.released)
-	self := &testbot.Process{Context: cleaning, PID: p.pid, Stderr: p}
+	self := &testbot.Process{Context: cleaning, PID: p.pid, Stderr: p, DialContext: p.DialContext}
 	self.Exit = func(code int) {
 		p.exit(code)
 		<-cleaning.Done()
@@ -101,6 +104,10 @@ func (p *virtualProcess) NewProcess(o process.Options) (_ *process.Process, err 
 	p.mu.Unlock()
 	o.Node.Network = p.host
 	o.Node.SegmentBytes = 2 << 20 // allocating the usual 64 MiB would take a third of a short test
+	if o.Worker != nil {
+		o.Worker.Dir = p.dir
+		o.Worker.System = testworker.NewSystem(p.life, p.host, p.worker)
+	}
 	for _, e := range []*process.Endpoint{&o.Admin, &o.Proxy} {
 		if e.Addr == "" {
 			continue

@@ -1,0 +1,132 @@
+package testworker
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/worker"
+)
+
+// Process is one run of a script.
+//
+// Go can neither pause nor kill goroutines. So a script does all that others could notice through the methods of its
+// process. They wait while it is paused, and end the calling goroutine once it has ended.
+type Process struct {
+	PID int
+	// Dir is its working directory, and Release the number of its release.
+	Dir     string
+	Release uint64
+
+	system     *system
+	url, key   string
+	client     *http.Client
+	life       context.Context // ends with the process
+	cancel     context.CancelFunc
+	goroutines sync.WaitGroup
+
+	mu      sync.Mutex    // guards what follows, and is held during Do
+	resumed chan struct{} // nil unless it is paused
+	exit    worker.Exit
+}
+
+func newProcess(s *system, at *worker.Place, url, key string) *Process {
+	p := &Process{PID: nextPID(), Dir: at.Dir, Release: at.Release, system: s, url: url, key: key}
+	p.life, p.cancel = context.WithCancel(s.node)
+	p.exit = worker.Exit{Code: -1, Status: "signal: killed"}
+	p.client = &http.Client{Transport: &http.Transport{DialContext: p.dial}}
+	return p
+}
+
+// dial opens a connection that ends with the process.
+func (p *Process) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	conn, err := p.system.DialContext(ctx, network, addr)
+	if err == nil {
+		context.AfterFunc(p.life, func() { _ = conn.Close() })
+	}
+	return conn, err
+}
+
+// Go runs f on another goroutine of the process.
+func (p *Process) Go(f func()) { p.goroutines.Go(f) }
+
+// Do runs f while the process is neither paused nor ended, and while no other function of Do runs. f must not wait.
+func (p *Process) Do(f func()) {
+	for {
+		resumed := p.doUnlessPaused(f)
+		if resumed == nil {
+			return
+		}
+		select {
+		case <-resumed:
+		case <-p.life.Done():
+		}
+	}
+}
+
+func (p *Process) doUnlessPaused(f func()) (resumed <-chan struct{}) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.Alive() {
+		runtime.Goexit()
+	}
+	if p.resumed == nil {
+		f()
+	}
+	return p.resumed
+}
+
+// awaitTurn returns when the process is running.
+func (p *Process) awaitTurn() { p.Do(func() {}) }
+
+// Sleep waits for d, and beyond that while the process is paused.
+func (p *Process) Sleep(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-p.life.Done():
+	}
+	p.awaitTurn()
+}
+
+// Exit ends the process. It doesn't return.
+func (p *Process) Exit(code int) {
+	p.awaitTurn()
+	p.end(worker.Exit{Code: code, Status: fmt.Sprint("exit status ", code)})
+	runtime.Goexit()
+}
+
+// Kill ends the process as kill -9 does. Any goroutine may call it.
+func (p *Process) Kill() { p.end(worker.Exit{Code: -1, Status: "signal: killed"}) }
+
+// Alive reports whether the process hasn't ended.
+func (p *Process) Alive() bool { return p.life.Err() == nil }
+
+func (p *Process) end(exit worker.Exit) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.Alive() {
+		p.exit = exit
+		p.cancel()
+	}
+}
+
+func (p *Process) pause() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.resumed == nil {
+		p.resumed = make(chan struct{})
+	}
+}
+
+func (p *Process) resume() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.resumed != nil {
+		close(p.resumed)
+		p.resumed = nil
+	}
+}
