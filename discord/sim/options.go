@@ -106,6 +106,8 @@ type Options struct {
 	// TLS, if set, makes the server speak TLS, and HTTP/2 with clients that support it. It must
 	// hold the certificate.
 	TLS *tls.Config
+	// Compress sends every body of the REST API, errors too, in gzip to a client that accepts it.
+	Compress bool
 	// LatencyMax, if above Latency, makes each request take a random time between the two.
 	LatencyMax time.Duration
 	// RoundTrip is the network's round-trip time, which is added to each connect, TLS handshake and

@@ -179,7 +179,7 @@ func (x *rest) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !alive {
 		panic(http.ErrAbortHandler)
 	}
-	rep.write(w)
+	rep.write(w, s.opts.Compress && acceptsGzip(r))
 }
 
 // arrived handles outages and banned addresses, and routes other requests. It returns false to drop
@@ -302,7 +302,7 @@ func (x *rest) faulty429(f Fault, rt *route, ip string) reply {
 }
 
 // write sends the answer.
-func (rep *reply) write(w http.ResponseWriter) {
+func (rep *reply) write(w http.ResponseWriter, compress bool) {
 	for k, v := range rep.header {
 		w.Header().Set(k, v)
 	}
@@ -316,6 +316,10 @@ func (rep *reply) write(w http.ResponseWriter) {
 		kind, b = "text/plain; charset=UTF-8", raw(text)
 	} else if !isRaw {
 		b = encode(rep.body)
+	}
+	if compress {
+		w.Header().Set("Content-Encoding", "gzip")
+		b = gzipped(b)
 	}
 	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(rep.status)

@@ -14,7 +14,7 @@
 //
 // Hosts are on numbered machines, between which Net.Break cuts, delays or narrows either direction. A cut is silent,
 // like a dead switch: datagrams are lost, and streams and dials wait until it heals. Acknowledgements aren't
-// simulated, so a stream's other direction goes on.
+// simulated, so a stream's other direction goes on. Net.DropStreams ends only the streams that are open, as silently.
 //
 // There are no names: addresses are IP:port, and all hosts share one address space.
 package memnet

@@ -27,9 +27,13 @@ type pipe struct {
 	flying  int       // the bytes of flight
 	ended   bool      // the writer will write no more
 	gone    bool      // the reader is closed
+	dropped bool      // nothing arrives any more
 	read    limit
 	write   limit
 	arrival limit // of flight[0]
+
+	// When the keepalive probes of each end of a dropped stream give up.
+	readerProbes, writerProbes limit
 }
 
 // segment is a write on its way. One without bytes is the end of the stream.
@@ -50,7 +54,7 @@ func (p *pipe) send(size int) {
 	if lost {
 		due = due.Add(retransmit)
 	}
-	if !due.IsZero() || len(p.flight) > 0 {
+	if !due.IsZero() || len(p.flight) > 0 || p.dropped {
 		p.flight = append(p.flight, segment{size, due})
 		p.flying += size
 	}
@@ -59,7 +63,7 @@ func (p *pipe) send(size int) {
 
 // receive takes the segments that have arrived out of flight. The pipe's lock is held.
 func (p *pipe) receive() {
-	for len(p.flight) > 0 && !p.way.cut() {
+	for len(p.flight) > 0 && !p.dropped && !p.way.cut() {
 		next := p.flight[0]
 		if time.Now().Before(next.due) {
 			if !p.arrival.at.Equal(next.due) {
@@ -127,6 +131,8 @@ func (p *pipe) take(b []byte) (int, error) {
 			return n, nil
 		case p.ended && len(p.flight) == 0:
 			return 0, io.EOF
+		case p.readerProbes.passed():
+			return 0, os.NewSyscallError("read", syscall.ETIMEDOUT)
 		case len(b) == 0:
 			return 0, nil
 		}
@@ -142,6 +148,11 @@ func (p *pipe) put(b []byte) (n int, err error) {
 		switch {
 		case p.ended:
 			return n, net.ErrClosed
+		case p.writerProbes.passed():
+			return n, os.NewSyscallError("write", syscall.ETIMEDOUT)
+		case p.dropped:
+			// A write that waited here could hold a mutex of TLS or HTTP/2, which stops a virtual clock.
+			return n + len(b), nil
 		case p.gone && !p.way.cut() && !p.back.cut(): // the reset has to get through
 			return n, os.NewSyscallError("write", syscall.EPIPE)
 		case p.write.passed():
@@ -175,6 +186,7 @@ func (p *pipe) end() {
 	defer p.mu.Unlock()
 	if !p.ended {
 		p.ended = true
+		p.set(&p.writerProbes, time.Time{})
 		p.send(0)
 	}
 }
@@ -186,6 +198,7 @@ func (p *pipe) abandon() {
 	p.gone, p.buf, p.head = true, nil, 0
 	p.flight, p.flying = nil, 0
 	p.set(&p.arrival, time.Time{})
+	p.set(&p.readerProbes, time.Time{})
 }
 
 // conn is one end of a stream.
@@ -193,6 +206,8 @@ type conn struct {
 	host          *Host
 	local, remote netip.AddrPort
 	in, out       *pipe
+	peerMachine   int
+	probesFor     time.Duration // see SetKeepAliveConfig; the network's lock guards it
 }
 
 var _ net.Conn = (*conn)(nil)
@@ -201,8 +216,8 @@ var _ net.Conn = (*conn)(nil)
 func pair(a *Host, from netip.AddrPort, b *Host, to netip.AddrPort) (near, far *conn) {
 	ab, ba := a.net.route(a.machine, b.machine), a.net.route(b.machine, a.machine)
 	there, back := newPipe(ab, ba), newPipe(ba, ab)
-	near = &conn{host: a, local: from, remote: to, in: back, out: there}
-	far = &conn{host: b, local: to, remote: from, in: there, out: back}
+	near = &conn{host: a, local: from, remote: to, in: back, out: there, peerMachine: b.machine}
+	far = &conn{host: b, local: to, remote: from, in: there, out: back, peerMachine: a.machine}
 	return near, far
 }
 

@@ -24,7 +24,7 @@ type Host struct {
 
 // newHost makes a namespace and its interface.
 func newHost(i int) (*Host, error) {
-	h := &Host{Addr: addr(i)}
+	h := &Host{Addr: Addr(i)}
 	err := onThread(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			return fmt.Errorf("a network namespace: %w", err)

@@ -33,8 +33,9 @@ type Lab struct {
 	once  sync.Once
 	wg    sync.WaitGroup
 
-	mu     sync.Mutex // guards what follows
-	faults memnet.Faults
+	mu      sync.Mutex // guards what follows
+	faults  memnet.Faults
+	dropped map[flow]bool // has every TCP connection so far
 }
 
 // New creates a network with that many hosts. With the same seed and traffic, the same packets are
@@ -43,7 +44,7 @@ func New(hosts int, seed uint64) (*Lab, error) {
 	if hosts < 1 || hosts > maxHosts {
 		return nil, fmt.Errorf("netlab: %d hosts", hosts)
 	}
-	l := &Lab{done: make(chan struct{})}
+	l := &Lab{done: make(chan struct{}), dropped: map[flow]bool{}}
 	for i := range hosts {
 		h, err := newHost(i)
 		if err != nil {
@@ -126,7 +127,7 @@ func (l *Lab) forward(from int) {
 		if err != nil {
 			return
 		}
-		if to, ok := l.receiver(buf[:n]); ok {
+		if to, ok := l.receiver(buf[:n]); ok && !l.isDropped(from, to, buf[:n]) {
 			l.pipes[from][to].send(buf[:n], time.Now())
 		}
 	}
@@ -141,8 +142,8 @@ func (l *Lab) receiver(packet []byte) (int, bool) {
 	return to, to >= 0 && to < len(l.hosts)
 }
 
-// addr is the address of a host.
-func addr(i int) netip.Addr {
+// Addr is the address of a host.
+func Addr(i int) netip.Addr {
 	b := prefix.Addr().As4()
 	b[3] = byte(i + 1)
 	return netip.AddrFrom4(b)

@@ -107,6 +107,9 @@ func (c *Cluster) Beside() *Cluster {
 		Nodes: map[string]*Node{}, Dir: simtest.Dir(c.T),
 	}
 	c.T.Cleanup(other.close)
+	if other.overTLS() {
+		other.File(rootsFile, string(discordIdentity().certificate))
+	}
 	return other
 }
 
@@ -214,7 +217,7 @@ func (c *Cluster) Spawn(n *Node) (Process, error) {
 	}
 	return c.System.Start(n.Machine, n.Program.Bot, testproc.Options{
 		Path: n.Program.Path, Args: append(args, n.Args...), Log: n.LogFile, Dir: n.Home,
-		Env: slices.Concat([]string{"BOTNODE_TOKEN=" + c.Token}, c.Env, n.Env),
+		Env: slices.Concat([]string{"BOTNODE_TOKEN=" + c.Token}, c.TrustEnv(), c.Env, n.Env),
 	})
 }
 

@@ -29,7 +29,7 @@ func (c *Cluster) Pipe(input, id string, args ...string) testproc.Result {
 	n := c.node(id)
 	res, err := c.System.Run(ctx, n.Machine, testproc.Options{
 		Path: c.Program.Path, Args: args, Stdin: input,
-		Env: []string{"BOTNODE_HTTP=http://" + n.HTTP, "BOTNODE_ADMIN_TOKEN=" + c.Admin},
+		Env: append(c.TrustEnv(), "BOTNODE_HTTP=http://"+n.HTTP, "BOTNODE_ADMIN_TOKEN="+c.Admin),
 	})
 	if err != nil {
 		c.T.Errorf("botnode %s at %s: %v", strings.Join(args, " "), id, err)

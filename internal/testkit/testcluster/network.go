@@ -23,6 +23,21 @@ func (c *Cluster) Unplug(id string) (heal func()) {
 		memnet.Fault{From: self, To: all, Link: cut}, memnet.Fault{From: all, To: self, Link: cut})
 }
 
+// DropDiscordConnections drops for good, and without a reset, all packets of the connections that a node has to
+// Discord, as a router does that has forgotten them. New connections work.
+func (c *Cluster) DropDiscordConnections(id string) {
+	c.T.Helper()
+	c.step("the connections of %s to Discord are dropped", id)
+	c.System.DropStreams(c.machinesOf([]string{id}), []int{Discord})
+}
+
+// DropPeerConnections is DropDiscordConnections for the connections between a node and all other nodes.
+func (c *Cluster) DropPeerConnections(id string) {
+	c.T.Helper()
+	c.step("the connections of %s to other nodes are dropped", id)
+	c.System.DropStreams(c.machinesOf([]string{id}), c.machinesOf(c.IDs()))
+}
+
 func (c *Cluster) fault(what string, faults ...memnet.Fault) (heal func()) {
 	c.T.Helper()
 	c.step("%s", what)

@@ -43,6 +43,8 @@ type System interface {
 	// Break adds a fault of the network, and Link returns what all of them do. Real needs namespaces for that.
 	Break(memnet.Fault) (heal func())
 	Link(from, to int) memnet.Link
+	// DropStreams drops for good all packets of the connections that are open between two groups of machines.
+	DropStreams(a, b []int)
 }
 
 // Process is one start of a program. Its methods are those of testproc.Proc.
@@ -154,6 +156,9 @@ func (r Real) Dial(ctx context.Context, machine int, addr string) (net.Conn, err
 
 // Break implements System.
 func (r Real) Break(f memnet.Fault) (heal func()) { return r.Net.Break(f) }
+
+// DropStreams implements System.
+func (r Real) DropStreams(a, b []int) { r.Net.DropStreams(a, b) }
 
 // Link implements System.
 func (r Real) Link(from, to int) memnet.Link {
