@@ -57,13 +57,16 @@ func (b *books) write(ctx context.Context) {
 	rng := rand.New(rand.NewPCG(b.r.o.seed, 3))
 	tick := time.NewTicker(time.Second / time.Duration(b.r.o.rate))
 	defer tick.Stop()
-	for n := 1; ; n++ {
+	for n := 1; ; {
 		select {
 		case <-tick.C:
 		case <-b.r.done:
 			return
 		case <-ctx.Done():
 			return
+		}
+		if b.r.idle.Load() {
+			continue
 		}
 		m := said{n: n, shard: n % len(b.guilds), at: time.Now()}
 		g := b.guilds[m.shard][rng.IntN(len(b.guilds[m.shard]))]
@@ -72,6 +75,12 @@ func (b *books) write(ctx context.Context) {
 		text := tally.New().Add(n, m.guild, false)
 		if !b.r.o.soak { // whose store must not grow
 			text += " mark"
+		}
+		if b.r.o.isOrder(n) {
+			text += " order"
+		}
+		if b.r.o.isPaidAtMostOnce(n) {
+			text += " once"
 		}
 		s, err := b.r.cluster.Sim.Say(sim.Say{Guild: g, Channel: channels[rng.IntN(len(channels))], Content: text})
 		if err != nil {
@@ -82,6 +91,7 @@ func (b *books) write(ctx context.Context) {
 		b.mu.Lock()
 		b.said = append(b.said, m)
 		b.mu.Unlock()
+		n++
 	}
 }
 
@@ -262,11 +272,18 @@ func (b *books) orphan(old, next sim.Identify) orphan {
 // markPrefix begins the key that the bot writes for each message that it counts.
 const markPrefix = "mark/"
 
-// split divides the messages into those that must have come to what they come to,
+// fate is what must have come of a message. One that neither counts nor is undone was withheld by Discord.
+type fate struct {
+	said
+	counts bool
+	undone bool // a restore has taken it back, perhaps after its answer
+}
+
+// fates divides the messages into those that must have come to what they come to,
 // and those that Discord may have kept for itself: no session was there, or it
 // ended before it delivered them. Of the latter those that were answered count.
 // But if a restore may have undone one, it counts if the store has its mark.
-func (b *books) split(ctx context.Context) (want *tally.Want, excused, undone int, err error) {
+func (b *books) fates(ctx context.Context) (fates []fate, err error) {
 	answered := map[int]bool{}
 	for _, p := range b.r.cluster.Sim.Ledger().Posted() {
 		if n, ok := counted(p); ok {
@@ -284,30 +301,62 @@ func (b *books) split(ctx context.Context) (want *tally.Want, excused, undone in
 		marks, err = b.r.cluster.nodes[0].client.KVList(ctx, markPrefix)
 	}
 	gone := b.withheldBy(b.r.cluster.Sim.Ledger())
-	want = tally.New()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, m := range b.said {
 		in, mark := func(w withheld) bool { return w.has(m) }, markPrefix+strconv.Itoa(m.n)
 		lost, undoable := !m.delivered || slices.ContainsFunc(gone, in), slices.ContainsFunc(restored, in)
+		isMarked := slices.ContainsFunc(marks, func(it api.KVItem) bool { return it.Key == mark })
+		undone := lost && undoable && !isMarked
+		excused := lost && !undoable && !answered[m.n]
+		fates = append(fates, fate{said: m, counts: !undone && !excused, undone: undone})
+	}
+	return fates, err
+}
+
+// wanted returns what messages come to, and how many of them Discord has withheld, and restores have undone.
+func wanted(fates []fate) (want *tally.Want, withheld, undone int) {
+	want = tally.New()
+	for _, m := range fates {
 		switch {
-		case lost && undoable && !slices.ContainsFunc(marks, func(it api.KVItem) bool { return it.Key == mark }):
+		case m.counts:
+			want.Add(m.n, m.guild, false)
+		case m.undone:
 			undone++
 			want.Undone(m.n)
-		case lost && !undoable && !answered[m.n]:
-			excused++
 		default:
-			want.Add(m.n, m.guild, false)
+			withheld++
 		}
 	}
-	return want, excused, undone, err
+	return want, withheld, undone
+}
+
+// promptly is how soon a message is answered while all is well, even behind an order in its channel.
+const promptly = 1500 * time.Millisecond
+
+// answeredPromptly reports whether a shard had messages in a span of time, and each was answered promptly.
+func (b *books) answeredPromptly(shard int, s span) (prompt bool) {
+	shown := b.r.posts()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, m := range b.said {
+		if m.shard != shard || m.at.Before(s.from) || m.at.After(s.to) {
+			continue
+		}
+		if !shown.before("count", m.n, m.at.Add(promptly)) {
+			return false
+		}
+		prompt = true
+	}
+	return prompt
 }
 
 var errMissing = errors.New("answers are missing")
 
 // allAnswered returns nil if nothing that must be answered is left.
 func (b *books) allAnswered(ctx context.Context) error {
-	want, _, _, err := b.split(ctx)
+	fates, err := b.fates(ctx)
+	want, _, _ := wanted(fates)
 	maps.DeleteFunc(want.Answers, func(_ string, must bool) bool { return !must })
 	for _, p := range b.r.cluster.Sim.Ledger().Posted() {
 		delete(want.Answers, p.Content)

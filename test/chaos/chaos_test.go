@@ -99,6 +99,8 @@ func virtualOptions(t *testing.T, seed uint64, length time.Duration) options {
 	if *nodesFlag == 0 && seed%4 == 0 {
 		o.nodes = 5
 	}
+	o.worker = seed%3 == 0
+	o.http2 = seed%5 < 2
 	return o
 }
 
@@ -110,6 +112,7 @@ func realOptions(t *testing.T, seed uint64, length time.Duration) options {
 	}
 	o := virtualOptions(t, seed, length)
 	o.virtual, o.rate, o.network, o.disks = false, cmp.Or(*rateFlag, 60), network(t), disks(t, *timeFlag > 0)
+	o.worker = false
 	var err error
 	if o.bin, err = built(); err != nil {
 		t.Fatal(err)
@@ -132,7 +135,7 @@ func try(t *testing.T, o options, faults []fault) *result {
 		}
 		return &result{}
 	}
-	r := begin(t, o)
+	r := begin(t, o.withIdleTimes(faults))
 	r.execute(t.Context(), faults)
 	return verdict(t, r)
 }
@@ -275,7 +278,8 @@ func total(t *testing.T, all []*result) *result {
 		for _, x := range []struct{ to, from *int }{
 			{&sum.skipped, &res.skipped}, {&sum.messages, &res.messages}, {&sum.withheld, &res.withheld}, {&sum.hidden, &res.hidden},
 			{&sum.blamed, &res.blamed}, {&sum.identifies, &res.identifies}, {&sum.resumes, &res.resumes}, {&sum.digests, &res.digests},
-			{&sum.undone, &res.undone},
+			{&sum.undone, &res.undone}, {&sum.orders, &res.orders}, {&sum.calls, &res.calls},
+			{&sum.commands, &res.commands}, {&sum.processes, &res.processes}, {&sum.listeners, &res.listeners},
 			{&sum.compared, &res.compared}, {&sum.epochs, &res.epochs}, {&sum.ops, &res.ops}, {&sum.unknown, &res.unknown}, {&sum.packets, &res.packets},
 		} {
 			*x.to += *x.from

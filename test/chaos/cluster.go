@@ -82,7 +82,7 @@ func (c *cluster) form() {
 	for _, id := range names[:c.r.o.nodes] {
 		c.nodes = append(c.nodes, c.newNode(id))
 	}
-	c.nodes[0].Args = []string{"--cluster-tls", "--bootstrap"}
+	c.nodes[0].Args = append([]string{"--cluster-tls", "--bootstrap"}, c.workerArgs()...)
 	for i, n := range c.nodes {
 		if i > 0 {
 			c.Must(c.invite(c.T.Context(), n, c.nodes[0]))
@@ -96,7 +96,10 @@ func (c *cluster) form() {
 func (c *cluster) newNode(id string) *node {
 	n := &node{Node: c.New(id), client: c.Client(id)}
 	n.clock, n.token = n.Dir+".clock", n.Dir+".token"
-	n.Env = []string{testbot.ClockFile + "=" + n.clock}
+	n.Env = c.environment(n)
+	if c.r.o.worker {
+		c.newHome(n)
+	}
 	transport := n.client.HTTP.Transport.(*http.Transport)
 	transport.DisableKeepAlives, transport.MaxIdleConnsPerHost, n.client.HTTP.Timeout = false, clients, 0
 	c.T.Cleanup(transport.CloseIdleConnections)
@@ -107,6 +110,34 @@ func (c *cluster) newNode(id string) *node {
 		n.Dir = filepath.Join(n.disk.Dir, id)
 	}
 	return n
+}
+
+// environment chooses what the bot has.
+func (c *cluster) environment(n *node) []string {
+	variables := []string{testbot.PaymentsURL + "=" + c.r.payments.url}
+	if c.r.o.keepsTime() {
+		variables = append(variables, testbot.ClockFile+"="+n.clock)
+	}
+	if !c.r.o.worker {
+		variables = append(variables, testbot.HasCommands+"=1")
+	}
+	return variables
+}
+
+// newHome gives a node an empty working directory.
+func (c *cluster) newHome(n *node) {
+	var err error
+	if n.Home, err = os.MkdirTemp(c.Dir, n.ID+"-home-"); err != nil {
+		c.r.violate("%v", err)
+	}
+}
+
+// workerArgs end the flags of each node. No node has the worker's code before the first deploy.
+func (c *cluster) workerArgs() []string {
+	if !c.r.o.worker {
+		return nil
+	}
+	return []string{"--files", dataFolder, "--accept-deploys", "--", "scripted", codeFile}
 }
 
 // joinArgs are the flags of a node that joins. The third keeps its log in bbolt, the others in a WAL.
@@ -120,7 +151,7 @@ func (c *cluster) joinArgs(n *node) []string {
 	if n == c.nodes[2] {
 		args = append(args, "--log-store", "bolt")
 	}
-	return args
+	return append(args, c.workerArgs()...)
 }
 
 // invite gives a node a new join token, which a member makes.

@@ -47,6 +47,9 @@ func (h *history) client(ctx context.Context, id int) {
 	rng := rand.New(rand.NewPCG(h.r.o.seed, uint64(100+id)))
 	seen := map[string]uint64{}
 	for n := 1; sleep(h.r.done, between(rng, 0, h.r.o.every(2*clientPause))); n++ {
+		if h.r.idle.Load() {
+			continue
+		}
 		at := time.Since(h.r.started)
 		o := op{client: id, key: fmt.Sprintf("%s%d/%d", historyPrefix, at/window, rng.IntN(windowKeys)), verb: get}
 		if rng.IntN(2) == 0 {

@@ -35,6 +35,11 @@ type result struct {
 	undone     int // that a restore took back
 	hidden     int // answers that only the nonce kept from being seen twice
 	blamed     int // entries whose fourth runner was killed, retried as an operator does
+	orders     int // that have committed
+	calls      int // of the paid service
+	commands   int // that were acknowledged
+	processes  int // of the worker
+	listeners  int // runs of the worker's listeners
 	identifies int
 	resumes    int
 	digests    int // told by all nodes
@@ -76,21 +81,28 @@ func (r *run) judge(ctx context.Context) {
 	}
 	r.rotated(ctx)
 	r.sameEverywhere(ctx)
-	want, excused, undone, err := r.books.split(ctx)
+	fates, err := r.books.fates(ctx)
 	if err != nil {
 		r.violate("the marks of messages: %v", err)
 	}
+	want, excused, undone := wanted(fates)
 	res.messages, res.withheld, res.undone = tally.Sum(want.Guilds)+excused+undone, excused, undone
 	if r.flood != nil {
 		want.Chatter = r.flood.want()
 		r.o.logf("LOAD %s", r.flood.figures())
 	}
-	res.hidden, err = want.Ledger(r.cluster.Sim.Ledger().Posted())
+	res.hidden, err = want.Ledger(r.tallyPosts())
 	if err != nil {
 		r.violate("answers: %v", err)
 	}
 	for _, n := range r.cluster.nodes {
 		r.store(ctx, n, want)
+	}
+	r.judgeOrders(ctx, fates)
+	if r.worker != nil {
+		r.commands.judge(r.worker.judge(ctx, fates))
+	} else {
+		r.commands.judge(r.commands.storedEffects(ctx))
 	}
 	r.liveness()
 	r.sessions()
@@ -124,6 +136,9 @@ func (r *run) drained(ctx context.Context) error {
 				return fmt.Errorf("%s: %d entries are left, %d given up", n.ID, b.Unacked, b.DeadLetters)
 			}
 		}
+	}
+	if r.worker != nil {
+		return r.worker.settled(ctx)
 	}
 	return nil
 }
@@ -184,7 +199,9 @@ func (r *run) store(ctx context.Context, n *node, want *tally.Want) {
 		return
 	}
 	items = slices.DeleteFunc(items, func(it api.KVItem) bool {
-		judgedElsewhere := []string{historyPrefix, clockPrefix, markPrefix, "botnode/timer/distant/", ballastKey}
+		judgedElsewhere := []string{
+			historyPrefix, clockPrefix, markPrefix, orderPrefix, commandPrefix, "botnode/timer/distant/", ballastKey,
+		}
 		return slices.ContainsFunc(judgedElsewhere, func(prefix string) bool {
 			return strings.HasPrefix(it.Key, prefix)
 		})
@@ -325,11 +342,13 @@ func (r *run) alone(x record) bool {
 func (res *result) String() string {
 	return fmt.Sprintf("%v: faults %v, %d left out; actions %v; %d messages, %d withheld by Discord, "+
 		"%d undone by restores, answers hidden by their nonce %d, retried dead letters %d; "+
+		"%d orders with %d paid calls; %d commands; %d processes of the worker with %d runs of listeners; "+
 		"IDENTIFYs %d, RESUMEs %d; digests %d, compared at %d indexes; owners of %d epochs; "+
 		"%d requests to the store, %d of unknown outcome; "+
 		"%d packets lost; silent with a majority for %v at most; healed in %v; %d violations",
 		res.length, res.faults, res.skipped, res.actions, res.messages, res.withheld,
 		res.undone, res.hidden, res.blamed,
+		res.orders, res.calls, res.commands, res.processes, res.listeners,
 		res.identifies, res.resumes, res.digests, res.compared, res.epochs, res.ops, res.unknown, res.packets,
 		res.silent.Round(time.Millisecond), res.heal.Round(time.Millisecond), len(res.violations))
 }

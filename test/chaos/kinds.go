@@ -24,6 +24,8 @@ type kind struct {
 	pauses      bool // it needs processes that can be stopped
 	nodes       int  // it needs so many nodes
 	renews      bool // Discord ends a session
+	ofWorker    bool // it needs a worker, and touches nothing else
+	idles       bool // nobody uses the cluster meanwhile
 	// then lists groups of kinds. A fault of each follows within moments, which chance alone would hardly ever do.
 	then []string
 	// begin does it, and returns what was done to whom and what undoes it. An
@@ -112,6 +114,18 @@ var kinds = []kind{
 	{name: "net-discord", weight: 3, least: second, most: 40 * second, network: true, begin: offDiscord},
 	{name: "net-thin", weight: 1, least: 11 * second, most: 15 * second, network: true, begin: thinLine},
 	{name: "net-split", weight: 3, least: 2 * second, most: 15 * second, network: true, nodes: 5, begin: split},
+	{name: "net-drop-discord", weight: 4, network: true, begin: dropDiscordConnections},
+	{name: "net-drop-peers", weight: 4, network: true, begin: dropPeerConnections},
+
+	{name: "idle", weight: 5, least: 5 * second, most: 100 * second, idles: true, begin: idle},
+
+	{name: "worker-kill", weight: 16, most: 3 * second, ofWorker: true, begin: killWorker},
+	{name: "worker-restart", weight: 8, most: 3 * second, ofWorker: true, begin: restartWorker},
+	{name: "worker-deploy", weight: 14, most: 3 * second, ofWorker: true, begin: deploy(codeWorks)},
+	{name: "worker-deploy-exits", weight: 6, most: 3 * second, ofWorker: true, begin: deploy(codeExits)},
+	{name: "worker-deploy-crashes", weight: 6, most: 3 * second, ofWorker: true, begin: deploy(codeCrashes)},
+	{name: "worker-rollback", weight: 4, most: 3 * second, ofWorker: true, begin: rollBack},
+	{name: "worker-put", weight: 6, most: 3 * second, ofWorker: true, begin: putSettings},
 }
 
 // chooser finds a victim.

@@ -74,6 +74,9 @@ const clockPrefix = "clock/"
 
 // keepsTime returns nil if the bot's schedule has just run, and its distant timer and key are still waiting.
 func (r *run) keepsTime(ctx context.Context) error {
+	if !r.o.keepsTime() {
+		return nil
+	}
 	items, err := r.cluster.nodes[0].client.KVList(ctx, clockPrefix)
 	if err != nil {
 		return err

@@ -66,6 +66,9 @@ func remove(r *run, n *node) string {
 		}
 		return nil // an earlier try has done it
 	})
+	if r.o.worker { // another machine takes its place
+		r.cluster.newHome(n)
+	}
 	return "remove"
 }
 

@@ -141,6 +141,25 @@ func offDiscord(r *run, f fault) (string, func(), error) {
 	return n.ID + " is cut off Discord", r.around([]int{n.Machine}, []int{testcluster.Discord}, severed), nil
 }
 
+// dropDiscordConnections drops for good the packets of an owner's open connections to Discord. New ones work.
+func dropDiscordConnections(r *run, f fault) (string, func(), error) {
+	n, err := owner(r, f.rng())
+	if err != nil {
+		return "", nil, err
+	}
+	r.cluster.DropDiscordConnections(n.ID)
+	r.did("drop")
+	return "the open connections of " + n.ID + " to Discord are dead", func() {}, nil
+}
+
+// dropPeerConnections does the same to a node's connections to the other nodes.
+func dropPeerConnections(r *run, f fault) (string, func(), error) {
+	n := r.oftenLeader(f.rng())
+	r.cluster.DropPeerConnections(n.ID)
+	r.did("drop")
+	return "the open connections of " + n.ID + " to the other nodes are dead", func() {}, nil
+}
+
 // split cuts the leader and another node off the rest.
 func split(r *run, f fault) (string, func(), error) {
 	rng := f.rng()

@@ -69,7 +69,7 @@ func usable(l memnet.Link) bool {
 // liveness judges that no shard was silent for answerLimit without an excuse.
 func (r *run) liveness() {
 	r.mu.Lock()
-	excuses, whole := slices.Clone(r.noMajority), span{r.started, r.ended}
+	excuses, whole := slices.Concat(r.noMajority, r.idleSpans()), span{r.started, r.ended}
 	for _, x := range r.records {
 		if x.kind.ofDiscord() {
 			excuses = append(excuses, span{x.begun, x.end.Add(discordRest)})
@@ -100,7 +100,18 @@ func (r *run) liveness() {
 
 // ofDiscord reports whether a kind of fault keeps Discord from the bot.
 func (k *kind) ofDiscord() bool {
-	return k.renews || k.name == "net-discord" || strings.HasPrefix(k.name, "dc-") || strings.HasPrefix(k.name, "rest-")
+	isOfSimulator := strings.HasPrefix(k.name, "dc-") || strings.HasPrefix(k.name, "rest-")
+	return k.renews || isOfSimulator || strings.HasSuffix(k.name, "-discord")
+}
+
+// majorityTalkedBetween returns for how long a majority could talk between two times.
+func (r *run) majorityTalkedBetween(from, to time.Time) (total time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range uncovered(span{from, to}, slices.Clone(r.noMajority)) {
+		total += s.to.Sub(s.from)
+	}
+	return total
 }
 
 // uncovered returns the parts of whole that lie in none of the spans.

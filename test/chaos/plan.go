@@ -39,7 +39,7 @@ func (f fault) rng() *rand.Rand { return rand.New(rand.NewPCG(f.seed, 7)) }
 const calm = time.Second
 
 // plan makes a schedule of some length, in which so many of ten faults begin while
-// the one before still lasts. Equal arguments make equal schedules.
+// the one before still lasts. Idle times come on top of the length. Equal arguments make equal schedules.
 func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	var out []fault
@@ -47,6 +47,10 @@ func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault
 	for at := calm; ; {
 		f := draw(rng, kinds, length)
 		f.n, f.at = len(out)+1, at
+		if f.kind.idles {
+			f.at = max(at, end+calm)
+			length += f.length
+		}
 		if f.at+f.length+calm > length {
 			return out
 		}
@@ -59,6 +63,9 @@ func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault
 		if rng.IntN(10) < overlap {
 			at = between(rng, last.at+100*time.Millisecond, end)
 		}
+		if f.kind.idles { // the next fault meets idle nodes, and users come back in the middle of it
+			at = end - between(rng, 0, 2*second)
+		}
 	}
 }
 
@@ -69,6 +76,9 @@ const moment = 300 * time.Millisecond
 func draw(rng *rand.Rand, kinds []*kind, length time.Duration) fault {
 	k := pick(rng, kinds)
 	most := max(k.least, min(k.most, length/4)) // a short run has short faults, or it would have one
+	if k.idles {                                // it adds to the run's length
+		most = k.most
+	}
 	f := fault{kind: k, length: between(rng, k.least, most), seed: rng.Uint64()}
 	var at time.Duration
 	for _, name := range k.then {
@@ -116,8 +126,13 @@ func chosen(o options) []*kind {
 
 // has reports whether a run has what a kind needs.
 func (o options) has(k *kind) bool {
-	return (o.network || !k.network) && (o.disks || !k.disk) && (clocksJump && o.bin != "" || !k.clock) &&
-		(!o.virtual || !k.pauses) && o.nodes >= k.nodes
+	lacksNetwork := k.network && !o.network
+	lacksDisks := k.disk && !o.disks
+	lacksClocks := k.clock && (!clocksJump || o.bin == "")
+	lacksProcesses := k.pauses && o.virtual
+	lacksWorker := k.ofWorker && !o.worker
+	lacksAnything := lacksNetwork || lacksDisks || lacksClocks || lacksProcesses || lacksWorker
+	return !lacksAnything && o.nodes >= k.nodes
 }
 
 // pairs makes a schedule in which a fault comes up to gap after another has ended, when a cluster has no reserve left.

@@ -38,6 +38,9 @@ type options struct {
 	logf          func(format string, args ...any)
 	soak          bool
 	beat          time.Duration // Discord's interval of heartbeats; 5 s where zero
+	worker        bool          // the nodes run a scripted worker beside their handlers; it needs the virtual clock
+	http2         bool          // Discord speaks HTTP/2 over TLS, and compresses its answers
+	idleTime      time.Duration // of the schedule, which comes on top of length
 	nonceOff      bool          // Discord forgets nonces: a planted fault that must be found
 }
 
@@ -59,24 +62,29 @@ type record struct {
 
 // run is one run.
 type run struct {
-	o       options
-	net     *netlab.Lab // nil without namespaces
-	cluster *cluster
-	books   *books
-	seen    *seen
-	history *history
-	soak    *soak
-	flood   *flood
-	started time.Time
-	done    chan struct{} // closed when the faults are over
-	result  result
-	clocks  hold // held while a clock is wrong
-	members hold // held while the voters change, may have to, or must not
-	backups hold // held from a backup to its restore
+	o        options
+	net      *netlab.Lab // nil without namespaces
+	cluster  *cluster
+	books    *books
+	seen     *seen
+	history  *history
+	commands *commands
+	payments *payments
+	worker   *workerBooks // nil without a worker
+	soak     *soak
+	flood    *flood
+	started  time.Time
+	done     chan struct{} // closed when the faults are over
+	result   result
+	clocks   hold // held while a clock is wrong
+	members  hold // held while the voters change, may have to, or must not
+	backups  hold // held from a backup to its restore
 	// generation counts the restores that have happened, and one that still may.
 	generation atomic.Int64
 	// restoring is set while a node may have a restored state that no majority has.
 	restoring atomic.Bool
+	// idle is set while nobody uses the cluster.
+	idle atomic.Bool
 
 	mu         sync.Mutex // guards what follows
 	violations []string
@@ -151,7 +159,7 @@ func (o options) discordOptions() sim.Options {
 	if o.flood > 0 {
 		guilds, replay, sent = loadGuilds, loadReplay, 1 // what was sent is asked for where Discord ends a session
 	}
-	return sim.Options{
+	discord := sim.Options{
 		Shards: o.shards, MaxConcurrency: o.shards, Guilds: guilds, ReplayBuffer: replay, Members: 20,
 		GlobalLimit: -1, NoRouteLimits: true, CommandLimit: -1, HeartbeatInterval: cmp.Or(o.beat, 5*time.Second),
 		SessionStarts: 10_000, KeepSent: sent,
@@ -160,6 +168,10 @@ func (o options) discordOptions() sim.Options {
 			NonceOff: o.nonceOff, ResumedNotBuffered: rng.IntN(2) == 0, ReplacedCode: []int{4000, -1}[rng.IntN(2)],
 		},
 	}
+	if o.http2 {
+		return testcluster.OverHTTP2(discord)
+	}
+	return discord
 }
 
 // begin makes a cluster and waits until it serves.
@@ -168,7 +180,12 @@ func begin(t *testing.T, o options) *run {
 	r := &run{o: o, started: time.Now(), done: make(chan struct{}), actions: map[string]int{}}
 	var system testcluster.System = testcluster.Real{}
 	if o.virtual {
-		system = testcluster.NewVirtual(t)
+		virtual := testcluster.NewVirtual(t)
+		if o.worker {
+			r.worker = &workerBooks{r: r, runs: map[string][]*listenerRun{}}
+			virtual.Worker = r.worker.script
+		}
+		system = virtual
 	} else if o.network {
 		var err error
 		if r.net, err = netlab.New(o.nodes+1, o.seed); err != nil {
@@ -183,10 +200,19 @@ func begin(t *testing.T, o options) *run {
 		r.cluster.Dir = t.TempDir() // figures are those of a disk
 	}
 	t.Cleanup(r.cluster.close)
+	r.commands = &commands{r: r}
+	r.payments = newPayments(r)
 	r.cluster.form()
 	r.books, r.seen, r.history = newBooks(r), newSeen(r), newHistory(r)
-	o.logf("seed %d: %d nodes, %d shards, %d messages/s for %v, network that breaks: %v, Discord %+v",
-		o.seed, o.nodes, o.shards, o.rate, o.length, o.network, discord.Switches)
+	o.logf("seed %d: %d nodes, %d shards, %d messages/s for %v, network that breaks: %v, worker: %v, HTTP/2: %v, "+
+		"Discord %+v", o.seed, o.nodes, o.shards, o.rate, o.length, o.network, o.worker, o.http2, discord.Switches)
+	if o.worker {
+		wait.For(t, "the first deploy", func() error {
+			_, err := r.cluster.nodes[0].deploy(t.Context(), codeWorks, 1)
+			return err
+		})
+		wait.For(t, "the worker serves", func() error { return r.worker.settled(t.Context()) })
+	}
 	wait.For(t, "the bot keeps time", func() error { return r.keepsTime(t.Context()) })
 	wait.For(t, "the cluster is well", func() error { return r.healthy(t.Context()) })
 	return r
@@ -207,7 +233,7 @@ func (r *run) execute(ctx context.Context, faults []fault) {
 			sleep(ctx.Done(), time.Until(r.started.Add(f.at)))
 			happening.Go(func() { r.happen(ctx, f) })
 		}
-		sleep(ctx.Done(), time.Until(r.started.Add(r.o.length)))
+		sleep(ctx.Done(), time.Until(r.started.Add(r.o.length+r.o.idleTime)))
 		close(r.done)
 		happening.Wait()
 	})
@@ -230,6 +256,9 @@ func (r *run) during(ctx context.Context, trouble func(context.Context)) {
 	}
 	load.Go(func() { r.books.write(ctx) })
 	load.Go(r.watchMajority)
+	if r.o.hasOrders() {
+		load.Go(func() { r.commands.run(ctx) })
+	}
 	if r.o.flood > 0 {
 		r.flood = &flood{r: r}
 		r.flood.begin()

@@ -1,0 +1,159 @@
+//go:build unix
+
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/testbot"
+)
+
+const (
+	// commandEvery is the time between two slash commands.
+	commandEvery = 900 * time.Millisecond
+	// commandPrefix begins the key that counts how often a command has taken effect.
+	commandPrefix = "command/"
+	// answerWindow is how long Discord waits for an interaction's first answer.
+	answerWindow = 3 * time.Second
+)
+
+// command is a slash command that a user has run.
+type command struct {
+	said
+	name string
+	id   sim.ID
+}
+
+// commands are the slash commands of a run. The worker answers them if there is one, and else handlers in Go.
+type commands struct {
+	r   *run
+	all []command // only run writes it, and the judge reads it afterwards
+}
+
+// run has users run commands until the faults are over.
+func (c *commands) run(ctx context.Context) {
+	rng := rand.New(rand.NewPCG(c.r.o.seed, 5))
+	names := []string{testbot.QuickCommand, testbot.SlowCommand, testbot.DrawCommand, testbot.DrawCommand}
+	for n := 1; sleep(c.r.done, commandEvery) && ctx.Err() == nil; n++ {
+		if c.r.idle.Load() {
+			continue
+		}
+		x := command{said: said{n: n, shard: rng.IntN(c.r.o.shards), at: time.Now()}, name: names[rng.IntN(len(names))]}
+		guilds := c.r.books.guilds[x.shard]
+		sent, err := c.r.cluster.Sim.Interact(sim.Interact{
+			Guild: guilds[rng.IntN(len(guilds))], Name: x.name,
+			Options: []map[string]any{{"name": "n", "type": 4, "value": n}},
+		})
+		if err != nil {
+			c.r.violate("the simulator: %v", err)
+			return
+		}
+		x.id = sent.ID
+		x.delivered = sent.Delivered > 0
+		c.all = append(c.all, x)
+	}
+}
+
+// acknowledged returns the commands of which Discord has accepted a first answer, which may be a deferral.
+func (c *commands) acknowledged() map[sim.ID]bool {
+	ids := map[sim.ID]bool{}
+	for _, record := range c.r.cluster.Sim.Ledger().Interactions() {
+		ids[record.ID] = record.Acked
+	}
+	return ids
+}
+
+// judge compares what users were shown with how often each command has taken effect.
+func (c *commands) judge(effects map[string]int) {
+	shown, acknowledged := c.r.posts(), c.acknowledged()
+	for _, x := range c.all {
+		if acknowledged[x.id] {
+			c.r.result.commands++
+		}
+		for _, problem := range c.problemsOf(x, shown, acknowledged[x.id], effects[fmt.Sprint(commandPrefix, x.n)]) {
+			c.r.violate("/%s %d of %.1fs, on shard %d: %s", x.name, x.n, c.r.since(x.at), x.shard, problem)
+		}
+	}
+	for _, p := range c.r.cluster.Sim.Ledger().Posted() {
+		word, _, _ := strings.Cut(p.Content, " ")
+		if p.Interaction != 0 && !slices.Contains([]string{"answer", "follow-up", "…"}, word) {
+			c.r.violate("a user is told at %.1fs: %q", c.r.since(p.At), p.Content)
+		}
+	}
+}
+
+func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects int) (problems []string) {
+	answers, followUps := shown.of("answer", x.n), shown.of("follow-up", x.n)
+	last := answers
+	if x.name == testbot.DrawCommand {
+		last = followUps
+	}
+	if effects > 1 {
+		problems = append(problems, fmt.Sprintf("it has taken effect %d times", effects))
+	}
+	if c.r.restoredMeanwhile(x.at, last) {
+		return problems
+	}
+	if len(answers) > 1 {
+		problems = append(problems, fmt.Sprintf("its answer is shown %d times", len(answers)))
+	}
+	if len(followUps) > 1 && !c.r.mayLoseResponse(followUps[0]) {
+		problems = append(problems, fmt.Sprintf("its follow-up is shown %d times", len(followUps)))
+	}
+	if len(answers) > 0 && effects == 0 {
+		problems = append(problems, "it was answered, and hasn't taken effect")
+	}
+	isComplete := len(answers) > 0 && len(last) > 0
+	if acknowledged && !isComplete && !c.r.worker.hasGivenUp(fmt.Sprint(commandPrefix, x.n)) {
+		problems = append(problems, fmt.Sprintf("it was acknowledged, and then got %d answers and %d follow-ups",
+			len(answers), len(followUps)))
+	}
+	if !acknowledged && c.couldBeAcknowledged(x) {
+		problems = append(problems, "it wasn't acknowledged in time, though its shard was served")
+	}
+	return problems
+}
+
+// couldBeAcknowledged reports whether nothing kept the cluster from a command while Discord waited for its answer.
+func (c *commands) couldBeAcknowledged(x command) bool {
+	window := span{x.at, x.at.Add(answerWindow)}
+	return x.delivered && c.r.books.answeredPromptly(x.shard, window) && !c.r.faultMayDelay(window)
+}
+
+// storedEffects returns how often the handlers in Go have counted each command.
+func (c *commands) storedEffects(ctx context.Context) map[string]int {
+	effects := map[string]int{}
+	for key, value := range c.r.keys(ctx, commandPrefix) {
+		effects[key], _ = strconv.Atoi(value) // the bot adds to them
+	}
+	return effects
+}
+
+// faultMayDelay reports whether a fault may have made an event or a request seconds late in a span of time.
+func (r *run) faultMayDelay(s span) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.records, func(x record) bool {
+		if x.kind.ofWorker {
+			return false // the nodes defer while the worker is away
+		}
+		end := x.end
+		if x.kind.ofDiscord() {
+			end = end.Add(discordRest)
+		}
+		return x.begun.Before(s.to) && end.After(s.from)
+	})
+}
+
+// mayLoseResponse reports whether the cluster may not have learned of a request that took effect at some time: Discord
+// has dropped the response, or a node has died or fallen silent before it was committed.
+func (r *run) mayLoseResponse(at time.Time) bool {
+	return r.faultMayDelay(span{at.Add(-second), at.Add(commitTime)})
+}

@@ -1,0 +1,125 @@
+//go:build unix
+
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/filetar"
+)
+
+// killWorker kills the worker's process, and leaves its node alone.
+func killWorker(r *run, _ fault) (string, func(), error) {
+	running := r.worker.running()
+	if running == nil {
+		return "", nil, fmt.Errorf("%w: the worker doesn't run", errSkipped)
+	}
+	running.Kill()
+	return "kill -9 of the worker", func() {}, nil
+}
+
+func restartWorker(r *run, f fault) (string, func(), error) {
+	err := r.operate(f, func(ctx context.Context, n *node) error {
+		_, err := n.client.Worker().Restart(ctx)
+		return err
+	})
+	if err == nil {
+		r.did("restart")
+	}
+	return "the worker is restarted", func() {}, err
+}
+
+// deploy sends a release that behaves as its code says. The cluster has to roll back one that doesn't work.
+func deploy(code string) func(*run, fault) (string, func(), error) {
+	return func(r *run, f fault) (string, func(), error) {
+		var number uint64
+		err := r.operate(f, func(ctx context.Context, n *node) (err error) {
+			number, err = n.deploy(ctx, code, f.seed)
+			return err
+		})
+		if err == nil {
+			r.did("deploy")
+		}
+		return fmt.Sprintf("release %d is deployed, which %s", number, code), func() {}, err
+	}
+}
+
+// deploy returns when the release is stored. A repeat with the same id makes no second one.
+func (n *node) deploy(ctx context.Context, code string, id uint64) (number uint64, err error) {
+	archive := archiveOf(codeFile, code)
+	defer func() { _ = archive.Close() }()
+	return n.client.Releases().Deploy(ctx, archive, api.DeployOptions{ID: id})
+}
+
+func archiveOf(path, content string) io.ReadCloser {
+	file := &fileset.File{Path: path, Contents: fileset.Of([]byte(content))}
+	return filetar.Stream(fileset.Set{}.With(fileset.Changes{path: file}), nil)
+}
+
+// rollBack goes back to the first release, which works.
+func rollBack(r *run, f fault) (string, func(), error) {
+	err := r.operate(f, func(ctx context.Context, n *node) error {
+		list, err := n.client.Releases().Progress(ctx, 0)
+		if err != nil {
+			return err
+		}
+		return n.client.Releases().Rollback(ctx, 1, list.Revision)
+	})
+	if err == nil {
+		r.did("rollback")
+	}
+	return "the worker is rolled back to release 1", func() {}, err
+}
+
+// settingsPut is a version of the worker's settings that an operator has sent.
+type settingsPut struct {
+	content string
+	span
+	accepted bool // else the outcome is unknown
+}
+
+// putSettings replaces one of the worker's files, for which the worker is stopped.
+func putSettings(r *run, f fault) (string, func(), error) {
+	put := settingsPut{content: fmt.Sprint("settings ", f.n), span: span{from: time.Now()}}
+	err := r.operate(f, func(ctx context.Context, n *node) error {
+		archive := archiveOf(settingsFile, put.content)
+		defer func() { _ = archive.Close() }()
+		_, err := n.client.Files().Put(ctx, archive, f.seed)
+		return err
+	})
+	put.to = time.Now()
+	put.accepted = err == nil
+	if put.accepted {
+		r.did("put")
+	}
+	r.worker.mu.Lock()
+	defer r.worker.mu.Unlock()
+	r.worker.settings = append(r.worker.settings, put)
+	return "the worker gets " + put.content, func() {}, err
+}
+
+// hasNewestSettings returns an error if a process has started with settings that an accepted put has replaced since.
+func (w *workerBooks) hasNewestSettings(start *workerStart) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var loaded settingsPut // the zero value stands for no file
+	if i := slices.IndexFunc(w.settings, func(p settingsPut) bool { return p.content == start.settings }); i >= 0 {
+		loaded = w.settings[i]
+	}
+	mayHaveComeLate := loaded.content != "" && !loaded.accepted
+	for _, put := range w.settings {
+		isUndone := slices.ContainsFunc(w.r.restorations(), func(x *restoration) bool {
+			return put.to.After(x.saved.from) && put.from.Before(x.restored.to)
+		})
+		if put.accepted && put.from.After(loaded.to) && !isUndone && !mayHaveComeLate {
+			return fmt.Errorf("the worker runs with %q, though it was sent %q", start.settings, put.content)
+		}
+	}
+	return nil
+}

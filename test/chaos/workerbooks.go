@@ -1,0 +1,103 @@
+//go:build unix
+
+package chaos
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/internal/testkit/testworker"
+)
+
+// workerBooks are what the worker's processes have done, by their own account. A job is what one event asks of them.
+type workerBooks struct {
+	r *run
+
+	mu       sync.Mutex // guards what follows, and the fields of the runs
+	starts   []*workerStart
+	runs     map[string][]*listenerRun // by job
+	newest   int                       // the last of starts that has begun a job
+	settings []settingsPut
+}
+
+// workerStart is a process that has loaded its files.
+type workerStart struct {
+	*testworker.Process
+	at       time.Time
+	code     string
+	jobs     []string // that its file had
+	settings string
+}
+
+// listenerRun is one run of a job. Its times are zero if it hasn't come so far.
+type listenerRun struct {
+	start               *workerStart
+	began, saved, ended time.Time
+	err                 error
+}
+
+func (w *workerBooks) processCount() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.starts)
+}
+
+func (w *workerBooks) noteStart(p *workerProgram, settings string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.starts = append(w.starts, &workerStart{
+		Process: p.Process, at: time.Now(), code: p.code, jobs: slices.Collect(maps.Keys(p.state.Keys)), settings: settings,
+	})
+	w.r.o.logf("%7.1fs  the worker's process %d starts: release %d, which %s, in %s",
+		w.r.since(time.Now()), len(w.starts), p.Release, p.code, p.Dir)
+}
+
+func (w *workerBooks) noteRun(p *workerProgram, job string) *listenerRun {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	i := slices.IndexFunc(w.starts, func(s *workerStart) bool { return s.Process == p.Process })
+	if i < w.newest {
+		w.r.violate("the worker's process %d begins %s after its successor %d has begun to work", i+1, job, w.newest+1)
+	}
+	w.newest = max(w.newest, i)
+	run := &listenerRun{start: w.starts[i], began: time.Now()}
+	w.runs[job] = append(w.runs[job], run)
+	return run
+}
+
+func (w *workerBooks) noteSave(run *listenerRun) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	run.saved = time.Now()
+}
+
+func (w *workerBooks) noteEnd(run *listenerRun, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	run.ended = time.Now()
+	run.err = err
+}
+
+// running returns the newest process that is alive, or nil.
+func (w *workerBooks) running() *workerStart {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, s := range slices.Backward(w.starts) {
+		if s.Alive() {
+			return s
+		}
+	}
+	return nil
+}
+
+// hasGivenUp reports whether a listener of a job has ended with an error, which finishes its event. w may be nil.
+func (w *workerBooks) hasGivenUp(job string) bool {
+	if w == nil {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.runs[job], func(run *listenerRun) bool { return run.err != nil })
+}

@@ -1,0 +1,176 @@
+//go:build unix
+
+package chaos
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/filetar"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// settled returns nil once the worker runs the current release, that release works, and no event is left for it.
+func (w *workerBooks) settled(ctx context.Context) error {
+	client := w.r.cluster.nodes[0].client
+	releases, err := client.Releases().Progress(ctx, 0)
+	if err != nil {
+		return err
+	}
+	status, err := client.Worker().Status(ctx)
+	if err != nil {
+		return err
+	}
+	running := w.running()
+	switch {
+	case running == nil || status.State != "active" || status.Unfinished > 0 || releases.Next != 0:
+		return fmt.Errorf("the worker is %s, with %d events left: %+v, %+v", status.State, status.Unfinished, status, releases)
+	case running.Release != releases.Current:
+		return fmt.Errorf("the worker runs release %d, and %d is current", running.Release, releases.Current)
+	}
+	return w.hasNewestSettings(running)
+}
+
+// judge returns how often each job has taken effect by the cluster's files.
+func (w *workerBooks) judge(ctx context.Context, fates []fate) (effects map[string]int) {
+	effects, err := w.effects(ctx)
+	if err != nil {
+		w.r.violate("the worker's file: %v", err)
+	}
+	shown := w.r.posts()
+	for _, m := range fates {
+		if !isForWorker(m.n) {
+			continue
+		}
+		for _, problem := range w.problemsOf(m, shown.of("worker", m.n), effects[messageJob(m.n)]) {
+			w.r.violate("the worker's message %d of %.1fs: %s", m.n, w.r.since(m.at), problem)
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for job, runs := range w.runs {
+		w.judgeRuns(job, runs)
+		w.judgeStarts(job, runs)
+		w.r.result.listeners += len(runs)
+	}
+	w.r.result.processes = len(w.starts)
+	return effects
+}
+
+// effects reads the worker's file from the cluster.
+func (w *workerBooks) effects(ctx context.Context) (map[string]int, error) {
+	time.Sleep(2 * second) // writes that no request has followed are committed within about a second
+	var state workerState
+	err := wait.Try(answerLimit, func() error {
+		archive, err := w.r.cluster.nodes[0].client.Files().Get(ctx, dataFolder)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = archive.Close() }()
+		files, err := filetar.Read(archive, fileset.Set{}, fileset.MaxBytes)
+		if err != nil || files.Get(stateFile) == nil {
+			return err
+		}
+		return json.Unmarshal(files.Contents(stateFile).Bytes(), &state)
+	})
+	effects := map[string]int{}
+	for job, keys := range state.Keys {
+		effects[job] = len(keys)
+	}
+	return effects, err
+}
+
+func (w *workerBooks) problemsOf(m fate, answers []time.Time, effects int) (problems []string) {
+	if effects > 1 {
+		problems = append(problems, fmt.Sprintf("it has taken effect %d times", effects))
+	}
+	if w.r.restoredMeanwhile(m.at, answers) {
+		return problems
+	}
+	isOwed := m.counts && !w.hasGivenUp(messageJob(m.n))
+	if len(answers) > 1 || (isOwed && len(answers) == 0) {
+		problems = append(problems, fmt.Sprintf("its answer is shown %d times", len(answers)))
+	}
+	if (m.counts || len(answers) > 0) && effects == 0 {
+		problems = append(problems, "the file lacks it")
+	}
+	return problems
+}
+
+// judgeRuns judges that a listener runs again only after a crash, and fails only by a fault of Discord's.
+func (w *workerBooks) judgeRuns(job string, runs []*listenerRun) {
+	for i, run := range runs {
+		if run.err != nil && !w.r.requestMayFail(span{run.began, run.ended}, run.err) {
+			w.r.violate("the worker's listener of %s has failed at %.1fs: %v", job, w.r.since(run.ended), run.err)
+		}
+		if i == 0 {
+			continue
+		}
+		earlier := runs[i-1]
+		if earlier.start == run.start {
+			w.r.violate("one process of the worker has run %s twice", job)
+		}
+		if earlier.start.code == codeWorks && !w.r.mayInterruptWorker(span{earlier.began, run.began}) {
+			w.r.violate("the worker has run %s at %.1fs and again at %.1fs, though nothing has crashed",
+				job, w.r.since(earlier.began), w.r.since(run.began))
+		}
+	}
+}
+
+// judgeStarts judges that each process has found in its file what users were told before.
+func (w *workerBooks) judgeStarts(job string, runs []*listenerRun) {
+	for _, run := range runs {
+		if run.ended.IsZero() || run.err != nil {
+			continue
+		}
+		for i, start := range w.starts {
+			isUndone := slices.ContainsFunc(w.r.restorations(), func(x *restoration) bool {
+				return run.ended.After(x.saved.from) && run.saved.Before(x.restored.to) && start.at.After(x.restored.from)
+			})
+			if start.at.After(run.ended) && !isUndone && !slices.Contains(start.jobs, job) {
+				w.r.violate("the worker's process %d has started without %s, which was answered at %.1fs",
+					i+1, job, w.r.since(run.ended))
+			}
+		}
+	}
+}
+
+// requestMayFail reports whether a fault explains why a request has failed.
+func (r *run) requestMayFail(s span, err error) bool {
+	const unknownInteraction = `"code":10062` // it was too late for its answer, which the judge of commands looks at
+	if strings.Contains(strings.ReplaceAll(err.Error(), " ", ""), unknownInteraction) {
+		return true
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.records, func(x record) bool {
+		cutsOffDiscord := x.kind.ofDiscord() || x.kind.name == "net-all"
+		return cutsOffDiscord && x.begun.Before(s.to) && x.end.Add(discordRest).After(s.from)
+	})
+}
+
+// mayInterruptWorker reports whether a fault may have killed the worker, or taken it from its node, in a span of time.
+// Deploys, restarts and an operator's moves may not.
+func (r *run) mayInterruptWorker(s span) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.records, func(x record) bool {
+		return x.kind.interrupts() && x.begun.Before(s.to) && x.end.Add(commitTime).After(s.from)
+	})
+}
+
+// interrupts reports whether a kind of fault may end a worker's process, or its contact with the cluster, without
+// notice.
+func (k *kind) interrupts() bool {
+	for _, prefix := range []string{"kill", "net", "member", "op-restore", "op-to", "op-forget-slow", "worker-kill"} {
+		if strings.HasPrefix(k.name, prefix) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,198 @@
+//go:build unix
+
+package chaos
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/testkit/testbot"
+	"github.com/botnode/botnode/internal/testkit/testworker"
+)
+
+// The worker's files. Its code is one word, which says how the release behaves.
+const (
+	codeFile     = "bot.js"
+	dataFolder   = "data"
+	stateFile    = dataFolder + "/state.json"
+	settingsFile = dataFolder + "/settings.txt"
+)
+
+// The ways in which a release behaves.
+const (
+	codeWorks   = "works"
+	codeExits   = "exits"   // before it logs in
+	codeCrashes = "crashes" // at each message
+)
+
+// workerState is what the worker loads at its start, keeps in memory, and saves as a whole after each change. Such a
+// bot loses data if it starts with old files, or beside another process.
+type workerState struct {
+	// Keys has the keys of the events that have taken effect, by the names of their jobs. A job has two if its event
+	// has changed its key, and has taken effect twice.
+	Keys map[string][]string
+}
+
+// workerProgram is one process of the worker.
+type workerProgram struct {
+	*testworker.Process
+	books *workerBooks
+	code  string
+	state workerState
+}
+
+// script is the worker's main function.
+func (w *workerBooks) script(process *testworker.Process) {
+	p := &workerProgram{Process: process, books: w, state: workerState{Keys: map[string][]string{}}}
+	rng := rand.New(rand.NewPCG(w.r.o.seed, uint64(w.processCount())))
+	p.Sleep(between(rng, 50*time.Millisecond, 800*time.Millisecond))
+	p.Do(p.load)
+	if p.code == codeExits {
+		p.Exit(1)
+	}
+	p.Serve(discord.IntentGuilds|discord.IntentGuildMessages|discord.IntentMessageContent, p.listen)
+}
+
+func (p *workerProgram) load() {
+	p.code = string(p.read(codeFile))
+	if saved := p.read(stateFile); saved != nil {
+		if err := json.Unmarshal(saved, &p.state); err != nil {
+			p.books.r.violate("the worker starts with a broken file: %v", err)
+		}
+	}
+	p.books.noteStart(p, string(p.read(settingsFile)))
+}
+
+// read returns nil for a file that doesn't exist.
+func (p *workerProgram) read(name string) []byte {
+	content, err := os.ReadFile(filepath.Join(p.Dir, name))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		p.books.r.violate("the worker can't read its file: %v", err)
+	}
+	return content
+}
+
+// save rewrites the file in place for some seeds, and renames a new one over it for the others.
+func (p *workerProgram) save() {
+	path := filepath.Join(p.Dir, stateFile)
+	content, err := json.Marshal(p.state)
+	if p.books.r.o.seed%2 == 0 {
+		err = errors.Join(err, os.WriteFile(path, content, 0o600))
+	} else {
+		err = errors.Join(err, os.WriteFile(path+".new", content, 0o600), os.Rename(path+".new", path))
+	}
+	if err != nil {
+		p.books.r.violate("the worker can't write its file: %v", err)
+	}
+}
+
+func (p *workerProgram) listen(e *testworker.Event) error {
+	switch e.Type {
+	case discord.EventMessageCreate:
+		return p.onMessage(e)
+	case discord.EventInteractionCreate:
+		return p.onCommand(e)
+	}
+	return nil
+}
+
+// isForWorker reports whether the worker answers message n. The divisor has no factor in common with the shards' number.
+func isForWorker(n int) bool { return n%4 == 0 }
+
+func messageJob(n int) string { return fmt.Sprint("message/", n) }
+
+func (p *workerProgram) onMessage(e *testworker.Event) error {
+	var message struct {
+		Channel string `json:"channel_id"`
+		Content string `json:"content"`
+	}
+	if err := json.Unmarshal(e.Data, &message); err != nil {
+		return err
+	}
+	var n int
+	if _, err := fmt.Sscanf(message.Content, "!tally %d", &n); err != nil || !isForWorker(n) {
+		return nil //nolint:nilerr // it is one of the bot's own messages, or not for the worker
+	}
+	return p.work(e, messageJob(n), between(rand.New(rand.NewPCG(uint64(n), 0)), 0, 400*time.Millisecond), func() error {
+		if p.code == codeCrashes {
+			p.Exit(1)
+		}
+		body := map[string]any{"content": fmt.Sprint("worker ", n)}
+		return p.Request(e, http.MethodPost, "/channels/"+message.Channel+"/messages", body)
+	})
+}
+
+// Discord's numbers for an interaction's answers, and for a private message.
+const (
+	callbackMessage  = 4
+	callbackDeferral = 5
+	flagEphemeral    = 64
+)
+
+// onCommand does what the commands of testbot.Tally do. DrawCommand defers by itself.
+func (p *workerProgram) onCommand(e *testworker.Event) error {
+	var interaction struct {
+		ID, Token   string
+		Application string `json:"application_id"`
+		Data        struct {
+			Name    string
+			Options [1]struct{ Value int }
+		}
+	}
+	if err := json.Unmarshal(e.Data, &interaction); err != nil {
+		return err
+	}
+	n, job := interaction.Data.Options[0].Value, fmt.Sprint(commandPrefix, interaction.Data.Options[0].Value)
+	private := func(word string) map[string]any {
+		return map[string]any{"content": fmt.Sprint(word, " ", n), "flags": flagEphemeral}
+	}
+	callback := func(kind int, data map[string]any) error {
+		path := "/interactions/" + interaction.ID + "/" + interaction.Token + "/callback"
+		return p.Request(e, http.MethodPost, path, map[string]any{"type": kind, "data": data})
+	}
+	switch interaction.Data.Name {
+	case testbot.QuickCommand:
+		return p.work(e, job, 0, func() error { return callback(callbackMessage, private("answer")) })
+	case testbot.SlowCommand:
+		return p.work(e, job, testbot.SlowCommandTime, func() error { return callback(callbackMessage, private("answer")) })
+	}
+	return p.work(e, job, 0, func() error {
+		if err := callback(callbackDeferral, map[string]any{"flags": flagEphemeral}); err != nil {
+			return err
+		}
+		p.Sleep(second / 2)
+		webhook := "/webhooks/" + interaction.Application + "/" + interaction.Token
+		edit := map[string]any{"content": fmt.Sprint("answer ", n)}
+		if err := p.Request(e, http.MethodPatch, webhook+"/messages/@original", edit); err != nil {
+			return err
+		}
+		return p.Request(e, http.MethodPost, webhook, private("follow-up"))
+	})
+}
+
+// work is a listener's run: it takes some time, saves its effect under the event's key as the manual advises, and
+// then answers.
+func (p *workerProgram) work(e *testworker.Event, job string, takes time.Duration, answer func() error) error {
+	var run *listenerRun
+	p.Do(func() { run = p.books.noteRun(p, job) })
+	p.Sleep(takes)
+	p.Do(func() {
+		if !slices.Contains(p.state.Keys[job], e.Key) {
+			p.state.Keys[job] = append(p.state.Keys[job], e.Key)
+			p.save()
+		}
+		p.books.noteSave(run)
+	})
+	err := answer()
+	p.books.noteEnd(run, err)
+	return err
+}
