@@ -138,13 +138,21 @@ func (c *Context) Scheduled() time.Time {
 
 // Rand returns random numbers that are the same in each attempt at the event. So if a handler
 // sends a number and its node dies, the next attempt stores that same number.
-// It is not for concurrent use, and not for secrets.
+// It is not for concurrent use, and not for secrets. Inside a [Step] it returns numbers of that step's own.
 func (c *Context) Rand() *rand.Rand {
+	if call := c.steps.current.Get(); call != nil && call.apart {
+		if call.rand == nil {
+			call.rand = newRand(call.step.key)
+		}
+		return call.rand
+	}
 	if c.rand == nil {
-		c.rand = rand.New(rand.NewChaCha8(sha256.Sum256([]byte(c.Key()))))
+		c.rand = newRand(c.Key())
 	}
 	return c.rand
 }
+
+func newRand(seed string) *rand.Rand { return rand.New(rand.NewChaCha8(sha256.Sum256([]byte(seed)))) }
 
 // Logger returns the node's logger, with fields for the handler, the event and its position, the guild, the channel,
 // the user, and the command.

@@ -37,6 +37,11 @@ func unlessGone(err error) error {
 	return err
 }
 
+// isUnanswered reports whether an error says that the interaction has no first answer yet.
+func isUnanswered(err error) bool {
+	return disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownWebhook)
+}
+
 // fills reports whether a message has its full effect as an edit of a deferral that the right people see.
 func (b *Bot) fills(m dgo.MessageCreate) bool {
 	m.AllowedMentions = cmp.Or(m.AllowedMentions, b.AllowedMentions)

@@ -18,8 +18,10 @@ import (
 // This file has the answers that a handler gives at once. Discord takes one first answer, and that may be an earlier
 // run's or a deferral of botnode's. Each method makes of it what this run asks for.
 
-// replyState is what a run knows of its interaction's answers, beside the type that restclient.RunClient has.
+// replyState is what a run knows of its interaction's answers, beside the type that restclient.RunClient has. A
+// new field also belongs in replySnapshot.
 type replyState struct {
+	extended   atomic.Bool   // a deferral has given the handler more time
 	private    atomic.Bool   // the handler has asked for private answers
 	preempted  atomic.Bool   // botnode had deferred the interaction when the handler gave its first answer
 	updates    atomic.Bool   // the first answer was DeferUpdate or UpdateMessage
@@ -141,6 +143,7 @@ func (i *Interaction) RespondEphemeral(content string) error {
 // Any answer but a modal can follow within 15 minutes. The handler has nearly that long, unless it has a Timeout.
 // That answer is an edit, so it pings nobody.
 func (i *Interaction) Defer(ephemeral bool) error {
+	i.noteReply()
 	hides := ephemeral && !i.reply.private.Swap(true)
 	deferral := dgo.MessageCreate{}.WithEphemeral(i.reply.private.Load())
 	switch {
@@ -321,6 +324,7 @@ func (i *Interaction) Edit(m dgo.MessageUpdate) (*dgo.Message, error) {
 	edited, err := client.UpdateInteractionResponse(i.ApplicationID(), i.Token(), m)
 	if err == nil {
 		i.reply.edited.Store(true)
+		i.noteReply()
 	}
 	return edited, err
 }

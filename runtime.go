@@ -290,14 +290,17 @@ func (rt *runtime) newContext(ctx context.Context, d shard.Delivery, t *drafts.T
 	}
 	c.api = restclient.RunClient{
 		Context: c, Transport: rt.rest, BeforeRequest: t.BeforeRequest, Options: rt.bot.RESTOptions, Notes: d.Notes,
+		Sequence: c.stepRequests,
 	}
 	c.api.OnDeferred = func() {
+		c.reply.extended.Store(true)
 		if d.Extend != nil {
 			d.Extend(interactions.TokenWindow - failureNoticeTime - c.Age())
 		}
 	}
 	if d.Handler == InteractionsHandler {
 		c.api.BeforeAnswer = c.beforeAnswer
+		c.api.OnAnswer = c.noteReply
 	}
 	return c
 }

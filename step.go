@@ -13,6 +13,7 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/author/inherited"
 	"github.com/botnode/botnode/internal/author/stored"
 	"github.com/botnode/botnode/shard"
 )
@@ -59,7 +60,8 @@ func AtMostOnce() StepOption { return func(o *stepOptions) { o.atMostOnce = true
 //
 // The name tells a handler's steps apart, so number those in a loop. Steps may run in goroutines. The result is stored
 // as JSON, of at most 256 KiB. f must not use the handler's store, timers or announcements: a later run would skip
-// that.
+// that. It may send messages and answer the interaction. Its requests, also those of goroutines that it starts, are
+// matched only with those of the same step.
 func Step[T any](
 	c HandlerContext, name string, f func(ctx context.Context, key string) (T, error), opts ...StepOption,
 ) (T, error) {
@@ -71,8 +73,18 @@ func Step[T any](
 	if o.channel != 0 {
 		return zero, stepError(name, errors.New("a Step shows nothing in a channel: use Stream, or leave out StreamIn"))
 	}
-	raw, err := c.base().step(name, o, func(key string) ([]byte, error) {
-		result, err := f(c, key)
+	s, err := c.base().beginStep(name)
+	if err != nil {
+		return zero, err
+	}
+	defer s.end()
+	raw, err := s.run(o, func() ([]byte, error) {
+		defer s.repeatReplies()()
+		var result T
+		err := s.call(func(ctx context.Context) (err error) {
+			result, err = f(ctx, s.key)
+			return err
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -99,12 +111,25 @@ func stepError(name string, err error) error {
 
 // runSteps is what a run knows of its steps.
 type runSteps struct {
-	gate  shard.StepGate
-	names sync.Map     // of those that run or have succeeded
-	took  atomic.Int64 // the sum of their times
+	gate    shard.StepGate
+	current inherited.Value[stepCall] // the call that a goroutine is in
+	took    atomic.Int64              // the sum of their times
 
-	mu    sync.Mutex // guards calls
-	calls int        // steps that have passed beginCall, and haven't returned
+	mu     sync.Mutex // guards what follows
+	byName map[string]*step
+	calls  int // steps that have passed beginCall, and haven't returned
+}
+
+// step is a Step or a Stream in one run. The handler may try it again if it has failed.
+type step struct {
+	c         *Context
+	name, key string
+	outer     *step // the step whose function has begun this one, or nil
+	running   bool  // runSteps.mu guards it
+	succeeded bool
+
+	replied     atomic.Bool // it has answered the interaction
+	failedReply failedReply
 }
 
 // stepKey is the same in each attempt. part tells botnode's own records for a step from its result.
@@ -112,26 +137,53 @@ func (c *Context) stepKey(name, part string) string {
 	return rest.Nonce(rest.NonceParts{Handler: c.Key(), Route: name, Key: part})
 }
 
-func (c *Context) step(name string, o stepOptions, call func(key string) ([]byte, error)) ([]byte, error) {
-	steps, err := c.rt.node.Load().Steps(c.rt.name)
-	if err != nil {
-		return nil, stepError(name, err)
+// beginStep returns the step of that name, which is the caller's until it calls end.
+func (c *Context) beginStep(name string) (*step, error) {
+	c.steps.mu.Lock()
+	defer c.steps.mu.Unlock()
+	s := c.steps.byName[name]
+	if s == nil {
+		s = &step{c: c, name: name, key: c.stepKey(name, "")}
+		if call := c.steps.current.Get(); call != nil {
+			s.outer = call.step
+		}
 	}
-	if _, used := c.steps.names.LoadOrStore(name, true); used {
+	if s.running || s.succeeded {
 		return nil, stepError(name, errors.New("the handler has used this name already: give each step its own"))
 	}
-	begun, key := time.Now(), c.stepKey(name, "")
+	if c.steps.byName == nil {
+		c.steps.byName = make(map[string]*step)
+	}
+	c.steps.byName[name] = s
+	s.running = true
+	return s, nil
+}
+
+func (s *step) end() {
+	s.c.steps.mu.Lock()
+	defer s.c.steps.mu.Unlock()
+	s.running = false
+}
+
+// run returns the step's stored result, after getting it from call if there is none.
+func (s *step) run(o stepOptions, call func() ([]byte, error)) ([]byte, error) {
+	c := s.c
+	steps, err := c.rt.node.Load().Steps(c.rt.name)
+	if err != nil {
+		return nil, stepError(s.name, err)
+	}
+	begun := time.Now()
 	endCall := func() {}
 	defer func() { endCall() }()
 	raw, err := steps.Step(c, rest.Step{
-		Event: c.entry.Pos, Name: key, AtMostOnce: o.atMostOnce,
+		Event: c.entry.Pos, Name: s.key, AtMostOnce: o.atMostOnce, Note: s.replyRecord, OnSkip: s.adoptReply,
 		Gate: func() (err error) {
 			endCall, err = c.beginCall()
 			return err
 		},
 		Call: func() ([]byte, error) {
 			defer c.kv.txn.AllowRequests()()
-			raw, err := call(key)
+			raw, err := call()
 			if o.atMostOnce && err != nil && asUserError(err) == nil {
 				err = fmt.Errorf("%w: %w", ErrInterrupted, err) // as later runs get it
 			}
@@ -139,11 +191,14 @@ func (c *Context) step(name string, o stepOptions, call func(key string) ([]byte
 		},
 	})
 	c.steps.took.Add(int64(time.Since(begun)))
-	if err != nil {
-		c.steps.names.Delete(name)
+	s.succeeded = err == nil
+	if errors.Is(err, rest.ErrInterrupted) {
+		if err := s.findReply(steps); err != nil {
+			return nil, err
+		}
 	}
 	if errors.Is(err, rest.ErrInterrupted) || errors.Is(err, rest.ErrResult) {
-		err = stepError(name, err)
+		err = stepError(s.name, err)
 	}
 	return raw, err
 }

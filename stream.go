@@ -33,15 +33,22 @@ func Stream(
 	c HandlerContext, name string, f func(ctx context.Context, key string, w io.Writer) error, opts ...StepOption,
 ) (string, error) {
 	o := collectStepOptions(opts)
+	s, err := c.base().beginStep(name)
+	if err != nil {
+		return "", err
+	}
+	defer s.end()
+	defer s.repeatReplies()()
 	view, err := newStreamView(c, name, o.channel)
 	if err != nil {
 		return "", err
 	}
-	defer view.showing.Wait() // if f panics
-	raw, err := c.base().step(name, o, func(key string) ([]byte, error) {
+	defer func() { s.replied.CompareAndSwap(false, view.i != nil) }() // for repeatReplies, but not for the result
+	defer view.showing.Wait()                                         // if f panics
+	raw, err := s.run(o, func() ([]byte, error) {
 		w := &streamBuffer{grown: make(chan struct{}, 1)}
-		defer w.showIn(c, view)()
-		err := f(c, key, w)
+		defer w.showIn(c, view)() // outside of the call: a run that skips that shows the text all the same
+		err := s.call(func(ctx context.Context) error { return f(ctx, s.key, w) })
 		text, full := w.read()
 		if full {
 			err = rest.ErrLargeResult

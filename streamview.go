@@ -129,10 +129,10 @@ func (v *streamView) create(n int, content string) (m streamMessage, err error) 
 		sent, err = v.client.CreateMessage(v.channel, create, v.c.RequestKey(key))
 	case n > 0:
 		sent, err = v.client.CreateFollowupMessage(v.i.ApplicationID(), v.i.Token(), create, v.c.RequestKey(key))
-	case v.i.reply.displaced.Load():
+	case v.i.reply.displaced.Load() && v.i.reply.substitute.Load() == 0:
 		sent, err = v.i.sendResponse(create)
 	default:
-		return m, nil // the deferral is the message
+		return m, nil // the deferral is the message, or the follow-up that stands in for it
 	}
 	if err != nil {
 		return m, err

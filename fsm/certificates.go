@@ -163,7 +163,7 @@ func (s *State) Transplant(now *State) {
 		}
 	}
 	s.trust, s.agreed = now.trust, now.agreed
-	s.Rules = max(s.Rules, now.Rules) // all nodes know those
+	s.raiseRules(now.Rules) // all nodes know those
 	s.trust.members, s.trust.tokens = maps.Clone(now.trust.members), maps.Clone(now.trust.tokens)
 	s.adminTokens, s.botTokens = now.adminTokens.clone(), now.botTokens.clone()
 }

@@ -119,7 +119,8 @@ const (
 	rulesDefer    = 8 // nodes defer interactions, and RightDefer
 	rulesFiles    = 8 // a worker's files and releases, and AdminDeploy
 
-	rulesFindings = 9 // what the add-ons of copies have seen
+	rulesFindings  = 9 // what the add-ons of copies have seen
+	rulesStepNames = 9 // the requests inside a step are named by it
 )
 
 // OldestHeldRules are the oldest rules under which this code writes nothing that their version
@@ -152,6 +153,6 @@ func (c *Rules) apply(s *State) Result {
 	if c.N < s.Rules {
 		return refused("the cluster can't go back to an older data format (rules version)")
 	}
-	s.Rules = c.N
+	s.raiseRules(c.N)
 	return Result{}
 }

@@ -16,12 +16,11 @@ type Attempt struct {
 	replaceNonces     bool
 	byContent         bool
 	data              []byte
+	requests          Sequence // those outside of steps
 
-	mu       sync.Mutex        // guards all below
-	ordinals map[string]uint64 // calls so far, by method and path
-	unused   map[retry]string  // the names of calls that have failed
-	pending  int               // calls without an answer yet
-	idle     chan struct{}     // closed when pending is back at 0; nil while nobody waits
+	mu      sync.Mutex    // guards all below
+	pending int           // calls without an answer yet
+	idle    chan struct{} // closed when pending is back at 0; nil while nobody waits
 }
 
 // AttemptOptions says which handler runs for which event.
@@ -100,50 +99,6 @@ func (a *Attempt) end() {
 	}
 }
 
-// retry is what two calls have in common if the second repeats the first.
-type retry struct {
-	method, route string
-	body          uint64
-}
-
-// name returns the name of the next call to a route, which is a message's nonce. body is a result of bodyHash.
-func (a *Attempt) name(method, route, key string, body uint64) string {
-	p := NonceParts{
-		Bot: a.bot, SID: a.sid, Seq: a.seq, Handler: a.handler,
-		Method: method, Route: route, Key: key,
-	}
-	if key != "" {
-		return Nonce(p)
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	same := retry{method, route, body}
-	if name, ok := a.unused[same]; ok {
-		delete(a.unused, same)
-		return name
-	}
-	if a.ordinals == nil {
-		a.ordinals = make(map[string]uint64)
-	}
-	p.Ordinal = a.ordinals[method+" "+route]
-	a.ordinals[method+" "+route]++
-	return Nonce(p)
-}
-
-// failed lets the handler's own retry of a call have that call's name. With the next ordinal, a later attempt whose
-// first try succeeds wouldn't find the answer.
-func (a *Attempt) failed(method, route string, body uint64, name string) {
-	if body == 0 {
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.unused == nil {
-		a.unused = make(map[retry]string)
-	}
-	a.unused[retry{method, route, body}] = name
-}
-
 // contextKey keeps the package's context values apart.
 type contextKey uint8
 
@@ -151,6 +106,7 @@ const (
 	attemptKey contextKey = iota
 	nameKey
 	nonceKey
+	sequenceKey
 	safeKey
 	waitKey
 	observerKey

@@ -79,11 +79,14 @@ func (c *call) identify() (err error) {
 
 // count names the call as the attempt's next one in a series.
 func (c *call) count(series string) string {
-	key, _ := c.original.Context().Value(nonceKey).(string)
-	if key == "" {
+	a := c.attempt
+	p := NonceParts{Bot: a.bot, SID: a.sid, Seq: a.seq, Handler: a.handler, Method: c.route.Method, Route: series}
+	if p.Key, _ = c.original.Context().Value(nonceKey).(string); p.Key != "" {
+		c.first = Nonce(p)
+	} else {
 		c.series = series
+		c.first = c.sequence().next(p, c.sum)
 	}
-	c.first = c.attempt.name(c.route.Method, series, key, c.sum)
 	c.name = c.first
 	if c.t.opts.Memory != nil && c.attempt.event != 0 {
 		c.recall()
@@ -124,7 +127,7 @@ func (c *call) runOnce() (res *http.Response, err error) {
 		res, err = c.runDetached()
 	}
 	if c.series != "" && !succeeded(res, err) {
-		c.attempt.failed(c.route.Method, c.series, c.sum, c.first)
+		c.sequence().failed(c.route.Method, c.series, c.sum, c.first)
 	}
 	return res, err
 }

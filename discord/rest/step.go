@@ -37,7 +37,13 @@ type Step struct {
 	// Gate, if set, may refuse the call.
 	Gate func() error
 	Call func() ([]byte, error)
+	// Note, if set, is asked after a call that has succeeded. What it returns is stored together with the result.
+	Note func() []byte
+	// OnSkip, if set, gets that note, or nil, when the result is an earlier call's.
+	OnSkip func(note []byte)
 }
+
+func (s *Step) noteName() string { return Nonce(NonceParts{Route: "note", Key: s.Name}) }
 
 // HasStep reports whether a step has its result.
 func (t *RoundTripper) HasStep(name string) bool {
@@ -53,12 +59,12 @@ func (t *RoundTripper) Step(ctx context.Context, s Step) ([]byte, error) {
 	}
 	r := stepRun{Step: s, t: t}
 	defer func() { go r.end(release) }() // Close ends it
-	if stored, ok := t.opts.Memory.Recall(s.Name); ok {
-		return stored.Body, nil
+	if result, ok := r.recall(); ok {
+		return result, nil
 	}
 	if err := r.begin(ctx); err != nil {
-		if stored, ok := t.opts.Memory.Recall(s.Name); ok { // by a node that had fallen silent
-			return stored.Body, nil
+		if result, ok := r.recall(); ok { // by a node that had fallen silent
+			return result, nil
 		}
 		return nil, err
 	}
@@ -70,7 +76,13 @@ func (t *RoundTripper) Step(ctx context.Context, s Step) ([]byte, error) {
 	if len(result) > MaxStepResult {
 		return nil, fmt.Errorf("%d KiB of JSON: %w", len(result)>>10, ErrLargeResult)
 	}
-	return r.store(ctx, Remembered{Name: s.Name, Status: StatusStep, Body: result})
+	records := []Remembered{{Name: s.Name, Status: StatusStep, Body: result}}
+	if s.Note != nil {
+		if note := s.Note(); note != nil {
+			records = append(records, Remembered{Name: s.noteName(), Status: StatusStep, Body: note})
+		}
+	}
+	return r.store(ctx, records...)
 }
 
 // stepRun is one run's try at a step.
@@ -80,6 +92,16 @@ type stepRun struct {
 	stored <-chan struct{} // of the last store, or nil
 	claim  Remembered      // zero until it is proposed
 	called bool
+}
+
+// recall returns the result of an earlier call.
+func (r *stepRun) recall() (result []byte, ok bool) {
+	stored, ok := r.t.opts.Memory.Recall(r.Name)
+	if ok && r.OnSkip != nil {
+		note, _ := r.t.opts.Memory.Recall(r.noteName())
+		r.OnSkip(note.Body)
+	}
+	return stored.Body, ok
 }
 
 // begin returns nil if the call may be made.
@@ -106,16 +128,17 @@ func (r *stepRun) begin(ctx context.Context) error {
 	return err
 }
 
-// store returns the body that counts. That is the first one, if a node that fell silent has stored one too.
-func (r *stepRun) store(ctx context.Context, answer Remembered) ([]byte, error) {
-	r.stored = r.t.remember(r.Event, []Remembered{answer}, "")
+// store stores records in one commit, and returns the body that counts for records[0]. That is the earlier one, if a
+// node that fell silent has stored one too.
+func (r *stepRun) store(ctx context.Context, records ...Remembered) ([]byte, error) {
+	r.stored = r.t.remember(r.Event, records, "")
 	select {
 	case <-r.stored:
 	case <-ctx.Done():
 		awaitStored(r.stored) // the next run may be on another node
 		return nil, ctx.Err()
 	}
-	first, ok := r.t.opts.Memory.Recall(answer.Name)
+	first, ok := r.t.opts.Memory.Recall(records[0].Name)
 	if !ok {
 		return nil, errNotKept
 	}

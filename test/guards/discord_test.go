@@ -41,9 +41,9 @@ func discordGuards() []guard {
 		},
 		{
 			name: "dedupe/nonce-order", protects: "Two messages of one turn to one channel have two nonces, by the order of the calls.",
-			file: "discord/rest/attempt.go",
-			cut:  "a.ordinals[method+\" \"+route]++",
-			with: "a.ordinals[method+\" \"+route] += 0",
+			file: "discord/rest/sequence.go",
+			cut:  "s.ordinals[p.Method+\" \"+p.Route]++",
+			with: "s.ordinals[p.Method+\" \"+p.Route] += 0",
 			test: "TestAttemptsRepeatTheirNonces",
 		},
 		{
@@ -56,8 +56,8 @@ func discordGuards() []guard {
 		{
 			name: "dedupe/answered", protects: "A repeated answer to an interaction (40060) counts as success.",
 			file: "internal/author/restclient/answer.go",
-			cut:  "case code == rest.CodeAcknowledged && !t.answered[req.URL.Path]:",
-			with: "case code == rest.CodeAcknowledged && t.answered[req.URL.Path]:",
+			cut:  "case code == rest.CodeAcknowledged && !t.run.callbacks[req.URL.Path]:",
+			with: "case code == rest.CodeAcknowledged && t.run.callbacks[req.URL.Path]:",
 			pkg:  "test/scenario/author", test: "TestAnswerOfUnknownOutcomeIsRepeated",
 		},
 		{

@@ -11,6 +11,27 @@ func laterGuards() []guard {
 			pkg:  "test/scenario/author", test: "TestStepAtMostOnce",
 		},
 		{
+			name: "later/step-names", protects: "A run that skips a step doesn't give its requests' names to others.",
+			file: "discord/rest/sequence.go",
+			cut:  `p.Route += " " + s.Step`,
+			with: "",
+			pkg:  "test/scenario/author", test: "TestRequestsAreNamedByTheirStep",
+		},
+		{
+			name: "later/step-answer", protects: "A step's answer to an interaction counts in a run that skips the step.",
+			file: "discord/rest/step.go",
+			cut:  "r.OnSkip(note.Body)",
+			with: "r.OnSkip(note.Body[:0])",
+			pkg:  "test/scenario/author", test: "TestAnswerInAStepCountsAfterAKill",
+		},
+		{
+			name: "later/step-upgrade", protects: "An event's requests keep their names across an upgrade.",
+			file: "fsm/step_names.go",
+			cut:  "b.keepOldNames()",
+			with: "_ = b",
+			pkg:  "test/scenario/author", test: "TestEventFromBeforeAnUpgradeKeepsItsNames",
+		},
+		{
 			name: "later/yielded", protects: "An entry that is on its way to another node doesn't begin here.",
 			file: "shard/protocol/lanes_yield.go",
 			cut:  "t.phase = yielded",

@@ -23,8 +23,8 @@ func (t *runTransport) isCallback(req *http.Request) bool {
 // answer turns Discord's rejection of a second answer into success, unless the first came from this run too: a handler
 // that answers twice gets the error. It also records that an interaction has expired.
 func (t *runTransport) answer(req *http.Request, res *http.Response) (*http.Response, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.run.mu.Lock()
+	defer t.run.mu.Unlock()
 	if res.StatusCode/100 == 4 {
 		body, err := io.ReadAll(io.LimitReader(res.Body, 1<<20))
 		_ = res.Body.Close()
@@ -35,7 +35,7 @@ func (t *runTransport) answer(req *http.Request, res *http.Response) (*http.Resp
 		switch code, _ := jsonscan.Int(jsonscan.Get(body, "code")); {
 		case code == rest.CodeUnknownInteraction:
 			t.run.late.Store(true)
-		case code == rest.CodeAcknowledged && !t.answered[req.URL.Path]:
+		case code == rest.CodeAcknowledged && !t.run.callbacks[req.URL.Path]:
 			t.run.answeredBefore.Store(true)
 			res.StatusCode, res.Status = http.StatusOK, "200 OK"
 			res.Body = io.NopCloser(strings.NewReader("{}"))
@@ -46,11 +46,12 @@ func (t *runTransport) answer(req *http.Request, res *http.Response) (*http.Resp
 		t.run.answeredBefore.Store(true)
 	}
 	if res.StatusCode/100 == 2 {
-		if t.answered == nil {
-			t.answered = make(map[string]bool)
+		if t.run.callbacks == nil {
+			t.run.callbacks = make(map[string]bool)
 		}
-		t.answered[req.URL.Path] = true
+		t.run.callbacks[req.URL.Path] = true
 		t.run.answered.Store(true)
+		t.run.reportAnswer()
 	}
 	return res, nil
 }
@@ -68,6 +69,7 @@ func (c *RunClient) Answer() dgo.InteractionResponseType {
 func (c *RunClient) noteAnswer(endpoint *disgorest.Endpoint, body any) {
 	if endpoint == disgorest.CreateFollowupMessage { // it takes the place of a deferred answer
 		c.answer.Store(int32(dgo.InteractionResponseTypeCreateMessage))
+		c.reportAnswer()
 	}
 	if answer, ok := body.(dgo.InteractionResponse); ok {
 		c.MarkAnswered(answer.Type)
@@ -78,9 +80,28 @@ func (c *RunClient) noteAnswer(endpoint *disgorest.Endpoint, body any) {
 func (c *RunClient) MarkAnswered(answer dgo.InteractionResponseType) {
 	c.answer.Store(int32(answer))
 	c.answered.Store(true)
+	c.reportAnswer()
 	deferred := answer == dgo.InteractionResponseTypeDeferredCreateMessage ||
 		answer == dgo.InteractionResponseTypeDeferredUpdateMessage
 	if deferred && c.OnDeferred != nil {
 		c.OnDeferred()
+	}
+}
+
+func (c *RunClient) reportAnswer() {
+	if c.OnAnswer != nil {
+		c.OnAnswer()
+	}
+}
+
+// SetAnswer sets what Answer and AnsweredBefore return. After 0 the run may repeat its first answer.
+func (c *RunClient) SetAnswer(answer dgo.InteractionResponseType, before bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.answer.Store(int32(answer))
+	c.answered.Store(answer != 0)
+	c.answeredBefore.Store(before)
+	if answer == 0 {
+		clear(c.callbacks)
 	}
 }

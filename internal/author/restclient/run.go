@@ -29,6 +29,10 @@ type RunClient struct {
 	OnDeferred func()
 	// BeforeAnswer, if set, is called before an interaction gets its first answer, and may refuse that.
 	BeforeAnswer func() error
+	// OnAnswer, if set, is called when the interaction gets an answer, by the goroutine that gives it.
+	OnAnswer func()
+	// Sequence, if set, returns what numbers the requests of the calling goroutine; nil for the run's own sequence.
+	Sequence func() *rest.Sequence
 	// Notes, if set, gets the run's requests.
 	Notes *story.Notes
 
@@ -41,6 +45,9 @@ type RunClient struct {
 	retryAfter     atomic.Int64 // see noteRateLimit
 	answer         atomic.Int32 // see Answer
 	waited         atomic.Int64 // see Waited
+
+	mu        sync.Mutex      // guards callbacks
+	callbacks map[string]bool // interactions that this run has answered, by path
 }
 
 // Late reports whether Discord has said that the event's interaction is too old to be answered.
@@ -109,9 +116,6 @@ type runTransport struct {
 	run      *RunClient
 	next     http.RoundTripper
 	basePath string // the path of the API's address
-
-	mu       sync.Mutex      // guards answered
-	answered map[string]bool // interactions that this run has answered, by path
 }
 
 // RoundTrip implements http.RoundTripper.

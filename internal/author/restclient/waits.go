@@ -11,6 +11,11 @@ import (
 
 // roundTrip sends a request, and records how it has held the run up.
 func (c *RunClient) roundTrip(next http.RoundTripper, req *http.Request) (*http.Response, error) {
+	if c.Sequence != nil {
+		if s := c.Sequence(); s != nil {
+			req = req.WithContext(rest.WithSequence(req.Context(), s))
+		}
+	}
 	begun := time.Now()
 	res, err := next.RoundTrip(req)
 	c.waited.Add(int64(time.Since(begun)))

@@ -1,0 +1,71 @@
+package rest
+
+import (
+	"context"
+	"sync"
+)
+
+// Sequence numbers the requests of a handler's run, or those of one call of a step's function. A later run skips a
+// step that has its result. If the step's requests were counted with the handler's, the next ones would get their
+// names, and so their answers.
+type Sequence struct {
+	// Step is the step's name; "" for the handler's own requests.
+	Step string
+
+	mu       sync.Mutex        // guards all below
+	ordinals map[string]uint64 // calls so far, by method and path
+	unused   map[retry]string  // the names of calls that have failed
+}
+
+// WithSequence returns a context whose requests are numbered in s, and not in their attempt's own sequence.
+func WithSequence(ctx context.Context, s *Sequence) context.Context {
+	return context.WithValue(ctx, sequenceKey, s)
+}
+
+// sequence returns what numbers the call. An interaction has one first answer, whichever step gives it.
+func (c *call) sequence() *Sequence {
+	if s, ok := c.original.Context().Value(sequenceKey).(*Sequence); ok && !c.route.Callback() {
+		return s
+	}
+	return &c.attempt.requests
+}
+
+// retry is what two calls have in common if the second repeats the first.
+type retry struct {
+	method, route string
+	body          uint64
+}
+
+// next returns the name of the next call to a route, which is a message's nonce. body is a result of bodyHash.
+func (s *Sequence) next(p NonceParts, body uint64) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	same := retry{p.Method, p.Route, body}
+	if name, ok := s.unused[same]; ok {
+		delete(s.unused, same)
+		return name
+	}
+	if s.ordinals == nil {
+		s.ordinals = make(map[string]uint64)
+	}
+	p.Ordinal = s.ordinals[p.Method+" "+p.Route]
+	s.ordinals[p.Method+" "+p.Route]++
+	if s.Step != "" {
+		p.Route += " " + s.Step // no path has a space
+	}
+	return Nonce(p)
+}
+
+// failed lets the handler's own retry of a call have that call's name. With the next ordinal, a later attempt whose
+// first try succeeds wouldn't find the answer.
+func (s *Sequence) failed(method, route string, body uint64, name string) {
+	if body == 0 {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.unused == nil {
+		s.unused = make(map[retry]string)
+	}
+	s.unused[retry{method, route, body}] = name
+}

@@ -1,0 +1,41 @@
+package fsm
+
+import "strconv"
+
+// Before rulesStepNames, the requests inside a handler's steps are counted among its others. All runs of an event must
+// name its requests alike, or one would repeat what another has sent. So an event that is older than those rules
+// keeps the old names. A record among its answers says so, and goes with them.
+
+func oldNamesRecord(pos uint64) string { return "old names " + strconv.FormatUint(pos, 10) }
+
+// NamesBySteps reports whether the requests inside the steps of an event's handlers are named by those steps.
+func (s *State) NamesBySteps(bot string, pos uint64) bool {
+	b := s.bots[bot]
+	if b == nil || !s.hasRules(rulesStepNames) {
+		return false
+	}
+	_, old := b.answers.byName.Get(oldNamesRecord(pos))
+	return !old
+}
+
+// raiseRules puts rules in force, unless later ones are.
+func (s *State) raiseRules(rules uint64) {
+	if !s.hasRules(rulesStepNames) && rules >= rulesStepNames {
+		for _, b := range s.bots {
+			b.keepOldNames()
+		}
+	}
+	s.Rules = max(s.Rules, rules)
+}
+
+// keepOldNames marks the events whose handlers may run again.
+func (b *Bot) keepOldNames() {
+	mark := func(pos uint64) { b.answers.put(storedAnswer{Answer: Answer{Name: oldNamesRecord(pos)}, pos: pos}) }
+	for e := range b.PendingEntries() {
+		mark(e.Pos)
+	}
+	b.journal.dead.Scan(func(pos uint64, _ *DeadLetter) bool {
+		mark(pos)
+		return true
+	})
+}

@@ -1,0 +1,38 @@
+package botnode
+
+import (
+	"context"
+	"math/rand/v2"
+	"runtime/pprof"
+
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/fsm"
+)
+
+// stepCall is one call of a step's function. A later run may skip the step, so nothing that the function counts or
+// draws may shift what the rest of the handler gets.
+type stepCall struct {
+	step *step
+	// apart is false for an event from before an upgrade, whose requests and random numbers stay the handler's.
+	apart    bool
+	requests rest.Sequence
+	rand     *rand.Rand // made by Context.Rand
+}
+
+// call calls the step's function. What that does, also in goroutines that it starts, is the step's.
+func (s *step) call(f func(ctx context.Context) error) error {
+	c := s.c
+	call := &stepCall{step: s, requests: rest.Sequence{Step: s.key}}
+	c.rt.node.Load().View(func(state *fsm.State) { call.apart = state.NamesBySteps(c.rt.name, c.entry.Pos) })
+	ctx, restore := c.steps.current.Set(c, pprof.Labels("botnode_step", s.name), call)
+	defer restore()
+	return f(ctx)
+}
+
+// stepRequests returns what numbers the requests of the calling goroutine, or nil if they are the handler's own.
+func (c *Context) stepRequests() *rest.Sequence {
+	if call := c.steps.current.Get(); call != nil && call.apart {
+		return &call.requests
+	}
+	return nil
+}

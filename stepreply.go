@@ -1,0 +1,158 @@
+package botnode
+
+import (
+	"encoding/json"
+
+	dgo "github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/author/refusal"
+)
+
+// This file lets a step's answer to the interaction count in a run that skips the step. Without it, the handler's
+// next message would be taken for the first answer.
+
+// replySnapshot is what a run knows of its interaction's answers at one moment: see replyState. It is stored with the
+// result of a step that has answered.
+type replySnapshot struct {
+	Answer         dgo.InteractionResponseType `json:"answer,omitempty"`
+	AnsweredBefore bool                        `json:"answered_before,omitempty"`
+	Extended       bool                        `json:"extended,omitempty"`
+	Private        bool                        `json:"private,omitempty"`
+	Preempted      bool                        `json:"preempted,omitempty"`
+	Updates        bool                        `json:"updates,omitempty"`
+	Edited         bool                        `json:"edited,omitempty"`
+	Displaced      bool                        `json:"displaced,omitempty"`
+	Substitute     uint64                      `json:"substitute,omitempty"`
+	Firsts         int64                       `json:"firsts,omitempty"`
+}
+
+func (c *Context) snapshotReply() replySnapshot {
+	r := &c.reply
+	return replySnapshot{
+		Answer: c.api.Answer(), AnsweredBefore: c.api.AnsweredBefore(), Extended: r.extended.Load(),
+		Private: r.private.Load(), Preempted: r.preempted.Load(), Updates: r.updates.Load(), Edited: r.edited.Load(),
+		Displaced: r.displaced.Load(), Substitute: r.substitute.Load(), Firsts: r.firsts.Load(),
+	}
+}
+
+func (c *Context) restoreReply(s replySnapshot) {
+	c.api.SetAnswer(s.Answer, s.AnsweredBefore)
+	c.reply.private.Store(s.Private)
+	c.reply.preempted.Store(s.Preempted)
+	c.reply.updates.Store(s.Updates)
+	c.reply.edited.Store(s.Edited)
+	c.reply.displaced.Store(s.Displaced)
+	c.reply.substitute.Store(s.Substitute)
+	c.reply.firsts.Store(s.Firsts)
+	if s.Extended {
+		c.api.OnDeferred()
+	}
+}
+
+// progress grows as an interaction goes from no answer over a deferral to its messages.
+func (s replySnapshot) progress() int64 {
+	switch {
+	case s.Answer == 0:
+		return 0
+	case s.Answer == dgo.InteractionResponseTypeDeferredCreateMessage && !s.Edited:
+		return 1
+	}
+	return 2 + s.Firsts
+}
+
+// catchUpReply goes on from a step's answers, unless the run is past them: steps in goroutines end in any order.
+func (c *Context) catchUpReply(s replySnapshot) {
+	c.steps.mu.Lock()
+	defer c.steps.mu.Unlock()
+	if s.Answer != 0 && s.progress() >= c.snapshotReply().progress() {
+		c.restoreReply(s)
+		c.noteReply()
+	}
+}
+
+// noteReply records that the calling goroutine has answered the interaction, for the steps that it is in.
+func (c *Context) noteReply() {
+	if call := c.steps.current.Get(); call != nil {
+		for s := call.step; s != nil; s = s.outer {
+			s.replied.Store(true)
+		}
+	}
+}
+
+// replyRecord returns what is stored with the step's result; nil if its function hasn't answered.
+func (s *step) replyRecord() []byte {
+	if !s.replied.Load() {
+		return nil
+	}
+	raw, _ := json.Marshal(s.c.snapshotReply()) // only numbers and booleans
+	return raw
+}
+
+// adoptReply goes on from a result of replyRecord.
+func (s *step) adoptReply(record []byte) {
+	var stored replySnapshot
+	if json.Unmarshal(record, &stored) == nil && stored.Answer != 0 {
+		s.c.cancelDeferral()
+		s.c.catchUpReply(stored)
+	}
+}
+
+// failedReply is how a step that has answered, and has then failed, has changed the run's replyState.
+type failedReply struct{ before, after replySnapshot }
+
+// repeatReplies lets a step that has failed in this run repeat its answers as a later run would, so that they aren't
+// shown twice. The caller calls end when the step's function has returned.
+func (s *step) repeatReplies() (end func()) {
+	c, earlier := s.c, s.failedReply
+	if earlier.after.Answer != 0 && earlier.after == c.snapshotReply() { // else the handler has built on them
+		c.restoreReply(earlier.before)
+	}
+	before := c.snapshotReply()
+	return func() {
+		if c.snapshotReply().progress() < earlier.after.progress() { // this call hasn't come as far
+			c.catchUpReply(earlier.after)
+		}
+		if s.replied.Load() {
+			s.failedReply = failedReply{before, c.snapshotReply()}
+		}
+	}
+}
+
+// findReply is for an interrupted step, which isn't called again and has stored nothing. It asks Discord whether the
+// step has answered. The finding is stored, since a later run couldn't tell that answer from the handler's next one.
+func (s *step) findReply(steps *rest.RoundTripper) error {
+	c := s.c
+	if c.handler != InteractionsHandler {
+		return nil
+	}
+	find := func() ([]byte, error) {
+		if !s.replied.Load() && (!c.api.Answered() || c.loading()) {
+			return c.shownReply()
+		}
+		return s.replyRecord(), nil
+	}
+	record, err := steps.Step(c, rest.Step{Event: c.entry.Pos, Name: c.stepKey(s.name, "found reply"), Call: find})
+	s.adoptReply(record)
+	return err
+}
+
+// shownReply returns a replyRecord if the interaction's first answer is a message by now.
+func (c *Context) shownReply() ([]byte, error) {
+	client, err := c.REST()
+	if err != nil {
+		return nil, err
+	}
+	a := c.toUser(dgo.MessageCreate{})
+	first, err := a.original(client)
+	if err != nil && !isUnanswered(err) && refusal.Of(err) == refusal.Temporary {
+		return nil, err
+	}
+	if first == nil || first.ID == a.Source || isLoading(first) || isStub(first) {
+		return nil, nil
+	}
+	shown := c.snapshotReply()
+	shown.Answer = dgo.InteractionResponseTypeCreateMessage
+	shown.Firsts++
+	return json.Marshal(shown)
+}
