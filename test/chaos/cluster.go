@@ -5,6 +5,7 @@ package chaos
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -44,6 +45,7 @@ type node struct {
 	clock, token string        // the files that shift its clock, and that have its join token
 	disk         *disklab.Disk // nil if it is the machine's
 	client       *api.Client
+	deployer     *api.Client          // with the right to deploy; nil without a worker
 	life         atomic.Pointer[life] // the last one
 	sound        time.Time            // when its watcher last saw no uncommitted state
 
@@ -79,6 +81,10 @@ func (c *cluster) form() {
 	const config = "bots: {default: {discord_api: %q, rest_per_second: %d}}\n"
 	c.Config = c.File("botnode.yaml", fmt.Sprintf(config, c.Sim.APIURL(), rest.Unlimited))
 	c.Program = testcluster.Program{Bot: testbot.Tally, Path: c.r.o.bin}
+	if c.r.o.worker { // a deploy needs a token, and then all requests do
+		c.Admin = rand.Text()
+		c.Env = append(c.Env, "BOTNODE_ADMIN_TOKEN="+c.Admin)
+	}
 	for _, id := range names[:c.r.o.nodes] {
 		c.nodes = append(c.nodes, c.newNode(id))
 	}

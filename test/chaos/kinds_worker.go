@@ -7,12 +7,31 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
+	"testing"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/filetar"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
+
+// deployFirst makes the tokens for deploys, and waits until the first release serves.
+func (r *run) deployFirst(t *testing.T) {
+	t.Helper()
+	first := r.cluster.nodes[0]
+	r.cluster.OK(first.ID, "admin-token", "create", "ops", "--right", "admin")
+	token := r.cluster.OK(first.ID, "admin-token", "create", "deployer", "--right", "deploy")
+	for _, n := range r.cluster.nodes {
+		n.deployer = &api.Client{BaseURL: n.client.BaseURL, HTTP: n.client.HTTP, Token: strings.TrimSpace(token)}
+	}
+	wait.For(t, "the first deploy", func() error {
+		_, err := first.deploy(t.Context(), codeWorks, 1)
+		return err
+	})
+	wait.For(t, "the worker serves", func() error { return r.worker.settled(t.Context()) })
+}
 
 // killWorker kills the worker's process, and leaves its node alone.
 func killWorker(r *run, _ fault) (string, func(), error) {
@@ -54,7 +73,7 @@ func deploy(code string) func(*run, fault) (string, func(), error) {
 func (n *node) deploy(ctx context.Context, code string, id uint64) (number uint64, err error) {
 	archive := archiveOf(codeFile, code)
 	defer func() { _ = archive.Close() }()
-	return n.client.Releases().Deploy(ctx, archive, api.DeployOptions{ID: id})
+	return n.deployer.Releases().Deploy(ctx, archive, api.DeployOptions{ID: id})
 }
 
 func archiveOf(path, content string) io.ReadCloser {
@@ -69,7 +88,7 @@ func rollBack(r *run, f fault) (string, func(), error) {
 		if err != nil {
 			return err
 		}
-		return n.client.Releases().Rollback(ctx, 1, list.Revision)
+		return n.deployer.Releases().Rollback(ctx, 1, list.Revision)
 	})
 	if err == nil {
 		r.did("rollback")
@@ -90,7 +109,7 @@ func putSettings(r *run, f fault) (string, func(), error) {
 	err := r.operate(f, func(ctx context.Context, n *node) error {
 		archive := archiveOf(settingsFile, put.content)
 		defer func() { _ = archive.Close() }()
-		_, err := n.client.Files().Put(ctx, archive, f.seed)
+		_, err := n.deployer.Files().Put(ctx, archive, f.seed)
 		return err
 	})
 	put.to = time.Now()

@@ -54,7 +54,11 @@ func (r *run) keys(ctx context.Context, prefix string) map[string]string {
 	}
 	values := map[string]string{}
 	for _, item := range items {
-		values[item.Key] = string(item.Value)
+		value, err := item.Bytes()
+		if err != nil {
+			r.violate("the key %s: %v", item.Key, err)
+		}
+		values[item.Key] = string(value)
 	}
 	return values
 }

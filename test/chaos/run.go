@@ -207,11 +207,7 @@ func begin(t *testing.T, o options) *run {
 	o.logf("seed %d: %d nodes, %d shards, %d messages/s for %v, network that breaks: %v, worker: %v, HTTP/2: %v, "+
 		"Discord %+v", o.seed, o.nodes, o.shards, o.rate, o.length, o.network, o.worker, o.http2, discord.Switches)
 	if o.worker {
-		wait.For(t, "the first deploy", func() error {
-			_, err := r.cluster.nodes[0].deploy(t.Context(), codeWorks, 1)
-			return err
-		})
-		wait.For(t, "the worker serves", func() error { return r.worker.settled(t.Context()) })
+		r.deployFirst(t)
 	}
 	wait.For(t, "the bot keeps time", func() error { return r.keepsTime(t.Context()) })
 	wait.For(t, "the cluster is well", func() error { return r.healthy(t.Context()) })
