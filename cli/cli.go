@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/outbound"
 	"github.com/botnode/botnode/internal/proctable"
 	"github.com/botnode/botnode/node"
 )
@@ -104,6 +105,7 @@ func Run(ctx context.Context, o Options) int {
 	stopCollecting := proctable.CollectOrphans()
 	defer stopCollecting()
 	a := newApp(o)
+	defer a.http.CloseIdleConnections()
 	cmd, err := a.root.ExecuteContextC(ctx)
 	return a.exit(cmd, err)
 }
@@ -139,6 +141,7 @@ func newApp(o Options) *app {
 	a.caller = &caller{
 		printer: p, version: o.Version, stdin: o.Stdin, env: o.LookupEnv, environ: o.Environ,
 		flags: func() *pflag.FlagSet { return a.root.PersistentFlags() },
+		http:  &http.Client{Transport: outbound.NewTransport(outbound.Defaults(nil))},
 	}
 	a.start = &starter{printer: p, o: o, env: o.LookupEnv, signals: notify}
 	if o.Host != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/outbound"
 	"github.com/botnode/botnode/internal/textfile"
 )
 
@@ -20,11 +21,10 @@ func clientWithCA(file string) (*http.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, _ := http.DefaultTransport.(*http.Transport)
-	t = t.Clone()
-	t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
-	t.DisableKeepAlives = true // nothing would close idle connections
-	return &http.Client{Transport: t}, nil
+	settings := outbound.Defaults(nil)
+	settings.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
+	settings.DisableKeepAlives = true // nothing would close idle connections
+	return &http.Client{Transport: outbound.NewTransport(settings)}, nil
 }
 
 // readRoots reads the authorities in the file that a flag names.

@@ -26,7 +26,7 @@ type caller struct {
 	env     environ
 	environ func() []string
 	flags   func() *pflag.FlagSet // the global flags
-	http    *http.Client          // nil for the default
+	http    *http.Client
 }
 
 // client speaks to the node that --http names.

@@ -18,6 +18,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/internal/crash"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/outbound"
 	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/worker"
 )
@@ -137,20 +138,33 @@ func proxyNode(word string, config *tls.Config) (worker.Node, error) {
 	if err := checkAddr("--proxy", addr, true); err != nil {
 		return worker.Node{}, err
 	}
-	var dialer interface {
-		DialContext(ctx context.Context, network, addr string) (net.Conn, error)
-	}
 	host, _, _ := net.SplitHostPort(addr) // checkAddr has split it
 	switch {
 	case scheme == "http", scheme == "" && admin.Loopback(host) && config.RootCAs == nil:
-		dialer = new(net.Dialer)
+		return worker.Node{Addr: addr, Dial: dialProxy(addr, nil)}, nil
 	case scheme == "https", scheme == "":
-		dialer = &tls.Dialer{Config: config}
+		config = config.Clone()
+		config.ServerName = host
+		return worker.Node{Addr: addr, Dial: dialProxy(addr, config)}, nil
 	default:
 		return worker.Node{}, usagef("--proxy: invalid scheme in %q: must be https:// or http://", word)
 	}
-	dial := func(ctx context.Context) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }
-	return worker.Node{Addr: addr, Dial: dial}, nil
+}
+
+// dialProxy returns a function that connects to a node's proxy, with TLS unless config is nil.
+func dialProxy(addr string, config *tls.Config) func(context.Context) (net.Conn, error) {
+	return func(ctx context.Context) (net.Conn, error) {
+		plain, err := outbound.Dialer(nil)(ctx, "tcp", addr)
+		if err != nil || config == nil {
+			return plain, err
+		}
+		secure := tls.Client(plain, config)
+		if err := secure.HandshakeContext(ctx); err != nil {
+			_ = plain.Close()
+			return nil, err
+		}
+		return secure, nil
+	}
 }
 
 // supervise runs a supervisor until it is told to stop, or all nodes refuse its key.

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -35,10 +34,10 @@ func (s staleNote) RoundTrip(req *http.Request) (*http.Response, error) {
 	return res, nil
 }
 
-// notingStale returns a client like c, or like the default one for nil, that warns once of stale answers.
+// notingStale returns a client like c that warns once of stale answers.
 func (p *printer) notingStale(c *http.Client) *http.Client {
-	noting := *cmp.Or(c, http.DefaultClient)
-	noting.Transport = staleNote{cmp.Or(noting.Transport, http.DefaultTransport), sync.OnceFunc(func() {
+	noting := *c
+	noting.Transport = staleNote{c.Transport, sync.OnceFunc(func() {
 		p.warnf("this node can't reach a leader, so this output may be out of date: see `botnode status`\n")
 	})}
 	return &noting

@@ -1,8 +1,7 @@
 package node
 
 import (
-	"net/http"
-
+	"github.com/botnode/botnode/internal/outbound"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node/alert"
 	"github.com/botnode/botnode/node/errorlist"
@@ -34,10 +33,10 @@ func (all recorders) Record(r *story.Record) {
 func (n *Node) ErrorRecorder() story.Recorder { return n.errorList }
 
 func (n *Node) newAlerter() *alert.Alerter {
+	settings := outbound.Defaults(n.o.dialer())
+	settings.DisableKeepAlives = true // nothing would close idle connections
 	return &alert.Alerter{
 		Options: n.o.Alerts, State: n.Replica, Status: n.Status, Log: n.log,
-		Transport: &http.Transport{
-			Proxy: http.ProxyFromEnvironment, DialContext: n.o.dialer(), DisableKeepAlives: true,
-		},
+		Transport: outbound.NewTransport(settings),
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/outbound"
 )
 
 // Errors of Send. After ErrClosed the payload may have been sent; after the others it wasn't.
@@ -105,7 +106,8 @@ func handshake(ctx context.Context, o Options, addr string) (*websocket.Conn, er
 	d := websocket.Dialer{
 		TLSClientConfig: o.TLS, ReadBufferSize: 64 << 10, WriteBufferSize: MaxPayload + 64,
 		NetDialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
-			nc, err := o.NetDial(ctx, network, addr)
+			// Heartbeats would notice a dropped connection only after 41 to 82 s. A false alarm costs a RESUME.
+			nc, err := outbound.Dialer(o.NetDial)(ctx, network, addr)
 			if err == nil {
 				// The dialer honors the context's deadline, but not its cancellation.
 				stop = context.AfterFunc(ctx, func() { _ = nc.Close() })

@@ -30,7 +30,6 @@ func (c *call) identifyByContent() error {
 	}
 	if inEvent {
 		c.nameByContent(body)
-		c.out.Header.Set("Accept-Encoding", "identity") // the answer is read here
 	}
 	c.covered = c.route.Callback()
 	if c.route.CreateMessage() {

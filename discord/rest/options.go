@@ -29,7 +29,7 @@ type Options struct {
 	// Token returns the bot's token, without "Bot " before it. It is asked for
 	// each request, so a rotated token is used at once. Nil: no token is added.
 	Token func() string
-	// Transport sends the requests; by default a clone of [http.DefaultTransport].
+	// Transport sends the requests; by default an [outbound.Transport].
 	Transport http.RoundTripper
 	// Dial replaces the TCP dial of the default Transport if it is set.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)

@@ -73,7 +73,6 @@ func (c *call) identify() (err error) {
 	if c.name == "" { // in another series than botnode's nonces, whose ordinals must not shift
 		c.count(c.path + "?" + c.out.URL.Query().Encode())
 	}
-	c.out.Header.Set("Accept-Encoding", "identity") // the answer is read here
 	return err
 }
 

@@ -11,6 +11,14 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
+// notForTransport are the headers of a caller that would change what net/http does.
+var notForTransport = []string{
+	// Answers are read here and by the callers. net/http unpacks only those that it has asked to be compressed itself.
+	"Accept-Encoding",
+	// With these it would repeat a POST whose connection broke. Discord doesn't know them, and would act twice.
+	"Idempotency-Key", "X-Idempotency-Key",
+}
+
 // prepare turns a caller's request into the one that is sent. It leaves the
 // caller's alone, as a RoundTripper must.
 func (t *RoundTripper) prepare(req *http.Request, attempt *Attempt) (*call, error) {
@@ -29,6 +37,9 @@ func (t *RoundTripper) prepare(req *http.Request, attempt *Attempt) (*call, erro
 	}
 	if !strings.HasPrefix(c.out.Header.Get("User-Agent"), "DiscordBot") {
 		c.out.Header.Set("User-Agent", t.opts.UserAgent)
+	}
+	for _, name := range notForTransport {
+		c.out.Header.Del(name)
 	}
 	who, err := c.authorize()
 	if err != nil {

@@ -11,9 +11,13 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/internal/logthrottle"
+	"github.com/botnode/botnode/internal/outbound"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
 )
+
+// idleConnections is how many connections to the API are kept open for later requests.
+const idleConnections = 64
 
 // RoundTripper sends requests to Discord within its limits. It is safe for
 // concurrent use.
@@ -21,7 +25,7 @@ type RoundTripper struct {
 	opts      Options
 	base      *url.URL
 	transport http.RoundTripper
-	own       *http.Transport // the transport, if it is ours to close
+	own       *outbound.Transport // the transport, if it is ours to close
 	limiter   Limiter
 	local     *localLimiter // the limiter, if it is ours to close
 	cluster   *Cluster      // the limiter, if it is a cluster's
@@ -57,10 +61,9 @@ func New(o Options) (*RoundTripper, error) {
 	}
 	t.open, t.cancel = context.WithCancel(context.Background())
 	if t.transport == nil {
-		t.own = newTransport()
-		if o.Dial != nil {
-			t.own.DialContext = o.Dial
-		}
+		settings := outbound.Defaults(o.Dial)
+		settings.MaxIdleConnsPerHost = idleConnections
+		t.own = outbound.NewTransport(settings)
 		t.transport = t.own
 	}
 	if t.limiter == nil {
@@ -72,17 +75,6 @@ func New(o Options) (*RoundTripper, error) {
 		t.cluster.bind(t.refusals.count)
 	}
 	return t, nil
-}
-
-// newTransport returns a transport that keeps enough connections to one host.
-func newTransport() *http.Transport {
-	tr, ok := http.DefaultTransport.(*http.Transport)
-	if !ok { // replaced by the program that we are part of
-		return &http.Transport{Proxy: http.ProxyFromEnvironment}
-	}
-	tr = tr.Clone()
-	tr.MaxIdleConnsPerHost = 64
-	return tr
 }
 
 // Close fails all requests that wait, and every later one, with ErrClosed.

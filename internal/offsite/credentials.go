@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"gopkg.in/ini.v1"
 
+	"github.com/botnode/botnode/internal/outbound"
 	"github.com/botnode/botnode/internal/userinput"
 )
 
@@ -74,7 +76,9 @@ func (s Source) Read(ctx context.Context) (credentials.Value, error) {
 	}
 	done := make(chan result, 1)
 	go func() {
-		v, err := s.provider.RetrieveWithCredContext(nil)
+		client := &http.Client{Transport: outbound.NewTransport(outbound.Defaults(nil))} // for single sign-on
+		defer client.CloseIdleConnections()
+		v, err := s.provider.RetrieveWithCredContext(&credentials.CredContext{Client: client})
 		done <- result{v, err}
 	}()
 	var r result

@@ -12,6 +12,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/botnode/botnode/internal/outbound"
 )
 
 // Target is a location in a bucket.
@@ -69,8 +71,12 @@ func (t *Target) client(ctx context.Context) (*minio.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	settings, err := minio.DefaultTransport(!t.Plain)
+	if err != nil {
+		return nil, err
+	}
 	return minio.New(t.Host, &minio.Options{
 		Creds: credentials.NewStaticV4(v.AccessKeyID, v.SecretAccessKey, v.SessionToken), Secure: !t.Plain,
-		Region: os.Getenv("AWS_REGION"), MaxRetries: 3,
+		Region: os.Getenv("AWS_REGION"), MaxRetries: 3, Transport: outbound.NewTransport(settings),
 	})
 }

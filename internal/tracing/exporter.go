@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/botnode/botnode/internal/logthrottle"
+	"github.com/botnode/botnode/internal/outbound"
 )
 
 // exporter sends spans by OTLP over HTTP.
@@ -33,8 +34,10 @@ type exporter struct {
 }
 
 func newExporter(s settings, log *zap.Logger) *exporter {
+	connections := outbound.Defaults(nil)
+	connections.TLSClientConfig = s.tls
 	e := &exporter{settings: s, log: log, client: &http.Client{
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: s.tls, ForceAttemptHTTP2: true},
+		Transport: outbound.NewTransport(connections),
 		Timeout:   s.timeout,
 		// A redirect would take the headers to another host.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

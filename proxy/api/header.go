@@ -34,9 +34,6 @@ func requestHeader(h http.Header) http.Header {
 			delete(out, name)
 		}
 	}
-	if out.Get("Accept-Encoding") == "" {
-		out.Set("Accept-Encoding", "identity") // else the transport would ask for gzip and unpack it
-	}
 	return out
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 )
 
@@ -33,4 +34,23 @@ func TestConnectionsBetweenNodesAreDropped(t *testing.T) {
 		}
 		c.Intact()
 	})
+}
+
+func TestConnectionsToDiscordAreDropped(t *testing.T) {
+	for protocol, o := range map[string]sim.Options{
+		"HTTP1": testcluster.Options(1),
+		"HTTP2": testcluster.OverHTTP2(testcluster.Options(1)),
+	} {
+		t.Run(protocol, func(t *testing.T) {
+			run(t, func(t *testing.T) {
+				c := newCluster(t, o)
+				c.PingRate = 30
+				c.Start("joe")
+				c.WaitServed()
+				round := c.While(func() { c.DropDiscordConnections("joe") })
+				c.Intact()
+				c.AtMost("the slowest answer", round.Slowest, 8*time.Second)
+			})
+		})
+	}
 }

@@ -97,7 +97,6 @@ func (c *Copy) noteRateLimit(res *http.Response) {
 
 // sendAndRead also returns the response's body, which can still be read, from memory.
 func sendAndRead(send sender, req *http.Request) (*http.Response, []byte, error) {
-	req.Header.Set("Accept-Encoding", "identity")
 	res, err := send(req)
 	if err != nil {
 		return nil, nil, err

@@ -1,0 +1,17 @@
+package outbound
+
+import (
+	"net"
+
+	"golang.org/x/sys/unix"
+)
+
+// limitRetransmission has the kernel end the connection when it has repeated data in vain for maxSilence.
+func limitRetransmission(c socket) net.Conn {
+	if raw, err := c.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) {
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_RXT_CONNDROPTIME, int(maxSilence.Seconds()))
+		})
+	}
+	return c
+}

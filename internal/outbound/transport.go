@@ -1,0 +1,81 @@
+package outbound
+
+import (
+	"errors"
+	"net"
+	"net/http"
+	"time"
+)
+
+const (
+	// pingAfter is how long an HTTP/2 connection may be silent before it gets a ping. Unlike TCP's probes, a ping
+	// passes through a proxy.
+	pingAfter = 5 * time.Second
+	// maxSmallBody is the size in bytes above which a request is an upload.
+	maxSmallBody = 32 << 10
+)
+
+// Transport sends HTTP requests on the connections of Dialer. All small requests to a host that speaks HTTP/2 share
+// one connection, which also fails if a ping gets no answer.
+//
+// An upload has a connection to itself, in HTTP/1.1. On a shared one, pings and small requests would wait behind it,
+// and on a slow line the late ping would end it.
+type Transport struct {
+	small, uploads *http.Transport
+}
+
+var _ http.RoundTripper = (*Transport)(nil)
+
+// Defaults returns a copy of http.DefaultTransport, for NewTransport. A dial that isn't nil replaces its own.
+func Defaults(dial DialFunc) *http.Transport {
+	settings := &http.Transport{Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true}
+	if usual, ok := http.DefaultTransport.(*http.Transport); ok { // the program that we are part of may replace it
+		settings = usual.Clone()
+	}
+	if dial != nil {
+		settings.DialContext = dial
+	}
+	return settings
+}
+
+// NewTransport returns a Transport with the settings of another, which it doesn't use.
+func NewTransport(settings *http.Transport) *Transport {
+	small := settings.Clone()
+	small.DialContext = Dialer(settings.DialContext)
+	small.HTTP2 = &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: maxSilence}
+
+	uploads := settings.Clone()
+	uploads.DialContext = small.DialContext
+	uploads.Protocols = new(http.Protocols)
+	uploads.Protocols.SetHTTP1(true)
+	if uploads.TLSClientConfig != nil {
+		uploads.TLSClientConfig.NextProtos = nil // Clone has copied the offer of HTTP/2
+	}
+	return &Transport{small: small, uploads: uploads}
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	connections := t.small
+	if isUpload(req) {
+		connections = t.uploads
+	}
+	res, err := connections.RoundTrip(req)
+	if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Timeout() {
+		// What has dropped this connection has probably dropped the idle ones, and a repeat would take one of them.
+		t.CloseIdleConnections()
+	}
+	return res, err
+}
+
+// isUpload reports whether a request's body is large, or of unknown length.
+func isUpload(req *http.Request) bool {
+	hasBody := req.Body != nil && req.Body != http.NoBody
+	return hasBody && (req.ContentLength <= 0 || req.ContentLength > maxSmallBody)
+}
+
+// CloseIdleConnections closes the connections that no request uses.
+func (t *Transport) CloseIdleConnections() {
+	t.small.CloseIdleConnections()
+	t.uploads.CloseIdleConnections()
+}
