@@ -19,7 +19,7 @@ func TestWhatIsPrintedWorks(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer srv.Close()
-	text := strings.ReplaceAll(driving(srv.URL()), `,"wait_ms":3000`, "") // no bot answers here
+	text := strings.ReplaceAll(driving(srv.URL(), ""), `,"wait_ms":3000`, "") // no bot answers here
 	lines := regexp.MustCompile(`curl -d '(.*)' (http\S+)`).FindAllStringSubmatch(text, -1)
 	if len(lines) != 3 {
 		t.Fatalf("%d commands in %s", len(lines), text)

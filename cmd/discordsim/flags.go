@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
@@ -14,14 +15,21 @@ import (
 // errArgs says that the arguments don't make sense.
 var errArgs = errors.New("invalid arguments")
 
+// settings are what the flags say.
+type settings struct {
+	sim.Options
+	jsonLog  bool
+	certFile string // where the certificate is written; "" without TLS
+}
+
 // options parses the flags. The token is not a flag, because process lists show flags.
-func options(args []string) (o sim.Options, jsonLog bool, err error) {
+func options(args []string) (o settings, err error) {
 	o.Token = os.Getenv("DISCORDSIM_TOKEN")
 	f := flag.NewFlagSet("discordsim", flag.ContinueOnError)
 	f.Usage = func() { usage(f) }
-	intFlags(f, &o)
-	durationFlags(f, &o)
-	switchFlags(f, &o)
+	intFlags(f, &o.Options)
+	durationFlags(f, &o.Options)
+	switchFlags(f, &o.Options)
 	f.BoolVar(&o.OneToken, "one-token", false,
 		"accept only one bot token: DISCORDSIM_TOKEN if set, otherwise the one shown by GET /_sim/info")
 	f.BoolVar(&o.NewApplication, "new-application", false,
@@ -40,20 +48,23 @@ func options(args []string) (o sim.Options, jsonLog bool, err error) {
 	f.StringVar(&o.Addr, "addr", "127.0.0.1:0", "address to listen on")
 	f.Int64Var(&o.Seed, "seed", 1, "random seed for the simulated guilds and events")
 	f.Int64Var(&o.DisallowedIntents, "disallowed-intents", 0, "bit mask of intents to reject with close code 4014")
-	f.BoolVar(&jsonLog, "log", false, "write JSON logs to standard error")
+	f.BoolVar(&o.Compress, "compress", true, "compress the API's responses for clients that accept gzip")
+	f.StringVar(&o.certFile, "tls", "",
+		"serve HTTPS with HTTP/2, as discord.com does, and write the new certificate to this `file`")
+	f.BoolVar(&o.jsonLog, "log", false, "write JSON logs to standard error")
 	if err := f.Parse(args); err != nil {
-		return o, false, err
+		return o, err
 	}
 	if f.NArg() > 0 {
-		return o, false, fmt.Errorf("%w: unexpected argument %q", errArgs, f.Arg(0))
+		return o, fmt.Errorf("%w: unexpected argument %q", errArgs, f.Arg(0))
 	}
 	if o.Latency < 0 || o.LatencyMax < 0 {
-		return o, false, fmt.Errorf("%w: -latency and -latency-max can't be negative", errArgs)
+		return o, fmt.Errorf("%w: -latency and -latency-max can't be negative", errArgs)
 	}
 	if o.Latency == 0 {
 		o.Latency = -1 // in Options, zero means the default
 	}
-	return o, jsonLog, nil
+	return o, nil
 }
 
 func intFlags(f *flag.FlagSet, o *sim.Options) {
@@ -156,23 +167,30 @@ func usage(f *flag.FlagSet) {
 --discord-api, and serves until SIGTERM. It accepts any bot token (such as any
 value of BOTNODE_TOKEN), unless DISCORDSIM_TOKEN or -one-token is set.
 
-`+driving("http://127.0.0.1:PORT")+`
+`+driving("http://127.0.0.1:PORT", "")+`
 Flags:
 `)
 	f.PrintDefaults()
 }
 
 // driving returns help on acting as a user of the simulated Discord at url, and on its other controls.
-func driving(url string) string {
-	return fmt.Sprintf(`Write a message, run a slash command, and see the answer:
-  curl -d '{"content":"!ping","wait_ms":3000}' %[1]s/_sim/say
-  curl -d '{"name":"hello","wait_ms":3000}' %[1]s/_sim/interact
+// certFile is "" without TLS.
+func driving(url, certFile string) string {
+	curl, trust := "curl", ""
+	if certFile != "" {
+		quoted := "'" + strings.ReplaceAll(certFile, "'", `'\''`) + "'"
+		curl += " --cacert " + quoted
+		trust = "On Linux, nodes trust this simulator if they are started with SSL_CERT_FILE=" + quoted + ".\n"
+	}
+	return trust + fmt.Sprintf(`Write a message, run a slash command, and see the answer:
+  %[2]s -d '{"content":"!ping","wait_ms":3000}' %[1]s/_sim/say
+  %[2]s -d '{"name":"hello","wait_ms":3000}' %[1]s/_sim/interact
 Disallow intents, as in Discord's developer portal ("none" allows all):
-  curl -d '{"disallowed":"message_content"}' %[1]s/_sim/intents
+  %[2]s -d '{"disallowed":"message_content"}' %[1]s/_sim/intents
 Command options use Discord's format: "options":[{"name":"what","type":3,"value":"tea"}].
 To delete a channel, POST {"id":"ID","delete":true} to /_sim/channel. To close a user's DMs, POST
 {"user":"ID","closed":true} to /_sim/dms.
 Other endpoints under /_sim/: GET info, ledger, requests; POST load, fault, latency, guild, token,
 permissions, channel, dms, react, edit (docs/design/sim.md).
-`, url)
+`, url, curl)
 }

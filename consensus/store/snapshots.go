@@ -91,7 +91,7 @@ func (s *Snapshots) reached(m *raft.SnapshotMeta) {
 // removeUnfinished deletes unfinished snapshots. The library ignores them but never deletes them, and each can be as
 // large as the state.
 func removeUnfinished(snapshots string) error {
-	left, err := filepath.Glob(filepath.Join(snapshots, "*"+unfinishedSuffix))
+	left, err := listFiles(snapshots, unfinishedSuffix)
 	for _, path := range left {
 		err = errors.Join(err, os.RemoveAll(path))
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -170,13 +171,26 @@ func makePrivate(dir string) error {
 
 // isUsed reports whether a directory has a log or a snapshot. The vote and the extent are created before those.
 func isUsed(dir string) (bool, error) {
-	for _, pattern := range []string{filepath.Join(string(WAL), "*"), boltFile, filepath.Join(snapshotDir, "*")} {
-		found, err := filepath.Glob(filepath.Join(dir, pattern))
+	for _, folder := range []string{string(WAL), snapshotDir} {
+		found, err := listFiles(filepath.Join(dir, folder), "")
 		if err != nil || len(found) > 0 {
 			return true, err
 		}
 	}
-	return false, nil
+	_, err := os.Lstat(filepath.Join(dir, boltFile))
+	return err == nil, ignoreAbsent(err)
+}
+
+// listFiles returns the paths of a directory's entries whose names end with suffix; none if the directory is missing.
+// filepath.Glob would take the directory's own name for a pattern, too.
+func listFiles(dir, suffix string) (paths []string, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), suffix) {
+			paths = append(paths, filepath.Join(dir, e.Name()))
+		}
+	}
+	return paths, ignoreAbsent(err)
 }
 
 func ignoreAbsent(err error) error {

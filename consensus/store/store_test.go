@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,11 +70,33 @@ func TestStoresOpenAgainInOneProcess(t *testing.T) {
 	}
 }
 
+func TestMissingFileIsNoticedWhateverTheDirectoryIsCalled(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"[prod] bot", "[prod", "b*t"} {
+		for _, missing := range []string{voteFile, filepath.Join(string(WAL), walListFile)} {
+			parent := simtest.Dir(t)
+			must(t, os.MkdirAll(filepath.Join(parent, "bot", string(WAL), "of another node"), 0o700))
+			dir := filepath.Join(parent, name)
+			s := openTest(t, dir, WAL)
+			must(t, s.Log.StoreLogs(entries(1, 3)))
+			must(t, s.Close())
+			must(t, os.Remove(filepath.Join(dir, missing)))
+			s, err := Open(Options{Dir: dir, Log: WAL, SegmentBytes: testSegment})
+			if err == nil {
+				must(t, s.Close())
+			}
+			if err == nil || !strings.Contains(err.Error(), filepath.Base(missing)) {
+				t.Errorf("%q without %s: %v", name, missing, err)
+			}
+		}
+	}
+}
+
 // TestUnfinishedSnapshotsAreRemoved: a process that ends while it takes or receives a snapshot leaves what it had of it,
 // and each is as large as the state.
 func TestUnfinishedSnapshotsAreRemoved(t *testing.T) {
 	t.Parallel()
-	dir := simtest.Dir(t)
+	dir := filepath.Join(simtest.Dir(t), "[prod] bot")
 	files := func(begin bool) (n int) {
 		t.Helper()
 		s := openTest(t, dir, WAL)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft-wal/types"
@@ -32,7 +31,7 @@ func (m *walList) Load(dir string) (s types.PersistentState, err error) {
 	m.dir = dir
 	b, err := durable.ReadChecked(dir, walListFile)
 	if errors.Is(err, os.ErrNotExist) {
-		files, bad := filepath.Glob(filepath.Join(dir, "*.wal"))
+		files, bad := listFiles(dir, ".wal")
 		if bad == nil && len(files) > 0 {
 			bad = Damaged(PartLog, fmt.Errorf("the Raft log has segment files, but their list, %s, is missing",
 				walListFile))

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -43,16 +42,18 @@ func (s *site) wantTimeout(t *testing.T, size int) {
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 	defer cancel()
 	begun := time.Now()
-	if _, err := s.post(ctx, "/fault", size); err == nil || ctx.Err() != nil {
+	_, err := s.post(ctx, "/fault", size)
+	if err == nil || ctx.Err() != nil {
 		t.Fatalf("the request has ended with %v, want an error of its connection", err)
-	} else if !errors.Is(err, syscall.ETIMEDOUT) {
-		t.Logf("the error isn't TCP's: %v", err) // on a busy machine a ping may be sooner
 	}
-	t.Logf("it failed after %v", time.Since(begun))
+	t.Logf("after %v: %v", time.Since(begun), err)
 	s.mustPost(t, "/", size)
 }
 
 func TestOnTheKernelsTCP(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: it waits ten seconds on the real clock")
+	}
 	const upload = 16 << 20 // more than both kernels buffer
 	dropNow := func(_ *http.Request, drop func()) { drop() }
 	beforeRequest := func(http2 bool) func(*testing.T) {

@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -8,9 +9,11 @@ import (
 )
 
 var (
-	nodeFrame = regexp.MustCompile(`^    at (?:async )?(?:(.*?) \()?(?:file://)?(.+):(\d+):\d+\)?(?: \{)?$`)
+	// A call has its place in brackets if it names a function. A folder's name may have brackets, too.
+	namedCall     = regexp.MustCompile(`^    at (?:async )?(.*?) \((.+):(\d+):\d+\)(?: \{)?$`)
+	anonymousCall = regexp.MustCompile(`^    at (?:async )?()(.+):(\d+):\d+(?: \{)?$`)
 	// nodeSource is what Node.js prints above an uncaught error. A syntax error has no other trace of its file.
-	nodeSource  = regexp.MustCompile(`^(?:file://)?(/.+):(\d+)$`)
+	nodeSource  = regexp.MustCompile(`^((?:file://)?/.+):(\d+)$`)
 	nodeError   = regexp.MustCompile(`^\w*(Error|Exception)\b`)
 	pythonFrame = regexp.MustCompile(`^  File "(.+)", line (\d+)(?:, in (.+))?$`)
 	// libraryFile matches the beginning of a file that isn't the program's. A folder there is left out.
@@ -49,7 +52,7 @@ func (p *parser) read(line string) {
 	default:
 		p.inNode, p.emitted = false, strings.HasPrefix(line, "Emitted '")
 		if m := nodeSource.FindStringSubmatch(line); m != nil {
-			p.source = frame("", m[1], m[2])
+			p.source = frame("", nodePath(m[1]), m[2])
 		} else if nodeError.MatchString(line) {
 			p.heading = line
 		}
@@ -67,9 +70,27 @@ func (p *parser) readNode(line string) {
 		}
 		p.inNode, p.heading, p.source = true, "", Frame{}
 	}
-	if m := nodeFrame.FindStringSubmatch(line); m != nil {
-		p.stack = append(p.stack, frame(m[1], m[2], m[3]))
+	if m := matchNodeCall(line); m != nil {
+		p.stack = append(p.stack, frame(m[1], nodePath(m[2]), m[3]))
 	}
+}
+
+// matchNodeCall returns a line of a Node.js stack, its function, its file and its line's number; nil for another line.
+func matchNodeCall(line string) []string {
+	if m := namedCall.FindStringSubmatch(line); m != nil {
+		return m
+	}
+	return anonymousCall.FindStringSubmatch(line)
+}
+
+// nodePath returns the path of a file as Node.js names it: an ES module by its URL, any other by its path.
+func nodePath(name string) string {
+	escaped, isURL := strings.CutPrefix(name, "file://")
+	path, err := url.PathUnescape(escaped)
+	if !isURL || err != nil || path == "" {
+		return name
+	}
+	return path
 }
 
 func (p *parser) readPython(line string) {

@@ -1,6 +1,10 @@
 package stack
 
 import (
+	"errors"
+	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -62,6 +66,26 @@ func TestAMessageAddsNoCall(t *testing.T) {
 	} {
 		if s, text := Parse(Trusted(output, ".")); s.String() != "f (stack.go:3)" || text != "SyntaxError: x" {
 			t.Errorf("%q at\n%s", text, s)
+		}
+	}
+}
+
+func TestCallsAreKeptWhateverTheirFolderIsCalled(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "[prod] bot (old) %41")
+	file := filepath.Join(dir, "bot.js")
+	if err := errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(file, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	module := (&url.URL{Scheme: "file", Path: file}).String()
+	for _, output := range []string{
+		"Error: x\n    at f (" + file + ":3:1)\n",
+		"Error: x\n    at " + file + ":3:1\n",
+		"Error: x\n    at async " + module + ":3:1\n",
+		module + ":3\nSyntaxError: x\n    at compile (node:internal/modules:1:1)\n",
+		"  File \"" + file + "\", line 3, in f\nKeyError: x\n",
+	} {
+		if s, _ := Parse(Trusted(output, dir)); s.Own().File != file {
+			t.Errorf("%q has the stack\n%s", output, s)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package stack
 
 import (
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -28,21 +27,18 @@ func Trusted(output, dir string) string {
 }
 
 func trusted(line, dir string) bool {
-	if m := nodeFrame.FindStringSubmatch(line); m != nil {
-		return functionName.MatchString(m[1]) && (nodeBuiltin.MatchString(m[2]) || exists(m[2], dir))
+	if m := matchNodeCall(line); m != nil {
+		return functionName.MatchString(m[1]) && (nodeBuiltin.MatchString(m[2]) || exists(nodePath(m[2]), dir))
 	}
 	if m := pythonFrame.FindStringSubmatch(line); m != nil {
 		return functionName.MatchString(m[3]) && exists(m[1], dir)
 	}
 	m := nodeSource.FindStringSubmatch(line)
-	return m == nil || exists(m[1], dir)
+	return m == nil || exists(nodePath(m[1]), dir)
 }
 
-// exists also takes the path of a file URL, by which Node.js names an ES module.
+// exists reports whether a path, which isn't empty, names a file on this machine.
 func exists(file, dir string) bool {
-	if path, err := url.PathUnescape(file); err == nil {
-		file = path
-	}
 	if filepath.VolumeName(file[1:]) != "" { // "/C:/bot.mjs"
 		file = file[1:]
 	}

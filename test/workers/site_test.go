@@ -33,16 +33,31 @@ type site struct {
 // newSite starts Discord with nine guilds, which have that many text channels each.
 func newSite(t *testing.T, channels int) *site {
 	t.Helper()
+	return newSiteWith(t, discordOptions(channels))
+}
+
+// newHTTP2Site is newSite with a Discord that speaks HTTP/2 over TLS, and compresses its answers.
+func newHTTP2Site(t *testing.T, channels int) *site {
+	t.Helper()
+	return newSiteWith(t, testcluster.OverHTTP2(discordOptions(channels)))
+}
+
+func discordOptions(channels int) sim.Options {
+	return sim.Options{
+		Guilds: 9, Channels: channels, Shards: shards, MaxConcurrency: shards, OneToken: true,
+		AllRights: true, IdentifyWindow: time.Nanosecond, ReplayBuffer: -1, GlobalLimit: -1, NoRouteLimits: true,
+		KeepShown: true,
+	}
+}
+
+func newSiteWith(t *testing.T, o sim.Options) *site {
+	t.Helper()
 	machines := testcluster.InNamespaces(t, len(nodes))
 	machines.Dir = simtest.Dir(t)
 	if long() {
 		machines.Dir = t.TempDir() // the figures include the time of a disk
 	}
-	s := &site{speed: 1, Cluster: testcluster.New(t, machines, sim.Options{
-		Guilds: 9, Channels: channels, Shards: shards, MaxConcurrency: shards, OneToken: true,
-		AllRights: true, IdentifyWindow: time.Nanosecond, ReplayBuffer: -1, GlobalLimit: -1, NoRouteLimits: true,
-		KeepShown: true,
-	})}
+	s := &site{speed: 1, Cluster: testcluster.New(t, machines, o)}
 	s.Dir, s.channels = machines.Dir, s.listChannels()
 	s.Env = []string{"NODE_PATH=" + os.Getenv("NODE_PATH"), "PYTHONPATH=" + os.Getenv("PYTHONPATH")}
 	s.Must(os.CopyFS(s.Dir, os.DirFS("testdata")))
@@ -54,7 +69,7 @@ func (s *site) path(name string) string { return filepath.Join(s.Dir, name) }
 // spawn starts a process that is no node. Its output goes to NAME.log, whose end is shown if the test fails.
 func (s *site) spawn(name string, machine int, o testproc.Options) testcluster.Process {
 	s.T.Helper()
-	o.Log, o.Env = s.path(name+".log"), slices.Concat(s.Env, o.Env)
+	o.Log, o.Env = s.path(name+".log"), slices.Concat(s.TrustEnv(), s.Env, o.Env)
 	p, err := s.System.Start(machine, testbot.Bot{}, o)
 	s.Must(err)
 	s.T.Cleanup(func() {

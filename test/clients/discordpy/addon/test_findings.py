@@ -57,6 +57,7 @@ class Findings(WithNode):
             f"socket.socket(type=socket.SOCK_DGRAM).connect({address})": None,
             "sqlite3.connect('a.db'); sqlite3.connect('b.db')": "{}/a.db",
             "sqlite3.connect('file:a.db?key=secret', uri=True)": "{}/a.db",
+            "sqlite3.connect('file:%5Bprod%5D%20a.db', uri=True)": "{}/[prod] a.db",
             f"socket.create_connection({address})": f"127.0.0.1:{address[1]}",
         })
 

@@ -78,6 +78,8 @@ def _connect_sqlite(database: Any) -> None:
     options = ""
     if file.startswith("file:"):
         file, _, options = file[len("file:"):].partition("?")  # the options may have a key
+        from urllib.parse import unquote  # not above, where it would slow the start of every Python process
+        file = unquote(file)
     is_temporary = (file in ("", ":memory:")) or ("mode=memory" in options)
     if not is_temporary:
         reports.finding(reports.DATABASE, os.path.abspath(file))

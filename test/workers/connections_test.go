@@ -1,0 +1,38 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"testing"
+	"time"
+)
+
+func TestWorkerAnswersOnceWhenConnectionsToDiscordAreDropped(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: it waits for TCP's probes on the real clock")
+	}
+	t.Parallel()
+	for protocol, newSite := range map[string]func(*testing.T, int) *site{"HTTP1": newSite, "HTTP2": newHTTP2Site} {
+		t.Run(protocol, func(t *testing.T) {
+			t.Parallel()
+			inEachLibrary(t, func(t *testing.T, command []string) {
+				t.Parallel()
+				c := newCluster(newSite(t, 4), setup{command: command, oneHost: true})
+				c.serving()
+				l := c.numbered(10, "echo")
+				l.served(time.Second)
+				c.DropDiscordConnections("joe") // its machine has all nodes
+				l.served(0)
+				l.finish()
+				var slowest time.Duration
+				for i, q := range l.read() {
+					if len(q.answers) != 1 {
+						t.Fatalf("message %d has %d answers", i, len(q.answers))
+					}
+					slowest = max(slowest, q.answers[0].At.Sub(q.at))
+				}
+				t.Logf("FIGURE the slowest answer took %v", slowest.Round(time.Millisecond))
+			})
+		})
+	}
+}
