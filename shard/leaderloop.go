@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -27,6 +28,11 @@ type leaderLoop struct {
 	wake    chan struct{} // holds a token if there may be something to plan
 	changed chan struct{} // holds a token after a change of leadership
 	active  protocol.Time // when the loop was last woken; only run uses it
+	// permits outlives the terms, and is kept up to date while this node follows. Only run uses it.
+	permits protocol.PermitHistory
+	// replaced is set when a snapshot replaces the state, and cleared when permits has been told. Both happen with the
+	// state locked.
+	replaced atomic.Bool
 
 	// mu guards what follows. It is held for a step of the rules, but never while a proposal waits for room: requests
 	// for freshness must be answered meanwhile.
@@ -56,6 +62,7 @@ func newLeaderLoop(m *Manager) *leaderLoop {
 func (l *leaderLoop) newLeader() *protocol.Leader {
 	led := protocol.NewLeader(l.m.o.Timing, l.m.now())
 	led.MaxBacklog, led.DelayIdentify = l.m.o.MaxBacklog, l.m.o.DelayIdentify
+	led.Permits = &l.permits
 	l.startSyncTimeout()
 	led.Self, led.Await, led.AwaitUntil, led.Begun = l.m.o.Self, l.m.o.SyncNodes, l.awaitUntil, l.begun
 	return led
@@ -243,16 +250,18 @@ func (l *leaderLoop) run() {
 }
 
 // plan steps the rules and carries out their actions, if this node leads, and returns the wait until the next step.
-// Only the loop calls it, so that proposals keep their order.
+// A follower only notes the changes of permits. Only the loop calls it, so that proposals keep their order.
 func (l *leaderLoop) plan() (wait time.Duration, leads bool) {
 	l.mu.Lock()
 	led, term := l.leader, l.term
 	if led == nil {
-		l.mu.Unlock()
+		l.mu.Unlock() // a follower's requests for freshness take the lock, and mustn't wait for the state
+		l.m.o.Machine.View(func(_ uint64, s *fsm.State) { l.observePermits(s) })
 		return 0, false
 	}
 	held, dueSoon := false, false
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		l.observePermits(s)
 		led.Plan(l.m.now(), s)
 		held = s.BotsHeld != ""
 	})
@@ -271,6 +280,14 @@ func (l *leaderLoop) plan() (wait time.Duration, leads bool) {
 	l.mu.Unlock()
 	l.perform(led, term, todo)
 	return wait, true
+}
+
+// observePermits brings the history of permits up to date. The state is locked.
+func (l *leaderLoop) observePermits(s *fsm.State) {
+	if l.replaced.Swap(false) {
+		l.permits.Forget()
+	}
+	l.permits.Observe(l.m.now(), s)
 }
 
 // requestLayouts asks Discord for the shard count of bots that have no layout yet. The lock is held.

@@ -183,6 +183,7 @@ func (m *Manager) Restored(uint64) {
 	m.disp.mail.push(dispatchInput{restored: true})
 	m.locks.notify()
 	m.notifyOwners()
+	m.lead.replaced.Store(true)
 	m.lead.notify()
 }
 

@@ -67,6 +67,9 @@ type Leader struct {
 	// Await names the nodes that must be up before the first shard of a run is granted. The wait ends at AwaitUntil.
 	Await      []string
 	AwaitUntil Time
+	// Permits is what this process has seen of the permits. NewLeader begins with an empty history, in which every key
+	// counts as just used.
+	Permits *PermitHistory
 	// DelayIdentify, if set, reports whether a bot gets no permit for now.
 	DelayIdentify func(*fsm.Bot) bool
 	// GrowAtGuilds is the number of guilds at which a shard is too full.
@@ -78,7 +81,6 @@ type Leader struct {
 
 	waiting         []string // nodes that the first start waits for
 	generation      uint64   // the state's generation at the last Plan, 0 before the first
-	restoredAt      Time     // when the generation last changed
 	planned         Time     // when Plan was last called
 	resumed         Time     // when this leader last resumed after a pause
 	earlierTermsEnd Time     // see EarlierTermsEnded; Established until it is known
@@ -130,6 +132,7 @@ func NewLeader(t Timing, established Time) *Leader {
 		backoffs:     make(map[string]*identifyBackoff),
 		growths:      make(map[string]growth),
 		GrowAtGuilds: GrowAtGuilds,
+		Permits:      new(PermitHistory),
 
 		quietSince:  make(map[fsm.NodeRef]Time),
 		unreachable: make(map[fsm.NodeRef]bool),
@@ -178,9 +181,10 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 	}
 	l.planned = now
 	if l.generation != 0 && l.generation != s.Generation {
-		l.resetAfterRestore(now)
+		l.resetAfterRestore()
 	}
 	l.generation = s.Generation
+	l.Permits.Observe(now, s)
 	for key, at := range l.sent {
 		if now >= at+10*l.Timing.Retry {
 			delete(l.sent, key)
@@ -213,8 +217,7 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 
 // resetAfterRestore forgets all plans after a restore. The restored epochs, permits and budget may be older than those
 // that the plans were made from.
-func (l *Leader) resetAfterRestore(now Time) {
-	l.restoredAt = now
+func (l *Leader) resetAfterRestore() {
 	clear(l.sent)
 	clear(l.moves)
 	clear(l.stranded)

@@ -31,7 +31,7 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 		})
 		return
 	}
-	if next.SID != "" && l.mayIdentify(now, s, b, next.Key) {
+	if next.SID != "" && l.mayIdentify(now, b, next.Key) {
 		l.propose(now, s, proposalKey("reidentify", b, next)+" "+next.SID, &fsm.Reidentify{
 			Bot: b.Name, Shard: next.Key, Epoch: next.Epoch, SID: next.SID,
 		})
@@ -40,11 +40,10 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 
 // mayIdentify reports whether a shard would get a permit at once if it asked now. A session is ended on purpose only
 // then, so that its replacement needn't wait.
-func (l *Leader) mayIdentify(now Time, s *fsm.State, b *fsm.Bot, k fsm.ShardKey) bool {
+func (l *Leader) mayIdentify(now Time, b *fsm.Bot, k fsm.ShardKey) bool {
 	key := IdentifyKey(b, k)
 	ks := l.key(permitKey{b.Name, key})
-	if _, held := b.Permit(key); held || ks.used || len(ks.asks) > 0 ||
-		now < l.backoff(b.Name).next || now < l.freeAt(s, b, key, ks) {
+	if !l.keyFree(now, b, key) || len(ks.asks) > 0 || now < l.backoff(b.Name).next {
 		return false
 	}
 	return l.withinBudget(now, b)

@@ -10,12 +10,9 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// keyState is what a leader knows of one identify key.
+// keyState is what a leader has learned of one identify key in its term.
 type keyState struct {
-	free   Time             // earliest time of the next permit; advances with every use seen
 	holder fsm.PermitHolder // the holder last seen
-	since  Time             // when the holder was first seen
-	used   bool             // the holder's permit hasn't been seen cleared yet
 	asks   []permitAsk
 }
 
@@ -52,8 +49,7 @@ func (l *Leader) BudgetRead(bot string) { l.budgets[bot] = true }
 func (l *Leader) key(k permitKey) *keyState {
 	ks := l.keys[k]
 	if ks == nil {
-		// At the beginning of a term every key counts as just used.
-		ks = &keyState{free: l.Established + l.Timing.Identify}
+		ks = &keyState{}
 		l.keys[k] = ks
 	}
 	return ks
@@ -65,15 +61,15 @@ func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 	l.updateBackoff(now, b)
 	for _, key := range b.PermitKeys() {
 		holder, held := b.Permit(key)
-		ks := l.key(permitKey{b.Name, key})
-		if ks.holder != holder {
-			ks.holder, ks.since, ks.used = holder, now, true
+		id := permitKey{b.Name, key}
+		if ks := l.key(id); ks.holder != holder {
+			ks.holder = holder
 			ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool {
 				return a.shard == holder.Shard && a.ask <= holder.Ask
 			})
 			l.recordStart(now, b, holder.Shard)
 		}
-		if held && now >= ks.since+l.Timing.Permit+l.Timing.Identify {
+		if held && now >= l.Permits.expiresAt(l.Timing, id) {
 			l.propose(now, s, fmt.Sprintf("clear %s %d %d", b.Name, key, holder.Ask), &fsm.ReleasePermit{
 				Bot: b.Name, Shard: holder.Shard, Epoch: holder.Epoch, Key: key, Ask: holder.Ask,
 			})
@@ -104,24 +100,17 @@ func permitPriority(b *fsm.Bot, k fsm.ShardKey) uint32 {
 	return 0
 }
 
-// freeAt returns when a key may be permitted again.
-func (l *Leader) freeAt(s *fsm.State, b *fsm.Bot, key uint32, ks *keyState) Time {
-	if s.Generation > 1 {
-		// The restored state may lack the last permit, and a node that hasn't applied the restore may still use that
-		// permit.
-		return max(ks.free, max(l.Established, l.restoredAt)+l.Timing.Permit+l.Timing.Identify)
-	}
-	if !slices.Contains(b.PermitKeys(), key) {
-		return 0 // a key that was never permitted can't have been used
-	}
-	return ks.free
+// keyFree reports whether Discord's rate limit allows a permit for a key now.
+func (l *Leader) keyFree(now Time, b *fsm.Bot, key uint32) bool {
+	_, held := b.Permit(key)
+	return !held && now >= l.Permits.freeAt(l.Timing, permitKey{b.Name, key})
 }
 
-// askedKeys returns a bot's keys that have pending requests or a permit not yet seen cleared, sorted.
+// askedKeys returns a bot's keys that have pending requests, sorted.
 func (l *Leader) askedKeys(bot string) []uint32 {
 	var keys []uint32
 	for id, ks := range l.keys {
-		if id.bot == bot && (len(ks.asks) > 0 || ks.used) {
+		if id.bot == bot && len(ks.asks) > 0 {
 			keys = append(keys, id.key)
 		}
 	}
@@ -132,9 +121,6 @@ func (l *Leader) askedKeys(bot string) []uint32 {
 func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *keyState) {
 	if _, held := b.Permit(key); held {
 		return
-	}
-	if ks.used {
-		ks.used, ks.free = false, now+l.Timing.Identify
 	}
 	ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool {
 		sh, ok := b.Shard(a.shard)
@@ -154,7 +140,7 @@ func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *key
 	if !l.withinBudget(now, b) {
 		return
 	}
-	if now < l.freeAt(s, b, key, ks) {
+	if !l.keyFree(now, b, key) {
 		return
 	}
 	first := slices.MinFunc(asks, func(x, y permitAsk) int {

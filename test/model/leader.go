@@ -12,6 +12,7 @@ func (n *node) establish(term uint64) {
 	n.s.tracef("%s is established in term %d", n.ref, term)
 	n.lead, n.leadTerm = protocol.NewLeader(n.s.timing, n.local()), term
 	n.lead.Stable, n.lead.Self = time.Second, n.ref
+	n.lead.Permits = &n.permits
 	if n.s.knobs.Await {
 		n.lead.Await, n.lead.AwaitUntil = []string{"c"}, n.local()+time.Second
 	}
@@ -56,9 +57,11 @@ func (n *node) planSoon(d Time) {
 	})
 }
 
+// plan steps a leader's rules. A follower only notes the changes of permits.
 func (n *node) plan() {
 	n.replan = false
 	if n.lead == nil {
+		n.m.View(func(_ uint64, s *fsm.State) { n.permits.Observe(n.local(), s) })
 		return
 	}
 	var actions []protocol.LeaderAction

@@ -38,6 +38,7 @@ type node struct {
 	believes *node // whom it takes for the leader
 	lead     *protocol.Leader
 	leadTerm uint64
+	permits  protocol.PermitHistory
 	planning bool
 	replan   bool // the applied state may want another plan
 	killed   map[fsm.NodeRef]bool
@@ -182,6 +183,7 @@ func (n *node) Applied(_ uint64, c fsm.Changes) {
 // come from another goroutine: here there is one.
 func (n *node) Restored(uint64) {
 	n.replan = true
+	n.permits.Forget()
 	for _, b := range n.owners {
 		b.moved = true
 	}
@@ -265,6 +267,9 @@ func (n *node) react() {
 	n.pumpClients()
 	if n.host != nil {
 		n.host.stepIn(0)
+	}
+	if n.replan && n.lead == nil {
+		n.plan()
 	}
 	if n.replan {
 		n.planSoon(0)

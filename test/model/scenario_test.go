@@ -81,6 +81,20 @@ func (s *Sim) electOften(every Time) {
 	s.after(s.between(every/4, every*2), func() { s.electOften(every) })
 }
 
+// endSessionsOften has Discord end all sessions again and again.
+func (s *Sim) endSessionsOften(every Time) {
+	if !s.faults {
+		return
+	}
+	for _, c := range s.discord.conns {
+		if c.up && c.sess != nil {
+			c.sess.ended = true
+			c.close(discord.VerdictNewSession)
+		}
+	}
+	s.after(s.between(every/2, every*3/2), func() { s.endSessionsOften(every) })
+}
+
 // rekeyOften takes the clients' right to events and gives it back again and again.
 func (s *Sim) rekeyOften(every Time) {
 	if !s.faults {
@@ -196,6 +210,15 @@ func scenarios() map[string]Options {
 		"elections": {
 			Tune:   func(k *Knobs) { k.SplitVote, k.Ticks, k.Faults = 0.5, true, 3 },
 			Script: func(s *Sim) { s.electOften(500 * time.Millisecond) },
+		},
+		// Shards of one key need sessions while no leader lasts as long as the wait between two permits.
+		"permits": {
+			Tune: func(k *Knobs) { k.Chaos, k.Concurrency, k.Restore = 15*time.Second, 1, true },
+			Script: func(s *Sim) {
+				s.electOften(700 * time.Millisecond)
+				s.endSessionsOften(4 * time.Second)
+				s.restoreOften(10 * time.Second)
+			},
 		},
 		// A worker's programs fail in all ways, while operators deploy, stop and move it.
 		"workers": {Tune: tuneWorkers},

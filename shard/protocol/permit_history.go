@@ -1,0 +1,61 @@
+package protocol
+
+import "github.com/botnode/botnode/fsm"
+
+// PermitHistory records when a process first saw each identify key in its present state. Every node keeps one, also
+// while it follows, so that a new leader continues the waits of the earlier ones instead of beginning them again.
+//
+// A node sees a change only after it was committed. So a wait that counts from then is never too short, whichever
+// leader made the change, and no clocks are compared. The zero value has seen nothing. One goroutine uses it at a time.
+type PermitHistory struct {
+	generation      uint64 // 0 until the next Observe
+	generationSince Time
+	keys            map[permitKey]seenPermit
+}
+
+// seenPermit is the newest permit of a key.
+type seenPermit struct {
+	holder fsm.PermitHolder
+	held   bool
+	since  Time // when holder or held was last seen to change
+}
+
+// Observe notes what has changed in the applied state. Call it after every change of the topology; Leader.Plan does.
+func (h *PermitHistory) Observe(now Time, s *fsm.State) {
+	if h.generation != s.Generation {
+		*h = PermitHistory{generation: s.Generation, generationSince: now, keys: make(map[permitKey]seenPermit)}
+	}
+	for _, name := range s.BotNames() {
+		b := s.Bot(name)
+		for _, key := range b.PermitKeys() {
+			id := permitKey{name, key}
+			holder, held := b.Permit(key)
+			if last := h.keys[id]; last.holder != holder || last.held != held {
+				h.keys[id] = seenPermit{holder: holder, held: held, since: now}
+			}
+		}
+	}
+}
+
+// Forget makes all of the state count as new at the next Observe. Call it when a snapshot has replaced the state: a
+// restore that follows a failed one may have the same generation and the same permits.
+func (h *PermitHistory) Forget() { h.generation = 0 }
+
+// expiresAt returns when the permit that is held for a key can't be used any more, and its IDENTIFY has arrived.
+func (h *PermitHistory) expiresAt(t Timing, id permitKey) Time {
+	return h.keys[id].since + t.Permit + t.Identify
+}
+
+// freeAt returns when a key that isn't held may be permitted again.
+func (h *PermitHistory) freeAt(t Timing, id permitKey) Time {
+	free := Time(0) // a key that was never permitted can't have been used
+	if last, ok := h.keys[id]; ok {
+		free = last.since + t.Identify
+	}
+	if h.generation > 1 {
+		// The restored state may lack the last permit, and a node that hasn't applied the restore may still use that
+		// permit.
+		free = max(free, h.generationSince+t.Permit+t.Identify)
+	}
+	return free
+}
