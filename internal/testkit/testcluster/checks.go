@@ -162,7 +162,10 @@ func (c *Cluster) Secure(args ...string) (joinToken string) {
 // AskProxy sends a request with a client key to a node's proxy, and returns the answer's status. header has pairs of a
 // name and a value.
 func (c *Cluster) AskProxy(id, key, method, path, body string, header ...string) (int, error) {
-	n := c.node(id)
+	n, err := c.findNode(id)
+	if err != nil {
+		return 0, err
+	}
 	url := "http://" + n.Proxy + "/api/v10" + path
 	req, err := http.NewRequestWithContext(c.T.Context(), method, url, strings.NewReader(body))
 	if err != nil {

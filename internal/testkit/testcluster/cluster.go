@@ -336,13 +336,21 @@ func (c *Cluster) step(format string, args ...any) {
 	c.T.Logf("%s %s", time.Now().UTC().Format(clock), fmt.Sprintf(format, args...))
 }
 
-// node returns a node, and ends the test if there is none with that id.
+// node returns a node, and ends the test if there is none with that id. Only the test's goroutine may call it.
 func (c *Cluster) node(id string) *Node {
+	c.T.Helper()
+	n, err := c.findNode(id)
+	c.Must(err)
+	return n
+}
+
+// findNode is node for any goroutine.
+func (c *Cluster) findNode(id string) (*Node, error) {
 	n := c.Nodes[id]
 	if n == nil {
-		c.T.Fatalf("there is no node %q, only %v", id, c.IDs())
+		return nil, fmt.Errorf("there is no node %q, only %v", id, c.IDs())
 	}
-	return n
+	return n, nil
 }
 
 // IDs returns all nodes, sorted.
@@ -351,7 +359,7 @@ func (c *Cluster) IDs() []string { return slices.Sorted(maps.Keys(c.Nodes)) }
 // Alive returns the nodes whose processes run, sorted.
 func (c *Cluster) Alive() []string {
 	return slices.DeleteFunc(c.IDs(), func(id string) bool {
-		p := c.node(id).Proc
+		p := c.Nodes[id].Proc
 		return p == nil || !p.Alive()
 	})
 }

@@ -26,7 +26,11 @@ func (c *Cluster) Pipe(input, id string, args ...string) testproc.Result {
 	c.T.Helper()
 	ctx, cancel := context.WithTimeout(c.T.Context(), 2*wait.Patience) // commands give up after one
 	defer cancel()
-	n := c.node(id)
+	n, err := c.findNode(id)
+	if err != nil {
+		c.T.Errorf("botnode %s: %v", strings.Join(args, " "), err)
+		return testproc.Result{Code: -1}
+	}
 	res, err := c.System.Run(ctx, n.Machine, testproc.Options{
 		Path: c.Program.Path, Args: args, Stdin: input,
 		Env: []string{"BOTNODE_HTTP=http://" + n.HTTP, "BOTNODE_ADMIN_TOKEN=" + c.Admin},
@@ -95,7 +99,10 @@ func (c *Cluster) send(method, id, path string, in any) ([]byte, error) {
 		}
 		body = bytes.NewReader(b)
 	}
-	n := c.node(id)
+	n, err := c.findNode(id)
+	if err != nil {
+		return nil, err
+	}
 	req, err := http.NewRequestWithContext(c.T.Context(), method, "http://"+n.HTTP+path, body)
 	if err != nil {
 		return nil, err
