@@ -3,6 +3,7 @@ package membership
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/botnode/botnode/internal/memnet"
@@ -10,6 +11,16 @@ import (
 )
 
 func key(b byte) []byte { return bytes.Repeat([]byte{b}, 32) }
+
+const wrongKey = "no installed keys could decrypt"
+
+// wantNoGossip asserts that one node fails to join the gossip of another, with some words.
+func wantNoGossip(t *testing.T, from, to *testNode, words string) {
+	t.Helper()
+	if got, err := from.Join([]string{to.t.Addr()}); got != 0 || err == nil || !strings.Contains(err.Error(), words) {
+		t.Errorf("%s to %s: joined %d, %v; want %q", from.Self().ID, to.Self().ID, got, err, words)
+	}
+}
 
 // TestGossipKeepsKeysApart has nodes with another key, with none, and with one
 // that is still to come.
@@ -19,14 +30,12 @@ func TestGossipKeepsKeysApart(t *testing.T) {
 		a := startNode(t, on, "a", 1, key(1))
 		other, plain := startNode(t, on, "b", 1, key(2)), startNode(t, on, "c", 1)
 		later := startNode(t, on, "d", 1, [][]byte{}...)
-		for _, n := range []*testNode{other, plain, later} {
-			if got, err := n.Join([]string{a.t.Addr()}); got != 0 || err == nil {
-				t.Errorf("%s: joined %d, %v", n.Self().ID, got, err)
-			}
-			if got, err := a.Join([]string{n.t.Addr()}); got != 0 || err == nil {
-				t.Errorf("to %s: joined %d, %v", n.Self().ID, got, err)
-			}
-		}
+		wantNoGossip(t, other, a, wrongKey)
+		wantNoGossip(t, a, other, wrongKey)
+		wantNoGossip(t, plain, a, "encryption is not configured")
+		wantNoGossip(t, a, plain, "remote state is not encrypted")
+		wantNoGossip(t, later, a, "no gossip encryption key is set yet")
+		wantNoGossip(t, a, later, "failed to join "+later.t.Addr()) // it hangs up without a reason
 		if len(a.Members()) != 1 {
 			t.Errorf("a knows %v", a.Members())
 		}
@@ -67,9 +76,7 @@ func TestKeysRotateWithoutABreak(t *testing.T) {
 			}
 		}
 		late := startNode(t, on, "c", 1, old)
-		if got, err := late.Join([]string{a.t.Addr()}); got != 0 || err == nil {
-			t.Error("the old key still opens")
-		}
+		wantNoGossip(t, late, a, wrongKey)
 	})
 }
 

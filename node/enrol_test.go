@@ -10,11 +10,14 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/keys"
+	"github.com/botnode/botnode/node/lab"
+	"github.com/botnode/botnode/shard/protocol"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -62,6 +65,20 @@ func TestAMachineThatWouldNotBeLetInShutsNobodyOut(t *testing.T) {
 	})
 }
 
+// Why the id of a node isn't given to another machine.
+const (
+	isUp   = "a node with that id is up and running"
+	mayRun = "a node with that id may still be running"
+)
+
+// wantRefusal asserts the kind of an error, and words of its text and of its hint.
+func wantRefusal(t *testing.T, err, kind error, words, hint string) {
+	t.Helper()
+	if !errors.Is(err, kind) || !strings.Contains(err.Error(), words) || !strings.Contains(errs.Hint(err), hint) {
+		t.Errorf("got %v (%s), want %v: %s (%s)", err, errs.Hint(err), kind, words, hint)
+	}
+}
+
 // TestARunningNodeKeepsItsID asks for a certificate under the id and the address of a node that runs, while the asked
 // node or the leader doesn't reach it.
 func TestARunningNodeKeepsItsID(t *testing.T) {
@@ -69,11 +86,13 @@ func TestARunningNodeKeepsItsID(t *testing.T) {
 	for name, tt := range map[string]struct {
 		cut, from []int
 		heals     bool // during the request
+		want      error
+		words     string
 	}{
-		"no cut":                    {},
-		"the asked node is cut off": {[]int{asked}, []int{leader, running}, true},
-		"the two are apart":         {[]int{asked}, []int{running}, false},
-		"only a third one hears it": {[]int{running}, []int{leader, asked}, false},
+		"no cut":                    {want: errs.ErrRefused, words: isUp},
+		"the asked node is cut off": {[]int{asked}, []int{leader, running}, true, errs.ErrNoQuorum, "no quorum"},
+		"the two are apart":         {[]int{asked}, []int{running}, false, errs.ErrNotReady, mayRun},
+		"only a third one hears it": {[]int{running}, []int{leader, asked}, false, errs.ErrNotReady, mayRun},
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
 			l, ctx := secureLab(t, 4, nil)
@@ -83,6 +102,7 @@ func TestARunningNodeKeepsItsID(t *testing.T) {
 			}
 			token := labtest.JoinToken(ctx, t, l.Node(ids[leader]), time.Hour).Token
 			must(t, l.WaitSettled(ctx))
+			time.Sleep(time.Second) // on the virtual clock: the asked node learns of the token
 			heal := func() {}
 			if tt.cut != nil {
 				heal = sync.OnceFunc(l.Net().Partition(tt.cut, tt.from))
@@ -92,9 +112,8 @@ func TestARunningNodeKeepsItsID(t *testing.T) {
 				time.AfterFunc(time.Second, heal)
 			}
 			twin := l.Node(ids[running])
-			if _, err := l.Node(ids[asked]).Enrol(ctx, token, ids[running], twin.Addr()); err == nil {
-				t.Error("the second machine got a certificate")
-			}
+			_, err := l.Node(ids[asked]).Enrol(ctx, token, ids[running], twin.Addr())
+			wantRefusal(t, err, tt.want, tt.words, "stop the other node first")
 			heal()
 			must(t, l.WaitSettled(ctx))
 			l.Node(ids[leader]).View(func(s *fsm.State) {
@@ -104,6 +123,45 @@ func TestARunningNodeKeepsItsID(t *testing.T) {
 			})
 		})
 	}
+}
+
+// unheardThird starts three nodes, and cuts node3 off until gossip has seen its death. It is still up in the state.
+// enrol asks a node for a certificate under node3's id and address.
+func unheardThird(t *testing.T) (l *lab.Lab, ctx context.Context, enrol func(at string) error) {
+	t.Helper()
+	l, ctx = secureLab(t, 3, nil)
+	if id, _, _ := l.Leader(); id != "node1" {
+		t.Fatalf("%s leads", id)
+	}
+	token := labtest.JoinToken(ctx, t, l.Node("node1"), time.Hour).Token
+	l.Net().Partition([]int{2}, []int{0, 1})
+	time.Sleep(20 * time.Second) // on the virtual clock
+	return l, ctx, func(at string) error {
+		_, err := l.Node(at).Enrol(ctx, token, "node3", l.Node("node3").Addr())
+		return err
+	}
+}
+
+// TestAnIDIsFreeOnlyAfterItsLease: a new leader doesn't know when the last one answered the node, though neither
+// gossip nor a link hears it.
+func TestAnIDIsFreeOnlyAfterItsLease(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx, enrol := unheardThird(t)
+		must(t, l.Node("node1").Admin().Nodes.TransferLeadership(ctx, "node2"))
+		time.Sleep(protocol.DefaultTiming().Fresh / 2)
+		wantRefusal(t, enrol("node1"), errs.ErrNotReady, mayRun, "stop the other node first")
+		time.Sleep(protocol.DefaultTiming().Unheard())
+		must(t, enrol("node1"))
+	})
+}
+
+// TestAnOlderLeaderFreesNoID: it doesn't know the request "down", so the operator has to remove the node.
+func TestAnOlderLeaderFreesNoID(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		l, _, enrol := unheardThird(t)
+		l.Node("node1").KnowNoRequests()
+		wantRefusal(t, enrol("node2"), errs.ErrRefused, "counts as running", "`botnode node remove node3`")
+	})
 }
 
 // TestANodeWithoutItsKeysDoesNotSpeakPlainly loses the keys of a node on

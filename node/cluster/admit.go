@@ -49,8 +49,8 @@ func (m *Member) admit(ctx context.Context, req peers.Request) (peers.Answer, er
 	if err := m.awaitJoinable(ctx); err != nil {
 		return peers.Answer{}, err
 	}
-	m.rulesMu.Lock()
-	defer m.rulesMu.Unlock()
+	m.admissionMu.Lock()
+	defer m.admissionMu.Unlock()
 	if m.stopping.Load() {
 		return refuseStopping(), nil
 	}
@@ -64,6 +64,9 @@ func (m *Member) admit(ctx context.Context, req peers.Request) (peers.Answer, er
 	}
 	if owner, taken := idTaken(m.o.Raft.Servers(), req); taken {
 		return refuseTaken(req.ID, owner), nil
+	}
+	if a, refused := m.refuseUnconfirmed(ctx, req); refused {
+		return a, nil
 	}
 	if err := m.addServer(ctx, req); err != nil {
 		return peers.Answer{}, err
@@ -141,11 +144,6 @@ func refuseOlder(req peers.Request, rules uint64) peers.Answer {
 // addServer adds a joiner as a non-voter. If its id is already in the configuration, that server has
 // lost its log and must not keep its vote.
 func (m *Member) addServer(ctx context.Context, req peers.Request) error {
-	late := false // the joiner has got in by a later request, and the entry is its own
-	m.o.State.View(func(s *fsm.State) { late = s.IsUp(fsm.NodeRef{ID: req.ID, Inc: req.Incarnation}) })
-	if late && m.o.Peers.IsMember(req.ID) {
-		return nil
-	}
 	for _, s := range m.o.Raft.Servers() {
 		var err error
 		switch {
@@ -170,7 +168,7 @@ func (m *Member) StopAdmitting(ctx context.Context) {
 	m.stopping.Store(true)
 	bounded, cancel := context.WithTimeout(ctx, admissionTimeout)
 	defer cancel()
-	if pause.Until(bounded, m.rulesMu.TryLock) == nil {
-		m.rulesMu.Unlock()
+	if pause.Until(bounded, m.admissionMu.TryLock) == nil {
+		m.admissionMu.Unlock()
 	}
 }

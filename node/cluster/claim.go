@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -35,6 +36,8 @@ type claim struct {
 type claimAnswer struct {
 	Cluster string `json:"cluster"`            // the claimed node's cluster, or ""
 	Paused  bool   `json:"founding,omitempty"` // that cluster is new and has run nothing
+	// NotJoining says that the process doesn't wait to be admitted anywhere. Older versions never say so.
+	NotJoining bool `json:"not_joining,omitempty"`
 }
 
 // proof is an HMAC under a bot's token. It is valid against one claimed cluster only, and doesn't
@@ -80,6 +83,8 @@ type claims struct {
 	o     *Options
 	pause *bootstrapPause
 	wg    sync.WaitGroup // claims that are being sent
+
+	joining atomic.Bool // this process has asked to be admitted, and waits for the answer
 
 	mu        sync.Mutex           // guards what follows; no other lock of this package is taken under it
 	next      map[string]time.Time // earliest time of the next claim, by address
@@ -180,7 +185,8 @@ func (s *claims) handle(b []byte) []byte {
 	if json.Unmarshal(b, &c) == nil && mine != "" && c.Cluster != "" && c.Cluster != mine && s.verify(&c, mine) {
 		s.claimed(&c)
 	}
-	out, _ := json.Marshal(claimAnswer{Cluster: mine, Paused: mine != "" && s.pause.active()}) // plain fields
+	a := claimAnswer{Cluster: mine, Paused: mine != "" && s.pause.active(), NotJoining: !s.joining.Load()}
+	out, _ := json.Marshal(a) // plain fields
 	return out
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/replica"
 )
 
 // enrolGrace is how long a machine with a new certificate has to become a member. A join asks for
@@ -80,11 +79,7 @@ func (l *Leader) revokeEnrolment(ctx context.Context, term uint64, e enrolment) 
 	if !slices.Contains(l.unusedEnrolments(), e) {
 		return
 	}
-	var cmd []byte
-	l.o.State.View(func(s *fsm.State) { cmd = fsm.Encode(s.Generation, &fsm.Forget{ID: e.id}) })
-	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
-	defer cancel()
-	if _, err := l.o.ProposeInTerm(term, cmd)(ctx); err != nil {
+	if err := l.proposeInTerm(ctx, term, &fsm.Forget{ID: e.id}); err != nil {
 		return // retried by this leader or the next
 	}
 	l.o.Log.Warn("revoked the certificate of a node that never finished joining",

@@ -22,11 +22,16 @@ func (m *Member) AskToJoin(ctx context.Context, addr, joiner string, rules uint6
 	return err
 }
 
-// AskAgain repeats a member's request to be admitted, at the node at addr.
-func (m *Member) AskAgain(ctx context.Context, addr string) error {
-	_, err := m.o.Peers.Ask(ctx, addr, peers.Request{
+// JoinRequest returns the request by which this process has asked to be admitted.
+func (m *Member) JoinRequest() peers.Request {
+	return peers.Request{
 		Kind: "join", ID: m.o.Self.ID, Addr: m.o.Transport.Addr(), Incarnation: m.o.Self.Inc, Rules: fsm.KnownRules,
-	})
+	}
+}
+
+// AskLeader sends a request to the leader.
+func (m *Member) AskLeader(ctx context.Context, req peers.Request) error {
+	_, err := m.o.Peers.AskLeader(ctx, req)
 	return err
 }
 

@@ -60,8 +60,5 @@ func (l *Leader) markDown(ctx context.Context, req peers.Request) (peers.Answer,
 		return peers.Answer{}, errMayRun
 	}
 	// If another process has registered meanwhile, this has no effect, and the enrolment is refused.
-	var cmd []byte
-	l.o.State.View(func(s *fsm.State) { cmd = fsm.Encode(s.Generation, &fsm.Down{Node: process}) })
-	_, err := l.o.ProposeInTerm(term, cmd)(ctx)
-	return peers.Answer{}, err
+	return peers.Answer{}, l.proposeInTerm(ctx, term, &fsm.Down{Node: process})
 }

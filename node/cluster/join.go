@@ -88,6 +88,8 @@ func (m *Member) requestAdmission(ctx context.Context, peer string) (peers.Answe
 	if err := m.o.Identity.MarkJoining(peer); err != nil {
 		return peers.Answer{}, fmt.Errorf("%w: %w", errs.ErrRefused, err)
 	}
+	m.claims.joining.Store(true)
+	defer m.claims.joining.Store(false)
 	a, err := m.askUntilDecided(ctx, peer, req)
 	if err != nil {
 		return a, err

@@ -46,7 +46,7 @@ func TestJoinAtAMember(t *testing.T) {
 			started, cancel := context.WithCancel(ctx)
 			cancel() // it never registers
 			_ = l.Restart(started, "node3")
-			if _, err := l.Node("node3").Join(ctx, one.Addr(), "", nil); err == nil ||
+			if _, err := l.Node("node3").Join(ctx, one.Addr(), "", nil); !errors.Is(err, errs.ErrRefused) ||
 				!strings.Contains(err.Error(), "removed") {
 				t.Errorf("a removed node: %v", err)
 			}

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/peers"
@@ -46,6 +47,17 @@ func (l *Leader) Run(ctx context.Context, term uint64) {
 func (l *Leader) established() (term uint64, ok bool) {
 	term, ok = l.o.Raft.Established()
 	return term, ok && l.initialized()
+}
+
+// proposeInTerm commits a command, unless this node no longer leads in term. It is for decisions that rest on what
+// only this leader knows, and so must not be forwarded to the next one.
+func (l *Leader) proposeInTerm(ctx context.Context, term uint64, cmd fsm.Command) error {
+	var encoded []byte
+	l.o.State.View(func(s *fsm.State) { encoded = fsm.Encode(s.Generation, cmd) })
+	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
+	defer cancel()
+	_, err := l.o.ProposeInTerm(term, encoded)(ctx)
+	return err
 }
 
 // electionTime is longer than an election takes while a majority is up.

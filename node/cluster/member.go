@@ -21,9 +21,9 @@ type Member struct {
 	// joins, answers a join or revokes an unused certificate. Requests only try it, so two nodes that join each other
 	// don't deadlock. Lock it before any other.
 	joinMu sync.Mutex
-	// rulesMu keeps the rules in force from rising between the check of a joiner and its admission. It is held across
-	// both, and while the rules are raised. Lock it after joinMu.
-	rulesMu pause.Mutex
+	// admissionMu is held from the checks of a joiner to its admission, and for the two changes that would outdate
+	// those checks: raising the rules, and promoting a node. Lock it after joinMu.
+	admissionMu pause.Mutex
 	// handOverMu makes one step of changing handOvers and telling the shard manager. It is never held together with
 	// another lock of this package.
 	handOverMu sync.Mutex

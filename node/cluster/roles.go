@@ -24,6 +24,8 @@ func (l *Leader) promote(ctx context.Context, req peers.Request) (peers.Answer, 
 			return refuseUnfit(err)
 		}
 	}
+	l.member.admissionMu.Lock()
+	defer l.member.admissionMu.Unlock()
 	return peers.Answer{}, l.o.Raft.AddVoter(ctx, req.ID, addr)
 }
 

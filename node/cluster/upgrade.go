@@ -41,14 +41,14 @@ func (l *Leader) followRules(ctx context.Context) {
 // back. Dead nodes count, too: they may come back with their old version.
 func (l *Leader) raiseRules(ctx context.Context) {
 	// The rules must not rise between the check of a joiner's rules and its admission.
-	l.member.rulesMu.Lock()
-	defer l.member.rulesMu.Unlock()
+	l.member.admissionMu.Lock()
+	defer l.member.admissionMu.Unlock()
 	if known, all := l.KnownRules(); all {
 		_ = l.activateRules(ctx, min(known, l.RulesLimit())) // the next check tries again
 	}
 }
 
-// activateRules raises the rules, unless those or newer ones are in force. Member.rulesMu is held.
+// activateRules raises the rules, unless those or newer ones are in force. Member.admissionMu is held.
 func (l *Leader) activateRules(ctx context.Context, rules uint64) error {
 	inForce := uint64(0)
 	l.o.State.View(func(s *fsm.State) { inForce = s.Rules })
@@ -70,8 +70,8 @@ func (l *Leader) activateRules(ctx context.Context, rules uint64) error {
 // finalize brings the rules of this version into force, although nodes hold them back. Only the
 // leader may call it.
 func (l *Leader) finalize(ctx context.Context) error {
-	l.member.rulesMu.Lock()
-	defer l.member.rulesMu.Unlock()
+	l.member.admissionMu.Lock()
+	defer l.member.admissionMu.Unlock()
 	if err := l.checkUpgraded(); err != nil {
 		return err
 	}

@@ -39,6 +39,20 @@ func securityGuards() []guard {
 			pkg:  "node", test: "TestARunningNodeKeepsItsID",
 		},
 		{
+			name: "security/running-lease", protects: "A join token doesn't replace a node whose lease may still last.",
+			file: "node/cluster/freeid.go",
+			cut:  " || !l.o.Manager.Unheard(process) {",
+			with: " {",
+			pkg:  "node", test: "TestAnIDIsFreeOnlyAfterItsLease",
+		},
+		{
+			name: "security/late-join", protects: "A request to join that was held up takes no member's vote.",
+			file: "node/cluster/admit_late.go",
+			cut:  "case joiner.NotJoining:",
+			with: "case joiner.NotJoining && false:",
+			test: "TestLateJoinRequestCostsNoVote",
+		},
+		{
 			name: "security/joiner-log", protects: "A node that has lost its disk takes no log before its old vote is gone.",
 			file: "node/cluster/join.go",
 			cut:  "req.Prepare = false",
