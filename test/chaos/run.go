@@ -315,7 +315,12 @@ func (r *run) healthy(ctx context.Context) error {
 var errNotWell = errors.New("not well")
 
 func served(st api.Status, o options) error {
-	if st.Health != "ok" || st.Leader == nil || st.Stale || len(st.Nodes) != o.nodes || len(st.Shards) != o.shards {
+	// The status remembers a worker's crashes for five minutes, and says which deploy has failed until the next one.
+	isOnlyOfThePast := !slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
+		return !slices.Contains([]string{"worker_crashing", "worker_deploy_failed"}, p.Code)
+	})
+	isWell := st.Health == "ok" || (o.worker && isOnlyOfThePast)
+	if !isWell || st.Leader == nil || st.Stale || len(st.Nodes) != o.nodes || len(st.Shards) != o.shards {
 		return fmt.Errorf("%w: health %q, leader %v, stale %v, %d nodes, %d shards, %v", errNotWell,
 			st.Health, st.Leader, st.Stale, len(st.Nodes), len(st.Shards), st.Problems)
 	}
