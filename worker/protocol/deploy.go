@@ -25,10 +25,17 @@ func (c *Copy) checkStart(v *view) {
 		deadline += millis(c.settings.LoadTimeoutMS)
 	}
 	loaded := c.following && !c.isLoading()
-	switch {
-	case loaded && c.state == fsm.CopyStarting && (!v.hasActive() || c.hasCaughtUp()):
+	mayTakeOver := !v.hasActive() || c.hasCaughtUp()
+	if loaded && c.state == fsm.CopyStarting && mayTakeOver {
 		c.propose(fsm.CopyReady)
-	case c.following && c.state > fsm.CopyStarting, limit == 0, c.host.at.Now < deadline:
+		return
+	}
+	pastStart := c.following && c.state > fsm.CopyStarting
+	hasTimeLeft := limit == 0 || c.host.at.Now < deadline
+	if pastStart || hasTimeLeft {
+		return
+	}
+	switch {
 	case c.loggedOut:
 		c.halt(end{why: fmt.Sprintf("the program logged out, and neither exited nor logged in again within %v", limit)})
 	case !c.contacted:

@@ -108,7 +108,8 @@ func (c *Copy) sendJoins() {
 // are at the journal's end, and its library would give up before their turn came. Earlier events of the bot's own
 // voice connection in those guilds go with them, so that they keep their order.
 func (c *Copy) sendVoiceAhead(v *view) {
-	if len(c.voice) == 0 || c.last || (!c.isLoading() && c.pace.catchUp == nil) {
+	behind := c.isLoading() || c.pace.catchUp != nil
+	if len(c.voice) == 0 || c.last || !behind {
 		return
 	}
 	for e := range v.bot.RetainedFrom(max(c.read, c.voiceRead) + 1) {
