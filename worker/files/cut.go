@@ -113,7 +113,8 @@ func (c *cut) settle(ctx context.Context, paused bool) error {
 }
 
 func (c *cut) round() (calm bool, err error) {
-	found, changes, err := c.list(c.takeDirty())
+	paths := c.takeDirty()
+	found, changes, err := c.list(paths)
 	if err != nil {
 		return false, err
 	}
@@ -121,6 +122,8 @@ func (c *cut) round() (calm bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	c.detachJournals(versions, paths, found)
+	c.awaitRenames(paths)
 	again := c.watcher.peek()
 	for _, v := range versions {
 		switch verdict := c.judge(v); {
@@ -151,6 +154,9 @@ func (c *cut) takeDirty() (paths dirty) {
 	}
 	maps.Copy(paths, c.unfinished)
 	clear(c.unfinished)
+	for _, path := range c.undecided { // the removal of their super-journal has no event for them
+		paths[path] = false
+	}
 	return paths
 }
 

@@ -23,6 +23,7 @@ type folder struct {
 	retryAt  time.Time // of the next cut, while the files are unreplicated
 
 	unrepaired []string // half-written files, which the last cut leaves as they were committed
+	undecided  []string // journals whose super-journal still existed in the last round
 
 	wake  chan struct{}
 	ended chan struct{} // closed when serve has returned

@@ -41,6 +41,14 @@ func isDatabase(file *fileset.File, at string) bool {
 	return file.Size() >= size || hasJournal(at)
 }
 
+// toleratesTornWrites is true of a database, whose journal covers the page, and of a WAL, whose frames have checksums.
+// A log only grows.
+func toleratesTornWrites(file *fileset.File, at string) bool {
+	return isDatabase(file, at) || strings.HasSuffix(at, "-wal") || isLog(file.Path)
+}
+
+func isLog(path string) bool { return filepath.Ext(path) == ".log" }
+
 func hasJournal(at string) bool { return slices.ContainsFunc(fileset.Journals(at), exists) }
 
 // databaseOf returns the database of a journal, and any other name as it is.

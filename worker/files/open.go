@@ -23,6 +23,9 @@ func (f *folder) open(ctx context.Context, r *run) error {
 	if err := f.makeRoots(); err != nil {
 		return err
 	}
+	if err := f.detachMovedJournals(f.roots...); err != nil {
+		return err
+	}
 	f.watcher.markAll()
 	return f.enterPlace(r.dir)
 }

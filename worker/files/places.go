@@ -90,7 +90,7 @@ func (f *folder) relink(dir string, r *root, a *aside) error {
 			return err
 		}
 	}
-	return nil
+	return f.detachMovedJournals(r)
 }
 
 // bringHome does to a root in the home what the program has done to its link. It can be repeated after a crash, since

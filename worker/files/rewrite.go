@@ -2,7 +2,6 @@ package files
 
 import (
 	"maps"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -93,9 +92,9 @@ func (c *cut) judge(v version) verdict {
 	switch {
 	case slices.Contains(c.unrepaired, v.Path):
 		return keep
-	case isIdleJournal(v.File, at):
+	case v.committed, isIdleJournal(v.File, at):
 		return omit
-	case database, databaseOf(v.Path) != v.Path, filepath.Ext(v.Path) == ".log":
+	case database, databaseOf(v.Path) != v.Path, isSuperJournal(v.Path), isLog(v.Path):
 	case v.open:
 		return c.rewrites.judgeOpen(v, old, c.began)
 	case len(c.runs) == 0 || !isTorn(v.File, old) && !c.rewrites.isCutShort(v.File, old):

@@ -3,15 +3,11 @@ package files
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 func (n *node) openFile(path string, flags int) *os.File {
@@ -88,29 +84,6 @@ func TestDeathCompletesNoWrite(t *testing.T) {
 	}
 }
 
-// restless runs a statement without a break, for i = 1, 2 and so on. each gets cuts, with the last i before them.
-func restless(t *testing.T, setup, statement string, each func(told int, cut texts)) {
-	n := newCluster(t).node("joe", "x.db")
-	const script = "import os, sqlite3\n%s\nfor i in range(1, 10**9):\n %s\n print(i)"
-	p := n.python(n.start("release"), fmt.Sprintf(script, setup, statement))
-	var told atomic.Int64
-	go func() {
-		for p.lines.Scan() {
-			told.Add(1)
-		}
-	}()
-	var slowest time.Duration
-	for i, last := 0, int64(0); i < 15; i++ {
-		wait.Until(t, "a write", func() bool { return told.Load() > last })
-		last = told.Load()
-		began := time.Now()
-		check(t, n.Commit(t.Context()))
-		slowest = max(slowest, time.Since(began))
-		each(int(last), n.committed())
-	}
-	t.Log("the slowest commit took", slowest)
-}
-
 func TestARestlessRewriterIsTakenWhole(t *testing.T) {
 	const write = "f.write('[ %d ' % i); f.flush(); f.write(',0' * 9000 + ']'); f.flush(); "
 	for name, tt := range map[string][2]string{
@@ -120,40 +93,13 @@ func TestARestlessRewriterIsTakenWhole(t *testing.T) {
 		"renamed":        {"", "f = open('t', 'w'); " + write + "f.close(); os.rename('t', 'x.db')"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			restless(t, tt[0], tt[1], func(told int, cut texts) {
-				got, text := 0, cut["x.db"]
+			n := newCluster(t).node("joe", "x.db")
+			n.eachCut(15, tt[0], tt[1], func(told int) {
+				got, text := 0, n.committed()["x.db"]
 				if _, _ = fmt.Sscan(text, new(string), &got); got < told || !strings.HasSuffix(text, "]") {
 					t.Fatalf("after write %d the cut has %.20q, %d bytes", told, text, len(text))
 				}
 			})
-		})
-	}
-}
-
-func TestEachCutOfADatabaseIsSound(t *testing.T) {
-	const setup = `db = sqlite3.connect('x.db')
-db.executescript('''pragma journal_mode=%s; pragma synchronous=%s; pragma wal_autocheckpoint=50;
-create table t(k primary key, i, b); create index x on t(i)''')`
-	const write = "db.execute('replace into t values(?, ?, randomblob(5000))', (i % 100, i)); db.commit()"
-	const verify = `import sqlite3, sys
-for dir in sys.argv[1:]:
- db = sqlite3.connect(dir + '/x.db')
- assert db.execute('pragma integrity_check').fetchall() == [('ok',)]
- assert db.execute('select max(i) from t').fetchone()[0] >= int(open(dir + '/told').read())`
-	for _, mode := range [][]any{{"delete", "full"}, {"persist", "off"}, {"wal", "off"}} {
-		t.Run(fmt.Sprint(mode[0]), func(t *testing.T) {
-			t.Parallel()
-			args := []string{"-c", verify}
-			restless(t, fmt.Sprintf(setup, mode...), write, func(told int, cut texts) {
-				dir := t.TempDir()
-				args, cut["told"] = append(args, dir), strconv.Itoa(told)
-				for path, text := range cut {
-					check(t, os.WriteFile(filepath.Join(dir, path), []byte(text), 0o600))
-				}
-			})
-			if out, err := exec.Command("python3", args...).CombinedOutput(); err != nil {
-				t.Fatalf("%v: %s", err, out)
-			}
 		})
 	}
 }

@@ -3,6 +3,7 @@ package files
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -20,6 +21,8 @@ type version struct {
 	open    bool // somebody had it open for writing
 	leased  bool // nobody could write it meanwhile
 	emptied bool // it is empty, though it has been written
+
+	committed bool // it is a journal whose super-journal is gone
 }
 
 // list returns what is at and below the paths, and the deletions of what no longer is. It watches each folder before
@@ -62,7 +65,6 @@ func (c *cut) deletions(paths dirty, found listing) fileset.Changes {
 		folders = folders || isFolder(old) || found[path] != nil && found[path].IsDir()
 		if old != nil && found[path] == nil {
 			changes[path] = nil
-			awaitRename(c.location(path))
 		}
 	}
 	if !folders {
@@ -76,12 +78,23 @@ func (c *cut) deletions(paths dirty, found listing) fileset.Changes {
 	return changes
 }
 
-// awaitRename returns when the events of a rename that has taken a file away are queued, or a cut could have it under
-// neither name. The kernel holds the folder's lock until then.
-func awaitRename(from string) {
-	if dir, err := os.OpenFile(filepath.Dir(from), readFlags, 0); err == nil {
-		_, _ = dir.Readdirnames(1) // only for its lock
-		_ = dir.Close()
+// awaitRenames returns when the events of each rename from or to the paths are queued, or a cut could have a file under
+// both names or neither. The kernel holds the locks of both folders until then.
+func (c *cut) awaitRenames(paths dirty) {
+	folders := map[string]bool{}
+	for path := range paths {
+		folders[filepath.Dir(c.location(path))] = true
+	}
+	for at := range folders {
+		dir, err := os.OpenFile(at, readFlags, 0)
+		for isMissing(err) { // a folder above may be what is being renamed
+			at = filepath.Dir(at)
+			dir, err = os.OpenFile(at, readFlags, 0)
+		}
+		if err == nil {
+			_, _ = dir.Readdirnames(1) // only for its lock
+			_ = dir.Close()
+		}
 	}
 }
 
@@ -132,9 +145,24 @@ func (c *cut) read(path string, until time.Time) (v version, err error) {
 	if err != nil {
 		return v, fmt.Errorf("%q: %w", path, err)
 	}
-	if !v.leased && (v.Size() == 0 || !v.open) { // so a slow disk doesn't look like a stalled program either
-		awaitTruncation(file)
-		v.emptied = v.Size() == 0 && c.watcher.isUnclosed(path)
+	if v.leased {
+		return v, nil
+	}
+	awaitChange(file) // so a slow disk doesn't look like a stalled program either
+	v.emptied = v.Size() == 0 && c.watcher.isUnclosed(path)
+	if !isStill(file, v.File) {
+		c.watcher.mark(path) // the change's own event may come after the round, or never
 	}
 	return v, nil
+}
+
+// isStill reports whether a file that was read without a lease still is what was read. If it isn't, the read may have
+// mixed two versions into one that never existed, such as the beginning of a journal that was being emptied.
+func isStill(file *os.File, read *fileset.File) bool {
+	if toleratesTornWrites(read, file.Name()) { // only a truncation matters, which spares a large file the second read
+		info, err := file.Stat()
+		return err == nil && info.Size() >= read.Size()
+	}
+	now, err := fileset.Read(io.NewSectionReader(file, 0, read.Size()), read.Contents)
+	return err == nil && now.Sum() == read.Sum()
 }

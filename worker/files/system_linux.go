@@ -40,8 +40,9 @@ func newQueue() (*queue, error) {
 	return &queue{fd: fd, stop: stop}, nil
 }
 
+// add may be repeated. Without IN_MASK_ADD the kernel would clear the watch's mask for a moment, and drop events.
 func (q *queue) add(at string) (int, error) {
-	id, err := unix.InotifyAddWatch(q.fd, at, unix.IN_MODIFY|unix.IN_CLOSE_WRITE|unix.IN_ATTRIB|
+	id, err := unix.InotifyAddWatch(q.fd, at, unix.IN_MASK_ADD|unix.IN_MODIFY|unix.IN_CLOSE_WRITE|unix.IN_ATTRIB|
 		unix.IN_CREATE|unix.IN_DELETE|unix.IN_MOVE|unix.IN_DONT_FOLLOW|unix.IN_EXCL_UNLINK)
 	switch {
 	case errors.Is(err, unix.ENOSPC):
@@ -134,7 +135,7 @@ func lease(file *os.File) error {
 // endLease doesn't leave that to Close, since a child between fork and exec shares the descriptor.
 func endLease(file *os.File) { _, _ = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_UNLCK) }
 
-// awaitTruncation returns when the event of a truncation in progress is queued. This seek takes the same lock.
-func awaitTruncation(file *os.File) { _, _ = file.Seek(0, unix.SEEK_DATA) }
+// awaitChange returns when a write or a truncation in progress has had its whole effect. This seek takes the same lock.
+func awaitChange(file *os.File) { _, _ = file.Seek(0, unix.SEEK_DATA) }
 
 func syncFileSystem(file *os.File) error { return unix.Syncfs(int(file.Fd())) }

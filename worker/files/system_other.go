@@ -26,5 +26,5 @@ func (*queue) read(func(event))        {}
 
 func lease(*os.File) error          { return supported() }
 func endLease(*os.File)             {}
-func awaitTruncation(*os.File)      {}
+func awaitChange(*os.File)          {}
 func syncFileSystem(*os.File) error { return supported() }
