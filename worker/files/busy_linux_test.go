@@ -37,7 +37,9 @@ func (n *node) eachCut(cuts int, setup, statement string, verify func(told int))
 		began := time.Now()
 		check(n.t, n.Commit(n.t.Context()))
 		slowest = max(slowest, time.Since(began))
+		p.Pause() // it would take a core meanwhile
 		verify(int(last))
+		p.Resume()
 	}
 }
 
@@ -91,8 +93,10 @@ func (i inspector) verifyCut(set fileset.Set, condition string) {
 // twoDatabases takes pragmas. A journal of all rows is longer than one read, and the index shows mixed versions.
 const twoDatabases = `db = sqlite3.connect("data/a.db", isolation_level=None)
 db.executescript("""attach 'data/b.db' as b; %s;
-create table t as select 0 as version; create table b.t(version); create table f(b); create index x on f(substr(b, 1, 8));
-with recursive n(i) as (select 1 union all select i+1 from n limit 100) insert into f select randomblob(3000) from n""")`
+create table t as select 0 as version; create table b.t(version);
+create table f(b); create index x on f(substr(b, 1, 8));
+with recursive n(i) as (select 1 union all select i+1 from n limit 40) insert into f select randomblob(3000) from n
+""")`
 
 func TestEachCutOfABusyDatabaseIsWhole(t *testing.T) {
 	const (
@@ -111,7 +115,7 @@ func TestEachCutOfABusyDatabaseIsWhole(t *testing.T) {
 	}{
 		"delete":             {"pragma journal_mode=delete", change, files},
 		"truncate":           {"pragma journal_mode=truncate", change, folder},
-		"persist":            {"pragma journal_mode=persist; pragma journal_size_limit=200000", change, files},
+		"persist":            {"pragma journal_mode=persist; pragma journal_size_limit=100000", change, files},
 		"wal":                {"pragma journal_mode=wal; pragma synchronous=normal", checkpoint, files},
 		"attached":           {"pragma journal_mode=delete", both, folder},
 		"attached, truncate": {"pragma journal_mode=truncate", both, files},

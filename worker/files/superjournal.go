@@ -91,10 +91,10 @@ func (c *cut) hasFileNamed(name string, paths dirty, found listing) bool {
 // a put, or in a cut of botnode 0.2b. No process may run meanwhile.
 func (f *folder) detachMovedJournals(roots ...*root) error {
 	var journals []string
-	supers := map[string]bool{} // by their names
+	supers := map[string]string{} // their locations, by their names
 	visit := func(path string, info fs.FileInfo) error {
 		if isSuperJournal(path) {
-			supers[filepath.Base(path)] = true
+			supers[filepath.Base(path)] = f.location(path)
 		} else if info.Mode().IsRegular() && strings.HasSuffix(path, "-journal") {
 			journals = append(journals, f.location(path))
 		}
@@ -107,7 +107,8 @@ func (f *folder) detachMovedJournals(roots ...*root) error {
 	}
 	for _, at := range journals {
 		super, size := superJournalOnDisk(at)
-		if supers[filepath.Base(super)] && !exists(super) {
+		// A release's link may still lead there, but only until the release is removed.
+		if now, found := supers[filepath.Base(super)]; found && now != super {
 			if err := os.Truncate(at, size); err != nil {
 				return err
 			}

@@ -77,6 +77,7 @@ func TestAnInterruptedCommitIsRolledBackAfterItsReleaseHasEnded(t *testing.T) {
 	n.sh("rm release/data")
 	n.interruptCommit("release/data")
 	r.Close(t.Context(), true) // the folder moves home
+	n.sh("rm -r release")
 	inspector := n.inspector()
 	inspector.verifyCut(n.files().Set, rolledBack)
 	inspector.verify(n.at("data"), rolledBack)
