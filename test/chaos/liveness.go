@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"fmt"
 	"math/bits"
 	"slices"
 	"strings"
@@ -66,7 +67,7 @@ func usable(l memnet.Link) bool {
 	return !l.Cut && l.Delay+l.Jitter <= 60*time.Millisecond && l.Loss < 0.055
 }
 
-// liveness judges that no shard was silent for answerLimit without an excuse.
+// liveness judges that no shard, nor the worker, was silent for answerLimit without an excuse.
 func (r *run) liveness() {
 	r.mu.Lock()
 	excuses, whole := slices.Concat(r.noMajority, r.idleSpans()), span{r.started, r.ended}
@@ -87,13 +88,19 @@ func (r *run) liveness() {
 		}
 	}
 	for shard, answers := range byShard {
-		for _, gap := range uncovered(whole, slices.Concat(answers, excuses)) {
-			d := gap.to.Sub(gap.from)
-			r.result.silent = max(r.result.silent, d)
-			if d > answerLimit && !r.o.untimed {
-				r.violate("shard %d was silent from %.1fs to %.1fs, though a majority could talk",
-					shard, r.since(gap.from), r.since(gap.to))
-			}
+		r.judgeSilence(fmt.Sprint("shard ", shard), uncovered(whole, slices.Concat(answers, excuses)))
+	}
+	if r.worker != nil {
+		r.judgeSilence("the worker", uncovered(whole, slices.Concat(r.worker.signsOfLife(), excuses)))
+	}
+}
+
+func (r *run) judgeSilence(who string, silences []span) {
+	for _, s := range silences {
+		d := s.to.Sub(s.from)
+		r.result.silent = max(r.result.silent, d)
+		if d > answerLimit && !r.o.untimed {
+			r.violate("%s was silent from %.1fs to %.1fs, though a majority could talk", who, r.since(s.from), r.since(s.to))
 		}
 	}
 }

@@ -92,6 +92,23 @@ func (w *workerBooks) running() *workerStart {
 	return nil
 }
 
+// signsOfLife are the moments at which a listener has ended, or a release that can't answer was started.
+func (w *workerBooks) signsOfLife() (moments []span) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, start := range w.starts {
+		if start.code != codeWorks {
+			moments = append(moments, span{start.at, start.at})
+		}
+	}
+	for _, runs := range w.runs {
+		for _, run := range runs {
+			moments = append(moments, span{run.ended, run.ended})
+		}
+	}
+	return moments
+}
+
 // hasGivenUp reports whether a listener of a job has ended with an error, which finishes its event. w may be nil.
 func (w *workerBooks) hasGivenUp(job string) bool {
 	if w == nil {
