@@ -23,7 +23,7 @@ func TestCompressedRefusalsPauseTheirRoute(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		st, srv := onSim(t, sim.Options{Compress: true, Latency: -1})
 		channel := srv.TextChannels(srv.GuildIDs()[0])[0]
-		if err := srv.Deny(channel, 0, sim.SendMessages); err != nil {
+		if err := srv.Deny(sim.BotID, channel, sim.SendMessages); err != nil {
 			t.Fatal(err)
 		}
 		path := fmt.Sprintf("/api/v10/channels/%d/messages", channel)

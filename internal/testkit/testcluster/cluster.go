@@ -49,7 +49,8 @@ type Cluster struct {
 	// PingRate is the load of Load and While, in pings a second.
 	PingRate int
 
-	machines *int // how many are taken, also by clusters beside this one
+	machines  *int   // how many are taken, also by clusters beside this one
+	rootsFile string // has the simulator's certificate; "" without TLS
 }
 
 // Program is what a node runs. The zero value is the stock binary.
@@ -107,8 +108,8 @@ func (c *Cluster) Beside() *Cluster {
 		Nodes: map[string]*Node{}, Dir: simtest.Dir(c.T),
 	}
 	c.T.Cleanup(other.close)
-	if other.overTLS() {
-		other.File(rootsFile, string(discordIdentity().certificate))
+	if strings.HasPrefix(c.Sim.URL(), "https:") {
+		other.rootsFile = other.File("discord.pem", string(discordIdentity().certificate))
 	}
 	return other
 }

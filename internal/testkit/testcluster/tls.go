@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 
@@ -44,16 +43,10 @@ var discordIdentity = sync.OnceValue(func() identity {
 	return identity{config, certificate}
 })
 
-// rootsFile holds the simulator's certificate, in the cluster's directory.
-const rootsFile = "discord.pem"
-
-func (c *Cluster) overTLS() bool { return strings.HasPrefix(c.Sim.URL(), "https:") }
-
 // TrustEnv returns the variables by which Go, Python and Node.js trust the simulator; none without TLS.
 func (c *Cluster) TrustEnv() []string {
-	if !c.overTLS() {
+	if c.rootsFile == "" {
 		return nil
 	}
-	file := filepath.Join(c.Dir, rootsFile)
-	return []string{"SSL_CERT_FILE=" + file, "NODE_EXTRA_CA_CERTS=" + file}
+	return []string{"SSL_CERT_FILE=" + c.rootsFile, "NODE_EXTRA_CA_CERTS=" + c.rootsFile}
 }
