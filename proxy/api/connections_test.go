@@ -59,12 +59,12 @@ func TestWhatIsRepeatedAfterADroppedConnection(t *testing.T) {
 		header       []string
 		sent, status int
 	}{
-		"a message":             {"POST", "/channels/1/messages", nil, 2, 200},
-		"a role of a member":    {"PUT", "/guilds/1/members/2/roles/3", nil, 2, 200},
-		"an edit":               {"PATCH", "/channels/1/messages/2", nil, 1, 502},
-		"a channel":             {"POST", "/guilds/1/channels", nil, 1, 502},
-		"a key for net/http":    {"POST", "/guilds/1/channels", []string{"Idempotency-Key", "k"}, 1, 502},
-		"a prefixed key for it": {"POST", "/guilds/1/channels", []string{"X-Idempotency-Key", "k"}, 1, 502},
+		"a message":               {"POST", "/channels/1/messages", nil, 2, 200},
+		"a role of a member":      {"PUT", "/guilds/1/members/2/roles/3", nil, 2, 200},
+		"an edit":                 {"PATCH", "/channels/1/messages/2", nil, 1, 502},
+		"a channel":               {"POST", "/guilds/1/channels", nil, 1, 502},
+		"a key for the transport": {"POST", "/guilds/1/channels", []string{"Idempotency-Key", "k"}, 1, 502},
+		"a prefixed key for it":   {"POST", "/guilds/1/channels", []string{"X-Idempotency-Key", "k"}, 1, 502},
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
 			network, bodies := memnet.New(), make(chan string, 10)

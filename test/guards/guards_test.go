@@ -43,7 +43,8 @@ func (g *guard) pattern() string {
 // table is all guards, in the order in which they are shown.
 func table() []guard {
 	return slices.Concat(stateGuards(), shardGuards(), storeGuards(), restoreGuards(), securityGuards(), discordGuards(),
-		proxyGuards(), workerGuards(), conversationGuards(), batchingGuards(), laterGuards(), modelGuards())
+		proxyGuards(), workerGuards(), conversationGuards(), batchingGuards(), laterGuards(), modelGuards(),
+		connectionGuards())
 }
 
 // wanted returns the guards that the command line asks for: by name TestGuards takes
