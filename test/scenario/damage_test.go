@@ -162,10 +162,7 @@ func TestWipedVoterHasNoVote(t *testing.T) {
 		if st, err := c.StatusAt(other); err != nil || st.Leader != nil {
 			t.Errorf("%+v leads with the vote of a disk that is gone: %+v, %v", st.Leader, st.Quorum, err)
 		}
-		res := c.CLI(wiped, "join", "--wait", "0", c.Nodes[other].Addr)
-		if res.Code == 0 {
-			t.Error("it joined a cluster without a majority")
-		}
+		c.Refused(wiped, 3, []string{"no leader"}, "join", "--wait", "0", c.Nodes[other].Addr)
 		c.Restart(leader)
 		wait.For(t, "it joins", func() error {
 			res := c.CLI(wiped, "join", c.Nodes[leader].Addr)
