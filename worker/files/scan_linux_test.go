@@ -45,7 +45,8 @@ func TestAJournalThatIsEmptiedWhileItIsRead(t *testing.T) {
 			inspector := n.inspector()
 			d := n.connect("data/a.db")
 			d.sql("pragma synchronous=off; pragma journal_mode=%s; pragma wal_autocheckpoint=0", mode)
-			d.sql("create table t(b); create index x on t(substr(b, 1, 8)); %s", insert(2000, 3000))
+			d.sql("create table t(b); create index x on t(substr(b, 1, 8)); %s", insert(1000, 3000))
+			// The inspector expects versions, and a second database.
 			d.sql("alter table t add version default 0; attach '%s' as b; create table b.t(version)", n.at("data/b.db"))
 			for range interruptions {
 				journal := d.fillJournal(mode, path)
@@ -67,7 +68,7 @@ func (d *database) fillJournal(mode, path string) []byte {
 		d.send("begin")
 	}
 	for part := range 10 {
-		d.sql("update t set b=randomblob(3000) where rowid/201=%d", part)
+		d.sql("update t set b=randomblob(3000) where rowid/101=%d", part)
 	}
 	journal, err := os.ReadFile(d.at(path))
 	check(d.t, err)
