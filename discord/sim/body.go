@@ -20,6 +20,12 @@ const maxBody = 32 << 20
 // readBody reads a JSON body, a URL-encoded form, or payload_json and files[n] of a multipart one
 // (reference.mdx, "Content Type" and "Uploading Files").
 func (c *call) readBody() error {
+	err := c.readByContentType()
+	c.body = withIntegers(c.body)
+	return err
+}
+
+func (c *call) readByContentType() error {
 	kind, params, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
 	if kind == "multipart/form-data" {
 		return c.readParts(multipart.NewReader(bytes.NewReader(c.sent), params["boundary"]))

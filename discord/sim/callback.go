@@ -190,17 +190,24 @@ func checkChoices(list []choiceForm) *formProblem {
 	return p.under("choices")
 }
 
-// callbackResponse is the answer to a callback with with_response.
+// callbackResponse is the answer to a callback with with_response. Its resource is of the type 4, 7 or 12, so that of
+// a deferral has the message too (discord-api-spec, InteractionCallbackResponse).
 func (c *call) callbackResponse(x *interaction) obj {
-	act, resource := obj{"id": x.id, "type": x.kind}, obj{"type": x.callback.Type}
+	act := obj{"id": x.id, "type": x.kind}
+	response := obj{"interaction": act}
+	if x.callback.Type == callbackActivity {
+		response["resource"] = obj{"type": callbackActivity, "activity_instance": obj{"id": "i-" + x.id.String()}}
+	}
 	if message, has := c.srv.world.history(x.channel).rows[x.original]; has {
 		flags := flagsOf(message)
 		act["response_message_id"] = x.original
 		act["response_message_loading"] = flags&flagLoading != 0
 		act["response_message_ephemeral"] = flags&flagEphemeral != 0
-		if x.callback.Type == CallbackMessage || x.callback.Type == CallbackUpdate {
-			resource["message"] = message
+		kind := CallbackMessage
+		if x.original == x.message {
+			kind = CallbackUpdate
 		}
+		response["resource"] = obj{"type": kind, "message": message}
 	}
-	return obj{"interaction": act, "resource": resource}
+	return response
 }

@@ -74,9 +74,9 @@ func TestEachInteractionHasItsCallbackTypes(t *testing.T) {
 				a := p.serve("/api/v10", x.ask().callback(fmt.Sprintf(`{"type":%d,"data":%s}`, kind, body)))
 				if a.status == 200 {
 					allowed = append(allowed, kind)
-					resource := a.body["resource"].(m)
-					want(t, "the response's type", resource["type"], any(float64(kind)))
-					want(t, "the response has a message", resource["message"] != nil, kind == 4 || kind == 7)
+					resource, _ := a.body["resource"].(m)
+					want(t, "the resource's type", resource["type"], map[int]any{4: 4.0, 5: 4.0, 6: 7.0, 7: 7.0}[kind])
+					want(t, "the response has a message", resource["message"] != nil, kind <= 7)
 				}
 			}
 			want(t, x.what, fmt.Sprint(allowed), x.allowed)

@@ -87,17 +87,17 @@ func (b *messageBody) apply(patch *messageBody, given obj) {
 
 // attachments returns those that the edit keeps, and its new files.
 func (e *edit) attachments(old raw, given obj) []obj {
-	keep := map[string]bool{}
+	keep := map[ID]bool{}
 	listed, _ := given["attachments"].([]any)
 	for _, a := range listed {
 		if a, ok := a.(obj); ok {
-			keep[string(encode(a["id"]))] = true
+			keep[idIn(a["id"])] = true
 		}
 	}
 	_, replaces := given["attachments"]
 	out := []obj{}
 	for _, a := range read[struct{ Attachments []raw }](old).Attachments {
-		if o := decode(a); !replaces || keep[string(encode(o["id"]))] {
+		if o := decode(a); !replaces || keep[idIn(o["id"])] {
 			out = append(out, o)
 		}
 	}

@@ -23,6 +23,7 @@ type interaction struct {
 	updatable   bool   // it comes from a component, or from a modal that a component opened
 	original    ID     // the message that "@original" names
 	posted      bool   // the ledger has a message of it
+	onlyPrivate bool   // all its messages are ephemeral
 	followUps   int
 	callback    Callback
 	update      *Posted // the component's message after a CallbackUpdate
@@ -66,6 +67,8 @@ type Interact struct {
 	Target ID `json:"target,omitempty"`
 	// Locale is the user's language; "" means "en-US". Names may be given in it.
 	Locale string `json:"locale,omitempty"`
+	// NoExternalApps takes Use External Apps from the user in ForeignChannel, which makes all answers ephemeral.
+	NoExternalApps bool `json:"no_external_apps,omitempty"`
 }
 
 // Interacted is an interaction that was sent.
@@ -133,6 +136,7 @@ func (s *Server) Interact(in Interact) (*Interacted, error) {
 	x := &interaction{
 		id: id, channel: a.channel, guild: in.Guild, user: a.user, at: time.Now(), message: in.Message, name: in.Name,
 		token: fmt.Sprintf("aW50ZXJhY3Rpb246%d", id), kind: cmp.Or(in.Type, interactionCommand), updatable: updatable,
+		onlyPrivate: in.NoExternalApps && a.channel == ForeignChannel,
 	}
 	s.acts.mu.Lock()
 	s.acts.byID[id], s.acts.byTok[x.token] = x, x

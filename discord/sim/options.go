@@ -212,6 +212,9 @@ type Switches struct {
 	// ChannelInfoFields closes with 4002 when a request for channel info (op 43) names no fields.
 	// Discord's documentation requires them.
 	ChannelInfoFields bool
+	// UnnamedMetadata leaves the command's name out of a message's interaction_metadata. Discord sends it, and doesn't
+	// promise to (api-docs#6962).
+	UnnamedMetadata bool
 }
 
 // Limit is a bucket's rate limit: a number of requests per window.

@@ -45,6 +45,7 @@ const (
 	ModerateMembers       Permissions = 1 << 40
 	CreateExpressions     Permissions = 1 << 43
 	SendPolls             Permissions = 1 << 49
+	UseExternalApps       Permissions = 1 << 50
 	PinMessages           Permissions = 1 << 51
 	BypassSlowMode        Permissions = 1 << 52
 )

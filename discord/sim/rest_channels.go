@@ -171,15 +171,15 @@ func createChannel(c *call) reply {
 }
 
 func moveChannels(c *call) reply {
-	var list []obj
+	var list []raw
 	if !c.json(&list) {
 		return apiError(http.StatusBadRequest, 50035, "Invalid Form Body")
 	}
 	return c.inGuild(func(g *guild) reply {
-		for _, o := range list {
-			id, _ := o["id"].(string)
-			if _, has := g.channels.rows[ParseID(id)]; has {
-				c.srv.changes.channelUpdate(g, ParseID(id), pickFields(o, "position", "parent_id"))
+		for _, r := range list {
+			id := idOf(r)
+			if _, has := g.channels.rows[id]; has {
+				c.srv.changes.channelUpdate(g, id, pickFields(decode(r), "position", "parent_id"))
 			}
 		}
 		return noContent()

@@ -24,14 +24,11 @@ func interactionRoutes() []route {
 func (c *call) postFor(x *interaction, b *messageBody) raw {
 	w := c.srv.world
 	id, m := w.ids.next(), b.mentions(w, x.channel, interactionMentions)
-	user, _ := w.user(x.user)
 	more := m.fields(w, x.channel)
 	more["type"], more["application_id"], more["webhook_id"] = 20, BotID, BotID
-	more["interaction_metadata"] = obj{
-		"id": x.id, "type": x.kind, "user": user, "authorizing_integration_owners": x.owners(),
-	}
-	if x.kind == interactionCommand { // deprecated, but older libraries find a message's buttons by it
-		more["interaction"] = obj{"id": x.id, "type": x.kind, "name": x.name, "user": user}
+	c.describeCause(more, x)
+	if x.onlyPrivate {
+		b.Flags |= flagEphemeral
 	}
 	r := c.srv.botMessage(id, x.channel, b, c.files, more)
 	w.history(x.channel).add(id, r)
@@ -43,6 +40,22 @@ func (c *call) postFor(x *interaction, b *messageBody) raw {
 	}
 	c.srv.echo(x.channel, "MESSAGE_CREATE", r)
 	return r
+}
+
+// describeCause adds the fields that name the interaction to a new message of it.
+func (c *call) describeCause(message obj, x *interaction) {
+	user, _ := c.srv.world.user(x.user)
+	metadata := obj{"id": x.id, "type": x.kind, "user": user, "authorizing_integration_owners": x.owners()}
+	message["interaction_metadata"] = metadata
+	if x.kind == interactionCommand && !c.srv.opts.UnnamedMetadata {
+		metadata["name"] = x.name
+	}
+	switch {
+	case x.original != 0: // a follow-up lacks the older field (discord.js#6467)
+		metadata["original_response_message_id"] = x.original
+	case x.kind == interactionCommand: // deprecated, but older libraries find a message's buttons by it
+		message["interaction"] = obj{"id": x.id, "type": x.kind, "name": x.name, "user": user}
+	}
 }
 
 // recordFor adds an answer to an interaction to the ledger.

@@ -79,8 +79,7 @@ func editMember(c *call) reply {
 	return c.withMember(func(g *guild, id ID, _ raw) reply {
 		f := c.fields()
 		if ch, has := f["channel_id"]; has {
-			name, _ := ch.(string)
-			c.srv.changes.putVoice(g, id, ParseID(name), "moved", false, false)
+			c.srv.changes.putVoice(g, id, idIn(ch), "moved", false, false)
 		}
 		return ok(c.srv.changes.memberUpdate(g, id,
 			pickFields(f, "nick", "roles", "mute", "deaf", "communication_disabled_until", "flags")))

@@ -68,7 +68,11 @@ func (w *world) describeForeign(body obj, x *interaction) {
 		body["channel"] = obj{"id": GroupDM, "type": 3, "name": "friends", "owner_id": x.user, "flags": 0}
 		return
 	}
-	body["member"] = splice(encode(foreignMember()), "user", user)
+	member := foreignMember()
+	if x.onlyPrivate {
+		member["permissions"] = memberPermissions &^ UseExternalApps
+	}
+	body["member"] = splice(encode(member), "user", user)
 	body["guild_id"], body["guild_locale"] = ForeignGuild, "en-US"
 	body["guild"] = obj{"id": ForeignGuild, "locale": "en-US", "features": []any{}}
 	body["channel"] = with(channelObject(ForeignChannel, 0, "foreign", 0), obj{"guild_id": ForeignGuild})
