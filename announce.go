@@ -61,8 +61,8 @@ type announcement struct {
 	function, key string
 	direct        bool // it is an answer that the handler sends itself
 	followedUp    bool // it was sent as a follow-up
-	// needsNewMessage: it was meant as a first answer, and an edit would lose its ping, its speech or its silence.
-	needsNewMessage bool
+	// asFirstAnswer is the message's JSON if it was meant as a first answer, and Discord had one already.
+	asFirstAnswer []byte
 
 	options []disgorest.RequestOpt // for that follow-up
 }
@@ -291,7 +291,7 @@ func (c *Context) announceAnswers() error {
 	first.Next = c.answers[1:]
 	first.follow(c.api.Answer())
 	if !first.Edit {
-		first.Public = c.cancelDeferral() && !first.private() && c.rt.storesAllAnnouncements()
+		first.Public = c.cancelDeferral() && c.wouldBePublic(&first) && c.rt.storesAllAnnouncements()
 		c.deferIfCommitWaits(&first)
 	}
 	return c.After(answerer, 0, first, TimerKey(first.key))

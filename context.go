@@ -20,6 +20,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/payload"
 	"github.com/botnode/botnode/internal/author/restclient"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/shard"
 )
@@ -74,11 +75,16 @@ func (c *Context) Raw() []byte { return c.entry.Raw }
 //     again: the event is a dead letter at once, to be retried by a program with a newer
 //     disgo. An interaction is dropped instead, since it would have expired by then.
 //
+// A clicked follow-up of a command gets the field Interaction, since it may stand in for the first answer.
+//
 // Raw has everything as Discord sent it, and handlers of [OnRaw] get every event.
 func (c *Context) Decode() (gateway.EventData, error) { return decodeAs[gateway.EventData](c) }
 
 func decodeAs[E gateway.EventData](c *Context) (E, error) {
 	e := payload.Event{Pos: c.entry.Pos, Type: c.entry.Type, Raw: c.entry.Raw, Shared: len(c.entry.Handlers) > 1}
+	if e.Type == discord.EventInteractionCreate {
+		e.Raw, _ = deferral.CompleteMessage(e.Raw, "message")
+	}
 	event, err := payload.DecodeAs[E](&c.rt.decoded, e)
 	if err != nil {
 		err = fmt.Errorf("%w: %w; upgrade the disgo library, or use OnRaw to get the raw JSON",

@@ -8,6 +8,7 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 	disgorest "github.com/disgoorg/disgo/rest"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/deferral"
@@ -54,7 +55,8 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 	if h.autoDefer {
 		after, private, update = deferAfter, h.ephemeral, c.source() != 0
 	}
-	sent := c.rt.deferrals.Plan(uint64(c.interactionID()), max(after-age, minRunBeforeDefer), func() bool {
+	wait := max(c.timeToDeferral(after)-age, minRunBeforeDefer)
+	sent := c.rt.deferrals.Plan(uint64(c.interactionID()), wait, func() bool {
 		if gate != nil && superseded(gate()) {
 			return false
 		}
@@ -67,6 +69,15 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 	if sent && h.autoDefer {
 		c.api.OnDeferred()
 	}
+}
+
+// timeToDeferral returns how long after its reading the interaction is deferred, at an age of limit at the latest.
+func (c *Context) timeToDeferral(limit time.Duration) time.Duration {
+	var distance deferral.Distance
+	if n := c.rt.node.Load(); n != nil {
+		distance = n.Distance(c.rt.name)
+	}
+	return distance.Wait(limit, discord.Snowflake(c.interactionID()), time.UnixMilli(c.entry.At))
 }
 
 // superseded reports whether a gate's error says that the run is over. A node that has just lost touch with its leader
@@ -90,7 +101,7 @@ func (c *Context) cancelDeferral() (deferred bool) {
 // deferIfCommitWaits defers the interaction that a is the first answer to, unless the run commits soon.
 func (c *Context) deferIfCommitWaits(a *announcement) {
 	update := a.Update != nil
-	c.kv.txn.OnDelay(deferAfter-c.Age(), func(context.Context) {
+	c.kv.txn.OnDelay(c.timeToDeferral(deferAfter)-c.Age(), func(context.Context) {
 		c.rt.deferrals.Plan(uint64(a.Interaction), 0, func() bool { return c.sendDeferral(update, a.private()) == nil })
 	})
 }

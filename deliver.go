@@ -73,8 +73,8 @@ func (c *Context) respond(client disgorest.Rest, a *announcement) (*dgo.Message,
 	case err != nil:
 		return nil, err
 	case c.answeredBefore(): // by an earlier attempt, or it has been deferred
-		a.Public = a.Public || c.reply.preempted.Load() && !a.private()
-		a.needsNewMessage = !c.rt.bot.fills(a.Message.MessageCreate)
+		a.Public = a.Public || (c.reply.preempted.Load() && c.wouldBePublic(a))
+		a.asFirstAnswer = c.rt.bot.encoded(a.Message.MessageCreate)
 		return a.fillIn(client, true)
 	case a.Question != "":
 		return client.GetInteractionResponse(a.Application, a.Token)

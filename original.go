@@ -42,11 +42,28 @@ func isUnanswered(err error) bool {
 	return disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownWebhook)
 }
 
-// fills reports whether a message has its full effect as an edit of a deferral that the right people see.
-func (b *Bot) fills(m dgo.MessageCreate) bool {
+// encoded returns a message as Discord gets it.
+func (b *Bot) encoded(m dgo.MessageCreate) []byte {
 	m.AllowedMentions = cmp.Or(m.AllowedMentions, b.AllowedMentions)
 	raw, _ := json.Marshal(m) // the request reports a message that can't be encoded
-	return deferral.Fills(raw, deferral.Private(raw))
+	return raw
+}
+
+// needsNewMessage reports whether the announcement was meant as a first answer, and would lose some of its effect as
+// an edit of a deferral that the right people see.
+func (a *announcement) needsNewMessage(first *dgo.Message) bool {
+	var in deferral.Interaction
+	if cause := first.InteractionMetadata; cause != nil { // the event of an announcement's run is a timer
+		_, byGuild := cause.AuthorizingIntegrationOwners[dgo.ApplicationIntegrationTypeGuildInstall]
+		_, byUser := cause.AuthorizingIntegrationOwners[dgo.ApplicationIntegrationTypeUserInstall]
+		in.UserInstall = byUser && !byGuild
+	}
+	return a.asFirstAnswer != nil && !in.Fills(a.asFirstAnswer, a.private())
+}
+
+// wouldBePublic reports whether everybody would see an answer to the event's interaction, if it came first.
+func (c *Context) wouldBePublic(a *announcement) bool {
+	return !a.private() && !deferral.Parse(c.entry.Raw).OnlyPrivate
 }
 
 // replaceable returns the interaction's first answer, or nil if the announcement can't take its place. obsolete means
@@ -59,7 +76,7 @@ func (a *announcement) replaceable(client disgorest.Rest) (first *dgo.Message, o
 	case isStub(first): // an earlier attempt got this far
 		return first, true, nil
 	case a.private() == isPrivate(first):
-		return first, a.needsNewMessage && isLoading(first), nil
+		return first, isLoading(first) && a.needsNewMessage(first), nil
 	case isPrivate(first):
 		return first, a.Public && isLoading(first), nil
 	case isLoading(first), a.Edit && !a.Notice:

@@ -164,7 +164,7 @@ func (i *Interaction) Defer(ephemeral bool) error {
 		return err
 	}
 	a := i.toUser(deferral)
-	a.Public = i.reply.preempted.Load() && !a.private()
+	a.Public = i.reply.preempted.Load() && i.wouldBePublic(&a)
 	first, obsolete, err := a.replaceable(client)
 	if obsolete { // the follow-up may never come, so the stub doesn't wait for it
 		first, err = nil, a.discard(client, first)

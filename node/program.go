@@ -13,6 +13,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/shardops"
@@ -75,6 +76,21 @@ func (n *Node) REST(bot string) (http.RoundTripper, string, error) {
 		return nil, "", fmt.Errorf("unknown bot %q: this program doesn't define it", bot)
 	}
 	return b.Client()
+}
+
+// Warm opens a connection to a bot's API if there may be none, which also measures the Distance.
+func (n *Node) Warm(ctx context.Context, bot string) {
+	if b := n.bots.Bot(bot); b != nil {
+		b.Warm(ctx)
+	}
+}
+
+// Distance returns what a bot's last requests have shown of the way to Discord.
+func (n *Node) Distance(bot string) deferral.Distance {
+	if b := n.bots.Bot(bot); b != nil {
+		return b.Distance()
+	}
+	return deferral.Distance{}
 }
 
 // Steps returns what remembers the steps of one of the program's bots.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 )
 
 // ErrLeaving is wrapped by those errors of Backend.Serving that waiting won't fix: the node is drained or is stopping.
@@ -54,4 +55,7 @@ type Backend interface {
 	// REST returns a bot's rate-limited transport to Discord's API, and the API's base URL. The
 	// RoundTripper adds the bot's token.
 	REST(bot string) (http.RoundTripper, string, error)
+	// Distance returns what that transport has measured. Warm has it make a request, unless it has made one of late.
+	Distance(bot string) deferral.Distance
+	Warm(ctx context.Context, bot string)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/memnet"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -379,6 +380,10 @@ func (n *bedNode) REST(string) (http.RoundTripper, string, error) {
 	}
 	return n.trip, "http://discord.example/api/v10", nil
 }
+
+func (n *bedNode) Distance(string) deferral.Distance { return deferral.Distance{} }
+
+func (n *bedNode) Warm(context.Context, string) {}
 
 // spokenNext waits until the i-th payload was spoken.
 func (b *bed) spokenNext(i int) spoken {

@@ -3,6 +3,7 @@ package proxy
 import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/origin"
 )
@@ -24,6 +25,8 @@ func (f *filter) content(e *fsm.Entry) (d []byte, same bool) {
 		if !f.intents.Has(discord.IntentMessageContent) {
 			return jsonscan.Merge(nil, e.Raw, []byte(`{"content":"","matched_content":""}`), nil), false
 		}
+	case discord.EventInteractionCreate:
+		return deferral.CompleteMessage(e.Raw, "message")
 	case discord.EventGuildCreate:
 		return f.guild(e.Raw)
 	}

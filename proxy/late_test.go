@@ -51,7 +51,8 @@ func TestLateAnswers(t *testing.T) {
 				l.use(kind)
 				l.pass(delay)
 				res := l.answer(first)
-				if first != "ack" {
+				if first != "ack" || c.kind != "form" {
+					l.want("the message", res.Get("resource.message.id").Str, l.answer("get").Get("id").Str)
 					l.want("the id", res.Get("interaction.response_message_id").Str, l.answer("get").Get("id").Str)
 				}
 				if others != "" {

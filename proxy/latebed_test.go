@@ -20,6 +20,7 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
@@ -49,6 +50,9 @@ type lateOptions struct {
 	rights   fsm.Rights // of a client that takes the worker's place
 	rules    uint64
 	skew     time.Duration // of the nodes' clocks
+	// A request takes so much longer to reach Discord, and an event to reach the nodes.
+	requestDelay, eventDelay        time.Duration
+	unnamedMetadata, noExternalApps bool
 }
 
 var (
@@ -60,7 +64,10 @@ func onLateBed(t *testing.T, name string, o lateOptions, test func(*lateBed)) {
 	t.Run(name, func(t *testing.T) {
 		onBed(t, bedOptions{nodes: 2, guilds: 1, rules: o.rules}, func(t *testing.T, b *bed) {
 			l := &lateBed{bed: b, lateOptions: o}
-			l.discord = sim.New(sim.Options{Guilds: 1, Members: 3, Latency: -1, AllRights: true, NoRouteLimits: true})
+			l.discord = sim.New(sim.Options{
+				Guilds: 1, Members: 3, Latency: -1, AllRights: true, NoRouteLimits: true,
+				Switches: sim.Switches{UnnamedMetadata: o.unnamedMetadata},
+			})
 			t.Cleanup(l.discord.Close)
 			l.channel = l.discord.TextChannels(l.discord.GuildIDs()[0])[0]
 			b.close()
@@ -92,20 +99,24 @@ func (l *lateBed) connect() {
 // faultyNode is a node whose requests and commits take time, and may fail.
 type faultyNode struct {
 	*bedNode
-	l       *lateBed
-	latency time.Duration // of a commit. The first node wins every race
-	dead    atomic.Bool
-	hook    atomic.Pointer[func(point string) error]
+	l         *lateBed
+	transport *rest.RoundTripper
+	latency   time.Duration // of a commit. The first node wins every race
+	dead      atomic.Bool
+	hook      atomic.Pointer[func(point string) error]
 }
 
 func (l *lateBed) addFaulty(n *bedNode) {
 	f := &faultyNode{bedNode: n, l: l, latency: time.Duration(1+4*len(l.faulty)) * time.Millisecond}
-	trip, err := rest.New(rest.Options{BaseURL: "http://discord.example/api/v10", Transport: f, Memory: bedMemory{n}})
+	trip, err := rest.New(rest.Options{
+		BaseURL: "http://discord.example/api/v10", Transport: f, Memory: bedMemory{n}, Wall: f.Wall,
+	})
 	if err != nil {
 		l.t.Fatal(err)
 	}
 	l.t.Cleanup(trip.Close)
 	n.trip = trip
+	f.transport = trip
 	n.server = l.serve(Options{Listener: l.listener(), LocalSecret: bedSecret, Backend: f, Stories: &n.stories})
 	l.faulty = append(l.faulty, f)
 }
@@ -127,6 +138,10 @@ func (f *faultyNode) reach(point string) error {
 
 func (f *faultyNode) Wall() time.Time { return time.Now().Add(f.l.skew) }
 
+func (f *faultyNode) Distance(string) deferral.Distance { return f.transport.Distance() }
+
+func (f *faultyNode) Warm(ctx context.Context, _ string) { f.transport.Warm(ctx) }
+
 func (f *faultyNode) Apply(ctx context.Context, build func(*fsm.State) fsm.Command) (fsm.Result, error) {
 	var kind fsm.Kind
 	f.View(func(s *fsm.State) { kind = build(s).Kind() })
@@ -141,16 +156,20 @@ func (f *faultyNode) Apply(ctx context.Context, build func(*fsm.State) fsm.Comma
 func (f *faultyNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	const oneWay = 50 * time.Millisecond
 	name := r.Method
-	if path.Base(r.URL.Path) == "callback" {
+	w := httptest.NewRecorder()
+	w.Header().Set("Date", time.Now().UTC().Format(http.TimeFormat))
+	switch path.Base(r.URL.Path) {
+	case "callback":
 		name = "callback"
+	case "gateway": // of Warm
+		return w.Result(), pause.For(r.Context(), 2*oneWay+f.l.requestDelay)
 	}
-	if err := cmp.Or(f.reach("before "+name), pause.For(r.Context(), oneWay)); err != nil {
+	if err := cmp.Or(f.reach("before "+name), pause.For(r.Context(), oneWay+f.l.requestDelay)); err != nil {
 		return nil, err
 	}
 	f.l.sentMu.Lock()
 	f.l.sent = append(f.l.sent, name)
 	f.l.sentMu.Unlock()
-	w := httptest.NewRecorder()
 	f.l.discord.ServeHTTP(w, r)
 	if err := cmp.Or(f.reach("after "+name), pause.For(r.Context(), oneWay)); err != nil {
 		return nil, err
@@ -236,16 +255,27 @@ func (l *lateBed) click() {
 
 func (l *lateBed) interact(number int, message gjson.Result) {
 	in, err := l.discord.Interact(sim.Interact{
-		Channel: l.channel, Type: number, Data: map[string]any{}, Message: sim.ID(message.Get("id").Uint()),
+		Channel: l.channel, Type: number, Name: "x", Data: map[string]any{},
+		Message: sim.ID(message.Get("id").Uint()), NoExternalApps: l.noExternalApps,
 	})
 	if err != nil {
 		l.t.Fatal(err)
 	}
+	owner, permissions := "0", sim.UseExternalApps
+	if sim.IsForeign(l.channel) {
+		owner = "1"
+	}
+	if l.noExternalApps {
+		permissions = 0
+	}
+	l.pass(l.eventDelay)
 	l.requests()
 	l.in, l.at = in, l.faulty[0].Wall().UnixMilli()
 	l.emit(discord.EventInteractionCreate, guildID(0), fmt.Appendf(nil,
 		`{"id":"%d","application_id":"99","type":%d,"token":%q,"guild_id":"%d",`+
-			`"data":{"name":"x","custom_id":"x"},"message":%s}`, in.ID, number, in.Token, guildID(0), message.Raw))
+			`"authorizing_integration_owners":{%q:"1"},"member":{"permissions":"%d"},`+
+			`"data":{"name":"x","custom_id":"x"},"message":%s}`,
+		in.ID, number, in.Token, guildID(0), owner, permissions, message.Raw))
 }
 
 // awaitUser has the running event's listener wait for a user.

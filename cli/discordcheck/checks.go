@@ -36,6 +36,7 @@ type check struct {
 // long_replay.
 var checks = []check{
 	{"deferral", (*checker).deferLate, "commands may fail while a bot is slow or restarts"},
+	{"deferral_message", (*checker).readDeferralResponse, "a bot's own deferral gets another response if it is late"},
 	{"second_answer", (*checker).answerAgain, "a handler that runs again may answer twice, or fail"},
 	{"click_replay", (*checker).replayClick, "a failover may lose commands and clicks"},
 	{"resume", (*checker).resumeDropped, "events may be lost or repeated when a node dies"},
@@ -47,6 +48,7 @@ var checks = []check{
 	{"old_nonce", (*checker).repeatOldNonce, "an outage of minutes may repeat messages"},
 	{"late_answer", (*checker).answerLate, "users may get no answer to a deferred command"},
 	{"follow_up", (*checker).followUp, "a private answer to a deferred command may be lost, or be public"},
+	{"follow_up_cause", (*checker).readFollowUpCause, "the buttons of a late answer may not work"},
 	{"sequence", (*checker).compareNumbers, "botnode drops an event whose number doesn't rise, as a repeat"},
 	{"rate_limits", (*checker).countLimited, "replies may be late; is another program using this token?"},
 }

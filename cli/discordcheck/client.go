@@ -80,7 +80,7 @@ func (c *client) do(ctx context.Context, method, path string, body object) (res 
 		req.Header.Set("Content-Type", "application/json")
 	}
 	if res, err = c.roundTrip(req); err != nil {
-		return res, fmt.Errorf("%s %s: %w", method, rest.ParseRoute(method, path).Template, err)
+		return res, fmt.Errorf("%s %s: %w", method, rest.ParseRoute(method, req.URL.Path).Template, err)
 	}
 	return res, nil
 }

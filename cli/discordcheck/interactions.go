@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/internal/deferral"
@@ -22,6 +24,10 @@ type click struct {
 	token             string
 	callback, webhook string // paths
 	deferred, edited  bool
+	id, user          string
+	// response is Discord's to the deferral, and followUp the follow-up as it was created and as it was fetched.
+	response gjson.Result
+	followUp []gjson.Result
 }
 
 func (k *click) original() string { return k.webhook + "/messages/@original" }
@@ -65,7 +71,7 @@ func (c *checker) askForClick(ctx context.Context) error {
 func newClick(s *session, e event) click {
 	token := e.data.Get("token").Str
 	return click{
-		session: s, at: e.at, token: token,
+		session: s, at: e.at, token: token, id: e.data.Get("id").Str, user: e.data.Get("member.user.id").Str,
 		callback: fmt.Sprintf("/interactions/%s/%s/callback", e.data.Get("id").Str, token),
 		webhook:  fmt.Sprintf("/webhooks/%s/%s", e.data.Get("application_id").Str, token),
 	}
@@ -76,11 +82,15 @@ func (c *checker) deferLate(ctx context.Context) (string, error) {
 	if err := c.askForClick(ctx); err != nil {
 		return "", err
 	}
-	if err := pause.For(ctx, deferral.After-time.Since(c.click.at)); err != nil {
+	distance := c.api.transport.Distance()
+	id, _ := discord.ParseSnowflake(c.click.id) // without one the wait counts from the reading
+	if err := pause.For(ctx, distance.Wait(deferral.Latest, id, c.click.at)-time.Since(c.click.at)); err != nil {
 		return "", err
 	}
-	step := fmt.Sprintf("a deferral %s after the click", since(c.click.at))
-	_, err := c.api.do(ctx, http.MethodPost, c.click.callback, object{"type": deferral.Deferred})
+	step := fmt.Sprintf("a deferral %s after the click (round trip: %s)",
+		since(c.click.at), distance.RoundTrip.Round(time.Millisecond))
+	withResponse := c.click.callback + "?with_response=true"
+	response, err := c.api.do(ctx, http.MethodPost, withResponse, object{"type": deferral.Deferred})
 	if refusalOf(err).code == rest.CodeAcknowledged {
 		return "", skip("another program with this token has answered the click")
 	}
@@ -91,6 +101,7 @@ func (c *checker) deferLate(ctx context.Context) (string, error) {
 		return "", required(step, err)
 	}
 	c.click.deferred = true
+	c.click.response = response
 	m, err := c.api.do(ctx, http.MethodGet, c.click.original(), nil)
 	if err != nil {
 		return "", required("fetching the deferral", err)
@@ -101,6 +112,21 @@ func (c *checker) deferLate(ctx context.Context) (string, error) {
 	return step + " was accepted", nil
 }
 
+// readDeferralResponse compares Discord's response to a deferral with the one that a node makes up for a late one.
+func (c *checker) readDeferralResponse(context.Context) (string, error) {
+	if !c.click.deferred {
+		return "", errNotDeferred
+	}
+	resource := c.click.response.Get("resource")
+	if resource.Get("message.flags").Int()&deferral.FlagLoading == 0 {
+		return "", failf("the response to a deferral lacks its message")
+	}
+	if kind := resource.Get("type").Int(); kind != deferral.Message {
+		return "", failf("the response to a deferral has a resource of the type %d", kind)
+	}
+	return "the response to a deferral has its message", nil
+}
+
 func (c *checker) answerAgain(ctx context.Context) (string, error) {
 	if !c.click.deferred {
 		return "", errNotDeferred
@@ -109,10 +135,11 @@ func (c *checker) answerAgain(ctx context.Context) (string, error) {
 	if err == nil {
 		return "", failf("a second answer to the click was accepted")
 	}
-	if refusalOf(err).code != rest.CodeAcknowledged {
+	code := refusalOf(err).code
+	if !rest.RefusesLateAnswer(code) {
 		return "", required("a second answer "+since(c.click.at)+" after the click", err)
 	}
-	return "a second answer was refused as already acknowledged", nil
+	return fmt.Sprintf("a second answer was refused with code %d", code), nil
 }
 
 func (c *checker) replayClick(ctx context.Context) (string, error) {
@@ -159,8 +186,24 @@ func (c *checker) followUp(ctx context.Context) (string, error) {
 	if _, err := c.api.do(ctx, http.MethodDelete, c.click.original(), nil); err != nil {
 		return "", required("deleting the first answer", err)
 	}
-	if _, err := c.api.do(ctx, http.MethodGet, hook+"/messages/"+m.Get("id").Str, nil); err != nil {
+	fetched, err := c.api.do(ctx, http.MethodGet, hook+"/messages/"+m.Get("id").Str, nil)
+	if err != nil {
 		return "", required("fetching the follow-up after the first answer's deletion", err)
 	}
+	c.click.followUp = []gjson.Result{m, fetched}
 	return "a private follow-up replaced the public answer", nil
+}
+
+// readFollowUpCause derives a follow-up's field "interaction" as a node does.
+func (c *checker) readFollowUpCause(context.Context) (string, error) {
+	if c.click.followUp == nil {
+		return "", skip("it needs the follow-up")
+	}
+	for _, m := range c.click.followUp {
+		field := gjson.ParseBytes(deferral.InteractionField([]byte(m.Raw)))
+		if field.Get("id").Str != c.click.id || field.Get("user.id").Str != c.click.user {
+			return "", failf("a follow-up doesn't name its interaction and its user")
+		}
+	}
+	return "a follow-up names its interaction and its user, also after the first answer's deletion", nil
 }

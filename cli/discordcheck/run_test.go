@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
-const needClick = "deferral second_answer click_replay late_answer follow_up"
+const needClick = "deferral deferral_message second_answer click_replay late_answer follow_up follow_up_cause"
 
 func with(s sim.Switches) sim.Options { return sim.Options{Switches: s} }
 
@@ -50,12 +50,17 @@ var brokenAssumptions = map[string]struct {
 	change  change
 	failed  string
 }{
-	"short time to answer": {options: sim.Options{AckWindow: time.Second}, failed: "deferral"},
-	"no loading flag":      {change: respond("GET", "/webhooks/", 200, "{}"), failed: "deferral"},
-	"two answers":          {change: after("deferral", respond("POST", "/interactions/", 204, "")), failed: "second_answer"},
+	"short time to answer":            {options: sim.Options{AckWindow: time.Second}, failed: "deferral"},
+	"no time for the latest deferral": {options: sim.Options{AckWindow: 2500 * time.Millisecond}, failed: "deferral"},
+	"no loading flag":                 {change: respond("GET", "/webhooks/", 200, "{}"), failed: "deferral follow_up_cause"},
+	"two answers":                     {change: after("deferral", respond("POST", "/interactions/", 204, "")), failed: "second_answer"},
 	"another code": {
-		change: after("deferral", respond("POST", "/interactions/", 404, `{"code":10062,"message":"`+userText+`"}`)),
+		change: after("deferral", respond("POST", "/interactions/", 404, `{"code":10015,"message":"`+userText+`"}`)),
 		failed: "second_answer",
+	},
+	"no message in the response": {change: dropQuery, failed: "deferral_message"},
+	"anonymous follow-up": {
+		change: after("late_answer", respond("GET", "/webhooks/", 200, "{}")), failed: "follow_up_cause",
 	},
 	"no resume": {change: fault(sim.Fault{Kind: "refuse_resume", Count: 9}), failed: "click_replay resume takeover"},
 	"only the last event is replayed": {
@@ -84,6 +89,35 @@ var brokenAssumptions = map[string]struct {
 	"follow-up is gone": {change: after("late_answer", respond("GET", "/webhooks/", 404, "")), failed: "follow_up"},
 	"repeated numbers":  {options: with(sim.Switches{SeqRepeats: 20}), failed: "sequence"},
 	"hidden limit":      {change: fault(sim.Fault{Kind: "rest_429", Bucket: "messages.edit"}), failed: "rate_limits"},
+}
+
+func dropQuery(w *world) {
+	w.routes.HandleFunc("POST /api/v10/interactions/", func(res http.ResponseWriter, req *http.Request) {
+		req.URL.RawQuery = ""
+		w.ServeHTTP(res, req)
+	})
+}
+
+func TestDefersAsANodeDoesFromAfar(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		w := newWorld(t, sim.Options{Latency: 900 * time.Millisecond})
+		w.must(w.run(t.Context()))
+		w.want(Failed, "")
+		x := w.Ledger().Interactions()[0]
+		if took, want := x.Answered.Sub(x.At).Round(10*time.Millisecond), 2250*time.Millisecond; took != want {
+			t.Errorf("the deferral arrived after %s, want %s", took, want)
+		}
+	})
+}
+
+func TestSecondAnswerMayBeUnknown(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		w := newWorld(t, sim.Options{})
+		after("deferral", respond("POST", "/interactions/", 404, `{"code":10062}`))(w)
+		w.must(w.run(t.Context()))
+		w.want(Failed, "")
+		w.want(NotChecked, "")
+	})
 }
 
 func dropWhileDisconnected(w *world) {
@@ -165,7 +199,7 @@ func TestLeavesARunningBotAlone(t *testing.T) {
 				object{"type": 4, "data": object{"content": "unknown button"}})
 		}
 		w.must(w.run(t.Context()))
-		w.want(NotChecked, "deferral second_answer late_answer follow_up")
+		w.want(NotChecked, "deferral deferral_message second_answer late_answer follow_up follow_up_cause")
 		w.want(Failed, "")
 		for _, r := range w.Ledger().RequestsFrom(1) {
 			for _, part := range []string{"commands", command.ID.String(), button.ID.String()} {
@@ -207,14 +241,18 @@ func TestCleansUpWhenInterrupted(t *testing.T) {
 }
 
 func TestOutageIsNoFailure(t *testing.T) {
+	const late = "late_answer follow_up follow_up_cause"
 	for name, c := range map[string]struct {
 		change             change
 		notChecked, failed string
 	}{
-		"server errors": {fault(sim.Fault{Kind: "rest_error", Bucket: "webhooks.edit", Count: 9}), "late_answer follow_up", ""},
+		"server errors": {fault(sim.Fault{Kind: "rest_error", Bucket: "webhooks.edit", Count: 9}), late, ""},
 		"op 7":          {after("click_replay", fault(sim.Fault{Kind: "reconnect_first"})), "resume", ""},
-		"lost response": {fault(sim.Fault{Kind: "rest_cut", Bucket: "webhooks.execute", After: true}), "follow_up", "cleanup"},
-		"for good":      {after("old_nonce", fault(sim.Fault{Kind: "outage", MS: 1e6})), "late_answer follow_up", "cleanup"},
+		"lost response": {
+			fault(sim.Fault{Kind: "rest_cut", Bucket: "webhooks.execute", After: true}),
+			"follow_up follow_up_cause", "cleanup",
+		},
+		"for good": {after("old_nonce", fault(sim.Fault{Kind: "outage", MS: 1e6})), late, "cleanup"},
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
 			w := newWorld(t, sim.Options{})

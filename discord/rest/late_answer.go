@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -46,6 +45,11 @@ func ReadFirstAnswer(req *http.Request) (*FirstAnswer, error) {
 // Interactive reports whether a message, or a form with one, has components that cause interactions.
 func Interactive(body []byte) bool { return bytes.Contains(body, []byte(`"custom_id"`)) }
 
+// RefusesLateAnswer reports whether a code is one with which Discord refuses a first answer that follows another.
+func RefusesLateAnswer(code int) bool {
+	return code == CodeAcknowledged || code == CodeUnknownInteraction
+}
+
 // Replayed is called when a repeated run has got an earlier run's response to its first answer.
 func (l *Late) Replayed(ctx context.Context, a *FirstAnswer) error {
 	if l.Record.Rev == 0 && (a.Type != deferral.Deferred || !a.Private) {
@@ -57,10 +61,10 @@ func (l *Late) Replayed(ctx context.Context, a *FirstAnswer) error {
 // Pretend shows users nothing, and responds as if Discord had accepted the answer.
 func (l *Late) Pretend(ctx context.Context, a *FirstAnswer) (*http.Response, error) {
 	var m shown
-	if a.withResponse && a.hasMessage() {
+	if a.withResponse && a.resourceType() != 0 {
 		m, _ = l.look(ctx, l.Record.Original) // the response can do without
 	}
-	res, err := respond(l.callbackResponse(a, m), nil)
+	res, err := respond(l.callbackResponse(ctx, a, m), nil)
 	res.Header.Set(HeaderReplayed, "true")
 	return res, err
 }
@@ -91,7 +95,10 @@ func (l *Late) Deliver(ctx context.Context, a *FirstAnswer, now time.Time) (*htt
 	if before.Placeholder && before.Original != d.original {
 		l.dropPlaceholder(ctx)
 	}
-	return respond(l.callbackResponse(a, d.shown), l.save(ctx, d.record))
+	if err := l.save(ctx, d.record); err != nil {
+		return nil, err
+	}
+	return respond(l.callbackResponse(ctx, a, d.shown), nil)
 }
 
 const (
@@ -154,7 +161,7 @@ func (d *delivery) run(ctx context.Context) (err error) {
 	switch {
 	case d.Type == deferral.Message && seen && (l.ByOrder || l.Record.Sum == d.message.hash() || d.isShown()):
 		return nil
-	case d.Type == deferral.Message && usable && deferral.Fills(d.message.payload, private),
+	case d.Type == deferral.Message && usable && l.Fills(d.message.payload, private),
 		d.Type == deferral.Update && (is == source || is == missing):
 		edit := d.message.asEdit(is == placeholder)
 		d.shown.is = answered
@@ -162,7 +169,7 @@ func (d *delivery) run(ctx context.Context) (err error) {
 		return err
 	case d.Type == deferral.Message:
 		return d.followUp(ctx, d.message, answered)
-	case d.Type == deferral.Deferred && (seen || usable && private == d.Private):
+	case d.Type == deferral.Deferred && (seen || usable && l.Suits(d.Private, private)):
 		return nil
 	case d.Type == deferral.Deferred: // no follow-up can be a deferral
 		return d.followUp(ctx, placeholderMessage().withPrivacy(d.Private), placeholder)
@@ -209,28 +216,4 @@ func (d *delivery) followUp(ctx context.Context, message content, is messageKind
 	d.shown = shown{is, sent}
 	d.original = d.shown.id()
 	return err
-}
-
-func (a *FirstAnswer) hasMessage() bool {
-	return a.Type == deferral.Message || a.Type == deferral.Update
-}
-
-// callbackResponse makes what Discord would have answered; nil if the program hasn't asked for a body.
-func (l *Late) callbackResponse(a *FirstAnswer, m shown) []byte {
-	if !a.withResponse {
-		return nil
-	}
-	interaction := map[string]any{
-		"id": l.ID, "type": l.Type, "response_message_loading": a.Type == deferral.Deferred,
-		"response_message_ephemeral": a.Private || deferral.Private(m.raw),
-	}
-	resource := map[string]any{"type": a.Type}
-	if json.Valid(m.raw) {
-		interaction["response_message_id"] = m.id()
-		if a.hasMessage() {
-			resource["message"] = json.RawMessage(m.raw)
-		}
-	}
-	body, _ := json.Marshal(map[string]any{"interaction": interaction, "resource": resource}) // all are valid JSON
-	return body
 }

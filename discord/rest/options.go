@@ -64,6 +64,8 @@ type Options struct {
 	// answer's status (0 if none came), the time from sending to the answer's headers, and the time spent
 	// waiting for limits. It must not block.
 	OnAnswer func(status int, took, waited time.Duration)
+	// Wall reads the clock that Distance compares with Discord's; by default [time.Now].
+	Wall func() time.Time
 	// Logger gets a warning about 429s, one a minute for each scope; by default nothing
 	// is logged.
 	Logger *zap.Logger
@@ -88,6 +90,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Permissions == nil {
 		o.Permissions = func(string) uint64 { return 0 }
+	}
+	if o.Wall == nil {
+		o.Wall = time.Now
 	}
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()

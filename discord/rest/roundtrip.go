@@ -36,6 +36,7 @@ type RoundTripper struct {
 	used      atomic.Int64 // when a connection to the API was last used, in nanoseconds from start; 0 for never
 	closed    atomic.Bool
 	stats     counters
+	distance  distanceMeter
 	limited   logthrottle.Log[Scope]  // 429s, for the log
 	differing logthrottle.Log[string] // repeats with another body, by route
 	underway  InProgress
@@ -136,7 +137,7 @@ func (t *RoundTripper) roundTrip(req *http.Request, observed *observation) (*htt
 		return nil, err
 	}
 	c.observed = observed
-	return c.runOnce()
+	return c.runCompleting()
 }
 
 // off returns the error of Options.Off.
@@ -285,6 +286,7 @@ func (c *call) send(waited time.Duration) (*http.Response, error) {
 	res, err := c.t.transmit(c.out)
 	if err == nil {
 		c.t.used.Store(int64(time.Since(c.t.start)))
+		c.t.measure(c.out, res, time.Since(sent))
 	}
 	if tell := c.t.opts.OnAnswer; tell != nil {
 		status := 0

@@ -28,7 +28,9 @@ func (t *RoundTripper) Warm(ctx context.Context) {
 		return
 	}
 	req.Header.Set("User-Agent", t.opts.UserAgent)
+	sent := time.Now()
 	if res, err := t.transport.RoundTrip(req); err == nil { // an error is left for the next request to report
+		t.measure(req, res, time.Since(sent))
 		drain(res)
 	}
 }

@@ -2,6 +2,9 @@ package sim_test
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/botnode/botnode/discord/sim"
@@ -29,6 +32,16 @@ func TestIDsMayBeNumbers(t *testing.T) {
 		p.expect(`PATCH /guilds/$guild/members/$member {"channel_id":$channel}`, "ok")
 		truth, _ := p.Truth(p.guild)
 		want(t, "the voice channel", object(t, truth.VoiceStates[p.member])["channel_id"], any(p.channel.String()))
+
+		const form = "--b\r\nContent-Disposition: form-data; name=\"files[0]\"; filename=\"f\"\r\n\r\nx\r\n--b--\r\n"
+		req := httptest.NewRequest("POST", p.fill("/api/v10/channels/$channel/messages"), strings.NewReader(form))
+		req.Header = http.Header{"Authorization": {"Bot any"}, "Content-Type": {"multipart/form-data; boundary=b"}}
+		res := httptest.NewRecorder()
+		p.ServeHTTP(res, req)
+		sent := object(t, res.Body.Bytes())
+		edit := fmt.Sprintf(`PATCH /channels/$channel/messages/%s {"content":"x","attachments":[{"id":%s}]}`,
+			sent["id"], sent["attachments"].([]any)[0].(m)["id"])
+		want(t, "the kept files", len(p.expect(edit, "ok").body["attachments"].([]any)), 1)
 	})
 }
 

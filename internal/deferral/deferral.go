@@ -4,7 +4,6 @@ package deferral
 
 import (
 	"regexp"
-	"time"
 
 	"github.com/tidwall/gjson"
 )
@@ -29,9 +28,6 @@ const (
 	flagVoice  = 1 << 13
 )
 
-// After is the age at which an interaction is deferred unasked. It is late, since no modal can follow a deferral.
-const After = 2 * time.Second
-
 // Stub is the text that ends a deferral which the answer can't fill. A follow-up would fill it too, and has failed
 // after its deletion (api-docs#3087). So the order is: stub, follow-up, deletion of the stub.
 const Stub = "…"
@@ -47,10 +43,21 @@ func Private(message []byte) bool { return gjson.GetBytes(message, "flags").Int(
 
 // Fills reports whether a message has its full effect as an edit of a deferral. No edit changes who sees a message,
 // is spoken, silent or a voice message, or notifies anybody (api-docs#5497).
-func Fills(message []byte, privateDeferral bool) bool {
+// A user install does without the sound and the notification, since it has only five follow-ups.
+func (in *Interaction) Fills(message []byte, privateDeferral bool) bool {
 	m := gjson.ParseBytes(message)
-	special := m.Get("tts").Bool() || m.Get("flags").Int()&(flagSilent|flagVoice) != 0
-	return Private(message) == privateDeferral && !special && (privateDeferral || !mayNotify(m))
+	flags := m.Get("flags").Int()
+	if !in.Suits(Private(message), privateDeferral) || flags&flagVoice != 0 {
+		return false
+	}
+	special := m.Get("tts").Bool() || flags&flagSilent != 0
+	notifies := !privateDeferral && mayNotify(m)
+	return in.UserInstall || (!special && !notifies)
+}
+
+// Suits reports whether the people who see a deferral are those who would see an answer.
+func (in *Interaction) Suits(privateAnswer, privateDeferral bool) bool {
+	return privateAnswer == privateDeferral || (in.OnlyPrivate && privateDeferral)
 }
 
 // mention also matches in JSON that escapes "<".

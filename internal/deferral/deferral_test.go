@@ -3,6 +3,9 @@ package deferral
 import (
 	"fmt"
 	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord"
 )
 
 func TestFills(t *testing.T) {
@@ -26,7 +29,8 @@ func TestFills(t *testing.T) {
 		{`{"content":"<@1>","allowed_mentions":{"parse":[]}}`, true, false},
 		{`{"embeds":[{"description":"<@1>"}]}`, true, false},
 	} {
-		public, private := Fills([]byte(c.message), false), Fills([]byte(c.message), true)
+		var in Interaction
+		public, private := in.Fills([]byte(c.message), false), in.Fills([]byte(c.message), true)
 		if public != c.public || private != c.private {
 			t.Errorf("%s fills a public deferral: %t, a private one: %t", c.message, public, private)
 		}
@@ -109,8 +113,61 @@ func FuzzParse(f *testing.F) {
 		if kind, private := in.Guess(0); kind == Deferred && !private {
 			t.Error("a public deferral without a history")
 		}
-		if Private([]byte(text)) && Fills([]byte(text), false) {
+		if Private([]byte(text)) && new(Interaction).Fills([]byte(text), false) {
 			t.Error("a private message fills a public deferral")
 		}
 	})
+}
+
+func TestWait(t *testing.T) {
+	const ms = time.Millisecond
+	id := discord.Snowflake(1 << 60)
+	for _, c := range []struct {
+		roundTrip, limit, age, want time.Duration
+	}{
+		{0, Latest, 0, Latest},
+		{100 * ms, Latest, 50 * ms, 2550 * ms},
+		{900 * ms, Latest, 450 * ms, 1350 * ms},
+		{500 * ms, After, 0, After},
+		{time.Minute, After, 0, time.Second},
+		{0, After, 2500 * ms, -500 * ms},
+		{0, After, time.Hour, After},
+		{0, After, -time.Second, After},
+	} {
+		d := Distance{RoundTrip: c.roundTrip, ClockChecked: true}
+		if got := d.Wait(c.limit, id, id.Time().Add(c.age)); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+	if got := (Distance{}).Wait(After, id, id.Time().Add(time.Second)); got != After {
+		t.Errorf("with a clock that may be ahead: got %s", got)
+	}
+}
+
+func TestCompleteMessageLeavesOthersAlone(t *testing.T) {
+	for _, message := range []string{
+		``, `null`, `[]`, `{"interaction_metadata":null}`, `{"interaction_metadata":{"id":"5","type":2}}`,
+		`{"interaction_metadata":{"id":"5","type":3,"user":{}}}`,
+		`{"interaction_metadata":{"id":"5","type":2,"user":{}},"interaction":{"id":"5"}}`,
+	} {
+		event := `{"message":` + message + `}`
+		if got, same := CompleteMessage([]byte(event), "message"); !same || string(got) != event {
+			t.Errorf("%s became %s", event, got)
+		}
+	}
+}
+
+func TestUserInstall(t *testing.T) {
+	for fields, want := range map[string][2]bool{
+		`{"0":"7"},"member":{"permissions":"0"}`:         {false, false},
+		`{"0":"7","1":"8"},"member":{"permissions":"0"}`: {false, false},
+		`{"1":"8"}`: {true, false},
+		`{"1":"8"},"member":{"permissions":"1125899906842624"}`: {true, false},
+		`{"1":"8"},"member":{"permissions":"2048"}`:             {true, true},
+	} {
+		in := Parse([]byte(`{"authorizing_integration_owners":` + fields + `}`))
+		if got := [2]bool{in.UserInstall, in.OnlyPrivate}; got != want {
+			t.Errorf("%s: got %v", fields, got)
+		}
+	}
 }

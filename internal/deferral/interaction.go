@@ -24,7 +24,12 @@ type Interaction struct {
 	Source, Parent discord.Snowflake
 	// Command is the same for all uses of a command, a button or a form.
 	Command uint64
+	// UserInstall means that only the user has installed the application. OnlyPrivate means that Discord then makes
+	// each message private, since the user lacks Use External Apps (topics/permissions.mdx).
+	UserInstall, OnlyPrivate bool
 }
+
+const useExternalApps = 1 << 50
 
 // variable matches the words of an id or a label that differ from use to use.
 var variable = regexp.MustCompile(`[[:alnum:]]*\d[[:alnum:]]*`)
@@ -41,6 +46,11 @@ func Parse(raw []byte) Interaction {
 		Parent: id(jsonscan.Get(message, "interaction_metadata"), "id"),
 	}
 	in.Type, _ = jsonscan.Int(jsonscan.Get(raw, "type"))
+	owners := jsonscan.Get(raw, "authorizing_integration_owners") // "0" is the guild's install, "1" the user's
+	in.UserInstall = jsonscan.Get(owners, "1") != nil && jsonscan.Get(owners, "0") == nil
+	if permissions := jsonscan.Get(jsonscan.Get(raw, "member"), "permissions"); in.UserInstall && permissions != nil {
+		in.OnlyPrivate = jsonscan.ID(permissions)&useExternalApps == 0
+	}
 	name := in.Name
 	if in.Kind != origin.Command { // discord.py's ids are random, so only the label tells two buttons apart
 		name = variable.ReplaceAllLiteralString(name+" "+label(gjson.ParseBytes(message), name), "0")

@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/shard"
 )
 
@@ -58,6 +59,7 @@ func (b *Bot) client() (*rest.RoundTripper, string, error) {
 		Permissions: b.permissions,
 		Memory:      memory{b.bots, b.Name},
 		NoPauses:    b.bots.o.NoRoutePauses,
+		Wall:        b.bots.o.Wall,
 		Gate: func(context.Context) error {
 			if !b.bots.o.Node.Fresh() {
 				return shard.ErrNotFresh
@@ -226,4 +228,14 @@ func (b *Bot) Warm(ctx context.Context) {
 	if trip, _, err := b.client(); err == nil {
 		trip.Warm(ctx)
 	}
+}
+
+// Distance returns what the bot's last requests have shown of the way to Discord.
+func (b *Bot) Distance() deferral.Distance {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.trip == nil {
+		return deferral.Distance{}
+	}
+	return b.trip.Distance()
 }

@@ -312,8 +312,8 @@ func conversationGuards() []guard {
 		{
 			name: "conversations/in-time", protects: "A slow command is deferred in time.",
 			file: "worker/protocol/deferrals.go",
-			cut:  "d.due(d.at.Now+after-age)",
-			with: "d.due(d.at.Now+2*after-age)",
+			cut:  "d.due(d.at.Now + after - age)",
+			with: "d.due(d.at.Now + 2*after - age)",
 		},
 	}
 	for i := range guards {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/protocol"
 )
@@ -187,6 +188,9 @@ func (h *workerHost) carryOut() {
 			s.workers.judgeHalt(s.workers.byID[a.Copy])
 		case protocol.Skipped:
 			s.workers.judgeSkipped(h, a)
+		case protocol.Measure:
+			distance := deferral.Distance{RoundTrip: 100 * time.Millisecond, ClockChecked: true}
+			s.on(h.node, linkDelay, func() { h.input(func() { h.rules.SetDistance(a.Bot, distance) }) })
 		case protocol.Defer:
 			h.sendDeferral(a)
 		case protocol.Withdraw:

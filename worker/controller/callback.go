@@ -116,7 +116,8 @@ func (x *answering) reload(ctx context.Context) error {
 // callback sends an interaction's first answer. That outlasts the process that sends it.
 func (x *answering) callback(id discord.Snowflake) (res *http.Response, err error) {
 	h := x.host
-	if x.in == nil && x.copy == nil && h.o.Backend.Wall().Sub(id.Time()) >= deferral.After { // this node may lag
+	mayBeDeferred := h.o.Backend.Wall().Sub(id.Time()) >= deferral.Earliest
+	if x.in == nil && x.copy == nil && mayBeDeferred { // this node may lag
 		if err := x.reload(x.Context()); err != nil {
 			return nil, err
 		}
@@ -162,7 +163,7 @@ func (x *answering) answer(ctx context.Context, first *rest.FirstAnswer, a proto
 		return res, err
 	case res.StatusCode/100 == 2 && compares && res.Header.Get(rest.HeaderReplayed) != "":
 		return res, x.late.Replayed(ctx, first)
-	case code != rest.CodeAcknowledged && code != rest.CodeUnknownInteraction:
+	case !rest.RefusesLateAnswer(int(code)):
 		return res, nil
 	}
 	if err := x.reload(ctx); err != nil {

@@ -55,6 +55,18 @@ func (h *Host) callLate(call *protocol.Call, in *protocol.Interaction, do func(c
 	})
 }
 
+// measure tells the rules the distance to Discord. An idle node has to make a request for that, which also opens the
+// connection that a deferral needs. The last figure serves meanwhile.
+func (h *Host) measure(bot string) {
+	report := func() {
+		distance := h.o.Backend.Distance(bot)
+		h.input(func() { h.rules.SetDistance(bot, distance) })
+	}
+	report()
+	h.o.Backend.Warm(h.ctx, bot)
+	report()
+}
+
 func (h *Host) sendDeferral(a protocol.Defer) {
 	h.callLate(a.Call, a.Interaction, func(ctx context.Context, l *rest.Late) error {
 		return l.Defer(rest.WithObserver(ctx, deferralObserver{h, a.Interaction}), a.First)

@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/proxy/clients"
@@ -31,6 +32,8 @@ type Backend interface {
 	Self() fsm.NodeRef
 	Wall() time.Time
 	REST(bot string) (http.RoundTripper, string, error)
+	Distance(bot string) deferral.Distance
+	Warm(ctx context.Context, bot string)
 	Speak(ctx context.Context, bot string, shard int, op discord.Opcode, d []byte) error
 }
 

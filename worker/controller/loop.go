@@ -93,6 +93,8 @@ func (h *Host) carryOut(action protocol.Action) {
 			rememberAnswers(ctx, attempts)
 			return fsm.Result{}, nil
 		})
+	case protocol.Measure:
+		h.wg.Go(func() { h.measure(a.Bot) })
 	case protocol.Defer:
 		h.sendDeferral(a)
 	case protocol.Withdraw:

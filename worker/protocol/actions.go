@@ -33,6 +33,8 @@ type (
 		*Call
 		Bot string
 	}
+	// Measure asks for the distance to Discord, which Host.SetDistance takes.
+	Measure struct{ Bot string }
 	// Remember stores what Discord has answered to the requests of a copy's unfinished events.
 	Remember struct {
 		*Call

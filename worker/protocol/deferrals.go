@@ -13,10 +13,9 @@ import (
 // work. The others repeat it if the record stays as it is, which does no harm.
 
 const (
-	// answerWindow is the time that Discord allows for a first answer.
-	answerWindow = 3 * time.Second
-	// deferRunningAfter takes the place of deferral.After while a program may be about to answer, even with a modal.
-	deferRunningAfter = 2600 * time.Millisecond
+	answerWindow = deferral.AnswerWindow
+	// measureEvery is how often a host asks for the distance to Discord, while it may have to defer.
+	measureEvery = time.Second
 	// resendAfter and withdrawAgainAfter are how long a host leaves the work to another one.
 	resendAfter        = 250 * time.Millisecond
 	withdrawAgainAfter = 5 * time.Second
@@ -47,9 +46,16 @@ func (x *interactions) startWatching(in *Interaction) {
 // deferrer decides about one bot's interactions in one step.
 type deferrer struct {
 	*Host
-	bot     *fsm.Bot
-	worker  *fsm.Consumer
-	forKeys bool
+	*interactions
+	bot    *fsm.Bot
+	worker *fsm.Consumer
+}
+
+// SetDistance takes the result of a Measure.
+func (h *Host) SetDistance(bot string, distance deferral.Distance) {
+	if x := h.interactionsOf(bot); x != nil {
+		x.distance = distance
+	}
 }
 
 func (h *Host) watchInteractions(state *fsm.State) {
@@ -58,7 +64,7 @@ func (h *Host) watchInteractions(state *fsm.State) {
 			continue
 		}
 		worker := consumerOf(state, fsm.ConsumerRef{Bot: x.bot, Consumer: fsm.WorkerConsumer})
-		d := deferrer{h, state.Bot(x.bot), worker, x.forKeys}
+		d := deferrer{h, x, state.Bot(x.bot), worker}
 		x.watched = slices.DeleteFunc(x.watched, func(in *Interaction) bool {
 			in.watched = !h.closed && (in.call.pending() || h.at.Now < in.nextAt || d.step(in))
 			return !in.watched
@@ -134,8 +140,16 @@ func (d deferrer) consider(in *Interaction, r deferral.Record, age time.Duration
 		in.nextAt = d.at.Now + max(deferral.After-age, resendAfter)
 		return
 	}
-	after, needed := d.deferAfter(in)
-	if !needed || in.answers > 0 || !d.due(d.at.Now+after-age) {
+	limit, least, needed := d.deferAfter(in)
+	if !needed || in.answers > 0 {
+		return
+	}
+	if d.at.Now >= d.measureAt {
+		d.measureAt = d.at.Now + measureEvery
+		d.emit(Measure{in.Bot})
+	}
+	after := max(d.distance.Wait(limit, in.ID, time.UnixMilli(in.at)), least)
+	if !d.due(d.at.Now + after - age) {
 		return
 	}
 	if _, handled := d.bot.Entry(in.shard, in.Pos); handled { // handlers in Go defer by themselves
@@ -146,33 +160,29 @@ func (d deferrer) consider(in *Interaction, r deferral.Record, age time.Duration
 	}
 }
 
-// deferAfter returns when an interaction is deferred, counted from its reading.
-func (d deferrer) deferAfter(in *Interaction) (after time.Duration, needed bool) {
+// deferAfter returns the age at which an interaction is deferred if Discord is near, and the least time from its
+// reading. That lets a program answer an interaction that was read late, as after a take-over of its shard.
+func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, needed bool) {
 	w := d.worker
 	if !w.Defers {
-		return deferRunningAfter, d.forKeys
-	}
-	// After a take-over of its shard it is read late. Its id tells, but only as well as this node's clock is set.
-	delay := max(millis(in.at-in.ID.Time().UnixMilli()), 0)
-	if delay > 2*answerWindow {
-		delay = 0
+		return deferral.Latest, beatEvery, d.forKeys
 	}
 	owner, owned := w.Copy(w.Owner(in.Pos))
 	was, _ := w.Opened(in.Pos)
 	runs := in.runner != nil && in.runner.phase == serving && (in.running || in.mayLag)
 	switch {
 	case runs && in.runner.anyRunning((*Event).isBacklog): // a backlog slows the node too
-		return max(deferral.After-delay, beatEvery), true
+		return deferral.After, beatEvery, true
 	case runs:
-		return deferRunningAfter, true
+		return deferral.Latest, beatEvery, true
 	case w.Finished(in.Pos):
-		return deferRunningAfter, d.forKeys
+		return deferral.Latest, beatEvery, d.forKeys
 	case owned && owner.Node != d.Self && in.Pos <= w.Read: // in case that node is cut off
-		return deferRunningAfter, !was.Answered
+		return deferral.Latest, beatEvery, !was.Answered
 	case owned: // it is about to begin, unless that takes too long
-		return max(deferral.After-delay, beatEvery), true
+		return deferral.After, beatEvery, true
 	}
-	return deferral.After - delay, true
+	return deferral.After, 0, true
 }
 
 // isBacklog is false for an event that waits for a user: it may run for minutes, and is no work meanwhile.

@@ -49,6 +49,8 @@ type interactions struct {
 	byToken    map[string]*Interaction
 	watched    []*Interaction // those that may need a deferral, or its withdrawal
 	forKeys    bool           // a key has fsm.RightDefer
+	distance   deferral.Distance
+	measureAt  Time // the distance isn't asked for again before
 }
 
 // readInteractions follows the journals. Every host does, since the worker's node may be the one that has died.

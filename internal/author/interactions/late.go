@@ -7,11 +7,11 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	shared "github.com/botnode/botnode/internal/deferral"
 )
 
-// AnswerWindow is how long Discord accepts the first answer to an
-// interaction (interactions/receiving-and-responding.mdx).
-const AnswerWindow = 3 * time.Second
+// AnswerWindow is how long Discord accepts the first answer to an interaction.
+const AnswerWindow = shared.AnswerWindow
 
 // TokenWindow is how long an interaction that has an answer takes edits and follow-ups.
 const TokenWindow = fsm.InteractionLife * time.Millisecond

@@ -2,6 +2,7 @@
 // how it answers.
 'use strict';
 
+const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const { ButtonStyle, Client, ComponentType, Events, MessageFlags } = require('discord.js');
 
@@ -14,12 +15,24 @@ const client = new Client({ intents: ['Guilds', 'GuildMembers', 'GuildMessages',
 const button = (id) => ({ type: ComponentType.Button, style: ButtonStyle.Primary, customId: id, label: id });
 
 /**
+ * Updates a public message at once, and a private one after a deferral.
+ * @param {import('discord.js').ButtonInteraction} click
+ * @param {string} content
+ */
+async function update(click, content) {
+  if (!click.message.flags.has(MessageFlags.Ephemeral)) return click.update({ content });
+  const { resource } = await click.deferUpdate({ withResponse: true });
+  assert.equal(resource.message.id, click.message.id);
+  return click.editReply({ content });
+}
+
+/**
  * @param {import('discord.js').RepliableInteraction} interaction
  * @param {string} how
  */
 async function answer(interaction, how) {
   const content = `answer ${interaction.id}`;
-  if (how === 'update') return interaction.update({ content });
+  if (how === 'update') return update(interaction, content);
   const flags = how.includes('private') ? MessageFlags.Ephemeral : undefined;
   const message = {
     content,
@@ -27,7 +40,8 @@ async function answer(interaction, how) {
     files: how.includes('file') ? [{ name: 'answer.txt', attachment: Buffer.from(content) }] : [],
   };
   if (!how.includes('later')) return interaction.reply({ ...message, flags });
-  await interaction.deferReply({ flags });
+  const { resource } = await interaction.deferReply({ flags, withResponse: true });
+  assert.ok(resource.message.flags.has(MessageFlags.Loading));
   return interaction.editReply(message);
 }
 
@@ -39,7 +53,9 @@ client.on(Events.InteractionCreate, async (interaction) => {
     return;
   }
   const response = await answer(interaction, interaction.options.getString('how') ?? interaction.commandName);
-  response.createMessageComponentCollector({ filter: (click) => click.customId === 'collected', time: 60_000 })
+  /** @param {import('discord.js').MessageComponentInteraction} click */
+  const filter = (click) => click.customId === 'collected' && click.message.interaction.id === interaction.id;
+  response.createMessageComponentCollector({ filter, time: 60_000 })
     .on('collect', (click) => answer(click, 'public').catch(console.error));
 });
 

@@ -1,0 +1,95 @@
+package rest_test
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+)
+
+// farAPI answers each request after a time.
+type farAPI struct {
+	takes  time.Duration
+	status int
+	body   string
+}
+
+func (a *farAPI) RoundTrip(req *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	w.Header().Set("Date", time.Now().UTC().Format(http.TimeFormat))
+	w.WriteHeader(a.status)
+	_, _ = w.WriteString(a.body)
+	return w.Result(), pause.For(req.Context(), a.takes)
+}
+
+func readFrom(t *testing.T, trip *rest.RoundTripper, method, path string, bodySize int) string {
+	t.Helper()
+	req, _ := http.NewRequestWithContext(t.Context(), method, path, bytes.NewReader(make([]byte, bodySize)))
+	res, err := trip.RoundTrip(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = res.Body.Close() }()
+	body, _ := io.ReadAll(res.Body)
+	return string(body)
+}
+
+func TestDistance(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		var api farAPI
+		var skew time.Duration
+		trip, err := rest.New(rest.Options{Transport: &api, Wall: func() time.Time { return time.Now().Add(skew) }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer trip.Close()
+		for _, step := range []struct {
+			what                string
+			times, status, size int
+			ms, skewMS, wantMS  time.Duration
+			wantAhead           bool
+		}{
+			{"the first response", 1, 200, 0, 100, 0, 100, false},
+			{"a slow one", 1, 200, 0, 1900, 0, 1900, false},
+			{"the next", 1, 200, 0, 100, 0, 100, false},
+			{"an upload", 2, 200, 1 << 20, 5000, 0, 100, false},
+			{"an outage", 2, 500, 0, 5000, 0, 100, false},
+			{"another slow one", 1, 200, 0, 900, 0, 900, false},
+			{"the next", 1, 200, 0, 100, 0, 900, false},
+			{"a clock that is ahead", 1, 200, 0, 100, 1100, 900, true},
+			{"fast ones, and a clock that is behind", 8, 200, 0, 100, -5000, 100, false},
+		} {
+			api = farAPI{takes: step.ms * time.Millisecond, status: step.status}
+			skew = step.skewMS * time.Millisecond
+			for range step.times {
+				readFrom(t, trip, http.MethodPost, "/things", step.size)
+			}
+			want := deferral.Distance{RoundTrip: step.wantMS * time.Millisecond, ClockChecked: !step.wantAhead}
+			if got := trip.Distance(); got != want {
+				t.Errorf("after %s: got %+v, want %+v", step.what, got, want)
+			}
+		}
+	})
+}
+
+func TestFollowUpIsCompletedOnItsChannelsRoute(t *testing.T) {
+	const metadata = `"interaction_metadata":{"id":"5","type":2,"name":"x","user":{"id":"6"}}`
+	trip, err := rest.New(rest.Options{Transport: &farAPI{status: http.StatusOK, body: "{" + metadata + "}"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer trip.Close()
+	want := "{" + metadata + `,"interaction":{"id":"5","type":2,"name":"x","user":{"id":"6"}}}`
+	for _, method := range []string{http.MethodGet, http.MethodPatch} {
+		if got := readFrom(t, trip, method, "/channels/1/messages/2", 0); got != want {
+			t.Errorf("%s: got %s", method, got)
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package rest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/jsonscan"
+)
+
+// resourceType returns the type of the resource in Discord's response, or 0 if that has no message. A deferral has the
+// type of the answer that it stands for (discord-api-spec, InteractionCallbackResponse).
+func (a *FirstAnswer) resourceType() int {
+	switch a.Type {
+	case deferral.Message, deferral.Deferred:
+		return deferral.Message
+	case deferral.Update, deferral.DeferredUpdate:
+		return deferral.Update
+	}
+	return 0
+}
+
+// callbackResponse makes what Discord would have answered; nil if the program hasn't asked for a body. m is what the
+// program takes for @original.
+func (l *Late) callbackResponse(ctx context.Context, a *FirstAnswer, m shown) []byte {
+	if !a.withResponse {
+		return nil
+	}
+	switch {
+	case a.Type == deferral.Deferred && m.is == placeholder:
+		flags := gjson.GetBytes(m.raw, "flags").Int() | deferral.FlagLoading
+		m.raw = jsonscan.Merge(nil, m.raw, fmt.Appendf(nil, `{"content":"","flags":%d}`, flags), nil)
+	case a.Type == deferral.DeferredUpdate && l.Source != 0 && m.is != source: // an earlier run answered otherwise
+		m, _ = l.look(ctx, l.Source) // the response can do without
+	}
+	interaction := map[string]any{
+		"id": l.ID, "type": l.Type, "response_message_loading": a.Type == deferral.Deferred,
+		"response_message_ephemeral": a.Private || deferral.Private(m.raw),
+	}
+	response := map[string]any{"interaction": interaction}
+	resource := map[string]any{"type": a.resourceType()}
+	if json.Valid(m.raw) {
+		interaction["response_message_id"] = m.id()
+		resource["message"] = json.RawMessage(m.raw)
+	}
+	nothingToUpdate := a.resourceType() == deferral.Update && l.Source == 0
+	if a.resourceType() != 0 && !nothingToUpdate {
+		response["resource"] = resource
+	}
+	body, _ := json.Marshal(response) // all are valid JSON
+	return body
+}
