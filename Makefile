@@ -96,6 +96,7 @@ chaos:
 	go test ./test/model -run 'TestModel$$|TestScenarios' -v -timeout 60m -model.seeds 16000
 	go test ./test/chaos -run TestSearch -timeout 6h -chaos.seeds 2000
 	go test ./test/chaos -run TestSearch -timeout 1h -chaos.seeds 100 -chaos.kinds op-forget-slow,member-demote,kill-unheard
+	go test ./test/guards -run TestSearchFinds -v -timeout 2h
 	go test ./test/chaos -run TestChaos -v -timeout 60m -chaos.time 20m -chaos.seeds 10
 
 # 5,000 messages a second for ten minutes, and a kill every ten seconds.

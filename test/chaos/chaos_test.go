@@ -201,14 +201,14 @@ func schedule(t *testing.T, o options) []fault {
 
 // TestSearch runs seeds on the virtual clock, on all cores.
 func TestSearch(t *testing.T) {
-	seeds := seeds(10, 45, 74)
+	seeds := seeds(52, 56, 87)
 	results := make([]*result, len(seeds))
 	t.Cleanup(func() {
 		sum := total(t, results)
 		if *seedFlag != 0 || *seedsFlag != 0 || *listFlag || *kindsFlag != "" || slices.Contains(results, nil) {
 			return
 		}
-		for _, action := range []string{"restore", "interrupt", "forget", "leave", "remove", "wipe", "demote"} {
+		for action := range strings.FieldsSeq("restore interrupt forget leave remove wipe demote deploy idle drop") {
 			if sum.actions[action] == 0 {
 				t.Errorf("none of the fixed seeds has the action %q: choose others with -chaos.list", action)
 			}

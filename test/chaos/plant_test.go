@@ -5,6 +5,8 @@ package chaos
 import (
 	"context"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,14 +15,16 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestJudgeFindsWhatIsPlanted has happen what a sound cluster is not to be blamed
 // for, without the run's knowledge. Each must be found.
 func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 	for name, tt := range map[string]struct {
-		plant func(*run)
-		want  []string
+		plant  func(*run)
+		want   []string
+		worker bool
 	}{
 		"answers twice, a session's end, a process's end and silence": {func(r *run) {
 			r.inject(sim.Fault{Kind: "rest_error", Bucket: "messages.create", Status: 502, After: true, Count: 10})
@@ -32,18 +36,29 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 			defer r.around(r.others(nil), []int{testcluster.Discord}, severed)()
 			defer r.around([]int{r.cluster.nodes[0].Machine}, r.others(nil), severed)() // a minority is no excuse
 			time.Sleep(answerLimit + second)
-		}, []string{"doubled [", "a RESUME was refused", "mike has ended by itself", "shard 1 was silent"}},
+		}, []string{"doubled [", "a RESUME was refused", "mike has ended by itself", "shard 1 was silent"}, false},
 		"a restore that undoes what was before its backup": {func(r *run) {
 			x := &restoration{witness: historyPrefix + "witness"}
 			r.insist("no backup can be saved", x.save)
 			time.Sleep(second)
 			x.saved = span{time.Now(), time.Now()}
 			r.restore(x, rand.New(rand.NewPCG(1, 1)), false)
-		}, []string{"joe: ", "is not linearizable"}},
+		}, []string{"joe: ", "is not linearizable"}, false},
+		"a worker that is killed, and loses its file": {func(r *run) {
+			time.Sleep(3 * second)
+			wait.Until(r.cluster.T, "a listener runs", r.worker.hasUnfinishedRun)
+			running := r.worker.running()
+			running.Do(func() {
+				r.cluster.Must(os.WriteFile(filepath.Join(running.Dir, stateFile), []byte(`{"Keys":{}}`), 0o600))
+			})
+			running.Kill()
+			time.Sleep(3 * second)
+		}, []string{"though nothing has crashed", "has started without message/4", "the file lacks it"}, true},
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
 			o := virtualOptions(t, 1, 0)
 			o.nonceOff = true
+			o.worker = tt.worker
 			r := begin(t, o)
 			r.during(t.Context(), func(context.Context) {
 				time.Sleep(calm)
@@ -58,4 +73,15 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 			}
 		})
 	}
+}
+
+func (w *workerBooks) hasUnfinishedRun() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, runs := range w.runs {
+		if runs[len(runs)-1].saved.IsZero() {
+			return true
+		}
+	}
+	return false
 }
