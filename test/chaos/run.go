@@ -317,7 +317,7 @@ var errNotWell = errors.New("not well")
 func served(st api.Status, o options) error {
 	// The status remembers a worker's crashes for five minutes, and says which deploy has failed until the next one.
 	isOnlyOfThePast := !slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
-		return !slices.Contains([]string{"worker_crashing", "worker_deploy_failed"}, p.Code)
+		return !slices.Contains([]string{"worker_crashing", "worker_deploy_failed", "worker_rolled_back"}, p.Code)
 	})
 	isWell := st.Health == "ok" || (o.worker && isOnlyOfThePast)
 	if !isWell || st.Leader == nil || st.Stale || len(st.Nodes) != o.nodes || len(st.Shards) != o.shards {

@@ -95,7 +95,7 @@ func (p *payments) charge(ctx context.Context, order int, key string) (string, e
 	case err != nil:
 		return "", err
 	case response.StatusCode == http.StatusConflict:
-		return "", errInProgress
+		return "", botnode.RetryAfter(errInProgress, time.Second/2)
 	case response.StatusCode != http.StatusOK:
 		return "", fmt.Errorf("the service answers %s", response.Status)
 	}
