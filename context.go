@@ -46,6 +46,7 @@ type Context struct {
 	sending *announcement // set if this is the run that sends one
 	rand    *rand.Rand    // made by Rand
 
+	attempts  shard.Attempts // nil if failed is set
 	steps     runSteps
 	reply     replyState
 	autoDefer bool // the handler has the option AutoDefer

@@ -26,6 +26,24 @@ func Final(err error) error {
 	return fmt.Errorf("%w: %w", shard.ErrFinal, err)
 }
 
+// IsFinal reports whether the handler won't run again if it returns err now. That is the time to refund or to clean up.
+// It is true in the last attempt, for [Final] errors and a [UserError], and for a timeout or a refusal that isn't
+// retried. It is false for nil, after a conflict in the store, and if the event moves to another node.
+//
+// Return nil afterwards, since a handler that returns an error commits no writes.
+func (c *Context) IsFinal(err error) bool {
+	if err == nil || c.failed {
+		return err != nil
+	}
+	if c.Err() == nil && (errors.Is(err, ErrStale) || c.kv.txn.BeforeRequest() != nil) {
+		return false // it runs again whatever it returns
+	}
+	if asUserError(err) != nil || c.api.Late() {
+		return c.attempts.IsFinal(shard.Outcome{Err: Final(err)})
+	}
+	return c.attempts.IsFinal(c.failedOutcome(c.rt.bot.handlerFor(c.entry, c.handler), err))
+}
+
 // Refused reports whether Discord has refused a request because of a guild or a user, and would do so again: a
 // permission is missing, a channel is deleted, DMs are closed. To test for a specific cause, use IsJSONErrorCode of
 // disgo's package rest.

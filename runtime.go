@@ -261,7 +261,10 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 		attempt = rt.newAttempt(d, t)
 		t.OnCommit = attempt.Discard
 		c = rt.newContext(ctx, d, t, attempt)
-		c.steps.gate, t.OnRerun = d.Steps, c.warnOfSlowRerun
+		c.steps.gate = d.Steps
+		c.attempts = d.Attempts
+		t.OnRerun = c.warnOfSlowRerun
+		t.OnWait = c.warnOfWait
 		c.autoDefer = h.autoDefer
 		c.reply.private.Store(h.ephemeral)
 		c.planDeferral(h, d.Gate)
@@ -347,10 +350,14 @@ func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 		err = settled()
 	}
 	if err != nil {
-		return shard.Outcome{Err: h.failure(err), Postpone: c.api.Postponed(), Waited: c.api.Waited()}
+		return c.failedOutcome(h, err)
 	}
 	c.coverMissedTicks(h)
 	return shard.Outcome{}
+}
+
+func (c *Context) failedOutcome(h *handler, err error) shard.Outcome {
+	return shard.Outcome{Err: h.failure(err), Postpone: c.api.Postponed(), Waited: c.api.Waited()}
 }
 
 // Command returns the name under which an interaction's function is registered: a command's

@@ -49,14 +49,16 @@ func collectStepOptions(opts []StepOption) (o stepOptions) {
 }
 
 // AtMostOnce keeps a step's function from ever being called a second time. If it has left no result, because of a
-// crash, a panic or an error, the step returns [ErrInterrupted]. The option costs one more commit.
+// crash, a panic or an error, the step returns [ErrInterrupted]. The option costs one more commit. Only the restore
+// of a backup from before the call can repeat it.
 func AtMostOnce() StepOption { return func(o *stepOptions) { o.atMostOnce = true } }
 
 // Step calls f, and keeps its result until the event is done. If the handler runs again, after a conflict, an error, a
 // move or a crash, it gets that result, and f isn't called. Use it for calls that are slow or paid.
 //
 // An error isn't kept, and a crash during f loses its result. Then f is called again, with the same key: send that to
-// the service as an idempotency key, or see [AtMostOnce].
+// the service as an idempotency key, or see [AtMostOnce]. To wait for a service that is busy with the key, see
+// [RetryAfter].
 //
 // The name tells a handler's steps apart, so number those in a loop. Steps may run in goroutines. The result is stored
 // as JSON, of at most 256 KiB. f must not use the handler's store, timers or announcements: a later run would skip
@@ -165,18 +167,18 @@ func (s *step) end() {
 	s.running = false
 }
 
-// run returns the step's stored result, after getting it from call if there is none.
-func (s *step) run(o stepOptions, call func() ([]byte, error)) ([]byte, error) {
+// try returns the step's stored result, after getting it from call if there is none.
+func (s *step) try(o stepOptions, call func() ([]byte, error)) ([]byte, error) {
 	c := s.c
 	steps, err := c.rt.node.Load().Steps(c.rt.name)
 	if err != nil {
 		return nil, stepError(s.name, err)
 	}
-	begun := time.Now()
 	endCall := func() {}
 	defer func() { endCall() }()
 	raw, err := steps.Step(c, rest.Step{
-		Event: c.entry.Pos, Name: s.key, AtMostOnce: o.atMostOnce, Note: s.replyRecord, OnSkip: s.adoptReply,
+		Event: c.entry.Pos, Name: s.key, Title: s.name, AtMostOnce: o.atMostOnce,
+		Note: s.replyRecord, OnSkip: s.adoptReply,
 		Gate: func() (err error) {
 			endCall, err = c.beginCall()
 			return err
@@ -190,7 +192,6 @@ func (s *step) run(o stepOptions, call func() ([]byte, error)) ([]byte, error) {
 			return raw, err
 		},
 	})
-	c.steps.took.Add(int64(time.Since(begun)))
 	s.succeeded = err == nil
 	if errors.Is(err, rest.ErrInterrupted) {
 		if err := s.findReply(steps); err != nil {

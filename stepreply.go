@@ -132,7 +132,8 @@ func (s *step) findReply(steps *rest.RoundTripper) error {
 		}
 		return s.replyRecord(), nil
 	}
-	record, err := steps.Step(c, rest.Step{Event: c.entry.Pos, Name: c.stepKey(s.name, "found reply"), Call: find})
+	key := c.stepKey(s.name, "found reply")
+	record, err := steps.Step(c, rest.Step{Event: c.entry.Pos, Name: key, Title: s.name, Call: find})
 	s.adoptReply(record)
 	return err
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/drafts"
 	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/replica"
 )
 
@@ -129,6 +128,15 @@ func (kv *KV) update(key string, f func([]byte) ([]byte, error)) error {
 	return kv.txn.Update(key, f)
 }
 
+// warnOfWait is called when a run has waited long for another handler that uses one of its keys.
+func (c *Context) warnOfWait(w drafts.Wait) {
+	log := c.Logger()
+	c.rt.warnings.Add("wait of "+c.handler+" "+c.command, func(times int) {
+		log.Warn("a handler waits for another one that uses the same key", "code", "handler_waits", "key", w.Key,
+			"for", "handler "+w.Handler, "for_pos", w.Pos, "state", w.State, "times", times)
+	})
+}
+
 // Store is the bot's replicated key-value store for code outside of handlers: each write commits by itself, when its
 // method returns nil. After an error, the write may or may not have been committed. Reads see the state of this node,
 // which includes every completed write of this Store. A Store is safe for concurrent use.
@@ -197,23 +205,28 @@ func (s *Store) write(ch fsm.KVChange, ifVersion *uint64, also ...fsm.KVChange) 
 	if ifVersion != nil {
 		cmd.Conditional, cmd.IfVersion = true, *ifVersion
 	}
+	generation := rt.generation()
 	version, err := n.WriteKV(s.ctx, cmd)
 	if errors.Is(err, replica.ErrFenced) {
 		return fmt.Errorf("%w: %w", ErrLockLost, err)
 	}
 	if err == nil {
-		err = s.applied(n, rt.name, version)
+		err = s.applied(rt, version, generation)
 	}
 	return err
 }
 
-// applied waits until this node has applied the write that gave a key this
-// version.
-func (s *Store) applied(n *node.Node, bot string, version uint64) error {
+// applied waits until this node has applied the write that gave a key this version. generation is from before the
+// write: a restore may have undone it, and then the store may never reach its version.
+func (s *Store) applied(rt *runtime, version, generation uint64) error {
+	n := rt.node.Load()
 	for {
 		changed, there := n.Changed(), false
-		if _, err := n.Bot(bot, func(b *fsm.Bot) { there = b.KVRev() >= version }); err != nil || there {
+		if _, err := n.Bot(rt.name, func(b *fsm.Bot) { there = b.KVRev() >= version }); err != nil || there {
 			return err
+		}
+		if rt.generation() != generation {
+			return n.Sync(s.ctx) // the write may as well have come after the restore
 		}
 		select {
 		case <-changed:

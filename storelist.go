@@ -51,7 +51,7 @@ type KeyChange struct {
 
 // Changes reports the current keys with a prefix, and then each key that changes. It reports states, not writes: of
 // several writes in quick succession it may show only the last. It scans the prefix after each log entry that changed
-// the store.
+// the store. After the restore of a backup it reports all keys again.
 //
 // Unless the loop breaks, the last item is an error: [ErrNotRunning], or context.Cause(ctx). Any other error says that
 // the node doesn't have the bot, as before it has joined its cluster. It is reported once, and a loop that continues
@@ -115,12 +115,15 @@ type watcher struct {
 	known   map[string]uint64 // the keys' versions
 	rev     uint64            // the store's revision
 	failing bool              // the last read failed
+
+	generation uint64 // the state's, as of rev and known
 }
 
 // report yields what is new, and returns whether the loop goes on.
 func (w *watcher) report(yield func(KeyChange, error) bool) bool {
 	var changes []KeyChange
-	err := w.store.read(func(b *fsm.Bot) { changes = w.changes(b) })
+	generation := w.store.bot.rt.Load().generation()
+	err := w.store.read(func(b *fsm.Bot) { changes = w.changes(b, generation) })
 	reported := w.failing
 	w.failing = err != nil
 	if err != nil {
@@ -134,16 +137,19 @@ func (w *watcher) report(yield func(KeyChange, error) bool) bool {
 	return true
 }
 
-// changes returns what has changed since the last call.
-func (w *watcher) changes(b *fsm.Bot) (out []KeyChange) {
-	if b.KVRev() == w.rev {
+// changes returns what has changed since the last call. A restore may leave the revision as it was, and bring other
+// values under the same versions, so after one all keys count as changed.
+func (w *watcher) changes(b *fsm.Bot, generation uint64) (out []KeyChange) {
+	restored := generation != w.generation
+	if b.KVRev() == w.rev && !restored {
 		return nil
 	}
 	w.rev = b.KVRev()
+	w.generation = generation
 	gone := maps.Clone(w.known)
 	for key, item := range b.KVScan(w.prefix, "") {
 		delete(gone, key)
-		if w.known[key] != item.Version && !w.store.bot.hides(key) {
+		if (restored || w.known[key] != item.Version) && !w.store.bot.hides(key) {
 			w.known[key] = item.Version
 			out = append(out, KeyChange{Key: key, Value: item.Value})
 		}

@@ -46,6 +46,7 @@ func Stream(
 	defer func() { s.replied.CompareAndSwap(false, view.i != nil) }() // for repeatReplies, but not for the result
 	defer view.showing.Wait()                                         // if f panics
 	raw, err := s.run(o, func() ([]byte, error) {
+		view.restart()
 		w := &streamBuffer{grown: make(chan struct{}, 1)}
 		defer w.showIn(c, view)() // outside of the call: a run that skips that shows the text all the same
 		err := s.call(func(ctx context.Context) error { return f(ctx, s.key, w) })

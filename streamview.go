@@ -66,7 +66,13 @@ func (v *streamView) key(kind string, n int) string { return v.c.stepKey(v.name,
 
 // once is a step of botnode's own.
 func (v *streamView) once(key string, call func() ([]byte, error)) ([]byte, error) {
-	return v.steps.Step(v.c, rest.Step{Event: v.c.entry.Pos, Name: key, Call: call})
+	return v.steps.Step(v.c, rest.Step{Event: v.c.entry.Pos, Name: key, Title: v.name, Call: call})
+}
+
+// restart prepares for a call of the function. What an earlier call in this run has shown counts as an earlier run's.
+func (v *streamView) restart() {
+	v.showing.Wait()
+	v.earlier = max(v.earlier, len(v.sent))
 }
 
 // update shows a text that will grow, unless an earlier run may have shown more.

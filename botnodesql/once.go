@@ -48,7 +48,8 @@ func once[T any](c Context, db *DB, name string, f func(*sql.Tx) (T, error)) (T,
 	id, first := c.Key()+"/"+name, false
 	err := db.transact(c, func(tx *sql.Tx) (err error) {
 		if first, err = db.claim(c, tx, id); err != nil {
-			return fmt.Errorf("botnodesql: %q: storing the idempotency key: %w", name, err)
+			return fmt.Errorf("botnodesql: %q: storing the idempotency key, "+
+				"which waits for an open transaction of an earlier run: %w", name, err)
 		}
 		var stored string
 		if first {

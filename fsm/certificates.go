@@ -154,12 +154,13 @@ func (t *Trust) changed() {
 
 // Transplant adapts s, a backup's state, to the cluster whose current state is now. It takes the
 // certificates, secrets and tokens from now, and so drops what another cluster's secret has sealed.
-// Positions and versions continue above those of both states, so that no number that a client holds
-// is reused.
+// Positions, versions and the fences of locks continue above those of both states, so that no number
+// that a client holds is reused.
 func (s *State) Transplant(now *State) {
 	for _, b := range s.botsAndRemoved() {
 		if had := cmp.Or(now.bots[b.Name], now.removed[b.Name]); had != nil {
 			b.LastPos, b.kv.rev = max(b.LastPos, had.LastPos), max(b.kv.rev, had.kv.rev)
+			b.fence = max(b.fence, had.fence)
 		}
 	}
 	s.trust, s.agreed = now.trust, now.agreed

@@ -113,6 +113,13 @@ func (c *deadlineContext) end() (paused time.Duration) {
 	return c.paused
 }
 
+// pausedSoFar returns the sum of the finished pauses.
+func (c *deadlineContext) pausedSoFar() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.paused
+}
+
 // context returns inner, and makes it if need be.
 func (c *deadlineContext) context() context.Context {
 	c.mu.Lock()

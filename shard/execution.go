@@ -153,21 +153,15 @@ func (x *execution) excused(err error) bool {
 // fail ends an attempt that has failed.
 func (x *execution) fail(err error) {
 	p, failures := x.policy(), x.run.Attempt-x.run.Excused
+	slow := errors.Is(err, errDeadline) && !x.stalled && x.d.m.Fresh() // else the handler isn't what was slow
+	if slow {
+		x.logTimeout()
+	}
 	f := fsm.HandlerError{
 		Handler: x.run.Handler, Err: truncate(x.withCommandName(err.Error()), maxErrorText),
-		Limit: uint32(max(0, p.Attempts)),
+		Limit: x.attemptLimit(err, slow),
 	}
-	if errors.Is(err, ErrNoHandler) || errors.Is(err, ErrUnreadable) || errors.Is(err, ErrFinal) || x.expired() {
-		f.Limit = 1
-	}
-	if errors.Is(err, errDeadline) && !x.stalled && x.d.m.Fresh() { // else the handler isn't what was slow
-		x.logTimeout()
-		if p.FinalTimeout {
-			f.Limit = 1
-		}
-	}
-	limit := cmp.Or(f.Limit, x.d.m.maxAttempts(x.run.Entry.Bot))
-	spent := limit > 0 && failures >= limit
+	limit, spent := x.spends(f.Limit)
 	if limit > 1 && x.run.Excused > 0 { // the log counts the excused attempts, too
 		f.Limit = limit + x.run.Excused
 	}

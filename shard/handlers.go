@@ -31,6 +31,8 @@ type Delivery struct {
 	Gate func() error
 	// Steps is asked before each step. It is nil after the last attempt.
 	Steps StepGate
+	// Attempts is nil after the last attempt, too.
+	Attempts Attempts
 	// Extend gives the run so much time from now on, if it has less. It is nil unless the entry is an interaction
 	// and the handler has no Timeout of its own.
 	Extend func(time.Duration)
@@ -42,6 +44,12 @@ type Delivery struct {
 type StepGate interface {
 	// BeforeStep returns nil if it may. Otherwise the run is over, and is repeated without counting as a failure.
 	BeforeStep() error
+}
+
+// Attempts knows whether a handler has another attempt.
+type Attempts interface {
+	// IsFinal reports whether the handler would be given up if its run failed now, with this outcome.
+	IsFinal(Outcome) bool
 }
 
 // Outcome is the result of a handler's run.

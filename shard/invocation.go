@@ -43,7 +43,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 	out, panicked := x.callHandler(traced, Delivery{
 		Entry: x.run.Entry, Handler: name, Attempt: x.run.Attempt, Repeat: x.run.Repeat || x.ran,
 		Excused: x.run.Excused, Urgent: x.urgent, Waits: &inv.waits,
-		Gate: x.gate, Steps: x, Extend: x.extender(ctx), Notes: notes,
+		Gate: x.gate, Steps: x, Attempts: x, Extend: x.extender(ctx), Notes: notes,
 	})
 	if !x.current.CompareAndSwap(inv, nil) {
 		return out, errDeadline // abandoned
@@ -58,8 +58,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 	case out.Err != nil && out.Postpone > 0:
 		result, out.Err = ResultPostponed, postponedError{out.Err, out.Postpone}
 	case out.Err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		paused := ctx.end()
-		x.stalled = out.Waited-paused > (time.Since(inv.since)-paused)/2
+		x.stalled = inv.stalledBy(&out)
 		result, out.Err = ResultTimedOut, fmt.Errorf("%w: %w", errDeadline, out.Err)
 	case x.unanswerable(out.Err):
 		result, out = ResultFailed, Outcome{}

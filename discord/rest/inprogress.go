@@ -5,6 +5,11 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/logthrottle"
 )
 
 // InProgress lets one request of a name be in progress at a time, so that a repeat waits for the first one's answer.
@@ -27,6 +32,25 @@ func (u *InProgress) Enter(ctx context.Context, name string) (release func(), er
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// reportWaitAfter is how long a repeat waits for the call before it until that is logged.
+const reportWaitAfter = 10 * time.Second
+
+// enter is u.Enter, with a warning if that takes long. what names the call, and event is its position or 0.
+func (t *RoundTripper) enter(
+	ctx context.Context, u *InProgress, name, what string, event uint64,
+) (release func(), err error) {
+	report := time.AfterFunc(reportWaitAfter, func() {
+		at := logthrottle.Now()
+		t.waiting.Add(what, func(times int) {
+			t.opts.Logger.Warn("a call waits for the same call of an earlier run to end",
+				zap.String("code", "handler_waits"), zap.String("for", what), zap.Uint64("pos", event),
+				zap.Int("times", times), at)
+		})
+	})
+	defer report.Stop()
+	return u.Enter(ctx, name)
 }
 
 // claim takes a free name and returns nil, or returns the channel of the request that has it.

@@ -165,7 +165,7 @@ func (c *call) runCovered() (*http.Response, error) {
 // runDetached sends a request that would act twice, and stores its answer. Once on the wire it outlasts its caller.
 func (c *call) runDetached() (*http.Response, error) {
 	ctx := c.original.Context()
-	release, err := c.t.underway.Enter(ctx, c.name)
+	release, err := c.t.enter(ctx, &c.t.underway, c.name, c.route.Key, c.event())
 	if err != nil {
 		closeBody(c.out)
 		return nil, err

@@ -39,6 +39,7 @@ type RoundTripper struct {
 	distance  distanceMeter
 	limited   logthrottle.Log[Scope]  // 429s, for the log
 	differing logthrottle.Log[string] // repeats with another body, by route
+	waiting   logthrottle.Log[string] // see enter
 	underway  InProgress
 	steps     InProgress
 	sentAs    recent[string]  // the nonce that Discord got, by the one that a worker has enforced
@@ -85,6 +86,7 @@ func (t *RoundTripper) Close() {
 	t.cancel()
 	t.limited.Close()
 	t.differing.Close()
+	t.waiting.Close()
 	if t.local != nil {
 		t.local.close()
 	}

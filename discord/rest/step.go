@@ -32,6 +32,7 @@ var (
 type Step struct {
 	Event uint64 // its position
 	Name  string // a result of Nonce
+	Title string // names it in the log
 	// AtMostOnce stores a claim before the call. A run that finds another's claim gets ErrInterrupted.
 	AtMostOnce bool
 	// Gate, if set, may refuse the call.
@@ -53,7 +54,7 @@ func (t *RoundTripper) HasStep(name string) bool {
 
 // Step returns the step's stored result, after making the call if there is none. The result must not be changed.
 func (t *RoundTripper) Step(ctx context.Context, s Step) ([]byte, error) {
-	release, err := t.steps.Enter(ctx, s.Name)
+	release, err := t.enter(ctx, &t.steps, s.Name, "step "+s.Title, s.Event)
 	if err != nil {
 		return nil, err
 	}

@@ -93,6 +93,9 @@ func (ai *chat) complete(ctx context.Context, key string, history []turn, w io.W
 		return err
 	}
 	defer func() { _ = res.Body.Close() }()
+	if res.StatusCode == http.StatusConflict { // it still works on the call of a node that has died
+		return botnode.RetryAfter(fmt.Errorf("the model's endpoint answers %s", res.Status), time.Second)
+	}
 	for lines := bufio.NewScanner(res.Body); lines.Scan(); {
 		data := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "data:"))
 		if data == "[DONE]" {

@@ -26,6 +26,7 @@ type model struct {
 	words int
 
 	mu   sync.Mutex
+	busy time.Time           // until then it answers 409
 	keys map[string][]string // of the calls, by question
 }
 
@@ -36,9 +37,10 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	question := body.Messages[len(body.Messages)-1].Content
-	m.mu.Lock()
-	m.keys[question] = append(m.keys[question], r.Header.Get("Idempotency-Key"))
-	m.mu.Unlock()
+	if !m.accept(question, r.Header.Get("Idempotency-Key")) {
+		w.WriteHeader(http.StatusConflict)
+		return
+	}
 	for word := range strings.SplitAfterSeq(m.answer(question, len(body.Messages)-1), " ") {
 		_, _ = fmt.Fprintf(w, "data: {\"choices\":[{\"delta\":{\"content\":%q}}]}\n\n", word)
 		if http.NewResponseController(w).Flush() != nil || pause.For(r.Context(), time.Second) != nil {
@@ -46,6 +48,22 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	_, _ = fmt.Fprint(w, "data: [DONE]\n\n")
+}
+
+func (m *model) accept(question, key string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if time.Now().Before(m.busy) {
+		return false
+	}
+	m.keys[question] = append(m.keys[question], key)
+	return true
+}
+
+func (m *model) stayBusy(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.busy = time.Now().Add(d)
 }
 
 func (m *model) answer(question string, turnsBefore int) string {
@@ -103,6 +121,12 @@ func TestCallsForEachQuestion(t *testing.T) {
 		"rolling restarts": {15, 1, func(c conversation) {
 			owner := c.Owner(0)
 			c.Stop(owner)
+			c.Restart(owner)
+		}},
+		"kills, while the endpoint works on": {8, 2, func(c conversation) {
+			c.model.stayBusy(20 * time.Second)
+			owner := c.Owner(0)
+			c.Kill(owner)
 			c.Restart(owner)
 		}},
 		"kills": {8, 2, func(c conversation) {

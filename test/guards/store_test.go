@@ -138,10 +138,24 @@ func restoreGuards() []guard {
 			test: "TestRestoreOfADeposedLeader",
 		},
 		{
+			name: "restore/drafts-running", protects: "No handler reads the writes of a run that a restore has ended.",
+			file: "internal/author/drafts/drafts.go",
+			cut:  "t.generation != d.current",
+			with: "t.generation > d.current",
+			test: "TestRestoreHidesARunningHandler",
+		},
+		{
+			name: "restore/fence", protects: "The fences of locks go on rising after a restore.",
+			file: "fsm/certificates.go",
+			cut:  "b.fence = max(b.fence, had.fence)",
+			with: "",
+			pkg:  "test/scenario/author", test: "TestFencesRiseAcrossARestore",
+		},
+		{
 			name: "restore/drafts", protects: "A handler doesn't wait for a commit that a restore has undone.",
-			file: "internal/author/drafts/end.go",
-			cut:  "t.generation != generation",
-			with: "t.generation > generation",
+			file: "internal/author/drafts/restore.go",
+			cut:  "d.remove(q.items[0].txn)",
+			with: "break",
 			test: "TestHandlerIsPendingAgainAfterItsCommit/restore",
 		},
 		{

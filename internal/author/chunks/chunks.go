@@ -24,6 +24,17 @@ type Node interface {
 	Bot(name string, f func(*fsm.Bot)) (uint64, error)
 	// Changed returns a channel that is closed at the next change of the state.
 	Changed() <-chan struct{}
+	// View shows the whole state on this node.
+	View(f func(*fsm.State)) uint64
+}
+
+// errRestored ends the wait for an answer whose session or whose entries may be gone.
+var errRestored = errors.New("botnode: the member list is incomplete: " +
+	"a backup was restored during the request; repeat it")
+
+func generationOf(n Node) (generation uint64) {
+	n.View(func(s *fsm.State) { generation = s.Generation })
+	return generation
 }
 
 // errGone means that the journal dropped the answer before it was read.
@@ -36,6 +47,7 @@ func Collect(ctx context.Context, n Node, bot string, ask func(nonce string) err
 	var nonce [12]byte
 	_, _ = rand.Read(nonce[:]) // never fails
 	a := answer{nonce: hex.EncodeToString(nonce[:]), seen: make(map[int]bool)}
+	generation := generationOf(n)
 	_, _ = n.Bot(bot, func(b *fsm.Bot) { a.pos = b.LastPos })
 	if err := ask(a.nonce); err != nil {
 		return nil, err
@@ -43,6 +55,9 @@ func Collect(ctx context.Context, n Node, bot string, ask func(nonce string) err
 	var again <-chan time.Time
 	for {
 		changed := n.Changed()
+		if generationOf(n) != generation {
+			return nil, errRestored
+		}
 		if err := a.read(n, bot); err != nil {
 			return nil, err
 		}

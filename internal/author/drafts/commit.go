@@ -15,6 +15,8 @@ const maxRecomputes = 100
 func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 	stop := t.startDelayTimer(ctx)
 	defer stop()
+	var wait longWait
+	defer wait.end()
 	for tries := 0; ; {
 		changed := t.d.changed()
 		out, first, ok := t.prepareCommit()
@@ -22,12 +24,14 @@ func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 		case ok:
 			return out, true
 		case first != nil:
-			if err := t.d.await(ctx, first, changed); err != nil {
+			wait.begin(t, t.awaitedCommit)
+			if err := t.d.await(ctx, first, changed, wait.overdue); err != nil {
 				t.withdraw()
 				return shard.Outcome{Err: err}, true
 			}
 		case tries == maxRecomputes || !t.recompute():
-			stop() // rerun has a timer of its own
+			stop() // rerun has timers of its own
+			wait.end()
 			return t.rerun(ctx)
 		default:
 			tries++
@@ -52,6 +56,7 @@ func (t *Txn) prepareCommit() (out shard.Outcome, first *predecessor, ok bool) {
 	d := t.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.forgetRestored()
 	d.dropApplied()
 	for key := range t.queues {
 		d.sync(key)
@@ -59,7 +64,7 @@ func (t *Txn) prepareCommit() (out shard.Outcome, first *predecessor, ok bool) {
 	if !t.queued && !d.enqueue(t) {
 		return out, nil, false
 	}
-	if blocker := d.blocker(t); blocker != nil {
+	if blocker, _ := d.blocker(t); blocker != nil {
 		return out, &predecessor{txn: blocker, left: blocker.left}, false
 	}
 	out = shard.Outcome{Again: t.afterConflict, End: t.end}
@@ -111,7 +116,8 @@ func (t *Txn) recompute() (ok bool) {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
 	t.d.drop(t)
-	if !t.readsValid() || len(t.updateReads) > 0 && len(t.ranges) > 0 {
+	restored := t.generation != t.d.current
+	if restored || !t.readsValid() || (len(t.updateReads) > 0 && len(t.ranges) > 0) {
 		return false
 	}
 	if len(t.updateReads) == 0 {

@@ -30,13 +30,14 @@ type Drafts struct {
 	wall       func() time.Time // the clock by which keys expire
 	blockLimit time.Duration    // blockLimit, except in tests
 
-	mu     sync.Mutex // guards what follows, and every Txn
-	last   uint64     // the last position.seq assigned
-	queues map[string]*keyQueue
-	index  keySet              // the keys of queues
-	locks  map[string]*keyLock // locks in use
-	ended  []*Txn              // committed, and perhaps not applied here yet
-	reruns reruns
+	mu      sync.Mutex // guards what follows, and every Txn
+	current uint64     // the generation that all queued transactions belong to
+	last    uint64     // the last position.seq assigned
+	queues  map[string]*keyQueue
+	index   keySet              // the keys of queues
+	locks   map[string]*keyLock // locks in use
+	ended   []*Txn              // committed, and perhaps not applied here yet
+	reruns  reruns
 	// rangeTxns are the transactions that have listed or deleted ranges. They join every new queue whose key is in
 	// one.
 	rangeTxns []*Txn
@@ -67,6 +68,9 @@ func New(n Node) *Drafts {
 
 // enqueue puts a transaction behind all others, if its reads are still valid there.
 func (d *Drafts) enqueue(t *Txn) bool {
+	if t.generation != d.current {
+		return false // its handler hasn't noticed yet that a restore has ended its run
+	}
 	keys := t.keys()
 	for _, key := range keys {
 		d.sync(key)
@@ -229,17 +233,17 @@ func (d *Drafts) hasDependents(t *Txn) bool {
 	return false
 }
 
-// blocker returns a transaction that has to commit before t, nil for none.
-func (d *Drafts) blocker(t *Txn) *Txn {
+// blocker returns a transaction that has to commit before t, nil for none, and the key because of which it has to.
+func (d *Drafts) blocker(t *Txn) (*Txn, string) {
 	for key := range t.queues {
 		q := d.queues[key]
 		for _, s := range slices.Backward(q.items[:q.index(t)]) {
 			if conflicting(s.txn, t, key) {
-				return s.txn
+				return s.txn, key
 			}
 		}
 	}
-	return nil
+	return nil, ""
 }
 
 // drop takes a transaction out of the order, along with the transactions that built on it.

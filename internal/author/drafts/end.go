@@ -27,17 +27,15 @@ func (d *Drafts) end(t *Txn, committed bool) {
 	d.drop(t)
 }
 
-// dropApplied removes the transactions that this node has applied, and those that a restore has undone. The restored
-// state may have their entries pending again, and the handler's next run would wait for its earlier one for ever.
+// dropApplied removes the transactions that this node has applied.
 func (d *Drafts) dropApplied() {
 	if len(d.ended) == 0 {
 		return
 	}
 	var applied []*Txn
-	generation := d.generation()
 	d.state(func(b *fsm.Bot) {
 		d.ended = slices.DeleteFunc(d.ended, func(t *Txn) bool {
-			done := !t.queued || t.generation != generation || t.applied(b)
+			done := !t.queued || t.applied(b)
 			if done {
 				applied = append(applied, t)
 			}
@@ -58,8 +56,8 @@ type predecessor struct {
 }
 
 // await waits until first leaves the order or commits, or, once it has committed, until the state changes. It evicts
-// first if its handler has blocked others for too long.
-func (d *Drafts) await(ctx context.Context, first *predecessor, changed <-chan struct{}) error {
+// first if its handler has blocked others for too long, or if the wait is overdue.
+func (d *Drafts) await(ctx context.Context, first *predecessor, changed, overdue <-chan struct{}) error {
 	t, left := first.txn, first.left
 	d.mu.Lock()
 	if !t.committed {
@@ -79,6 +77,12 @@ func (d *Drafts) await(ctx context.Context, first *predecessor, changed <-chan s
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if t.running && t.left == left {
+			d.drop(t)
+		}
+	case <-overdue:
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if t.left == left {
 			d.drop(t)
 		}
 	case <-ctx.Done():

@@ -2,11 +2,13 @@ package drafts
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard"
 )
 
@@ -109,8 +111,82 @@ func TestAwaitedTransactionMovesBehindItsWaiter(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := l.drafts.await(ctx, first, nil); err != nil {
+		if err := l.drafts.await(ctx, first, nil, nil); err != nil {
 			t.Errorf("the setter waits for the counter, which waits for the setter: %v", err)
+		}
+	})
+}
+
+// A run that a restore has ended may go on for a while. No later run reads its writes.
+func TestRestoreHidesARunningHandler(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLedger(t)
+		old := l.kv()
+		if _, err := old.Increment("n", 1); err != nil || old.BeforeRequest() != nil {
+			t.Fatal("the first run can't send its request")
+		}
+		l.apply(&fsm.Renew{Generation: 2, KeepSessions: true})
+		for range 2 {
+			n, out := l.increment(l.newest())
+			if n != 1 {
+				t.Errorf("a run after the restore counts %d, want 1", n)
+			}
+			out.End(false)
+			_ = old.BeforeRequest()
+		}
+	})
+}
+
+// The commit that a transaction waits for never ends.
+func TestWaitForACommitIsReportedAndBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLedger(t)
+		stuck := l.entry()
+		_, first := l.increment(stuck)
+		mustSettle(t, first)
+		waits := make(chan Wait, 1)
+		second, _ := l.drafts.Handle(t.Context(), l.entry(), "later", func(kv *Txn) shard.Outcome {
+			kv.OnWait = func(w Wait) { waits <- w }
+			return shard.Outcome{Err: kv.Put("n", []byte("7"))}
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), maxWait+time.Second)
+		defer cancel()
+		if out, settled := second.Settle(ctx); !settled || len(out.Writes) != 1 {
+			t.Errorf("the waiter doesn't commit: %v", out.Err)
+		}
+		want := Wait{Key: "n", Handler: "h", Pos: stuck.Pos, State: "committing"}
+		if len(waits) == 0 || <-waits != want {
+			t.Errorf("the wait isn't reported as %+v", want)
+		}
+	})
+}
+
+// Another handler keeps a key to itself, by one conflict after the other.
+func TestWaitForARerunIsReportedAndBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLedger(t)
+		ctx, cancel := context.WithTimeout(t.Context(), maxWait+time.Second)
+		defer cancel()
+		conflicted := func() *Txn {
+			kv := newTxn(l.drafts, runState{entry: l.entry(), handler: "h"})
+			if err := errors.Join(kv.Put("n", nil), l.drafts.awaitRerun(ctx, kv)); err != nil {
+				t.Fatal(err)
+			}
+			return kv
+		}
+		holder, waiter := conflicted(), conflicted()
+		go func() {
+			for l.drafts.awaitRerun(ctx, holder) == nil && pause.For(ctx, time.Second) == nil {
+			}
+		}()
+		synctest.Wait()
+		waits := make(chan Wait, 1)
+		waiter.OnWait = func(w Wait) { waits <- w }
+		if err := l.drafts.awaitRerun(ctx, waiter); err != nil {
+			t.Errorf("the waiter never runs again: %v", err)
+		}
+		if len(waits) == 0 || (<-waits).Pos != holder.entry.Pos {
+			t.Error("the wait isn't reported with the holder's event")
 		}
 	})
 }

@@ -54,7 +54,7 @@ func (d *Drafts) Handle(
 func (d *Drafts) prepareRun(e *fsm.Entry, handler string) runState {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.dropApplied() // or the handler might read, and tell its user, what a restore has undone
+	d.dropApplied() // or the handler of a retried dead letter might read what its earlier run wrote
 	r := runState{entry: e, handler: handler}
 	r.wasted = d.reruns.conflicts[r.id()].wasted
 	return r

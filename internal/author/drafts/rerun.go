@@ -44,6 +44,8 @@ func (d *Drafts) awaitRerun(ctx context.Context, t *Txn) error {
 		runs: runs, until: d.now().Add(d.blockLimit), wasted: max(t.wasted, t.took),
 	}
 	d.mu.Unlock()
+	var long longWait
+	defer long.end()
 	for {
 		d.mu.Lock()
 		wait, freed := d.claimKeys(t), d.reruns.freed
@@ -51,8 +53,12 @@ func (d *Drafts) awaitRerun(ctx context.Context, t *Txn) error {
 		if wait <= 0 {
 			return nil
 		}
+		long.begin(t, t.awaitedRerun)
 		timer := time.NewTimer(wait)
 		select {
+		case <-long.overdue:
+			timer.Stop()
+			return nil
 		case <-freed:
 		case <-timer.C:
 		case <-ctx.Done():

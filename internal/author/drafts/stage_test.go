@@ -129,7 +129,7 @@ func (s *stage) empty(what string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.dropApplied()
-	d.release(newTxn(d, runState{entry: new(fsm.Entry)}))
+	d.release(&Txn{d: d, runState: runState{entry: new(fsm.Entry)}})
 	if len(d.queues)+d.index.Len()+len(d.rangeTxns)+len(d.ended)+len(d.reruns.owners)+len(d.reruns.conflicts)+len(d.locks) > 0 {
 		s.t.Errorf("%s: left behind: %d lines, %d listers, %d turns, %d claims, %d gates",
 			what, len(d.queues), len(d.rangeTxns), len(d.ended), len(d.reruns.owners), len(d.locks))

@@ -18,10 +18,9 @@ type position struct {
 	left       chan struct{}       // closed when the transaction leaves, or is committed
 	queues     map[string]struct{} // the keys whose queues it is in
 
-	// generation is the state's and retries is the entry's, as of the start of the commit. A restore or the retry of a
-	// dead letter changes one of them, and may make the handler pending again at the same entry.
-	generation uint64
-	retries    uint32
+	// retries is the entry's, as of the start of the commit. The retry of a dead letter changes it, and makes the
+	// handler pending again at the same entry.
+	retries uint32
 }
 
 // rank is the sort key of queues. A committing transaction can no longer wait for others, so it comes first.
@@ -52,7 +51,6 @@ type runState struct {
 // markCommitting records that the transaction's commit is about to be proposed.
 func (t *Txn) markCommitting() {
 	t.committing = true
-	t.generation = t.d.generation()
 	t.retries = t.entry.Retries
 	t.d.state(func(b *fsm.Bot) {
 		if e, pending := b.Entry(t.entry.Shard, t.entry.Pos); pending {
@@ -143,8 +141,11 @@ type Txn struct {
 	OnCommit func()
 	// OnRerun, likewise, is called when the run is discarded because a key has changed.
 	OnRerun func(key string, took time.Duration)
+	// OnWait, likewise, is called on a new goroutine when the run has waited long for another transaction.
+	OnWait func(Wait)
 
-	d *Drafts
+	d          *Drafts
+	generation uint64 // the state's, when the run began
 	runState
 	position
 
@@ -168,7 +169,9 @@ type writeSet struct {
 
 func newTxn(d *Drafts, r runState) *Txn {
 	r.running, r.begun = true, d.now()
-	return &Txn{d: d, runState: r}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return &Txn{d: d, generation: d.forgetRestored(), runState: r}
 }
 
 // put sets a key of a map that is made on first use: most handlers never use the store.

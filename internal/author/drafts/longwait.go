@@ -1,0 +1,89 @@
+package drafts
+
+import "time"
+
+const (
+	// reportWaitAfter is how long a transaction waits for others before that is reported.
+	reportWaitAfter = 10 * time.Second
+	// maxWait is how long it waits at most. That is well over maxBlockLimit, so it passes only if commits don't end.
+	// To stop waiting is safe, since the log checks each commit.
+	maxWait = 5 * time.Minute
+)
+
+// Wait says what a transaction has been waiting for since reportWaitAfter.
+type Wait struct {
+	// Key is one that both transactions use.
+	Key string
+	// Handler and Pos name the other transaction.
+	Handler string
+	Pos     uint64
+	// State is what the other one does.
+	State string
+}
+
+// longWait reports and bounds a transaction's wait for others. The zero value is a wait that hasn't begun.
+type longWait struct {
+	overdue       chan struct{} // closed after maxWait
+	report, bound *time.Timer
+}
+
+// begin starts the timers, unless they run. awaited is called with the drafts locked, and may return nil.
+func (w *longWait) begin(t *Txn, awaited func() *Wait) {
+	if w.overdue != nil {
+		return
+	}
+	overdue := make(chan struct{})
+	w.overdue = overdue
+	w.bound = time.AfterFunc(maxWait, func() { close(overdue) })
+	w.report = time.AfterFunc(reportWaitAfter, func() {
+		t.d.mu.Lock()
+		wait := awaited()
+		t.d.mu.Unlock()
+		if wait != nil && t.OnWait != nil {
+			t.OnWait(*wait)
+		}
+	})
+}
+
+func (w *longWait) end() {
+	if w.overdue != nil {
+		w.report.Stop()
+		w.bound.Stop()
+	}
+}
+
+// awaitedCommit describes the first of the transactions that must commit before t. Those between wait for it too.
+func (t *Txn) awaitedCommit() (w *Wait) {
+	for t.queued {
+		first, key := t.d.blocker(t)
+		if first == nil {
+			break
+		}
+		t = first
+		w = &Wait{Key: key, Handler: t.handler, Pos: t.entry.Pos, State: t.state()}
+		if t.committing {
+			break
+		}
+	}
+	return w
+}
+
+func (t *Txn) state() string {
+	switch {
+	case t.running:
+		return "running"
+	case t.committed:
+		return "committed, but not applied on this node"
+	}
+	return "committing"
+}
+
+// awaitedRerun describes a handler that has one of t's keys to itself.
+func (t *Txn) awaitedRerun() *Wait {
+	for _, key := range t.keys() {
+		if other, held := t.d.reruns.owners[key]; held && other != t.id() {
+			return &Wait{Key: key, Handler: other.handler, Pos: other.pos, State: "running again after conflicts"}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,43 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+)
+
+// attemptLimit returns after how many failures the handler is given up, if this attempt fails with err; 0 for the
+// bot's default. slow says that the handler has run out of time by its own fault.
+func (x *execution) attemptLimit(err error, slow bool) uint32 {
+	p := x.policy()
+	hopeless := errors.Is(err, ErrNoHandler) || errors.Is(err, ErrUnreadable) || errors.Is(err, ErrFinal)
+	if hopeless || x.expired() || (slow && p.FinalTimeout) {
+		return 1
+	}
+	return uint32(max(0, p.Attempts))
+}
+
+// spends returns the number for a result of attemptLimit, and whether a failure of this attempt reaches it.
+func (x *execution) spends(limit uint32) (_ uint32, spent bool) {
+	limit = cmp.Or(limit, x.d.m.maxAttempts(x.run.Entry.Bot))
+	return limit, limit > 0 && x.run.Attempt-x.run.Excused >= limit
+}
+
+// stalledBy reports whether an invocation has spent most of its time on requests to Discord.
+func (inv *invocation) stalledBy(out *Outcome) bool {
+	paused := inv.waits.ctx.pausedSoFar()
+	return out.Waited-paused > (time.Since(inv.since)-paused)/2
+}
+
+// IsFinal implements Attempts. It goes the way of an error through invoke, execute and fail.
+func (x *execution) IsFinal(out Outcome) bool {
+	inv := x.current.Load()
+	if inv == nil || x.ctx.Err() != nil || x.excused(out.Err) || out.Postpone > 0 {
+		return false
+	}
+	timedOut := errors.Is(inv.waits.ctx.Err(), context.DeadlineExceeded)
+	slow := timedOut && !inv.stalledBy(&out) && x.d.m.Fresh()
+	_, spent := x.spends(x.attemptLimit(out.Err, slow))
+	return spent
+}
