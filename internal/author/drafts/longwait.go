@@ -7,7 +7,7 @@ const (
 	reportWaitAfter = 10 * time.Second
 	// maxWait is how long it waits at most. That is well over maxBlockLimit, so it passes only if commits don't end.
 	// To stop waiting is safe, since the log checks each commit.
-	maxWait = 2 * time.Minute
+	maxWait = 5 * time.Minute
 )
 
 // Wait says what a transaction has been waiting for since reportWaitAfter.

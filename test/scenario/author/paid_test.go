@@ -57,14 +57,14 @@ func (p *painter) paidCalls() int {
 
 const price = 10
 
-type order struct {
-	Prompt string `json:"prompt"`
+type picture struct {
+	Prompt string
 }
 
 // paintingBot has the code of docs/slow-calls.md.
 func paintingBot(service *painter) *botnode.Bot {
 	bot := botnode.New()
-	paint := func(c *botnode.Context, o order) (string, error) {
+	paint := func(c *botnode.Context, o picture) (string, error) {
 		url, err := botnode.Step(c, "draw", func(ctx context.Context, key string) (string, error) {
 			url, err := service.Draw(ctx, o.Prompt, key) // the idempotency key, the same in each attempt
 			if errors.Is(err, errConflict) {             // 409: the service still works on that key
@@ -74,7 +74,7 @@ func paintingBot(service *painter) *botnode.Bot {
 		})
 		return url, err
 	}
-	draw := botnode.NewTimer(bot, "draw", func(c *botnode.Context, o order) error {
+	draw := botnode.NewTimer(bot, "draw", func(c *botnode.Context, o picture) error {
 		url, err := paint(c, o)
 		if c.IsFinal(err) { // not returning err commits the refund
 			c.Logger().Warn("refunding a picture", "error", err)
@@ -86,7 +86,7 @@ func paintingBot(service *painter) *botnode.Bot {
 		}
 		return c.Announce(url)
 	}, botnode.Timeout(2*time.Minute))
-	botnode.Slash(bot, "draw", "Draw a picture", func(i *botnode.Interaction, o order) error {
+	botnode.Slash(bot, "draw", "Draw a picture", func(i *botnode.Interaction, o picture) error {
 		left, err := i.KV().Increment("coins/"+i.Origin().User.String(), -price)
 		if err != nil {
 			return err
@@ -184,7 +184,9 @@ func TestIsFinalForetellsTheLastRun(t *testing.T) {
 		_ = pause.For(c, 2*time.Second)
 		return botnode.Final(errOnceMore)
 	}
-	retries := []botnode.Option{botnode.Retries(2, time.Second)}
+	retries := []botnode.Option{botnode.Retries(2, time.Second), botnode.Timeout(3 * time.Second)}
+	// The reply to a UserError quotes the question.
+	noReplies := botnode.Filter(func(raw []byte) bool { return !strings.Contains(string(raw), `"content":"no"`) })
 	for name, tt := range map[string]struct {
 		handle func(*botnode.Context) error
 		opts   []botnode.Option
@@ -194,7 +196,7 @@ func TestIsFinalForetellsTheLastRun(t *testing.T) {
 		"error":            {handle: fail(errOnceMore), runs: 5},
 		"error, Retries":   {handle: fail(errOnceMore), opts: retries, runs: 3},
 		"Final":            {handle: fail(botnode.Final(errOnceMore)), opts: retries, runs: 1},
-		"UserError":        {handle: fail(botnode.UserError("no")), runs: 1},
+		"UserError":        {handle: fail(botnode.UserError("no")), opts: []botnode.Option{noReplies}, runs: 1},
 		"refusal":          {handle: refused, runs: 1},
 		"refusal, Retries": {handle: refused, opts: retries, runs: 3},
 		"timeout":          {handle: timeOut, runs: 1},
@@ -244,7 +246,7 @@ func TestRetryAfter(t *testing.T) {
 	}{
 		"it costs no attempt": {after: time.Second, calls: 20},
 		"AtMostOnce":          {[]botnode.StepOption{botnode.AtMostOnce()}, time.Second, 1, "isn't repeated"},
-		"the time is up":      {nil, 7 * time.Second, 5, "while it waited to try again after: 409"},
+		"the time is up":      {nil, 7 * time.Second, 5, "while it waited to try again after: wrapped: 409"},
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
 			var calls atomic.Int64

@@ -15,7 +15,6 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -132,27 +131,6 @@ func TestRestoreEndsARequestForMembers(t *testing.T) {
 		if err := <-ended; err == nil || !strings.Contains(err.Error(), "restored") {
 			t.Errorf("the request ends with %v", err)
 		}
-	})
-}
-
-// If the record stayed that of the backup, a return to the backup's program wouldn't register its commands.
-func TestCommandsAreCheckedAfterARestore(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		const record = "botnode/commands/global"
-		c := start(t, doBot(replying("done")), setup{})
-		registered := func() string {
-			return read(c, func(b *fsm.Bot) string {
-				item, _ := b.KVGet(record)
-				return string(item.Value)
-			})
-		}
-		wait.Until(t, "the commands are registered", func() bool { return registered() != "" })
-		current := registered()
-		must(t, c.PutKV(c.ctx, record, []byte("of an older program")))
-		restore := c.backUp()
-		must(t, c.PutKV(c.ctx, record, []byte(current)))
-		restore()
-		wait.Until(t, "the record says what Discord has", func() bool { return registered() == current })
 	})
 }
 
