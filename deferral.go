@@ -124,7 +124,8 @@ func (c *Context) sendDeferral(update, private bool) error {
 
 // errDeferred is the error of a first answer that can't follow a deferral.
 var errDeferred = Final(errors.New("botnode: the interaction was already deferred or answered. " +
-	"To show a modal, or to respond through the REST client, do so before any other response and within two seconds"))
+	"To show a modal, or to respond through the REST client, do so before any other response, and before botnode " +
+	"defers: after two seconds, or sooner if Discord is far"))
 
 // beforeAnswer is called before a run sends a first answer. It refuses that if botnode has deferred the interaction.
 func (c *Context) beforeAnswer() error {

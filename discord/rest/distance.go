@@ -22,33 +22,36 @@ type distanceMeter struct {
 	samples []deferral.Distance // oldest first
 }
 
-// Distance returns what the last responses have shown of the way to Discord. A single slow one counts only until the
-// next comes.
+// Distance returns what the last responses have shown of the way to Discord. The round trip is their median, since some
+// routes take Discord itself seconds.
 func (t *RoundTripper) Distance() (d deferral.Distance) {
 	m := &t.distance
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	d.ClockChecked = len(m.samples) > 0
-	var longest, secondLongest time.Duration
-	for _, sample := range m.samples {
-		secondLongest = max(secondLongest, min(longest, sample.RoundTrip))
-		longest = max(longest, sample.RoundTrip)
-		d.RoundTrip = max(sample.RoundTrip, secondLongest) // that of the newest sample stays
-		d.ClockChecked = d.ClockChecked && sample.ClockChecked
+	if len(m.samples) == 0 {
+		return d
 	}
+	var roundTrips []time.Duration
+	for _, sample := range m.samples {
+		roundTrips = append(roundTrips, sample.RoundTrip)
+		d.ClockLead = max(d.ClockLead, sample.ClockLead)
+	}
+	slices.Sort(roundTrips)
+	d.RoundTrip = roundTrips[(len(roundTrips)-1)/2]
 	return d
 }
 
 // measure takes a response that has just come.
 func (t *RoundTripper) measure(req *http.Request, res *http.Response, took time.Duration) {
-	upload := req.ContentLength < 0 || req.ContentLength > maxMeasuredBody
-	if upload || res.StatusCode >= http.StatusInternalServerError {
+	isLarge := req.ContentLength < 0 || req.ContentLength > maxMeasuredBody
+	if isLarge || res.StatusCode >= http.StatusInternalServerError {
 		return
 	}
-	sample := deferral.Distance{RoundTrip: took, ClockChecked: true}
+	sample := deferral.Distance{RoundTrip: took}
 	// Discord wrote the date after the request was sent, and rounded it down to a second.
 	if date, err := http.ParseTime(res.Header.Get("Date")); err == nil {
-		sample.ClockChecked = !t.opts.Wall().Add(-took).After(date.Add(time.Second))
+		sent := t.opts.Wall().Add(-took)
+		sample.ClockLead = max(sent.Sub(date.Add(time.Second)), 0)
 	}
 	m := &t.distance
 	m.mu.Lock()

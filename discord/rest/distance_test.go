@@ -54,24 +54,22 @@ func TestDistance(t *testing.T) {
 			what                string
 			times, status, size int
 			ms, skewMS, wantMS  time.Duration
-			wantAhead           bool
+			wantLeadMS          time.Duration
 		}{
-			{"the first response", 1, 200, 0, 100, 0, 100, false},
-			{"a slow one", 1, 200, 0, 1900, 0, 1900, false},
-			{"the next", 1, 200, 0, 100, 0, 100, false},
-			{"an upload", 2, 200, 1 << 20, 5000, 0, 100, false},
-			{"an outage", 2, 500, 0, 5000, 0, 100, false},
-			{"another slow one", 1, 200, 0, 900, 0, 900, false},
-			{"the next", 1, 200, 0, 100, 0, 900, false},
-			{"a clock that is ahead", 1, 200, 0, 100, 1100, 900, true},
-			{"fast ones, and a clock that is behind", 8, 200, 0, 100, -5000, 100, false},
+			{"the first response", 1, 200, 0, 100, 0, 100, 0},
+			{"a slow route", 1, 200, 0, 1900, 0, 100, 0},
+			{"an upload", 2, 200, 1 << 20, 5000, 0, 100, 0},
+			{"an outage", 2, 500, 0, 5000, 0, 100, 0},
+			{"mostly slow ones", 2, 200, 0, 1000, 0, 1000, 0},
+			{"a clock that is ahead", 1, 200, 0, 1000, 1300, 1000, 300},
+			{"fast ones, and a clock that is behind", 8, 200, 0, 100, -5000, 100, 0},
 		} {
 			api = farAPI{takes: step.ms * time.Millisecond, status: step.status}
 			skew = step.skewMS * time.Millisecond
 			for range step.times {
 				readFrom(t, trip, http.MethodPost, "/things", step.size)
 			}
-			want := deferral.Distance{RoundTrip: step.wantMS * time.Millisecond, ClockChecked: !step.wantAhead}
+			want := deferral.Distance{RoundTrip: step.wantMS * time.Millisecond, ClockLead: step.wantLeadMS * time.Millisecond}
 			if got := trip.Distance(); got != want {
 				t.Errorf("after %s: got %+v, want %+v", step.what, got, want)
 			}

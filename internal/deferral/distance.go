@@ -27,17 +27,17 @@ const margin = 300 * time.Millisecond
 type Distance struct {
 	// RoundTrip is the time until a response. Nothing tells how much of it the request takes, so all of it counts.
 	RoundTrip time.Duration
-	// ClockChecked means that there have been responses, and that none has shown the node's clock to be ahead of
-	// Discord's. Only then does an id tell an age.
-	ClockChecked bool
+	// ClockLead is how far the node's clock is ahead of Discord's, at least. An id shows an age that is too high by it.
+	ClockLead time.Duration
 }
 
 // Wait returns how long after its reading an interaction is to be deferred: at an age of limit, or earlier if the
 // deferral would then arrive too late. It may be negative.
 func (d Distance) Wait(limit time.Duration, id discord.Snowflake, read time.Time) time.Duration {
 	inTime := max(AnswerWindow-margin-d.RoundTrip, Earliest)
-	ageWhenRead := max(read.Sub(id.Time()), 0)
-	if !d.ClockChecked || ageWhenRead > 2*AnswerWindow { // the clock may be wrong, or it is too late anyway
+	ageWhenRead := max(read.Sub(id.Time())-d.ClockLead, 0)
+	if ageWhenRead > 2*AnswerWindow {
+		// Either no deferral can arrive in time, or the clock is wrong and the interaction is new.
 		ageWhenRead = 0
 	}
 	return min(limit, inTime) - ageWhenRead

@@ -25,6 +25,7 @@ type watchedConn struct {
 	mu      sync.Mutex  // guards what follows
 	writing int         // calls of Write in progress
 	timer   *time.Timer // of the next check; nil if none is due
+	since   time.Time   // of the write that has started the timer
 }
 
 // Read implements net.Conn.
@@ -46,6 +47,7 @@ func (c *watchedConn) countWrite(change int) {
 	defer c.mu.Unlock()
 	c.writing += change
 	if c.timer == nil {
+		c.since = time.Now()
 		c.timer = time.AfterFunc(probeEvery, c.check)
 	}
 }
@@ -67,7 +69,7 @@ func (c *watchedConn) check() {
 	switch {
 	case info == nil:
 		c.timer = nil
-	case isSilent(info):
+	case isSilent(info) && time.Since(c.since) >= maxSilence: // before that write, the peer had nothing to answer
 		c.timedOut.Store(true)
 		_ = c.SetLinger(0) // else the kernel might still deliver a request after its repeat
 		_ = c.Close()

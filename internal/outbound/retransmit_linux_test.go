@@ -75,6 +75,14 @@ func TestOnTheKernelsTCP(t *testing.T) {
 			})
 			s.wantTimeout(t, 1)
 		},
+		"a short outage after an idle time ends no request": func(t *testing.T) {
+			s, lab := labSite(t, false, dropNow)
+			s.mustPost(t, "/", 1)
+			time.Sleep(probeAfter - probeEvery/2)
+			heal := lab.Break(netlab.Fault{From: clientSide, To: serverSide, Link: netlab.Link{Cut: true}})
+			defer time.AfterFunc(4*time.Second, heal).Stop()
+			s.mustPost(t, "/", 1)
+		},
 		"dropped during an upload": func(t *testing.T) {
 			s, _ := labSite(t, true, dropNow)
 			s.wantTimeout(t, upload)

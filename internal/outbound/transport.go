@@ -1,6 +1,7 @@
 package outbound
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/http"
@@ -41,7 +42,7 @@ func Defaults(dial DialFunc) *http.Transport {
 // NewTransport returns a Transport with the settings of another, which it doesn't use.
 func NewTransport(settings *http.Transport) *Transport {
 	small := settings.Clone()
-	small.DialContext = Dialer(settings.DialContext)
+	small.DialContext = Dialer(dialOf(settings))
 	small.HTTP2 = &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: maxSilence}
 
 	uploads := settings.Clone()
@@ -52,6 +53,15 @@ func NewTransport(settings *http.Transport) *Transport {
 		uploads.TLSClientConfig.NextProtos = nil // Clone has copied the offer of HTTP/2
 	}
 	return &Transport{small: small, uploads: uploads}
+}
+
+// dialOf returns the function with which a transport would connect, or nil for the usual one.
+func dialOf(settings *http.Transport) DialFunc {
+	withoutContext := settings.Dial //nolint:staticcheck // programs still set it, for a SOCKS proxy above all
+	if settings.DialContext != nil || withoutContext == nil {
+		return settings.DialContext
+	}
+	return func(_ context.Context, network, addr string) (net.Conn, error) { return withoutContext(network, addr) }
 }
 
 // RoundTrip implements http.RoundTripper.

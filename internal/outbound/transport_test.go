@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -153,4 +154,13 @@ func TestSlowRequestsAreNotCutOff(t *testing.T) {
 			t.Errorf("the line isn't slow: the upload took %v", took)
 		}
 	})
+}
+
+func TestTransportKeepsADialWithoutAContext(t *testing.T) {
+	errOwn := errors.New("the program's own dial")
+	settings := &http.Transport{Dial: func(string, string) (net.Conn, error) { return nil, errOwn }}
+	s := &site{url: "http://127.0.0.1:1", transport: NewTransport(settings)}
+	if _, err := s.post(t.Context(), "/", 1); !errors.Is(err, errOwn) {
+		t.Errorf("got %v", err)
+	}
 }

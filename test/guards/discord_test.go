@@ -77,8 +77,8 @@ func discordGuards() []guard {
 		{
 			name: "deferral/clock", protects: "A clock that is ahead has no answer in time deferred.",
 			file: "discord/rest/distance.go",
-			cut:  "d.ClockChecked && sample.ClockChecked",
-			with: "true",
+			cut:  "max(d.ClockLead, sample.ClockLead)",
+			with: "0",
 			pkg:  "proxy", test: "TestAnswerInTimeIsLeftAlone",
 		},
 		{

@@ -86,8 +86,8 @@ func workerGuards() []guard {
 		{
 			name: "files/moved-journal", protects: "A half-done commit is rolled back after its folder has moved.",
 			file: "worker/files/superjournal.go",
-			cut:  "found && now != super",
-			with: "found && now == super",
+			cut:  "hasMovedAlong || wasLeftBehind",
+			with: "hasMovedAlong && wasLeftBehind",
 			test: "TestAnInterruptedCommitIsRolledBackAfterAPut",
 		},
 		{

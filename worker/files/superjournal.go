@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"io"
 	"io/fs"
 	"os"
@@ -61,7 +62,8 @@ func (c *cut) detachJournals(versions []version, paths dirty, found listing) {
 			continue
 		}
 		if _, known := stillExists[super]; !known {
-			stillExists[super] = exists(super) || c.hasFileNamed(filepath.Base(super), paths, found)
+			name := filepath.Base(super)
+			stillExists[super] = exists(super) || c.besideRoots(name) != "" || c.hasFileNamed(name, paths, found)
 		}
 		v.committed = !stillExists[super]
 		if !v.committed {
@@ -69,6 +71,17 @@ func (c *cut) detachJournals(versions []version, paths dirty, found listing) {
 			c.undecided = append(c.undecided, v.Path)
 		}
 	}
+}
+
+// besideRoots returns the location of a file that lies beside one of the roots, or "". A super-journal does if its
+// database is a root by itself.
+func (f *folder) besideRoots(name string) string {
+	for _, r := range f.roots {
+		if at := filepath.Join(filepath.Dir(r.at), name); exists(at) {
+			return at
+		}
+	}
+	return ""
 }
 
 // hasFileNamed finds a super-journal that has moved with its folder, or that the program sees elsewhere. Its name is
@@ -87,8 +100,9 @@ func (c *cut) hasFileNamed(name string, paths dirty, found listing) bool {
 	return false
 }
 
-// detachMovedJournals detaches the journals in some roots whose super-journal has moved with them: out of a release, by
-// a put, or in a cut of botnode 0.2b. No process may run meanwhile.
+// detachMovedJournals detaches the journals in some roots that have moved, with their super-journal or away from it: out
+// of a release, by a put, or in a cut of botnode 0.2b. It would leave the commit of a running process without its
+// atomicity, which only an overlapping copy that has replaced the same link could have begun.
 func (f *folder) detachMovedJournals(roots ...*root) error {
 	var journals []string
 	supers := map[string]string{} // their locations, by their names
@@ -107,8 +121,14 @@ func (f *folder) detachMovedJournals(roots ...*root) error {
 	}
 	for _, at := range journals {
 		super, size := superJournalOnDisk(at)
-		// A release's link may still lead there, but only until the release is removed.
-		if now, found := supers[filepath.Base(super)]; found && now != super {
+		if super == "" {
+			continue
+		}
+		now := cmp.Or(supers[filepath.Base(super)], f.besideRoots(filepath.Base(super)))
+		// In both cases the named location may exist now, but only until its release is removed.
+		hasMovedAlong := now != "" && now != super
+		wasLeftBehind := now == "" && exists(super)
+		if hasMovedAlong || wasLeftBehind {
 			if err := os.Truncate(at, size); err != nil {
 				return err
 			}

@@ -110,3 +110,23 @@ func TestAnInterruptedCommitIsRolledBackAfterAPut(t *testing.T) {
 	n.start("")
 	n.inspector().verify(n.at("data"), rolledBack)
 }
+
+func TestACutFindsASuperJournalBesideNamedDatabases(t *testing.T) {
+	n := newCluster(t).node("joe", "data/a.db", "data/b.db")
+	n.start("")
+	n.interruptCommit("elsewhere")
+	n.sh("mkdir -p data; mv elsewhere/* data")
+	check(t, n.Commit(t.Context()))
+	n.inspector().verifyCut(n.files().Set, rolledBack)
+}
+
+func TestAnInterruptedCommitIsRolledBackWhenItsSuperJournalStaysInTheRelease(t *testing.T) {
+	n := newCluster(t).node("joe", "data/a.db", "data/b.db")
+	r := n.start("release")
+	n.sh("rm release/data/a.db release/data/b.db")
+	n.interruptCommit("release/data")
+	r.Close(t.Context(), true)
+	n.sh("rm -r release")
+	n.start("")
+	n.inspector().verify(n.at("data"), rolledBack)
+}
