@@ -18,8 +18,16 @@ const (
 
 // distanceMeter keeps what the last responses have shown.
 type distanceMeter struct {
-	mu      sync.Mutex          // guards samples
-	samples []deferral.Distance // oldest first
+	mu      sync.Mutex // guards samples
+	samples []sample   // oldest first
+}
+
+// sample is what one response has shown.
+type sample struct {
+	roundTrip time.Duration
+	// The node's clock is ahead of Discord's by between leastLead and mostLead, if the response had a date.
+	hasDate             bool
+	leastLead, mostLead time.Duration
 }
 
 // Distance returns what the last responses have shown of the way to Discord. The round trip is their median, since some
@@ -31,13 +39,21 @@ func (t *RoundTripper) Distance() (d deferral.Distance) {
 	if len(m.samples) == 0 {
 		return d
 	}
-	var roundTrips []time.Duration
-	for _, sample := range m.samples {
-		roundTrips = append(roundTrips, sample.RoundTrip)
-		d.ClockLead = max(d.ClockLead, sample.ClockLead)
+	var roundTrips, mostLeads []time.Duration
+	isAhead := false
+	for _, s := range m.samples {
+		roundTrips = append(roundTrips, s.roundTrip)
+		if s.hasDate {
+			isAhead = isAhead || s.leastLead > 0
+			mostLeads = append(mostLeads, s.mostLead)
+		}
 	}
+	d.Measured = true
 	slices.Sort(roundTrips)
 	d.RoundTrip = roundTrips[(len(roundTrips)-1)/2]
+	if isAhead {
+		d.ClockLead = max(slices.Min(mostLeads), 0)
+	}
 	return d
 }
 
@@ -47,11 +63,12 @@ func (t *RoundTripper) measure(req *http.Request, res *http.Response, took time.
 	if isLarge || res.StatusCode >= http.StatusInternalServerError {
 		return
 	}
-	sample := deferral.Distance{RoundTrip: took}
-	// Discord wrote the date after the request was sent, and rounded it down to a second.
+	s := sample{roundTrip: took}
+	// Discord wrote the date between the request and the response, and rounded it down to a second.
 	if date, err := http.ParseTime(res.Header.Get("Date")); err == nil {
-		sent := t.opts.Wall().Add(-took)
-		sample.ClockLead = max(sent.Sub(date.Add(time.Second)), 0)
+		s.hasDate = true
+		s.mostLead = t.opts.Wall().Sub(date)
+		s.leastLead = s.mostLead - took - time.Second
 	}
 	m := &t.distance
 	m.mu.Lock()
@@ -59,5 +76,5 @@ func (t *RoundTripper) measure(req *http.Request, res *http.Response, took time.
 	if len(m.samples) == distanceSamples {
 		m.samples = slices.Delete(m.samples, 0, 1)
 	}
-	m.samples = append(m.samples, sample)
+	m.samples = append(m.samples, s)
 }

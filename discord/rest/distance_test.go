@@ -61,7 +61,7 @@ func TestDistance(t *testing.T) {
 			{"an upload", 2, 200, 1 << 20, 5000, 0, 100, 0},
 			{"an outage", 2, 500, 0, 5000, 0, 100, 0},
 			{"mostly slow ones", 2, 200, 0, 1000, 0, 1000, 0},
-			{"a clock that is ahead", 1, 200, 0, 1000, 1300, 1000, 300},
+			{"a clock that is ahead", 8, 200, 0, 100, 1300, 100, 1400},
 			{"fast ones, and a clock that is behind", 8, 200, 0, 100, -5000, 100, 0},
 		} {
 			api = farAPI{takes: step.ms * time.Millisecond, status: step.status}
@@ -69,7 +69,9 @@ func TestDistance(t *testing.T) {
 			for range step.times {
 				readFrom(t, trip, http.MethodPost, "/things", step.size)
 			}
-			want := deferral.Distance{RoundTrip: step.wantMS * time.Millisecond, ClockLead: step.wantLeadMS * time.Millisecond}
+			want := deferral.Distance{
+				Measured: true, RoundTrip: step.wantMS * time.Millisecond, ClockLead: step.wantLeadMS * time.Millisecond,
+			}
 			if got := trip.Distance(); got != want {
 				t.Errorf("after %s: got %+v, want %+v", step.what, got, want)
 			}

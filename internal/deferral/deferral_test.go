@@ -134,12 +134,15 @@ func TestWait(t *testing.T) {
 		{0, After, time.Hour, After},
 		{0, After, -time.Second, After},
 	} {
-		d := Distance{RoundTrip: c.roundTrip}
+		d := Distance{Measured: true, RoundTrip: c.roundTrip}
 		if got := d.Wait(c.limit, id, id.Time().Add(c.age)); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}
-	if got := (Distance{ClockLead: 200 * ms}).Wait(After, id, id.Time().Add(1700*ms)); got != 500*ms {
+	if got := (Distance{}).Wait(After, id, id.Time().Add(time.Second)); got != After {
+		t.Errorf("with a clock that may be ahead: got %s", got)
+	}
+	if got := (Distance{Measured: true, ClockLead: 200 * ms}).Wait(After, id, id.Time().Add(1700*ms)); got != 500*ms {
 		t.Errorf("a late event, with a clock that is a little ahead: got %s", got)
 	}
 }

@@ -23,11 +23,14 @@ const Earliest = time.Second
 // margin is left for a commit, and for a request that is slower than the last ones.
 const margin = 300 * time.Millisecond
 
-// Distance is what a node's last requests have shown of the way to Discord. It is zero before the first.
+// Distance is what a node's last requests have shown of the way to Discord.
 type Distance struct {
+	// Measured is false before the first response. Then the clock may be wrong, so an id tells no age.
+	Measured bool
 	// RoundTrip is the time until a response. Nothing tells how much of it the request takes, so all of it counts.
 	RoundTrip time.Duration
-	// ClockLead is how far the node's clock is ahead of Discord's, at least. An id shows an age that is too high by it.
+	// ClockLead is 0 unless a response has proved the node's clock to be ahead of Discord's. Then it is the most that
+	// the lead can be. An id shows an age that is too high by the lead.
 	ClockLead time.Duration
 }
 
@@ -36,8 +39,8 @@ type Distance struct {
 func (d Distance) Wait(limit time.Duration, id discord.Snowflake, read time.Time) time.Duration {
 	inTime := max(AnswerWindow-margin-d.RoundTrip, Earliest)
 	ageWhenRead := max(read.Sub(id.Time())-d.ClockLead, 0)
-	if ageWhenRead > 2*AnswerWindow {
-		// Either no deferral can arrive in time, or the clock is wrong and the interaction is new.
+	// At such an age either no deferral can arrive in time, or the clock has jumped and the interaction is new.
+	if !d.Measured || ageWhenRead > 2*AnswerWindow {
 		ageWhenRead = 0
 	}
 	return min(limit, inTime) - ageWhenRead

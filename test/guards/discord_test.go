@@ -77,7 +77,7 @@ func discordGuards() []guard {
 		{
 			name: "deferral/clock", protects: "A clock that is ahead has no answer in time deferred.",
 			file: "discord/rest/distance.go",
-			cut:  "max(d.ClockLead, sample.ClockLead)",
+			cut:  "max(slices.Min(mostLeads), 0)",
 			with: "0",
 			pkg:  "proxy", test: "TestAnswerInTimeIsLeftAlone",
 		},

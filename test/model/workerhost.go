@@ -189,7 +189,7 @@ func (h *workerHost) carryOut() {
 		case protocol.Skipped:
 			s.workers.judgeSkipped(h, a)
 		case protocol.Measure:
-			distance := deferral.Distance{RoundTrip: 100 * time.Millisecond}
+			distance := deferral.Distance{Measured: true, RoundTrip: 100 * time.Millisecond}
 			s.on(h.node, linkDelay, func() { h.input(func() { h.rules.SetDistance(a.Bot, distance) }) })
 		case protocol.Defer:
 			h.sendDeferral(a)
