@@ -89,6 +89,7 @@ func TestDeferralArrivesInTimeFromAfar(t *testing.T) {
 			o.requestDelay = ms[0] * time.Millisecond
 			o.eventDelay = ms[1] * time.Millisecond
 			onLateBed(t, fmt.Sprint(name, " request +", o.requestDelay, " event +", o.eventDelay), o, func(l *lateBed) {
+				l.pass(time.Second) // a node without a worker looks once a second whether a new key lets it defer
 				for range 3 {
 					l.use("command")
 					l.pass(5 * time.Second)
