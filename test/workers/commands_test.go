@@ -63,7 +63,7 @@ func TestCommands(t *testing.T) {
 
 func testCommands(t *testing.T, o setup) {
 	t.Parallel()
-	c := newCluster(newHTTP2Site(t, 4), o)
+	c := newCluster(newSite(t, 4), o)
 	c.serving()
 	l := c.commands(20, "work")
 	l.served(0)
