@@ -127,7 +127,7 @@ func TestListenersAreCalledAsIfTheBotNeverStopped(t *testing.T) {
 	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
-		s := newHTTP2Site(t, 4)
+		s := newSite(t, 4)
 		c := newCluster(s, setup{command: command, standby: *standby})
 		_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 		c.serving()

@@ -37,6 +37,7 @@ func newSite(t *testing.T, channels int) *site {
 }
 
 // newHTTP2Site is newSite with a Discord that speaks HTTP/2 over TLS, and compresses its answers.
+// Only nodes can connect to it: the bots of direct expect a gateway without TLS.
 func newHTTP2Site(t *testing.T, channels int) *site {
 	t.Helper()
 	return newSiteWith(t, testcluster.OverHTTP2(discordOptions(channels)))
@@ -69,7 +70,7 @@ func (s *site) path(name string) string { return filepath.Join(s.Dir, name) }
 // spawn starts a process that is no node. Its output goes to NAME.log, whose end is shown if the test fails.
 func (s *site) spawn(name string, machine int, o testproc.Options) testcluster.Process {
 	s.T.Helper()
-	o.Log, o.Env = s.path(name+".log"), slices.Concat(s.TrustEnv(), s.Env, o.Env)
+	o.Log, o.Env = s.path(name+".log"), slices.Concat(s.Env, o.Env)
 	p, err := s.System.Start(machine, testbot.Bot{}, o)
 	s.Must(err)
 	s.T.Cleanup(func() {

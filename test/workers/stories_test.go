@@ -18,7 +18,7 @@ func TestStoriesAndSpans(t *testing.T) {
 	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
-		s := newSite(t, 1)
+		s := newHTTP2Site(t, 1)
 		ln, err := s.System.Listen(1) // the machine of the nodes
 		s.Must(err)
 		collector := tracingtest.Serve(t, ln)

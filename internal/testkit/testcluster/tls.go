@@ -14,7 +14,7 @@ import (
 )
 
 // OverHTTP2 returns options with which the simulator speaks as discord.com does: HTTP/2 over TLS, with compressed
-// answers. Nodes, their workers and commands trust its certificate. Real processes do so only on Linux.
+// answers. Nodes and commands trust its certificate. Real processes do so only on Linux.
 func OverHTTP2(o sim.Options) sim.Options {
 	o.TLS = discordIdentity().config
 	o.Compress = true
@@ -43,10 +43,10 @@ var discordIdentity = sync.OnceValue(func() identity {
 	return identity{config, certificate}
 })
 
-// TrustEnv returns the variables by which Go, Python and Node.js trust the simulator; none without TLS.
+// TrustEnv returns the variable by which a process trusts the simulator; none without TLS.
 func (c *Cluster) TrustEnv() []string {
 	if c.rootsFile == "" {
 		return nil
 	}
-	return []string{"SSL_CERT_FILE=" + c.rootsFile, "NODE_EXTRA_CA_CERTS=" + c.rootsFile}
+	return []string{"SSL_CERT_FILE=" + c.rootsFile}
 }
