@@ -45,15 +45,13 @@ const (
 	registerRefused  = 10 * time.Minute
 )
 
-// changePollInterval is the interval of checks for a newly joined guild, a changed API address or a restore.
+// changePollInterval is the interval of checks for a newly joined guild or a changed API address.
 const changePollInterval = time.Second
 
 // Node is what a Syncer needs from its node.
 type Node interface {
 	// Bot calls f with a bot's state on this node.
 	Bot(name string, f func(*fsm.Bot)) (uint64, error)
-	// View calls f with the whole state on this node.
-	View(f func(*fsm.State)) uint64
 	// WriteKV writes to a bot's store.
 	WriteKV(ctx context.Context, w *fsm.KVWrite) (uint64, error)
 	// REST returns a transport that sends with a bot's token, and the API's address.
@@ -75,7 +73,7 @@ type Syncer struct {
 func (s *Syncer) Run(ctx context.Context) {
 	defer s.Node.Tell(s.Bot, api.Problem{Code: notRegistered})
 	for retry := registerRetry; ctx.Err() == nil; {
-		joined, before := s.joined(), s.basis()
+		joined, client := s.joined(), s.api()
 		wait := time.Duration(0) // until something changes
 		switch err := s.register(ctx); {
 		case err == nil:
@@ -97,7 +95,7 @@ func (s *Syncer) Run(ctx context.Context) {
 					"Until then, the leader keeps retrying",
 			})
 		}
-		s.awaitChange(ctx, joined, before, wait)
+		s.awaitChange(ctx, joined, client, wait)
 	}
 }
 
@@ -107,22 +105,9 @@ func (s *Syncer) api() (addr string) {
 	return addr
 }
 
-// basis is what a check of the commands holds for. A restore brings back the record of an earlier registration, while
-// Discord keeps the commands of the latest.
-type basis struct {
-	api        string
-	generation uint64
-}
-
-func (s *Syncer) basis() basis {
-	b := basis{api: s.api()}
-	s.Node.View(func(state *fsm.State) { b.generation = state.Generation })
-	return b
-}
-
 // awaitChange returns when the commands need another check: after wait, if it is positive, when the
-// bot has joined one of s.Guilds, or when the basis differs from checked.
-func (s *Syncer) awaitChange(ctx context.Context, before map[snowflake.ID]string, checked basis, wait time.Duration) {
+// bot has joined one of s.Guilds, or when the API address differs from api.
+func (s *Syncer) awaitChange(ctx context.Context, before map[snowflake.ID]string, api string, wait time.Duration) {
 	var again <-chan time.Time
 	if wait > 0 {
 		again = time.After(wait)
@@ -136,7 +121,7 @@ func (s *Syncer) awaitChange(ctx context.Context, before map[snowflake.ID]string
 		case <-ctx.Done():
 			return
 		case <-poll.C:
-			if s.basis() != checked {
+			if s.api() != api {
 				return
 			}
 			for guild, at := range s.joined() {
