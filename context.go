@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/disgoorg/disgo/gateway"
@@ -51,6 +52,8 @@ type Context struct {
 	reply     replyState
 	autoDefer bool // the handler has the option AutoDefer
 	failed    bool // this is no run of the handler, but follows its last one
+	// knowsItIsFinal is the last result of IsFinal.
+	knowsItIsFinal atomic.Bool
 
 	late   time.Duration // see Late
 	routed *Interaction  // the interaction that passes the middleware of its function

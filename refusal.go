@@ -30,18 +30,25 @@ func Final(err error) error {
 // It is true in the last attempt, for [Final] errors and a [UserError], and for a timeout or a refusal that isn't
 // retried. It is false for nil, after a conflict in the store, and if the event moves to another node.
 //
-// Return nil afterwards, since a handler that returns an error commits no writes.
+// Return nil afterwards, since a handler that returns an error commits no writes. If those writes then conflict,
+// they are discarded, and the handler runs once more.
 func (c *Context) IsFinal(err error) bool {
-	if err == nil || c.failed {
-		return err != nil
+	if err == nil {
+		return false
+	}
+	if c.failed {
+		return true
 	}
 	if c.Err() == nil && (errors.Is(err, ErrStale) || c.kv.txn.BeforeRequest() != nil) {
 		return false // it runs again whatever it returns
 	}
+	outcome := c.failedOutcome(c.rt.bot.handlerFor(c.entry, c.handler), err)
 	if asUserError(err) != nil || c.api.Late() {
-		return c.attempts.IsFinal(shard.Outcome{Err: Final(err)})
+		outcome = shard.Outcome{Err: Final(err)}
 	}
-	return c.attempts.IsFinal(c.failedOutcome(c.rt.bot.handlerFor(c.entry, c.handler), err))
+	final := c.attempts.IsFinal(outcome)
+	c.knowsItIsFinal.Store(final)
+	return final
 }
 
 // Refused reports whether Discord has refused a request because of a guild or a user, and would do so again: a

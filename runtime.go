@@ -348,6 +348,9 @@ func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 	}
 	if err == nil { // don't acknowledge while requests are in flight
 		err = settled()
+		if errors.Is(err, context.DeadlineExceeded) && c.knowsItIsFinal.Load() {
+			err = nil // no later run could use their answers, and the error would discard a refund
+		}
 	}
 	if err != nil {
 		return c.failedOutcome(h, err)

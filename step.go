@@ -63,7 +63,8 @@ func AtMostOnce() StepOption { return func(o *stepOptions) { o.atMostOnce = true
 // The name tells a handler's steps apart, so number those in a loop. Steps may run in goroutines. The result is stored
 // as JSON, of at most 256 KiB. f must not use the handler's store, timers or announcements: a later run would skip
 // that. It may send messages and answer the interaction. Its requests, also those of goroutines that it starts, are
-// matched only with those of the same step.
+// matched only with those of the same step. That doesn't hold for a function of time.AfterFunc, a goroutine from before
+// the step, or code that sets profiler labels: give their requests a [Context.RequestKey].
 func Step[T any](
 	c HandlerContext, name string, f func(ctx context.Context, key string) (T, error), opts ...StepOption,
 ) (T, error) {
@@ -194,8 +195,9 @@ func (s *step) try(o stepOptions, call func() ([]byte, error)) ([]byte, error) {
 	})
 	s.succeeded = err == nil
 	if errors.Is(err, rest.ErrInterrupted) {
-		if err := s.findReply(steps); err != nil {
-			return nil, err
+		// A handler whose time is up sends nothing more, and has to learn of the interruption all the same.
+		if failure := s.findReply(steps); failure != nil && c.Err() == nil {
+			return nil, failure
 		}
 	}
 	if errors.Is(err, rest.ErrInterrupted) || errors.Is(err, rest.ErrResult) {

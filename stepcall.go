@@ -22,11 +22,33 @@ type stepCall struct {
 // call calls the step's function. What that does, also in goroutines that it starts, is the step's.
 func (s *step) call(f func(ctx context.Context) error) error {
 	c := s.c
-	call := &stepCall{step: s, requests: rest.Sequence{Step: s.key}}
-	c.rt.node.Load().View(func(state *fsm.State) { call.apart = state.NamesBySteps(c.rt.name, c.entry.Pos) })
+	s.reopenInnerSteps()
+	call := &stepCall{step: s, apart: c.namesBySteps(), requests: rest.Sequence{Step: s.key}}
 	ctx, restore := c.steps.current.Set(c, pprof.Labels("botnode_step", s.name), call)
 	defer restore()
 	return f(ctx)
+}
+
+// reopenInnerSteps lets a function that is called again use the names of its own steps again. They return their
+// stored results.
+func (s *step) reopenInnerSteps() {
+	s.c.steps.mu.Lock()
+	defer s.c.steps.mu.Unlock()
+	for _, other := range s.c.steps.byName {
+		if !other.running && other.isInside(s) {
+			other.succeeded = false
+		}
+	}
+}
+
+func (s *step) isInside(outer *step) bool {
+	return s.outer != nil && (s.outer == outer || s.outer.isInside(outer))
+}
+
+// namesBySteps reports whether the requests inside the event's steps are counted apart from the handler's.
+func (c *Context) namesBySteps() (apart bool) {
+	c.rt.node.Load().View(func(state *fsm.State) { apart = state.NamesBySteps(c.rt.name, c.entry.Pos) })
+	return apart
 }
 
 // stepRequests returns what numbers the requests of the calling goroutine, or nil if they are the handler's own.

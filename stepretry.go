@@ -42,6 +42,9 @@ func (s *step) run(o stepOptions, call func() ([]byte, error)) ([]byte, error) {
 		if o.atMostOnce || !errors.As(err, &again) || errors.Is(err, shard.ErrFinal) {
 			return raw, err
 		}
+		if !s.c.namesBySteps() {
+			return raw, err // each further call would show the function's messages again
+		}
 		if ended := pause.For(s.c, again.after); ended != nil {
 			return nil, fmt.Errorf("botnode: step %q: %w while it waited to try again after: %w", s.name, ended, err)
 		}

@@ -409,3 +409,32 @@ func TestVotesWhileASnapshotWaits(t *testing.T) {
 		must(t, receive(t, taken))
 	})
 }
+
+// TestVotesAfterASnapshotStopsArriving: the leader's machine dies without a reset while it sends a snapshot.
+func TestVotesAfterASnapshotStopsArriving(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s := newScripted(t)
+		s.send(1, 0, 0, 1, "a")
+		const sent = 1 << 20 // more than raft buffers
+		rest, dead := io.Pipe()
+		req := &raft.InstallSnapshotRequest{
+			RPCHeader: s.header(), SnapshotVersion: raft.SnapshotVersionMax, Term: 1, Size: 100 * sent,
+			LastLogIndex: 9, LastLogTerm: 1,
+			Configuration: raft.EncodeConfiguration(scriptedMembers), ConfigurationIndex: 1,
+		}
+		ended := make(chan error, 1)
+		go func() {
+			data, at := io.MultiReader(bytes.NewReader(make([]byte, sent)), rest), raft.ServerAddress(s.to.addr)
+			ended <- s.from.wire.NetworkTransport.InstallSnapshot("n1", at, req, new(raft.InstallSnapshotResponse), data)
+		}()
+		defer func() {
+			_ = dead.CloseWithError(io.ErrUnexpectedEOF)
+			<-ended
+		}()
+		time.Sleep(s.to.opts.RPCTimeout + time.Second)
+		s.votes(2, 1, 1, true)
+		time.Sleep(time.Minute) // a connection between two requests stays open
+		s.send(2, 1, 1, 2, "b")
+		s.applies("a", "b")
+	})
+}

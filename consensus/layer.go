@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -26,6 +27,8 @@ type layer struct {
 	StreamLayer
 	// peer returns the node that opened a connection, or "" if unknown.
 	peer func(net.Conn) string
+	// timeout is Options.RPCTimeout.
+	timeout time.Duration
 
 	// handlers counts accepted connections that raft's handlers still hold.
 	handlers sync.WaitGroup
@@ -39,12 +42,13 @@ type layer struct {
 
 var _ raft.StreamLayer = (*layer)(nil)
 
-func newLayer(inner StreamLayer, peer func(net.Conn) string) *layer {
+func newLayer(inner StreamLayer, peer func(net.Conn) string, timeout time.Duration) *layer {
 	if peer == nil {
 		peer = func(net.Conn) string { return "" }
 	}
 	return &layer{
-		StreamLayer: inner, peer: peer, conns: make(map[*layerConn]struct{}), waiting: make(map[string][]chan struct{}),
+		StreamLayer: inner, peer: peer, timeout: timeout,
+		conns: make(map[*layerConn]struct{}), waiting: make(map[string][]chan struct{}),
 	}
 }
 
@@ -83,6 +87,7 @@ func (l *layer) track(c net.Conn, accepted bool) (net.Conn, error) {
 	if accepted {
 		l.handlers.Add(1)
 		tc.peer = l.peer(c)
+		tc.Conn = &acceptedConn{Conn: c, timeout: l.timeout}
 		tc.left = sync.OnceFunc(l.handlers.Done)
 	}
 	l.conns[tc] = struct{}{}
@@ -181,6 +186,42 @@ func (c *layerConn) Close() error {
 		c.left()
 	}
 	return c.Conn.Close()
+}
+
+// acceptedConn is an accepted connection that fails if a request stops arriving halfway. Raft reads a snapshot in its
+// main loop, without a deadline. If the sender's machine died meanwhile, this node would neither vote nor follow
+// another leader until TCP gives up. Raft uses a connection from one goroutine at a time.
+type acceptedConn struct {
+	net.Conn
+	timeout     time.Duration
+	inRequest   bool // bytes have arrived since the last response
+	hasDeadline bool
+}
+
+// Read waits without a limit for a request's first bytes, and for one timeout for any further ones.
+func (c *acceptedConn) Read(b []byte) (int, error) {
+	if c.inRequest || c.hasDeadline {
+		var deadline time.Time
+		if c.inRequest {
+			deadline = time.Now().Add(c.timeout)
+		}
+		if err := c.SetReadDeadline(deadline); err != nil {
+			return 0, err
+		}
+		c.hasDeadline = c.inRequest
+	}
+	n, err := c.Conn.Read(b)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		_ = c.Close() // or raft would wait once more for the rest, and then for the next request
+	}
+	c.inRequest = c.inRequest || n > 0
+	return n, err
+}
+
+// Write sends a response, which ends the request.
+func (c *acceptedConn) Write(b []byte) (int, error) {
+	c.inRequest = false
+	return c.Conn.Write(b)
 }
 
 // writeStep is how many bytes a request must get onto its line in each timeout.

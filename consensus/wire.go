@@ -61,7 +61,7 @@ const connsPerPeer = 3
 func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 	wanted func(term uint64, id raft.ServerID) bool, follows func(term uint64) bool, commit func() uint64,
 ) *wire {
-	l := newLayer(o.Layer, o.Peer)
+	l := newLayer(o.Layer, o.Peer, o.RPCTimeout)
 	w := &wire{
 		layer: l, addr: raft.ServerAddress(o.Addr), rpcs: make(chan raft.RPC), done: make(chan struct{}),
 		wanted: wanted, follows: follows, limits: newAppendLimits(), acks: newAcks(), followers: newFollowers(commit),

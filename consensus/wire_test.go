@@ -98,7 +98,7 @@ func TestClosedNodeDialsNobody(t *testing.T) {
 		c := newCluster(t, 2, nil)
 		l, n := c.Leader(), c.Follower()
 		knocks := &countingLayer{StreamLayer: l.opts.Layer}
-		raftsLayer := newLayer(knocks, nil)
+		raftsLayer := newLayer(knocks, nil, time.Second)
 		dial := func() error {
 			conn, err := raftsLayer.Dial(raft.ServerAddress(n.addr), time.Second)
 			if err == nil {

@@ -177,8 +177,12 @@ func (x *execution) extender(ctx *deadlineContext) func(time.Duration) {
 	}
 }
 
-// outOfTime reports whether the invocations so far leave no time for another after a conflict.
+// outOfTime reports whether the invocations so far leave no time for another after a conflict. One that was
+// told that its failure is final gets another anyway, or the conflict would discard its refund for good.
 func (x *execution) outOfTime() bool {
+	if x.promisedEnd.Load() {
+		return false
+	}
 	until := x.extended.Load()
-	return x.spent > x.timeout() && (until == nil || time.Now().After(*until))
+	return x.spent >= x.timeout() && (until == nil || time.Now().After(*until))
 }

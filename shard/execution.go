@@ -33,6 +33,9 @@ type execution struct {
 	// extended is the deadline that Delivery.Extend has given an invocation, or nil.
 	extended atomic.Pointer[time.Time]
 
+	// What IsFinal has last told the current invocation. The handler may have acted on it, so it is binding.
+	promisedEnd, promisedRetry atomic.Bool
+
 	// promoted means that a person waits for a run behind this one.
 	promoted  atomic.Bool
 	queued    atomic.Bool // it waits for startTimers
@@ -159,9 +162,9 @@ func (x *execution) fail(err error) {
 	}
 	f := fsm.HandlerError{
 		Handler: x.run.Handler, Err: truncate(x.withCommandName(err.Error()), maxErrorText),
-		Limit: x.attemptLimit(err, slow),
+		Limit: x.attemptLimit(err, slow && !x.promisedRetry.Load()),
 	}
-	limit, spent := x.spends(f.Limit)
+	limit, spent := x.reachesLimit(f.Limit)
 	if limit > 1 && x.run.Excused > 0 { // the log counts the excused attempts, too
 		f.Limit = limit + x.run.Excused
 	}

@@ -31,6 +31,8 @@ func (x *execution) invoke() (out Outcome, err error) {
 	}
 	inv := &invocation{handler: name, since: time.Now()}
 	inv.starting.Add(1)
+	x.promisedEnd.Store(false)
+	x.promisedRetry.Store(false)
 	ctx := newDeadlineContext(x.ctx, inv.since.Add(x.timeout()), x.d.grace, func() { x.abandon(inv) })
 	defer func() { x.spent += time.Since(inv.since) - ctx.end() }()
 	inv.waits.ctx, inv.waits.aloneMark = ctx, x.aloneMark

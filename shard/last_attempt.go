@@ -18,8 +18,9 @@ func (x *execution) attemptLimit(err error, slow bool) uint32 {
 	return uint32(max(0, p.Attempts))
 }
 
-// spends returns the number for a result of attemptLimit, and whether a failure of this attempt reaches it.
-func (x *execution) spends(limit uint32) (_ uint32, spent bool) {
+// reachesLimit takes a result of attemptLimit. It returns the number of attempts that this stands for, and whether a
+// failure of this attempt is the last of them.
+func (x *execution) reachesLimit(limit uint32) (_ uint32, spent bool) {
 	limit = cmp.Or(limit, x.d.m.maxAttempts(x.run.Entry.Bot))
 	return limit, limit > 0 && x.run.Attempt-x.run.Excused >= limit
 }
@@ -38,6 +39,8 @@ func (x *execution) IsFinal(out Outcome) bool {
 	}
 	timedOut := errors.Is(inv.waits.ctx.Err(), context.DeadlineExceeded)
 	slow := timedOut && !inv.stalledBy(&out) && x.d.m.Fresh()
-	_, spent := x.spends(x.attemptLimit(out.Err, slow))
+	_, spent := x.reachesLimit(x.attemptLimit(out.Err, slow))
+	x.promisedEnd.Store(spent)
+	x.promisedRetry.Store(!spent)
 	return spent
 }

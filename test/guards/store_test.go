@@ -166,6 +166,13 @@ func restoreGuards() []guard {
 			test: "TestRestoreThatReachedAMinority",
 		},
 		{
+			name: "install/stalled", protects: "A snapshot that stops arriving doesn't keep a follower from voting.",
+			file: "consensus/layer.go",
+			cut:  "c.inRequest || n > 0",
+			with: "false",
+			test: "TestVotesAfterASnapshotStopsArriving",
+		},
+		{
 			name: "install/members", protects: "A snapshot doesn't undo a later change of members.",
 			file: "consensus/covered.go",
 			cut:  "if !has.Success && has.Term == req.Term {",

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	dgo "github.com/disgoorg/disgo/discord"
+
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/internal/pause"
@@ -76,15 +78,15 @@ func paintingBot(service *painter) *botnode.Bot {
 	}
 	draw := botnode.NewTimer(bot, "draw", func(c *botnode.Context, o picture) error {
 		url, err := paint(c, o)
-		if c.IsFinal(err) { // not returning err commits the refund
+		if err == nil {
+			err = c.Reply(url) // unlike an announcement, it fails here if the bot may not post
+		}
+		if c.IsFinal(err) { // the refund commits only if the function returns nil
 			c.Logger().Warn("refunding a picture", "error", err)
 			refund := c.KV().Add("coins/"+c.Origin().User.String(), price)
 			return errors.Join(refund, c.Announce("That failed. You have your coins back."))
 		}
-		if err != nil {
-			return err
-		}
-		return c.Announce(url)
+		return err
 	}, botnode.Timeout(2*time.Minute))
 	botnode.Slash(bot, "draw", "Draw a picture", func(i *botnode.Interaction, o picture) error {
 		left, err := i.KV().Increment("coins/"+i.Origin().User.String(), -price)
@@ -172,6 +174,24 @@ func TestChargeAndRefund(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPictureThatCannotBePostedIsRefunded(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		service := &painter{takes: time.Second, ready: map[string]time.Time{}}
+		tb := simbot.Start(t, func() *botnode.Bot { return paintingBot(service) },
+			botnodetest.Permissions(dgo.PermissionViewChannel))
+		user := tb.Member(0)
+		coins := "coins/" + user.ID.String()
+		tb.Deny(user.Channel, dgo.PermissionSendMessages)
+		tb.PutKV(coins, "25")
+		user.Command("draw", map[string]any{"prompt": "tea"}).Callback()
+		tb.Wait("the service works", func() bool { return service.paidCalls() == 1 })
+		refused := tb.DeadLetters() // the notice of the refund can't be posted either
+		if left := tb.KV(coins); left != "25" || len(refused) != 1 {
+			t.Errorf("%s coins are left; dead letters: %q", left, refused)
+		}
+	})
 }
 
 // IsFinal must be true in the last run of a handler that keeps failing, and in no other.
