@@ -124,7 +124,11 @@ func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects
 // couldBeAcknowledged reports whether nothing kept the cluster from a command while Discord waited for its answer.
 func (c *commands) couldBeAcknowledged(x command) bool {
 	window := span{x.at, x.at.Add(answerWindow)}
-	return x.delivered && c.r.books.answeredPromptly(x.shard, window) && !c.r.faultMayDelay(window)
+	if !x.delivered || !c.r.books.answeredPromptly(x.shard, window) || c.r.faultMayDelay(window) {
+		return false
+	}
+	gaps := c.r.books.withheldBy(c.r.cluster.Sim.Ledger())
+	return !slices.ContainsFunc(gaps, func(w withheld) bool { return w.has(x.said) })
 }
 
 // storedEffects returns how often the handlers in Go have counted each command.
