@@ -95,7 +95,9 @@ func TestDroppedConnectionFailsAndIsReplaced(t *testing.T) {
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
 			network := memnet.New()
-			dial := network.HostOn(0).DialContext
+			client := network.HostOn(0)
+			t.Cleanup(client.Kill) // it ends a connection that has failed to notice
+			dial := client.DialContext
 			if tt.proxy {
 				dial = behindProxy(dial)
 			}
