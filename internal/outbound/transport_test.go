@@ -160,7 +160,7 @@ func TestSlowRequestsAreNotCutOff(t *testing.T) {
 
 func TestTransportKeepsADialWithoutAContext(t *testing.T) {
 	errOwn := errors.New("the program's own dial")
-	settings := &http.Transport{Dial: func(string, string) (net.Conn, error) { return nil, errOwn }}
+	settings := &http.Transport{Dial: func(string, string) (net.Conn, error) { return nil, errOwn }} //nolint:staticcheck // programs still set it
 	s := &site{url: "http://127.0.0.1:1", transport: NewTransport(settings)}
 	if _, err := s.post(t.Context(), "/", 1); !errors.Is(err, errOwn) {
 		t.Errorf("got %v", err)
