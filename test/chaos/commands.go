@@ -27,8 +27,9 @@ const (
 // command is a slash command that a user has run.
 type command struct {
 	said
-	name string
-	id   sim.ID
+	name  string
+	id    sim.ID
+	token string
 }
 
 // commands are the slash commands of a run. The worker answers them if there is one, and else handlers in Go.
@@ -56,6 +57,7 @@ func (c *commands) run(ctx context.Context) {
 			return
 		}
 		x.id = sent.ID
+		x.token = sent.Token
 		x.delivered = sent.Delivered > 0
 		c.all = append(c.all, x)
 	}
@@ -77,8 +79,11 @@ func (c *commands) judge(effects map[string]int) {
 		if acknowledged[x.id] {
 			c.r.result.commands++
 		}
-		for _, problem := range c.problemsOf(x, shown, acknowledged[x.id], effects[fmt.Sprint(commandPrefix, x.n)]) {
+		job := fmt.Sprint(commandPrefix, x.n)
+		for _, problem := range c.problemsOf(x, shown, acknowledged[x.id], effects[job]) {
 			c.r.violate("/%s %d of %.1fs, on shard %d: %s", x.name, x.n, c.r.since(x.at), x.shard, problem)
+			c.r.worker.logRuns(job)
+			c.logRequests(x)
 		}
 	}
 	for _, p := range c.r.cluster.Sim.Ledger().Posted() {
@@ -119,6 +124,16 @@ func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects
 		problems = append(problems, "it wasn't acknowledged in time, though its shard was served")
 	}
 	return problems
+}
+
+// logRequests writes the requests that Discord has got for a command to the test's log.
+func (c *commands) logRequests(x command) {
+	for _, request := range c.r.cluster.Sim.Ledger().Requests() {
+		if strings.Contains(request.Path, x.id.String()) || strings.Contains(request.Path, x.token) {
+			c.r.o.logf("%7.1fs  %s %s from %s: status %d, code %d", c.r.since(request.At), request.Method,
+				request.Bucket, request.Remote, request.Status, request.Code)
+		}
+	}
 }
 
 // couldBeAcknowledged reports whether nothing kept the cluster from a command while Discord waited for its answer.

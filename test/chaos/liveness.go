@@ -100,7 +100,8 @@ func (r *run) judgeSilence(who string, silences []span) {
 		d := s.to.Sub(s.from)
 		r.result.silent = max(r.result.silent, d)
 		if d > answerLimit && !r.o.untimed {
-			r.violate("%s was silent from %.1fs to %.1fs, though a majority could talk", who, r.since(s.from), r.since(s.to))
+			r.violate("%s was silent from %.1fs to %.1fs, though a majority could talk",
+				who, r.since(s.from), r.since(s.to))
 		}
 	}
 }

@@ -101,7 +101,8 @@ func (o *order) judgePayment() (problems []string) {
 		problems = append(problems, fmt.Sprintf("its step has AtMostOnce, and was called %d times", len(o.calls)))
 	}
 	// The receipt follows the step's result. The clocks of real processes may have jumped.
-	if o.r.o.virtual && slices.ContainsFunc(o.calls, func(c call) bool { return o.shown.before("receipt", o.n, c.sent) }) {
+	followsReceipt := func(c call) bool { return o.shown.before("receipt", o.n, c.sent) }
+	if o.r.o.virtual && slices.ContainsFunc(o.calls, followsReceipt) {
 		problems = append(problems, "its step was called again after it had returned its result")
 	}
 	return problems

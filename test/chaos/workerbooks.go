@@ -48,7 +48,8 @@ func (w *workerBooks) noteStart(p *workerProgram, settings string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.starts = append(w.starts, &workerStart{
-		Process: p.Process, at: time.Now(), code: p.code, jobs: slices.Collect(maps.Keys(p.state.Keys)), settings: settings,
+		Process: p.Process, at: time.Now(), code: p.code, settings: settings,
+		jobs: slices.Collect(maps.Keys(p.state.Keys)),
 	})
 	w.r.o.logf("%7.1fs  the worker's process %d starts: release %d, which %s, in %s",
 		w.r.since(time.Now()), len(w.starts), p.Release, p.code, p.Dir)
@@ -117,4 +118,17 @@ func (w *workerBooks) hasGivenUp(job string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.ContainsFunc(w.runs[job], func(run *listenerRun) bool { return run.err != nil })
+}
+
+// logRuns writes a job's runs to the test's log. w may be nil.
+func (w *workerBooks) logRuns(job string) {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, run := range w.runs[job] {
+		w.r.o.logf("%7.1fs  process %d began %s; saved: %v, ended: %v, error: %v", w.r.since(run.began),
+			slices.Index(w.starts, run.start)+1, job, !run.saved.IsZero(), !run.ended.IsZero(), run.err)
+	}
 }

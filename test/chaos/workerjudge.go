@@ -29,7 +29,8 @@ func (w *workerBooks) settled(ctx context.Context) error {
 	running := w.running()
 	switch {
 	case running == nil || status.State != "active" || status.Unfinished > 0 || releases.Next != 0:
-		return fmt.Errorf("the worker is %s, with %d events left: %+v, %+v", status.State, status.Unfinished, status, releases)
+		return fmt.Errorf("the worker is %s, with %d events left: %+v, %+v",
+			status.State, status.Unfinished, status, releases)
 	case running.Release != releases.Current:
 		return fmt.Errorf("the worker runs release %d, and %d is current", running.Release, releases.Current)
 	}
@@ -49,6 +50,7 @@ func (w *workerBooks) judge(ctx context.Context, fates []fate) (effects map[stri
 		}
 		for _, problem := range w.problemsOf(m, shown.of("worker", m.n), effects[messageJob(m.n)]) {
 			w.r.violate("the worker's message %d of %.1fs: %s", m.n, w.r.since(m.at), problem)
+			w.logRuns(messageJob(m.n))
 		}
 	}
 	w.mu.Lock()
@@ -130,7 +132,8 @@ func (w *workerBooks) judgeStarts(job string, runs []*listenerRun) {
 		}
 		for i, start := range w.starts {
 			isUndone := slices.ContainsFunc(w.r.restorations(), func(x *restoration) bool {
-				return run.ended.After(x.saved.from) && run.saved.Before(x.restored.to) && start.at.After(x.restored.from)
+				mayLackIt := run.ended.After(x.saved.from) && run.saved.Before(x.restored.to)
+				return mayLackIt && start.at.After(x.restored.from)
 			})
 			if start.at.After(run.ended) && !isUndone && !slices.Contains(start.jobs, job) {
 				w.r.violate("the worker's process %d has started without %s, which was answered at %.1fs",

@@ -105,7 +105,8 @@ func (p *workerProgram) listen(e *testworker.Event) error {
 	return nil
 }
 
-// isForWorker reports whether the worker answers message n. The divisor has no factor in common with the shards' number.
+// isForWorker reports whether the worker answers message n. The divisor has no factor in common with the number of
+// shards.
 func isForWorker(n int) bool { return n%4 == 0 }
 
 func messageJob(n int) string { return fmt.Sprint("message/", n) }
@@ -122,7 +123,8 @@ func (p *workerProgram) onMessage(e *testworker.Event) error {
 	if _, err := fmt.Sscanf(message.Content, "!tally %d", &n); err != nil || !isForWorker(n) {
 		return nil //nolint:nilerr // it is one of the bot's own messages, or not for the worker
 	}
-	return p.work(e, messageJob(n), between(rand.New(rand.NewPCG(uint64(n), 0)), 0, 400*time.Millisecond), func() error {
+	takes := between(rand.New(rand.NewPCG(uint64(n), 0)), 0, 400*time.Millisecond)
+	return p.work(e, messageJob(n), takes, func() error {
 		if p.code == codeCrashes {
 			p.Exit(1)
 		}
@@ -159,11 +161,12 @@ func (p *workerProgram) onCommand(e *testworker.Event) error {
 		path := "/interactions/" + interaction.ID + "/" + interaction.Token + "/callback"
 		return p.Request(e, http.MethodPost, path, map[string]any{"type": kind, "data": data})
 	}
+	answer := func() error { return callback(callbackMessage, private("answer")) }
 	switch interaction.Data.Name {
 	case testbot.QuickCommand:
-		return p.work(e, job, 0, func() error { return callback(callbackMessage, private("answer")) })
+		return p.work(e, job, 0, answer)
 	case testbot.SlowCommand:
-		return p.work(e, job, testbot.SlowCommandTime, func() error { return callback(callbackMessage, private("answer")) })
+		return p.work(e, job, testbot.SlowCommandTime, answer)
 	}
 	return p.work(e, job, 0, func() error {
 		if err := callback(callbackDeferral, map[string]any{"flags": flagEphemeral}); err != nil {

@@ -100,8 +100,8 @@ func (c *cut) hasFileNamed(name string, paths dirty, found listing) bool {
 	return false
 }
 
-// detachMovedJournals detaches the journals in some roots that have moved, with their super-journal or away from it: out
-// of a release, by a put, or in a cut of botnode 0.2b. It would leave the commit of a running process without its
+// detachMovedJournals detaches the journals in some roots that have moved, with their super-journal or away from it:
+// out of a release, by a put, or in a cut of botnode 0.2b. It would leave the commit of a running process without its
 // atomicity, which only an overlapping copy that has replaced the same link could have begun.
 func (f *folder) detachMovedJournals(roots ...*root) error {
 	var journals []string

@@ -1,5 +1,6 @@
 // Package testworker runs scripts in place of a worker's processes, so that a cluster on the virtual clock has workers.
-// A script stands for the bot, its library and the add-on. The supervisor, the files and the releases are the real ones.
+// A script stands for the bot, its library and the add-on. The supervisor, the files and the releases are the real
+// ones.
 package testworker
 
 import (
