@@ -117,3 +117,9 @@ func TestChunksThatLeftTheJournalAreAnError(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// View shows a state that is never restored.
+func (*journal) View(f func(*fsm.State)) uint64 {
+	f(&fsm.State{})
+	return 0
+}
