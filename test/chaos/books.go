@@ -65,7 +65,7 @@ func (b *books) write(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if b.r.idle.Load() {
+		if b.r.isIdle() {
 			continue
 		}
 		m := said{n: n, shard: n % len(b.guilds), at: time.Now()}

@@ -43,7 +43,7 @@ func (c *commands) run(ctx context.Context) {
 	rng := rand.New(rand.NewPCG(c.r.o.seed, 5))
 	names := []string{testbot.QuickCommand, testbot.SlowCommand, testbot.DrawCommand, testbot.DrawCommand}
 	for n := 1; sleep(c.r.done, commandEvery) && ctx.Err() == nil; n++ {
-		if c.r.idle.Load() {
+		if c.r.isIdle() {
 			continue
 		}
 		x := command{said: said{n: n, shard: rng.IntN(c.r.o.shards), at: time.Now()}, name: names[rng.IntN(len(names))]}

@@ -47,7 +47,7 @@ func (h *history) client(ctx context.Context, id int) {
 	rng := rand.New(rand.NewPCG(h.r.o.seed, uint64(100+id)))
 	seen := map[string]uint64{}
 	for n := 1; sleep(h.r.done, between(rng, 0, h.r.o.every(2*clientPause))); n++ {
-		if h.r.idle.Load() {
+		if h.r.isIdle() {
 			continue
 		}
 		at := time.Since(h.r.started)

@@ -2,13 +2,28 @@
 
 package chaos
 
+import "time"
+
 // idle has users, the store's clients and the run's own questions rest, so that only heartbeats cross the connections
 // between nodes, and nothing crosses those to Discord's API. The schedule has the next fault begin before that ends.
 func idle(r *run, _ fault) (string, func(), error) {
-	r.idle.Store(true)
 	r.did("idle")
-	return "nobody uses the cluster", func() { r.idle.Store(false) }, nil
+	return "nobody uses the cluster", r.beginIdleTime(), nil
 }
+
+// beginIdleTime has nobody use the cluster until end is called.
+func (r *run) beginIdleTime() (end func()) {
+	begun := time.Now()
+	r.idlers.Add(1)
+	return func() {
+		r.idlers.Add(-1)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.idleTimes = append(r.idleTimes, span{begun, time.Now()})
+	}
+}
+
+func (r *run) isIdle() bool { return r.idlers.Load() > 0 }
 
 // withIdleTimes returns the options for a schedule. Its idle times add to the run's length.
 func (o options) withIdleTimes(faults []fault) options {
@@ -22,13 +37,3 @@ func (o options) withIdleTimes(faults []fault) options {
 
 // keepsTime reports whether the bot has its timers and its schedule, which would keep the nodes from being idle.
 func (o options) keepsTime() bool { return o.idleTime == 0 }
-
-// idleSpans are the times in which nobody has written. r.mu is held.
-func (r *run) idleSpans() (spans []span) {
-	for _, x := range r.records {
-		if x.kind.idles {
-			spans = append(spans, span{x.begun, x.end})
-		}
-	}
-	return spans
-}

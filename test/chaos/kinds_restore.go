@@ -53,6 +53,18 @@ func restore(interrupt bool) func(*run, fault) (string, func(), error) {
 	}
 }
 
+// restoreWhenIdle has nobody use the cluster between the backup and its restore. So the last thing that each node has
+// done, and may still remember, is work that the restore brings back.
+func restoreWhenIdle(r *run, f fault) (string, func(), error) {
+	what, end, err := restore(false)(r, f)
+	if err != nil {
+		return "", nil, err
+	}
+	endIdleTime := r.beginIdleTime()
+	time.AfterFunc(f.length, endIdleTime) // the restore may have to wait for other faults
+	return what + ", and nobody uses the cluster", end, nil
+}
+
 func (x *restoration) save(ctx context.Context, n *node) error {
 	x.saved.from = time.Now()
 	x.file.Reset()

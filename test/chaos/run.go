@@ -83,8 +83,8 @@ type run struct {
 	generation atomic.Int64
 	// restoring is set while a node may have a restored state that no majority has.
 	restoring atomic.Bool
-	// idle is set while nobody uses the cluster.
-	idle atomic.Bool
+	// idlers counts the faults during which nobody uses the cluster.
+	idlers atomic.Int32
 
 	mu         sync.Mutex // guards what follows
 	violations []string
@@ -93,6 +93,7 @@ type run struct {
 	actions    map[string]int
 	skipped    int
 	noMajority []span
+	idleTimes  []span
 	ended      time.Time // when the users stopped writing
 }
 

@@ -73,7 +73,7 @@ func (s *seen) watchers() (out []func(context.Context)) {
 // and one that is stopped not in time.
 func (s *seen) every(ctx context.Context, period time.Duration, f func(context.Context)) {
 	for sleep(ctx.Done(), period) {
-		if s.r.idle.Load() {
+		if s.r.isIdle() {
 			continue
 		}
 		once, cancel := context.WithTimeout(ctx, time.Second)

@@ -26,9 +26,9 @@ type searchedGuard struct {
 var searchedGuards = []searchedGuard{
 	{"later/step-names", "", 10, `its receipt is shown 0 times`},
 	{"later/step-answer", "", 100, `/draw \d+ .*(answer is shown|0 follow-ups|0 answers)`},
-	{"restore/drafts", "", 200, `not everything is handled`},
+	{"restore/drafts", "", 300, `not everything is handled`},
 	{"files/hold-request", "", 200, `started without|the file lacks it`},
-	{"workers/fence", "", 200, `the worker`},
+	{"workers/last-ack", "", 200, `though nothing has crashed`},
 	{"install/members", "-chaos.kinds op-forget-slow,member-demote,kill-unheard", 200, `members differ`},
 }
 

@@ -98,6 +98,13 @@ func workerGuards() []guard {
 			test: "TestHowADeployEnds",
 		},
 		{
+			name: "workers/unseen-deferral", protects: "A node that lags skips no command that another has deferred.",
+			file: "worker/protocol/stale.go",
+			cut:  "return !h.hasAppliedAllOf(lastChance)",
+			with: "return !h.hasAppliedAllOf(lastChance) && false",
+			test: "TestOldCommandIsSkippedOnlyIfNoNodeHasDeferredIt",
+		},
+		{
 			name: "workers/cut", protects: "The old copy keeps its events at a deploy.",
 			file: "fsm/consumer.go",
 			cut:  "cp.State == CopyDraining && pos <= cp.Cut",

@@ -8,7 +8,6 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -18,8 +17,6 @@ const (
 	PageSize = 256
 	// maxOpen bounds a copy's open events, and so the size of its reports.
 	maxOpen = 2000
-	// staleAfter is the age at which an interaction can't be answered any more. Discord allows three seconds.
-	staleAfter = 2800 * time.Millisecond
 	// An event is young for a second. After that it may be waiting for a limit or a reply, and others go ahead.
 	youngFor = time.Second
 	// maxYoung bounds the young events while a backlog runs, so that a crash has few suspects.
@@ -246,7 +243,10 @@ func (c *Copy) settleHeld(v *view) (blocked bool) {
 		o := given[e.stream]
 		finished := v.consumer.Finished(e.Pos) || c.settleDelegated(e)
 		mine := !blocked && e.delegate == nil && v.consumer.Owner(e.Pos) == c.ID
-		drop = finished || mine && c.skipStale(v, e.Entry)
+		if mine && !finished && c.mayHaveUnseenDeferral(v, e.Entry) {
+			return false
+		}
+		drop = finished || (mine && c.skipStale(v, e.Entry))
 		switch {
 		case drop:
 			o.Drop = append(o.Drop, e.Pos)
@@ -285,6 +285,8 @@ func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
 		if !c.plain && e.Type != discord.EventInteractionCreate && !e.Blanked() {
 			c.send(e, muted)
 		}
+	case mine && c.mayHaveUnseenDeferral(v, entry):
+		c.hold(e)
 	case mine && c.skipStale(v, entry):
 	case mine && (c.plain || !c.delegates(e)) && c.begin(v, e):
 		c.send(e, c.tag(e.Pos, "run"))
@@ -292,10 +294,15 @@ func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
 	case mine && e.delegate == nil, c.plain:
 		return false
 	default:
-		c.send(e, c.tag(e.Pos, "hold"))
-		c.open = append(c.open, e)
+		c.hold(e)
 	}
 	return true
+}
+
+// hold sends an event that is neither run nor finished yet. settleHeld decides on it.
+func (c *Copy) hold(e *Event) {
+	c.send(e, c.tag(e.Pos, "hold"))
+	c.open = append(c.open, e)
 }
 
 // overtakes reports whether an event would run before an earlier one that a draining copy may not have begun.
@@ -320,32 +327,6 @@ func (c *Copy) send(e *Event, tag []byte) {
 		e.stream.push(Item{Entry: &fsm.Entry{Type: discord.EventGuildDelete, Guild: e.Guild, Raw: raw}, Tag: muted})
 	}
 	e.stream.push(Item{Entry: e.Entry, Tag: tag})
-}
-
-// skipStale reports whether an event is an interaction that is too old for a first answer, and counts it.
-func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
-	if e.Type != discord.EventInteractionCreate {
-		return false
-	}
-	was, _ := v.consumer.Opened(e.Pos)
-	limit := staleAfter.Milliseconds()
-	var r deferral.Record
-	if in := c.interaction(e); in != nil {
-		r, was.Answered = v.bot.Deferral(in.name), was.Answered || in.answered && c.supervisor != nil
-	}
-	switch {
-	case was.Answered || r.Outcome == deferral.Preceded && c.supervisor != nil:
-		limit = fsm.InteractionLife
-	case r.MayBeDeferred():
-		limit = deferredLife.Milliseconds()
-	}
-	if c.host.at.Wall-e.At < limit {
-		return false
-	}
-	c.counters.Stale++
-	c.host.emit(Skipped{Copy: c.ID, Entry: e, WorkerDown: c.supervisor != nil && e.Pos <= c.takeover})
-	c.dirty = true
-	return true
 }
 
 // begin marks an event as running. It reports false if the event has to wait for others.

@@ -53,6 +53,7 @@ type Host struct {
 	known       []uint64 // the ids of the copies and offers that the state may have
 	sweepAt     Time
 	sweeping    *Call
+	logSync     logSync
 	bots        []*interactions
 	writes      uint64 // counts the menus that the copies have written
 }

@@ -24,6 +24,8 @@ type rig struct {
 	stopping   fsm.UpdateCopy
 	seq        int64  // of the last event
 	began      []Time // when each event has
+	onSync     func() // applies what the host has missed; may be nil
+	skipped    int    // interactions
 }
 
 // newRig returns when the first copy has been started.
@@ -80,6 +82,13 @@ func (r *rig) carryOut(action Action) {
 	case FetchUser:
 		a.User = 7
 		a.End(fsm.Result{}, true)
+	case Sync:
+		if r.onSync != nil {
+			r.onSync()
+		}
+		a.End(fsm.Result{}, true)
+	case Skipped:
+		r.skipped++
 	case interface{ End(fsm.Result, bool) }:
 		a.End(fsm.Result{}, true)
 	case Began:
