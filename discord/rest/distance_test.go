@@ -50,11 +50,11 @@ func TestDistance(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer trip.Close()
+		millis := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 		for _, step := range []struct {
-			what                string
-			times, status, size int
-			ms, skewMS, wantMS  time.Duration
-			wantLeadMS          time.Duration
+			what                           string
+			times, status, size            int
+			ms, skewMS, wantMS, wantLeadMS int
 		}{
 			{"the first response", 1, 200, 0, 100, 0, 100, 0},
 			{"a slow route", 1, 200, 0, 1900, 0, 100, 0},
@@ -64,13 +64,13 @@ func TestDistance(t *testing.T) {
 			{"a clock that is ahead", 8, 200, 0, 100, 1300, 100, 1400},
 			{"fast ones, and a clock that is behind", 8, 200, 0, 100, -5000, 100, 0},
 		} {
-			api = farAPI{takes: step.ms * time.Millisecond, status: step.status}
-			skew = step.skewMS * time.Millisecond
+			api = farAPI{takes: millis(step.ms), status: step.status}
+			skew = millis(step.skewMS)
 			for range step.times {
 				readFrom(t, trip, http.MethodPost, "/things", step.size)
 			}
 			want := deferral.Distance{
-				Measured: true, RoundTrip: step.wantMS * time.Millisecond, ClockLead: step.wantLeadMS * time.Millisecond,
+				Measured: true, RoundTrip: millis(step.wantMS), ClockLead: millis(step.wantLeadMS),
 			}
 			if got := trip.Distance(); got != want {
 				t.Errorf("after %s: got %+v, want %+v", step.what, got, want)

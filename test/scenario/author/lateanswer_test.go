@@ -26,7 +26,7 @@ func slowBot(f func(*botnode.Interaction) error, opts ...botnode.Option) func() 
 			return f(i)
 		}, opts...)
 		b.Component("whose", func(i *botnode.Interaction) error {
-			cause := i.Interaction.(dgo.ComponentInteraction).Message.Interaction //nolint:staticcheck // bots read it
+			cause := i.Interaction.(dgo.ComponentInteraction).Message.Interaction
 			if cause == nil {
 				return i.Reply("nobody's")
 			}
@@ -75,7 +75,7 @@ func TestLateAnswerLeavesAUserInstallItsFollowUps(t *testing.T) {
 				texts := []string{"<@1>", "1", "2", "3", "4", "5"}
 				tb := simbot.Start(t, slowBot(func(i *botnode.Interaction) error {
 					for _, text := range texts {
-						if err := send(i, botnode.Text(text).WithAllowedMentions(pingUsers)); err != nil {
+						if err := send(i, botnode.Text("%s", text).WithAllowedMentions(pingUsers)); err != nil {
 							return err
 						}
 					}
