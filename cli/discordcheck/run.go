@@ -2,6 +2,7 @@ package discordcheck
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -101,6 +102,9 @@ func (c *checker) prepare(ctx context.Context) error {
 }
 
 func withCure(err error, cure string) error {
+	if is[*tls.CertificateVerificationError](err) {
+		return fmt.Errorf("%w: to trust a proxy or the simulator, name its certificate's file in SSL_CERT_FILE", err)
+	}
 	if is[refusal](err) {
 		return fmt.Errorf("%w: %s", err, cure)
 	}

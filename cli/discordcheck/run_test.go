@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/memnet"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
@@ -290,6 +291,16 @@ func TestMistakesInTheSetup(t *testing.T) {
 		"can't reach Discord": func(w *world) {
 			w.options.API = w.APIURL()
 			w.Close()
+		},
+		"SSL_CERT_FILE": func(w *world) {
+			host := memnet.New().Host()
+			config, _, err := sim.SelfSigned()
+			w.must(err)
+			untrusted := sim.New(sim.Options{Listener: simtest.Listen(w.t, host), TLS: config})
+			w.must(untrusted.Start())
+			w.t.Cleanup(untrusted.Close)
+			w.options.API = untrusted.APIURL()
+			w.options.Dial = host.DialContext
 		},
 		"isn't in a server":     respond("GET", "/channels/", 200, `{"type":1}`),
 		"isn't Discord's":       respond("GET", "/gateway/bot", 200, "<html>"),

@@ -130,6 +130,7 @@ var built = sync.OnceValues(func() (string, error) {
 func try(t *testing.T, o options, faults []fault) *result {
 	t.Helper()
 	if *listFlag {
+		t.Logf("%d nodes, worker: %v, HTTP/2: %v", o.nodes, o.worker, o.http2)
 		for _, f := range faults {
 			t.Log(f)
 		}
@@ -194,6 +195,11 @@ func schedule(t *testing.T, o options) []fault {
 		return pairs(o.seed, o.length, *gapFlag, *againFlag)
 	}
 	if len(chosen(o)) == 0 {
+		withWorker := o
+		withWorker.worker = true
+		if len(chosen(withWorker)) > 0 {
+			t.Skipf("seed %d has no worker for %q: only multiples of 3 have one, in TestSearch", o.seed, o.kinds)
+		}
 		t.Fatalf("no kind of fault begins with one of %q here", o.kinds)
 	}
 	return plan(o.seed, o.length, chosen(o), *overFlag)
@@ -201,7 +207,7 @@ func schedule(t *testing.T, o options) []fault {
 
 // TestSearch runs seeds on the virtual clock, on all cores.
 func TestSearch(t *testing.T) {
-	seeds := seeds(52, 56, 87)
+	seeds := seeds(5, 9, 40)
 	results := make([]*result, len(seeds))
 	t.Cleanup(func() {
 		sum := total(t, results)
