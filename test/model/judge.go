@@ -212,6 +212,23 @@ func (s *Sim) converged() bool {
 	return s.workers == nil || s.workers.unsettled() == ""
 }
 
+// backlogTime is how long the lag of followers alone may hold up the entries that are pending. One that has had
+// another runner blocks its lane until its runner has applied each acknowledgement.
+func (s *Sim) backlogTime() (total Time) {
+	s.oracle.m.View(func(_ uint64, st *fsm.State) {
+		b := st.Bot(botName)
+		if b == nil {
+			return
+		}
+		for e := range b.PendingEntries() {
+			if e.Attempts > 0 {
+				total += Time(len(e.Handlers)) * s.knobs.Lag
+			}
+		}
+	})
+	return total
+}
+
 // unsettled says what a shard still waits for.
 func (s *Sim) unsettled(k int) (why string) {
 	s.oracle.m.View(func(_ uint64, st *fsm.State) {

@@ -141,7 +141,7 @@ func Run(o Options) (*Violation, Stats) {
 	s.run(s.knobs.Chaos)
 	if s.failure == nil {
 		s.healAll()
-		deadline := s.now + s.knobs.Quiet
+		deadline := s.now + s.knobs.Quiet + s.backlogTime()
 		for s.failure == nil && !s.converged() {
 			if s.now >= deadline {
 				s.fail("I9", "%s", s.stuck())

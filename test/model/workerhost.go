@@ -187,7 +187,7 @@ func (h *workerHost) carryOut() {
 			s.tracef("copy %d is halted", a.Copy)
 			s.workers.judgeHalt(s.workers.byID[a.Copy])
 		case protocol.Skipped:
-			s.workers.judgeSkipped(h, a)
+			s.workers.judgeSkipped(a)
 		case protocol.Measure:
 			distance := deferral.Distance{Measured: true, RoundTrip: 100 * time.Millisecond}
 			s.on(h.node, linkDelay, func() { h.input(func() { h.rules.SetDistance(a.Bot, distance) }) })

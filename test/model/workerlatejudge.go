@@ -33,12 +33,14 @@ func (w *workerJudge) judgeAnswer(x *interaction, taken bool) {
 	}
 }
 
-// judgeSkipped: a deferred interaction isn't left out as too old (W13). A node that lags can't know.
-func (w *workerJudge) judgeSkipped(h *workerHost, a protocol.Skipped) {
+// judgeSkipped: a deferred interaction isn't left out as too old (W13), even by a node that lags.
+func (w *workerJudge) judgeSkipped(a protocol.Skipped) {
 	x := w.users.of(a.Entry)
 	w.handled[eventKey{w.generation, x.pos}] = true
-	if (x.original == showsThinking || x.original == showsSource) && h.record(x).Type != 0 {
-		w.s.fail("W13", "copy %d leaves out event %d, which is deferred: %+v", a.Copy, x.pos, h.record(x))
+	var committed deferral.Record
+	w.s.oracle.m.View(func(_ uint64, s *fsm.State) { committed = s.Bot(botName).Deferral(fsm.DeferralName(x.token())) })
+	if (x.original == showsThinking || x.original == showsSource) && committed.Type != 0 {
+		w.s.fail("W13", "copy %d leaves out event %d, which is deferred: %+v", a.Copy, x.pos, committed)
 	}
 }
 
