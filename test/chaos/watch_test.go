@@ -94,9 +94,11 @@ func TestSameSeedSameSchedule(t *testing.T) {
 	all := chosen(options{network: true, nodes: 5, disks: true})
 	text := func(seed uint64) string {
 		var b strings.Builder
-		for _, f := range plan(seed, 2*time.Minute, all, 4) {
+		faults := plan(seed, 2*time.Minute, all, 4)
+		end := 2*time.Minute + options{}.withIdleTimes(faults).idleTime
+		for _, f := range faults {
 			b.WriteString(f.String())
-			if f.length > f.kind.most || f.length < f.kind.least || f.at+f.length > 2*time.Minute {
+			if f.length > f.kind.most || f.length < f.kind.least || f.at+f.length > end {
 				t.Errorf("out of bounds: %v", f)
 			}
 		}

@@ -312,7 +312,7 @@ func conversationGuards() []guard {
 		},
 		{
 			name: "conversations/deferred-runs", protects: "A deferred interaction runs however late.",
-			file: "worker/protocol/cursor.go",
+			file: "worker/protocol/stale.go",
 			cut:  "limit = deferredLife.Milliseconds()",
 			with: "limit = staleAfter.Milliseconds()",
 		},

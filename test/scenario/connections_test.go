@@ -45,7 +45,7 @@ func TestConnectionsToDiscordAreDropped(t *testing.T) {
 			run(t, func(t *testing.T) {
 				c := newCluster(t, o)
 				c.PingRate = 30
-				c.Start("joe")
+				c.Start("joe", "--bootstrap")
 				c.WaitServed()
 				round := c.While(func() { c.DropDiscordConnections("joe") })
 				c.Intact()

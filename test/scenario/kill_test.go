@@ -3,13 +3,8 @@
 package scenario
 
 import (
-	"encoding/pem"
 	"flag"
 	"fmt"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
-	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -73,19 +68,11 @@ var tripFlag = flag.Duration("trip", 50*time.Millisecond, "round trip to a Disco
 // TestLeaderIsKilledFarFromDiscord is for the machines that aren't next door to it. The bot has one
 // shard, so the node that takes over has spoken neither to the gateway nor to the API.
 func TestLeaderIsKilledFarFromDiscord(t *testing.T) {
-	server, roots := httptest.NewTLSServer(nil), filepath.Join(t.TempDir(), "discord.pem")
-	server.Close()
-	certificate := &pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}
-	must(t, os.WriteFile(roots, pem.EncodeToMemory(certificate), 0o600))
-	must(t, os.Setenv("SSL_CERT_FILE", roots)) // no other test here uses the system's authorities
-	if runtime.GOOS == "darwin" {
-		t.Skip("macOS takes no authority from SSL_CERT_FILE")
-	}
 	run(t, func(t *testing.T) {
-		o := testcluster.Options(1)
-		o.RoundTrip, o.Latency, o.TLS = *tripFlag, -1, server.TLS
+		o := testcluster.OverHTTP2(testcluster.Options(1))
+		o.RoundTrip = *tripFlag
+		o.Latency = -1
 		c := newCluster(t, o)
-		c.Env = []string{"SSL_CERT_FILE=" + roots}
 		what := fmt.Sprintf("kill -9 of the leader, owner of the shard, Discord %v away", o.RoundTrip)
 		c.kill(what, killMost+3*o.RoundTrip, func() string {
 			c.Lead(c.OwnerOf(0))
