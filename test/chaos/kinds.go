@@ -71,7 +71,7 @@ var kinds = []kind{
 	},
 	{name: "op-restore", weight: 3, most: 5 * second, begin: restore(false)},
 	{name: "op-restore-cut", weight: 2, most: 5 * second, network: true, begin: restore(true)},
-	{name: "op-restore-idle", weight: 3, least: 2 * second, most: 5 * second, begin: restoreWhenIdle},
+	{name: "op-restore-idle", weight: 3, least: 2 * second, most: 5 * second, network: true, begin: restoreWhenIdle},
 
 	{name: "member-demote", weight: 3, least: 10 * second, most: 15 * second, begin: demote},
 	{name: "member-leave", weight: 2, most: 3 * second, begin: replace(leave)},

@@ -18,6 +18,7 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/memnet"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -54,14 +55,21 @@ func restore(interrupt bool) func(*run, fault) (string, func(), error) {
 }
 
 // restoreWhenIdle has nobody use the cluster between the backup and its restore. So the last thing that each node has
-// done, and may still remember, is work that the restore brings back.
+// done, and may still remember, is work that the restore brings back. The links have jitter meanwhile, so that
+// a follower hears of its commit before it applies it.
 func restoreWhenIdle(r *run, f fault) (string, func(), error) {
+	r.sleep(between(f.rng(), 0, second)) // or each run's first backup would meet a message of the same shard
 	what, end, err := restore(false)(r, f)
 	if err != nil {
 		return "", nil, err
 	}
+	all := r.others(nil)
+	heal := r.cluster.System.Break(memnet.Fault{From: all, To: all, Link: memnet.Link{Jitter: 20 * time.Millisecond}})
 	endIdleTime := r.beginIdleTime()
-	time.AfterFunc(f.length, endIdleTime) // the restore may have to wait for other faults
+	time.AfterFunc(f.length, func() { // the restore may have to wait for other faults
+		heal()
+		endIdleTime()
+	})
 	return what + ", and nobody uses the cluster", end, nil
 }
 

@@ -212,7 +212,24 @@ func begin(t *testing.T, o options) *run {
 	}
 	wait.For(t, "the bot keeps time", func() error { return r.keepsTime(t.Context()) })
 	wait.For(t, "the cluster is well", func() error { return r.healthy(t.Context()) })
+	if o.virtual { // there the wait costs little. Without it, followers would run no handler before the first fault
+		wait.For(t, "the shards are spread", func() error { return r.spread(t.Context()) })
+	}
 	return r
+}
+
+// spread returns nil if each shard is served by another node.
+func (r *run) spread(ctx context.Context) error {
+	time.Sleep(second) // the leader waits for seconds before it moves a shard, and each question costs CPU
+	st, err := r.cluster.nodes[0].status(ctx)
+	if err != nil {
+		return err
+	}
+	owners := map[string]bool{}
+	for _, s := range st.Shards {
+		owners[s.Owner] = true
+	}
+	return cmp.Or(served(st, r.o), wait.That(len(owners) == r.o.shards, "their owners are %v", owners))
 }
 
 // failures are the violations so far.
