@@ -26,7 +26,7 @@ type searchedGuard struct {
 var searchedGuards = []searchedGuard{
 	{"later/step-names", "", 10, `its receipt is shown 0 times`},
 	{"later/step-answer", "", 100, `/draw \d+ .*(answer is shown|0 follow-ups|0 answers)`},
-	{"restore/drafts", "-chaos.kinds op-restore-idle -chaos.overlap 0 -chaos.time 15s", 100, `not everything is handled`},
+	{"restore/drafts", "-chaos.kinds op-restore-idle -chaos.overlap 0 -chaos.time 15s", 400, `not everything is handled`},
 	{"files/hold-request", "", 200, `started without|the file lacks it`},
 	{"workers/last-ack", "", 200, `though nothing has crashed`},
 	{"install/members", "-chaos.kinds op-forget-slow,member-demote,kill-unheard", 200, `members differ`},
