@@ -33,7 +33,11 @@ func TestNoTwoMachinesShareAnEnrolment(t *testing.T) {
 		var asking sync.WaitGroup
 		for i := range 12 {
 			asking.Go(func() {
-				e, err := l.Node(name(i%2)).Enrol(ctx, token, "twin", fmt.Sprint("10.0.0.", i, ":1"))
+				var e uint64
+				err := wait.Try(wait.Patience, func() (err error) { // as a joiner asks again when another was quicker
+					e, err = l.Node(name(i%2)).Enrol(ctx, token, "twin", fmt.Sprint("10.0.0.", i, ":1"))
+					return err
+				})
 				mu.Lock()
 				defer mu.Unlock()
 				if got[e]++; err != nil {
@@ -47,6 +51,34 @@ func TestNoTwoMachinesShareAnEnrolment(t *testing.T) {
 				t.Errorf("%d machines have certificates by enrolment %d", n, e)
 			}
 		}
+	})
+}
+
+// TestAWaitingRequestRevokesNoNewerCertificate: a joiner is restarted while its request waits at a node that is cut
+// off. Its next process gets a certificate elsewhere.
+func TestAWaitingRequestRevokesNoNewerCertificate(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := secureLab(t, 3, nil)
+		token := labtest.JoinToken(ctx, t, l.Node("node1"), time.Hour).Token
+		must(t, l.Node("node3").Sync(ctx))
+		heal := l.Net().Partition([]int{2}, []int{0, 1})
+		late := make(chan error, 1)
+		go func() {
+			_, err := l.Node("node3").Enrol(ctx, token, "joiner", "10.0.0.1:1")
+			late <- err
+		}()
+		time.Sleep(100 * time.Millisecond) // on the virtual clock
+		newer, err := l.Node("node1").Enrol(ctx, token, "joiner", "10.0.0.1:1")
+		must(t, err)
+		heal()
+		if err := <-late; err == nil || errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "meanwhile") {
+			t.Errorf("the waiting request has ended with %v, want an error after which a joiner asks again", err)
+		}
+		l.Node("node1").View(func(s *fsm.State) {
+			if member, _ := s.Trust().Member("joiner"); member.Enrolment != newer {
+				t.Errorf("enrolment %d counts, and the joiner has %d", member.Enrolment, newer)
+			}
+		})
 	})
 }
 

@@ -61,6 +61,7 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 	if !k.state.Member() {
 		return trust.Grant{}, errs.ErrNotInCluster
 	}
+	before := k.enrolmentOf(req.ID)
 	if !k.validToken(req) {
 		if err := k.state.Sync(ctx); err != nil { // the token may be newer than the applied state
 			return trust.Grant{}, err
@@ -79,6 +80,10 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 		if err != nil {
 			return g, err
 		}
+		// The command fails if any enrolment commits after makeGrant, so none can slip in behind this check.
+		if k.enrolmentOf(req.ID) != before {
+			return trust.Grant{}, errOvertaken
+		}
 		res, err := k.state.Propose(ctx, cmd)
 		switch {
 		case err != nil:
@@ -94,6 +99,20 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 			return g, err
 		}
 	}
+}
+
+// errOvertaken ends a request that has waited while another one for its id was granted. Its sender may have been
+// restarted meanwhile, and a further certificate would revoke the one with which it is joining. A sender that still
+// waits asks again.
+var errOvertaken = errors.New("another request for this node id was granted meanwhile")
+
+// enrolmentOf returns the number of the enrolment that a node's certificate must have, or 0.
+func (k *Keys) enrolmentOf(id string) (number uint64) {
+	k.state.View(func(s *fsm.State) {
+		member, _ := s.Trust().Member(id)
+		number = member.Enrolment
+	})
+	return number
 }
 
 func (k *Keys) validToken(req Request) bool {

@@ -116,7 +116,10 @@ func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects
 		problems = append(problems, "it was answered, and hasn't taken effect")
 	}
 	isComplete := len(answers) > 0 && len(last) > 0
-	if acknowledged && !isComplete && !c.r.worker.hasGivenUp(fmt.Sprint(commandPrefix, x.n)) {
+	job := fmt.Sprint(commandPrefix, x.n)
+	// The cluster learns of a worker's own deferral from its node's report, or from the refusal of another node's.
+	mayBeUnknown := c.r.worker.wasInterruptedAtOnce(job) && !c.couldBeAcknowledged(x)
+	if acknowledged && !isComplete && !mayBeUnknown && !c.r.worker.hasGivenUp(job) {
 		problems = append(problems, fmt.Sprintf("it was acknowledged, and then got %d answers and %d follow-ups",
 			len(answers), len(followUps)))
 	}

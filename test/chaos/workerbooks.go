@@ -120,6 +120,24 @@ func (w *workerBooks) hasGivenUp(job string) bool {
 	return slices.ContainsFunc(w.runs[job], func(run *listenerRun) bool { return run.err != nil })
 }
 
+// reportTime is generous for a worker's request and for the commit of the report that it was made.
+const reportTime = second / 2
+
+// wasInterruptedAtOnce reports whether a job has had one run, whose node may have died or fallen silent before it could
+// report its first answer. w may be nil.
+func (w *workerBooks) wasInterruptedAtOnce(job string) bool {
+	if w == nil {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	runs := w.runs[job]
+	if len(runs) != 1 || runs[0].saved.IsZero() || !runs[0].ended.IsZero() {
+		return false
+	}
+	return w.r.mayInterruptWorker(span{runs[0].saved, runs[0].saved.Add(reportTime)})
+}
+
 // logRuns writes a job's runs to the test's log. w may be nil.
 func (w *workerBooks) logRuns(job string) {
 	if w == nil {

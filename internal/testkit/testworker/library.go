@@ -147,7 +147,8 @@ func (l *library) readGateway() {
 			_ = json.Unmarshal(m.D, &ready) // the node has encoded it
 			missingGuilds = len(ready.Guilds)
 			l.reportReadyIf(missingGuilds == 0)
-		case m.T == discord.EventGuildCreate && missingGuilds > 0:
+		case missingGuilds > 0 && (m.T == discord.EventGuildCreate || m.T == discord.EventGuildDelete):
+			// A guild that is unavailable comes as its deletion.
 			missingGuilds--
 			l.reportReadyIf(missingGuilds == 0)
 		case m.T == "BOTNODE":
