@@ -63,6 +63,9 @@ const (
 	maxPeers       = 12_000          // connections in all
 	unreadTimeout  = 2 * time.Second // for discarding the unread rest of a body
 	maxSilent      = 512             // connections that have not sent a whole request yet
+	// maxLocalSilent is maxSilent for the listener of the node's own worker. discord.js opens a connection for each
+	// request of a burst, and sends on them only when its event loop is free again.
+	maxLocalSilent = 8192
 	// breakTimeout is the time allowed at Close for failing the requests that still wait.
 	breakTimeout = time.Second
 )
@@ -72,8 +75,9 @@ const (
 type Server struct {
 	o      Options
 	log    *zap.Logger
-	http   []*http.Server // one for each listener
-	peers  *connlimit.Limiter
+	http   []*http.Server     // one for each listener
+	peers  *connlimit.Limiter // of Options.Listener
+	local  *connlimit.Limiter // of Options.Local
 	api    *api.Handler
 	keys   *clients.Keys
 	host   *controller.Host
@@ -106,7 +110,7 @@ func New(o Options) (*Server, error) {
 		o.times = usualTimes
 	}
 	s := &Server{
-		o: o, log: o.Logger, peers: connlimit.New(maxPeers, maxSilent),
+		o: o, log: o.Logger, peers: connlimit.New(maxPeers, maxSilent), local: connlimit.New(maxPeers, maxLocalSilent),
 		conns: make(map[*conn]struct{}), feeds: make(map[string]*feed),
 	}
 	var err error
@@ -133,12 +137,14 @@ func New(o Options) (*Server, error) {
 
 func (s *Server) serveOn(ln net.Listener) {
 	server := &http.Server{
-		Handler: s, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes,
-		ConnState: s.peers.State, ConnContext: connlimit.Conn,
+		Handler: s, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes, ConnContext: connlimit.Conn,
 		ErrorLog: zap.NewStdLog(s.log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))),
 	}
 	// A worker may be busy or paused between connecting and sending, and discord.js throws on a closed socket.
-	if ln != s.o.Local {
+	if ln == s.o.Local {
+		server.ConnState = s.local.State
+	} else {
+		server.ConnState = s.peers.State
 		server.ReadHeaderTimeout = headerTimeout
 	}
 	s.http = append(s.http, server)
@@ -226,6 +232,7 @@ func (s *Server) closeHTTP() (err error) {
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.peers.MarkActive(r.Context())
+	s.local.MarkActive(r.Context())
 	if r.ContentLength != 0 {
 		// Without a deadline, net/http would read the rest of the body after the answer for an unbounded
 		// time. If the deadline passes, the connection is closed.

@@ -55,6 +55,24 @@ func TestHalfOpen(t *testing.T) {
 	})
 }
 
+func TestTheOwnWorkerMayOpenManyConnectionsBeforeItSends(t *testing.T) {
+	onBed(t, bedOptions{}, func(t *testing.T, b *bed) {
+		n := b.nodes[0]
+		defer n.server.Close()
+		n.server = b.serve(Options{Local: b.listener(), Backend: n})
+		first := n.open("")
+		for range 2 * maxSilent {
+			n.open("")
+			synctest.Wait() // the listener's backlog is shorter
+		}
+		_ = first.SetDeadline(time.Now().Add(time.Second))
+		fmt.Fprint(first, "GET /api/v10/gateway HTTP/1.1\r\nHost: x\r\n\r\n")
+		if status, text := testproc.Response(t, first); status != 200 {
+			t.Error(status, text)
+		}
+	})
+}
+
 func TestOnlyTheOwnWorkerMayBeLateWithItsRequest(t *testing.T) {
 	onBed(t, bedOptions{}, func(t *testing.T, b *bed) {
 		n := b.nodes[0]
