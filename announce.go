@@ -164,7 +164,8 @@ func (c *Context) AnnounceDM(user snowflake.ID, m dgo.MessageCreate) error {
 		return Final(errors.New("botnode: AnnounceDM: user ID is required"))
 	}
 	a := c.toChannel(0, m)
-	a.User, a.function = user, answerer
+	a.User = user
+	a.function = answerer
 	return c.announce(a)
 }
 

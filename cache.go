@@ -205,7 +205,8 @@ func (v *Cache) GuildShard(guild snowflake.ID) (shard, total int, err error) {
 	err = v.read(func(c *cache.Cache) {
 		var ok bool
 		if shard, total, ok = c.GuildShard(discord.Snowflake(guild)); !ok {
-			shard, total = -1, 0
+			shard = -1
+			total = 0
 		}
 	})
 	if err == nil && shard < 0 {

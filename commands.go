@@ -115,7 +115,8 @@ func (b *Bot) route(c *Context) error {
 		return err
 	}
 	if r, found := b.router.Find(c.Raw()); found {
-		c.command, i.vars = r.Name, r.Vars
+		c.command = r.Name
+		i.vars = r.Vars
 		if err := b.router.CheckOptions(e.Interaction, !r.Do.bounded); err != nil && !b.SkipVersionChecks {
 			return b.outdated(i, err)
 		}

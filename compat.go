@@ -28,7 +28,9 @@ import (
 
 // outdated answers a command whose options aren't those that this version defines. Its function would read zeros.
 func (b *Bot) outdated(i *Interaction, why error) error {
-	rt, command, at := i.rt, i.command, logthrottle.Now()
+	rt := i.rt
+	command := i.command
+	at := logthrottle.Now()
 	rt.commandWarnings.Add("outdated "+command, func(times int) {
 		log := rt.log().With(append(shard.OriginFields(i.entry), zap.Uint64("pos", i.entry.Pos))...)
 		log.Warn("command not run: "+

@@ -51,7 +51,9 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 	}
 	// The answer isn't known yet, and a public deferral would show the channel who has run which command. After
 	// a deferred update, a handler that edits its private answer through REST would change the clicked message.
-	after, private, update := deferral.After, true, false
+	after := deferral.After
+	private := true
+	update := false
 	if h.autoDefer {
 		after, private, update = deferAfter, h.ephemeral, c.source() != 0
 	}

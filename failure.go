@@ -27,7 +27,8 @@ import (
 //
 // OnError(nil) turns all of this off: a failed command shows nothing, and is deferred only if it asks for that.
 func (b *Bot) OnError(f func(i *Interaction, err error) error) {
-	b.onError, b.hideErrors = f, f == nil
+	b.onError = f
+	b.hideErrors = f == nil
 }
 
 // ErrorID returns the error_id under which the interaction's failure is logged. It is the same in each attempt and on
@@ -74,7 +75,8 @@ func (rt *runtime) afterFailure(ctx context.Context, f shard.Failure, run func(*
 		attempt := rt.newAttempt(apart, t)
 		defer attempt.Discard()
 		c := rt.newContext(ctx, f.Delivery, t, attempt)
-		c.command, c.failed = rt.Command(f.Entry, f.Handler), true
+		c.command = rt.Command(f.Entry, f.Handler)
+		c.failed = true
 		c.autoDefer = true // so that Edit and FollowUp look at what the handler has left
 		c.reply.private.Store(true)
 		run(c)

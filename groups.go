@@ -100,7 +100,8 @@ func (g *Group) child(name, description string, opts []Option) *Group {
 		panic(fmt.Errorf("botnode: command with description %q needs a name", description))
 	}
 	inner := g.With(opts...)
-	inner.name, inner.description = name, description
+	inner.name = name
+	inner.description = description
 	return inner
 }
 

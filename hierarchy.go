@@ -75,7 +75,8 @@ func (i *Interaction) targetMember(guild, user snowflake.ID) (m dgo.Member, err 
 	case json.Unmarshal(raw, &m) != nil: // the decoder's error quotes the payload
 		return m, fmt.Errorf("%w: can't decode member %d in the interaction", shard.ErrUnreadable, user)
 	}
-	m.GuildID, m.User.ID = guild, user
+	m.GuildID = guild
+	m.User.ID = user
 	return m, nil
 }
 

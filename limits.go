@@ -128,14 +128,18 @@ func (l limit) refusal(wait time.Duration) error {
 
 // roundedUp writes a wait in one unit, and never as shorter than it is.
 func roundedUp(d time.Duration) string {
-	unit, name := time.Second, "second"
+	unit := time.Second
+	name := "second"
 	switch {
 	case d > 48*time.Hour:
-		unit, name = 24*time.Hour, "day"
+		unit = 24 * time.Hour
+		name = "day"
 	case d > 2*time.Hour:
-		unit, name = time.Hour, "hour"
+		unit = time.Hour
+		name = "hour"
 	case d > 2*time.Minute:
-		unit, name = time.Minute, "minute"
+		unit = time.Minute
+		name = "minute"
 	}
 	return plural.Of(int((d-1)/unit)+1, name)
 }

@@ -91,9 +91,11 @@ func (c *Context) reserve(l limit, key string) (until int64, wait time.Duration,
 		if err != nil || wait > 0 || u.own != 0 {
 			return u.own, wait, err
 		}
-		counts, kept := l.per, interactions.TokenWindow
+		counts := l.per
+		kept := interactions.TokenWindow
 		if l.per == 0 {
-			counts, kept = maxReservation, maxReservation
+			counts = maxReservation
+			kept = maxReservation
 		}
 		own := reservation{Layout: c.entry.Shard.Layout, Shard: c.entry.Shard.Index, Pos: c.entry.Pos}
 		own.Handler, own.Until = c.handler, u.now.Add(counts).UnixMilli()

@@ -153,7 +153,8 @@ func (c *Context) ask(name string, q Question, value any, to func(snowflake.ID, 
 	open := openQuestion{
 		Function: name, Value: value, Clicks: customIDs(q.Message.Components), Channel: q.Channel, After: c.entry.Pos,
 	}
-	key, within := questionKey(q.Channel, q.User), cmp.Or(q.Within, questions.DefaultWithin)
+	key := questionKey(q.Channel, q.User)
+	within := cmp.Or(q.Within, questions.DefaultWithin)
 	switch {
 	case len(open.Clicks) > 0 && q.Anyone && c.rt.rules() >= rulesManyQuestions:
 		key += "/" + c.Key() + "." + strconv.Itoa(c.timers)
@@ -236,7 +237,8 @@ func (b *Bot) isAsked(raw []byte) (open bool) {
 	if rt == nil {
 		return true
 	}
-	channel, user := snowflake.ID(jsonscan.ID(jsonscan.Get(raw, "channel_id"))), snowflake.ID(protocol.UserOf(raw))
+	channel := snowflake.ID(jsonscan.ID(jsonscan.Get(raw, "channel_id")))
+	user := snowflake.ID(protocol.UserOf(raw))
 	rt.readBot(func(st *fsm.Bot) {
 		for _, who := range []snowflake.ID{user, 0} {
 			_, there := st.Timer(questionTimer, questionKey(channel, who))

@@ -48,7 +48,8 @@ func (c *Context) mayAnswer(m *dgo.Message, f *answerFunction) (bool, error) {
 		return true, nil
 	}
 	member := *m.Member
-	member.GuildID, member.User = *m.GuildID, m.Author
+	member.GuildID = *m.GuildID
+	member.User = m.Author
 	has, err := c.Cache().Permissions(member, m.ChannelID)
 	return has.Has(f.options.permissions), err
 }

@@ -72,7 +72,8 @@ func (c *Context) awaitSent(isSending func(*fsm.Bot) bool) {
 	ctx, cancel := context.WithTimeout(c, questions.ShownWithin)
 	defer cancel()
 	for ctx.Err() == nil {
-		changed, sending := c.rt.changed(), false
+		changed := c.rt.changed()
+		sending := false
 		c.rt.readBot(func(b *fsm.Bot) { sending = isSending(b) })
 		if !sending {
 			return

@@ -130,7 +130,8 @@ const giveUpTimeout = 3 * time.Second
 func (c *Context) giveUp(cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c), giveUpTimeout)
 	defer cancel()
-	store, a := c.rt.bot.Store(ctx), c.sending
+	store := c.rt.bot.Store(ctx)
+	a := c.sending
 	if a != nil {
 		if err := c.endQuestions(store, a); err != nil {
 			return err
@@ -158,7 +159,9 @@ func (c *Context) giveUp(cause error) error {
 func (c *Context) refusal(cause error) storedRefusal {
 	r := storedRefusal{Refusal: Refusal{Handler: c.handler, Command: c.command, Position: c.Position()}}
 	if c.sending != nil {
-		r.Handler, r.User, r.Announced = "", c.sending.User, &c.sending.Message
+		r.Handler = ""
+		r.User = c.sending.User
+		r.Announced = &c.sending.Message
 	}
 	var answer *disgorest.Error
 	if !errors.As(cause, &answer) { // the transport knew the answer

@@ -58,7 +58,8 @@ func (b *Bot) hides(key string) bool {
 
 // warnReserved logs the use of a reserved key by a method that can't return an error.
 func (b *Bot) warnReserved(message, key string) {
-	rt, at := b.rt.Load(), logthrottle.Now()
+	rt := b.rt.Load()
+	at := logthrottle.Now()
 	if rt == nil {
 		return
 	}

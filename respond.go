@@ -93,7 +93,8 @@ func (i *Interaction) Respond(m dgo.MessageCreate) error {
 // sendResponse is Respond. It returns nil for a first answer.
 func (i *Interaction) sendResponse(m dgo.MessageCreate) (*dgo.Message, error) {
 	a := i.toUser(m)
-	a.Notice, a.direct = i.failed, true
+	a.Notice = i.failed
+	a.direct = true
 	if err := a.readFiles(anySize); err != nil {
 		return nil, err
 	}

@@ -104,7 +104,8 @@ type failedReply struct{ before, after replySnapshot }
 // repeatReplies lets a step that has failed in this run repeat its answers as a later run would, so that they aren't
 // shown twice. The caller calls end when the step's function has returned.
 func (s *step) repeatReplies() (end func()) {
-	c, earlier := s.c, s.failedReply
+	c := s.c
+	earlier := s.failedReply
 	if earlier.after.Answer != 0 && earlier.after == c.snapshotReply() { // else the handler has built on them
 		c.restoreReply(earlier.before)
 	}

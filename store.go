@@ -221,7 +221,8 @@ func (s *Store) write(ch fsm.KVChange, ifVersion *uint64, also ...fsm.KVChange) 
 func (s *Store) applied(rt *runtime, version, generation uint64) error {
 	n := rt.node.Load()
 	for {
-		changed, there := n.Changed(), false
+		changed := n.Changed()
+		there := false
 		if _, err := n.Bot(rt.name, func(b *fsm.Bot) { there = b.KVRev() >= version }); err != nil || there {
 			return err
 		}

@@ -98,7 +98,8 @@ func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq[KeyChange] {
 
 // warnUnread logs the error of a method that can't return it.
 func (s *Store) warnUnread(message string, err error) {
-	rt, at := s.bot.rt.Load(), logthrottle.Now()
+	rt := s.bot.rt.Load()
+	at := logthrottle.Now()
 	if rt == nil { // there is no node, so no log of its own
 		log.Printf("%v: %s", err, message)
 		return

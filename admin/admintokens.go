@@ -53,7 +53,8 @@ func (t *clusterTokens) create(q *request) error {
 			fmt.Errorf("%w: invalid admin token lifetime of %d seconds", errs.ErrBadRequest, b.TTLSeconds),
 			"use 1 second to 10 years, or 0 for no expiry")
 	}
-	token, now := trust.NewAdminToken(b.Name), time.Now()
+	token := trust.NewAdminToken(b.Name)
+	now := time.Now()
 	kept := fsm.AdminToken{Name: b.Name, Hash: token.Hash(), Right: right, At: now.UnixMilli()}
 	if b.TTLSeconds > 0 {
 		kept.Expires = now.Add(time.Duration(b.TTLSeconds) * time.Second).UnixMilli()

@@ -152,7 +152,8 @@ const hintNodeToken = "the admin token that this node was started with is revoke
 
 // sameToken compares digests, so that not even the token's length can be measured.
 func sameToken(a, b string) bool {
-	x, y := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
+	x := sha256.Sum256([]byte(a))
+	y := sha256.Sum256([]byte(b))
 	return subtle.ConstantTimeCompare(x[:], y[:]) == 1
 }
 

@@ -73,7 +73,8 @@ func unknownField(name string, known []string) error {
 			n++
 		}
 		if n > most {
-			best, most = k, n
+			best = k
+			most = n
 		}
 	}
 	problem := fmt.Errorf("%w: unknown field %q", errs.ErrBadRequest, name)

@@ -22,7 +22,8 @@ type botTokenRoutes struct{ BotTokens }
 
 // botOrRemoved is like bot, but the request may name a removed bot: that needs its token before it comes back.
 func (q *request) botOrRemoved() (string, error) {
-	name, removed := q.URL.Query().Get("bot"), false
+	name := q.URL.Query().Get("bot")
+	removed := false
 	q.state.View(func(s *fsm.State) { removed = s.Removed(name) })
 	if removed {
 		return name, nil

@@ -98,7 +98,8 @@ func (l guildList) skip(from discord.Snowflake, n int) (discord.Snowflake, error
 		if err != nil {
 			return 0, err
 		}
-		from, n = p.next, n-len(p.objects)
+		from = p.next
+		n = n - len(p.objects)
 	}
 	return from, nil
 }

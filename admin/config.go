@@ -21,7 +21,8 @@ func getConfig(q *request) error {
 	var out api.BotConfig
 	var err error
 	verr := q.view(func(b *fsm.Bot) {
-		out.Bot, out.Revision = b.Name, b.ConfigRev
+		out.Bot = b.Name
+		out.Revision = b.ConfigRev
 		out.Config, err = json.Marshal(b.Config)
 	})
 	if err = errors.Join(verr, err); err != nil {

@@ -19,7 +19,8 @@ func (r errorRoutes) list(q *request) error {
 	if err := q.onlyParameters("handler"); err != nil {
 		return err
 	}
-	bot, handler := q.URL.Query().Get("bot"), q.URL.Query().Get("handler")
+	bot := q.URL.Query().Get("bot")
+	handler := q.URL.Query().Get("handler")
 	if bot != "" && !slices.Contains(q.botNames(), bot) {
 		return q.unknownBot(bot)
 	}

@@ -188,7 +188,8 @@ func (e *eventStream) read(b *fsm.Bot) (entries []*fsm.Entry, gap *api.Gap, more
 		if len(entries) == eventPage || size >= eventPageBytes {
 			return entries, gap, true
 		}
-		entries, size = append(entries, en), size+len(en.Raw)
+		entries = append(entries, en)
+		size = size + len(en.Raw)
 	}
 	return entries, gap, false
 }

@@ -33,7 +33,8 @@ func listFiles(q *request) error {
 	var out api.FileList
 	var set fileset.Set
 	_, err = q.viewRecent(func(b *fsm.Bot) error {
-		out, set = filelist.Describe(b), b.Files.Set
+		out = filelist.Describe(b)
+		set = b.Files.Set
 		out.Worker = serving(b)
 		return nil
 	})
@@ -51,7 +52,8 @@ func listFileSums(q *request) error {
 	var out api.FileList
 	var set fileset.Set
 	_, err := q.viewCommitted(func(b *fsm.Bot) error {
-		out, set = filelist.Describe(b), b.Files.Set
+		out = filelist.Describe(b)
+		set = b.Files.Set
 		out.Worker = serving(b)
 		return acceptPuts(nodesWithFiles(b))
 	})

@@ -96,7 +96,9 @@ func (q *request) isGuild(id discord.Snowflake) bool {
 func progress(s *fsm.State, n uint64, nodes []api.Node) (out api.Forgotten) {
 	for _, x := range s.Erasures() {
 		if x.N == n {
-			out.Events, out.DeadLetters, out.Messages = x.Events, x.DeadLetters, x.Messages
+			out.Events = x.Events
+			out.DeadLetters = x.DeadLetters
+			out.Messages = x.Messages
 		}
 	}
 	for _, node := range nodes {

@@ -60,7 +60,8 @@ func (q *request) readKV(prefix, from string, limit int) (p kvPage, err error) {
 				return
 			}
 			size += len(key) + len(it.Value)
-			p.keys, p.items = append(p.keys, key), append(p.items, it)
+			p.keys = append(p.keys, key)
+			p.items = append(p.items, it)
 		}
 	})
 	return p, err

@@ -70,7 +70,8 @@ func (l *logins) unseal(purpose, text string) string {
 	if err != nil {
 		return ""
 	}
-	plain, ok := []byte(nil), false
+	plain := []byte(nil)
+	ok := false
 	if l.sealer != nil {
 		plain, ok = l.sealer.Unseal(purpose, box)
 	}

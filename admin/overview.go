@@ -59,7 +59,8 @@ func (o *overviews) get(ctx context.Context, withText bool) (plain, gzipped []by
 		if o.latest, err = o.read(ctx); err != nil {
 			return nil, nil, err
 		}
-		o.at, o.encoded = time.Now(), make(map[bool]encodedOverview)
+		o.at = time.Now()
+		o.encoded = make(map[bool]encodedOverview)
 	}
 	e, ok := o.encoded[withText]
 	if !ok {

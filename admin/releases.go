@@ -72,10 +72,12 @@ func describeInstall(rs *fsm.Releases, n *fsm.WorkerNode, release uint64, truste
 		out.State, out.Why = "cancelled", "" // the node ends it without a report
 	}
 	if !n.AcceptsDeploys {
-		out.State, out.Why = "skipped", "it lacks --accept-deploys, so it can't run this release"
+		out.State = "skipped"
+		out.Why = "it lacks --accept-deploys, so it can't run this release"
 	}
 	if trusted {
-		out.Output, out.Printed = in.Output, in.Printed
+		out.Output = in.Output
+		out.Printed = in.Printed
 	}
 	return out
 }

@@ -102,7 +102,8 @@ func findIDs(c *cache.Cache, ids []discord.Snowflake) []api.Match {
 func findName(ctx context.Context, c *cache.Cache, text string) api.Found {
 	mark := ""
 	if text[0] == '#' || text[0] == '@' {
-		mark, text = text[:1], text[1:]
+		mark = text[:1]
+		text = text[1:]
 	}
 	out := api.Found{Matches: []api.Match{}}
 	for _, k := range searched {

@@ -97,7 +97,8 @@ func (q *request) readTimers(function string, from fsm.Timer, limit int) (p time
 				p.next = timerCursor(t)
 				return
 			}
-			p.timers, size = append(p.timers, t), size+len(t.Body)
+			p.timers = append(p.timers, t)
+			size = size + len(t.Body)
 		}
 	})
 	return p, err
@@ -122,7 +123,8 @@ func checkFunction(st *fsm.State, bot, function string) error {
 
 // timer returns the timer that the request names.
 func (q *request) timer(st *fsm.State, bot string) (fsm.Timer, error) {
-	function, key := q.PathValue("function"), q.PathValue("key")
+	function := q.PathValue("function")
+	key := q.PathValue("key")
 	if err := checkFunction(st, bot, function); err != nil {
 		return fsm.Timer{}, err
 	}

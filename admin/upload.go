@@ -107,7 +107,8 @@ func (q *request) writeFiles(cmd *fsm.WriteFiles, base, set fileset.Set) (uint64
 			}
 			again, failed := q.state.Command(q.shutdown, part)
 			if !errors.Is(failed, errs.ErrNoQuorum) { // which says nothing of the first attempt
-				res, err = again, failed
+				res = again
+				err = failed
 			}
 		}
 		if err != nil || res.Version != 0 { // an earlier request may have finished the upload

@@ -45,7 +45,8 @@ func once[T any](c Context, db *DB, name string, f func(*sql.Tx) (T, error)) (T,
 	if err := db.ensureTable(c); err != nil {
 		return none, fmt.Errorf("botnodesql: %w", err)
 	}
-	id, first := c.Key()+"/"+name, false
+	id := c.Key() + "/" + name
+	first := false
 	err := db.transact(c, func(tx *sql.Tx) (err error) {
 		if first, err = db.claim(c, tx, id); err != nil {
 			return fmt.Errorf("botnodesql: %q: storing the idempotency key, "+

@@ -78,7 +78,10 @@ func (u *User) MessageCommand(name string, message *Sent) *Sent {
 	u.c.t.Helper()
 	message.mustBeMessage("running a command on")
 	in := u.actor()
-	in.Name, in.Channel, in.DM, in.Target = name, message.channel, false, message.id
+	in.Name = name
+	in.Channel = message.channel
+	in.DM = false
+	in.Target = message.id
 	return u.c.invoke(fmt.Sprintf("the command %q on %s", name, message.what), "", in)
 }
 

@@ -101,7 +101,9 @@ func (s *Sent) To(u *User) *Sent {
 
 func (s *Sent) elsewhere(where string, own func(*sim.Shown) bool) *Sent {
 	other := *s
-	other.where, other.own, other.last = " "+where, own, nil
+	other.where = " " + where
+	other.own = own
+	other.last = nil
 	return &other
 }
 

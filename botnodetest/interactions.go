@@ -166,7 +166,8 @@ func (c *Cluster) interact(what, details string, in sim.Interact) *Sent {
 		c.lastInteraction = map[sim.ID]*sim.Interacted{}
 	}
 	c.lastInteraction[in.User] = x
-	s.id, s.interaction = x.ID, x
+	s.id = x.ID
+	s.interaction = x
 	s.own = func(a *sim.Shown) bool {
 		return a.Interaction == x.ID || a.Kind == sim.ShownEdit && a.Interaction == 0 && a.Message == in.Message
 	}

@@ -33,7 +33,9 @@ type logBuffer struct {
 // logger returns a node's logger, which writes to b.
 func (b *logBuffer) logger(string) *zap.Logger {
 	enc := zap.NewDevelopmentEncoderConfig()
-	enc.TimeKey, enc.NameKey, enc.ConsoleSeparator = "", "", " "
+	enc.TimeKey = ""
+	enc.NameKey = ""
+	enc.ConsoleSeparator = " "
 	return zap.New(&logCore{zapcore.InfoLevel, b, zapcore.NewConsoleEncoder(enc), nil})
 }
 

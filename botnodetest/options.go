@@ -81,6 +81,7 @@ func (o *options) world() sim.Options {
 	for _, f := range o.discord {
 		f(&w)
 	}
-	w.KeepShown, w.IsStub = true, deferral.IsStub
+	w.KeepShown = true
+	w.IsStub = deferral.IsStub
 	return w
 }

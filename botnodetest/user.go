@@ -121,7 +121,9 @@ func (u *User) In(where ID) *User {
 // InDM returns a copy of the user that acts in direct messages with the bot.
 func (u *User) InDM() *User {
 	there := *u
-	there.Guild, there.Channel, there.channelSet = 0, 0, false
+	there.Guild = 0
+	there.Channel = 0
+	there.channelSet = false
 	return &there
 }
 

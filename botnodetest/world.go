@@ -82,7 +82,8 @@ func (c *Cluster) Edit(message *Sent, content string) *Sent {
 	c.t.Helper()
 	message.mustBeMessage("editing")
 	s := c.sendingAs(0, "the edit of "+message.what, fmt.Sprintf(" to %q", content))
-	s.id, s.channel = message.id, message.channel
+	s.id = message.id
+	s.channel = message.channel
 	s.delivered(c.Discord().Edit(sim.Edit{Channel: message.channel, Message: message.id, Content: content}))
 	return s
 }
@@ -95,7 +96,8 @@ func (c *Cluster) Delete(message *Sent, more ...*Sent) *Sent {
 	var names []string
 	for _, m := range append([]*Sent{message}, more...) {
 		m.mustBeMessage("deleting")
-		ids, names = append(ids, m.id), append(names, m.what)
+		ids = append(ids, m.id)
+		names = append(names, m.what)
 	}
 	s := c.sending("the deletion of " + strings.Join(names, ", "))
 	if c.Discord().DeleteMessage(message.channel, ids...) != nil {

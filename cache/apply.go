@@ -106,7 +106,8 @@ func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
 		return
 	}
 	e := &c.by.ev
-	e.shard, e.total = shard, total
+	e.shard = shard
+	e.total = total
 	if (len(slices) > 0 && e.take(d, slices) || e.scan(d)) && (!eff.guild || c.inGuild(e.guild)) {
 		eff.apply(c.by, e)
 	}

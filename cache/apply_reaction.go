@@ -53,7 +53,8 @@ func counted(reaction []byte, by int64, burst, me bool) []byte {
 	}
 	which, mine := "normal", "me"
 	if burst {
-		which, mine = "burst", "me_burst"
+		which = "burst"
+		mine = "me_burst"
 	}
 	details := jsonscan.Get(reaction, "count_details")
 	part, _ := jsonscan.Int(jsonscan.Get(details, which))

@@ -33,7 +33,8 @@ func (c *Cache) plainTrees() []plainTree {
 func (c *Cache) WriteDiff(w io.Writer, later *Cache) error {
 	out := &counter{w: bufio.NewWriterSize(w, 64<<10)}
 	for kind := range c.tables {
-		own, other := &c.tables[kind].recs, &later.tables[kind].recs
+		own := &c.tables[kind].recs
+		other := &later.tables[kind].recs
 		own.pages.Unshared(&other.pages, func(at pages.Key, val string) {
 			k := key{at.A, at.B}
 			r, _ := decode[rec](val, true)
@@ -45,7 +46,8 @@ func (c *Cache) WriteDiff(w io.Writer, later *Cache) error {
 	}
 	others := later.plainTrees()
 	for i, own := range c.plainTrees() {
-		tag, other := uint8(tagPlain+i), others[i].pages
+		tag := uint8(tagPlain + i)
+		other := others[i].pages
 		own.pages.Unshared(other, func(at pages.Key, val string) {
 			if there, ok := other.Get(at); !ok || there != val {
 				out.entry(tag, key{at.A, at.B}, val, 1)
@@ -72,7 +74,8 @@ func (c *counter) removals(tag uint8, own, later *pages.Tree) {
 
 // ReadDiff is the inverse of WriteDiff. The result is frozen, and shares what is equal with the later cache.
 func ReadDiff(in *bufio.Reader, later *Cache) (*Cache, error) {
-	c, r := later.Thaw(), &reader{in: in}
+	c := later.Thaw()
+	r := &reader{in: in}
 	plain := c.plainTrees()
 	for {
 		tag, err := in.ReadByte()
@@ -104,7 +107,9 @@ func (c *Cache) patch(plain []plainTree, tag uint8, k key, val string, seq uint6
 	i := int(tag) - tagPlain
 	switch isKind, isPlain := tag < uint8(kindCount), i >= 0 && i < len(plain); {
 	case tag == tagSelf:
-		c.stores.self, c.sum, c.seq = val, Digest{Hi: k.a, Lo: k.b}, seq
+		c.stores.self = val
+		c.sum = Digest{Hi: k.a, Lo: k.b}
+		c.seq = seq
 	case isKind && seq == 0:
 		c.tables[tag].erase(k)
 	case isKind && len(val) >= len("{}") && val[0] == '{':

@@ -118,7 +118,8 @@ func (x *Export) page(c *Cache, kind Kind) (d []byte, last bool) {
 			return false
 		}
 		if n == exportPage {
-			x.from, last = k.b, false
+			x.from = k.b
+			last = false
 			return false
 		}
 		n++

@@ -159,7 +159,8 @@ func (c *Cache) ShardGuilds(shard, total int) iter.Seq[discord.Snowflake] {
 func (c *Cache) Rehome(shard, total int) {
 	for _, g := range slices.Collect(c.ShardGuilds(shard, total)) {
 		h, _ := c.stores.guildShards.get(key{uint64(g), 0})
-		h.shard, h.total = uint32(shard), uint32(total)
+		h.shard = uint32(shard)
+		h.total = uint32(total)
 		c.by.setGuildShard(uint64(g), h)
 	}
 }

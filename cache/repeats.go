@@ -55,7 +55,9 @@ func (r *repeats) remember(kind Kind, k key, obj []byte) {
 		r.slots = make([]repeat, repeatSlots)
 	}
 	s := r.slot(kind, k)
-	s.kind, s.k, s.obj = kind, k, append(s.obj[:0], obj...)
+	s.kind = kind
+	s.k = k
+	s.obj = append(s.obj[:0], obj...)
 }
 
 // forget must be called when an object is changed or dropped.

@@ -142,7 +142,10 @@ func (r *reader) entry(tag uint8) error {
 	if tag < r.tag || r.any && !r.last.less(k) || size > maxEntry {
 		return fmt.Errorf("%w: cached objects are out of order or too large", ErrCorrupt)
 	}
-	r.tag, r.last, r.any, r.newest = tag, k, true, max(r.newest, seq)
+	r.tag = tag
+	r.last = k
+	r.any = true
+	r.newest = max(r.newest, seq)
 	if tag < uint8(kindCount) {
 		l, err := r.batchFor(Kind(tag))
 		if err != nil {
@@ -155,7 +158,9 @@ func (r *reader) entry(tag uint8) error {
 		if l.packed && !r.stream.Note(l.texts[from:]) {
 			return errEntry
 		}
-		l.keys, l.seqs, l.ends = append(l.keys, k), append(l.seqs, seq), append(l.ends, len(l.texts))
+		l.keys = append(l.keys, k)
+		l.seqs = append(l.seqs, seq)
+		l.ends = append(l.ends, len(l.texts))
 		return nil
 	}
 	if err := r.end(); err != nil {

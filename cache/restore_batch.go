@@ -43,7 +43,8 @@ func (l *restoreBatch) pack() {
 	var h Digest
 	var buf, json []byte
 	for i, k := range l.keys {
-		from, ok := len(l.stored), true
+		from := len(l.stored)
+		ok := true
 		if l.packed {
 			l.stored, json, ok = l.stream.Decode(l.stored, json[:0], l.text(i))
 		} else {
@@ -84,7 +85,8 @@ func (o *objectLoader) batchFor(kind Kind) (*restoreBatch, error) {
 	err := o.flush(2 * runtime.GOMAXPROCS(0))
 	o.batch = &restoreBatch{}
 	if n := len(o.idle); n > 0 {
-		o.batch, o.idle = o.idle[n-1], o.idle[:n-1]
+		o.batch = o.idle[n-1]
+		o.idle = o.idle[:n-1]
 	}
 	o.batch.kind, o.batch.packed, o.batch.ready = kind, o.packed && dense[kind], make(chan struct{})
 	return o.batch, err
@@ -95,7 +97,8 @@ func (o *objectLoader) flush(most int) error {
 	if o.batch != nil {
 		o.batch.stream = o.stream
 		go o.batch.pack()
-		o.packing, o.batch = append(o.packing, o.batch), nil
+		o.packing = append(o.packing, o.batch)
+		o.batch = nil
 	}
 	for len(o.packing) > most {
 		l := o.packing[0]

@@ -25,7 +25,8 @@ type Sliced struct {
 // A caller that already has d's members passes them, which saves most of the work.
 func Slice(d []byte, members ...jsonscan.Field) Sliced {
 	var s Sliced
-	out, end := make([]byte, 0, 64), 0
+	out := make([]byte, 0, 64)
+	end := 0
 	add := func(f uint8, val []byte) {
 		at := cap(d) - cap(val) // val is a part of d
 		out = append(out, f)
@@ -70,9 +71,11 @@ func Slice(d []byte, members ...jsonscan.Field) Sliced {
 // leaves the event empty.
 func (e *event) take(d, slices []byte) bool {
 	if !e.slices(d, slices) {
-		shard, total := e.shard, e.total
+		shard := e.shard
+		total := e.total
 		e.clear()
-		e.shard, e.total = shard, total
+		e.shard = shard
+		e.total = total
 		return false
 	}
 	e.d = d
@@ -82,8 +85,10 @@ func (e *event) take(d, slices []byte) bool {
 func (e *event) slices(d, slices []byte) bool {
 	end := uint64(0)
 	for len(slices) > 0 {
-		f, r := slices[0], varint.Reader{Rest: slices[1:]}
-		gap, size := r.Uint(64), r.Uint(64)
+		f := slices[0]
+		r := varint.Reader{Rest: slices[1:]}
+		gap := r.Uint(64)
+		size := r.Uint(64)
 		if r.Bad || f == 0 || int(f) >= len(fields) {
 			return false
 		}

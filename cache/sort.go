@@ -19,7 +19,8 @@ func sortStable[T any](s []T, by func(T) uint64) []T {
 		}
 		sum := 0
 		for digit, count := range next {
-			next[digit], sum = sum, sum+count
+			next[digit] = sum
+			sum = sum + count
 		}
 		for _, v := range s {
 			digit := by(v) >> shift & mask

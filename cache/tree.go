@@ -134,7 +134,9 @@ func (t *tree[V]) ids(a uint64) []uint64 {
 // first returns the first entry from k on.
 func (t *tree[V]) first(from key) (k key, val V, ok bool) {
 	t.ascend(from, func(fk key, fv V) bool {
-		k, val, ok = fk, fv, true
+		k = fk
+		val = fv
+		ok = true
 		return false
 	})
 	return k, val, ok

@@ -45,9 +45,11 @@ func (a backupCommands) command() *cobra.Command {
 		a.printf("%s: %s, index %d\n", args[0], bytesText(uint64(n)), h.Index)
 		return nil
 	})
-	name, aliases := "backup", []string{"snapshot"}
+	name := "backup"
+	aliases := []string{"snapshot"}
 	if a.backupTaken {
-		name, aliases = "snapshot", nil
+		name = "snapshot"
+		aliases = nil
 	}
 	return group(name, "Save, inspect and restore backups", aliases, save, a.inspect(), a.restore())
 }

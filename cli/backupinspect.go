@@ -95,7 +95,8 @@ func inspectBackup(path string, unseal backupfile.Unseal) (*backupReport, error)
 	b, err := backup.Read(bufio.NewReaderSize(f, 1<<20), unseal)
 	switch {
 	case err == nil:
-		r.Header, r.StateVerified = b.Header, true
+		r.Header = b.Header
+		r.StateVerified = true
 		for _, name := range b.State.BotNames() {
 			r.Bots = append(r.Bots, reportBot(name, b.State.Bot(name)))
 		}

@@ -184,7 +184,8 @@ func (a *app) command() *cobra.Command {
 	root := group(a.o.Name, "Run a fault-tolerant Discord bot", nil)
 	root.Long = a.o.Name + " runs a Discord bot on a cluster of nodes. Caches, sessions and shards are replicated, " +
 		"so any node can take over when another fails."
-	root.SilenceErrors, root.SilenceUsage = true, true
+	root.SilenceErrors = true
+	root.SilenceUsage = true
 	root.SetArgs(a.o.Args)
 	root.SetIn(a.o.Stdin)
 	root.SetOut(a.out)
@@ -194,8 +195,11 @@ func (a *app) command() *cobra.Command {
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		return a.env.fill(cmd.Root().PersistentFlags(), scopeGlobal)
 	}
-	view, nodes, shards := viewCommands{a.caller}, nodeCommands{a.caller}, shardCommands{a.caller}
-	secrets, snapshots := secretCommands{a.caller}, backupCommands{a.caller}
+	view := viewCommands{a.caller}
+	nodes := nodeCommands{a.caller}
+	shards := shardCommands{a.caller}
+	secrets := secretCommands{a.caller}
+	snapshots := backupCommands{a.caller}
 	root.AddCommand(
 		a.start.command(), a.start.runCommand(), a.versionCommand(),
 		nodes.init(), nodes.join(), nodes.leave(), nodes.command(), nodes.leader(),
@@ -211,7 +215,8 @@ func (a *app) command() *cobra.Command {
 		snapshots.command(), snapshots.recover(), snapshots.release(), nodes.upgrade(),
 		a.forget(),
 	)
-	deploys, files := deployCommands{a.caller}, fileCommands{a.caller}
+	deploys := deployCommands{a.caller}
+	files := fileCommands{a.caller}
 	for _, c := range []*cobra.Command{
 		deploys.deploy(), deploys.rollback(), deploys.releases(), files.command(), errorsCommand(a.caller),
 	} {

@@ -287,7 +287,8 @@ func (a configCommands) diff(now api.BotConfig, change func(*fsm.Config) error) 
 // printDiff prints the keys that differ and how each change takes effect. It
 // returns whether there is one.
 func (a configCommands) printDiff(before, after []configLine) bool {
-	old, next := make(map[string]string), make(map[string]string)
+	old := make(map[string]string)
+	next := make(map[string]string)
 	for _, l := range before {
 		old[l.key] = l.value
 	}

@@ -90,7 +90,8 @@ func (f *file) mapping(n ast.Node, known []string, where string) (map[string]ent
 	}
 	out := make(map[string]entry)
 	for _, v := range values {
-		key, line := v.Key.String(), v.Key.GetToken().Position.Line
+		key := v.Key.String()
+		line := v.Key.GetToken().Position.Line
 		if t := v.Key.GetToken(); t != nil {
 			key = t.Value
 		}

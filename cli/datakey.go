@@ -45,7 +45,8 @@ func isInside(path, dir string) bool {
 	}
 	realPath, pathErr := filepath.EvalSymlinks(path)
 	if realDir, err := filepath.EvalSymlinks(dir); err == nil && pathErr == nil {
-		path, dir = realPath, realDir
+		path = realPath
+		dir = realDir
 	}
 	rel, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(rel)

@@ -146,7 +146,8 @@ func (r *rollout) send(ctx context.Context, from pack.Options, o api.DeployOptio
 	if err != nil {
 		return err
 	}
-	from.Replicated, from.Absent = base.Replicated, base.Absent
+	from.Replicated = base.Replicated
+	from.Absent = base.Absent
 	set, omitted, err := pack.Release(from)
 	for _, each := range omitted {
 		r.warnf("left out %s: %s\n", visible(each.Path), visible(r.withProgramName(each.Why)))

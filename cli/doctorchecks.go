@@ -28,7 +28,8 @@ func checkNodes(nodes []api.Examination, now time.Time) (out []doctorCheck) {
 	ok := func(name, format string, args ...any) {
 		out = append(out, doctorCheck{Name: name, OK: true, Message: fmt.Sprintf(format, args...)})
 	}
-	apart, slowest := 0.0, api.Examination{SyncMS: -1}
+	apart := 0.0
+	slowest := api.Examination{SyncMS: -1}
 	for _, n := range nodes {
 		if n.Error != "" {
 			bad("reachable", "check that the node is running and its --cluster-addr is reachable",

@@ -25,7 +25,8 @@ func (f *follower) answered() {
 	if f.lost {
 		f.warnf("reconnected to the node\n")
 	}
-	f.reached, f.lost = true, false
+	f.reached = true
+	f.lost = false
 }
 
 // retry waits for the next attempt after err. It returns an error if there is to be none.

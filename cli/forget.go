@@ -47,9 +47,13 @@ func (a *caller) forget() *cobra.Command {
 }
 
 func forgetRequest(user, guild string) (of api.ForgetRequest, err error) {
-	flag, text, id := "--user", user, &of.User
+	flag := "--user"
+	text := user
+	id := &of.User
 	if user == "" {
-		flag, text, id = "--guild", guild, &of.Guild
+		flag = "--guild"
+		text = guild
+		id = &of.Guild
 	}
 	if (user == "") == (guild == "") {
 		return of, usagef("specify either --user ID or --guild ID")

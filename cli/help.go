@@ -37,7 +37,8 @@ var rootGroups = []commandGroup{
 
 // setHelp gives all commands grouped and wrapped help, except an author's commands that have their own templates.
 func setHelp(root *cobra.Command) {
-	templateHelp, templateUsage := root.HelpFunc(), root.UsageFunc()
+	templateHelp := root.HelpFunc()
+	templateUsage := root.UsageFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
 		if c.HelpTemplate() != root.HelpTemplate() {
 			templateHelp(c, args)
@@ -120,9 +121,11 @@ func synopsis(c *cobra.Command) string {
 
 // addCommands lists the subcommands. Those without a group come first: at the top level they are the author's own.
 func (s *helpSections) addCommands(c *cobra.Command) {
-	groups, title := rootGroups, "This bot's commands"
+	groups := rootGroups
+	title := "This bot's commands"
 	if c.HasParent() {
-		groups, title = cobraGroups(c), "Commands"
+		groups = cobraGroups(c)
+		title = "Commands"
 	}
 	lines := make(map[string]string)
 	ungrouped := commandGroup{title: title}

@@ -62,14 +62,16 @@ func (a kvCommands) load() *cobra.Command {
 
 // readKeys reads and checks a whole file, or standard input for "-".
 func (a kvCommands) readKeys(path string, keepBytes bool, shown *progress) ([]kvjson.Item, error) {
-	in, name := a.stdin, "standard input"
+	in := a.stdin
+	name := "standard input"
 	if path != "-" {
 		f, err := os.Open(path)
 		if err != nil {
 			return nil, &usageError{err}
 		}
 		defer func() { _ = f.Close() }()
-		in, name = f, path
+		in = f
+		name = path
 	}
 	now := time.Now()
 	opts := kvjson.Options{MaxKey: fsm.MaxKey, MaxValue: fsm.MaxValue, Now: now}
@@ -159,7 +161,8 @@ func batches(keys []kvjson.Item) (all [][]kvjson.Item) {
 				break
 			}
 		}
-		all, keys = append(all, keys[:n]), keys[n:]
+		all = append(all, keys[:n])
+		keys = keys[n:]
 	}
 	return all
 }

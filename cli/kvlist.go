@@ -23,9 +23,11 @@ func (a kvCommands) list() *cobra.Command {
 	prefix := c.Flags().String("prefix", "", "only keys with this prefix")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
-		show, read := a.table(), client.KVPageWithoutTimers
+		show := a.table()
+		read := client.KVPageWithoutTimers
 		if *asJSON {
-			show, read = jsonArray[api.KVItem](a.printer), client.KVPage
+			show = jsonArray[api.KVItem](a.printer)
+			read = client.KVPage
 		}
 		return eachPage(ctx, func(ctx context.Context, cursor string) ([]api.KVItem, string, error) {
 			items, next, err := read(ctx, *prefix, cursor, 0)

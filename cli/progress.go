@@ -25,7 +25,8 @@ func (p *progress) printf(format string, args ...any) {
 	p.mu.Lock()
 	due := time.Since(p.last) >= p.every
 	if due {
-		p.last, p.every = time.Now(), min(p.every*5/4, 10*time.Second)
+		p.last = time.Now()
+		p.every = min(p.every*5/4, 10*time.Second)
 	}
 	p.mu.Unlock()
 	if due {

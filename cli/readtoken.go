@@ -45,7 +45,8 @@ var errEmptyToken = errors.New("the token is empty")
 func trimSecret(text string) (string, error) {
 	text = strings.TrimSpace(text)
 	for _, pair := range quotes {
-		open, end := string([]rune(pair)[0]), string([]rune(pair)[1])
+		open := string([]rune(pair)[0])
+		end := string([]rune(pair)[1])
 		if inner, ok := strings.CutPrefix(text, open); ok && strings.HasSuffix(inner, end) {
 			text = strings.TrimSpace(strings.TrimSuffix(inner, end))
 			break

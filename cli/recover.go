@@ -91,7 +91,8 @@ func (a backupCommands) recover() *cobra.Command {
 
 // outsideKeys reads the key file that the flag or, as for start, the environment names.
 func (a backupCommands) outsideKeys(cmd *cobra.Command) (datakey.Outside, error) {
-	fs, d := cmd.Flags(), flagDef{name: "data-key-file"}
+	fs := cmd.Flags()
+	d := flagDef{name: "data-key-file"}
 	if path, _ := a.env(d.env()); !fs.Changed(d.name) {
 		if err := fs.Set(d.name, path); err != nil {
 			return nil, usagef("%s: %w", d.env(), err)

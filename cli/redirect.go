@@ -106,7 +106,8 @@ func followRedirect(o *node.Options, log *zap.Logger) error {
 		log.Info("--bootstrap has no effect: this node will join an existing cluster",
 			zap.String("cluster", e.Cluster), zap.String("addr", e.Addr))
 	}
-	o.Bootstrap, o.BootstrapExpect = false, 0
+	o.Bootstrap = false
+	o.BootstrapExpect = 0
 	if !slices.Contains(o.Join, e.Addr) {
 		o.Join = append([]string{e.Addr}, o.Join...)
 	}

@@ -34,6 +34,8 @@ func preventRejoin(o *node.Options, rejoin bool, log *zap.Logger) error {
 	}
 	log.Info("this node has left its cluster and won't rejoin until you run `botnode join`; " +
 		"if you no longer need the node, stop it or remove it from its supervisor")
-	o.Bootstrap, o.BootstrapExpect, o.Join = false, 0, nil
+	o.Bootstrap = false
+	o.BootstrapExpect = 0
+	o.Join = nil
 	return nil
 }

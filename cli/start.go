@@ -165,8 +165,10 @@ func (r *running) begin(c *startConfig) (err error) {
 
 func (r *running) processOptions(c *startConfig) process.Options {
 	n := c.node
-	n.Logger, n.Fatal = r.log, r.die
-	n.Inspect, n.ForgetLog = c.self.files, c.self.log.Clear
+	n.Logger = r.log
+	n.Fatal = r.die
+	n.Inspect = c.self.files
+	n.ForgetLog = c.self.log.Clear
 	return process.Options{
 		Node: n,
 		Prepare: func(o *node.Options) error {

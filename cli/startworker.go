@@ -97,7 +97,8 @@ func (a *starter) addWorker(c *startConfig, fs *pflag.FlagSet, command []string)
 		return err
 	}
 	bot.HasWorker = true
-	c.settings.Bot, c.settings.Name = bot.Name, c.node.ID
+	c.settings.Bot = bot.Name
+	c.settings.Name = c.node.ID
 	env := worker.Environment{Variables: a.o.Environ(), Token: bot.Token, Secrets: []string{c.adminToken}}
 	env.Simulated = bot.Seed.API != "" && !strings.Contains(bot.Seed.API, "discord.com/")
 	for _, b := range c.node.Bots {
@@ -155,7 +156,8 @@ func awaitLeave(leave, hurry func(), signals <-chan os.Signal, fatal <-chan erro
 				return stoppedHard(log)
 			}
 			hurry()
-			last, hurry = time.Now(), nil
+			last = time.Now()
+			hurry = nil
 			log.Info("stopping the worker after its current events, without waiting for a replacement")
 		}
 	}

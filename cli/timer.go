@@ -79,7 +79,8 @@ func eachTimers(
 		if err != nil {
 			return p, err
 		}
-		cursor, shown = p.Next, shown+len(p.Timers)
+		cursor = p.Next
+		shown = shown + len(p.Timers)
 		last := cursor == "" || limit > 0 && shown >= limit
 		if err := show(p.Timers, last); err != nil || last {
 			return p, err

@@ -13,7 +13,8 @@ func bytesText(n uint64) string {
 	}
 	v, unit := float64(n)/1024, 0
 	for v >= 1024 && unit < 3 {
-		v, unit = v/1024, unit+1
+		v = v / 1024
+		unit = unit + 1
 	}
 	if v < 10 {
 		return fmt.Sprintf("%.1f %ciB", v, "KMGT"[unit])

@@ -65,9 +65,11 @@ func flagError(cmd *cobra.Command, err error) error {
 	if !ok {
 		return &usageError{err}
 	}
-	name, dashes := missing.GetSpecifiedName(), "--"
+	name := missing.GetSpecifiedName()
+	dashes := "--"
 	if group := missing.GetSpecifiedShortnames(); group != "" { // -id for --id
-		name, dashes = group, "-"
+		name = group
+		dashes = "-"
 	}
 	name, _, _ = strings.Cut(name, "=")
 	if strings.HasSuffix(name, "token") {

@@ -131,7 +131,8 @@ func (a workerCommands) awaitRestart(
 		var gone error
 		err := f.ask(ctx, func(ctx context.Context) (err error) {
 			if w, err = c.Worker().Status(ctx); errors.Is(err, errs.ErrNotFound) {
-				gone, err = err, nil
+				gone = err
+				err = nil
 			}
 			return err
 		})

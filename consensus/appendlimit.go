@@ -27,7 +27,8 @@ const (
 func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
-	all, began := req.Entries, time.Now()
+	all := req.Entries
+	began := time.Now()
 	if err := w.appendPortion(id, target, req, resp); err != nil {
 		return err
 	}
@@ -38,7 +39,9 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 			break
 		}
 		next := *req
-		next.PrevLogEntry, next.PrevLogTerm, next.Entries = last.Index, last.Term, all[sent:]
+		next.PrevLogEntry = last.Index
+		next.PrevLogTerm = last.Term
+		next.Entries = all[sent:]
 		var answer raft.AppendEntriesResponse
 		if w.appendPortion(id, target, &next, &answer) != nil {
 			break

@@ -65,7 +65,8 @@ func (c *logCache) StoreLogs(logs []*raft.Log) error {
 // add appends e. If e isn't the next entry, the cache starts anew.
 func (c *logCache) add(e *raft.Log) {
 	if n := len(c.logs); n > 0 && e.Index != c.logs[n-1].Index+1 {
-		c.logs, c.bytes = nil, 0
+		c.logs = nil
+		c.bytes = 0
 	}
 	c.logs = append(c.logs, e)
 	c.bytes += logCost(e)

@@ -52,7 +52,8 @@ func (r *Raft) candidateTerm(index, term uint64) uint64 {
 // entries in the log, and refuse the request for ever. It fails if the leader lacks the snapshot's last entry.
 func (r *Raft) skipCovered(req *raft.AppendEntriesRequest) error {
 	index, term := r.store.Snapshots.LastEntry()
-	covered, theirs := min(index-min(req.PrevLogEntry, index), uint64(len(req.Entries))), req.PrevLogTerm
+	covered := min(index-min(req.PrevLogEntry, index), uint64(len(req.Entries)))
+	theirs := req.PrevLogTerm
 	if covered > 0 {
 		theirs = req.Entries[covered-1].Term
 	}

@@ -218,7 +218,8 @@ func (e *elector) step(graceOver bool) {
 	if !leader.Known || leader.ID == e.r.opts.ID || !e.leaderGone(leader) {
 		// While this node has a leader, drop the reports of others: by the time of a real loss they may be stale, and
 		// two nodes would expect to win. The others answer this node's own report with fresh ones.
-		e.grace, e.lost = nil, loss{}
+		e.grace = nil
+		e.lost = loss{}
 		clear(e.reports)
 		e.setOwn(report{})
 		return
@@ -326,7 +327,8 @@ func (e *elector) view(leader Leader) view {
 
 // campaign starts an election, once per term of a dead leader. If the election fails, raft's timeouts take over.
 func (e *elector) campaign(leader Leader) {
-	e.fired, e.grace = leader.Term, nil
+	e.fired = leader.Term
+	e.grace = nil
 	ctx, cancel := context.WithTimeout(e.r.ctx, fireTimeout)
 	defer cancel()
 	if err := e.r.wire.timeoutNow(ctx); err != nil {

@@ -66,7 +66,9 @@ func decide(v view) verdict {
 	if !lost {
 		return abstain
 	}
-	count, isVoter, complete := 0, false, true
+	count := 0
+	isVoter := false
+	complete := true
 	for _, id := range v.Voters {
 		isVoter = isVoter || id == v.Self
 		r, ok := v.lost(id)

@@ -168,7 +168,8 @@ func (l *leadership) establish(term uint64) {
 		if err == nil {
 			l.mu.Lock()
 			if term > l.established {
-				l.established, l.voters = term, voters
+				l.established = term
+				l.voters = voters
 			}
 			l.mu.Unlock()
 			l.poke()

@@ -86,8 +86,10 @@ func (f *Offline) restore(m Machine, s *Survey) error {
 				zap.String("id", meta.ID), zap.Error(err))
 			continue
 		}
-		s.SnapshotIndex, s.SnapshotTerm = meta.Index, meta.Term
-		s.LastIndex, s.LastTerm = meta.Index, meta.Term
+		s.SnapshotIndex = meta.Index
+		s.SnapshotTerm = meta.Term
+		s.LastIndex = meta.Index
+		s.LastTerm = meta.Term
 		s.Servers = servers(meta.Configuration)
 		return nil
 	}
@@ -136,7 +138,8 @@ func (f *Offline) apply(m Machine, s *Survey) error {
 		case e.Type == raft.LogConfiguration:
 			s.Servers = servers(raft.DecodeConfiguration(e.Data))
 		}
-		s.LastIndex, s.LastTerm = e.Index, e.Term
+		s.LastIndex = e.Index
+		s.LastTerm = e.Term
 		if !e.AppendedAt.IsZero() {
 			s.LastAt = e.AppendedAt
 		}

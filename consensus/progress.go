@@ -65,9 +65,12 @@ func (p *Progress) renewGoal(commit uint64) {
 	if !p.goalSet.IsZero() {
 		p.took = time.Since(p.goalSet)
 	}
-	p.goal, p.goalSet = commit, time.Now()
+	p.goal = commit
+	p.goalSet = time.Now()
 	if p.Match >= commit {
-		p.goal, p.goalSet, p.took = 0, time.Time{}, 0
+		p.goal = 0
+		p.goalSet = time.Time{}
+		p.took = 0
 	}
 }
 
@@ -136,6 +139,7 @@ func (f *followers) answered(id raft.ServerID, req *raft.AppendEntriesRequest, a
 			p.Match = 0 // it may have come back with an empty directory
 			return
 		}
-		p.Match, p.confirmed = req.PrevLogEntry+uint64(len(req.Entries)), sent
+		p.Match = req.PrevLogEntry + uint64(len(req.Entries))
+		p.confirmed = sent
 	})
 }

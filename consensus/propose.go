@@ -45,7 +45,9 @@ func (f *Future) Wait(ctx context.Context) (index uint64, res any, err error) {
 
 func (f *Future) complete(index uint64, res any, err error) {
 	f.once.Do(func() {
-		f.index, f.res, f.err = index, res, err
+		f.index = index
+		f.res = res
+		f.err = err
 		close(f.done)
 	})
 }

@@ -52,7 +52,8 @@ func (p *pusher) sending(id raft.ServerID, target raft.ServerAddress, req *raft.
 		p.peers[id] = peer
 	}
 	if req.Term != peer.acked.Term {
-		peer.acked, peer.told = raft.AppendEntriesRequest{}, 0
+		peer.acked = raft.AppendEntriesRequest{}
+		peer.told = 0
 	}
 	peer.target = target
 	peer.told = max(peer.told, req.LeaderCommitIndex)
@@ -68,16 +69,21 @@ func (p *pusher) answered(
 	peer := p.peers[id]
 	peer.busy--
 	if err != nil || !resp.Success {
-		peer.acked, peer.told = raft.AppendEntriesRequest{}, 0
+		peer.acked = raft.AppendEntriesRequest{}
+		peer.told = 0
 		return
 	}
-	at, term := req.PrevLogEntry, req.PrevLogTerm
+	at := req.PrevLogEntry
+	term := req.PrevLogTerm
 	if n := len(req.Entries); n > 0 {
-		at, term = req.Entries[n-1].Index, req.Entries[n-1].Term
+		at = req.Entries[n-1].Index
+		term = req.Entries[n-1].Term
 	}
 	if req.Term != peer.acked.Term || at >= peer.acked.PrevLogEntry { // else a newer request overtook this one
 		peer.acked = *req
-		peer.acked.Entries, peer.acked.PrevLogEntry, peer.acked.PrevLogTerm = nil, at, term
+		peer.acked.Entries = nil
+		peer.acked.PrevLogEntry = at
+		peer.acked.PrevLogTerm = term
 	}
 	if p.commit() > peer.told {
 		p.poke()

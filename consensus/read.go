@@ -170,7 +170,8 @@ func (v *verifier) launch() {
 
 // confirmQuorum repeats VerifyLeader until a majority has accepted a request sent after ask began: see acks.
 func (v *verifier) confirmQuorum() error {
-	begun, limit := v.r.wire.acks.beginCheck(), time.NewTimer(verifyTimeout)
+	begun := v.r.wire.acks.beginCheck()
+	limit := time.NewTimer(verifyTimeout)
 	defer limit.Stop()
 	for retry := false; ; retry = true {
 		term := v.r.raft.CurrentTerm()

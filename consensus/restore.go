@@ -198,7 +198,8 @@ func (b *restoreBody) giveUp() (begun bool) {
 func (b *restoreBody) undo() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.begun, b.gaveUp = false, true
+	b.begun = false
+	b.gaveUp = true
 }
 
 // restoreFile exists from the moment a restore may change the state until the restore is committed.

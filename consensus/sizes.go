@@ -96,7 +96,10 @@ func (s *logSizes) StoreLogs(logs []*raft.Log) error {
 func (s *logSizes) note(e *raft.Log) {
 	size := uint32(min(int64(len(e.Data)+logOverhead)+s.overhead(), 1<<31))
 	if next := s.first + uint64(len(s.sizes)); len(s.sizes) == 0 || e.Index != next {
-		s.first, s.sizes, s.since, s.below = e.Index, s.sizes[:0], 0, nil
+		s.first = e.Index
+		s.sizes = s.sizes[:0]
+		s.since = 0
+		s.below = nil
 	}
 	s.sizes = append(s.sizes, size)
 	s.since += int64(size)
@@ -126,7 +129,8 @@ func (s *logSizes) DeleteRange(lo, hi uint64) error {
 		s.sizes = append(s.sizes[:0], s.sizes[cut:]...)
 		s.first += cut
 	case lo > s.first && lo < end: // a suffix
-		s.sizes, s.taken = s.sizes[:lo-s.first], true
+		s.sizes = s.sizes[:lo-s.first]
+		s.taken = true
 	}
 	return nil
 }
@@ -173,7 +177,8 @@ func (s *logSizes) isFull() bool {
 func (s *logSizes) snapshotted() (covered int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	covered, s.since = s.since, 0
+	covered = s.since
+	s.since = 0
 	return covered
 }
 

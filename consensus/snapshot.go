@@ -122,7 +122,8 @@ func (r *Raft) Snapshot(ctx context.Context) error {
 		if err := r.setTrailing(); err != nil {
 			return err
 		}
-		covered, effort := r.sizes.snapshotted(), r.opts.Effort()
+		covered := r.sizes.snapshotted()
+		effort := r.opts.Effort()
 		err := r.raft.Snapshot().Error()
 		if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 			r.sizes.notSnapshotted(covered) // else the retry would wait for as much new log again

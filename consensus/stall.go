@@ -46,7 +46,8 @@ func (r *Raft) watchStalls() {
 			awaited = r.LastIndex() + 1
 		}
 		if !waiting || now != before {
-			before, steps = now, 0
+			before = now
+			steps = 0
 			return
 		}
 		steps++
@@ -78,7 +79,8 @@ func (r *Raft) advance(awaited uint64) (now advance, waiting bool) {
 
 // applied reports whether the state machine has all that is committed.
 func (r *Raft) applied() bool {
-	commit, applied := r.CommitIndex(), r.AppliedIndex()
+	commit := r.CommitIndex()
+	applied := r.AppliedIndex()
 	return applied >= commit || r.coversTail(commit, applied)
 }
 

@@ -39,7 +39,8 @@ func (s *support) note(term uint64) {
 	if term > s.term && s.at.After(s.earlier) {
 		s.earlier = s.at
 	}
-	s.term, s.at = term, now
+	s.term = term
+	s.at = now
 }
 
 // before returns a time after which no leader of a term below the given one was supported.

@@ -72,7 +72,9 @@ func (r *Raft) transfer(ctx context.Context, to string) error {
 // the call. It fails with ErrUnreachable or ErrBehind for each: after a heartbeat timeout if none answers, and else
 // after catchUpHeartbeats of them.
 func (r *Raft) AwaitCurrent(ctx context.Context, ids ...string) (string, error) {
-	begun, last, limit := time.Now(), r.LastIndex(), r.opts.Timeouts.Heartbeat
+	begun := time.Now()
+	last := r.LastIndex()
+	limit := r.opts.Timeouts.Heartbeat
 	// An idle leader would send nothing to confirm before its commit timeout. The proposal may wait for room.
 	r.spawn(&r.wg, func() { r.proposals.propose(nil) })
 	for {

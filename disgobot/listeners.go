@@ -69,7 +69,8 @@ func (l *listeners) take() (m *manager, changes []func(bot.EventManager)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if n := len(l.free); n > 0 {
-		m, l.free = l.free[n-1], l.free[:n-1]
+		m = l.free[n-1]
+		l.free = l.free[:n-1]
 	}
 	return m, l.changes
 }

@@ -25,7 +25,8 @@ func readRESTConfig[Config any, Option ~func(*Config)](opts []Option) (out restC
 	for _, opt := range opts {
 		opt(&config)
 	}
-	from, to := reflect.ValueOf(config), reflect.ValueOf(&out).Elem()
+	from := reflect.ValueOf(config)
+	to := reflect.ValueOf(&out).Elem()
 	for _, field := range reflect.VisibleFields(to.Type()) {
 		value := from.FieldByName(field.Name)
 		if !value.IsValid() || value.Type() != field.Type {

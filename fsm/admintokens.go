@@ -121,7 +121,8 @@ func (c *PutAdminToken) encode(w *writer) { w.uint(c.Rev); c.Token.encode(w) }
 func (c *PutAdminToken) decode(r *reader) { c.Rev = r.uint(); c.Token.decode(r) }
 
 func (c *PutAdminToken) apply(s *State) Result {
-	t, k := &s.adminTokens, c.Token
+	t := &s.adminTokens
+	k := c.Token
 	had, known := t.byName[k.Name]
 	switch {
 	case k.Name == "" || len(k.Name) > MaxAdminTokenName:

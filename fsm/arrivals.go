@@ -112,7 +112,8 @@ func (b *Bot) stepArrival(s *State, most int) {
 // applyQueued applies a queued event, or returns false if that takes more steps. there says that the bot
 // is in the guild.
 func (b *Bot) applyQueued(s *State, a *arrival, h *queuedEvent, there bool, most int) bool {
-	sh, e := b.currentShard(h), h.event()
+	sh := b.currentShard(h)
+	e := h.event()
 	in := &intake{at: h.At, sid: h.SID, handlers: handlerTable{h.Type: h.Handlers}}
 	if s.node(h.Runner) != nil {
 		in.runner = h.Runner // the handlers are those of its program

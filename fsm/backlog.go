@@ -66,9 +66,11 @@ func (t *backlogCounts) count(handlers []string, by handlerBacklog) {
 
 // replaced updates the counts when e replaces old. Handlers that both lists end with stay as they are.
 func (t *backlogCounts) replaced(old, e *Entry) {
-	was, is := old.Handlers, e.Handlers
+	was := old.Handlers
+	is := e.Handlers
 	for len(was) > 0 && len(is) > 0 && was[len(was)-1] == is[len(is)-1] {
-		was, is = was[:len(was)-1], is[:len(is)-1]
+		was = was[:len(was)-1]
+		is = is[:len(is)-1]
 	}
 	t.count(was, handlerBacklog{pending: -1})
 	t.count(is, handlerBacklog{pending: 1})
@@ -79,9 +81,12 @@ func (j *journal) Backlog() Backlog {
 	t := &j.counts
 	out := Backlog{Bytes: t.bytes + t.letters(), DeadBytes: t.letters()}
 	for name, l := range t.handlers {
-		had, has := out.Pending+out.Dead, l.pending+l.dead
+		had := out.Pending + out.Dead
+		has := l.pending + l.dead
 		if has > had || has == had && name < out.Handler {
-			out.Handler, out.Pending, out.Dead = name, l.pending, l.dead
+			out.Handler = name
+			out.Pending = l.pending
+			out.Dead = l.dead
 		}
 	}
 	return out

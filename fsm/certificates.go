@@ -139,7 +139,8 @@ func (t *Trust) changed() {
 	}
 	holds, certs := t.Next, t.Next
 	for _, m := range t.members {
-		holds, certs = min(holds, m.Holds), min(certs, m.Cert)
+		holds = min(holds, m.Holds)
+		certs = min(certs, m.Cert)
 	}
 	if holds == t.Next {
 		t.Epoch = t.Next
@@ -148,7 +149,8 @@ func (t *Trust) changed() {
 		t.Authorities = slices.DeleteFunc(slices.Clone(t.Authorities), func(a Authority) bool {
 			return a.Epoch < t.Next
 		})
-		t.Secret, t.Next = SealedSecret{}, 0
+		t.Secret = SealedSecret{}
+		t.Next = 0
 	}
 }
 
@@ -159,13 +161,16 @@ func (t *Trust) changed() {
 func (s *State) Transplant(now *State) {
 	for _, b := range s.botsAndRemoved() {
 		if had := cmp.Or(now.bots[b.Name], now.removed[b.Name]); had != nil {
-			b.LastPos, b.kv.rev = max(b.LastPos, had.LastPos), max(b.kv.rev, had.kv.rev)
+			b.LastPos = max(b.LastPos, had.LastPos)
+			b.kv.rev = max(b.kv.rev, had.kv.rev)
 			b.fence = max(b.fence, had.fence)
 		}
 	}
-	s.trust, s.agreed = now.trust, now.agreed
+	s.trust = now.trust
+	s.agreed = now.agreed
 	s.raiseRules(now.Rules) // all nodes know those
-	s.trust.members, s.trust.tokens = maps.Clone(now.trust.members), maps.Clone(now.trust.tokens)
+	s.trust.members = maps.Clone(now.trust.members)
+	s.trust.tokens = maps.Clone(now.trust.tokens)
 	s.adminTokens, s.botTokens = now.adminTokens.clone(), now.botTokens.clone()
 }
 

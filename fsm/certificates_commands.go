@@ -35,7 +35,9 @@ func (c *InitCA) apply(s *State) Result {
 	case c.Node == "" || c.Authority.Epoch == 0 || len(c.Authority.Cert) == 0:
 		return refused("initializing cluster TLS requires a node id and a CA certificate")
 	}
-	t.Epoch, t.Authorities, t.Enrolments = c.Authority.Epoch, []Authority{c.Authority}, 1
+	t.Epoch = c.Authority.Epoch
+	t.Authorities = []Authority{c.Authority}
+	t.Enrolments = 1
 	t.members[c.Node] = Member{Enrolment: 1, Holds: t.Epoch, Cert: t.Epoch, NotAfter: c.NotAfter}
 	t.changed()
 	return Result{}
@@ -251,7 +253,8 @@ func (c *Rotate) apply(s *State) Result {
 	case c.Authority.Epoch != t.Epoch+1 || c.Secret.Epoch != t.Epoch+1 || c.Secret.Under != t.Epoch:
 		return refused("invalid key rotation: the new key version must be the current version plus 1")
 	}
-	t.Next, t.Secret = c.Authority.Epoch, c.Secret
+	t.Next = c.Authority.Epoch
+	t.Secret = c.Secret
 	t.Authorities = append(slices.Clip(t.Authorities), c.Authority)
 	t.changed()
 	return Result{}

@@ -96,7 +96,8 @@ func (b *Bot) skipTo(pos uint64, at int64) {
 		if !c.Begun || from >= pos {
 			continue
 		}
-		open, read := len(c.Open), c.Read
+		open := len(c.Open)
+		read := c.Read
 		c.merge(Progress{Read: pos})
 		c.Lost += uint64(open-len(c.Open)) + c.Read - read
 		b.recordGap(consumerGap(from, pos, at))
@@ -109,12 +110,14 @@ func (b *Bot) skipTo(pos uint64, at int64) {
 
 // trimCheckpoints drops the checkpoints that no consumer needs.
 func (cs *consumers) trimCheckpoints() {
-	needed, begun := uint64(math.MaxUint64), false
+	needed := uint64(math.MaxUint64)
+	begun := false
 	for _, c := range cs.byName {
 		if !c.Begun {
 			continue
 		}
-		needed, begun = min(needed, c.Watermark()), true
+		needed = min(needed, c.Watermark())
+		begun = true
 		for _, cp := range c.Copies {
 			if cp.Pinned {
 				needed = min(needed, cp.From)

@@ -71,7 +71,9 @@ func (c *OpenClient) apply(s *State) Result {
 	if len(b.clients.sessions) >= MaxClientSessions {
 		return refused("limit of 10000 proxy sessions per bot reached; wait for unused ones to expire")
 	}
-	cs.Attach, cs.Seq, cs.Through = 1, 0, 0
+	cs.Attach = 1
+	cs.Seq = 0
+	cs.Through = 0
 	cs.First = b.LastPos
 	cs.Base = int64(b.LastPos) - int64(c.Room)
 	cs.Counting = b.counting(s)
@@ -125,7 +127,9 @@ func (c *AttachClient) apply(s *State) Result {
 		return Result{Code: Conflict, Version: cs.Attach, Msg: "the session was resumed on another connection"}
 	}
 	next := *cs
-	next.Attach, next.Conn, next.Node = cs.Attach+1, c.Conn, c.Node
+	next.Attach = cs.Attach + 1
+	next.Conn = c.Conn
+	next.Node = c.Node
 	next.Until = max(cs.Until, c.Until)
 	if !cs.Counted() {
 		next.Seq = max(cs.Seq, c.Seq)
@@ -177,9 +181,11 @@ func (c *TouchClient) apply(s *State) Result {
 	next.Until = max(cs.Until, c.Until)
 	switch {
 	case !cs.Counted():
-		next.Seq, next.Through = max(cs.Seq, c.Seq), max(cs.Through, c.Through)
+		next.Seq = max(cs.Seq, c.Seq)
+		next.Through = max(cs.Through, c.Through)
 	case cs.Seq > 0 && c.Through > cs.Through && uint64(c.Through) <= b.LastPos:
-		next.Seq, next.Through = c.Seq, c.Through
+		next.Seq = c.Seq
+		next.Through = c.Through
 	}
 	b.clients.sessions[c.SID] = &next
 	return Result{Version: next.Attach}

@@ -78,8 +78,10 @@ func (c *BeginClient) apply(s *State) Result {
 		return refused("the proxy session has no initial event, or an invalid start position")
 	}
 	next := *cs
-	next.First, next.Base = c.Pos, int64(c.Pos)-c.Number
-	next.Seq, next.Through = c.Number, int64(c.Pos)
+	next.First = c.Pos
+	next.Base = int64(c.Pos) - c.Number
+	next.Seq = c.Number
+	next.Through = int64(c.Pos)
 	b.clients.sessions[c.SID] = &next
 	return Result{Version: next.Attach}
 }

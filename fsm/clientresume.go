@@ -27,7 +27,8 @@ func (b *Bot) HasFrom(pos uint64) bool {
 // session isn't lost just because the journal has moved on. A client that resumes below cs.Seq may
 // lack entries that the journal has dropped.
 func (b *Bot) ResumeClient(cs *ClientSession, s int64) (next uint64, result ResumeResult) {
-	first, last := int64(cs.First)-cs.Base, int64(b.LastPos)-cs.Base
+	first := int64(cs.First) - cs.Base
+	last := int64(b.LastPos) - cs.Base
 	switch {
 	case s > last || s < 0:
 		return 0, ResumeBadSeq

@@ -93,7 +93,8 @@ func (c *clients) makeRoom(s *State, next *ClientSession) bool {
 		gone := s.hasRules(rulesKeyFull) && (s.node(cs.Node) == nil || cs.Until <= next.Until-clientSilence)
 		if first == nil || gone && !alone ||
 			gone == alone && (cs.Until < first.Until || cs.Until == first.Until && cs.SID < first.SID) {
-			first, alone = cs, gone
+			first = cs
+			alone = gone
 		}
 	}
 	if own < MaxKeySessions {
@@ -212,7 +213,8 @@ func (s *State) encodeEnded(w *writer) {
 
 func (s *State) decodeEnded(r *reader) {
 	for range r.count(2) {
-		name, n := r.string(), r.uint()
+		name := r.string()
+		n := r.uint()
 		b := s.bots[name]
 		if b == nil || n == 0 || b.clients.ended > 0 {
 			r.fail("saved proxy sessions refer to an unknown or duplicate bot")
@@ -245,7 +247,8 @@ func (c *clients) ClientSessions() []ClientSession {
 func (c *clients) NextClientExpiry() (at int64, ok bool) {
 	for _, cs := range c.sessions {
 		if !ok || cs.Until < at {
-			at, ok = cs.Until, true
+			at = cs.Until
+			ok = true
 		}
 	}
 	return at, ok

@@ -166,7 +166,8 @@ func (c *Configure) apply(s *State) Result {
 		return refused("the configuration is not valid JSON")
 	}
 	if !s.hasRules(rulesConsumers) { // as an older node reads it
-		cfg.CatchUpBytes, cfg.CatchUpMS = 0, 0
+		cfg.CatchUpBytes = 0
+		cfg.CatchUpMS = 0
 	}
 	if !s.hasRules(rulesErasure) {
 		cfg.RetainMS = 0

@@ -118,7 +118,8 @@ func (p *Progress) merge(o Progress) {
 			open = append(open, OpenEvent{Pos: e.Pos, Answered: e.Answered})
 		}
 	}
-	p.Read, p.Open = max(p.Read, o.Read), open
+	p.Read = max(p.Read, o.Read)
+	p.Open = open
 }
 
 // CopyState is the stage of a copy's life. It only rises.

@@ -51,7 +51,8 @@ func (c *Ack) apply(s *State) Result {
 		if c.Last && cp.State == CopyDraining {
 			cp.Cut = min(cp.Cut, c.Read)
 		}
-		had, sums := cp.fields(), consumer.fields()
+		had := cp.fields()
+		sums := consumer.fields()
 		for i, now := range c.Counters.fields() {
 			if *now > *had[i] {
 				*sums[i] += *now - *had[i]

@@ -85,7 +85,8 @@ func (c *Offer) apply(s *State) Result {
 		cp := c.Copy
 		if c.Running {
 			consumer.Version++
-			cp.State, cp.Version = CopyReady, consumer.Version
+			cp.State = CopyReady
+			cp.Version = consumer.Version
 		}
 		consumer.Copies = append(consumer.Copies, cp)
 		return Result{}
@@ -125,7 +126,8 @@ func (c *BeginCopy) apply(s *State) Result {
 			return noCopy
 		}
 		if !consumer.Begun {
-			consumer.Begun, consumer.Read = true, b.LastPos
+			consumer.Begun = true
+			consumer.Read = b.LastPos
 		}
 		if cs := &b.consumers; len(cs.checkpoints) == 0 {
 			cs.checkpoints = []checkpoint{b.checkpoint(c.Now)}
@@ -185,7 +187,8 @@ func (c *UpdateCopy) apply(s *State) Result {
 		case c.State == CopyReady && cp.State == CopyStarting:
 			cp.State = CopyReady
 		case c.State == CopyDraining && cp.State == CopyActive:
-			cp.State, cp.Cut = CopyDraining, b.LastPos
+			cp.State = CopyDraining
+			cp.Cut = b.LastPos
 		case c.State == CopyStopping || c.State == CopyGone:
 			c.stop(b, consumer, cp)
 		default:
@@ -196,7 +199,8 @@ func (c *UpdateCopy) apply(s *State) Result {
 }
 
 func (c *UpdateCopy) stop(b *Bot, consumer *Consumer, cp *Copy) {
-	why, supervisor := c.Why[:min(len(c.Why), MaxKey)], cp.Supervisor
+	why := c.Why[:min(len(c.Why), MaxKey)]
+	supervisor := cp.Supervisor
 	running := cp.State > CopyOffered && cp.State < CopyStopping
 	failed := c.Failed && running
 	switch {
@@ -212,7 +216,8 @@ func (c *UpdateCopy) stop(b *Bot, consumer *Consumer, cp *Copy) {
 		consumer.Why = cp.Where + ": " + why
 		b.Releases.explainFailure(cp.Release, consumer.Why)
 	}
-	cp.State, cp.Pinned = c.State, false
+	cp.State = c.State
+	cp.Pinned = false
 	consumer.remove(func(o *Copy) bool {
 		return o.State == CopyGone || failed && o.State == CopyOffered && o.Supervisor == supervisor
 	})

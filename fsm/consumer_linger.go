@@ -52,7 +52,8 @@ func (c *DescribeCopy) Changes(consumer *Consumer, cp *Copy) bool {
 }
 
 func (c *DescribeCopy) effect(consumer *Consumer, cp *Copy) (l Lingering, defers bool) {
-	l, defers = cp.Lingering, consumer.Defers
+	l = cp.Lingering
+	defers = consumer.Defers
 	l.Lingers = c.Lingers[:min(len(c.Lingers), MaxKey)]
 	if cp.State <= CopyActive && l.Handover == "" {
 		l.Handover = c.Handover[:min(len(c.Handover), MaxKey)]

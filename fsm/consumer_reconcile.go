@@ -201,7 +201,8 @@ func (x reconciler) endFirst(active *Copy) {
 // drain gives the active copy, if there is one, its cut.
 func (x reconciler) drain(active *Copy) {
 	if active != nil {
-		active.State, active.Cut = CopyDraining, x.b.LastPos
+		active.State = CopyDraining
+		active.Cut = x.b.LastPos
 	}
 }
 
@@ -218,7 +219,8 @@ func (x reconciler) promote(cp *Copy) {
 	}
 	next := *cp
 	next.State = CopyActive
-	x.Started, x.Supervisor = max(x.Started, next.Version), next.Supervisor
+	x.Started = max(x.Started, next.Version)
+	x.Supervisor = next.Supervisor
 	x.remove(func(o *Copy) bool { return o.ID == next.ID })
 	x.Copies = append(x.Copies, next)
 	x.b.releaseServes(next.Release)
@@ -228,8 +230,10 @@ func (x reconciler) promote(cp *Copy) {
 // start accepts an offer, which may be nil.
 func (x reconciler) start(offer *Copy, standby bool) {
 	if offer != nil {
-		offer.State, offer.Standby = CopyStarting, standby
-		offer.Version, offer.Placement = x.Version, x.b.Config.Placement
+		offer.State = CopyStarting
+		offer.Standby = standby
+		offer.Version = x.Version
+		offer.Placement = x.b.Config.Placement
 		if x.isWorker() {
 			offer.Release = x.b.Releases.Current
 		}

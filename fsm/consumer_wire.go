@@ -30,7 +30,8 @@ func (p *Progress) decode(r *reader) {
 			r.fail("a worker's unfinished events are out of order")
 			return
 		}
-		p.Open, last = append(p.Open, e), e.Pos
+		p.Open = append(p.Open, e)
+		last = e.Pos
 	}
 }
 
@@ -142,11 +143,13 @@ func (s *State) decodeConsumers(r *reader) {
 			r.fail("a worker's saved progress refers to an unknown or duplicate bot")
 			return
 		}
-		cs, begun := &b.consumers, false
+		cs := &b.consumers
+		begun := false
 		for range r.count(16) {
 			c := new(Consumer)
 			c.decode(r)
-			cs.byName[c.Name], begun = c, begun || c.Begun
+			cs.byName[c.Name] = c
+			begun = begun || c.Begun
 		}
 		for range r.count(3) {
 			// An empty cache stands in until the snapshot's section is read.

@@ -61,7 +61,11 @@ func (c *ResolveDeadLetter) apply(s *State) Result {
 		}
 		e := *d.Entry
 		e.Shard = sh.Key
-		e.Attempts, e.Deaths, e.Alone, e.Runner, e.Why = 0, 0, false, sh.Owner, sh.Why
+		e.Attempts = 0
+		e.Deaths = 0
+		e.Alone = false
+		e.Runner = sh.Owner
+		e.Why = sh.Why
 		e.Retries++ // so that a late Fail from before the retry has no effect
 		if p, ok := sh.pending.Get(e.Pos); ok {
 			// Other handlers want the entry still, and may be running.

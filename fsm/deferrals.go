@@ -105,7 +105,8 @@ func (c *PutDeferral) apply(s *State) Result {
 	if b == nil {
 		return noBot
 	}
-	had, next := b.Deferral(c.Name), c.Record
+	had := b.Deferral(c.Name)
+	next := c.Record
 	if had.Rev != next.Rev {
 		return Result{Code: Old}
 	}

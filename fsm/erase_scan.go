@@ -59,7 +59,8 @@ func (b *Bot) stepScan(s *State, most int) {
 		if scanStages[sc.stage](&step) {
 			return
 		}
-		sc.pos, sc.key = 0, ""
+		sc.pos = 0
+		sc.key = ""
 	}
 	b.errors.erase(sc)
 	b.scans = slices.Delete(b.scans, 0, 1)

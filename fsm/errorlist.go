@@ -91,8 +91,11 @@ func (g *ErrorGroup) continues(old *ErrorGroup) {
 		g.Text = old.Text
 	}
 	g.Count += old.Count
-	g.First, g.Last = min(g.First, old.First), max(g.Last, old.Last)
-	g.Version, g.Release, g.Commit = old.Version, old.Release, old.Commit
+	g.First = min(g.First, old.First)
+	g.Last = max(g.Last, old.Last)
+	g.Version = old.Version
+	g.Release = old.Release
+	g.Commit = old.Commit
 	g.Alerted = old.Alerted
 	g.Guilds, g.Users = old.Guilds.with(g.Guilds), old.Users.with(g.Users)
 	g.Events = slices.Concat(old.Events, g.Events)
@@ -127,7 +130,10 @@ func (l ErrorList) without(s Subject) ErrorList {
 // Anonymous returns the list without anything that is about a user or a guild.
 func (l ErrorList) Anonymous() ErrorList {
 	return l.edited(func(g *ErrorGroup) bool {
-		g.Text, g.Events, g.Guilds, g.Users = "", nil, Distinct{}, Distinct{}
+		g.Text = ""
+		g.Events = nil
+		g.Guilds = Distinct{}
+		g.Users = Distinct{}
 		return true
 	})
 }

@@ -77,7 +77,8 @@ func (x reconciler) settlePut() (waits bool) {
 	case nil != x.find(func(cp *Copy) bool { return cp.State > CopyOffered }):
 		return true
 	case f.Unreplicated != "" || f.withPut(f.Put).Check() != nil:
-		f.Put, f.PutDropped = fileset.Set{}, f.PutRev
+		f.Put = fileset.Set{}
+		f.PutDropped = f.PutRev
 	default:
 		f.takePut()
 		if rs := &x.b.Releases; rs.OnTrial(rs.Current) { // from now on the files are the likelier cause of a crash
@@ -143,7 +144,8 @@ func (c *ClaimFiles) apply(s *State) Result {
 			return refused("the newest files weren't replicated, and this folder doesn't have them; " +
 				"`botnode files accept-loss` goes on with the last replicated ones")
 		}
-		f.Claim, f.Node = c.Claim, c.Node.ID
+		f.Claim = c.Claim
+		f.Node = c.Node.ID
 		if c.Unreplicated != "" { // only a cut ends that
 			f.Unreplicated = shorten(c.Unreplicated)
 		}
@@ -187,14 +189,16 @@ func (c *ResetFiles) apply(s *State) Result {
 		case c.Rev != f.Rev:
 			return errFilesChanged
 		case c.Forget:
-			f.Set, f.Paths = fileset.Set{}, nil
+			f.Set = fileset.Set{}
+			f.Paths = nil
 			f.PutRev++ // tells the nodes that the next files don't descend from theirs
 		case f.awaitsFirstCut():
 			f.Node = ""
 		case f.Unreplicated == "":
 			return refused("the files are replicated, so there is no loss to accept")
 		}
-		f.Claim, f.Unreplicated = 0, ""
+		f.Claim = 0
+		f.Unreplicated = ""
 		f.Rev++
 		b.uploads[ToFiles] = upload{}
 		return Result{}

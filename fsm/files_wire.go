@@ -55,7 +55,8 @@ func (n *WorkerNode) decode(r *reader) {
 	n.Folder.decode(r)
 	n.Installs = make(map[uint64]Install)
 	for range r.count(6) {
-		number, in := r.uint(), Install{}
+		number := r.uint()
+		in := Install{}
 		in.decode(r)
 		n.Installs[number] = in
 	}
@@ -202,7 +203,8 @@ func (b *botCapture) writeFiles(w *sectionWriter) {
 // files reads one set.
 func (l *loader) files() {
 	head := reader{b: l.chunk()}
-	b, i := l.s.bots[head.string()], head.uint()
+	b := l.s.bots[head.string()]
+	i := head.uint()
 	if head.end() != nil || b == nil || i >= uint64(len(b.fileSets())) || i > MaxCopies+MaxReleases {
 		l.fail("a worker's saved files refer to an unknown bot or release")
 		return

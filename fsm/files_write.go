@@ -125,7 +125,9 @@ func (c *WriteFiles) write(b *Bot) Result {
 	u := b.uploads[c.To]
 	base, rev := b.Base(c.To)
 	if c.ID != u.id {
-		u.id, u.patches, u.partial = c.ID, 0, base
+		u.id = c.ID
+		u.patches = 0
+		u.partial = base
 	}
 	switch {
 	case c.ID == u.finished:
@@ -167,7 +169,9 @@ func (c *WriteFiles) finish(b *Bot, set fileset.Set) Result {
 	case set.CheckSize() != nil:
 		return refused(fileset.ErrTooLarge.Error())
 	}
-	f.Set, f.Paths, f.Unreplicated = set, c.Paths, ""
+	f.Set = set
+	f.Paths = c.Paths
+	f.Unreplicated = ""
 	f.Rev++
 	return Result{Version: f.Rev}
 }

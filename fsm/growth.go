@@ -168,7 +168,10 @@ func (b *Bot) finishGrowth() {
 		if sh.Key.Layout == b.Layout {
 			sh.Epoch++
 			sh.Owner, sh.From, sh.Parked = NodeRef{}, sh.Owner, true
-			sh.SID, sh.URL, sh.Pin, sh.PinWhy = "", "", "", WhyNormal
+			sh.SID = ""
+			sh.URL = ""
+			sh.Pin = ""
+			sh.PinWhy = WhyNormal
 			sh.setOwed(nil)
 		}
 	}
@@ -180,5 +183,6 @@ func (b *Bot) finishGrowth() {
 	if set, err := ParseShards(b.Config.Shards); err == nil && set.Total != 0 {
 		b.Config.Shards = strconv.Itoa(int(b.Next))
 	}
-	b.Layout, b.Next = b.Next, 0
+	b.Layout = b.Next
+	b.Next = 0
 }

@@ -51,7 +51,8 @@ func (e *Entry) flags() byte {
 // clone returns a copy whose payload keeps no batch in memory.
 func (e *Entry) clone() *Entry {
 	c := *e
-	c.Raw, c.Before = bytes.Clone(e.Raw), bytes.Clone(e.Before)
+	c.Raw = bytes.Clone(e.Raw)
+	c.Before = bytes.Clone(e.Before)
 	return &c
 }
 
@@ -192,10 +193,12 @@ func union(a, b []string) []string {
 
 // laneHeads returns the positions of the first pending entry of each lane.
 func (sh *Shard) laneHeads() map[uint64]bool {
-	lanes, heads := make(map[discord.Snowflake]bool), make(map[uint64]bool)
+	lanes := make(map[discord.Snowflake]bool)
+	heads := make(map[uint64]bool)
 	sh.pending.Scan(func(pos uint64, e *Entry) bool {
 		if !lanes[e.Lane] {
-			lanes[e.Lane], heads[pos] = true, true
+			lanes[e.Lane] = true
+			heads[pos] = true
 		}
 		return true
 	})

@@ -233,7 +233,8 @@ func (c *KVWrite) apply(s *State) Result {
 		item = b.KVRead(c.Change.Key)
 	}
 	if c.Conditional && item.Version != c.IfVersion {
-		req.version, req.conflict = item.Version, true
+		req.version = item.Version
+		req.conflict = true
 	} else {
 		b.kv.write(changes)
 		req.version = b.kv.rev
@@ -298,7 +299,8 @@ func encodeChanges(w *writer, changes []KVChange) {
 func decodeChanges(r *reader) []KVChange {
 	var changes []KVChange
 	for range r.count(5) {
-		key, removal := r.string(), r.byte()
+		key := r.string()
+		removal := r.byte()
 		if removal > removesPrefix {
 			r.fail("unknown key-value operation")
 		}

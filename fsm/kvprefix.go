@@ -48,14 +48,16 @@ func (kv *kv) deletePrefix(prefix string) {
 
 // sweep visits up to most keys of the i-th deletion, and removes those that are deleted.
 func (kv *kv) sweep(i, most int) {
-	d, done := &kv.deletions[i], true
+	d := &kv.deletions[i]
+	done := true
 	var keys []string
 	kv.items.Ascend(d.next, func(key string, item KVItem) bool {
 		if !strings.HasPrefix(key, d.prefix) {
 			return false
 		}
 		if most == 0 {
-			d.next, done = key, false
+			d.next = key
+			done = false
 			return false
 		}
 		most--

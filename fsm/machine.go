@@ -151,7 +151,8 @@ func parse(scratch, entry []byte) ([]parsed, []Result, []byte, error) {
 		// Equal on all nodes, since the bytes are.
 		return nil, []Result{{Code: Malformed, Msg: err.Error()}}, nil, nil
 	}
-	cmds, results := make([]parsed, len(raws)), make([]Result, len(raws))
+	cmds := make([]parsed, len(raws))
+	results := make([]Result, len(raws))
 	for i, raw := range raws {
 		if cmds[i], results[i], err = parseCommand(raw); err != nil {
 			return nil, nil, nil, err
@@ -290,7 +291,8 @@ func (m *Machine) Restore(from io.Reader) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	next.clientsRev = m.state.clientsRev + 1
-	m.state, m.index = next, index
+	m.state = next
+	m.index = index
 	m.rules.Store(next.Rules)
 	m.effort.writes = next.cacheWrites()
 	m.hashes.points = nil // they describe the old state

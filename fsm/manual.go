@@ -110,10 +110,14 @@ func (c *Connect) apply(s *State) Result {
 		b.takeSession(s, sh, c)
 	}
 	sh.Epoch++
-	sh.Parked, sh.Owner, sh.From, sh.Why = false, c.To, NodeRef{}, WhyNormal
+	sh.Parked = false
+	sh.Owner = c.To
+	sh.From = NodeRef{}
+	sh.Why = WhyNormal
 	if !c.To.None() {
 		if !s.node(c.To).Draining {
-			sh.Pin, sh.PinWhy = c.To.ID, WhyHandoff
+			sh.Pin = c.To.ID
+			sh.PinWhy = WhyHandoff
 			b.PinRev++ // makes earlier Pins stale
 		}
 		b.adopt(s, sh, c.To, NodeRef.None)
@@ -138,7 +142,9 @@ func (b *Bot) takeSession(s *State, sh *Shard, c *Connect) {
 		sh.Sessions++
 		sh.setOwed(nil)
 	}
-	sh.SID, sh.URL, sh.C = c.SID, c.URL, c.C
+	sh.SID = c.SID
+	sh.URL = c.URL
+	sh.C = c.C
 	sh.listed = false // the session may have guilds that this cluster has never heard of
 	// The session's intents are unknown here. Assume the configured ones, or the imported session
 	// would be ended at once as outdated.

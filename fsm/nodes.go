@@ -59,8 +59,11 @@ func (c *Up) apply(s *State) Result {
 		return Result{Code: Refused, Version: n.Inc, Msg: "a newer process with this node id has started"}
 	}
 	s.release(NodeRef{ID: c.Node.ID, Inc: n.Inc})
-	n.Inc, n.Up, n.Enlisted = c.Node.Inc, true, false
-	n.Weight, n.MaxShards = c.Weight, c.MaxShards
+	n.Inc = c.Node.Inc
+	n.Up = true
+	n.Enlisted = false
+	n.Weight = c.Weight
+	n.MaxShards = c.MaxShards
 	s.dropOldHandlers(c.Node)
 	return Result{}
 }
@@ -82,7 +85,8 @@ func (c *Down) apply(s *State) Result {
 	if n == nil || n.Inc != c.Node.Inc {
 		return refused("the node is unknown, or has restarted since the request was made")
 	}
-	n.Up, n.Enlisted = false, false
+	n.Up = false
+	n.Enlisted = false
 	s.release(c.Node)
 	return Result{}
 }
@@ -151,7 +155,9 @@ func (c *Forget) apply(s *State) Result {
 	s.release(NodeRef{ID: c.ID, Inc: n.Inc})
 	// The incarnation stays, or a process that was cut off could come back
 	// under a number that was used before.
-	n.Up, n.Draining, n.Enlisted = false, false, false
+	n.Up = false
+	n.Draining = false
+	n.Enlisted = false
 	return Result{}
 }
 
@@ -220,8 +226,10 @@ func (c *Renew) apply(s *State) Result {
 		b.renewConsumers()
 		b.renewFiles()
 		for _, sh := range b.sortedShards() {
-			sh.Owner, sh.From = NodeRef{}, NodeRef{}
-			sh.Pin, sh.PinWhy = "", WhyNormal
+			sh.Owner = NodeRef{}
+			sh.From = NodeRef{}
+			sh.Pin = ""
+			sh.PinWhy = WhyNormal
 			s.changes.touch(b.Name, sh.Key)
 			if !c.KeepSessions {
 				sh.forgetSession()
@@ -234,6 +242,8 @@ func (c *Renew) apply(s *State) Result {
 
 // forgetSession makes the shard's next owner identify.
 func (sh *Shard) forgetSession() {
-	sh.SID, sh.URL, sh.Planned = "", "", false
+	sh.SID = ""
+	sh.URL = ""
+	sh.Planned = false
 	sh.setOwed(nil)
 }

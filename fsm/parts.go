@@ -131,7 +131,8 @@ func (all parts) digest() (sum Digest) {
 	for _, p := range all {
 		var w writer
 		w.byte('p')
-		p.At, p.Data = p.end(), nil
+		p.At = p.end()
+		p.Data = nil
 		p.encode(&w)
 		sum.add(w.hash())
 	}

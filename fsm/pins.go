@@ -71,7 +71,8 @@ func (c *Pin) apply(s *State) Result {
 		return refused("can't pin a shard to a node that is down or draining")
 	}
 	for _, sh := range shards {
-		sh.Pin, sh.PinWhy = c.To, why
+		sh.Pin = c.To
+		sh.PinWhy = why
 	}
 	b.PinRev++
 	return Result{Version: b.PinRev}
@@ -95,7 +96,8 @@ func (s *State) unpin(id string) {
 	for _, b := range s.bots {
 		for _, sh := range b.shards {
 			if sh.Pin == id {
-				sh.Pin, sh.PinWhy = "", WhyNormal
+				sh.Pin = ""
+				sh.PinWhy = WhyNormal
 			}
 		}
 	}

@@ -51,6 +51,8 @@ func (c *Reidentify) apply(s *State) Result {
 		return refused("no session starts (logins) left today: " +
 			"Discord's daily limit is used up, except for any reserved by the identify_reserve setting")
 	}
-	sh.SID, sh.URL, sh.Planned = "", "", true
+	sh.SID = ""
+	sh.URL = ""
+	sh.Planned = true
 	return sh.ok()
 }

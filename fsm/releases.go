@@ -173,7 +173,8 @@ func (b *Bot) addRelease(r Release, wait WaitLimit) Result {
 // dropOldReleases drops failed releases first, since nobody goes back to those.
 func (b *Bot) dropOldReleases() {
 	rs := &b.Releases
-	count, size := len(rs.all), int64(0)
+	count := len(rs.all)
+	size := int64(0)
 	for _, r := range rs.all {
 		size += r.Set.Size()
 	}

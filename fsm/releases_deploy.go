@@ -56,7 +56,8 @@ func (b *Bot) followInstalls(worker *Consumer) {
 		case state == InstallDone:
 			done = true
 		case n.AcceptsDeploys && nil != worker.find(func(cp *Copy) bool { return cp.Node == n.Node }):
-			busy, waits = true, waits || !back || n.Node == active.Node
+			busy = true
+			waits = waits || !back || n.Node == active.Node
 		}
 	}
 	if failed != nil && (!back || !done && !busy) {
@@ -69,7 +70,8 @@ func (b *Bot) followInstalls(worker *Consumer) {
 }
 
 func (rs *Releases) failInstall(n *WorkerNode) {
-	in, state := n.Installs[rs.Next], ReleaseInstallFailed
+	in := n.Installs[rs.Next]
+	state := ReleaseInstallFailed
 	if in.State == InstallRefused {
 		state = ReleaseRefused
 	}
@@ -80,11 +82,14 @@ func (rs *Releases) failInstall(n *WorkerNode) {
 func (b *Bot) switchTo(number uint64) {
 	rs := &b.Releases
 	if r := rs.find(rs.Current); r != nil {
-		r.unproven, r.before = r.State == ReleaseTrial, rs.Previous
+		r.unproven = r.State == ReleaseTrial
+		r.before = rs.Previous
 	}
 	rs.setState(rs.Current, ReleaseReplaced, "")
 	rs.setState(number, ReleaseStarting, "")
-	rs.Previous, rs.Current, rs.Next = rs.Current, number, 0
+	rs.Previous = rs.Current
+	rs.Current = number
+	rs.Next = 0
 	rs.RolledBack = 0
 	b.restartWorker()
 }
@@ -97,9 +102,12 @@ func (b *Bot) rollBack(state ReleaseState, why string) {
 	if rs.Next == rs.Previous {
 		rs.Next = 0
 	}
-	rs.RolledBack, rs.Current, rs.Previous = rs.Current, rs.Previous, 0
+	rs.RolledBack = rs.Current
+	rs.Current = rs.Previous
+	rs.Previous = 0
 	if r := rs.find(rs.Current); r != nil && r.unproven && b.canRun(r.before) {
-		r.State, rs.Previous = ReleaseTrial, r.before
+		r.State = ReleaseTrial
+		rs.Previous = r.before
 	}
 	b.restartWorker()
 }

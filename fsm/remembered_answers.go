@@ -106,13 +106,15 @@ func (m *answerStore) drop(name string) {
 func (m *answerStore) merge(a storedAnswer) {
 	had, there := m.byName.Get(a.Name)
 	if there && (had.pos != 0 || a.pos == 0) {
-		a.pos, a.expires = had.pos, had.expires
+		a.pos = had.pos
+		a.expires = had.expires
 	}
 	if had.Request != 0 {
 		a.Request = had.Request
 	}
 	if had.Status != 0 {
-		a.Status, a.Body = had.Status, had.Body
+		a.Status = had.Status
+		a.Body = had.Body
 	} else {
 		a.Body = slices.Clone(a.Body)
 	}
@@ -121,7 +123,8 @@ func (m *answerStore) merge(a storedAnswer) {
 	}
 	a.Deleted = a.Deleted || had.Deleted
 	if a.Deleted {
-		a.Body, a.Object = nil, ""
+		a.Body = nil
+		a.Object = ""
 	}
 	m.put(a)
 }

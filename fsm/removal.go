@@ -52,9 +52,15 @@ func (b *Bot) tombstone() *Bot {
 	for _, sh := range b.shards {
 		e.firstEpoch = max(e.firstEpoch, sh.Epoch+1)
 	}
-	e.InterestsRev, e.PinRev, e.SuccessionRev = b.InterestsRev, b.PinRev, b.SuccessionRev
-	e.Sweeps, e.presenceRev, e.fence = b.Sweeps, b.presenceRev, b.fence
-	e.LastPos, e.kv.rev, e.kv.recent = b.LastPos, b.kv.rev, b.kv.recent
+	e.InterestsRev = b.InterestsRev
+	e.PinRev = b.PinRev
+	e.SuccessionRev = b.SuccessionRev
+	e.Sweeps = b.Sweeps
+	e.presenceRev = b.presenceRev
+	e.fence = b.fence
+	e.LastPos = b.LastPos
+	e.kv.rev = b.kv.rev
+	e.kv.recent = b.kv.recent
 	e.Budget = b.Budget // Discord goes on counting the day's session starts
 	e.clients.ended = b.OpenMark() + 1
 	e.clients.dropped = b.clients.dropped

@@ -73,11 +73,13 @@ func (c *Grant) apply(s *State) Result {
 	}
 	adopt, before := c.Adopt, sh.Owner
 	sh.Epoch++
-	sh.Why, sh.From = c.Why, c.From
+	sh.Why = c.Why
+	sh.From = c.From
 	if !sh.Parked {
 		sh.Owner = c.To
 		if sh.Pin != c.To.ID && before.ID != c.To.ID {
-			sh.Pin, sh.PinWhy = "", WhyNormal
+			sh.Pin = ""
+			sh.PinWhy = WhyNormal
 		}
 	}
 	b.adopt(s, sh, c.To, func(runner NodeRef) bool {
@@ -156,8 +158,11 @@ func (c *Ready) apply(s *State) Result {
 		b.recordGap(GapRecord{Shard: sh.Key, Kind: kind, From: sh.C, At: c.At})
 		b.endSharing(s, sh.Key)
 	}
-	sh.SID, sh.URL, sh.C = c.SID, c.URL, c.S
-	sh.Intents, sh.Planned = c.Intents, false
+	sh.SID = c.SID
+	sh.URL = c.URL
+	sh.C = c.S
+	sh.Intents = c.Intents
+	sh.Planned = false
 	sh.Sessions++
 	sh.Succession = false
 	sh.setOwed(nil)
@@ -233,6 +238,8 @@ func (c *Lost) apply(s *State) Result {
 	if !sh.hasSession(s, c.SID, c.Session) {
 		return Result{Code: Old, Epoch: sh.Epoch}
 	}
-	sh.SID, sh.URL, sh.Planned = "", "", c.Planned
+	sh.SID = ""
+	sh.URL = ""
+	sh.Planned = c.Planned
 	return sh.ok()
 }

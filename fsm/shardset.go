@@ -84,9 +84,15 @@ func (b *Bot) changeShards(s *State, setting string) (why string) {
 	for _, sh := range b.shards {
 		if sh.Key.Layout == b.Layout {
 			sh.Epoch++
-			sh.Owner, sh.From, sh.Parked = NodeRef{}, NodeRef{}, true
-			sh.Pin, sh.PinWhy = "", WhyNormal
-			sh.SID, sh.URL, sh.Planned, sh.Succession = "", "", false, false
+			sh.Owner = NodeRef{}
+			sh.From = NodeRef{}
+			sh.Parked = true
+			sh.Pin = ""
+			sh.PinWhy = WhyNormal
+			sh.SID = ""
+			sh.URL = ""
+			sh.Planned = false
+			sh.Succession = false
 			sh.setOwed(nil)
 		}
 	}
@@ -138,7 +144,8 @@ func (b *Bot) shardsDiffer(s *State, setting string) string {
 		left := s.hasRules(rulesOtherShards) && sh.Parked &&
 			!now.contains(sh.Key.Index) && (sh.Sessions == 0 || !now.Manual)
 		if sh.Key.Layout == b.Layout && !left {
-			have.From, have.To = min(have.From, sh.Key.Index), max(have.To, sh.Key.Index)
+			have.From = min(have.From, sh.Key.Index)
+			have.To = max(have.To, sh.Key.Index)
 		}
 	}
 	if want.Total == 0 { // whatever Discord recommends, but not a part of it

@@ -82,7 +82,8 @@ func (s *State) capture(index uint64) *Capture {
 	var w writer
 	s.encodeMetadata(&w)
 	c := &Capture{index: index, generation: s.Generation, digest: s.Digest(), counts: s.Counts(), metadata: w.b}
-	c.format, c.rules = formatJSON, s.Rules
+	c.format = formatJSON
+	c.rules = s.Rules
 	for _, name := range s.BotNames() {
 		b := s.bots[name]
 		bc := botCapture{

@@ -50,10 +50,12 @@ func (l *entryLoader) own(e, same *Entry) {
 		same = l.had(e)
 	}
 	if same != nil && bytes.Equal(same.Raw, e.Raw) && bytes.Equal(same.Before, e.Before) {
-		e.Raw, e.Before = same.Raw, same.Before
+		e.Raw = same.Raw
+		e.Before = same.Before
 		return
 	}
-	e.Raw, e.Before = bytes.Clone(e.Raw), bytes.Clone(e.Before)
+	e.Raw = bytes.Clone(e.Raw)
+	e.Before = bytes.Clone(e.Before)
 }
 
 func (e *Entry) encode(w *writer) {

@@ -153,7 +153,8 @@ func (l *loader) section(id byte, sum []byte) {
 }
 
 func (l *loader) head() {
-	head, body := &reader{b: l.chunk()}, &reader{b: l.chunk()}
+	head := &reader{b: l.chunk()}
+	body := &reader{b: l.chunk()}
 	l.index, l.digest.Hi, l.digest.Lo = head.uint(), head.uint(), head.uint()
 	if head.end() != nil || l.chunk() != nil {
 		l.fail("invalid snapshot header")

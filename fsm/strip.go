@@ -21,7 +21,10 @@ func (m *Machine) StripEvents(held string) {
 // stripped copies what is to stay, so that a field that is added to Bot later goes. It uses b up.
 func (b *Bot) stripped() *Bot {
 	next := b.tombstone()
-	next.Config, next.kv, next.Files, next.Releases = b.Config, b.kv, b.Files, b.Releases
+	next.Config = b.Config
+	next.kv = b.kv
+	next.Files = b.Files
+	next.Releases = b.Releases
 	next.cache = cache.New(b.cache.Policies())
 	var timeline []string
 	for key := range next.KVScan(TimelinePrefix, "") {

@@ -174,7 +174,11 @@ func (c *Succeed) apply(s *State) Result {
 
 // begin makes a session the shard's.
 func (sh *Shard) begin(c *Succeed) {
-	sh.SID, sh.URL, sh.C, sh.Intents, sh.Planned = c.SID, c.URL, c.S, c.Intents, false
+	sh.SID = c.SID
+	sh.URL = c.URL
+	sh.C = c.S
+	sh.Intents = c.Intents
+	sh.Planned = false
 	sh.Sessions++
 	sh.Succession = false
 	sh.setOwed(c.Owed)
@@ -220,7 +224,8 @@ func (c *Settle) apply(s *State) Result {
 
 // setOwed sets the already applied events that the shard's session has yet to deliver.
 func (sh *Shard) setOwed(list []Owed) {
-	sh.owed, sh.Owes = nil, 0
+	sh.owed = nil
+	sh.Owes = 0
 	for _, o := range list {
 		if sh.owed == nil {
 			sh.owed = make(map[uint64]uint32, len(list))

@@ -176,7 +176,8 @@ func (r *reader) strings() []string {
 func (r *reader) ref() NodeRef { return NodeRef{ID: r.string(), Inc: r.uint()} }
 
 func (r *reader) shard() ShardKey {
-	layout, index := r.uint(), r.uint()
+	layout := r.uint()
+	index := r.uint()
 	if layout > MaxShards || index >= layout {
 		r.fail("shard index out of range")
 		return ShardKey{}

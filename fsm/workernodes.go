@@ -222,7 +222,8 @@ func (c *ReportInstall) apply(s *State) Result {
 			return Result{Code: Old}
 		}
 		in := c.Install
-		in.Why, in.Output = shorten(in.Why), in.Output[max(len(in.Output)-MaxInstallOutput, 0):]
+		in.Why = shorten(in.Why)
+		in.Output = in.Output[max(len(in.Output)-MaxInstallOutput, 0):]
 		b.setInstall(n, c.Release, in)
 		return Result{}
 	})

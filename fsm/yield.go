@@ -66,7 +66,8 @@ func (s *State) OwnerLacksHandler(e *Entry) bool {
 	if sh == nil || sh.Owner.None() {
 		return false
 	}
-	had, has := s.handlersOf(e.Runner, b)[e.Type], s.handlersOf(sh.Owner, b)[e.Type]
+	had := s.handlersOf(e.Runner, b)[e.Type]
+	has := s.handlersOf(sh.Owner, b)[e.Type]
 	return slices.ContainsFunc(e.Handlers, func(name string) bool {
 		return slices.Contains(had, name) && !slices.Contains(has, name)
 	})

@@ -354,7 +354,9 @@ func (i *Identity) Adopt(clusterID string) error {
 	}
 	rec := i.rec
 	rec.AwaitsVote = rec.Joining != ""
-	rec.ClusterID, rec.Bootstrap, rec.Joining = clusterID, "", ""
+	rec.ClusterID = clusterID
+	rec.Bootstrap = ""
+	rec.Joining = ""
 	return i.store(rec)
 }
 
@@ -366,7 +368,10 @@ func (i *Identity) Recover(clusterID string) error {
 		return nil
 	}
 	rec := i.rec
-	rec.ClusterID, rec.Bootstrap, rec.Joining, rec.AwaitsVote = clusterID, "", "", false
+	rec.ClusterID = clusterID
+	rec.Bootstrap = ""
+	rec.Joining = ""
+	rec.AwaitsVote = false
 	return i.store(rec)
 }
 

@@ -16,7 +16,8 @@ func (i *Identity) MarkEncrypted(keyID string, clearLeft bool) error {
 		return nil
 	}
 	rec := i.rec
-	rec.DataKey, rec.ClearLeft = keyID, clearLeft
+	rec.DataKey = keyID
+	rec.ClearLeft = clearLeft
 	return i.store(rec)
 }
 

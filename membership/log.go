@@ -58,7 +58,8 @@ func (w *logWriter) isBlocked(now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if now.Sub(w.since) > logthrottle.Every {
-		w.since, w.blocked = now, 0
+		w.since = now
+		w.blocked = 0
 	}
 	w.blocked++
 	return w.blocked >= blockedLines
@@ -68,7 +69,8 @@ func (w *logWriter) isBlocked(now time.Time) bool {
 func splitLine(s string) (level, text string) {
 	if rest, ok := strings.CutPrefix(s, "["); ok {
 		if l, t, ok := strings.Cut(rest, "] "); ok {
-			level, s = l, t
+			level = l
+			s = t
 		}
 	}
 	return level, strings.TrimPrefix(s, "memberlist: ")

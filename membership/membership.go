@@ -178,7 +178,11 @@ func (m *Membership) config() *memberlist.Config {
 		c.Keyring = m.keys
 	}
 	d := (*delegate)(m)
-	c.Delegate, c.Events, c.Alive, c.Ping, c.Conflict = d, d, d, d, d
+	c.Delegate = d
+	c.Events = d
+	c.Alive = d
+	c.Ping = d
+	c.Conflict = d
 	w := &logWriter{
 		log: m.o.Logger, suspect: d.suspected, mute: func() bool { return m.ctx.Err() != nil }, throttle: &m.throttle,
 	}
@@ -238,7 +242,8 @@ func (m *Membership) update(meta Meta, timeout time.Duration) error {
 		m.mu.Unlock()
 		return ErrFixedMeta
 	}
-	m.self, m.encoded = meta, encoded
+	m.self = meta
+	m.encoded = encoded
 	m.mu.Unlock()
 	ml := m.running()
 	if ml == nil {

@@ -112,7 +112,8 @@ func (r *resolver) refresh(host string, a *answer) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	a.asking, a.at = false, time.Now()
+	a.asking = false
+	a.at = time.Now()
 	if err == nil { // a failed lookup keeps the old addresses
 		a.addrs = addrs
 	}

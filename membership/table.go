@@ -110,7 +110,8 @@ func (t *table) suspect(id string, incarnation uint64, yes bool, now time.Time) 
 	cur := t.members[id]
 	from, to := Suspect, Alive
 	if yes {
-		from, to = Alive, Suspect
+		from = Alive
+		to = Suspect
 	}
 	if cur == nil || cur.Incarnation != incarnation || cur.Status != from {
 		return false
@@ -121,7 +122,8 @@ func (t *table) suspect(id string, incarnation uint64, yes bool, now time.Time) 
 
 func (t *table) setStatus(m *Member, s Status, now time.Time) {
 	if m.Status != s {
-		m.Status, m.Since = s, now
+		m.Status = s
+		m.Since = now
 	}
 }
 

@@ -188,7 +188,8 @@ func (n *Node) Start() error {
 		return nil
 	})
 	r := n.raft.Load()
-	changes, eraser := r.Leadership(), n.newEraser()
+	changes := r.Leadership()
+	eraser := n.newEraser()
 	for _, follow := range []func(context.Context){
 		func(ctx context.Context) { n.followLeadership(ctx, changes) },
 		n.history.Record,

@@ -68,7 +68,8 @@ func (n *Node) openState() {
 	if n.o.HashEvery > 0 {
 		n.machine.HashEvery = n.o.HashEvery
 	}
-	n.late.id, n.late.raft = n.o.ID, n.raft.Load
+	n.late.id = n.o.ID
+	n.late.raft = n.raft.Load
 	n.Replica = replica.New(replica.Options{
 		Machine: n.machine, Log: &n.late, ClusterID: n.ClusterID, Fresh: func() bool { return n.manager.Fresh() },
 	})

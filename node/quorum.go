@@ -30,7 +30,8 @@ func (s *leaderContact) step(now time.Time, answers bool) (silent bool, over tim
 	case s.since.IsZero():
 		s.since = now
 	case now.Sub(s.since) >= quorumWarnAfter && now.Sub(s.said) >= logthrottle.Every:
-		s.said, silent = now, true
+		s.said = now
+		silent = true
 	}
 	return silent, over
 }

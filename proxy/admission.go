@@ -61,7 +61,8 @@ func (a *admission) busiestAddress() (addr string) {
 	most := 0
 	for from, slots := range a.byAddr {
 		if len(slots) > most {
-			addr, most = from, len(slots)
+			addr = from
+			most = len(slots)
 		}
 	}
 	return addr

@@ -62,7 +62,8 @@ func (c *conn) sendGuilds() {
 		}
 	})
 	if c.over == nil && b.sent == len(b.guilds) {
-		c.burst, c.phase = nil, live
+		c.burst = nil
+		c.phase = live
 	}
 }
 

@@ -83,7 +83,8 @@ var zlibHeader = []byte{0x78, 0x01}
 func (p *zlibPacker) pack(head []byte, b *body) ([]byte, error) {
 	p.buf = recycle(p.buf)
 	if !p.begun {
-		p.buf, p.begun = append(p.buf, zlibHeader...), true
+		p.buf = append(p.buf, zlibHeader...)
+		p.begun = true
 	}
 	if len(head) > 0 {
 		// RFC 1951, 3.2.4; a head is far below 65,535 bytes.

@@ -199,7 +199,11 @@ func (c *conn) established() bool {
 
 // forget detaches the session from the connection. The state keeps the session until it expires.
 func (c *conn) forget() {
-	c.phase, c.burst, c.asked, c.held, c.answers = waiting, nil, nil, nil, nil
+	c.phase = waiting
+	c.burst = nil
+	c.asked = nil
+	c.held = nil
+	c.answers = nil
 	if s := c.stored(); s != nil {
 		s.feed.remove(&s.follower)
 		c.s.leave(s.feed)

@@ -89,9 +89,11 @@ func (s *Server) follow(bot string) *feed {
 		ctx, cancel := context.WithCancel(s.ctx)
 		f = &feed{s: s, bot: bot, cancel: cancel, wake: make(chan struct{}), followers: make(map[*follower]struct{})}
 		s.o.Backend.View(func(st *fsm.State) {
-			f.judged, f.generation = sessionsRev{st.Generation, st.ClientsRev()}, st.Generation
+			f.judged = sessionsRev{st.Generation, st.ClientsRev()}
+			f.generation = st.Generation
 			if b := st.Bot(bot); b != nil {
-				f.next, f.scans = b.LastPos+1, b.ScansEnded
+				f.next = b.LastPos + 1
+				f.scans = b.ScansEnded
 				f.retain.Store(b.Config.RetainBytes)
 			}
 		})
@@ -150,14 +152,16 @@ func (f *feed) read() bool {
 	var entries []*fsm.Entry
 	last := next - 1
 	replaced := false // the state was replaced, so old positions are meaningless
-	now, scans := f.judged, f.scans
+	now := f.judged
+	scans := f.scans
 	f.s.o.Backend.View(func(st *fsm.State) {
 		now = sessionsRev{st.Generation, st.ClientsRev()}
 		b := st.Bot(f.bot)
 		if b == nil {
 			return
 		}
-		last, scans = b.LastPos, b.ScansEnded
+		last = b.LastPos
+		scans = b.ScansEnded
 		f.retain.Store(b.Config.RetainBytes)
 		replaced = now.generation != f.judged.generation || last+1 < next
 		if last >= next && !replaced {
@@ -181,7 +185,10 @@ func (f *feed) read() bool {
 func (f *feed) restart(next, generation uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.items, f.bytes, f.next, f.generation = nil, 0, next, generation
+	f.items = nil
+	f.bytes = 0
+	f.next = next
+	f.generation = generation
 	f.broadcast()
 }
 
@@ -271,7 +278,8 @@ func (f *feed) trim() {
 		from++
 	}
 	// Into a new array: readers hold parts of the old one.
-	f.items, f.bytes = append([]*item(nil), f.items[from:]...), bytes
+	f.items = append([]*item(nil), f.items[from:]...)
+	f.bytes = bytes
 }
 
 func (f *feed) broadcast() {

@@ -77,7 +77,8 @@ func (c *conn) identify(d []byte) {
 // refused returns what the loop runs when an IDENTIFY or RESUME has failed.
 func (c *conn) refused(e *ending) func() {
 	return func() {
-		c.phase, c.held = waiting, nil
+		c.phase = waiting
+		c.held = nil
 		c.s.admission.busy(c.slot, false)
 		c.until.Reset(c.s.o.times.identify)
 		c.end(e)
@@ -158,7 +159,8 @@ func poll(ctx context.Context, most time.Duration, cond func() error) error {
 
 // open begins a session, and returns what the loop runs then.
 func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() {
-	b, open := &burst{threshold: p.LargeThreshold, named: len(p.Shard) > 0}, c.openSession
+	b := &burst{threshold: p.LargeThreshold, named: len(p.Shard) > 0}
+	open := c.openSession
 	if catchesUp(sess.client) {
 		open = c.openCopy
 	}
@@ -260,7 +262,9 @@ func (c *conn) begin(sess *session, sid string, attach uint64, burst *burst) (st
 // start installs a session on the connection.
 func (c *conn) start(sess *session, b *burst, p phase) {
 	sess.mode.start(c)
-	c.sess, c.burst, c.phase = sess, b, p
+	c.sess = sess
+	c.burst = b
+	c.phase = p
 	c.s.admission.markIdentified(c.slot)
 	held := c.held
 	c.held = nil

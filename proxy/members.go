@@ -76,7 +76,8 @@ type memberRequest struct {
 // parseMemberRequest reads the d of an op 8.
 func parseMemberRequest(d []byte) (r memberRequest, ok bool) {
 	guilds := snowflakes(jsonscan.Get(d, "guild_id"))
-	query, users := jsonscan.Get(d, "query"), jsonscan.Get(d, "user_ids")
+	query := jsonscan.Get(d, "query")
+	users := jsonscan.Get(d, "user_ids")
 	if jsonscan.IsNull(users) {
 		users = nil
 	}
@@ -320,7 +321,8 @@ func appendList(d []byte, name string, ids []discord.Snowflake, get func(discord
 		if begun {
 			d = append(d, ',')
 		}
-		d, begun = append(d, v...), true
+		d = append(d, v...)
+		begun = true
 	}
 	return append(d, ']')
 }

@@ -27,7 +27,8 @@ type sends struct {
 // allow reports whether the client may send one more.
 func (s *sends) allow(now time.Time) bool {
 	if now.Sub(s.since) >= sendWindow {
-		s.since, s.n = now, 0
+		s.since = now
+		s.n = 0
 	}
 	s.n++
 	return s.n <= maxSends

@@ -63,7 +63,8 @@ func (c *conn) attach(ctx context.Context, client clients.Client, p *resumeData)
 			cmd.Attach = 0
 			if b := st.Bot(client.Bot); b != nil {
 				if cs, ok := b.ClientSession(p.SID); ok {
-					cmd.Attach, strange = cs.Attach, cs.Key != client.Name
+					cmd.Attach = cs.Attach
+					strange = cs.Key != client.Name
 				}
 			}
 			if strange {
@@ -97,7 +98,8 @@ func (c *conn) resumed(client clients.Client, p *resumeData, attach uint64) (*se
 		}
 		sess.filter = filter{shard: int(cs.Shard), shards: int(cs.Shards), intents: discord.Intents(cs.Intents)}
 		stored = sess.store(&cs, attach, b, st.Generation)
-		stored.replay, stored.upTo = true, b.LastPos
+		stored.replay = true
+		stored.upTo = b.LastPos
 		outcome = stored.numbers.resume(b, &cs)
 	})
 	switch {

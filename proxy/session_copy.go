@@ -48,7 +48,8 @@ func (c *conn) followIntents(client clients.Client, want *int64) *ending {
 
 // openCopy begins the session of a client that catches up.
 func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
-	cp, err := c.s.host.Copy(sess.client), error(nil)
+	cp := c.s.host.Copy(sess.client)
+	err := error(nil)
 	if sess.client.Copy == 0 {
 		cp, err = c.s.host.Open(ctx, sess.client, sess.shard, sess.shards)
 	} else if cp == nil {
@@ -58,7 +59,8 @@ func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
 		return c.refusal(ctx, fsm.Result{Code: fsm.Conflict, Msg: err.Error()}, nil)
 	}
 	c.viewBot(sess, func(bot *fsm.Bot) {
-		sess.userShard, b.application = bot.Teller(), bot.Application
+		sess.userShard = bot.Teller()
+		b.application = bot.Application
 		sess.self = bot.Cache().SelfID()
 	})
 	id := protocol.Identify{Shard: sess.shard, Shards: sess.shards, Intents: sess.intents, Passes: sess.passes}
@@ -69,7 +71,8 @@ func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
 	context.AfterFunc(c.ctx, stream.Close)
 	c.stream.Store(stream)
 	c.supervised.Store(sess.client.Copy != 0)
-	sess.mode, b.frozen = &copySession{session: sess, stream: stream}, guilds
+	sess.mode = &copySession{session: sess, stream: stream}
+	b.frozen = guilds
 	b.list(sess)
 	b.sid, b.last = newSID(), b.size(sess)
 	return nil

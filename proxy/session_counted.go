@@ -25,13 +25,15 @@ func (s *countedSession) begin(ctx context.Context, c *conn, b *burst) *ending {
 
 func (s *countedSession) resume(b *fsm.Bot, cs *fsm.ClientSession) fsm.ResumeResult {
 	at, outcome := b.ResumeCounted(cs, s.lastS)
-	s.next, s.count = at.Pos+1, at.Number
+	s.next = at.Pos + 1
+	s.count = at.Number
 	return outcome
 }
 
 // rewind goes back from the newest position in the state to the client's number, if that is lower.
 func (s *countedSession) rewind(c *conn) bool {
-	at, lost := fsm.ClientCursor{Number: s.count, Pos: s.next - 1}, false
+	at := fsm.ClientCursor{Number: s.count, Pos: s.next - 1}
+	lost := false
 	for at.Number > s.lastS && !lost {
 		lost = true
 		c.viewState(s.client.Bot, func(st *fsm.State, b *fsm.Bot) {
@@ -40,7 +42,8 @@ func (s *countedSession) rewind(c *conn) bool {
 			}
 		})
 	}
-	s.count, s.next = at.Number, at.Pos+1
+	s.count = at.Number
+	s.next = at.Pos + 1
 	return !lost
 }
 

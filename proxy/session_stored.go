@@ -59,7 +59,8 @@ func (s *session) store(cs *fsm.ClientSession, attach uint64, b *fsm.Bot, genera
 	s.mode = stored
 	if cs.Counted() {
 		stored.numbers = &countedSession{storedSession: stored}
-		s.self, s.userShard = cs.Self, cs.Teller
+		s.self = cs.Self
+		s.userShard = cs.Teller
 		return stored
 	}
 	stored.numbers = &positionalSession{storedSession: stored, base: cs.Base, first: int64(cs.First) - cs.Base}
@@ -70,7 +71,8 @@ func (s *session) store(cs *fsm.ClientSession, attach uint64, b *fsm.Bot, genera
 
 // start adds the session to its bot's feed.
 func (s *storedSession) start(c *conn) {
-	s.key, s.end = s.client.Hash, c.stop
+	s.key = s.client.Hash
+	s.end = c.stop
 	s.feed = c.s.follow(s.client.Bot)
 	s.feed.add(&s.follower)
 	c.s.o.Backend.View(func(st *fsm.State) {
@@ -144,7 +146,8 @@ const eventForgotten = "BOTNODE_FORGOTTEN"
 
 // sendEvent sends an event, if the session gets it.
 func (s *storedSession) sendEvent(c *conn, it *item) {
-	event, b := it.Type, body{d: it.Raw, shared: &it.deflation}
+	event := it.Type
+	b := body{d: it.Raw, shared: &it.deflation}
 	switch {
 	case protocol.ForRequester(it.Type):
 		d, mine := c.asked.answer(it.Type, it.Raw)
@@ -156,7 +159,8 @@ func (s *storedSession) sendEvent(c *conn, it *item) {
 	case !s.passes(it.Entry), !s.numbers.number(it.Pos):
 		return
 	case it.Blanked():
-		event, b = eventForgotten, body{d: []byte("{}")}
+		event = eventForgotten
+		b = body{d: []byte("{}")}
 	default:
 		if d, same := s.content(it.Entry); !same {
 			b = body{d: d}

@@ -42,7 +42,8 @@ func (a *attempts) wrong(addr string, now time.Time) time.Duration {
 	if len(a.byAddr) >= maxAddrs {
 		a.forget(now)
 	}
-	at.n, at.last = at.n+1, now
+	at.n = at.n + 1
+	at.last = now
 	a.byAddr[addr] = at
 	return min(max(0, time.Duration(at.n-freeAttempts)*attemptStep), mostDelay)
 }

@@ -134,7 +134,8 @@ var zstdSeam = []byte{
 func (p *zstdBlockPacker) pack(head []byte, b *body) ([]byte, error) {
 	p.buf = recycle(p.buf)
 	if !p.begun {
-		p.buf, p.begun = append(p.buf, zstdHeader...), true
+		p.buf = append(p.buf, zstdHeader...)
+		p.begun = true
 	}
 	if len(head) == 0 { // not a dispatch, so it is small
 		p.buf = appendRaw(p.buf, b.append(nil))
@@ -154,7 +155,8 @@ func appendRaw(dst, p []byte) []byte {
 	for len(p) > 0 {
 		n := min(len(p), zstdWindow)
 		dst = append(dst, byte(n<<3), byte(n>>5), byte(n>>13))
-		dst, p = append(dst, p[:n]...), p[n:]
+		dst = append(dst, p[:n]...)
+		p = p[n:]
 	}
 	return dst
 }

@@ -61,7 +61,8 @@ func (d *dispatcher) proposeAcks() {
 			done := &fsm.Done{Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Handler: rest[0], Runner: d.m.o.Self}
 			rest = rest[1:]
 			if together {
-				done.Also, rest = rest, nil
+				done.Also = rest
+				rest = nil
 			}
 			d.acknowledgeLater(key, a.generation, done)
 		}

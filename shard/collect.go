@@ -26,7 +26,8 @@ func (ol *ownerLoop) collect() {
 	for n := len(ol.events); n > 0 && ol.canRead(); n-- {
 		in := <-ol.events
 		if e, ok := in.(protocol.EventRead); ok {
-			e.More, e.Queued = true, time.Duration(now-e.At)*time.Millisecond
+			e.More = true
+			e.Queued = time.Duration(now-e.At) * time.Millisecond
 			in = e
 		} else {
 			ol.refresh()

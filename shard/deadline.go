@@ -100,7 +100,8 @@ func (c *deadlineContext) resume() {
 		return
 	}
 	d := c.pausedNow()
-	c.at, c.paused = c.at.Add(d), c.paused+d
+	c.at = c.at.Add(d)
+	c.paused = c.paused + d
 	c.timer.Reset(time.Until(c.at))
 }
 

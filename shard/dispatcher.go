@@ -83,7 +83,8 @@ func newDispatcher(m *Manager) *dispatcher {
 	}
 	d.lanes.Order = func(e *fsm.Entry, handler string) protocol.Order { return m.policyFor(e, handler).Order }
 	d.lanes.Harmless = func(bot, handler string) bool { return m.policy(bot, handler).Harmless }
-	d.lanes.Expired, d.lanes.Urgent = d.expired, m.urgent
+	d.lanes.Expired = d.expired
+	d.lanes.Urgent = m.urgent
 	return d
 }
 
@@ -147,7 +148,8 @@ func (d *dispatcher) run() {
 }
 
 func (d *dispatcher) wait() time.Duration {
-	wait, now := time.Second, d.m.now()
+	wait := time.Second
+	now := d.m.now()
 	if at, ok := d.lanes.Deadline(); ok && d.m.Fresh() { // nothing begins while the node isn't fresh
 		wait = min(wait, at-now)
 	}
@@ -192,7 +194,8 @@ func (d *dispatcher) handleInput(in dispatchInput) {
 		var all []*fsm.Entry
 		var generation uint64
 		d.m.o.Machine.View(func(index uint64, s *fsm.State) {
-			d.upTo, generation = index, s.Generation
+			d.upTo = index
+			generation = s.Generation
 			for _, name := range s.BotNames() {
 				for e := range s.Bot(name).PendingEntries() {
 					all = append(all, e)

@@ -155,7 +155,8 @@ func (x *execution) excused(err error) bool {
 
 // fail ends an attempt that has failed.
 func (x *execution) fail(err error) {
-	p, failures := x.policy(), x.run.Attempt-x.run.Excused
+	p := x.policy()
+	failures := x.run.Attempt - x.run.Excused
 	slow := errors.Is(err, errDeadline) && !x.stalled && x.d.m.Fresh() // else the handler isn't what was slow
 	if slow {
 		x.logTimeout()

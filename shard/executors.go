@@ -58,7 +58,8 @@ func (w *idleExecutors) pop() (work chan<- *execution) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if n := len(w.stack); n > 0 {
-		work, w.stack = w.stack[n-1], w.stack[:n-1]
+		work = w.stack[n-1]
+		w.stack = w.stack[:n-1]
 	}
 	return work
 }
@@ -116,7 +117,8 @@ func (q *runQueue) take(last *execution) (x *execution) {
 		return nil
 	}
 	for x == nil || x.taken {
-		x, q.runs[0] = q.runs[0], nil
+		x = q.runs[0]
+		q.runs[0] = nil
 		q.runs = q.runs[1:]
 	}
 	x.taken = true
@@ -136,7 +138,8 @@ func (q *runQueue) reported() {
 
 // unlock releases mu, and wakes whom the queue's state needs.
 func (q *runQueue) unlock() {
-	call, wake := q.waiting > 0 && !q.called, q.waiting == 0 && q.unread
+	call := q.waiting > 0 && !q.called
+	wake := q.waiting == 0 && q.unread
 	q.called = q.called || call
 	q.unread = q.unread && !wake
 	q.mu.Unlock()

@@ -35,7 +35,8 @@ func (x *execution) invoke() (out Outcome, err error) {
 	x.promisedRetry.Store(false)
 	ctx := newDeadlineContext(x.ctx, inv.since.Add(x.timeout()), x.d.grace, func() { x.abandon(inv) })
 	defer func() { x.spent += time.Since(inv.since) - ctx.end() }()
-	inv.waits.ctx, inv.waits.aloneMark = ctx, x.aloneMark
+	inv.waits.ctx = ctx
+	inv.waits.aloneMark = x.aloneMark
 	traced, notes := x.beginStory(ctx, inv)
 	x.current.Store(inv)
 	if x.urgent || x.promoted.Load() {
@@ -58,12 +59,15 @@ func (x *execution) invoke() (out Outcome, err error) {
 	case x.ctx.Err() != nil, errors.Is(out.Err, ErrNotFresh), errors.Is(out.Err, ErrNotRunner):
 		result = ResultCancelled // execute excuses these, too
 	case out.Err != nil && out.Postpone > 0:
-		result, out.Err = ResultPostponed, postponedError{out.Err, out.Postpone}
+		result = ResultPostponed
+		out.Err = postponedError{out.Err, out.Postpone}
 	case out.Err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
 		x.stalled = inv.stalledBy(&out)
-		result, out.Err = ResultTimedOut, fmt.Errorf("%w: %w", errDeadline, out.Err)
+		result = ResultTimedOut
+		out.Err = fmt.Errorf("%w: %w", errDeadline, out.Err)
 	case x.unanswerable(out.Err):
-		result, out = ResultFailed, Outcome{}
+		result = ResultFailed
+		out = Outcome{}
 	case out.Err != nil && IsDenied(out.Err):
 		result = ResultRefused
 	case out.Err != nil:
@@ -104,7 +108,8 @@ func (x *execution) callHandler(ctx context.Context, d Delivery) (out Outcome, p
 			x.d.m.logHandler(zap.ErrorLevel, "handler panicked",
 				x.run.Entry, x.run.Handler, zap.String("code", "handler_panicked"),
 				zap.String("panic", truncate(text, maxErrorText)), zap.ByteString("stack", debug.Stack()))
-			out, panicked = Outcome{Err: errors.New("panic: " + text)}, true
+			out = Outcome{Err: errors.New("panic: " + text)}
+			panicked = true
 		}
 	}()
 	bot := x.d.m.bots[x.run.Entry.Bot]

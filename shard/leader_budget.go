@@ -32,7 +32,8 @@ func (l *leaderLoop) warnBudgetUnread(bot string, err error) {
 		return
 	}
 	l.mu.Lock()
-	last, now := l.budgetWarnings[bot], time.Now()
+	last := l.budgetWarnings[bot]
+	now := time.Now()
 	again := last.text == err.Error() && now.Sub(last.at) < warnInterval
 	if !again {
 		l.budgetWarnings[bot] = loggedWarning{text: err.Error(), at: now}
@@ -86,7 +87,8 @@ func (l *leaderLoop) readBudget(led *protocol.Leader, term uint64, bot string) {
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		generation = s.Generation
 		if bs := s.Bot(bot); bs != nil {
-			layout, shards = bs.Layout, bs.Config.Shards
+			layout = bs.Layout
+			shards = bs.Config.Shards
 		}
 	})
 	if layout == 0 && shards != "manual" {

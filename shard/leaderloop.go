@@ -61,10 +61,14 @@ func newLeaderLoop(m *Manager) *leaderLoop {
 // newLeader makes the rules of a term that begins now. The lock is held.
 func (l *leaderLoop) newLeader() *protocol.Leader {
 	led := protocol.NewLeader(l.m.o.Timing, l.m.now())
-	led.MaxBacklog, led.DelayIdentify = l.m.o.MaxBacklog, l.m.o.DelayIdentify
+	led.MaxBacklog = l.m.o.MaxBacklog
+	led.DelayIdentify = l.m.o.DelayIdentify
 	led.Permits = &l.permits
 	l.startSyncTimeout()
-	led.Self, led.Await, led.AwaitUntil, led.Begun = l.m.o.Self, l.m.o.SyncNodes, l.awaitUntil, l.begun
+	led.Self = l.m.o.Self
+	led.Await = l.m.o.SyncNodes
+	led.AwaitUntil = l.awaitUntil
+	led.Begun = l.begun
 	return led
 }
 
@@ -99,7 +103,8 @@ func (l *leaderLoop) logColdStart(led *protocol.Leader) {
 			zap.String("code", "waiting_for_nodes"), zap.Strings("nodes", waiting),
 			zap.Duration("left", led.AwaitUntil-l.m.now()))
 	}
-	l.begun, l.loggedWaiting = led.Begun, waiting
+	l.begun = led.Begun
+	l.loggedWaiting = waiting
 	l.m.setWaiting(waiting)
 }
 

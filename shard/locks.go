@@ -80,7 +80,9 @@ func (m *Manager) Lock(ctx context.Context, bot, name string) (*Held, error) {
 	if len(name) > fsm.MaxKey { // the state would refuse it again and again
 		return nil, fmt.Errorf("lock name must be at most %d bytes long, got %d", fsm.MaxKey, len(name))
 	}
-	t, id, ch := m.locks, lockID{bot, name}, make(chan *Held, 1)
+	t := m.locks
+	id := lockID{bot, name}
+	ch := make(chan *Held, 1)
 	t.mu.Lock()
 	t.waiting[id] = append(t.waiting[id], ch)
 	t.mu.Unlock()
@@ -209,7 +211,8 @@ func (t *lockTable) reconcile() bool {
 func (t *lockTable) grant(id lockID, fence uint64) {
 	ctx, cancel := context.WithCancelCause(t.m.ctx)
 	h := &Held{Fence: fence, id: id, t: t, ctx: ctx, cancel: cancel}
-	t.held[id], t.given[id] = h, fence
+	t.held[id] = h
+	t.given[id] = fence
 	ch := t.waiting[id][0]
 	t.waiting[id] = t.waiting[id][1:]
 	if len(t.waiting[id]) == 0 {

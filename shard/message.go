@@ -80,7 +80,8 @@ func (m *Manager) send(ctx context.Context, to string, msg message) ([]byte, err
 func (m *Manager) sendAbout(ref fsm.ShardRef, to string, msg message, log *zap.Logger) (answer []byte, ok bool) {
 	ctx, cancel := context.WithTimeout(m.ctx, messageTimeout)
 	defer cancel()
-	msg.Bot, msg.Shard = ref.Bot, ref.Shard
+	msg.Bot = ref.Bot
+	msg.Shard = ref.Shard
 	answer, err := m.send(ctx, to, msg)
 	if err != nil && m.ctx.Err() == nil {
 		log.Debug("failed to send a message to a peer", zap.String("kind", msg.Kind), zap.Error(err))

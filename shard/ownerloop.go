@@ -139,7 +139,8 @@ func (ol *ownerLoop) run() {
 		}
 		var urgent chan struct{}
 		if ol.owner.Collects(ol.stepped) {
-			events, urgent = nil, ol.urgent
+			events = nil
+			urgent = ol.urgent
 		}
 		ol.collects.Store(urgent != nil)
 		select {
@@ -229,7 +230,8 @@ func (ol *ownerLoop) step(in protocol.Input) {
 	case protocol.Announced:
 		ol.askOwner(in.Epoch)
 	}
-	before, now := ol.owner.Phase(), ol.m.now()
+	before := ol.owner.Phase()
+	now := ol.m.now()
 	ol.stepped = now
 	ol.takeover.read(in, ol.owner.Conn())
 	for _, a := range ol.owner.Step(now, in) {
@@ -307,7 +309,8 @@ func (ol *ownerLoop) perform(a protocol.Action) {
 		ol.countGateway(GatewayIdentify)
 		id := ol.m.identify(fsm.ShardRef{Bot: ol.ref.Bot, Shard: a.Shard}, a.Intents)
 		if l := ol.next; l != nil && l.id == a.Conn {
-			l.identified, l.presence = ol.m.now(), id.Presence
+			l.identified = ol.m.now()
+			l.presence = id.Presence
 		} else {
 			ol.presence.identified(ol.m.now(), id.Presence)
 		}

@@ -54,7 +54,8 @@ func (s *sink) pace(bytes int) {
 		case <-s.loop.ctx.Done():
 		}
 	}
-	s.unmarked, s.reached = 0, make(chan struct{})
+	s.unmarked = 0
+	s.reached = make(chan struct{})
 	s.push(mark{reached: s.reached})
 }
 

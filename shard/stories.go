@@ -116,7 +116,8 @@ func (s *stories) run(ctx context.Context) {
 func (s *stories) flush() {
 	s.mu.Lock()
 	q := s.queued
-	s.queued, s.awake = s.spare, false
+	s.queued = s.spare
+	s.awake = false
 	s.mu.Unlock()
 	records := s.recordsOf(q.arrivals)
 	for i := range q.runs {
@@ -130,11 +131,14 @@ func (s *stories) flush() {
 }
 
 func (s *stories) recordsOf(queued []arrival) []story.Record {
-	records, arrivals := make([]story.Record, len(queued)), make([]story.Arrival, len(queued))
+	records := make([]story.Record, len(queued))
+	arrivals := make([]story.Arrival, len(queued))
 	var skipped []story.Skip
 	for i := range queued {
-		a, r := &queued[i], &records[i]
-		r.Event, r.Arrival = a.event, &arrivals[i]
+		a := &queued[i]
+		r := &records[i]
+		r.Event = a.event
+		r.Arrival = &arrivals[i]
 		content := s.describe(&r.Event, a.raw)
 		skipped = a.skipped(skipped)
 		arrivals[i] = story.Arrival{

@@ -45,7 +45,8 @@ func (s *stories) arrived(intakes []fsm.Intake) {
 		case len(a.wanted) == 0 && !causedByUser(in.Type):
 			continue
 		case in.Entry != nil:
-			a.event, a.raw = eventOf(in.Entry, in.Generation), in.Entry.Raw
+			a.event = eventOf(in.Entry, in.Generation)
+			a.raw = in.Entry.Raw
 		default:
 			e := fsm.Entry{
 				Bot: in.Bot.Name, Shard: in.Shard.Key, SID: in.SID, S: in.S, Type: in.Type, Guild: in.Guild, At: in.At,

@@ -37,9 +37,11 @@ const maxStoryName = 400
 // describe completes an event from its payload, and returns a message's text as a JSON string.
 func describe(event *story.Event, raw []byte) (content []byte) {
 	o := origin.Of(event.Type, raw)
-	event.Channel, event.Message = o.Channel, o.Message
+	event.Channel = o.Channel
+	event.Message = o.Message
 	event.User = cmp.Or(origin.Recipient(event.Type, raw), o.User) // an error names the recipient
-	event.Name, event.Kind = truncate(o.Name, maxStoryName), o.Kind
+	event.Name = truncate(o.Name, maxStoryName)
+	event.Kind = o.Kind
 	return o.Content
 }
 

@@ -50,7 +50,9 @@ func (x *execution) beginStory(ctx context.Context, inv *invocation) (context.Co
 
 // returned takes what a handler has returned.
 func (s *runStory) returned(out *Outcome, panicked bool) {
-	s.err, s.panicked, s.late = out.Err, panicked, out.Late
+	s.err = out.Err
+	s.panicked = panicked
+	s.late = out.Late
 	s.committing.Store(out.Err == nil)
 }
 
@@ -117,7 +119,9 @@ func (x *execution) record(run story.Run) {
 		case inv.story.err != nil:
 			r.End, r.Final, r.Err = story.Failed, true, failureText(inv.story.err)
 		case inv.story.late && len(r.Requests) > 0:
-			r.End, r.Final, r.Err = story.Failed, true, "the interaction expired before the response reached Discord"
+			r.End = story.Failed
+			r.Final = true
+			r.Err = "the interaction expired before the response reached Discord"
 		case inv.story.late:
 			q.skipped = story.TooOld
 		}
@@ -128,8 +132,11 @@ func (x *execution) record(run story.Run) {
 
 // snapshot completes a run with what it has done so far.
 func (x *execution) snapshot(inv *invocation, run story.Run) queuedRun {
-	run.Handler, run.Attempt, run.Span = inv.handler, int(x.run.Attempt), inv.story.span
-	run.Began, run.Took = inv.since.Add(inv.story.skew), time.Since(inv.since)
+	run.Handler = inv.handler
+	run.Attempt = int(x.run.Attempt)
+	run.Span = inv.story.span
+	run.Began = inv.since.Add(inv.story.skew)
+	run.Took = time.Since(inv.since)
 	q := queuedRun{entry: x.run.Entry, generation: x.generation, run: run}
 	q.skipped = inv.story.notes.CopyTo(&q.run)
 	for i := range q.run.Requests {

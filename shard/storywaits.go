@@ -93,7 +93,8 @@ func (x *execution) recordRunning() {
 	if inv == nil {
 		return
 	}
-	took, shown := time.Since(inv.since), inv.story.progress
+	took := time.Since(inv.since)
+	shown := inv.story.progress
 	if took < reviewEvery || shown != nil && took < shown.took+shown.took/4 {
 		return
 	}

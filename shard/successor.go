@@ -22,7 +22,8 @@ func (ol *ownerLoop) promoteSuccessor() {
 	if l == nil {
 		return
 	}
-	ol.current, ol.next = l, nil
+	ol.current = l
+	ol.next = nil
 	l.next.Store(false)
 	ol.presence = presenceState{}
 	ol.presence.identified(l.identified, l.presence)

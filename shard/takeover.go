@@ -89,7 +89,9 @@ func (t *takeoverRecorder) live(now protocol.Time, log *zap.Logger) *Takeover {
 	if !t.wait {
 		return nil
 	}
-	t.wait, t.report, t.lived = false, true, now
+	t.wait = false
+	t.report = true
+	t.lived = now
 	t.last = &Takeover{Why: t.why, From: t.from, Gap: gap, At: time.Now()}
 	log.Info("shard is live", zap.Uint64("epoch", t.epoch), zap.Stringer("why", t.why),
 		zap.Stringer("from", t.from), zap.Duration("gap", t.last.Gap))
@@ -103,6 +105,8 @@ func (t *takeoverRecorder) complete(now protocol.Time) *Takeover {
 	}
 	whole := *t.last // a copy, since the published status points to the old one
 	whole.Replayed = t.count
-	t.last, t.report, t.replaying = &whole, false, false
+	t.last = &whole
+	t.report = false
+	t.replaying = false
 	return t.last
 }

@@ -128,7 +128,8 @@ func (c *clientConn) begin(ctx context.Context, m Method, req []byte) (*Pending,
 		delete(c.calls, p.id)
 		return nil, err
 	}
-	p.at, p.queued = at, true
+	p.at = at
+	p.queued = true
 	if c.err != nil {
 		p.settle(c.lost(p)) // end skipped this call, since it wasn't marked as queued yet
 	}

@@ -157,7 +157,8 @@ func (h *header) decodeBody(b []byte) error {
 	if len(b) < 8 {
 		return errTruncated
 	}
-	h.incarnation, b = binary.BigEndian.Uint64(b), b[8:]
+	h.incarnation = binary.BigEndian.Uint64(b)
+	b = b[8:]
 	for _, f := range [...]*string{&h.cluster, &h.id, &h.addr, &h.note} {
 		if len(b) == 0 || len(b) < 1+int(b[0]) {
 			return errTruncated

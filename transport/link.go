@@ -106,7 +106,8 @@ func (t *Transport) Unwatch(addr string) {
 // run dials and monitors in turn.
 func (l *link) run(ctx context.Context) {
 	defer l.cancel()
-	wait, resets := l.t.timing.backoffMin, 0
+	wait := l.t.timing.backoffMin
+	resets := 0
 	for ctx.Err() == nil {
 		conn, err := l.connect(ctx)
 		if err == nil {
@@ -117,7 +118,8 @@ func (l *link) run(ctx context.Context) {
 				l.t.log.Debug("connection to a peer closed", zap.String("peer", l.id), zap.Error(err))
 			}
 			l.ended = time.Now()
-			wait, resets = l.t.timing.backoffMin, 0
+			wait = l.t.timing.backoffMin
+			resets = 0
 			continue // the immediate redial distinguishes a death from a broken connection
 		}
 		if ctx.Err() != nil {
@@ -270,13 +272,17 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 			return ctx.Err()
 		case answer := <-probe:
 			// Decide at the next tick, which sees any frames that arrived together with the probe's answer.
-			probe, answers = nil, answer && l.state == Lost
+			probe = nil
+			answers = answer && l.state == Lost
 			continue
 		case <-tick.C:
 			tick.Reset(pause.Next(l.t.timing.ping))
 		}
 		if n := c.heard.Load(); n != heard {
-			heard, heardAt, silent, answers = n, time.Now(), 0, false
+			heard = n
+			heardAt = time.Now()
+			silent = 0
+			answers = false
 			if l.state == Lost {
 				l.report(Up, time.Now(), nil)
 			}

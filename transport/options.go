@@ -117,7 +117,8 @@ func (o *Options) advertised(bound *net.TCPAddr) (string, error) {
 		if !errors.As(err, &ae) || ae.Err != "missing port in address" {
 			return "", fmt.Errorf("--advertise-addr %q: expected host[:port]: %w", o.Advertise, err)
 		}
-		host, p = o.Advertise, ""
+		host = o.Advertise
+		p = ""
 	}
 	if host == "" {
 		return "", fmt.Errorf("--advertise-addr %q: the host is missing", o.Advertise)

@@ -69,7 +69,8 @@ func (r *refusals) dialled(addr string, err error, now time.Time) (lasting *Refu
 		}
 		r.by[addr] = was
 	}
-	was.cause, was.last = cause, now
+	was.cause = cause
+	was.last = now
 	if now.Sub(was.since) < refusalLasts {
 		return nil
 	}

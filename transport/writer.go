@@ -79,7 +79,8 @@ func (fw *frameWriter) appendLocked(h frameHeader, payload []byte) (uint64, erro
 	if fw.err != nil {
 		return 0, fw.err
 	}
-	at, before := fw.queued, len(fw.pending)
+	at := fw.queued
+	before := len(fw.pending)
 	h.len = uint32(len(payload))
 	fw.pending = h.append(fw.pending)
 	fw.pending = append(fw.pending, payload...)
@@ -132,7 +133,8 @@ func (fw *frameWriter) take() []byte {
 	fw.mu.Lock()
 	defer fw.mu.Unlock()
 	buf := fw.pending
-	fw.pending, fw.spare = fw.spare, nil
+	fw.pending = fw.spare
+	fw.spare = nil
 	fw.started = fw.queued
 	if fw.space != nil {
 		close(fw.space)

@@ -37,7 +37,9 @@ func (k *Keychain) Found(clusterID string, hosts []string, now time.Time) error 
 		return err
 	}
 	return k.change(func(rec *record) error {
-		rec.ClusterID, rec.Secrets, rec.InUse = clusterID, []Secret{secret}, secret.Epoch
+		rec.ClusterID = clusterID
+		rec.Secrets = []Secret{secret}
+		rec.InUse = secret.Epoch
 		rec.Roots = [][]byte{a.Cert.Raw}
 		leaf, err := x509.ParseCertificate(cert)
 		if err != nil {
@@ -61,7 +63,8 @@ func (rec *record) setCertificate(key *ecdsa.PrivateKey, cert []byte) error {
 	for _, root := range rec.Roots {
 		r, err := x509.ParseCertificate(root)
 		if err == nil && leaf.CheckSignatureFrom(r) == nil {
-			rec.Key, rec.Chain = der, [][]byte{cert, root}
+			rec.Key = der
+			rec.Chain = [][]byte{cert, root}
 			return nil
 		}
 	}

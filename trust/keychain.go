@@ -150,7 +150,8 @@ func (k *Keychain) change(f func(*record) error) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	rec := k.live.Load().rec
-	rec.Format, rec.NodeID = keychainFormat, k.id
+	rec.Format = keychainFormat
+	rec.NodeID = k.id
 	rec.Secrets, rec.Roots, rec.Chain = slices.Clone(rec.Secrets), slices.Clone(rec.Roots), slices.Clone(rec.Chain)
 	if err := f(&rec); errors.Is(err, errUnchanged) {
 		return nil

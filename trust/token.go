@@ -24,7 +24,8 @@ const joinTokenPrefix = "bnjoin"
 
 // NewJoinToken creates a token for the cluster whose authority in epoch has the given certificate.
 func NewJoinToken(epoch uint64, authority []byte) JoinToken {
-	id, secret := make([]byte, 4), make([]byte, 32)
+	id := make([]byte, 4)
+	secret := make([]byte, 32)
 	_, _ = rand.Read(id) // never fails
 	_, _ = rand.Read(secret)
 	return JoinToken{

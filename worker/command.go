@@ -70,7 +70,8 @@ func (s *Supervisor) command(at *Place, url, key string) *exec.Cmd {
 
 // enter has a command run in the place.
 func (at *Place) enter(cmd *exec.Cmd, e *Environment) {
-	cmd.Dir, cmd.Env = at.Dir, append(cmd.Env, at.Env...)
+	cmd.Dir = at.Dir
+	cmd.Env = append(cmd.Env, at.Env...)
 	if at.Dir != "" {
 		cmd.Env = append(cmd.Env, "PWD="+at.Dir)
 	}

@@ -71,7 +71,8 @@ func newOutput(cmd *exec.Cmd, key string, hide func(string) string) (*output, er
 			return nil, err
 		}
 	}
-	cmd.Stdout, cmd.Stderr = o.writes[0], o.writes[1]
+	cmd.Stdout = o.writes[0]
+	cmd.Stderr = o.writes[1]
 	return o, nil
 }
 
@@ -145,7 +146,8 @@ func (o *output) remember(text string) {
 		return
 	}
 	if o.at != "" && syntaxError.MatchString(text) {
-		text, o.at = path.Base(o.at)+": "+text, ""
+		text = path.Base(o.at) + ": " + text
+		o.at = ""
 	}
 	text = o.asCause(text, errorBytes)
 	o.mu.Lock()

@@ -83,7 +83,8 @@ func (x *session) serve(orders <-chan link.Message) (err error) {
 	defer beat.Stop()
 	silence := time.NewTimer(x.s.o.times.silent)
 	defer silence.Stop()
-	leaving, hurrying := x.s.leaving.Done(), x.s.hurrying.Done()
+	leaving := x.s.leaving.Done()
+	hurrying := x.s.hurrying.Done()
 	var overdue <-chan time.Time
 	for err == nil && x.s.ctx.Err() == nil {
 		select {

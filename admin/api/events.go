@@ -115,8 +115,12 @@ func (s *sseReader) line(text string) (err error) {
 }
 
 func (s *sseReader) dispatch() error {
-	id, kind, data := s.id, s.kind, s.data
-	s.id, s.kind, s.data = nil, "", ""
+	id := s.id
+	kind := s.kind
+	data := s.data
+	s.id = nil
+	s.kind = ""
+	s.data = ""
 	if id != nil {
 		defer func() { s.next = *id + 1 }()
 	}

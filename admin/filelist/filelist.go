@@ -51,7 +51,8 @@ func Of(set fileset.Set) []api.File {
 
 // Select returns a folder, or a file with its journals.
 func Select(set fileset.Set, path string) (fileset.Set, error) {
-	files, found := fileset.Changes{}, false
+	files := fileset.Changes{}
+	found := false
 	for f := range set.All() {
 		if fileset.Covers([]string{path}, f.Path) {
 			files[f.Path] = f

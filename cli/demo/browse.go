@@ -18,12 +18,14 @@ const (
 
 // browse opens an address in the user's browser.
 func browse(url string) error {
-	name, args := "xdg-open", []string{url}
+	name := "xdg-open"
+	args := []string{url}
 	switch runtime.GOOS {
 	case "darwin":
 		name = "open"
 	case "windows":
-		name, args = "rundll32", []string{"url.dll,FileProtocolHandler", url}
+		name = "rundll32"
+		args = []string{"url.dll,FileProtocolHandler", url}
 	}
 	cmd := exec.Command(name, args...) //nolint:noctx // the browser outlives the demo
 	if err := cmd.Start(); err != nil {

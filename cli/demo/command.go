@@ -40,7 +40,8 @@ The exit code is 0 only if nothing was lost or duplicated and every gateway sess
 			}
 			if f, ok := o.Stdout.(*os.File); ok && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" {
 				if width := terminalWidth(f); width > 0 {
-					o.Color, o.Width = true, width
+					o.Color = true
+					o.Width = width
 				}
 			}
 			return Run(ctx, o)

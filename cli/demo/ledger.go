@@ -47,7 +47,8 @@ type result struct {
 // verdict reads the ledger, prints it, and judges.
 func (s *show) verdict() error {
 	led := s.srv.Ledger()
-	list, resumes := s.answers(), led.Resumes()
+	list := s.answers()
+	resumes := led.Resumes()
 	s.res.sum = led.Summary()
 	s.res.kill.measure(list, s.res.load, resumes)
 	s.res.move.measure(list, s.res.load, resumes)
@@ -150,7 +151,8 @@ func ledgerRow(p palette, name, value, note string, bad bool) string {
 // countLines begin the ledger of so many pings a second.
 func countLines(p palette, r *result, rate int) []string {
 	sum := &r.sum
-	lost, twice := len(sum.Unanswered)+sum.Undeliverable, len(sum.Duplicated)
+	lost := len(sum.Unanswered) + sum.Undeliverable
+	twice := len(sum.Duplicated)
 	load := fmt.Sprintf("%d a second for %s", rate, short(r.load.to.Sub(r.load.from)))
 	times := fmt.Sprintf("p50 %s, p99 %s, slowest %s; includes %s in transit",
 		millis(sum.P50MS), millis(sum.P99MS), millis(sum.MaxMS), millis(transitMS))

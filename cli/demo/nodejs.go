@@ -59,7 +59,8 @@ func prepareBot(ctx context.Context, dir string, screen *screen) (modules string
 	defer cancel()
 	npm := exec.CommandContext(ctx, "npm", "install", "--ignore-scripts", "--no-audit", "--no-fund",
 		"--loglevel=error", "--cache=.cache", "discord.js@14")
-	npm.Dir, npm.WaitDelay = dir, time.Second
+	npm.Dir = dir
+	npm.WaitDelay = time.Second
 	if out, err := npm.CombinedOutput(); ctx.Err() != nil {
 		return "", fmt.Errorf("npm install: %w", ctx.Err())
 	} else if err != nil {

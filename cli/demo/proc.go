@@ -61,7 +61,10 @@ func startProcess(s *spawner, program string, args, env []string, dir, logFile s
 	}
 	defer func() { _ = log.Close() }() // the child has its own descriptor
 	p := &process{cmd: exec.Command(program, args...), done: make(chan struct{})}
-	p.cmd.Dir, p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = dir, env, log, log
+	p.cmd.Dir = dir
+	p.cmd.Env = env
+	p.cmd.Stdout = log
+	p.cmd.Stderr = log
 	p.cmd.SysProcAttr = childAttr()
 	if err := s.start(p.cmd); err != nil {
 		return nil, err

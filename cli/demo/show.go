@@ -256,13 +256,15 @@ func (s *show) move(ctx context.Context) error {
 	m := &s.res.move
 	for _, sh := range st.Shards {
 		if sh.Owner != to && (len(m.shards) == 0 || slices.Contains(s.res.kill.shards, sh.ID)) {
-			m.shards, m.from = []int{sh.ID}, sh.Owner
+			m.shards = []int{sh.ID}
+			m.from = sh.Owner
 		}
 	}
 	if len(m.shards) == 0 {
 		return errors.New("no shard to move: node " + to + " already has all shards")
 	}
-	m.node, m.window.from = to, time.Now()
+	m.node = to
+	m.window.from = time.Now()
 	s.mark(m.window.from, "move to "+to)
 	if err := s.c.client(ask).MoveShard(ctx, strconv.Itoa(m.shards[0]), to); err != nil {
 		return fmt.Errorf("moving a shard: %w", err)

@@ -53,7 +53,8 @@ func runWorker(ctx context.Context, o Options) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, workerLimit, errSlow)
 	defer cancel()
 	return withCluster(ctx, o, screen, func(s *show) error {
-		s.c.bot, s.c.botShown = []string{"--", "node", filepath.Join(dir, "bot.js")}, "-- node bot.js"
+		s.c.bot = []string{"--", "node", filepath.Join(dir, "bot.js")}
+		s.c.botShown = "-- node bot.js"
 		s.c.env = append(s.c.env, "NODE_PATH="+modules)
 		w := &workerShow{show: s}
 		err := playAll(ctx, s.begin, s.join, w.settle, s.open, w.ping,
@@ -183,8 +184,10 @@ func workerIntro(p palette) []string {
 
 // verdict reads the ledger, prints it, and judges.
 func (w *workerShow) verdict() error {
-	w.res.sum, w.res.took = w.srv.Ledger().Summary(), time.Since(w.screen.began)
-	p, answers := w.screen.p, w.answers()
+	w.res.sum = w.srv.Ledger().Summary()
+	w.res.took = time.Since(w.screen.began)
+	p := w.screen.p
+	answers := w.answers()
 	lines := append([]string{""}, countLines(p, &w.res, workerRate)...)
 	lines = append(lines, ledgerRow(p, "longest silence", millis(w.res.sum.LongestSilenceMS),
 		"pings wait in a queue until the new process has loaded", false))

@@ -92,7 +92,8 @@ func (s *session) actAs(_ context.Context, who string) (err error) {
 
 // memberNames returns the guild's members by their user names.
 func (s *session) memberNames() map[string]sim.ID {
-	d, names := s.lab.Discord(), map[string]sim.ID{}
+	d := s.lab.Discord()
+	names := map[string]sim.ID{}
 	for _, id := range append(d.Members(s.guild), sim.BotID) {
 		names[transcript.UserName(d, id)] = id
 	}

@@ -73,7 +73,9 @@ func (s *session) menu(ctx context.Context, rest string) error {
 	case s.lastMessage == nil:
 		return errNoMessage
 	default:
-		in.Channel, in.DM, in.Target = s.lastMessage.Channel, false, s.lastMessage.ID
+		in.Channel = s.lastMessage.Channel
+		in.DM = false
+		in.Target = s.lastMessage.ID
 	}
 	in.Name = words[0]
 	if err := s.checkOffered(ctx, in.Name); err != nil {
@@ -92,7 +94,8 @@ func (s *session) offered(ctx context.Context) (all []string) {
 	ctx, cancel := context.WithDeadline(ctx, s.begun.Add(wait))
 	defer cancel()
 	_ = pause.Until(ctx, func() bool { // a timeout means that the bot has no commands
-		d, done := s.lab.Discord(), s.lab.Registered()
+		d := s.lab.Discord()
+		done := s.lab.Registered()
 		all = slices.Concat(d.Commands(s.guild), d.Commands(0))
 		return len(all) > 0 || s.hasCommands && done
 	})
@@ -128,7 +131,8 @@ func split(line string) (words []string, err error) {
 	for _, r := range line {
 		switch {
 		case r == '"':
-			quoted, begun = !quoted, true
+			quoted = !quoted
+			begun = true
 		case !quoted && (r == ' ' || r == '\t'):
 			if begun {
 				words = append(words, word.String())

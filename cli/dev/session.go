@@ -154,7 +154,8 @@ func (s *session) refusal(ctx context.Context) (err error) {
 // logger shows the node's warnings.
 func (s *session) logger() *zap.Logger {
 	enc := zap.NewDevelopmentEncoderConfig()
-	enc.TimeKey, enc.NameKey = "", ""
+	enc.TimeKey = ""
+	enc.NameKey = ""
 	core := zapcore.NewCore(zapcore.NewConsoleEncoder(enc), zapcore.AddSync(s.o.Stderr), zapcore.WarnLevel)
 	return zap.New(failureCore{core, &s.failed})
 }

@@ -97,7 +97,8 @@ func (c *checker) sendAgain(ctx context.Context, when string) (string, error) {
 }
 
 func (c *checker) countLimited(context.Context) (string, error) {
-	sent, limited := c.api.sent.Load(), c.api.limited.Load()
+	sent := c.api.sent.Load()
+	limited := c.api.limited.Load()
 	if limited > 0 {
 		return "", failf("%d of %d requests got a 429 within the announced limits", limited, sent)
 	}

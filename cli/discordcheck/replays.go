@@ -148,7 +148,8 @@ func (c *checker) compareNumbers(context.Context) (string, error) {
 	for _, conn := range c.sessions.conns {
 		events := conn.received().events
 		for i := 1; i < len(events); i++ {
-			last, e := events[i-1], events[i]
+			last := events[i-1]
+			e := events[i]
 			if e.kind == discord.EventResumed || last.kind == discord.EventResumed { // its number isn't documented
 				continue
 			}

@@ -95,7 +95,8 @@ func (c *checker) prepare(ctx context.Context) error {
 	if c.notice, err = c.sendNew(ctx); err != nil {
 		return withCure(err, "use a text channel in which the bot has Send Messages")
 	}
-	c.sessions.url, c.sessions.guild = bot.Get("url").Str, guild
+	c.sessions.url = bot.Get("url").Str
+	c.sessions.guild = guild
 	c.sessions.shards = max(int(bot.Get("shards").Int()), 1)
 	_, err = c.sessions.live(ctx)
 	return err
@@ -114,7 +115,8 @@ func withCure(err error, cure string) error {
 func (c *checker) runChecks(ctx context.Context) error {
 	unfinished := 0
 	for _, check := range checks {
-		r, err := Result{Name: check.name}, ctx.Err()
+		r := Result{Name: check.name}
+		err := ctx.Err()
 		if err == nil {
 			r.Message, err = check.run(c, ctx)
 		}

@@ -74,7 +74,8 @@ func require(ctx context.Context, dir string, from source) error {
 	}
 	var said strings.Builder
 	cmd := exec.CommandContext(ctx, "go", "get", "-t", ".")
-	cmd.Dir, cmd.Stderr = dir, &said
+	cmd.Dir = dir
+	cmd.Stderr = &said
 	cmd.Env = append(cmd.Environ(), "GOWORK=off")
 	switch err := cmd.Run(); {
 	case err == nil:

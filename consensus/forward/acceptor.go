@@ -131,7 +131,9 @@ func (s *sender) begin(p position) {
 	if p.session != s.session && s.stream > 0 {
 		s.former[s.session] = true
 	}
-	s.session, s.stream, s.next = p.session, p.stream, 0
+	s.session = p.session
+	s.stream = p.stream
+	s.next = 0
 }
 
 // refuse answers that the entry was not appended. Call it only for an entry that wasn't proposed.

@@ -97,7 +97,8 @@ func (p *Proposer) addRiders(batch []command, size int) []command {
 	clear(p.riders[:n])
 	p.riders = p.riders[n:]
 	if len(p.riders) == 0 {
-		p.riders, p.due = nil, false
+		p.riders = nil
+		p.due = false
 	}
 	return batch
 }

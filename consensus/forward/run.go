@@ -96,7 +96,8 @@ func (f *flight) leave() {
 func (f *flight) begin(leader consensus.Leader) {
 	f.cancel()
 	f.ctx, f.cancel = context.WithCancel(context.Background())
-	f.leader, f.broken = leader, false
+	f.leader = leader
+	f.broken = false
 	f.position.stream++
 	f.position.seq = 0
 }
@@ -138,7 +139,8 @@ func (p *Proposer) send(f *flight, cmds []command) {
 		})
 		return
 	}
-	addr, req := f.leader.Addr, encodeEntry(at, entry)
+	addr := f.leader.Addr
+	req := encodeEntry(at, entry)
 	if shared {
 		req[0] = askShared
 	}
@@ -263,7 +265,8 @@ func (d *deliverer) run() {
 	defer close(d.ended)
 	for range d.wake {
 		d.mu.Lock()
-		list, closed := d.list, d.closed
+		list := d.list
+		closed := d.closed
 		d.list = nil
 		d.mu.Unlock()
 		for _, f := range list {

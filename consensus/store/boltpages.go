@@ -59,20 +59,23 @@ func checkPages(path string, pieceBytes int64) ([]Piece, error) {
 
 // meta picks the newer intact one of the two meta pages, as the library does, and returns the root page.
 func (p *boltPages) meta() (root uint64, err error) {
-	newest, found := uint64(0), false
+	newest := uint64(0)
+	found := false
 	for at := int64(0); at <= 64<<10; at = max(1<<10, 2*at) { // try each page size as the second page's offset
 		b := make([]byte, metaSize)
 		if _, err := p.file.ReadAt(b, at+pageHeader); err != nil && !errors.Is(err, io.EOF) {
 			return 0, err
 		}
-		size, txid := int64(native.Uint32(b[8:])), native.Uint64(b[48:])
+		size := int64(native.Uint32(b[8:]))
+		txid := native.Uint64(b[48:])
 		sum := fnv.New64a()
 		_, _ = sum.Write(b[:metaSize-8])
 		if native.Uint32(b) != metaMagic || native.Uint64(b[metaSize-8:]) != sum.Sum64() ||
 			at > 0 && at != size || found && txid < newest {
 			continue
 		}
-		found, newest = true, txid
+		found = true
+		newest = txid
 		p.size, root, p.top = size, native.Uint64(b[16:]), native.Uint64(b[40:])
 	}
 	stat, err := p.file.Stat()
@@ -131,14 +134,18 @@ func (p *boltPages) read(id uint64) ([]byte, error) {
 
 // elements validates the elements of a page.
 func (p *boltPages) elements(b, least []byte) error {
-	kind, n := native.Uint16(b[8:]), int(native.Uint16(b[10:]))
+	kind := native.Uint16(b[8:])
+	n := int(native.Uint16(b[10:]))
 	if kind != branchPage && kind != leafPage || pageHeader+n*pageElement > len(b) || kind == branchPage && n == 0 {
 		return errBoltPage
 	}
 	for i := range n {
 		at := pageHeader + i*pageElement
 		e := b[at:]
-		flags, pos, keyLen, valueLen := uint32(0), native.Uint32(e), native.Uint32(e[4:]), uint32(0)
+		flags := uint32(0)
+		pos := native.Uint32(e)
+		keyLen := native.Uint32(e[4:])
+		valueLen := uint32(0)
 		if kind == leafPage {
 			flags, pos = native.Uint32(e), native.Uint32(e[4:])
 			keyLen, valueLen = native.Uint32(e[8:]), native.Uint32(e[12:])
@@ -146,7 +153,8 @@ func (p *boltPages) elements(b, least []byte) error {
 		if uint64(pos)+uint64(keyLen)+uint64(valueLen) > uint64(len(e)) || flags > bucketFlag {
 			return errBoltPage
 		}
-		key, value := e[pos:pos+keyLen], e[pos+keyLen:][:valueLen]
+		key := e[pos : pos+keyLen]
+		value := e[pos+keyLen:][:valueLen]
 		if bytes.Compare(key, least) < 0 || p.last != nil && bytes.Compare(key, p.last) <= 0 {
 			return errBoltPage
 		}
@@ -193,6 +201,7 @@ func (p *boltPages) entry(key []byte, size int64) error {
 		p.pieces = append(p.pieces, Piece{Min: index})
 	}
 	newest := &p.pieces[len(p.pieces)-1]
-	newest.Max, newest.Bytes = index, newest.Bytes+size
+	newest.Max = index
+	newest.Bytes = newest.Bytes + size
 	return nil
 }

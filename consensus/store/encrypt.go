@@ -79,7 +79,8 @@ func (c *encryption) decrypt(l *raft.Log) error {
 	if err != nil {
 		return errOtherKey
 	}
-	l.Type, l.Data = l.Type&^encryptedType, data
+	l.Type = l.Type &^ encryptedType
+	l.Data = data
 	return nil
 }
 

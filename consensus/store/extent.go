@@ -83,7 +83,8 @@ func (r *extentRecord) read() error {
 			continue
 		}
 		if seq := order.Uint64(s); !good || seq > r.seq {
-			good, r.seq = true, seq
+			good = true
+			r.seq = seq
 			r.now = extent{order.Uint64(s[8:]), order.Uint64(s[16:]), order.Uint64(s[24:])}
 		}
 	}
@@ -114,7 +115,8 @@ func (r *extentRecord) write(e extent, sync bool) error {
 // stored records an append.
 func (r *extentRecord) stored(last, commit uint64) error {
 	e := r.now
-	e.Last, e.Commit = last, max(e.Commit, min(commit, last))
+	e.Last = last
+	e.Commit = max(e.Commit, min(commit, last))
 	return r.write(e, false)
 }
 

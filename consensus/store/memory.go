@@ -103,7 +103,8 @@ func (m *Memory) DeleteRange(from, to uint64) error {
 	}
 	switch {
 	case from <= m.first && to >= m.last:
-		m.first, m.last = 0, 0
+		m.first = 0
+		m.last = 0
 	case from <= m.first:
 		m.first = max(m.first, to+1)
 	case to >= m.last:

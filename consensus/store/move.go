@@ -47,7 +47,8 @@ func (l *checkedLog) switchTo(c *logCopy, k Kind) error {
 	}
 	l.moving.Lock()
 	defer l.moving.Unlock()
-	old, next := filepath.Join(l.o.Dir, fileOf(l.kind)), filepath.Join(l.o.Dir, fileOf(k))
+	old := filepath.Join(l.o.Dir, fileOf(l.kind))
+	next := filepath.Join(l.o.Dir, fileOf(k))
 	if err := l.engine.Close(); err != nil {
 		return err
 	}
@@ -146,12 +147,14 @@ func (c *logCopy) extend(upTo uint64) error {
 		if err := c.from.GetLog(c.next, e); err != nil {
 			return err
 		}
-		batch, bytes = append(batch, e), bytes+len(e.Data)
+		batch = append(batch, e)
+		bytes = bytes + len(e.Data)
 		if c.next == last || bytes >= copyBytes {
 			if err := c.to.StoreLogs(c.from.encode(batch)); err != nil {
 				return err
 			}
-			batch, bytes = nil, 0
+			batch = nil
+			bytes = 0
 		}
 	}
 	return nil

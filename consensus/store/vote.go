@@ -62,7 +62,8 @@ func (s *vote) Set(key, value []byte) error {
 	}
 	next := maps.Clone(s.values)
 	if string(key) == keyVoteCandidate && s.voteTerm != nil {
-		next[keyVoteTerm], s.voteTerm = s.voteTerm, nil
+		next[keyVoteTerm] = s.voteTerm
+		s.voteTerm = nil
 	}
 	next[string(key)] = append([]byte{}, value...)
 	if s.dir != "" {

@@ -128,7 +128,9 @@ func (f *walFiles) repair(size int) error {
 	if err := errors.Join(t.clear(), t.file.Close()); err != nil || t.index == 0 {
 		return err
 	}
-	newest.SealTime, newest.IndexStart, newest.MaxIndex = time.Now(), t.index, last
+	newest.SealTime = time.Now()
+	newest.IndexStart = t.index
+	newest.MaxIndex = last
 	state.Segments = append(state.Segments, types.SegmentInfo{
 		ID: state.NextSegmentID, BaseIndex: last + 1, MinIndex: last + 1, SizeLimit: uint32(size),
 		Codec: newest.Codec, CreateTime: newest.SealTime,

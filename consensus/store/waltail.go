@@ -55,7 +55,8 @@ func (t *tail) walk(entries uint64) error {
 		if _, err := t.file.ReadAt(h[:], t.end); err != nil {
 			return err
 		}
-		at, size := t.end, int64(binary.LittleEndian.Uint32(h[4:]))
+		at := t.end
+		size := int64(binary.LittleEndian.Uint32(h[4:]))
 		t.end += walFrameHeader
 		switch h[0] {
 		case segment.FrameCommit:
@@ -105,7 +106,8 @@ func (t *tail) followed(size int) (at int64, err error) {
 	}
 	b = bytes.TrimRight(b[:n], "\x00")
 	for o := 0; o+2*walFrameHeader < len(b); o += 8 {
-		commit, entry := b[o:o+walFrameHeader], b[o+walFrameHeader:]
+		commit := b[o : o+walFrameHeader]
+		entry := b[o+walFrameHeader:]
 		if commit[0] != segment.FrameCommit || commit[1]|commit[2]|commit[3] != 0 || entry[0] != segment.FrameEntry {
 			continue
 		}
@@ -131,7 +133,8 @@ func wholeEntry(b []byte) (ok bool) {
 // torn reports whether anything but zeros follows the end.
 func (t *tail) torn() (bool, error) {
 	const piece = 256 << 10
-	buf, zeroes := make([]byte, piece), make([]byte, piece)
+	buf := make([]byte, piece)
+	zeroes := make([]byte, piece)
 	for at := t.end; ; {
 		n, err := t.file.ReadAt(buf, at)
 		if !bytes.Equal(buf[:n], zeroes[:n]) {

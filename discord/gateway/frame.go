@@ -52,7 +52,10 @@ func parseFrame(msg []byte, fields []jsonscan.Field) (frame, error) {
 		}
 		fields = nil
 	}
-	f.op, f.seq, f.data, f.fields = discord.Opcode(env.Op), env.Seq, env.Data, fields
+	f.op = discord.Opcode(env.Op)
+	f.seq = env.Seq
+	f.data = env.Data
+	f.fields = fields
 	if f.data == nil {
 		f.data = null
 	}

@@ -119,7 +119,8 @@ func (m *Machine) NextDeadline(paused time.Duration) time.Duration {
 // carried out in order. Time must not run backwards.
 func (m *Machine) Step(at Moment, in Input) []Output {
 	clear(m.out) // or a quiet connection would keep its last event
-	m.at, m.out = at, m.out[:0]
+	m.at = at
+	m.out = m.out[:0]
 	switch m.state {
 	case WaitHello:
 		m.stepWaitHello(in)
@@ -254,7 +255,8 @@ func (m *Machine) stepOpen(in Input) {
 // still lie unread in the socket.
 func (m *Machine) closing(c Closure) {
 	m.closure = c
-	m.beatDue, m.ackDue = never, never
+	m.beatDue = never
+	m.ackDue = never
 	m.enter(Closing, never)
 	// In plain time, not reading time, or a blocked Sink would keep the socket open.
 	m.closeDue = m.at.Now + m.cfg.CloseTimeout
@@ -332,7 +334,9 @@ func (m *Machine) ack() {
 // end decides how the connection ends. The first decision stands.
 func (m *Machine) end(c Closure) {
 	m.closure = c
-	m.beatDue, m.ackDue, m.closeDue = never, never, never
+	m.beatDue = never
+	m.ackDue = never
+	m.closeDue = never
 	m.enter(Closed, never)
 	m.emit(Output{Do: DoDrop})
 }

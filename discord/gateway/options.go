@@ -136,7 +136,9 @@ func (o Options) address() (string, error) {
 	if c := o.Compression.String(); c != "" {
 		q.Set("compress", c)
 	}
-	u.RawQuery, u.Fragment, u.User = q.Encode(), "", nil
+	u.RawQuery = q.Encode()
+	u.Fragment = ""
+	u.User = nil
 	return u.String(), nil
 }
 

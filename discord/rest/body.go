@@ -96,7 +96,8 @@ func addNonceJSON(raw []byte, nonce nonces) enforced {
 	if len(body) < 2 || body[0] != '{' || !gjson.ValidBytes(body) {
 		return enforced{body: raw}
 	}
-	own, enforce := gjson.GetBytes(body, "nonce"), gjson.GetBytes(body, "enforce_nonce")
+	own := gjson.GetBytes(body, "nonce")
+	enforce := gjson.GetBytes(body, "enforce_nonce")
 	if !nonce.replace && own.Exists() && own.Type != gjson.Null && own.String() != "" {
 		return enforced{body: raw, safe: enforce.Bool()}
 	}
@@ -200,7 +201,9 @@ func (f *formNonce) copy(part *multipart.Part) error {
 	switch name {
 	case "payload_json":
 		done := addNonceJSON(value, f.nonce)
-		f.payload, f.safe, value = true, done.safe, done.body
+		f.payload = true
+		f.safe = done.safe
+		value = done.body
 	case "nonce":
 		f.own = true
 	case "enforce_nonce":

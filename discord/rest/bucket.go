@@ -168,7 +168,8 @@ func (b *bucket) why(now time.Time, w *waiter) Scope {
 
 // stopOf returns the longest stop that applies to a request.
 func (b *bucket) stopOf(r Request) stop {
-	all, own := b.stops[""], b.stops[r.Route]
+	all := b.stops[""]
+	own := b.stops[r.Route]
 	if own.until.After(all.until) {
 		return own
 	}
@@ -282,7 +283,8 @@ func (b *bucket) absorb(o *bucket) {
 	for _, w := range o.queue {
 		b.push(w)
 	}
-	o.queue, o.inflight = nil, 0
+	o.queue = nil
+	o.inflight = 0
 	if o.timer != nil {
 		o.timer.Stop()
 	}

@@ -109,7 +109,8 @@ func (c *Cluster) applyUpdate(id string, f *follower, t *updateRequest, now time
 	c.noteGlobal(t.Global, now)
 	if t.Known != nil {
 		c.here.mergeReport(t.Known, now)
-		c.before, c.led = max(c.before, t.Known.Before), max(c.led, t.Known.Led)
+		c.before = max(c.before, t.Known.Before)
+		c.led = max(c.led, t.Known.Led)
 		for _, flight := range t.Known.Flights {
 			if f.requests[flight.ID] == nil {
 				f.requests[flight.ID] = c.here.countRemote(flight.Request, time.Time{})

@@ -23,7 +23,8 @@ func (c *Cluster) SetLeader(l Leader) {
 	if c.here.closed || l.Term < c.leader.Term {
 		return
 	}
-	now, before := time.Now(), c.leader
+	now := time.Now()
+	before := c.leader
 	c.leader = l
 	if l.Term == before.Term && l.ID == before.ID && l.None == before.None {
 		c.dropFollowers(func(id string, _ *follower) bool { return !slices.Contains(l.Nodes, id) }, now)

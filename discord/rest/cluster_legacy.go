@@ -53,7 +53,8 @@ func parseOldRequest(b []byte) (view []byte, resource string) {
 	if n <= 0 || len(b) < n+8 {
 		return nil, ""
 	}
-	view, b = b[:n+8], b[n+8:]
+	view = b[:n+8]
+	b = b[n+8:]
 	for range 3 { // number, age, patience
 		_, n := binary.Uvarint(b)
 		b = b[max(n, 0):]

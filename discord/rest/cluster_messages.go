@@ -198,7 +198,8 @@ func (c *Cluster) nextUpdate(open bool) (*updateRequest, string, context.Context
 	if c.full {
 		c.full = false
 		t.Known = c.here.report(now)
-		t.Known.Before, t.Known.Led = c.before, c.led
+		t.Known.Before = c.before
+		t.Known.Led = c.led
 		for id, p := range c.out {
 			if p.inFlight() {
 				t.Known.Flights = append(t.Known.Flights, flight{id, p.req})

@@ -152,7 +152,8 @@ func (l *localLimiter) changed(since, now time.Time) []bucketReport {
 	for _, b := range l.buckets {
 		if b.state == known && !b.key.provisional && !b.key.exempt && !b.used.Before(since) {
 			k := b.report(now)
-			k.Lost, k.Unseen = nil, 0
+			k.Lost = nil
+			k.Unseen = 0
 			out = append(out, k)
 		}
 	}
@@ -164,7 +165,8 @@ func (b *bucket) mergeReport(now time.Time, k bucketReport) {
 	for route, s := range k.Stops {
 		b.stop(route, stop{now.Add(s.For), s.Scope})
 	}
-	b.state, b.used = known, now
+	b.state = known
+	b.used = now
 	if at := now.Add(-k.Seen); k.Seen != 0 && at.After(b.seen) {
 		b.seen = at
 	}
@@ -179,11 +181,16 @@ func (b *bucket) mergeReport(now time.Time, k bucketReport) {
 func (w *window) mergeReport(now time.Time, k bucketReport) {
 	resetAt := now.Add(k.ResetIn)
 	if k.Reset == 0 {
-		k.Reset, w.ours = resetAt.UnixMilli(), true
+		k.Reset = resetAt.UnixMilli()
+		w.ours = true
 	}
 	switch {
 	case k.Reset > w.reset+sameWindow:
-		w.limit, w.remaining, w.reset, w.resetAt, w.rolled = k.Limit, k.Remaining, k.Reset, resetAt, false
+		w.limit = k.Limit
+		w.remaining = k.Remaining
+		w.reset = k.Reset
+		w.resetAt = resetAt
+		w.rolled = false
 	case w.rolled || k.Reset < w.reset-sameWindow: // a past window; ignored, as in count
 	default:
 		w.remaining = min(w.remaining, k.Remaining)

@@ -176,7 +176,9 @@ func (ds *denials) refused(key string, latest denial, now time.Time) {
 		d = latest
 		ds.makeRoom(now)
 	}
-	d.status, d.body, d.last = latest.status, latest.body, now
+	d.status = latest.status
+	d.body = latest.body
+	d.last = now
 	d.times++
 	if d.times == PauseAfter {
 		d.pause, d.next = FirstPause, now.Add(FirstPause)

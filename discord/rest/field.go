@@ -15,7 +15,8 @@ func invalidField(body []byte) string {
 	for at := gjson.GetBytes(body, "errors"); at.IsObject() && path.Len() < maxFieldPath; {
 		var name, inner gjson.Result
 		at.ForEach(func(key, value gjson.Result) bool {
-			name, inner = key, value
+			name = key
+			inner = value
 			return !value.IsObject() // such as the list "_errors"
 		})
 		if inner.IsObject() {

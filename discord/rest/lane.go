@@ -100,7 +100,8 @@ func (l *lane) holdUntil(n int, until time.Time) {
 // block obeys a 429 that is about more than one bucket.
 func (l *lane) block(now time.Time, a Answer) {
 	if until := now.Add(a.RetryAfter + pad); until.After(l.blocked) {
-		l.blocked, l.scope = until, a.Scope
+		l.blocked = until
+		l.scope = a.Scope
 	}
 }
 

@@ -274,7 +274,8 @@ func respond(body []byte, err error) (*http.Response, error) {
 	res := &http.Response{StatusCode: http.StatusOK, Header: http.Header{}}
 	switch e, refused := errors.AsType[*refusedError](err); {
 	case refused:
-		res.StatusCode, body = e.status, e.body
+		res.StatusCode = e.status
+		body = e.body
 		maps.Copy(res.Header, e.header)
 	case err != nil:
 		return nil, err
@@ -285,6 +286,7 @@ func respond(body []byte, err error) (*http.Response, error) {
 		res.Header.Set("Content-Type", "application/json")
 	}
 	res.Header.Set("Content-Length", strconv.Itoa(len(body)))
-	res.Body, res.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	res.Body = io.NopCloser(bytes.NewReader(body))
+	res.ContentLength = int64(len(body))
 	return res, nil
 }

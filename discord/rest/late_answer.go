@@ -74,7 +74,8 @@ func (l *Late) Deliver(ctx context.Context, a *FirstAnswer, now time.Time) (*htt
 	if err := l.claim(ctx, now); err != nil {
 		return nil, err
 	}
-	before, named := l.Record, ctx.Value(nameKey) != nil
+	before := l.Record
+	named := ctx.Value(nameKey) != nil
 	switch {
 	case !l.Shared, !before.Answered:
 	case named && before.Sum == a.message.hash():
@@ -155,7 +156,8 @@ func (d *delivery) run(ctx context.Context) (err error) {
 	if d.shown, err = l.look(ctx, d.original); err != nil {
 		return err
 	}
-	is, private := d.shown.is, deferral.Private(d.shown.raw)
+	is := d.shown.is
+	private := deferral.Private(d.shown.raw)
 	usable := is == loading && !l.Record.Withdrawn || is == placeholder && !d.message.hasPoll()
 	seen := is == answered && (private || !d.Private)
 	switch {
@@ -186,7 +188,8 @@ func (d *delivery) withoutMessage(ctx context.Context) error {
 		return refusal(http.StatusNotFound, codeUnknownMessage, "Unknown Message")
 	}
 	err := d.late.endLoading(ctx, d.shown)
-	d.stub, d.shown = d.shown.id(), shown{}
+	d.stub = d.shown.id()
+	d.shown = shown{}
 	return err
 }
 

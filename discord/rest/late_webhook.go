@@ -17,7 +17,8 @@ var errNoMessage = errors.New("rest: can't fill a deferral: the request's body h
 // Forward sends a program's request to the interaction's webhook, with the effect that it would have had after the
 // program's own first answer. It needs only the interaction's Application and Token.
 func (l *Late) Forward(req *http.Request) (*http.Response, error) {
-	r, name := l.Record, path.Base(req.URL.Path)
+	r := l.Record
+	name := path.Base(req.URL.Path)
 	if r.MayBeDeferred() && !r.Answered { // it could fill a deferral that the wrong people see
 		closeBody(req)
 		return respond(nil, refusal(http.StatusNotFound, codeUnknownWebhook, "Unknown Webhook"))
@@ -43,8 +44,10 @@ func (l *Late) Forward(req *http.Request) (*http.Response, error) {
 
 // fill sends the request that ends the program's own deferral.
 func (l *Late) fill(req *http.Request, body content) (sent []byte, err error) {
-	ctx, method := context.WithValue(req.Context(), unchangedKey, body), req.Method
-	r, sum := l.Record, body.hash()
+	ctx := context.WithValue(req.Context(), unchangedKey, body)
+	method := req.Method
+	r := l.Record
+	sum := body.hash()
 	original := r.Original
 	repeats := original != 0 && (sum == r.FillSum || l.ByOrder && r.FillSum != 0)
 	switch {
@@ -67,7 +70,10 @@ func (l *Late) fill(req *http.Request, body content) (sent []byte, err error) {
 		return nil, err
 	}
 	return sent, l.save(ctx, func(r *deferral.Record) {
-		r.Unfilled, r.Placeholder, r.FillSum, r.Original = false, false, sum, original
+		r.Unfilled = false
+		r.Placeholder = false
+		r.FillSum = sum
+		r.Original = original
 	})
 }
 

@@ -10,7 +10,8 @@ import (
 func (l *localLimiter) find(r Request) *bucket {
 	key := bucketKey{name: r.Route, major: r.Major, identity: r.Identity, exempt: r.Exempt, provisional: true}
 	if hash, ok := l.routes[r.Route]; ok {
-		key.name, key.provisional = hash, false
+		key.name = hash
+		key.provisional = false
 	}
 	return l.get(key)
 }

@@ -57,7 +57,8 @@ func (l *localLimiter) setGlobal(perSecond int) {
 
 func (l *localLimiter) setLimit(perSecond int, now time.Time) {
 	for _, lane := range l.lanes[:identities] {
-		lane.limit, lane.none = perSecond, perSecond >= Unlimited
+		lane.limit = perSecond
+		lane.none = perSecond >= Unlimited
 		l.pumpLane(lane, now)
 	}
 }
@@ -106,7 +107,8 @@ func (l *localLimiter) enter(w *waiter, now time.Time) {
 		return
 	}
 	b := l.find(w.req)
-	b.used, w.entered = now, now
+	b.used = now
+	w.entered = now
 	position := b.push(w)
 	if w.tooLate(now, b.earliest(now, position, w), b.why(now, w)) || w.tooLate(now, w.lane.blocked, w.lane.scope) {
 		b.remove(w)

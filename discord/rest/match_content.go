@@ -102,7 +102,8 @@ func texts(message []byte) map[string]bool {
 
 // enforceNonce gives a message its name as its nonce, unless the program enforces one of its own.
 func (c *call) enforceNonce(body content) error {
-	nonce, own := c.name, enforcedNonce(body)
+	nonce := c.name
+	own := enforcedNonce(body)
 	if own != "" && c.name == c.first { // else the message is deleted, and Discord would refuse its nonce
 		if c.name == "" || !c.mayBeRandom(own) {
 			nonce = own

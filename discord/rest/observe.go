@@ -95,7 +95,8 @@ func (o *observation) report(waits story.Wait) {
 	if o.waits == story.ForLimit {
 		r.Waited += took - r.Took
 	}
-	r.Took, o.waits = took, waits
+	r.Took = took
+	o.waits = waits
 	o.observer.Observe(*r, waits)
 }
 

@@ -19,7 +19,8 @@ func CheckPath(route, path string) (string, error) {
 	route, _, _ = strings.Cut(route, "?")
 	whole := path
 	path, query, asks := strings.Cut(path, "?")
-	want, have := strings.Split(route, "/"), strings.Split(path, "/")
+	want := strings.Split(route, "/")
+	have := strings.Split(path, "/")
 	for i, seg := range want {
 		value := strings.HasPrefix(seg, "{")
 		switch {

@@ -59,9 +59,12 @@ func (r *refill) count(now, sent time.Time, a Answer) {
 // bound narrows the time until one slot is back.
 func (r *refill) bound(limit int, least, most time.Duration) {
 	if limit != r.limit {
-		r.limit, r.least, r.most = limit, least, most
+		r.limit = limit
+		r.least = least
+		r.most = most
 	}
-	r.least, r.most = max(r.least, least), min(r.most, most)
+	r.least = max(r.least, least)
+	r.most = min(r.most, most)
 }
 
 // whole records a reported time at which the bucket is whole, and adds the lost requests to it.

@@ -86,7 +86,8 @@ func (a *Attempt) hold(t *RoundTripper, answer Remembered) {
 	h := &a.held
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.t, h.answers = t, append(h.answers, answer)
+	h.t = t
+	h.answers = append(h.answers, answer)
 	switch len(h.answers) {
 	case 1:
 		h.timer = time.AfterFunc(holdFor, a.Remember)

@@ -313,7 +313,9 @@ func (c *call) replay(answer Remembered) (*http.Response, error) {
 }
 
 func (c *call) warnDiffers() {
-	log, route, at := c.t.opts.Logger, c.route.Key, logthrottle.Now()
+	log := c.t.opts.Logger
+	route := c.route.Key
+	at := logthrottle.Now()
 	if c.attempt != nil {
 		log = log.With(zap.String("handler", c.attempt.handler), zap.Uint64("pos", c.attempt.event))
 	}

@@ -66,7 +66,8 @@ func (t *RoundTripper) apiPath(u *url.URL) string {
 // resolve makes a URL absolute, and prefixes its path with the base's unless it has that prefix already.
 func resolve(base, u *url.URL) *url.URL {
 	out := *u
-	out.Scheme, out.Host = base.Scheme, base.Host
+	out.Scheme = base.Scheme
+	out.Host = base.Host
 	prefix := strings.TrimSuffix(base.EscapedPath(), "/")
 	if !strings.HasPrefix(u.EscapedPath(), prefix+"/") {
 		out.Path = strings.TrimSuffix(base.Path, "/") + u.Path

@@ -270,7 +270,8 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 	}
 	if c.refusedBySlowMode(a, res) {
 		// Neither the limiter nor the dispatcher is to wait for it.
-		a.Status, a.RetryAfter = http.StatusForbidden, 0
+		a.Status = http.StatusForbidden
+		a.RetryAfter = 0
 		res.Header.Del("Retry-After")
 	}
 	permit.Done(a)
@@ -302,11 +303,13 @@ func (c *call) send(waited time.Duration) (*http.Response, error) {
 
 // acquire waits for the limits.
 func (c *call) acquire() (Permit, error) {
-	t, ctx := c.t, c.original.Context()
+	t := c.t
+	ctx := c.original.Context()
 	if err := t.refused(c); err != nil {
 		return nil, err
 	}
-	until, wait := waitUntil(ctx), time.Duration(0)
+	until := waitUntil(ctx)
+	wait := time.Duration(0)
 	if _, ok := ctx.Deadline(); !ok && until.IsZero() && t.opts.MaxWait > 0 {
 		until = time.Now().Add(t.opts.MaxWait)
 	}

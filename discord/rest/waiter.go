@@ -29,7 +29,8 @@ const (
 
 // settle grants the permit, or fails the request with an error.
 func (w *waiter) settle(err error) {
-	w.stage, w.err = settled, err
+	w.stage = settled
+	w.err = err
 	if w.onSettled != nil {
 		w.onSettled(err)
 		return

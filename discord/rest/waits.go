@@ -29,7 +29,8 @@ func (c *call) requestPermit(ctx context.Context) (permit Permit, err error) {
 	urgent, end := c.attempt.waits.BeginWait(hurry)
 	defer end()
 	r := c.limit
-	r.Patient, r.Background = true, !urgent
+	r.Patient = true
+	r.Background = !urgent
 	if r.Background {
 		permit, err = c.t.limiter.Acquire(unhurried, r)
 		urgent = errors.Is(err, context.Canceled) && ctx.Err() == nil

@@ -17,7 +17,8 @@ const (
 // and TLS handshakes, which over a distance take longer than the request. It calls Get Gateway, which needs no token
 // and counts against none of the bot's limits (events/gateway.mdx, "Get Gateway").
 func (t *RoundTripper) Warm(ctx context.Context) {
-	now, used := int64(time.Since(t.start)), t.used.Load()
+	now := int64(time.Since(t.start))
+	used := t.used.Load()
 	if t.closed.Load() || t.off() != nil || used > 0 && now-used < int64(warmFor) || !t.used.CompareAndSwap(used, now) {
 		return
 	}

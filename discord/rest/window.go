@@ -78,7 +78,8 @@ func (w *window) countLost(by time.Time) {
 
 // count records an answer that has the bucket's headers.
 func (w *window) count(now time.Time, a Answer) {
-	resetAt, reset := now.Add(a.ResetAfter+pad), a.Reset
+	resetAt := now.Add(a.ResetAfter + pad)
+	reset := a.Reset
 	w.ours = reset == 0
 	if w.ours { // without Discord's clock, ours stands in for it, and sameWindow hides the jitter
 		reset = resetAt.UnixMilli()
@@ -87,7 +88,10 @@ func (w *window) count(now time.Time, a Answer) {
 	w.limit = max(a.Limit, 1)
 	switch {
 	case reset > w.reset+sameWindow:
-		w.remaining, w.reset, w.resetAt, w.rolled = a.Remaining, reset, resetAt, false
+		w.remaining = a.Remaining
+		w.reset = reset
+		w.resetAt = resetAt
+		w.rolled = false
 	case w.rolled || reset < w.reset-sameWindow:
 		// An answer of a window that is over says nothing of this one.
 	default:

@@ -44,7 +44,8 @@ func (c *call) admit(rt *route, segs []string) *reply {
 	if len(segs) < 2 || ParseID(segs[1]) == 0 {
 		return nil
 	}
-	w, id := c.srv.world, ParseID(segs[1])
+	w := c.srv.world
+	id := ParseID(segs[1])
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var g *guild
@@ -78,12 +79,14 @@ func (c *call) botMay() Permissions { return c.srv.world.may(BotID, c.id(0)) }
 
 // mayPost checks a new message of the bot in the channel of the path.
 func (c *call) mayPost(b *messageBody) *reply {
-	w, channel := c.srv.world, c.id(0)
+	w := c.srv.world
+	channel := c.id(0)
 	g := w.owner[channel]
 	if g == nil {
 		return w.mayWriteTo(w.dms[channel])
 	}
-	have, state := c.botMay(), g.state(channel)
+	have := c.botMay()
+	state := g.state(channel)
 	switch {
 	case state.Type == channelCategory:
 		return refuse(http.StatusBadRequest, 50008, "Cannot send messages in a non-text channel")
@@ -184,7 +187,9 @@ func mayRemoveReaction(c *call, g *guild) *reply {
 }
 
 func mayEditChannel(c *call, g *guild) *reply {
-	state, have, f := g.state(c.id(0)), c.botMay(), c.fields()
+	state := g.state(c.id(0))
+	have := c.botMay()
+	f := c.fields()
 	if state.Thread == nil {
 		if _, changes := f["permission_overwrites"]; changes && !have.has(ManageRoles) {
 			return missingPermissions()

@@ -73,13 +73,15 @@ func (s *Server) overwrite(g *guild, who, channel ID, allow, deny Permissions) {
 	list := slices.Clone(g.state(channel).Overwrites)
 	i := slices.IndexFunc(list, func(o overwrite) bool { return o.ID == who })
 	if i < 0 {
-		i, list = len(list), append(list, overwrite{ID: who, Type: overwriteMember})
+		i = len(list)
+		list = append(list, overwrite{ID: who, Type: overwriteMember})
 	}
 	o := &list[i]
 	if g.roles.rows[who] != nil {
 		o.Type = overwriteRole
 	}
-	o.Allow, o.Deny = o.Allow&^deny|allow, o.Deny&^allow|deny
+	o.Allow = o.Allow&^deny | allow
+	o.Deny = o.Deny&^allow | deny
 	s.changes.channelUpdate(g, channel, obj{"permission_overwrites": list})
 }
 

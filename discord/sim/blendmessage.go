@@ -10,7 +10,9 @@ import (
 func (b *blend) render(m chat, content, edited string) raw {
 	d := newDice(uint64(m.id)) // an edit keeps what the message had
 	author, _ := b.world.user(m.user)
-	kind, mentions, reference := 0, raw("[]"), ""
+	kind := 0
+	mentions := raw("[]")
+	reference := ""
 	if to := m.guild.members.pick(d.Rand); to != 0 && d.chance(15) {
 		const messageReply = 19
 		user, _ := b.world.user(to)
@@ -51,7 +53,8 @@ func someAttachment(d dice, m chat) string {
 	if !d.chance(10) {
 		return ""
 	}
-	id, name := m.id-ID(d.between(1, 900))<<22, d.name()+".png"
+	id := m.id - ID(d.between(1, 900))<<22
+	name := d.name() + ".png"
 	path := "/attachments/" + m.channel.String() + "/" + id.String() + "/" + name + "?ex=" +
 		strconv.FormatInt(m.at.Unix(), 16) + "&hm=" + d.hash() + d.hash()
 	return fmt.Sprintf(`{"width":%d,"url":"https://example.com%s","size":%d,"proxy_url":"https://example.net%s",`+

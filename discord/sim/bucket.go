@@ -29,7 +29,8 @@ func (b *bucket) take(now time.Time) time.Duration {
 	again := !now.Before(b.whole)
 	if b.Fixed {
 		if again {
-			b.whole, b.used = now.Add(b.Window), 0
+			b.whole = now.Add(b.Window)
+			b.used = 0
 		}
 		if b.used == b.Requests {
 			return b.whole.Sub(now)

@@ -91,7 +91,8 @@ func callback(c *call) reply {
 			return *no
 		}
 	}
-	x.acked, x.callback.Type = true, b.Type
+	x.acked = true
+	x.callback.Type = b.Type
 	if b.Type == CallbackChoices || b.Type == CallbackModal {
 		x.callback.Data = b.Data
 	}

@@ -86,7 +86,8 @@ func (s *Server) Component(customID string) (channel, message ID) {
 	for in, h := range s.world.msgs {
 		for key, m := range h.rows {
 			if key > message && bytes.Contains(m, want) {
-				channel, message = in, key
+				channel = in
+				message = key
 			}
 		}
 	}
@@ -117,7 +118,9 @@ func (w *world) findComponent(viewer, in ID, match func(Component) bool) (c Comp
 			}
 			list := componentsIn(decode(m)["components"])
 			if i := slices.IndexFunc(list, match); i >= 0 {
-				c, channel, message = list[i], id, key
+				c = list[i]
+				channel = id
+				message = key
 			}
 		}
 	}

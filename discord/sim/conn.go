@@ -135,7 +135,8 @@ func (c *conn) op(op int, d string) {
 func (c *conn) stop(code int) {
 	c.mu.Lock()
 	if !c.ending {
-		c.ending, c.code = true, code
+		c.ending = true
+		c.code = code
 		c.killer = time.AfterFunc(time.Second, c.net.cut)
 	}
 	c.room.Broadcast()
@@ -146,7 +147,9 @@ func (c *conn) stop(code int) {
 // cut drops the connection now, with what is queued.
 func (c *conn) cut() {
 	c.mu.Lock()
-	c.ending, c.code, c.q = true, dropTCP, nil
+	c.ending = true
+	c.code = dropTCP
+	c.q = nil
 	c.room.Broadcast()
 	c.mu.Unlock()
 	c.net.cut()

@@ -28,7 +28,8 @@ func feistelRound(half, round uint64) uint64 { return scramble(half+(round+1)<<h
 // scatter permutes the numbers below decadeMS. A result beyond them is permuted again.
 func scatter(n uint64) uint64 {
 	for n %= decadeMS; ; {
-		left, right := n>>halfBits, n&halfMask
+		left := n >> halfBits
+		right := n & halfMask
 		for round := range uint64(feistelRounds) {
 			left, right = right, left^feistelRound(right, round)
 		}
@@ -42,7 +43,8 @@ func scatter(n uint64) uint64 {
 // unscatter is the inverse of scatter.
 func unscatter(n uint64) uint64 {
 	for n %= decadeMS; ; {
-		left, right := n>>halfBits, n&halfMask
+		left := n >> halfBits
+		right := n & halfMask
 		for round := range uint64(feistelRounds) {
 			left, right = right^feistelRound(left, feistelRounds-1-round), left
 		}

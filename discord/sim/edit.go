@@ -35,7 +35,8 @@ func (s *Server) edit(e edit) (*edited, *reply) {
 		r := unreadableMessage()
 		return nil, &r
 	}
-	given, out := decode(e.body), &edited{body: read[messageBody](old)}
+	given := decode(e.body)
+	out := &edited{body: read[messageBody](old)}
 	loading := out.body.Flags&flagLoading != 0
 	if patch.Poll != nil && !loading || out.body.Poll != nil && len(pickFields(given, "content", "embeds")) > 0 {
 		return nil, refuse(http.StatusBadRequest, 520003, "Cannot edit a poll message")
@@ -82,7 +83,8 @@ func (b *messageBody) apply(patch *messageBody, given obj) {
 		b.Flags = b.Flags&^flagSuppressEmbeds | patch.Flags&(flagSuppressEmbeds|flagComponentsV2)
 	}
 	b.Flags &^= flagLoading
-	b.Allowed, b.Poll = patch.Allowed, cmp.Or(patch.Poll, b.Poll)
+	b.Allowed = patch.Allowed
+	b.Poll = cmp.Or(patch.Poll, b.Poll)
 }
 
 // attachments returns those that the edit keeps, and its new files.

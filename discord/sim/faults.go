@@ -231,9 +231,16 @@ func (f *faults) set(x Fault) bool {
 	case "rest_error", "rest_cut", "rest_429":
 		f.rest = append(f.rest, restFault{x, x.Count})
 	case "clear":
-		f.noAck, f.deafened, f.delay, f.restDelay = false, false, 0, 0
-		f.refuse, f.greet, f.rest, f.outage = 0, 0, nil, time.Time{}
-		f.strict, f.unready = 0, false
+		f.noAck = false
+		f.deafened = false
+		f.delay = 0
+		f.restDelay = 0
+		f.refuse = 0
+		f.greet = 0
+		f.rest = nil
+		f.outage = time.Time{}
+		f.strict = 0
+		f.unready = false
 	default:
 		return false
 	}
@@ -310,7 +317,8 @@ func (f *faults) release() (all withheld) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.unready {
-		all, f.waiting = f.waiting, nil
+		all = f.waiting
+		f.waiting = nil
 	}
 	return all
 }

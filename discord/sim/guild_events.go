@@ -44,7 +44,8 @@ func (c *changes) channelUpdate(g *guild, id ID, fields obj) raw {
 // channelDelete also disconnects the channel's voice users and deletes its threads. Whether Discord
 // sends THREAD_DELETE for those is undocumented, so it is a switch.
 func (c *changes) channelDelete(g *guild, id ID) raw {
-	r, shown := g.channels.rows[id], g.shown(id)
+	r := g.channels.rows[id]
+	shown := g.shown(id)
 	for _, u := range sortedKeys(g.voice) {
 		if decode(g.voice[u])["channel_id"] == id.String() {
 			c.putVoice(g, u, 0, "", false, false)

@@ -46,7 +46,8 @@ var memberFields = map[string]Permissions{
 }
 
 func mayEditMember(c *call, g *guild) *reply {
-	f, target := c.fields(), g.rightsOf(c.user(1))
+	f := c.fields()
+	target := g.rightsOf(c.user(1))
 	var needed Permissions
 	for name := range f {
 		needed |= memberFields[name]

@@ -73,7 +73,8 @@ func (h *hub) authentic(token string) bool {
 func (h *hub) replaceToken(token string) []*conn {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.token, h.reset = token, false
+	h.token = token
+	h.reset = false
 	return h.connList()
 }
 
@@ -90,7 +91,8 @@ func (h *hub) budget() int {
 func (h *hub) admit(shard int64) (result string, evicted []*conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	now, key := time.Now(), int(shard)%max(1, h.opts.MaxConcurrency)
+	now := time.Now()
+	key := int(shard) % max(1, h.opts.MaxConcurrency)
 	limited := now.Sub(h.last[key]) < h.opts.IdentifyWindow
 	if limited && h.opts.RefusedIdentifyFree {
 		return "rate_limited", nil
@@ -99,7 +101,8 @@ func (h *hub) admit(shard int64) (result string, evicted []*conn) {
 		if h.opts.NoTokenReset {
 			return "budget", nil
 		}
-		h.reset, h.sessions = true, nil
+		h.reset = true
+		h.sessions = nil
 		return "token_reset", h.connList()
 	}
 	h.used++

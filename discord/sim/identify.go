@@ -258,7 +258,8 @@ func (c *conn) tryResume(rec *Resume, token string) int {
 		srv.hub.end(s)
 		return sayInvalid
 	}
-	rec.Result, rec.Replayed = "ok", n
+	rec.Result = "ok"
+	rec.Replayed = n
 	if old != nil && !o.ReplacedStays {
 		rec.Replaced = old.remote
 		old.stop(max(o.ReplacedCode, dropTCP))

@@ -139,7 +139,8 @@ func (s *Server) Interact(in Interact) (*Interacted, error) {
 		onlyPrivate: in.NoExternalApps && a.channel == ForeignChannel,
 	}
 	s.acts.mu.Lock()
-	s.acts.byID[id], s.acts.byTok[x.token] = x, x
+	s.acts.byID[id] = x
+	s.acts.byTok[x.token] = x
 	s.acts.mu.Unlock()
 	sent := &Interacted{ID: id, Token: x.token, ledger: s.ledger, acts: s.acts}
 	event := s.interactionEvent(x, a, data, cmp.Or(in.Locale, "en-US"))
@@ -165,7 +166,8 @@ func (a *interactions) source(in *Interact) (updatable bool) {
 	}
 	there := cmp.Or(in.Channel, opener.channel) == opener.channel && (!in.DM || opener.guild == 0)
 	if opener.message != 0 && in.Guild == 0 && there {
-		in.Channel, in.Message = opener.channel, opener.message
+		in.Channel = opener.channel
+		in.Message = opener.message
 	}
 	return opener.updatable
 }
@@ -175,7 +177,8 @@ func (s *Server) interactionData(in *Interact, a actor) (obj, error) {
 	if in.Target != 0 {
 		return s.contextMenu(in, a)
 	}
-	data, resolved := obj(in.Data), obj{}
+	data := obj(in.Data)
+	resolved := obj{}
 	if data == nil {
 		if err := s.invoked(in, a, resolved); err != nil {
 			return nil, err

@@ -84,7 +84,8 @@ func fits(of, locale string, known []optionForm, given []givenOption) error {
 		return fmt.Errorf("%w: %s requires a subcommand", ErrOptions, of)
 	}
 	for i := range given {
-		g, o := &given[i], optionNamed(known, locale, given[i].Name)
+		g := &given[i]
+		o := optionNamed(known, locale, given[i].Name)
 		if o == nil {
 			return fmt.Errorf("%w: %s has no option %q", ErrOptions, of, g.Name)
 		}

@@ -110,7 +110,8 @@ func newLedger(keep int) *Ledger {
 func (l *Ledger) wakeLocked() {
 	if l.watched {
 		close(l.changed)
-		l.changed, l.watched = make(chan struct{}), false
+		l.changed = make(chan struct{})
+		l.watched = false
 	}
 }
 
@@ -128,7 +129,8 @@ func (l *Ledger) identified(r Identify) {
 	defer l.mu.Unlock()
 	for i := len(l.identifies) - 1; i >= 0; i-- {
 		if x := &l.identifies[i]; x.Remote == r.Remote && x.Result == "unanswered" {
-			x.Result, x.Session = r.Result, r.Session
+			x.Result = r.Result
+			x.Session = r.Session
 			break
 		}
 	}

@@ -22,7 +22,8 @@ type GuildScore struct {
 func (l *Ledger) Guilds() []GuildScore {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	scores, answers := map[ID]*GuildScore{}, map[ID][]time.Time{}
+	scores := map[ID]*GuildScore{}
+	answers := map[ID][]time.Time{}
 	for i := range l.pings.list {
 		x := &l.pings.list[i]
 		if x.at.IsZero() {

@@ -52,7 +52,8 @@ func (l *limits) limitOf(name string) Limit {
 		}
 	}
 	if lim.Requests < 0 {
-		lim.Requests, lim.Window = unlimited, time.Second
+		lim.Requests = unlimited
+		lim.Window = time.Second
 	}
 	lim.Fixed = lim.Fixed || l.opts.FixedWindows
 	return lim

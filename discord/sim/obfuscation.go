@@ -64,7 +64,8 @@ func (c *changes) review(g *guild, changed ID) {
 		g.bot = nil
 	}
 	delete(g.states, changed)
-	bot, before := g.rightsOf(BotID), g.hidden
+	bot := g.rightsOf(BotID)
+	before := g.hidden
 	g.hidden = map[ID]bool{}
 	for _, id := range g.channels.keys {
 		if !g.permissions(bot, id).has(ViewChannel) {

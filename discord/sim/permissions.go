@@ -177,7 +177,8 @@ func (g *guild) rightsOf(user ID) *rights {
 		Roles []ID      `json:"roles"`
 		Until time.Time `json:"communication_disabled_until"`
 	}](row)
-	r.roles, r.granted = m.Roles, r.top.Permissions
+	r.roles = m.Roles
+	r.granted = r.top.Permissions
 	r.owner, r.timedOut = user == g.owner && (!g.lenient || g.handedOver), time.Now().Before(m.Until)
 	for _, id := range m.Roles {
 		role := g.role(id)
@@ -187,7 +188,8 @@ func (g *guild) rightsOf(user ID) *rights {
 		}
 	}
 	if r.owner || r.granted.has(Administrator) {
-		r.granted, r.timedOut = allPermissions, false
+		r.granted = allPermissions
+		r.timedOut = false
 	}
 	if user == BotID {
 		g.bot = r
@@ -205,9 +207,11 @@ func (g *guild) permissions(r *rights, channel ID) Permissions {
 	if r.granted.has(Administrator) {
 		return allPermissions
 	}
-	c, send := g.state(channel), SendMessages
+	c := g.state(channel)
+	send := SendMessages
 	if c.Thread != nil {
-		c, send = g.state(c.Parent), SendMessagesInThreads
+		c = g.state(c.Parent)
+		send = SendMessagesInThreads
 	}
 	p := r.overwritten(g.id, c.Overwrites)
 	if r.timedOut {

@@ -28,7 +28,8 @@ func (s *Server) React(r Reaction) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	r.Channel, r.User = a.channel, a.user
+	r.Channel = a.channel
+	r.User = a.user
 	h := w.history(r.Channel)
 	if h.rows[r.Message] == nil {
 		return 0, fmt.Errorf("%w: channel %v has no message %v", ErrUnknown, r.Channel, r.Message)
@@ -72,7 +73,8 @@ func (h *history) reactors(message ID, emoji string) (users []ID) {
 // setReactions replaces a message's reactions, and the counts that the message shows.
 func (h *history) setReactions(message ID, list []reacted) {
 	h.reactions[message] = list
-	counts, seen := []obj{}, map[string]bool{}
+	counts := []obj{}
+	seen := map[string]bool{}
 	for _, r := range list {
 		if seen[r.emoji] {
 			continue
@@ -89,7 +91,8 @@ func (h *history) setReactions(message ID, list []reacted) {
 
 // react changes a reaction on a message that exists; the caller holds the world's lock.
 func (s *Server) react(r Reaction) int {
-	h, one := s.world.history(r.Channel), reacted{r.Emoji, r.User}
+	h := s.world.history(r.Channel)
+	one := reacted{r.Emoji, r.User}
 	list := h.reactions[r.Message]
 	event := obj{
 		"user_id": r.User, "channel_id": r.Channel, "message_id": r.Message, "emoji": emojiOf(r.Emoji),

@@ -288,7 +288,9 @@ func (x *rest) faulty(f Fault, ip string) (reply, bool) {
 // faulty429 returns an injected 429. The scope "shared" means that other clients caused it, so the
 // bot's own bucket still has slots.
 func (x *rest) faulty429(f Fault, rt *route, ip string) reply {
-	now, wait, scope := time.Now(), time.Duration(max(f.MS, 50))*time.Millisecond, cmp.Or(f.Scope, "user")
+	now := time.Now()
+	wait := time.Duration(max(f.MS, 50)) * time.Millisecond
+	scope := cmp.Or(f.Scope, "user")
 	b := bucket{Limit: Limit{Requests: 5, Window: wait, Fixed: true}, whole: now.Add(wait), used: 5}
 	if scope == "shared" {
 		b.used = 1

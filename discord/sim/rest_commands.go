@@ -66,7 +66,8 @@ func (c *call) inApp(last bool, f func(t *table, scope string, key ID) reply) re
 	rest := c.p[1:]
 	var key ID
 	if last {
-		key, rest = ParseID(rest[len(rest)-1]), rest[:len(rest)-1]
+		key = ParseID(rest[len(rest)-1])
+		rest = rest[:len(rest)-1]
 	}
 	scope := ""
 	if len(rest) > 0 {
@@ -161,7 +162,8 @@ func putCommands(c *call) reply {
 		return p.reply()
 	}
 	return c.inApp(false, func(t *table, scope string, _ ID) reply {
-		known, fresh := t.commands(), 0
+		known := t.commands()
+		fresh := 0
 		if hasEntryPoint(known) && !hasEntryPoint(wanted) {
 			return apiError(http.StatusBadRequest, 50240,
 				"You cannot remove this app's Entry Point command in a bulk update operation. "+

@@ -15,7 +15,8 @@ func interactionRoutes() []route {
 		on("DELETE", hook+"/messages/{message}", "webhooks.delete", dropFollowUp),
 	}
 	for i := range list {
-		list[i].open, list[i].exempt = true, true
+		list[i].open = true
+		list[i].exempt = true
 	}
 	return list
 }
@@ -23,7 +24,8 @@ func interactionRoutes() []route {
 // postFor creates a message of an interaction. It has no nonce, and needs no permission in the channel.
 func (c *call) postFor(x *interaction, b *messageBody) raw {
 	w := c.srv.world
-	id, m := w.ids.next(), b.mentions(w, x.channel, interactionMentions)
+	id := w.ids.next()
+	m := b.mentions(w, x.channel, interactionMentions)
 	more := m.fields(w, x.channel)
 	more["type"], more["application_id"], more["webhook_id"] = 20, BotID, BotID
 	c.describeCause(more, x)
@@ -71,7 +73,8 @@ func (c *call) recordFor(x *interaction, p Posted, b *messageBody, m mentions) {
 // editFor edits a message with an interaction's token. The edit that ends a deferral is the interaction's
 // answer, so the ledger gets it. Even that edit notifies nobody (api-docs#5497).
 func (c *call) editFor(x *interaction, id ID) reply {
-	loading, isStub := c.loading(x), c.srv.opts.IsStub
+	loading := c.loading(x)
+	isStub := c.srv.opts.IsStub
 	e, no := c.srv.edit(edit{x.channel, id, c.body, c.files, interactionMentions})
 	switch {
 	case no != nil:
@@ -174,7 +177,8 @@ func editFollowUp(c *call) reply {
 
 func dropFollowUp(c *call) reply {
 	return c.withToken(func(x *interaction) reply {
-		h, id := c.srv.world.history(x.channel), c.target(x)
+		h := c.srv.world.history(x.channel)
+		id := c.target(x)
 		if _, has := h.rows[id]; !has {
 			return unknown(10008, "Message")
 		}

@@ -34,7 +34,8 @@ func (c *call) limit(def, most int) int {
 // listMembers pages by user id (resources/guild.mdx, "List Guild Members").
 func listMembers(c *call) reply {
 	return c.inGuild(func(g *guild) reply {
-		after, limit := ParseID(c.r.URL.Query().Get("after")), c.limit(1, 1000)
+		after := ParseID(c.r.URL.Query().Get("after"))
+		limit := c.limit(1, 1000)
 		ids := slices.DeleteFunc(g.members.ids(), func(id ID) bool { return id <= after })
 		slices.Sort(ids)
 		out := []raw{}
@@ -48,7 +49,8 @@ func listMembers(c *call) reply {
 
 func searchMembers(c *call) reply {
 	return c.inGuild(func(g *guild) reply {
-		query, limit := strings.ToLower(c.r.URL.Query().Get("query")), c.limit(1, 1000)
+		query := strings.ToLower(c.r.URL.Query().Get("query"))
+		limit := c.limit(1, 1000)
 		out := []raw{}
 		g.members.each(func(_ ID, r raw) bool {
 			if strings.HasPrefix(memberName(r), query) {

@@ -69,7 +69,8 @@ func createMessage(c *call) reply {
 		}
 	}
 	c.srv.changes.unarchive(g, channel)
-	id, m := w.ids.next(), b.mentions(w, channel, channelMentions)
+	id := w.ids.next()
+	m := b.mentions(w, channel, channelMentions)
 	r := c.srv.botMessage(id, channel, &b, c.files, m.fields(w, channel))
 	w.history(channel).add(id, r)
 	c.srv.nonces.keep(channel, b.nonce(), id, r)
@@ -168,7 +169,8 @@ func attachments(id, channel ID, files []attached) []obj {
 
 // message finds a message. Only its interaction's token reaches an ephemeral one. The caller holds the world's lock.
 func (c *call) message() (raw, ID, ID, bool) {
-	channel, id := c.id(0), c.id(1)
+	channel := c.id(0)
+	id := c.id(1)
 	h := c.srv.world.msgs[channel]
 	if h == nil {
 		return nil, channel, id, false
@@ -201,7 +203,8 @@ func listMessages(c *call) reply {
 	if err != nil {
 		limit = 50
 	}
-	before, after := ParseID(q.Get("before")), ParseID(q.Get("after"))
+	before := ParseID(q.Get("before"))
+	after := ParseID(q.Get("after"))
 	h := w.history(c.id(0))
 	out := []raw{}
 	for i := len(h.keys) - 1; i >= 0 && len(out) < min(limit, 100); i-- {

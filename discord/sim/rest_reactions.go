@@ -18,7 +18,9 @@ func (c *call) react(r Reaction) reply {
 	if !found {
 		return unknown(10008, "Message")
 	}
-	r.Channel, r.Message, r.Emoji = channel, id, c.p[2]
+	r.Channel = channel
+	r.Message = id
+	r.Emoji = c.p[2]
 	if no := require(c.botMay(), w.history(channel).reactionNeeds(r)); no != nil {
 		return *no
 	}
@@ -35,7 +37,9 @@ func listReactions(c *call) reply {
 	if !found {
 		return unknown(10008, "Message")
 	}
-	after, limit, out := ParseID(c.r.URL.Query().Get("after")), c.limit(25, 100), []raw{}
+	after := ParseID(c.r.URL.Query().Get("after"))
+	limit := c.limit(25, 100)
+	out := []raw{}
 	for _, user := range slices.Sorted(slices.Values(w.history(channel).reactors(id, c.p[2]))) {
 		if r, _ := w.user(user); user > after && len(out) < limit {
 			out = append(out, r)
@@ -52,7 +56,8 @@ func clearReactions(c *call) reply {
 	if !found {
 		return unknown(10008, "Message")
 	}
-	h, o := w.history(channel), obj{"channel_id": channel, "message_id": id}
+	h := w.history(channel)
+	o := obj{"channel_id": channel, "message_id": id}
 	if len(c.p) == 3 {
 		o["emoji"] = emojiOf(c.p[2])
 		h.setReactions(id, slices.DeleteFunc(h.reactions[id], func(r reacted) bool { return r.emoji == c.p[2] }))

@@ -67,7 +67,8 @@ func listOwnGuilds(c *call) reply {
 	w := c.srv.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	after, limit := ParseID(c.r.URL.Query().Get("after")), c.limit(200, 200)
+	after := ParseID(c.r.URL.Query().Get("after"))
+	limit := c.limit(200, 200)
 	out := []obj{}
 	for _, g := range w.guilds {
 		if w.byID[g.id] == nil || g.id <= after || len(out) >= limit {

@@ -173,7 +173,8 @@ func (s *Server) Edit(e Edit) (int, error) {
 	w := s.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	r, g := w.history(e.Channel).rows[e.Message], w.owner[e.Channel]
+	r := w.history(e.Channel).rows[e.Message]
+	g := w.owner[e.Channel]
 	author := authorOf(r)
 	switch {
 	case !w.exists(e.Channel) || author == 0 || author == BotID:

@@ -114,7 +114,8 @@ func (s *session) keep(e event) {
 	if s.head > 64 && s.head > len(s.ring)/2 {
 		n := copy(s.ring, s.ring[s.head:])
 		clear(s.ring[n:])
-		s.ring, s.head = s.ring[:n], 0
+		s.ring = s.ring[:n]
+		s.head = 0
 	}
 }
 
@@ -170,7 +171,8 @@ func (s *session) resume(c *conn, seq int64, truncate, keepResumed bool) (v resu
 	if seq < s.lost && !truncate {
 		return resumeLost, nil, 0
 	}
-	old, s.conn = s.conn, c
+	old = s.conn
+	s.conn = c
 	for _, e := range s.ring[s.head:] {
 		if e.s > seq {
 			c.enqueue(out{event: e, replay: true})
@@ -186,7 +188,8 @@ func (s *session) detach(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.conn == c {
-		s.conn, s.detached = nil, time.Now()
+		s.conn = nil
+		s.detached = time.Now()
 	}
 }
 

@@ -39,11 +39,14 @@ func (c *call) show(s Shown) {
 	if !c.srv.opts.KeepShown {
 		return
 	}
-	w, l := c.srv.world, c.srv.ledger
+	w := c.srv.world
+	l := c.srv.ledger
 	if s.Data == nil {
 		s.Data = w.history(s.Channel).rows[s.Message]
 	}
-	s.At, s.Recipient, s.Files = time.Now(), w.dms[s.Channel], map[string][]byte{}
+	s.At = time.Now()
+	s.Recipient = w.dms[s.Channel]
+	s.Files = map[string][]byte{}
 	for _, f := range c.files {
 		s.Files[f.name] = f.data
 	}

@@ -48,7 +48,8 @@ func (s *Server) Appoint(guildID, user ID, p Permissions, above ID) error {
 func (s *Server) GuildOwner(guildID ID) (ID, error) {
 	return s.create(guildID, func(g *guild) ID {
 		if g.lenient && !g.handedOver {
-			g.owner, g.handedOver = s.changes.memberAdd(g), true
+			g.owner = s.changes.memberAdd(g)
+			g.handedOver = true
 			s.changes.guildUpdate(g, obj{"owner_id": g.owner})
 		}
 		return g.owner

@@ -19,7 +19,8 @@ const (
 
 // contextMenu returns the data of a command that is run on a user or a message.
 func (s *Server) contextMenu(in *Interact, a actor) (obj, error) {
-	kind, resolved := commandUser, obj{}
+	kind := commandUser
+	resolved := obj{}
 	if message, has := s.world.history(a.channel).rows[in.Target]; has {
 		kind = commandMessage
 		put(resolved, "messages", in.Target, message)

@@ -122,7 +122,8 @@ func (s *Server) LiveSessions() []SessionState {
 			Pending: len(x.pending), Intents: x.intents, Late: len(x.late),
 		}
 		if x.conn != nil {
-			st.Connected, st.Remote = true, x.conn.remote
+			st.Connected = true
+			st.Remote = x.conn.remote
 			x.conn.mu.Lock()
 			st.Queued = len(x.conn.q)
 			x.conn.mu.Unlock()

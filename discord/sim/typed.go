@@ -44,7 +44,8 @@ func focus(options []givenOption, word string) {
 		return
 	}
 	_, text, _ := strings.Cut(word, "=")
-	last.Value, last.Focused = text, true
+	last.Value = text
+	last.Focused = true
 }
 
 // typed parses the options of a command or subcommand. Interact later rejects unknown ones, if the

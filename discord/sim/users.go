@@ -48,7 +48,8 @@ func (variedUsers) render(id ID, _ int64) raw {
 		return botUser
 	}
 	d := newDice(uint64(id))
-	decoration, tag := "null", "null"
+	decoration := "null"
+	tag := "null"
 	if d.chance(8) {
 		decoration = fmt.Sprintf(`{"sku_id":"%d","expires_at":null,"asset":"a_%s"}`, d.id(), d.hash())
 	}

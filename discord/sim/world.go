@@ -99,7 +99,8 @@ func (w *world) addGuild(o *Options, members int) *guild {
 		members: memberSet{first: w.users, n: members, gone: map[int]bool{}, changed: map[ID]raw{}},
 		lenient: o.AllRights, states: map[ID]*channelState{}, spoke: map[speaker]time.Time{},
 	}
-	g.members.users, g.members.varied = w.people, o.Varied
+	g.members.users = w.people
+	g.members.varied = o.Varied
 	g.owner = g.members.id(min(1, members-1))
 	w.users += int64(members)
 	if o.Varied {

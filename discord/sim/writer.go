@@ -68,7 +68,9 @@ func (c *conn) take(batch []out) ([]out, bool, int) {
 // markDead marks the connection dead and takes it from its session.
 func (c *conn) markDead() {
 	c.mu.Lock()
-	c.dead, c.ending, c.q = true, true, nil
+	c.dead = true
+	c.ending = true
+	c.q = nil
 	c.room.Broadcast()
 	c.mu.Unlock()
 	if s := c.sess.Load(); s != nil {

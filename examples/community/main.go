@@ -27,7 +27,8 @@ func main() { newBot().Main() }
 
 func newBot() *botnode.Bot {
 	b := botnode.New()
-	reminder, ending := botnode.NewTimer(b, "reminder", remind), botnode.NewTimer(b, "draw", draw)
+	reminder := botnode.NewTimer(b, "reminder", remind)
+	ending := botnode.NewTimer(b, "draw", draw)
 	botnode.Slash(b, "remind", "Reminds you", func(i *botnode.Interaction, o whenAndWhat) error {
 		return errors.Join(reminder.After(i, o.In, o.What), i.Announce("I'll remind you."))
 	})

@@ -141,7 +141,8 @@ func (m *mirror) read(node string) error {
 				}
 				m.last = id
 			}
-			kind, data = "event", ""
+			kind = "event"
+			data = ""
 		}
 	}
 }

@@ -43,7 +43,8 @@ func (l *Limiter) Fail(remote string, now time.Time) (first bool) {
 
 func (l *Limiter) roll(now time.Time) {
 	if l.byNet == nil || now.Sub(l.since) >= time.Minute {
-		l.since, l.byNet = now, make(map[netip.Prefix]int)
+		l.since = now
+		l.byNet = make(map[netip.Prefix]int)
 	}
 }
 

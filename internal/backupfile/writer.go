@@ -82,7 +82,8 @@ func (c *chunkWriter) write(b []byte) error {
 func (c *chunkWriter) Write(b []byte) (int, error) {
 	for left := b; len(left) > 0; {
 		n := min(len(left), chunkSize-len(c.buf))
-		c.buf, left = append(c.buf, left[:n]...), left[n:]
+		c.buf = append(c.buf, left[:n]...)
+		left = left[n:]
 		if len(c.buf) == chunkSize {
 			if err := c.flush(); err != nil {
 				return len(b) - len(left), err

@@ -87,7 +87,8 @@ func (c *Certificate) read(marks [2]fileMark) error {
 	if err != nil {
 		return err
 	}
-	c.current, c.files = &pair, marks
+	c.current = &pair
+	c.files = marks
 	return nil
 }
 

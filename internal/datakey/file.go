@@ -39,7 +39,8 @@ type stored struct {
 func Open(dir, id string, outside Outside) (*Key, error) {
 	k, current, err := load(dir, id, outside)
 	if id == "" && errors.Is(err, os.ErrNotExist) {
-		k, err = New(), nil
+		k = New()
+		err = nil
 	}
 	if err != nil || current {
 		return k, err

@@ -39,7 +39,8 @@ func Parse(raw []byte) Interaction {
 	id := func(object []byte, name string) discord.Snowflake {
 		return discord.Snowflake(jsonscan.ID(jsonscan.Get(object, name)))
 	}
-	o, message := origin.Of(discord.EventInteractionCreate, raw), jsonscan.Get(raw, "message")
+	o := origin.Of(discord.EventInteractionCreate, raw)
+	message := jsonscan.Get(raw, "message")
 	in := Interaction{
 		ID: o.Message, Application: id(raw, "application_id"), User: o.User, Kind: o.Kind, Name: o.Name,
 		Token: jsonscan.String(jsonscan.Get(raw, "token")), Source: id(message, "id"),

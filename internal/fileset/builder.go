@@ -25,7 +25,8 @@ func (b *builder) write(p []byte) {
 			whole = b.tail
 		}
 		b.addBlock(b.blockOf(whole))
-		b.tail, p = b.tail[:0], p[n:]
+		b.tail = b.tail[:0]
+		p = p[n:]
 	}
 	b.tail = append(b.tail, p...)
 }
@@ -50,7 +51,8 @@ func (b *builder) endGroup() {
 	last := len(b.blocks) - 1
 	size := last*BlockSize + len(b.blocks[last].data.Value())
 	sum := sumOfParts(int64(size), b.blocks, func(each *block) Sum { return each.sum })
-	b.groups, b.blocks = append(b.groups, &group{b.blocks, sum}), nil
+	b.groups = append(b.groups, &group{b.blocks, sum})
+	b.blocks = nil
 }
 
 // copy appends a range that c has.
@@ -58,7 +60,8 @@ func (b *builder) copy(c Contents, from, to int64) {
 	fits := func(unit int64) bool { return from%unit == 0 && b.size%unit == 0 && to-from >= unit }
 	var buf []byte
 	for from < to {
-		source, before := c.block(int(from/BlockSize)), b.size
+		source := c.block(int(from / BlockSize))
+		before := b.size
 		switch {
 		case fits(groupSize):
 			b.groups = append(b.groups, c.groups[from/groupSize])

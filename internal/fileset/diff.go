@@ -30,7 +30,8 @@ func Diff(base, next Set) iter.Seq2[[]byte, bool] {
 				if old[0].sum != now[0].sum || old[0].Kind != now[0].Kind {
 					d.file(old[0].Contents, now[0])
 				}
-				old, now = old[1:], now[1:]
+				old = old[1:]
+				now = now[1:]
 			}
 		}
 		if !d.stopped {
@@ -54,7 +55,8 @@ func (d *differ) split() bool {
 		return false
 	}
 	d.stopped = d.stopped || !d.yield(d.patch, false)
-	d.patch, d.unshared = nil, 0
+	d.patch = nil
+	d.unshared = 0
 	return true
 }
 

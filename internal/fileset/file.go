@@ -134,7 +134,8 @@ func Read(r io.Reader, earlier Contents) (Contents, error) {
 // Reread is Read for a file that differs from its earlier version only in some blocks, whose numbers ascend, and from
 // an offset on. The file must reach that offset.
 func Reread(r io.ReaderAt, earlier Contents, blocks []int64, from int64) (Contents, error) {
-	out, buf := builder{earlier: earlier}, make([]byte, BlockSize)
+	out := builder{earlier: earlier}
+	buf := make([]byte, BlockSize)
 	end := min(from, earlier.size) / BlockSize
 	for _, i := range blocks {
 		if i >= end {

@@ -37,7 +37,8 @@ func matches(old, now []byte, likely int) iter.Seq[match] {
 				continue
 			}
 			for at > done && from > 0 && old[from-1] == now[at-1] {
-				at, from = at-1, from-1
+				at = at - 1
+				from = from - 1
 			}
 			m := match{at - done, from, commonPrefix(old[from:], now[at:])}
 			if !yield(m) {

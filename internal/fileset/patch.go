@@ -84,7 +84,8 @@ func (p *patcher) step() {
 // copy appends a range of the base's file. Blocks that stay whole are shared.
 func (p *patcher) copy(from, to int64) {
 	for from < to && p.err == nil {
-		end, before := min(from-from%groupSize+groupSize, to), p.out.copied
+		end := min(from-from%groupSize+groupSize, to)
+		before := p.out.copied
 		p.out.copy(p.out.earlier, from, end)
 		p.err = p.room(p.out.copied - before + (end-from)/BlockSize*pointerSize)
 		from = end
@@ -115,7 +116,9 @@ func (p *patcher) beginFile(op byte) {
 func (p *patcher) endFile() {
 	if f := p.file; f != nil {
 		f.Contents = p.out.contents()
-		p.changes[f.Path], p.file, p.made = f, nil, p.made+f.size
+		p.changes[f.Path] = f
+		p.file = nil
+		p.made = p.made + f.size
 	}
 }
 
@@ -135,6 +138,7 @@ func (p *patcher) bytes() (b []byte) {
 		p.err = errPatch
 		return nil
 	}
-	b, p.rest = p.rest[:n], p.rest[n:]
+	b = p.rest[:n]
+	p.rest = p.rest[n:]
 	return b
 }

@@ -83,7 +83,8 @@ func (s Set) With(changes Changes) Set {
 	s.files = make([]*File, 0, len(rest)+len(changes))
 	for _, path := range slices.Sorted(maps.Keys(changes)) {
 		i, found := search(rest, path)
-		s.files, rest = append(s.files, rest[:i]...), rest[i:]
+		s.files = append(s.files, rest[:i]...)
+		rest = rest[i:]
 		if found {
 			s.count(rest[0], -1)
 			rest = rest[1:]

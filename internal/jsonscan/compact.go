@@ -30,11 +30,13 @@ func compactValue(b []byte, i int) int {
 			levels, i = levels<<1|1, compactName(b, i+1)
 			continue
 		default:
-			levels, i = levels<<1, i+1
+			levels = levels << 1
+			i = i + 1
 			continue
 		}
 		for levels > 1 && at(b, i) == "]}"[levels&1] {
-			levels, i = levels>>1, i+1
+			levels = levels >> 1
+			i = i + 1
 		}
 		if levels == 1 {
 			return i

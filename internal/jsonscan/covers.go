@@ -10,7 +10,8 @@ import "bytes"
 // patch). It never returns true wrongly, provided that base has no duplicate names, which holds for
 // Merge's results.
 func Covers(base, patch []byte, skip func(key []byte) bool) bool {
-	p, b := enter(patch), enter(base)
+	p := enter(patch)
+	b := enter(base)
 	for {
 		raw, val, ok := p.next()
 		if !ok {
@@ -47,7 +48,8 @@ func (m *members) pass(name, val []byte) bool {
 	same := m.b[i] == '"' && bytes.Equal(m.b[i+1:value-2], name) && string(m.b[value-2:value]) == `":` &&
 		bytes.Equal(m.b[value:end], val)
 	if same {
-		m.i, m.n = end, m.n+1
+		m.i = end
+		m.n = m.n + 1
 	}
 	return same
 }

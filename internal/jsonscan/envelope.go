@@ -46,7 +46,8 @@ func (e *Env) set(raw, val []byte) error {
 		if !ok && !IsNull(val) {
 			return ErrSyntax
 		}
-		e.Seq, e.HasSeq = n, ok
+		e.Seq = n
+		e.HasSeq = ok
 	case named(raw, "t"):
 		e.Type = nil
 		if IsNull(val) {

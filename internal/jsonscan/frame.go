@@ -20,7 +20,8 @@ const maxFields = 256
 // It accepts only frames as Discord writes them: no white space, no escapes in the names that it reads, and
 // fewer than 70 levels of nesting. For any other frame ok is false, even if the frame is valid.
 func Frame(frame []byte, fields []Field) (env Env, _ []Field, ok bool) {
-	env, fields = Env{Op: -1}, fields[:0]
+	env = Env{Op: -1}
+	fields = fields[:0]
 	end := compactObject(frame, func(name, value int) (end int) {
 		key := frame[name : value-len(`":`)]
 		if string(key) == "d" {

@@ -83,7 +83,9 @@ func (s *patchSet) collect(patch []byte, skip func(key []byte) bool) bool {
 		s.add(key, member{raw: raw, val: val, escaped: len(key) != len(raw)})
 	}
 	if m.err != nil {
-		s.n, s.more, s.byName = 0, nil, nil
+		s.n = 0
+		s.more = nil
+		s.byName = nil
 	}
 	return m.err == nil
 }

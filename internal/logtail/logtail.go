@@ -42,7 +42,8 @@ func (t *Tail) Write(lines []byte) (int, error) {
 func (t *Tail) Clear() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.text, t.cleared = nil, time.Now()
+	t.text = nil
+	t.cleared = time.Now()
 }
 
 // Sync implements zapcore.WriteSyncer.

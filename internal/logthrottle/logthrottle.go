@@ -68,8 +68,10 @@ func (t *Log[K]) minute(kind K) {
 		t.mu.Unlock()
 		return
 	}
-	times, write := p.times, p.write
-	p.times, p.write = 0, nil
+	times := p.times
+	write := p.write
+	p.times = 0
+	p.write = nil
 	if times > 0 {
 		p.timer.Reset(Every)
 	} else {
@@ -85,7 +87,8 @@ func (t *Log[K]) minute(kind K) {
 func (t *Log[K]) Close() {
 	t.mu.Lock()
 	kinds := t.kinds
-	t.kinds, t.closed = nil, true
+	t.kinds = nil
+	t.closed = true
 	t.mu.Unlock()
 	for _, p := range kinds {
 		p.timer.Stop()

@@ -23,7 +23,8 @@ type Link struct {
 // and returns the link with the faults of both.
 func (l Link) and(o Link) Link {
 	l.Cut = l.Cut || o.Cut
-	l.Delay, l.Jitter = l.Delay+o.Delay, l.Jitter+o.Jitter
+	l.Delay = l.Delay + o.Delay
+	l.Jitter = l.Jitter + o.Jitter
 	l.Loss = 1 - (1-l.Loss)*(1-o.Loss)
 	if o.Rate > 0 && (l.Rate == 0 || o.Rate < l.Rate) {
 		l.Rate = o.Rate

@@ -59,7 +59,9 @@ func (c *packetConn) WriteTo(p []byte, addr net.Addr) (int, error) {
 	}
 	n := c.host.net
 	n.mu.Lock()
-	dead, peer, way := c.host.dead, n.packets[to], n.route(c.host.machine, n.machines[to])
+	dead := c.host.dead
+	peer := n.packets[to]
+	way := n.route(c.host.machine, n.machines[to])
 	n.mu.Unlock()
 	if dead || c.isClosed() {
 		return 0, opError("write", "udp", addr, net.ErrClosed)
@@ -102,7 +104,8 @@ func (c *packetConn) Close() error {
 func (c *packetConn) shut() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.closed, c.queue = true, nil
+	c.closed = true
+	c.queue = nil
 	if c.timer != nil {
 		c.timer.Stop()
 	}

@@ -73,7 +73,8 @@ func (p *pipe) receive() {
 				return
 			}
 		}
-		p.flight, p.flying = p.flight[1:], p.flying-next.size
+		p.flight = p.flight[1:]
+		p.flying = p.flying - next.size
 	}
 }
 
@@ -125,7 +126,8 @@ func (p *pipe) take(b []byte) (int, error) {
 			n := copy(b, p.buf[p.head:arrived])
 			p.head += n
 			if p.head == len(p.buf) {
-				p.buf, p.head = p.buf[:0], 0
+				p.buf = p.buf[:0]
+				p.head = 0
 			}
 			p.change.Broadcast()
 			return n, nil
@@ -164,7 +166,8 @@ func (p *pipe) put(b []byte) (n int, err error) {
 			p.compact()
 			k := min(room, len(b), maxSegment)
 			p.buf = append(p.buf, b[:k]...)
-			n, b = n+k, b[k:]
+			n = n + k
+			b = b[k:]
 			p.send(k)
 			continue
 		}
@@ -195,8 +198,11 @@ func (p *pipe) end() {
 func (p *pipe) abandon() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.gone, p.buf, p.head = true, nil, 0
-	p.flight, p.flying = nil, 0
+	p.gone = true
+	p.buf = nil
+	p.head = 0
+	p.flight = nil
+	p.flying = 0
 	p.set(&p.arrival, time.Time{})
 	p.set(&p.readerProbes, time.Time{})
 }
@@ -214,8 +220,10 @@ var _ net.Conn = (*conn)(nil)
 
 // pair makes a stream between two hosts. The network's lock is held.
 func pair(a *Host, from netip.AddrPort, b *Host, to netip.AddrPort) (near, far *conn) {
-	ab, ba := a.net.route(a.machine, b.machine), a.net.route(b.machine, a.machine)
-	there, back := newPipe(ab, ba), newPipe(ba, ab)
+	ab := a.net.route(a.machine, b.machine)
+	ba := a.net.route(b.machine, a.machine)
+	there := newPipe(ab, ba)
+	back := newPipe(ba, ab)
 	near = &conn{host: a, local: from, remote: to, in: back, out: there, peerMachine: b.machine}
 	far = &conn{host: b, local: to, remote: from, in: there, out: back, peerMachine: a.machine}
 	return near, far

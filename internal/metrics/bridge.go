@@ -44,7 +44,8 @@ func Bridge(reg prometheus.Registerer) error {
 	hc := hashi.DefaultConfig("botnode")
 	hc.EnableHostname, hc.EnableRuntimeMetrics = false, false // the registry has the runtime's own
 	ac := armon.DefaultConfig("botnode")
-	ac.EnableHostname, ac.EnableRuntimeMetrics = false, false
+	ac.EnableHostname = false
+	ac.EnableRuntimeMetrics = false
 	_, herr := hashi.NewGlobal(hc, h)
 	_, aerr := armon.NewGlobal(ac, a)
 	return errors.Join(herr, aerr, reg.Register(newBridge(inner)))

@@ -15,7 +15,8 @@ import (
 // Handler serves a registry at /metrics. With ?deprecated=false it leaves out the deprecated names.
 func Handler(reg prometheus.Gatherer) http.Handler {
 	o := promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 20 * time.Second}
-	all, current := promhttp.HandlerFor(reg, o), promhttp.HandlerFor(currentOnly{reg}, o)
+	all := promhttp.HandlerFor(reg, o)
+	current := promhttp.HandlerFor(currentOnly{reg}, o)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		with := true
 		if text := r.URL.Query().Get("deprecated"); text != "" {

@@ -55,7 +55,8 @@ func Of(event string, raw []byte) Origin {
 	o := Origin{Guild: id(f.guild), Channel: id(f.channel), User: f.userID(), Message: id(f.message)}
 	switch {
 	case event == discord.EventMessageCreate, event == discord.EventMessageUpdate, event == discord.EventMessageDelete:
-		o.Message, o.Content = id(f.id), f.content
+		o.Message = id(f.id)
+		o.Content = f.content
 	case event == discord.EventInteractionCreate:
 		o.Message, o.Kind = id(f.id), kinds[number(f.kind)]
 		o.Name = interactionName(o.Kind, f.data)

@@ -85,7 +85,8 @@ func writeAll(set fileset.Set, dir string) error {
 }
 
 func write(root *os.Root, f *fileset.File) error {
-	name, mode := filepath.FromSlash(f.Path), fs.FileMode(0o700)
+	name := filepath.FromSlash(f.Path)
+	mode := fs.FileMode(0o700)
 	if err := root.MkdirAll(filepath.Dir(name), mode); err != nil {
 		return err
 	}

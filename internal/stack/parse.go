@@ -48,9 +48,11 @@ func (p *parser) read(line string) {
 	case strings.HasPrefix(line, " "):
 		p.readPython(line)
 	case p.inPython:
-		p.message, p.inPython = line, false
+		p.message = line
+		p.inPython = false
 	default:
-		p.inNode, p.emitted = false, strings.HasPrefix(line, "Emitted '")
+		p.inNode = false
+		p.emitted = strings.HasPrefix(line, "Emitted '")
 		if m := nodeSource.FindStringSubmatch(line); m != nil {
 			p.source = frame("", nodePath(m[1]), m[2])
 		} else if nodeError.MatchString(line) {
@@ -64,11 +66,14 @@ func (p *parser) readNode(line string) {
 		return
 	}
 	if !p.inNode {
-		p.stack, p.message = nil, p.heading
+		p.stack = nil
+		p.message = p.heading
 		if p.source.File != "" && strings.HasPrefix(p.heading, "SyntaxError") {
 			p.stack = Stack{p.source}
 		}
-		p.inNode, p.heading, p.source = true, "", Frame{}
+		p.inNode = true
+		p.heading = ""
+		p.source = Frame{}
 	}
 	if m := matchNodeCall(line); m != nil {
 		p.stack = append(p.stack, frame(m[1], nodePath(m[2]), m[3]))
@@ -99,7 +104,9 @@ func (p *parser) readPython(line string) {
 		return
 	}
 	if !p.inPython {
-		p.stack, p.message, p.inPython = nil, "", true
+		p.stack = nil
+		p.message = ""
+		p.inPython = true
 	}
 	p.stack = slices.Insert(p.stack, 0, frame(m[3], m[1], m[2]))
 }

@@ -187,7 +187,8 @@ func (d *decoder) bool() bool { return d.Uint(1) == 1 }
 // bytes returns the next n bytes, without copying them.
 func (d *decoder) bytes(n uint64) []byte {
 	if n > uint64(len(d.Rest)) {
-		d.Bad, d.Rest = true, nil
+		d.Bad = true
+		d.Rest = nil
 		return nil
 	}
 	b := d.Rest[:n]

@@ -150,6 +150,7 @@ func (s *Store) SetBot(ctx context.Context, name string, identity uint64) error 
 	if s.state.Bots == nil {
 		s.state.Bots = make(map[string]uint64)
 	}
-	s.state.Bots[name], s.unsaved = identity, true
+	s.state.Bots[name] = identity
+	s.unsaved = true
 	return s.save()
 }

@@ -70,7 +70,8 @@ func addEntry(bucket []byte, entry uint32) []byte {
 
 // candidates returns the blocks that may have a record with want's fields. It does without a bucket that can't be read.
 func candidates(blocks []blockRef, want *head, read func(bucket int) ([]byte, error)) []blockRef {
-	hits, needed := make([]uint8, len(blocks)), uint8(0)
+	hits := make([]uint8, len(blocks))
+	needed := uint8(0)
 	for i, f := range &want.fields {
 		if len(f) == 0 {
 			continue

@@ -79,9 +79,12 @@ func (n *Notes) CopyTo(run *Run) (skipped Reason) {
 		return ""
 	}
 	if d.rejected && run.End == Done {
-		run.End, run.Err = Rejected, d.text
+		run.End = Rejected
+		run.Err = d.text
 	}
-	run.ErrorID, run.Timers = d.errorID, append(run.Timers, d.timers...)
-	run.Stack, run.RefusedAt = d.panicked, maps.Clone(d.refusedAt)
+	run.ErrorID = d.errorID
+	run.Timers = append(run.Timers, d.timers...)
+	run.Stack = d.panicked
+	run.RefusedAt = maps.Clone(d.refusedAt)
 	return d.skipped
 }

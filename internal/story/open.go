@@ -55,7 +55,9 @@ func Open(o Options) *Store {
 			s.recordGap(Gap{Until: now.Add(-was), Cause: Expired, SeenOnly: class(c) == seen})
 		}
 	}
-	s.state.Open, s.state.At, s.unsaved = true, now, true
+	s.state.Open = true
+	s.state.At = now
+	s.unsaved = true
 	s.report(errors.Join(err, s.save()))
 	return s
 }

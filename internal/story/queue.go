@@ -61,8 +61,10 @@ func (q *queue) take(spare [classes][]byte) (waiting [classes][]byte, dropped []
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	waiting, dropped = q.waiting, q.dropped
-	q.waiting, q.dropped = spare, nil
+	waiting = q.waiting
+	dropped = q.dropped
+	q.waiting = spare
+	q.dropped = nil
 	return waiting, dropped
 }
 

@@ -43,7 +43,8 @@ func (l *Requests) Observe(r Request, waits Wait) {
 func (l *Requests) CopyTo(run *Run) (waits Wait) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	run.Requests, run.Omitted = nil, l.omitted
+	run.Requests = nil
+	run.Omitted = l.omitted
 	for _, o := range l.list {
 		if o.waits != "" {
 			took := time.Since(o.Began)

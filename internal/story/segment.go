@@ -164,7 +164,8 @@ func decodeTable(b []byte) (*table, error) {
 	}
 	t := &table{written: d.time()}
 	t.blocks = list(d, func() blockRef {
-		at, from := next(), int64(d.fixed())
+		at := next()
+		from := int64(d.fixed())
 		return blockRef{at, span{from, from + int64(d.uint())}}
 	})
 	t.buckets = make([]frameRef, buckets)

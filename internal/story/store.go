@@ -60,7 +60,8 @@ func (s *Store) Record(r *Record) {
 		return
 	}
 	own := *r
-	own.Node, own.Version = cmp.Or(r.Node, s.o.Node), cmp.Or(r.Version, s.o.Version)
+	own.Node = cmp.Or(r.Node, s.o.Node)
+	own.Version = cmp.Or(r.Version, s.o.Version)
 	if !s.o.Text {
 		own.Event.Text = ""
 	}
@@ -98,7 +99,9 @@ func (s *Store) Close() {
 	for c := range classes {
 		_ = s.finish(c) // Open does it then
 	}
-	s.state.Open, s.state.At, s.unsaved = false, time.Now(), true
+	s.state.Open = false
+	s.state.At = time.Now()
+	s.unsaved = true
 	s.report(s.save())
 	s.closed = true
 }

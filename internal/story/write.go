@@ -71,7 +71,8 @@ func (s *Store) append(c class, block []byte, now time.Time) error {
 	if s.current[c] == nil {
 		s.begin(c, now)
 	}
-	seg, frame := s.current[c], s.pack(block)
+	seg := s.current[c]
+	frame := s.pack(block)
 	if err := s.o.Folder.write(seg.name, seg.size, frame); err != nil {
 		if seg.size == 0 {
 			err = errors.Join(err, s.remove(seg))
@@ -117,7 +118,8 @@ func (s *Store) finish(c class) error {
 		return err
 	}
 	seg.size += int64(len(footer))
-	seg.builder, s.current[c] = nil, nil
+	seg.builder = nil
+	s.current[c] = nil
 	return nil
 }
 

@@ -5,10 +5,12 @@ import "strings"
 
 // Closest returns the known word that a mistyped one may stand for, or "".
 func Closest(word string, known []string) string {
-	best, least := "", min(max(2, len(word)/3)+1, len(word))
+	best := ""
+	least := min(max(2, len(word)/3)+1, len(word))
 	for _, k := range known {
 		if d := distance(fold(word), fold(k)); d < least {
-			best, least = k, d
+			best = k
+			least = d
 		}
 	}
 	return best

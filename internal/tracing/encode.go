@@ -40,7 +40,8 @@ var statusCodes = map[codes.Code]tracepb.Status_StatusCode{
 }
 
 func encodeSpan(s sdk.ReadOnlySpan) *tracepb.Span {
-	traceID, spanID := s.SpanContext().TraceID(), s.SpanContext().SpanID()
+	traceID := s.SpanContext().TraceID()
+	spanID := s.SpanContext().SpanID()
 	out := &tracepb.Span{
 		TraceId: traceID[:], SpanId: spanID[:], TraceState: s.SpanContext().TraceState().String(),
 		Name: valid(s.Name()), Kind: tracepb.Span_SpanKind(s.SpanKind()), Attributes: encodeAttributes(s.Attributes()),
@@ -56,7 +57,8 @@ func encodeSpan(s sdk.ReadOnlySpan) *tracepb.Span {
 		})
 	}
 	for _, l := range s.Links() {
-		traceID, spanID := l.SpanContext.TraceID(), l.SpanContext.SpanID()
+		traceID := l.SpanContext.TraceID()
+		spanID := l.SpanContext.SpanID()
 		out.Links = append(out.Links, &tracepb.Span_Link{
 			TraceId: traceID[:], SpanId: spanID[:], Attributes: encodeAttributes(l.Attributes),
 		})

@@ -52,7 +52,9 @@ type score struct{ seen, answered, deleted uint8 }
 
 func (s *score) see() {
 	if s.seen == 64 {
-		s.seen, s.answered, s.deleted = s.seen/2, s.answered/2, s.deleted/2
+		s.seen = s.seen / 2
+		s.answered = s.answered / 2
+		s.deleted = s.deleted / 2
 	}
 	s.seen++
 }

@@ -94,7 +94,8 @@ func loneTags(text []byte) map[[2]int]bool {
 			out[[2]int{line, column}] = true
 		}
 		if r == '\n' {
-			line, column = line+1, 0
+			line = line + 1
+			column = 0
 		}
 	}
 	return out

@@ -14,7 +14,8 @@ type Reader struct {
 func (r *Reader) Uint(bits int) uint64 {
 	v, n := binary.Uvarint(r.Rest)
 	if r.Bad || n <= 0 || bits < 64 && v>>bits != 0 {
-		r.Bad, r.Rest = true, nil
+		r.Bad = true
+		r.Rest = nil
 		return 0
 	}
 	r.Rest = r.Rest[n:]
@@ -25,7 +26,8 @@ func (r *Reader) Uint(bits int) uint64 {
 func (r *Reader) Text() string {
 	n := r.Uint(64)
 	if n > uint64(len(r.Rest)) {
-		r.Bad, r.Rest = true, nil
+		r.Bad = true
+		r.Rest = nil
 		return ""
 	}
 	s := string(r.Rest[:n])

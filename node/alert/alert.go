@@ -75,13 +75,16 @@ func (a *Alerter) alertHealth(ctx context.Context, st *api.Status, now time.Time
 	case ok && a.told == nil, !ok && len(fresh) == 0:
 		a.changed = time.Time{}
 	case a.changed.IsZero() || ok != a.wasOK:
-		a.changed, a.wasOK = now, ok
+		a.changed = now
+		a.wasOK = ok
 	case now.Sub(a.changed) < settleTime:
 	case !a.send(ctx, healthMessage(st)):
 	case ok:
-		a.told, a.changed = nil, time.Time{}
+		a.told = nil
+		a.changed = time.Time{}
 	default:
-		a.told, a.changed = append(a.told, fresh...), time.Time{}
+		a.told = append(a.told, fresh...)
+		a.changed = time.Time{}
 	}
 }
 

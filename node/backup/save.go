@@ -129,7 +129,8 @@ func (a *saver) save() error {
 		if err != nil {
 			return "", err
 		}
-		f.index, f.at = h.Index, h.Created
+		f.index = h.Index
+		f.at = h.Created
 		f.name = h.FileName()
 		if info, bad := to.Stat(); bad == nil {
 			f.size = info.Size()
@@ -192,7 +193,8 @@ func (a *saver) note(f file, err error) {
 	if err != nil {
 		a.failed = err.Error()
 	} else {
-		a.last, a.size = f.at, f.size
+		a.last = f.at
+		a.size = f.size
 	}
 	if a.manager.o.Saved != nil {
 		a.manager.o.Saved(a.last, a.size, err)

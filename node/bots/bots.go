@@ -98,7 +98,8 @@ func New(o Options) *Bots {
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	for _, s := range o.Bots {
 		b := &Bot{Spec: s, bots: a, asking: make(chan struct{}, 1)}
-		a.all, a.named[s.Name] = append(a.all, b), b
+		a.all = append(a.all, b)
+		a.named[s.Name] = b
 	}
 	return a
 }

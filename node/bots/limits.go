@@ -41,7 +41,8 @@ func (a *Bots) limiterOf(req []byte) (*rest.Cluster, string, []byte, error) {
 	if read <= 0 || size > uint64(len(req)-read) {
 		return nil, "", nil, errors.New("malformed rate limiter message; the sender may run another version")
 	}
-	bot, msg := string(req[read:read+int(size)]), req[read+int(size):]
+	bot := string(req[read : read+int(size)])
+	msg := req[read+int(size):]
 	b := a.named[bot]
 	if b == nil {
 		return nil, "", nil, errors.New("this node does not run bot " + bot)
@@ -74,7 +75,8 @@ func (b *Bot) clusterLimiter() *rest.Cluster {
 func (a *Bots) leader() rest.Leader {
 	var l rest.Leader
 	known := a.o.Node.Leader()
-	l.Term, l.ID = known.Term, known.ID
+	l.Term = known.Term
+	l.ID = known.ID
 	a.o.State.View(func(s *fsm.State) {
 		for _, id := range s.Nodes() {
 			if node, ok := s.Node(id); ok && node.Up {
@@ -83,7 +85,8 @@ func (a *Bots) leader() rest.Leader {
 		}
 	})
 	if a.hasOldLimiters() {
-		l.ID, l.None = "", true
+		l.ID = ""
+		l.None = true
 	}
 	return l
 }

@@ -33,7 +33,8 @@ func (m memory) view(f func(*fsm.Bot)) {
 // Recall implements rest.Memory.
 func (m memory) Recall(name string) (rest.Remembered, bool) {
 	var answer fsm.Answer
-	now, ok := m.bots.o.Wall().UnixMilli(), false
+	now := m.bots.o.Wall().UnixMilli()
+	ok := false
 	m.view(func(b *fsm.Bot) { answer, ok = b.Answer(name, now) })
 	return rest.Remembered(answer), ok
 }

@@ -38,7 +38,8 @@ func permissionsOf(c *cache.Cache, path string) uint64 {
 			data = append(append(data, jsonscan.Get(object, name)...), 0)
 		}
 	}
-	guild, members := ids[0], ids[1:]
+	guild := ids[0]
+	members := ids[1:]
 	if strings.HasPrefix(path, "/channels/") {
 		guild, _ = c.ChannelGuild(ids[0])
 		members = nil

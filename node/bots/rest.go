@@ -34,7 +34,8 @@ func (b *Bot) config() fsm.Config {
 // client returns the transport for the API that the replicated configuration names.
 func (b *Bot) client() (*rest.RoundTripper, string, error) {
 	config := b.config()
-	api, limit := config.API, globalLimit(&config)
+	api := config.API
+	limit := globalLimit(&config)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.limiter == nil {
@@ -79,7 +80,8 @@ func (b *Bot) client() (*rest.RoundTripper, string, error) {
 	if b.trip != nil {
 		b.trip.Close()
 	}
-	b.trip, b.api = trip, api
+	b.trip = trip
+	b.api = api
 	return trip, api, nil
 }
 

@@ -76,7 +76,8 @@ func (a *Bots) checkToken(bot, token string) error {
 	case strings.ContainsFunc(token, invalid):
 		return bad("contains whitespace or another invalid character")
 	}
-	known, says := a.cachedID(bot), userOf(token)
+	known := a.cachedID(bot)
+	says := userOf(token)
 	if known != 0 && says != "" && says != fmt.Sprint(known) {
 		return errs.WithHint(fmt.Errorf("%w: the token belongs to another bot account", errs.ErrRefused),
 			"check that you copied the right bot's token, or select another bot with --bot")

@@ -87,7 +87,8 @@ func (c *Clock) Follow(ctx context.Context) {
 	)
 	for {
 		if now := c.o.Voters(); wrong || !slices.Equal(now, voters) || time.Since(last) >= pollEvery {
-			voters, last = now, time.Now()
+			voters = now
+			last = time.Now()
 			fault, enough := c.poll(ctx, voters)
 			c.o.OnPoll(fault)
 			wrong = fault != Fault{} || !enough

@@ -36,7 +36,8 @@ func (t *track) observe(at time.Duration, wall time.Time) (jumped bool) {
 	origin := wall.Round(0).Add(-at)
 	jumped = !t.origin.IsZero() && !near(origin, t.origin)
 	if jumped {
-		t.before, t.settled = t.earliest(at), at+settle
+		t.before = t.earliest(at)
+		t.settled = at + settle
 	}
 	if jumped || t.origin.IsZero() {
 		t.steadySince = at
@@ -69,7 +70,8 @@ type view struct {
 
 // advance moves the view to another moment, and reports whether this machine's clock has jumped.
 func (v *view) advance(at time.Duration, wall time.Time) (jumped bool) {
-	v.at, v.wall = at, wall
+	v.at = at
+	v.wall = wall
 	return v.own.observe(at, wall)
 }
 

@@ -98,7 +98,9 @@ func (m *Member) joinState(req peers.Request) membership.JoinState {
 		s.LeaderAddr, _ = m.o.Peers.AddrOf(l.ID)
 	}
 	if twin, ok := m.o.Gossip.Lookup(req.ID); ok && twin.Status == membership.Alive {
-		s.Twin, s.TwinAddr, s.TwinIncarnation = true, twin.ClusterAddr, twin.Incarnation
+		s.Twin = true
+		s.TwinAddr = twin.ClusterAddr
+		s.TwinIncarnation = twin.Incarnation
 	}
 	return s
 }

@@ -179,7 +179,8 @@ func (m *Member) bootstrapUnlessMember() error {
 // that node is joined. Otherwise, once enough nodes answer, the node with the lowest address bootstraps the
 // cluster, which may be this one.
 func (m *Member) shouldJoin(ctx context.Context, peer string) bool {
-	up, lowest := 1, m.o.Transport.Addr()
+	up := 1
+	lowest := m.o.Transport.Addr()
 	asked := ""
 	for _, addr := range m.o.Join {
 		if addr == m.o.Transport.Addr() {

@@ -34,7 +34,8 @@ func (p *bootstrapPause) begin() error {
 			return err
 		}
 	}
-	p.at, p.marked = time.Now(), p.o.Dir != ""
+	p.at = time.Now()
+	p.marked = p.o.Dir != ""
 	return nil
 }
 
@@ -43,7 +44,8 @@ func (p *bootstrapPause) resume() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if _, err := os.Stat(filepath.Join(p.o.Dir, bootstrapFile)); p.o.Dir != "" && err == nil {
-		p.at, p.marked = time.Now(), true
+		p.at = time.Now()
+		p.marked = true
 	}
 }
 

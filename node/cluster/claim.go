@@ -217,7 +217,8 @@ func (s *claims) claimed(c *claim) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.rival, s.rivalAt = Elsewhere{Cluster: c.Cluster, Addr: c.Addr}, time.Now()
+	s.rival = Elsewhere{Cluster: c.Cluster, Addr: c.Addr}
+	s.rivalAt = time.Now()
 	at := logthrottle.Now()
 	s.logged.Add(c.Cluster, func(int) {
 		s.o.Log.Error("two clusters are running this bot, so each event is handled twice: stop one of the clusters",

@@ -24,7 +24,8 @@ func (l *Leader) logConfigDiff(b *BotSeed, current *fsm.Config) {
 // address.
 func differing(a, b fsm.Config) (keys []string) {
 	a.Intents, b.Intents, a.API, b.API = 0, 0, "", ""
-	x, y := fieldsOf(a), fieldsOf(b)
+	x := fieldsOf(a)
+	y := fieldsOf(b)
 	for field := range x {
 		if !bytes.Equal(x[field], y[field]) {
 			keys = append(keys, ConfigKey(field))

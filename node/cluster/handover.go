@@ -112,7 +112,8 @@ type progress struct {
 // stuck reports whether to give up, given the node's current shard count.
 func (p *progress) stuck(now time.Time, shards int) bool {
 	if shards < p.shards {
-		p.shards, p.last = shards, now
+		p.shards = shards
+		p.last = now
 	}
 	return now.Sub(p.last) >= moveTimeout
 }

@@ -36,7 +36,8 @@ func (m *Member) registrationDue() bool {
 // followRegistration registers the process with the cluster, again after a restore, until ctx ends.
 func (m *Member) followRegistration(ctx context.Context) {
 	for {
-		changed, look := m.o.State.TopologyChanged(), time.Second
+		changed := m.o.State.TopologyChanged()
+		look := time.Second
 		if m.registrationDue() {
 			look = 100 * time.Millisecond // leader and membership changes aren't signalled
 			if m.o.Raft.Leader().Known && m.o.State.Member() {

@@ -37,7 +37,8 @@ func stepDown(ctx context.Context, self string, r leadership) error {
 		case l.Known && l.ID != self:
 			return nil
 		case l.Known:
-			failed, again = r.TransferLeadership(ctx, ""), stepDownRetry
+			failed = r.TransferLeadership(ctx, "")
+			again = stepDownRetry
 		}
 		if err := pause.For(ctx, again); err != nil {
 			return errors.Join(err, failed)

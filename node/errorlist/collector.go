@@ -65,7 +65,8 @@ func (c *Collector) encode(r *story.Record, run story.Run) []byte {
 	kept.Event.Text = ""
 	if run.Final || run.End == story.Done || run.End == story.Late {
 		run.Err = cut(c.Hide(run.Err), maxText)
-		kept.Arrival, kept.Runs = r.Arrival, []story.Run{run}
+		kept.Arrival = r.Arrival
+		kept.Runs = []story.Run{run}
 	}
 	return kept.Encode()
 }

@@ -102,7 +102,8 @@ func thrown(r *story.Run) failure {
 	f := failure{kind: api.ErrorFailed, title: "Error", text: r.Err, cause: causeOf(r.Err), stack: r.Stack}
 	switch m := class.FindStringSubmatch(r.Err); {
 	case !ofWorker(r) && strings.HasPrefix(r.Err, "panic: "):
-		f.kind, f.title = api.ErrorPanicked, "Panic"
+		f.kind = api.ErrorPanicked
+		f.title = "Panic"
 	case !ofWorker(r):
 	case r.End == story.TimedOut:
 		f.title = "A listener took longer than --worker-event-timeout"
@@ -123,7 +124,8 @@ func crash(r *story.Run) failure {
 		return f
 	}
 	f.title += " (" + m[1] + ")"
-	f.text, f.cause = r.Crash[len(m[0]):], m[1]
+	f.text = r.Crash[len(m[0]):]
+	f.cause = m[1]
 	if r.Stack != nil { // otherwise the text is whatever it printed last
 		f.cause += causeOf(f.text)
 	}
@@ -159,7 +161,8 @@ func handlerOf(e *story.Event, r *story.Run) string {
 // group returns a group with only this error. Its site has neither the line nor the number of a closure, or each
 // release would bring all errors anew.
 func (f *failure) group(e *story.Event, r *story.Run) fsm.ErrorGroup {
-	own, handler := f.stack.Own(), handlerOf(e, r)
+	own := f.stack.Own()
+	handler := handlerOf(e, r)
 	site := hash(e.Bot, f.kind, handler, own.Base(), strings.TrimRight(own.Function, ".0123456789"))
 	id := hash(site, f.cause)
 	if f.kind == api.ErrorRefused {

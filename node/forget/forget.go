@@ -90,7 +90,8 @@ func (e *Eraser) erase(ctx context.Context) error {
 	var every time.Duration
 	e.State.View(func(s *fsm.State) {
 		every, _ = purgeInterval(s)
-		done, scanned := s.ErasedBy(e.ID), s.Scanned()
+		done := s.ErasedBy(e.ID)
+		scanned := s.Scanned()
 		waiting = slices.DeleteFunc(s.Erasures(), func(x fsm.Erasure) bool { return x.N <= done || x.N > scanned })
 	})
 	if len(waiting) == 0 {

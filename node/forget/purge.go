@@ -23,7 +23,8 @@ func purgeInterval(s *fsm.State) (every time.Duration, bounded bool) {
 	}
 	for _, name := range s.BotNames() {
 		if p, ok := period(s.Bot(name)); ok && (!bounded || p < every) {
-			every, bounded = p, true
+			every = p
+			bounded = true
 		}
 	}
 	return every, bounded

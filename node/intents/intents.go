@@ -145,7 +145,8 @@ func (f *Follower) await(ctx context.Context, want discord.Intents) (refused dis
 		var missing, dropped discord.Intents
 		once, cancel := context.WithTimeout(ctx, pollEvery)
 		_ = f.State.Await(once, func(s *fsm.State) bool { // on timeout, ask the owners
-			missing, dropped = want, want
+			missing = want
+			dropped = want
 			if b := s.Bot(f.Bot); b != nil {
 				missing, dropped = want&^sessionIntents(b), want&^discord.Intents(b.Config.Intents)
 			}

@@ -53,7 +53,8 @@ func (f *Follower) denied(ctx context.Context, intents discord.Intents) discord.
 func (f *Follower) remember(intents discord.Intents) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.refused, f.refusedAt = intents, time.Now()
+	f.refused = intents
+	f.refusedAt = time.Now()
 }
 
 // gatewayRefuses reports whether a shard's last attempt at a new session was closed for its intents.

@@ -49,7 +49,8 @@ func (k *Keys) CreateJoinToken(ctx context.Context, life time.Duration) (out api
 		return out, err
 	}
 	_, err = k.state.Change(ctx, func(s *fsm.State) (fsm.Command, error) {
-		authority, now := s.Trust().Authority(), time.Now()
+		authority := s.Trust().Authority()
+		now := time.Now()
 		t := trust.NewJoinToken(authority.Epoch, authority.Cert)
 		kept := fsm.JoinToken{ID: t.ID, Hash: t.Hash(), Expires: now.Add(life).UnixMilli()}
 		out = admin.JoinTokenOf(kept, authority.Epoch)
@@ -71,7 +72,8 @@ func (k *Keys) TLS() api.TLS {
 	out.Enabled = true
 	k.state.View(func(s *fsm.State) {
 		t := s.Trust()
-		out.Epoch, out.Next = t.Epoch, t.Next
+		out.Epoch = t.Epoch
+		out.Next = t.Next
 		for _, a := range t.Authorities {
 			out.Authorities = append(out.Authorities, api.TLSAuthority{
 				Epoch: a.Epoch, Fingerprint: trust.Fingerprint(a.Cert), Certificate: trust.PEM(a.Cert),

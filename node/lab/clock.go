@@ -42,7 +42,8 @@ func (l *Lab) next(end time.Time) (at time.Time, due bool) {
 	at = end
 	sooner := func(t time.Time) {
 		if t.Before(at) {
-			at, due = t, true
+			at = t
+			due = true
 		}
 	}
 	schedules := l.schedules()

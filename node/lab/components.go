@@ -45,7 +45,9 @@ func (l *Lab) Find(c Click) (sim.Interact, error) {
 	case found.Disabled && !c.Unchecked:
 		return in, fmt.Errorf("the button or menu %q is disabled", c.Name)
 	}
-	in.Type, in.Channel, in.Message = interactionComponent, channel, message
+	in.Type = interactionComponent
+	in.Channel = channel
+	in.Message = message
 	in.Data = map[string]any{"component_type": found.Type, "custom_id": found.CustomID}
 	if found.Menu {
 		in.Data["values"] = append([]string{}, c.Values...)
@@ -72,6 +74,7 @@ func Submission(by sim.Interact, customID string, inputs map[string]string) sim.
 			map[string]any{"type": componentText, "custom_id": id, "value": inputs[id]},
 		}})
 	}
-	by.Type, by.Data = interactionModal, map[string]any{"custom_id": customID, "components": rows}
+	by.Type = interactionModal
+	by.Data = map[string]any{"custom_id": customID, "components": rows}
 	return by
 }

@@ -225,10 +225,14 @@ func (l *Lab) peer() string {
 func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
 	proc := &incarnation{host: l.net.HostOn(m.number), gone: make(chan struct{})}
 	p := l.o.Program(id)
-	proc.want, proc.schedules = p.Interests, p.Schedules
-	proc.opens, proc.finishes = p.Open != nil, p.Finish != nil
+	proc.want = p.Interests
+	proc.schedules = p.Schedules
+	proc.opens = p.Open != nil
+	proc.finishes = p.Finish != nil
 	seed := fsm.DefaultConfig()
-	seed.API, seed.Intents, seed.Caches = l.discord.APIURL(), uint64(p.Intents), p.Caches
+	seed.API = l.discord.APIURL()
+	seed.Intents = uint64(p.Intents)
+	seed.Caches = p.Caches
 	o := node.Options{
 		ID: id, ClusterAddr: m.addr, Bootstrap: bootstrap, Version: l.o.Version, Memory: m.memory, Network: proc.host,
 		ClusterTLS: l.o.TLS, Clock: l.Now, Excused: l.o.Discord.Excused,
@@ -292,7 +296,8 @@ func (l *Lab) Kill(id string) bool {
 	if m.memory != nil {
 		m.memory = m.memory.Clone()
 	}
-	m.proc, m.killed = nil, append(m.killed, p)
+	m.proc = nil
+	m.killed = append(m.killed, p)
 	go func() {
 		p.err = p.process.Kill()
 		close(p.gone)

@@ -81,8 +81,12 @@ func (*Cluster) answerClock(context.Context, peers.Request) (peers.Answer, error
 func (c *Cluster) examineLocal(ctx context.Context) peers.Examination {
 	r := c.Raft
 	e := peers.Examination{ClockMS: time.Now().UnixMilli()}
-	e.ID, e.SyncMS, e.FreeBytes, e.FreePercent = c.Self.ID, -1, -1, -1
-	e.Linked, e.Gossips = []string{}, []string{}
+	e.ID = c.Self.ID
+	e.SyncMS = -1
+	e.FreeBytes = -1
+	e.FreePercent = -1
+	e.Linked = []string{}
+	e.Gossips = []string{}
 	for _, s := range r.Servers() {
 		if s.ID == c.Self.ID {
 			continue

@@ -36,7 +36,8 @@ func (l *Local) Ready() []admin.Check {
 		}
 		return admin.Check{Name: name, Problem: problem}
 	}
-	commit, applied := l.Raft.CommitIndex(), l.Raft.AppliedIndex()
+	commit := l.Raft.CommitIndex()
+	applied := l.Raft.AppliedIndex()
 	waiting := l.Manager.Waiting()
 	return []admin.Check{
 		check("member", false, ""),

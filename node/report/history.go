@@ -160,7 +160,8 @@ func (h *History) recordLocal(ctx context.Context) {
 
 // count records the bots' totals.
 func (h *History) count() {
-	read, sent := make(map[string]uint64), h.Bots.Usage().Requests
+	read := make(map[string]uint64)
+	sent := h.Bots.Usage().Requests
 	for ref, s := range h.Manager.Status() {
 		read[ref.Bot] += s.Read
 	}

@@ -128,7 +128,8 @@ func (l *Local) Report() status.Report {
 	}
 	rep.Bots, rep.Refused = l.Bots.Names(), l.Bots.Usage().Refused
 	if r := l.rates.Load(); r != nil {
-		rep.EventsPerS, rep.RESTPerSOf = r.events, r.rest
+		rep.EventsPerS = r.events
+		rep.RESTPerSOf = r.rest
 		for _, n := range r.rest {
 			rep.RESTPerS += n
 		}

@@ -23,7 +23,9 @@ func (l *Local) measureRates(ctx context.Context) {
 		if time.Since(at) < time.Second/2 {
 			return // the tick before was late, and a rate of the few milliseconds since would be 0 or huge
 		}
-		now, read, sent := time.Now(), uint64(0), l.Bots.Usage().Requests
+		now := time.Now()
+		read := uint64(0)
+		sent := l.Bots.Usage().Requests
 		for _, s := range l.Manager.Status() {
 			read += s.Read
 		}
@@ -34,6 +36,8 @@ func (l *Local) measureRates(ctx context.Context) {
 			r.rest[bot] = per(n, requests[bot])
 		}
 		l.rates.Store(r)
-		at, events, requests = now, read, sent
+		at = now
+		events = read
+		requests = sent
 	})
 }

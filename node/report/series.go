@@ -107,7 +107,8 @@ func (h *History) saveSeries(ctx context.Context) {
 	if h.Dir == "" {
 		return
 	}
-	path, store := filepath.Join(h.Dir, SeriesFile), h.Recorder.Series
+	path := filepath.Join(h.Dir, SeriesFile)
+	store := h.Recorder.Series
 	if err := readSeries(path, store); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		h.Log.Info("can't read the console's saved chart data", zap.Error(err))
 	}

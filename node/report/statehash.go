@@ -105,7 +105,8 @@ func (c *HashChecker) digestsAt(ctx context.Context, index uint64) (map[string]f
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mu sync.Mutex
-	votes, voters := make(map[string]fsm.Digest), 0
+	votes := make(map[string]fsm.Digest)
+	voters := 0
 	var asking sync.WaitGroup
 	servers := c.Raft.Servers()
 	for _, s := range servers {

@@ -149,10 +149,12 @@ func (c *Cluster) facts(st *api.Status, reports map[string]status.Report) status
 	}
 	f.Holds = c.Member.Leader().Holds()
 	if t := c.Member.LastJoinFailure(); t != nil {
-		f.JoinPeer, f.JoinError = t.Peer, t.Err
+		f.JoinPeer = t.Peer
+		f.JoinError = t.Err
 	}
 	if other, present := c.Member.Rival(); present {
-		f.Rival.Cluster, f.Rival.Addr = other.Cluster, other.Addr
+		f.Rival.Cluster = other.Cluster
+		f.Rival.Addr = other.Addr
 	}
 	c.State.View(func(s *fsm.State) {
 		f.RemovedBots = s.RemovedBots()
@@ -190,7 +192,8 @@ func (c *Cluster) nodes(reports map[string]status.Report) []api.Node {
 			ID: s.ID, ClusterAddr: s.Addr, Voter: s.Voter, State: "unknown", Status: "dead", LastContactMS: -1,
 		}
 		if m, ok := c.Members.Lookup(s.ID); ok {
-			node.ClusterAddr, node.HTTPAddr = m.ClusterAddr, m.HTTPAddr
+			node.ClusterAddr = m.ClusterAddr
+			node.HTTPAddr = m.HTTPAddr
 			node.Version, node.Status = m.Version, m.Status.String()
 			node.Alive = m.Status == membership.Alive
 			if node.Alive && !c.Peers.Linked(fsm.NodeRef{ID: m.ID, Inc: m.Incarnation}) {
@@ -198,11 +201,18 @@ func (c *Cluster) nodes(reports map[string]status.Report) []api.Node {
 			}
 		}
 		if rep, ok := reports[s.ID]; ok {
-			node.State, node.Alive, node.Status = rep.State, true, "alive"
-			node.AppliedIndex, node.UptimeS, node.Version = rep.Applied, rep.UptimeS, rep.Version
-			node.EventsPerS, node.MemoryBytes = rep.EventsPerS, rep.Memory
-			node.Fresh, node.CatchingUp = rep.Fresh, rep.CatchingUp
-			node.ProxyAddr, node.Clients = rep.ProxyAddr, rep.Clients
+			node.State = rep.State
+			node.Alive = true
+			node.Status = "alive"
+			node.AppliedIndex = rep.Applied
+			node.UptimeS = rep.UptimeS
+			node.Version = rep.Version
+			node.EventsPerS = rep.EventsPerS
+			node.MemoryBytes = rep.Memory
+			node.Fresh = rep.Fresh
+			node.CatchingUp = rep.CatchingUp
+			node.ProxyAddr = rep.ProxyAddr
+			node.Clients = rep.Clients
 			node.LastContactMS = 0
 			if len(rep.StoodDown) > 0 {
 				node.StoodDown = &api.StoodDown{Folders: rep.StoodDown}
@@ -215,7 +225,9 @@ func (c *Cluster) nodes(reports map[string]status.Report) []api.Node {
 		}
 		c.State.View(func(st *fsm.State) {
 			known, _ := st.Node(s.ID)
-			node.Draining, node.Weight, node.MaxShards = known.Draining, int(known.Weight), int(known.MaxShards)
+			node.Draining = known.Draining
+			node.Weight = int(known.Weight)
+			node.MaxShards = int(known.MaxShards)
 			node.Stopped = !node.Alive && c.Peers.Stopped(fsm.NodeRef{ID: s.ID, Inc: known.Inc})
 		})
 		out = append(out, node)

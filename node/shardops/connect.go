@@ -129,7 +129,10 @@ func (o *Ops) connectCommand(
 					errs.ErrRefused, r.Seq, sh.C),
 				fmt.Sprintf("to resume from this cluster's last event, run `botnode shard connect %d`", key.Index))
 		}
-		cmd.SID, cmd.URL, cmd.C, cmd.Guilds = r.SessionID, r.ResumeURL, r.Seq, int64(r.Guilds)
+		cmd.SID = r.SessionID
+		cmd.URL = r.ResumeURL
+		cmd.C = r.Seq
+		cmd.Guilds = int64(r.Guilds)
 	}
 	if req.To == "" {
 		return cmd, nil
@@ -138,7 +141,8 @@ func (o *Ops) connectCommand(
 		"`botnode node list` shows the nodes")
 	o.State.View(func(s *fsm.State) {
 		if to, ok := s.Node(req.To); ok && to.Up && !to.Draining {
-			cmd.To, err = fsm.NodeRef{ID: req.To, Inc: to.Inc}, nil
+			cmd.To = fsm.NodeRef{ID: req.To, Inc: to.Inc}
+			err = nil
 		}
 	})
 	return cmd, err

@@ -151,7 +151,9 @@ func (o *Ops) resumeOf(bot string, key fsm.ShardKey) api.Resume {
 	o.State.View(func(s *fsm.State) {
 		b := s.Bot(bot)
 		sh, _ := b.Shard(key)
-		out.SessionID, out.ResumeURL, out.Seq = sh.SID, sh.URL, sh.C
+		out.SessionID = sh.SID
+		out.ResumeURL = sh.URL
+		out.Seq = sh.C
 		out.Guilds = b.Cache().GuildCount(int(key.Index), int(key.Layout))
 		out.Intents = cmp.Or(sh.Intents, b.Config.Intents)
 		out.User = bytes.Clone(b.Cache().Self())

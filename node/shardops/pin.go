@@ -79,7 +79,8 @@ type pinRequest struct {
 func (p *pinRequest) command(s *fsm.State) fsm.Command {
 	c := &fsm.Pin{Bot: p.bot, To: p.to, Why: p.why}
 	if b := s.Bot(p.bot); b != nil {
-		c.Rev, c.Layout = b.PinRev, b.Layout
+		c.Rev = b.PinRev
+		c.Layout = b.Layout
 	}
 	for _, k := range p.shards {
 		c.Shards = append(c.Shards, k.Index)
@@ -150,7 +151,8 @@ func (o *Ops) proposePin(ctx context.Context, p *pinRequest) error {
 // done reports whether all shards are pinned as wanted, and whether their
 // node has them.
 func (p *pinRequest) done(s *fsm.State) (pinned, moved bool) {
-	pinned, moved = true, true
+	pinned = true
+	moved = true
 	b := s.Bot(p.bot)
 	if b == nil {
 		return pinned, moved

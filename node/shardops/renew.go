@@ -22,9 +22,11 @@ func (o *Ops) RenewShard(ctx context.Context, bot string, index int) (api.Shard,
 	}
 	o.awaitOwner(ctx, bot, key)
 	refused := o.refusedWith(ctx, bot, key)
-	begin, limit := o.endSession, readyTimeout
+	begin := o.endSession
+	limit := readyTimeout
 	if o.canOverlap(ctx, bot, key) {
-		begin, limit = o.succeedSession, successionTimeout
+		begin = o.succeedSession
+		limit = successionTimeout
 	}
 	sessions, err := begin(ctx, bot, key)
 	if err != nil {

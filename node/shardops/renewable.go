@@ -37,7 +37,8 @@ func (o *Ops) renewable(bot string, sh fsm.Shard, beside bool) (err error) {
 	o.State.View(func(s *fsm.State) {
 		b := s.Bot(bot)
 		bound := o.Node.BacklogBound(s)
-		left, reserve := b.Budget.Remaining, b.Config.IdentifyReserve
+		left := b.Budget.Remaining
+		reserve := b.Config.IdentifyReserve
 		switch {
 		case sh.Parked:
 			refused(fmt.Sprintf("run `botnode shard connect %d` first, unless another cluster runs the shard",
@@ -68,7 +69,8 @@ func (o *Ops) renewable(bot string, sh fsm.Shard, beside bool) (err error) {
 // refusedWith lists the other shards that Discord permanently refuses, if it refuses this one: once
 // Discord accepts this shard, the others can be retried, too.
 func (o *Ops) refusedWith(ctx context.Context, bot string, key fsm.ShardKey) (others []fsm.ShardKey) {
-	reports, itself := o.Node.Reports(ctx), false
+	reports := o.Node.Reports(ctx)
+	itself := false
 	o.State.View(func(s *fsm.State) {
 		for _, sh := range s.Bot(bot).Shards() {
 			switch rep, _ := status.OwnerReport(reports, sh.Owner.ID, bot, sh.Key); {

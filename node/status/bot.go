@@ -58,13 +58,18 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (api.Bot, []api.Sh
 		case !s.IsUp(sh.Owner):
 			out.State = "unassigned"
 		case ok:
-			out.State, out.LatencyMS, out.LastTakeover = shardState(rep.Phase, sh.SID), rep.LatencyMS, rep.Takeover
-			out.Paused, out.NextTryMS, out.Lacks = rep.Full, rep.NextTryMS, rep.Lacks
+			out.State = shardState(rep.Phase, sh.SID)
+			out.LatencyMS = rep.LatencyMS
+			out.LastTakeover = rep.Takeover
+			out.Paused = rep.Full
+			out.NextTryMS = rep.NextTryMS
+			out.Lacks = rep.Lacks
 			if !reports[sh.Owner.ID].Fresh {
 				out.State = "stalled" // it may keep its connection, but it handles nothing
 			}
 			if rep.Fatal != "" {
-				bot.Fatal, out.State = rep.Fatal, "refused"
+				bot.Fatal = rep.Fatal
+				out.State = "refused"
 			}
 			if b.Successor(sh.Key) != (fsm.ShardKey{}) && rep.Refused != "" {
 				bot.RefusedSession = rep.Refused

@@ -37,7 +37,8 @@ func (f *finder) stateFiles(w *api.Worker) {
 	var paths, nodes []string
 	for _, folder := range w.Folders {
 		if len(folder.StateFiles) > 0 {
-			paths, nodes = append(paths, folder.StateFiles...), append(nodes, folder.Node)
+			paths = append(paths, folder.StateFiles...)
+			nodes = append(nodes, folder.Node)
 		}
 	}
 	slices.Sort(paths)

@@ -40,7 +40,8 @@ func AddProgress(node *api.Node, leader *Report) {
 	case f.Match > 0:
 		node.Behind = leader.Commit - min(f.Match, leader.Commit)
 	case node.State != "unknown" && leader.Commit > node.AppliedIndex+maxBehind:
-		node.Behind, node.Lagging = leader.Commit-node.AppliedIndex, true
+		node.Behind = leader.Commit - node.AppliedIndex
+		node.Lagging = true
 	}
 	node.Lagging = node.Alive && (node.Lagging || f.Snapshot || f.LagMS > maxLag.Milliseconds())
 }

@@ -6,8 +6,11 @@ import "github.com/botnode/botnode/admin/api"
 // 0 stands for no time.
 func withoutErrorUpTo(h api.Happening, ms int64) api.Happening {
 	if ms != 0 && h.AtMS <= ms {
-		h.Error, h.Stack = "", ""
-		h.Guild, h.Channel, h.User = "", "", ""
+		h.Error = ""
+		h.Stack = ""
+		h.Guild = ""
+		h.Channel = ""
+		h.User = ""
 	}
 	return h
 }

@@ -17,7 +17,8 @@ func Quorum(nodes []api.Node) (q api.Quorum) {
 		}
 	}
 	if voters > 0 {
-		q.Have, q.Need = voters-len(missingVoters(nodes)), voters/2+1
+		q.Have = voters - len(missingVoters(nodes))
+		q.Need = voters/2 + 1
 	}
 	return q
 }

@@ -34,7 +34,8 @@ func (t *Timeline) Merge(node string, r Update) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.all == nil {
-		t.cursors, t.all = make(map[string]Cursor), make(map[string]api.Happening)
+		t.cursors = make(map[string]Cursor)
+		t.all = make(map[string]api.Happening)
 	}
 	t.cursors[node] = r.Cursor
 	for _, h := range r.Happenings {

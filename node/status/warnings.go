@@ -96,7 +96,8 @@ func (r *Recorder) warn(h api.Happening) {
 	defer r.mu.Unlock()
 	list := r.warnings.list
 	if i := repeated(list, &h, why); i >= 0 {
-		h.ID, h.Times = list[i].ID, h.Times+list[i].Times
+		h.ID = list[i].ID
+		h.Times = h.Times + list[i].Times
 		r.warnings.list = slices.Delete(list, i, i+1)
 	}
 	r.add(&r.warnings, h)

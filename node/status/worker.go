@@ -38,12 +38,14 @@ type workerHistory struct {
 // note records a look at the worker.
 func (p *workerHistory) note(c *fsm.Consumer, now time.Time) {
 	for range min(c.Crashes-p.crashes, fsm.MaxCopies) {
-		p.crashed, p.served = append(p.crashed, now), time.Time{}
+		p.crashed = append(p.crashed, now)
+		p.served = time.Time{}
 	}
 	if c.Started > p.started { // the crashes were those of a version that is replaced now
 		p.crashed = nil
 	}
-	p.crashes, p.started = c.Crashes, c.Started
+	p.crashes = c.Crashes
+	p.started = c.Started
 	p.crashed = slices.DeleteFunc(p.crashed, func(at time.Time) bool { return now.Sub(at) > crashWindow })
 	if _, active := c.Active(); active {
 		p.served = now
@@ -88,7 +90,8 @@ func (ws *Workers) Observe(s *fsm.State, b *fsm.Bot, now time.Time, live bool) *
 	}
 	past.note(&c, now)
 	w := describeWorker(s, b, &c, now)
-	w.State, w.RecentCrashes = past.state(&c, now), len(past.crashed)
+	w.State = past.state(&c, now)
+	w.RecentCrashes = len(past.crashed)
 	if w.State == api.WorkerDown && awaitsDeploy(b, &c) {
 		w.State = api.WorkerWaiting
 	}
@@ -141,7 +144,8 @@ func overlap(c *fsm.Consumer) (how, why string) {
 	for _, other := range c.Copies {
 		stricter := cp.State != fsm.CopyActive && other.Hazard.Level >= cp.Hazard.Level
 		if other.State > fsm.CopyActive && stricter {
-			cp, found = other, true
+			cp = other
+			found = true
 		}
 	}
 	switch {

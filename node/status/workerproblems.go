@@ -64,9 +64,11 @@ func deployCommand(w *api.Worker) string {
 }
 
 func (f *finder) notDeployed(w *api.Worker) {
-	message, next := "is waiting for its first deploy", api.WorkerLacksProgram
+	message := "is waiting for its first deploy"
+	next := api.WorkerLacksProgram
 	if w.NextRelease != nil {
-		message, next = "starts when "+w.NextRelease.String()+" is installed", api.WorkerInstalling
+		message = "starts when " + w.NextRelease.String() + " is installed"
+		next = api.WorkerInstalling
 	}
 	f.add("worker_not_deployed", obstacleCures[next], "bot %s %s", w.Bot, message)
 }

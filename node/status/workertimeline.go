@@ -32,7 +32,8 @@ func (r *Recorder) WatchWorker(b *fsm.Bot, generation uint64) {
 	news := counters.worker.look(b)
 	r.mu.Unlock()
 	for _, h := range news {
-		h.AtMS, h.Bot = time.Now().UnixMilli(), b.Name
+		h.AtMS = time.Now().UnixMilli()
+		h.Bot = b.Name
 		r.happened(h, h.ID)
 	}
 }
@@ -108,14 +109,17 @@ func (w *workerWatch) replication(f *fsm.Files) []api.Happening {
 	was := w.unreplicated
 	w.unreplicated = f.Unreplicated != ""
 	if w.unreplicated {
-		w.filesRev, w.claim = f.Rev, f.Claim
+		w.filesRev = f.Rev
+		w.claim = f.Claim
 	}
 	if w.unreplicated == was {
 		return nil
 	}
 	h := api.Happening{ID: fmt.Sprintf("%d/%d", w.claim, w.filesRev), Kind: api.HappenedReplicated}
 	if w.unreplicated {
-		h.Kind, h.Node, h.Error = api.HappenedUnreplicated, f.Node, f.Unreplicated
+		h.Kind = api.HappenedUnreplicated
+		h.Node = f.Node
+		h.Error = f.Unreplicated
 	} else if f.Claim != w.claim {
 		h.Code = "loss_accepted"
 	}

@@ -74,14 +74,16 @@ func newestFirst(a, b *facts) int {
 const ownPrefix = "botnode."
 
 func (f *facts) add(r *story.Record) {
-	f.Name, f.Text = cmp.Or(f.Name, r.Event.Name), cmp.Or(f.Text, r.Event.Text)
+	f.Name = cmp.Or(f.Name, r.Event.Name)
+	f.Text = cmp.Or(f.Text, r.Event.Text)
 	switch a := r.Arrival; {
 	case a == nil:
 	case a.NoContent && len(a.Wanted)+len(a.Skipped) == 0 && len(r.Runs) > 0:
 		f.textless = r.Runs[0].Handler
 	default:
 		if f.reader == "" || len(a.Wanted) > 0 { // a later skip may come from another node
-			f.reader, f.version = r.Node, r.Version
+			f.reader = r.Node
+			f.version = r.Version
 		}
 		f.Wanted, f.Skipped = union(f.Wanted, a.Wanted), union(f.Skipped, a.Skipped)
 		f.Skipped = slices.DeleteFunc(f.Skipped, func(s story.Skip) bool {

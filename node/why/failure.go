@@ -193,7 +193,8 @@ const (
 )
 
 func (env *environment) failedRequest(f *facts, r *run, q *story.Request) api.Verdict {
-	route, channel := q.Method+" "+q.Route, env.names.channel(cmp.Or(q.Channel, f.Channel))
+	route := q.Method + " " + q.Route
+	channel := env.names.channel(cmp.Or(q.Channel, f.Channel))
 	switch {
 	case q.Code == codeUnknownInteraction:
 		return env.expired(f, r, q)
@@ -263,7 +264,9 @@ func (env *environment) expired(f *facts, r *run, q *story.Request) api.Verdict 
 		return v
 	}
 	const rule = "Discord requires the first answer within 3 s"
-	late, queued, worked := f.At.Sub(f.sent()), r.Began.Sub(f.At), q.Began.Add(q.Took).Sub(r.Began)
+	late := f.At.Sub(f.sent())
+	queued := r.Began.Sub(f.At)
+	worked := q.Began.Add(q.Took).Sub(r.Began)
 	switch max(late, queued, worked) {
 	case worked:
 		return tooSlow.say("defer the interaction's response before doing slow work",

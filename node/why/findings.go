@@ -142,7 +142,8 @@ func (env *environment) incidents(since time.Time) (out []api.Verdict) {
 
 // overlap reports whether a shard may have guilds in common with one that may be of an earlier shard count.
 func overlap(sh api.Shard, other fsm.ShardKey) bool {
-	a, b := sh.Total, int(other.Layout)
+	a := sh.Total
+	b := int(other.Layout)
 	for b != 0 {
 		a, b = b, a%b
 	}

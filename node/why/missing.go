@@ -45,12 +45,14 @@ func (env *environment) missing(found *search, since time.Time) []string {
 		switch {
 		case g.Until.Before(since):
 		case g.Cause != story.Expired:
-			order, gaps[l] = union(order, []loss{l}), append(gaps[l], g)
+			order = union(order, []loss{l})
+			gaps[l] = append(gaps[l], g)
 		case slices.ContainsFunc(found.events, newer):
 		case g.Until.Sub(since) > skew: // a search of a day touches the end of a day's records
 			l.node = "the nodes"
 			if gaps[l] == nil || g.Until.After(gaps[l][0].Until) {
-				order, gaps[l] = union(order, []loss{l}), []story.Gap{g}
+				order = union(order, []loss{l})
+				gaps[l] = []story.Gap{g}
 			}
 		}
 	}

@@ -68,8 +68,12 @@ func parse(bot string, q api.WhyQuery, now time.Time) (query, error) {
 // resolve narrows the query to what a ref names. It reports whether the ref is valid.
 func (q *query) resolve(ref string) bool {
 	if m := linkPattern.FindStringSubmatch(ref); m != nil {
-		guild, channel, message := number(m[1]), number(m[2]), number(m[3])
-		q.Guild, q.Channel, q.Message = cmp.Or(guild, q.Guild), channel, message
+		guild := number(m[1])
+		channel := number(m[2])
+		message := number(m[3])
+		q.Guild = cmp.Or(guild, q.Guild)
+		q.Channel = channel
+		q.Message = message
 		return channel != 0 && (guild != 0 || m[1] == "@me") && (message != 0 || m[3] == "")
 	}
 	if m := errorIDPattern.FindStringSubmatch(ref); m != nil {
@@ -106,8 +110,14 @@ func (q *query) interpretations(c *cache.Cache) []story.Query {
 		}
 		return []story.Query{path, first}
 	}
-	guild, channel, user, message := first, first, first, first
-	guild.Guild, channel.Channel, user.User, message.Message = q.id, q.id, q.id, q.id
+	guild := first
+	channel := first
+	user := first
+	message := first
+	guild.Guild = q.id
+	channel.Channel = q.id
+	user.User = q.id
+	message.Message = q.id
 	if _, in := c.Home(q.id); in {
 		return []story.Query{guild}
 	}

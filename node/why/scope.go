@@ -73,7 +73,8 @@ func (env *environment) readHidden(c *cache.Cache, q story.Query, events []*fact
 	case len(events) > 0 && events[0].isInteraction(): // interactions come from any channel
 	case q.Channel != 0:
 		if may, known := botMay(c, q.Channel, dgo.PermissionViewChannel, env.now); known && !may {
-			env.hidden, env.hiddenIsAsked = []discord.Snowflake{q.Channel}, true
+			env.hidden = []discord.Snowflake{q.Channel}
+			env.hiddenIsAsked = true
 		}
 	case q.User != 0:
 		for _, guild := range guildsToInspect(c, q, events) {

@@ -119,7 +119,8 @@ var endWords = map[story.End]string{
 
 // attempt numbers a run if its handler has had several attempts. A retry of a dead letter counts from 1 again.
 func (f *facts) attempt(r *run) string {
-	several, retried := false, false
+	several := false
+	retried := false
 	for _, o := range f.runs {
 		if o.Handler == r.Handler {
 			several = several || o.Attempt > 1

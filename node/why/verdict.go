@@ -38,7 +38,8 @@ type reply struct {
 func (f *facts) firstReply() (first reply, ok bool) {
 	consider := func(r reply) {
 		if !ok || r.at.Before(first.at) {
-			first, ok = r, true
+			first = r
+			ok = true
 		}
 	}
 	for _, r := range f.runs {
@@ -141,7 +142,8 @@ func (env *environment) unfinished(f *facts) (api.Verdict, bool) {
 
 // blockedOn says what a run that hasn't ended was last seen to wait for.
 func (env *environment) blockedOn(f *facts, r *run) api.Verdict {
-	name, age := f.handlerName(r.Handler), env.age(f.At)
+	name := f.handlerName(r.Handler)
+	age := env.age(f.At)
 	switch {
 	case r.WaitsFor == story.ForLimit || r.End == story.Postponed:
 		return rateLimited.say(hintLimit, "no answer after %s: %s is waiting for a rate limit", age, name)
@@ -174,7 +176,8 @@ const hintCommand = "register a handler for the command or component, or remove 
 
 // skip explains an event that was kept from the handler that should have answered it.
 func (env *environment) skip(f *facts) (api.Verdict, bool) {
-	handlers, noWorker := f.skippedFor(story.TooOld), len(f.skippedFor(story.WorkerDown)) > 0
+	handlers := f.skippedFor(story.TooOld)
+	noWorker := len(f.skippedFor(story.WorkerDown)) > 0
 	if len(handlers) > 0 || noWorker {
 		if v, ok := env.expiredInOutage(f, env.now); ok {
 			return v, true

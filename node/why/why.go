@@ -62,7 +62,8 @@ func (e *Explainer) Why(ctx context.Context, bot string, q api.WhyQuery) (api.Wh
 	q.Limit = cmp.Or(q.Limit, defaultLimit)
 	asked.Limit = min(eventsPerStory*q.Limit, story.MaxLimit)
 	if q.Failed {
-		asked.Limit, asked.withOwn = story.MaxLimit, true
+		asked.Limit = story.MaxLimit
+		asked.withOwn = true
 	}
 	env := &environment{names: make(names), writable: make(map[discord.Snowflake]bool)}
 	var wg sync.WaitGroup
@@ -152,7 +153,8 @@ func (e *Explainer) fromJournal(q story.Query) (records []story.Record) {
 
 func (e *Explainer) readStatus(ctx context.Context, bot string, env *environment) error {
 	st, err := e.Status(ctx)
-	env.leaderless, env.held = st.Stale, st.BotsHeld
+	env.leaderless = st.Stale
+	env.held = st.BotsHeld
 	env.shards = slices.DeleteFunc(slices.Clone(st.Shards), func(sh api.Shard) bool { return sh.Bot != bot })
 	if i := slices.IndexFunc(st.Bots, func(b api.Bot) bool { return b.Name == bot }); i >= 0 {
 		env.bot = st.Bots[i]

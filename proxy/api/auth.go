@@ -29,7 +29,8 @@ func (h *Handler) lookupKey(text string) (c client, ok bool) {
 // without Authorization. Such a request is identified by that token, if it belongs to one of the bot's
 // interactions, or else by the key that its address presented recently.
 func (h *Handler) authenticate(r *http.Request, path apiPath, route rest.Route) (client, *apiError) {
-	addr, now := authlimit.NetOf(r.RemoteAddr), time.Now()
+	addr := authlimit.NetOf(r.RemoteAddr)
+	now := time.Now()
 	shown := r.Header.Get("Authorization")
 	if shown != "" {
 		if c, ok := h.lookupKey(shown); ok {

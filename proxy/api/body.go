@@ -164,12 +164,14 @@ func (p *payload) load(r *http.Request) *apiError {
 		head = plain
 		p.out.Header.Set("Content-Type", "application/json")
 	}
-	p.out.Body, p.out.ContentLength = io.NopCloser(bytes.NewReader(head)), int64(len(head))
+	p.out.Body = io.NopCloser(bytes.NewReader(head))
+	p.out.ContentLength = int64(len(head))
 	p.out.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(head)), nil }
 	if !p.route.CreateMessage() {
 		return nil
 	}
-	set, nonce := rest.SetNonce, p.name
+	set := rest.SetNonce
+	nonce := p.name
 	if nonce == "" {
 		set, nonce = rest.AddNonce, rest.RandomNonce()
 	}
@@ -208,10 +210,11 @@ func (p *payload) buffer(most, length int64) (head []byte, whole bool, e *apiErr
 func (p *payload) stream(head []byte, length int64) *apiError {
 	p.streaming = true
 	body := io.MultiReader(bytes.NewReader(head), p.src)
-	p.out.Body, p.out.ContentLength = struct {
+	p.out.Body = struct {
 		io.Reader
 		io.Closer
-	}{body, p.src}, length
+	}{body, p.src}
+	p.out.ContentLength = length
 	if !p.route.CreateMessage() {
 		return nil
 	}
@@ -220,7 +223,8 @@ func (p *payload) stream(head []byte, length int64) *apiError {
 		return errTooLarge
 	}
 	p.form = newFormPipe(body, p.src, params["boundary"], p.name)
-	p.out.Body, p.out.ContentLength = p.form, -1
+	p.out.Body = p.form
+	p.out.ContentLength = -1
 	p.out.Header.Del("Content-Length")
 	return nil
 }
@@ -260,7 +264,8 @@ type formPipe struct {
 
 // newFormPipe gives a form the request's name as its nonce. Without a name, a form that has no nonce gets a random one.
 func newFormPipe(body io.Reader, src *source, boundary, name string) *formPipe {
-	set, nonce := rest.SetNonceForm, name
+	set := rest.SetNonceForm
+	nonce := name
 	if nonce == "" {
 		set, nonce = rest.AddNonceForm, rest.RandomNonce()
 	}

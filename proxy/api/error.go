@@ -108,9 +108,11 @@ func tooMany(after time.Duration, own string) *apiError {
 func toAPIError(err error, repeatable bool) *apiError {
 	if limit, ok := errors.AsType[*rest.RateLimitError](err); ok {
 		e := tooMany(limit.RetryAfter, "rate_limited")
-		e.scope, e.global = limit.Scope, limit.Scope == rest.ScopeGlobal
+		e.scope = limit.Scope
+		e.global = limit.Scope == rest.ScopeGlobal
 		if limit.Scope == rest.ScopeEdge { // this scope blocks everything that this node sends
-			e.scope, e.global = rest.ScopeGlobal, true
+			e.scope = rest.ScopeGlobal
+			e.global = true
 		}
 		return e
 	}

@@ -25,7 +25,8 @@ func parsePath(escaped string) (p apiPath, problem *apiError) {
 		if v != "v9" && v != "v10" {
 			return p, errVersion
 		}
-		p.version, segs = v, segs[1:]
+		p.version = v
+		segs = segs[1:]
 	}
 	if len(segs) > 1 && segs[len(segs)-1] == "" {
 		segs = segs[:len(segs)-1] // a slash at the end

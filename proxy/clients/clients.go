@@ -75,7 +75,8 @@ func (k *Keys) ByHash(hash [32]byte) (c Client, ok bool) {
 	k.replica.View(func(st *fsm.State) {
 		for _, name := range st.BotNames() {
 			if key, found := st.Bot(name).ClientKeyOf(hash); found {
-				c, ok = Client{Bot: name, Name: key.Name, Rights: key.Rights, Hash: hash}, true
+				c = Client{Bot: name, Name: key.Name, Rights: key.Rights, Hash: hash}
+				ok = true
 				return
 			}
 		}

@@ -55,7 +55,8 @@ func (l *Lanes) lane(k laneKey) *lane {
 	ln := l.lanes[k]
 	if ln == nil {
 		if n := len(l.spare); n > 0 {
-			ln, l.spare = l.spare[n-1], l.spare[:n-1]
+			ln = l.spare[n-1]
+			l.spare = l.spare[:n-1]
 		} else {
 			ln = new(lane)
 		}
@@ -118,7 +119,8 @@ func (l *Lanes) leave(t *pendingRun) {
 	if ln == nil {
 		return
 	}
-	t.lane, t.blockingSince = nil, 0
+	t.lane = nil
+	t.blockingSince = 0
 	ln.left++
 	ln.compact()
 	if len(ln.runs) > 0 {
@@ -135,11 +137,13 @@ func (l *Lanes) leave(t *pendingRun) {
 func (ln *lane) compact() {
 	for len(ln.runs) > 0 && ln.runs[0].lane != ln {
 		shift(&ln.runs)
-		ln.left, ln.past = ln.left-1, max(0, ln.past-1)
+		ln.left = ln.left - 1
+		ln.past = max(0, ln.past-1)
 	}
 	if 2*ln.left > len(ln.runs) {
 		ln.runs = slices.DeleteFunc(ln.runs, func(t *pendingRun) bool { return t.lane != ln })
-		ln.left, ln.past = 0, 0
+		ln.left = 0
+		ln.past = 0
 	}
 }
 
@@ -203,7 +207,9 @@ func (l *Lanes) splitOffHandler(ln *lane, handler string) {
 			rest = append(rest, t)
 		}
 	}
-	ln.runs, ln.left, ln.past = rest, 0, 0
+	ln.runs = rest
+	ln.left = 0
+	ln.past = 0
 	l.wake(ln)
 	if len(own) == 0 {
 		return

@@ -82,10 +82,18 @@ func NewLanes(self fsm.NodeRef) *Lanes {
 
 func (l *Lanes) clear() {
 	l.jobs, l.lanes = make(map[EntryKey]*job), make(map[laneKey]*lane)
-	l.queue, l.laneless, l.ready, l.delayed, l.failQueue, l.suspects = nil, nil, nil, nil, nil, nil
-	l.fullPools, l.awaited, l.blamed = nil, nil, 0
+	l.queue = nil
+	l.laneless = nil
+	l.ready = nil
+	l.delayed = nil
+	l.failQueue = nil
+	l.suspects = nil
+	l.fullPools = nil
+	l.awaited = nil
+	l.blamed = 0
 	for _, p := range l.pools {
-		p.queue, p.full = nil, false
+		p.queue = nil
+		p.full = false
 	}
 }
 
@@ -171,7 +179,8 @@ func (l *Lanes) add(e *fsm.Entry) {
 // addPending adds a handler's run to an entry; count is the number of attempts so far.
 func (l *Lanes) addPending(j *job, handler string, count uint32) {
 	t := j.addRun(handler)
-	t.attempts, t.excused = count, min(count, j.excused)
+	t.attempts = count
+	t.excused = min(count, j.excused)
 	if ln := l.laneOf(j.entry, handler); ln != nil {
 		ln.insert(t)
 		l.promoteBlockers(t)
@@ -222,7 +231,8 @@ func (l *Lanes) update(j *job, e *fsm.Entry, unsure bool) (cancel []*Run) {
 	j.entry = e
 	j.updateExcused(was)
 	l.updateBlamed(j)
-	retried, counted := was.Retries != e.Retries, was.Attempts != e.Attempts
+	retried := was.Retries != e.Retries
+	counted := was.Attempts != e.Attempts
 	moved := was.Runner != e.Runner || unsure && (retried || counted)
 	kept := j.runs[:0]
 	for _, t := range j.runs {

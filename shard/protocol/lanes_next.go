@@ -202,7 +202,10 @@ func (l *Lanes) startRun(t *pendingRun, p *slotPool, now Time) *Run {
 		Entry: e, Handler: t.handler, Attempt: t.attempts + 1, Excused: t.excused, Promoted: t.promoted,
 		Repeat: t.everStarted || e.Attempts > 0, pending: t, pool: p,
 	}
-	t.phase, t.queued, t.everStarted, t.runnerChanged = running, false, true, false
+	t.phase = running
+	t.queued = false
+	t.everStarted = true
+	t.runnerChanged = false
 	l.running++
 	l.crashCandidates++
 	p.used++
@@ -248,7 +251,8 @@ func (l *Lanes) runSuspect(now Time) (start []*Run, record []*fsm.Fail) {
 				l.awaited = j
 				return nil, []*fsm.Fail{l.failCommand(j.entry, true, nil)}
 			}
-			l.alone, l.othersFirst = due[0], true
+			l.alone = due[0]
+			l.othersFirst = true
 			due = due[:1]
 		}
 		for _, t := range due {
@@ -270,10 +274,12 @@ func (l *Lanes) Deadline() (at Time, ok bool) {
 		shift(&l.watched)
 	}
 	if len(l.watched) > 0 {
-		at, ok = l.watched[0].at+l.SlowAfter, true
+		at = l.watched[0].at + l.SlowAfter
+		ok = true
 	}
 	if len(l.delayed) > 0 && (!ok || l.delayed[0].at < at) {
-		at, ok = l.delayed[0].at, true
+		at = l.delayed[0].at
+		ok = true
 	}
 	return at, ok
 }

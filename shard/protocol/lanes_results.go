@@ -19,7 +19,8 @@ func (l *Lanes) endRun(r *Run) (t *pendingRun, alone bool) {
 	if !r.Hangs {
 		r.pool.used--
 	}
-	t.run, t.phase = nil, waiting
+	t.run = nil
+	t.phase = waiting
 	if t.gone {
 		return nil, false
 	}
@@ -44,7 +45,8 @@ func (l *Lanes) Passed(r *Run) {
 		// the lane waits until this entry is gone.
 		l.markDecided(t, alone)
 	default:
-		t.phase, t.blockingSince = passed, 0
+		t.phase = passed
+		t.blockingSince = 0
 	}
 }
 
@@ -115,7 +117,8 @@ func (l *Lanes) Failed(r *Run, failure fsm.HandlerError, spent bool, notBefore T
 		return
 	}
 	t.attempts++
-	t.failure, t.lastAttempt = &failure, spent
+	t.failure = &failure
+	t.lastAttempt = spent
 	if !t.needsFail() {
 		t.failure = nil
 		l.schedule(t)
@@ -131,7 +134,9 @@ func (l *Lanes) Failed(r *Run, failure fsm.HandlerError, spent bool, notBefore T
 
 // failApplied records that the log has a run's failure and hasn't given up on its handler.
 func (t *pendingRun) failApplied() {
-	t.failure, t.lastAttempt, t.failProposed = nil, false, false
+	t.failure = nil
+	t.lastAttempt = false
+	t.failProposed = false
 	if t.phase == failed {
 		t.phase = waiting
 	}

@@ -57,7 +57,9 @@ func (l *Leader) updateBackoff(now Time, b *fsm.Bot) {
 			p.tried[sh.Key] = t
 		}
 		if t.begun < flappingStarts && p.sessions[sh.Key] != sh.Sessions {
-			p.sessions[sh.Key], p.failures, p.next = sh.Sessions, 0, 0
+			p.sessions[sh.Key] = sh.Sessions
+			p.failures = 0
+			p.next = 0
 		}
 	}
 }

@@ -150,7 +150,10 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 	case l.avoided[to.ref.ID] && from.target:
 		return
 	case l.isStranded(b, sh):
-		why, after, most, rescue = fsm.WhyFailover, 0, maxRescues, true
+		why = fsm.WhyFailover
+		after = 0
+		most = maxRescues
+		rescue = true
 	case !from.target:
 		after = 0
 	case sh.SID == "", b.Next != 0:
@@ -175,7 +178,8 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 
 // grant gives a shard without a living owner to a node, with the journal entries that its handlers haven't finished.
 func (l *Leader) grant(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, to fsm.NodeRef) {
-	from, why := sh.Owner, fsm.WhyFailover
+	from := sh.Owner
+	why := fsm.WhyFailover
 	if from.None() {
 		from = sh.From
 	}

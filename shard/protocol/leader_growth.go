@@ -39,7 +39,8 @@ func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 	g.next = now + l.Timing.Grow
 	l.growths[b.Name] = g
 	l.RequestBudget(now, b.Name) // the answer includes the recommendation
-	crowded, concurrency := MaxShardGuilds(b) >= l.GrowAtGuilds, b.Budget.MaxConcurrency
+	crowded := MaxShardGuilds(b) >= l.GrowAtGuilds
+	concurrency := b.Budget.MaxConcurrency
 	total := grownTo(b.Layout, g.recommended, concurrency, crowded)
 	if total == b.Layout || b.Budget.Remaining-int(total) < b.Config.IdentifyReserve {
 		return

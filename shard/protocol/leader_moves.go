@@ -83,7 +83,8 @@ func (l *Leader) planMove(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, m *m
 	case sh.Epoch >= m.epoch && sh.Owner != m.to:
 		delete(l.moves, id) // something else happened to the shard
 	case sh.Epoch >= m.epoch && m.phase != draining:
-		m.phase, m.since = draining, now
+		m.phase = draining
+		m.since = now
 		l.moveGranted(now, b.Name, m)
 	case m.phase == draining:
 		if len(sh.OtherRunners()) == 0 {

@@ -22,7 +22,8 @@ type Schedule struct {
 
 // First returns the schedule's first time between after and end, or end.
 func (s Schedule) First(after, end time.Time) time.Time {
-	low, high := after.UnixMilli(), end.UnixMilli()
+	low := after.UnixMilli()
+	high := end.UnixMilli()
 	for low < high {
 		middle := low + (high-low)/2
 		if _, due := s.Due(after, time.UnixMilli(middle)); due {

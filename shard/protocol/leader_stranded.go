@@ -80,7 +80,8 @@ func (l *Leader) expireStranded(now Time) {
 // planAvoided works out which targets a bot's shards avoid: those that just failed to connect a shard and, if that
 // leaves a target, those that lost stranded shards. If all targets fail, the fault is Discord's and none is avoided.
 func (l *Leader) planAvoided(now Time, bot string, live map[string]liveNode) {
-	failing, lost := make(map[string]bool), make(map[string]bool)
+	failing := make(map[string]bool)
+	lost := make(map[string]bool)
 	note := func(in map[string]bool, ref fsm.NodeRef) {
 		if live[ref.ID].ref == ref {
 			in[ref.ID] = true
@@ -104,7 +105,8 @@ func (l *Leader) planAvoided(now Time, bot string, live map[string]liveNode) {
 	for _, avoided := range []map[string]bool{failing, lost} {
 		for id, n := range live {
 			if n.target && !avoided[id] {
-				l.avoided, l.canRescue = avoided, true
+				l.avoided = avoided
+				l.canRescue = true
 			}
 		}
 	}
@@ -135,7 +137,8 @@ func assignLeftovers(placed []Assignment, want []string, targets []Target, keep 
 	var at []int
 	for i, id := range want {
 		if id == "" {
-			left, at = append(left, placed[i]), append(at, i)
+			left = append(left, placed[i])
+			at = append(at, i)
 		}
 	}
 	for i, t := range targets {

@@ -252,7 +252,8 @@ func (o *Owner) fence(now Time) {
 		if o.view.Owner != o.Self && !o.view.Owner.None() {
 			o.emit(Released{To: o.view.Owner, Epoch: o.view.Epoch})
 		}
-		o.retryAt, o.failures = now, 0
+		o.retryAt = now
+		o.failures = 0
 	case !c.bound && o.view.Epoch < c.epoch && now >= o.prepareEnd:
 		o.drop() // the announced move did not come
 	case !c.bound && o.view.Epoch == c.epoch && !o.Mine():
@@ -315,7 +316,8 @@ func (o *Owner) drop() {
 
 func (o *Owner) reset() {
 	o.conn = conn{}
-	o.buf, o.bufBytes = nil, 0
+	o.buf = nil
+	o.bufBytes = 0
 	if o.inflight != nil {
 		switch o.inflight.cmd.(type) {
 		case *fsm.Lost, *fsm.Succeed:
@@ -400,7 +402,8 @@ func (o *Owner) handleClose(now Time, v discord.Verdict) {
 		o.retryAt = max(o.retryAt, now+o.Timing.Full)
 	}
 	if v == discord.VerdictFatal {
-		o.stopped, o.dialingSince = true, 0
+		o.stopped = true
+		o.dialingSince = 0
 	}
 }
 

@@ -30,7 +30,8 @@ func (o *Owner) recordInterruption(now Time) time.Duration {
 	// A rival with these rules waits about as long as this owner did. If it waits much longer, this owner starts
 	// again without a wait, and so keeps the session most of the time.
 	if now > c.since+2*o.Timing.Fresh+2*k.wait {
-		k.losses, k.wait = 0, 0
+		k.losses = 0
+		k.wait = 0
 	}
 	k.losses++
 	if k.losses > freeLosses {

@@ -41,8 +41,13 @@ func (o *Owner) mayBeDeposed() bool {
 
 func (o *Owner) bind(now Time, p Phase, sid string, prev int64) {
 	o.conn.since = now
-	o.conn.phase, o.conn.bound, o.conn.sid, o.conn.prev, o.conn.first = p, true, sid, prev, p == Resuming
-	o.buf, o.bufBytes = nil, 0
+	o.conn.phase = p
+	o.conn.bound = true
+	o.conn.sid = sid
+	o.conn.prev = prev
+	o.conn.first = p == Resuming
+	o.buf = nil
+	o.bufBytes = 0
 }
 
 // identify writes IDENTIFY once it has a permit.

@@ -177,13 +177,16 @@ func (in CaughtUp) step(o *Owner, _ Time) {
 
 func (Restart) step(o *Owner, now Time) {
 	if o.stopped {
-		o.stopped, o.failures, o.retryAt = false, 0, now
+		o.stopped = false
+		o.failures = 0
+		o.retryAt = now
 	}
 }
 
 func (in Applied) step(o *Owner, now Time) {
 	old := o.view
-	o.view, o.freshUntil = in.View, in.FreshUntil
+	o.view = in.View
+	o.freshUntil = in.FreshUntil
 	o.withheld &= in.View.Intents
 	o.updateFull()
 	if old.ConfigRev != in.View.ConfigRev || old.Epoch != in.View.Epoch {
@@ -199,10 +202,16 @@ func (in Applied) step(o *Owner, now Time) {
 	}
 	if old.SID != "" && in.View.SID == "" && o.lostSID != old.SID {
 		// A command, perhaps an operator's, has ended the session. Start the next one now.
-		o.stopped, o.failures, o.retryAt = false, 0, now
+		o.stopped = false
+		o.failures = 0
+		o.retryAt = now
 	}
 	if old.Generation != in.View.Generation {
-		o.fencedEpoch, o.prepare, o.released, o.lostSID, o.permitRelease = 0, 0, 0, "", nil
+		o.fencedEpoch = 0
+		o.prepare = 0
+		o.released = 0
+		o.lostSID = ""
+		o.permitRelease = nil
 	}
 	if o.permitRelease != nil &&
 		(!o.view.HasPermit || o.view.Permit.Ask != o.releasedAsk() || o.view.Permit.Shard != o.Shard) {
@@ -210,7 +219,8 @@ func (in Applied) step(o *Owner, now Time) {
 	}
 	c := &o.conn
 	if c.readying && c.sid != "" && o.view.SID == c.sid {
-		c.readying, c.phase = false, Live
+		c.readying = false
+		c.phase = Live
 		o.failures = 0
 		o.inflight = nil
 	}
@@ -228,7 +238,8 @@ func (in Connected) step(o *Owner, _ Time) {
 	if in.Conn != o.conn.id || o.conn.phase != Dialing {
 		return
 	}
-	o.conn.phase, o.dialingSince = Hello, 0
+	o.conn.phase = Hello
+	o.dialingSince = 0
 	if o.conn.epoch > o.view.Epoch && !o.speculative {
 		o.emit(Prepared{Epoch: o.conn.epoch})
 	}
@@ -245,7 +256,9 @@ func (in ReadyRead) step(o *Owner, now Time) {
 		o.retryAt = now + max(o.backoff(), time.Second)
 		return
 	}
-	c.readying, c.sid, c.prev = true, in.SID, in.S
+	c.readying = true
+	c.sid = in.SID
+	c.prev = in.S
 	o.inflight = o.propose(&fsm.Ready{
 		Bot: o.Bot, Shard: o.Shard, Epoch: c.epoch, SID: in.SID, URL: in.URL, S: in.S, At: in.At, Raw: in.Raw,
 		After: c.after, Intents: c.intents,
@@ -266,7 +279,8 @@ func (in EventRead) step(o *Owner, now Time) {
 		c.first = false
 		if c.phase == Resuming {
 			c.phase = Live
-			o.failures, o.resumeFailures = 0, resumeFailures{}
+			o.failures = 0
+			o.resumeFailures = resumeFailures{}
 		}
 	}
 	c.prev = in.Event.S

@@ -21,9 +21,11 @@ func (o *Owner) skipOversized() bool {
 	o.inflight = nil
 	o.discard(1)
 	if len(o.buf) > 0 {
-		o.buf[0].prev, o.buf[0].jump = first.prev, true
+		o.buf[0].prev = first.prev
+		o.buf[0].jump = true
 	} else if o.conn.prev == first.S { // the next one is still to be read
-		o.conn.prev, o.conn.first = first.prev, true
+		o.conn.prev = first.prev
+		o.conn.first = true
 	}
 	return true
 }

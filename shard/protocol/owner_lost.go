@@ -10,13 +10,18 @@ func (o *Owner) sessionLost() {
 		o.reset()
 		return
 	}
-	o.lostSID, o.lostEpoch = c.sid, c.epoch
-	buf, size, f := o.buf, o.bufBytes, o.inflight
+	o.lostSID = c.sid
+	o.lostEpoch = c.epoch
+	buf := o.buf
+	size := o.bufBytes
+	f := o.inflight
 	o.reset()
 	if c.readying || o.view.SID != c.sid {
 		return // READY is not committed, so the session's events can't be
 	}
-	o.buf, o.bufBytes, o.lostAt = buf, size, c.prev
+	o.buf = buf
+	o.bufBytes = size
+	o.lostAt = c.prev
 	if n := &o.next; n.overlap != nil {
 		n.gapless = n.overlap.End(o.lostAt)
 	}

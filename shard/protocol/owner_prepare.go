@@ -4,7 +4,10 @@ package protocol
 
 func (in Announced) step(o *Owner, now Time) {
 	if in.Epoch > o.view.Epoch {
-		o.prepare, o.prepareEnd, o.granted, o.speculative = in.Epoch, now+o.Timing.Prepare, 0, false
+		o.prepare = in.Epoch
+		o.prepareEnd = now + o.Timing.Prepare
+		o.granted = 0
+		o.speculative = false
 		if c := &o.conn; c.phase != Idle && !c.bound && c.epoch > o.view.Epoch {
 			// The connection was made for another announcement, perhaps by a leader that didn't know of a restore
 			// yet. A connection that hasn't gone past HELLO can serve any epoch.
@@ -18,7 +21,10 @@ func (in Announced) step(o *Owner, now Time) {
 
 func (in Orphaned) step(o *Owner, now Time) {
 	if in.Epoch > o.view.Epoch && o.conn.phase == Idle {
-		o.prepare, o.prepareEnd, o.granted, o.speculative = in.Epoch, now+o.Timing.Prepare, 0, true
+		o.prepare = in.Epoch
+		o.prepareEnd = now + o.Timing.Prepare
+		o.granted = 0
+		o.speculative = true
 	}
 }
 

@@ -18,7 +18,8 @@ const maxResumeFailures = 2
 // reports whether the session counts as lost: both addresses have been tried, and a transient failure at Discord has
 // had time to pass.
 func (o *Owner) recordResumeFailure(now Time, silent bool) bool {
-	c, r := &o.conn, &o.resumeFailures
+	c := &o.conn
+	r := &o.resumeFailures
 	if c.phase != Resuming {
 		return false
 	}
@@ -28,7 +29,8 @@ func (o *Owner) recordResumeFailure(now Time, silent bool) bool {
 	}
 	says := 1
 	if silent { // one timeout of half a minute is enough; try the other address next
-		says, o.failures = maxResumeFailures, max(o.failures, 1)
+		says = maxResumeFailures
+		o.failures = max(o.failures, 1)
 	}
 	if c.general {
 		r.general += says

@@ -75,9 +75,11 @@ func (p *assigner) group(targets []Target) {
 				continue
 			}
 			if fresh || t.Group != group {
-				p.levels, p.idle = append(p.levels, nil), append(p.idle, idle)
+				p.levels = append(p.levels, nil)
+				p.idle = append(p.idle, idle)
 			}
-			group, fresh = t.Group, false
+			group = t.Group
+			fresh = false
 			p.join(len(p.levels)-1, t)
 		}
 	}
@@ -236,7 +238,8 @@ func idealShares(n int, level []Target, pinned map[string]int) (want map[string]
 		}
 		// off is positive if clamping has added shards, and negative if it has removed some. The targets that were
 		// clamped in that direction keep their bound. The others share the rest in the next round.
-		low, high := off > -1e-9, off < 1e-9
+		low := off > -1e-9
+		high := off < 1e-9
 		var stay []Target
 		for _, t := range open {
 			w := left * t.Weight / total
@@ -266,7 +269,8 @@ func bestTarget(sh Assignment, targets []Target, share, load map[string]int) str
 			continue
 		}
 		if s := rendezvousScore(t.ID, sh); best == "" || s > score || s == score && t.ID < best {
-			best, score = t.ID, s
+			best = t.ID
+			score = s
 		}
 	}
 	return best

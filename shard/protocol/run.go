@@ -98,7 +98,9 @@ func newJob(e *fsm.Entry) *job {
 		first [1]pendingRun
 		runs  [1]*pendingRun
 	})
-	one.entry, one.job.runs, one.spare = e, one.runs[:0], one.first[:]
+	one.entry = e
+	one.job.runs = one.runs[:0]
+	one.spare = one.first[:]
 	return &one.job
 }
 
@@ -109,7 +111,8 @@ func (j *job) addRun(handler string) *pendingRun {
 	}
 	t := &j.spare[0]
 	j.spare = j.spare[1:]
-	t.job, t.handler = j, handler
+	t.job = j
+	t.handler = handler
 	j.runs = append(j.runs, t)
 	return t
 }
@@ -155,8 +158,12 @@ func (t *pendingRun) resetAttempts() {
 	if t.lane != nil {
 		t.lane.past = 0
 	}
-	t.attempts, t.excused, t.notBefore = t.job.entry.Attempts, t.job.excused, 0
-	t.failure, t.lastAttempt, t.failProposed = nil, false, false
+	t.attempts = t.job.entry.Attempts
+	t.excused = t.job.excused
+	t.notBefore = 0
+	t.failure = nil
+	t.lastAttempt = false
+	t.failProposed = false
 }
 
 // slotPool bounds the concurrent runs of one handler.

@@ -85,8 +85,11 @@ func (o *Owner) planSuccessor(now Time) {
 		}
 	case Hello:
 		if o.fresh(now) && o.takePermit(now) {
-			n.phase, n.bound, n.since = Identifying, true, now
-			n.intents, n.oldIntents = o.successorIntents(), o.view.Begun
+			n.phase = Identifying
+			n.bound = true
+			n.since = now
+			n.intents = o.successorIntents()
+			n.oldIntents = o.view.Begun
 			n.overlap = succession.New(now, o.Timing.Apart, 0)
 			o.emit(Identify{Conn: n.id, Intents: n.intents, Shard: n.to})
 		}
@@ -179,7 +182,12 @@ func (o *Owner) successorReady(now Time, in *ReadyRead) {
 		o.dropSuccessor(now, true)
 		return
 	}
-	n.phase, n.sid, n.url, n.prev, n.since, n.at = Live, in.SID, in.URL, in.S, now, in.At
+	n.phase = Live
+	n.sid = in.SID
+	n.url = in.URL
+	n.prev = in.S
+	n.since = now
+	n.at = in.At
 	n.before = o.conn.prev
 	n.overlap.Begun(now, in.S)
 	n.awaited = make(map[discord.Snowflake]bool)
@@ -201,7 +209,8 @@ func (o *Owner) successorRead(now Time, in *EventRead) {
 		return
 	}
 	ev := bufEvent{Event: in.Event, prev: n.prev, at: in.At}
-	n.prev, n.at = in.Event.S, in.At
+	n.prev = in.Event.S
+	n.at = in.At
 	if n.overlap != nil {
 		n.recordNew(now, &ev.Event)
 	}
@@ -218,7 +227,8 @@ func (n *successor) recordNew(now Time, e *fsm.Event) {
 	case n.takeInitialGuild(e):
 		n.overlap.Loading(now, n.loading())
 		// The caches have the guild already, so keep only a stub that holds its position in the sequence.
-		e.Raw, e.Slices = []byte(`{"id":"`+e.Guild.String()+`"}`), nil
+		e.Raw = []byte(`{"id":"` + e.Guild.String() + `"}`)
+		e.Slices = nil
 		n.overlap.Own(e.S, e.Fingerprint())
 	case intentsCover(n.intents, e) && !intentsCover(n.oldIntents, e):
 		n.overlap.Extra(e.S)
@@ -319,7 +329,9 @@ func (o *Owner) probeSessions(now Time) {
 		return
 	}
 	e.wait = max(o.Timing.Apart, e.wait*3/2)
-	e.asked, e.next, e.old = now, now+e.wait, o.conn.id
+	e.asked = now
+	e.next = now + e.wait
+	e.old = o.conn.id
 	o.bothCaughtUp(now)
 }
 
@@ -378,7 +390,9 @@ func (o *Owner) proposeSucceed(now Time) {
 	}
 	cut := n.overlap.Cut(now)
 	n.discardThrough(cut.From)
-	n.overlap, n.awaited, n.proposed = nil, nil, true
+	n.overlap = nil
+	n.awaited = nil
+	n.proposed = true
 	o.inflight = o.propose(&fsm.Succeed{
 		Bot: o.Bot, Shard: o.Shard, To: n.to, Epoch: o.view.Epoch, After: o.view.Sessions, C: o.committed(),
 		SID: n.sid, URL: n.url, S: cut.From, Intents: n.intents, At: n.at, Unsure: !sure, Owed: fsm.Owing(cut.Owed),
@@ -411,8 +425,14 @@ func (o *Owner) promoteSuccessor(now Time) {
 		o.emit(Drop{Conn: o.conn.id, End: true})
 	}
 	o.emit(Inherit{Conn: n.id})
-	o.conn, o.buf, o.bufBytes, o.inflight = n.conn, n.buf, n.bytes, nil
-	o.conn.since, o.due, o.failures, o.resumeFailures = now, 0, 0, resumeFailures{}
+	o.conn = n.conn
+	o.buf = n.buf
+	o.bufBytes = n.bytes
+	o.inflight = nil
+	o.conn.since = now
+	o.due = 0
+	o.failures = 0
+	o.resumeFailures = resumeFailures{}
 	o.withheld &^= o.conn.intents
 	o.next = successor{}
 	o.trim(o.view.C)

@@ -79,7 +79,8 @@ func (k *Kinds) Record(minute int64, session uint64, kind string, guild uint64) 
 			r = &record{last: minute}
 			k.kinds[kind] = r
 		}
-		k.newest, k.name = r, kind
+		k.newest = r
+		k.name = kind
 	}
 	k.newest.add(minute, session, guild)
 }
@@ -96,7 +97,9 @@ func (r *record) add(minute int64, session, guild uint64) {
 		r.usual = max(r.usual, 2*(minute-r.last))
 	}
 	r.minutes = r.minutes<<uint(minute-r.last) | 1
-	r.last, r.session, r.found = minute, session, 0
+	r.last = minute
+	r.session = session
+	r.found = 0
 	r.guilds[0] |= 1 << (guild * 0x9e3779b97f4a7c15 >> 58)
 }
 

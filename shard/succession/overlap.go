@@ -153,7 +153,8 @@ func (o *Overlap) Own(s int64, mark uint64) { o.appendNew(event{s: s, own: mark}
 func (o *Overlap) Extra(s int64) { o.appendNew(event{s: s}) }
 
 func (o *Overlap) appendNew(e event) {
-	e.prev, o.last = o.last, e.s
+	e.prev = o.last
+	o.last = e.s
 	o.new = append(o.new, e)
 }
 
@@ -191,7 +192,8 @@ func (o *Overlap) endBurst(b *burst) {
 		o.touch(o.caughtUpTo, b) // there is no leader to commit it
 		return
 	case b.new > b.old: // it comes from the new one
-		b.first, o.lacks = max(b.first, o.comparableFrom), true
+		b.first = max(b.first, o.comparableFrom)
+		o.lacks = true
 		return
 	case sure && b.old > b.new:
 		// The new session lacks an event, or is further behind than it may be.
@@ -252,7 +254,8 @@ func (o *Overlap) Cut(now Time) Cut {
 		applied := o.applied(e) || e.b.first < o.comparableFrom && (e.n <= e.b.done || e.at+o.span <= now)
 		switch {
 		case !applied && !begun:
-			begun, c.From = true, e.prev
+			begun = true
+			c.From = e.prev
 		case !begun || !applied:
 		case e.b != nil:
 			c.Owed[e.b.fingerprint]++

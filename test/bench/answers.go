@@ -86,7 +86,8 @@ func (g goal) beside(ours, theirs, most waits) goal {
 		g.aim = fmt.Sprintf("%+.0f, %+.0f ms", most.p50, most.p99)
 		g.met = more.p50 <= most.p50 && more.p99 <= most.p99
 	case most.p50 > 0:
-		g.aim, g.met = fmt.Sprintf("%+.0f ms at p50", most.p50), more.p50 <= most.p50
+		g.aim = fmt.Sprintf("%+.0f ms at p50", most.p50)
+		g.met = more.p50 <= most.p50
 	}
 	return g
 }

@@ -55,8 +55,10 @@ func (c *cluster) arrival(ctx context.Context, t column) error {
 			}
 			took[i] = slowest(pings, large)
 		}
-		quiet, gone = append(quiet, max(took[0][0], took[0][1])), append(gone, max(took[2][0], took[2][1]))
-		same, other = append(same, took[1][0]), append(other, took[1][1])
+		quiet = append(quiet, max(took[0][0], took[0][1]))
+		gone = append(gone, max(took[2][0], took[2][1]))
+		same = append(same, took[1][0])
+		other = append(other, took[1][1])
 	}
 	what := fmt.Sprintf("slowest answer while a guild of %d members comes", crowd)
 	t.add(what+", on its shard", "quiet + 20 ms", "%.0f ms", median(same))

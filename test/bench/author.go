@@ -47,7 +47,8 @@ func spend(ctx context.Context, p program, guilds, events int) (spent, error) {
 	if err := c.flood(ctx, events/2); err != nil {
 		return spent{}, err
 	}
-	cpu, begun := c.cpu(), time.Now()
+	cpu := c.cpu()
+	begun := time.Now()
 	err = c.flood(ctx, events)
 	return spent{events: events, took: time.Since(begun), cpu: c.cpu() - cpu}, err
 }

@@ -125,7 +125,10 @@ func (c *cluster) add(ctx context.Context, id string, what program) error {
 	}
 	args = slices.Concat(what.wrapper, args, joining, what.args)
 	o := &p.options
-	o.Path, o.Args, o.Dir, o.Log = args[0], args[1:], what.dir, p.dir+".log"
+	o.Path = args[0]
+	o.Args = args[1:]
+	o.Dir = what.dir
+	o.Log = p.dir + ".log"
 	o.Env = slices.Concat(os.Environ(), c.discordEnv(), []string{"BOTNODE_TOKEN=" + c.sim.Token()}, what.env)
 	if err := p.start(); err != nil {
 		return err

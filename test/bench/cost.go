@@ -82,7 +82,8 @@ func (c cost) String() string {
 // readCPU notes the CPU time used so far.
 func (c *cluster) readCPU(into *cost) {
 	for _, p := range c.nodes {
-		own, below := cpuOf(p.PID()).Seconds(), cpuBelow(p.PID()).Seconds()
+		own := cpuOf(p.PID()).Seconds()
+		below := cpuBelow(p.PID()).Seconds()
 		into.cpu += own + below
 		into.worker += below
 		into.each = append(into.each, own)

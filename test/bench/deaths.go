@@ -24,7 +24,9 @@ const (
 func deathWorld() sim.Options {
 	o := ordinaryWorld()
 	o.Guilds /= o.Shards
-	o.Shards, o.Latency, o.NoEcho = 1, -1, true
+	o.Shards = 1
+	o.Latency = -1
+	o.NoEcho = true
 	return o
 }
 
@@ -54,7 +56,8 @@ func (g *goals) silence(ctx context.Context) error {
 	}
 	row := all.slowestRow("a machine falls silent: slowest answer", most)
 	if lost := slices.Max(all.lost); lost > 0 {
-		row.ours, row.met = fmt.Sprintf("%s; up to %.0f got none", row.ours, lost), false
+		row.ours = fmt.Sprintf("%s; up to %.0f got none", row.ours, lost)
+		row.met = false
 	}
 	g.add(row)
 	return nil
@@ -81,7 +84,8 @@ func (g *goals) kill(ctx context.Context) error {
 	lost.aim, lost.met = "0", slices.Max(all.lost) == 0
 	silence.theirs, lost.theirs = map[library]string{}, map[library]string{}
 	// The libraries take their guilds at the same time, which isn't measured, and are killed one after the other.
-	bots, errs := make([]*cluster, len(libraries)), make([]error, len(libraries))
+	bots := make([]*cluster, len(libraries))
+	errs := make([]error, len(libraries))
 	var wg sync.WaitGroup
 	for i, l := range libraries {
 		if named(peers, string(l)) {
@@ -114,7 +118,8 @@ func (g *goals) kill(ctx context.Context) error {
 func killWorld() (o sim.Options, err error) {
 	o = deathWorld()
 	// A bot that is killed has run for longer than the five seconds between two new sessions.
-	o.RoundTrip, o.IdentifyWindow = 50*time.Millisecond, time.Nanosecond
+	o.RoundTrip = 50 * time.Millisecond
+	o.IdentifyWindow = time.Nanosecond
 	o.TLS, err = trustedTLS()
 	return o, err
 }
@@ -172,7 +177,8 @@ func (c *cluster) deaths(ctx context.Context, span time.Duration, f fault) (all 
 
 // death sends 200 pings a second for a span, calls fail after the first second, and adds what users have seen.
 func (c *cluster) death(ctx context.Context, all *deaths, span time.Duration, fail func() error) error {
-	led, begun := c.sim.Ledger(), time.Now()
+	led := c.sim.Ledger()
+	begun := time.Now()
 	missed := led.Summary().Undeliverable
 	running := c.sim.StartLoad(sim.Load{Kind: "ping", Rate: 200, Seconds: span.Seconds()})
 	if err := pause(ctx, time.Second); err != nil {

@@ -150,11 +150,13 @@ func foreign(ctx context.Context, t *table, events int) error {
 		if err := c.floodClient(ctx, events/2); err != nil {
 			return err
 		}
-		cpu, begun := c.cpu(), time.Now()
+		cpu := c.cpu()
+		begun := time.Now()
 		if err := c.floodClient(ctx, events); err != nil {
 			return err
 		}
-		took, used := time.Since(begun), c.cpu()-cpu
+		took := time.Since(begun)
+		used := c.cpu() - cpu
 		// A library decodes each event whoever listens, so its one bot stands beside all of ours.
 		for _, name := range []string{noHandler, oneFilter, oneHandler} {
 			t.add(eventRate+name, "", "%.0f", float64(events)/took.Seconds())

@@ -56,7 +56,8 @@ func (s size) peers(ctx context.Context, t *table) error {
 		if err != nil {
 			return err
 		}
-		took, p := time.Since(c.begun), c.nodes[0]
+		took := time.Since(c.begun)
+		p := c.nodes[0]
 		t.add(s.String()+startTime, "", "%.1f s", took.Seconds())
 		t.add(s.String()+residentMemory, "", "%.0f MB, at most %.0f",
 			float64(p.settled(ctx))/1e6, float64(p.peak())/1e6)

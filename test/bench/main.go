@@ -125,7 +125,8 @@ func run() (code int) {
 	defer stop()
 
 	fmt.Fprintf(os.Stderr, "%s, %d CPUs, %s\n", runtime.Version(), runtime.NumCPU(), runtime.GOARCH)
-	g, t := &goals{sides: map[string]*figures{}}, &table{}
+	g := &goals{sides: map[string]*figures{}}
+	t := &table{}
 	for _, p := range o.parts(ctx, g, t) {
 		begun := time.Now()
 		fmt.Fprintln(os.Stderr, p.name)

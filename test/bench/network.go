@@ -43,13 +43,15 @@ func (c *cluster) place(p *proc) error {
 	}
 	host := c.net.Host(len(c.nodes))
 	p.http, p.addr = "127.0.0.1:7201", host.Addr.String()+":7101"
-	p.dial, p.options.Enter = host.DialContext, host.Enter
+	p.dial = host.DialContext
+	p.options.Enter = host.Enter
 	return nil
 }
 
 // unplug drops all packets from and to a host, until the returned function is called.
 func (c *cluster) unplug(host int) (plug func()) {
-	all, cut := append([]int{discordHost}, nodeHosts...), netlab.Link{Cut: true}
+	all := append([]int{discordHost}, nodeHosts...)
+	cut := netlab.Link{Cut: true}
 	out := c.net.Break(netlab.Fault{From: []int{host}, To: all, Link: cut})
 	in := c.net.Break(netlab.Fault{From: all, To: []int{host}, Link: cut})
 	return func() {

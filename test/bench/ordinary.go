@@ -38,7 +38,8 @@ var turns = [][]string{
 // ordinary measures the CPU time and the answers of each side, and what three nodes write.
 func (g *goals) ordinary(ctx context.Context, d time.Duration) (failed error) {
 	for _, turn := range turns {
-		results, errs := make([]*figures, len(turn)), make([]error, len(turn))
+		results := make([]*figures, len(turn))
+		errs := make([]error, len(turn))
 		var wg sync.WaitGroup
 		for i, name := range turn {
 			if named(peers, name) {
@@ -98,7 +99,8 @@ func percent(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) }
 // addCPU adds a side's CPU time for each traffic. most has the goals, as ratios to discord.js.
 func (g *goals) addCPU(name, title string, most map[traffic]float64) {
 	const mostIdle = 0.03
-	f, peer := g.sides[name], g.sides[string(discordJS)]
+	f := g.sides[name]
+	peer := g.sides[string(discordJS)]
 	if f == nil {
 		return
 	}
@@ -113,12 +115,14 @@ func (g *goals) addCPU(name, title string, most map[traffic]float64) {
 		}
 		switch {
 		case t == idle && name == threeNodes:
-			row.aim, row.met = fmt.Sprintf("%.0f %%", 100*mostIdle), used.cpu <= mostIdle
+			row.aim = fmt.Sprintf("%.0f %%", 100*mostIdle)
+			row.met = used.cpu <= mostIdle
 		case t != idle && peer != nil:
 			ratio := used.cpu / peer.costs[t].cpu
 			row.compared = fmt.Sprintf("%.2f", ratio)
 			if most[t] > 0 {
-				row.aim, row.met = fmt.Sprintf("%.1f", most[t]), ratio <= most[t]
+				row.aim = fmt.Sprintf("%.1f", most[t])
+				row.met = ratio <= most[t]
 			}
 		}
 		g.add(row)
@@ -140,7 +144,8 @@ func (g *goals) addDisk() {
 		if used.disk == 0 {
 			row.ours = fmt.Sprintf("%.0f syncs/s; the device counts no bytes", used.syncs)
 		} else if t == calm {
-			row.aim, row.met = fmt.Sprintf("%.1f MB/s", mostCalm/1e6), used.disk <= mostCalm
+			row.aim = fmt.Sprintf("%.1f MB/s", mostCalm/1e6)
+			row.met = used.disk <= mostCalm
 		}
 		g.add(row)
 	}

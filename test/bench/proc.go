@@ -126,7 +126,8 @@ func (p *proc) settled(ctx context.Context) int64 {
 			return low
 		}
 		if now := p.rss(); now < low-low/100 {
-			low, same = now, 0
+			low = now
+			same = 0
 		} else if same++; same == 20 {
 			return low
 		}

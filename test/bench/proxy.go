@@ -45,7 +45,8 @@ func proxyREST(ctx context.Context, t *table, bin, beside string) error {
 		return err
 	}
 	p := stock(bin, "none")
-	p.nodes, p.args = 1, append(p.args, "--proxy-addr", addr)
+	p.nodes = 1
+	p.args = append(p.args, "--proxy-addr", addr)
 	c, err := newCluster(ctx, p, sim.Options{Latency: -1, Channels: 20, NoRouteLimits: true, GlobalLimit: -1,
 		Switches: sim.Switches{NoEcho: true}})
 	if err != nil {
@@ -76,7 +77,8 @@ func proxyREST(ctx context.Context, t *table, bin, beside string) error {
 	}
 	for _, kind := range []string{"GET", "POST"} {
 		for _, w := range ways {
-			w.rates, w.costs = nil, nil
+			w.rates = nil
+			w.costs = nil
 		}
 		for range proxyRounds {
 			for _, w := range ways {
@@ -149,14 +151,17 @@ func (w *way) measure(ctx context.Context, kind string, channels []string) error
 	var done atomic.Int64
 	var failed atomic.Pointer[error]
 	var wg sync.WaitGroup
-	cpu, begun := cpuOf(w.pid), time.Now()
+	cpu := cpuOf(w.pid)
+	begun := time.Now()
 	end := begun.Add(proxySpan)
 	for i := range proxyClients {
 		wg.Go(func() {
 			for n := i; time.Now().Before(end) && failed.Load() == nil; n += proxyClients {
-				path, body := "/channels/"+channels[n%len(channels)], ""
+				path := "/channels/" + channels[n%len(channels)]
+				body := ""
 				if kind == http.MethodPost {
-					path, body = path+"/messages", `{"content":"a message of an ordinary length, `+
+					path = path + "/messages"
+					body = `{"content":"a message of an ordinary length, ` +
 						`as bots send them all day long"}`
 				}
 				if err := w.ask(ctx, client, kind, path, body); err != nil {

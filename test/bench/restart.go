@@ -25,7 +25,8 @@ func (g *goals) restart(ctx context.Context) error {
 		return err
 	}
 	node := c.nodes[0]
-	members, memory := node.members(), node.rss()
+	members := node.members()
+	memory := node.rss()
 	if err := node.Kill(); err != nil {
 		return err
 	}

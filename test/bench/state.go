@@ -187,7 +187,9 @@ func snapshots(t *table, members int) error {
 		if err != nil {
 			return err
 		}
-		took, captures, stalls = append(took, r.took), append(captures, r.capture), append(stalls, r.stall)
+		took = append(took, r.took)
+		captures = append(captures, r.capture)
+		stalls = append(stalls, r.stall)
 		size = r.size
 		control = append(control, s.busy(r.took, &applied))
 	}

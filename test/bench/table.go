@@ -51,7 +51,8 @@ func (c column) add(what, aim, format string, args ...any) {
 		t.rows = append(t.rows, &row{what: what, of: map[string]string{}})
 	}
 	if r := t.rows[i]; aim != "" {
-		r.aim, r.headline = aim, !c.aside
+		r.aim = aim
+		r.headline = !c.aside
 	}
 	t.rows[i].of[c.who] = fmt.Sprintf(format, args...)
 	if !slices.Contains(t.who, c.who) {

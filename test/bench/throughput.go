@@ -58,11 +58,14 @@ func firehose(ctx context.Context, t *table, p program, name, aim string, events
 	if err := c.flood(ctx, events/2); err != nil {
 		return err
 	}
-	cpu, disk, begun := c.cpu(), diskWrites(c.dir), time.Now()
+	cpu := c.cpu()
+	disk := diskWrites(c.dir)
+	begun := time.Now()
 	if err := c.flood(ctx, events); err != nil {
 		return err
 	}
-	took, used := time.Since(begun), c.cpu()-cpu
+	took := time.Since(begun)
+	used := c.cpu() - cpu
 	t.add(eventRate+name, ">= 25,000", "%.0f", float64(events)/took.Seconds())
 	t.add(eventCPU+name, aim, "%.1f us", float64(used.Microseconds())/float64(events))
 	t.add("bytes to disk an event and node"+name, "", "%.0f",

@@ -51,7 +51,8 @@ func timers(ctx context.Context, t *table) error {
 		return err
 	}
 	t.add("ten thousand timers in one second: from the due time to the function", "", "%s", late)
-	memory, size := node.settled(ctx), node.snapshot()
+	memory := node.settled(ctx)
+	size := node.snapshot()
 	if err := c.setTimers(ctx, manyTimers, 100*time.Hour); err != nil {
 		return err
 	}

@@ -305,7 +305,8 @@ func (b *books) fates(ctx context.Context) (fates []fate, err error) {
 	defer b.mu.Unlock()
 	for _, m := range b.said {
 		in, mark := func(w withheld) bool { return w.has(m) }, markPrefix+strconv.Itoa(m.n)
-		lost, undoable := !m.delivered || slices.ContainsFunc(gone, in), slices.ContainsFunc(restored, in)
+		lost := !m.delivered || slices.ContainsFunc(gone, in)
+		undoable := slices.ContainsFunc(restored, in)
 		isMarked := slices.ContainsFunc(marks, func(it api.KVItem) bool { return it.Key == mark })
 		undone := lost && undoable && !isMarked
 		excused := lost && !undoable && !answered[m.n]

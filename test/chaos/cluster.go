@@ -101,13 +101,16 @@ func (c *cluster) form() {
 
 func (c *cluster) newNode(id string) *node {
 	n := &node{Node: c.New(id), client: c.Client(id)}
-	n.clock, n.token = n.Dir+".clock", n.Dir+".token"
+	n.clock = n.Dir + ".clock"
+	n.token = n.Dir + ".token"
 	n.Env = c.environment(n)
 	if c.r.o.worker {
 		c.newHome(n)
 	}
 	transport := n.client.HTTP.Transport.(*http.Transport)
-	transport.DisableKeepAlives, transport.MaxIdleConnsPerHost, n.client.HTTP.Timeout = false, clients, 0
+	transport.DisableKeepAlives = false
+	transport.MaxIdleConnsPerHost = clients
+	n.client.HTTP.Timeout = 0
 	c.T.Cleanup(transport.CloseIdleConnections)
 	if c.r.o.disks {
 		var err error

@@ -74,7 +74,8 @@ func (c *commands) acknowledged() map[sim.ID]bool {
 
 // judge compares what users were shown with how often each command has taken effect.
 func (c *commands) judge(effects map[string]int) {
-	shown, acknowledged := c.r.posts(), c.acknowledged()
+	shown := c.r.posts()
+	acknowledged := c.acknowledged()
 	for _, x := range c.all {
 		if acknowledged[x.id] {
 			c.r.result.commands++
@@ -95,7 +96,8 @@ func (c *commands) judge(effects map[string]int) {
 }
 
 func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects int) (problems []string) {
-	answers, followUps := shown.of("answer", x.n), shown.of("follow-up", x.n)
+	answers := shown.of("answer", x.n)
+	followUps := shown.of("follow-up", x.n)
 	last := answers
 	if x.name == testbot.DrawCommand {
 		last = followUps

@@ -58,7 +58,8 @@ func (h *history) client(ctx context.Context, id int) {
 			if rng.IntN(4) == 0 {
 				o.verb = del
 			}
-			o.conditional, o.match = rng.IntN(2) == 0, seen[o.key]
+			o.conditional = rng.IntN(2) == 0
+			o.match = seen[o.key]
 		}
 		if h.ask(ctx, &o, h.r.anyNode(rng)) {
 			h.mu.Lock()
@@ -85,7 +86,9 @@ func (h *history) ask(ctx context.Context, o *op, n *node) bool {
 	case get:
 		var it api.KVItem
 		if it, err = n.client.KV(ctx, o.key, api.Linearizable); err == nil {
-			o.found, o.gotValue, o.gotVersion = true, string(it.Value), it.Version
+			o.found = true
+			o.gotValue = string(it.Value)
+			o.gotVersion = it.Version
 		}
 	case put:
 		o.gotVersion, err = n.client.PutKV(ctx, o.key, []byte(o.value), match)

@@ -86,7 +86,9 @@ func (r *run) judge(ctx context.Context) {
 		r.violate("the marks of messages: %v", err)
 	}
 	want, excused, undone := wanted(fates)
-	res.messages, res.withheld, res.undone = tally.Sum(want.Guilds)+excused+undone, excused, undone
+	res.messages = tally.Sum(want.Guilds) + excused + undone
+	res.withheld = excused
+	res.undone = undone
 	if r.flood != nil {
 		want.Chatter = r.flood.want()
 		r.o.logf("LOAD %s", r.flood.figures())
@@ -214,8 +216,10 @@ func (r *run) store(ctx context.Context, n *node, want *tally.Want) {
 // sessions judges what was begun and resumed: no session begins in place of one
 // that Discord has not ended, and no gap is recorded without a reason.
 func (r *run) sessions() {
-	l, renewed := r.cluster.Sim.Ledger(), r.renewals()
-	ids, refused := l.Identifies(), 0
+	l := r.cluster.Sim.Ledger()
+	renewed := r.renewals()
+	ids := l.Identifies()
+	refused := 0
 	for _, x := range l.Resumes() {
 		if x.Result == "ok" {
 			continue
@@ -256,7 +260,8 @@ func (r *run) sessions() {
 // numbers skip.
 func (r *run) gaps(ctx context.Context) {
 	w := r.o.discordOptions().Switches
-	renewed, skips := r.renewals() > 0, w.SeqHoles > 0 || w.ResumedNotBuffered
+	renewed := r.renewals() > 0
+	skips := w.SeqHoles > 0 || w.ResumedNotBuffered
 	for _, n := range r.cluster.nodes {
 		st, err := n.client.Status(ctx, false)
 		if err != nil || len(st.Bots) != 1 {
@@ -302,8 +307,10 @@ var silent = []string{"kill", "stop", "term", "disk", "net", "clock", "op", "mem
 // count writes down the rest of the figures.
 func (r *run) count() {
 	res := &r.result
-	res.seed, res.length = r.o.seed, r.o.length
-	res.faults, res.silences = map[string]int{}, map[string][]time.Duration{}
+	res.seed = r.o.seed
+	res.length = r.o.length
+	res.faults = map[string]int{}
+	res.silences = map[string][]time.Duration{}
 	posted := r.cluster.Sim.Ledger().Posted()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -311,7 +318,8 @@ func (r *run) count() {
 		group, _, _ := strings.Cut(x.kind.name, "-")
 		res.faults[group]++
 		if x.again || slices.Contains(silent, group) && !x.kind.renews && r.alone(x) {
-			d, name := r.books.silence(posted, x.begun, x.end), x.kind.name
+			d := r.books.silence(posted, x.begun, x.end)
+			name := x.kind.name
 			if x.again {
 				name += " again"
 			}
@@ -321,10 +329,13 @@ func (r *run) count() {
 			}
 		}
 	}
-	res.skipped, res.actions = r.skipped, r.actions
+	res.skipped = r.skipped
+	res.actions = r.actions
 	r.seen.mu.Lock()
 	defer r.seen.mu.Unlock()
-	res.digests, res.compared, res.epochs = r.seen.answers, r.seen.compared, len(r.seen.owners)
+	res.digests = r.seen.answers
+	res.compared = r.seen.compared
+	res.epochs = len(r.seen.owners)
 	if r.net != nil {
 		res.packets = r.net.Lost()
 	}

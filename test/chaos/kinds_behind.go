@@ -27,7 +27,8 @@ const farBehind = 50 << 20
 func (r *run) ballast(n *node, bytes int) (index uint64, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), healLimit)
 	defer cancel()
-	noise, value := rand.NewChaCha8([32]byte{}), make([]byte, 200<<10)
+	noise := rand.NewChaCha8([32]byte{})
+	value := make([]byte, 200<<10)
 	for range bytes / len(value) {
 		_, _ = noise.Read(value) // never fails
 		if _, err := n.client.PutKV(ctx, ballastKey, value, nil); err != nil {
@@ -58,7 +59,8 @@ func thinLine(r *run, f fault) (string, func(), error) {
 	if len(down) == 0 {
 		return "", nil, fmt.Errorf("%w: all followers have trouble enough", errSkipped)
 	}
-	far, others := down[0], down[1:]
+	far := down[0]
+	others := down[1:]
 	r.cluster.kill(far)
 	index, err := r.ballast(lead, farBehind)
 	if err != nil {
@@ -115,7 +117,8 @@ func forgetSlowly(r *run, f fault) (string, func(), error) {
 	}
 	n := r.nodesBut(lead)[rng.IntN(len(r.cluster.nodes)-1)]
 	heal := r.around([]int{n.Machine}, r.others(n), memnet.Link{Delay: between(rng, second/8, second/4)})
-	before, done := snapshots(), make(chan struct{})
+	before := snapshots()
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		ctx, cancel := context.WithTimeout(context.Background(), 5*second) // the majority may need that follower

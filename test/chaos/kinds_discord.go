@@ -40,7 +40,8 @@ func atDiscord(name string) func(*run, fault) (string, func(), error) {
 			x.Status, x.After, x.Count = 500+rng.IntN(4), rng.IntN(2) == 0, 1+rng.IntN(30)
 			x.Bucket = "messages.create"
 		case "rest_429":
-			x.Scope, x.Bucket = []string{"user", "shared", "global"}[rng.IntN(3)], "messages.create"
+			x.Scope = []string{"user", "shared", "global"}[rng.IntN(3)]
+			x.Bucket = "messages.create"
 			x.Count = 1 + rng.IntN(5)
 		case "delay", "rest_delay":
 			x.MS = 20 + rng.IntN(300)
@@ -64,7 +65,8 @@ func describe(x sim.Fault) string {
 // closeAnew has Discord end a session and say so with the code of the close.
 func closeAnew(r *run, f fault) (string, func(), error) {
 	rng := f.rng()
-	shard, code := rng.IntN(r.o.shards), ending[rng.IntN(len(ending))]
+	shard := rng.IntN(r.o.shards)
+	code := ending[rng.IntN(len(ending))]
 	r.books.end(shard)
 	r.inject(sim.Fault{Kind: "expire", Shard: &shard})
 	r.inject(sim.Fault{Kind: "close", Shard: &shard, Code: code})

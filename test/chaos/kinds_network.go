@@ -93,7 +93,8 @@ func pair(r *run, f fault) (string, func(), error) {
 func flap(r *run, f fault) (string, func(), error) {
 	rng := f.rng()
 	n := r.anyNode(rng)
-	done, ended := make(chan struct{}), make(chan struct{})
+	done := make(chan struct{})
+	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		for {

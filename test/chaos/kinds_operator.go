@@ -30,7 +30,8 @@ func (r *run) operate(f fault, ask func(context.Context, *node) error) error {
 // move moves a shard to a node, where it stays until the fault is over.
 func move(r *run, f fault) (string, func(), error) {
 	rng := f.rng()
-	shard, to := strconv.Itoa(rng.IntN(r.o.shards)), r.anyNode(rng)
+	shard := strconv.Itoa(rng.IntN(r.o.shards))
+	to := r.anyNode(rng)
 	err := r.operate(f, func(ctx context.Context, n *node) error { return n.client.MoveShard(ctx, shard, to.ID) })
 	return "shard " + shard + " is moved to " + to.ID, func() { r.release(shard) }, err
 }

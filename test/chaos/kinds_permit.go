@@ -31,10 +31,12 @@ func stopPermit(leads bool) func(*run, fault) (string, func(), error) {
 			return "", nil, fmt.Errorf("%w: nobody to stop, or %s has trouble enough", errSkipped, who)
 		}
 		l := r.cluster.Sim.Ledger()
-		refused, begun := len(l.Resumes()), len(l.Identifies())
+		refused := len(l.Resumes())
+		begun := len(l.Identifies())
 		r.inject(sim.Fault{Kind: "refuse_resume", Count: 1})
 		r.inject(sim.Fault{Kind: "cut", Shard: &shard})
-		step, after := "after the refusal", time.Duration(rng.IntN(20))*time.Millisecond
+		step := "after the refusal"
+		after := time.Duration(rng.IntN(20)) * time.Millisecond
 		come := func() bool { return len(l.Resumes()) > refused }
 		switch rng.IntN(3) {
 		case 0:

@@ -175,7 +175,8 @@ func (r *run) upload(x *restoration, n *node, rng *rand.Rand, interrupt bool) er
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		file, o := bytes.NewReader(x.file.Bytes()), api.RestoreOptions{KeepSessions: x.keep}
+		file := bytes.NewReader(x.file.Bytes())
+		o := api.RestoreOptions{KeepSessions: x.keep}
 		_, err = n.client.RestoreSnapshot(context.Background(), file, file.Size(), o)
 	}()
 	// A restore takes a few round trips, so a fault at a time by chance would hardly ever meet one.

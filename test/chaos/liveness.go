@@ -70,7 +70,8 @@ func usable(l memnet.Link) bool {
 // liveness judges that no shard, nor the worker, was silent for answerLimit without an excuse.
 func (r *run) liveness() {
 	r.mu.Lock()
-	excuses, whole := slices.Concat(r.noMajority, r.idleTimes), span{r.started, r.ended}
+	excuses := slices.Concat(r.noMajority, r.idleTimes)
+	whole := span{r.started, r.ended}
 	for _, x := range r.records {
 		if x.kind.ofDiscord() {
 			excuses = append(excuses, span{x.begun, x.end.Add(discordRest)})

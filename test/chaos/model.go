@@ -106,7 +106,9 @@ func read(c cell, o op) (bool, cell) {
 		if o.gotVersion < c.version {
 			return false, c
 		}
-		c.version, c.sure, c.floor = o.gotVersion, true, max(c.floor, o.gotVersion)
+		c.version = o.gotVersion
+		c.sure = true
+		c.floor = max(c.floor, o.gotVersion)
 	}
 	return true, c
 }
@@ -124,7 +126,9 @@ func write(c cell, o op, to content) (bool, cell) {
 	case !matches, o.verb == put && o.gotVersion <= c.floor:
 		return false, c
 	case o.verb == put:
-		next.version, next.sure, next.floor = o.gotVersion, true, o.gotVersion
+		next.version = o.gotVersion
+		next.sure = true
+		next.floor = o.gotVersion
 	}
 	return true, next
 }

@@ -28,7 +28,8 @@ func (o options) hasOrders() bool { return !o.soak && o.flood == 0 }
 
 // judgeOrders compares what users were shown, what the service has charged and what the store has.
 func (r *run) judgeOrders(ctx context.Context, fates []fate) {
-	shown, stored := r.posts(), r.keys(ctx, orderPrefix)
+	shown := r.posts()
+	stored := r.keys(ctx, orderPrefix)
 	committed := 0
 	for _, m := range fates {
 		if !r.o.isOrder(m.n) {

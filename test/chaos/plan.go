@@ -43,10 +43,12 @@ const calm = time.Second
 func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	var out []fault
-	end, last := time.Duration(0), fault{}
+	end := time.Duration(0)
+	last := fault{}
 	for at := calm; ; {
 		f := draw(rng, kinds, length)
-		f.n, f.at = len(out)+1, at
+		f.n = len(out) + 1
+		f.at = at
 		if f.kind.idles {
 			f.at = max(at, end+calm)
 			length += f.length
@@ -54,7 +56,8 @@ func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault
 		if f.at+f.length+calm > length {
 			return out
 		}
-		out, last = append(out, f), f
+		out = append(out, f)
+		last = f
 		end = max(end, f.at+f.length)
 		for _, next := range f.then {
 			end = max(end, f.at+next.at+next.length)
@@ -138,7 +141,8 @@ func (o options) has(k *kind) bool {
 // pairs makes a schedule in which a fault comes up to gap after another has ended, when a cluster has no reserve left.
 // names is as in "net-leader+net-owner,kill-owner+kill-owner".
 func pairs(seed uint64, length, gap time.Duration, names string) (out []fault) {
-	rng, all := rand.New(rand.NewPCG(seed, 4)), strings.Split(names, ",")
+	rng := rand.New(rand.NewPCG(seed, 4))
+	all := strings.Split(names, ",")
 	for at := calm; ; {
 		a, b, _ := strings.Cut(all[len(out)/2%len(all)], "+")
 		first := fault{n: len(out) + 1, kind: kindOf(a), at: at, seed: rng.Uint64()}

@@ -153,7 +153,9 @@ func (o options) discordOptions() sim.Options {
 		}
 		return 1 + rng.IntN(5)
 	}
-	guilds, replay, sent := 20*o.shards, 20_000, 1<<20
+	guilds := 20 * o.shards
+	replay := 20_000
+	sent := 1 << 20
 	if o.virtual {
 		guilds = 4 * o.shards
 	}

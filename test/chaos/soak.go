@@ -117,7 +117,8 @@ func (s *soak) judge() {
 		} {
 			low := lows(uses, s.r.o.length, x.of)
 			s.r.o.logf("SOAK %s: %s, least of each eighth: %.0f", id, x.what, low)
-			early, late := min(low[2], low[3]), min(low[6], low[7])
+			early := min(low[2], low[3])
+			late := min(low[6], low[7])
 			if late > early*x.times+x.beside && (!x.long || s.r.o.length >= full) {
 				s.r.violate("%s: %s grow: at least %.0f in the second quarter, %.0f in the last",
 					id, x.what, early, late)

@@ -153,7 +153,8 @@ func (p *workerProgram) onCommand(e *testworker.Event) error {
 	if err := json.Unmarshal(e.Data, &interaction); err != nil {
 		return err
 	}
-	n, job := interaction.Data.Options[0].Value, fmt.Sprint(commandPrefix, interaction.Data.Options[0].Value)
+	n := interaction.Data.Options[0].Value
+	job := fmt.Sprint(commandPrefix, interaction.Data.Options[0].Value)
 	private := func(word string) map[string]any {
 		return map[string]any{"content": fmt.Sprint(word, " ", n), "flags": flagEphemeral}
 	}

@@ -80,7 +80,8 @@ func (c *client) connect() {
 	}
 	// One that was started again may go on from an older number that it has saved.
 	if c.mark.sid == c.sid && s.fault(0.2) {
-		c.seq, c.at = c.mark.seq, c.mark.at
+		c.seq = c.mark.seq
+		c.at = c.mark.at
 	}
 	sid, seq := c.sid, c.seq
 	s.tracef("%s resumes %s after %d at %s", c, sid, seq, n.ref)
@@ -96,14 +97,18 @@ func (c *client) drop() {
 // begun is READY, and then the last event of a session's begin. From it on the
 // client is to be sent what is committed at or after a place in the log.
 func (c *client) begun(sid string, seq int64, gen uint64, at int) {
-	c.sid, c.seq, c.gen, c.at = sid, seq, gen, at
+	c.sid = sid
+	c.seq = seq
+	c.gen = gen
+	c.at = at
 	c.mark = mark{sid, seq, at}
 }
 
 // invalidated is op 9: the session is over, and the client knows.
 func (c *client) invalidated() {
 	c.s.stats.Anew++
-	c.sid, c.mark = "", mark{}
+	c.sid = ""
+	c.mark = mark{}
 	c.drop()
 }
 

@@ -97,7 +97,8 @@ func (x *clientConn) identify() {
 			x.askReconnect()
 			return
 		}
-		x.sid, x.attach = cs.SID, r.Version
+		x.sid = cs.SID
+		x.attach = r.Version
 		x.awaitLog(len(c.s.raft.log), 400, func() {
 			if !c.s.knobs.EarlyView {
 				n.view(func(_ *fsm.State, b *fsm.Bot) { early, index = b.LastPos, n.applied })
@@ -144,10 +145,15 @@ func (x *clientConn) begin(last uint64, index int) {
 		return
 	}
 	c, o := x.c, x.c.s.oracle
-	sid, gen, at := x.sid, x.gen, o.committed(index)
-	x.next, x.lastS, x.live = last+1, int64(last)-x.base, true
+	sid := x.sid
+	gen := x.gen
+	at := o.committed(index)
+	x.next = last + 1
+	x.lastS = int64(last) - x.base
+	x.live = true
 	if x.counts {
-		x.lastS, x.count = beginSize, beginSize
+		x.lastS = beginSize
+		x.count = beginSize
 	}
 	s := x.lastS
 	c.s.tracef("%s begins %s at %s after position %d", c, sid, x.n.ref, last)
@@ -158,7 +164,9 @@ func (x *clientConn) begin(last uint64, index int) {
 }
 
 func (x *clientConn) take(cs *fsm.ClientSession, gen uint64) {
-	x.gen, x.base, x.first = gen, cs.Base, int64(cs.First)-cs.Base
+	x.gen = gen
+	x.base = cs.Base
+	x.first = int64(cs.First) - cs.Base
 	x.counts = cs.Counted()
 }
 
@@ -182,7 +190,8 @@ func (x *clientConn) resume(sid string, seq int64, tries int) {
 		case unknown || r.Code != fsm.OK:
 			x.askReconnect()
 		default:
-			x.sid, x.attach = sid, r.Version
+			x.sid = sid
+			x.attach = r.Version
 			x.awaitLog(len(n.s.raft.log), 400, func() { x.resumed(seq) })
 		}
 	})
@@ -197,7 +206,9 @@ func (x *clientConn) resumed(seq int64) {
 			return
 		}
 		x.take(&cs, s.Generation)
-		x.replay, x.upTo, x.lastS = true, b.LastPos, seq
+		x.replay = true
+		x.upTo = b.LastPos
+		x.lastS = seq
 		if x.counts {
 			result = x.resumedCounted(b, &cs)
 			return
@@ -207,14 +218,16 @@ func (x *clientConn) resumed(seq int64) {
 		}
 		x.next, result = b.ResumeClient(&cs, seq)
 		if result == fsm.ResumeLost && x.n.s.knobs.NoFloor && seq >= x.first {
-			x.next, result = uint64(x.base+seq)+1, fsm.ResumeOK
+			x.next = uint64(x.base+seq) + 1
+			result = fsm.ResumeOK
 		}
 	})
 	if result != fsm.ResumeOK {
 		x.invalid()
 		return
 	}
-	x.view, x.live = x.n.applied, true
+	x.view = x.n.applied
+	x.live = true
 	x.c.s.stats.Resumed++
 	x.c.beats(x)
 	x.pump()
@@ -227,7 +240,8 @@ func (x *clientConn) resumedCounted(b *fsm.Bot, cs *fsm.ClientSession) fsm.Resum
 	if !x.n.s.knobs.Unconfirmed {
 		at, lost = b.StepBack(at, x.lastS, int(b.LastPos), x.passes)
 	}
-	x.next, x.count = at.Pos+1, at.Number
+	x.next = at.Pos + 1
+	x.count = at.Number
 	if lost {
 		result = fsm.ResumeLost
 	}
@@ -271,7 +285,9 @@ func (x *clientConn) pump() {
 			if !x.counts {
 				x.lastS = max(x.lastS, int64(x.next-1)-x.base)
 			}
-			last, index, gen := x.lastS, x.view, x.gen
+			last := x.lastS
+			index := x.view
+			gen := x.gen
 			x.toClient(func() { x.c.hasResumed(last, index, gen) })
 		}
 		if !b.HasFrom(x.next) && !x.n.s.knobs.NoFloor {
@@ -354,7 +370,8 @@ func (x *clientConn) heartbeat(seq int64) {
 	t := &fsm.TouchClient{Bot: botName, SID: x.sid, Attach: x.attach, Until: n.wall() + clientLife.Milliseconds()}
 	switch {
 	case x.counts:
-		t.Seq, t.Through = x.count, int64(x.next-1)
+		t.Seq = x.count
+		t.Through = int64(x.next - 1)
 	case seq > 0 && seq <= x.lastS && !x.replay:
 		t.Seq = seq
 		if seq == x.lastS && seq >= x.first {

@@ -65,7 +65,8 @@ func (o *oracle) judgeOpen(c *fsm.OpenClient, pre observation) {
 	if was.counts {
 		o.s.fail("I10", "%s is opened again after its end", c.Session.SID)
 	}
-	was.ended, was.again = false, true
+	was.ended = false
+	was.again = true
 }
 
 // noteEnded notes which sessions of clients a command has ended.
@@ -77,7 +78,8 @@ func (o *oracle) noteEnded(gen uint64) {
 		b := s.Bot(botName)
 		for key, was := range o.opened {
 			if _, open := b.ClientSession(key.sid); !open && !was.ended && key.generation == gen {
-				was.ended, was.counts = true, s.Rules >= rulesOpenOnce
+				was.ended = true
+				was.counts = s.Rules >= rulesOpenOnce
 			}
 		}
 	})
@@ -136,7 +138,8 @@ func (c *client) got(e *fsm.Entry, seq int64) {
 	case want.sid != sessionOf(e) || want.s != e.S:
 		c.s.fail("I10", "%s is sent event %d of %s, and is due %d of %s", c, e.S, e.SID, want.s, want.sid)
 	}
-	c.at, c.seq = at+1, seq
+	c.at = at + 1
+	c.seq = seq
 	c.s.stats.Sent++
 }
 

@@ -121,7 +121,8 @@ func (c *dconn) close(v discord.Verdict) {
 func (c *dconn) release() {
 	c.up = false
 	if x := c.sess; x != nil && x.conn == c {
-		x.conn, x.detached = nil, c.d.s.now
+		x.conn = nil
+		x.detached = c.d.s.now
 	}
 }
 

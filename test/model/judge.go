@@ -121,7 +121,8 @@ func (o *oracle) wroteIdentify(n *node, a protocol.Identify, decided Time) {
 	if used && !late && !o.late[key] && o.s.now-last < o.s.timing.Identify {
 		o.s.fail("I6", "%s writes IDENTIFY %v after the last one of key %d", n.ref, o.s.now-last, key)
 	}
-	o.wrote[key], o.late[key] = o.s.now, late
+	o.wrote[key] = o.s.now
+	o.late[key] = late
 }
 
 // identified: Discord counts an IDENTIFY when it comes, which may be some time after it was

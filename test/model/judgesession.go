@@ -10,7 +10,8 @@ import (
 func (o *oracle) judgeReidentify(c *fsm.Reidentify, pre observation) {
 	o.s.stats.Renewed++
 	o.m.View(func(_ uint64, st *fsm.State) {
-		b, planned := st.Bot(botName), 0
+		b := st.Bot(botName)
+		planned := 0
 		for _, sh := range b.Shards() {
 			if sh.Planned {
 				planned++
@@ -108,7 +109,8 @@ func unhandled(event string) bool {
 func (o *oracle) batch(ev *fsm.Events, pre, post observation) (applied []effect) {
 	added := o.changes.Added
 	for _, e := range ev.Evs {
-		in, owed := e.S > pre.sh.C && e.S <= post.sh.C, false
+		in := e.S > pre.sh.C && e.S <= post.sh.C
+		owed := false
 		switch {
 		case unhandled(e.Type):
 			if in {

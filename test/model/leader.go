@@ -10,8 +10,10 @@ import (
 // establish makes the rules of a new term.
 func (n *node) establish(term uint64) {
 	n.s.tracef("%s is established in term %d", n.ref, term)
-	n.lead, n.leadTerm = protocol.NewLeader(n.s.timing, n.local()), term
-	n.lead.Stable, n.lead.Self = time.Second, n.ref
+	n.lead = protocol.NewLeader(n.s.timing, n.local())
+	n.leadTerm = term
+	n.lead.Stable = time.Second
+	n.lead.Self = n.ref
 	n.lead.Permits = &n.permits
 	if n.s.knobs.Await {
 		n.lead.Await, n.lead.AwaitUntil = []string{"c"}, n.local()+time.Second

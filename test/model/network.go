@@ -117,7 +117,8 @@ func (n *node) proposeSplit(ev *fsm.Events, gen uint64, back func(fsm.Result, bo
 	at := 1 + n.s.rng.IntN(len(ev.Evs)-1)
 	one, two := *ev, *ev
 	one.Evs, two.Evs = ev.Evs[:at], ev.Evs[at:]
-	two.Prev, two.Jump = one.Evs[at-1].S, false
+	two.Prev = one.Evs[at-1].S
+	two.Jump = false
 	left, unknown := 2, false
 	var worst fsm.Result
 	join := func(r fsm.Result, unk bool) {
@@ -141,7 +142,10 @@ func (n *node) pingLoop() {
 }
 
 func (n *node) ping() {
-	sent, sentTrue, ref, leaving := n.local(), n.s.now, n.ref, n.leaving
+	sent := n.local()
+	sentTrue := n.s.now
+	ref := n.ref
+	leaving := n.leaving
 	n.deliver(n.believes, func(to *node) {
 		to.verified(ref, leaving, func(at Time, term uint64, index int) {
 			to.deliver(n, func(*node) {
@@ -175,7 +179,9 @@ func (n *node) refreshed(a answer) {
 		n.knows = a.at
 	}
 	if lease := a.sentTrue + n.s.timing.Fresh; lease > n.lease {
-		n.lease, n.leaseAt, n.leaseTerm = lease, a.at, a.term
+		n.lease = lease
+		n.leaseAt = a.at
+		n.leaseTerm = a.term
 	}
 	was := n.local() < n.freshUntil
 	n.freshUntil = max(n.freshUntil, a.sent+n.s.timing.Fresh)
@@ -199,7 +205,9 @@ func (n *node) verified(ref fsm.NodeRef, leaving bool, answer func(at Time, term
 			return
 		}
 		n.s.raft.verified = n.s.now
-		at, term, index := n.s.now, n.leadTerm, len(n.s.raft.log)
+		at := n.s.now
+		term := n.leadTerm
+		index := len(n.s.raft.log)
 		n.s.on(n, 0, func() {
 			if n.lead != led {
 				return

@@ -82,15 +82,25 @@ func (n *node) machine() *fsm.Machine {
 func (n *node) boot() {
 	n.ref.Inc++
 	n.life++
-	n.alive, n.frozenUntil = true, 0
+	n.alive = true
+	n.frozenUntil = 0
 	n.offset = n.s.between(time.Hour, 3*time.Hour)
-	n.freshUntil, n.lease, n.knows = 0, 0, 0
-	n.believes, n.lead, n.leaving = n.s.raft.leader, nil, false
-	n.applying, n.planning, n.registering = false, false, false
-	n.skew, n.using, n.fence = n.s.between(0, time.Second), false, 0
+	n.freshUntil = 0
+	n.lease = 0
+	n.knows = 0
+	n.believes = n.s.raft.leader
+	n.lead = nil
+	n.leaving = false
+	n.applying = false
+	n.planning = false
+	n.registering = false
+	n.skew = n.s.between(0, time.Second)
+	n.using = false
+	n.fence = 0
 	n.runs = make(map[*protocol.Run]*run)
 	n.lanes = protocol.NewLanes(n.ref)
-	n.lanes.SlowAfter, n.lanes.Slots = n.s.knobs.SlowAfter, n.s.knobs.Slots
+	n.lanes.SlowAfter = n.s.knobs.SlowAfter
+	n.lanes.Slots = n.s.knobs.Slots
 	n.lanes.Order = func(*fsm.Entry, string) protocol.Order { return n.s.knobs.Order }
 	n.owners = nil
 	for k := range n.s.keys() {
@@ -150,7 +160,8 @@ func (n *node) local() Time { return n.s.now + n.offset }
 func (n *node) kill() {
 	n.s.tracef("%s dies", n.ref)
 	n.s.stats.Kills++
-	n.alive, n.parked = false, nil
+	n.alive = false
+	n.parked = nil
 	n.s.clientsOf(n, n.life)
 	n.life++
 	for _, b := range n.owners {

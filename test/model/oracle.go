@@ -110,7 +110,8 @@ func newOracle(s *Sim) *oracle {
 		spells: make(map[lastRunKey]lastRun), began: make(map[startKey]bool),
 		moved: make(map[uint64]Time), commits: make(map[uint64][]commit), epochs: make(map[epochKey]uint64),
 	}
-	o.opened, o.unsure = make(map[clientKeyed]*opening), make(map[string]bool)
+	o.opened = make(map[clientKeyed]*opening)
+	o.unsure = make(map[string]bool)
 	o.withheld = make(map[uint64]bool)
 	o.m = &oracleMachine{o.scratch()}
 	o.m.Strict = s.knobs.Strict
@@ -164,7 +165,8 @@ func (o *oracle) observe(c fsm.Command) (v observation) {
 		if b == nil {
 			return
 		}
-		v.gaps, v.pos = b.GapCount, b.LastPos
+		v.gaps = b.GapCount
+		v.pos = b.LastPos
 		if c, ok := c.(*fsm.OpenClient); ok {
 			_, v.open = b.ClientSession(c.Session.SID)
 		}
@@ -296,8 +298,10 @@ func (o *oracle) judge(c command, pre, post observation) {
 		o.judgeDone(cmd, pre)
 	case *fsm.ResolveDeadLetter:
 		for _, e := range o.changes.Altered { // other handlers want it still
-			now, before := tryKey{post.gen, e.Pos, e.Retries}, tryKey{post.gen, e.Pos, e.Retries - 1}
-			o.failed[now], o.anew[now] = o.failed[before], o.anew[before]
+			now := tryKey{post.gen, e.Pos, e.Retries}
+			before := tryKey{post.gen, e.Pos, e.Retries - 1}
+			o.failed[now] = o.failed[before]
+			o.anew[now] = o.anew[before]
 		}
 		for _, e := range o.changes.Added {
 			o.anew[tryKey{post.gen, e.Pos, e.Retries}] = e.Retries
@@ -382,7 +386,8 @@ func (o *oracle) restored(b *backup, renewed []byte) {
 		o.s.fail("I8", "a backup can't be restored: %v", err)
 	}
 	o.expectedState = b.book.clone()
-	o.frontier, o.renewed = 0, o.s.now
+	o.frontier = 0
+	o.renewed = o.s.now
 	o.moved = make(map[uint64]Time)
 	// A process that starts from a snapshot must not get one of before.
 	o.snapshot = &backup{index: len(o.s.raft.log) + 1, bytes: renewed, book: b.book}

@@ -16,7 +16,8 @@ func (n *node) shardView(k int) (v protocol.View, ok bool) {
 		}
 		var sh fsm.Shard
 		if sh, ok = b.Shard(n.s.key(k)); !ok {
-			v.Generation, ok = s.Generation, true
+			v.Generation = s.Generation
+			ok = true
 			return
 		}
 		v = protocol.View{

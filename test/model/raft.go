@@ -162,7 +162,9 @@ func (r *raft) elect(want *node) {
 	if r.s.fault(r.s.knobs.SplitVote) {
 		// The term has no leader. Whoever led before is deposed, and doesn't know.
 		r.s.tracef("election: the votes of term %d are split", r.term)
-		r.leader, r.busy, r.undecided = nil, false, old
+		r.leader = nil
+		r.busy = false
+		r.undecided = old
 		r.check()
 		return
 	}
@@ -170,7 +172,8 @@ func (r *raft) elect(want *node) {
 		old = r.undecided
 	}
 	r.undecided = nil
-	r.leader, r.busy = n, false
+	r.leader = n
+	r.busy = false
 	r.s.stats.Elections++
 	r.s.tracef("election: %s leads term %d", n.ref, r.term)
 	// What the old leader had appended survives up to some point, if the new

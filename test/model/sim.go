@@ -195,10 +195,12 @@ func modelTiming() protocol.Timing {
 	t.BackoffMax = 2 * time.Second
 	t.Answer = 3 * time.Second
 	t.Forgotten = 500 * time.Millisecond
-	t.Ready, t.Pause = 5*time.Second, 4*time.Second
+	t.Ready = 5 * time.Second
+	t.Pause = 4 * time.Second
 	t.Unreached = 600 * time.Millisecond
 	t.Avoid = 3 * time.Second
-	t.Apart, t.Agree = 400*time.Millisecond, 4*time.Second
+	t.Apart = 400 * time.Millisecond
+	t.Agree = 4 * time.Second
 	return t
 }
 

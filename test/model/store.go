@@ -47,7 +47,8 @@ func (n *node) work() {
 	switch mine := held && l.Holder == n.ref; {
 	case n.using:
 	case mine && l.Fence > n.fence:
-		n.fence, n.using = l.Fence, true
+		n.fence = l.Fence
+		n.using = true
 		n.useLock(l.Fence, 1+n.s.rng.IntN(3))
 	case mine:
 		n.propose(&fsm.Unlock{Bot: botName, Name: lockName, Fence: l.Fence}, n.generation(), func(fsm.Result, bool) {})

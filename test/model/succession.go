@@ -56,7 +56,8 @@ func (s *Sim) Succeed(k int) {
 // judgeSucceed: a session takes over where nothing is lost: what it had brought up to there
 // has been applied, and so has all that it will never bring.
 func (o *oracle) judgeSucceed(c *fsm.Succeed, pre, post observation) {
-	x, old := o.s.discord.sessions[c.SID], o.s.discord.sessions[pre.sh.SID]
+	x := o.s.discord.sessions[c.SID]
+	old := o.s.discord.sessions[pre.sh.SID]
 	o.s.stats.Succeeded++
 	if c.Unsure {
 		o.s.stats.Unsure++
@@ -128,7 +129,8 @@ func (d *discordSim) guildsOf(k int) (out []discord.Snowflake) {
 
 // Double has an operator want twice as many shards, until the log says so.
 func (s *Sim) Double() {
-	total, begun := uint32(2*s.knobs.Shards), false
+	total := uint32(2 * s.knobs.Shards)
+	begun := false
 	if n := s.someone(); n != nil {
 		n.view(func(st *fsm.State, b *fsm.Bot) {
 			if b == nil || b.Next == total || b.Layout == total {

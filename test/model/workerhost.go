@@ -61,7 +61,8 @@ func (h *workerHost) connect(id uint64) {
 			h.connect(id)
 			return
 		}
-		k, key := h.s.knobs, protocol.Key{}
+		k := h.s.knobs
+		key := protocol.Key{}
 		if k.Remote {
 			key = workerKey
 		}
@@ -136,11 +137,13 @@ func (h *workerHost) stepIn(d Time) {
 		if h.stepAt != at {
 			return
 		}
-		now, next := h.moment(), Time(0)
+		now := h.moment()
+		next := Time(0)
 		h.view(func(s *fsm.State, _ *fsm.Bot) { next = h.rules.Step(now, s) })
 		h.stepping = true
 		h.carryOut()
-		h.stepAt, h.stepping = 0, false
+		h.stepAt = 0
+		h.stepping = false
 		h.stepIn(next - now.Now)
 	})
 }

@@ -57,7 +57,8 @@ func (w *workerJudge) judgeLaunch(p *program) {
 			w.s.fail("W1", "copy %d starts while %d lives", p.copy.ID, old.copy.ID)
 		}
 	}
-	w.programs, w.byID[p.copy.ID] = append(w.programs, p), p
+	w.programs = append(w.programs, p)
+	w.byID[p.copy.ID] = p
 	p.h.view(func(_ *fsm.State, b *fsm.Bot) {
 		consumer, _ := b.Consumer(fsm.WorkerConsumer)
 		active, _ := consumer.Active()
@@ -109,13 +110,15 @@ func (w *workerJudge) judgeRequest(p *program, pos uint64) {
 
 // judgeCommand judges the state after a command.
 func (w *workerJudge) judgeCommand(c command, st *fsm.State) {
-	b, before := st.Bot(botName), w.consumer
+	b := st.Bot(botName)
+	before := w.consumer
 	if b == nil {
 		return
 	}
 	w.consumer, _ = b.Consumer(fsm.WorkerConsumer)
 	if st.Generation != w.generation || !before.Begun { // no event waits
-		w.seen, w.waiting = b.LastPos, nil
+		w.seen = b.LastPos
+		w.waiting = nil
 	}
 	if st.Generation == w.generation {
 		w.judgeCopies(c, &before)

@@ -63,7 +63,9 @@ func (h *workerHost) sendDeferral(a protocol.Defer) {
 
 func (h *workerHost) postDeferral(a protocol.Defer, x *interaction) {
 	w := h.s.workers
-	r, shows, outcome := h.record(x), showsThinking, deferral.Unsent
+	r := h.record(x)
+	shows := showsThinking
+	outcome := deferral.Unsent
 	h.s.tracef("%s defers event %d, first: %t", h.ref, x.pos, a.First)
 	w.judgeDeferral(x, r)
 	if r.Type == deferral.DeferredUpdate {
@@ -148,10 +150,13 @@ func (p *program) answer(x *interaction, back func()) {
 }
 
 func (p *program) beginAnswer(x *interaction) (in *protocol.Interaction, a protocol.Answer) {
-	h, kind, menu := p.h, deferral.Message, x
+	h := p.h
+	kind := deferral.Message
+	menu := x
 	switch x.asks {
 	case askClick:
-		kind, menu = deferral.Update, x.menu
+		kind = deferral.Update
+		menu = x.menu
 	case askForm:
 		kind = deferral.Modal
 	}
@@ -171,7 +176,9 @@ func (p *program) beginAnswer(x *interaction) (in *protocol.Interaction, a proto
 
 // deliver turns a first answer into an edit or a follow-up.
 func (p *program) deliver(x *interaction, end func(taken bool)) {
-	h, taken, stub := p.h, false, false
+	h := p.h
+	taken := false
+	stub := false
 	send := func() {
 		taken = x.original != showsNothing && x.asks != askForm
 		switch {
@@ -181,7 +188,9 @@ func (p *program) deliver(x *interaction, end func(taken bool)) {
 		case x.original == showsDeleted:
 			x.followed = true
 		default:
-			x.original, x.followed, stub = showsStub, true, true
+			x.original = showsStub
+			x.followed = true
+			stub = true
 		}
 	}
 	record := func(r *deferral.Record) {

@@ -62,7 +62,8 @@ func (w *workerJudge) expectAnswer(e *fsm.Entry) {
 		return
 	}
 	s.after(deferral.After/2, func() {
-		kills, works := s.stats.Kills, s.raft.leads(s.raft.leader)
+		kills := s.stats.Kills
+		works := s.raft.leads(s.raft.leader)
 		s.after(x.at+answerWindow-s.now, func() {
 			expected := works && s.stats.Kills == kills && w.undeferredAt < x.at && !w.givenUp[x.pos]
 			if expected && x.original == showsNothing {

@@ -166,11 +166,13 @@ func (p *program) logOut() {
 			p.h.s.workers.givenUp[pos] = true
 		}
 	}
-	p.mayEnd, p.lastMessage = true, 0
+	p.mayEnd = true
+	p.lastMessage = 0
 	p.send(link.Message{Op: link.OpQuit, Events: p.running})
 	p.h.input(func() { p.h.s.workers.noteLogout(p) })
 	p.h.input(p.stream.Close)
-	p.running, p.stream = nil, nil
+	p.running = nil
+	p.stream = nil
 	p.after(p.h.s.between(linkDelay, 50*time.Millisecond), p.identify)
 }
 

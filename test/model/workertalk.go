@@ -126,7 +126,9 @@ func (p *program) updateVoice(join bool) {
 	if join {
 		d = []byte(`{"channel_id":"1"}`)
 	}
-	p.askedVoice, p.wantsVoice, p.inVoice = true, false, false
+	p.askedVoice = true
+	p.wantsVoice = false
+	p.inVoice = false
 	if p.copy.UpdateVoice(voiceGuild, d) {
 		p.wantsVoice = join
 		p.h.s.workers.users.updateVoice(d)

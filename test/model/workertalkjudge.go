@@ -49,7 +49,8 @@ func (w *workerJudge) judgeHandover(c command, before *fsm.Consumer) {
 		!w.s.knobs.Calm || w.s.knobs.Placement != "spread" {
 		return
 	}
-	offered, hindered := false, false
+	offered := false
+	hindered := false
 	for _, cp := range before.Copies {
 		offered = offered || cp.State == fsm.CopyOffered && cp.Supervisor == old.Supervisor
 		waits := cp.State == fsm.CopyOffered || cp.Standby && cp.State < fsm.CopyActive
@@ -80,7 +81,8 @@ func (w *workerJudge) noteLinger(p *program) {
 	p.h.view(func(_ *fsm.State, b *fsm.Bot) {
 		consumer, _ := b.Consumer(fsm.WorkerConsumer)
 		me, _ := consumer.Copy(p.copy.ID)
-		p.lingerAt, p.cut = w.s.now, me.Cut
+		p.lingerAt = w.s.now
+		p.cut = me.Cut
 	})
 }
 
@@ -116,7 +118,8 @@ func (w *workerJudge) judgeRoute(p *program, e *fsm.Entry) {
 
 // judgeItem: a program gets each message once and in order, and a lingering one isn't deaf to any (W10).
 func (w *workerJudge) judgeItem(p *program, it protocol.Item) {
-	id, fed := p.copy.ID, bytes.Contains(it.Tag, []byte(`"feed"`))
+	id := p.copy.ID
+	fed := bytes.Contains(it.Tag, []byte(`"feed"`))
 	if p.missedClick != 0 && it.Pos > p.missedClick || p.inVoice && it.Pos == p.missedVoice {
 		w.s.fail("W9", "copy %d lingers, and another has run its event %d or %d", id, p.missedClick, p.missedVoice)
 	}

@@ -75,7 +75,8 @@ func (u *users) vary(e *fsm.Event) {
 	s := u.s
 	if s.chance(0.4) {
 		if s.chance(0.5) {
-			e.Guild, e.Lane = voiceGuild, voiceGuild+1
+			e.Guild = voiceGuild
+			e.Lane = voiceGuild + 1
 			e.Raw = fmt.Appendf(nil, `{"id":"%d","guild_id":"%d","channel_id":"%d"}`, s.discord.worlds, e.Guild, e.Lane)
 		}
 		return
@@ -88,7 +89,8 @@ func (u *users) vary(e *fsm.Event) {
 		what = fmt.Sprintf(`"type":3,"data":{"custom_id":"b"},"message":{"id":"%d","interaction_metadata":{"id":"%d"}}`,
 			x.menu.id+1<<21, x.menu.id)
 	}
-	u.all, u.byID[x.id] = append(u.all, x), x
+	u.all = append(u.all, x)
+	u.byID[x.id] = x
 	e.Type = discord.EventInteractionCreate
 	e.Raw = fmt.Appendf(nil, `{"id":"%d","application_id":"7","token":%q,%s}`, x.id, x.token(), what)
 }
@@ -110,7 +112,8 @@ func (u *users) callback(x *interaction, shows display, private bool) deferral.O
 	case x.original != showsNothing:
 		return deferral.Preceded
 	}
-	x.original, x.private = shows, private
+	x.original = shows
+	x.private = private
 	return deferral.Accepted
 }
 

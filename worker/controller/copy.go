@@ -46,7 +46,8 @@ func (c *Copy) Fail(why string) { c.host.input(func() { c.rules.Fail(why) }) }
 
 // start makes a copy known. A supervisor gets a key that is valid at this node alone, and only until the copy is gone.
 func (h *Host) start(a protocol.Start) {
-	id, ref := a.Copy.ID, a.Copy.Ref
+	id := a.Copy.ID
+	ref := a.Copy.Ref
 	c := &Copy{
 		host: h, rules: a.Copy, runs: h.newRuns(ref, a.Copy.Release),
 		attempts: map[uint64]*rest.Attempt{},

@@ -30,8 +30,11 @@ func (r *runs) list(e story.Event, run story.Run) {
 		return
 	}
 	e.Bot = r.bot
-	run.Handler, run.Release, run.Commit = r.handler, r.release, r.commit
-	run.Began, run.Took = time.Now(), 0
+	run.Handler = r.handler
+	run.Release = r.release
+	run.Commit = r.commit
+	run.Began = time.Now()
+	run.Took = 0
 	r.errors.Record(&story.Record{Event: e, Runs: []story.Run{run}})
 }
 
@@ -67,9 +70,11 @@ func (r *runs) noteExit(m *link.Message) {
 	}
 	switch frames, message := parseStack(m.Stack); {
 	case m.Op == link.OpFinal && frames != nil:
-		r.exit.stack, r.exit.message = frames, m.Why
+		r.exit.stack = frames
+		r.exit.message = m.Why
 	case r.exit.stack == nil:
-		r.exit.stack, r.exit.message = frames, message
+		r.exit.stack = frames
+		r.exit.message = message
 	}
 }
 
@@ -83,7 +88,9 @@ func (r *runs) fail(pos uint64, text string, frames stack.Stack) {
 	case x == nil:
 		r.list(story.Event{}, failed)
 	case x.Err == "":
-		x.Err, x.Stack, x.recorded = text, frames, false
+		x.Err = text
+		x.Stack = frames
+		x.recorded = false
 	case x.Err != text:
 		r.list(x.event, failed)
 	}

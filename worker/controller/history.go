@@ -41,7 +41,8 @@ func (c *Copy) messageEvents(upTo uint64) (entries []*fsm.Entry) {
 	for next, more := uint64(0), true; more; {
 		more = false
 		c.host.o.Backend.View(func(s *fsm.State) {
-			b, n := s.Bot(c.rules.Ref.Bot), 0
+			b := s.Bot(c.rules.Ref.Bot)
+			n := 0
 			if b == nil {
 				return
 			}
@@ -50,7 +51,8 @@ func (c *Copy) messageEvents(upTo uint64) (entries []*fsm.Entry) {
 				if more || e.Pos > upTo {
 					return
 				}
-				n, next = n+1, e.Pos+1
+				n = n + 1
+				next = e.Pos + 1
 				if strings.HasPrefix(e.Type, "MESSAGE_") && !e.Blanked() {
 					entries = append(entries, e)
 				}
@@ -62,7 +64,8 @@ func (c *Copy) messageEvents(upTo uint64) (entries []*fsm.Entry) {
 
 // cachedMessages returns the ids of the messages that a library would still have.
 func cachedMessages(entries []*fsm.Entry) map[uint64]bool {
-	cached, inChannel := map[uint64]bool{}, map[uint64]int{}
+	cached := map[uint64]bool{}
+	inChannel := map[uint64]int{}
 	for _, e := range slices.Backward(entries) {
 		if e.Type != discord.EventMessageCreate || len(cached) == mostMessages {
 			continue

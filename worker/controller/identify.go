@@ -83,7 +83,8 @@ func (c *Copy) awaitTurn(ctx context.Context) error {
 
 // beginCursor commits the IDENTIFY. After the first one it makes the guilds at the copy's position.
 func (c *Copy) beginCursor(ctx context.Context, intents discord.Intents, first, plain bool) error {
-	backend, ref := c.host.o.Backend, c.rules.Ref
+	backend := c.host.o.Backend
+	ref := c.rules.Ref
 	res, err := c.host.commit(ctx, &fsm.BeginCopy{
 		ConsumerRef: ref, ID: c.rules.ID, Intents: uint64(intents), Now: backend.Wall().UnixMilli(),
 	})
@@ -101,20 +102,23 @@ func (c *Copy) beginCursor(ctx context.Context, intents discord.Intents, first, 
 		c.Fail("the worker's pending events were dropped while it was starting")
 		return protocol.ErrStopped
 	}
-	guilds, cluster := past.Cache(), ""
+	guilds := past.Cache()
+	cluster := ""
 	c.runs.identify(intents, guilds)
 	if !plain {
 		o.History = c.history(guilds, o.From)
 	}
 	backend.View(func(s *fsm.State) {
 		if b := s.Bot(ref.Bot); b != nil {
-			cluster, o.Last = fmt.Sprint(s.ClusterID, " ", s.Generation), b.LastPos
+			cluster = fmt.Sprint(s.ClusterID, " ", s.Generation)
+			o.Last = b.LastPos
 		}
 	})
 	sum := sha256.Sum256([]byte(cluster + " " + ref.Bot))
 	o.KeyPrefix = fmt.Sprintf("%x", sum[:4])
 	c.host.input(func() {
-		c.guilds, c.from = guilds, o.From
+		c.guilds = guilds
+		c.from = o.From
 		c.rules.Begin(o)
 	})
 	return nil

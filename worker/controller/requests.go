@@ -120,7 +120,8 @@ type request struct {
 
 // admit finds the request's event. The lock is held.
 func (x *request) admit(pos uint64) (err error) {
-	c, ref := x.copy, x.copy.rules.Ref
+	c := x.copy
+	ref := x.copy.rules.Ref
 	x.event, err = c.rules.Admit(pos)
 	e := x.event
 	if e == nil {

@@ -103,8 +103,11 @@ func (r *runs) begin(e *fsm.Entry, deaths uint32) {
 		return
 	}
 	x := &run{event: shard.StoryEvent(e, r.generation)}
-	x.Handler, x.Attempt, x.Began = r.handler, int(deaths)+1, time.Now()
-	x.Release, x.Commit = r.release, r.commit
+	x.Handler = r.handler
+	x.Attempt = int(deaths) + 1
+	x.Began = time.Now()
+	x.Release = r.release
+	x.Commit = r.commit
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	hasText := e.Type == discord.EventMessageCreate || e.Type == discord.EventMessageUpdate
@@ -196,7 +199,8 @@ func (r *runs) record(x *run, end story.End, at time.Time) {
 	out.End, out.Took = end, at.Sub(x.Began)
 	waits := x.requests.CopyTo(&out)
 	if end == story.Running {
-		out.WaitsFor, x.recorded = waits, true
+		out.WaitsFor = waits
+		x.recorded = true
 	} else {
 		delete(r.running, x.event.Pos)
 		// A request that is still under way is recorded as late, when it ends.

@@ -29,7 +29,8 @@ func (s *Stream) Take() (items []protocol.Item, wake <-chan struct{}, over bool)
 			}
 		}
 		if s.rules.CaughtUp() {
-			s.past, s.copy.guilds = nil, nil
+			s.past = nil
+			s.copy.guilds = nil
 		}
 	})
 	if len(items) == protocol.PageSize {

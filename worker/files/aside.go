@@ -59,7 +59,8 @@ func (a *aside) takeRoot(at, path string) error {
 func (a *aside) put(at, path string, how func(from, to string) error) error {
 	to := filepath.Join(a.dir, path)
 	for exists(to) && slices.Contains(a.paths, path) { // two releases have one each
-		path, to = path+"~", to+"~"
+		path = path + "~"
+		to = to + "~"
 	}
 	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 		return err

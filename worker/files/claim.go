@@ -77,14 +77,16 @@ func (c *claim) record(ctx context.Context, unreplicated string) error {
 		Bot: c.o.Bot, Node: c.o.Cluster.Self(), Rev: c.files.Rev, Claim: c.id, Unreplicated: unreplicated,
 	})
 	if err == nil {
-		c.files.Rev, c.files.Unreplicated = rev, unreplicated
+		c.files.Rev = rev
+		c.files.Unreplicated = unreplicated
 	}
 	return err
 }
 
 // write commits a cut.
 func (c *claim) write(ctx context.Context, next fileset.Set) (err error) {
-	f, paths := &c.files, c.o.Paths.Names()
+	f := &c.files
+	paths := c.o.Paths.Names()
 	if next.Sum() == f.Set.Sum() && f.Unreplicated == "" && slices.Equal(paths, f.Paths) {
 		return nil
 	}
@@ -95,7 +97,10 @@ func (c *claim) write(ctx context.Context, next fileset.Set) (err error) {
 			return err
 		}
 	}
-	f.Set, f.Rev, f.Paths, f.Unreplicated = next, rev, paths, ""
+	f.Set = next
+	f.Rev = rev
+	f.Paths = paths
+	f.Unreplicated = ""
 	return nil
 }
 

@@ -84,7 +84,8 @@ func (c *cut) awaitClose(path string) {
 	until := time.Now().Add(closeWait)
 	v, err := c.read(path, until)
 	if err == nil && v.leased && c.judge(v) == take {
-		c.set, c.taken[path] = c.set.With(fileset.Changes{path: v.File}), true
+		c.set = c.set.With(fileset.Changes{path: v.File})
+		c.taken[path] = true
 		return
 	}
 	time.Sleep(time.Until(until))
@@ -132,7 +133,8 @@ func (c *cut) round() (calm bool, err error) {
 		case verdict == omit:
 			changes[v.Path] = nil
 		case verdict == take && (v.leased || !again.has(v.Path)):
-			changes[v.Path], c.taken[v.Path] = v.File, true
+			changes[v.Path] = v.File
+			c.taken[v.Path] = true
 		}
 	}
 	c.set = c.set.With(changes)

@@ -144,7 +144,8 @@ func remove(at string) error {
 // copyAll replaces each file atomically.
 func copyAll(from, to string) error {
 	return walk(from, "", func(below string, info fs.FileInfo) error {
-		from, to := from+below, to+below
+		from := from + below
+		to := to + below
 		if info.IsDir() {
 			return os.MkdirAll(to, 0o700)
 		}

@@ -144,7 +144,8 @@ func (f *folder) serve(ctx context.Context) {
 // step runs the jobs, and a cut if a caller waits or count isn't committed. It reports whether a user is left.
 func (f *folder) step(ctx context.Context, count uint64) bool {
 	f.mu.Lock()
-	jobs, used := f.jobs, f.users > 0
+	jobs := f.jobs
+	used := f.users > 0
 	due := max(count, f.wanted) > f.committed && (!f.unheld || time.Now().After(f.retryAt))
 	f.jobs = nil
 	f.mu.Unlock()

@@ -52,7 +52,8 @@ func (w *writes) add(other *writes) {
 // explains reports whether the transactions include all commits between two versions.
 func (w *writes) explains(old, now fileset.Contents) bool {
 	counter := func(c fileset.Contents) int64 { return numberAt(head(c, counterAt+4), counterAt) }
-	n, last := counter(old), counter(now)
+	n := counter(old)
+	last := counter(now)
 	for n != last && w.counters[n] {
 		n++
 	}
@@ -66,7 +67,8 @@ func readJournal(file *os.File) *writes {
 		return nil
 	}
 	size, err := file.Seek(0, io.SeekEnd)
-	at, pageSize := numberAt(header, journalSectorAt), numberAt(header, journalPageSizeAt)
+	at := numberAt(header, journalSectorAt)
+	pageSize := numberAt(header, journalPageSizeAt)
 	if err != nil || size > maxJournal || pageSize < smallestPage || pageSize > largestPage {
 		return nil
 	}
@@ -74,7 +76,8 @@ func readJournal(file *os.File) *writes {
 	if n := numberAt(header, journalRecordsAt); n != uncounted && size != at+n*int64(len(record)) {
 		return nil
 	}
-	w, pages := newWrites(), numberAt(header, journalPagesAt)
+	w := newWrites()
+	pages := numberAt(header, journalPagesAt)
 	for ; at < size; at += int64(len(record)) {
 		if _, err := file.ReadAt(record, at); err != nil {
 			return nil

@@ -19,7 +19,8 @@ func (f *folder) open(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	f.claim.since, f.claim.generation = f.claim.files.Rev, f.marker.Lineage.Generation
+	f.claim.since = f.claim.files.Rev
+	f.claim.generation = f.marker.Lineage.Generation
 	if err := f.makeRoots(); err != nil {
 		return err
 	}

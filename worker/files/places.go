@@ -124,7 +124,8 @@ func (f *folder) bringHome(from string, r *root) error {
 	for _, journal := range fileset.Journals(from) {
 		_ = os.Remove(journal) // most don't exist
 	}
-	r.at, r.place = to, ""
+	r.at = to
+	r.place = ""
 	return nil
 }
 

@@ -74,7 +74,8 @@ func (r *rewrites) doubted() []string { return slices.Collect(maps.Keys(r.doubts
 func (r *rewrites) trustSaves(terminated time.Time) {
 	for _, o := range r.open {
 		if !terminated.IsZero() && o.slowSince.After(terminated) {
-			o.slowSince, o.trusted = time.Time{}, true
+			o.slowSince = time.Time{}
+			o.trusted = true
 		}
 	}
 }
@@ -86,7 +87,8 @@ func (r *rewrites) isCutShort(file *fileset.File, old fileset.Contents) bool {
 }
 
 func (c *cut) judge(v version) verdict {
-	old, at := c.set.Contents(v.Path), c.location(v.Path)
+	old := c.set.Contents(v.Path)
+	at := c.location(v.Path)
 	database := isDatabase(v.File, at)
 	c.watcher.ignoreCloses(v.Path, database)
 	switch {
@@ -119,7 +121,9 @@ func (r *rewrites) inDoubt(file *fileset.File) bool {
 
 // judgeOpen judges a file that is open for writing, for a cut that began at some time.
 func (r *rewrites) judgeOpen(v version, old fileset.Contents, began time.Time) verdict {
-	file, o, now := v.File, r.openingOf(v.File), time.Now()
+	file := v.File
+	o := r.openingOf(v.File)
+	now := time.Now()
 	emptied := file.Size() == 0 && (v.emptied || old.Size() > 0 || isDocument(file.Path))
 	torn := emptied || isTorn(file, old) || old.Size() == 0 && isUnfinishedJSON(file)
 	unchanged := file.Size() > 0 && file.Sum() == old.Sum() && !o.truncated
@@ -137,7 +141,8 @@ func (r *rewrites) judgeOpen(v version, old fileset.Contents, began time.Time) v
 	case o.truncated && now.Sub(o.grew) < patience && now.Sub(o.since) < r.times.rewrite:
 		return retry
 	case torn:
-		o.stalled, r.stalls[file.Path] = true, true
+		o.stalled = true
+		r.stalls[file.Path] = true
 		return keep
 	case now.Sub(o.since) >= r.times.open:
 		*o = opening{held: true}
@@ -164,12 +169,14 @@ func (r *rewrites) openingOf(file *fileset.File) *opening {
 
 func (o *opening) observe(now time.Time, size int64, truncated bool) {
 	if o.since.IsZero() {
-		o.since, o.grew = now, now
+		o.since = now
+		o.grew = now
 	}
 	if size > o.size || size == 0 && o.size > 0 {
 		o.grew = now
 	}
-	o.size, o.truncated = size, o.truncated || truncated
+	o.size = size
+	o.truncated = o.truncated || truncated
 	if o.slowSince.IsZero() && o.truncated && now.Sub(o.since) >= slowRewrite {
 		o.slowSince = o.since
 	}

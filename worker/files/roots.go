@@ -59,7 +59,8 @@ func (f *folder) locate(r *root) {
 		case err == nil && info.Mode().Type() != fs.ModeSymlink && info.ModTime().After(newest):
 			r.at, r.place, newest = resolve(at), place, info.ModTime()
 		case isMissing(err) && r.place == "" && exists(place):
-			r.at, r.place = resolve(at), place
+			r.at = resolve(at)
+			r.place = place
 		}
 	}
 	if r.at != was {

@@ -31,7 +31,8 @@ func (c *cut) list(paths dirty) (listing, fileset.Changes, error) {
 	if err := c.followRoots(paths); err != nil {
 		return nil, nil, err
 	}
-	found, size := listing{}, int64(0)
+	found := listing{}
+	size := int64(0)
 	visit := func(path string, info fs.FileInfo) error {
 		found[path] = info
 		if !info.IsDir() {
@@ -59,7 +60,8 @@ func (c *cut) list(paths dirty) (listing, fileset.Changes, error) {
 }
 
 func (c *cut) deletions(paths dirty, found listing) fileset.Changes {
-	changes, folders := fileset.Changes{}, false
+	changes := fileset.Changes{}
+	folders := false
 	for path := range paths {
 		old := c.set.Get(path)
 		folders = folders || isFolder(old) || found[path] != nil && found[path].IsDir()
@@ -137,9 +139,11 @@ func (c *cut) read(path string, until time.Time) (v version, err error) {
 	if err == nil {
 		defer endLease(file)
 	}
-	v.leased, v.open = err == nil, errors.Is(err, errOpen)
+	v.leased = err == nil
+	v.open = errors.Is(err, errOpen)
 	if !v.leased && !v.open {
-		v.open, c.leaseless = c.watcher.isUnclosed(path), true
+		v.open = c.watcher.isUnclosed(path)
+		c.leaseless = true
 	}
 	v.File, err = c.reread(file, path)
 	if err != nil {

@@ -32,7 +32,8 @@ func isSuperJournal(name string) bool {
 
 // superJournalOf returns the location that a journal names, or "", and the journal's size when it is detached.
 func superJournalOf(journal io.ReaderAt, size int64) (at string, detachedSize int64) {
-	after, end := make([]byte, afterLocation), size-afterLocation
+	after := make([]byte, afterLocation)
+	end := size - afterLocation
 	if _, err := journal.ReadAt(after, end); err != nil || !strings.HasSuffix(string(after), journalMagic) {
 		return "", size
 	}

@@ -91,7 +91,8 @@ func (q *queue) read(handle func(event)) {
 			return
 		}
 		for b := q.buf[:n]; len(b) > 0; {
-			id, mask := binary.NativeEndian.Uint32(b), binary.NativeEndian.Uint32(b[4:])
+			id := binary.NativeEndian.Uint32(b)
+			mask := binary.NativeEndian.Uint32(b[4:])
 			end := unix.SizeofInotifyEvent + binary.NativeEndian.Uint32(b[12:])
 			if mask != unix.IN_ATTRIB|unix.IN_ISDIR {
 				handle(event{int(id), unix.ByteSliceToString(b[unix.SizeofInotifyEvent:end]), kindOf(mask)})

@@ -84,9 +84,11 @@ func (f *folder) wantedIn(roots []*root) (want fileset.Set, err error) {
 // inspect lists some roots. It reads what may equal the wanted files, or all that fits a set.
 func (f *folder) inspect(roots []*root, want fileset.Set, all bool) (found listing, have fileset.Set, err error) {
 	found = listing{}
-	read, size := fileset.Changes{}, int64(0)
+	read := fileset.Changes{}
+	size := int64(0)
 	visit := func(path string, info fs.FileInfo) error {
-		at, wanted := f.location(path), want.Contents(path)
+		at := f.location(path)
+		wanted := want.Contents(path)
 		found[path] = info
 		size += info.Size()
 		if !info.IsDir() && info.Size() != wanted.Size() && (!all || size > fileset.MaxBytes) {
@@ -128,7 +130,8 @@ func (f *folder) differences(found listing, have, want fileset.Set) map[string]b
 
 // write writes one file. It has the mode of the one that it replaces, if that isn't nil, and else is private.
 func (f *folder) write(file *fileset.File, replaces fs.FileInfo) error {
-	r, at := f.rootOf(file.Path), f.location(file.Path)
+	r := f.rootOf(file.Path)
+	at := f.location(file.Path)
 	top := filepath.Dir(r.at)
 	if fileset.Within(filepath.Dir(file.Path), r.path) {
 		top = r.at

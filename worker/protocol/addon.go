@@ -25,7 +25,8 @@ func (c *Copy) AddLink(conn Conn, hello link.Message) bool {
 		return false
 	}
 	c.links = append(c.links, &addonLink{conn: conn, process: hello.Process})
-	c.contacted, c.hooked = true, hello.Lacks == ""
+	c.contacted = true
+	c.hooked = hello.Lacks == ""
 	c.confirms = hello.Confirms
 	c.host.emit(Send{conn, link.Message{
 		Op: link.OpWelcome, Standby: c.Standby && !c.served, TimeoutMS: c.settings.EventTimeoutMS,

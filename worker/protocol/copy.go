@@ -72,13 +72,17 @@ func (h *Host) start(c *Copy) {
 		h.Forget(c.ID)
 		return
 	}
-	c.host, c.started, c.state = h, h.at.Now, fsm.CopyStarting
-	c.MatchByOrder, c.voice = c.settings.MatchByOrder, map[discord.Snowflake]voiceState{}
+	c.host = h
+	c.started = h.at.Now
+	c.state = fsm.CopyStarting
+	c.MatchByOrder = c.settings.MatchByOrder
+	c.voice = map[discord.Snowflake]voiceState{}
 	h.copies = append(h.copies, c)
 	start := Start{Copy: c}
 	if s := c.supervisor; s != nil {
 		s.copies = append(s.copies, c)
-		start.Supervisor, start.User = s.conn, s.user
+		start.Supervisor = s.conn
+		start.User = s.user
 	}
 	h.emit(start)
 }
@@ -111,10 +115,13 @@ func (c *Copy) serve(state *fsm.State) {
 		c.halt(end{})
 		return
 	case me.State != c.state:
-		c.state, c.since = me.State, c.host.at.Now
+		c.state = me.State
+		c.since = c.host.at.Now
 	}
 	if me.Serves() && !c.served {
-		c.served, c.activeAt, c.takeover = true, c.host.at.Now, v.last
+		c.served = true
+		c.activeAt = c.host.at.Now
+		c.takeover = v.last
 		c.sendJoins()
 	}
 	c.checkTrial(&v)

@@ -103,7 +103,8 @@ func (v *view) deletesStub(e *fsm.Entry) bool {
 }
 
 func (c *Copy) readState(state *fsm.State) (v view) {
-	v.consumer, v.from = consumerOf(state, c.Ref), c.read
+	v.consumer = consumerOf(state, c.Ref)
+	v.from = c.read
 	b := state.Bot(c.Ref.Bot)
 	if b == nil {
 		return v
@@ -191,10 +192,12 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 		c.pace.reachedEnd(c.host.at.Now)
 	}
 	if c.read == v.last && !c.caughtUp {
-		c.caughtUp, c.dirty = true, true
+		c.caughtUp = true
+		c.dirty = true
 	}
 	if me.State == fsm.CopyDraining && me.Cut != fsm.NoCut && !c.last {
-		c.last, c.urgent = true, true
+		c.last = true
+		c.urgent = true
 		c.beginLingering(v, me)
 	}
 	c.askReceipts()
@@ -217,7 +220,8 @@ func (c *Copy) startFollowing() bool {
 			s.push(Item{Entry: e, Tag: muted})
 		}
 	}
-	c.following, c.history = true, nil
+	c.following = true
+	c.history = nil
 	return true
 }
 
@@ -332,15 +336,20 @@ func (c *Copy) send(e *Event, tag []byte) {
 // begin marks an event as running. It reports false if the event has to wait for others.
 func (c *Copy) begin(v *view, e *Event) bool {
 	was, _ := v.consumer.Opened(e.Pos)
-	suspect, again := was.Deaths >= fsm.AloneAfter && !c.plain, e.Again || e.Pos <= c.takeover
+	suspect := was.Deaths >= fsm.AloneAfter && !c.plain
+	again := e.Again || e.Pos <= c.takeover
 	if c.runsAlone() || suspect && len(c.young) > 0 || again && len(c.young) >= maxYoung || c.isEarlyClick(e) {
 		return false
 	}
 	if c.isLoading() || !c.beginPaced(e) {
 		return false
 	}
-	e.running, e.begun, e.suspect, e.ping = true, c.host.at.Now, suspect, c.pings+1
-	e.answered, e.Again = e.answered || was.Answered, again
+	e.running = true
+	e.begun = c.host.at.Now
+	e.suspect = suspect
+	e.ping = c.pings + 1
+	e.answered = e.answered || was.Answered
+	e.Again = again
 	c.beginInteraction(e)
 	e.confirm = c.confirms && (was.Deaths > 0 || c.settings.Reruns == link.RerunsNever)
 	if e.confirm {
@@ -381,7 +390,8 @@ func (c *Copy) done(pos uint64, timeout time.Duration) {
 	if !ok || c.open[i].refused {
 		return
 	}
-	c.open[i].running, c.open[i].finished = false, true
+	c.open[i].running = false
+	c.open[i].finished = true
 	c.endInteraction(c.open[i])
 	c.running--
 	c.host.emit(Finished{Copy: c.ID, Pos: pos, Timeout: timeout})

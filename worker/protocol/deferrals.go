@@ -74,10 +74,13 @@ func (h *Host) watchInteractions(state *fsm.State) {
 
 // step reports whether the interaction has to be watched further.
 func (d deferrer) step(in *Interaction) bool {
-	r, age, last := d.bot.Deferral(in.name), millis(d.at.Wall-in.at), in.call
+	r := d.bot.Deferral(in.name)
+	age := millis(d.at.Wall - in.at)
+	last := in.call
 	in.call = nil
 	if r.Rev != in.rev {
-		in.rev, in.changedAt = r.Rev, d.at.Now
+		in.rev = r.Rev
+		in.changedAt = d.at.Now
 	}
 	in.deferred = in.deferred || r.Type != 0
 	won := last.succeeded() && last.cmd != nil
@@ -130,7 +133,8 @@ func (d deferrer) put(in *Interaction, r deferral.Record) {
 }
 
 func (d deferrer) work(in *Interaction) *Call {
-	in.call, in.changedAt = &Call{}, d.at.Now
+	in.call = &Call{}
+	in.changedAt = d.at.Now
 	return in.call
 }
 

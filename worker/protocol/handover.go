@@ -27,7 +27,8 @@ func (c *Copy) checkHandover(v *view) {
 		return
 	}
 	if pause := c.hasSuccessor(v); pause != c.paused {
-		c.paused, c.pausedAt = pause, c.host.at.Now
+		c.paused = pause
+		c.pausedAt = c.host.at.Now
 	}
 	for _, l := range c.links {
 		switch {

@@ -109,7 +109,8 @@ func (h *Host) Abort() {
 	for _, c := range h.copies {
 		c.abort()
 	}
-	h.supervisors, h.copies = nil, nil
+	h.supervisors = nil
+	h.copies = nil
 }
 
 // NewID returns the id of a new copy. The host knows it until Forget.

@@ -79,7 +79,8 @@ func (x *interactions) follow(b *fsm.Bot, oldest int64) {
 		if e.Type == discord.EventInteractionCreate && e.At >= oldest && !e.Blanked() {
 			in := &Interaction{Interaction: deferral.Parse(e.Raw), Bot: x.bot, Pos: e.Pos, shard: e.Shard, at: e.At}
 			in.name = fsm.DeferralName(in.Token)
-			x.all, x.byToken[in.Token] = append(x.all, in), in
+			x.all = append(x.all, in)
+			x.byToken[in.Token] = in
 			x.startWatching(in)
 		}
 	}
@@ -145,7 +146,10 @@ func (c *Copy) holdsClick(parent, click *Interaction) bool {
 func (c *Copy) beginInteraction(e *Event) {
 	if in := c.interaction(e.Entry); in != nil && c.supervisor != nil {
 		e.interaction = in
-		in.runner, in.running, in.again, in.answers = c, true, e.Again, 0
+		in.runner = c
+		in.running = true
+		in.again = e.Again
+		in.answers = 0
 		in.reached = in.reached || e.answered
 		if in.Source != 0 || in.Kind == origin.Modal {
 			c.NoteUse()
@@ -163,7 +167,8 @@ func (c *Copy) endInteraction(e *Event) {
 	if in := e.interaction; in != nil && in.runner == c {
 		awaited := in.Kind == origin.Command ||
 			c.lastWrite(in) > 0 && c.anyRunning(func(e *Event) bool { return e.final })
-		in.running, in.mayLag = false, awaited && (!e.final || e.early)
+		in.running = false
+		in.mayLag = awaited && (!e.final || e.early)
 	}
 }
 
@@ -181,13 +186,16 @@ type Answer struct {
 func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int, private bool) Answer {
 	a := Answer{Only: in.answers == 0, Repeated: in.again || in.reached, Reached: in.reached, runner: in.runner}
 	in.answers++
-	in.reached, in.updates = true, kind == deferral.Update
+	in.reached = true
+	in.updates = kind == deferral.Update
 	for _, c := range h.copies {
 		if e := c.opened(in.Pos); e != nil && c.Ref.Bot == in.Bot && c.supervisor != nil {
-			e.answered, c.dirty = true, true
+			e.answered = true
+			c.dirty = true
 		}
 	}
-	b, learned := state.Bot(in.Bot), in.Learn(kind, private)
+	b := state.Bot(in.Bot)
+	learned := in.Learn(kind, private)
 	if b != nil && state.Allows(fsm.KindAddHistory) && learned&^b.History(in.Command) != 0 {
 		h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: learned}) // the next use tries again
 	}

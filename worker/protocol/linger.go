@@ -39,7 +39,9 @@ func (c *Copy) beginLingering(v *view, me *fsm.Copy) {
 		slices.ContainsFunc(c.links, func(l *addonLink) bool { return l.process == "" }) {
 		return
 	}
-	c.lingers, c.lingered, c.cut = true, true, c.read
+	c.lingers = true
+	c.lingered = true
+	c.cut = c.read
 	for _, l := range c.links {
 		c.host.emit(Send{l.conn, link.Message{Op: link.OpLinger}})
 	}
@@ -50,7 +52,8 @@ func (c *Copy) checkLingering(v *view, me *fsm.Copy) {
 		return
 	}
 	if c.mustNotLinger(v, me) {
-		c.lingers, c.staysFor = false, ""
+		c.lingers = false
+		c.staysFor = ""
 	} else if open := c.conversations(); open != "" {
 		c.staysFor, c.busyAt, c.since = open, c.host.at.Now, c.host.at.Now // the drain's time begins afterwards
 	}
@@ -101,7 +104,8 @@ func (c *Copy) conversations() string {
 	}
 	waits, timers := 0, 0
 	for _, l := range c.links {
-		waits, timers = waits+l.open.Waits, timers+l.open.Timers
+		waits = waits + l.open.Waits
+		timers = timers + l.open.Timers
 	}
 	count(waits, "open conversation")
 	count(timers, "timer")

@@ -110,7 +110,8 @@ func (p *pace) reachedEnd(now Time) {
 // and a quick command then waits for seconds between its read and its save. Libraries wait in queues of their own, so
 // nothing tells which command does.
 func (c *Copy) NoteRateLimit(resetAfter time.Duration) {
-	p, now := &c.pace, c.host.at.Now
+	p := &c.pace
+	now := c.host.at.Now
 	if p.catchUp == nil || p.halvings(now) >= halvingsWithLimitWaits || resetAfter > longestLimitWait {
 		return
 	}

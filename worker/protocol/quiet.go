@@ -31,7 +31,8 @@ func (c *Copy) NoteUse() { c.inUseUntil = c.host.at.Now + QuietAfter }
 func (c *Copy) checkQuiet(v *view, me *fsm.Copy) {
 	restarted := me.Cut == fsm.NoCut && me.Version < v.consumer.Version
 	c.hurried = v.mayWait && restarted && c.waitVersion != v.consumer.Version
-	wait, now := v.consumer.Quiet, c.host.at.Now
+	wait := v.consumer.Quiet
+	now := c.host.at.Now
 	if !c.host.committed(c.useCall) || wait.Copy != c.ID {
 		return
 	}

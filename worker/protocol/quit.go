@@ -30,20 +30,26 @@ func (c *Copy) quit(l *addonLink, m link.Message) {
 	if l.quit {
 		return
 	}
-	l.quit, c.urgent = true, true
+	l.quit = true
+	c.urgent = true
 	before := c.logout
 	c.logout = logout{loggedOut: true, byEvent: m.Event != 0}
 	switch others := slices.ContainsFunc(c.links, func(o *addonLink) bool { return !o.quit }); {
 	case c.phase != serving:
 	case !others:
 		c.release(c.streams)
-		c.streams, c.keyPrefix, c.following, c.caughtUp = nil, "", false, false
+		c.streams = nil
+		c.keyPrefix = ""
+		c.following = false
+		c.caughtUp = false
 		c.started = c.host.at.Now
 	case c.following && c.mayQuit(): // its shards have one cursor, so the other processes drain and end too
 		c.release(slices.DeleteFunc(slices.Clone(c.streams), func(s *Stream) bool { return s.link != l }))
-		c.draining, c.last = true, true
+		c.draining = true
+		c.last = true
 	default:
-		l.quit, c.logout = false, before
+		l.quit = false
+		c.logout = before
 	}
 }
 

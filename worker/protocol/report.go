@@ -25,12 +25,15 @@ func (c *Copy) reportProgress() {
 	if c.lazyAck.pending() {
 		return
 	}
-	c.dirty, c.lazyAck = c.dirty || c.lazyAck.failed(), nil
+	c.dirty = c.dirty || c.lazyAck.failed()
+	c.lazyAck = nil
 	if c.dirty && c.ackAt == 0 {
 		c.ackAt = h.at.Now + ackAfter
 	}
 	if c.dirty && h.due(c.ackAt) {
-		c.dirty, c.ackAt, c.lazyAck = false, 0, &Call{}
+		c.dirty = false
+		c.ackAt = 0
+		c.lazyAck = &Call{}
 		h.emit(Propose{Call: c.lazyAck, Cmd: c.ack(), Lazy: true})
 	}
 }
@@ -39,7 +42,8 @@ func (c *Copy) reportProgress() {
 func (c *Copy) propose(state fsm.CopyState) {
 	if c.want < state && c.phase == serving {
 		c.host.cancel(c.update)
-		c.want, c.urgent = state, true
+		c.want = state
+		c.urgent = true
 		c.update = c.host.propose(&fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: state})
 	}
 }
@@ -49,7 +53,8 @@ func (c *Copy) reportUrgent() {
 	if !c.host.committed(c.update) || c.urgentAck.pending() {
 		return
 	}
-	c.dirty, c.urgentAck = c.dirty || c.urgentAck.failed(), nil
+	c.dirty = c.dirty || c.urgentAck.failed()
+	c.urgentAck = nil
 	if c.urgent {
 		c.urgent, c.urgentAck = false, c.host.propose(c.ack())
 	}

@@ -15,7 +15,8 @@ var (
 
 // Admit returns the running event that a request names, or nil.
 func (c *Copy) Admit(pos uint64) (*Event, error) {
-	c.contacted, c.busyAt = true, c.host.at.Now
+	c.contacted = true
+	c.busyAt = c.host.at.Now
 	i, ok := c.find(pos)
 	switch {
 	case !ok:

@@ -32,9 +32,12 @@ func (c *Copy) noteRun(m link.Message) {
 		return
 	}
 	e := c.open[i]
-	e.began, e.final, c.dirty = true, e.final || m.Op != link.OpBegan, true
+	e.began = true
+	e.final = e.final || m.Op != link.OpBegan
+	c.dirty = true
 	if m.Op == link.OpFinal && !e.early && !c.settings.KeepFinal && (!m.Exits || !c.onTrial) {
-		e.early, c.urgent = true, true
+		e.early = true
+		c.urgent = true
 	}
 }
 
@@ -74,7 +77,8 @@ func (c *Copy) isBlocked() bool { return c.blocked && c.owesPong() }
 
 // checkBlocked pings a program that lingers or has a slow event, and notices when its event loop doesn't answer.
 func (c *Copy) checkBlocked() {
-	now, limit := c.host.at.Now, millis(c.settings.EventTimeoutMS)
+	now := c.host.at.Now
+	limit := millis(c.settings.EventTimeoutMS)
 	if c.supervisor == nil || !c.following {
 		return
 	}
@@ -83,7 +87,9 @@ func (c *Copy) checkBlocked() {
 	case !c.supervisor.fresh(c.host.at): // the program is paused
 		c.probedAt = now
 	case !unanswered && silent >= beatEvery && (c.lingers || c.anyRunning(c.isSlow)):
-		c.probe, c.probedAt, c.blocked = c.sendPing(), now, false
+		c.probe = c.sendPing()
+		c.probedAt = now
+		c.blocked = false
 	case !unanswered, silent < blockedAfter:
 	case !c.blocked:
 		c.blocked = true

@@ -41,9 +41,11 @@ func (s *Supervisor) followOffer(state *fsm.State, consumer *fsm.Consumer) {
 			s.backoff = 0
 		}
 		s.backoff = min(max(2*s.backoff, firstBackoff), lastBackoff)
-		s.notBefore, s.recovered = s.host.at.Now+s.backoff, false
+		s.notBefore = s.host.at.Now + s.backoff
+		s.recovered = false
 	}
-	s.offer, s.offered = 0, false
+	s.offer = 0
+	s.offered = false
 }
 
 // needsSetUp reports whether the state has yet to learn how the node runs the worker, as it has again after a restore.
@@ -66,10 +68,12 @@ func (s *Supervisor) setUp() {
 
 // makeOffer needs the bot's user id. Programs read it from their token, so a copy's key has it too.
 func (s *Supervisor) makeOffer(state *fsm.State) {
-	h, b := s.host, state.Bot(s.ref.Bot)
+	h := s.host
+	b := state.Bot(s.ref.Bot)
 	needsRules := len(s.settings.Files) > 0 || s.settings.NeedsRelease
 	if b == nil || needsRules && !state.Allows(fsm.KindSetUpWorker) {
-		s.user, s.notBefore = 0, h.at.Now+offerAgainAfter
+		s.user = 0
+		s.notBefore = h.at.Now + offerAgainAfter
 		return
 	}
 	s.user = cmp.Or(b.Cache().SelfID(), s.user)

@@ -60,7 +60,8 @@ func (c *Copy) wrote(m menu) {
 		c.newer, c.older = map[menu]uint64{}, c.newer
 	}
 	c.host.writes++
-	c.newer[m], c.menusUntil = c.host.writes, c.host.at.Now+menusLive
+	c.newer[m] = c.host.writes
+	c.menusUntil = c.host.at.Now + menusLive
 }
 
 // lastWrite returns when the copy last wrote what an interaction comes from; 0 if it never has.
@@ -110,7 +111,8 @@ func (c *Copy) takeLingering(v *view, entry *fsm.Entry) bool {
 		if !c.begin(v, e) {
 			return false
 		}
-		held.run, c.open = e, append(c.open, e)
+		held.run = e
+		c.open = append(c.open, e)
 		c.send(e, c.tag(e.Pos, "run"))
 	case e.stream == nil, e.Type == discord.EventInteractionCreate, e.Blanked():
 	case v.deletesStub(entry):
@@ -151,10 +153,12 @@ func (c *Copy) settleDelegated(e *Event) (finished bool) {
 	switch d := e.delegate; {
 	case d == nil:
 	case e.run != nil && (e.run.finished || d.isLastRun(e.run)):
-		c.dirty, c.urgent = true, c.urgent || e.run.early
+		c.dirty = true
+		c.urgent = c.urgent || e.run.early
 		return true
 	case d.phase > remembering, e.run == nil && !d.lingers:
-		e.Again, e.delegation = e.Again || e.run != nil, delegation{}
+		e.Again = e.Again || e.run != nil
+		e.delegation = delegation{}
 	}
 	return false
 }

@@ -64,7 +64,8 @@ func (c *Copy) halt(e end) {
 	if c.supervisor == nil { // a client may come and go as it likes
 		e.why = ""
 	}
-	c.end, c.phase = e, halted
+	c.end = e
+	c.phase = halted
 	c.host.cancel(c.lazyAck, c.urgentAck, c.update)
 	c.host.emit(Halted{c.ID})
 }
@@ -122,7 +123,8 @@ func (c *Copy) waits(state *fsm.State) bool {
 func (c *Copy) nextPhase(state *fsm.State) {
 	h, e := c.host, &c.end
 	c.phase++
-	c.since, c.call = h.at.Now, nil
+	c.since = h.at.Now
+	c.call = nil
 	switch c.phase {
 	case closingLinks:
 		if e.removed && c.supervisor != nil {
@@ -170,7 +172,8 @@ func (c *Copy) judgeEnd() {
 		return
 	}
 	if c.exitedOnPurpose() {
-		e.why, e.vague = "", false
+		e.why = ""
+		e.vague = false
 	}
 	// The crash of a lingering copy must not take the offer away, which would send a deploy to another node.
 	e.failed = e.why != "" && !e.blameless && !c.lingered && (!c.served || c.host.at.Now-c.activeAt < healthyAfter)

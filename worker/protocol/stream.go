@@ -62,15 +62,20 @@ type Origin struct {
 // Begin sets the copy's cursor.
 func (c *Copy) Begin(o Origin) {
 	if c.loggedOut {
-		c.logout, c.cursor = logout{}, cursor{plain: c.plain, takeover: c.takeover}
+		c.logout = logout{}
+		c.cursor = cursor{plain: c.plain, takeover: c.takeover}
 	}
-	c.read, c.answers, c.keyPrefix, c.history = o.From, o.Last, o.KeyPrefix, o.History
+	c.read = o.From
+	c.answers = o.Last
+	c.keyPrefix = o.KeyPrefix
+	c.history = o.History
 }
 
 // AddStream takes a gateway connection.
 func (c *Copy) AddStream(now Time, conn Conn, id Identify) (*Stream, error) {
 	if c.supervisor == nil { // each shard of a key is a consumer of its own
-		id.Shard, id.Shards = 0, 1
+		id.Shard = 0
+		id.Shards = 1
 	}
 	if c.following || len(c.streams) > 0 && id.Shards != c.shards {
 		c.Fail("the worker logged in (IDENTIFY) twice; it must run only one Discord client, or one set of shards")
@@ -132,7 +137,8 @@ type Stream struct {
 // Step due.
 func (s *Stream) Take() (items []Item, over bool) {
 	n := min(len(s.queue), PageSize)
-	items, s.queue = s.queue[:n:n], s.queue[n:]
+	items = s.queue[:n:n]
+	s.queue = s.queue[n:]
 	if len(s.queue) > 0 {
 		s.copy.host.emit(Wake{s.conn})
 	} else {

@@ -85,7 +85,8 @@ func (s *Supervisor) Handle(m link.Message) {
 // Disconnected records that the link has ended. The supervisor then kills its copies.
 func (s *Supervisor) Disconnected() {
 	s.host.cancel(s.call, s.sync, s.hazardCall)
-	s.closed, s.call = true, nil
+	s.closed = true
+	s.call = nil
 }
 
 func (s *Supervisor) remote() bool { return s.key.Bot != "" }
@@ -110,7 +111,9 @@ func (s *Supervisor) step(state *fsm.State) {
 		s.followOffer(state, consumer)
 	}
 	if consumer.Version != s.version { // whoever asks for a restart has changed something
-		s.version, s.backoff, s.notBefore = consumer.Version, 0, 0
+		s.version = consumer.Version
+		s.backoff = 0
+		s.notBefore = 0
 	}
 	switch {
 	case s.leaves > 0 || s.evicted:
@@ -164,13 +167,18 @@ func (s *Supervisor) beat(state *fsm.State) {
 		s.killReplaced(consumerOf(state, s.ref))
 	case s.sync != nil:
 	case s.fresh(h.at):
-		s.lookedAt, fresh = h.at.Now, true
+		s.lookedAt = h.at.Now
+		fresh = true
 	case h.at.Contact:
-		s.lookedAt, s.freshUntil, s.sync = h.at.Now, 0, &Call{}
+		s.lookedAt = h.at.Now
+		s.freshUntil = 0
+		s.sync = &Call{}
 		h.emit(Sync{s.sync, freshFor / 2})
 		return
 	}
-	s.sync, s.freshUntil, s.beatAt = nil, 0, h.at.Now+RetryAfter
+	s.sync = nil
+	s.freshUntil = 0
+	s.beatAt = h.at.Now + RetryAfter
 	if fresh {
 		s.freshUntil, s.beatAt = s.lookedAt+freshFor, nextPeriod(h.at.Now, beatEvery)
 	}

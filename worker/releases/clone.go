@@ -44,7 +44,8 @@ func (c *cloner) clone(ctx context.Context, top string) error {
 
 // entry takes a name that begins with a slash.
 func (c *cloner) entry(name string, d fs.DirEntry) error {
-	from, to := c.from+name, c.to+name
+	from := c.from + name
+	to := c.to + name
 	switch {
 	case d.IsDir():
 		return os.Mkdir(to, 0o755)

@@ -27,7 +27,8 @@ type install struct {
 
 // install makes a release's folder, unless it is there. Its error has no secrets.
 func (in *Installer) install(j *job) error {
-	folder, began := folderOf(&j.release), time.Now()
+	folder := folderOf(&j.release)
+	began := time.Now()
 	if _, ok := in.store.installed(folder); ok {
 		return nil
 	}

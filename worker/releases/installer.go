@@ -112,7 +112,9 @@ func (in *Installer) view() (v view) {
 	in.withBot(func(b *fsm.Bot) {
 		rs := &b.Releases
 		n, known := b.WorkerNode(self)
-		v.known, v.rev, v.installs = known, rs.Rev, n.Installs
+		v.known = known
+		v.rev = rs.Rev
+		v.installs = n.Installs
 		v.current, _ = rs.Get(rs.Current)
 		v.next, _ = rs.Get(rs.Next)
 		v.previous, _ = rs.Get(rs.Previous)
@@ -181,6 +183,7 @@ func (in *Installer) report(j *job, recorded fsm.Install) (settled bool) {
 	ctx, cancel := context.WithTimeout(j.ctx, reportTimeout)
 	defer cancel()
 	_, _ = in.o.Cluster.Apply(ctx, func(*fsm.State) fsm.Command { return cmd }) // the next step sees if it has failed
-	j.reported, j.reportedAt = now.State, time.Now()
+	j.reported = now.State
+	j.reportedAt = time.Now()
 	return false
 }

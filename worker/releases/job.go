@@ -124,7 +124,8 @@ func (p *progress) get() fsm.Install {
 func (p *progress) set(state fsm.InstallState, why string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.now.State, p.now.Why = state, strings.ToValidUTF8(why[:min(len(why), fsm.MaxKey)], "")
+	p.now.State = state
+	p.now.Why = strings.ToValidUTF8(why[:min(len(why), fsm.MaxKey)], "")
 }
 
 func (p *progress) print(line string) {

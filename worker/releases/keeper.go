@@ -111,7 +111,8 @@ func (in *Installer) tidy(rev uint64) {
 		in.mu.Unlock()
 		return
 	}
-	in.untidy, in.tidyRev = false, rev
+	in.untidy = false
+	in.tidyRev = rev
 	var keep []string
 	for folder := range in.used {
 		keep = append(keep, folder)

@@ -55,23 +55,28 @@ func planFor(r *fsm.Release, command []string) (p plan) {
 	p.versions = append(p.versions, "node --version")
 	p.always = p.always || slices.Contains(hooks, "install") || hasInnerHooks(r.Set)
 	if strings.Contains(r.Install, "--ignore-scripts") || noScripts.Match(r.Set.Contents(".npmrc").Bytes()) {
-		p.hooks, p.always = nil, false
+		p.hooks = nil
+		p.always = false
 	}
 	return p
 }
 
 func (p *plan) addNode(set fileset.Set, hooks []string) {
-	tool, args := "npm", "install --no-package-lock --no-audit --no-fund"
+	tool := "npm"
+	args := "install --no-package-lock --no-audit --no-fund"
 	switch {
 	case has(set, "pnpm-lock.yaml"):
-		tool, args = "pnpm", "install --frozen-lockfile --package-import-method=clone-or-copy"
+		tool = "pnpm"
+		args = "install --frozen-lockfile --package-import-method=clone-or-copy"
 	case strings.Contains(string(set.Contents("yarn.lock").Bytes()), "\n__metadata:"): // from Yarn 2 on
-		tool, args = "yarn", "install --immutable"
+		tool = "yarn"
+		args = "install --immutable"
 		hooks = slices.DeleteFunc(slices.Clone(hooks), func(name string) bool { return name == "prepare" })
 	case has(set, "package-lock.json", "npm-shrinkwrap.json"):
 		args = "ci --no-audit --no-fund"
 	case has(set, "yarn.lock"):
-		tool, args = "yarn", "install --frozen-lockfile --non-interactive"
+		tool = "yarn"
+		args = "install --frozen-lockfile --non-interactive"
 	}
 	p.commands = append(p.commands, tool+" "+args)
 	for _, name := range hooks {

@@ -137,7 +137,8 @@ func (s *store) finish(folder string, rec record) error {
 			return err
 		}
 	}
-	rec.At, rec.Boot = time.Now(), s.boot
+	rec.At = time.Now()
+	rec.Boot = s.boot
 	raw, err := json.Marshal(rec)
 	if err != nil {
 		return err

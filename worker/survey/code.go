@@ -25,14 +25,16 @@ type version struct {
 
 // of returns a hash of a folder's code; "" if it has none, or too much.
 func (h *hashes) of(f *folder) string {
-	names, size := f.code(), int64(0)
+	names := f.code()
+	size := int64(0)
 	for _, name := range names {
 		size += f.files[name].Size()
 	}
 	if !f.complete || len(names) == 0 || size > maxCode {
 		return ""
 	}
-	all, next := xxh3.New(), make(hashes, len(names))
+	all := xxh3.New()
+	next := make(hashes, len(names))
 	for _, name := range names {
 		info := f.files[name]
 		v := version{filepath.Join(f.dir, name), info.Size(), changeTime(info).UnixNano()}

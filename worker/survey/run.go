@@ -31,7 +31,8 @@ func (s *Survey) Open(_ context.Context, at *worker.Place) (worker.Run, error) {
 func (r *run) Started(p worker.Processes) {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
-	r.started, r.processes = time.Now(), p
+	r.started = time.Now()
+	r.processes = p
 	r.s.runs = append(slices.DeleteFunc(r.s.runs, func(old *run) bool { return old.ended }), r)
 }
 
@@ -48,7 +49,8 @@ func (s *Survey) lastRun(release uint64) (last run, ok bool) {
 	defer s.mu.Unlock()
 	for _, r := range s.runs {
 		if r.release == release && (!ok || last.ended || !r.ended) {
-			last, ok = *r, true
+			last = *r
+			ok = true
 		}
 	}
 	return last, ok

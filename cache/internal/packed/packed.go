@@ -69,7 +69,9 @@ func assemble(dst []byte, n uint64, values, text []byte) []byte {
 
 // split takes the values out of a text, and returns the name of its shape. Both are good until the next call.
 func (p *packer) split(text []byte) (name []byte, ok bool) {
-	p.literal, p.offsets, p.values = p.literal[:0], p.offsets[:0], p.values[:0]
+	p.literal = p.literal[:0]
+	p.offsets = p.offsets[:0]
+	p.values = p.values[:0]
 	from := 0 // start of the part not yet copied to the literal
 	for i := 0; i < len(text); {
 		switch c := text[i]; {
@@ -84,7 +86,8 @@ func (p *packer) split(text []byte) (name []byte, ok bool) {
 			}
 			p.literal = append(p.literal, text[from:i+1]...)
 			p.take(text[i+1 : end])
-			from, i = end, end+1
+			from = end
+			i = end + 1
 		case c >= '0' && c <= '9':
 			end := i + 1
 			for end < len(text) && text[end] >= '0' && text[end] <= '9' {
@@ -136,7 +139,8 @@ func (p *packer) take(s []byte) {
 		return
 	}
 	if len(s) == 2*hashBytes+2 && s[0] == 'a' && s[1] == '_' { // the hash of an animated image
-		p.literal, s = append(p.literal, s[:2]...), s[2:]
+		p.literal = append(p.literal, s[:2]...)
+		s = s[2:]
 	}
 	if h, ok := digits(s); ok {
 		p.cut(hash)

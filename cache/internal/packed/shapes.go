@@ -91,10 +91,12 @@ func parseShape(name string) (s shape, ok bool) {
 	if size%3 != 0 || size > end || size >= maxShape || end-size >= maxShape {
 		return s, false
 	}
-	literal, from := name[:end-size], 0
+	literal := name[:end-size]
+	from := 0
 	s = shape{name: name, parts: make([]part, 0, size/3+1)}
 	for offsets := name[end-size : end]; offsets != ""; offsets = offsets[3:] {
-		to, kind := uint16At(offsets), offsets[2]
+		to := uint16At(offsets)
+		kind := offsets[2]
 		if to < from || to > len(literal) || kind < id || kind > other {
 			return s, false
 		}

@@ -126,7 +126,9 @@ func (d *Decoder) Decode(dst, text, record []byte) (_, _ []byte, ok bool) {
 	if n == 0 {
 		return plain(dst, rest), append(text, rest...), true
 	}
-	s, values, from := d.shapes[n-1], unsafe.String(unsafe.SliceData(rest), len(rest)), len(text)
+	s := d.shapes[n-1]
+	values := unsafe.String(unsafe.SliceData(rest), len(rest))
+	from := len(text)
 	if !s.fits(values) {
 		return dst, text, false
 	}

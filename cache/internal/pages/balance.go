@@ -76,7 +76,8 @@ func (t *Tree) balance(n *node, i int, added ...entry) {
 		at, _ := slices.BinarySearchFunc(s.entries, e.key, func(e entry, k Key) int { return e.key.Compare(k) })
 		s.entries = slices.Insert(s.entries, at, e)
 	}
-	leaves, keys := make([]*node, 0, siblings+1), make([]Key, 0, siblings+1)
+	leaves := make([]*node, 0, siblings+1)
+	keys := make([]Key, 0, siblings+1)
 	count, size := needs(s.entries)
 	for rest := s.entries; len(rest) > 0; {
 		rows, bytes, l := share(rest, size, count-len(leaves), added)
@@ -88,7 +89,9 @@ func (t *Tree) balance(n *node, i int, added ...entry) {
 			leaf = t.newLeaf(l.like)
 		}
 		leaf.load(l, rest[:rows])
-		leaves, keys, rest = append(leaves, leaf), append(keys, rest[0].key), rest[rows:]
+		leaves = append(leaves, leaf)
+		keys = append(keys, rest[0].key)
+		rest = rest[rows:]
 	}
 	n.kids, n.keys = slices.Replace(n.kids, from, to, leaves...), slices.Replace(n.keys, from, to-1, keys[1:]...)
 }
@@ -112,7 +115,9 @@ func share(entries []entry, size, count int, added []entry) (rows, bytes int, l 
 func needs(entries []entry) (count, size int) {
 	for len(entries) > 0 {
 		rows, bytes, _ := fit(entries, maxFill)
-		entries, count, size = entries[rows:], count+1, size+bytes
+		entries = entries[rows:]
+		count = count + 1
+		size = size + bytes
 	}
 	return count, size
 }
@@ -128,7 +133,9 @@ func fit(entries []entry, enough int) (rows, size int, l layout) {
 		if size >= enough || next > capacity {
 			break
 		}
-		rows, size, l = rows+1, next, wider
+		rows = rows + 1
+		size = next
+		l = wider
 	}
 	return rows, size, l
 }

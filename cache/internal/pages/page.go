@@ -106,7 +106,8 @@ func (p *page) takes(k Key, val string) bool {
 
 // push appends an entry. The page must take it.
 func (p *page) push(k Key, val string) {
-	i, short := p.len(), inline(val)
+	i := p.len()
+	short := inline(val)
 	end := p.before(i) + len(short)
 	p.writeRow(p.data[i*p.rowSize():], k, end)
 	copy(p.data[pageSize-end:], short)
@@ -140,7 +141,9 @@ func (p *page) insert(i int, k Key, val string) {
 
 // replace changes the i-th value, and reports whether there was room for that.
 func (p *page) replace(i int, val string) bool {
-	short, end, all := inline(val), p.before(i+1), p.before(p.len())
+	short := inline(val)
+	end := p.before(i + 1)
+	all := p.before(p.len())
 	more := p.before(i) + len(short) - end
 	if more != 0 {
 		if p.used()+more > capacity {

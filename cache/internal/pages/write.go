@@ -59,7 +59,8 @@ func (t *Tree) setBelow(n *node, e entry, last bool) (old string, had bool) {
 	case last && at == kid.len(): // keys that keep rising leave full pages behind
 		leaf := t.newLeaf(e.key)
 		leaf.push(e.key, e.val)
-		n.keys, n.kids = append(n.keys, e.key), append(n.kids, leaf)
+		n.keys = append(n.keys, e.key)
+		n.kids = append(n.kids, leaf)
 	default:
 		t.balance(n, i, e)
 	}

@@ -103,7 +103,8 @@ func Member(guild, user snowflake.ID, raw, about []byte) (m dgo.Member, err erro
 	if err := Decode(cache.Members, raw, &m); err != nil {
 		return m, err
 	}
-	m.GuildID, m.User.ID = guild, user
+	m.GuildID = guild
+	m.User.ID = user
 	if about != nil {
 		err = Decode(cache.Users, about, &m.User)
 	}

@@ -27,7 +27,8 @@ func (read Reader) Walk(kind cache.Kind, from cache.Ref, in func(cache.Ref) bool
 		var page []Item
 		for more := true; more; {
 			var off error
-			page, more = page[:0], false
+			page = page[:0]
+			more = false
 			err := read(func(c *cache.Cache) {
 				off = CheckEnabled(c, kind)
 				if off == nil {

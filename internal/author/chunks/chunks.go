@@ -65,7 +65,8 @@ func Collect(ctx context.Context, n Node, bot string, ask func(nonce string) err
 			return a.members, nil
 		}
 		if a.retry > 0 {
-			again, a.retry = time.After(a.retry), 0
+			again = time.After(a.retry)
+			a.retry = 0
 		}
 		select {
 		case <-changed:

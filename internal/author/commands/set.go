@@ -81,9 +81,13 @@ func (s commandSet) fingerprint(hash string, has []registeredCommand) string {
 // do reads or replaces all commands of the scope (interactions/application-commands.mdx,
 // "Bulk Overwrite Global Application Commands").
 func (s commandSet) do(ctx context.Context, method string, body any) (has []registeredCommand, err error) {
-	get, put, params := disgorest.GetGlobalCommands, disgorest.SetGlobalCommands, []any{s.app}
+	get := disgorest.GetGlobalCommands
+	put := disgorest.SetGlobalCommands
+	params := []any{s.app}
 	if s.scope != globalScope {
-		get, put, params = disgorest.GetGuildCommands, disgorest.SetGuildCommands, append(params, s.scope)
+		get = disgorest.GetGuildCommands
+		put = disgorest.SetGuildCommands
+		params = append(params, s.scope)
 	}
 	endpoint := put.Compile(nil, params...)
 	if method == http.MethodGet {

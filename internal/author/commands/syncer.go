@@ -73,7 +73,8 @@ type Syncer struct {
 func (s *Syncer) Run(ctx context.Context) {
 	defer s.Node.Tell(s.Bot, api.Problem{Code: notRegistered})
 	for retry := registerRetry; ctx.Err() == nil; {
-		joined, client := s.joined(), s.api()
+		joined := s.joined()
+		client := s.api()
 		wait := time.Duration(0) // until something changes
 		switch err := s.register(ctx); {
 		case err == nil:
@@ -82,7 +83,8 @@ func (s *Syncer) Run(ctx context.Context) {
 		case errors.Is(err, shard.ErrNotFresh): // a new leader isn't for a moment
 			wait = registerNotFresh
 		case ctx.Err() == nil:
-			wait, retry = retry, min(2*retry, registerRetryMax)
+			wait = retry
+			retry = min(2*retry, registerRetryMax)
 			if refused(err) {
 				wait = registerRefused
 			}

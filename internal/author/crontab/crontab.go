@@ -63,7 +63,8 @@ func (t *Times) Latest(after, until time.Time) (last time.Time, found bool) {
 			from = after
 		}
 		for at := t.next(from); !at.IsZero() && !at.After(until); at = t.next(at) {
-			last, found = at, true
+			last = at
+			found = true
 		}
 		if found || from.Equal(after) {
 			break
@@ -78,7 +79,8 @@ func (t *Times) next(after time.Time) time.Time {
 	if t.zone == nil {
 		return t.clock.Next(after.UTC())
 	}
-	in, from := after, t.reading(after)
+	in := after
+	from := t.reading(after)
 	for {
 		start, end := t.period(in)
 		if t.once && !start.IsZero() {

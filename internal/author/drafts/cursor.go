@@ -100,7 +100,8 @@ func (c *cursor) next() (next string, committed item) {
 				continue
 			}
 			if next == "" || key != next && (key > next) == c.reverse {
-				next, committed = key, item{}
+				next = key
+				committed = item{}
 			}
 			break
 		}

@@ -58,7 +58,8 @@ type predecessor struct {
 // await waits until first leaves the order or commits, or, once it has committed, until the state changes. It evicts
 // first if its handler has blocked others for too long, or if the wait is overdue.
 func (d *Drafts) await(ctx context.Context, first *predecessor, changed, overdue <-chan struct{}) error {
-	t, left := first.txn, first.left
+	t := first.txn
+	left := first.left
 	d.mu.Lock()
 	if !t.committed {
 		changed = nil // changes of the state don't concern an uncommitted transaction

@@ -33,7 +33,8 @@ func (d *Drafts) Handle(
 	var keys []string
 	r := d.prepareRun(e, handler)
 	for n, again := 1, true; again; n++ {
-		r.yields, r.allowStale = n <= stopYieldingAfter, n > allowStaleAfter
+		r.yields = n <= stopYieldingAfter
+		r.allowStale = n > allowStaleAfter
 		t := newTxn(d, r)
 		if n > enqueueEarlyAfter {
 			t.begin(keys)

@@ -34,7 +34,8 @@ func (t *Txn) ViewRanking(name string, f func(RankingView)) error {
 }
 
 func (t *Txn) rankingView(b *fsm.Bot, name string) RankingView {
-	s, prefix := CommittedRanking(b, name), fsm.RankingPrefix(name)
+	s := CommittedRanking(b, name)
+	prefix := fsm.RankingPrefix(name)
 	cleared := t.deletesPrefixOf(prefix)
 	if cleared {
 		s.base = fsm.Ranking{}

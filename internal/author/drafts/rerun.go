@@ -48,7 +48,8 @@ func (d *Drafts) awaitRerun(ctx context.Context, t *Txn) error {
 	defer long.end()
 	for {
 		d.mu.Lock()
-		wait, freed := d.claimKeys(t), d.reruns.freed
+		wait := d.claimKeys(t)
+		freed := d.reruns.freed
 		d.mu.Unlock()
 		if wait <= 0 {
 			return nil
@@ -99,7 +100,9 @@ func (t *Txn) changedKey() (first string) {
 // claimKeys takes a transaction's keys for its next run, all or none, if it has to run alone. If another transaction
 // holds one of them, claim returns the longest time to wait.
 func (d *Drafts) claimKeys(t *Txn) (wait time.Duration) {
-	q, now, id := &d.reruns, d.now(), t.id()
+	q := &d.reruns
+	now := d.now()
+	id := t.id()
 	mine := q.conflicts[id]
 	if mine.runs < 2 {
 		return 0

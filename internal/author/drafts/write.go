@@ -221,6 +221,7 @@ func (t *Txn) DiscardWrites() {
 	if !t.running {
 		return
 	}
-	t.log, t.writeSet = nil, writeSet{}
+	t.log = nil
+	t.writeSet = writeSet{}
 	t.d.refreshAll(t)
 }

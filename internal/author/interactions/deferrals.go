@@ -30,7 +30,8 @@ type deferral struct {
 func (d *Deferrals) Plan(id uint64, wait time.Duration, send func() (accepted bool)) (sent bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	due, x := time.Now().Add(wait), d.all[id]
+	due := time.Now().Add(wait)
+	x := d.all[id]
 	switch {
 	case d.closed:
 	case x == nil:
@@ -43,7 +44,9 @@ func (d *Deferrals) Plan(id uint64, wait time.Duration, send func() (accepted bo
 	case x.done != nil:
 		return true
 	case due.Before(x.due):
-		x.since, x.due, x.send = time.Now(), due, send
+		x.since = time.Now()
+		x.due = due
+		x.send = send
 		x.timer.Reset(wait)
 	default:
 		x.send = send
@@ -116,5 +119,6 @@ func (d *Deferrals) Close() {
 	for _, x := range d.all {
 		x.timer.Stop()
 	}
-	d.all, d.closed = nil, true
+	d.all = nil
+	d.closed = true
 }

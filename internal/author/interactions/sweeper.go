@@ -73,7 +73,8 @@ func (s *Sweeper) unanswerable(from uint64, now time.Time) (found []uint64, next
 		for d := range b.DeadLettersFrom(from) {
 			seen++
 			if seen > page {
-				next, more = d.Entry.Pos, true
+				next = d.Entry.Pos
+				more = true
 				return
 			}
 			wouldRun := func(name string) bool { return !s.Skips(name, d.Entry, now) }

@@ -43,7 +43,8 @@ func newField(sf reflect.StructField) (*field, error) {
 	}
 	f := &field{index: sf.Index, typ: sf.Type, name: snakeCase(sf.Name), required: true}
 	if f.typ.Kind() == reflect.Pointer {
-		f.typ, f.required = f.typ.Elem(), false
+		f.typ = f.typ.Elem()
+		f.required = false
 	}
 	f.kind = kindOf(f.typ)
 	if f.kind == 0 {

@@ -60,7 +60,8 @@ var errPanic = errors.New("disgo panicked while decoding the event")
 func decode(event string, d []byte) (v gateway.EventData, err error) {
 	defer func() {
 		if recover() != nil {
-			v, err = nil, errPanic
+			v = nil
+			err = errPanic
 		}
 	}()
 	v, err = unmarshal(gateway.EventType(event), d)

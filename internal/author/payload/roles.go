@@ -33,7 +33,8 @@ func rolesToIDs(v any, member bool) (changed bool) {
 		}
 	case map[string]any:
 		if ids, ok := roleIDs(v["roles"]); member && ok {
-			v["roles"], changed = ids, true
+			v["roles"] = ids
+			changed = true
 		}
 		for key, val := range v {
 			_, err := strconv.ParseUint(key, 10, 64)

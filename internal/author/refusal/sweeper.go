@@ -63,7 +63,8 @@ func sweep(ctx context.Context, n Node, bot string, excess int64) {
 			for d := range b.DeadLettersFrom(from) {
 				seen++
 				if seen > page {
-					from, more = d.Entry.Pos, true
+					from = d.Entry.Pos
+					more = true
 					return
 				}
 				// While another handler has the event, it may add a failure of its own to the letter.

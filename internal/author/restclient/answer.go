@@ -37,7 +37,8 @@ func (t *runTransport) answer(req *http.Request, res *http.Response) (*http.Resp
 			t.run.late.Store(true)
 		case code == rest.CodeAcknowledged && !t.run.callbacks[req.URL.Path]:
 			t.run.answeredBefore.Store(true)
-			res.StatusCode, res.Status = http.StatusOK, "200 OK"
+			res.StatusCode = http.StatusOK
+			res.Status = "200 OK"
 			res.Body = io.NopCloser(strings.NewReader("{}"))
 			res.ContentLength = int64(len("{}"))
 		}

@@ -158,7 +158,8 @@ func withPayload(req *http.Request, edit func([]byte) []byte) (*http.Request, er
 // editForm copies the form of a message with files. Its JSON is the part payload_json.
 func editForm(form io.Reader, boundary string, edit func([]byte) []byte) ([]byte, error) {
 	var out bytes.Buffer
-	r, w := multipart.NewReader(form, boundary), multipart.NewWriter(&out)
+	r := multipart.NewReader(form, boundary)
+	w := multipart.NewWriter(&out)
 	if err := w.SetBoundary(boundary); err != nil {
 		return nil, err
 	}

@@ -50,7 +50,9 @@ func Settled(t testing.TB, o lab.Options, ids ...string) (*lab.Lab, context.Cont
 
 // Unlimited returns the options of a Discord that answers at once and has no rate limits.
 func Unlimited(o sim.Options) sim.Options {
-	o.Latency, o.GlobalLimit, o.NoRouteLimits = -1, -1, true
+	o.Latency = -1
+	o.GlobalLimit = -1
+	o.NoRouteLimits = true
 	return o
 }
 

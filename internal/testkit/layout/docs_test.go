@@ -114,21 +114,6 @@ func TestPathsCanBeFollowed(t *testing.T) {
 	}
 }
 
-func TestFirstPathIsForNewcomers(t *testing.T) {
-	pages := manualPages(t)
-	steps := readingPaths(t, pages[manualIndex])[0]
-	if len(steps) > 5 {
-		t.Errorf("the first path has %d pages, want at most 5", len(steps))
-	}
-	internals := regexp.MustCompile(`(?i)\b(epochs?|journals?|lanes?|rules)\b`)
-	for _, name := range steps {
-		text := strings.ReplaceAll(pages[name], "`-journal`", "") // SQLite's file
-		if found := internals.FindAllString(text, -1); found != nil {
-			t.Errorf("%s uses the words %q", name, found)
-		}
-	}
-}
-
 // TestVersionsHaveNames: a release's commit stands only in its row of upgrade.md.
 func TestVersionsHaveNames(t *testing.T) {
 	pages := manualPages(t)

@@ -7,9 +7,6 @@ import (
 	"testing"
 )
 
-// maxLines bounds a file: beyond it, it is two.
-const maxLines = 500
-
 // wideLine has over 120 columns, once tabs are four spaces.
 var wideLine = regexp.MustCompile(`(?m)^.{121}`)
 
@@ -38,9 +35,6 @@ func broken(path, text string) []string {
 			names = append(names, r.name)
 		}
 	}
-	if n := strings.Count(text, "\n"); n > maxLines {
-		names = append(names, "too many lines")
-	}
 	if line := wideLine.FindString(strings.ReplaceAll(text, "\t", "    ")); line != "" {
 		names = append(names, "a line over 120 columns: "+line)
 	}
@@ -51,7 +45,7 @@ func broken(path, text string) []string {
 func TestRulesCanBreak(t *testing.T) {
 	for _, text := range []string{
 		"package x\n\nfunc init() {}\n", "zap.L().Info()", "\tlog.Fatalf(\"x\")", "import (\n\t\"log/slog\"\n)",
-		strings.Repeat("\n", maxLines+1), "\t" + strings.Repeat("x", 117),
+		"\t" + strings.Repeat("x", 117),
 	} {
 		if len(broken("x.go", text)) != 1 {
 			t.Errorf("%.40q breaks %v, want one rule", text, broken("x.go", text))

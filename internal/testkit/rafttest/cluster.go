@@ -115,7 +115,8 @@ func (c *Cluster[N]) startAt(id, addr string) N {
 	c.t.Cleanup(func() { c.Close(n) })
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes[id], c.ports[n] = n, port
+	c.nodes[id] = n
+	c.ports[n] = port
 	return n
 }
 
@@ -132,7 +133,9 @@ func (c *Cluster[N]) Found(voters int) {
 // Add makes a node a non-voter, waits until it has caught up, and makes it a voter.
 func (c *Cluster[N]) Add(n N) {
 	c.t.Helper()
-	ctx, l, addr := c.Context(), c.Leader(), c.Port(n).Addr()
+	ctx := c.Context()
+	l := c.Leader()
+	addr := c.Port(n).Addr()
 	c.must(l.AddNonvoter(ctx, n.ID(), addr))
 	c.must(n.WaitApplied(ctx, l.CommitIndex()))
 	c.must(l.AddVoter(ctx, n.ID(), addr))

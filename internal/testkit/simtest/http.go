@@ -22,7 +22,8 @@ func Listen(t testing.TB, host *memnet.Host) net.Listener {
 // Serve serves HTTP on a host until the test ends, and returns the address.
 func Serve(t testing.TB, host *memnet.Host, h http.Handler) string {
 	t.Helper()
-	ln, server := Listen(t, host), &http.Server{Handler: h}
+	ln := Listen(t, host)
+	server := &http.Server{Handler: h}
 	go func() { _ = server.Serve(ln) }() // ends with Close
 	t.Cleanup(func() { _ = server.Close() })
 	return ln.Addr().String()

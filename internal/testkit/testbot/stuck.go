@@ -23,7 +23,8 @@ var Stuck = Bot{"stuck", func(p *Process) *botnode.Bot {
 		_ = pause.Poll(p, 100*time.Millisecond, isOpen) // the handlers also end with the process
 		close(opened)
 	}()
-	fails, retries := p.Getenv("STUCKBOT_FAILS") != "", 1000
+	fails := p.Getenv("STUCKBOT_FAILS") != ""
+	retries := 1000
 	if fails {
 		retries = 0
 	}

@@ -14,7 +14,8 @@ import (
 // Talk does on command what handlers must not: it panics, hangs, and ends its process. It counts pings in one key, for
 // which all guilds compete. With TESTBOT_VERSION it is that version of the program, and counts them by guild.
 var Talk = Bot{"talk", func(p *Process) *botnode.Bot {
-	b, t := botnode.New(), &talker{Process: p, version: p.Getenv("TESTBOT_VERSION")}
+	b := botnode.New()
+	t := &talker{Process: p, version: p.Getenv("TESTBOT_VERSION")}
 	b.Settings(&t.settings)
 	botnode.OnRaw(b, "talk", "MESSAGE_CREATE", t.talk)
 	if t.version == "2" { // a handler that the first version doesn't have

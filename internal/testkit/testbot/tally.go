@@ -112,7 +112,8 @@ func chatter(c *botnode.Context) error {
 	if err != nil {
 		return err
 	}
-	kv, key := c.KV(), "chatter/"+c.Guild().String()
+	kv := c.KV()
+	key := "chatter/" + c.Guild().String()
 	if err := kv.Add(key, 1); err != nil {
 		return err
 	}
@@ -121,7 +122,8 @@ func chatter(c *botnode.Context) error {
 
 // count adds to two counters, and to more by what the message says.
 func count(c *botnode.Context, m message) error {
-	kv, guild := c.KV(), c.Guild().String()
+	kv := c.KV()
+	guild := c.Guild().String()
 	for _, key := range []string{"total", "guild/" + guild} {
 		if err := kv.Add(key, 1); err != nil {
 			return err

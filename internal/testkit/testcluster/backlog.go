@@ -17,7 +17,9 @@ import (
 // BacklogOptions are a Discord with large messages that forgets none, so that all can be counted.
 func BacklogOptions() sim.Options {
 	o := Options(3)
-	o.Guilds, o.PadMessages, o.ReplayBuffer = 300, 1100, -1
+	o.Guilds = 300
+	o.PadMessages = 1100
+	o.ReplayBuffer = -1
 	return o
 }
 
@@ -25,7 +27,8 @@ func BacklogOptions() sim.Options {
 func (c *Cluster) Stuck(bound int, env ...string) (open func()) {
 	c.T.Helper()
 	file := filepath.Join(c.Dir, "open")
-	c.Program.Bot, c.Env = testbot.Stuck, append(env, "STUCKBOT_OPEN="+file)
+	c.Program.Bot = testbot.Stuck
+	c.Env = append(env, "STUCKBOT_OPEN="+file)
 	c.Three("--max-backlog", strconv.Itoa(bound))
 	return func() { c.Must(os.WriteFile(file, nil, 0o600)) }
 }

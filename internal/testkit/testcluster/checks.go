@@ -22,7 +22,8 @@ const refusalLimit = 10 * time.Second
 // Refused asserts that a client command ends with a code, and says some words.
 func (c *Cluster) Refused(id string, code int, words []string, args ...string) {
 	c.T.Helper()
-	what, begun := "botnode "+strings.Join(args, " "), time.Now()
+	what := "botnode " + strings.Join(args, " ")
+	begun := time.Now()
 	res := c.CLI(id, args...)
 	c.Wants(what, res.Code, code, res.Stdout+res.Stderr, words...)
 	c.AtMost(what, time.Since(begun), refusalLimit)

@@ -87,7 +87,8 @@ func Options(shards int) sim.Options {
 // requests take no time.
 func FewGuilds(shards int) sim.Options {
 	o := Options(shards)
-	o.Guilds, o.Latency = 4*shards, -1
+	o.Guilds = 4 * shards
+	o.Latency = -1
 	return o
 }
 

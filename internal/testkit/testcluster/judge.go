@@ -28,7 +28,9 @@ type Round struct {
 // Load sends pings for a time, does something when a third of them is answered, and waits until all are.
 func (c *Cluster) Load(length time.Duration, during func()) Round {
 	c.T.Helper()
-	pings, from, start := int(length.Seconds()*float64(c.PingRate)), len(c.Sim.Ledger().Posted()), time.Now()
+	pings := int(length.Seconds() * float64(c.PingRate))
+	from := len(c.Sim.Ledger().Posted())
+	start := time.Now()
 	load := c.Sim.StartLoad(sim.Load{Kind: "ping", Rate: float64(c.PingRate), N: pings})
 	c.WaitPosted(from, pings/3)
 	during()
@@ -40,7 +42,8 @@ func (c *Cluster) Load(length time.Duration, during func()) Round {
 // While sends pings from half a second before something is done to half a second after, and waits for their answers.
 func (c *Cluster) While(during func()) Round {
 	c.T.Helper()
-	from, start := len(c.Sim.Ledger().Posted()), time.Now()
+	from := len(c.Sim.Ledger().Posted())
+	start := time.Now()
 	load := c.Sim.StartLoad(sim.Load{Kind: "ping", Rate: float64(c.PingRate)})
 	c.WaitPosted(from, c.PingRate/2)
 	during()
@@ -87,8 +90,10 @@ func (c *Cluster) Measure(start time.Time) (r Round) {
 			shardOf[channel] = shard
 		}
 	}
-	worstShard, worstFrom := 0, start
-	last, lastOf := start, slices.Repeat([]time.Time{start}, c.Sim.Info().Shards)
+	worstShard := 0
+	worstFrom := start
+	last := start
+	lastOf := slices.Repeat([]time.Time{start}, c.Sim.Info().Shards)
 	for _, p := range c.Sim.Ledger().Posted() {
 		switch shard := shardOf[p.Channel]; {
 		case p.At.Before(start):
@@ -96,10 +101,13 @@ func (c *Cluster) Measure(start time.Time) (r Round) {
 			r.Repeats++
 		default:
 			if silence := p.At.Sub(lastOf[shard]); silence > r.Worst {
-				r.Worst, worstShard, worstFrom = silence, shard, lastOf[shard]
+				r.Worst = silence
+				worstShard = shard
+				worstFrom = lastOf[shard]
 			}
 			r.Whole = max(r.Whole, p.At.Sub(last))
-			last, lastOf[shard] = p.At, p.At
+			last = p.At
+			lastOf[shard] = p.At
 		}
 	}
 	c.T.Logf("the longest silence: shard %d, for %v from %s", worstShard, r.Worst, worstFrom.UTC().Format(clock))
@@ -146,7 +154,8 @@ func (c *Cluster) Inject(f sim.Fault) {
 // Summary is the ledger's, without its long lists.
 func (c *Cluster) Summary() sim.Summary {
 	s := c.Sim.Ledger().Summary()
-	s.Unanswered, s.Duplicated = s.Unanswered[:min(len(s.Unanswered), 20)], s.Duplicated[:min(len(s.Duplicated), 20)]
+	s.Unanswered = s.Unanswered[:min(len(s.Unanswered), 20)]
+	s.Duplicated = s.Duplicated[:min(len(s.Duplicated), 20)]
 	return s
 }
 

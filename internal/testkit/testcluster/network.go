@@ -18,7 +18,9 @@ func (c *Cluster) Break(from, to []string, l memnet.Link) (heal func()) {
 // Unplug cuts a node's machine off from all others and from Discord, and returns a function that plugs it in again.
 func (c *Cluster) Unplug(id string) (heal func()) {
 	c.T.Helper()
-	self, all, cut := c.machinesOf([]string{id}), append(c.machinesOf(c.IDs()), Discord), memnet.Link{Cut: true}
+	self := c.machinesOf([]string{id})
+	all := append(c.machinesOf(c.IDs()), Discord)
+	cut := memnet.Link{Cut: true}
 	return c.fault(id+" is unplugged",
 		memnet.Fault{From: self, To: all, Link: cut}, memnet.Fault{From: all, To: self, Link: cut})
 }

@@ -208,10 +208,12 @@ func (c *Cluster) Served(st api.Status) error {
 
 // even returns nil if no node has two more shards than another.
 func even(st api.Status) error {
-	least, most := len(st.Shards), 0
+	least := len(st.Shards)
+	most := 0
 	for _, n := range st.Nodes {
 		if n.Alive && !n.Draining {
-			least, most = min(least, n.Shards), max(most, n.Shards)
+			least = min(least, n.Shards)
+			most = max(most, n.Shards)
 		}
 	}
 	return wait.That(most-least <= 1, "%d to %d shards each", least, most)

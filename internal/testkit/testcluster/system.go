@@ -120,7 +120,8 @@ func (r Real) Run(ctx context.Context, machine int, o testproc.Options) (testpro
 }
 
 func (r Real) on(machine int, o testproc.Options) testproc.Options {
-	o.Path, o.Dir = cmp.Or(o.Path, Self), cmp.Or(o.Dir, r.Dir)
+	o.Path = cmp.Or(o.Path, Self)
+	o.Dir = cmp.Or(o.Dir, r.Dir)
 	if r.Net != nil {
 		o.Enter = r.Net.Host(machine).Enter
 	}

@@ -75,7 +75,8 @@ func (v *Virtual) Start(machine int, bot testbot.Bot, o testproc.Options) (Proce
 	p.worker = v.Worker
 	v.mu.Lock()
 	earlier := slices.Clone(v.started)
-	p.machine, p.pid = machine, len(earlier)+1
+	p.machine = machine
+	p.pid = len(earlier) + 1
 	v.started = append(v.started, p)
 	v.mu.Unlock()
 	for _, e := range earlier {
@@ -90,9 +91,12 @@ func (v *Virtual) Start(machine int, bot testbot.Bot, o testproc.Options) (Proce
 // Run implements System.
 func (v *Virtual) Run(ctx context.Context, machine int, o testproc.Options) (testproc.Result, error) {
 	var stdout, stderr strings.Builder
-	p, line := newVirtualProcess(v.HostOn(machine), nil), commandLine(o)
+	p := newVirtualProcess(v.HostOn(machine), nil)
+	line := commandLine(o)
 	defer p.Close()
-	line.Stdout, line.Stderr, line.Host = &stdout, &stderr, p
+	line.Stdout = &stdout
+	line.Stderr = &stderr
+	line.Host = p
 	code := cli.Run(ctx, line)
 	return testproc.Result{Code: code, Stdout: stdout.String(), Stderr: stderr.String()}, ctx.Err()
 }

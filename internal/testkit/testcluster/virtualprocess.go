@@ -68,7 +68,9 @@ func (p *virtualProcess) run(bot testbot.Bot, o cli.Options) {
 		value, _ := o.LookupEnv(name)
 		return value
 	}
-	o.Stdout, o.Stderr, o.Host = p, p, p
+	o.Stdout = p
+	o.Stderr = p
+	o.Host = p
 	if bot.New != nil {
 		o.Programs = []cli.Program{botnode.Program(bot.New(self))}
 	} else {

@@ -53,7 +53,9 @@ func Start(o Options) (*Proc, error) {
 		return nil, fmt.Errorf("testproc: %w", err)
 	}
 	cmd := exec.Command(o.Path, o.Args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = o.Dir, log, log
+	cmd.Dir = o.Dir
+	cmd.Stdout = log
+	cmd.Stderr = log
 	cmd.Env = append(baseEnv(), o.Env...)
 	cmd.SysProcAttr = dieWithParent()
 	p := &Proc{o: o, cmd: cmd, done: make(chan struct{})}
@@ -87,7 +89,8 @@ func (p *Proc) run(log *os.File, started chan<- error) {
 	started <- nil
 	err := p.cmd.Wait()
 	p.mu.Lock()
-	p.ended, p.err = true, err
+	p.ended = true
+	p.err = err
 	p.mu.Unlock()
 	close(p.done)
 }
@@ -176,7 +179,9 @@ type Result struct {
 func Run(ctx context.Context, o Options) (Result, error) {
 	var out, errs strings.Builder
 	cmd := exec.CommandContext(ctx, o.Path, o.Args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = o.Dir, &out, &errs
+	cmd.Dir = o.Dir
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
 	if o.Stdin != "" {
 		cmd.Stdin = strings.NewReader(o.Stdin)
 	}

@@ -76,7 +76,8 @@ func (c *Collector) Spans() []Span {
 // Paths returns the spans so far by their names, which follow those of their ancestors: "parent > child". A parent
 // that hasn't come is "?". Of several spans with one path, it returns the last.
 func (c *Collector) Paths() map[string]Span {
-	spans, out := c.Spans(), map[string]Span{}
+	spans := c.Spans()
+	out := map[string]Span{}
 	for _, s := range spans {
 		path := s.Name
 		for at := s; at.Parent != ""; path = at.Name + " > " + path {

@@ -62,7 +62,8 @@ func (b *bot) open(shard, shards int) (*discordgo.Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.ShardID, s.ShardCount = shard, shards
+	s.ShardID = shard
+	s.ShardCount = shards
 	s.Identify.Intents = discordgo.IntentsGuilds | discordgo.IntentsGuildMessages | discordgo.IntentMessageContent
 	if n, err := strconv.Atoi(os.Getenv("INTENTS")); err == nil {
 		s.Identify.Intents = discordgo.Intent(n)

@@ -34,12 +34,15 @@ func main() { os.Exit(run()) }
 func run() int {
 	p := &pinger{tag: os.Getenv("TAG"), guilds: map[snowflake.ID]bool{}}
 	shards, _ := strconv.Atoi(os.Getenv("SHARD_TOTAL"))
-	intents, caches := gateway.IntentGuilds|gateway.IntentGuildMessages|gateway.IntentMessageContent, cache.FlagsNone
+	intents := gateway.IntentGuilds | gateway.IntentGuildMessages | gateway.IntentMessageContent
+	caches := cache.FlagsNone
 	if n, err := strconv.ParseInt(os.Getenv("INTENTS"), 10, 64); err == nil {
-		intents, caches = gateway.Intents(n), cache.FlagsAll
+		intents = gateway.Intents(n)
+		caches = cache.FlagsAll
 	}
 	// The gateway's address comes from the API (Get Gateway).
-	connect, open := bot.WithGatewayConfigOpts(gateway.WithIntents(intents)), (*bot.Client).OpenGateway
+	connect := bot.WithGatewayConfigOpts(gateway.WithIntents(intents))
+	open := (*bot.Client).OpenGateway
 	if shards > 1 {
 		open = (*bot.Client).OpenShardManager
 		connect = bot.WithShardManagerConfigOpts(

@@ -52,7 +52,9 @@ func within(command []string) (err error) {
 
 	runtime.LockOSThread() // the command dies with the thread that has started it
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	cmd.Env = append(os.Environ(), "LAB_DIR="+dir, "LAB_GROUP="+string(g))
 	cmd.SysProcAttr = apart()
 	return cmd.Run()
