@@ -62,7 +62,7 @@ func unlessHeld(serve func(*request) error) func(*request) error {
 	return func(q *request) error {
 		if why := q.state.BotsHeld(); why != "" {
 			return errs.WithHint(fmt.Errorf("%w: the bots are held offline: %s", errs.ErrRefused, why),
-				"run `botnode release` to start the bots")
+				"run `botnode unhold` to start the bots")
 		}
 		return serve(q)
 	}

@@ -101,7 +101,7 @@ func (a backupCommands) restore() *cobra.Command {
 		"resume the backup's gateway sessions, so that Discord replays the missed events that it still has; "+
 			"works only if the backup is at most a few minutes old")
 	hold := c.Flags().Bool("hold", false,
-		"keep the bots stopped after the restore, until you run botnode release; --hold=false starts them (default: "+
+		"keep the bots stopped after the restore, until you run botnode unhold; --hold=false starts them (default: "+
 			"hold if the backup is for another bot or Discord API address)")
 	yes := c.Flags().Bool("yes", false, "skip the confirmation prompt")
 	keyFile := c.Flags().String("key-file", "", keyFileUsage+"; needed for a backup of another cluster")

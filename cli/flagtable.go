@@ -153,7 +153,7 @@ var backupFlags = []flagDef{
 			"credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from the profile AWS_PROFILE in " +
 			"~/.aws (keys, SSO or credential_process)"},
 	{scope: scopeStart, name: "hold-bots", def: false,
-		usage: "keep all bots stopped until you run botnode release, for example to test a restore. " +
+		usage: "keep all bots stopped until you run botnode unhold, for example to test a restore. " +
 			"Requires --bootstrap and a new data directory. No Discord token is needed"},
 }
 

@@ -63,10 +63,10 @@ func (a backupCommands) printRestored(res api.RestoreResult, took time.Duration)
 		"restored in %s; this is now generation %d of cluster %s (each restore or recovery starts a new generation)",
 		durationText(took), res.Generation, res.ClusterID)
 	if res.Held != "" {
-		a.printf("%s\nthe bots are held: %s\nnothing connects or runs until you run `botnode release`\n",
+		a.printf("%s\nthe bots are held: %s\nnothing connects or runs until you run `botnode unhold`\n",
 			done, res.Held)
 		a.warnOfOrigin(res.FromCluster, res.OriginAddr,
-			"don't run `botnode release` while the other cluster is running")
+			"don't run `botnode unhold` while the other cluster is running")
 		return
 	}
 	a.printf("%s; run `botnode wait --for ready` to wait for the bot\n", done)

@@ -103,7 +103,7 @@ func notReady(st *api.Status) string {
 	case st.Health == "down":
 		return "the cluster is down"
 	case st.BotsHeld != "":
-		return "the bots are on hold until you run `botnode release`: " + st.BotsHeld
+		return "the bots are on hold until you run `botnode unhold`: " + st.BotsHeld
 	case len(st.Bots) == 0:
 		return "there is no bot yet"
 	}

@@ -131,7 +131,7 @@ const (
 	CopyStarting                  // its program isn't ready yet
 	CopyReady                     // it follows the journal with its listeners muted
 	CopyActive                    // it runs the new events
-	CopyDraining                  // it finishes the events up to its cut
+	CopyDraining                  // it finishes the events up to its drain limit
 	CopyStopping                  // its processes are being ended
 	CopyGone                      // it is in the state no more
 )
@@ -162,10 +162,10 @@ type Copy struct {
 	Intents uint64
 	Pinned  bool
 	From    uint64
-	// Cut is the last position that a draining copy may run.
-	Cut      uint64
-	Hazard   Hazard
-	Findings Findings
+	// DrainLimit is the last position that a draining copy may run.
+	DrainLimit uint64
+	Hazard     Hazard
+	Findings   Findings
 	Lingering
 	Counters
 }
@@ -192,7 +192,7 @@ func (c *Consumer) Active() (Copy, bool) {
 // Owner returns the id of the copy that is to run an unfinished event, or 0 if there is none.
 func (c *Consumer) Owner(pos uint64) (id uint64) {
 	for i := range c.Copies { // they are in the order of their promotions
-		if cp := &c.Copies[i]; cp.State == CopyActive || cp.State == CopyDraining && pos <= cp.Cut {
+		if cp := &c.Copies[i]; cp.State == CopyActive || cp.State == CopyDraining && pos <= cp.DrainLimit {
 			return cp.ID
 		}
 	}

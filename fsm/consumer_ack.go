@@ -11,7 +11,7 @@ type Ack struct {
 	Counters Counters
 	// CaughtUp releases the events that the journal keeps for the copy's start.
 	CaughtUp bool
-	// Last means that a draining copy runs nothing after Read. Its cut is lowered to that.
+	// Last means that a draining copy runs nothing after Read. Its drain limit is lowered to that.
 	Last bool
 }
 
@@ -49,7 +49,7 @@ func (c *Ack) apply(s *State) Result {
 			consumer.merge(c.Progress)
 		}
 		if c.Last && cp.State == CopyDraining {
-			cp.Cut = min(cp.Cut, c.Read)
+			cp.DrainLimit = min(cp.DrainLimit, c.Read)
 		}
 		had := cp.fields()
 		sums := consumer.fields()

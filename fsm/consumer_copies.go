@@ -188,7 +188,7 @@ func (c *UpdateCopy) apply(s *State) Result {
 			cp.State = CopyReady
 		case c.State == CopyDraining && cp.State == CopyActive:
 			cp.State = CopyDraining
-			cp.Cut = b.LastPos
+			cp.DrainLimit = b.LastPos
 		case c.State == CopyStopping || c.State == CopyGone:
 			c.stop(b, consumer, cp)
 		default:

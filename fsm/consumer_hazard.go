@@ -21,8 +21,8 @@ type Hazard struct {
 	Why   string // for people
 }
 
-// NoCut is the cut of a draining copy that has no successor yet. It may run new events until it stops.
-const NoCut = math.MaxUint64
+// NoDrainLimit is the drain limit of a draining copy that has no successor yet. It may run new events until it stops.
+const NoDrainLimit = math.MaxUint64
 
 func (h *Hazard) encode(w *writer) {
 	w.byte(byte(h.Level))

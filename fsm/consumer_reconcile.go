@@ -194,15 +194,15 @@ func (x reconciler) jobsRemain(next *Copy) bool {
 func (x reconciler) endFirst(active *Copy) {
 	x.drain(active)
 	if active != nil && x.s.hasRules(rulesHazards) {
-		active.Cut = NoCut
+		active.DrainLimit = NoDrainLimit
 	}
 }
 
-// drain gives the active copy, if there is one, its cut.
+// drain gives the active copy, if there is one, its drain limit.
 func (x reconciler) drain(active *Copy) {
 	if active != nil {
 		active.State = CopyDraining
-		active.Cut = x.b.LastPos
+		active.DrainLimit = x.b.LastPos
 	}
 }
 
@@ -210,8 +210,8 @@ func (x reconciler) drain(active *Copy) {
 func (x reconciler) promote(cp *Copy) {
 	for i := range x.Copies {
 		old := &x.Copies[i]
-		if old.Cut == NoCut {
-			old.Cut = x.b.LastPos
+		if old.DrainLimit == NoDrainLimit {
+			old.DrainLimit = x.b.LastPos
 		}
 		if old.State == CopyDraining {
 			old.Handover = ""

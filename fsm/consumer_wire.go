@@ -67,7 +67,7 @@ func (c *Copy) encode(w *writer) {
 	for _, flag := range []bool{c.Standby, c.Leaving, c.Crashed, c.Pinned} {
 		w.bool(flag)
 	}
-	for _, n := range []uint64{c.Version, c.Intents, c.From, c.Cut} {
+	for _, n := range []uint64{c.Version, c.Intents, c.From, c.DrainLimit} {
 		w.uint(n)
 	}
 	w.string(c.Placement)
@@ -78,7 +78,7 @@ func (c *Copy) decode(r *reader) {
 	c.decodeOffer(r)
 	c.State = CopyState(r.byte())
 	c.Standby, c.Leaving, c.Crashed, c.Pinned = r.bool(), r.bool(), r.bool(), r.bool()
-	c.Version, c.Intents, c.From, c.Cut = r.uint(), r.uint(), r.uint(), r.uint()
+	c.Version, c.Intents, c.From, c.DrainLimit = r.uint(), r.uint(), r.uint(), r.uint()
 	c.Placement = r.string()
 	c.Counters.decode(r)
 }

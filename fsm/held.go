@@ -32,7 +32,7 @@ func startsWork(k Kind) bool {
 	return false
 }
 
-var botsHeld = refused("the cluster's bots are on hold: run `botnode release` to start them")
+var botsHeld = refused("the cluster's bots are on hold: run `botnode unhold` to start them")
 
 func (s *State) encodeHeld(w *writer) { w.string(s.BotsHeld) }
 func (s *State) decodeHeld(r *reader) { s.BotsHeld = r.string() }

@@ -113,7 +113,7 @@ const (
 	rulesNewerPin = 8 // a planned move yields to a pin that was set after it was decided
 	rulesSlowWork = 8 // entries that wait follow their shard, and erasures know the results of steps
 	rulesErrors   = 8 // the list of a bot's errors
-	rulesHazards  = 8 // hazards keep copies apart, and a copy that must end first drains with NoCut
+	rulesHazards  = 8 // hazards keep copies apart, and a copy that must end first drains with NoDrainLimit
 	rulesNewLogin = 8 // a copy that has caught up may begin again
 	rulesLinger   = 8 // copies hand over their jobs and ports, and linger
 	rulesDefer    = 8 // nodes defer interactions, and RightDefer

@@ -12,7 +12,7 @@ import (
 )
 
 // errHeld is why a held cluster sends nothing to Discord, and serves no client of the proxy.
-var errHeld = errors.New("the cluster's bots are held offline until you run `botnode release`")
+var errHeld = errors.New("the cluster's bots are held offline until you run `botnode unhold`")
 
 // held returns errHeld while the bots are held. With Options.HoldBots they also are until the first
 // entry of the log, which has the hold, is applied.

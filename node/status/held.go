@@ -19,7 +19,7 @@ func (f *finder) held() {
 	}
 	f.out = slices.DeleteFunc(f.out, func(p api.Problem) bool { return slices.Contains(followFromHold, p.Code) })
 	f.add("bots_held",
-		"stop the cluster that the backup came from, then start the bots with `botnode release`; "+
+		"stop the cluster that the backup came from, then start the bots with `botnode unhold`; "+
 			"if this was a test restore, stop this cluster instead",
 		"the bots are held offline, so they don't connect to Discord, run handlers or get backed up: %s",
 		f.Status.BotsHeld)

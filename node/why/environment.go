@@ -73,7 +73,7 @@ func (env *environment) noLeader() (api.Verdict, bool) {
 }
 
 func (env *environment) botsHeld() (api.Verdict, bool) {
-	return held.suspect("`botnode release`", "the bots are held offline: %s", env.held), env.held != ""
+	return held.suspect("`botnode unhold`", "the bots are held offline: %s", env.held), env.held != ""
 }
 
 func (env *environment) noWorker() (api.Verdict, bool) {

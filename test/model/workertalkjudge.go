@@ -45,7 +45,7 @@ func (w *workerJudge) judgeJobs(p *program) {
 func (w *workerJudge) judgeHandover(c command, before *fsm.Consumer) {
 	old, _ := before.Active()
 	now, _ := w.consumer.Copy(old.ID)
-	if c.cmd.Kind() != fsm.KindRestartConsumer || now.Cut != fsm.NoCut ||
+	if c.cmd.Kind() != fsm.KindRestartConsumer || now.DrainLimit != fsm.NoDrainLimit ||
 		!w.s.knobs.Calm || w.s.knobs.Placement != "spread" {
 		return
 	}
@@ -82,7 +82,7 @@ func (w *workerJudge) noteLinger(p *program) {
 		consumer, _ := b.Consumer(fsm.WorkerConsumer)
 		me, _ := consumer.Copy(p.copy.ID)
 		p.lingerAt = w.s.now
-		p.cut = me.Cut
+		p.cut = me.DrainLimit
 	})
 }
 

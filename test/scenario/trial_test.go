@@ -38,7 +38,7 @@ func (c *cluster) waitDeeds(n *testcluster.Node) {
 func (c *cluster) staysQuiet(n *testcluster.Node) {
 	c.T.Helper()
 	wait.Until(c.T, "the status tells of the hold", func() bool {
-		return strings.Contains(c.Problem(n.ID, "bots_held").Hint, "botnode release")
+		return strings.Contains(c.Problem(n.ID, "bots_held").Hint, "botnode unhold")
 	})
 	time.Sleep(3 * time.Second)
 	if _, rest, acted := strings.Cut(n.Proc.Log(), "eager: "); acted {
@@ -71,7 +71,7 @@ func TestTrialRestore(t *testing.T) {
 		n := trial.eager("trial", "--hold-bots", "--backup-dir", saved, "--backup-every", "1s")
 		restore := []string{"snapshot", "restore", "--key-file", key, "--keep-sessions", file}
 		trial.Refused("trial", 2, []string{"is still running at " + joe.Addr, "confirmation"}, restore...)
-		trial.Refused("trial", 0, []string{"is still running at " + joe.Addr, "held", "botnode release"},
+		trial.Refused("trial", 0, []string{"is still running at " + joe.Addr, "held", "botnode unhold"},
 			append(restore, "--yes")...)
 		c.Kill9("joe") // whatever Discord sees from now on comes from the trial
 		trial.Wants("kv list", 0, 0, trial.OK("trial", "kv", "list"), "a")

@@ -177,7 +177,7 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 			}
 		}
 	}
-	blocked := c.settleHeld(v) || me.Cut == fsm.NoCut && !c.servesOn()
+	blocked := c.settleHeld(v) || me.DrainLimit == fsm.NoDrainLimit && !c.servesOn()
 	for _, e := range v.entries {
 		blocked = blocked || !c.takeOrPass(v, me, e)
 		if blocked {
@@ -195,7 +195,7 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 		c.caughtUp = true
 		c.dirty = true
 	}
-	if me.State == fsm.CopyDraining && me.Cut != fsm.NoCut && !c.last {
+	if me.State == fsm.CopyDraining && me.DrainLimit != fsm.NoDrainLimit && !c.last {
 		c.last = true
 		c.urgent = true
 		c.beginLingering(v, me)
@@ -278,7 +278,7 @@ func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
 	if c.lingers {
 		return c.takeLingering(v, entry)
 	}
-	if len(c.open) >= maxOpen || me.State == fsm.CopyDraining && entry.Pos > me.Cut || c.overtakes(v, entry.Pos) {
+	if len(c.open) >= maxOpen || me.State == fsm.CopyDraining && entry.Pos > me.DrainLimit || c.overtakes(v, entry.Pos) {
 		return false
 	}
 	e := &Event{Entry: entry, stream: c.streamOf(entry)}
@@ -312,7 +312,7 @@ func (c *Copy) hold(e *Event) {
 // overtakes reports whether an event would run before an earlier one that a draining copy may not have begun.
 func (c *Copy) overtakes(v *view, pos uint64) bool {
 	return slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
-		return cp.ID != c.ID && cp.State == fsm.CopyDraining && pos > cp.Cut && cp.Cut > v.consumer.Read
+		return cp.ID != c.ID && cp.State == fsm.CopyDraining && pos > cp.DrainLimit && cp.DrainLimit > v.consumer.Read
 	})
 }
 

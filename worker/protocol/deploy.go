@@ -75,7 +75,7 @@ func (c *Copy) waitsInVain() bool {
 		!c.anyRunning(func(e *Event) bool { return !e.final })
 }
 
-// servesOn reports whether a copy that drains with fsm.NoCut takes new events. It does while it has to wait for a slow
+// servesOn reports whether a copy that drains with fsm.NoDrainLimit takes new events. It does while it has to wait for a slow
 // one anyway, so that the bot is silent only for the restart itself.
 func (c *Copy) servesOn() bool {
 	return c.host.at.Now-c.since < millis(c.settings.DrainTimeoutMS) &&

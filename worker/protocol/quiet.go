@@ -29,7 +29,7 @@ func (c *Copy) NoteUse() { c.inUseUntil = c.host.at.Now + QuietAfter }
 
 // checkQuiet tells the state what a restart waits for, and when the wait is over.
 func (c *Copy) checkQuiet(v *view, me *fsm.Copy) {
-	restarted := me.Cut == fsm.NoCut && me.Version < v.consumer.Version
+	restarted := me.DrainLimit == fsm.NoDrainLimit && me.Version < v.consumer.Version
 	c.hurried = v.mayWait && restarted && c.waitVersion != v.consumer.Version
 	wait := v.consumer.Quiet
 	now := c.host.at.Now
