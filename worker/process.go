@@ -23,6 +23,7 @@ type process struct {
 	byItself         bool   // its first process has exited with 0
 	lastOutput       string // what it printed just before it failed
 	lastLines        string // see link.Message
+	exitCode         *int   // nil unless the program has run and ended
 
 	mu         sync.Mutex // guards what follows
 	pauses     int
@@ -114,6 +115,7 @@ func (p *process) wait() string {
 	if err != nil {
 		return "a process is still running after SIGKILL: it may be blocked on disk I/O"
 	}
+	p.exitCode = &exit.Code
 	p.byItself = exit.Code == 0
 	if exit.LastErrors == "" || p.endedCleanly(began) {
 		return exit.Status

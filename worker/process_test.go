@@ -138,7 +138,7 @@ func TestCleanStopQuotesNothing(t *testing.T) {
 	l := b.started()
 	b.line()
 	l.send(link.Message{Op: link.OpStop, Copy: 1})
-	if m := l.expect(link.OpEnded); m.Why != "exit status 0" {
+	if m := l.expect(link.OpEnded); m.Why != "exit status 0" || m.ExitCode == nil || *m.ExitCode != 0 {
 		t.Errorf("%+v", m)
 	}
 }

@@ -152,7 +152,9 @@ func (x *session) start(ctx context.Context, m link.Message) {
 	}
 	go func() {
 		why := p.run(ctx, x.url, m, x.log)
-		x.ended <- link.Message{Op: link.OpEnded, Copy: m.Copy, Why: why, Stack: p.lastOutput, LastLines: p.lastLines}
+		x.ended <- link.Message{
+			Op: link.OpEnded, Copy: m.Copy, Why: why, ExitCode: p.exitCode, Stack: p.lastOutput, LastLines: p.lastLines,
+		}
 	}()
 }
 

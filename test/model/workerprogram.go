@@ -34,7 +34,7 @@ const (
 type program struct {
 	h          *workerHost
 	supervisor *supervisor
-	copy       *protocol.Copy
+	copy       *protocol.WorkerCopy
 	stream     *protocol.Stream
 	script     script
 	exited     bool

@@ -135,7 +135,7 @@ func (x *answering) callback(id discord.Snowflake) (res *http.Response, err erro
 	h.viewLocked(func(s *fsm.State) {
 		a = h.rules.BeginAnswer(s, in, first.Type, first.Private)
 		if x.copy != nil && first.Interactive {
-			x.copy.rules.WroteAnswer(in, first.Type, first.CustomID)
+			x.copy.worker.WroteAnswer(in, first.Type, first.CustomID)
 		}
 	})
 	h.wake.raise()

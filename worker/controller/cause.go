@@ -135,7 +135,7 @@ func (o *observer) finish(method string, res *http.Response) {
 		if o.copy.runs.observe(o.pos, r, "") {
 			continue
 		}
-		if e := o.copy.host.recent(o.copy.rules.Ref.Bot, o.pos); e != nil {
+		if e := o.copy.host.recent(o.copy.ref.Bot, o.pos); e != nil {
 			o.copy.runs.late(e, r)
 		} else {
 			o.copy.runs.list(story.Event{}, story.Run{End: story.Late, Requests: []story.Request{r}})

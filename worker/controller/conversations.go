@@ -37,9 +37,9 @@ func (x *request) sendNotingMenus(req *http.Request) (*http.Response, error) {
 	if rest.Interactive(body) { // a forum's thread has the id of its first message
 		id := discord.Snowflake(jsonscan.ID(jsonscan.Get(body, "id")))
 		x.copy.host.locked(func() {
-			x.copy.rules.WroteMessage(id)
+			x.copy.worker.WroteMessage(id)
 			if x.Event != "" { // a periodic job that redraws a panel is no use of it
-				x.copy.rules.NoteUse()
+				x.copy.worker.NoteUse()
 			}
 		})
 	}

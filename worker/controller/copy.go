@@ -23,8 +23,11 @@ const requestsWait = 30 * time.Second
 // Copy has what a protocol.Copy needs of the world: a key, guilds, requests and stories.
 type Copy struct {
 	host        *Host
-	rules       *protocol.Copy
-	supervisor  *peer // nil for a client
+	ref         fsm.ConsumerRef
+	id          uint64
+	rules       protocol.Copy
+	worker      *protocol.WorkerCopy // the same as rules; nil for a client
+	supervisor  *peer                // nil for a client
 	keyHash     [32]byte
 	runs        *runs
 	serving     context.Context //nolint:containedctx // it ends when the copy begins to stop
@@ -39,24 +42,28 @@ type Copy struct {
 }
 
 // Contacted records that the program has come to this node.
-func (c *Copy) Contacted() { c.host.input(c.rules.Contacted) }
+func (c *Copy) Contacted() { c.host.input(c.worker.Contacted) }
 
 // Fail stops the copy for a reason that its operator has to know.
 func (c *Copy) Fail(why string) { c.host.input(func() { c.rules.Fail(why) }) }
 
-// start makes a copy known. A supervisor gets a key that is valid at this node alone, and only until the copy is gone.
-func (h *Host) start(a protocol.Start) {
-	id := a.Copy.ID
-	ref := a.Copy.Ref
+// addCopy makes a copy known. release is the number of the release that it runs, or 0.
+func (h *Host) addCopy(rules protocol.Copy, ref fsm.ConsumerRef, id, release uint64) *Copy {
 	c := &Copy{
-		host: h, rules: a.Copy, runs: h.newRuns(ref, a.Copy.Release),
-		attempts: map[uint64]*rest.Attempt{},
+		host: h, ref: ref, id: id, rules: rules, runs: h.newRuns(ref, release), attempts: map[uint64]*rest.Attempt{},
 	}
 	c.serving, c.stopServing = context.WithCancel(h.ctx)
 	h.copies[id] = c
-	if a.Supervisor == nil {
-		return
-	}
+	return c
+}
+
+// start has a supervisor start a worker's copy. The copy gets a key that is valid at this node alone, and only until
+// the copy is gone.
+func (h *Host) start(a protocol.Start) {
+	id := a.Copy.ID
+	ref := a.Copy.Ref
+	c := h.addCopy(a.Copy, ref, id, a.Copy.Release)
+	c.worker = a.Copy
 	c.supervisor = a.Supervisor.(*peer)
 	key, hash := trust.NewClientKey(a.User)
 	c.keyHash = hash
@@ -72,7 +79,7 @@ func (h *Host) start(a protocol.Start) {
 func (h *Host) loaded(a protocol.Loaded) {
 	if c := h.copies[a.Copy]; c != nil && a.Took >= slowAfter {
 		h.o.Logger.Info("events have waited for the work that the worker begins when it is ready; "+
-			"--worker-load-timeout bounds that", zap.String("bot", c.rules.Ref.Bot), zap.Duration("for", a.Took))
+			"--worker-load-timeout bounds that", zap.String("bot", c.ref.Bot), zap.Duration("for", a.Took))
 	}
 }
 
@@ -87,7 +94,7 @@ func (c *Copy) finished(a protocol.Finished) {
 func (c *Copy) blocked(d time.Duration) {
 	c.host.o.Logger.Warn("the worker's program is blocked, and events wait for it: "+
 		"move slow synchronous calls off its event loop", zap.String("code", "worker_blocked"),
-		zap.String("bot", c.rules.Ref.Bot), zap.Duration("for", d))
+		zap.String("bot", c.ref.Bot), zap.Duration("for", d))
 }
 
 func (c *Copy) halted() {
@@ -115,8 +122,8 @@ func (c *Copy) gone(why string) {
 	h := c.host
 	if why != "" {
 		h.o.Logger.Warn("a worker exited unexpectedly", zap.String("code", "worker_ended"),
-			zap.String("bot", c.rules.Ref.Bot), zap.String("why", why))
+			zap.String("bot", c.ref.Bot), zap.String("why", why))
 	}
 	h.o.Keys.Remove(c.keyHash)
-	delete(h.copies, c.rules.ID)
+	delete(h.copies, c.id)
 }

@@ -11,7 +11,7 @@ import (
 
 // commitFiles accepts nil, which has no files.
 func (c *Copy) commitFiles(ctx context.Context) error {
-	if c == nil || !c.rules.HasFiles {
+	if c == nil || c.worker == nil || !c.worker.HasFiles {
 		return nil
 	}
 	return c.host.o.CommitFiles(ctx)

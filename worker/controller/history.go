@@ -41,7 +41,7 @@ func (c *Copy) messageEvents(upTo uint64) (entries []*fsm.Entry) {
 	for next, more := uint64(0), true; more; {
 		more = false
 		c.host.o.Backend.View(func(s *fsm.State) {
-			b := s.Bot(c.rules.Ref.Bot)
+			b := s.Bot(c.ref.Bot)
 			n := 0
 			if b == nil {
 				return

@@ -84,9 +84,9 @@ func (c *Copy) awaitTurn(ctx context.Context) error {
 // beginCursor commits the IDENTIFY. After the first one it makes the guilds at the copy's position.
 func (c *Copy) beginCursor(ctx context.Context, intents discord.Intents, first, plain bool) error {
 	backend := c.host.o.Backend
-	ref := c.rules.Ref
+	ref := c.ref
 	res, err := c.host.commit(ctx, &fsm.BeginCopy{
-		ConsumerRef: ref, ID: c.rules.ID, Intents: uint64(intents), Now: backend.Wall().UnixMilli(),
+		ConsumerRef: ref, ID: c.id, Intents: uint64(intents), Now: backend.Wall().UnixMilli(),
 	})
 	switch {
 	case err != nil:
@@ -127,7 +127,7 @@ func (c *Copy) beginCursor(ctx context.Context, intents discord.Intents, first, 
 // cacheAt returns what makes the cache at a position that the journal keeps for the copy.
 func (c *Copy) cacheAt(pos uint64) (past fsm.Past, ok bool) {
 	c.host.o.Backend.View(func(s *fsm.State) {
-		if b := s.Bot(c.rules.Ref.Bot); b != nil {
+		if b := s.Bot(c.ref.Bot); b != nil {
 			past, ok = s.Past(b, pos)
 		}
 	})

@@ -108,15 +108,15 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer p.close()
-	if !h.enter(func() bool { return c.rules.AddLink(p, hello) }) {
+	if !h.enter(func() bool { return c.worker.AddLink(p, hello) }) {
 		return
 	}
 	defer h.wg.Done()
 	p.serve(0, func(m link.Message) {
 		c.runs.hear(&m)
-		h.input(func() { c.rules.Handle(p, m) })
+		h.input(func() { c.worker.Handle(p, m) })
 	})
-	h.input(func() { c.rules.DropLink(p) })
+	h.input(func() { c.worker.DropLink(p) })
 }
 
 // serveFinding takes a link.OpFinding or a link.OpHazard from a process that may have no link.
@@ -127,7 +127,7 @@ func (c *Copy) serveFinding(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this endpoint is internal: botnode uses it to control workers", http.StatusBadRequest)
 		return
 	}
-	c.host.input(func() { c.rules.Handle(nil, m) })
+	c.host.input(func() { c.worker.Handle(nil, m) })
 	w.WriteHeader(http.StatusNoContent)
 }
 

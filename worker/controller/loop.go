@@ -111,6 +111,8 @@ func (h *Host) carryOut(action protocol.Action) {
 		a.Conn.(*Stream).wake.raise()
 	case protocol.Start:
 		h.start(a)
+	case protocol.ClientStarted:
+		h.addCopy(a.Copy, a.Copy.Ref, a.Copy.ID, 0)
 	case protocol.Loaded:
 		h.loaded(a)
 	case protocol.Skipped:

@@ -91,7 +91,7 @@ func (c *Copy) noteRateLimit(res *http.Response) {
 		wait = max(wait, answer.ResetAfter)
 	}
 	if wait > 0 {
-		c.host.locked(func() { c.rules.NoteRateLimit(wait) })
+		c.host.locked(func() { c.worker.NoteRateLimit(wait) })
 	}
 }
 
@@ -121,8 +121,8 @@ type request struct {
 // admit finds the request's event. The lock is held.
 func (x *request) admit(pos uint64) (err error) {
 	c := x.copy
-	ref := x.copy.rules.Ref
-	x.event, err = c.rules.Admit(pos)
+	ref := x.copy.ref
+	x.event, err = c.worker.Admit(pos)
 	e := x.event
 	if e == nil {
 		x.attempt = rest.NewAttempt(rest.AttemptOptions{Bot: ref.Bot, Gate: x.gate, ByContent: c.matchesByContent()})
@@ -143,7 +143,7 @@ func (x *request) admit(pos uint64) (err error) {
 func (c *Copy) matchesByContent() bool {
 	var rules uint64
 	c.host.o.Backend.View(func(s *fsm.State) { rules = s.Rules })
-	return c.supervisor != nil && !c.rules.MatchByOrder && rules >= fsm.RulesMatchByContent
+	return c.supervisor != nil && !c.worker.MatchByOrder && rules >= fsm.RulesMatchByContent
 }
 
 // gate returns why the request must not write now, or nil.
@@ -151,7 +151,7 @@ func (x *request) gate() (err error) {
 	h := x.copy.host
 	h.locked(func() {
 		at := h.moment()
-		h.o.Backend.View(func(s *fsm.State) { err = x.copy.rules.Gate(at, s, x.event, registersCommands(x.Route)) })
+		h.o.Backend.View(func(s *fsm.State) { err = x.copy.worker.Gate(at, s, x.event, registersCommands(x.Route)) })
 	})
 	if errors.Is(err, protocol.ErrNotFresh) {
 		return shard.ErrNotFresh // as the bot's own gate says it

@@ -3,6 +3,8 @@
 // is sent.
 package link
 
+import "strings"
+
 // The paths of the two kinds of link.
 const (
 	// PathSupervisor takes a supervisor. It shows a client key, or the node's own secret.
@@ -98,6 +100,8 @@ type Message struct {
 	Exits bool `json:"exits,omitempty"`
 	// Why is the reason of a stop that wasn't planned, or how a copy has ended: "exit status 1".
 	Why string `json:"why,omitempty"`
+	// ExitCode, in ended, is the program's exit code. It is nil if the program didn't start or couldn't be ended.
+	ExitCode *int `json:"exit_code,omitempty"`
 	// Stack, in error and with Exits, has the calls as the runtime prints them. In ended it is the last output.
 	Stack string `json:"stack,omitempty"`
 	// LastLines, in ended, are the last few that the copy had printed on either stream when it was told to stop.
@@ -140,6 +144,15 @@ type Message struct {
 	Failed   uint64 `json:"failed,omitempty"`
 	Late     uint64 `json:"late,omitempty"`
 	TimedOut uint64 `json:"timed_out,omitempty"`
+}
+
+// ExitedWithZero reports whether an OpEnded says that the program's exit code was 0.
+func (m *Message) ExitedWithZero() bool {
+	if m.ExitCode != nil {
+		return *m.ExitCode == 0
+	}
+	// A `botnode run` of an earlier version sends no ExitCode. Its text is fixed, since that version is released.
+	return strings.HasPrefix(m.Why, "exit status 0")
 }
 
 // The values of Settings.Reruns.

@@ -6,150 +6,206 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/worker/link"
 )
 
-// Copy is one run of a program at this node. Its exported fields never change.
-type Copy struct {
+// Copy is a WorkerCopy or a ClientCopy, as its gateway connections use it.
+//
+// An IDENTIFY takes five steps: Identify, a wait until MayBegin is true, the commit of fsm.BeginCopy, Begin if it is
+// the copy's first IDENTIFY, and AddStream. The caller takes a copy's IDENTIFYs through them one after the other.
+type Copy interface {
+	// Identify reports whether an IDENTIFY is the copy's first, and whether the copy has no add-on that reports on
+	// events.
+	Identify() (first, withoutAddon bool, err error)
+	// MayBegin reports whether the IDENTIFY may be committed now.
+	MayBegin(state *fsm.State) bool
+	// Begin sets the position from which the copy reads the journal.
+	Begin(Origin)
+	// AddStream takes the gateway connection that has sent the IDENTIFY.
+	AddStream(now Time, conn Conn, id Identify) (*Stream, error)
+	// Serves reports whether the copy has taken over the events, and else whether it waits as a standby.
+	Serves() (serves, standby bool)
+	// UpdateVoice takes the payload of an Update Voice State (op 4), and reports whether to send it to Discord now.
+	UpdateVoice(guild discord.Snowflake, d []byte) (send bool)
+	// Fail stops the copy because of an error.
+	Fail(why string)
+}
+
+// copyBase has the parts that both kinds of copy have, and the methods that need no others.
+type copyBase struct {
+	// Ref names the consumer whose events the copy runs, and ID the copy itself. Neither changes.
 	Ref fsm.ConsumerRef
 	ID  uint64
-	// Standby means that it was started as one.
-	Standby bool
-	// Release is that of fsm.Copy. HasFiles means that its files are replicated.
-	Release  uint64
-	HasFiles bool
-	// MatchByOrder is that of link.Settings.
-	MatchByOrder bool
 
-	host       *Host
-	settings   link.Settings
-	supervisor *Supervisor // nil for a client with a key of its own
-	started    Time
-
-	links     []*addonLink
-	streams   []*Stream // by shard
-	shards    int
-	contacted bool // the program has come to this node
-	hooked    bool // its add-on has all hooks
-	confirms  bool // and sends link.OpBegan when asked
-	signaled  bool // a process has had a SIGTERM
-	draining  bool // it is to drain without waiting for a successor
-	state     fsm.CopyState
-	since     Time // when the state was reached, or the phase if it stops
-	served    bool // it has been active
-	activeAt  Time
-	beside    bool // another copy has served while this one waited
-	counters  fsm.Counters
-	cursor
-	reports
-	findings
-	quiet
-	logout
-	handover
-	lingering
-	trial
-	menus
-	pace  pace
-	voice map[discord.Snowflake]voiceState
-
-	phase     phase
-	end       end
-	call      *Call  // what the phase waits for
-	exit      string // how its processes have ended
-	lastLines string // what they have printed last
+	host        *Host
+	status      status
+	connections connections
+	cursor      cursor
+	events      openEvents
+	reports     reports
+	shutdown    shutdown
 }
 
-// keyDrainTimeout is how long a replaced client has to confirm its events. Its machine may be dead.
-const keyDrainTimeout = 2 * time.Second
-
-// StartClient starts the copy of a client with a key of its own, whose fsm.Offer this node has applied.
-func (h *Host) StartClient(ref fsm.ConsumerRef, id uint64) {
-	h.start(&Copy{Ref: ref, ID: id, settings: link.Settings{DrainTimeoutMS: keyDrainTimeout.Milliseconds()}})
+func newCopyBase(h *Host, ref fsm.ConsumerRef, id uint64) copyBase {
+	return copyBase{Ref: ref, ID: id, host: h, status: status{state: fsm.CopyStarting}}
 }
 
-func (h *Host) start(c *Copy) {
-	if h.closed {
-		h.Forget(c.ID)
-		return
-	}
-	c.host = h
-	c.started = h.at.Now
-	c.state = fsm.CopyStarting
-	c.MatchByOrder = c.settings.MatchByOrder
-	c.voice = map[discord.Snowflake]voiceState{}
-	h.copies = append(h.copies, c)
-	start := Start{Copy: c}
-	if s := c.supervisor; s != nil {
-		s.copies = append(s.copies, c)
-		start.Supervisor = s.conn
-		start.User = s.user
-	}
-	h.emit(start)
-}
+// now is the time of the host's current or last step.
+func (c *copyBase) now() Time { return c.host.at.Now }
 
-func (c *Copy) step(state *fsm.State) {
-	c.noteOthers(state)
-	if c.phase == serving {
-		c.serve(state)
-	}
-	if c.phase == serving {
-		c.reportFindings(state)
-		c.reportUrgent()
-		c.reportProgress()
-		return
-	}
-	for !c.waits(state) {
-		c.nextPhase(state)
+// isServing reports whether the copy has not begun to stop.
+func (c *copyBase) isServing() bool { return c.shutdown.phase == serving }
+
+// Fail implements Copy.
+func (c *copyBase) Fail(why string) { c.halt(causeFault, why) }
+
+// halt begins to stop the copy. Only the first call has an effect, so the first cause is the one that is reported.
+func (c *copyBase) halt(cause stopCause, why string) {
+	if c.shutdown.begin(cause, why) {
+		c.reports.cancel(c.host)
+		c.host.emit(Halted{c.ID})
 	}
 }
 
-// serve follows the state and the journal.
-func (c *Copy) serve(state *fsm.State) {
-	v := c.readState(state)
-	me, there := v.consumer.Copy(c.ID)
-	switch {
-	case !there:
-		c.halt(end{why: whyRemoved, removed: true})
-		return
-	case me.State >= fsm.CopyStopping:
-		c.halt(end{})
-		return
-	case me.State != c.state:
-		c.state = me.State
-		c.since = c.host.at.Now
+// look returns what this step sees of the replicated state. If the state has dropped the copy or wants it stopped, look
+// halts the copy and returns false.
+func (c *copyBase) look(state *fsm.State) (v view, goesOn bool) {
+	v = newView(state, c.Ref)
+	me, listed := v.consumer.Copy(c.ID)
+	if !listed {
+		c.halt(causeRemoved, whyRemoved)
+		return v, false
 	}
-	if me.Serves() && !c.served {
-		c.served = true
-		c.activeAt = c.host.at.Now
-		c.takeover = v.last
-		c.sendJoins()
+	if me.State >= fsm.CopyStopping {
+		c.halt(causePlanned, "")
+		return v, false
 	}
-	c.checkTrial(&v)
-	c.checkHandover(&v)
-	c.checkLoading()
-	c.checkQuiet(&v, &me)
-	more := c.brokenAt == 0 && c.follow(&v, &me)
-	c.checkBroken()
-	c.checkBlocked()
-	c.checkLingering(&v, &me)
-	c.reportDescription(state, &v, &me)
-	c.checkStart(&v)
-	c.checkStop(&v, more)
-	if more {
-		c.host.again()
+	v.me = me
+	return v, true
+}
+
+// isOnlyServer reports whether the copy may run events, and no other copy still drains. A copy without an add-on can't
+// follow the journal with its listeners muted, so it has to wait for that before it gets its guilds.
+func (c *copyBase) isOnlyServer(consumer *fsm.Consumer) bool {
+	me, _ := consumer.Copy(c.ID)
+	return me.Serves() && !slices.ContainsFunc(consumer.Copies, func(other fsm.Copy) bool {
+		return other.ID != c.ID && other.State == fsm.CopyDraining
+	})
+}
+
+// proposeState asks the cluster to move the copy on to a later state. A later step sees the outcome in its view.
+func (c *copyBase) proposeState(state fsm.CopyState) {
+	if c.isServing() {
+		c.reports.raiseState(c.host, &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: state})
 	}
 }
 
-// anyOther reports whether another copy of the consumer at this node matches.
-func (c *Copy) anyOther(match func(*Copy) bool) bool {
-	return slices.ContainsFunc(c.host.copies, func(o *Copy) bool { return o != c && o.Ref == c.Ref && match(o) })
+// isFull reports whether the copy has to finish events, or to read its connections, before it gets more events.
+func (c *copyBase) isFull() bool { return c.connections.anyIsFull() || c.events.isFull() }
+
+// haltIfEventsAreLost stops a copy whose next event the journal has dropped, and reports whether it has done so.
+func (c *copyBase) haltIfEventsAreLost(v *view) bool {
+	if !v.page.lost || c.cursor.takesNoMore {
+		return false
+	}
+	c.halt(causeOutside, "the worker fell so far behind that the cluster no longer stores its next event")
+	return true
 }
 
-// Contacted records that the program has come to this node.
-func (c *Copy) Contacted() { c.contacted = true }
+// startFollowing begins with the events once all of the copy's shards are ready, since libraries drop or reorder
+// events that come earlier. It reports whether it has begun.
+func (c *copyBase) startFollowing() bool {
+	if c.cursor.stage != awaitingShards || !c.connections.allAreReady(c.now(), c.host.Warmup) {
+		return false
+	}
+	for _, entry := range c.cursor.startFollowing() {
+		if stream := c.connections.forEvent(entry); stream != nil {
+			stream.push(Item{Entry: entry, Tag: mutedTag})
+		}
+	}
+	return true
+}
 
-// Serves reports whether the copy has taken over, and else whether it waits as a standby.
-func (c *Copy) Serves() (serves, standby bool) {
-	serves = c.plain || c.served
-	return serves, c.Standby && !serves
+// takePage offers the entries of the view's page to take, in order, and moves the cursor past each one that is taken.
+// It reports whether an entry has to wait.
+func (c *copyBase) takePage(v *view, take func(*view, *fsm.Entry) bool) (waits bool) {
+	for _, entry := range v.page.entries {
+		if !take(v, entry) {
+			return true
+		}
+		c.cursor.read = entry.Pos
+	}
+	return false
+}
+
+// mayTake reports whether the copy may get the event at a position now, whether it then runs the event or not.
+func (c *copyBase) mayTake(v *view, pos uint64) bool {
+	pastDrainLimit := v.me.State == fsm.CopyDraining && pos > v.me.DrainLimit
+	return !c.events.isFull() && !pastDrainLimit && !v.overtakesDrainingCopy(pos)
+}
+
+// noteCaughtUp tells the cluster when the copy reaches the journal's end for the first time.
+func (c *copyBase) noteCaughtUp(v *view) {
+	if c.cursor.read == v.bot.LastPos && !c.cursor.caughtUp {
+		c.cursor.caughtUp = true
+		c.reports.progressChanged = true
+	}
+}
+
+// noteDrainLimit stops the reading of a draining copy that has a successor, and reports whether this call has stopped
+// it. The successor waits for the copy's report, which says up to where it has read.
+func (c *copyBase) noteDrainLimit(v *view) bool {
+	hasLimit := v.me.State == fsm.CopyDraining && v.me.DrainLimit != fsm.NoDrainLimit
+	if !hasLimit || c.cursor.takesNoMore {
+		return false
+	}
+	c.cursor.takesNoMore = true
+	c.reports.progressIsAwaited = true
+	return true
+}
+
+// markRunning records that the copy begins an event.
+func (c *copyBase) markRunning(v *view, e *Event) {
+	earlier, _ := v.consumer.Opened(e.Pos)
+	e.answered = e.answered || earlier.Answered
+	e.nextPing = c.connections.lastPing + 1
+	c.events.markRunning(e, c.now())
+	c.host.emit(Began{Copy: c.ID, Entry: e.Entry, Deaths: earlier.Deaths})
+}
+
+// send queues an event for its connection, in the mode run or hold, and adds it to the open events.
+func (c *copyBase) send(e *Event, mode string) {
+	e.stream.pushEvent(e.Entry, c.cursor.tag(e.Pos, mode))
+	c.events.add(e)
+}
+
+// markFinished finishes the running event at a position, and returns it; nil if there is none that may be finished.
+func (c *copyBase) markFinished(pos uint64, timeout time.Duration) *Event {
+	e := c.events.finish(pos)
+	if e != nil {
+		c.host.emit(Finished{Copy: c.ID, Pos: pos, Timeout: timeout})
+	}
+	return e
+}
+
+// progress returns the report of how far the copy has got. read is its position. An open event for which
+// countsAsFinished is true is left out, so that no other copy runs it again.
+func (c *copyBase) progress(read uint64, countsAsFinished func(*Event) bool) *fsm.Ack {
+	ack := &fsm.Ack{
+		ConsumerRef: c.Ref, ID: c.ID, Counters: c.reports.counters, CaughtUp: c.cursor.caughtUp,
+		Last: c.cursor.takesNoMore,
+	}
+	ack.Read = read
+	for _, e := range c.events.all {
+		if e.Pos <= read && !countsAsFinished(e) {
+			ack.Open = append(ack.Open, fsm.OpenEvent{Pos: e.Pos, Answered: e.answered})
+		}
+	}
+	return ack
+}
+
+// awaitsLastAck reports whether a copy that stops still waits for the commit of its last progress. A copy that the
+// state has dropped doesn't: its report has no effect, and would wait for files that are no longer its own.
+func (c *copyBase) awaitsLastAck(state *fsm.State) bool {
+	_, listed := consumerOf(state, c.Ref).Copy(c.ID)
+	return listed && !c.host.committed(c.shutdown.call)
 }

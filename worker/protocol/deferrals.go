@@ -9,118 +9,154 @@ import (
 	"github.com/botnode/botnode/internal/origin"
 )
 
-// Any host may defer an interaction, or withdraw the deferral. The one whose change of the record commits does the
-// work. The others repeat it if the record stays as it is, which does no harm.
+// If a program doesn't answer an interaction in time, a node defers it: it tells Discord that the answer will come
+// later. If no answer ever comes, a node withdraws the deferral, so that the user doesn't wait for ever.
+//
+// Any node may do either. The nodes agree through the interaction's record in the replicated state (deferral.Record):
+// the node whose change of the record commits sends the request to Discord. If the record then stays as it is, that
+// node may have died, and the others repeat the request, which does no harm.
 
 const (
 	answerWindow = deferral.AnswerWindow
-	// measureEvery is how often a host asks for the distance to Discord, while it may have to defer.
+	// measureEvery is how often a host asks for its distance to Discord, while it may have to defer.
 	measureEvery = time.Second
-	// resendAfter and withdrawAgainAfter are how long a host leaves the work to another one.
+	// resendAfter and withdrawAgainAfter are how long a host leaves a deferral, and a withdrawal, to another host.
 	resendAfter        = 250 * time.Millisecond
 	withdrawAgainAfter = 5 * time.Second
-	// withdrawAfter is how long a deferral outlasts its event. Nothing tells when a client is done, so it gets longer.
-	withdrawAfter       = 5 * time.Second
+	// withdrawAfter is how long a deferral stays after the worker has finished its event without an answer.
+	withdrawAfter = 5 * time.Second
+	// withdrawClientAfter is the same for a proxy client. It is longer, since nothing tells when a client is done.
 	withdrawClientAfter = time.Minute
-	// deferredLife leaves time for the withdrawal, before the token expires.
+	// deferredLife is how long a deferred interaction may wait for its answer. It leaves time for the withdrawal
+	// before the token expires.
 	deferredLife = fsm.InteractionLife*time.Millisecond - 2*time.Minute
 )
 
-// watch is a host's work on an interaction's record.
+// watch is a host's work on the record of one interaction.
 type watch struct {
-	watched   bool
-	call      *Call
-	nextAt    Time   // nothing is to be done before
-	rev       uint64 // of the record
-	changedAt Time   // when that was seen, or the host has last worked on it
-	openAt    Time   // when its event was last seen unfinished
+	// listed means that the interaction is in botInteractions.watched.
+	listed bool
+	// call is the proposal or request that is under way, and nextAt the time before which there is nothing to do.
+	call   *Call
+	nextAt Time
+	// revision is that of the record at the last step. changedAt is when the host first saw that revision, or last
+	// sent a request for it.
+	revision  uint64
+	changedAt Time
+	// lastOpenAt is when the interaction's event was last seen unfinished.
+	lastOpenAt Time
 }
 
-func (x *interactions) startWatching(in *Interaction) {
-	in.nextAt = 0
-	if !in.watched {
-		in.watched, x.watched = true, append(x.watched, in)
+func (list *botInteractions) startWatching(in *Interaction) {
+	in.watch.nextAt = 0
+	if !in.watch.listed {
+		in.watch.listed = true
+		list.watched = append(list.watched, in)
 	}
-}
-
-// deferrer decides about one bot's interactions in one step.
-type deferrer struct {
-	*Host
-	*interactions
-	bot    *fsm.Bot
-	worker *fsm.Consumer
 }
 
 // SetDistance takes the result of a Measure.
 func (h *Host) SetDistance(bot string, distance deferral.Distance) {
-	if x := h.interactionsOf(bot); x != nil {
-		x.distance = distance
+	if list := h.interactionsOf(bot); list != nil {
+		list.distance = distance
 	}
 }
 
+// watchInteractions takes a step for each watched interaction, and stops watching those that need nothing more.
 func (h *Host) watchInteractions(state *fsm.State) {
-	for _, x := range h.bots {
-		if len(x.watched) == 0 {
+	for _, list := range h.interactions {
+		if len(list.watched) == 0 {
 			continue
 		}
-		worker := consumerOf(state, fsm.ConsumerRef{Bot: x.bot, Consumer: fsm.WorkerConsumer})
-		d := deferrer{h, x, state.Bot(x.bot), worker}
-		x.watched = slices.DeleteFunc(x.watched, func(in *Interaction) bool {
-			in.watched = !h.closed && (in.call.pending() || h.at.Now < in.nextAt || d.step(in))
-			return !in.watched
+		worker := consumerOf(state, fsm.ConsumerRef{Bot: list.bot, Consumer: fsm.WorkerConsumer})
+		d := deferrer{host: h, list: list, bot: state.Bot(list.bot), worker: worker}
+		list.watched = slices.DeleteFunc(list.watched, func(in *Interaction) bool {
+			in.watch.listed = !h.closed && d.step(in)
+			return !in.watch.listed
 		})
 	}
 }
 
-// step reports whether the interaction has to be watched further.
-func (d deferrer) step(in *Interaction) bool {
-	r := d.bot.Deferral(in.name)
-	age := millis(d.at.Wall - in.at)
-	last := in.call
-	in.call = nil
-	if r.Rev != in.rev {
-		in.rev = r.Rev
-		in.changedAt = d.at.Now
+// deferrer decides about the interactions of one bot, during one step.
+type deferrer struct {
+	host   *Host
+	list   *botInteractions
+	bot    *fsm.Bot
+	worker *fsm.Consumer
+}
+
+func (d deferrer) now() Time { return d.host.at.Now }
+
+// step does what an interaction's record calls for, and reports whether the interaction has to be watched further.
+func (d deferrer) step(in *Interaction) (goOn bool) {
+	w := &in.watch
+	if w.call.pending() || d.now() < w.nextAt {
+		return true
 	}
-	in.deferred = in.deferred || r.Type != 0
-	won := last.succeeded() && last.cmd != nil
+	lastCall := w.call
+	w.call = nil
+	r := d.bot.Deferral(in.recordName)
+	if r.Rev != w.revision {
+		w.revision = r.Rev
+		w.changedAt = d.now()
+	}
+	hasDeferral := r.Type != 0
+	in.deferred = in.deferred || hasDeferral
+	age := millis(d.host.at.Wall - in.readAt)
+	if age > millis(fsm.InteractionLife) || r.Deleted {
+		return false
+	}
+	changedByThisHost := lastCall.succeeded() && lastCall.cmd != nil
+	mayAct := d.host.at.Contact || changedByThisHost
+	if lastCall.failed() || !mayAct {
+		w.nextAt = d.now() + RetryAfter
+		d.host.due(w.nextAt)
+		return true
+	}
+	return d.followRecord(in, r, age, changedByThisHost)
+}
+
+// followRecord takes an interaction one step further, from what its record says. It reports whether more may follow.
+func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Duration, changedByThisHost bool) bool {
+	h := d.host
+	hasDeferral := r.Type != 0
+	// Without a deferral, a worker's answer needs no record: the other nodes learn of it from the worker's progress.
+	othersNeedRecord := hasDeferral || d.list.defersForClients
 	switch {
-	case age > millis(fsm.InteractionLife), r.Deleted:
-		return false
-	case last.failed(), !d.at.Contact && !won:
-		in.nextAt = d.at.Now + RetryAfter
-		d.due(in.nextAt)
 	case r.Withdrawn:
-		if won || d.due(in.changedAt+withdrawAgainAfter) {
-			d.emit(Withdraw{d.work(in), in})
+		if changedByThisHost || h.due(in.watch.changedAt+withdrawAgainAfter) {
+			h.emit(Withdraw{d.beginRequest(in), in})
 		}
-	case r.Stub != 0:
+	case r.Stub != 0: // the answer became a follow-up, and the deferral's message is left over
 		r.Withdrawn = true
-		d.put(in, r)
-	case in.answered && !r.Answered && (r.Type != 0 || d.forKeys):
+		d.proposeRecord(in, r)
+	case in.answered && !r.Answered && othersNeedRecord:
 		r.Answered = true
-		d.put(in, r)
-	case r.Answered, r.Type != 0 && !r.MayBeDeferred():
+		d.proposeRecord(in, r)
+	case r.Answered:
 		return false
-	case r.Type == 0:
-		d.consider(in, r, age)
-		return age < 2*answerWindow // another host's record may come late
+	case !hasDeferral:
+		d.considerDeferring(in, r, age)
+		return age < 2*answerWindow // this node may apply another node's deferral late
+	case !r.MayBeDeferred(): // Discord has refused the deferral
+		return false
 	case r.Outcome == deferral.Unsent:
-		if won || d.due(in.changedAt+resendWait(age)) {
-			d.emit(Defer{Call: d.work(in), Interaction: in, First: won})
+		if changedByThisHost || h.due(in.watch.changedAt+resendWait(age)) {
+			h.emit(Defer{Call: d.beginRequest(in), Interaction: in, First: changedByThisHost})
 		}
-	case r.Type == deferral.DeferredUpdate && in.Kind != origin.Modal: // users see nothing of it
+	case r.Type == deferral.DeferredUpdate && in.Kind != origin.Modal: // users can't see it, so it needs no withdrawal
 		return false
 	case d.isAbandoned(in, &r, age):
 		r.Withdrawn = true
-		d.put(in, r)
+		d.proposeRecord(in, r)
 	default:
-		in.nextAt = nextPeriod(d.at.Now, sweepEvery)
+		in.watch.nextAt = nextPeriod(d.now(), sweepEvery)
 	}
 	return true
 }
 
-// resendWait grows once a repeat can only tell the outcome. Discord may be down for long, or the sender overloaded.
+// resendWait is how long to wait before a deferral is sent again. Once Discord's three seconds are over, a repeat only
+// serves to learn the outcome, so the wait grows: Discord may be down for long, or the first sender overloaded.
 func resendWait(age time.Duration) time.Duration {
 	if age < answerWindow {
 		return resendAfter
@@ -128,78 +164,94 @@ func resendWait(age time.Duration) time.Duration {
 	return age / 2
 }
 
-func (d deferrer) put(in *Interaction, r deferral.Record) {
-	in.call = d.propose(&fsm.PutDeferral{Bot: in.Bot, Name: in.name, Now: d.at.Wall, Record: r})
+func (d deferrer) proposeRecord(in *Interaction, r deferral.Record) {
+	in.watch.call = d.host.propose(&fsm.PutDeferral{Bot: in.Bot, Name: in.recordName, Now: d.host.at.Wall, Record: r})
 }
 
-func (d deferrer) work(in *Interaction) *Call {
-	in.call = &Call{}
-	in.changedAt = d.at.Now
-	return in.call
+// beginRequest returns the Call for a request to Discord about an interaction.
+func (d deferrer) beginRequest(in *Interaction) *Call {
+	in.watch.call = &Call{}
+	in.watch.changedAt = d.now()
+	return in.watch.call
 }
 
-// consider proposes a deferral when it is due.
-func (d deferrer) consider(in *Interaction, r deferral.Record, age time.Duration) {
+// considerDeferring proposes a deferral for an interaction that has none, when one is due.
+func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time.Duration) {
 	if in.answered || age >= answerWindow {
-		in.nextAt = d.at.Now + max(deferral.After-age, resendAfter)
+		in.watch.nextAt = d.now() + max(deferral.After-age, resendAfter)
 		return
 	}
 	limit, least, needed := d.deferAfter(in)
 	if !needed || in.answers > 0 {
 		return
 	}
-	if d.at.Now >= d.measureAt {
-		d.measureAt = d.at.Now + measureEvery
-		d.emit(Measure{in.Bot})
+	if d.now() >= d.list.measureAt {
+		d.list.measureAt = d.now() + measureEvery
+		d.host.emit(Measure{in.Bot})
 	}
-	after := max(d.distance.Wait(limit, in.ID, time.UnixMilli(in.at)), least)
-	if !d.due(d.at.Now + after - age) {
+	after := max(d.list.distance.Wait(limit, in.ID, time.UnixMilli(in.readAt)), least)
+	if !d.host.due(d.now() + after - age) {
 		return
 	}
-	if _, handled := d.bot.Entry(in.shard, in.Pos); handled { // handlers in Go defer by themselves
+	if _, hasGoHandler := d.bot.Entry(in.shard, in.Pos); hasGoHandler { // handlers in Go defer by themselves
 		return
 	}
-	if r.Type, r.Private = in.Guess(d.bot.History(in.Command)); r.Type != 0 {
-		d.put(in, r)
+	r.Type, r.Private = in.Guess(d.bot.History(in.Command))
+	if r.Type != 0 {
+		d.proposeRecord(in, r)
 	}
 }
 
-// deferAfter returns the age at which an interaction is deferred if Discord is near, and the least time from its
-// reading. That lets a program answer an interaction that was read late, as after a take-over of its shard.
+// deferAfter says whether an interaction needs a deferral, and when. limit is the age at which it is deferred if
+// Discord is near. least is the shortest time after the cluster has read it. That time lets a program answer an
+// interaction that was read late, as after a take-over of its shard.
 func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, needed bool) {
 	w := d.worker
 	if !w.Defers {
-		return deferral.Latest, beatEvery, d.forKeys
+		return deferral.Latest, beatEvery, d.list.defersForClients
 	}
-	owner, owned := w.Copy(w.Owner(in.Pos))
-	was, _ := w.Opened(in.Pos)
-	runs := in.runner != nil && in.runner.phase == serving && (in.running || in.mayLag)
+	owner, hasOwner := w.Copy(w.Owner(in.Pos))
+	progress, _ := w.Opened(in.Pos)
+	runsHere := in.runner != nil && in.runner.isServing() && in.expectsAnswer
+	runsElsewhere := hasOwner && owner.Node != d.host.Self && in.Pos <= w.Read
 	switch {
-	case runs && in.runner.anyRunning((*Event).isBacklog): // a backlog slows the node too
+	case runsHere && in.runner.events.anyRunning((*Event).isBacklog): // a backlog slows the node too, so defer earlier
 		return deferral.After, beatEvery, true
-	case runs:
+	case runsHere:
 		return deferral.Latest, beatEvery, true
 	case w.Finished(in.Pos):
-		return deferral.Latest, beatEvery, d.forKeys
-	case owned && owner.Node != d.Self && in.Pos <= w.Read: // in case that node is cut off
-		return deferral.Latest, beatEvery, !was.Answered
-	case owned: // it is about to begin, unless that takes too long
+		return deferral.Latest, beatEvery, d.list.defersForClients
+	case runsElsewhere: // the owner's node would defer it, but may be cut off
+		return deferral.Latest, beatEvery, !progress.Answered
+	case hasOwner: // the owner is about to begin it, unless it is busy
 		return deferral.After, beatEvery, true
 	}
-	return deferral.After, 0, true
+	return deferral.After, 0, true // no copy serves
 }
 
-// isBacklog is false for an event that waits for a user: it may run for minutes, and is no work meanwhile.
-func (e *Event) isBacklog() bool { return e.Again && !e.final }
+// isBacklog reports whether a running event is work from a backlog. An event that waits for a user is not: it may run
+// for minutes, and takes no processor time meanwhile.
+func (e *Event) isBacklog() bool { return e.Again && !e.isFinal() }
 
-// isAbandoned reports whether no answer is to be expected for a deferral.
+// isAbandoned reports whether a deferred interaction can no longer be expected to get its answer.
 func (d deferrer) isAbandoned(in *Interaction, r *deferral.Record, age time.Duration) bool {
-	if d.bot.Awaited(in.Pos) && (d.forKeys || !d.worker.Finished(in.Pos)) && age < deferredLife {
-		in.openAt = d.at.Now
+	if d.isStillOpen(in) && age < deferredLife {
+		in.watch.lastOpenAt = d.now()
 	}
 	wait := withdrawAfter
-	if d.forKeys {
+	if d.list.defersForClients {
 		wait = withdrawClientAfter
 	}
-	return d.at.Now-max(in.openAt, in.changedAt) >= wait && millis(d.at.Wall-r.ClaimedAt) > deferral.DeliverWithin
+	hasWaited := d.now()-max(in.watch.lastOpenAt, in.watch.changedAt) >= wait
+	// A node claims the record before it delivers an answer.
+	mayBeDelivering := millis(d.host.at.Wall-r.ClaimedAt) <= deferral.DeliverWithin
+	return hasWaited && !mayBeDelivering
+}
+
+// isStillOpen reports whether a consumer for which the nodes defer has yet to finish an interaction's event.
+func (d deferrer) isStillOpen(in *Interaction) bool {
+	if !d.bot.Awaited(in.Pos) {
+		return false
+	}
+	return d.list.defersForClients || !d.worker.Finished(in.Pos)
 }

@@ -1,165 +1,195 @@
 package protocol
 
 import (
-	"encoding/json"
-	"fmt"
+	"testing"
 	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/internal/origin"
 )
 
-// rigEpoch is the wall time of a rig's start.
-var rigEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+// runningEvents returns n events that are like e, and began at the time 0.
+func runningEvents(n int, e Event) *openEvents {
+	var o openEvents
+	for i := range n {
+		next := e
+		next.Entry = &fsm.Entry{Pos: uint64(i + 1)}
+		o.markRunning(&next, 0)
+		o.add(&next)
+	}
+	return &o
+}
 
-var rigWorker = fsm.ConsumerRef{Bot: "default", Consumer: fsm.WorkerConsumer}
-
-// rigGuild has all events.
-const rigGuild = 1
-
-func (r *rig) wall() int64 { return rigEpoch.Add(r.now).UnixMilli() }
-
-// connectShard gives the bot a session, so that events can be committed.
-func (r *rig) connectShard() {
-	shard := fsm.ShardKey{Layout: 1}
-	for _, cmd := range []fsm.Command{
-		&fsm.Layout{Bot: "default", Total: 1},
-		&fsm.Grant{Bot: "default", Shard: shard, To: r.Self},
-		&fsm.Ready{Bot: "default", Shard: shard, Epoch: 1, SID: "s", S: 1, Raw: []byte(`{"user":{"id":"7"}}`)},
+func TestFewEventsRunBesideOneThatMayCrash(t *testing.T) {
+	repeated := Event{Again: true}
+	suspect := Event{Again: true, suspect: true}
+	for name, tc := range map[string]struct {
+		running *openEvents
+		now     Time
+		next    Event
+		want    bool
+	}{
+		"a backlog with room":          {runningEvents(maxYoung-1, repeated), 0, repeated, true},
+		"a full backlog":               {runningEvents(maxYoung, repeated), youngFor - 1, repeated, false},
+		"a full backlog, after a time": {runningEvents(maxYoung, repeated), youngFor, repeated, true},
+		"a new event after it":         {runningEvents(maxYoung, repeated), 0, Event{}, true},
+		"a suspect after another":      {runningEvents(1, repeated), 0, suspect, false},
+		"any event after a suspect":    {runningEvents(1, suspect), youngFor - 1, Event{}, false},
+		"a suspect that takes long":    {runningEvents(1, suspect), youngFor, Event{}, true},
 	} {
-		if res := r.apply(cmd); res.Code != fsm.OK {
-			panic(fmt.Sprintf("%T: %+v", cmd, res))
-		}
-	}
-	r.seq = 1
-}
-
-// commit commits an event that is read now, and that Discord has first sent at a time.
-func (r *rig) commit(event string, sent Time) {
-	id := (rigEpoch.Add(sent).UnixMilli()-discord.Snowflake(0).Time().UnixMilli())<<22 + r.seq
-	raw := fmt.Appendf(nil, `{"id":"%d","channel_id":"1"}`, id)
-	cmd := &fsm.Events{
-		Bot: "default", Shard: fsm.ShardKey{Layout: 1}, Epoch: 1, SID: "s", Prev: r.seq, At: r.wall(),
-		Evs: []fsm.Event{{S: r.seq + 1, Type: event, Guild: rigGuild, Raw: raw}},
-	}
-	if res := r.apply(cmd); res.Code != fsm.OK {
-		panic(fmt.Sprintf("%+v", res))
-	}
-	r.seq++
-}
-
-// say commits a message that is sent now.
-func (r *rig) say() { r.commit(discord.EventMessageCreate, r.now) }
-
-// program plays the add-on of a copy, whose events each have work for a time.
-type program struct {
-	*rig
-	copy *Copy
-	work time.Duration
-	tick time.Duration // how long the add-on takes to answer
-	// If limit isn't 0, each event makes a request, of which Discord allows so many in five seconds.
-	limit, used int
-	resetAt     Time
-	got         map[string]int // counts the events of each type
-	paced       map[uint64]bool
-	mostAtOnce  int      // of the events that have run together
-	ends        []runEnd // the earliest first
-}
-
-type runEnd struct {
-	pos uint64
-	at  Time
-}
-
-// login makes the newest copy send a ready.
-func (r *rig) login(ready link.Message, work time.Duration) *program {
-	c := r.started[len(r.started)-1]
-	c.AddLink(nil, link.Message{Process: "main"})
-	from := r.apply(&fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID, Now: r.wall()}).Version
-	c.Begin(Origin{From: from, Last: from, KeyPrefix: "k"})
-	_, _ = c.AddStream(r.now, nil, Identify{Shards: 1, Passes: func(*fsm.Entry) bool { return true }})
-	p := &program{
-		rig: r, copy: c, work: work, tick: time.Millisecond,
-		got: map[string]int{}, paced: map[uint64]bool{},
-	}
-	p.sendReady(ready)
-	return p
-}
-
-func (p *program) sendReady(m link.Message) {
-	m.Op = link.OpReady
-	m.Shards = []int{0}
-	p.copy.Handle(nil, m)
-	p.pass(0)
-}
-
-// pass lets time go by, a tick at a time.
-func (p *program) pass(d time.Duration) {
-	end := p.now + d
-	for p.run(0); ; p.run(max(p.tick, time.Millisecond)) {
-		p.read()
-		for len(p.ends) > 0 && p.ends[0].at <= p.now {
-			events := []uint64{p.ends[0].pos}
-			p.ends = p.ends[1:]
-			p.copy.Handle(nil, link.Message{Op: link.OpDone, Events: events})
-			if p.paced[events[0]] {
-				p.copy.Handle(nil, link.Message{Op: link.OpIdle, Events: events})
-			}
-		}
-		if p.now >= end {
-			return
+		if got := tc.running.mayBegin(tc.now, tc.next.Again, tc.next.suspect); got != tc.want {
+			t.Errorf("%s: may begin: %t", name, got)
 		}
 	}
 }
 
-func (p *program) read() {
-	stream := p.copy.streams[0]
-	items, _ := stream.Take()
-	for _, it := range items {
-		switch {
-		case it.Entry == nil:
-			stream.Pong(it.Ping)
-		case it.Type == eventOrders:
-			var o orders
-			_ = json.Unmarshal(it.Raw, &o) // if it fails, no event gets idle
-			for _, pos := range o.Pace {
-				p.paced[pos] = true
-			}
-		case it.Ahead:
-			p.got[it.Type]++
-		default:
-			p.got[it.Type]++
-			p.mostAtOnce = max(p.mostAtOnce, len(p.ends)+1)
-			p.ends = append(p.ends, runEnd{it.Pos, p.awaitLimit() + p.work + time.Millisecond})
+func TestOnlyARunningEventIsFinished(t *testing.T) {
+	for name, tc := range map[string]struct {
+		prepare func(*openEvents)
+		want    bool
+	}{
+		"running": {func(*openEvents) {}, true},
+		"refused": {func(o *openEvents) { _ = o.at(1).Refuse() }, false},
+		"on a connection that has ended": {func(o *openEvents) {
+			o.at(1).stream.over = true
+			o.holdThoseOfEndedStreams()
+		}, false},
+	} {
+		o := runningEvents(1, Event{stream: &Stream{}})
+		tc.prepare(o)
+		finished := o.finish(1) != nil
+		if isOpen := o.at(1) != nil; finished != tc.want || isOpen == tc.want {
+			t.Errorf("%s: finished: %t, still open: %t", name, finished, isOpen)
 		}
 	}
 }
 
-// awaitLimit returns when an event's request may go.
-func (p *program) awaitLimit() Time {
-	const window = 5 * time.Second
-	if p.limit == 0 {
-		return p.now
+func TestConnectionsAreReadyWhenEachShardIs(t *testing.T) {
+	const warmup = time.Second
+	ready := Stream{withAddon: true, link: &addonLink{}}
+	for name, tc := range map[string]struct {
+		streams []Stream
+		shards  int
+		now     Time
+		want    bool
+	}{
+		"no connection":            {nil, 0, time.Hour, false},
+		"one of two shards":        {[]Stream{ready}, 2, time.Hour, false},
+		"both shards":              {[]Stream{ready, ready}, 2, 0, true},
+		"an add-on that is silent": {[]Stream{ready, {withAddon: true}}, 2, time.Hour, false},
+		"no add-on, at first":      {[]Stream{{}}, 1, warmup - 1, false},
+		"no add-on, later":         {[]Stream{{}}, 1, warmup, true},
+	} {
+		var c connections
+		for shard, s := range tc.streams {
+			s.shard = shard
+			c.add(&s, tc.shards)
+		}
+		if got := c.allAreReady(tc.now, warmup); got != tc.want {
+			t.Errorf("%s: ready: %t", name, got)
+		}
 	}
-	if p.now >= p.resetAt || p.used == p.limit {
-		p.resetAt = max(p.now, p.resetAt) + window
-		p.used = 0
-	}
-	p.used++
-	if p.used == p.limit {
-		p.copy.NoteRateLimit(p.resetAt - p.now)
-	}
-	return max(p.now, p.resetAt-window)
 }
 
-// newOutage returns a rig whose first copy has served and crashed, so that events wait for the second.
-func newOutage(settings link.Settings) *rig {
-	r := newRigWith(settings)
-	r.connectShard()
-	p := r.login(link.Message{}, 0)
-	p.pass(healthyAfter)
-	r.exit(p.copy)
-	r.run(time.Second)
-	return r
+func TestCursorStages(t *testing.T) {
+	var c cursor
+	for _, step := range []struct {
+		name  string
+		do    func()
+		stage cursorStage
+		read  uint64
+	}{
+		{"at the start", func() {}, cursorUnset, 0},
+		{"after IDENTIFY", func() { c.set(Origin{From: 5, Last: 9}) }, awaitingShards, 5},
+		{"when the shards are ready", func() { c.startFollowing() }, following, 5},
+		{"after a logout", c.unset, cursorUnset, 5},
+	} {
+		step.do()
+		if c.stage != step.stage || c.read != step.read {
+			t.Errorf("%s: %+v", step.name, c)
+		}
+	}
+}
+
+func TestMenusAreFoundByWhatAClickNames(t *testing.T) {
+	var m menus
+	m.noteWrite(menu{id: 10}, 1, 0)
+	m.noteWrite(menu{id: 20}, 2, 0)
+	m.noteWrite(menu{id: 30, modal: "form"}, 3, 0)
+	from := func(source, parent discord.Snowflake) *Interaction {
+		var in Interaction
+		in.Source = source
+		in.Parent = parent
+		return &in
+	}
+	form := func(user discord.Snowflake) *Interaction {
+		in := &Interaction{}
+		in.Kind = origin.Modal
+		in.User = user
+		in.Name = "form"
+		return in
+	}
+	for name, tc := range map[string]struct {
+		in   *Interaction
+		want uint64
+	}{
+		"no interaction":               {nil, 0},
+		"another message":              {from(11, 0), 0},
+		"the message":                  {from(10, 0), 1},
+		"the answer to an interaction": {from(11, 20), 2},
+		"the user's form":              {form(30), 3},
+		"another user's form":          {form(31), 0},
+	} {
+		if got := m.lastWrite(tc.in); got != tc.want {
+			t.Errorf("%s: write %d, want %d", name, got, tc.want)
+		}
+	}
+	for i := range 2 * menusPerGeneration {
+		m.noteWrite(menu{id: discord.Snowflake(100 + i)}, 4, 0)
+	}
+	if m.lastWrite(from(10, 0)) != 0 || m.lastWrite(from(100+menusPerGeneration, 0)) != 4 {
+		t.Error("not the oldest menus were forgotten")
+	}
+}
+
+func TestVoiceFollowsRequestsAndAnswers(t *testing.T) {
+	const guild, bot = 1, 7
+	request := func(payload string, sent bool) func(*voice) {
+		return func(v *voice) { v.noteRequest(guild, []byte(payload), sent, 0) }
+	}
+	event := func(kind, raw string) func(*voice) {
+		return func(v *voice) { v.noteEvent(&fsm.Entry{Type: kind, Guild: guild, Raw: []byte(raw)}, bot, 0) }
+	}
+	join := request(`{"channel_id":"2"}`, true)
+	accepted := event(discord.EventVoiceServerUpdate, `{}`)
+	leaves := func(user string) func(*voice) {
+		return event(discord.EventVoiceStateUpdate, `{"user_id":"`+user+`","channel_id":null}`)
+	}
+	for name, tc := range map[string]struct {
+		steps []func(*voice)
+		now   Time
+		want  bool
+	}{
+		"asked":                 {[]func(*voice){join}, joinWait - 1, true},
+		"never answered":        {[]func(*voice){join}, joinWait, false},
+		"put off":               {[]func(*voice){request(`{"channel_id":"2"}`, false)}, 0, false},
+		"accepted":              {[]func(*voice){join, accepted}, time.Hour, true},
+		"another copy's answer": {[]func(*voice){accepted}, 0, false},
+		"the bot has left":      {[]func(*voice){join, accepted, leaves("7")}, 0, false},
+		"a user has left":       {[]func(*voice){join, accepted, leaves("8")}, 0, true},
+		"it moves":              {[]func(*voice){join, accepted, join, leaves("7")}, 0, true},
+		"it was kicked":         {[]func(*voice){join, accepted, event(discord.EventGuildDelete, `{}`)}, 0, false},
+		"an outage": {
+			[]func(*voice){join, accepted, event(discord.EventGuildDelete, `{"unavailable":true}`)}, 0, true,
+		},
+	} {
+		var v voice
+		for _, step := range tc.steps {
+			step(&v)
+		}
+		if got := v.isIn(guild, tc.now); got != tc.want {
+			t.Errorf("%s: in the channel: %t", name, got)
+		}
+	}
 }

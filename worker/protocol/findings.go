@@ -7,37 +7,46 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// findings are what a copy's add-ons have seen the program do. The status warns of them.
+// findings are things that a copy's add-ons have seen the program do, and that would go wrong if two copies ran at
+// once: a state file, a database in memory, a periodic job. They decide nothing. `botnode status` warns of them.
 type findings struct {
-	found, proposed fsm.Findings
-	findingsCall    *Call
+	// found has the first finding of each kind, and proposed is what the last proposal, call, has told the cluster.
+	found    fsm.Findings
+	proposed fsm.Findings
+	call     *Call
 }
 
-// addFinding takes a link.OpFinding or a link.OpHazard.
-func (c *Copy) addFinding(m link.Message) {
-	found := &c.found
+// add takes a link.OpFinding, or a link.OpHazard, which names a periodic job or a port. A database counts only if
+// warnsOfDatabase is true.
+func (f *findings) add(m link.Message, warnsOfDatabase bool) {
+	found := &f.found
 	switch {
-	case m.Op == link.OpHazard && m.Level == 0:
+	case m.Op == link.OpHazard && m.Level == 0: // only older add-ons send other levels
 		found.Job = cmp.Or(found.Job, m.Why)
 	case m.Kind == link.FindingStateFile:
 		found.StateFile = cmp.Or(found.StateFile, m.What)
 	case m.Kind == link.FindingCache:
 		found.Cache = cmp.Or(found.Cache, m.What)
-	case m.Kind == link.FindingDatabase && c.warnsOfDatabase():
+	case m.Kind == link.FindingDatabase && warnsOfDatabase:
 		found.Database = cmp.Or(found.Database, m.What)
 	}
 }
 
-// warnsOfDatabase is true for a waiting standby, unless the owner has said that the program keeps nothing from its
-// start. --worker-overlap says that too.
-func (c *Copy) warnsOfDatabase() bool {
-	return c.Standby && !c.served && !c.settings.StandbyStateless && !c.settings.Overlap
-}
+// hasJobOrPort reports whether the program is known to run a periodic job, or to listen on a port.
+func (f *findings) hasJobOrPort() bool { return f.found.Job != "" }
 
-func (c *Copy) reportFindings(state *fsm.State) {
-	if !c.host.committed(c.findingsCall) || c.found == c.proposed || !state.Allows(fsm.KindReportFindings) {
+// report proposes the findings of the copy with an id, if they have changed since the last proposal.
+func (f *findings) report(h *Host, state *fsm.State, ref fsm.ConsumerRef, id uint64) {
+	if !h.committed(f.call) || f.found == f.proposed || !state.Allows(fsm.KindReportFindings) {
 		return
 	}
-	c.proposed = c.found
-	c.findingsCall = c.host.propose(&fsm.ReportFindings{ConsumerRef: c.Ref, ID: c.ID, Findings: c.found})
+	f.proposed = f.found
+	f.call = h.propose(&fsm.ReportFindings{ConsumerRef: ref, ID: id, Findings: f.found})
+}
+
+// warnsOfDatabase reports whether it is worth a warning if the program opens a database now. That is so for a waiting
+// standby: what it reads is outdated when it takes over. There is no warning if the owner has said that the program
+// keeps nothing of what it reads at its start, which --worker-overlap implies.
+func (c *WorkerCopy) warnsOfDatabase() bool {
+	return c.isWaitingStandby() && !c.settings.StandbyStateless && !c.settings.Overlap
 }

@@ -5,84 +5,78 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/worker/link"
 )
 
-// A copy that overlaps with its successor pauses its periodic jobs and closes its ports before that starts, as they
-// would end under a plain supervisor. So the successor needs no restraint, and the copy can serve on.
+// With --worker-overlap a successor starts while the old copy still serves. Before it starts, the old copy pauses its
+// periodic jobs and closes its ports. Under a plain supervisor they would end at the same moment. So no job runs twice,
+// the successor can open its ports, and the old copy goes on answering events.
 
-// pauseWait is how long a successor waits for that.
+// pauseWait is how long a successor's start waits for the old copy to confirm its pause.
 const pauseWait = 2 * time.Second
 
-// handover is a copy's jobs and ports.
+// handover says whether a copy's jobs and ports should be paused for a successor.
 type handover struct {
-	paused   bool
-	pausedAt Time
-	describe *Call
+	paused bool
+	// changedAt is when paused last changed.
+	changedAt Time
 }
 
-// checkHandover pauses the copy while it has a successor.
-func (c *Copy) checkHandover(v *view) {
-	if !c.served || !c.settings.Overlap {
-		return
-	}
-	if pause := c.hasSuccessor(v); pause != c.paused {
-		c.paused = pause
-		c.pausedAt = c.host.at.Now
-	}
-	for _, l := range c.links {
-		switch {
-		case l.process == "" || l.paused == c.paused:
-		case c.paused:
-			l.unconfirmed++
-			c.host.emit(Send{l.conn, link.Message{Op: link.OpPause}})
-		default:
-			c.host.emit(Send{l.conn, link.Message{Op: link.OpResume}})
-		}
-		l.paused = c.paused
+func (h *handover) set(paused bool, now Time) {
+	if paused != h.paused {
+		h.paused = paused
+		h.changedAt = now
 	}
 }
 
-// hasSuccessor reports whether a newer copy is to start, runs, or has yet to end after its failure.
-func (c *Copy) hasSuccessor(v *view) bool {
-	if c.state == fsm.CopyDraining && (c.paused || v.hasActive()) {
+// isDone reports whether a successor may start. confirmed means that all processes have confirmed their pause.
+func (h *handover) isDone(confirmed bool, now Time) bool {
+	waitedLongEnough := now-h.changedAt >= pauseWait
+	return h.paused && (confirmed || waitedLongEnough)
+}
+
+// checkHandover keeps the copy's jobs and ports paused while it has a successor, and resumes them if that has failed.
+func (c *WorkerCopy) checkHandover(v *view) {
+	if c.status.hasServed && c.settings.Overlap {
+		c.handover.set(c.hasSuccessor(v), c.now())
+		c.addons.setPaused(c.host, c.handover.paused)
+	}
+}
+
+// hasSuccessor reports whether a newer copy is about to start, is running, or has failed and still has processes.
+func (c *WorkerCopy) hasSuccessor(v *view) bool {
+	wasReplaced := c.status.isDraining() && (c.handover.paused || v.hasActiveCopy())
+	if wasReplaced {
 		return true
 	}
-	return slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
-		return !cp.Standby && (cp.State == fsm.CopyStarting || cp.State == fsm.CopyReady)
-	}) || c.anyOther(func(o *Copy) bool { return !o.served && !o.Standby && o.exit == "" })
-}
-
-func (c *Copy) hasPaused() bool {
-	return c.paused && !slices.ContainsFunc(c.links, func(l *addonLink) bool { return !l.paused || l.unconfirmed > 0 })
-}
-
-func (c *Copy) pauseIsOverdue() bool {
-	return c.paused && !c.hasPaused() && c.host.at.Now-c.pausedAt >= pauseWait
-}
-
-// mayStart reports whether each copy of a consumer at this node has ended, or has handed over its jobs and ports.
-func (h *Host) mayStart(ref fsm.ConsumerRef) bool {
-	return !slices.ContainsFunc(h.copies, func(c *Copy) bool {
-		switch {
-		case c.Ref != ref, c.exit != "", c.Standby && !c.served && c.phase == serving:
-			return false
-		case !c.settings.Overlap: // the state may have dropped it
-			return c.phase != serving
-		case c.found.Job == "": // one whose start is called off may yet open a port
-			return !c.served
-		}
-		return !c.hasPaused() && !c.pauseIsOverdue()
-	})
-}
-
-// reportDescription keeps what the state says of the copy up to date.
-func (c *Copy) reportDescription(state *fsm.State, v *view, me *fsm.Copy) {
-	if !state.Allows(fsm.KindDescribeCopy) || !c.host.committed(c.describe) {
-		return
+	isStarting := func(other fsm.Copy) bool {
+		return !other.Standby && (other.State == fsm.CopyStarting || other.State == fsm.CopyReady)
 	}
-	cmd := fsm.DescribeCopy{ConsumerRef: c.Ref, ID: c.ID, Lingers: c.staysFor, Defers: c.settings.Defer && !c.plain}
-	if cmd.Changes(v.consumer, me) {
-		c.describe = c.host.propose(new(cmd))
+	hasProcessesAndNeverServed := func(other *WorkerCopy) bool {
+		return !other.Standby && !other.status.hasServed && !other.processes.haveEnded()
 	}
+	return slices.ContainsFunc(v.consumer.Copies, isStarting) || c.anyOther(hasProcessesAndNeverServed)
+}
+
+// mayStartCopy reports whether a consumer's next copy may start at this node.
+func (h *Host) mayStartCopy(ref fsm.ConsumerRef) bool {
+	return !slices.ContainsFunc(h.workers, func(c *WorkerCopy) bool { return c.Ref == ref && c.delaysNextStart() })
+}
+
+// delaysNextStart reports whether the copy may have jobs or ports that a new copy at this node would collide with.
+func (c *WorkerCopy) delaysNextStart() bool {
+	if c.processes.haveEnded() {
+		return false
+	}
+	if c.isWaitingStandby() && c.isServing() { // its add-on holds the program's start back
+		return false
+	}
+	if !c.settings.Overlap {
+		// The replicated state keeps such copies apart, but it may have dropped this one before its processes ended.
+		return !c.isServing()
+	}
+	if !c.findings.hasJobOrPort() {
+		// A copy whose start was called off may yet open a port.
+		return !c.status.hasServed
+	}
+	return !c.handover.isDone(c.addons.allHavePaused(), c.now())
 }

@@ -1,9 +1,3 @@
-// Package protocol (not public API) makes a node's decisions about workers, and about clients that catch up: when a
-// copy is offered, started and stopped, which events it gets, and what is reported of it. docs/design/workers.md
-// explains them.
-//
-// It reads no clock and does no I/O, and nothing in it is safe for concurrent use. Inputs are methods, Host.Step
-// decides, and Host.Actions says what is to be done. worker/controller carries that out, and so does test/model.
 package protocol
 
 import (
@@ -20,62 +14,74 @@ type Time = time.Duration
 const (
 	// RetryAfter is the pause before something that has failed is tried again.
 	RetryAfter = 20 * time.Millisecond
-	// beatEvery is the period of the beats, and of the checks of timeouts.
+	// beatEvery is the period of the beats that go to supervisors, and of the checks of timeouts.
 	beatEvery = link.BeatMS * time.Millisecond
-	// sweepEvery is how often the host looks for copies of its node that it doesn't know.
+	// sweepEvery is how often the host looks in the replicated state for copies of its node that it doesn't know.
 	sweepEvery = time.Second
 )
 
-// Moment is what a decision knows besides the applied state.
+// Moment is what a step knows besides the replicated state.
 type Moment struct {
 	Now  Time
 	Wall int64 // Unix milliseconds
-	// Contact means that the node is in contact with its cluster. It is read after Now.
+	// Contact means that the node is in contact with its cluster. The caller reads it after Now, so that it is not
+	// older than Now.
 	Contact bool
 }
 
-// Host has the supervisors and copies of one node's process.
+// Host makes the decisions for all supervisors and copies that are connected to one node.
 type Host struct {
-	// Self is the process.
+	// Self is the node's process.
 	Self fsm.NodeRef
-	// Warmup is how long a library without an add-on gets to handle its guilds, before events follow.
+	// Warmup is how long a library without an add-on gets to take in its guilds, before events follow.
 	Warmup time.Duration
 	// Rand returns a random number.
 	Rand func() uint64
 
-	at      Moment // of the last Step
+	at      Moment // of the current or last Step
 	next    Time   // when the next Step is due
 	actions []Action
 
 	closed      bool
 	supervisors []*Supervisor
-	copies      []*Copy
-	known       []uint64 // the ids of the copies and offers that the state may have
-	sweepAt     Time
-	sweeping    *Call
-	logSync     logSync
-	bots        []*interactions
-	writes      uint64 // counts the menus that the copies have written
+	workers     []*WorkerCopy // the oldest first
+	clients     []*ClientCopy
+
+	// knownIDs are the ids of this host's copies and offers. sweep removes any other copy of this node from the state.
+	knownIDs  []uint64
+	sweepAt   Time
+	sweepCall *Call
+
+	logSync      logSync
+	interactions []*botInteractions
+	// menuWrites counts the menus that the copies have written, and so numbers each write.
+	menuWrites uint64
 }
 
-// Step decides. It is due after each input, after each change of the state unless the host is Idle, and at next.
+// Step makes the decisions that are due, given the time and the state that this node has applied. The caller has to
+// call it after each input, after each change of the state unless the host is Idle, and at the time that it returns.
 func (h *Host) Step(at Moment, state *fsm.State) (next Time) {
-	h.at, h.next = at, nextPeriod(at.Now, sweepEvery)
+	h.at = at
+	h.next = nextPeriod(at.Now, sweepEvery)
 	h.readInteractions(state)
 	for _, s := range h.supervisors {
 		s.step(state)
 	}
-	for _, c := range h.copies {
+	for _, c := range h.workers {
 		c.step(state)
 	}
-	for _, c := range h.copies {
-		if c.lingers { // it follows what newer copies have just decided
+	for _, c := range h.workers {
+		if c.lingering.isLingering() { // it takes a second step, to follow what newer copies have just decided
 			c.step(state)
 		}
 	}
+	for _, c := range h.clients {
+		c.step(state)
+	}
 	h.watchInteractions(state)
-	h.supervisors = slices.DeleteFunc(h.supervisors, func(s *Supervisor) bool { return s.over })
-	h.copies = slices.DeleteFunc(h.copies, func(c *Copy) bool { return c.phase == over })
+	h.supervisors = slices.DeleteFunc(h.supervisors, func(s *Supervisor) bool { return s.linkState == linkOver })
+	h.workers = slices.DeleteFunc(h.workers, func(c *WorkerCopy) bool { return c.shutdown.phase == over })
+	h.clients = slices.DeleteFunc(h.clients, func(c *ClientCopy) bool { return c.shutdown.phase == over })
 	h.sweep(state)
 	if !h.Idle() {
 		h.due(nextPeriod(at.Now, beatEvery))
@@ -84,18 +90,21 @@ func (h *Host) Step(at Moment, state *fsm.State) (next Time) {
 }
 
 // Actions returns, in order, what the inputs and steps since the last call have decided.
-func (h *Host) Actions() (actions []Action) {
-	actions, h.actions = h.actions, nil
+func (h *Host) Actions() []Action {
+	actions := h.actions
+	h.actions = nil
 	return actions
 }
 
-// Idle reports whether the host has no supervisor, no copy, and no bot whose interactions it may defer.
-func (h *Host) Idle() bool { return len(h.supervisors) == 0 && len(h.copies) == 0 && len(h.bots) == 0 }
+// Idle reports whether the host has no supervisor, no copy, and no bot whose interactions it may have to defer.
+func (h *Host) Idle() bool {
+	return len(h.supervisors) == 0 && len(h.workers) == 0 && len(h.clients) == 0 && len(h.interactions) == 0
+}
 
-// Vacant reports whether all copies and offers have been reported as gone.
-func (h *Host) Vacant() bool { return len(h.known) == 0 }
+// Vacant reports whether all of the host's copies and offers have been reported as gone.
+func (h *Host) Vacant() bool { return len(h.knownIDs) == 0 }
 
-// Close ends the supervisors' links, and with them their copies. The host takes no new ones.
+// Close ends the supervisors' links, and with them their copies. The host takes no new supervisors or copies.
 func (h *Host) Close() {
 	h.closed = true
 	for _, s := range h.supervisors {
@@ -103,37 +112,42 @@ func (h *Host) Close() {
 	}
 }
 
-// Abort ends all copies without a word to the cluster, whose leader then removes them.
+// Abort ends all copies without telling the cluster. The leader removes them when it notices that the node is gone.
 func (h *Host) Abort() {
 	h.Close()
-	for _, c := range h.copies {
+	for _, c := range h.workers {
+		c.abort()
+	}
+	for _, c := range h.clients {
 		c.abort()
 	}
 	h.supervisors = nil
-	h.copies = nil
+	h.workers = nil
+	h.clients = nil
 }
 
-// NewID returns the id of a new copy. The host knows it until Forget.
+// NewID returns the id for a new copy. The host knows the id until Forget is called with it.
 func (h *Host) NewID() uint64 {
-	id := h.Rand()%(1<<53-1) + 1 // exact in JavaScript
-	h.known = append(h.known, id)
+	id := h.Rand()%(1<<53-1) + 1 // JavaScript's numbers are exact up to 2^53
+	h.knownIDs = append(h.knownIDs, id)
 	return id
 }
 
-// Forget drops a copy or an offer. If the state still has it, a sweep removes it.
+// Forget drops the id of a copy or an offer. If the replicated state still lists it, the next sweep removes it there.
 func (h *Host) Forget(id uint64) {
-	h.known = slices.DeleteFunc(h.known, func(other uint64) bool { return other == id })
+	h.knownIDs = slices.DeleteFunc(h.knownIDs, func(other uint64) bool { return other == id })
 	h.sweepAt = 0
 }
 
-// sweep removes those copies of this process from the state that the host doesn't know, one after the other.
+// sweep removes from the replicated state, one at a time, the copies of this node that the host doesn't know. They are
+// left by proposals that committed after the host had given them up.
 func (h *Host) sweep(state *fsm.State) {
-	if h.sweeping.pending() {
+	if h.sweepCall.pending() {
 		return
 	}
-	removed := h.sweeping.succeeded()
-	h.sweeping = nil
-	if !removed && !h.due(h.sweepAt) {
+	removedOne := h.sweepCall.succeeded()
+	h.sweepCall = nil
+	if !removedOne && !h.due(h.sweepAt) {
 		return
 	}
 	h.sweepAt = nextPeriod(h.at.Now, sweepEvery)
@@ -141,8 +155,8 @@ func (h *Host) sweep(state *fsm.State) {
 		for _, name := range state.Bot(bot).ConsumerNames() {
 			ref := fsm.ConsumerRef{Bot: bot, Consumer: name}
 			for _, cp := range consumerOf(state, ref).Copies {
-				if cp.Node == h.Self && !slices.Contains(h.known, cp.ID) {
-					h.sweeping = h.propose(&fsm.UpdateCopy{ConsumerRef: ref, ID: cp.ID, State: fsm.CopyGone})
+				if cp.Node == h.Self && !slices.Contains(h.knownIDs, cp.ID) {
+					h.sweepCall = h.propose(&fsm.UpdateCopy{ConsumerRef: ref, ID: cp.ID, State: fsm.CopyGone})
 					return
 				}
 			}
@@ -150,7 +164,7 @@ func (h *Host) sweep(state *fsm.State) {
 	}
 }
 
-// due reports whether a time has come. If not, there will be a Step then.
+// due reports whether the time t has come. If it hasn't, due sees to it that there is a Step at t.
 func (h *Host) due(t Time) bool {
 	if t > h.at.Now {
 		h.next = min(h.next, t)
@@ -158,19 +172,10 @@ func (h *Host) due(t Time) bool {
 	return t <= h.at.Now
 }
 
-// again asks for another Step at once.
-func (h *Host) again() { h.next = h.at.Now }
+// stepAgain asks for another Step at once.
+func (h *Host) stepAgain() { h.next = h.at.Now }
 
 // nextPeriod returns the first multiple of a period after now.
 func nextPeriod(now Time, period time.Duration) Time { return now.Truncate(period) + period }
-
-// consumerOf returns an empty consumer if there is none.
-func consumerOf(state *fsm.State, ref fsm.ConsumerRef) *fsm.Consumer {
-	var c fsm.Consumer
-	if b := state.Bot(ref.Bot); b != nil {
-		c, _ = b.Consumer(ref.Consumer)
-	}
-	return &c
-}
 
 func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

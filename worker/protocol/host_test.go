@@ -19,7 +19,7 @@ type rig struct {
 	index      uint64
 	now        Time
 	supervisor *Supervisor
-	started    []*Copy
+	started    []*WorkerCopy
 	stops      []Time // when the supervisor was told to stop a copy
 	stopping   fsm.UpdateCopy
 	seq        int64  // of the last event
@@ -103,7 +103,7 @@ func (r *rig) carryOut(action Action) {
 }
 
 // identify takes the newest copy as far as its cursor.
-func (r *rig) identify() *Copy {
+func (r *rig) identify() *WorkerCopy {
 	c := r.started[len(r.started)-1]
 	c.AddLink(nil, link.Message{Process: "main"})
 	r.apply(&fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID})
@@ -113,7 +113,7 @@ func (r *rig) identify() *Copy {
 }
 
 // serve makes the newest copy ready.
-func (r *rig) serve() *Copy {
+func (r *rig) serve() *WorkerCopy {
 	c := r.identify()
 	_, _ = c.AddStream(r.now, nil, Identify{Shards: 1}) // if it fails, the copy doesn't serve
 	c.Handle(nil, link.Message{Op: link.OpReady, Shards: []int{0}})
@@ -121,7 +121,7 @@ func (r *rig) serve() *Copy {
 	return c
 }
 
-func (r *rig) exit(c *Copy) {
+func (r *rig) exit(c *WorkerCopy) {
 	r.supervisor.Handle(link.Message{Op: link.OpEnded, Copy: c.ID, Why: "exit status 1"})
 }
 
@@ -137,7 +137,8 @@ func TestEnds(t *testing.T) {
 		"an early exit":  {func(r *rig) { r.exit(r.started[0]) }, "exit status 1 (before the program", true, nil},
 		"an early crash": {func(r *rig) { r.exit(r.serve()) }, "exit status 1", true, nil},
 		"no add-on": {
-			func(r *rig) { r.started[0].ended("Improper token", true) }, "Improper token (botnode's add-on", true, nil,
+			func(r *rig) { r.started[0].processesExited(exit{description: "Improper token"}, causeFault) },
+			"Improper token (botnode's add-on", true, nil,
 		},
 		"a late crash": {func(r *rig) {
 			c := r.serve()
@@ -205,10 +206,10 @@ func TestGate(t *testing.T) {
 
 // A step may come between the two halves of an IDENTIFY, since its commit makes one due.
 func TestCopyWaitsForItsFirstStream(t *testing.T) {
-	if newRig().identify().following {
+	if newRig().identify().cursor.isFollowing() {
 		t.Error("the copy follows the journal without a connection")
 	}
-	if !newRig().serve().following {
+	if !newRig().serve().cursor.isFollowing() {
 		t.Error("the copy doesn't follow, though its only shard is ready")
 	}
 }

@@ -10,110 +10,174 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// A draining copy lingers while it has conversations. It then reads on past its cut: see routing.go.
+// With --worker-overlap, a copy that has been replaced lingers: it stays while it has conversations with users, such as
+// open menus, questions and voice connections. It reads on past its drain limit, and its successor passes it the events
+// that belong to those conversations (delegation.go).
 
 const (
 	// maxLingering bounds the lingering copies of a worker.
 	maxLingering = 2
-	// menusLive is how long after its last menu or click a copy expects another click. No add-on sees a game whose
-	// state is in a map.
-	menusLive = 5 * time.Minute
-	// conversationGap is how long nothing must be open. There is such a gap between an answer and the next question.
+	// conversationGap is how long a copy must have had nothing open before it stops. A conversation has a short gap
+	// between a user's answer and the next question.
 	conversationGap = 5 * time.Second
 )
 
-// lingering is a copy's life after its cut.
+// lingerState is whether a copy lingers.
+type lingerState uint8
+
+const (
+	hasNotLingered lingerState = iota
+	lingers
+	// hasLingered means that the copy had to stop lingering. It drains now, as any other replaced copy does.
+	hasLingered
+)
+
+// lingering is what a copy does after it has been replaced.
 type lingering struct {
-	lingers    bool
-	lingered   bool // it does or did
+	state lingerState
+	// replacedAt is when the copy reached its drain limit.
 	replacedAt Time
-	cut        uint64 // its reports end there
-	staysFor   string // what it had open last
-	busyAt     Time   // when that was, or its last request
+	// lastOwnPos is the copy's position when it began to linger. Its reports of progress end there.
+	lastOwnPos uint64
+	// staysFor says, in words for the status, what the copy last had open; "" if nothing.
+	staysFor string
+	// busyAt is when the copy last had something open, or made a request.
+	busyAt Time
 }
 
-// beginLingering is called when the copy has got its last event.
-func (c *Copy) beginLingering(v *view, me *fsm.Copy) {
-	c.replacedAt = c.host.at.Now
-	if c.plain || !v.mayLinger || !c.settings.Overlap || c.mustNotLinger(v, me) ||
-		slices.ContainsFunc(c.links, func(l *addonLink) bool { return l.process == "" }) {
+func (l *lingering) isLingering() bool { return l.state == lingers }
+
+// hasBegun reports whether the copy lingers, or has lingered.
+func (l *lingering) hasBegun() bool { return l.state != hasNotLingered }
+
+func (l *lingering) begin(pos uint64) {
+	l.state = lingers
+	l.lastOwnPos = pos
+}
+
+func (l *lingering) end() {
+	l.state = hasLingered
+	l.staysFor = ""
+}
+
+func (l *lingering) noteOpen(what string, now Time) {
+	l.staysFor = what
+	l.busyAt = now
+}
+
+// recentlyHadConversation reports whether the copy has had something open, and was busy within conversationGap.
+func (l *lingering) recentlyHadConversation(now Time) bool {
+	return l.staysFor != "" && now-l.busyAt < conversationGap
+}
+
+// replacedWithin reports whether the copy was replaced less than limitMS milliseconds ago.
+func (l *lingering) replacedWithin(limitMS int64, now Time) bool {
+	return now-l.replacedAt < millis(limitMS)
+}
+
+// beginLingering is called when the copy has got the last event that it owns. The copy lingers if it can and may.
+func (c *WorkerCopy) beginLingering(v *view) {
+	c.lingering.replacedAt = c.now()
+	// Only a cluster that knows fsm.DescribeCopy knows that a draining copy may linger.
+	isAllowed := c.settings.Overlap && v.state.Allows(fsm.KindDescribeCopy)
+	isAble := c.addons.reportEvents() && c.addons.allCanLinger()
+	if isAllowed && isAble && !c.mustNotLinger(v) {
+		c.lingering.begin(c.cursor.read)
+		c.addons.sendAll(c.host, link.OpLinger)
+	}
+}
+
+// checkLingering ends the lingering when it is no longer allowed, and else records what the copy has open.
+func (c *WorkerCopy) checkLingering(v *view) {
+	if !c.lingering.isLingering() {
 		return
 	}
-	c.lingers = true
-	c.lingered = true
-	c.cut = c.read
-	for _, l := range c.links {
-		c.host.emit(Send{l.conn, link.Message{Op: link.OpLinger}})
-	}
-}
-
-func (c *Copy) checkLingering(v *view, me *fsm.Copy) {
-	if !c.lingers {
+	if c.mustNotLinger(v) {
+		c.lingering.end()
 		return
 	}
-	if c.mustNotLinger(v, me) {
-		c.lingers = false
-		c.staysFor = ""
-	} else if open := c.conversations(); open != "" {
-		c.staysFor, c.busyAt, c.since = open, c.host.at.Now, c.host.at.Now // the drain's time begins afterwards
+	if open := c.describeConversations(); open != "" {
+		c.lingering.noteOpen(open, c.now())
+		c.status.since = c.now() // the drain timeout counts only from the end of the last conversation
 	}
 }
 
-// stays reports whether a lingering copy has something open, or has yet to say.
-func (c *Copy) stays() bool {
-	now := c.host.at.Now
-	untold := slices.ContainsFunc(c.links, func(l *addonLink) bool { return l.open.Op == "" })
-	recentlyOpen := c.staysFor != "" && now-c.busyAt < conversationGap
-	mayYetTell := untold && now-c.since < millis(c.settings.DrainTimeoutMS)
-	return c.lingers && (recentlyOpen || mayYetTell)
+// staysForConversations reports whether the copy lingers, and has something open or has yet to say whether it has.
+func (c *WorkerCopy) staysForConversations() bool {
+	if !c.lingering.isLingering() {
+		return false
+	}
+	_, allHaveReported := c.addons.conversations()
+	mayYetReport := !allHaveReported && c.drainingFor() < millis(c.settings.DrainTimeoutMS)
+	return mayYetReport || c.lingering.recentlyHadConversation(c.now())
 }
 
-func (c *Copy) replacedWithin(ms int64) bool { return c.host.at.Now-c.replacedAt < millis(ms) }
+// mustNotLinger reports whether the copy has to stop even if it has open conversations.
+func (c *WorkerCopy) mustNotLinger(v *view) bool {
+	clusterWantsItsEnd := v.me.Dismissed || v.me.Leaving
+	cannotRunEvents := c.login.isLoggedOut() || v.page.lost || c.isBlocked()
+	if clusterWantsItsEnd || cannotRunEvents || c.isAskedToStop() {
+		return true
+	}
+	return c.lingerTimeIsUp() || c.countNewerLingeringCopies() >= maxLingering || !c.successorCanDelegate(v)
+}
 
-func (c *Copy) mustNotLinger(v *view, me *fsm.Copy) bool {
-	inVoice := c.keepsVoice() && c.voiceGuilds() > 0 && c.replacedWithin(c.settings.VoiceLingerMS)
-	if !c.replacedWithin(c.settings.LingerMS) && !inVoice {
-		return true
-	}
-	if me.Dismissed || me.Leaving || c.signaled || c.draining || c.loggedOut || v.lost || c.isBlocked() {
-		return true
-	}
-	newer := 0
-	for _, o := range c.host.copies {
-		if o.Ref == c.Ref && o.phase == serving && o.staysFor != "" && o.replacedAt > c.replacedAt {
-			newer++
+// lingerTimeIsUp applies the owner's limits. A copy that is in a voice channel has a limit of its own.
+func (c *WorkerCopy) lingerTimeIsUp() bool {
+	now := c.now()
+	staysForVoice := c.keepsVoice() && c.voice.countGuilds(now) > 0 &&
+		c.lingering.replacedWithin(c.settings.VoiceLingerMS, now)
+	return !staysForVoice && !c.lingering.replacedWithin(c.settings.LingerMS, now)
+}
+
+// countNewerLingeringCopies counts the copies that were replaced after this one, and stay for conversations.
+func (c *WorkerCopy) countNewerLingeringCopies() (n int) {
+	for _, other := range c.host.workers {
+		stays := other.isServing() && other.lingering.staysFor != ""
+		if other.Ref == c.Ref && stays && other.lingering.replacedAt > c.lingering.replacedAt {
+			n++
 		}
 	}
-	if newer >= maxLingering || c.anyOther(func(o *Copy) bool { return o.plain }) {
-		return true
+	return n
+}
+
+// successorCanDelegate reports whether the copy's successor can run beside it, and can pass events to it. That takes an
+// add-on, and the same node.
+func (c *WorkerCopy) successorCanDelegate(v *view) bool {
+	if c.anyOther(func(other *WorkerCopy) bool { return !other.addons.reportEvents() }) {
+		return false
 	}
-	return slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
-		// Only a copy at this node can pass events to it. An exclusive one would wait for its end.
-		servesElsewhere := cp.State == fsm.CopyActive && cp.Node != me.Node
-		return servesElsewhere || cp.Exclusive
+	return !slices.ContainsFunc(v.consumer.Copies, func(other fsm.Copy) bool {
+		servesElsewhere := other.State == fsm.CopyActive && other.Node != v.me.Node
+		return servesElsewhere || other.Exclusive // an exclusive copy would wait for this one's end
 	})
 }
 
-// conversations says for people what the copy has open; "" for nothing.
-func (c *Copy) conversations() string {
+// describeConversations says, in words for the status, what the copy has open; "" if nothing.
+func (c *WorkerCopy) describeConversations() string {
 	var open []string
 	count := func(n int, what string) {
 		if n > 0 {
 			open = append(open, plural.Of(n, what))
 		}
 	}
-	waits, timers := 0, 0
-	for _, l := range c.links {
-		waits = waits + l.open.Waits
-		timers = timers + l.open.Timers
-	}
-	count(waits, "open conversation")
-	count(timers, "timer")
+	reported, _ := c.addons.conversations()
+	count(reported.waitsForUsers, "open conversation")
+	count(reported.timers, "timer")
 	if c.keepsVoice() {
-		count(c.voiceGuilds(), "voice connection")
+		count(c.voice.countGuilds(c.now()), "voice connection")
 	}
-	if c.host.at.Now < c.menusUntil {
+	if c.menus.mayBeInUse(c.now()) {
 		open = append(open, "recent buttons, menus or forms")
 	}
 	return strings.Join(open, ", ")
+}
+
+// readAsOwner is the last position that the copy has read as a possible owner of events. A lingering copy reads on,
+// but owns none of the later events.
+func (c *WorkerCopy) readAsOwner() uint64 {
+	if c.lingering.hasBegun() {
+		return min(c.lingering.lastOwnPos, c.cursor.read) // after a new login the cursor may be further back
+	}
+	return c.cursor.read
 }

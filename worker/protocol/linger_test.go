@@ -9,10 +9,10 @@ import (
 )
 
 // runReading is run with a program that answers its pings.
-func (r *rig) runReading(c *Copy, d Time) {
+func (r *rig) runReading(c *WorkerCopy, d Time) {
 	for end := r.now + d; r.now < end; r.run(beatEvery) {
-		c.streams[0].Take()
-		c.streams[0].Pong(c.pings)
+		c.connections.streams[0].Take()
+		c.connections.streams[0].Pong(c.connections.lastPing)
 	}
 }
 
@@ -26,7 +26,7 @@ func (r *rig) linger(t *testing.T) {
 	r.runReading(next, time.Second)
 	old.Handle(nil, link.Message{Op: link.OpOpen, Waits: 1})
 	r.runReading(old, time.Minute)
-	if !old.stays() {
+	if !old.staysForConversations() {
 		t.Fatal("the old copy doesn't linger")
 	}
 }

@@ -1,45 +1,53 @@
 package protocol
 
-import "slices"
-
 // Programs load their data when their library is ready. Under a plain supervisor few events come in that moment, but
 // here a whole backlog would. So no event begins until the add-on says that the program has loaded.
 
-// load is the part of a Stream that follows its program's loading.
-type load struct {
-	loading      bool
-	loadingSince Time
-	// loadsAtTakeover means that the add-on puts the program's start off while the copy is a standby.
-	loadsAtTakeover bool
+// loading says whether the process behind one gateway connection is still loading its data.
+type loading struct {
+	inProgress bool
+	beganAt    Time
+	// beginsAtTakeover means that the copy is a standby, whose add-on puts the loading off until the copy takes over.
+	beginsAtTakeover bool
 }
 
-func (s *Stream) setLoading(loading bool) {
-	host := s.copy.host
-	if loading && !s.loading {
-		s.loadingSince = host.at.Now
+// set records whether the program is loading, and reports whether this call ends a loading.
+func (l *loading) set(inProgress bool, now Time) (ended bool) {
+	if inProgress && !l.inProgress {
+		l.beganAt = now
 	}
-	if !loading && s.loading && s.copy.waitsForLoading() {
-		host.emit(Loaded{Copy: s.copy.ID, Took: host.at.Now - s.loadingSince})
+	ended = l.inProgress && !inProgress
+	l.inProgress = inProgress
+	return ended
+}
+
+func (c *WorkerCopy) setLoading(s *Stream, inProgress bool) {
+	if ended := s.loading.set(inProgress, c.now()); ended && c.eventsWaitForLoading() {
+		c.host.emit(Loaded{Copy: c.ID, Took: c.now() - s.loading.beganAt})
 	}
-	s.loading = loading
 }
 
-func (c *Copy) waitsForLoading() bool { return c.settings.LoadTimeoutMS > 0 }
+// eventsWaitForLoading is false if the owner has switched the wait off.
+func (c *WorkerCopy) eventsWaitForLoading() bool { return c.settings.LoadTimeoutMS > 0 }
 
-// isLoading reports whether events have to wait for the program.
-func (c *Copy) isLoading() bool {
-	return c.waitsForLoading() && slices.ContainsFunc(c.streams, func(s *Stream) bool { return s.loading })
+// isLoading reports whether events have to wait for the program's loading now.
+func (c *WorkerCopy) isLoading() bool {
+	return c.eventsWaitForLoading() && c.connections.anyIsLoading()
 }
 
-// checkLoading ends the wait when its time is up, or when the program may itself be waiting to take over.
-func (c *Copy) checkLoading() {
+// checkLoading ends the wait for the program when its time is up. It also ends the wait if the program may be waiting
+// for a voice connection, which it gets only after it has taken over.
+func (c *WorkerCopy) checkLoading() {
 	if !c.isLoading() {
 		return
 	}
-	needsToServe := c.joinIsOverdue()
-	for _, s := range c.streams {
-		if s.loading && (needsToServe || c.host.due(s.loadingSince+millis(c.settings.LoadTimeoutMS))) {
-			s.setLoading(false)
+	waitsForVoice := !c.status.hasServed && c.voice.joinIsOverdue(c.now())
+	for _, s := range c.connections.streams {
+		if !s.loading.inProgress {
+			continue
+		}
+		if waitsForVoice || c.host.due(s.loading.beganAt+millis(c.settings.LoadTimeoutMS)) {
+			c.setLoading(s, false)
 		}
 	}
 }

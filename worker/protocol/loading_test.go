@@ -63,7 +63,7 @@ func TestVoiceAnswersOvertakeTheEventsThatWait(t *testing.T) {
 	if want := []Time{0, 1000 * ms, 2000 * ms}; !slices.Equal(r.beginnings(), want) {
 		t.Errorf("the events begin at %v, want %v", r.beginnings(), want)
 	}
-	if p.got[discord.EventVoiceServerUpdate] != 1 || r.worker().Read != p.copy.voiceRead {
+	if p.got[discord.EventVoiceServerUpdate] != 1 || r.worker().Read != p.copy.voice.searchedTo {
 		t.Errorf("the program has got %v, and read up to %d", p.got, r.worker().Read)
 	}
 }
@@ -77,10 +77,10 @@ func TestJoinEndsTheWaitOfAnOverlappingCopy(t *testing.T) {
 	p := r.login(link.Message{Busy: true}, 0)
 	p.copy.UpdateVoice(rigGuild, []byte(`{"channel_id":"2"}`))
 	p.pass(unsentJoinWait - beatEvery)
-	early := p.copy.served
+	early := p.copy.status.hasServed
 	p.pass(2 * beatEvery)
-	if early || !p.copy.served {
-		t.Errorf("it serves before the wait is over: %t; afterwards: %t", early, p.copy.served)
+	if early || !p.copy.status.hasServed {
+		t.Errorf("it serves before the wait is over: %t; afterwards: %t", early, p.copy.status.hasServed)
 	}
 }
 
@@ -90,8 +90,8 @@ func TestStandbyLoadsWhenItTakesOver(t *testing.T) {
 	r.say()
 	p := r.login(link.Message{Standby: true}, 0)
 	p.pass(time.Second)
-	if !p.copy.served || len(r.began) != 0 {
-		t.Fatalf("served %t, and events have begun at %v", p.copy.served, r.began)
+	if !p.copy.status.hasServed || len(r.began) != 0 {
+		t.Fatalf("served %t, and events have begun at %v", p.copy.status.hasServed, r.began)
 	}
 	p.sendReady(link.Message{})
 	if len(r.began) != 1 {

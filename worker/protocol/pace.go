@@ -9,76 +9,84 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Most bots read a value, await something, and save it. That is safe at the pace of people, but not when a backlog
-// begins at once. So an event waits while a late one before it has work left, for at most the time that lay
-// between the two. If the backlog would then shrink more slowly than it has grown, it waits for half of that time.
+// Most bots read a value, await something, and save the value. That is safe while commands come as far apart as people
+// send them. It loses updates if all the events that have waited during a restart begin at once. So such a backlog is
+// paced: an event waits while a late event before it still has work left, but at most for the time that lay between the
+// two at Discord. If the backlog would then shrink more slowly than it has grown, the event waits half of that time.
 
 const (
 	// lateAfter is the delay from which an event is part of a backlog. The usual way through the cluster is shorter.
 	lateAfter = 500 * time.Millisecond
-	// longestPaceWait bounds the wait, counted from the earlier event's beginning: that one may wait for a later one.
+	// longestPaceWait bounds the wait, counted from the earlier event's beginning. The earlier event may itself be
+	// waiting for the later one, as a question waits for its answer.
 	longestPaceWait = time.Second
-	// paceSlack is how far a backlog may fall behind twice its original speed. So a short one gets the whole waits.
+	// paceSlack is how far a backlog may fall behind twice its original speed. It gives the events of a short backlog
+	// their whole waits.
 	paceSlack = time.Second
-	// shortestPaceWait lets events that came close together begin together, since each wait also costs a step.
+	// shortestPaceWait lets events that came close together begin together, since each wait costs a step.
 	shortestPaceWait = 10 * time.Millisecond
-	// The waits are halved each time that catching up has taken as long as the outage, though within these
-	// bounds. That happens after a long absence, or when Discord replays one shard after the other.
+	// The waits are halved each time that catching up has taken as long as the outage did. These two constants bound
+	// that period. Halving happens after a long outage, or when Discord replays one shard after the other.
 	shortestHalvingPeriod = 5 * time.Second
 	longestHalvingPeriod  = 2 * time.Minute
-	// maxHalvings ends the pace for a program that can't catch up with it.
+	// maxHalvings is the number of halvings after which events are no longer paced, so that a slow program catches up.
 	maxHalvings = 6
-	// longestLimitWait bounds the wait for a rate limit. Longer limits aren't those of a bot's usual answers.
+	// longestLimitWait bounds the wait for a rate limit. A bot's usual answers have no longer limits.
 	longestLimitWait = 10 * time.Second
-	// halvingsWithLimitWaits is the number of halvings from which rate limits aren't waited for.
+	// halvingsWithLimitWaits is the number of halvings after which events no longer wait for rate limits.
 	halvingsWithLimitWaits = 2
-	// sameBurst is how close together the events of one replay are read.
+	// sameBurst is how close together two events must have been read to count as part of one replay by Discord.
 	sameBurst = time.Second
 )
 
-// pace keeps the events of a copy's backlog apart.
+// pace keeps the events of a copy's backlog apart. It has two states: in time, and catching up.
 type pace struct {
-	catchUp *catchUp     // nil unless the copy works on a backlog
-	working []pacedEvent // the late events that may have work left, the oldest first
-	// readAt is when the last event with a time of its own was read, and readDelay how long that was after it was sent.
+	catchUp *catchUp     // nil while the copy is in time
+	working []pacedEvent // the paced events that may have work left, the oldest first
+	// readAt is when the cluster read the last event whose id tells its time, and readDelay is how long that was after
+	// Discord had first sent it. Both are in milliseconds.
 	readAt, readDelay int64
 }
 
-// catchUp is the time from a late event until the copy is in time again.
+// catchUp lasts from a late event until the copy is in time again.
 type catchUp struct {
 	began Time
-	// outage is how late the oldest event was then.
+	// outage is how late the oldest event was when the catch-up began.
 	outage time.Duration
-	// lateAt is when the last late event has begun, and limitedUntil when the rate limits end that it has used up.
-	lateAt, limitedUntil Time
-}
-
-type pacedEvent struct {
-	pos    uint64
-	sentAt int64 // Unix milliseconds
-	began  Time
-	// limitedUntil is how long its requests may have to wait for a rate limit.
+	// lastLateAt is when the copy last came to a late event.
+	lastLateAt Time
+	// limitedUntil is when the rate limits end that the catch-up has used up.
 	limitedUntil Time
 }
 
-// beginPaced reports whether an event may begin now. If so, it records that it does.
-func (c *Copy) beginPaced(e *Event) bool {
+// pacedEvent is an event that later events may have to wait for.
+type pacedEvent struct {
+	pos    uint64
+	sentAt int64 // when Discord first sent it, in Unix milliseconds
+	began  Time
+	// limitedUntil is until when the event's requests may have to wait for a rate limit.
+	limitedUntil Time
+}
+
+// beginPaced reports whether the pace lets an event begin now. If so, it records that the event begins.
+func (c *WorkerCopy) beginPaced(e *Event) bool {
 	if !c.settings.Pace {
 		return true
 	}
-	p, at := &c.pace, c.host.at
+	p := &c.pace
+	at := c.host.at
 	sentAt := p.sentAt(e.Entry)
 	delay := millis(at.Wall - sentAt)
-	waitedForStart := e.Pos <= c.takeover && !c.Standby // a standby takes over while its events are still in time
-	late := delay >= lateAfter || waitedForStart
-	if late {
+	// A standby takes over so quickly that the events which have waited for it are still in time.
+	waitedForStart := c.status.cameBeforeTakeover(e.Pos) && !c.Standby
+	if delay >= lateAfter || waitedForStart {
 		p.noteLate(delay, at.Now)
 	}
 	if earliest := p.earliestBeginning(sentAt, delay, at.Now); !c.host.due(earliest) {
-		p.beginCatchUp(at.Now) // the events behind it get late too
+		p.beginCatchUp(at.Now) // the events behind this one get late too
 		return false
 	}
-	if p.catchUp != nil && p.halvings(at.Now) < maxHalvings {
+	if p.isCatchingUp() && p.halvings(at.Now) < maxHalvings {
 		paced := pacedEvent{pos: e.Pos, sentAt: sentAt, began: at.Now, limitedUntil: p.catchUp.limitedUntil}
 		p.working = append(p.working, paced)
 		e.stream.order(orders{Pace: []uint64{e.Pos}})
@@ -86,33 +94,39 @@ func (c *Copy) beginPaced(e *Event) bool {
 	return true
 }
 
+// NoteRateLimit records that one of the copy's requests has used up a rate limit, which resets after some time.
+func (c *WorkerCopy) NoteRateLimit(resetAfter time.Duration) {
+	c.pace.noteRateLimit(resetAfter, c.now())
+}
+
+func (p *pace) isCatchingUp() bool { return p.catchUp != nil }
+
 func (p *pace) beginCatchUp(now Time) {
-	if p.catchUp == nil {
+	if !p.isCatchingUp() {
 		p.catchUp = &catchUp{began: now}
 	}
 }
 
 func (p *pace) noteLate(delay time.Duration, now Time) {
 	p.beginCatchUp(now)
-	p.catchUp.lateAt = now
-	// The first event of a replay may have no time of its own, so a later one may tell how long the outage was.
+	p.catchUp.lastLateAt = now
+	// The first event of a replay may have no time in its id, so only a later one may tell how long the outage was.
 	p.catchUp.outage = max(p.catchUp.outage, delay-(now-p.catchUp.began))
 }
 
-// reachedEnd is called when no event waits. New ones are still paced while the late ones may use up a rate limit.
+// reachedEnd is called when no event waits. The catch-up ends then, unless a late event may still be at work, or a rate
+// limit is still used up.
 func (p *pace) reachedEnd(now Time) {
-	if p.catchUp != nil && now >= max(p.catchUp.lateAt+longestPaceWait, p.catchUp.limitedUntil) {
+	if p.isCatchingUp() && now >= max(p.catchUp.lastLateAt+longestPaceWait, p.catchUp.limitedUntil) {
 		p.catchUp = nil
 	}
 }
 
-// NoteRateLimit records that a request has used up a rate limit for a time. Catching up does that where users didn't,
-// and a quick command then waits for seconds between its read and its save. Libraries wait in queues of their own, so
-// nothing tells which command does.
-func (c *Copy) NoteRateLimit(resetAfter time.Duration) {
-	p := &c.pace
-	now := c.host.at.Now
-	if p.catchUp == nil || p.halvings(now) >= halvingsWithLimitWaits || resetAfter > longestLimitWait {
+// noteRateLimit makes later events wait for a rate limit. Catching up uses up limits that the users themselves didn't
+// reach, and a quick command then waits for seconds between its read and its save. Libraries wait in queues of their
+// own, so the node can't tell which command waits, and assumes that each recent one does.
+func (p *pace) noteRateLimit(resetAfter time.Duration, now Time) {
+	if !p.isCatchingUp() || p.halvings(now) >= halvingsWithLimitWaits || resetAfter > longestLimitWait {
 		return
 	}
 	until := now + resetAfter
@@ -124,9 +138,9 @@ func (c *Copy) NoteRateLimit(resetAfter time.Duration) {
 	}
 }
 
-// sentAt returns when Discord has first sent an event, in Unix milliseconds. The time of reading doesn't tell that
-// after a node's absence, when Discord replays its events in one burst. Messages and interactions have the time in
-// their ids. Any other event is taken to be as late as the last of those in its burst.
+// sentAt returns when Discord first sent an event, in Unix milliseconds. The time at which the cluster read the event
+// doesn't tell that after an outage, when Discord replays the missed events in one burst. Messages and interactions
+// have the time in their ids. Any other event is taken to be as late as the last message or interaction of its burst.
 func (p *pace) sentAt(e *fsm.Entry) int64 {
 	if e.Type == discord.EventMessageCreate || e.Type == discord.EventInteractionCreate {
 		if id := discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "id"))); id != 0 {
@@ -140,24 +154,26 @@ func (p *pace) sentAt(e *fsm.Entry) int64 {
 	return e.At
 }
 
-// earliestBeginning returns when an event that is late by delay may begin, unless those before it get idle sooner.
+// earliestBeginning returns when an event may begin, unless the events before it run out of work sooner. Discord first
+// sent the event at sentAt, which is delay ago.
 func (p *pace) earliestBeginning(sentAt int64, delay time.Duration, now Time) (earliest Time) {
 	p.working = slices.DeleteFunc(p.working, func(e pacedEvent) bool {
 		return now-max(e.began, e.limitedUntil) >= longestPaceWait
 	})
 	halvings := p.halvings(now)
-	// A wait of more than half of the time may only use up time that has been gained. So it ends when the event would
-	// be due at a steady speed.
+	// An event may always wait for half of the time since the earlier one. A longer wait may only use up time that the
+	// catch-up has gained. So it ends when the event would be due if the backlog were replayed at a steady speed.
 	var atTwiceTheSpeed, atTheOriginalSpeed Time
 	if c := p.catchUp; c != nil {
-		sinceFirst := c.outage + (now - c.began) - delay // when it was sent, counted from the oldest event
+		sinceFirst := c.outage + (now - c.began) - delay // from the backlog's oldest event to this one, at Discord
 		atTheOriginalSpeed = c.began + sinceFirst
 		if halvings == 0 {
 			atTwiceTheSpeed = c.began + paceSlack + sinceFirst/2
 		}
 	}
 	for _, earlier := range p.working {
-		apart := millis(sentAt - earlier.sentAt).Abs() // the replays of two shards each begin at the outage
+		// The time can run backwards, since the replay of each shard begins at the start of the outage.
+		apart := millis(sentAt - earlier.sentAt).Abs()
 		apart >>= halvings
 		half := min(apart/2, longestPaceWait)
 		if half < shortestPaceWait {
@@ -172,14 +188,14 @@ func (p *pace) earliestBeginning(sentAt int64, delay time.Duration, now Time) (e
 
 // halvings returns how often the waits have been halved because catching up takes long.
 func (p *pace) halvings(now Time) int64 {
-	if p.catchUp == nil {
+	if !p.isCatchingUp() {
 		return 0
 	}
 	period := min(max(p.catchUp.outage, shortestHalvingPeriod), longestHalvingPeriod)
 	return int64((now - p.catchUp.began) / period)
 }
 
-// remove forgets the events that have no work left.
-func (p *pace) remove(idle []uint64) {
-	p.working = slices.DeleteFunc(p.working, func(e pacedEvent) bool { return slices.Contains(idle, e.pos) })
+// noteIdle records that the events at some positions have no work left, so that nothing waits for them any more.
+func (p *pace) noteIdle(positions []uint64) {
+	p.working = slices.DeleteFunc(p.working, func(e pacedEvent) bool { return slices.Contains(positions, e.pos) })
 }

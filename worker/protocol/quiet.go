@@ -5,70 +5,85 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/worker/link"
 )
 
-// A restart ends what the old copy has in memory: menus, forms, questions and music. So it waits until none of them
-// has been used for a while. Waiting until none is open would rarely end.
+// A restart ends what the old copy has in memory: menus, forms, questions and music. So a restart waits for a quiet
+// moment, when none of them has been used for a while. It doesn't wait until none is open, which may never happen.
 
-// QuietAfter is how long nothing must have been used.
+// QuietAfter is how long nothing must have been used for a moment to count as quiet.
 const QuietAfter = 30 * time.Second
 
-// quiet is what a copy knows of its users, and of the restart that waits for them.
-type quiet struct {
+// quietWait is a copy's side of a restart's wait for a quiet moment. The replicated state has the other side
+// (fsm.Consumer.Quiet).
+type quietWait struct {
+	// inUseUntil is QuietAfter after the last use of a menu, a form or a question.
 	inUseUntil Time
-	// waitVersion is that of the last restart that has waited, and waitEnd the latest end of its wait.
-	waitVersion uint64
-	waitEnd     Time
-	useCall     *Call
-	// hurried means that the copy ends for a restart that wasn't to wait. Its drain then waits for no user either.
+	// version identifies the last restart that has waited for this copy. Its wait ends at deadline at the latest.
+	version  uint64
+	deadline Time
+	// call is the last proposal that tells the state what the restart waits for.
+	call *Call
+	// hurried means that the copy drains for a restart that was told not to wait. The drain then doesn't wait for
+	// users either.
 	hurried bool
 }
 
-// NoteUse records that a user has got, or has used, a menu, a form or a question.
-func (c *Copy) NoteUse() { c.inUseUntil = c.host.at.Now + QuietAfter }
-
-// checkQuiet tells the state what a restart waits for, and when the wait is over.
-func (c *Copy) checkQuiet(v *view, me *fsm.Copy) {
-	restarted := me.DrainLimit == fsm.NoDrainLimit && me.Version < v.consumer.Version
-	c.hurried = v.mayWait && restarted && c.waitVersion != v.consumer.Version
-	wait := v.consumer.Quiet
-	now := c.host.at.Now
-	if !c.host.committed(c.useCall) || wait.Copy != c.ID {
-		return
-	}
-	if c.waitVersion != wait.Version {
-		c.waitVersion = wait.Version
-		c.waitEnd = now + c.longestWait(wait.Limit)
-	}
-	inUse := ""
-	if !c.host.due(c.waitEnd) {
-		inUse = c.whatIsInUse()
-	}
-	if inUse == "" || inUse != wait.For {
-		c.useCall = c.host.propose(&fsm.ReportUse{
-			ConsumerRef: c.Ref, ID: c.ID, Version: wait.Version,
-			For: inUse, Until: c.host.at.Wall + (c.waitEnd - now).Milliseconds(),
-		})
+// begin sets the deadline when the copy first sees that the restart with a version waits for it.
+func (w *quietWait) begin(version uint64, now Time, longest time.Duration) {
+	if w.version != version {
+		w.version = version
+		w.deadline = now + longest
 	}
 }
 
-func (c *Copy) longestWait(limit fsm.WaitLimit) time.Duration {
-	switch {
-	case limit != fsm.DefaultWait:
-		return millis(int64(limit))
-	case c.settings.Overlap: // the copy lingers instead
-		return 0
+// waitsFor says, in words for the status, what the restart still waits for; "" if the wait is over. voiceGuilds is the
+// number of voice channels that the bot is in.
+func (w *quietWait) waitsFor(h *Host, voiceGuilds int) string {
+	if h.due(w.deadline) {
+		return ""
 	}
-	return millis(c.settings.QuietTimeoutMS)
-}
-
-// whatIsInUse says that for people; "" for nothing.
-func (c *Copy) whatIsInUse() string {
-	if guilds := c.voiceGuilds(); guilds > 0 {
-		return "the bot is in " + plural.Of(guilds, "voice channel")
+	if voiceGuilds > 0 {
+		return "the bot is in " + plural.Of(voiceGuilds, "voice channel")
 	}
-	if !c.host.due(c.inUseUntil) {
+	if !h.due(w.inUseUntil) {
 		return "a menu, form or question was used in the last " + QuietAfter.String()
 	}
 	return ""
+}
+
+// longestQuietWait returns how long a restart with a limit may wait.
+func longestQuietWait(limit fsm.WaitLimit, settings *link.Settings) time.Duration {
+	if limit != fsm.DefaultWait {
+		return millis(int64(limit))
+	}
+	if settings.Overlap { // the old copy lingers for its users instead
+		return 0
+	}
+	return millis(settings.QuietTimeoutMS)
+}
+
+// NoteUse records that a user has got, or has used, a menu, a form or a question.
+func (c *WorkerCopy) NoteUse() { c.quietWait.inUseUntil = c.now() + QuietAfter }
+
+// checkQuietWait tells the replicated state what a restart waits for, and when the wait is over.
+func (c *WorkerCopy) checkQuietWait(v *view) {
+	w := &c.quietWait
+	drainsForRestart := v.me.DrainLimit == fsm.NoDrainLimit && v.me.Version < v.consumer.Version
+	restartHasWaited := w.version == v.consumer.Version
+	restartsCanWait := v.state.Allows(fsm.KindReportUse)
+	w.hurried = drainsForRestart && restartsCanWait && !restartHasWaited
+
+	recorded := v.consumer.Quiet
+	if !c.host.committed(w.call) || recorded.Copy != c.ID {
+		return
+	}
+	w.begin(recorded.Version, c.now(), longestQuietWait(recorded.Limit, &c.settings))
+	waitsFor := w.waitsFor(c.host, c.voice.countGuilds(c.now()))
+	if waitsFor == "" || waitsFor != recorded.For {
+		w.call = c.host.propose(&fsm.ReportUse{
+			ConsumerRef: c.Ref, ID: c.ID, Version: recorded.Version,
+			For: waitsFor, Until: c.host.at.Wall + (w.deadline - c.now()).Milliseconds(),
+		})
+	}
 }

@@ -34,7 +34,7 @@ func TestRestartWaitsUntilNothingIsUsed(t *testing.T) {
 			r := newRigWith(tc.settings)
 			c := r.serve()
 			if tc.voice {
-				c.voice[1] = voiceState{joined: true}
+				c.voice.set(1, voiceState{joined: true})
 			}
 			c.Handle(nil, link.Message{Op: link.OpUsed})
 			r.run(max(0, -tc.usedFor))

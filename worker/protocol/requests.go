@@ -6,44 +6,52 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Why a copy's request or connection is refused. After ErrNotFresh a request waits, and asks again.
+// This file decides whether a worker's REST request may go to Discord.
+
+// The reasons for which a copy's request or connection is refused.
 var (
-	ErrStopped  = errors.New("this worker process is being stopped")
-	ErrStandby  = errors.New("this worker process is a standby, and may send only read requests until it takes over")
+	ErrStopped = errors.New("this worker process is being stopped")
+	ErrStandby = errors.New("this worker process is a standby, and may send only read requests until it takes over")
+	// ErrNotFresh means that the node doesn't know whether the copy has been replaced. The request has to wait, and
+	// its caller asks again.
 	ErrNotFresh = errors.New("the node isn't fresh")
 )
 
-// Admit returns the running event that a request names, or nil.
-func (c *Copy) Admit(pos uint64) (*Event, error) {
-	c.contacted = true
-	c.busyAt = c.host.at.Now
-	i, ok := c.find(pos)
-	switch {
-	case !ok:
-		return nil, nil
-	case c.phase != serving:
-		return nil, c.open[i].Refuse()
+// Admit is called when a request arrives. pos is the position of the event that the request names. Admit returns that
+// event, or nil if the copy doesn't run it. It refuses the request if the event is left to the next copy.
+func (c *WorkerCopy) Admit(pos uint64) (*Event, error) {
+	c.processes.noteContact()
+	c.lingering.busyAt = c.now()
+	e := c.events.runningAt(pos)
+	if e != nil && !c.isServing() {
+		return nil, e.Refuse()
 	}
-	return c.open[i], nil
+	return e, nil
 }
 
-// Gate returns why a request must not write now, or nil. e is what Admit has returned. A standby may only make the
-// requests that are early: those that bots make before they log in.
-func (c *Copy) Gate(at Moment, state *fsm.State, e *Event, early bool) error {
-	if !c.supervisor.fresh(at) {
+// Gate is called just before a request that writes is sent. It returns why the request must not be sent now, or nil.
+// e is what Admit has returned. standbyMaySend is true for the requests that bots make before they log in, such as the
+// registration of their commands.
+//
+// A copy that stops as planned may still send requests that belong to no event, such as a goodbye message.
+func (c *WorkerCopy) Gate(at Moment, state *fsm.State, e *Event, standbyMaySend bool) error {
+	if !c.supervisor.isFresh(at) {
 		return ErrNotFresh
 	}
-	me, there := consumerOf(state, c.Ref).Copy(c.ID)
-	switch {
-	case !there, me.Crashed, e != nil && c.phase != serving:
+	me, listed := consumerOf(state, c.Ref).Copy(c.ID)
+	eventIsLeftToNextCopy := e != nil && !c.isServing()
+	if !listed || me.Crashed || eventIsLeftToNextCopy {
 		return ErrStopped
-	case me.Standby && !me.Serves() && !c.served && !early:
+	}
+	waitsAsStandby := me.Standby && !me.Serves() && !c.status.hasServed
+	if waitsAsStandby && !standbyMaySend {
 		return ErrStandby
 	}
 	return nil
 }
 
-// Refuse records that a request has failed since its copy stops, and returns the error for it.
+// Refuse records that a request of the event has failed because its copy stops, and returns the error for that request.
+// The event then stays unfinished, and runs again in the next copy.
 func (e *Event) Refuse() error {
 	e.refused = true
 	return ErrStopped

@@ -1,101 +1,98 @@
 package protocol
 
-import (
-	"fmt"
-	"slices"
-	"time"
+import "github.com/botnode/botnode/worker/link"
 
-	"github.com/botnode/botnode/worker/link"
-)
+// An event that a copy leaves unfinished usually runs again in the next copy. This file has the exceptions: the events
+// that are reported as finished although they may still be running.
+
+// runStage is what the add-on has reported about a running event. It only rises.
+type runStage uint8
 
 const (
-	// blockedAfter is how long a program may leave a ping unanswered before the log says so.
-	blockedAfter = 10 * time.Second
-	// hungAfter is when it is restarted, unless an event may take longer.
-	hungAfter = 5 * time.Minute
+	// runUnreported means that the add-on has said nothing. The event may have begun, or may wait in the program.
+	runUnreported runStage = iota
+	// runBegun means that the event's listeners are known to have been called.
+	runBegun
+	// runFinal means that a second run would do harm or fail again: a listener waits for a user, has thrown, or ends
+	// the process. The event is reported as finished when its copy stops.
+	runFinal
+	// runFinalAndReported is runFinal for an event that is reported as finished at once. It may wait for its user for
+	// minutes, and if the node died meanwhile, nobody could report it any more.
+	runFinalAndReported
 )
 
 // rerun is what decides whether an unfinished event runs again in the next copy.
 type rerun struct {
-	// confirm means that the add-on tells when the event begins. That costs a message, so it is asked for only where
-	// a crash must tell an event that ran from one that waited.
-	confirm bool
-	began   bool // its listeners are known to have been called
-	final   bool // it has begun to wait for a user, has thrown, or ends the process
-	early   bool // it may go on for long, so the cluster is told at once, in case the node dies
+	stage runStage
+	// askedToConfirm means that the add-on was asked to report when the event begins.
+	askedToConfirm bool
 }
 
-// noteRun takes an add-on's word about a running event.
-func (c *Copy) noteRun(m link.Message) {
-	i, ok := c.find(m.Event)
-	if !ok || c.open[i].refused { // then its error is botnode's doing
+func (r *rerun) raise(stage runStage) { r.stage = max(r.stage, stage) }
+
+// mayHaveBegun is false only if the add-on was asked to report the event's beginning, and hasn't.
+func (r *rerun) mayHaveBegun() bool { return r.stage >= runBegun || !r.askedToConfirm }
+
+func (e *Event) isFinal() bool { return e.rerun.stage >= runFinal }
+
+// hasBegun reports whether the event is known to have begun. If no confirmation was asked for, it is enough that the
+// program has read the event.
+func (e *Event) hasBegun() bool {
+	if e.rerun.stage >= runBegun {
+		return true
+	}
+	wasRead := e.nextPing <= e.stream.lastPong
+	return e.isRunning() && wasRead && !e.rerun.askedToConfirm
+}
+
+// handleRunReport takes a link.OpBegan, link.OpFinal or link.OpError.
+func (c *WorkerCopy) handleRunReport(m link.Message) {
+	e := c.events.runningAt(m.Event)
+	if e == nil || e.refused { // the error of a refused event is caused by botnode, not by the event
 		return
 	}
-	e := c.open[i]
-	e.began = true
-	e.final = e.final || m.Op != link.OpBegan
-	c.dirty = true
-	if m.Op == link.OpFinal && !e.early && !c.settings.KeepFinal && (!m.Exits || !c.onTrial) {
-		e.early = true
-		c.urgent = true
+	c.reports.progressChanged = true
+	if m.Op == link.OpBegan {
+		e.rerun.raise(runBegun)
+		return
+	}
+	e.rerun.raise(runFinal)
+	crashesOnTrial := m.Exits && c.trial.releaseInDoubt
+	reportsAtOnce := m.Op == link.OpFinal && !c.settings.KeepFinal && !crashesOnTrial
+	if reportsAtOnce && e.rerun.stage != runFinalAndReported {
+		e.rerun.raise(runFinalAndReported)
+		c.reports.progressIsAwaited = true
 	}
 }
 
-// isLastRun reports whether the cluster is told that an event is finished, though it may still be running.
-func (c *Copy) isLastRun(e *Event) bool {
-	if c.settings.Reruns == link.RerunsAlways || c.plain || !c.confirms {
+// isLastRun reports whether the cluster is told that an event is finished, although the event may still be running. No
+// other copy runs the event then.
+func (c *WorkerCopy) isLastRun(e *Event) bool {
+	if c.settings.Reruns == link.RerunsAlways || !c.addons.reportBeginsAndLogouts() {
 		return false
 	}
-	return e.early || e.final && c.phase != serving && (!c.onTrial || c.end.why == "") ||
-		e.hasBegun() && (c.end.givesUp || c.settings.Reruns == link.RerunsNever)
-}
-
-func (e *Event) hasBegun() bool { return e.began || e.running && e.ping <= e.stream.pong && !e.confirm }
-
-// giveUp stops the copy, and ends the events that have begun. Any of those before a blocked program's unanswered ping
-// may be the one that blocks, so they all count as begun.
-func (c *Copy) giveUp(why string) {
-	blocked := c.host.at.Now-c.probedAt >= youngFor
-	for _, e := range c.open {
-		e.began = e.began || blocked && e.running && !e.confirm && e.ping <= c.probe
+	if e.rerun.stage == runFinalAndReported {
+		return true
 	}
-	c.halt(end{why: why, givesUp: true})
-}
-
-// anyRunning reports whether a running event matches.
-func (c *Copy) anyRunning(match func(*Event) bool) bool {
-	return slices.ContainsFunc(c.open, func(e *Event) bool { return e.running && match(e) })
-}
-
-func (c *Copy) isSlow(e *Event) bool { return c.host.at.Now-e.begun >= youngFor }
-
-func (c *Copy) owesPong() bool {
-	return slices.ContainsFunc(c.streams, func(s *Stream) bool { return s.pong < c.probe })
-}
-
-func (c *Copy) isBlocked() bool { return c.blocked && c.owesPong() }
-
-// checkBlocked pings a program that lingers or has a slow event, and notices when its event loop doesn't answer.
-func (c *Copy) checkBlocked() {
-	now := c.host.at.Now
-	limit := millis(c.settings.EventTimeoutMS)
-	if c.supervisor == nil || !c.following {
-		return
+	// If a release on trial crashes, its events get another chance, at last in the release before it.
+	crashedOnTrial := c.trial.releaseInDoubt && c.shutdown.isUnplanned()
+	if e.isFinal() && !c.isServing() && !crashedOnTrial {
+		return true
 	}
-	unanswered := c.owesPong()
-	switch silent := now - c.probedAt; {
-	case !c.supervisor.fresh(c.host.at): // the program is paused
-		c.probedAt = now
-	case !unanswered && silent >= beatEvery && (c.lingers || c.anyRunning(c.isSlow)):
-		c.probe = c.sendPing()
-		c.probedAt = now
-		c.blocked = false
-	case !unanswered, silent < blockedAfter:
-	case !c.blocked:
-		c.blocked = true
-		c.host.emit(Blocked{Copy: c.ID, For: silent})
-	case silent >= max(limit, hungAfter):
-		c.giveUp(fmt.Sprintf("the program was blocked for %v, and read no event; "+
-			"if it needs that long, raise --worker-event-timeout", silent.Round(time.Second)))
+	noBegunEventRunsAgain := c.shutdown.cause == causeGivenUp || c.settings.Reruns == link.RerunsNever
+	return noBegunEventRunsAgain && e.hasBegun()
+}
+
+// giveUp stops the copy without waiting for its running events. Those that have begun don't run again.
+func (c *WorkerCopy) giveUp(why string) {
+	// A blocked program can't say which events have begun. Any event that was sent before the unanswered ping may be
+	// the one that blocks it, so all of those count as begun.
+	if mayBeBlocked := c.now()-c.probe.sentAt >= youngFor; mayBeBlocked {
+		for _, e := range c.events.all {
+			if e.isRunning() && !e.rerun.askedToConfirm && e.nextPing <= c.probe.ping {
+				e.rerun.raise(runBegun)
+			}
+		}
 	}
+	c.halt(causeGivenUp, why)
 }

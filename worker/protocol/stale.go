@@ -8,89 +8,111 @@ import (
 	"github.com/botnode/botnode/internal/deferral"
 )
 
-// staleAfter is the age at which an interaction can't be answered any more. Discord allows three seconds.
+// Discord accepts the first answer to an interaction for three seconds only. After that the user has seen an error, and
+// a program that ran the interaction would do its work and then fail. So a copy skips such a stale interaction, unless
+// it was answered or deferred in time.
+
+// staleAfter is the age at which an interaction can no longer get its first answer in time.
 const staleAfter = 2800 * time.Millisecond
 
-// syncWithin bounds one attempt to learn of the deferrals that other nodes have committed.
-const syncWithin = 5 * time.Second
-
-// isStale reports whether an event is an interaction that is too old for a first answer, by the applied state.
-func (c *Copy) isStale(v *view, e *fsm.Entry) bool {
+// isStale reports whether an event is an interaction that is too old to run, judging by the state that this node has
+// applied. knownAsAnswered means that the caller knows of a first answer which the consumer may not have recorded.
+func (c *copyBase) isStale(v *view, e *fsm.Entry, knownAsAnswered bool) bool {
 	if e.Type != discord.EventInteractionCreate {
 		return false
 	}
-	was, _ := v.consumer.Opened(e.Pos)
-	answered := was.Answered
-	var r deferral.Record
+	age := millis(c.host.at.Wall - e.At)
+	if earlier, _ := v.consumer.Opened(e.Pos); earlier.Answered || knownAsAnswered {
+		return age >= millis(fsm.InteractionLife)
+	}
 	if in := c.interaction(e); in != nil {
-		r = v.bot.Deferral(in.name)
-		answered = answered || (in.answered && c.supervisor != nil)
+		if record := v.bot.Deferral(in.recordName); record.MayBeDeferred() {
+			return age >= deferredLife
+		}
 	}
-	limit := staleAfter.Milliseconds()
-	switch {
-	case answered || (r.Outcome == deferral.Preceded && c.supervisor != nil):
-		limit = fsm.InteractionLife
-	case r.MayBeDeferred():
-		limit = deferredLife.Milliseconds()
-	}
-	return c.host.at.Wall-e.At >= limit
+	return age >= staleAfter
 }
 
-// skipStale is isStale, and counts the interaction as skipped.
-func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
-	if !c.isStale(v, e) {
+// skip counts a stale interaction as skipped. workerWasDown means that no copy served when the interaction came.
+func (c *copyBase) skip(e *fsm.Entry, workerWasDown bool) {
+	c.reports.counters.Stale++
+	c.reports.progressChanged = true
+	c.host.emit(Skipped{Copy: c.ID, Entry: e, WorkerDown: workerWasDown})
+}
+
+// isStaleForWorker is isStale with what else the node knows of a worker's answers: those that went through this node,
+// and those that reached Discord just before a node's deferral did.
+func (c *WorkerCopy) isStaleForWorker(v *view, e *fsm.Entry) bool {
+	answered := false
+	if in := c.interaction(e); in != nil {
+		answered = in.answered || v.bot.Deferral(in.recordName).Outcome == deferral.Preceded
+	}
+	return c.isStale(v, e, answered)
+}
+
+// skipIfStale skips an event if it is a stale interaction, and reports whether it has.
+func (c *WorkerCopy) skipIfStale(v *view, e *fsm.Entry) bool {
+	if !c.isStaleForWorker(v, e) {
 		return false
 	}
-	c.counters.Stale++
-	c.host.emit(Skipped{Copy: c.ID, Entry: e, WorkerDown: c.supervisor != nil && e.Pos <= c.takeover})
-	c.dirty = true
+	c.skip(e, c.status.cameBeforeTakeover(e.Pos))
 	return true
 }
 
-// mayHaveUnseenDeferral reports whether an interaction looks stale, though another node may have deferred it: this
-// node may be seconds behind the log. The copy holds such an event until that is known. Later events don't wait for it,
-// or a stream of them could keep the copy three seconds behind for good.
-func (c *Copy) mayHaveUnseenDeferral(v *view, e *fsm.Entry) bool {
+// mayHaveUnseenDeferral reports whether an interaction looks stale, although another node may have deferred it. This
+// node may be seconds behind the log, and then has not applied the deferral's record yet. The copy holds such an event
+// until the node knows. Later events don't wait for it, or a steady stream of commands could keep the copy three
+// seconds behind for good.
+func (c *WorkerCopy) mayHaveUnseenDeferral(v *view, e *fsm.Entry) bool {
 	in := c.interaction(e)
-	if in == nil || c.plain || !v.consumer.Defers || !c.isStale(v, e) || v.bot.Deferral(in.name).Type != 0 {
+	if in == nil || !c.addons.reportEvents() || !v.consumer.Defers {
+		return false
+	}
+	hasRecord := v.bot.Deferral(in.recordName).Type != 0
+	if hasRecord || !c.isStaleForWorker(v, e) {
 		return false
 	}
 	if kind, _ := in.Guess(v.bot.History(in.Command)); kind == 0 {
-		return false // no node defers it
+		return false // no node defers an interaction of this kind
 	}
 	h := c.host
 	lastChance := h.at.Now - millis(h.at.Wall-e.At) + answerWindow
 	return !h.hasAppliedAllOf(lastChance)
 }
 
-// logSync is how a host learns that its applied state is complete up to some time.
+// syncWithin bounds one attempt to catch up with the log.
+const syncWithin = 5 * time.Second
+
+// logSync is how a host learns that it has applied everything that was committed up to some time.
 type logSync struct {
-	call    *Call
-	began   Time // of call
-	done    bool // a call has succeeded
-	upTo    Time // when the last successful call began
-	retryAt Time
+	// call is the Sync that is under way, or nil. It began at callBeganAt.
+	call        *Call
+	callBeganAt Time
+	// hasSucceeded means that a Sync has succeeded. The last such Sync began at completeUpTo.
+	hasSucceeded bool
+	completeUpTo Time
+	retryAt      Time
 }
 
-// hasAppliedAllOf reports whether the applied state has all that was committed by a time. If that isn't known, it finds
-// out for a later Step.
+// hasAppliedAllOf reports whether this node has applied all that was committed by the time t. If that isn't known yet,
+// it asks for a Sync, so that a later Step knows.
 func (h *Host) hasAppliedAllOf(t Time) bool {
 	s := &h.logSync
 	switch {
 	case s.call.succeeded():
-		s.done = true
-		s.upTo = s.began
+		s.hasSucceeded = true
+		s.completeUpTo = s.callBeganAt
 		s.call = nil
 	case s.call.failed():
 		s.retryAt = h.at.Now + RetryAfter
 		s.call = nil
 	}
-	if s.done && s.upTo >= t {
+	if s.hasSucceeded && s.completeUpTo >= t {
 		return true
 	}
 	if s.call == nil && h.due(max(t, s.retryAt)) {
 		s.call = &Call{}
-		s.began = h.at.Now
+		s.callBeganAt = h.at.Now
 		h.emit(Sync{Call: s.call, Within: syncWithin})
 	}
 	return false

@@ -3,58 +3,55 @@ package protocol
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
 
-// SupervisorRights are what a client key needs to run a worker.
+// SupervisorRights are the rights that a client key needs to run a worker.
 const SupervisorRights = fsm.RightEvents | fsm.RightREST | fsm.RightCatchUp
 
-// freshFor is how long one look at the node's contact counts. After a longer pause the process may have been
-// suspended, and its copies replaced.
-const freshFor = time.Second
-
-// Key is the client key of a supervisor in another process. It is empty for the node's own.
+// Key is the client key of a remote supervisor, that is, of `botnode run`. It is empty for the node's own supervisor.
 type Key struct {
 	Bot  string
 	Hash [32]byte
 }
 
-// Supervisor is the node's side of the link to a worker.Supervisor. It keeps one copy offered.
+// linkState is the state of the link to a supervisor.
+type linkState uint8
+
+const (
+	linkOpen linkState = iota
+	// linkClosed means that the link has ended, and the supervisor's offer has yet to be withdrawn.
+	linkClosed
+	// linkOver means that the host can drop the supervisor.
+	linkOver
+)
+
+// Supervisor is the node's side of the link to a worker.Supervisor, the code that starts and signals a worker's
+// processes. It keeps one copy offered to the cluster (offer.go), starts that copy when the replicated state says so,
+// sends the beats that let the copies run (beats.go), and has them replaced when the supervisor stops (leave.go).
 type Supervisor struct {
-	host     *Host
-	conn     Conn
-	key      Key
-	settings link.Settings
-	ref      fsm.ConsumerRef
-	copies   []*Copy
-	call     *Call // what the offer or the leave waits for
-	closed   bool  // the link has ended
-	over     bool  // and the offer is withdrawn
+	host      *Host
+	conn      Conn
+	key       Key
+	settings  link.Settings
+	ref       fsm.ConsumerRef
+	linkState linkState
 
-	freshUntil Time
-	lookedAt   Time // when the last beat was begun
-	beatAt     Time
-	sync       *Call
-
-	user       discord.Snowflake // the bot's
-	offer      uint64            // 0 for none
-	offered    bool              // the state has had the offer
+	copies []*WorkerCopy
+	// botUser is the bot's user id; 0 while it isn't known.
+	botUser discord.Snowflake
+	// call is the one action that the offer or the leave waits for.
+	call *Call
+	// hazardCall is the last proposal of reportHazard.
 	hazardCall *Call
-	version    uint64 // the consumer's
-	backoff    time.Duration
-	notBefore  Time // of the next offer
-	recovered  bool // a copy has run well since the last failure
 
-	leaves   int        // how often it has sent leave
-	evicted  bool       // the node stops
-	left     leaveScope // the widest Leave that is committed
-	leaveAt  Time       // the earliest time for the next one
-	vacant   bool       // it is leaving or evicted, and has no copy or offer left
-	toldLeft bool
+	beats   beats
+	offer   offer
+	backoff backoff
+	leave   leave
 }
 
 // Connect takes a supervisor's link after its hello. It returns nil if the host is closed.
@@ -69,140 +66,88 @@ func (h *Host) Connect(conn Conn, key Key, settings link.Settings) *Supervisor {
 	return s
 }
 
-// Handle takes a message of the supervisor.
+// Handle takes a message from the supervisor.
 func (s *Supervisor) Handle(m link.Message) {
 	switch m.Op {
 	case link.OpEnded:
-		if i := slices.IndexFunc(s.copies, func(c *Copy) bool { return c.ID == m.Copy }); i >= 0 {
-			s.copies[i].lastLines = m.LastLines
-			s.copies[i].ended(cmp.Or(m.Why, "the worker exited"), true)
+		if i := slices.IndexFunc(s.copies, func(c *WorkerCopy) bool { return c.ID == m.Copy }); i >= 0 {
+			s.copies[i].processesExited(exit{
+				description: cmp.Or(m.Why, "the worker exited"), withZero: m.ExitedWithZero(), lastLines: m.LastLines,
+			}, causeFault)
 		}
 	case link.OpLeave:
-		s.leaves++
+		s.leave.requests++
 	}
 }
 
-// Disconnected records that the link has ended. The supervisor then kills its copies.
+// Disconnected records that the link has ended. The supervisor kills its copies when it notices that.
 func (s *Supervisor) Disconnected() {
-	s.host.cancel(s.call, s.sync, s.hazardCall)
-	s.closed = true
+	s.host.cancel(s.call, s.beats.sync, s.hazardCall)
+	s.linkState = linkClosed
 	s.call = nil
 }
 
-func (s *Supervisor) remote() bool { return s.key.Bot != "" }
+// isRemote reports whether the supervisor runs in another process than the node, as `botnode run` does.
+func (s *Supervisor) isRemote() bool { return s.key.Bot != "" }
 
 func (s *Supervisor) send(m link.Message) { s.host.emit(Send{s.conn, m}) }
 
 func (s *Supervisor) step(state *fsm.State) {
-	if s.closed {
+	if s.linkState != linkOpen {
 		s.withdraw()
 		return
 	}
-	s.beat(state)
+	s.sendBeat(state)
 	if s.call.pending() {
 		return
 	}
 	s.takeResult()
 	consumer := consumerOf(state, s.ref)
-	if active, ok := consumer.Active(); ok && active.Node == s.host.Self && active.Supervisor == s.settings.Supervisor {
-		s.reportHazard(state, &active) // it may have started under rules that have no hazards
+	if active, ok := consumer.Active(); ok && s.runs(&active) {
+		s.reportHazard(state, &active) // the copy may have started before the cluster's rules had hazards
 	}
-	if s.offered {
+	if s.offer.recorded {
 		s.followOffer(state, consumer)
 	}
-	if consumer.Version != s.version { // whoever asks for a restart has changed something
-		s.version = consumer.Version
-		s.backoff = 0
-		s.notBefore = 0
+	s.backoff.noteVersion(consumer.Version)
+	if s.leave.isWanted() {
+		s.stepLeave(consumer)
+		return
 	}
-	switch {
-	case s.leaves > 0 || s.evicted:
-		s.leave(consumer)
-	case !s.fresh(s.host.at) || !s.host.due(s.notBefore):
-	case s.needsSetUp(state):
-		s.setUp()
-	case !s.offered:
+	if !s.isFresh(s.host.at) || !s.host.due(s.backoff.nextOfferAt) {
+		return
+	}
+	if s.needsSetUp(state) {
+		s.proposeSetUp()
+	} else if !s.offer.recorded {
 		s.makeOffer(state)
 	}
 }
 
-// takeResult acts on the end of the last call.
+// runs reports whether a copy in the replicated state is this supervisor's, at this node.
+func (s *Supervisor) runs(record *fsm.Copy) bool {
+	return record.Node == s.host.Self && record.Supervisor == s.settings.Supervisor
+}
+
+// takeResult acts on the outcome of s.call, which has ended or is nil.
 func (s *Supervisor) takeResult() {
 	call := s.call
 	if call == nil {
 		return
 	}
 	s.call = nil
+	succeeded := call.succeeded()
 	switch cmd := call.cmd.(type) {
 	case *fsm.Leave:
-		s.leaveEnded(cmd, call.ok)
-		return
-	case *fsm.SetUpWorker:
-		if !call.succeeded() {
-			s.notBefore = s.host.at.Now + offerAgainAfter
-		}
+		s.takeLeaveResult(cmd, call.completed())
 		return
 	case *fsm.Offer:
-		s.offered = call.succeeded()
-	default:
-		s.user = call.User
+		s.offer.recorded = succeeded
+	case nil: // FetchUser proposes nothing
+		s.botUser = call.User
+		succeeded = call.User != 0
 	}
-	if !s.offered && call.User == 0 {
-		s.notBefore = s.host.at.Now + offerAgainAfter
+	if !succeeded {
+		s.backoff.nextOfferAt = s.host.at.Now + offerAgainAfter
 	}
-}
-
-// fresh reports whether the copies may act: the node is in contact, and knows whether they have been replaced.
-func (s *Supervisor) fresh(at Moment) bool { return at.Now < s.freshUntil && at.Contact }
-
-// beat sends the beats. A node that isn't fresh first applies what it has missed.
-func (s *Supervisor) beat(state *fsm.State) {
-	h := s.host
-	if s.sync.pending() || s.sync == nil && !h.due(s.beatAt) {
-		return
-	}
-	fresh := s.sync.succeeded()
-	switch {
-	case fresh:
-		s.killReplaced(consumerOf(state, s.ref))
-	case s.sync != nil:
-	case s.fresh(h.at):
-		s.lookedAt = h.at.Now
-		fresh = true
-	case h.at.Contact:
-		s.lookedAt = h.at.Now
-		s.freshUntil = 0
-		s.sync = &Call{}
-		h.emit(Sync{s.sync, freshFor / 2})
-		return
-	}
-	s.sync = nil
-	s.freshUntil = 0
-	s.beatAt = h.at.Now + RetryAfter
-	if fresh {
-		s.freshUntil, s.beatAt = s.lookedAt+freshFor, nextPeriod(h.at.Now, beatEvery)
-	}
-	h.due(s.beatAt)
-	s.send(link.Message{Op: link.OpBeat, Fresh: fresh})
-	if s.remote() && s.revoked(state) {
-		h.emit(Close{s.conn})
-	}
-}
-
-// killReplaced kills the copies that the state has dropped, before a beat lets them go on.
-func (s *Supervisor) killReplaced(consumer *fsm.Consumer) {
-	for _, c := range s.copies {
-		if _, there := consumer.Copy(c.ID); !there {
-			s.send(link.Message{Op: link.OpStop, Copy: c.ID, Kill: true, Why: whyRemoved})
-		}
-	}
-}
-
-func (s *Supervisor) revoked(state *fsm.State) bool {
-	b := state.Bot(s.key.Bot)
-	if b == nil {
-		return true
-	}
-	key, _ := b.ClientKeyOf(s.key.Hash)
-	return key.Rights&SupervisorRights != SupervisorRights
 }

@@ -6,20 +6,26 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// TrialTime is how long one copy of a new release has to serve until crashes no longer roll that back.
+// A newly deployed release is on trial. If it crashes during that time, the cluster goes back to the previous release.
+
+// TrialTime is how long one copy of a new release has to serve until the release has passed its trial.
 const TrialTime = 5 * time.Minute
 
-// trial is a copy's part in the trial of its release.
+// trial is what a copy knows about the trial of its release.
 type trial struct {
-	// onTrial means that an event which crashes the copy runs again, at last in another release.
-	onTrial  bool
-	endTrial *Call
+	// releaseInDoubt means that the release is on trial, or was replaced without having passed. A crash is then blamed
+	// on the release, and the event that caused it runs again.
+	releaseInDoubt bool
+	// passedCall is the last proposal that the release has passed.
+	passedCall *Call
 }
 
-func (c *Copy) checkTrial(v *view) {
-	c.onTrial = v.bot.Releases.InDoubt(c.Release)
-	passed := c.state == fsm.CopyActive && c.host.at.Now-c.activeAt >= TrialTime && !c.isBlocked()
-	if passed && v.bot.Releases.OnTrial(c.Release) && c.host.committed(c.endTrial) {
-		c.endTrial = c.host.propose(&fsm.EndTrial{ConsumerRef: c.Ref, ID: c.ID})
+// checkTrial proposes the end of the release's trial when the copy has served for long enough and is not blocked.
+func (c *WorkerCopy) checkTrial(v *view) {
+	releases := &v.bot.Releases
+	c.trial.releaseInDoubt = releases.InDoubt(c.Release)
+	passed := c.status.state == fsm.CopyActive && c.status.hasServedFor(TrialTime, c.now()) && !c.isBlocked()
+	if passed && releases.OnTrial(c.Release) && c.host.committed(c.trial.passedCall) {
+		c.trial.passedCall = c.host.propose(&fsm.EndTrial{ConsumerRef: c.Ref, ID: c.ID})
 	}
 }

@@ -21,14 +21,15 @@ func (r *rig) deploy(number uint64) {
 }
 
 // newTrial returns the copy of a release on trial, which runs the event 1.
-func newTrial() (*rig, *Copy) {
+func newTrial() (*rig, *WorkerCopy) {
 	r := newRig()
 	r.deploy(1)
 	r.exit(r.started[0])
 	r.run(time.Second)
 	c := r.serve()
-	c.confirms, c.running = true, 1
-	c.open = []*Event{{Entry: &fsm.Entry{Pos: 1}, stream: c.streams[0], running: true}}
+	c.addons.knowBeginsAndLogouts = true
+	c.events.running = 1
+	c.events.add(&Event{Entry: &fsm.Entry{Pos: 1}, stream: c.connections.streams[0], state: eventRunning})
 	return r, c
 }
 
@@ -37,7 +38,7 @@ func TestCrashLeavesItsEventToTheFix(t *testing.T) {
 	r.deploy(2)
 	c.Handle(nil, link.Message{Op: link.OpError, Event: 1})
 	r.exit(c)
-	if c.isLastRun(c.open[0]) {
+	if c.isLastRun(c.events.all[0]) {
 		t.Error("the event counts as finished")
 	}
 }
@@ -46,7 +47,7 @@ func TestBlockedCopyDoesNotPassItsTrial(t *testing.T) {
 	for _, blocked := range []bool{false, true} {
 		r, c := newTrial()
 		if !blocked {
-			c.done(1, 0)
+			c.finish(1, 0)
 		}
 		c.settings.EventTimeoutMS = time.Hour.Milliseconds()
 		r.run(TrialTime + time.Second)

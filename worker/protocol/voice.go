@@ -1,7 +1,6 @@
 package protocol
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -11,196 +10,150 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// A guild stays with the copy that has joined one of its voice channels. The gateway alone tells that, so it holds for
-// every voice library, and for Lavalink.
+const (
+	// joinWait is how long a request to join a voice channel counts as pending. Discord doesn't answer a request that
+	// it refuses.
+	joinWait = 10 * time.Second
+	// unsentJoinWait is how long a copy that loads beside the active one may have a request to join that is put off.
+	// After that the copy takes over although it is still loading: the program may be waiting for the connection, and
+	// libraries give up after some seconds.
+	unsentJoinWait = 2 * time.Second
+)
 
-// joinWait is how long a request to join counts. Discord doesn't answer one that it refuses.
-const joinWait = 10 * time.Second
+// voice follows which voice channels a copy has joined. It learns that from the gateway alone, from the copy's requests
+// (op 4) and Discord's answers. So it works with every voice library, and with Lavalink.
+type voice struct {
+	guilds map[discord.Snowflake]voiceState
 
-// unsentJoinWait is how long a copy that loads beside the active one has its request to join put off, before it takes
-// over all the same. It may be waiting for the connection, and libraries give up after some seconds.
-const unsentJoinWait = 2 * time.Second
+	// searchedTo is the position up to which the journal was searched for voice events to send ahead.
+	searchedTo uint64
+	// sentAhead has the positions of the events that were sent ahead, each with the number of the ping that follows it.
+	sentAhead map[uint64]uint64
+}
 
-// voiceState is a copy's in one guild.
+// voiceState is a copy's voice connection in one guild.
 type voiceState struct {
-	joined     bool
-	askedAt    Time // when the program has asked to join
-	askedUntil Time
-	waiting    []byte // a request to join, until this copy serves and no other one has the guild
+	// joined means that Discord has confirmed that the bot is in a channel.
+	joined bool
+	// pendingUntil is when a request to join that has gone to Discord counts as refused.
+	pendingUntil Time
+	// unsentJoin is the payload of a request to join that is put off until this copy serves, and no other copy has the
+	// guild. askedAt is when the program made that request.
+	unsentJoin []byte
+	askedAt    Time
 }
 
-func (c *Copy) keepsVoice() bool { return c.settings.LingerMS > 0 && c.settings.VoiceLingerMS > 0 }
-
-// inVoice reports whether the copy is in a voice channel of a guild, or about to be.
-func (c *Copy) inVoice(guild discord.Snowflake) bool {
-	v := c.voice[guild]
-	return c.phase < removing && (v.joined || c.host.at.Now < v.askedUntil)
-}
-
-// hasVoice reports whether a guild stays with the copy.
-func (c *Copy) hasVoice(guild discord.Snowflake) bool { return c.keepsVoice() && c.inVoice(guild) }
-
-// joinIsOverdue reports whether a request to join has waited too long for the copy to serve.
-func (c *Copy) joinIsOverdue() bool {
-	for _, v := range c.voice {
-		if v.waiting != nil && !c.served && c.host.at.Now-v.askedAt >= unsentJoinWait {
-			return true
-		}
+func (v *voice) set(guild discord.Snowflake, state voiceState) {
+	if v.guilds == nil {
+		v.guilds = map[discord.Snowflake]voiceState{}
 	}
-	return false
+	v.guilds[guild] = state
 }
 
-// voiceGuilds counts those in which the copy is in a voice channel.
-func (c *Copy) voiceGuilds() (n int) {
-	for guild := range c.voice {
-		if c.inVoice(guild) {
+// sortedGuilds returns the guilds for which the copy has made a request, in a fixed order.
+func (v *voice) sortedGuilds() []discord.Snowflake { return slices.Sorted(maps.Keys(v.guilds)) }
+
+// isIn reports whether the copy is in a voice channel of a guild, or is waiting for Discord's answer to join one.
+func (v *voice) isIn(guild discord.Snowflake, now Time) bool {
+	state := v.guilds[guild]
+	return state.joined || now < state.pendingUntil
+}
+
+// countGuilds counts the guilds for which isIn is true.
+func (v *voice) countGuilds(now Time) (n int) {
+	for guild := range v.guilds {
+		if v.isIn(guild, now) {
 			n++
 		}
 	}
 	return n
 }
 
-// UpdateVoice takes the payload of an op 4, and reports whether it goes to Discord.
-func (c *Copy) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) {
-	if c.plain {
-		return true
+// noteRequest records the program's request to join or leave a channel. sent says whether it goes to Discord now.
+func (v *voice) noteRequest(guild discord.Snowflake, payload []byte, sent bool, now Time) {
+	state := voiceState{joined: v.guilds[guild].joined, askedAt: now}
+	if namesChannel(payload) {
+		if sent {
+			state.pendingUntil = now + joinWait
+		} else {
+			state.unsentJoin = payload
+		}
 	}
-	send = c.mayJoin(guild)
-	v := voiceState{joined: c.voice[guild].joined, askedAt: c.host.at.Now}
-	switch {
-	case jsonscan.ID(jsonscan.Get(d, "channel_id")) == 0:
-	case send:
-		v.askedUntil = c.host.at.Now + joinWait
-	default:
-		v.waiting = d
-	}
-	c.voice[guild] = v
-	c.voiceRead = 0 // earlier events of this guild were passed over
-	return send
+	v.set(guild, state)
+	v.searchedTo = 0 // the search has passed over this guild's events so far
 }
 
-// mayJoin is false while Discord's answers would be another copy's events.
-func (c *Copy) mayJoin(guild discord.Snowflake) bool {
-	startsAlone := !c.settings.Overlap && !c.Standby
-	return (c.served || startsAlone) && !c.anyOther(func(o *Copy) bool { return o.hasVoice(guild) })
+// noteJoinSent records that the request which was put off has gone to Discord.
+func (v *voice) noteJoinSent(guild discord.Snowflake, now Time) {
+	v.set(guild, voiceState{pendingUntil: now + joinWait})
+	v.searchedTo = 0
 }
 
-// sendJoin sends the request that waits for a guild, and reports whether it has.
-func (c *Copy) sendJoin(guild discord.Snowflake) bool {
-	join := c.voice[guild].waiting
-	if join == nil || c.phase != serving || !c.mayJoin(guild) {
-		return false
+// joinIsOverdue reports whether a request to join has been put off for unsentJoinWait.
+func (v *voice) joinIsOverdue(now Time) bool {
+	for _, state := range v.guilds {
+		if state.unsentJoin != nil && now-state.askedAt >= unsentJoinWait {
+			return true
+		}
 	}
-	c.voice[guild] = voiceState{askedUntil: c.host.at.Now + joinWait}
-	c.voiceRead = 0
-	c.host.emit(UpdateVoice{Call: &Call{}, Bot: c.Ref.Bot, Guild: guild, D: join})
-	return true
+	return false
 }
 
-// sendJoins is called when the copy begins to serve.
-func (c *Copy) sendJoins() {
-	for _, guild := range slices.Sorted(maps.Keys(c.voice)) {
-		c.sendJoin(guild)
-	}
-}
-
-// sendVoiceAhead gives the copy Discord's answers to its requests to join, while it loads or works on a backlog. They
-// are at the journal's end, and its library would give up before their turn came. Earlier events of the bot's own
-// voice connection in those guilds go with them, so that they keep their order.
-func (c *Copy) sendVoiceAhead(v *view) {
-	behind := c.isLoading() || c.pace.catchUp != nil
-	if len(c.voice) == 0 || c.last || !behind {
+// noteEvent follows Discord's events in the guilds for which isIn is true. botUser is the bot's user id.
+func (v *voice) noteEvent(e *fsm.Entry, botUser discord.Snowflake, now Time) {
+	if !v.isIn(e.Guild, now) {
 		return
 	}
-	for e := range v.bot.RetainedFrom(max(c.read, c.voiceRead) + 1) {
-		if !c.isOwnVoiceEvent(e) || !c.inVoice(e.Guild) || c.sentAhead[e.Pos] != 0 {
-			continue
-		}
-		stream := c.streamOf(e)
-		if stream == nil {
-			continue
-		}
-		item := Item{Entry: e, Ahead: true}
-		if v.consumer.Finished(e.Pos) {
-			item.Tag = muted
-		}
-		stream.push(item)
-		c.noteVoice(e)
-		if c.sentAhead == nil {
-			c.sentAhead = map[uint64]uint64{}
-		}
-		c.sentAhead[e.Pos] = c.sendPing()
+	botHasLeftGuild := e.Type == discord.EventGuildDelete && string(jsonscan.Get(e.Raw, "unavailable")) != "true"
+	if botHasLeftGuild {
+		v.set(e.Guild, voiceState{})
+		return
 	}
-	c.voiceRead = v.last
+	if !isOwnVoiceEvent(e, botUser) {
+		return
+	}
+	if e.Type == discord.EventVoiceServerUpdate || namesChannel(e.Raw) {
+		v.set(e.Guild, voiceState{joined: true})
+		return
+	}
+	// The bot has left its channel. The rest of the state stays, since the program may have asked to join again.
+	state := v.guilds[e.Guild]
+	state.joined = false
+	v.set(e.Guild, state)
 }
 
-// takeOrPass is take, except for an event that was sent ahead. That is finished once the program has read it.
-func (c *Copy) takeOrPass(v *view, me *fsm.Copy, e *fsm.Entry) bool {
-	ping := c.sentAhead[e.Pos]
-	if ping == 0 || c.lingers { // a lingering copy's successor may have delegated the event to it
-		taken := c.take(v, me, e)
-		if taken {
-			c.noteVoice(e)
-		}
-		return taken
+func (v *voice) noteSentAhead(pos, followingPing uint64) {
+	if v.sentAhead == nil {
+		v.sentAhead = map[uint64]uint64{}
 	}
-	if stream := c.streamOf(e); stream == nil || stream.pong < ping {
+	v.sentAhead[pos] = followingPing
+}
+
+func (v *voice) wasSentAhead(pos uint64) bool { return v.sentAhead[pos] != 0 }
+
+// passSentAhead reports whether the cursor may pass an event that was sent ahead on a connection. It may once the
+// program has read the event, which then counts as finished.
+func (v *voice) passSentAhead(pos uint64, stream *Stream) bool {
+	if stream == nil || stream.lastPong < v.sentAhead[pos] {
 		return false
 	}
-	delete(c.sentAhead, e.Pos)
+	delete(v.sentAhead, pos)
 	return true
 }
 
-func (c *Copy) isOwnVoiceEvent(e *fsm.Entry) bool {
+// forgetPositions is called when the copy gets a new cursor.
+func (v *voice) forgetPositions() {
+	v.searchedTo = 0
+	v.sentAhead = nil
+}
+
+// namesChannel reports whether a voice state, or a request to change one, names a channel. If not, the bot leaves.
+func namesChannel(payload []byte) bool { return jsonscan.ID(jsonscan.Get(payload, "channel_id")) != 0 }
+
+// isOwnVoiceEvent reports whether an event is about the bot's own voice connection.
+func isOwnVoiceEvent(e *fsm.Entry, botUser discord.Snowflake) bool {
 	if e.Type == discord.EventVoiceStateUpdate {
-		return discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "user_id"))) == c.supervisor.user
+		return discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "user_id"))) == botUser
 	}
 	return e.Type == discord.EventVoiceServerUpdate
-}
-
-// noteVoice follows the bot's voice state in the guilds that the copy has asked to join.
-func (c *Copy) noteVoice(e *fsm.Entry) {
-	if !c.inVoice(e.Guild) {
-		return
-	}
-	v := c.voice[e.Guild]
-	switch {
-	case e.Type == discord.EventVoiceServerUpdate:
-		v = voiceState{joined: true}
-	case e.Type == discord.EventGuildDelete && string(jsonscan.Get(e.Raw, "unavailable")) != "true":
-		v = voiceState{}
-	case !c.isOwnVoiceEvent(e):
-	case jsonscan.ID(jsonscan.Get(e.Raw, "channel_id")) != 0:
-		v = voiceState{joined: true}
-	default: // it may have asked to join again since
-		v.joined = false
-	}
-	c.voice[e.Guild] = v
-}
-
-// releaseVoice is called when the copy's processes have ended, which doesn't take the bot out of its channels.
-func (c *Copy) releaseVoice(state *fsm.State) {
-	// A copy at another node may have joined since, and this node wouldn't know.
-	moved := c.end.removed || slices.ContainsFunc(consumerOf(state, c.Ref).Copies, func(cp fsm.Copy) bool {
-		return cp.Node != c.host.Self && cp.Serves()
-	})
-	for _, guild := range slices.Sorted(maps.Keys(c.voice)) {
-		v := c.voice[guild]
-		for _, o := range c.host.copies { // if it has crashed because its join timed out, so would the next copy
-			if v.waiting != nil && c.served && c.end.why != "" && o.Ref == c.Ref && o.lingers && o.hasVoice(guild) {
-				o.draining = true
-			}
-		}
-		if !c.keepsVoice() || !v.joined && c.host.at.Now >= v.askedUntil {
-			continue
-		}
-		taken := false
-		for _, o := range slices.Backward(c.host.copies) {
-			taken = taken || o.Ref == c.Ref && o.sendJoin(guild)
-		}
-		if !taken && c.lingered && !moved {
-			d := fmt.Appendf(nil, `{"guild_id":"%d","channel_id":null,"self_mute":false,"self_deaf":false}`, guild)
-			c.host.emit(UpdateVoice{Call: &Call{}, Bot: c.Ref.Bot, Guild: guild, D: d})
-		}
-	}
 }

@@ -1,0 +1,150 @@
+package protocol
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/worker/link"
+)
+
+// tracking is how the node learns that a worker has finished an event.
+type tracking uint8
+
+const (
+	// trackedByAddon means that the add-on sends link.OpDone when an event's listeners have ended.
+	trackedByAddon tracking = iota
+	// trackedByPing is for a worker whose add-on did not load, or does not support its library. An event counts as
+	// finished when the library has answered a later WebSocket ping. Such a worker can't hold or mute events.
+	trackedByPing
+)
+
+// addons are the add-ons of a worker's copy. Each process that uses a Discord library has one, with its own link.
+type addons struct {
+	links    []*addonLink
+	tracking tracking
+	// haveAllHooks means that the add-on which connected last found all that it needs in the library.
+	haveAllHooks bool
+	// knowBeginsAndLogouts means that this add-on is new enough to send link.OpBegan and link.OpQuit.
+	knowBeginsAndLogouts bool
+}
+
+// addonLink is the link to the add-on of one process.
+type addonLink struct {
+	conn Conn
+	// process identifies the process. It is "" if the add-on is too old to pause or to linger.
+	process string
+	// awaitsLeft means that the process has had a SIGTERM, and waits for link.OpLeft before it acts on it.
+	awaitsLeft bool
+	// loggedOut means that the process has closed its Discord client on purpose.
+	loggedOut bool
+	// paused means that the last order to the process was link.OpPause. unansweredPauses counts those orders that it
+	// has not confirmed yet.
+	paused           bool
+	unansweredPauses int
+	// conversations is what the process has last reported as open while it lingers; nil before its first report.
+	conversations *openConversations
+}
+
+// openConversations counts what a process's events have begun and is still pending.
+type openConversations struct {
+	waitsForUsers, timers int
+}
+
+func (a *addons) add(conn Conn, hello link.Message) {
+	a.links = append(a.links, &addonLink{conn: conn, process: hello.Process})
+	a.haveAllHooks = hello.Lacks == ""
+	a.knowBeginsAndLogouts = hello.Confirms
+}
+
+func (a *addons) remove(conn Conn) {
+	a.links = slices.DeleteFunc(a.links, func(l *addonLink) bool { return l.conn == conn })
+}
+
+// link returns the link of a connection. For an unknown connection it returns a new link that is in no list, so that
+// callers need no check.
+func (a *addons) link(conn Conn) *addonLink {
+	if i := slices.IndexFunc(a.links, func(l *addonLink) bool { return l.conn == conn }); i >= 0 {
+		return a.links[i]
+	}
+	return &addonLink{}
+}
+
+// anyLink reports whether match is true for a link.
+func (a *addons) anyLink(match func(*addonLink) bool) bool {
+	return slices.ContainsFunc(a.links, match)
+}
+
+// chooseTracking is called at the program's first IDENTIFY. An add-on that has loaded has connected by then.
+func (a *addons) chooseTracking() {
+	a.tracking = trackedByPing
+	if a.haveAllHooks {
+		a.tracking = trackedByAddon
+	}
+}
+
+// reportEvents reports whether the add-ons say when an event is finished.
+func (a *addons) reportEvents() bool { return a.tracking == trackedByAddon }
+
+// reportBeginsAndLogouts reports whether they also say when an event begins, if asked, and when the program logs out.
+func (a *addons) reportBeginsAndLogouts() bool { return a.reportEvents() && a.knowBeginsAndLogouts }
+
+// setPaused tells each process to pause, or to resume, its periodic jobs and ports, unless it was told so already.
+func (a *addons) setPaused(h *Host, paused bool) {
+	for _, l := range a.links {
+		if l.process != "" && l.paused != paused {
+			op := link.OpResume
+			if paused {
+				op = link.OpPause
+				l.unansweredPauses++
+			}
+			h.emit(Send{l.conn, link.Message{Op: op}})
+		}
+		l.paused = paused
+	}
+}
+
+// allHavePaused reports whether each process was told to pause, and has confirmed that.
+func (a *addons) allHavePaused() bool {
+	return !a.anyLink(func(l *addonLink) bool { return !l.paused || l.unansweredPauses > 0 })
+}
+
+// allCanLinger reports whether each add-on is new enough to linger.
+func (a *addons) allCanLinger() bool {
+	return !a.anyLink(func(l *addonLink) bool { return l.process == "" })
+}
+
+// conversations adds up what the processes have reported as open. complete means that each of them has reported.
+func (a *addons) conversations() (sum openConversations, complete bool) {
+	complete = true
+	for _, l := range a.links {
+		if l.conversations == nil {
+			complete = false
+			continue
+		}
+		sum.waitsForUsers += l.conversations.waitsForUsers
+		sum.timers += l.conversations.timers
+	}
+	return sum, complete
+}
+
+// sendAll sends a message without fields to each process.
+func (a *addons) sendAll(h *Host, op string) {
+	for _, l := range a.links {
+		h.emit(Send{l.conn, link.Message{Op: op}})
+	}
+}
+
+// releaseSIGTERMs lets each process that has had a SIGTERM act on it.
+func (a *addons) releaseSIGTERMs(h *Host) {
+	for _, l := range a.links {
+		if l.awaitsLeft {
+			l.awaitsLeft = false
+			h.emit(Send{l.conn, link.Message{Op: link.OpLeft}})
+		}
+	}
+}
+
+func (a *addons) closeAll(h *Host) {
+	for _, l := range a.links {
+		h.emit(Close{l.conn})
+	}
+}

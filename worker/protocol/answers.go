@@ -1,0 +1,136 @@
+package protocol
+
+import (
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/origin"
+)
+
+// This file follows a program's work on an interaction: the run of its listeners, and its first answer. Discord takes
+// one first answer for each interaction. deferrals.go uses this to decide whether the node has to defer.
+
+// beginInteraction records that the copy runs an event, if that event is an interaction.
+func (c *WorkerCopy) beginInteraction(e *Event) {
+	in := c.interaction(e.Entry)
+	if in == nil {
+		return
+	}
+	e.interaction = in
+	in.runner = c
+	in.expectsAnswer = true
+	in.again = e.Again
+	in.answers = 0
+	in.mayHaveReachedDiscord = in.mayHaveReachedDiscord || e.answered
+	if isClickOrForm := in.Source != 0 || in.Kind == origin.Modal; isClickOrForm {
+		c.NoteUse()
+	}
+	if c.menus.lastWrite(in) > 0 {
+		c.menus.noteUse(c.now())
+	}
+}
+
+// endInteraction records that the listeners of an interaction have ended, and decides whether an answer may still come.
+// If one may, the node defers the interaction when its time is up. If none can, the user should see it fail.
+func (c *WorkerCopy) endInteraction(e *Event) {
+	in := e.interaction
+	if in == nil || in.runner != c {
+		return
+	}
+	// A command's listener may have left the work to a promise that it doesn't await. A click or a form is answered
+	// later only by another listener that waits for it, and a listener waits only for the menus of its own copy.
+	mayBeAnsweredLater := in.Kind == origin.Command || c.hasListenerWaitingFor(in)
+	hasThrown := e.rerun.stage == runFinal // an event that waits for a user is usually runFinalAndReported
+	in.expectsAnswer = mayBeAnsweredLater && !hasThrown
+}
+
+// hasListenerWaitingFor reports whether the copy wrote the menu of a click or a form, and runs an event that may be
+// waiting for a user.
+func (c *WorkerCopy) hasListenerWaitingFor(in *Interaction) bool {
+	return c.menus.lastWrite(in) > 0 && c.events.anyRunning((*Event).isFinal)
+}
+
+// isEarlyClick reports whether an event is a click that has to wait, because its collector may not exist yet. When the
+// node has deferred an interaction, users see the program's answer a moment before the program gets its response and
+// starts the collector. Later events wait behind such a click.
+func (c *WorkerCopy) isEarlyClick(e *Event) bool {
+	click := c.interaction(e.Entry)
+	if click == nil || !c.addons.reportEvents() {
+		return false
+	}
+	return c.events.anyRunning(func(running *Event) bool {
+		return !running.isFinal() && running.interaction != nil && c.clickWaitsFor(running.interaction, click)
+	})
+}
+
+// clickWaitsFor reports whether a click has to wait for the listener of parent, the interaction that may have written
+// the clicked message. All clicks together wait for one listener for youngFor at most.
+func (c *WorkerCopy) clickWaitsFor(parent, click *Interaction) bool {
+	madeTheMessage := click.Parent == parent.ID
+	// A message that was updated still names the interaction that made it, not the one that updated it.
+	updatedTheMessage := click.Source != 0 && click.Source == parent.Source && parent.answerUpdatesMessage
+	wroteTheMessage := madeTheMessage || updatedTheMessage
+	if !parent.deferred || !wroteTheMessage {
+		return false
+	}
+	at := c.host.at
+	if parent.firstEarlyClickAt == 0 {
+		parent.firstEarlyClickAt = min(click.readAt, at.Wall) // the clock of the node that read it may be ahead
+	}
+	waited := millis(at.Wall - parent.firstEarlyClickAt)
+	return waited >= 0 && !c.host.due(at.Now+youngFor-waited)
+}
+
+// Answer is what is known of a program's first answer to an interaction before that answer is sent.
+type Answer struct {
+	// Only means that this run of the interaction has given no other first answer.
+	Only bool
+	// Repeated means that an earlier run may have answered the interaction.
+	Repeated bool
+	// Reached means that a first answer is known to have been sent before, by this run or an earlier one.
+	Reached bool
+
+	runner *WorkerCopy
+}
+
+// BeginAnswer records that a first answer is on its way. kind is the answer's type, and private means that only its
+// user will see it. The caller calls EndAnswer when it knows the outcome.
+func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int, private bool) Answer {
+	a := Answer{
+		Only: in.answers == 0, Repeated: in.again || in.mayHaveReachedDiscord, Reached: in.mayHaveReachedDiscord,
+		runner: in.runner,
+	}
+	in.answers++
+	in.mayHaveReachedDiscord = true
+	in.answerUpdatesMessage = kind == deferral.Update
+	for _, c := range h.workers {
+		if e := c.events.at(in.Pos); e != nil && c.Ref.Bot == in.Bot {
+			e.answered = true
+			c.reports.progressChanged = true
+		}
+	}
+	h.learnAnswerKind(state, in, in.Learn(kind, private))
+	return a
+}
+
+// learnAnswerKind tells the cluster how a command answers, if that is new. The nodes choose the kind of a later
+// deferral by that history. If the proposal fails, the command's next use repeats it.
+func (h *Host) learnAnswerKind(state *fsm.State, in *Interaction, learned deferral.History) {
+	b := state.Bot(in.Bot)
+	if b == nil || !state.Allows(fsm.KindAddHistory) {
+		return
+	}
+	if isNew := learned&^b.History(in.Command) != 0; isNew {
+		h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: learned})
+	}
+}
+
+// EndAnswer records the outcome of a first answer. taken means that the program is told that Discord has accepted it.
+func (h *Host) EndAnswer(in *Interaction, a Answer, taken bool) {
+	in.answered = in.answered || taken
+	if !taken && in.runner == a.runner {
+		in.answers--
+	}
+	if list := h.interactionsOf(in.Bot); list != nil {
+		list.startWatching(in) // if the answer became a follow-up, the deferral's message has to be deleted
+	}
+}

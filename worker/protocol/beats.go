@@ -1,0 +1,102 @@
+package protocol
+
+import (
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// A node that has lost contact with its cluster can't know whether its copies have been replaced. So it tells each
+// supervisor several times a second, in a beat, whether it is fresh. The supervisor pauses its copies while it isn't.
+
+// freshFor is how long one check of the node's contact counts. After a longer gap the node's process may have been
+// suspended, and its copies replaced meanwhile.
+const freshFor = time.Second
+
+// beats decides when a supervisor gets its next beat, and what that says.
+type beats struct {
+	nextAt Time
+	// checkedAt is when the node's contact was last found to be good. freshUntil is freshFor later, once the node has
+	// also applied all that was committed by then; else it is 0.
+	checkedAt  Time
+	freshUntil Time
+	// sync is the wait for the commands that the node has missed while it wasn't fresh; nil if there is none.
+	sync *Call
+}
+
+// schedule records the beat that is being sent. After a beat that isn't fresh, the next one comes soon.
+func (b *beats) schedule(fresh bool, now Time) {
+	b.sync = nil
+	if fresh {
+		b.freshUntil = b.checkedAt + freshFor
+		b.nextAt = nextPeriod(now, beatEvery)
+	} else {
+		b.freshUntil = 0
+		b.nextAt = now + RetryAfter
+	}
+}
+
+// isFresh reports whether the supervisor's copies may act: the node is in contact with its cluster, and knows whether
+// they have been replaced.
+func (s *Supervisor) isFresh(at Moment) bool { return at.Now < s.beats.freshUntil && at.Contact }
+
+// sendBeat sends the beat that is due. A node that has regained contact first applies what it has missed.
+func (s *Supervisor) sendBeat(state *fsm.State) {
+	h := s.host
+	b := &s.beats
+	if b.sync.pending() {
+		return
+	}
+	if b.sync != nil {
+		caughtUp := b.sync.succeeded()
+		if caughtUp {
+			s.killReplacedCopies(consumerOf(state, s.ref))
+		}
+		s.finishBeat(state, caughtUp)
+		return
+	}
+	if !h.due(b.nextAt) {
+		return
+	}
+	if !h.at.Contact {
+		s.finishBeat(state, false)
+		return
+	}
+	b.checkedAt = h.at.Now
+	if s.isFresh(h.at) {
+		s.finishBeat(state, true)
+		return
+	}
+	b.freshUntil = 0
+	b.sync = &Call{}
+	h.emit(Sync{b.sync, freshFor / 2})
+}
+
+// finishBeat sends a beat. It then ends the link of a remote supervisor whose key no longer allows it to run a worker.
+func (s *Supervisor) finishBeat(state *fsm.State, fresh bool) {
+	s.beats.schedule(fresh, s.host.at.Now)
+	s.host.due(s.beats.nextAt)
+	s.send(link.Message{Op: link.OpBeat, Fresh: fresh})
+	if s.isRemote() && s.keyIsRevoked(state) {
+		s.host.emit(Close{s.conn})
+	}
+}
+
+// killReplacedCopies kills the copies that the replicated state has dropped, before a fresh beat would resume them.
+func (s *Supervisor) killReplacedCopies(consumer *fsm.Consumer) {
+	for _, c := range s.copies {
+		if _, listed := consumer.Copy(c.ID); !listed {
+			s.send(link.Message{Op: link.OpStop, Copy: c.ID, Kill: true, Why: whyRemoved})
+		}
+	}
+}
+
+func (s *Supervisor) keyIsRevoked(state *fsm.State) bool {
+	b := state.Bot(s.key.Bot)
+	if b == nil {
+		return true
+	}
+	key, _ := b.ClientKeyOf(s.key.Hash)
+	return key.Rights&SupervisorRights != SupervisorRights
+}

@@ -1,0 +1,148 @@
+package protocol
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// The copy that owns an event may delegate it to a lingering copy at the same node: a click on a button that the
+// lingering copy wrote, or an event of a guild in which that copy plays music. The owner holds the event meanwhile, and
+// reports it as finished when the delegate has finished it. So the replicated state needn't know about delegation.
+
+// delegation is set in the owner's Event while the event is delegated.
+type delegation struct {
+	// to is the lingering copy that is to run the event.
+	to *WorkerCopy
+	// run is the delegate's own Event; nil until the delegate has begun it.
+	run *Event
+}
+
+func (e *Event) isDelegated() bool { return e.delegation.to != nil }
+
+func (c *WorkerCopy) hasDelegatedEvents() bool {
+	return slices.ContainsFunc(c.events.all, (*Event).isDelegated)
+}
+
+// delegate passes one of this copy's events to a lingering copy, if the event belongs to a conversation there. It
+// reports whether it has done so.
+func (c *WorkerCopy) delegate(e *Event) bool {
+	runner := c
+	for _, other := range c.host.workers {
+		if other == c || other.Ref != c.Ref || !other.canBeDelegate(e.Entry) {
+			continue
+		}
+		if other.keepsGuildForVoice(e.Guild) {
+			runner = other
+			break
+		}
+		in := c.interaction(e.Entry)
+		keepsMenus := other.lingering.replacedWithin(other.settings.LingerMS, c.now())
+		if keepsMenus && other.menus.lastWrite(in) > runner.menus.lastWrite(in) {
+			runner = other
+		}
+	}
+	if runner == c {
+		return false
+	}
+	e.delegation.to = runner
+	return true
+}
+
+// canBeDelegate reports whether the copy lingers, and is still going to read an event.
+func (c *WorkerCopy) canBeDelegate(e *fsm.Entry) bool {
+	return c.lingering.isLingering() && c.isServing() && c.cursor.read < e.Pos && c.connections.forEvent(e) != nil
+}
+
+// takeWhileLingering is take for an event after a lingering copy's drain limit. The copy runs the event if the owner
+// has delegated it. Otherwise only the copy's cache and collectors get it.
+func (c *WorkerCopy) takeWhileLingering(v *view, entry *fsm.Entry) bool {
+	inOwner, decided := c.ownersDecision(v, entry.Pos)
+	if !decided {
+		return false
+	}
+	stream := c.connections.forEvent(entry)
+	if inOwner != nil && inOwner.delegation.to == c {
+		ownersStatus := &inOwner.stream.copy.status
+		e := &Event{Entry: entry, stream: stream, Again: inOwner.Again || ownersStatus.cameBeforeTakeover(entry.Pos)}
+		if !c.beginAndSend(v, e) {
+			return false
+		}
+		inOwner.delegation.run = e
+		return true
+	}
+	if stream == nil || !updatesCache(entry) {
+		return true
+	}
+	if v.deletesStub(entry) {
+		stream.pushEvent(entry, mutedTag)
+	} else {
+		stream.pushEvent(entry, feedTag)
+	}
+	return true
+}
+
+// ownersDecision reports whether the owner of the event at a position has decided who runs it. A lingering copy reads
+// an event only after that. inOwner is the owner's Event, if the event is still open there.
+func (c *WorkerCopy) ownersDecision(v *view, pos uint64) (inOwner *Event, decided bool) {
+	if v.consumer.Finished(pos) {
+		return nil, true
+	}
+	i := slices.IndexFunc(c.host.workers, func(other *WorkerCopy) bool { return other.ID == v.consumer.Owner(pos) })
+	if i < 0 {
+		return nil, false
+	}
+	owner := c.host.workers[i]
+	takesEvents := owner.isServing() && owner.cursor.isFollowing() && !owner.login.isLoggedOut()
+	if !takesEvents || owner.readAsOwner() < pos {
+		return nil, false
+	}
+	inOwner = owner.events.at(pos)
+	if inOwner == nil { // the owner has finished the event, or has passed over it
+		return nil, true
+	}
+	return inOwner, inOwner.isRunning() || inOwner.isDelegated()
+}
+
+// settleDelegated reports whether a delegate has finished one of this copy's events. If the delegate is not going to
+// finish the event, this copy takes it back.
+func (c *WorkerCopy) settleDelegated(e *Event) (finished bool) {
+	if !e.isDelegated() {
+		return false
+	}
+	d := e.delegation
+	if d.isFinished() {
+		c.reports.progressChanged = true
+		if d.run.rerun.stage == runFinalAndReported {
+			c.reports.progressIsAwaited = true
+		}
+		return true
+	}
+	hasBegun := d.run != nil
+	// After the phase remembering, the answers to the delegate's requests are stored, so a second run repeats none.
+	hasStopped := d.to.shutdown.phase > remembering
+	willNotBegin := !hasBegun && !d.to.lingering.isLingering()
+	if hasStopped || willNotBegin {
+		e.Again = e.Again || hasBegun
+		e.delegation = delegation{}
+	}
+	return false
+}
+
+// isFinished reports whether the delegate has finished the event, or has begun a run that must be the event's last.
+func (d delegation) isFinished() bool {
+	if d.run == nil {
+		return false
+	}
+	return d.run.state == eventFinished || d.to.isLastRun(d.run)
+}
+
+// leavesToDelegate reports whether this copy, which is about to end, reports a delegated event as finished. It does so
+// if the delegate has begun the event and will finish it. Otherwise the next owner would run it beside the delegate.
+func (c *WorkerCopy) leavesToDelegate(e *Event) bool {
+	isEnding := !c.isServing() || c.login.isLoggedOut()
+	if e.delegation.run == nil || !isEnding {
+		return false
+	}
+	return e.delegation.to.isServing() || e.delegation.isFinished()
+}

@@ -1,0 +1,264 @@
+package protocol
+
+import (
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// This file gives a worker's copy the events of the journal. A copy with an add-on gets every event, in order, so that
+// its library's cache stays right. It runs the events that it owns. It holds the unfinished events of other copies,
+// in case they pass to it. Finished events are muted.
+
+// readPage puts the copy's next events into the view, if the copy can use any.
+func (c *WorkerCopy) readPage(v *view) {
+	v.page = c.cursor.emptyPage(v.bot)
+	if !c.cursor.isFollowing() || c.isFull() {
+		return
+	}
+	readsOnWhileLingering := c.lingering.isLingering() && !v.page.lost
+	if !c.cursor.takesNoMore || readsOnWhileLingering {
+		v.page.fill(v.bot)
+	}
+}
+
+// follow gives the copy the events of the view's page, and reports whether there is more to read.
+func (c *WorkerCopy) follow(v *view) (more bool) {
+	c.connections.sendAhead(c.cursor.takeMemberAnswers(v.bot))
+	if c.cursor.isFollowing() {
+		c.sendVoiceAhead(v)
+	}
+	if c.haltIfEventsAreLost(v) {
+		return false
+	}
+	if !c.cursor.isFollowing() {
+		return c.startFollowing()
+	}
+	if v.me.State == fsm.CopyStarting && !v.hasActiveCopy() {
+		// This copy takes over as soon as it has loaded. It can run the events then, and needn't hold them now.
+		return false
+	}
+	if v.me.Serves() {
+		c.announceTakeover()
+	}
+	waits := c.settleHeldEvents(v) || c.refusesNewEvents(v) || c.takePage(v, c.take)
+	if c.cursor.read > v.page.from && v.me.Serves() && !c.lingering.hasBegun() {
+		c.reports.progressChanged = true
+	}
+	if c.cursor.read == v.bot.LastPos && !waits {
+		c.pace.reachedEnd(c.now())
+	}
+	c.noteCaughtUp(v)
+	if c.noteDrainLimit(v) {
+		c.beginLingering(v)
+	}
+	c.pingIfNeeded()
+	return !waits && v.page.isFull()
+}
+
+// take sends the copy the next event of the journal, or passes over it. It reports false if the event has to wait.
+func (c *WorkerCopy) take(v *view, entry *fsm.Entry) bool {
+	// A lingering copy ignores what was sent ahead, since its successor may have delegated that event to it.
+	if c.voice.wasSentAhead(entry.Pos) && !c.lingering.isLingering() {
+		return c.voice.passSentAhead(entry.Pos, c.connections.forEvent(entry))
+	}
+	var taken bool
+	switch {
+	case c.lingering.isLingering():
+		taken = c.takeWhileLingering(v, entry)
+	case c.addons.reportEvents():
+		taken = c.takeWithAddon(v, entry)
+	default:
+		taken = c.takeWithoutAddon(v, entry)
+	}
+	if taken {
+		c.noteVoiceEvent(entry)
+	}
+	return taken
+}
+
+// takeWithAddon is take for a copy that can run, hold and mute events.
+func (c *WorkerCopy) takeWithAddon(v *view, entry *fsm.Entry) bool {
+	if !c.mayTake(v, entry.Pos) {
+		return false
+	}
+	stream := c.connections.forEvent(entry)
+	if stream == nil {
+		return true
+	}
+	if v.needsNoRun(entry) {
+		if updatesCache(entry) {
+			stream.pushEvent(entry, mutedTag)
+		}
+		return true
+	}
+	e := &Event{Entry: entry, stream: stream}
+	if !v.owns(e.Pos) || c.mayHaveUnseenDeferral(v, entry) {
+		c.send(e, modeHold)
+		return true
+	}
+	if c.skipIfStale(v, entry) {
+		return true
+	}
+	if c.delegate(e) {
+		c.send(e, modeHold)
+		return true
+	}
+	return c.beginAndSend(v, e)
+}
+
+// takeWithoutAddon is take for a copy whose library runs each event that it is sent.
+func (c *WorkerCopy) takeWithoutAddon(v *view, entry *fsm.Entry) bool {
+	if !c.mayTake(v, entry.Pos) {
+		return false
+	}
+	stream := c.connections.forEvent(entry)
+	if stream == nil || v.needsNoRun(entry) {
+		return true
+	}
+	if !v.owns(entry.Pos) {
+		return false
+	}
+	return c.skipIfStale(v, entry) || c.beginAndSend(v, &Event{Entry: entry, stream: stream})
+}
+
+// updatesCache reports whether a library needs an event even if no listener is called for it. It doesn't need an
+// interaction, nor an event whose content was erased.
+func updatesCache(e *fsm.Entry) bool { return e.Type != discord.EventInteractionCreate && !e.Blanked() }
+
+// heldOutcome is what becomes of a held event in one step.
+type heldOutcome uint8
+
+const (
+	heldStays   heldOutcome = iota // nothing is decided yet
+	heldDropped                    // the event is finished elsewhere, or too old
+	heldBegun                      // the copy runs the event now
+	heldWaits                      // the copy is to run the event, but not yet; later events wait behind it
+)
+
+// settleHeldEvents drops the held events that another copy has finished, and runs those that have passed to this copy.
+// It reports whether one of these has to wait.
+func (c *WorkerCopy) settleHeldEvents(v *view) (waits bool) {
+	if !c.events.anyIsHeld() {
+		return false
+	}
+	toSend := map[*Stream]orders{}
+	c.events.all = slices.DeleteFunc(c.events.all, func(e *Event) (drop bool) {
+		if e.isRunning() || e.stream.over {
+			return false
+		}
+		o := toSend[e.stream]
+		outcome := c.settleHeld(v, e, waits)
+		switch outcome {
+		case heldStays:
+			return false
+		case heldWaits:
+			waits = true
+			return false
+		case heldDropped:
+			o.Drop = append(o.Drop, e.Pos)
+		case heldBegun:
+			o.Run = append(o.Run, e.Pos)
+		}
+		toSend[e.stream] = o
+		return outcome == heldDropped
+	})
+	for _, s := range c.connections.streams {
+		if o, ok := toSend[s]; ok {
+			s.order(o)
+		}
+	}
+	return waits
+}
+
+// settleHeld decides on one held event. earlierWaits means that an event before it has to wait.
+func (c *WorkerCopy) settleHeld(v *view, e *Event, earlierWaits bool) heldOutcome {
+	if v.consumer.Finished(e.Pos) || c.settleDelegated(e) {
+		return heldDropped
+	}
+	if earlierWaits || e.isDelegated() || !v.owns(e.Pos) {
+		return heldStays
+	}
+	if c.mayHaveUnseenDeferral(v, e.Entry) {
+		return heldStays
+	}
+	if c.skipIfStale(v, e.Entry) {
+		return heldDropped
+	}
+	if c.delegate(e) {
+		return heldStays
+	}
+	if !c.begin(v, e) {
+		return heldWaits
+	}
+	return heldBegun
+}
+
+// beginAndSend sends the copy an event to run. It reports false if the event has to wait.
+func (c *WorkerCopy) beginAndSend(v *view, e *Event) bool {
+	if !c.begin(v, e) {
+		return false
+	}
+	c.send(e, modeRun)
+	return true
+}
+
+// begin marks an event as running. It reports false if the event has to wait for other events, or for the program.
+func (c *WorkerCopy) begin(v *view, e *Event) bool {
+	earlier, _ := v.consumer.Opened(e.Pos)
+	suspect := earlier.Deaths >= fsm.AloneAfter && c.addons.reportEvents()
+	again := e.Again || c.status.cameBeforeTakeover(e.Pos)
+	if !c.events.mayBegin(c.now(), again, suspect) || c.isEarlyClick(e) {
+		return false
+	}
+	if c.isLoading() || !c.beginPaced(e) {
+		return false
+	}
+	e.Again = again
+	e.suspect = suspect
+	// A confirmation costs a message. So it is asked for only where a crash must tell an event that ran from one that
+	// was still waiting in the program's queue.
+	needsConfirmation := earlier.Deaths > 0 || c.settings.Reruns == link.RerunsNever
+	e.rerun.askedToConfirm = needsConfirmation && c.addons.knowBeginsAndLogouts
+	if e.rerun.askedToConfirm {
+		e.stream.order(orders{Confirm: []uint64{e.Pos}})
+	}
+	c.markRunning(v, e)
+	c.beginInteraction(e)
+	return true
+}
+
+// finish ends a running event. If timeout isn't 0, the add-on may have given the event up after that time.
+func (c *WorkerCopy) finish(pos uint64, timeout time.Duration) {
+	if e := c.markFinished(pos, timeout); e != nil {
+		c.endInteraction(e)
+	}
+}
+
+// pingIfNeeded sends a ping after the new events of a copy without an add-on, whose pong finishes them. It also sends
+// the ping whose pong shows that a starting copy has caught up.
+func (c *WorkerCopy) pingIfNeeded() {
+	// If its predecessor hangs, a starting copy has to hold every event, and gets full before it reaches the end.
+	gotAllItCan := c.cursor.caughtUp || c.events.isFull()
+	forStartup := c.status.state == fsm.CopyStarting && c.startup.catchUpPing == 0 && gotAllItCan
+	forEvents := !c.addons.reportEvents() && c.events.needsPing(c.connections.lastPing)
+	if forStartup {
+		c.startup.catchUpPing = c.connections.sendPing()
+	} else if forEvents {
+		c.connections.sendPing()
+	}
+}
+
+// gotPong finishes the events that a copy without an add-on has read.
+func (c *WorkerCopy) gotPong(s *Stream, ping uint64) {
+	if c.addons.reportEvents() {
+		return
+	}
+	for _, pos := range c.events.readBefore(s, ping) {
+		c.finish(pos, 0)
+	}
+	c.reports.progressChanged = true
+}

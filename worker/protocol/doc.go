@@ -1,0 +1,41 @@
+// Package protocol (not public API) makes a node's decisions about workers, and about clients of the proxy that catch
+// up: when a copy is offered, started and stopped, which events it gets, and what the cluster is told about it.
+// docs/design/workers.md gives the reasons, and docs/ARCHITECTURE.md has the glossary.
+//
+// The package reads no clock and does no I/O, and nothing in it is safe for concurrent use. The caller reports what has
+// happened by calling a method (an input), Host.Step decides, and Host.Actions returns what the caller has to do.
+// worker/controller is that caller in a node, and test/model in the simulation.
+//
+// # Copies
+//
+// A copy is one run of a program. There are two kinds. A WorkerCopy is started and stopped by a Supervisor, and usually
+// has botnode's add-on in its library. A ClientCopy is a client that has connected with a key of its own. Each copy is
+// made of parts. A part owns its fields, and knows nothing of the other parts; a decision that needs several parts is
+// a method of the copy.
+//
+// Both kinds have these parts:
+//
+//	status       what the replicated state says: starting -> ready -> active -> draining
+//	connections  the gateway connections, one Stream for each shard
+//	cursor       the position in the journal: unset -> awaiting its shards -> following
+//	openEvents   the events that are not finished: held -> running -> finished
+//	reports      what the cluster has yet to be told
+//	shutdown     serving -> halted -> ... -> over, and why the copy stops
+//
+// Only a WorkerCopy has these:
+//
+//	processes    started -> in contact -> ended
+//	addons       the links to the add-ons, and whether they report on events
+//	login        logged in <-> logged out
+//	probe        whether the program's event loop is blocked
+//	pace         how far apart the events of a backlog begin
+//	quietWait    a restart's wait for a quiet moment
+//	handover     whether jobs and ports are paused for a successor
+//	lingering    not lingering -> lingers -> has lingered
+//	menus        the messages with components that the copy has written
+//	voice        the voice channels that the copy has joined
+//	findings     what the add-ons have seen that the status should warn of
+//
+// No part depends on the name of the copy's consumer. So a process that has only some shards can be the copy of a
+// consumer of its own, with its own cursor.
+package protocol

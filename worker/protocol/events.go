@@ -1,0 +1,172 @@
+package protocol
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+const (
+	// maxOpen bounds a copy's open events, and so the size of its reports.
+	maxOpen = 2000
+	// youngFor is how long a running event counts as young. An older one may be waiting for a rate limit, or for a
+	// later event, so other events no longer wait for it.
+	youngFor = time.Second
+	// maxYoung bounds the young events of a backlog, so that a crash is blamed on few events.
+	maxYoung = 64
+)
+
+// eventState is what a copy does with an open event.
+type eventState uint8
+
+const (
+	// eventHeld means that the program has the event, but its listeners have not been called.
+	eventHeld eventState = iota
+	eventRunning
+	// eventFinished is only seen through a pointer that was kept, since the event is no longer open then.
+	eventFinished
+)
+
+// Event is an event that a copy was sent and has not finished.
+type Event struct {
+	*fsm.Entry
+	// Again means that another copy may have run the event before.
+	Again bool
+
+	stream *Stream // the connection that gets the event
+	state  eventState
+	// begunAt is when the event began to run.
+	begunAt Time
+	// nextPing is the number of the first ping that is sent after the event began. Its pong proves that the program
+	// has read the event.
+	nextPing uint64
+	// suspect means that the event was running in several crashes. It runs alone while it is young.
+	suspect bool
+	// refused means that one of the event's requests was refused because the copy stops. The event is then left to the
+	// next copy, whatever the add-on reports.
+	refused bool
+
+	// interaction is set while a worker runs the event, if the event is an interaction.
+	interaction *Interaction
+	// answered means that the event is an interaction whose first answer may have reached Discord, from any copy.
+	answered bool
+
+	rerun      rerun
+	delegation delegation
+}
+
+func (e *Event) isRunning() bool { return e.state == eventRunning }
+
+// openEvents are the events that a copy was sent and has not finished. Each is held or running.
+type openEvents struct {
+	all     []*Event // ordered by position
+	running int      // how many of them are running
+	// young has the repeated events and suspects that began less than youngFor ago, the oldest first. Events that no
+	// longer belong here stay until the next call of suspectRunsAlone.
+	young []*Event
+}
+
+func (o *openEvents) add(e *Event) { o.all = append(o.all, e) }
+
+func (o *openEvents) isFull() bool { return len(o.all) >= maxOpen }
+
+func (o *openEvents) anyIsHeld() bool { return o.running < len(o.all) }
+
+// anyRunning reports whether match is true for a running event.
+func (o *openEvents) anyRunning(match func(*Event) bool) bool {
+	return slices.ContainsFunc(o.all, func(e *Event) bool { return e.isRunning() && match(e) })
+}
+
+func (o *openEvents) index(pos uint64) (i int, found bool) {
+	return slices.BinarySearchFunc(o.all, pos, func(e *Event, pos uint64) int { return cmp.Compare(e.Pos, pos) })
+}
+
+// at returns the held or running event at a position, or nil.
+func (o *openEvents) at(pos uint64) *Event {
+	if i, found := o.index(pos); found {
+		return o.all[i]
+	}
+	return nil
+}
+
+// runningAt returns the running event at a position, or nil.
+func (o *openEvents) runningAt(pos uint64) *Event {
+	if e := o.at(pos); e != nil && e.isRunning() {
+		return e
+	}
+	return nil
+}
+
+// mayBegin reports whether an event may begin beside those that run. A crash counts against all running events, so
+// few repeated events run at once, and a suspect runs alone.
+func (o *openEvents) mayBegin(now Time, again, suspect bool) bool {
+	if o.suspectRunsAlone(now) {
+		return false
+	}
+	if suspect && len(o.young) > 0 {
+		return false
+	}
+	return !again || len(o.young) < maxYoung
+}
+
+// suspectRunsAlone reports whether a suspect is young. That suspect is then young[0].
+func (o *openEvents) suspectRunsAlone(now Time) bool {
+	o.young = slices.DeleteFunc(o.young, func(e *Event) bool { return !e.isRunning() || now-e.begunAt >= youngFor })
+	return len(o.young) > 0 && o.young[0].suspect
+}
+
+// markRunning records that an event begins. The event is held, or is about to be added.
+func (o *openEvents) markRunning(e *Event, now Time) {
+	e.state = eventRunning
+	e.begunAt = now
+	o.running++
+	if e.Again || e.suspect {
+		o.young = append(o.young, e)
+	}
+}
+
+// finish removes the running event at a position, and returns it. It returns nil if no event runs there, or if the
+// event is left to the next copy.
+func (o *openEvents) finish(pos uint64) *Event {
+	i, found := o.index(pos)
+	if !found || !o.all[i].isRunning() {
+		return nil
+	}
+	e := o.all[i]
+	if e.refused {
+		return nil
+	}
+	e.state = eventFinished
+	o.running--
+	o.all = slices.Delete(o.all, i, i+1)
+	return e
+}
+
+// holdThoseOfEndedStreams turns the running events whose connection has ended back into held ones, so that they are
+// reported as unfinished.
+func (o *openEvents) holdThoseOfEndedStreams() {
+	for _, e := range o.all {
+		if e.isRunning() && e.stream.over {
+			e.state = eventHeld
+			o.running--
+		}
+	}
+}
+
+// needsPing reports whether the newest event began after the ping with the number lastPing was sent. Without an add-on,
+// only the pong to a later ping can finish that event.
+func (o *openEvents) needsPing(lastPing uint64) bool {
+	return len(o.all) > 0 && o.all[len(o.all)-1].nextPing > lastPing
+}
+
+// readBefore returns the positions of a connection's events that the program has read when it answers a ping.
+func (o *openEvents) readBefore(stream *Stream, ping uint64) (positions []uint64) {
+	for _, e := range o.all {
+		if e.stream == stream && e.nextPing <= ping {
+			positions = append(positions, e.Pos)
+		}
+	}
+	return positions
+}

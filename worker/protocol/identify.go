@@ -1,0 +1,100 @@
+package protocol
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// This file has the steps of a worker's IDENTIFY, which the interface Copy lists, and the end of its connections.
+
+// Identify implements Copy. The first IDENTIFY settles whether the copy has an add-on that reports on events.
+func (c *WorkerCopy) Identify() (first, withoutAddon bool, err error) {
+	if c.cursor.isSet() {
+		return false, !c.addons.reportEvents(), nil
+	}
+	c.addons.chooseTracking()
+	if c.addons.reportEvents() {
+		return true, false, nil
+	}
+	if c.Standby {
+		c.Fail("a standby needs botnode's add-on, which didn't load in this worker or doesn't support its library; " +
+			"use discord.js 14, or discord.py 2 or a fork, or remove --standby")
+		return true, true, ErrStopped
+	}
+	// Nothing will say when this program is ready, and it gets its guilds only after it has taken over.
+	c.proposeState(fsm.CopyReady)
+	return true, true, nil
+}
+
+// MayBegin implements Copy.
+func (c *WorkerCopy) MayBegin(state *fsm.State) bool {
+	consumer := consumerOf(state, c.Ref)
+	// A login after a logout replaces the cursor. So no other process may still use the old cursor, and the cluster
+	// has to know all that was finished with it.
+	if c.login.isLoggedOut() && (c.cursor.isFollowing() || !c.isAcknowledged(consumer)) {
+		return false
+	}
+	return c.addons.reportEvents() || c.cursor.isSet() || c.isOnlyServer(consumer)
+}
+
+// isAcknowledged reports whether the consumer counts each event as finished that the copy has finished.
+func (c *WorkerCopy) isAcknowledged(consumer *fsm.Consumer) bool {
+	if !c.status.hasServed {
+		return true
+	}
+	own := c.ack().Progress
+	return consumer.Read >= own.Read &&
+		!slices.ContainsFunc(consumer.Open, func(e fsm.OpenEvent) bool { return own.Finished(e.Pos) })
+}
+
+// Begin implements Copy.
+func (c *WorkerCopy) Begin(o Origin) {
+	if c.login.isLoggedOut() {
+		c.forgetLastLogin()
+	}
+	c.cursor.set(o)
+}
+
+// forgetLastLogin resets all that refers to the events and pings of the connections before a logout.
+func (c *WorkerCopy) forgetLastLogin() {
+	c.login = login{}
+	c.cursor = cursor{}
+	c.events = openEvents{}
+	c.probe = probe{}
+	c.connections.lastPing = 0
+	c.startup.forgetConnections()
+	c.voice.forgetPositions()
+}
+
+// AddStream implements Copy.
+func (c *WorkerCopy) AddStream(now Time, conn Conn, id Identify) (*Stream, error) {
+	if c.cursor.isFollowing() || !c.connections.acceptsTotal(id.Shards) {
+		c.Fail("the worker logged in (IDENTIFY) twice; it must run only one Discord client, or one set of shards")
+	}
+	if !c.isServing() {
+		return nil, ErrStopped
+	}
+	s := &Stream{
+		copy: &c.copyBase, owner: c, conn: conn, shard: id.Shard, wants: id.Passes,
+		withAddon: c.addons.reportEvents(), identifiedAt: now,
+	}
+	c.connections.add(s, id.Shards)
+	return s, nil
+}
+
+// streamClosed stops the copy, since a worker has no session to resume. But until the copy gets events, its library
+// may simply connect again.
+func (c *WorkerCopy) streamClosed(s *Stream) {
+	if c.login.isLoggedOut() {
+		return
+	}
+	if c.cursor.isFollowing() && c.addons.reportBeginsAndLogouts() {
+		c.login.noteClose(c.now()) // the add-on may yet say that the program has logged out on purpose
+		return
+	}
+	c.connections.remove(s)
+	if c.cursor.isFollowing() {
+		c.halt(causeDisconnected, whyDisconnected)
+	}
+}

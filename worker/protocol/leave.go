@@ -1,0 +1,123 @@
+package protocol
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// When a supervisor or its node is about to stop, the supervisor leaves: it proposes fsm.Leave, which has its copies
+// replaced elsewhere, and waits until they have ended.
+
+// leaveScope says at which nodes a supervisor's copies are to be replaced.
+type leaveScope uint8
+
+const (
+	noNode leaveScope = iota
+	// thisNode is for a node that stops. A remote supervisor goes on at the other nodes.
+	thisNode
+	// allNodes is for a supervisor that stops.
+	allNodes
+)
+
+// leave is how far a supervisor has got with leaving.
+type leave struct {
+	// requests counts the supervisor's link.OpLeave messages. It sends the second when it can't wait any longer.
+	requests int
+	// nodeIsStopping means that Host.HandOver was called.
+	nodeIsStopping bool
+
+	// committed is the widest scope for which an fsm.Leave has committed. After a failure the next is due at retryAt.
+	committed leaveScope
+	retryAt   Time
+	// done means that the supervisor has no copy or offer left, and toldDone that it has been sent link.OpLeft.
+	done     bool
+	toldDone bool
+}
+
+// wanted returns the scope that has been asked for.
+func (l *leave) wanted() leaveScope {
+	switch {
+	case l.requests > 0:
+		return allNodes
+	case l.nodeIsStopping:
+		return thisNode
+	}
+	return noNode
+}
+
+func (l *leave) isWanted() bool { return l.wanted() != noNode }
+
+// isUrgent reports whether the copies have to drain now, without waiting for a successor.
+func (l *leave) isUrgent() bool { return l.requests > 1 }
+
+// stepLeave has the supervisor's copies replaced, and tells the supervisor when they have ended.
+func (s *Supervisor) stepLeave(consumer *fsm.Consumer) {
+	l := &s.leave
+	if l.committed < l.wanted() {
+		if s.host.due(l.retryAt) {
+			s.proposeLeave()
+		}
+		return
+	}
+	if l.isUrgent() {
+		for _, c := range s.copies {
+			c.askedToDrain = true
+		}
+	}
+	if len(s.copies) > 0 || s.offer.id != 0 || s.nodeIsNeededForDrain(consumer) {
+		return
+	}
+	l.done = true
+	if l.requests > 0 && !l.toldDone {
+		l.toldDone = true
+		s.send(link.Message{Op: link.OpLeft})
+	}
+}
+
+func (s *Supervisor) proposeLeave() {
+	cmd := &fsm.Leave{ConsumerRef: s.ref, Supervisor: s.settings.Supervisor}
+	if s.leave.wanted() == thisNode {
+		cmd.Node = s.host.Self
+	}
+	s.call = s.host.propose(cmd)
+}
+
+// nodeIsNeededForDrain reports whether this node should stay up for a copy at another node. If all nodes are stopped at
+// once, the node with the active copy needs the others' votes until that copy has drained.
+func (s *Supervisor) nodeIsNeededForDrain(consumer *fsm.Consumer) bool {
+	if s.isRemote() || s.leave.isUrgent() {
+		return false
+	}
+	return slices.ContainsFunc(consumer.Copies, func(cp fsm.Copy) bool { return cp.Leaving && cp.Serves() })
+}
+
+// takeLeaveResult acts on the end of the proposal of an fsm.Leave.
+func (s *Supervisor) takeLeaveResult(cmd *fsm.Leave, committed bool) {
+	if !committed {
+		s.leave.retryAt = s.host.at.Now + RetryAfter
+		return
+	}
+	if s.offer.id != 0 && !s.offer.recorded { // if this offer commits after all, the host's sweep removes it
+		s.host.Forget(s.offer.id)
+		s.offer.id = 0
+	}
+	s.leave.committed = thisNode
+	if cmd.Node.None() {
+		s.leave.committed = allNodes
+	}
+}
+
+// HandOver is called when the node is about to stop. It has the copies of remote supervisors replaced at other nodes,
+// and reports whether they have all ended.
+func (h *Host) HandOver() (done bool) {
+	done = true
+	for _, s := range h.supervisors {
+		if s.isRemote() {
+			s.leave.nodeIsStopping = true
+			done = done && s.leave.done
+		}
+	}
+	return done
+}

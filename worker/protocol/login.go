@@ -1,0 +1,130 @@
+package protocol
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/botnode/botnode/worker/link"
+)
+
+// A program may log out on purpose: a command restarts it, or it is a script that runs before the bot. Its copy then
+// goes on without a gateway connection, until the program logs in again or its processes have ended.
+
+// logoutWait is how long an add-on has, after its gateway connection has closed, to say that this was a logout.
+const logoutWait = 250 * time.Millisecond
+
+// loginState is whether a program has logged out on purpose.
+type loginState uint8
+
+const (
+	// notLoggedOut is the state from the program's start, and again from each new login.
+	notLoggedOut loginState = iota
+	// loggedOutByItself means that the program has logged out, and no event has asked for that.
+	loggedOutByItself
+	// loggedOutByEvent means that the listener of an event has logged out, as a restart command does.
+	loggedOutByEvent
+)
+
+// login tells a program's logout from a crash.
+type login struct {
+	state loginState
+	// closedAt is when a gateway connection closed without a logout; 0 if none has.
+	closedAt Time
+}
+
+// logOut records a logout, which also explains a connection that has closed just before.
+func (l *login) logOut(byEvent bool) {
+	l.state = loggedOutByItself
+	if byEvent {
+		l.state = loggedOutByEvent
+	}
+	l.closedAt = 0
+}
+
+func (l *login) isLoggedOut() bool { return l.state != notLoggedOut }
+
+// noteClose records the first connection that closes without a logout.
+func (l *login) noteClose(now Time) {
+	l.closedAt = cmp.Or(l.closedAt, now, 1) // never 0, which stands for no close
+}
+
+func (l *login) hasUnexplainedClose() bool { return l.closedAt != 0 }
+
+// mayEnd reports whether the program has logged out, and may end without being treated as crashed. A program that logs
+// out by itself soon after its start may not: it would be restarted again and again without a pause.
+func (l *login) mayEnd(hasServedLongEnough bool) bool {
+	if l.state == loggedOutByItself {
+		return hasServedLongEnough
+	}
+	return l.state == loggedOutByEvent
+}
+
+// handleLogout takes the link.OpQuit of one process.
+func (c *WorkerCopy) handleLogout(from *addonLink, m link.Message) {
+	for _, pos := range m.Events {
+		c.finish(pos, 0)
+	}
+	if from.loggedOut {
+		return
+	}
+	before := c.login
+	from.loggedOut = true
+	c.login.logOut(m.Event != 0)
+	c.reports.progressIsAwaited = true
+	if !c.isServing() {
+		return
+	}
+	othersAreLoggedIn := c.addons.anyLink(func(l *addonLink) bool { return !l.loggedOut })
+	switch {
+	case !othersAreLoggedIn:
+		c.awaitNextLogin()
+	case c.cursor.isFollowing() && c.mayEndAfterLogout():
+		c.drainOtherProcesses(from)
+	default: // this logout is ignored, so its closed connection counts as any other
+		from.loggedOut = false
+		c.login = before
+	}
+}
+
+// awaitNextLogin ends all connections. The events that were sent on them and are not finished have not begun, and are
+// left to the next login or the next copy.
+func (c *WorkerCopy) awaitNextLogin() {
+	c.connections.endAll()
+	c.events.holdThoseOfEndedStreams()
+	c.connections.streams = nil
+	c.cursor.unset()
+	c.startup.beganAt = c.now()
+}
+
+// drainOtherProcesses ends the connections of the process that has logged out. All processes of a copy share one
+// cursor, so the others can't go on without it: they finish their events, and then the copy stops.
+func (c *WorkerCopy) drainOtherProcesses(loggedOut *addonLink) {
+	for _, s := range c.connections.streams {
+		if s.link == loggedOut {
+			s.end()
+		}
+	}
+	c.events.holdThoseOfEndedStreams()
+	c.askedToDrain = true
+	c.cursor.takesNoMore = true
+}
+
+func (c *WorkerCopy) mayEndAfterLogout() bool {
+	return c.login.mayEnd(c.status.hasServedFor(healthyAfter, c.now()))
+}
+
+// exitedOnPurpose reports whether the copy's processes have ended, and that is no crash. After a command has asked for
+// the end, any exit code will do.
+func (c *WorkerCopy) exitedOnPurpose() bool {
+	if !c.processes.haveEnded() || !c.mayEndAfterLogout() {
+		return false
+	}
+	return c.login.state == loggedOutByEvent || c.processes.exit.withZero
+}
+
+// checkUnexplainedClose stops a copy whose gateway connection has closed, once no logout can explain that any more.
+func (c *WorkerCopy) checkUnexplainedClose() {
+	if c.login.hasUnexplainedClose() && c.host.due(c.login.closedAt+logoutWait) {
+		c.halt(causeDisconnected, whyDisconnected)
+	}
+}

@@ -1,0 +1,96 @@
+package protocol
+
+import (
+	"time"
+
+	"github.com/botnode/botnode/worker/link"
+)
+
+// This file has the inputs that come from the add-ons of a worker's copy.
+
+// AddLink takes an add-on's link after its hello. It reports false if the copy is stopping, or the host is closed.
+func (c *WorkerCopy) AddLink(conn Conn, hello link.Message) bool {
+	if !c.isServing() || c.host.closed {
+		return false
+	}
+	c.addons.add(conn, hello)
+	c.processes.noteContact()
+	c.host.emit(Send{conn, link.Message{
+		Op: link.OpWelcome, Standby: c.isWaitingStandby(), TimeoutMS: c.settings.EventTimeoutMS,
+		LoadTimeoutMS: c.settings.LoadTimeoutMS, Process: hello.Process,
+	}})
+	return true
+}
+
+// DropLink records that an add-on's link has ended, which means that its process has. Unless the program has logged
+// out first, that stops the whole copy.
+func (c *WorkerCopy) DropLink(conn Conn) {
+	expected := c.addons.link(conn).loggedOut || c.login.isLoggedOut()
+	c.addons.remove(conn)
+	if c.cursor.isFollowing() && !expected {
+		c.halt(causeDisconnected, "one of the worker's processes exited")
+	}
+}
+
+// Handle takes a message from an add-on. worker/link says what each message means.
+func (c *WorkerCopy) Handle(conn Conn, m link.Message) {
+	switch m.Op {
+	case link.OpReady:
+		c.handleReady(c.addons.link(conn), m)
+	case link.OpDone:
+		c.handleDone(m)
+	case link.OpBegan, link.OpFinal, link.OpError:
+		c.handleRunReport(m)
+	case link.OpQuit:
+		c.handleLogout(c.addons.link(conn), m)
+	case link.OpIdle:
+		c.pace.noteIdle(m.Events)
+	case link.OpUsed:
+		c.NoteUse()
+	case link.OpFinding, link.OpHazard:
+		c.findings.add(m, c.warnsOfDatabase())
+	case link.OpPaused:
+		c.addons.link(conn).unansweredPauses--
+	case link.OpOpen:
+		c.addons.link(conn).conversations = &openConversations{waitsForUsers: m.Waits, timers: m.Timers}
+	case link.OpLeave:
+		c.handleSIGTERM(c.addons.link(conn))
+	}
+}
+
+// handleReady records that the library has all guilds of some shards, and whether the program is still loading.
+func (c *WorkerCopy) handleReady(from *addonLink, m link.Message) {
+	for _, shard := range m.Shards {
+		s := c.connections.ofShard(shard)
+		if s == nil || s.over {
+			continue
+		}
+		from.loggedOut = false
+		s.link = from
+		s.loading.beginsAtTakeover = m.Standby
+		c.setLoading(s, m.Busy)
+	}
+}
+
+func (c *WorkerCopy) handleDone(m link.Message) {
+	c.reports.counters.Thrown += m.Failed
+	c.reports.counters.Late += m.Late
+	c.reports.counters.TimedOut += m.TimedOut
+	var timeout time.Duration
+	if m.TimedOut > 0 {
+		timeout = millis(c.settings.EventTimeoutMS)
+	}
+	for _, pos := range m.Events {
+		c.finish(pos, timeout)
+	}
+	c.reports.progressChanged = true
+}
+
+// handleSIGTERM has the copy drain. The process gets its signal when the copy's events have passed to the next copy.
+func (c *WorkerCopy) handleSIGTERM(from *addonLink) {
+	c.processes.gotSIGTERM = true
+	from.awaitsLeft = true
+	if c.shutdown.phase >= exiting {
+		c.releaseSIGTERMs()
+	}
+}

@@ -1,0 +1,84 @@
+package protocol
+
+import (
+	"fmt"
+	"time"
+)
+
+const (
+	// blockedAfter is how long a program may leave a ping unanswered before the node logs that it is blocked.
+	blockedAfter = 10 * time.Second
+	// hungAfter is how long a program may stay blocked before it is restarted, unless the event timeout is longer.
+	hungAfter = 5 * time.Minute
+)
+
+// probe finds out whether a program's event loop is blocked, as by a long synchronous call. It sends WebSocket pings,
+// which a library answers only while its event loop runs.
+type probe struct {
+	// ping is the number of the last ping, and sentAt when it was sent.
+	ping   uint64
+	sentAt Time
+	// foundBlocked means that this ping has stayed unanswered for blockedAfter.
+	foundBlocked bool
+}
+
+// probeStep is what a probe has to do next.
+type probeStep uint8
+
+const (
+	probeWait          probeStep = iota
+	probeMaySendPing             // the last ping is answered, and old enough for another one
+	probeReportBlocked           // the ping has just become overdue
+	probeGiveUp                  // the program has been blocked for too long
+)
+
+// next decides what to do. answered says whether the last ping has its pong, and limit is how long the program may be
+// blocked.
+func (p *probe) next(now Time, answered bool, limit time.Duration) probeStep {
+	waited := now - p.sentAt
+	if answered {
+		if waited >= beatEvery {
+			return probeMaySendPing
+		}
+		return probeWait
+	}
+	if waited >= blockedAfter && !p.foundBlocked {
+		return probeReportBlocked
+	}
+	if waited >= limit {
+		return probeGiveUp
+	}
+	return probeWait
+}
+
+// checkBlocked pings a program that lingers or has a slow event, and acts if the program doesn't answer.
+func (c *WorkerCopy) checkBlocked() {
+	if !c.cursor.isFollowing() {
+		return
+	}
+	now := c.now()
+	if !c.supervisor.isFresh(c.host.at) { // the supervisor has paused the program, so this time doesn't count
+		c.probe.sentAt = now
+		return
+	}
+	waited := now - c.probe.sentAt
+	limit := max(millis(c.settings.EventTimeoutMS), hungAfter)
+	switch c.probe.next(now, c.connections.allHaveAnswered(c.probe.ping), limit) {
+	case probeMaySendPing:
+		isSlow := func(e *Event) bool { return now-e.begunAt >= youngFor }
+		if c.lingering.isLingering() || c.events.anyRunning(isSlow) {
+			c.probe = probe{ping: c.connections.sendPing(), sentAt: now}
+		}
+	case probeReportBlocked:
+		c.probe.foundBlocked = true
+		c.host.emit(Blocked{Copy: c.ID, For: waited})
+	case probeGiveUp:
+		c.giveUp(fmt.Sprintf("the program was blocked for %v, and read no event; "+
+			"if it needs that long, raise --worker-event-timeout", waited.Round(time.Second)))
+	}
+}
+
+// isBlocked reports whether the program was found blocked, and has not answered since.
+func (c *WorkerCopy) isBlocked() bool {
+	return c.probe.foundBlocked && !c.connections.allHaveAnswered(c.probe.ping)
+}

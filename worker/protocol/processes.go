@@ -1,0 +1,73 @@
+package protocol
+
+import "regexp"
+
+// processState is what the node knows of the processes of a worker's copy. It only rises.
+type processState uint8
+
+const (
+	// processesStarted means that the supervisor was told to start the program, which has not connected yet.
+	processesStarted processState = iota
+	// processesInContact means that the program has connected to this node, or has sent it a request.
+	processesInContact
+	// processesEnded means that no process of the copy is left.
+	processesEnded
+)
+
+// processes is what the node knows of the processes of a worker's copy.
+type processes struct {
+	state processState
+	// gotSIGTERM means that an add-on has reported a SIGTERM. It keeps the signal from its program until the copy has
+	// drained.
+	gotSIGTERM bool
+	// toldToStop means that the supervisor was told to end the processes.
+	toldToStop bool
+	// exit is set when the processes have ended.
+	exit exit
+}
+
+// exit is how a copy's processes have ended.
+type exit struct {
+	// description is for people, such as "exit status 1: no config".
+	description string
+	// withZero means that the program's exit code was 0.
+	withZero bool
+	// lastLines is what the program had printed last when it was told to stop.
+	lastLines string
+}
+
+func (p *processes) noteContact() { p.state = max(p.state, processesInContact) }
+
+func (p *processes) haveMadeContact() bool { return p.state >= processesInContact }
+
+func (p *processes) haveEnded() bool { return p.state == processesEnded }
+
+// noteExit records the end of the processes. If the program may be the cause, and never reached the node, the
+// description says so.
+func (p *processes) noteExit(e exit, cause stopCause) {
+	if cause == causeFault && !p.haveMadeContact() {
+		e.description += explainNoContact(e.description)
+	}
+	p.state = processesEnded
+	p.exit = e
+}
+
+// failedLogin matches the last output of a program that has sent its key to Discord itself, instead of to the node.
+var failedLogin = regexp.MustCompile(`(?i)(invalid|improper) token|TokenInvalid|\b401\b|discord\.com`)
+
+// explainNoContact returns what to add to the exit's description if the program never connected to the node.
+func explainNoContact(description string) string {
+	if failedLogin.MatchString(description) {
+		return " (botnode's add-on didn't load: keep NODE_OPTIONS and PYTHONPATH, and don't bundle discord.js)"
+	}
+	return " (before the program connected to the node)"
+}
+
+// processesExited stops a copy of which no process is left.
+func (c *WorkerCopy) processesExited(e exit, cause stopCause) {
+	if c.processes.haveEnded() {
+		return
+	}
+	c.processes.noteExit(e, cause)
+	c.halt(cause, c.processes.exit.description)
+}

@@ -1,0 +1,165 @@
+package protocol
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// rigEpoch is the wall time of a rig's start.
+var rigEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+var rigWorker = fsm.ConsumerRef{Bot: "default", Consumer: fsm.WorkerConsumer}
+
+// rigGuild has all events.
+const rigGuild = 1
+
+func (r *rig) wall() int64 { return rigEpoch.Add(r.now).UnixMilli() }
+
+// connectShard gives the bot a session, so that events can be committed.
+func (r *rig) connectShard() {
+	shard := fsm.ShardKey{Layout: 1}
+	for _, cmd := range []fsm.Command{
+		&fsm.Layout{Bot: "default", Total: 1},
+		&fsm.Grant{Bot: "default", Shard: shard, To: r.Self},
+		&fsm.Ready{Bot: "default", Shard: shard, Epoch: 1, SID: "s", S: 1, Raw: []byte(`{"user":{"id":"7"}}`)},
+	} {
+		if res := r.apply(cmd); res.Code != fsm.OK {
+			panic(fmt.Sprintf("%T: %+v", cmd, res))
+		}
+	}
+	r.seq = 1
+}
+
+// commit commits an event that is read now, and that Discord has first sent at a time.
+func (r *rig) commit(event string, sent Time) {
+	id := (rigEpoch.Add(sent).UnixMilli()-discord.Snowflake(0).Time().UnixMilli())<<22 + r.seq
+	raw := fmt.Appendf(nil, `{"id":"%d","channel_id":"1"}`, id)
+	cmd := &fsm.Events{
+		Bot: "default", Shard: fsm.ShardKey{Layout: 1}, Epoch: 1, SID: "s", Prev: r.seq, At: r.wall(),
+		Evs: []fsm.Event{{S: r.seq + 1, Type: event, Guild: rigGuild, Raw: raw}},
+	}
+	if res := r.apply(cmd); res.Code != fsm.OK {
+		panic(fmt.Sprintf("%+v", res))
+	}
+	r.seq++
+}
+
+// say commits a message that is sent now.
+func (r *rig) say() { r.commit(discord.EventMessageCreate, r.now) }
+
+// program plays the add-on of a copy, whose events each have work for a time.
+type program struct {
+	*rig
+	copy *WorkerCopy
+	work time.Duration
+	tick time.Duration // how long the add-on takes to answer
+	// If limit isn't 0, each event makes a request, of which Discord allows so many in five seconds.
+	limit, used int
+	resetAt     Time
+	got         map[string]int // counts the events of each type
+	paced       map[uint64]bool
+	mostAtOnce  int      // of the events that have run together
+	ends        []runEnd // the earliest first
+}
+
+type runEnd struct {
+	pos uint64
+	at  Time
+}
+
+// login makes the newest copy send a ready.
+func (r *rig) login(ready link.Message, work time.Duration) *program {
+	c := r.started[len(r.started)-1]
+	c.AddLink(nil, link.Message{Process: "main"})
+	from := r.apply(&fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID, Now: r.wall()}).Version
+	c.Begin(Origin{From: from, Last: from, KeyPrefix: "k"})
+	_, _ = c.AddStream(r.now, nil, Identify{Shards: 1, Passes: func(*fsm.Entry) bool { return true }})
+	p := &program{
+		rig: r, copy: c, work: work, tick: time.Millisecond,
+		got: map[string]int{}, paced: map[uint64]bool{},
+	}
+	p.sendReady(ready)
+	return p
+}
+
+func (p *program) sendReady(m link.Message) {
+	m.Op = link.OpReady
+	m.Shards = []int{0}
+	p.copy.Handle(nil, m)
+	p.pass(0)
+}
+
+// pass lets time go by, a tick at a time.
+func (p *program) pass(d time.Duration) {
+	end := p.now + d
+	for p.run(0); ; p.run(max(p.tick, time.Millisecond)) {
+		p.read()
+		for len(p.ends) > 0 && p.ends[0].at <= p.now {
+			events := []uint64{p.ends[0].pos}
+			p.ends = p.ends[1:]
+			p.copy.Handle(nil, link.Message{Op: link.OpDone, Events: events})
+			if p.paced[events[0]] {
+				p.copy.Handle(nil, link.Message{Op: link.OpIdle, Events: events})
+			}
+		}
+		if p.now >= end {
+			return
+		}
+	}
+}
+
+func (p *program) read() {
+	stream := p.copy.connections.streams[0]
+	items, _ := stream.Take()
+	for _, it := range items {
+		switch {
+		case it.Entry == nil:
+			stream.Pong(it.Ping)
+		case it.Type == eventOrders:
+			var o orders
+			_ = json.Unmarshal(it.Raw, &o) // if it fails, no event gets idle
+			for _, pos := range o.Pace {
+				p.paced[pos] = true
+			}
+		case it.Ahead:
+			p.got[it.Type]++
+		default:
+			p.got[it.Type]++
+			p.mostAtOnce = max(p.mostAtOnce, len(p.ends)+1)
+			p.ends = append(p.ends, runEnd{it.Pos, p.awaitLimit() + p.work + time.Millisecond})
+		}
+	}
+}
+
+// awaitLimit returns when an event's request may go.
+func (p *program) awaitLimit() Time {
+	const window = 5 * time.Second
+	if p.limit == 0 {
+		return p.now
+	}
+	if p.now >= p.resetAt || p.used == p.limit {
+		p.resetAt = max(p.now, p.resetAt) + window
+		p.used = 0
+	}
+	p.used++
+	if p.used == p.limit {
+		p.copy.NoteRateLimit(p.resetAt - p.now)
+	}
+	return max(p.now, p.resetAt-window)
+}
+
+// newOutage returns a rig whose first copy has served and crashed, so that events wait for the second.
+func newOutage(settings link.Settings) *rig {
+	r := newRigWith(settings)
+	r.connectShard()
+	p := r.login(link.Message{}, 0)
+	p.pass(healthyAfter)
+	r.exit(p.copy)
+	r.run(time.Second)
+	return r
+}

@@ -1,0 +1,95 @@
+package protocol
+
+import (
+	"fmt"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// startup follows a worker's copy from the start of its program until it takes over the events.
+type startup struct {
+	// beganAt is when the program was started, or last logged out. The start timeout counts from then.
+	beganAt Time
+	// catchUpPing is the ping that follows the events which the copy must have read before it replaces an active copy.
+	// It is 0 until that ping is sent.
+	catchUpPing uint64
+	// announcedTakeover means that the add-ons were told that the copy serves.
+	announcedTakeover bool
+	// sawPredecessorServe means that another copy served or was stopping while this one waited. What this copy's
+	// program loaded at its start may be outdated then.
+	sawPredecessorServe bool
+}
+
+// forgetConnections is called when the program logs in again, with new connections.
+func (s *startup) forgetConnections() {
+	s.catchUpPing = 0
+	s.announcedTakeover = false
+}
+
+// isOverdue reports whether the start has taken longer than the settings allow. A program that has logged in gets the
+// time for loading its data on top.
+func (s *startup) isOverdue(now Time, settings *link.Settings, hasLoggedIn bool) bool {
+	if settings.StartTimeoutMS == 0 {
+		return false
+	}
+	deadline := s.beganAt + millis(settings.StartTimeoutMS)
+	if hasLoggedIn {
+		deadline += millis(settings.LoadTimeoutMS)
+	}
+	return now >= deadline
+}
+
+// checkStartup proposes fsm.CopyReady for a copy that can take over, and stops a copy whose start takes too long.
+func (c *WorkerCopy) checkStartup(v *view) {
+	loggedIn := c.cursor.isFollowing()
+	if loggedIn && c.status.state > fsm.CopyStarting {
+		return
+	}
+	loaded := loggedIn && !c.isLoading()
+	mayTakeOver := !v.hasActiveCopy() || c.hasCaughtUp()
+	if loaded && mayTakeOver {
+		c.proposeState(fsm.CopyReady)
+		return
+	}
+	if c.startup.isOverdue(c.now(), &c.settings, loggedIn) {
+		c.haltOverdueStart()
+	}
+}
+
+// hasCaughtUp reports whether the program has loaded, and its library has read the events before the catch-up ping.
+func (c *WorkerCopy) hasCaughtUp() bool {
+	ping := c.startup.catchUpPing
+	return ping != 0 && c.connections.allHaveAnswered(ping) && !c.connections.anyIsLoading()
+}
+
+func (c *WorkerCopy) haltOverdueStart() {
+	limit := millis(c.settings.StartTimeoutMS)
+	switch {
+	case c.login.isLoggedOut():
+		c.Fail(fmt.Sprintf("the program logged out, and neither exited nor logged in again within %v", limit))
+	case !c.processes.haveMadeContact():
+		c.halt(causeStartTimeout, fmt.Sprintf("the worker didn't connect to the node within %v: it hasn't logged in, "+
+			"or not through botnode. It needs discord.js 14, or discord.py 2 or a fork, "+
+			"and has to keep NODE_OPTIONS and PYTHONPATH; other libraries use %s", limit, link.EnvURL))
+	default:
+		c.halt(causeStartTimeout, fmt.Sprintf("the worker wasn't ready within %v (%d of %d shards have identified); "+
+			"check its output, or raise --worker-start-timeout",
+			limit, len(c.connections.streams), c.connections.expected()))
+	}
+}
+
+// announceTakeover tells the add-ons, once, that the copy serves. A standby then runs its ready listeners, so events
+// wait for its loading.
+func (c *WorkerCopy) announceTakeover() {
+	if c.startup.announcedTakeover {
+		return
+	}
+	c.startup.announcedTakeover = true
+	for _, s := range c.connections.streams {
+		s.order(orders{Active: true})
+		if s.loading.beginsAtTakeover {
+			c.setLoading(s, true)
+		}
+	}
+}

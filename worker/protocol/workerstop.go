@@ -1,0 +1,206 @@
+package protocol
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errpattern"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// This file takes a worker's copy through the phases of its shutdown, which shutdown.go lists.
+
+const (
+	// healthyAfter is how long a copy must have served until a crash no longer counts as a failed start.
+	healthyAfter = 5 * time.Second
+	// linksWait is how long the links of a crashed copy are still read. They may have reports of finished events left.
+	linksWait = 20 * time.Millisecond
+	// ownExitWait is how long a program that is ending by itself may take before it gets botnode's SIGTERM. The signal
+	// would hide the exit status of `npm start`, or interrupt the handler of a SIGTERM that came from elsewhere.
+	ownExitWait = 2 * time.Second
+)
+
+// verdict is what the cluster is told about the end of a worker's copy.
+type verdict struct {
+	// failedStart means that the program has failed before it had served for healthyAfter. The supervisor's offer is
+	// then taken away for a while, so that another supervisor is tried.
+	failedStart bool
+	// suspects are the positions of the events that the crash counts against.
+	suspects []uint64
+	// lastRuns are the positions of the unfinished events that don't run again.
+	lastRuns []uint64
+}
+
+// staysInPhase reports whether a copy that stops has to wait in its current phase.
+func (c *WorkerCopy) staysInPhase(state *fsm.State) bool {
+	s := &c.shutdown
+	switch s.phase {
+	case closingLinks: // the wait is bounded, since other processes of the copy may live on and keep their links
+		return s.isUnplanned() && len(c.addons.links) > 0 && !c.host.due(s.since+linksWait)
+	case remembering:
+		return s.call.pending()
+	case acking:
+		return c.awaitsLastAck(state)
+	case stopping, removing:
+		return !c.host.committed(s.call)
+	case exiting:
+		c.endProcesses()
+		return !c.processes.haveEnded()
+	}
+	return s.phase == over
+}
+
+// nextPhase begins the next phase of a copy that stops.
+func (c *WorkerCopy) nextPhase(state *fsm.State) {
+	h := c.host
+	s := &c.shutdown
+	switch s.phase {
+	case halted:
+		s.enter(closingLinks, c.now())
+		if s.cause == causeRemoved { // another copy may be running already
+			c.supervisor.send(link.Message{Op: link.OpStop, Copy: c.ID, Kill: true, Why: s.why})
+		}
+	case closingLinks:
+		s.enter(remembering, c.now())
+		c.judgeEnd()
+		s.call = &Call{}
+		h.emit(Remember{s.call, c.ID})
+	case remembering:
+		s.enter(acking, c.now())
+		c.verdict.suspects = c.suspects()
+		c.verdict.lastRuns = c.lastRuns()
+		if c.status.hasServed {
+			s.call = h.propose(c.ack())
+		}
+	case acking:
+		s.enter(stopping, c.now())
+		s.call = h.propose(&fsm.UpdateCopy{
+			ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyStopping,
+			Why: s.why, Failed: c.verdict.failedStart, Suspects: c.verdict.suspects,
+		})
+	case stopping:
+		s.enter(exiting, c.now())
+		c.releaseSIGTERMs()
+	case exiting:
+		s.enter(removing, c.now())
+		c.releaseVoice(state)
+		s.call = c.reportExit()
+	default:
+		s.enter(over, c.now())
+		h.emit(Gone{Copy: c.ID, Why: c.explainEnd()})
+		h.Forget(c.ID)
+		c.supervisor.copies = slices.DeleteFunc(c.supervisor.copies, func(other *WorkerCopy) bool { return other == c })
+		h.stepAgain() // the supervisor may have waited for this copy's end
+		c.disconnect()
+	}
+}
+
+// judgeEnd decides whether the copy's end counts as a failed start.
+func (c *WorkerCopy) judgeEnd() {
+	if c.exitedOnPurpose() {
+		c.shutdown.markPlanned()
+	}
+	endedEarly := !c.status.hasServedFor(healthyAfter, c.now())
+	// The crash of a lingering copy must not take the supervisor's offer away: that would send a deploy to another
+	// node.
+	c.verdict.failedStart = c.shutdown.blamesProgram() && endedEarly && !c.lingering.hasBegun()
+	if c.status.hasServed && !c.verdict.failedStart {
+		c.supervisor.backoff.noteHealthyCopy()
+	}
+}
+
+// suspects returns the positions of the events that a crash counts against.
+func (c *WorkerCopy) suspects() (positions []uint64) {
+	if !c.shutdown.blamesProgram() || !c.addons.reportEvents() {
+		return nil
+	}
+	candidates := c.events.all
+	if c.events.suspectRunsAlone(c.now()) {
+		candidates = c.events.young[:1]
+	}
+	for _, e := range candidates {
+		if e.isRunning() && e.rerun.mayHaveBegun() && !c.isLastRun(e) {
+			positions = append(positions, e.Pos)
+		}
+	}
+	return positions
+}
+
+// lastRuns returns the positions of the running events that no other copy will run again.
+func (c *WorkerCopy) lastRuns() (positions []uint64) {
+	for _, e := range c.events.all {
+		if e.isRunning() && c.isLastRun(e) {
+			positions = append(positions, e.Pos)
+		}
+	}
+	return positions
+}
+
+// releaseSIGTERMs lets the processes that have had a SIGTERM act on it, unless the copy has to be killed instead.
+func (c *WorkerCopy) releaseSIGTERMs() {
+	if !c.mustNotSave() {
+		c.addons.releaseSIGTERMs(c.host)
+	}
+}
+
+// endProcesses tells the supervisor, once, to end the copy's processes.
+func (c *WorkerCopy) endProcesses() {
+	if c.processes.haveEnded() || c.processes.toldToStop {
+		return
+	}
+	actsOnSIGTERM := c.processes.gotSIGTERM && !c.mustNotSave()
+	isEndingByItself := actsOnSIGTERM || c.shutdown.cause == causeDisconnected || c.login.isLoggedOut()
+	if isEndingByItself && !c.host.due(c.shutdown.since+ownExitWait) {
+		return
+	}
+	c.processes.toldToStop = true
+	c.supervisor.send(link.Message{Op: link.OpStop, Copy: c.ID, Why: c.shutdown.why, Kill: c.mustNotSave()})
+}
+
+// reportExit tells the caller and the cluster that the copy's processes have ended, and returns the proposal.
+func (c *WorkerCopy) reportExit() *Call {
+	cause := c.shutdown.cause
+	c.host.emit(Exited{
+		Copy: c.ID, Why: c.explainEnd(), Suspects: c.verdict.suspects, Last: c.verdict.lastRuns,
+		Blameless: cause == causeOutside,
+	})
+	gone := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyGone}
+	if cause == causeDisconnected || cause == causeStartTimeout { // more is known now than fsm.CopyStopping has said
+		gone.Why = c.explainEnd()
+	}
+	return c.host.propose(gone)
+}
+
+// explainEnd returns the best known reason for the copy's end; "" if the end was planned.
+func (c *WorkerCopy) explainEnd() string {
+	s := &c.shutdown
+	exit := &c.processes.exit
+	if s.cause == causeDisconnected {
+		return cmp.Or(exit.description, s.why)
+	}
+	if s.cause == causeStartTimeout && exit.lastLines != "" {
+		return s.why + errpattern.LastLines + exit.lastLines
+	}
+	return s.why
+}
+
+// abort ends the copy at once, and leaves out the phases that need the cluster or the supervisor.
+func (c *WorkerCopy) abort() {
+	c.halt(causeOutside, "")
+	if c.shutdown.phase < removing {
+		c.host.emit(Exited{
+			Copy: c.ID, Why: c.explainEnd(), Suspects: c.suspects(), Blameless: c.shutdown.cause == causeOutside,
+		})
+	}
+	c.host.emit(Gone{Copy: c.ID, Why: c.explainEnd()})
+	c.shutdown.phase = over
+	c.disconnect()
+}
+
+// disconnect closes the links and gateway connections that the copy still has.
+func (c *WorkerCopy) disconnect() {
+	c.addons.closeAll(c.host)
+	c.connections.endAll()
+}
