@@ -58,13 +58,13 @@ func (c *WorkerCopy) isEarlyClick(e *Event) bool {
 		return false
 	}
 	return c.events.anyRunning(func(running *Event) bool {
-		return !running.isFinal() && running.interaction != nil && c.clickWaitsFor(running.interaction, click)
+		return !running.isFinal() && running.interaction != nil && c.host.clickWaitsFor(running.interaction, click)
 	})
 }
 
 // clickWaitsFor reports whether a click has to wait for the listener of parent, the interaction that may have written
 // the clicked message. All clicks together wait for one listener for youngFor at most.
-func (c *WorkerCopy) clickWaitsFor(parent, click *Interaction) bool {
+func (h *Host) clickWaitsFor(parent, click *Interaction) bool {
 	madeTheMessage := click.Parent == parent.ID
 	// A message that was updated still names the interaction that made it, not the one that updated it.
 	updatedTheMessage := click.Source != 0 && click.Source == parent.Source && parent.answerUpdatesMessage
@@ -72,12 +72,12 @@ func (c *WorkerCopy) clickWaitsFor(parent, click *Interaction) bool {
 	if !parent.deferred || !wroteTheMessage {
 		return false
 	}
-	at := c.host.at
+	at := h.at
 	if parent.firstEarlyClickAt == 0 {
 		parent.firstEarlyClickAt = min(click.readAt, at.Wall) // the clock of the node that read it may be ahead
 	}
 	waited := millis(at.Wall - parent.firstEarlyClickAt)
-	return waited >= 0 && !c.host.due(at.Now+youngFor-waited)
+	return waited >= 0 && !h.due(at.Now+youngFor-waited)
 }
 
 // Answer is what is known of a program's first answer to an interaction before that answer is sent.

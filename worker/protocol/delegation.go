@@ -20,9 +20,7 @@ type delegation struct {
 
 func (e *Event) isDelegated() bool { return e.delegation.to != nil }
 
-func (c *WorkerCopy) hasDelegatedEvents() bool {
-	return slices.ContainsFunc(c.events.all, (*Event).isDelegated)
-}
+func (o *openEvents) anyIsDelegated() bool { return slices.ContainsFunc(o.all, (*Event).isDelegated) }
 
 // delegate passes one of this copy's events to a lingering copy, if the event belongs to a conversation there. It
 // reports whether it has done so.
@@ -134,7 +132,7 @@ func (d delegation) isFinished() bool {
 	if d.run == nil {
 		return false
 	}
-	return d.run.state == eventFinished || d.to.isLastRun(d.run)
+	return d.run.state == eventFinished || d.to.rerunPolicy().isLastRun(d.run)
 }
 
 // leavesToDelegate reports whether this copy, which is about to end, reports a delegated event as finished. It does so

@@ -44,7 +44,13 @@ func (c *WorkerCopy) follow(v *view) (more bool) {
 	if v.me.Serves() {
 		c.announceTakeover()
 	}
-	waits := c.settleHeldEvents(v) || c.refusesNewEvents(v) || c.takePage(v, c.take)
+	waits := c.settleHeldEvents(v)
+	if v.me.DrainLimit == fsm.NoDrainLimit && !c.drain().servesOn() {
+		waits = true // new events wait for the next copy
+	}
+	if !waits {
+		waits = c.takePage(v, c.take)
+	}
 	if c.cursor.read > v.page.from && v.me.Serves() && !c.lingering.hasBegun() {
 		c.reports.progressChanged = true
 	}

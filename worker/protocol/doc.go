@@ -36,6 +36,8 @@
 //	voice        the voice channels that the copy has joined
 //	findings     what the add-ons have seen that the status should warn of
 //
+// Two more, drain and rerunPolicy, keep no state. They are made from the others when a decision needs them.
+//
 // No part depends on the name of the copy's consumer. So a process that has only some shards can be the copy of a
 // consumer of its own, with its own cursor.
 package protocol

@@ -39,66 +39,81 @@ func (c *WorkerCopy) checkDrain(v *view, more bool) {
 func (c *WorkerCopy) isAskedToStop() bool { return c.processes.gotSIGTERM || c.askedToDrain }
 
 func (c *WorkerCopy) stopIfDrained(v *view, more bool) {
-	finishedAll := c.events.running == 0 && !more && !c.hasDelegatedEvents()
+	d := c.drain()
+	// A lingering copy gets the answers of its users. One that could not linger beside an active successor is left the
+	// whole drain timeout.
+	couldNotLinger := !c.lingering.hasBegun() && v.hasActiveCopy()
+	mayGiveUpOnUsers := !c.lingering.isLingering() && !couldNotLinger
 	switch {
-	case finishedAll:
+	case d.hasFinishedAll() && !more:
 		c.halt(causePlanned, "")
-	case c.waitsForUsersInVain(v), c.drainHasTimedOut():
+	case mayGiveUpOnUsers && d.waitsForUsersInVain(), d.hasTimedOut():
 		c.giveUp("")
 	}
 }
 
-// waitsForUsersInVain reports whether each event that the draining copy still runs waits for a user, whose answer the
-// copy won't get.
-func (c *WorkerCopy) waitsForUsersInVain(v *view) bool {
-	if c.lingering.isLingering() {
-		return false
-	}
-	// A copy that has an active successor and could not linger is left the whole drain timeout.
-	if !c.lingering.hasBegun() && v.hasActiveCopy() {
-		return false
-	}
-	getsNoAnswers := c.cursor.takesNoMore || c.quietWait.hurried
-	if !getsNoAnswers || c.drainingFor() < youngFor || c.hasDelegatedEvents() {
-		return false
-	}
-	return !c.events.anyRunning(func(e *Event) bool { return !e.isFinal() })
+// drain has the facts about a draining copy that decide how long it goes on.
+type drain struct {
+	events *openEvents
+	now    Time
+	// beganAt is when the drain began, and timeout how long it may take.
+	beganAt Time
+	timeout time.Duration
+	// takesNoMore is cursor.takesNoMore: the copy has a successor, which gets the new events.
+	takesNoMore bool
+	// hurried is quietWait.hurried: the copy is not to wait for users.
+	hurried bool
 }
 
-// drainHasTimedOut reports whether the time for draining is up. A copy that has served on during its drain may just
-// have begun an event, and is given the moment that such an event needs.
-func (c *WorkerCopy) drainHasTimedOut() bool {
-	if c.drainingFor() < millis(c.settings.DrainTimeoutMS) {
-		return false
+func (c *WorkerCopy) drain() drain {
+	return drain{
+		events: &c.events, now: c.now(), beganAt: c.status.since, timeout: millis(c.settings.DrainTimeoutMS),
+		takesNoMore: c.cursor.takesNoMore, hurried: c.quietWait.hurried,
 	}
-	return c.cursor.takesNoMore || !c.events.anyRunning(c.isExpectedToEndSoon)
 }
 
-// drainingFor is how long a draining copy has been draining.
-func (c *WorkerCopy) drainingFor() time.Duration { return c.now() - c.status.since }
+func (d drain) hasFinishedAll() bool { return d.events.running == 0 && !d.events.anyIsDelegated() }
 
-// refusesNewEvents reports whether a copy that drains without a successor takes no new events now. Such a copy serves
-// on while it has to wait for a slow event anyway, so that the bot is silent only for the restart itself.
-func (c *WorkerCopy) refusesNewEvents(v *view) bool {
-	if v.me.DrainLimit != fsm.NoDrainLimit {
+func (d drain) hasTimeLeft() bool { return d.now-d.beganAt < d.timeout }
+
+// hasTimedOut reports whether the copy has to stop although events are running. A copy that has served on during its
+// drain may just have begun an event, and is given the moment that such an event needs.
+func (d drain) hasTimedOut() bool {
+	if d.hasTimeLeft() {
 		return false
 	}
-	hasTimeLeft := c.drainingFor() < millis(c.settings.DrainTimeoutMS)
-	return !hasTimeLeft || !slices.ContainsFunc(c.events.all, c.delaysDrain)
+	return d.takesNoMore || !d.events.anyRunning(d.expectsToEndSoon)
 }
 
-// delaysDrain reports whether the copy has to wait a long time for an event, or for the lingering copy that runs it.
-func (c *WorkerCopy) delaysDrain(e *Event) bool {
+// waitsForUsersInVain reports whether each event that the copy still runs waits for a user, whose answer the copy
+// won't get.
+func (d drain) waitsForUsersInVain() bool {
+	getsNoAnswers := d.takesNoMore || d.hurried
+	hasJustBegun := d.now-d.beganAt < youngFor
+	if !getsNoAnswers || hasJustBegun || d.events.anyIsDelegated() {
+		return false
+	}
+	return !d.events.anyRunning(func(e *Event) bool { return !e.isFinal() })
+}
+
+// servesOn reports whether a copy that drains without a successor still takes new events. It does while it has to wait
+// for a slow event anyway, so that the bot is silent only for the restart itself.
+func (d drain) servesOn() bool {
+	return d.hasTimeLeft() && slices.ContainsFunc(d.events.all, d.isDelayedBy)
+}
+
+// isDelayedBy reports whether the copy has to wait a long time for an event, or for the lingering copy that runs it.
+func (d drain) isDelayedBy(e *Event) bool {
 	run := cmp.Or(e.delegation.run, e)
-	worthWaiting := !run.isFinal() || !c.quietWait.hurried
-	return run.isRunning() && worthWaiting && !c.isExpectedToEndSoon(run)
+	worthWaiting := !run.isFinal() || !d.hurried
+	return run.isRunning() && worthWaiting && !d.expectsToEndSoon(run)
 }
 
-// isExpectedToEndSoon reports whether it is worth making new events wait for a running event. An event that began
-// during the drain gets more time. Otherwise a bot that always has a slow command running would never become idle.
-func (c *WorkerCopy) isExpectedToEndSoon(e *Event) bool {
-	age := c.now() - e.begunAt
-	beganDuringDrain := e.begunAt > c.status.since
+// expectsToEndSoon reports whether it is worth making new events wait for a running event. An event that began during
+// the drain gets more time. Otherwise a bot that always has a slow command running would never become idle.
+func (d drain) expectsToEndSoon(e *Event) bool {
+	age := d.now - e.begunAt
+	beganDuringDrain := e.begunAt > d.beganAt
 	if beganDuringDrain && !e.isFinal() {
 		return age < longestPause
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // runningEvents returns n events that are like e, and began at the time 0.
@@ -61,6 +62,66 @@ func TestOnlyARunningEventIsFinished(t *testing.T) {
 		finished := o.finish(1) != nil
 		if isOpen := o.at(1) != nil; finished != tc.want || isOpen == tc.want {
 			t.Errorf("%s: finished: %t, still open: %t", name, finished, isOpen)
+		}
+	}
+}
+
+func TestWhichEventsRunAgain(t *testing.T) {
+	crash := shutdown{phase: halted, cause: causeFault, why: "exit status 1"}
+	givenUp := shutdown{phase: halted, cause: causeGivenUp}
+	for name, tc := range map[string]struct {
+		stage    runStage
+		shutdown shutdown
+		setting  string
+		onTrial  bool
+		lastRun  bool
+	}{
+		"a crash interrupts it":            {runBegun, crash, "", false, false},
+		"it waits for a user":              {runFinalAndReported, shutdown{}, "", false, true},
+		"it has thrown, and goes on":       {runFinal, shutdown{}, "", false, false},
+		"it has thrown, then a crash":      {runFinal, crash, "", false, true},
+		"the same in a release on trial":   {runFinal, crash, "", true, false},
+		"it outlasts a drain":              {runBegun, givenUp, "", false, true},
+		"it hasn't begun in that drain":    {runUnreported, givenUp, "", false, false},
+		"the owner wants no reruns":        {runBegun, crash, link.RerunsNever, false, true},
+		"the owner wants all to run again": {runFinalAndReported, givenUp, link.RerunsAlways, false, false},
+	} {
+		events := runningEvents(1, Event{stream: &Stream{}, nextPing: 1, rerun: rerun{stage: tc.stage}})
+		p := rerunPolicy{
+			setting: tc.setting, addonReportsRuns: true, releaseInDoubt: tc.onTrial, shutdown: &tc.shutdown,
+		}
+		lastRun := len(p.lastRuns(events)) == 1
+		suspect := len(p.suspects(events, 0)) == 1
+		if lastRun != tc.lastRun || suspect == lastRun {
+			t.Errorf("%s: last run: %t, suspect: %t", name, lastRun, suspect)
+		}
+	}
+}
+
+func TestDrainWaitsForARunningEvent(t *testing.T) {
+	const timeout = 30 * time.Second
+	for name, tc := range map[string]struct {
+		drain    drain // it began at 0
+		stage    runStage
+		begunAt  Time
+		servesOn bool
+		givesUp  bool
+	}{
+		"a quick event":                  {drain{now: youngFor - 1}, runBegun, 0, false, false},
+		"a slow event":                   {drain{now: youngFor}, runBegun, 0, true, false},
+		"one that began in the drain":    {drain{now: longestPause}, runBegun, 1, false, false},
+		"one that outlasts the drain":    {drain{now: timeout}, runBegun, 0, false, true},
+		"one that began just before":     {drain{now: timeout}, runBegun, timeout - 1, false, false},
+		"a question":                     {drain{now: youngFor}, runFinalAndReported, 0, true, false},
+		"a question, in a hurried drain": {drain{now: youngFor, hurried: true}, runFinalAndReported, 0, false, true},
+	} {
+		d := tc.drain
+		d.timeout = timeout
+		d.events = runningEvents(1, Event{rerun: rerun{stage: tc.stage}})
+		d.events.all[0].begunAt = tc.begunAt
+		givesUp := d.hasTimedOut() || d.waitsForUsersInVain()
+		if d.servesOn() != tc.servesOn || givesUp != tc.givesUp {
+			t.Errorf("%s: serves on: %t, gives up: %t", name, d.servesOn(), givesUp)
 		}
 	}
 }

@@ -75,6 +75,12 @@ func (l *lingering) replacedWithin(limitMS int64, now Time) bool {
 	return now-l.replacedAt < millis(limitMS)
 }
 
+// timeIsUp applies the owner's limits. A copy that is in a voice channel has a second limit, and stays for the longer.
+func (l *lingering) timeIsUp(settings *link.Settings, inVoice bool, now Time) bool {
+	staysForVoice := inVoice && l.replacedWithin(settings.VoiceLingerMS, now)
+	return !staysForVoice && !l.replacedWithin(settings.LingerMS, now)
+}
+
 // beginLingering is called when the copy has got the last event that it owns. The copy lingers if it can and may.
 func (c *WorkerCopy) beginLingering(v *view) {
 	c.lingering.replacedAt = c.now()
@@ -108,7 +114,7 @@ func (c *WorkerCopy) staysForConversations() bool {
 		return false
 	}
 	_, allHaveReported := c.addons.conversations()
-	mayYetReport := !allHaveReported && c.drainingFor() < millis(c.settings.DrainTimeoutMS)
+	mayYetReport := !allHaveReported && c.drain().hasTimeLeft()
 	return mayYetReport || c.lingering.recentlyHadConversation(c.now())
 }
 
@@ -119,15 +125,11 @@ func (c *WorkerCopy) mustNotLinger(v *view) bool {
 	if clusterWantsItsEnd || cannotRunEvents || c.isAskedToStop() {
 		return true
 	}
-	return c.lingerTimeIsUp() || c.countNewerLingeringCopies() >= maxLingering || !c.successorCanDelegate(v)
-}
-
-// lingerTimeIsUp applies the owner's limits. A copy that is in a voice channel has a limit of its own.
-func (c *WorkerCopy) lingerTimeIsUp() bool {
-	now := c.now()
-	staysForVoice := c.keepsVoice() && c.voice.countGuilds(now) > 0 &&
-		c.lingering.replacedWithin(c.settings.VoiceLingerMS, now)
-	return !staysForVoice && !c.lingering.replacedWithin(c.settings.LingerMS, now)
+	inVoice := c.keepsVoice() && c.voice.countGuilds(c.now()) > 0
+	if c.lingering.timeIsUp(&c.settings, inVoice, c.now()) {
+		return true
+	}
+	return c.countNewerLingeringCopies() >= maxLingering || !c.successorCanDelegate(v)
 }
 
 // countNewerLingeringCopies counts the copies that were replaced after this one, and stay for conversations.

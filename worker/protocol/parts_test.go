@@ -51,7 +51,8 @@ func TestShutdownKeepsItsFirstCause(t *testing.T) {
 		if !s.begin(tc.cause, tc.why) || s.begin(causeRemoved, whyRemoved) {
 			t.Errorf("%s: not only the first cause is accepted", name)
 		}
-		if s.phase != halted || s.cause != tc.cause || s.isUnplanned() != tc.unplanned || s.blamesProgram() != tc.blamed {
+		kept := s.phase == halted && s.cause == tc.cause
+		if !kept || s.isUnplanned() != tc.unplanned || s.blamesProgram() != tc.blamed {
 			t.Errorf("%s: %+v is unplanned: %t, blames the program: %t", name, s, s.isUnplanned(), s.blamesProgram())
 		}
 	}

@@ -65,22 +65,65 @@ func (c *WorkerCopy) handleRunReport(m link.Message) {
 	}
 }
 
+// rerunPolicy has the facts about a copy that decide which of its unfinished events run again.
+type rerunPolicy struct {
+	// setting is link.Settings.Reruns.
+	setting string
+	// addonReportsRuns means that the add-on can say how far an event has got. Otherwise every event runs again.
+	addonReportsRuns bool
+	// releaseInDoubt is trial.releaseInDoubt.
+	releaseInDoubt bool
+	shutdown       *shutdown
+}
+
+func (c *WorkerCopy) rerunPolicy() rerunPolicy {
+	return rerunPolicy{
+		setting: c.settings.Reruns, addonReportsRuns: c.addons.reportBeginsAndLogouts(),
+		releaseInDoubt: c.trial.releaseInDoubt, shutdown: &c.shutdown,
+	}
+}
+
 // isLastRun reports whether the cluster is told that an event is finished, although the event may still be running. No
 // other copy runs the event then.
-func (c *WorkerCopy) isLastRun(e *Event) bool {
-	if c.settings.Reruns == link.RerunsAlways || !c.addons.reportBeginsAndLogouts() {
+func (p rerunPolicy) isLastRun(e *Event) bool {
+	if p.setting == link.RerunsAlways || !p.addonReportsRuns {
 		return false
 	}
 	if e.rerun.stage == runFinalAndReported {
 		return true
 	}
+	copyStops := p.shutdown.phase != serving
 	// If a release on trial crashes, its events get another chance, at last in the release before it.
-	crashedOnTrial := c.trial.releaseInDoubt && c.shutdown.isUnplanned()
-	if e.isFinal() && !c.isServing() && !crashedOnTrial {
+	crashedOnTrial := p.releaseInDoubt && p.shutdown.isUnplanned()
+	if e.isFinal() && copyStops && !crashedOnTrial {
 		return true
 	}
-	noBegunEventRunsAgain := c.shutdown.cause == causeGivenUp || c.settings.Reruns == link.RerunsNever
+	noBegunEventRunsAgain := p.shutdown.cause == causeGivenUp || p.setting == link.RerunsNever
 	return noBegunEventRunsAgain && e.hasBegun()
+}
+
+// lastRuns returns the positions of the running events that no other copy will run again.
+func (p rerunPolicy) lastRuns(events *openEvents) (positions []uint64) {
+	for _, e := range events.all {
+		if e.isRunning() && p.isLastRun(e) {
+			positions = append(positions, e.Pos)
+		}
+	}
+	return positions
+}
+
+// suspects returns the positions of the events that may have caused a crash, and are going to run again.
+func (p rerunPolicy) suspects(events *openEvents, now Time) (positions []uint64) {
+	candidates := events.all
+	if events.suspectRunsAlone(now) {
+		candidates = events.young[:1]
+	}
+	for _, e := range candidates {
+		if e.isRunning() && e.rerun.mayHaveBegun() && !p.isLastRun(e) {
+			positions = append(positions, e.Pos)
+		}
+	}
+	return positions
 }
 
 // giveUp stops the copy without waiting for its running events. Those that have begun don't run again.

@@ -38,7 +38,7 @@ func TestCrashLeavesItsEventToTheFix(t *testing.T) {
 	r.deploy(2)
 	c.Handle(nil, link.Message{Op: link.OpError, Event: 1})
 	r.exit(c)
-	if c.isLastRun(c.events.all[0]) {
+	if c.rerunPolicy().isLastRun(c.events.all[0]) {
 		t.Error("the event counts as finished")
 	}
 }

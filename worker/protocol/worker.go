@@ -113,7 +113,8 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 
 // ack returns the copy's progress.
 func (c *WorkerCopy) ack() *fsm.Ack {
-	return c.progress(c.readAsOwner(), func(e *Event) bool { return c.isLastRun(e) || c.leavesToDelegate(e) })
+	policy := c.rerunPolicy()
+	return c.progress(c.readAsOwner(), func(e *Event) bool { return policy.isLastRun(e) || c.leavesToDelegate(e) })
 }
 
 // reportDescription keeps two facts in the replicated state up to date: what the copy lingers for, which the status

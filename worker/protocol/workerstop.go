@@ -70,7 +70,7 @@ func (c *WorkerCopy) nextPhase(state *fsm.State) {
 	case remembering:
 		s.enter(acking, c.now())
 		c.verdict.suspects = c.suspects()
-		c.verdict.lastRuns = c.lastRuns()
+		c.verdict.lastRuns = c.rerunPolicy().lastRuns(&c.events)
 		if c.status.hasServed {
 			s.call = h.propose(c.ack())
 		}
@@ -112,30 +112,11 @@ func (c *WorkerCopy) judgeEnd() {
 }
 
 // suspects returns the positions of the events that a crash counts against.
-func (c *WorkerCopy) suspects() (positions []uint64) {
+func (c *WorkerCopy) suspects() []uint64 {
 	if !c.shutdown.blamesProgram() || !c.addons.reportEvents() {
 		return nil
 	}
-	candidates := c.events.all
-	if c.events.suspectRunsAlone(c.now()) {
-		candidates = c.events.young[:1]
-	}
-	for _, e := range candidates {
-		if e.isRunning() && e.rerun.mayHaveBegun() && !c.isLastRun(e) {
-			positions = append(positions, e.Pos)
-		}
-	}
-	return positions
-}
-
-// lastRuns returns the positions of the running events that no other copy will run again.
-func (c *WorkerCopy) lastRuns() (positions []uint64) {
-	for _, e := range c.events.all {
-		if e.isRunning() && c.isLastRun(e) {
-			positions = append(positions, e.Pos)
-		}
-	}
-	return positions
+	return c.rerunPolicy().suspects(&c.events, c.now())
 }
 
 // releaseSIGTERMs lets the processes that have had a SIGTERM act on it, unless the copy has to be killed instead.
