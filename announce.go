@@ -15,59 +15,65 @@ import (
 	"github.com/botnode/botnode/internal/author/messages"
 )
 
-// The timer functions that send announcements. Every program has them.
+// An announcement is stored as a timer that fires at once. These two timer functions send the announcements, and every
+// program has them.
 const (
-	announcer = "botnode.announce" // into channels
-	answerer  = "botnode.answer"   // to interactions, which can't wait for a channel's limit
+	announcer = "botnode.announce" // sends messages to channels, in order
+	answerer  = "botnode.answer"   // sends DMs, and answers that can't wait for a channel's rate limit
 )
 
-// announcement is a message that is sent after the handler's writes have committed.
+// announcement is a message that is sent after the handler's writes have committed. Until then it is stored as the
+// value of a timer. Messages that a handler sends at once use this type too, so that both share [Context.deliver].
 type announcement struct {
 	Channel snowflake.ID  `json:"channel,omitempty"`
 	Message storedMessage `json:"message"`
-	// These are set if the message answers an interaction.
+	// Interaction, Application and Token are set if the message answers an interaction.
 	Interaction snowflake.ID `json:"interaction,omitempty"`
 	Application snowflake.ID `json:"application,omitempty"`
 	Token       string       `json:"token,omitempty"`
-	// Edit means that the interaction has an answer, and FollowUp that this answer is to stay. A
-	// version that doesn't know FollowUp edits.
+	// Edit means that the interaction already has a first answer. FollowUp means that this first answer must stay, so
+	// the message is sent as a follow-up. An older version, which doesn't know FollowUp, edits the first answer.
 	Edit     bool `json:"edit,omitempty"`
 	FollowUp bool `json:"follow_up,omitempty"`
 	// Source is the message whose component was used.
 	Source snowflake.ID `json:"source,omitempty"`
-	// Next are the further answers. Each is announced by the commit of the one before, which keeps their order.
+	// Next are further answers to the same interaction. The run that sends one answer announces the next, which keeps
+	// them in order.
 	Next []announcement `json:"next,omitempty"`
-	// Asks is the timer key of the question that the message asks, and Question its ID if it is
-	// answered by a click.
+	// Asks is set if the message asks a question: it is the key of the question's timer. Question is the ID of that
+	// question, if it is answered by a click.
 	Asks     string `json:"asks,omitempty"`
 	Question string `json:"question,omitempty"`
-	// Quiet: the function of OnRefused has announced it, and isn't told if it is refused.
+	// Quiet is set if the function of OnRefused has announced the message. If Discord refuses such a message, that
+	// function isn't called again.
 	Quiet bool `json:"quiet,omitempty"`
 
-	// The following are stored only if all nodes know them: see storesAllAnnouncements.
+	// The following fields are stored only if all nodes know them: see storesAllAnnouncements.
 
-	// User gets the message directly.
+	// User is the recipient, if the message is a direct message.
 	User  snowflake.ID   `json:"user,omitempty"`
 	Files messages.Files `json:"files,omitempty"`
-	// Update is an edit of Source, in place of Message. Channel is then that of Source, unless that is ephemeral.
-	// It stays JSON, since disgo reads an empty list of components as no change.
+	// Update is an edit of the message Source, and is sent in place of Message. Channel is then the channel of Source,
+	// or 0 if Source is ephemeral. Update is kept as JSON, because disgo decodes an empty list of components as "no
+	// change".
 	Update json.RawMessage `json:"update,omitempty"`
-	// Notice: it reports an error, and leaves what the handler has shown as it is.
+	// Notice is set if the message reports an error. A notice never replaces what the handler has shown.
 	Notice bool `json:"notice,omitempty"`
-	// Public: a private deferral is botnode's own, and doesn't make the message private.
+	// Public is set if botnode, not the handler, has deferred the interaction privately. That deferral must not make
+	// the message private.
 	Public bool `json:"public,omitempty"`
 
-	// function and key name the timer that sends it.
+	// function and key name the timer that sends the announcement.
 	function, key string
-	direct        bool // it is an answer that the handler sends itself
-	followedUp    bool // it was sent as a follow-up
-	// asFirstAnswer is the message's JSON if it was meant as a first answer, and Discord had one already.
+	direct        bool // the handler sends this answer itself, at once
+	followedUp    bool // the message has been sent as a follow-up
+	// asFirstAnswer is the message's JSON, if the message was meant as the first answer and Discord already had one.
 	asFirstAnswer []byte
 
-	options []disgorest.RequestOpt // for that follow-up
+	options []disgorest.RequestOpt // for the request, if the message is sent as a follow-up
 }
 
-// message returns the message with its files, for one request.
+// message returns the message with fresh readers for its files, which one request uses up.
 func (a *announcement) message() dgo.MessageCreate {
 	m := a.Message.MessageCreate
 	m.Files = a.Files.Open()
@@ -89,20 +95,22 @@ const maxAnnouncedFiles = 128 << 10
 var errLargeFiles = Final(fmt.Errorf("%w: files passed to Announce exceed %d KiB in total; "+
 	"send larger ones with Respond, SendMessage or SendDM", ErrInvalidMessage, maxAnnouncedFiles>>10))
 
-// readFiles moves the message's files into Files, unless that is done. limit bounds their bytes.
+// readFiles reads the message's files into a.Files, unless they are there already. limit bounds their bytes.
 func (a *announcement) readFiles(limit int) error {
 	files, err := messages.Read(a.Message.Files, limit)
 	if errors.Is(err, messages.ErrTooLarge) {
 		return errLargeFiles
 	}
-	a.Files, a.Message.Files = append(a.Files, files...), nil
+	a.Files = append(a.Files, files...)
+	a.Message.Files = nil
 	return err
 }
 
-// rulesAllAnnouncements are the first rules whose nodes know all fields of an announcement.
+// rulesAllAnnouncements is the first version of the cluster's rules under which every node knows all fields of an
+// announcement.
 const rulesAllAnnouncements = 7
 
-// storesAllAnnouncements reports whether each node can send any announcement.
+// storesAllAnnouncements reports whether every node of the cluster can send every kind of announcement.
 func (rt *runtime) storesAllAnnouncements() (yes bool) {
 	if n := rt.node.Load(); n != nil {
 		n.View(func(s *fsm.State) { yes = s.Rules >= rulesAllAnnouncements })
@@ -110,7 +118,7 @@ func (rt *runtime) storesAllAnnouncements() (yes bool) {
 	return yes
 }
 
-// storedMessage is a message that comes out of JSON as it went in.
+// storedMessage is a message that survives encoding and decoding as JSON unchanged.
 type storedMessage struct{ dgo.MessageCreate }
 
 // UnmarshalJSON adds the answers of a poll, which disgo writes but doesn't read.
@@ -133,12 +141,12 @@ func (m *storedMessage) UnmarshalJSON(data []byte) error {
 var ErrInvalidMessage = errors.New("botnode: invalid message")
 
 // Announce sends a message to the channel of the event once the handler's writes have committed, and only if they do.
-// So the message matches the store, whereas a Reply may report a value that a later run of the handler replaces. The
-// message is stored with the writes, retried until Discord accepts or permanently rejects it, and shown once even if
-// nodes die.
+// So the message always matches the store. A [Context.Reply], by contrast, may report a value that a later run of the
+// handler replaces. The message is stored with the writes, retried until Discord accepts or permanently rejects it, and
+// shown once even if nodes die.
 //
-// As long as a node of the cluster runs a version of botnode without announcements, the message is
-// sent at once, as by Reply.
+// As long as a node of the cluster runs a version of botnode without announcements, the message is sent at once, as by
+// Reply.
 func (c *Context) Announce(content string) error {
 	return c.AnnounceMessage(dgo.MessageCreate{Content: content})
 }
@@ -157,8 +165,8 @@ func (c *Context) AnnounceIn(channel snowflake.ID, m dgo.MessageCreate) error {
 	return c.announce(c.toChannel(channel, m))
 }
 
-// AnnounceDM is AnnounceMessage for a direct message. If the user doesn't accept DMs, that is a [Refusal]. Direct
-// messages are sent in no particular order.
+// AnnounceDM is AnnounceMessage for a direct message. If the user doesn't accept direct messages, the function of
+// [Bot.OnRefused] gets a [Refusal]. Direct messages are sent in no particular order.
 func (c *Context) AnnounceDM(user snowflake.ID, m dgo.MessageCreate) error {
 	if user == 0 {
 		return Final(errors.New("botnode: AnnounceDM: user ID is required"))
@@ -169,11 +177,14 @@ func (c *Context) AnnounceDM(user snowflake.ID, m dgo.MessageCreate) error {
 	return c.announce(a)
 }
 
-// Announce answers the interaction once the handler's writes have committed: see
-// [Context.Announce]. It also gives the answer after Defer. If the interaction has another answer,
-// an earlier announcement or DeferUpdate included, the message is a follow-up. So is an ephemeral
-// message after Defer(false). A follow-up has the limit of [Interaction.FollowUp].
-// If the commit has to wait for a slow handler with the same keys, the interaction is deferred meanwhile.
+// Announce answers the interaction once the handler's writes have committed: see [Context.Announce]. After Defer, the
+// message is the deferred answer.
+//
+// The message is sent as a follow-up if the interaction already has another answer, which may be an earlier
+// announcement or DeferUpdate. An ephemeral message after Defer(false) is a follow-up too. Like any
+// [Interaction.FollowUp], it appears twice if the node dies during the request.
+//
+// If the commit has to wait for a slow handler that uses the same keys, botnode defers the interaction meanwhile.
 func (i *Interaction) Announce(content string) error {
 	return i.AnnounceMessage(dgo.MessageCreate{Content: content})
 }
@@ -181,7 +192,8 @@ func (i *Interaction) Announce(content string) error {
 // AnnounceMessage is Announce for a whole message. The files of all announced answers are limited to 128 KiB in total.
 func (i *Interaction) AnnounceMessage(m dgo.MessageCreate) error { return i.announce(i.toUser(m)) }
 
-// AnnounceUpdate is [Interaction.UpdateMessage] once the handler's writes have committed: see [Interaction.Announce].
+// AnnounceUpdate changes the message whose component was used, like [Interaction.UpdateMessage], but only once the
+// handler's writes have committed: see [Interaction.Announce].
 func (i *Interaction) AnnounceUpdate(m dgo.MessageUpdate) error {
 	if i.source() == 0 {
 		return errNoSource
@@ -196,6 +208,7 @@ func (i *Interaction) AnnounceUpdate(m dgo.MessageUpdate) error {
 	return i.announce(a)
 }
 
+// toChannel returns the announcement of a message to a channel.
 func (c *Context) toChannel(channel snowflake.ID, m dgo.MessageCreate) announcement {
 	c.timers++
 	return announcement{
@@ -223,16 +236,19 @@ func (a *announcement) check() error {
 	return nil
 }
 
+// announce arranges for a to be sent after the commit. A message to a channel becomes a timer now. Answers to the
+// interaction are collected for announceAnswers. An announcement that can't be stored is sent at once.
 func (c *Context) announce(a announcement) error {
 	if err := a.check(); err != nil {
 		return err
 	}
-	c.kv.txn.DependOnUpdates() // the message may tell their results
+	c.kv.txn.DependOnUpdates() // the message may show the results of Update
 	a.Quiet = c.handler == refusalListener
 	err := c.rt.bot.checkTimer(a.function)
 	plain := a.User == 0 && len(a.Files) == 0 && a.Update == nil && !a.Notice
 	switch {
-	case errors.Is(err, ErrNotYet), !plain && !c.rt.storesAllAnnouncements(): // a bot goes on during its upgrade
+	// keeps a bot working during an upgrade
+	case errors.Is(err, ErrNotYet), !plain && !c.rt.storesAllAnnouncements():
 		return c.deliverNow(a)
 	case c.failed: // nothing will commit
 		a.Notice = true
@@ -249,7 +265,7 @@ func (c *Context) announce(a announcement) error {
 	if size > maxAnnouncedFiles {
 		return errLargeFiles
 	}
-	// A copy, since the handler may change the message's lists before it returns.
+	// Keep a deep copy of the message, since the handler may change the message's lists before it returns.
 	raw, err := json.Marshal(a.Message)
 	if err != nil {
 		return err
@@ -284,7 +300,7 @@ func (c *Context) announceAnswers() error {
 		return nil
 	}
 	for i := range c.answers {
-		if i > 0 || !c.loading() { // a deferral decides by itself who sees it
+		if i > 0 || !c.loading() { // the message that fills a deferral is as private as that deferral
 			c.answers[i].hide(c.reply.private.Load())
 		}
 	}
@@ -298,16 +314,16 @@ func (c *Context) announceAnswers() error {
 	return c.After(answerer, 0, first, TimerKey(first.key))
 }
 
-// follow has the announcement come after an answer of that type; 0 for none.
+// follow makes the announcement come after a first answer of the given type. Type 0 means that there is no answer.
 func (a *announcement) follow(answer dgo.InteractionResponseType) {
 	a.Edit = answer != 0
 	a.FollowUp = a.Edit && answer != dgo.InteractionResponseTypeDeferredCreateMessage
 }
 
-// announceRetries last about twenty minutes.
+// announceRetries is how often an announcement is retried. The retries take about twenty minutes in all.
 const announceRetries = 20
 
-// harmless is the option of a function of botnode's own, which ends no process.
+// harmless is the option for botnode's own functions. They never crash a process, so a crash isn't blamed on them.
 func harmless(h *handler) { h.policy.Harmless = true }
 
 // registerAnnouncer registers the functions that send announcements.

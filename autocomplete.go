@@ -25,11 +25,11 @@ type completion struct {
 }
 
 // Complete is an option of [Slash]: f suggests values for the command's option of that name, given what the user has
-// typed so far. It returns values, or disgo's choices for values with labels. The first 25 are shown, without those
-// that Discord would refuse. Users may still enter any value.
+// typed so far. f returns plain values, or disgo's choices for values with labels. Suggestions that Discord would
+// refuse are left out, and the first 25 of the rest are shown. Users may still enter any value.
 //
-// f runs only for users who pass the command's checks. [Interaction.Completing] has the other options.
-// Slash panics if there is no such option, or if it has another type.
+// f runs only for users who pass the command's checks. [Interaction.Completing] returns the command's other options.
+// Slash panics if the command has no option of that name, or if the option's type doesn't match V.
 func Complete[V string | int | float64 |
 	dgo.AutocompleteChoiceString | dgo.AutocompleteChoiceInt | dgo.AutocompleteChoiceFloat](
 	option string, f func(i *Interaction, typed string) ([]V, error),
@@ -55,8 +55,8 @@ func Complete[V string | int | float64 |
 	return func(h *handler) { h.completions = append(slices.Clip(h.completions), c) }
 }
 
-// asChoice returns a suggestion as disgo takes it, and the type of option that it fits. The choice is nil if the value
-// is too long, since Discord would refuse the whole answer.
+// asChoice converts a suggestion to disgo's type, and returns the type of option that the suggestion fits. The choice
+// is nil if the value is too long, since Discord would refuse the whole answer.
 func asChoice(v any) (dgo.AutocompleteChoice, dgo.ApplicationCommandOptionType) {
 	switch v := v.(type) {
 	case string:
@@ -87,7 +87,8 @@ func shortLabel(label string) string {
 	return label
 }
 
-// complete answers an autocompletion. The option may be one that only another version of the program completes.
+// complete answers an autocompletion. If this version of the program has no function for the focused option, as can
+// happen during an upgrade, the answer has no choices.
 func (i *Interaction) complete(all []completion) error {
 	focused := i.Completing().Focused()
 	for _, c := range slices.Backward(all) {

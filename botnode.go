@@ -1,16 +1,3 @@
-// Package botnode runs a Discord bot on a cluster of nodes that share its
-// state through Raft.
-//
-// A program creates a [Bot], registers handlers and calls [Bot.Main]. The same binary runs on every node. Events reach
-// handlers after they are committed on a majority; if a node dies, another resumes its shards' sessions and runs the
-// handlers that were not done.
-//
-// Handlers can rely on the following (docs/guarantees.md has the details):
-//
-//   - Messages of one channel arrive in order, but none waits longer than a second for another ([Order]).
-//   - A handler runs at least once for each event. It runs again only after a node failure, an error or a conflict.
-//   - Writes to the replicated store through [KV] take effect exactly once.
-//   - Messages, channels and whatever else a handler creates through [Context.Reply] or [Context.REST] appear once.
 package botnode
 
 import (
@@ -37,10 +24,10 @@ type Bot struct {
 	// Intents are the gateway intents to ask for. Zero means DefaultIntents: all unprivileged
 	// ones, and the privileged ones that the handlers need.
 	Intents discord.Intents
-	// Caches are the caches that the program needs, each with the maximum number of objects to keep, or 0 for no
-	// limit. Messages and presences are cached only if they are here; then DefaultIntents has their privileged
-	// intents. An existing cluster keeps its configuration, and its status names the command that changes it
-	// (caches_differ).
+	// Caches are the caches that the program needs, each with the maximum number of objects to keep, or 0 for no limit.
+	// Messages and presences are cached only if they are listed here, and DefaultIntents then includes the privileged
+	// intents that they need. A cluster that exists already keeps its cache configuration. If that differs from Caches,
+	// its status shows the problem caches_differ, with the command that changes the configuration.
 	Caches map[cache.Kind]int
 	// Order is the order of events for handlers without the option InOrder. Zero is UsualOrder.
 	Order Order
@@ -60,9 +47,9 @@ type Bot struct {
 	ResendRequests bool
 	// RetryTimeouts retries a handler that has run out of time, even if it has no [Retries] of its own.
 	RetryTimeouts bool
-	// SkipVersionChecks runs a command whose options don't fit its definition, and a timer or an answer whose value
-	// seems to have a renamed field. Missing options and fields are zero. It is for a program that deals with that
-	// itself.
+	// SkipVersionChecks turns off two checks for data from another version of the program. A command then runs even if
+	// its options don't fit its definition. A timer or the answer to a question runs even if its stored value seems to
+	// have a renamed field. Missing options and fields are zero. It is for a program that deals with that itself.
 	SkipVersionChecks bool
 
 	handlers   map[string]*handler // by name
@@ -84,11 +71,11 @@ type Bot struct {
 	onError      func(*Interaction, error) error // nil for the usual message
 	hideErrors   bool                            // OnError(nil) was called
 	slashGroups  map[string]*Group               // the group that has defined each slash command, by name
-	groups       []*Group                        // those in which something is registered
+	groups       []*Group                        // the groups in which something is registered
 	userInstalls bool                            // a command has the option UserInstall
 
-	routerMiddleware int // middleware[:routerMiddleware] is around InteractionsHandler
-	middlewareUsed   int // middleware[:middlewareUsed] is around something
+	routerMiddleware int // middleware[:routerMiddleware] wraps InteractionsHandler
+	middlewareUsed   int // middleware[:middlewareUsed] wraps at least one function
 }
 
 // New returns a bot without handlers.
@@ -101,7 +88,7 @@ func New() *Bot {
 // ErrNotRunning is returned by a Bot's methods that need a node, before the node has started.
 var ErrNotRunning = errors.New("botnode: the bot's node has not started")
 
-// running returns the node that runs the bot, and the bot's name on it.
+// running returns the bot's runtime and its node, or ErrNotRunning before the node has started.
 func (b *Bot) running() (*runtime, *node.Node, error) {
 	rt := b.rt.Load()
 	if rt == nil {
@@ -122,8 +109,8 @@ func (b *Bot) Cache() *Cache {
 	}}
 }
 
-// Now returns the time that timers, schedules and expiring keys use. It is the machine's time, unless it disagrees
-// with a majority of the nodes' clocks, or a test has advanced the clock.
+// Now returns the time that timers, schedules and expiring keys use. That is the machine's time, unless the machine's
+// clock disagrees with the clocks of a majority of the nodes, or a test has advanced the clock.
 func (b *Bot) Now() time.Time {
 	if rt := b.rt.Load(); rt != nil {
 		return rt.now()
@@ -148,7 +135,7 @@ const asHandlersNeed discord.Intents = 1 << 63
 // or leave need GuildMembers, and handlers of presences need GuildPresences.
 func DefaultIntents() discord.Intents { return discord.IntentsDefault | asHandlersNeed }
 
-// intents returns what the gateway is asked for.
+// intents returns the intents that the bot asks the gateway for.
 func (b *Bot) intents() discord.Intents {
 	want := b.Intents
 	if want == 0 {

@@ -15,25 +15,24 @@ import (
 // Cache reads the guilds, channels, members and other objects that the gateway has sent, in disgo's types. It is
 // replicated: every node has the same data, so a node that takes over a shard starts with a warm cache.
 //
-// Consistency: a handler sees at least the effect of its own event, and of all that were committed before; it may see
-// later ones. Two calls may see two states. An iterator over more than a thousand objects reads them in pages, each a
-// consistent snapshot: an object that is added, changed or removed meanwhile shows as it was when its page was read,
-// and none shows twice.
+// Consistency: a handler sees at least the effect of its own event, and of all events that were committed before it. It
+// may also see the effect of later events, so two calls may see two different states. An iterator over more than a
+// thousand objects reads them in pages, each of which is a consistent snapshot. An object that is added, changed or
+// removed during the loop appears as it was when its page was read, and no object appears twice.
 //
 // Misses: a missing object gives [ErrNotCached], or an empty iterator. A disabled cache gives [ErrCacheOff], also from
 // iterators, so that it can't be mistaken for an empty one. Presences and messages are disabled unless [Bot.Caches]
 // lists them. ErrCacheOff wraps ErrNotCached. A cache with a size limit evicts older objects.
 //
-// Staleness: members, users and their roles are up to date only if the bot has the GUILD_MEMBERS intent. Without it,
-// which is the default, Discord doesn't report role changes or members who leave: a member is cached as it was last
-// seen, in a message for instance. To check a permission, give [Cache.Permissions] the member of the event, or one
-// from [Context.FetchMember].
+// Staleness: members, users and their roles are up to date only if the bot has the GUILD_MEMBERS intent. By default it
+// doesn't, and Discord then doesn't report role changes or members who leave: a member is cached as it was last seen,
+// in a message for instance. To check a permission, give [Cache.Permissions] the member of the event, or one from
+// [Context.FetchMember].
 //
-// Cost: a single object takes one search in a tree (below a microsecond) and
-// one decoding of its JSON (some microseconds); an iterator the same for each
-// object that it yields, and nothing for those after a break. Iterators hold no
-// lock while the loop's body runs, and don't copy JSON. A method whose cost
-// depends on anything else says so. Raw gives the JSON without decoding it.
+// Cost: reading one object takes one search in a tree (below a microsecond) and one decoding of its JSON (some
+// microseconds). An iterator costs the same for each object that it yields, and nothing for the objects after a break.
+// Iterators hold no lock while the loop's body runs, and don't copy JSON. A method that costs more says so. [Cache.Raw]
+// gives the JSON without decoding it.
 //
 // A Cache is safe for concurrent use.
 type Cache struct {
@@ -44,8 +43,8 @@ type Cache struct {
 // Cache returns the bot's caches as they are on this node.
 func (c *Context) Cache() *Cache { return &Cache{read: c.rt.readCache, now: c.rt.now} }
 
-// CacheOf returns a view of caches without a node, for tests of code that reads
-// a Cache. Nothing may change them while the view is read.
+// CacheOf returns a Cache that reads c directly, without a node. It is for tests of code that reads a Cache. Nothing
+// may change c while it is being read.
 func CacheOf(c *cache.Cache) *Cache {
 	return &Cache{now: time.Now, read: func(f func(*cache.Cache)) error {
 		f(c)
@@ -70,7 +69,7 @@ var (
 	ErrCacheOff = cacheview.ErrCacheOff
 )
 
-// Self returns the bot's own user: ErrNotCached before the first READY.
+// Self returns the bot's own user. Before the first READY, the error is ErrNotCached.
 func (v *Cache) Self() (dgo.OAuth2User, error) {
 	var out dgo.OAuth2User
 	raw, err := v.read.Find(cache.Guilds, func(c *cache.Cache) ([]byte, bool) { return c.Self(), c.Self() != nil })
@@ -99,8 +98,7 @@ func (v *Cache) Channel(channel snowflake.ID) (dgo.GuildChannel, error) {
 	return cacheview.Channel(snowflake.ID(guild), raw)
 }
 
-// Thread returns an active thread: ErrNotCached for other channels, and for an
-// archived thread.
+// Thread returns an active thread. For an archived thread or another kind of channel, the error is ErrNotCached.
 func (v *Cache) Thread(thread snowflake.ID) (dgo.GuildThread, error) {
 	ch, err := v.Channel(thread)
 	if err != nil {
@@ -133,9 +131,9 @@ func (v *Cache) Sticker(guild, sticker snowflake.ID) (dgo.Sticker, error) {
 	return s, err
 }
 
-// Member returns a member of a guild with its user. If the user was evicted from a bounded cache, only the id is set.
-// Without the intent GUILD_MEMBERS it is the member as it was last seen, who may have other roles now, or have left:
-// [Context.FetchMember] returns the current member.
+// Member returns a member of a guild with its user. If the user was evicted from a bounded cache, only the user's id is
+// set. Without the intent GUILD_MEMBERS the result is the member as last seen, who may have other roles by now, or may
+// have left. [Context.FetchMember] returns the current member.
 func (v *Cache) Member(guild, user snowflake.ID) (dgo.Member, error) {
 	var about []byte
 	raw, err := v.read.Find(cache.Members, func(c *cache.Cache) ([]byte, bool) {
@@ -153,14 +151,14 @@ func (v *Cache) User(user snowflake.ID) (dgo.User, error) {
 	return cacheview.Object[dgo.User](v.read, cache.Users, user, 0)
 }
 
-// Presence returns a member's presence: ErrNotCached if the member is offline.
+// Presence returns a member's presence, or ErrNotCached if the member is offline.
 func (v *Cache) Presence(guild, user snowflake.ID) (dgo.Presence, error) {
 	p, err := cacheview.Object[dgo.Presence](v.read, cache.Presences, guild, user)
 	p.GuildID = guild
 	return p, err
 }
 
-// VoiceState returns a member's voice state: ErrNotCached if the member isn't in a voice channel.
+// VoiceState returns a member's voice state, or ErrNotCached if the member isn't in a voice channel.
 func (v *Cache) VoiceState(guild, user snowflake.ID) (dgo.VoiceState, error) {
 	s, err := cacheview.Object[dgo.VoiceState](v.read, cache.VoiceStates, guild, user)
 	s.GuildID = guild

@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// cachePolicies returns Bot.Caches as a configuration has them.
+// cachePolicies converts Bot.Caches to the form that the cluster's configuration uses.
 func (b *Bot) cachePolicies() map[string]fsm.CachePolicy {
 	if len(b.Caches) == 0 {
 		return nil

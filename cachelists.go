@@ -78,8 +78,8 @@ func (v *Cache) Members(guild snowflake.ID) iter.Seq2[dgo.Member, error] {
 }
 
 // MembersWithRole iterates over the cached members of a guild that have a role. It looks at the roles of every cached
-// member, and decodes only those it yields. Without the intent GUILD_MEMBERS it misses those who were never seen, and
-// has some who have lost the role since.
+// member, and decodes only the members that it yields. Without the intent GUILD_MEMBERS it misses members who were
+// never seen, and includes members who have lost the role since they were last seen.
 func (v *Cache) MembersWithRole(guild, role snowflake.ID) iter.Seq2[dgo.Member, error] {
 	has := func(x cacheview.Item) (found bool) {
 		_ = jsonscan.Elements(jsonscan.Get(x.Raw, "roles"), func(id []byte) bool {
@@ -144,7 +144,7 @@ func (v *Cache) SoundboardSounds(guild snowflake.ID) iter.Seq2[dgo.SoundboardSou
 // exclusive.
 type Span struct{ From, To time.Time }
 
-// ids returns the range of ids of the span: from first on, before end.
+// ids returns the range of message ids in the span. first is included, and end is not.
 func (s Span) ids() (first, end discord.Snowflake) {
 	end = ^discord.Snowflake(0)
 	if !s.From.IsZero() {
@@ -203,9 +203,9 @@ type RawCache struct{ v *Cache }
 // Raw returns a view of the cache that yields undecoded JSON.
 func (v *Cache) Raw() RawCache { return RawCache{v} }
 
-// Get returns an object by kind, group and id: the group is the guild, for messages the channel; guilds and users have
-// their own id as group, and 0 as id. Members lack their user object, and channels lack the last message that
-// [Cache.Channel] adds.
+// Get returns an object by its kind, group and id. The group is the object's guild, or for a message its channel. To
+// get a guild or a user, pass its id as the group, and 0 as the id. Members come without their user object, and
+// channels without the last message that [Cache.Channel] adds.
 func (r RawCache) Get(kind cache.Kind, group, id snowflake.ID) (json.RawMessage, error) {
 	return r.v.read.Find(kind, func(c *cache.Cache) ([]byte, bool) {
 		return c.Object(kind, cache.Ref{Group: discord.Snowflake(group), ID: discord.Snowflake(id)})
@@ -226,7 +226,7 @@ func (r RawCache) All(kind cache.Kind) iter.Seq2[RawObject, error] {
 type RawObject struct {
 	Group, ID snowflake.ID
 	JSON      json.RawMessage
-	User      json.RawMessage // of a member, nil if it isn't cached
+	User      json.RawMessage // a member's user; nil if the user isn't cached
 }
 
 func rawObjects(seq iter.Seq2[cacheview.Item, error]) iter.Seq2[RawObject, error] {

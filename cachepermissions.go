@@ -25,14 +25,14 @@ func (v *Cache) Permissions(m dgo.Member, channel snowflake.ID) (dgo.Permissions
 }
 
 // Outranks reports whether a is above b in the role hierarchy, which Discord requires to kick, ban, time out or rename
-// b. The owner outranks everybody else; being an administrator doesn't count. Nobody outranks themselves. Members are
-// taken as in [Cache.Permissions].
+// b. The owner outranks everybody else; being an administrator doesn't count. Nobody outranks themselves. As in
+// [Cache.Permissions], the roles are those of the members that you pass, not those in the cache.
 func (v *Cache) Outranks(a, b dgo.Member) (bool, error) {
 	return cacheview.Compute(v.read, func(c *cache.Cache) (bool, error) { return cacheview.Outranks(c, &a, &b) })
 }
 
-// OutranksRole reports whether a member is the owner or has a higher role, which Discord requires to give, take or
-// edit the role.
+// OutranksRole reports whether a member owns the guild, or has a role above the given role. Discord requires that to
+// give, take or edit the role.
 func (v *Cache) OutranksRole(m dgo.Member, role snowflake.ID) (bool, error) {
 	return cacheview.Compute(v.read, func(c *cache.Cache) (bool, error) { return cacheview.OutranksRole(c, &m, role) })
 }

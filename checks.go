@@ -12,11 +12,11 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 )
 
-// Check is an option of commands, components and modals: their function runs only if f returns nil. To refuse, f
-// returns a [UserError]. Any other error is a failure, as if the function had returned it.
+// Check is an option of commands, components and modals: their function runs only if f returns nil. To refuse the user,
+// f returns a [UserError]. Any other error is a failure, as if the command's function had returned it.
 //
-// Checks run in the order given, inside all middleware, and again on each retry. A command's checks also run before
-// its autocompletions, whose [Interaction.Options] are empty.
+// Checks run in the order given, inside all middleware, and again on each retry. A command's checks also run before its
+// autocompletions, where [Interaction.Options] is empty.
 func Check(f func(*Interaction) error) Option {
 	if f == nil {
 		panic(errors.New("botnode: Check: function is nil"))
@@ -37,8 +37,8 @@ func (i *Interaction) runChecked(h *handler, f func(*Interaction) error) error {
 	return i.runWithLimits(h.limits, f)
 }
 
-// GuildOnly is a [Check] that refuses direct messages. So GuildID and Member aren't nil in the function. Discord
-// doesn't offer such a command there, unless only some of its subcommands have the option.
+// GuildOnly is a [Check] that refuses direct messages, so GuildID and Member are never nil in the command's function.
+// Discord doesn't offer such a command in direct messages, unless only some of its subcommands have the option.
 func GuildOnly() Option { return Requires(0) }
 
 func inGuild(i *Interaction) error {
@@ -48,9 +48,9 @@ func inGuild(i *Interaction) error {
 	return nil
 }
 
-// Requires is a [Check] that the user has all of these permissions in the channel. It includes [GuildOnly].
-// Discord hides such a command from other members, unless only some of its subcommands have the option. A guild's
-// administrators can show it to them, but the check still refuses them.
+// Requires is a [Check] that the user has all of the permissions p in the channel. It includes [GuildOnly]. Discord
+// hides such a command from members without the permissions, unless only some of its subcommands have the option. A
+// guild's administrators can show the command to those members, but the check still refuses them.
 func Requires(p dgo.Permissions) Option {
 	check := func(i *Interaction) error {
 		if err := inGuild(i); err != nil {
@@ -118,7 +118,7 @@ func OwnerOnly() Option {
 	})
 }
 
-// knownOwners are the owners of the application, as Discord named them at a time.
+// knownOwners is Discord's answer to who owns the application, with the time of that answer.
 type knownOwners struct {
 	users []snowflake.ID
 	at    time.Time
@@ -131,7 +131,8 @@ func (c *Context) owners() ([]snowflake.ID, error) {
 	if known := c.rt.owners.Load(); known != nil && now.Sub(known.at).Abs() < ownersTTL {
 		return known.users, nil
 	}
-	client, err := c.rt.bot.REST() // a request of the handler's own client would fix its position in the commit order
+	// A request through the handler's own client would fix the handler's position in the commit order too early.
+	client, err := c.rt.bot.REST()
 	if err != nil {
 		return nil, err
 	}

@@ -13,16 +13,16 @@ import (
 	"github.com/botnode/botnode/internal/story"
 )
 
-// InteractionsHandler is the name under which commands, components, modals and autocompletions are handled: one
-// handler in the journal, whatever the number of commands.
+// InteractionsHandler is the name of the handler that runs all commands, components, modals and autocompletions. The
+// journal knows them as this one handler, however many commands the bot has.
 const InteractionsHandler = "interactions"
 
-// Command registers an application command, and f to handle it. The definition
-// is sent to Discord by the cluster's leader, see CommandsIn. A command with
-// subcommands has its functions registered by Subcommand, and f is nil. [Bot.With] gives a command options.
+// Command registers an application command, and f to handle it. The cluster's leader sends the definition to Discord:
+// see [Bot.CommandsIn]. For a command with subcommands, f is nil, and [Bot.Subcommand] registers the functions. To give
+// a command options, use [Bot.With].
 //
-// Like all registrations it panics on a programming error, or on what Discord would refuse: two commands of one name,
-// a name with capitals, an option twice, 26 choices.
+// Like all registrations, Command panics on a programming error, or on a definition that Discord would refuse, such as
+// two commands of one name, a name with capitals, two options of one name, or more than 25 choices.
 //
 // Deprecated: Use [Slash], [UserCommand] or [MessageCommand]. [Customize] sets any field of a slash command.
 func (b *Bot) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
@@ -62,10 +62,12 @@ func (b *Bot) Autocomplete(path string, f func(*Interaction) error) {
 	b.routes().Autocomplete(path, r)
 }
 
-// Unrouted registers the function for interactions that no other function is registered for: commands of an older or
-// newer version of the program, also if only their options differ, components of old messages. Without it the user
-// gets an ephemeral message that this isn't available, unless the bot has other handlers of INTERACTION_CREATE, which
-// may answer.
+// Unrouted registers the function for interactions that no other function is registered for. These are the components
+// of old messages, and the commands of an older or newer version of the program, including commands that differ only in
+// their options.
+//
+// Without such a function, the user gets an ephemeral message that the command or component isn't available. That
+// message is left out if the bot has other handlers of INTERACTION_CREATE, since one of those may answer.
 func (b *Bot) Unrouted(f func(*Interaction) error) {
 	b.routes()
 	b.unrouted = b.wrapRoute(f)
@@ -78,7 +80,8 @@ func (b *Bot) CommandsIn(guilds ...snowflake.ID) {
 	b.guilds = guilds
 }
 
-// routes returns the functions of interactions, and makes their handler the first time.
+// routes returns the table of the functions that handle interactions. The first call creates the table, and registers
+// InteractionsHandler.
 func (b *Bot) routes() *routes.Table[*route] {
 	if b.router == nil {
 		b.router = routes.New[*route]()
@@ -89,7 +92,7 @@ func (b *Bot) routes() *routes.Table[*route] {
 	return b.router
 }
 
-// definitions returns the commands as Discord is told them.
+// definitions returns the definitions of the commands, as they are sent to Discord.
 func (b *Bot) definitions() []dgo.ApplicationCommandCreate {
 	switch {
 	case b.router == nil:
@@ -100,7 +103,8 @@ func (b *Bot) definitions() []dgo.ApplicationCommandCreate {
 	return b.router.Defined
 }
 
-// route handles an interaction. It is the handler InteractionsHandler.
+// route is the function of InteractionsHandler. It passes an interaction to the open question that it answers, or else
+// to the command, component or modal that is registered for it.
 func (b *Bot) route(c *Context) error {
 	v, err := c.Decode()
 	if err != nil {
@@ -111,7 +115,7 @@ func (b *Bot) route(c *Context) error {
 		return fmt.Errorf("internal error: the interaction in event %d has unexpected Go type %T", c.Position(), v)
 	}
 	i := &Interaction{Context: c, Interaction: e.Interaction}
-	if mine, err := i.clicked(); mine {
+	if answersQuestion, err := i.answerQuestionByClick(); answersQuestion {
 		return err
 	}
 	if r, found := b.router.Find(c.Raw()); found {

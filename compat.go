@@ -24,9 +24,10 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// This file deals with what another version of the program has defined or stored.
+// This file deals with commands and timers that another version of the program has defined or stored.
 
-// outdated answers a command whose options aren't those that this version defines. Its function would read zeros.
+// outdated answers a command whose options differ from those that this version defines. The command's function isn't
+// run, because it would read zero values.
 func (b *Bot) outdated(i *Interaction, why error) error {
 	rt := i.rt
 	command := i.command
@@ -49,13 +50,14 @@ func (b *Bot) outdated(i *Interaction, why error) error {
 func decodeStored[T any](b *Bot, raw []byte) (T, error) {
 	v, err := stored.Decode[T](raw)
 	if err != nil && b.SkipVersionChecks && json.Unmarshal(raw, new(T)) == nil {
-		return v, nil // only a renamed field was found
+		return v, nil // the only fault was a field that seems renamed
 	}
 	return v, err
 }
 
-// watchTimers reports the waiting timers whose values this version can't read, until ctx ends. It looks often at first,
-// so that the first node of a rollout tells. It goes on looking, since the other version may set more.
+// watchTimers reports the pending timers whose values this version can't decode, until ctx ends. It checks often at
+// first, so that the first upgraded node of a rollout already shows the problem. It keeps checking, because nodes that
+// run the other version may set more timers.
 func (rt *runtime) watchTimers(ctx context.Context, n *node.Node) {
 	told := false
 	for wait := time.Second / 4; ; {
@@ -68,13 +70,14 @@ func (rt *runtime) watchTimers(ctx context.Context, n *node.Node) {
 		}
 		told = p.Message != ""
 		wait = min(2*wait, time.Minute)
-		if pause.For(ctx, max(wait, 50*time.Since(begun))) != nil { // a fiftieth of a core at most
+		if pause.For(ctx, max(wait, 50*time.Since(begun))) != nil { // uses at most a fiftieth of a core
 			return
 		}
 	}
 }
 
-// unreadableTimers returns the problem of such timers. Its message is empty if there are none.
+// unreadableTimers returns the status problem about pending timers whose values this version can't decode. The
+// problem's message is empty if there are no such timers.
 func (rt *runtime) unreadableTimers(ctx context.Context) api.Problem {
 	var found []string
 	for _, function := range slices.Sorted(maps.Keys(rt.bot.handlers)) {
@@ -104,12 +107,14 @@ func (rt *runtime) unreadableTimers(ctx context.Context) api.Problem {
 	return p
 }
 
-// timerPageSize is how many timers are read while the state waits.
+// timerPageSize is how many timers are read in one go. The node can't apply log entries during a read.
 const timerPageSize = 1000
 
 // eachTimer calls f with the value of each waiting timer of a function.
 func (rt *runtime) eachTimer(ctx context.Context, function string, f func(value []byte)) {
-	for from, more := "", true; more && ctx.Err() == nil; {
+	from := ""
+	more := true
+	for more && ctx.Err() == nil {
 		var bodies [][]byte
 		more = false
 		rt.readBot(func(b *fsm.Bot) {

@@ -28,6 +28,9 @@ import (
 
 // Context is the context of one run of a handler for one event. It is canceled when another node takes the event over,
 // when the handler times out, or when the node stops.
+//
+// A handler may run more than once for an event: after an error, after a conflict in the store, or on another node
+// after a failover. Each run gets a new Context.
 type Context struct {
 	context.Context
 
@@ -35,28 +38,28 @@ type Context struct {
 	entry   *fsm.Entry
 	handler string
 	attempt uint32 // from 1
-	excused uint32 // earlier attempts that were no failures
+	excused uint32 // how many earlier attempts ended without a failure
 	urgent  bool   // a person waits for the event to be handled
 	repeat  bool   // an earlier attempt may have had an effect
-	kv      KV     // for botnode's own code: no key is reserved in it
+	kv      KV     // the store for botnode's own code, which may use reserved keys
 	api     restclient.RunClient
 	command string // the registered name that an interaction was routed to
 	timers  int    // counts the timers of this run, for their default keys
-	// answers are what the interaction gets once this run has committed.
+	// answers are the announcements that the interaction gets once this run has committed.
 	answers []announcement
-	sending *announcement // set if this is the run that sends one
+	sending *announcement // the announcement that this run sends, if it is such a run
 	rand    *rand.Rand    // made by Rand
 
 	attempts  shard.Attempts // nil if failed is set
 	steps     runSteps
 	reply     replyState
 	autoDefer bool // the handler has the option AutoDefer
-	failed    bool // this is no run of the handler, but follows its last one
+	failed    bool // this Context reports a failure, after the handler's last run
 	// knowsItIsFinal is the last result of IsFinal.
 	knowsItIsFinal atomic.Bool
 
 	late   time.Duration // see Late
-	routed *Interaction  // the interaction that passes the middleware of its function
+	routed *Interaction  // carries the Interaction through middleware, which takes only a Context
 }
 
 var _ context.Context = (*Context)(nil)
@@ -67,21 +70,24 @@ func (c *Context) Event() string { return c.entry.Type }
 // Raw returns Discord's JSON of the event. It must not be changed.
 func (c *Context) Raw() []byte { return c.entry.Raw }
 
-// Decode returns the event in disgo's type, as the handlers of [On] get it. Discord adds
-// kinds of channels and the like before disgo knows them. Then
+// Decode returns the event in disgo's type, as the handlers of [On] get it.
 //
-//   - a list of channels, threads, members, emojis and the like comes without those that
-//     disgo can't read, so that a GUILD_CREATE has the rest;
-//   - an interaction in a forum, a media channel, a category, or a channel of a new kind has that
-//     channel as a text channel, and a private channel without a recipient gets a nameless one;
-//   - a member whose roles were sent as objects has their ids instead;
-//   - any other event is an error that names the field. A handler that returns it isn't run
-//     again: the event is a dead letter at once, to be retried by a program with a newer
-//     disgo. An interaction is dropped instead, since it would have expired by then.
+// Discord sometimes adds kinds of channels and other objects before disgo knows them. Decode deals with what disgo
+// can't read as follows:
 //
-// A clicked follow-up of a command gets the field Interaction, since it may stand in for the first answer.
+//   - In a list of channels, threads, members, emojis and the like, the unreadable objects are left out. So a
+//     GUILD_CREATE still has the rest.
+//   - If an interaction comes from a forum, a media channel, a category, or a channel of a new kind, that channel is
+//     given as a text channel. A private channel without a recipient gets a recipient without a name.
+//   - If a member's roles were sent as objects, the member gets the ids of those roles.
+//   - Any other unreadable event gives an error that names the field. A handler that returns this error isn't run
+//     again: the event becomes a dead letter at once, which a program with a newer disgo can retry. An interaction is
+//     dropped instead, since it would have expired by then.
 //
-// Raw has everything as Discord sent it, and handlers of [OnRaw] get every event.
+// If a user clicks a follow-up message of a command, Decode fills in that message's field Interaction, because botnode
+// may have sent the follow-up in place of the first answer.
+//
+// [Context.Raw] has everything as Discord sent it, and handlers of [OnRaw] get every event.
 func (c *Context) Decode() (gateway.EventData, error) { return decodeAs[gateway.EventData](c) }
 
 func decodeAs[E gateway.EventData](c *Context) (E, error) {
@@ -112,24 +118,26 @@ func (c *Context) Shard() (index, total int) {
 	return int(c.entry.Shard.Index), int(c.entry.Shard.Layout)
 }
 
-// Age returns how long ago the event was read from Discord, by the clocks of
-// the node that read it and of this one.
+// Age returns how long ago the event was read from Discord. It compares this node's clock with the clock of the node
+// that read the event.
 func (c *Context) Age() time.Duration {
 	return max(0, c.rt.wall().Sub(time.UnixMilli(c.entry.At)))
 }
 
-// Attempt returns 1 at the handler's first attempt at the event, and counts up. A move to another
-// node counts, too, but uses up none of the handler's [Retries].
+// Attempt returns the number of the handler's current attempt at the event, starting at 1. A move to another node also
+// counts as an attempt, but uses up none of the handler's [Retries].
 func (c *Context) Attempt() int { return int(c.attempt) }
 
-// Replayed reports whether an earlier run of the handler at the event may have had an effect outside of the store: it
-// failed, its process died, or it waited for a Discord rate limit.
+// Replayed reports whether an earlier run of the handler for this event may have had an effect outside of the store.
+// That is the case if the earlier run failed, if its process died, or if it waited for a Discord rate limit.
 func (c *Context) Replayed() bool { return c.repeat }
 
-// Key identifies this handler and this event, and is the same in every attempt. It has
-// 24 characters that are safe in a URL. Give it to other services as an idempotency key, but not with values
-// from the store: the service would keep those of the first run, and the store those of the last. Send such values
-// from a timer that the handler sets. Package botnodesql does both for SQL.
+// Key identifies this handler and this event, and is the same in every attempt. It has 24 characters that are safe in a
+// URL. Give it to other services as an idempotency key.
+//
+// Don't send values from the store with this key. If the handler runs again, the service keeps the values of the first
+// run, while the store keeps those of the last run. Send such values from a timer that the handler sets. For SQL
+// databases, package botnodesql offers both ways.
 func (c *Context) Key() string {
 	h := sha256.New()
 	for _, part := range []string{c.entry.Bot, c.entry.Stream(), strconv.FormatInt(c.entry.S, 10), c.handler} {
@@ -138,7 +146,8 @@ func (c *Context) Key() string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil))[:24]
 }
 
-// Scheduled returns the time that a handler of [Bot.Every], [Bot.Cron] or [NewTimer] was due; zero for other handlers.
+// Scheduled returns the time at which a function of [Bot.Every], [Bot.Cron] or [NewTimer] was due. For other handlers
+// it returns the zero time.
 func (c *Context) Scheduled() time.Time {
 	if c.entry.Type != fsm.EventTick && c.entry.Type != fsm.EventTimer {
 		return time.Time{}
@@ -146,9 +155,9 @@ func (c *Context) Scheduled() time.Time {
 	return time.UnixMilli(c.entry.S)
 }
 
-// Rand returns random numbers that are the same in each attempt at the event. So if a handler
-// sends a number and its node dies, the next attempt stores that same number.
-// It is not for concurrent use, and not for secrets. Inside a [Step] it returns numbers of that step's own.
+// Rand returns a source of random numbers that gives the same numbers in each attempt at the event. So if a handler
+// sends a number to Discord and its node dies, the next attempt stores that same number. Inside a [Step], Rand returns
+// a separate source for that step. The source is not for concurrent use, and not for secrets.
 func (c *Context) Rand() *rand.Rand {
 	if call := c.steps.current.Get(); call != nil && call.apart {
 		if call.rand == nil {

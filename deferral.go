@@ -15,47 +15,55 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// This file keeps an interaction from expiring while its handler is slow or waits for a retry, and while its
-// announced answer waits for the commits of other handlers.
+// To defer an interaction is to tell Discord that the answer will come later. This file defers interactions on behalf
+// of their handlers, so that they don't expire while a handler is slow, waits for a retry, or has announced an answer
+// that waits for the commits of other handlers.
 
 const (
-	// deferAfter is the age at which an interaction is deferred for AutoDefer, or for its announcement.
+	// deferAfter is the age at which an interaction is deferred under AutoDefer, or while its announcement waits.
 	deferAfter = time.Second
-	// minRunBeforeDefer is how long a handler that starts late has for an answer of its own.
+	// minRunBeforeDefer is the least time that a handler gets to answer by itself, even if it starts late.
 	minRunBeforeDefer = 200 * time.Millisecond
 	// deferTimeout bounds the request of a deferral.
 	deferTimeout = 10 * time.Second
-	// failureNoticeTime is what a deferred handler leaves of its token's life, so that its user can hear of a timeout.
+	// failureNoticeTime is how long before the expiry of its token a deferred handler times out. That leaves time to
+	// tell the user of the timeout.
 	failureNoticeTime = 15 * time.Second
 )
 
 // AutoDefer defers a command, a component or a modal that has no answer after a second. The handler then has 15
-// minutes, as after [Interaction.Defer], and answers in the usual way. With ephemeral, its answers are private,
-// whether they were deferred or not.
+// minutes, as after [Interaction.Defer], and answers in the usual way. If ephemeral is true, the handler's answers are
+// private, whether they were deferred or not.
 //
-// It doesn't cover the wait for earlier events under [InOrder], since the handler hasn't started then.
+// AutoDefer doesn't help an interaction that waits for earlier events under [InOrder], since its handler hasn't started
+// yet.
 func AutoDefer(ephemeral bool) Option {
-	return func(h *handler) { h.autoDefer, h.ephemeral = true, ephemeral }
+	return func(h *handler) {
+		h.autoDefer = true
+		h.ephemeral = ephemeral
+	}
 }
 
-// planDeferral has the event's interaction deferred unless it is answered in time. gate, if set, can forbid that.
+// planDeferral arranges for the event's interaction to be deferred unless it is answered in time. gate, if not nil, is
+// asked just before the deferral is sent, and can report that this run is over.
 func (c *Context) planDeferral(h *handler, gate func() error) {
 	if c.handler != InteractionsHandler || c.isAutocomplete() {
 		return
 	}
 	age := c.rt.wallFor(c.entry).Sub(time.UnixMilli(c.entry.At))
-	over := c.repeat && age > interactions.AnswerWindow
-	// A node of an older version would take the deferral for its handler's own.
-	if !h.autoDefer && (over || c.rt.bot.hideErrors || !c.rt.storesAllAnnouncements()) {
+	if !h.autoDefer && !c.defersWithoutOption(age) {
 		return
 	}
-	// The answer isn't known yet, and a public deferral would show the channel who has run which command. After
-	// a deferred update, a handler that edits its private answer through REST would change the clicked message.
+	// Without AutoDefer the deferral is a private message. The answer isn't known yet, and a public deferral would show
+	// the channel who has run which command. A deferred update won't do either: a handler that then edits its private
+	// answer through REST would change the clicked message.
 	after := deferral.After
 	private := true
 	update := false
 	if h.autoDefer {
-		after, private, update = deferAfter, h.ephemeral, c.source() != 0
+		after = deferAfter
+		private = h.ephemeral
+		update = c.source() != 0
 	}
 	wait := max(c.timeToDeferral(after)-age, minRunBeforeDefer)
 	sent := c.rt.deferrals.Plan(uint64(c.interactionID()), wait, func() bool {
@@ -63,7 +71,8 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 			return false
 		}
 		err := c.sendDeferral(update, private)
-		if h.autoDefer && (err == nil || disgorest.IsJSONErrorCode(err, rest.CodeAcknowledged)) {
+		acknowledged := err == nil || disgorest.IsJSONErrorCode(err, rest.CodeAcknowledged)
+		if h.autoDefer && acknowledged {
 			c.api.OnDeferred()
 		}
 		return err == nil
@@ -73,7 +82,18 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 	}
 }
 
-// timeToDeferral returns how long after its reading the interaction is deferred, at an age of limit at the latest.
+// defersWithoutOption reports whether an interaction of this age is deferred although its handler lacks AutoDefer.
+func (c *Context) defersWithoutOption(age time.Duration) bool {
+	tooLate := c.repeat && age > interactions.AnswerWindow
+	if tooLate || c.rt.bot.hideErrors {
+		return false
+	}
+	// A node of an older version would take the deferral for one that its handler has sent.
+	return c.rt.storesAllAnnouncements()
+}
+
+// timeToDeferral returns the age at which the interaction is to be deferred, counted from when it was read from the
+// gateway. That is limit at most, and less if requests take long to reach Discord.
 func (c *Context) timeToDeferral(limit time.Duration) time.Duration {
 	var distance deferral.Distance
 	if n := c.rt.node.Load(); n != nil {
@@ -82,14 +102,15 @@ func (c *Context) timeToDeferral(limit time.Duration) time.Duration {
 	return distance.Wait(limit, discord.Snowflake(c.interactionID()), time.UnixMilli(c.entry.At))
 }
 
-// superseded reports whether a gate's error says that the run is over. A node that has just lost touch with its leader
-// still defers: no second try would come in time.
+// superseded reports whether a gate's error says that the run is over. ErrNotFresh doesn't count: a node that has just
+// lost touch with its leader still defers, because no second try would come in time.
 func superseded(err error) bool { return err != nil && !errors.Is(err, shard.ErrNotFresh) }
 
-// endRun keeps a deferral planned if the handler will run again on this node, and has given no answer.
+// endRun cancels the planned deferral at the end of a run. But if the handler will run again on this node and hasn't
+// answered, a deferral stays planned, to cover the wait for that run.
 func (c *Context) endRun(h *handler, again bool) {
 	if again && !c.api.Answered() && !c.api.Late() {
-		c.planDeferral(h, nil) // the run's gate closes now
+		c.planDeferral(h, nil) // no gate, because the gate of this run closes now
 		return
 	}
 	c.cancelDeferral()
@@ -100,7 +121,7 @@ func (c *Context) cancelDeferral() (deferred bool) {
 	return c.handler == InteractionsHandler && c.rt.deferrals.Cancel(uint64(c.interactionID()))
 }
 
-// deferIfCommitWaits defers the interaction that a is the first answer to, unless the run commits soon.
+// deferIfCommitWaits defers the interaction if the run doesn't commit soon. a is the announced first answer.
 func (c *Context) deferIfCommitWaits(a *announcement) {
 	update := a.Update != nil
 	c.kv.txn.OnDelay(c.timeToDeferral(deferAfter)-c.Age(), func(context.Context) {
@@ -108,7 +129,7 @@ func (c *Context) deferIfCommitWaits(a *announcement) {
 	})
 }
 
-// sendDeferral defers the event's interaction, from outside of the handler's runs.
+// sendDeferral defers the event's interaction. The request doesn't belong to any run of the handler.
 func (c *Context) sendDeferral(update, private bool) error {
 	client, err := c.rt.bot.REST()
 	if err != nil {
@@ -129,7 +150,8 @@ var errDeferred = Final(errors.New("botnode: the interaction was already deferre
 	"To show a modal, or to respond through the REST client, do so before any other response, and before botnode " +
 	"defers: after two seconds, or sooner if Discord is far"))
 
-// beforeAnswer is called before a run sends a first answer. It refuses that if botnode has deferred the interaction.
+// beforeAnswer is called before a run sends a first answer. It returns errDeferred if botnode has already deferred the
+// interaction.
 func (c *Context) beforeAnswer() error {
 	if !c.cancelDeferral() {
 		return nil
@@ -138,7 +160,7 @@ func (c *Context) beforeAnswer() error {
 	return errDeferred
 }
 
-// withdrawDeferral deletes a deferral of botnode's that no answer will follow.
+// withdrawDeferral deletes the deferral that botnode has sent, if any. It is called when no answer will follow.
 func (c *Context) withdrawDeferral() error {
 	if !c.cancelDeferral() {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// send is the timer function of an announcement.
+// send is the timer function that sends a stored announcement, and then announces the next answer, if there is one.
 func (c *Context) send(a announcement) error {
 	c.sending = &a
 	message, err := c.deliver(&a)
@@ -37,7 +37,8 @@ func (c *Context) send(a announcement) error {
 // timerKey returns the key of the timer that is being run.
 func (c *Context) timerKey() string { return jsonscan.String(jsonscan.Get(c.entry.Raw, "key")) }
 
-// deliver sends an announcement. It returns the message, or nil for a first answer whose id isn't needed.
+// deliver sends an announcement with the request that fits its kind. It returns the message that was sent, or nil for a
+// first answer whose id isn't needed.
 func (c *Context) deliver(a *announcement) (m *dgo.Message, err error) {
 	client, err := c.REST()
 	if err != nil {
@@ -60,7 +61,7 @@ func (c *Context) deliver(a *announcement) (m *dgo.Message, err error) {
 		m, err = c.respond(client, a)
 	}
 	if a.Notice && !a.direct && refusal.Of(err) != refusal.Temporary {
-		return nil, nil // an error that can't be shown is worth no dead letter
+		return nil, nil // an error message that can't be shown isn't worth a dead letter
 	}
 	return m, err
 }
@@ -72,8 +73,10 @@ func (c *Context) respond(client disgorest.Rest, a *announcement) (*dgo.Message,
 	switch {
 	case err != nil:
 		return nil, err
-	case c.answeredBefore(): // by an earlier attempt, or it has been deferred
-		a.Public = a.Public || (c.reply.preempted.Load() && c.wouldBePublic(a))
+	case c.answeredBefore(): // an earlier attempt has answered, or botnode has deferred the interaction
+		if !a.Public && c.reply.preempted.Load() {
+			a.Public = c.wouldBePublic(a)
+		}
 		a.asFirstAnswer = c.rt.bot.encoded(a.Message.MessageCreate)
 		return a.fillIn(client, true)
 	case a.Question != "":
@@ -82,7 +85,7 @@ func (c *Context) respond(client disgorest.Rest, a *announcement) (*dgo.Message,
 	return nil, nil
 }
 
-// respondByUpdate is respond for a change of the component's message.
+// respondByUpdate gives an interaction its first answer, in the form of a change of the component's message.
 func (c *Context) respondByUpdate(client disgorest.Rest, a *announcement) (*dgo.Message, error) {
 	const kind = dgo.InteractionResponseTypeUpdateMessage
 	callback := disgorest.CreateInteractionResponse.Compile(nil, a.Interaction, a.Token)
@@ -94,7 +97,8 @@ func (c *Context) respondByUpdate(client disgorest.Rest, a *announcement) (*dgo.
 }
 
 // fillIn puts the announcement in the place of the interaction's first answer, or else sends it as a follow-up.
-// unknown means that this answer may be of any type.
+// unknown means that the first answer may be of any type, because this run didn't give it. docs/design/replies.md has
+// a table of the cases.
 func (a *announcement) fillIn(client disgorest.Rest, unknown bool) (*dgo.Message, error) {
 	if !unknown && !a.private() && a.Message.Poll == nil {
 		return a.edit(client)
@@ -109,17 +113,22 @@ func (a *announcement) fillIn(client disgorest.Rest, unknown bool) (*dgo.Message
 		return a.replace(client, first)
 	case isLoading(first):
 		return a.edit(client)
-	case a.Notice && (first.Content != a.Message.Content || first.Content == ""): // the handler's answer stays
+	case a.Notice && !a.hasTextOf(first): // first is the handler's own answer, which must stay
 		return a.followUp(client)
-	case a.Notice, a.direct && unknown: // an earlier attempt has sent it
+	case a.Notice, a.direct && unknown: // an earlier attempt has sent this message
 		return first, nil
-	case first.Poll != nil && a.Message.Poll != nil: // so it has here, and a poll can't be edited
+	case first.Poll != nil && a.Message.Poll != nil: // an earlier attempt has sent the poll, which can't be edited
 		return first, nil
 	}
 	return a.edit(client)
 }
 
-// errNoSource is the error of an update that has nothing to change.
+// hasTextOf reports whether m has a text, and the announcement has the same text.
+func (a *announcement) hasTextOf(m *dgo.Message) bool {
+	return m.Content != "" && m.Content == a.Message.Content
+}
+
+// errNoSource is the error of an update that has no message to change.
 var errNoSource = Final(errors.New(
 	"botnode: no message to update: the interaction didn't come from a message's button or menu"))
 
@@ -135,7 +144,7 @@ func (a *announcement) update(client disgorest.Rest) (updated *dgo.Message, err 
 		return nil, err
 	case first != nil && first.ID == a.Source:
 		endpoint = disgorest.UpdateInteractionResponse.Compile(nil, a.Application, a.Token)
-	case a.Channel != 0: // the token is left for a message that is ephemeral, or in a channel without the bot
+	case a.Channel != 0: // edit through the channel; if Discord refuses that, use the interaction's token
 		err = a.request(client, disgorest.UpdateMessage.Compile(nil, a.Channel, a.Source), a.Update, &updated)
 		if !Refused(err) {
 			return updated, err
@@ -150,7 +159,8 @@ func (a *announcement) followUp(client disgorest.Rest) (*dgo.Message, error) {
 	return client.CreateFollowupMessage(a.Application, a.Token, a.message(), a.options...)
 }
 
-// edit replaces the interaction's first answer. disgo's edits have no poll.
+// edit replaces the content of the interaction's first answer. It builds the payload itself, because disgo's type for
+// edits has no field for a poll.
 func (a *announcement) edit(client disgorest.Rest) (edited *dgo.Message, err error) {
 	payload := struct {
 		dgo.MessageUpdate

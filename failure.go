@@ -17,15 +17,15 @@ import (
 
 // OnError customizes the message that a user sees when a command, component or modal fails. f is called after the last
 // attempt, whether that ended with an error, a panic or a timeout, and not for a [UserError]. If it returns
-//
-//   - a UserError, the user sees that, privately;
-//   - nil, the user is told nothing, other than what f has answered itself;
+//   - a UserError, the user sees the text of that error, privately;
+//   - nil, the user sees nothing but the answers that f has sent itself;
 //   - another error, the user sees the usual message, which has [Interaction.ErrorID] and never the error's text.
 //
 // f has ten seconds. Its answers are private, its announcements are sent at once, and its writes to the store are
-// discarded. If a node dies, it may be called twice.
+// discarded. If a node dies, f may be called twice.
 //
-// OnError(nil) turns all of this off: a failed command shows nothing, and is deferred only if it asks for that.
+// OnError(nil) turns error messages off: a failed command shows nothing. botnode then also doesn't defer a slow
+// command, unless the command has [AutoDefer].
 func (b *Bot) OnError(f func(i *Interaction, err error) error) {
 	b.onError = f
 	b.hideErrors = f == nil
@@ -41,9 +41,9 @@ func (c *Context) errorID() string {
 
 var _ shard.FailureNotifier = (*runtime)(nil)
 
-// NotifyFailure implements shard.FailureNotifier. The user's message is an announcement that commits with the end of
-// the event, so no later attempt can succeed after the user has heard of a failure. A dead letter's is stored just
-// before it.
+// NotifyFailure implements shard.FailureNotifier: it tells the user that a command has failed for good. The message is
+// an announcement that commits with the end of the event, so no later attempt can succeed after the user has heard of a
+// failure. If the event becomes a dead letter, the announcement is stored just before the dead letter is recorded.
 func (rt *runtime) NotifyFailure(ctx context.Context, f shard.Failure) (writes []fsm.KVChange) {
 	if f.Handler != InteractionsHandler {
 		return nil
@@ -67,7 +67,8 @@ func (rt *runtime) NotifyFailure(ctx context.Context, f shard.Failure) (writes [
 	return writes
 }
 
-// afterFailure calls run with a Context that commits nothing. Its requests aren't taken for repeats of the handler's.
+// afterFailure calls run with a Context that commits nothing. The Context's requests go under another handler name, so
+// that they aren't taken for repeats of the failed handler's requests.
 func (rt *runtime) afterFailure(ctx context.Context, f shard.Failure, run func(*Context)) {
 	apart := f.Delivery
 	apart.Handler += "/failed"
@@ -77,7 +78,7 @@ func (rt *runtime) afterFailure(ctx context.Context, f shard.Failure, run func(*
 		c := rt.newContext(ctx, f.Delivery, t, attempt)
 		c.command = rt.Command(f.Entry, f.Handler)
 		c.failed = true
-		c.autoDefer = true // so that Edit and FollowUp look at what the handler has left
+		c.autoDefer = true // makes Edit and FollowUp check which answer the handler has left
 		c.reply.private.Store(true)
 		run(c)
 		return shard.Outcome{Late: true}
@@ -87,7 +88,8 @@ func (rt *runtime) afterFailure(ctx context.Context, f shard.Failure, run func(*
 // maxLogged bounds the characters of an error in the log.
 const maxLogged = 2000
 
-// logFailure writes a line for each failure. The dispatcher logs one a minute, and each user has an id to ask about.
+// logFailure logs every failure. The dispatcher logs only one a minute, but each user gets an error id, which an
+// operator must be able to find in the log.
 func (c *Context) logFailure(cause error) {
 	log := c.Logger().Warn
 	if shard.IsDenied(cause) {
@@ -100,7 +102,7 @@ func (c *Context) logFailure(cause error) {
 // onErrorTimeout is how long the function of OnError may take.
 const onErrorTimeout = 10 * time.Second
 
-// failureMessage returns what the user is told of a failure, or nil.
+// failureMessage returns the message that tells the user of a failure, or nil if the user is to be told nothing.
 func (c *Context) failureMessage(f shard.Failure) *userError {
 	result := f.Err
 	if c.rt.bot.onError != nil {
@@ -116,12 +118,13 @@ func (c *Context) failureMessage(f shard.Failure) *userError {
 	return &userError{fmt.Sprintf("%s Error ID: `%s`", text, c.errorID())}
 }
 
-// runOnError returns the result of the function of OnError, or the failure's own error if that panics or hangs.
+// runOnError returns the result of the function of OnError. If that function panics or hangs, it returns f.Err.
 func (c *Context) runOnError(f shard.Failure) error {
 	ctx, cancel := context.WithTimeout(c, onErrorTimeout)
 	defer cancel()
 	result := make(chan error, 1)
-	go c.rt.afterFailure(ctx, f, func(c *Context) { result <- c.callOnError(f.Err) }) // nothing can end one that hangs
+	// The function runs in a goroutine, because there is no way to stop it if it hangs.
+	go c.rt.afterFailure(ctx, f, func(c *Context) { result <- c.callOnError(f.Err) })
 	select {
 	case err := <-result:
 		return err
@@ -146,7 +149,8 @@ func (c *Context) callOnError(cause error) (result error) {
 	return c.rt.bot.onError(&Interaction{Context: c, Interaction: e.Interaction, vars: route.Vars}, cause)
 }
 
-// announceFailure announces e. If the event is dropped, it returns the write that does so.
+// announceFailure announces the error message e. If the event is dropped, the announcement is returned as a write that
+// commits with the drop. If the event becomes a dead letter, the announcement is stored here.
 func (c *Context) announceFailure(e *userError, dropped bool) ([]fsm.KVChange, error) {
 	if e == nil {
 		return nil, c.withdrawDeferral()
@@ -172,7 +176,7 @@ func (c *Context) announceFailure(e *userError, dropped bool) ([]fsm.KVChange, e
 	return nil, nil
 }
 
-// noteTimer adds a timer to the run's story that was stored apart from the run's commit.
+// noteTimer records, in the run's story, a timer that was stored outside of the run's commit.
 func (c *Context) noteTimer(ch fsm.KVChange) {
 	if t, ok := shard.StoryTimer(ch); ok {
 		c.api.Notes.AddTimer(t)

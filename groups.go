@@ -10,21 +10,22 @@ import (
 	"github.com/botnode/botnode/internal/author/commands"
 )
 
-// Group applies its options to everything registered in it. [Bot.With] returns one that does only that. [Bot.Group]
-// returns one that is a slash command too: [Slash] adds its subcommands.
+// Group applies its options to everything that is registered in it. [Bot.With] returns a group that does only that.
+// [Bot.Group] returns a group that is also a slash command, to which [Slash] adds subcommands.
 //
-// Checks accumulate, the outermost first. For other options, such as Timeout, the innermost wins.
+// The checks of nested groups add up, and those of the outermost group run first. For other options, such as Timeout,
+// the innermost group wins.
 type Group struct {
 	bot    *Bot
 	parent *Group // nil for the outermost
 	opts   []Option
-	uses   registration // what is registered in it
+	uses   registration // the kinds of function that are registered in the group
 
-	// The rest is zero for a group of With.
+	// The remaining fields are zero for a group that With has returned.
 	name, description string
 	options           []dgo.ApplicationCommandOption // the subcommands so far; or a command's options
-	isCommand         bool                           // it is a command of Slash, not a group of them
-	position          int                            // 1 + its index in the definition above; 0 before it is there
+	isCommand         bool                           // true for a command of Slash, false for a group of commands
+	position          int                            // 1 + its index in its parent's definition; 0 until published
 }
 
 // Registrar is where commands are registered: a [Bot] or a [Group].
@@ -57,9 +58,7 @@ func (g *Group) Group(name, description string, opts ...Option) *Group {
 	return inner
 }
 
-// Command is [Bot.Command] with the group's options. They also apply to the command's subcommands.
-//
-// Deprecated: Use [Slash], [UserCommand] or [MessageCommand]. [Customize] sets any field of a slash command.
+// Command is [Bot.Command] with the group's options. The options also apply to the command's subcommands.
 func (g *Group) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
 	name := def.CommandName()
 	if g.named() != nil {
@@ -136,7 +135,8 @@ func (g *Group) title() string { return "/" + strings.Join(g.path(), " ") }
 // settings returns what the options of g and of the groups around it say.
 func (g *Group) settings() *handler { return new(handler).with(g.chain()) }
 
-// publish puts a named group into the definition of its command, anew.
+// publish writes a named group into the definition of its slash command, replacing what an earlier call has written. It
+// repeats that for each named group around it, up to the command.
 func (g *Group) publish() {
 	above := g.parent.named()
 	if above == nil {
@@ -173,8 +173,9 @@ func (g *Group) asOption() dgo.ApplicationCommandOption {
 	return group
 }
 
-// define adds a command to those that Discord is told, as the group's options change it. It returns 1 + the command's
-// index. If that is passed as position, the command is replaced.
+// define adds a command to the definitions that are sent to Discord, after applying the group's options to it. It
+// returns the command's position, which is 1 + its index. If position isn't 0, the command at that position is replaced
+// instead.
 func (g *Group) define(def dgo.ApplicationCommandCreate, hasFunction bool, position int) int {
 	table := g.bot.routes()
 	def = g.settings().amend(def)

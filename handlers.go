@@ -54,14 +54,13 @@ func OnRaw(b *Bot, name, event string, f func(*Context) error, opts ...Option) {
 	b.register(name, event, f, opts)
 }
 
-// OnUpdate registers a handler for events that change or delete something, and
-// gives it what the cache held before, decoded into Old: for a
-// gateway.EventGuildMemberUpdate that is a discord.Member. old is nil if the
-// cache did not hold the object. The old value is stored with the event in the
-// replicated journal, so every run of the handler gets the same one, on any node.
+// OnUpdate registers a handler for events that change or delete an object. The handler also gets the object as the
+// cache held it before the event, decoded into Old. For a gateway.EventGuildMemberUpdate, for example, Old is
+// discord.Member. old is nil if the cache did not hold the object. The old value is stored with the event in the
+// replicated journal, so every run of the handler gets the same value, on any node.
 //
-// Old messages and presences need an entry in [Bot.Caches]. For a gateway.EventMessageDeleteBulk,
-// Old is []discord.Message: those that were cached, oldest first.
+// Old messages and presences need an entry in [Bot.Caches]. For a gateway.EventMessageDeleteBulk, Old is
+// []discord.Message: the deleted messages that were cached, oldest first.
 func OnUpdate[E gateway.EventData, Old any](
 	b *Bot, name string, f func(c *Context, old *Old, e E) error, opts ...Option,
 ) {
@@ -89,34 +88,39 @@ type Option func(*handler)
 // interaction. Time spent waiting for rate limits doesn't count. On timeout the handler's context is canceled. A
 // handler that doesn't return within 5 s more is abandoned: its requests and writes are refused.
 //
-// A handler that runs out of time isn't retried, unless it has [Retries] or has mostly waited for Discord to answer.
+// A handler that runs out of time isn't retried, unless it has [Retries], or has spent most of its time waiting for
+// Discord to answer.
 func Timeout(d time.Duration) Option { return func(h *handler) { h.policy.Timeout = d } }
 
 // Retries sets how often a failed handler is retried, and the wait before the first retry. The wait doubles each time,
-// up to 100 times backoff. After the last retry the event is a dead letter for this handler, which an operator can
-// list, retry and drop (`botnode dead-letter`). Without this option the bot's max_attempts applies, with a wait of 100
-// ms, and a permanent error from Discord isn't retried.
+// up to 100 times backoff. After the last retry the event becomes a dead letter for this handler: it is set aside, and
+// an operator can list, retry or drop it with `botnode dead-letter`.
+//
+// Without this option the bot's setting max_attempts applies, the first wait is 100 ms, and a permanent error from
+// Discord isn't retried.
 func Retries(n int, backoff time.Duration) Option {
-	return func(h *handler) { h.policy.Attempts, h.policy.Backoff = max(1, n+1), backoff }
+	return func(h *handler) {
+		h.policy.Attempts = max(1, n+1)
+		h.policy.Backoff = backoff
+	}
 }
 
-// Filter sees Discord's JSON of the event before anything is decoded. If want returns false,
-// the handler is skipped. It runs on the node that reads the event from Discord, so it must
-// be quick, and depend on nothing but the event.
+// Filter skips the handler for the events for which want returns false. want gets Discord's JSON of the event, before
+// anything is decoded. It runs on the node that reads the event from Discord, so it must be quick, and depend on
+// nothing but the event.
 func Filter(want func(raw []byte) bool) Option { return func(h *handler) { h.filter = want } }
 
-// Upcoming lets OnRaw register an event that this version doesn't know. The status doesn't
+// Upcoming lets [OnRaw] register a handler for an event that this version of botnode doesn't know. The status doesn't
 // warn of a missing intent for such a handler.
 func Upcoming() Option { return func(h *handler) { h.upcoming = true } }
 
 // AnyAge lets the handler run for interactions whose three-second deadline has passed, as after an outage of the bot.
-// Other handlers skip them, since no answer would arrive. The event then counts as handled, and is counted in the
-// metric botnode_interactions_skipped_total.
+// Handlers without this option skip such interactions, since no answer would arrive. A skipped event counts as handled,
+// and is counted in the metric botnode_interactions_skipped_total.
 //
-// A handler that started in time needs no option. If it defers and its node dies, the
-// next node runs it again: the repeated Defer succeeds, and follow-ups arrive as long
-// as the interaction's token is valid, 15 minutes. Once Discord reports that the
-// interaction has expired, no handler is retried.
+// A handler that started in time doesn't need this option. If it defers and its node dies, the next node runs it again:
+// the repeated Defer succeeds, and follow-ups arrive for the 15 minutes in which the interaction's token is valid. Once
+// Discord reports that the interaction has expired, no handler is retried.
 func AnyAge() Option { return func(h *handler) { h.anyAge = true } }
 
 // LateInteractions sets the option AnyAge on handlers that are already registered.
@@ -129,7 +133,7 @@ func (b *Bot) LateInteractions(handlers ...string) {
 }
 
 // SetOptions gives options to a handler that is registered already. All commands, components and modals together are
-// the handler named [InteractionsHandler]. Its options are their defaults.
+// the handler named [InteractionsHandler], so the options of that handler are the defaults for all of them.
 func (b *Bot) SetOptions(handler string, opts ...Option) {
 	h := b.handlers[handler]
 	if h == nil {
@@ -145,15 +149,15 @@ func (b *Bot) SetOptions(handler string, opts ...Option) {
 // InOrder for one.
 type Order uint8
 
-// The orders. In UsualOrder no event waits longer than a second: one that takes longer,
-// or fails, is overtaken. ByGuild, ByChannel and ByUser are strict: the next event waits
-// until the one before it is done or a dead letter.
+// The orders. In UsualOrder no event waits longer than a second: an event that takes longer, or fails, is overtaken by
+// the next. ByGuild, ByChannel and ByUser are strict: an event waits until the event before it is done or has become a
+// dead letter.
 const (
-	// UsualOrder: interactions start immediately; messages, reactions and typing are ordered by channel; other events
-	// are ordered by guild.
+	// UsualOrder starts interactions immediately, orders messages, reactions and typing by channel, and orders all
+	// other events by guild.
 	UsualOrder = Order(protocol.OrderUsual)
-	// ByGuild takes all events of a guild one at a time, interactions too, and the handlers of an event one after the
-	// other.
+	// ByGuild handles the events of a guild one at a time, including interactions. If an event has several handlers,
+	// they run one after the other.
 	ByGuild = Order(protocol.OrderGuild)
 	// ByChannel is like ByGuild for the events of a channel.
 	ByChannel = Order(protocol.OrderChannel)
@@ -177,7 +181,7 @@ func (b *Bot) OrderHandlers(o Order, names ...string) {
 	}
 }
 
-// handler is what is registered under a name.
+// handler is a function that is registered under a name, with its options.
 type handler struct {
 	event    string
 	run      HandlerFunc
@@ -185,18 +189,19 @@ type handler struct {
 	filter   func(raw []byte) bool // nil for all events
 	anyAge   bool                  // wants interactions that are too old to be answered
 	readsOld bool                  // it is a handler of OnUpdate
-	clicks   bool                  // its questions are answered by clicks only
-	upcoming bool                  // this version may not know its event
+	clicks   bool                  // see Clicks
+	upcoming bool                  // see Upcoming
 	policy   shard.HandlerPolicy
 	order    *Order // nil for the bot's
 
 	autoDefer, ephemeral bool // see AutoDefer
 	commandOptions
 
-	reads func(value []byte) error // whether a timer function can decode a value; nil for other handlers
+	reads func(value []byte) error // tries to decode a timer's value; nil if this is no timer function
 
-	due    func(after, until time.Time) (time.Time, bool) // a schedule's times; nil for other handlers
-	queued bool                                           // see QueueRuns
+	// due returns the last time in (after, until] at which a schedule is due. It is nil for other handlers.
+	due    func(after, until time.Time) (time.Time, bool)
+	queued bool // see QueueRuns
 }
 
 // skips reports whether an interaction is too old for the handler. A handler that may have
@@ -280,7 +285,7 @@ func (b *Bot) interests() []fsm.Interest {
 	return out
 }
 
-// listening names the handlers that are Upcoming.
+// listening returns the names of the handlers that have the option Upcoming.
 func (b *Bot) listening() (names []string) {
 	for name, h := range b.handlers {
 		if h.upcoming {

@@ -14,12 +14,13 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// CheckHierarchy returns nil if both the interaction's user and the bot outrank a user or a role of the guild.
-// Otherwise it returns a [UserError] that says which of them doesn't. Call it before a ban, a kick, a timeout or a
-// change of roles: Discord checks only the bot's rank, so a moderator could have the bot ban a superior.
+// CheckHierarchy returns nil if both the interaction's user and the bot outrank the target, which is a user or a role
+// of the guild. Otherwise it returns a [UserError] that says which of the two doesn't. Call it before a ban, a kick, a
+// timeout or a change of roles: Discord checks only the bot's rank, so a moderator could have the bot ban a superior.
 //
-// A user who isn't in the guild passes. The target's roles come with the interaction if the user has chosen the
-// target; otherwise [Context.FetchMember] gets them. For messages of your own, use [Cache.Outranks].
+// If the target is a user who isn't in the guild, the check passes. If the target was chosen in the interaction, its
+// roles come with the interaction; otherwise [Context.FetchMember] gets them. To word the refusal yourself, use
+// [Cache.Outranks].
 func (i *Interaction) CheckHierarchy(target snowflake.ID) error {
 	if err := inGuild(i); err != nil {
 		return err
@@ -49,7 +50,8 @@ func (i *Interaction) CheckHierarchy(target snowflake.ID) error {
 	return UserError("I can't do that: I don't rank above %s.", what)
 }
 
-// comparison returns the function that compares a member with a role or a user, and the words for that target.
+// comparison finds out whether target is a role or a user. It returns a function that reports whether a member outranks
+// the target, and the words by which an error message names the target.
 func (i *Interaction) comparison(guild, target snowflake.ID) (func(dgo.Member) (bool, error), string, error) {
 	v := i.Cache()
 	if i.resolved("users", target) == nil {
@@ -72,7 +74,7 @@ func (i *Interaction) targetMember(guild, user snowflake.ID) (m dgo.Member, err 
 		return m, ErrNoMember
 	case raw == nil:
 		return i.FetchMember(guild, user)
-	case json.Unmarshal(raw, &m) != nil: // the decoder's error quotes the payload
+	case json.Unmarshal(raw, &m) != nil: // the decoder's error is left out, since it quotes the payload
 		return m, fmt.Errorf("%w: can't decode member %d in the interaction", shard.ErrUnreadable, user)
 	}
 	m.GuildID = guild
@@ -86,7 +88,7 @@ func (i *Interaction) resolved(kind string, id snowflake.ID) []byte {
 	return jsonscan.Get(jsonscan.Get(all, kind), id.String())
 }
 
-// selfMember returns the bot's member, also if the policy of the members' cache has dropped it.
+// selfMember returns the bot's own member. It asks Discord if the member cache has dropped that member.
 func (c *Context) selfMember(guild snowflake.ID) (dgo.Member, error) {
 	if m, err := c.Cache().SelfMember(guild); err == nil {
 		return m, nil

@@ -11,8 +11,9 @@ import (
 	"github.com/botnode/botnode/node"
 )
 
-// OnOpen runs f once in each process, before any handler: to open a database, or to start a web server. The settings
-// have been read, and the store is up to date and writable, so f waits for a cluster with a quorum.
+// OnOpen runs f once in each process, before any handler: to open a database, for example, or to start a web server.
+// When f runs, the settings have been read, and the store is up to date and writable. So f isn't called until the
+// cluster has a quorum.
 //
 // The node gets no shard until f has returned, so start long-running work in a goroutine. The Task's context ends when
 // the node stops. An error or a panic ends the process with exit code 1. Several functions run in the order of their
@@ -28,8 +29,8 @@ func (b *Bot) OnOpen(f func(*Task) error) {
 // store is still writable if the cluster has a quorum. Several functions run in the reverse order of their
 // registration, and share a timeout of 5 s. An error is logged.
 //
-// A process that is killed runs nothing. A node that a test kills or leaves running does call f, to free what it
-// holds, with a context that has ended.
+// A process that is killed doesn't run f. In a test, however, a node that is killed or left running does call f, with a
+// context that has ended, so that f can free what it holds.
 func (b *Bot) OnClose(f func(*Task) error) {
 	if f == nil {
 		panic(errors.New("botnode: OnClose: function is nil"))
@@ -43,7 +44,8 @@ type processHooks struct {
 	opening       atomic.Bool // a function of OnOpen is running
 }
 
-// errOpening: the cluster gives locks only to processes that have opened, so the wait would never end.
+// errOpening is the error of WithLock inside OnOpen. The cluster gives locks only to processes whose OnOpen has
+// returned, so the wait for the lock would never end.
 var errOpening = errors.New(
 	"botnode: WithLock can't be used until OnOpen has returned: to run startup work on one node only, use LeaderOnly")
 
@@ -69,7 +71,8 @@ func (rt *runtime) addHooks(p *node.Program) {
 
 func (rt *runtime) open(ctx context.Context) error {
 	h := &rt.bot.process
-	context.AfterFunc(ctx, rt.jobs.Close) // or they would log the end of their locks as failures
+	// Close the jobs as soon as the node stops. Otherwise they would log the loss of their locks as failures.
+	context.AfterFunc(ctx, rt.jobs.Close)
 	h.opening.Store(true)
 	defer h.opening.Store(false)
 	for _, f := range h.opens {

@@ -9,15 +9,16 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// This file warns of options that have no effect where they are given. They don't panic, since programs that have
-// them do run.
+// This file warns of registrations that are probably mistakes: options that have no effect where they are given, and
+// custom id patterns that don't match as their author expects. None of these panics, because such a program works, and
+// a pattern may be meant as it is written.
 
-// registration is a set of the kinds of function that take options.
+// registration is a bit set of the kinds of function that take options.
 type registration uint8
 
 const (
 	forEvent       registration = 1 << iota // On and OnRaw
-	forInteraction                          // those of them that handle INTERACTION_CREATE
+	forInteraction                          // handlers of On and OnRaw for INTERACTION_CREATE
 	forTimer
 	forSchedule
 	forAnswer
@@ -26,7 +27,8 @@ const (
 	forSlash
 )
 
-// optionUse says whether an option is given, where it works, and why nowhere else.
+// optionUse describes one option of a handler: whether it is given, for which kinds of function it works, and the hint
+// for an author who gives it to another kind.
 type optionUse struct {
 	name  string
 	given bool
@@ -34,7 +36,7 @@ type optionUse struct {
 	hint  string
 }
 
-// optionUses lists all options but the checks and limits: those panic where they don't work.
+// optionUses lists all options except checks and limits, which panic where they don't work.
 func (h *handler) optionUses() []optionUse {
 	const shared = "all functions of OnAnswer share their handlers: let the function set a timer that has the option"
 	return []optionUse{
@@ -70,7 +72,8 @@ func (h *handler) registeredAs(name string) registration {
 	return forEvent | forInteraction
 }
 
-// noteUse records what is registered in g. An option of a group needs to work for only one of its functions.
+// noteUse records, in g and the groups around it, that a kind of function is registered there. An option of a group
+// counts as used if it works for at least one of the group's functions.
 func (g *Group) noteUse(kind registration) {
 	for _, outer := range g.chain() {
 		if outer.uses == 0 {

@@ -8,12 +8,14 @@ import (
 // the methods of Context and those of disgo's Interaction: User, Member, GuildID, Channel, Locale and so on.
 //
 // An interaction needs a first answer within three seconds: Respond, Reply, RespondEphemeral, Announce, UpdateMessage,
-// Modal, Defer or DeferUpdate. All but Modal can also come later: they then complete a deferred
-// response, or send a follow-up. Another node may repeat them after a failover without showing them twice.
+// Modal, Defer or DeferUpdate. All of these except Modal can also be called after the first answer. They then complete
+// a deferred response, or send a follow-up. After a failover another node may repeat these calls, and the user still
+// sees each answer once.
 type Interaction struct {
 	*Context
 	dgo.Interaction
 
+	// the variables of the custom id: see Var
 	vars map[string]string
 }
 
@@ -28,8 +30,8 @@ func (i *Interaction) Options() dgo.SlashCommandInteractionData {
 	return dgo.SlashCommandInteractionData{}
 }
 
-// Completing returns the options of a slash command as far as they are filled
-// in; Focused is the one to complete. Empty for other interactions.
+// Completing returns the options of a slash command as far as the user has filled them in. Its method Focused returns
+// the option to complete. The result is empty unless the interaction is an autocompletion.
 func (i *Interaction) Completing() dgo.AutocompleteInteractionData {
 	x, _ := i.Interaction.(dgo.AutocompleteInteraction)
 	return x.Data

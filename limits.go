@@ -24,9 +24,10 @@ const (
 	PerBot                  // everybody
 )
 
-// Cooldown is an option of commands, components and modals: at most n uses in any sliding window of length per. The
-// next user is told how long to wait. Only a use whose function returns nil counts, so a [UserError] or a failure
-// doesn't. It applies across the cluster and over restarts, and takes one write to the store before the function runs.
+// Cooldown is an option of commands, components and modals: it allows at most n uses in any sliding window of length
+// per. A further user is told how long to wait. A use counts only if its function returns nil, so a [UserError] or a
+// failure doesn't count. The cooldown holds across the cluster and over restarts. It costs one write to the store
+// before the function runs.
 //
 // Each command of a group is counted separately. A command may have several cooldowns.
 func Cooldown(n int, per time.Duration, scope Scope) Option {
@@ -40,10 +41,12 @@ func cooldown(n int, per time.Duration, scope Scope) limit {
 	return limit{n: n, per: per, scope: scope}
 }
 
-// UseCooldown is [Cooldown] for a handler of messages or other events, which has to look at an event before it knows
-// whether that is a use. It returns 0 and counts a use, or else how long the user has to wait. The use counts even if
-// the handler fails, and a later run for the same event keeps it. Handlers and commands that pass the same name,
-// duration and scope share the cooldown.
+// UseCooldown is [Cooldown] for a handler of messages or other events. Such a handler has to look at an event before it
+// knows whether the event is a use, so it calls UseCooldown itself.
+//
+// If the cooldown allows another use, UseCooldown counts the use and returns 0. Otherwise it returns how long the user
+// has to wait. The use counts even if the handler fails later, and another run for the same event doesn't count it
+// again. All handlers and commands that call UseCooldown with the same name, duration and scope share the cooldown.
 func UseCooldown(c HandlerContext, name string, n int, per time.Duration, scope Scope) (wait time.Duration, err error) {
 	l := cooldown(n, per, scope)
 	l.check("UseCooldown")
@@ -56,8 +59,9 @@ func UseCooldown(c HandlerContext, name string, n int, per time.Duration, scope 
 }
 
 // MaxConcurrent is an option of commands, components and modals: at most n uses are handled at a time, in the whole
-// cluster. The next user is told to try again later. A use keeps its slot during its retries, and if its node dies and
-// another runs it again. Like [Cooldown] it takes one write, and each command of a group is counted separately.
+// cluster. A further user is told to try again later. A use keeps its slot during its retries, and also if its node
+// dies and another node runs it again. As with [Cooldown], a use costs one write to the store, and each command of a
+// group is counted separately.
 func MaxConcurrent(n int, scope Scope) Option {
 	return limit{n: n, scope: scope}.option("MaxConcurrent")
 }
@@ -79,7 +83,8 @@ func (l limit) check(name string) {
 	}
 }
 
-// option returns the option that adds the limit. It replaces one that differs only in n, since they have one key.
+// option returns the option that adds the limit to a handler. The limit replaces an earlier limit that differs only in
+// n, since both would be counted under the same key.
 func (l limit) option(name string) Option {
 	l.check(name)
 	return func(h *handler) {
@@ -118,7 +123,7 @@ func (s Scope) of(o Origin) string {
 	return "bot"
 }
 
-// refusal returns what the user is told who has to wait.
+// refusal returns the UserError for a user who has to wait.
 func (l limit) refusal(wait time.Duration) error {
 	if l.per == 0 {
 		return UserError("This is already running. Try again when it has finished.")
@@ -126,7 +131,7 @@ func (l limit) refusal(wait time.Duration) error {
 	return UserError("This is on cooldown. Try again in %s.", roundedUp(wait))
 }
 
-// roundedUp writes a wait in one unit, and never as shorter than it is.
+// roundedUp formats a wait in a single unit, such as "3 minutes". It rounds up, so the wait never looks too short.
 func roundedUp(d time.Duration) string {
 	unit := time.Second
 	name := "second"
@@ -144,7 +149,8 @@ func roundedUp(d time.Duration) string {
 	return plural.Of(int((d-1)/unit)+1, name)
 }
 
-// routeKey tells the interaction's function from all others: a context menu may have the name of a slash command.
+// routeKey returns a name that is unique to the interaction's function. It includes the type of a command, because a
+// context menu may have the same name as a slash command.
 func (i *Interaction) routeKey() string {
 	if x, ok := i.Interaction.(dgo.ApplicationCommandInteraction); ok {
 		return strconv.Itoa(int(x.Data.Type())) + " " + i.command

@@ -14,10 +14,8 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 )
 
-// This file counts the uses of a limit. docs/design/limits.md gives the reasons.
-
-// reservation is an event that a limit has admitted. It counts while the journal has the event as unhandled, so
-// nobody has to take it back.
+// reservation records that a limit has admitted an event. It counts toward the limit only while the journal has the
+// event as unhandled, so nobody has to release it. docs/design/limits.md explains how uses are counted.
 type reservation struct {
 	Layout uint32 `json:"layout"`
 	Shard  uint32 `json:"shard"`
@@ -29,24 +27,25 @@ type reservation struct {
 
 func (r reservation) handler() string { return cmp.Or(r.Handler, InteractionsHandler) }
 
+// pending reports whether the journal still has the reservation's event as unhandled.
 func (r reservation) pending(b *fsm.Bot) bool {
 	e, ok := b.Entry(fsm.ShardKey{Layout: r.Layout, Index: r.Shard}, r.Pos)
 	return ok && slices.Contains(e.Handlers, r.handler())
 }
 
 const (
-	// admissionWait is how long an interaction waits for a reservation to end. A user sees the answer to a command
-	// a moment before the journal has it as handled.
+	// admissionWait is how long an interaction waits for another's reservation to end. The wait is needed because a
+	// user sees the answer to a command a moment before the journal has that command as handled.
 	admissionWait = 500 * time.Millisecond
-	// admissionAge is the age at which it waits no longer, so that the refusal arrives in time.
+	// admissionAge is the age at which an interaction stops waiting, so that the refusal still arrives in time.
 	admissionAge = 2 * time.Second
-	// maxReservation is how long a reservation of MaxConcurrent lasts at most. It lets the key expire.
+	// maxReservation is how long a reservation of MaxConcurrent lasts at most, so that its key can expire.
 	maxReservation = 24 * time.Hour
 )
 
 // runWithLimits runs f if all limits admit the interaction.
 func (i *Interaction) runWithLimits(limits []limit, f func(*Interaction) error) error {
-	// Look first, so that a use which one limit refuses takes no slot of another.
+	// Check all limits before reserving any, so that a use which one limit refuses takes no slot of another.
 	for _, l := range limits {
 		if _, wait, err := i.awaitSlot(l, l.key(i.Context, i.routeKey())); err != nil || wait > 0 {
 			return cmp.Or(err, l.refusal(wait))
@@ -66,7 +65,8 @@ func (i *Interaction) runWithLimits(limits []limit, f func(*Interaction) error) 
 	if err := f(i); err != nil {
 		return err
 	}
-	// These commit with the acknowledgement, which ends the reservations: a use never counts twice, or not at all.
+	// The finished uses commit with the acknowledgement, which also ends the reservations. So there is no moment at
+	// which a use counts twice, or doesn't count.
 	for _, use := range uses {
 		if err := i.kv.txn.Change(use); err != nil {
 			return err
@@ -79,12 +79,13 @@ func useKey(key string, pos uint64, handler string) string {
 	return fmt.Sprint(key, "/", pos, " ", handler)
 }
 
+// finishedUse returns the write that counts this event as a use of a cooldown, until a time in Unix milliseconds.
 func (c *Context) finishedUse(key string, until int64) fsm.KVChange {
 	return fsm.KVChange{Key: useKey(key, c.entry.Pos, c.handler), Value: []byte("1"), Expires: until}
 }
 
-// reserve commits the event's reservation, unless an earlier run has. It returns when the reservation ends, or how long
-// it is until the limit has room.
+// reserve commits the event's reservation, unless an earlier run has done so. If the limit admits the event, until is
+// the time at which the reservation ends. Otherwise wait is how long it takes until the limit has room.
 func (c *Context) reserve(l limit, key string) (until int64, wait time.Duration, err error) {
 	for {
 		u, wait, err := c.awaitSlot(l, key)
@@ -98,7 +99,8 @@ func (c *Context) reserve(l limit, key string) (until int64, wait time.Duration,
 			kept = maxReservation
 		}
 		own := reservation{Layout: c.entry.Shard.Layout, Shard: c.entry.Shard.Index, Pos: c.entry.Pos}
-		own.Handler, own.Until = c.handler, u.now.Add(counts).UnixMilli()
+		own.Handler = c.handler
+		own.Until = u.now.Add(counts).UnixMilli()
 		value, err := json.Marshal(append(u.reserved, own))
 		if err != nil {
 			return 0, 0, err
@@ -115,22 +117,23 @@ func (c *Context) reserve(l limit, key string) (until int64, wait time.Duration,
 	}
 }
 
-// awaitSlot returns a limit's usage, and the time until it has room if it doesn't admit the event.
+// awaitSlot returns a limit's usage. If the limit doesn't admit the event, it also returns the time until the limit has
+// room. If only reservations are in the way, it first waits briefly for one of them to end.
 func (c *Context) awaitSlot(l limit, key string) (usage, time.Duration, error) {
 	timeout := time.NewTimer(min(admissionWait, admissionAge-c.Age()))
 	defer timeout.Stop()
-	for last := false; ; {
+	for timedOut := false; ; {
 		u := c.usage(key)
 		if u.own != 0 || len(u.ends) < l.n {
 			return u, 0, nil
 		}
-		if last || u.finished >= l.n {
+		if timedOut || u.finished >= l.n {
 			return u, time.UnixMilli(u.ends[len(u.ends)-l.n]).Sub(u.now), nil
 		}
 		select {
 		case <-u.changed:
 		case <-timeout.C:
-			last = true
+			timedOut = true
 		case <-c.Done():
 			return u, 0, context.Cause(c.Context)
 		}
@@ -143,10 +146,10 @@ type usage struct {
 	changed <-chan struct{} // closed when the state has changed since
 	version uint64          // of the limit's key
 
-	reserved []reservation // those that are pending
+	reserved []reservation // the reservations that are pending
 	own      int64         // the Until of this run's reservation; 0 for none
 	ends     []int64       // when each use stops counting, sorted
-	finished int           // how many of ends are no reservations
+	finished int           // how many of ends belong to finished uses, not to reservations
 }
 
 // usage reads a limit's key, which lists the reservations, and the keys below it, one for each finished use.
@@ -156,7 +159,7 @@ func (c *Context) usage(key string) usage {
 	c.rt.readBot(func(b *fsm.Bot) {
 		item, _ := b.KVGet(key)
 		u.version = item.Version
-		_ = json.Unmarshal(item.Value, &u.reserved) // an absent key has none
+		_ = json.Unmarshal(item.Value, &u.reserved) // an absent key has no reservations
 		u.reserved = slices.DeleteFunc(u.reserved, func(r reservation) bool { return !r.pending(b) })
 		for _, use := range b.KVScan(key+"/", "") {
 			if use.Expires > now {

@@ -71,13 +71,14 @@ func (b *Bot) commandNames() (names []string) {
 func (b *Bot) RegisterCommand(c *cobra.Command) { b.commands = append(b.commands, c) }
 
 // Settings loads the program's own settings into v before a node starts. v is a pointer to a struct, whose fields are
-// named by their yaml tags and hold the defaults. They come from the section app: of the configuration file, or of the
-// bot's own section there, and from the environment, which takes precedence: a field log_channel is set by
-// APP_LOG_CHANNEL. A key of the file that v doesn't have is an error, and so is a value that doesn't fit.
+// named by their yaml tags and hold the defaults.
 //
-// The field's type decides how a value is read. A string is taken as typed, so 0123
-// and 1.10 stay as they are. A number keeps all its digits and may be quoted. A list
-// in an environment variable is separated by commas.
+// The values come from the section `app:` of the configuration file, which is at the top or in the bot's own section.
+// Environment variables take precedence over the file: APP_LOG_CHANNEL sets the field log_channel. A key of the file
+// that v doesn't have is an error, and so is a value that doesn't fit its field.
+//
+// The field's type decides how a value is read. A string is taken as typed, so 0123 and 1.10 stay as they are. A number
+// keeps all its digits and may be quoted. A list in an environment variable is separated by commas.
 //
 // Settings are local to a process. Values that all nodes must agree on belong in the [Store].
 func (b *Bot) Settings(v any) {

@@ -9,8 +9,9 @@ import (
 // HandlerFunc is a handler as middleware sees it: the event is in the Context.
 type HandlerFunc func(*Context) error
 
-// Middleware wraps every run of every handler that is registered after it, the first one outermost. It may look at the
-// Context, refuse the run with an error, or skip it by returning nil, which acknowledges the event.
+// Middleware wraps every run of every handler that is registered after it. The middleware that was added first is the
+// outermost. It may look at the Context, refuse the run with an error, or skip the run by returning nil, which
+// acknowledges the event.
 type Middleware func(next HandlerFunc) HandlerFunc
 
 // Use adds middleware for all that is registered from here on: handlers, commands, components,
@@ -25,8 +26,8 @@ func wrap(run HandlerFunc, middleware []Middleware) HandlerFunc {
 	return run
 }
 
-// wrapRoute returns the function of an interaction inside of the middleware that was added after InteractionsHandler
-// was registered. The earlier middleware is around that handler.
+// wrapRoute wraps the function of an interaction in the middleware that was added after InteractionsHandler was
+// registered. The earlier middleware already wraps InteractionsHandler itself.
 func (b *Bot) wrapRoute(f func(*Interaction) error) func(*Interaction) error {
 	b.middlewareUsed = len(b.middleware)
 	if f == nil {
@@ -43,7 +44,8 @@ func (b *Bot) wrapRoute(f func(*Interaction) error) func(*Interaction) error {
 	}
 }
 
-// warnUnusedMiddleware warns of a Use after the last registration. Its author may assume that something is guarded.
+// warnUnusedMiddleware warns of a call of Use after the last registration. Such middleware never runs, although the
+// author may rely on it to guard handlers.
 func (rt *runtime) warnUnusedMiddleware() {
 	if unused := len(rt.bot.middleware) - rt.bot.middlewareUsed; unused > 0 {
 		rt.log().Warn("middleware is unused: call Use before registering the handlers it should wrap",

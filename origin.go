@@ -11,8 +11,8 @@ import (
 type Origin struct {
 	Guild   snowflake.ID
 	Channel snowflake.ID // a channel or a thread
-	// User ran the command, wrote the message or reacted. In an event about a member, such as a
-	// ban, it is that member.
+	// User is the user who ran the command, wrote the message or reacted. In an event about a member, such as a ban, it
+	// is that member.
 	User snowflake.ID
 }
 

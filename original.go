@@ -12,15 +12,16 @@ import (
 	"github.com/botnode/botnode/internal/deferral"
 )
 
-// This file reads an interaction's first answer, and removes one that can't become the handler's message.
-
+// isLoading reports whether a message is a deferral, which Discord shows as "thinking…".
 func isLoading(m *dgo.Message) bool { return m.Flags.Has(dgo.MessageFlagLoading) }
 
 func isPrivate(m *dgo.Message) bool { return m.Flags.Has(dgo.MessageFlagEphemeral) }
 
+// isStub reports whether a message is the placeholder that endLoading has put in the place of a deferral.
 func isStub(m *dgo.Message) bool { return deferral.IsStub(m.Content, int(m.Flags)) }
 
-// original returns the interaction's first answer, or nil if that is deleted or no message.
+// original returns the interaction's first answer, which Discord calls @original. It returns nil if that answer has
+// been deleted, or isn't a message.
 func (a *announcement) original(client disgorest.Rest) (*dgo.Message, error) {
 	first, err := client.GetInteractionResponse(a.Application, a.Token)
 	if err != nil {
@@ -42,18 +43,20 @@ func isUnanswered(err error) bool {
 	return disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownWebhook)
 }
 
-// encoded returns a message as Discord gets it.
+// encoded returns the JSON of a message as Discord gets it.
 func (b *Bot) encoded(m dgo.MessageCreate) []byte {
 	m.AllowedMentions = cmp.Or(m.AllowedMentions, b.AllowedMentions)
 	raw, _ := json.Marshal(m) // the request reports a message that can't be encoded
 	return raw
 }
 
-// needsNewMessage reports whether the announcement was meant as a first answer, and would lose some of its effect as
-// an edit of a deferral that the right people see.
+// needsNewMessage reports whether the announcement must be sent as a new message, although the deferral first has the
+// right visibility. That is the case if it was meant as a first answer, and would lose some of its effect as an edit,
+// which can't ping, for example.
 func (a *announcement) needsNewMessage(first *dgo.Message) bool {
 	var in deferral.Interaction
-	if cause := first.InteractionMetadata; cause != nil { // the event of an announcement's run is a timer
+	// read from the message, since this run's own event may be a timer
+	if cause := first.InteractionMetadata; cause != nil {
 		_, byGuild := cause.AuthorizingIntegrationOwners[dgo.ApplicationIntegrationTypeGuildInstall]
 		_, byUser := cause.AuthorizingIntegrationOwners[dgo.ApplicationIntegrationTypeUserInstall]
 		in.UserInstall = byUser && !byGuild
@@ -67,13 +70,13 @@ func (c *Context) wouldBePublic(a *announcement) bool {
 }
 
 // replaceable returns the interaction's first answer, or nil if the announcement can't take its place. obsolete means
-// that no edit will do, and that this answer is to be deleted.
+// that an edit isn't enough: the first answer has to be deleted, and the announcement sent as a follow-up.
 func (a *announcement) replaceable(client disgorest.Rest) (first *dgo.Message, obsolete bool, err error) {
 	first, err = a.original(client)
 	switch {
-	case first == nil || first.ID == a.Source: // the latter after a deferred update
+	case first == nil || first.ID == a.Source: // after a deferred update, @original is the clicked message
 		return nil, false, err
-	case isStub(first): // an earlier attempt got this far
+	case isStub(first): // an earlier attempt has begun to replace the deferral
 		return first, true, nil
 	case a.private() == isPrivate(first):
 		return first, isLoading(first) && a.needsNewMessage(first), nil
@@ -105,7 +108,8 @@ func (a *announcement) discard(client disgorest.Rest, first *dgo.Message) error 
 	return a.deleteOriginal(client)
 }
 
-// endLoading turns a deferral into a stub: see deferral.Stub.
+// endLoading edits a deferral into a stub: see deferral.Stub. Without that edit, a follow-up would fill the deferral,
+// or would fail once the deferral is deleted.
 func (a *announcement) endLoading(client disgorest.Rest, first *dgo.Message) error {
 	if !isLoading(first) {
 		return nil
@@ -118,10 +122,14 @@ func (a *announcement) deleteOriginal(client disgorest.Rest) error {
 	return unlessGone(client.DeleteInteractionResponse(a.Application, a.Token))
 }
 
-// dropDeferral deletes the interaction's first answer if it is a deferral or its stub, and else returns it.
+// dropDeferral deletes the interaction's first answer if that is a deferral or the stub of one. Any other first answer
+// is returned.
 func (a *announcement) dropDeferral(client disgorest.Rest) (*dgo.Message, error) {
 	first, err := a.original(client)
-	if first != nil && first.ID != a.Source && (isLoading(first) || isStub(first)) {
+	if first == nil || first.ID == a.Source {
+		return first, err
+	}
+	if isLoading(first) || isStub(first) {
 		return nil, a.discard(client, first)
 	}
 	return first, err

@@ -12,14 +12,14 @@ import (
 	"github.com/botnode/botnode/internal/author/messages"
 )
 
-// All that a button needs is in its custom id: pagesPrefix, the name, the user, the page and the argument. Its 100
-// characters leave these limits.
+// A button's custom id holds all that a click needs: pagesPrefix, the name, the user, the page and the argument. A
+// custom id has at most 100 characters, and these limits follow from that.
 const (
 	pagesPrefix = "bn.page/"
 	maxPageName = 20
 	maxPageArg  = 48
 	maxPages    = 999_999
-	userBase    = 36 // of the user's id
+	userBase    = 36 // the user's id is written in this base
 )
 
 // A slash in the argument would end its segment of the custom id.
@@ -28,12 +28,13 @@ var (
 	unescapeArg = strings.NewReplacer("%25", "%", "%2F", "/")
 )
 
-// Pages registers a message that its user can page through with buttons. render returns a page, counted from 0, and
-// the number of pages. It is called for each click, and may be asked for a page past the end if there are fewer by
-// then. The buttons keep no state in the bot, so they work after any restart. Only the user who asked can use them.
+// Pages registers a message that its user can page through with buttons. render returns one page, counted from 0, and
+// the number of pages. It is called for each click, and may be asked for a page past the end if the number of pages has
+// shrunk. The buttons keep no state in the bot, so they work after any restart. Only the user who asked can use them.
 //
-// show answers an interaction with the first page. It passes arg to render, then and at each click: a search term or
-// an id, for instance. More than 48 characters are a [UserError]; "/" and "%" count as three.
+// The returned function show answers an interaction with the first page. Its arg, such as a search term or an id, is
+// passed to render for that page and at each click. If arg has more than 48 characters, show returns a [UserError]; "/"
+// and "%" count as three characters each.
 //
 // Pages ping nobody, unless they have AllowedMentions. opts apply to the clicks. The name has at most 20 characters.
 func Pages(
@@ -69,7 +70,7 @@ func (p *pager) show(i *Interaction, arg string) error {
 	return i.Respond(m)
 }
 
-// click handles a click.
+// click turns the message to the page that the clicked button names.
 func (p *pager) click(i *Interaction) error {
 	if i.Var("user") != userSegment(i) {
 		return UserError("Only the user who asked can turn these pages.")
@@ -80,11 +81,12 @@ func (p *pager) click(i *Interaction) error {
 		return err
 	}
 	u := messages.AsUpdate(m)
-	u.Files, u.Attachments = m.Files, &[]dgo.AttachmentUpdate{} // those of the last page go
+	u.Files = m.Files
+	u.Attachments = &[]dgo.AttachmentUpdate{} // removes the files of the previous page
 	return i.UpdateMessage(u)
 }
 
-// page returns a page with its buttons, or the last one if there are fewer.
+// page returns the page of that number with its buttons, or the last page if there are fewer pages.
 func (p *pager) page(i *Interaction, number int, arg string) (dgo.MessageCreate, error) {
 	m, pages, err := p.render(i, number, arg)
 	for err == nil && number > 0 && number >= pages {
@@ -99,7 +101,7 @@ func (p *pager) page(i *Interaction, number int, arg string) (dgo.MessageCreate,
 	}
 	pages = min(pages, maxPages)
 	button := func(label string, to int) dgo.ButtonComponent {
-		// A segment can't be empty, and an argument can.
+		// The "=" is there because an argument can be empty, and a segment of a custom id can't.
 		id := fmt.Sprintf("%s%s/%s/%d/=%s", pagesPrefix, p.name, userSegment(i), to, escapeArg.Replace(arg))
 		return dgo.NewSecondaryButton(label, id).WithDisabled(to == number || to < 0 || to >= pages)
 	}

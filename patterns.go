@@ -7,8 +7,6 @@ import (
 	"github.com/botnode/botnode/internal/logthrottle"
 )
 
-// This file warns of mistakes with the patterns of custom ids. None panics, since each may be meant.
-
 // warnLiteralBraces warns of patterns such as "vote:{x}", whose braces are matched literally.
 func (rt *runtime) warnLiteralBraces() {
 	if rt.bot.router == nil {

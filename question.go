@@ -21,8 +21,8 @@ import (
 
 // Question is what [Context.Ask] asks.
 type Question struct {
-	// Message is sent when the handler's writes commit. If it has buttons or menus the answer is
-	// the use of one of them, else it is the next message.
+	// Message is sent when the handler's writes commit. If it has buttons or menus, the user answers by using one of
+	// them. Otherwise the user's next message in the channel is the answer.
 	Message dgo.MessageCreate
 	// User is who may answer; 0 means the user who caused the event.
 	User snowflake.ID
@@ -45,15 +45,16 @@ type Answer struct {
 // TimedOut reports whether nobody has answered in time.
 func (a Answer) TimedOut() bool { return a.Message == nil && a.Click == nil }
 
-// OnAnswer registers the function that runs when a question of [Context.Ask] is answered or times out. T is the type
-// of the value given to Ask, which is stored as JSON. No goroutine waits for it: the question is in the store, and
+// OnAnswer registers the function that runs when a question of [Context.Ask] is answered or times out. T is the type of
+// the value given to Ask, which is stored as JSON. No goroutine waits for the answer: the question is in the store, and
 // survives failovers and restarts.
 //
-// To read answers that are messages the bot needs the Message Content Intent. A function whose
-// questions all have buttons can take the option [Clicks], and then needs no such intent.
+// To read answers that are messages, the bot needs the Message Content Intent. A function whose questions all have
+// buttons can take the option [Clicks], and then needs no such intent.
 //
-// Checks say who may answer. A click that fails one is refused, a message is ignored, and the question stays open.
-// [Requires] and [GuildOnly] work for both. With other checks, [Cooldown] or [MaxConcurrent], a question needs buttons.
+// Checks among the options say who may answer. A click that fails a check is refused, and a message that fails a check
+// is ignored. In both cases the question stays open. [Requires] and [GuildOnly] work for clicks and for messages. All
+// other checks, [Cooldown] and [MaxConcurrent] work only for clicks, so their questions need buttons.
 func OnAnswer[T any](b *Bot, name string, f func(*Context, T, Answer) error, opts ...Option) {
 	if f == nil || name == "" {
 		panic(errors.New("botnode: OnAnswer needs a name and a function"))
@@ -74,7 +75,7 @@ func OnAnswer[T any](b *Bot, name string, f func(*Context, T, Answer) error, opt
 			return fmt.Errorf("OnAnswer %q: %w", name, err)
 		}
 		run := func(c *Context) error { return f(c, v, a) }
-		if a.Click != nil { // a click has passed the middleware of InteractionsHandler
+		if a.Click != nil { // a click has already passed the middleware of InteractionsHandler
 			return wrap(func(c *Context) error {
 				return a.Click.runChecked(h, func(*Interaction) error { return run(c) })
 			}, around[b.routerMiddleware:])(c)
@@ -94,35 +95,39 @@ func (f *answerFunction) needsClick() bool {
 	return f.options.checksInteraction || len(f.options.limits) > 0
 }
 
-// Clicks is an option of [OnAnswer]: all of its questions have buttons or menus.
+// Clicks is an option of [OnAnswer]. It declares that all questions of the function have buttons or menus, so the bot
+// doesn't have to read messages for their answers.
 func Clicks() Option { return func(h *handler) { h.clicks = true } }
 
-// openQuestion is a question that is open. It is kept as the timer that ends it.
+// openQuestion is a question that waits for its answer. It is stored as the value of the timer that times it out.
 type openQuestion struct {
 	Function string       `json:"function"`
 	Value    any          `json:"value"`
 	Clicks   []string     `json:"clicks,omitempty"` // the custom ids of its components
 	Channel  snowflake.ID `json:"channel"`
-	// ID tells the question from others to the same user, if it is answered by a click.
+	// ID tells the question apart from other questions to the same user. It is set if the answer is a click.
 	ID string `json:"id,omitempty"`
 	// After is the journal position of the event that asked. Only a later event can answer.
 	After uint64 `json:"after,omitempty"`
-	// Sent is the store key of the announcement that shows it.
+	// Sent is the store key of the announcement that shows the question.
 	Sent string `json:"sent,omitempty"`
 }
 
 const (
-	questionTimer  = "botnode.question" // the timer function that ends questions
-	answerListener = "botnode.answers"  // the handler that hears answers
+	questionTimer  = "botnode.question" // the timer function that times questions out
+	answerListener = "botnode.answers"  // the handler that looks for answers among messages
 )
 
-// rulesManyQuestions are the first rules whose nodes find a question that has a key of its own.
+// rulesManyQuestions is the first version of the cluster's rules under which a channel can have several open questions
+// to anyone, each under a key of its own.
 const rulesManyQuestions = 8
 
-// Ask asks a question. The answer goes to the function that [OnAnswer] registered under name. The
-// question is sent when the handler's writes commit. A user has at most one open question in a
-// channel: a new one replaces it. So it is with questions to Anyone, unless they have buttons or menus: any number of
-// those can be open.
+// Ask asks a question. The answer goes to the function that [OnAnswer] registered under name, together with value. The
+// question is sent when the handler's writes commit.
+//
+// A user has at most one open question in a channel: a new question replaces the old one. Likewise, a channel has at
+// most one open question to Anyone that is answered by a message. Any number of questions to Anyone can be open if they
+// have buttons or menus.
 func (c *Context) Ask(name string, q Question, value any) error {
 	return c.ask(name, q, value, c.toChannel)
 }
@@ -169,7 +174,9 @@ func (c *Context) ask(name string, q Question, value any, to func(snowflake.ID, 
 	if err := a.check(); err != nil {
 		return err
 	}
-	a.Asks, a.Question, open.Sent = key, open.ID, fsm.TimerKey(a.function, a.key)
+	a.Asks = key
+	a.Question = open.ID
+	open.Sent = fsm.TimerKey(a.function, a.key)
 	opts := []TimerOption{TimerKey(key), inChannel(q.Channel), forUser(q.User)}
 	if err := c.After(questionTimer, max(within, time.Millisecond), open, opts...); err != nil {
 		return err
@@ -219,15 +226,16 @@ func (b *Bot) listenForAnswers(clicks bool) {
 			if !fromUser(&e.Message) {
 				return nil
 			}
-			return c.heard(&e.Message)
+			return c.answerQuestionByMessage(&e.Message)
 		}, Filter(b.isAsked))
 	}
 }
 
-// fromUser reports whether a user has written a message: a bot's own question is no answer to it,
-// and neither is the notice that somebody has pinned a message.
+// fromUser reports whether a user has written a message. The bot's own question must not count as an answer, and
+// neither must a system message, such as the notice that somebody has pinned a message.
 func fromUser(m *dgo.Message) bool {
-	return !m.Author.Bot && (m.Type == dgo.MessageTypeDefault || m.Type == dgo.MessageTypeReply)
+	isWritten := m.Type == dgo.MessageTypeDefault || m.Type == dgo.MessageTypeReply
+	return !m.Author.Bot && isWritten
 }
 
 // isAsked reports whether there is an open question to the author of a message. A question is

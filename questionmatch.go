@@ -11,8 +11,6 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// This file finds the question that a message or a click answers.
-
 // questionTimers returns the store keys of a channel's question to a user, and of its question to anyone.
 func questionTimers(channel, user snowflake.ID) []string {
 	return []string{
@@ -20,8 +18,8 @@ func questionTimers(channel, user snowflake.ID) []string {
 	}
 }
 
-// heard runs the function of the question that a message answers, if there is one.
-func (c *Context) heard(m *dgo.Message) error {
+// answerQuestionByMessage runs the function of the question that a message answers, if there is such a question.
+func (c *Context) answerQuestionByMessage(m *dgo.Message) error {
 	keys := questionTimers(m.ChannelID, m.Author.ID)
 	for _, key := range keys {
 		c.awaitShown(key)
@@ -38,9 +36,9 @@ func (c *Context) heard(m *dgo.Message) error {
 // mayAnswer reports whether the author of a message passes the checks of a function.
 func (c *Context) mayAnswer(m *dgo.Message, f *answerFunction) (bool, error) {
 	switch {
-	case f == nil: // runAnswer reports that
+	case f == nil: // runAnswer reports the missing function
 		return true, nil
-	case f.needsClick(): // another version of the program has asked
+	case f.needsClick(): // another version of the program has asked this question
 		return false, nil
 	case m.GuildID == nil || m.Member == nil:
 		return !f.options.guildOnly, nil
@@ -54,8 +52,9 @@ func (c *Context) mayAnswer(m *dgo.Message, f *answerFunction) (bool, error) {
 	return has.Has(f.options.permissions), err
 }
 
-// clicked runs the function of the question that a click answers, and reports whether there is one.
-func (i *Interaction) clicked() (bool, error) {
+// answerQuestionByClick runs the function of the question that a click answers. It reports whether there is such a
+// question.
+func (i *Interaction) answerQuestionByClick() (bool, error) {
 	x, ok := i.Interaction.(dgo.ComponentInteraction)
 	if !ok || len(i.rt.bot.questions) == 0 {
 		return false, nil
@@ -73,8 +72,8 @@ func (i *Interaction) clicked() (bool, error) {
 	})
 }
 
-// questionOfMessage returns the key of the question that the clicked message shows, among those with a prefix. It reads
-// outside of the transaction, so that answers to different questions don't conflict.
+// questionOfMessage returns the key of the question that the clicked message shows. It searches the questions whose
+// keys begin with prefix. It reads outside of the transaction, so that answers to different questions don't conflict.
 func (i *Interaction) questionOfMessage(prefix string) (key string, found bool) {
 	message := i.Message().ID.String()
 	// A click can arrive before the id of its message is stored, and the buttons alone may fit several questions.
@@ -85,7 +84,10 @@ func (i *Interaction) questionOfMessage(prefix string) (key string, found bool) 
 				key = candidate
 				return false
 			}
-			sending = sending || !known && hasButton(item.Value, i.Component().CustomID()) && i.isSending(b, item.Value)
+			couldBeClicked := !sending && !known && hasButton(item.Value, i.Component().CustomID())
+			if couldBeClicked && i.isSending(b, item.Value) {
+				sending = true
+			}
 		}
 		return sending
 	})
@@ -102,8 +104,8 @@ func hasButton(timer []byte, customID string) (has bool) {
 	return has
 }
 
-// answerFirst ends the first question under these keys that fits, and runs its function. It returns false if
-// there is none.
+// answerFirst looks at the questions under keys, in order. It closes the first question that fits the answer, and runs
+// that question's function. It returns false if no question fits.
 func (c *Context) answerFirst(keys []string, a Answer, fits func(*openQuestion) (bool, error)) (bool, error) {
 	for _, key := range keys {
 		body, err := c.kv.Get(key)
@@ -111,7 +113,7 @@ func (c *Context) answerFirst(keys []string, a Answer, fits func(*openQuestion) 
 			return true, err
 		}
 		if body == nil {
-			continue // there is none; or it has timed out, and its timer runs the function
+			continue // there is no question, or it has timed out and its timer will run the function
 		}
 		open := jsonscan.Get(body, "value")
 		q, err := valueOf[openQuestion](c.rt.bot, open)

@@ -29,7 +29,8 @@ func (c *Context) recordQuestion(a *announcement, message snowflake.ID) error {
 	})
 }
 
-// endQuestions lets the questions of an announcement that was given up time out now.
+// endQuestions is called when an announcement can't be sent. It makes the questions that the announcement would have
+// asked time out now.
 func (c *Context) endQuestions(store *Store, given *announcement) error {
 	for _, a := range append([]announcement{*given}, given.Next...) {
 		if a.Asks == "" {
@@ -39,7 +40,7 @@ func (c *Context) endQuestions(store *Store, given *announcement) error {
 		var item fsm.KVItem
 		c.rt.readBot(func(b *fsm.Bot) { item, _ = b.KVGet(key) })
 		if announcementKey(item.Value) != fsm.TimerKey(c.handler, c.timerKey()) {
-			continue // it is over, or a newer question has replaced it
+			continue // the question is over, or a newer question has replaced it
 		}
 		err := store.write(fsm.KVChange{Key: key, Value: item.Value, Expires: -c.Now().UnixMilli()}, &item.Version)
 		if err != nil && !errors.Is(err, errs.ErrConflict) {
@@ -58,8 +59,9 @@ func (c *Context) awaitShown(question string) {
 	})
 }
 
-// isSending reports whether the message of a question, given by its timer, is being sent without waiting for this
-// handler. Announcements to a channel have the order ByChannel.
+// isSending reports whether the message of a question, given by its timer, is being sent, so that this handler can wait
+// for it. Announcements to a channel run in the order ByChannel. If this handler has that order too, the announcement
+// may be queued behind the handler, and waiting for it would be in vain.
 func (c *Context) isSending(b *fsm.Bot, timer []byte) bool {
 	key := announcementKey(timer)
 	sameOrder := c.rt.bot.orderOf(c.rt.bot.handlerFor(c.entry, c.handler)) == protocol.OrderChannel

@@ -13,8 +13,8 @@ import (
 // first, so no two members share a rank. Scores may be zero or negative.
 //
 // Add, Set, Remove and Clear read nothing, and never conflict. Score is a read like [KV.Get]. Rank, Top, Page and Len
-// show what is committed at the moment of the call, with the handler's own writes. The handler doesn't run again if
-// the order changes after that, so they neither wait for writers nor block them.
+// show what is committed at the moment of the call, together with the handler's own writes. The handler doesn't run
+// again if the order changes later, so these four neither wait for writers nor block them.
 type Ranking struct {
 	store rankingStore
 	name  string

@@ -27,11 +27,11 @@ func Final(err error) error {
 }
 
 // IsFinal reports whether the handler won't run again if it returns err now. That is the time to refund or to clean up.
-// It is true in the last attempt, for [Final] errors and a [UserError], and for a timeout or a refusal that isn't
-// retried. It is false for nil, after a conflict in the store, and if the event moves to another node.
+// IsFinal is true in the last attempt, for a [Final] error or a [UserError], and for a timeout or a refusal that isn't
+// retried. It is false for nil, after a conflict in the store, and if the event is moving to another node.
 //
-// Return nil afterwards, since a handler that returns an error commits no writes. If those writes then conflict,
-// they are discarded, and the handler runs once more.
+// After a refund, return nil instead of err, since a handler that returns an error commits no writes. If the refund's
+// writes then conflict, they are discarded, and the handler runs once more.
 func (c *Context) IsFinal(err error) bool {
 	if err == nil {
 		return false
@@ -39,8 +39,11 @@ func (c *Context) IsFinal(err error) bool {
 	if c.failed {
 		return true
 	}
-	if c.Err() == nil && (errors.Is(err, ErrStale) || c.kv.txn.BeforeRequest() != nil) {
-		return false // it runs again whatever it returns
+	if c.Err() == nil {
+		hasConflict := errors.Is(err, ErrStale) || c.kv.txn.BeforeRequest() != nil
+		if hasConflict {
+			return false // the handler runs again whatever it returns
+		}
 	}
 	outcome := c.failedOutcome(c.rt.bot.handlerFor(c.entry, c.handler), err)
 	if asUserError(err) != nil || c.api.Late() {
@@ -51,9 +54,9 @@ func (c *Context) IsFinal(err error) bool {
 	return final
 }
 
-// Refused reports whether Discord has refused a request because of a guild or a user, and would do so again: a
-// permission is missing, a channel is deleted, DMs are closed. To test for a specific cause, use IsJSONErrorCode of
-// disgo's package rest.
+// Refused reports whether Discord has refused a request for a reason that lies with a guild or a user, and would refuse
+// it again. For example, a permission is missing, a channel is deleted, or a user accepts no direct messages. To test
+// for a specific cause, use IsJSONErrorCode of disgo's package rest.
 func Refused(err error) bool { return refusal.Of(err) == refusal.Denied }
 
 // Refusal describes an announcement or a handler that failed permanently because Discord denied a request: see
@@ -63,7 +66,7 @@ type Refusal struct {
 	Handler string `json:"handler,omitempty"`
 	// Command is the command or the pattern that an interaction was routed to.
 	Command string `json:"command,omitempty"`
-	// Message is the announcement that wasn't shown, without its files; or nil.
+	// Message is the announcement that wasn't shown, without its files. It is nil if a handler was refused.
 	Message *dgo.MessageCreate `json:"-"`
 	// Channel is the channel that the request was for; 0 if it had no channel.
 	Channel snowflake.ID `json:"channel,omitempty"`
@@ -84,9 +87,9 @@ type storedRefusal struct {
 // refusalListener is the timer function that OnRefused registers.
 const refusalListener = "botnode.refused"
 
-// OnRefused registers a function that is called for each [Refusal], for instance to forget a log channel that its
-// guild has deleted. It runs like a function of [NewTimer], with the guild and the channel of the refused event. If a
-// node dies it may be called twice. It isn't called when its own requests or announcements are refused.
+// OnRefused registers a function that is called for each [Refusal], for instance to forget a log channel that its guild
+// has deleted. f runs like a function of [NewTimer], with the guild and the channel of the refused event. If a node
+// dies, f may be called twice. It isn't called when its own requests or announcements are refused.
 func (b *Bot) OnRefused(f func(*Context, Refusal) error, opts ...Option) {
 	if f == nil {
 		panic(errors.New("botnode: OnRefused: function is nil"))
@@ -99,11 +102,13 @@ func (b *Bot) OnRefused(f func(*Context, Refusal) error, opts ...Option) {
 	}, opts...)
 }
 
-// failure returns a handler's error as the dispatcher needs it.
+// failure prepares a handler's error for the dispatcher. It removes secrets, and marks the error as final or as denied
+// by Discord where that applies.
 func (h *handler) failure(err error) error {
 	kind := refusal.Of(err)
-	final := errors.Is(err, shard.ErrFinal) || h.policy.Attempts == 0 && kind != refusal.Temporary
-	err = rest.Redact(err) // it is logged and stored with the entry
+	refusedWithoutRetries := h.policy.Attempts == 0 && kind != refusal.Temporary
+	final := errors.Is(err, shard.ErrFinal) || refusedWithoutRetries
+	err = rest.Redact(err) // the error is logged, and stored with the entry
 	if final {
 		err = Final(err)
 	}
@@ -113,20 +118,23 @@ func (h *handler) failure(err error) error {
 	return err
 }
 
-// givesUp reports whether an outcome is the last of a refused handler, or of an announcement that wasn't shown.
+// givesUp reports whether this run was the last attempt of a handler that Discord has refused, or the last attempt at
+// an announcement that wasn't shown.
 func (c *Context) givesUp(h *handler, out *shard.Outcome) bool {
-	if c.sending == nil && !shard.IsDenied(out.Err) || out.Postpone > 0 {
+	sendsOrIsDenied := c.sending != nil || shard.IsDenied(out.Err)
+	if !sendsOrIsDenied || out.Postpone > 0 {
 		return false
 	}
-	last := int(c.attempt-c.excused) >= h.policy.Attempts
-	return out.Late || errors.Is(out.Err, shard.ErrFinal) || out.Err != nil && last
+	outOfAttempts := out.Err != nil && int(c.attempt-c.excused) >= h.policy.Attempts
+	return out.Late || errors.Is(out.Err, shard.ErrFinal) || outOfAttempts
 }
 
-// giveUpTimeout is below the time for which the dispatcher waits for a handler whose context has ended.
+// giveUpTimeout bounds giveUp. It is shorter than the dispatcher's wait for a handler whose context has ended.
 const giveUpTimeout = 3 * time.Second
 
-// giveUp writes what follows from a failure. A failed run commits nothing, so these are writes of their own. They come
-// before the failure is recorded: a death in between repeats them, and loses none.
+// giveUp writes the consequences of a final failure: the questions of an unsent announcement time out, and a timer
+// calls the function of OnRefused. A failed run commits nothing, so these writes commit separately. They come before
+// the failure is recorded, so a crash in between repeats them instead of losing them.
 func (c *Context) giveUp(cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c), giveUpTimeout)
 	defer cancel()
@@ -137,7 +145,8 @@ func (c *Context) giveUp(cause error) error {
 			return err
 		}
 	}
-	quiet := c.handler == refusalListener || a != nil && a.Quiet
+	announcedByOnRefused := a != nil && a.Quiet
+	quiet := c.handler == refusalListener || announcedByOnRefused
 	if quiet || !shard.IsDenied(cause) || c.rt.bot.checkTimer(refusalListener) != nil {
 		return nil
 	}
@@ -146,7 +155,7 @@ func (c *Context) giveUp(cause error) error {
 	if err != nil {
 		return err
 	}
-	if len(ch.Value) > fsm.MaxValue { // no write would ever succeed
+	if len(ch.Value) > fsm.MaxValue { // the store would never accept this write
 		return nil
 	}
 	if err := store.write(ch, nil); err != nil {
@@ -164,7 +173,7 @@ func (c *Context) refusal(cause error) storedRefusal {
 		r.Announced = &c.sending.Message
 	}
 	var answer *disgorest.Error
-	if !errors.As(cause, &answer) { // the transport knew the answer
+	if !errors.As(cause, &answer) { // the transport has refused the request without asking Discord
 		r.Code = disgorest.JSONErrorCodeUnknownWebhook
 		return r
 	}

@@ -23,12 +23,13 @@ import (
 // REST returns a disgo REST client that uses this node's rate limiter. Its requests belong to this handler's run:
 // writes are refused once another node runs the event, and requests without a context of their own use the handler's.
 //
-// A request that creates something happens once. A later run of the handler gets Discord's first answer to it, and
-// sends nothing. Requests are matched by their path and their order, unless they have a [Context.RequestKey]. A
-// request that creates something other than a message may take effect twice if the node dies while it is in flight.
+// A request that creates something happens once. If a later run of the handler repeats the request, it gets Discord's
+// first answer, and nothing is sent. Requests are matched with those of earlier runs by their path and their order,
+// unless they have a [Context.RequestKey]. A request that creates something other than a message may take effect twice
+// if the node dies while the request is in flight.
 //
-// The first answer to an interaction in a run succeeds also if Discord says that the interaction is already answered,
-// since an earlier run may have answered it before its node died. The message that such an answer returns is empty.
+// A run's first answer to an interaction succeeds even if Discord says that the interaction is already answered, since
+// an earlier run may have answered it before its node died. In that case the returned message is empty.
 //
 // The client must not be used after the handler has returned.
 func (c *Context) REST() (disgorest.Rest, error) { return c.api.REST() }
@@ -40,8 +41,9 @@ func (c *Context) RequestKey(key string) disgorest.RequestOpt {
 	return disgorest.WithCtx(rest.WithNonceKey(c, key))
 }
 
-// REST returns a disgo REST client that uses this node's rate limiter, for use outside of handlers. Its messages have
-// no nonces, and its requests are neither fenced nor repeated when the node dies.
+// REST returns a disgo REST client that uses this node's rate limiter, for use outside of handlers. It gives none of
+// the guarantees of [Context.REST]: its messages have no nonces, its requests are sent even if the node has lost touch
+// with the cluster, and no other node repeats them if this node dies.
 func (b *Bot) REST() (disgorest.Rest, error) {
 	rt, _, err := b.running()
 	if err != nil {
@@ -58,8 +60,8 @@ func (b *Bot) REST() (disgorest.Rest, error) {
 var ErrNoMember = errors.New("botnode: user is not a member of the guild")
 
 // FetchMember returns a member with its current roles; use it to check permissions. With the intent GUILD_MEMBERS it
-// reads the cache, which is up to date. Otherwise FetchMember asks Discord. It isn't needed for the member who caused
-// an event, who comes with the event.
+// reads the cache, which is then up to date. Otherwise it asks Discord. You don't need it for the member who caused an
+// event, because that member comes with the event.
 func (c *Context) FetchMember(guild, user snowflake.ID) (dgo.Member, error) {
 	return c.rt.fetchMember(c.Cache(), guild, user, c.REST)
 }
@@ -135,8 +137,8 @@ func (b *Bot) shardOf(guild snowflake.ID) (int, error) {
 	return discord.ShardOf(discord.Snowflake(guild), n), nil
 }
 
-// MemberQuery says which members RequestMembers asks for: up to 100 Users, or else up to
-// Limit members whose names begin with Query. An empty Query with Limit 0 asks for all
+// MemberQuery says which members [Bot.RequestMembers] asks for. If Users is set, it asks for those users, at most 100.
+// Otherwise it asks for up to Limit members whose names begin with Query. An empty Query with Limit 0 asks for all
 // members, which needs the intent GUILD_MEMBERS.
 type MemberQuery struct {
 	Query     string
@@ -169,10 +171,11 @@ func (b *Bot) RequestMembers(ctx context.Context, guild snowflake.ID, q MemberQu
 	})
 }
 
-// SendGateway sends a payload on a shard's gateway connection, whichever node
-// has it: d is what Discord documents for the opcode. A presence (op 3) is kept
-// in the replicated state instead, for all shards if shard is negative, and
-// shown by every session from then on.
+// SendGateway sends a payload on a shard's gateway connection, whichever node has that connection. d is the payload
+// that Discord documents for the opcode.
+//
+// A presence (op 3) is not only sent: it is kept in the replicated state, and every later session shows it too. For a
+// presence, a negative shard means all shards.
 func (b *Bot) SendGateway(ctx context.Context, shard int, op discord.Opcode, d any) error {
 	rt, n, err := b.running()
 	if err != nil {
@@ -198,7 +201,7 @@ func (b *Bot) SendGateway(ctx context.Context, shard int, op discord.Opcode, d a
 // keepPresence sets the presence of a shard, or of fsm.AllShards, in the replicated state.
 // It is validated first: an invalid one would make Discord close every later session.
 func (rt *runtime) keepPresence(ctx context.Context, n *node.Node, shard uint32, raw []byte) (err error) {
-	if len(raw) > 0 { // empty takes a presence back
+	if len(raw) > 0 { // an empty payload removes the presence
 		raw, err = discord.CompletePresence(raw)
 	}
 	if err != nil {

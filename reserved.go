@@ -15,8 +15,8 @@ import (
 // reservedPrefix begins the keys that botnode keeps in a bot's store.
 const reservedPrefix = fsm.ReservedPrefix
 
-// ownPrefixes are the parts of reservedPrefix that botnode uses. Any other key there was stored by the program
-// before that was refused, or by an operator.
+// ownPrefixes are the prefixes below reservedPrefix that botnode uses. Any other key below reservedPrefix was stored by
+// an operator, or by the program before the prefix was reserved.
 var ownPrefixes = []string{
 	"botnode/asked/", "botnode/commands/", limitsPrefix, oncePrefix, "botnode/timeline/", "botnode/timer/",
 }
@@ -31,7 +31,8 @@ func hasAnyPrefix(key string, prefixes []string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// reserved reports whether the program must not use a key. A nil Bot stands for botnode's own code, which may use all.
+// reserved reports whether the program must not use a key. A nil Bot stands for botnode's own code, which may use every
+// key.
 func (b *Bot) reserved(key string) bool {
 	return b != nil && strings.HasPrefix(key, reservedPrefix) && !hasAnyPrefix(key, b.UnreservedPrefixes)
 }
@@ -44,7 +45,8 @@ func (b *Bot) checkKey(key string) error {
 	return nil
 }
 
-// hides reports whether a list leaves a key out. It warns if the key isn't botnode's, since the program may miss it.
+// hides reports whether listings leave a key out. If a hidden key isn't one of botnode's own, it logs a warning, since
+// the program may expect to find that key.
 func (b *Bot) hides(key string) bool {
 	if !b.reserved(key) {
 		return false

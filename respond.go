@@ -15,30 +15,35 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// This file has the answers that a handler gives at once. Discord takes one first answer, and that may be an earlier
-// run's or a deferral of botnode's. Each method makes of it what this run asks for.
-
-// replyState is what a run knows of its interaction's answers, beside the type that restclient.RunClient has. A
-// new field also belongs in replySnapshot.
+// replyState is what a run knows about the answers to its interaction. The type of the first answer is kept
+// separately, in restclient.RunClient.
+//
+// Discord takes only one first answer, and that may have come from an earlier run, or from botnode's own deferral. The
+// methods that answer use this state to turn whatever Discord shows into what this run asks for. See
+// docs/design/replies.md. A new field also belongs in replySnapshot.
 type replyState struct {
 	extended   atomic.Bool   // a deferral has given the handler more time
 	private    atomic.Bool   // the handler has asked for private answers
 	preempted  atomic.Bool   // botnode had deferred the interaction when the handler gave its first answer
 	updates    atomic.Bool   // the first answer was DeferUpdate or UpdateMessage
 	edited     atomic.Bool   // Edit has filled the deferral in
-	displaced  atomic.Bool   // the first answer can't show what Defer promised, so a follow-up stands in for it
-	substitute atomic.Uint64 // that follow-up, once it is sent
-	firsts     atomic.Int64  // counts the messages that were meant as a first answer, or for a deferral
+	displaced  atomic.Bool   // a follow-up has to stand in for the first answer, which can't be used
+	substitute atomic.Uint64 // the id of that follow-up, once it is sent
+	firsts     atomic.Int64  // how many messages were meant as a first answer, or to fill a deferral
 }
 
-// anySize is the limit of files that are sent at once. Discord has its own.
+// awaitsSubstitute reports whether a follow-up has to stand in for the first answer, and hasn't been sent yet.
+func (r *replyState) awaitsSubstitute() bool { return r.displaced.Load() && r.substitute.Load() == 0 }
+
+// anySize is the size limit of files that are sent at once: in effect none, since Discord enforces its own.
 const anySize = math.MaxInt32 - 1
 
 func (c *Context) interactionID() snowflake.ID { return idIn(c.entry.Raw, "id") }
 
 func (c *Context) token() string { return jsonscan.String(jsonscan.Get(c.entry.Raw, "token")) }
 
-// source returns the message whose component was used, or has opened the modal; 0 for none.
+// source returns the id of the message whose component was used, or whose component has opened the modal. It returns 0
+// if there is no such message.
 func (c *Context) source() snowflake.ID { return idIn(jsonscan.Get(c.entry.Raw, "message"), "id") }
 
 // answer gives the event's interaction its first answer.
@@ -51,7 +56,8 @@ func (c *Context) answer(t dgo.InteractionResponseType, data dgo.InteractionResp
 	return c.answeredAs(t, client.CreateInteractionResponse(c.interactionID(), c.token(), response))
 }
 
-// answeredAs returns the error of a first answer. One that botnode's deferral has preempted counts as given.
+// answeredAs records a first answer of type t, whose request returned err, and returns the error to report. If
+// botnode's own deferral came first, that is no error, and the answer counts as given.
 func (c *Context) answeredAs(t dgo.InteractionResponseType, err error) error {
 	if err != nil && !errors.Is(err, errDeferred) {
 		return err
@@ -63,7 +69,8 @@ func (c *Context) answeredAs(t dgo.InteractionResponseType, err error) error {
 // answeredBefore reports whether Discord had a first answer already when this run gave one.
 func (c *Context) answeredBefore() bool { return c.api.AnsweredBefore() || c.reply.preempted.Load() }
 
-// unlessRepeat drops a refusal in a repeated first answer. The earlier run may have deleted the channel, for instance.
+// unlessRepeat returns err, unless it is a refusal by Discord and an earlier run has already answered the interaction.
+// The earlier run may itself have caused the refusal, for instance by deleting the channel.
 func (c *Context) unlessRepeat(err error) error {
 	if Refused(err) && c.api.AnsweredBefore() {
 		return nil
@@ -71,14 +78,14 @@ func (c *Context) unlessRepeat(err error) error {
 	return err
 }
 
-// displace has a follow-up take the place of the first answer.
+// displace records that the next message is sent as a follow-up, which takes the place of the first answer.
 func (c *Context) displace() {
 	c.api.MarkAnswered(dgo.InteractionResponseTypeCreateMessage)
 	c.reply.displaced.Store(true)
 	c.reply.substitute.Store(0)
 }
 
-// loading reports whether this run has deferred a message, and hasn't given it yet.
+// loading reports whether this run has deferred a message, and hasn't sent that message yet.
 func (c *Context) loading() bool {
 	return c.api.Answer() == dgo.InteractionResponseTypeDeferredCreateMessage && !c.reply.edited.Load()
 }
@@ -90,7 +97,7 @@ func (i *Interaction) Respond(m dgo.MessageCreate) error {
 	return err
 }
 
-// sendResponse is Respond. It returns nil for a first answer.
+// sendResponse implements Respond. It returns the message that was sent, or nil if that was the first answer.
 func (i *Interaction) sendResponse(m dgo.MessageCreate) (*dgo.Message, error) {
 	a := i.toUser(m)
 	a.Notice = i.failed
@@ -104,8 +111,10 @@ func (i *Interaction) sendResponse(m dgo.MessageCreate) (*dgo.Message, error) {
 		a.FollowUp = i.api.Answered()
 		a.hide(i.reply.private.Load())
 	}
-	first := !a.FollowUp || i.reply.displaced.Load() && i.reply.substitute.Load() == 0
-	if first { // it is a follow-up only in some runs, and mustn't shift the ordinals of the others
+	first := !a.FollowUp || i.reply.awaitsSubstitute()
+	if first {
+		// This message is a follow-up only in some runs. Its own key keeps it from shifting the numbers by which the
+		// handler's other follow-ups are matched with those of earlier runs.
 		a.options = []disgorest.RequestOpt{i.RequestKey(fmt.Sprint("botnode.answer/", i.reply.firsts.Load()))}
 	}
 	sent, err := i.deliver(&a)
@@ -140,12 +149,12 @@ func (i *Interaction) RespondEphemeral(content string) error {
 	return i.Respond(dgo.MessageCreate{Content: content, Flags: dgo.MessageFlagEphemeral})
 }
 
-// Defer acknowledges the interaction, so that it can be answered later. With ephemeral, only the user sees the answer.
-// Any answer but a modal can follow within 15 minutes. The handler has nearly that long, unless it has a Timeout.
-// That answer is an edit, so it pings nobody.
+// Defer acknowledges the interaction, so that it can be answered later. If ephemeral is true, only the user sees the
+// answer. Any answer but a modal can follow within 15 minutes, and the handler may run for nearly that long, unless it
+// has a [Timeout]. The later answer is an edit of the deferral, so it pings nobody.
 func (i *Interaction) Defer(ephemeral bool) error {
 	i.noteReply()
-	hides := ephemeral && !i.reply.private.Swap(true)
+	becomesPrivate := ephemeral && !i.reply.private.Swap(true)
 	deferral := dgo.MessageCreate{}.WithEphemeral(i.reply.private.Load())
 	switch {
 	case !i.api.Answered():
@@ -157,9 +166,10 @@ func (i *Interaction) Defer(ephemeral bool) error {
 		i.api.OnDeferred()
 		i.displace()
 		return nil
-	case !hides:
+	case !becomesPrivate:
 		return nil
 	}
+	// Discord shows a first answer that may not fit this deferral. If no edit can make it fit, a follow-up will.
 	client, err := i.REST()
 	if err != nil {
 		return err
@@ -167,10 +177,12 @@ func (i *Interaction) Defer(ephemeral bool) error {
 	a := i.toUser(deferral)
 	a.Public = i.reply.preempted.Load() && i.wouldBePublic(&a)
 	first, obsolete, err := a.replaceable(client)
-	if obsolete { // the follow-up may never come, so the stub doesn't wait for it
-		first, err = nil, a.discard(client, first)
+	if obsolete { // delete the first answer now, since the follow-up may never come
+		err = a.discard(client, first)
+		first = nil
 	}
-	if first == nil && (err == nil || Refused(err)) {
+	conclusive := err == nil || Refused(err)
+	if first == nil && conclusive {
 		i.displace()
 	}
 	return i.unlessRepeat(err)
@@ -268,7 +280,8 @@ func (i *Interaction) Modal(m dgo.ModalCreate) error {
 	}
 	// If the earlier answer was this modal, there is no message to get.
 	first, err := client.GetInteractionResponse(i.ApplicationID(), i.Token())
-	if i.reply.preempted.Load() || err == nil && isLoading(first) {
+	isDeferred := err == nil && isLoading(first)
+	if i.reply.preempted.Load() || isDeferred {
 		return errDeferred
 	}
 	return nil
@@ -287,21 +300,25 @@ func (i *Interaction) Choices(choices ...dgo.AutocompleteChoice) error {
 var errOnlyAnnounced = Final(errors.New("botnode: there is no response to edit or follow up yet: " +
 	"Announce sends it only after the handler returns. Use Reply for the first message, or Announce for both"))
 
-// adoptDeferral calls Defer for a handler that leaves it to botnode.
+// adoptDeferral prepares for Edit or FollowUp in a handler that hasn't answered itself. If the handler has AutoDefer,
+// or botnode has deferred the interaction, it calls Defer, so that the run goes on as if the handler had deferred.
 func (i *Interaction) adoptDeferral() error {
-	switch {
-	case i.api.Answered():
-		return nil
-	case i.autoDefer:
-	case len(i.answers) > 0:
-		return errOnlyAnnounced
-	case !i.cancelDeferral():
+	if i.api.Answered() {
 		return nil
 	}
-	return i.Defer(false)
+	if i.autoDefer {
+		return i.Defer(false)
+	}
+	if len(i.answers) > 0 {
+		return errOnlyAnnounced
+	}
+	if deferred := i.cancelDeferral(); deferred {
+		return i.Defer(false)
+	}
+	return nil
 }
 
-// Edit changes the answer, or gives it after Defer. It is idempotent.
+// Edit changes the interaction's answer. After Defer, it gives the deferred answer. Repeating an edit is harmless.
 func (i *Interaction) Edit(m dgo.MessageUpdate) (*dgo.Message, error) {
 	client, err := i.REST()
 	if err == nil {
@@ -330,8 +347,8 @@ func (i *Interaction) Edit(m dgo.MessageUpdate) (*dgo.Message, error) {
 	return edited, err
 }
 
-// FollowUp sends a further message, within 15 minutes. A later run of the handler doesn't send it again.
-// But Discord has no nonce for it: it appears twice if the node dies during the request.
+// FollowUp sends a further message, within 15 minutes of the interaction. A later run of the handler doesn't send it
+// again. But Discord has no nonce for follow-ups, so the message appears twice if the node dies during the request.
 func (i *Interaction) FollowUp(m dgo.MessageCreate) (*dgo.Message, error) {
 	client, err := i.REST()
 	if err == nil {
@@ -340,13 +357,14 @@ func (i *Interaction) FollowUp(m dgo.MessageCreate) (*dgo.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Discord puts a follow-up in the place of a deferral, whoever can see that.
+	// Discord puts the first follow-up in the place of a deferral, and the deferral decides who sees it. So after a
+	// public deferral, a private follow-up would be shown to everybody.
 	exposed := i.loading() && m.Flags.Has(dgo.MessageFlagEphemeral) && !i.reply.private.Load()
-	if exposed || i.reply.displaced.Load() && i.reply.substitute.Load() == 0 {
+	if exposed || i.reply.awaitsSubstitute() {
 		return i.sendResponse(m)
 	}
 	if i.loading() && i.reply.private.Load() {
-		m = m.WithEphemeral(true) // a repeat finds no deferral to make it so
+		m = m.WithEphemeral(true) // a repeated run may find no deferral that makes the message private
 	}
 	return client.CreateFollowupMessage(i.ApplicationID(), i.Token(), m)
 }

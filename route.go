@@ -21,14 +21,15 @@ type route struct {
 	site      stack.Stack              // where it was registered
 }
 
-// commandOptions is what the options say that only commands, components and modals take.
+// commandOptions holds the options that only commands, components and modals take.
 type commandOptions struct {
 	checks []func(*Interaction) error
 	limits []limit
-	// checksInteraction: a check needs more than permissions and guildOnly say, so a message can't pass it.
+	// checksInteraction is set if a check needs an Interaction, so that it can't be applied to a message that answers a
+	// question. Requires and GuildOnly don't set it: permissions and guildOnly describe them fully.
 	checksInteraction bool
 
-	// The rest goes into a command's definition.
+	// The remaining fields go into a command's definition.
 	permissions  dgo.Permissions
 	guildOnly    bool
 	userInstall  bool
@@ -60,8 +61,8 @@ func (r *route) inherit(g *Group) {
 	r.groups = append(outer, own...)
 }
 
-// handlerFor returns a handler as it runs for an entry, or nil. For an interaction that is a copy of
-// InteractionsHandler with the options of the interaction's command, component or modal.
+// handlerFor returns the named handler with the options that apply to an entry, or nil if there is no such handler. For
+// an interaction, the result is a copy of InteractionsHandler with the options of the command, component or modal.
 func (b *Bot) handlerFor(e *fsm.Entry, name string) *handler {
 	h := b.handlers[name]
 	if name != InteractionsHandler || b.router == nil {
@@ -74,7 +75,8 @@ func (b *Bot) handlerFor(e *fsm.Entry, name string) *handler {
 	if r.Do.completes == "" {
 		return h.with(r.Do.groups)
 	}
-	// Suggestions may show what the checks protect. But they are asked for at each key, and must not wait.
+	// An autocompletion gets its command's checks, since suggestions may reveal what the checks protect. It gets none
+	// of the other options, because suggestions are asked for at each keystroke, and must not wait.
 	groups := b.definedIn(r.Do.completes).chain()
 	if command := b.router.Slash(r.Do.completes); command != nil {
 		groups = command.groups
@@ -84,8 +86,8 @@ func (b *Bot) handlerFor(e *fsm.Entry, name string) *handler {
 	return &completing
 }
 
-// with returns a copy of h with the options of groups. Options append only to lists that they have clipped, so the
-// copy changes nothing of h.
+// with returns a copy of h with the options of groups applied. h itself stays unchanged, because options clip a list
+// before they append to it.
 func (h *handler) with(groups []*Group) *handler {
 	out := *h
 	for _, g := range groups {
@@ -111,8 +113,9 @@ func (o *commandOptions) amend(def dgo.ApplicationCommandCreate) dgo.Application
 	return commands.Translate(def, o.translations)
 }
 
-// checkFor panics if a handler has one of these options. Its author would believe that it is guarded. That goes for
-// InteractionsHandler too, which also runs the function of Unrouted and the answers to questions.
+// checkFor panics if the named event handler has a check, a limit or another option for commands. The option would do
+// nothing, while the author believes that it guards the handler. InteractionsHandler may not have such options either,
+// since it also runs the function of Unrouted and the answers to questions.
 func (o *commandOptions) checkFor(name string) {
 	if len(o.checks)+len(o.limits)+len(o.completions)+len(o.translations)+len(o.edits) > 0 {
 		panic(fmt.Errorf("botnode: event handler %q has an option that applies only to commands (a check, Cooldown, "+

@@ -27,7 +27,8 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// runtime runs a Bot's handlers on one node.
+// runtime runs a Bot's handlers on one node. It is the link between the author's API and the node: the node calls
+// Handle for each event and handler, and the runtime builds the Context, runs the function and reports the outcome.
 type runtime struct {
 	bot  *Bot
 	name string // the bot's name in the cluster; set before the node starts
@@ -36,7 +37,7 @@ type runtime struct {
 	drafts *drafts.Drafts
 	// filters lists the handlers that have a filter, by event.
 	filters map[string][]string
-	// decoded has the events that several handlers want.
+	// decoded caches the decoded form of recent events that several handlers want.
 	decoded payload.Recent
 	// commandWarnings throttles the warnings about commands that return without an answer, or are outdated.
 	commandWarnings logthrottle.Log[string]
@@ -44,13 +45,13 @@ type runtime struct {
 	jobs *jobs.Jobs
 	// warnings throttles the warnings about the use of the store and of patterns, by message.
 	warnings logthrottle.Log[string]
-	// mentions gives messages the bot's default of whom they ping.
+	// mentions adds the bot's default AllowedMentions to messages that have none.
 	mentions *restclient.Mentions
 	// deferrals defers interactions that would expire otherwise.
 	deferrals interactions.Deferrals
-	// httpClient is that of the bot's RESTOptions, or nil.
+	// httpClient is the HTTP client from the bot's RESTOptions, or nil.
 	httpClient *http.Client
-	// owners are those of the application, once OwnerOnly has asked.
+	// owners are the owners of the application, once OwnerOnly has asked Discord for them.
 	owners atomic.Pointer[knownOwners]
 }
 
@@ -110,14 +111,14 @@ func (rt *runtime) warnMentionSuppressed() {
 		zap.String("hint", "to allow the ping, set AllowedMentions on the message, or on the Bot for all messages"))
 }
 
-// readBot shows the bot's state on this node, if there is one.
+// readBot calls f with the bot's replicated state. It does nothing if this node doesn't have that state yet.
 func (rt *runtime) readBot(f func(*fsm.Bot)) {
 	if n := rt.node.Load(); n != nil {
 		_, _ = n.Bot(rt.name, func(b *fsm.Bot) { f(b) })
 	}
 }
 
-// wall reads the clock by which events get their age. Tests don't advance it.
+// wall reads the clock by which the age of events is measured. Tests don't advance this clock.
 func (rt *runtime) wall() time.Time {
 	if n := rt.node.Load(); n != nil {
 		return n.Wall()
@@ -125,7 +126,7 @@ func (rt *runtime) wall() time.Time {
 	return time.Now()
 }
 
-// wallFor is wall without the time that a test doesn't count against an interaction.
+// wallFor is wall, minus the time that a test doesn't count toward the age of the interaction e.
 func (rt *runtime) wallFor(e *fsm.Entry) time.Time {
 	now := rt.wall()
 	if n := rt.node.Load(); n != nil {
@@ -134,7 +135,7 @@ func (rt *runtime) wallFor(e *fsm.Entry) time.Time {
 	return now
 }
 
-// now reads the node's wall clock, which tests can advance.
+// now reads the clock of timers and expiring keys. Tests can advance this clock.
 func (rt *runtime) now() time.Time {
 	if n := rt.node.Load(); n != nil {
 		return n.Now()
@@ -187,14 +188,14 @@ func (b *Bot) policyOf(h *handler) (p shard.HandlerPolicy) {
 	return p
 }
 
-// Skips implements shard.Skipper by the handlers' filters.
+// Skips implements shard.Skipper: it returns the handlers whose filters reject the event.
 func (rt *runtime) Skips(event string, raw []byte) (names []string) {
 	f := rt.filters[event]
 	for i, name := range f {
 		if !rt.wanted(name, raw) {
 			continue
 		}
-		// This handler wants the event, so the shared list won't do.
+		// At least one handler wants the event, so the shared list f can't be returned as it is.
 		names = slices.Clone(f[:i])
 		for _, name := range f[i+1:] {
 			if !rt.wanted(name, raw) {
@@ -231,7 +232,8 @@ func (b *Bot) filtersByEvent() map[string][]string {
 	return all
 }
 
-// Handle implements shard.Handlers.
+// Handle implements shard.Handlers: it makes one attempt at running a handler for an event. Within that attempt, the
+// handler runs again if what it has read from the store turns out to be stale.
 func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	h := rt.bot.handlerFor(d.Entry, d.Handler)
 	switch {
@@ -248,7 +250,7 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	failed := true
 	defer func() { // also if the handler panics
 		if c != nil {
-			c.endRun(h, failed && (d.Gate == nil || d.Gate() == nil || errors.Is(d.Gate(), shard.ErrFinishing)))
+			c.endRun(h, failed && mayRunAgainHere(d))
 		}
 		if failed {
 			keepAnswers(attempt)
@@ -285,6 +287,11 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	return out
 }
 
+// mayRunAgainHere reports whether this node still has the delivery's event, so that it would run a retry itself.
+func mayRunAgainHere(d shard.Delivery) bool {
+	return d.Gate == nil || d.Gate() == nil || errors.Is(d.Gate(), shard.ErrFinishing)
+}
+
 // newContext returns the Context of one run of a handler.
 func (rt *runtime) newContext(ctx context.Context, d shard.Delivery, t *drafts.Txn, attempt *rest.Attempt) *Context {
 	c := &Context{
@@ -308,7 +315,8 @@ func (rt *runtime) newContext(ctx context.Context, d shard.Delivery, t *drafts.T
 	return c
 }
 
-// newAttempt returns what names the requests of one run of a handler.
+// newAttempt returns the object that identifies the requests of one run of a handler, so that the requests of a later
+// run are recognized as repeats.
 func (rt *runtime) newAttempt(d shard.Delivery, t *drafts.Txn) *rest.Attempt {
 	o := rest.AttemptOptions{
 		Bot: d.Entry.Bot, SID: d.Entry.Stream(), Seq: uint64(d.Entry.S), Handler: d.Handler, Gate: t.Gate(d.Gate),
@@ -320,8 +328,8 @@ func (rt *runtime) newAttempt(d shard.Delivery, t *drafts.Txn) *rest.Attempt {
 	return rest.NewAttempt(o)
 }
 
-// keepAnswers stores what a failed run has got from Discord. It waits a little for requests that are still on their
-// way, since the next run may be on another node.
+// keepAnswers stores the answers that a failed run has got from Discord. It first waits a little for requests that are
+// still in flight, since the next run may be on another node.
 func keepAnswers(a *rest.Attempt) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -349,7 +357,7 @@ func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 	if err == nil { // don't acknowledge while requests are in flight
 		err = settled()
 		if errors.Is(err, context.DeadlineExceeded) && c.knowsItIsFinal.Load() {
-			err = nil // no later run could use their answers, and the error would discard a refund
+			err = nil // no later run needs those answers, and the error would discard a refund
 		}
 	}
 	if err != nil {

@@ -17,9 +17,9 @@ import (
 // the node that owns the bot's first shard. The name identifies the schedule
 // and its handler. d is at least a second.
 //
-// Runs don't pile up. All ticks missed while the cluster is down or the previous run is slow are merged into one run.
-// A retried run covers the ticks before its last attempt: see [Context.Late]. If a new version of the program changes
-// the schedule, the new times apply from then on.
+// Runs don't pile up. All ticks that are missed while the cluster is down, or while the previous run is slow, are
+// merged into one run. A run that had to be retried also stands for the ticks that passed before its last attempt: see
+// [Context.Late]. If a new version of the program changes the schedule, the new times apply from then on.
 func (b *Bot) Every(name string, d time.Duration, f func(*Context) error, opts ...Option) {
 	if d < time.Second {
 		panic(fmt.Errorf("botnode: schedule %q: interval must be at least 1s", name))
@@ -34,8 +34,8 @@ func (b *Bot) Every(name string, d time.Duration, f func(*Context) error, opts .
 // Cron is like [Bot.Every], but takes a five-field cron expression, in UTC, or in the zone that it names:
 // "CRON_TZ=Europe/Berlin 0 8 * * mon". It panics if the expression is invalid.
 //
-// A time that occurs twice when daylight saving time ends runs only the first time. One that is skipped when it begins
-// runs at the moment of the change. An expression that matches every hour is unaffected.
+// A time that occurs twice when daylight saving time ends runs only the first time. A time that is skipped when
+// daylight saving time begins runs at the moment of the change. An expression that matches every hour is unaffected.
 func (b *Bot) Cron(name, spec string, f func(*Context) error, opts ...Option) {
 	times, err := crontab.Parse(spec)
 	if err != nil {
@@ -69,16 +69,18 @@ func (b *Bot) allSchedules() []protocol.Schedule {
 	return all
 }
 
-// coverMissedTicks lets a schedule's run that succeeds after failures stand for the times that passed before it began.
-// That is recorded ahead of the acknowledgement, which is what the leader waits for. If the acknowledgement then
-// fails, the entry gets another attempt, which stands for them too.
+// coverMissedTicks is called when a run has succeeded. If it is a schedule's run that has failed before, the ticks that
+// passed before this attempt began are recorded as done. The record is written before the acknowledgement, because the
+// leader starts the next run once it sees the acknowledgement. If the acknowledgement then fails, the entry gets
+// another attempt, which covers those ticks too.
 func (c *Context) coverMissedTicks(h *handler) {
-	if h.due == nil || h.queued || c.attempt-c.excused == 1 { // a run that was only interrupted has done its own work
+	hasFailedBefore := c.attempt-c.excused != 1 // an attempt that was only interrupted doesn't count
+	if h.due == nil || h.queued || !hasFailedBefore {
 		return
 	}
 	latest, passed := h.due(c.Scheduled(), c.Scheduled().Add(c.late))
 	if n := c.rt.node.Load(); passed && n != nil {
-		// Without this record the schedule has one run more.
+		// An error is ignored: without the record, the schedule only runs once more.
 		_, _ = n.Command(c, &fsm.Tick{
 			Bot: c.entry.Bot, Name: c.handler, Due: latest.UnixMilli(), At: c.Now().UnixMilli(), Quiet: true,
 		})

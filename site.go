@@ -8,7 +8,7 @@ import (
 
 var _ shard.Locator = (*runtime)(nil)
 
-// Site implements shard.Locator.
+// Site implements shard.Locator: it returns where in the program the function for an entry was registered.
 func (rt *runtime) Site(e *fsm.Entry, handler string) stack.Stack {
 	if handler == InteractionsHandler && rt.bot.router != nil {
 		if r, found := rt.bot.router.Find(e.Raw); found {

@@ -26,8 +26,8 @@ import (
 //	channels:"text,thread"      also voice, category, announcement, stage, forum, media
 //	default:"10"                the value if the option is left out; "" for the zero value
 //
-// f gets only values that fit the tags. For others the user is told what is wrong, as by [UserError]. Like all
-// registrations, Slash panics on a programming error, such as an unknown tag.
+// f gets only values that fit the tags. If a value doesn't fit, the user is told what is wrong, as by [UserError]. Like
+// all registrations, Slash panics on a programming error, such as an unknown tag.
 func Slash[T any](in Registrar, name, description string, f func(*Interaction, T) error, opts ...Option) {
 	g := in.With().child(name, description, opts)
 	if f == nil {
@@ -132,12 +132,13 @@ func Localize(locale dgo.Locale, texts map[string]string) Option {
 	}
 }
 
-// UserInstall offers a command also to users who have added the application to their account. They can run it in
-// any guild and in all direct messages; with [GuildOnly] or [Requires], in any guild. Turn on User Install in Discord's
-// developer portal first. The bot's other commands are then offered only where a guild has installed it.
+// UserInstall offers a command also to users who have added the application to their account. They can run it in any
+// guild and in all direct messages. With [GuildOnly] or [Requires], they can run it only in guilds. Turn on User
+// Install in Discord's developer portal first. The bot's other commands are then offered only where a guild has
+// installed the bot.
 //
-// Where the bot isn't a member, it can only answer the interaction, with five follow-ups at most. It can't send to the
-// channel, gets no messages from there, and has nothing of it in its cache.
+// In a guild or conversation that the bot isn't a member of, it can only answer the interaction, with five follow-ups
+// at most. It can't send to the channel, gets no messages from the channel, and has nothing about it in its cache.
 func UserInstall() Option { return func(h *handler) { h.userInstall = true } }
 
 // Customize changes the definition of a slash command before Discord gets it, for fields that have no dedicated

@@ -48,23 +48,26 @@ func collectStepOptions(opts []StepOption) (o stepOptions) {
 	return o
 }
 
-// AtMostOnce keeps a step's function from ever being called a second time. If it has left no result, because of a
-// crash, a panic or an error, the step returns [ErrInterrupted]. The option costs one more commit. Only the restore
-// of a backup from before the call can repeat it.
+// AtMostOnce keeps a step's function from ever being called a second time. If the first call has left no result,
+// because of a crash, a panic or an error, the step returns [ErrInterrupted]. The option costs one more commit. The
+// call can be repeated only if a backup from before the call is restored.
 func AtMostOnce() StepOption { return func(o *stepOptions) { o.atMostOnce = true } }
 
 // Step calls f, and keeps its result until the event is done. If the handler runs again, after a conflict, an error, a
-// move or a crash, it gets that result, and f isn't called. Use it for calls that are slow or paid.
+// move or a crash, Step returns the kept result, and f isn't called. Use it for calls that are slow or cost money.
 //
-// An error isn't kept, and a crash during f loses its result. Then f is called again, with the same key: send that to
-// the service as an idempotency key, or see [AtMostOnce]. To wait for a service that is busy with the key, see
-// [RetryAfter].
+// An error isn't kept, and a crash during f loses the result. In both cases f is called again, with the same key. Send
+// that key to the service as an idempotency key, or see [AtMostOnce]. To wait for a service that is still busy with the
+// key, see [RetryAfter].
 //
-// The name tells a handler's steps apart, so number those in a loop. Steps may run in goroutines. The result is stored
-// as JSON, of at most 256 KiB. f must not use the handler's store, timers or announcements: a later run would skip
-// that. It may send messages and answer the interaction. Its requests, also those of goroutines that it starts, are
-// matched only with those of the same step. That doesn't hold for a function of time.AfterFunc, a goroutine from before
-// the step, or code that sets profiler labels: give their requests a [Context.RequestKey].
+// Each step of a handler needs a name of its own, so put a number into the names of steps in a loop. Steps may run in
+// goroutines. The result is stored as JSON, of at most 256 KiB.
+//
+// f must not use the handler's store, timers or announcements, because a later run skips f, and those writes would be
+// lost. f may send messages and answer the interaction. Its requests to Discord, including those of goroutines that it
+// starts, are matched only with earlier requests of the same step. botnode can't tell that a request belongs to the
+// step if it comes from a function of time.AfterFunc, from a goroutine that started before the step, or from code that
+// sets profiler labels. Give such requests a [Context.RequestKey].
 func Step[T any](
 	c HandlerContext, name string, f func(ctx context.Context, key string) (T, error), opts ...StepOption,
 ) (T, error) {
@@ -100,14 +103,15 @@ func Step[T any](
 	if err != nil {
 		return zero, err
 	}
-	result, err := stored.Decode[T](raw) // in the first run too, so that all runs see the same
+	result, err := stored.Decode[T](raw) // also in the first run, so that all runs see the same value
 	if err != nil {
 		return zero, stepError(name, err)
 	}
 	return result, nil
 }
 
-// stepError is a failure that another attempt would meet too, perhaps after paying again.
+// stepError marks a step's error as final. Another attempt would fail in the same way, perhaps after paying for the
+// call again.
 func stepError(name string, err error) error {
 	return Final(fmt.Errorf("botnode: step %q: %w", name, err))
 }
@@ -116,7 +120,7 @@ func stepError(name string, err error) error {
 type runSteps struct {
 	gate    shard.StepGate
 	current inherited.Value[stepCall] // the call that a goroutine is in
-	took    atomic.Int64              // the sum of their times
+	took    atomic.Int64              // the total time spent in steps, in nanoseconds
 
 	mu     sync.Mutex // guards what follows
 	byName map[string]*step
@@ -131,16 +135,17 @@ type step struct {
 	running   bool  // runSteps.mu guards it
 	succeeded bool
 
-	replied     atomic.Bool // it has answered the interaction
+	replied     atomic.Bool // the step's function has answered the interaction
 	failedReply failedReply
 }
 
-// stepKey is the same in each attempt. part tells botnode's own records for a step from its result.
+// stepKey returns a key that is the same in each attempt. part is "" for the step's result, and else names one of
+// botnode's own records about the step.
 func (c *Context) stepKey(name, part string) string {
 	return rest.Nonce(rest.NonceParts{Handler: c.Key(), Route: name, Key: part})
 }
 
-// beginStep returns the step of that name, which is the caller's until it calls end.
+// beginStep returns the step of that name, and marks it as running until the caller calls end.
 func (c *Context) beginStep(name string) (*step, error) {
 	c.steps.mu.Lock()
 	defer c.steps.mu.Unlock()
@@ -168,7 +173,7 @@ func (s *step) end() {
 	s.running = false
 }
 
-// try returns the step's stored result, after getting it from call if there is none.
+// try returns the step's stored result. If there is none, it calls call, and stores the result.
 func (s *step) try(o stepOptions, call func() ([]byte, error)) ([]byte, error) {
 	c := s.c
 	steps, err := c.rt.node.Load().Steps(c.rt.name)
@@ -188,14 +193,14 @@ func (s *step) try(o stepOptions, call func() ([]byte, error)) ([]byte, error) {
 			defer c.kv.txn.AllowRequests()()
 			raw, err := call()
 			if o.atMostOnce && err != nil && asUserError(err) == nil {
-				err = fmt.Errorf("%w: %w", ErrInterrupted, err) // as later runs get it
+				err = fmt.Errorf("%w: %w", ErrInterrupted, err) // the same error that later runs get
 			}
 			return raw, err
 		},
 	})
 	s.succeeded = err == nil
 	if errors.Is(err, rest.ErrInterrupted) {
-		// A handler whose time is up sends nothing more, and has to learn of the interruption all the same.
+		// If the handler's time is up, findReply can't ask Discord. The handler must still get ErrInterrupted.
 		if failure := s.findReply(steps); failure != nil && c.Err() == nil {
 			return nil, failure
 		}
@@ -206,8 +211,9 @@ func (s *step) try(o stepOptions, call func() ([]byte, error)) ([]byte, error) {
 	return raw, err
 }
 
-// beginCall refuses a call whose input is stale already, or that this node may be unable to finish. It refuses none
-// beside another, which would end with the run.
+// beginCall is called before a step's function. It refuses the call if what the handler has read is already stale, or
+// if this node may be unable to finish the call. While another step's call is running, it refuses nothing: a refusal
+// would end the run, and that other call with it.
 func (c *Context) beginCall() (end func(), err error) {
 	s := &c.steps
 	s.mu.Lock()

@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// stepCall is one call of a step's function. A later run may skip the step, so nothing that the function counts or
-// draws may shift what the rest of the handler gets.
+// stepCall is one call of a step's function. A later run may skip the step. So the call counts its requests and draws
+// its random numbers apart from the handler's, or skipping it would change what the rest of the handler gets.
 type stepCall struct {
 	step *step
 	// apart is false for an event from before an upgrade, whose requests and random numbers stay the handler's.
@@ -19,7 +19,7 @@ type stepCall struct {
 	rand     *rand.Rand // made by Context.Rand
 }
 
-// call calls the step's function. What that does, also in goroutines that it starts, is the step's.
+// call calls the step's function. The requests of that function, and of goroutines that it starts, count as the step's.
 func (s *step) call(f func(ctx context.Context) error) error {
 	c := s.c
 	s.reopenInnerSteps()
@@ -29,8 +29,8 @@ func (s *step) call(f func(ctx context.Context) error) error {
 	return f(ctx)
 }
 
-// reopenInnerSteps lets a function that is called again use the names of its own steps again. They return their
-// stored results.
+// reopenInnerSteps is called before each call of a step's function. It frees the names of the steps that an earlier
+// call has begun, so that the function can use those names again. Those steps then return their stored results.
 func (s *step) reopenInnerSteps() {
 	s.c.steps.mu.Lock()
 	defer s.c.steps.mu.Unlock()
@@ -41,8 +41,12 @@ func (s *step) reopenInnerSteps() {
 	}
 }
 
+// isInside reports whether s was begun by the function of outer, directly or through other steps.
 func (s *step) isInside(outer *step) bool {
-	return s.outer != nil && (s.outer == outer || s.outer.isInside(outer))
+	if s.outer == nil {
+		return false
+	}
+	return s.outer == outer || s.outer.isInside(outer)
 }
 
 // namesBySteps reports whether the requests inside the event's steps are counted apart from the handler's.
@@ -51,7 +55,8 @@ func (c *Context) namesBySteps() (apart bool) {
 	return apart
 }
 
-// stepRequests returns what numbers the requests of the calling goroutine, or nil if they are the handler's own.
+// stepRequests returns the sequence that numbers the requests of the step that the calling goroutine is in. It returns
+// nil if the goroutine's requests count as the handler's own.
 func (c *Context) stepRequests() *rest.Sequence {
 	if call := c.steps.current.Get(); call != nil && call.apart {
 		return &call.requests

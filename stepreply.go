@@ -9,11 +9,9 @@ import (
 	"github.com/botnode/botnode/internal/author/refusal"
 )
 
-// This file lets a step's answer to the interaction count in a run that skips the step. Without it, the handler's
-// next message would be taken for the first answer.
-
-// replySnapshot is what a run knows of its interaction's answers at one moment: see replyState. It is stored with the
-// result of a step that has answered.
+// replySnapshot is a copy of a run's replyState at one moment. It is stored with the result of a step that has answered
+// the interaction. A later run that skips the step restores the snapshot. Otherwise that run would take the handler's
+// next message for the first answer.
 type replySnapshot struct {
 	Answer         dgo.InteractionResponseType `json:"answer,omitempty"`
 	AnsweredBefore bool                        `json:"answered_before,omitempty"`
@@ -50,7 +48,7 @@ func (c *Context) restoreReply(s replySnapshot) {
 	}
 }
 
-// progress grows as an interaction goes from no answer over a deferral to its messages.
+// progress returns a number that grows as an interaction goes from no answer to a deferral, and then with each message.
 func (s replySnapshot) progress() int64 {
 	switch {
 	case s.Answer == 0:
@@ -61,7 +59,8 @@ func (s replySnapshot) progress() int64 {
 	return 2 + s.Firsts
 }
 
-// catchUpReply goes on from a step's answers, unless the run is past them: steps in goroutines end in any order.
+// catchUpReply restores the snapshot of a step's answers, unless the run has already got further. That can happen
+// because steps in goroutines end in any order.
 func (c *Context) catchUpReply(s replySnapshot) {
 	c.steps.mu.Lock()
 	defer c.steps.mu.Unlock()
@@ -89,7 +88,7 @@ func (s *step) replyRecord() []byte {
 	return raw
 }
 
-// adoptReply goes on from a result of replyRecord.
+// adoptReply continues the run from the answers in a record that replyRecord has returned.
 func (s *step) adoptReply(record []byte) {
 	var stored replySnapshot
 	if json.Unmarshal(record, &stored) == nil && stored.Answer != 0 {
@@ -98,20 +97,22 @@ func (s *step) adoptReply(record []byte) {
 	}
 }
 
-// failedReply is how a step that has answered, and has then failed, has changed the run's replyState.
+// failedReply holds the run's replyState before and after a step that answered the interaction and then failed.
 type failedReply struct{ before, after replySnapshot }
 
-// repeatReplies lets a step that has failed in this run repeat its answers as a later run would, so that they aren't
-// shown twice. The caller calls end when the step's function has returned.
+// repeatReplies is called before a step's function. If the step has answered and failed earlier in this run, the
+// replyState is set back to before that call. The function then repeats its answers as a later run would, and they
+// aren't shown twice. The caller calls end when the function has returned.
 func (s *step) repeatReplies() (end func()) {
 	c := s.c
 	earlier := s.failedReply
-	if earlier.after.Answer != 0 && earlier.after == c.snapshotReply() { // else the handler has built on them
+	unchangedSinceFailure := earlier.after.Answer != 0 && earlier.after == c.snapshotReply()
+	if unchangedSinceFailure { // otherwise the handler has sent further answers that build on the step's
 		c.restoreReply(earlier.before)
 	}
 	before := c.snapshotReply()
 	return func() {
-		if c.snapshotReply().progress() < earlier.after.progress() { // this call hasn't come as far
+		if c.snapshotReply().progress() < earlier.after.progress() { // this call got less far than the failed one
 			c.catchUpReply(earlier.after)
 		}
 		if s.replied.Load() {
@@ -120,15 +121,19 @@ func (s *step) repeatReplies() (end func()) {
 	}
 }
 
-// findReply is for an interrupted step, which isn't called again and has stored nothing. It asks Discord whether the
-// step has answered. The finding is stored, since a later run couldn't tell that answer from the handler's next one.
+// findReply asks Discord whether an interrupted step has answered the interaction. Such a step isn't called again, and
+// has stored nothing. The finding is stored, because a later run couldn't tell the step's answer from the handler's
+// next answer.
 func (s *step) findReply(steps *rest.RoundTripper) error {
 	c := s.c
 	if c.handler != InteractionsHandler {
 		return nil
 	}
 	find := func() ([]byte, error) {
-		if !s.replied.Load() && (!c.api.Answered() || c.loading()) {
+		if s.replied.Load() {
+			return s.replyRecord(), nil
+		}
+		if !c.api.Answered() || c.loading() {
 			return c.shownReply()
 		}
 		return s.replyRecord(), nil

@@ -15,8 +15,8 @@ const minRetryAfter = 100 * time.Millisecond
 // RetryAfter marks an error of the function of a [Step] or [Stream]: the step waits for d, and calls the function
 // again with the same key. Use it if the service is still working on that key, or asks for a pause.
 //
-// That uses up none of the handler's attempts, and goes on for as long as the handler has time: see [Timeout]. Under
-// [AtMostOnce], and outside of a step, the mark has no effect. RetryAfter of a nil error is nil.
+// Such a retry uses up none of the handler's attempts. The step keeps retrying for as long as the handler has time: see
+// [Timeout]. Under [AtMostOnce], and outside of a step, the mark has no effect. RetryAfter of a nil error is nil.
 func RetryAfter(err error, d time.Duration) error {
 	if err == nil {
 		return nil
@@ -31,8 +31,8 @@ type retryError struct {
 
 func (e *retryError) Unwrap() error { return e.error }
 
-// run is try, repeated for as long as call asks for that. Each try passes beginCall, so a node that stops doesn't wait
-// for the service.
+// run calls try, and repeats it for as long as call returns an error of RetryAfter. Each try passes beginCall, so a
+// node that is stopping doesn't have to wait for the service.
 func (s *step) run(o stepOptions, call func() ([]byte, error)) ([]byte, error) {
 	begun := time.Now()
 	defer func() { s.c.steps.took.Add(int64(time.Since(begun))) }()

@@ -17,8 +17,9 @@ import (
 	"github.com/botnode/botnode/node"
 )
 
-// Main is [Bot.Main], or with a nil Bot the stock binary: that has the commands demo and new, and no handlers but
-// those that `start --builtin` names. A program that calls Bot.Main instead doesn't link these.
+// Main is [Bot.Main]. With a nil Bot it is the main function of the stock binary, which has the commands demo and new,
+// and no handlers except those that `start --builtin` names. A program that calls Bot.Main instead doesn't link those
+// commands and handlers.
 //
 // Deprecated: Use [Bot.Main].
 func Main(b *Bot) {

@@ -12,21 +12,18 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// KV is a handler's view of the bot's replicated key-value store. Reads see
-// what was committed before the event, what other handlers of this node are
-// about to commit, and the handler's own writes. Writes commit with the
-// handler's acknowledgement, all or none, if everything that was read is still
-// current; else the handler runs again. One handler's KV is not safe for
-// concurrent use.
+// KV is a handler's view of the bot's replicated key-value store. It works like a transaction. Reads see what was
+// committed before the event, what other handlers of this node are about to commit, and the handler's own writes. The
+// writes commit together when the handler returns nil, provided that everything it has read is still current. Otherwise
+// there is a conflict, and the handler runs again. One handler's KV is not safe for concurrent use.
 //
-// Handlers that use one key at the same time need not wait for each other's requests to Discord. Once a handler sends
-// its first request, other handlers see its writes, although they aren't committed yet, and must commit after it. If
-// another handler was faster, the request fails with [ErrStale], unsent, and the handler runs again at once. So read
-// and write first, and then call Discord.
+// Handlers that use the same key at the same time need not wait for each other's requests to Discord. Once a handler
+// sends its first request, other handlers see its writes, although those aren't committed yet, and the other handlers
+// must commit after it. If another handler has changed the key first, the request isn't sent: it fails with [ErrStale],
+// and the handler runs again at once. So read and write first, and then call Discord.
 //
-// There are three ways to count. Add reads nothing and never conflicts. [Update]
-// reads, and on a conflict reruns only its function. A conflict on a key read by
-// Get or Increment reruns the whole handler.
+// There are three ways to count. Add reads nothing and never conflicts. [Update] reads, and on a conflict reruns only
+// its function. A conflict on a key read by Get or Increment reruns the whole handler.
 //
 // Keys that begin with "botnode/" are hidden and refused: see [ErrReservedKey].
 type KV struct {
@@ -39,9 +36,8 @@ var (
 	ErrNotFound = drafts.ErrNotFound
 	// ErrTooLarge is returned for a key or value that exceeds the store's limits.
 	ErrTooLarge = drafts.ErrTooLarge
-	// ErrStale is what a request to Discord fails with, unsent, if another handler
-	// has changed what this one read from the store. The handler runs again from its
-	// start once it has returned, whatever it returns.
+	// ErrStale is returned for a request to Discord if another handler has changed what this handler read from the
+	// store. The request isn't sent. Once the handler has returned, it runs again from its start, whatever it returns.
 	ErrStale = drafts.ErrStale
 )
 
@@ -137,9 +133,9 @@ func (c *Context) warnOfWait(w drafts.Wait) {
 	})
 }
 
-// Store is the bot's replicated key-value store for code outside of handlers: each write commits by itself, when its
-// method returns nil. After an error, the write may or may not have been committed. Reads see the state of this node,
-// which includes every completed write of this Store. A Store is safe for concurrent use.
+// Store is the bot's replicated key-value store for code outside of handlers. Each write commits by itself, and is
+// committed when its method returns nil. After an error, the write may or may not have been committed. Reads see the
+// state of this node, which includes every completed write of this Store. A Store is safe for concurrent use.
 type Store struct {
 	bot *Bot
 	ctx context.Context
@@ -173,7 +169,10 @@ func (s *Store) item(key string) (item fsm.KVItem, err error) {
 
 // live reports whether an item exists and hasn't expired.
 func (s *Store) live(item fsm.KVItem) bool {
-	return item.Version > 0 && (item.Expires == 0 || item.Expires > s.bot.Now().UnixMilli())
+	if item.Version == 0 {
+		return false
+	}
+	return item.Expires == 0 || item.Expires > s.bot.Now().UnixMilli()
 }
 
 // Get returns a key's value, which must not be changed, or ErrNotFound.
@@ -196,6 +195,8 @@ func (s *Store) change(ch fsm.KVChange) error {
 	return s.write(ch, nil)
 }
 
+// write commits ch, together with also, and waits until this node has applied it. If ifVersion isn't nil, the write
+// fails with errs.ErrConflict unless the key has that version. Reserved keys aren't refused here.
 func (s *Store) write(ch fsm.KVChange, ifVersion *uint64, also ...fsm.KVChange) error {
 	rt, n, err := s.bot.running()
 	if err != nil {
@@ -203,7 +204,8 @@ func (s *Store) write(ch fsm.KVChange, ifVersion *uint64, also ...fsm.KVChange) 
 	}
 	cmd := &fsm.KVWrite{Bot: rt.name, Change: ch, Also: also, Lock: s.lock, Fence: s.fence}
 	if ifVersion != nil {
-		cmd.Conditional, cmd.IfVersion = true, *ifVersion
+		cmd.Conditional = true
+		cmd.IfVersion = *ifVersion
 	}
 	generation := rt.generation()
 	version, err := n.WriteKV(s.ctx, cmd)
@@ -216,8 +218,9 @@ func (s *Store) write(ch fsm.KVChange, ifVersion *uint64, also ...fsm.KVChange) 
 	return err
 }
 
-// applied waits until this node has applied the write that gave a key this version. generation is from before the
-// write: a restore may have undone it, and then the store may never reach its version.
+// applied waits until this node has applied the write that gave a key this version. generation is the state's
+// generation from before the write. If that changes, a backup has been restored, which may have undone the write, and
+// then the store may never reach the version.
 func (s *Store) applied(rt *runtime, version, generation uint64) error {
 	n := rt.node.Load()
 	for {
@@ -227,7 +230,7 @@ func (s *Store) applied(rt *runtime, version, generation uint64) error {
 			return err
 		}
 		if rt.generation() != generation {
-			return n.Sync(s.ctx) // the write may as well have come after the restore
+			return n.Sync(s.ctx) // the write may also have come after the restore
 		}
 		select {
 		case <-changed:
@@ -267,8 +270,14 @@ func (s *Store) PutIfAbsent(key string, value []byte) (bool, error) {
 // is absent. It reports whether it did.
 func (s *Store) CompareAndSwap(key string, old, value []byte) (bool, error) {
 	item, err := s.item(key)
-	if err != nil || s.live(item) != (old != nil) || s.live(item) && string(item.Value) != string(old) {
+	if err != nil {
 		return false, err
+	}
+	if mustExist := old != nil; s.live(item) != mustExist {
+		return false, nil
+	}
+	if s.live(item) && string(item.Value) != string(old) {
+		return false, nil
 	}
 	err = s.write(fsm.KVChange{Key: key, Value: value}, &item.Version)
 	if errors.Is(err, errs.ErrConflict) {

@@ -36,7 +36,8 @@ func Get[T any](kv Updater, key string) (T, error) {
 // Put writes a value to a key, as JSON.
 func Put[T any](kv Updater, key string, value T) error {
 	encoded, err := json.Marshal(value)
-	if err == nil && bytes.Contains(encoded, []byte("{}")) { // other values are spared the reflection
+	// only a value with an empty object needs the slow check
+	if err == nil && bytes.Contains(encoded, []byte("{}")) {
 		err = stored.CheckType(reflect.TypeFor[T]())
 	}
 	if err != nil {
@@ -45,11 +46,13 @@ func Put[T any](kv Updater, key string, value T) error {
 	return kv.change(fsm.KVChange{Key: key, Value: encoded})
 }
 
-// Update changes the JSON value of a key by a function, which gets the zero value where the key is absent, and returns
-// the new value. On a conflict with another writer only f runs again, not the handler. So f may run several times, and
-// must depend on nothing but its argument. The committed value may then differ from the one that Update returned. So a
-// handler that shows the value to a user should use [Context.Announce]: after that, a conflict reruns the whole
-// handler.
+// Update changes the JSON value of a key, and returns the new value. f gets a pointer to the current value, or to the
+// zero value if the key is absent, and changes that value.
+//
+// On a conflict with another writer only f runs again, not the handler. So f may run several times, and must depend on
+// nothing but its argument. The committed value may then differ from the value that Update returned. A handler that
+// shows the value to a user should therefore use [Context.Announce]: once a handler has announced a message, a conflict
+// reruns the whole handler.
 func Update[T any](kv Updater, key string, f func(*T) error) (T, error) {
 	var last T
 	err := kv.update(key, drafts.JSON(key, f, &last))

@@ -53,9 +53,9 @@ type KeyChange struct {
 // several writes in quick succession it may show only the last. It scans the prefix after each log entry that changed
 // the store. After the restore of a backup it reports all keys again.
 //
-// Unless the loop breaks, the last item is an error: [ErrNotRunning], or context.Cause(ctx). Any other error says that
-// the node doesn't have the bot, as before it has joined its cluster. It is reported once, and a loop that continues
-// gets the keys once they are available.
+// Unless the loop breaks, the last item is an error: [ErrNotRunning], or context.Cause(ctx). Any other error means that
+// the node doesn't have the bot, for example because it hasn't joined its cluster yet. Such an error is reported once,
+// and a loop that continues gets the keys as soon as they are available.
 func (s *Store) Changes(ctx context.Context, prefix string) iter.Seq2[KeyChange, error] {
 	return func(yield func(KeyChange, error) bool) {
 		_, n, err := s.bot.running()
@@ -100,7 +100,7 @@ func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq[KeyChange] {
 func (s *Store) warnUnread(message string, err error) {
 	rt := s.bot.rt.Load()
 	at := logthrottle.Now()
-	if rt == nil { // there is no node, so no log of its own
+	if rt == nil { // without a node there is no logger, so use the standard one
 		log.Printf("%v: %s", err, message)
 		return
 	}
@@ -117,10 +117,10 @@ type watcher struct {
 	rev     uint64            // the store's revision
 	failing bool              // the last read failed
 
-	generation uint64 // the state's, as of rev and known
+	generation uint64 // the state's generation when rev and known were read
 }
 
-// report yields what is new, and returns whether the loop goes on.
+// report yields the changes since the last call, and reports whether the caller's loop goes on.
 func (w *watcher) report(yield func(KeyChange, error) bool) bool {
 	var changes []KeyChange
 	generation := w.store.bot.rt.Load().generation()
@@ -138,8 +138,8 @@ func (w *watcher) report(yield func(KeyChange, error) bool) bool {
 	return true
 }
 
-// changes returns what has changed since the last call. A restore may leave the revision as it was, and bring other
-// values under the same versions, so after one all keys count as changed.
+// changes returns what has changed since the last call. After the restore of a backup all keys count as changed,
+// because a restore may bring other values under the same versions and the same revision.
 func (w *watcher) changes(b *fsm.Bot, generation uint64) (out []KeyChange) {
 	restored := generation != w.generation
 	if b.KVRev() == w.rev && !restored {
@@ -150,7 +150,8 @@ func (w *watcher) changes(b *fsm.Bot, generation uint64) (out []KeyChange) {
 	gone := maps.Clone(w.known)
 	for key, item := range b.KVScan(w.prefix, "") {
 		delete(gone, key)
-		if (restored || w.known[key] != item.Version) && !w.store.bot.hides(key) {
+		changed := restored || w.known[key] != item.Version
+		if changed && !w.store.bot.hides(key) {
 			w.known[key] = item.Version
 			out = append(out, KeyChange{Key: key, Value: item.Value})
 		}

@@ -13,8 +13,8 @@ import (
 type Range struct {
 	// Prefix is what the keys begin with.
 	Prefix string
-	// From is the whole key to begin at, prefix included. If it is absent, the range begins at the next one. Empty
-	// means the first key, or with Reverse the last.
+	// From is the whole key to begin at, prefix included. If that key doesn't exist, the range begins at the next key.
+	// An empty From means the first key, or with Reverse the last key.
 	From string
 	// Reverse goes from higher keys to lower ones.
 	Reverse bool
@@ -29,9 +29,9 @@ func (r Range) keys() fsm.KVRange {
 	return fsm.KVRange{Prefix: r.Prefix, From: r.From}
 }
 
-// Range returns keys and their values, which must not be changed. It includes what the handler has written before
-// the loop. Keys are read as the loop goes, so a loop that ends early costs only what it has read. The commit depends
-// on that part: if another writer adds, changes or removes a key in it, the handler runs again.
+// Range iterates over keys and their values, which must not be changed. It includes what the handler has written before
+// the loop. Keys are read as the loop goes, so a loop that ends early costs only what it has read. If another writer
+// adds, changes or removes a key in the part that the loop has read, the handler runs again.
 func (kv *KV) Range(r Range) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		n := 0
@@ -53,7 +53,8 @@ func (kv *KV) Range(r Range) iter.Seq2[string, []byte] {
 func (kv *KV) List(prefix string) iter.Seq2[string, []byte] { return kv.Range(Range{Prefix: prefix}) }
 
 // Range returns keys and their values, from one consistent snapshot. It fails if the node hasn't started, or doesn't
-// have the bot yet. It blocks the node from applying log entries, so read a large range in parts, with Limit and From.
+// have the bot yet. The node can't apply log entries during the call, so read a large range in parts, with Limit and
+// From.
 func (s *Store) Range(r Range) (items []Item, err error) {
 	err = s.read(func(b *fsm.Bot) {
 		for key, item := range b.KVWalk(r.keys(), r.Reverse) {
@@ -119,7 +120,7 @@ func checkPrefix(prefix string) error {
 	return nil
 }
 
-// deletesPrefixes reports whether all nodes can delete a prefix in one step. Until then its keys go one by one.
+// deletesPrefixes reports whether all nodes can delete a prefix in one step. If not, the keys are deleted one by one.
 func (b *Bot) deletesPrefixes() bool {
 	if b == nil {
 		return false
@@ -128,7 +129,8 @@ func (b *Bot) deletesPrefixes() bool {
 	return rt != nil && rt.rules() >= fsm.RulesRanges
 }
 
-// rules returns the rules in force, or 0 before the node is there.
+// rules returns the version of the cluster's rules that is in force, or 0 before the node has started. That version
+// rises only when every node knows it, so it tells which features all nodes have.
 func (rt *runtime) rules() (rules uint64) {
 	if n := rt.node.Load(); n != nil {
 		n.View(func(s *fsm.State) { rules = s.Rules })

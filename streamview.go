@@ -16,8 +16,8 @@ import (
 	"github.com/botnode/botnode/internal/author/messages"
 )
 
-// streamView shows the text of a Stream in messages. Each message's first content is stored before it is sent. So a
-// later run knows how many there may be, and gets their ids by repeating the very same requests.
+// streamView shows the text of a Stream in messages. Each message's first content is stored before the message is sent.
+// So a later run knows how many messages there may be, and gets their ids by repeating the very same requests.
 type streamView struct {
 	c       *Context
 	i       *Interaction // nil for messages in a channel
@@ -27,7 +27,7 @@ type streamView struct {
 	steps   *rest.RoundTripper
 	showing sync.WaitGroup // see showIn
 
-	earlier int // the messages of earlier runs
+	earlier int // how many messages earlier runs may have sent
 	sent    []streamMessage
 	private bool
 }
@@ -64,31 +64,33 @@ func newStreamView(h HandlerContext, name string, channel snowflake.ID) (v *stre
 
 func (v *streamView) key(kind string, n int) string { return v.c.stepKey(v.name, fmt.Sprint(kind, n)) }
 
-// once is a step of botnode's own.
+// once calls call as a step of botnode's own. A later run gets the stored result instead.
 func (v *streamView) once(key string, call func() ([]byte, error)) ([]byte, error) {
 	return v.steps.Step(v.c, rest.Step{Event: v.c.entry.Pos, Name: key, Title: v.name, Call: call})
 }
 
-// restart prepares for a call of the function. What an earlier call in this run has shown counts as an earlier run's.
+// restart prepares for a call of the Stream's function. Messages that an earlier call in this run has sent are from now
+// on treated like those of an earlier run.
 func (v *streamView) restart() {
 	v.showing.Wait()
 	v.earlier = max(v.earlier, len(v.sent))
 }
 
-// update shows a text that will grow, unless an earlier run may have shown more.
+// update shows a text that is still growing. It does nothing while the text fits into the messages of an earlier run,
+// which may show more.
 func (v *streamView) update(text string) error {
 	parts := messages.Split(text, maxContent)
 	if len(parts) <= v.earlier {
 		return nil
 	}
-	// If the call fails, half a text must not look like the whole.
+	// Mark the text as unfinished: if the call fails, half a text must not look like the whole.
 	if unfinished := parts[len(parts)-1] + " …"; utf8.RuneCountInString(unfinished) <= maxContent {
 		parts[len(parts)-1] = unfinished
 	}
 	return v.show(parts)
 }
 
-// finish shows the whole text, and deletes what a longer one of an earlier run has left.
+// finish shows the whole text. If an earlier run's text was longer, it deletes the messages that are left over.
 func (v *streamView) finish(text string) error {
 	parts := messages.Split(text, maxContent)
 	if len(parts) == 0 {
@@ -121,7 +123,7 @@ func (v *streamView) show(parts []string) error {
 	return nil
 }
 
-// create sends the n-th message, or finds it again.
+// create sends the n-th message, or gets its id if an earlier run has sent it.
 func (v *streamView) create(n int, content string) (m streamMessage, err error) {
 	key := v.key("message", n)
 	first, err := v.once(key, func() ([]byte, error) { return []byte(content), nil })
@@ -135,15 +137,16 @@ func (v *streamView) create(n int, content string) (m streamMessage, err error) 
 		sent, err = v.client.CreateMessage(v.channel, create, v.c.RequestKey(key))
 	case n > 0:
 		sent, err = v.client.CreateFollowupMessage(v.i.ApplicationID(), v.i.Token(), create, v.c.RequestKey(key))
-	case v.i.reply.displaced.Load() && v.i.reply.substitute.Load() == 0:
+	case v.i.reply.awaitsSubstitute():
 		sent, err = v.i.sendResponse(create)
 	default:
-		return m, nil // the deferral is the message, or the follow-up that stands in for it
+		return m, nil // the first message exists: it is the deferral, or its substitute
 	}
 	if err != nil {
 		return m, err
 	}
-	m.id, v.private = sent.ID, v.private || isPrivate(sent)
+	m.id = sent.ID
+	v.private = v.private || isPrivate(sent)
 	if n >= v.earlier {
 		m.content = create.Content
 	}
@@ -161,7 +164,9 @@ func (v *streamView) edit(n int, content string) (err error) {
 	default:
 		edited, err = v.i.Edit(update)
 	}
-	v.private = v.private || err == nil && isPrivate(edited)
+	if !v.private && err == nil {
+		v.private = isPrivate(edited)
+	}
 	return err
 }
 

@@ -74,9 +74,9 @@ type Start struct {
 // Stop describes a shard that has left this node.
 type Stop struct{ Shard, Shards int }
 
-// OnStart runs f whenever a shard has come to this node and is live, and gives it the reason. What bots set up on
-// READY belongs here: a session that was resumed gets no READY. f may run indefinitely; its context is canceled when
-// the shard leaves this node.
+// OnStart runs f whenever a shard has come to this node and is live. [Start] says why the shard came. Work that other
+// bots do on READY belongs here, because a resumed session gets no READY. f may run indefinitely; its context is
+// canceled when the shard leaves this node.
 func (b *Bot) OnStart(f func(*Task, Start) error) { b.starts = append(b.starts, f) }
 
 // OnStop runs f, with a timeout of 5 s, when a shard leaves this node. It doesn't run if the process is killed.
@@ -88,11 +88,9 @@ type leaderJob struct {
 	run  func(*Task) error
 }
 
-// LeaderOnly runs f on one node of the cluster at a time, under a lock of this
-// name. If that node dies or loses contact with the cluster, another node runs f;
-// the first one's context ends before that. If f returns an error it is retried
-// after a wait, on any node. If it returns nil, it runs again only when the lock
-// passes to another process.
+// LeaderOnly runs f on one node of the cluster at a time, under a lock of this name. If that node dies or loses contact
+// with the cluster, f's context there ends, and then another node runs f. If f returns an error, it is retried after a
+// wait, on any node. If f returns nil, it runs again only when the lock passes to another process.
 func (b *Bot) LeaderOnly(name string, f func(*Task) error) {
 	if name == "" {
 		panic(errors.New("botnode: LeaderOnly: name is required"))
@@ -126,7 +124,7 @@ func (rt *runtime) underLock(ctx context.Context, n *node.Node, name string, f f
 	return f(&Task{Context: both, bot: rt.bot, lock: name, fence: held.Fence})
 }
 
-// startJobs starts what runs on one node at a time.
+// startJobs starts the background work: the check for unreadable timers, and the functions of LeaderOnly.
 func (rt *runtime) startJobs(n *node.Node) {
 	rt.jobs.Repeat("timers", func(ctx context.Context) error {
 		rt.watchTimers(ctx, n)
@@ -141,7 +139,7 @@ func (rt *runtime) startJobs(n *node.Node) {
 	}
 }
 
-// onLive and onGone are told by the node which shards are here.
+// onLive runs the functions of OnStart. The node calls it when a shard has become live here.
 func (rt *runtime) onLive(k fsm.ShardKey, t shard.Takeover) {
 	rt.jobs.Live(k, hooks(rt.bot, rt.bot.starts, Start{
 		Reason: StartReason(t.Why.String()), From: t.From.ID, Shard: int(k.Index), Shards: int(k.Layout),
@@ -149,6 +147,7 @@ func (rt *runtime) onLive(k fsm.ShardKey, t shard.Takeover) {
 	}))
 }
 
+// onGone runs the functions of OnStop. The node calls it when a shard has left.
 func (rt *runtime) onGone(k fsm.ShardKey) {
 	rt.jobs.Gone(k, hooks(rt.bot, rt.bot.stops, Stop{Shard: int(k.Index), Shards: int(k.Layout)}))
 }

@@ -11,21 +11,23 @@ import (
 // TimerHandle sets and cancels the timers of one function, which takes a T. [NewTimer] returns it.
 type TimerHandle[T any] struct{ function string }
 
-// TimerScope says when a change of timers takes effect. With a handler's [*Context] or [*Interaction], that is
-// when the handler's writes commit. With a [*Store], it is when the call returns.
+// TimerScope is where a timer is set or canceled, and decides when that takes effect. With a handler's [*Context] or
+// [*Interaction], the change takes effect when the handler's writes commit. With a [*Store], it has taken effect when
+// the call returns.
 type TimerScope interface {
 	At(function string, t time.Time, value any, opts ...TimerOption) error
 	After(function string, d time.Duration, value any, opts ...TimerOption) error
 	cancelTimer(function, key string) (bool, error)
 }
 
-// NewTimer registers a function that runs later, and returns the handle that sets its timers. The function is run
-// like an event handler, on any live node: it is acknowledged, is retried, and has a transaction. Its Context has the
-// [Origin] of the handler that set the timer, so Reply answers there.
+// NewTimer registers a function that runs later, and returns the handle that sets its timers. The function runs like an
+// event handler, on any live node: it is retried if it fails, and its writes to the store commit when it returns nil.
+// Its Context has the [Origin] of the handler that set the timer, so Reply answers in that handler's channel.
 //
-// The name is stored with each timer, and T as JSON. A later version of the program may add fields to T, or remove
-// some. A value whose field seems renamed, or has another type, isn't passed on with zero fields: the timer becomes a
-// dead letter, and the status warns of it as soon as that version starts (timers_unreadable).
+// Each timer is stored with the function's name, and with its value as JSON. A later version of the program may add
+// fields to T, or remove some. If a field seems to have been renamed, or has another type, the function isn't called
+// with a zero field. Instead the timer becomes a dead letter, and the status warns of that as soon as the new version
+// starts (timers_unreadable).
 //
 // For a function that sets its own timer again, declare the handle first:
 //
@@ -52,8 +54,8 @@ func (h TimerHandle[T]) At(s TimerScope, t time.Time, value T, opts ...TimerOpti
 	return s.At(h.function, t, value, opts...)
 }
 
-// Cancel cancels the timer with a [TimerKey]. If it returns true, the timer's function won't run, or, if it is
-// running, its writes to the store are discarded. False means that the timer has run or never existed.
+// Cancel cancels the timer that was set with this [TimerKey]. If it returns true, the timer's function won't run, or,
+// if it is running, its writes to the store are discarded. False means that the timer has run or never existed.
 func (h TimerHandle[T]) Cancel(s TimerScope, key string) (bool, error) {
 	return s.cancelTimer(h.function, key)
 }

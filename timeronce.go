@@ -10,9 +10,9 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// TimerOnce drops duplicates, such as a web hook that is delivered twice. The first call with an id sets the timer.
-// For the time of window, further calls with this function and id do nothing and return nil, on any node, whether
-// that timer is pending, has run or was canceled. The id isn't the timer's key: that is [TimerKey].
+// TimerOnce drops duplicates, such as a web hook that is delivered twice. The first call with an id sets the timer. For
+// the duration window, further calls with the same function and id do nothing and return nil. That holds on every node,
+// and whether the first timer is pending, has run or was canceled. The id isn't the timer's key, which [TimerKey] sets.
 //
 // With a [Store] the error is [ErrNotYet] until all nodes run a version of botnode that has this option.
 func TimerOnce(id string, window time.Duration) TimerOption {
@@ -36,7 +36,8 @@ func onceOf(opts []TimerOption) *timerOnce {
 // oncePrefix begins the keys that record the ids of TimerOnce.
 const oncePrefix = "botnode/once/"
 
-// record returns the write that marks the id as seen. It must commit with the timer: alone it would lose the timer.
+// record returns the write that marks the id as seen. That write must commit together with the timer: if it committed
+// alone, the timer would be dropped as a duplicate without ever having been set.
 func (o *timerOnce) record(function string, now time.Time) (fsm.KVChange, error) {
 	key := oncePrefix + function + "/" + o.id
 	switch {

@@ -40,7 +40,7 @@ func OnTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Opti
 		}
 		return f(c, v)
 	}, opts)
-	if !strings.HasPrefix(name, "botnode.") { // botnode's own functions read all that it has ever stored
+	if !strings.HasPrefix(name, "botnode.") { // botnode's own functions can read the values of every version
 		b.handlers[name].reads = func(value []byte) error {
 			_, err := decodeStored[T](b, value)
 			return err
@@ -62,12 +62,12 @@ type TimerOption func(*timerSetting)
 type timerSetting struct {
 	key    string
 	origin Origin
-	urgent bool       // a person waits for its function
+	urgent bool       // a person waits for the timer's function
 	once   *timerOnce // nil without TimerOnce
 }
 
-// TimerKey names a timer. A new timer of the same function and key replaces it, or runs again if it has run: to
-// drop duplicates, use [TimerOnce].
+// TimerKey names a timer. A new timer with the same function and key replaces the pending one. If the earlier timer has
+// already run, the new timer runs as well: to drop duplicates, use [TimerOnce].
 func TimerKey(key string) TimerOption { return func(s *timerSetting) { s.key = key } }
 
 // inChannel gives a timer another channel than the event's.
@@ -112,10 +112,14 @@ func (c *Context) At(function string, t time.Time, value any, opts ...TimerOptio
 // maxUrgentTimers is how many timers of one run may be urgent. More would crowd out other urgent work.
 const maxUrgentTimers = 16
 
-// passesUrgency reports whether a person waits for a timer that the handler sets to fire at once. A timer passes
-// that on only to its announcements, or a chain of timers would stay urgent forever.
+// passesUrgency reports whether a timer that this run sets to fire at once is urgent, which means that a person waits
+// for it. A timer passes its urgency on only to its announcements. Otherwise a chain of timers would stay urgent
+// forever.
 func (c *Context) passesUrgency(function string) bool {
-	return c.urgent && c.timers <= maxUrgentTimers && (c.entry.Type != fsm.EventTimer || function == announcer)
+	if !c.urgent || c.timers > maxUrgentTimers {
+		return false
+	}
+	return c.entry.Type != fsm.EventTimer || function == announcer
 }
 
 // CancelTimer cancels a timer. If it returns true, the timer's function won't run, or, if it is running, its writes to
@@ -190,13 +194,13 @@ func (s *Store) CancelTimer(function, key string) error {
 	return s.write(fsm.KVChange{Key: fsm.TimerKey(function, key), Delete: true}, nil)
 }
 
-// cancelTimer is CancelTimer that reports whether there was a timer. The deletion is conditional even if this node
-// knows of none, since it may be behind the leader.
+// cancelTimer is CancelTimer, and also reports whether there was a timer. It sends a conditional deletion even if this
+// node knows of no such timer, because this node may be behind the leader.
 func (s *Store) cancelTimer(function, key string) (bool, error) {
 	if err := s.bot.checkTimer(function); err != nil {
 		return false, err
 	}
-	_, n, _ := s.bot.running() // checkTimer has found it
+	_, n, _ := s.bot.running() // checkTimer has already found the node
 	var rules uint64
 	n.View(func(state *fsm.State) { rules = state.Rules })
 	if rules < fsm.RulesFiredVersion {
@@ -265,7 +269,7 @@ func (b *Bot) timer(
 	}{s.origin.Guild, s.origin.Channel, s.origin.User, s.urgent, value}
 	ch = fsm.KVChange{Key: fsm.TimerKey(function, s.key), Expires: t.UnixMilli()}
 	if !t.After(b.Now()) {
-		ch.Expires = -ch.Expires // it needn't wait for a leader to look at its clock
+		ch.Expires = -ch.Expires // a negative time fires at once, without the leader checking its clock
 	}
 	if ch.Value, err = json.Marshal(body); err != nil {
 		return ch, fmt.Errorf("botnode: timer %q: can't encode the value as JSON: %w", function, err)
@@ -297,7 +301,7 @@ func allows(n *node.Node, kind fsm.Kind) (yes bool) {
 	return yes
 }
 
-// timerFunctions names what is registered with OnTimer.
+// timerFunctions returns the names of the functions that are registered with NewTimer or OnTimer.
 func (b *Bot) timerFunctions() (names []string) {
 	for name, h := range b.handlers {
 		if h.event == fsm.EventTimer {

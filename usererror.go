@@ -18,17 +18,17 @@ type userError struct{ text string }
 func (e *userError) Error() string { return e.text }
 
 // UserError returns an error that is meant for the user, such as "You have only 7 coins." A handler that returns it,
-// wrapped or not, hasn't failed: it isn't retried, and leaves no dead letter. Its writes and announcements are
-// discarded. The text is sent like an announcement, once the values that the handler has read are committed. It pings
-// nobody.
+// wrapped or not, hasn't failed: it isn't retried, and leaves no dead letter. The handler's writes and announcements
+// are discarded. The text is sent like an announcement, once the values that the handler has read are committed. It
+// pings nobody.
 //
-// The user of a command, a component or a modal sees it privately. In a handler of new messages it is a reply that the
-// channel sees. An autocompletion gets no choices. For other events nothing is sent.
+// The user of a command, a component or a modal sees the text privately. In a handler of new messages, the text is a
+// reply that the whole channel sees. An autocompletion gets no choices. For other events nothing is sent.
 func UserError(format string, args ...any) error {
 	return &userError{fmt.Sprintf(format, args...)}
 }
 
-// asUserError returns the UserError in err, or nil. One that is joined with a failure doesn't count.
+// asUserError returns the UserError in err, or nil. A UserError that is joined with a real failure doesn't count.
 func asUserError(err error) (found *userError) {
 	switch e := err.(type) { //nolint:errorlint // this walks the tree of errors itself
 	case *userError:
@@ -110,7 +110,8 @@ func (c *Context) sendNoChoices() error {
 	return c.answer(dgo.InteractionResponseTypeAutocompleteResult, none)
 }
 
-// replyWith announces an error as a reply to the event's message. Bots get none, or two of them could go on forever.
+// replyWith announces an error as a reply to the event's message. It doesn't reply to bots, because two bots could go
+// on replying to each other forever.
 func (c *Context) replyWith(e *userError) error {
 	if bot, _ := jsonscan.Bool(jsonscan.Get(jsonscan.Get(c.entry.Raw, "author"), "bot")); bot {
 		return nil
@@ -120,7 +121,7 @@ func (c *Context) replyWith(e *userError) error {
 	return c.announce(a)
 }
 
-// idIn returns an id from an object in JSON, 0 if it has none.
+// idIn returns the id in a field of a JSON object, or 0 if there is none.
 func idIn(object []byte, field string) snowflake.ID {
 	return snowflake.ID(jsonscan.ID(jsonscan.Get(object, field)))
 }

@@ -11,7 +11,7 @@ const Version = "0.2.0"
 // module is this library's path, and the stock binary's.
 const module = "github.com/botnode/botnode"
 
-// pseudoVersion is one that Go makes up where there is no tag. Its group is the commit.
+// pseudoVersion matches a version that Go makes up for a commit without a tag. Its first group is the commit.
 var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})(\+.*)?$`)
 
 // programVersion returns the program's tag, or else its revision. library is the version
@@ -60,7 +60,7 @@ func revision(info *debug.BuildInfo) (commit string, dirty bool) {
 	return commit, dirty
 }
 
-// libraryVersion is Version, with the commit if botnode was downloaded at one that has no tag.
+// libraryVersion returns Version. If botnode was downloaded at a commit that has no tag, it adds that commit.
 func libraryVersion(m *debug.Module) string {
 	if found := pseudoVersion.FindStringSubmatch(m.Version); found != nil && m.Replace == nil {
 		return Version + "+" + found[1]
