@@ -9,13 +9,13 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// AfterCommit registers a transaction that follows a handler's commit, and returns the function that a handler calls
-// to schedule it. The value is stored with the handler's writes, as JSON. If they commit, f runs with it and commits
-// once, even if nodes die. If they don't, f doesn't run.
+// AfterCommit registers a transaction that follows a handler's commit, and returns the function that a handler calls to
+// schedule the transaction. The value is stored with the handler's writes, as JSON. If those writes commit, f runs with
+// the value, and its transaction commits once, even if nodes die. If they don't commit, f doesn't run.
 //
-// f is a function of [botnode.NewTimer] with this name. It is retried for about twenty minutes, and then becomes a dead
-// letter. The transactions of one guild run in the order of their handlers' commits. opts can override the retries and
-// the order.
+// f runs as a function of [botnode.NewTimer] with this name. It is retried for about twenty minutes, and then becomes a
+// dead letter. The transactions of one guild run in the order of their handlers' commits. opts can override the retries
+// and the order.
 func AfterCommit[T any](
 	db *DB, name string, f func(tx *sql.Tx, value T) error, opts ...botnode.Option,
 ) func(c Context, value T) error {

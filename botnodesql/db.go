@@ -22,11 +22,11 @@ type DB struct {
 	bot      *botnode.Bot
 	warn     func(msg string, args ...any)
 	hasTable atomic.Bool
-	written  atomic.Uint64 // keys, by this process
+	written  atomic.Uint64 // how many keys this process has written
 }
 
-// Open gives a bot a database. Each process calls open before its first handler, and closes the database after
-// its last: see [botnode.Bot.OnOpen]. All nodes must open the same database.
+// Open gives a bot a database. Each process calls open before its first handler, and closes the database after its last
+// handler: see [botnode.Bot.OnOpen]. All nodes must open the same database.
 func Open(bot *botnode.Bot, open func(*botnode.Task) (*sql.DB, error)) *DB {
 	if open == nil {
 		panic(errors.New("botnodesql: the function passed to Open is nil"))
@@ -43,8 +43,9 @@ func Open(bot *botnode.Bot, open func(*botnode.Task) (*sql.DB, error)) *DB {
 		if pool == nil {
 			return errors.New("botnodesql: the function passed to Open returned neither a database nor an error")
 		}
-		db.DB, db.warn = pool, t.Logger().Warn
-		db.hasTable.Store(false) // `dev` opens again at a restart, perhaps a database in memory
+		db.DB = pool
+		db.warn = t.Logger().Warn
+		db.hasTable.Store(false) // `dev` calls open again at a restart, and may get a new database in memory
 		return nil
 	})
 	bot.OnClose(func(*botnode.Task) error { return db.Close() })

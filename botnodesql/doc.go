@@ -7,6 +7,7 @@
 //   - [AfterCommit]: the store goes first. The transaction follows the handler's commit, with the values that were
 //     committed.
 //
-// It works with PostgreSQL and SQLite, through any driver of database/sql, and imports none. It keeps the events'
-// keys in the table botnode_once, which it creates when it first needs it. docs/sql.md has examples.
+// The package works with PostgreSQL and SQLite through any driver of database/sql, and imports no driver itself. It
+// keeps the events' idempotency keys in the table botnode_once, which it creates on first use. docs/sql.md has
+// examples.
 package botnodesql

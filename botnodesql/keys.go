@@ -6,7 +6,9 @@ import (
 	"fmt"
 )
 
-// The statements are the same for PostgreSQL and SQLite. SQLite numbers parameters by their first use, so they
+// The table botnode_once has one row for each committed transaction: its idempotency key and its result.
+//
+// The statements are the same for PostgreSQL and SQLite. SQLite numbers parameters by their first use, so they must
 // appear in ascending order.
 const (
 	probeTable  = `SELECT id, result, created_ms FROM botnode_once WHERE 1 = 0`
@@ -21,15 +23,15 @@ const (
 		SELECT id FROM botnode_once WHERE created_ms < $1 ORDER BY created_ms LIMIT $2)`
 )
 
-// A process deletes up to pruneLimit old keys with its first key and with every pruneEvery-th after that. So keys
-// go faster than they come, and no handler waits long.
+// A process deletes up to pruneLimit expired keys when it writes its first key, and again after every pruneEvery keys.
+// So keys are deleted faster than they are written, and no handler waits long.
 const (
 	pruneEvery = 64
 	pruneLimit = 4 * pruneEvery
 )
 
-// ensureTable creates the table of keys if it is missing. Open doesn't, so that a node starts and votes while the
-// database is down.
+// ensureTable creates the table of keys if it is missing. Open doesn't do that, so that a node can start and vote while
+// the database is down.
 func (db *DB) ensureTable(ctx context.Context) error {
 	if db.hasTable.Load() {
 		return nil
@@ -76,8 +78,8 @@ func (db *DB) transact(ctx context.Context, f func(*sql.Tx) error) error {
 	return nil
 }
 
-// claim inserts a key, and reports whether it is new. If another transaction has inserted it and is still open,
-// the database has this one wait for the outcome.
+// claim inserts a key, and reports whether it is new. If another transaction has inserted the key and is still open,
+// the database makes the insert wait for the outcome of that transaction.
 func (db *DB) claim(ctx context.Context, tx *sql.Tx, id string) (bool, error) {
 	res, err := tx.ExecContext(ctx, insertKey, id, db.bot.Now().UnixMilli())
 	if err != nil {
@@ -87,7 +89,8 @@ func (db *DB) claim(ctx context.Context, tx *sql.Tx, id string) (bool, error) {
 	return rows > 0, err
 }
 
-// prune counts a new key, and deletes old ones if it is time. A failure doesn't concern the handler.
+// prune counts a new key, and deletes expired keys if it is time to. A failure is only logged: it doesn't fail the
+// handler.
 func (db *DB) prune(ctx context.Context) {
 	if db.written.Add(1)%pruneEvery != 1 {
 		return

@@ -19,16 +19,17 @@ type Context interface {
 	After(function string, d time.Duration, value any, opts ...botnode.TimerOption) error
 }
 
-// Once runs f in a transaction that commits once for the handler's event. f's result is stored with it, as JSON.
-// A later run of the handler gets that result, and f isn't called. If two nodes run the handler at the same time,
-// the second waits for the first. If f fails, nothing is stored, and Once returns its error.
+// Once runs f in a transaction that commits once for the handler's event. f's result is stored in the same transaction,
+// as JSON. A later run of the handler gets that result, and f isn't called. If two nodes run the handler at the same
+// time, the second waits for the first. If f fails, nothing is stored, and Once returns f's error.
 //
-// name identifies the transaction within the handler: a second call with the same name gets the first one's result. f
-// must use nothing but tx, since a later run skips it, and must not commit or roll back.
+// name identifies the transaction within the handler: a second call with the same name gets the first call's result. f
+// must use nothing but tx, since a later run skips f. It must not commit or roll back.
 //
 // The transaction stays committed if the handler fails afterwards. So f must not write values that the handler has
-// computed in the store: another run may compute others. Once refuses to run after the handler has read and written a
-// key, as Increment and Update do, but it can't know of a write that follows it. Use [AfterCommit] for such values.
+// computed in the bot's store, because another run may compute different values. Use [AfterCommit] for such values.
+// Once refuses to run after the handler has read and written a key, as Increment and Update do. It can't detect a write
+// that comes after the call of Once.
 func Once[T any](c Context, db *DB, name string, f func(tx *sql.Tx) (T, error)) (T, error) {
 	if key, found := drafts.Computed(c); found {
 		var none T
@@ -61,7 +62,7 @@ func once[T any](c Context, db *DB, name string, f func(*sql.Tx) (T, error)) (T,
 		if err != nil {
 			return err
 		}
-		// The first run decodes, too, so that all runs get the same.
+		// The first run decodes the stored result too, so that all runs get the same value.
 		if err := json.Unmarshal([]byte(stored), &result); err != nil {
 			return botnode.Final(fmt.Errorf("botnodesql: %q: can't decode stored result as %T: %w", name, none, err))
 		}
@@ -76,7 +77,8 @@ func once[T any](c Context, db *DB, name string, f func(*sql.Tx) (T, error)) (T,
 	return result, nil
 }
 
-// errEnded: the key is committed without a result, and perhaps with a part of the writes.
+// errEnded is the error after f has ended its transaction itself. The key may then be committed without a result, and
+// with only a part of the writes.
 var errEnded = errors.New("botnodesql: your function must not commit or roll back its transaction")
 
 // run calls f and stores its result.

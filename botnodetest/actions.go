@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/node/lab"
 )
 
-// This file has what a User does.
+// This file has the methods by which a User writes messages, reacts, runs commands and clicks.
 
 // actor returns who acts, and where.
 func (u *User) actor() sim.Interact {
@@ -69,7 +69,8 @@ func (u *User) Autocomplete(command, option, typed string, others map[string]any
 func (u *User) UserCommand(name string, target *User) *Sent {
 	u.c.t.Helper()
 	in := u.actor()
-	in.Name, in.Target = name, sim.ID(target.ID)
+	in.Name = name
+	in.Target = sim.ID(target.ID)
 	return u.c.invoke(fmt.Sprintf("the command %q on %s", name, target.Name), "", in)
 }
 
@@ -85,8 +86,9 @@ func (u *User) MessageCommand(name string, message *Sent) *Sent {
 	return u.c.invoke(fmt.Sprintf("the command %q on %s", name, message.what), "", in)
 }
 
-// Click clicks a button, or chooses values in a menu, by its custom_id or its label. It takes the newest message that
-// has it, but no ephemeral or direct message of another user. After In it looks only in that channel.
+// Click clicks a button, or chooses values in a menu. name is the component's custom_id or its label. Click uses the
+// newest message that has such a component, ignoring other users' ephemeral and direct messages. After [User.In] it
+// looks only in that channel.
 func (u *User) Click(name string, values ...string) *Sent {
 	u.c.t.Helper()
 	by := u.componentActor()

@@ -11,8 +11,9 @@ import (
 	"github.com/botnode/botnode/internal/author/transcript"
 )
 
-// This file has the methods that check the current answer: the one taken last, or else the step's next one.
+// This file has the methods that check the current answer of a Sent.
 
+// current returns the answer that was taken last. If none was taken yet, it takes the next answer.
 func (s *Sent) current() *answer {
 	s.c.t.Helper()
 	if s.last == nil {
@@ -63,7 +64,8 @@ func (s *Sent) Components(names ...string) *Sent {
 	return s.check(fmt.Sprintf("doesn't have the components %q", names), func(a *answer) bool {
 		enabled := slices.DeleteFunc(a.Controls(), func(c transcript.Component) bool { return c.Disabled })
 		return slices.EqualFunc(enabled, names, func(c transcript.Component, name string) bool {
-			return name != "" && (name == c.CustomID || name == c.Label || name == c.Placeholder)
+			matches := name == c.CustomID || name == c.Label || name == c.Placeholder
+			return name != "" && matches
 		})
 	})
 }

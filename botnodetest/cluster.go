@@ -26,13 +26,13 @@ type Cluster struct {
 	logs *logBuffer
 
 	begun    time.Time
-	channels []sim.ID // made by Channel
-	// unregistered says that the bot has commands, and that Discord may not know them yet.
+	channels []sim.ID // the channels that the test has created with Channel
+	// unregistered is set while the bot has commands that Discord may not know yet.
 	unregistered atomic.Bool
 
 	mu       sync.Mutex   // guards what follows
-	shown    []*answer    // the start of the ledger's list, decoded
-	taken    map[int]bool // by index in shown
+	shown    []*answer    // what the bot has shown, decoded from the ledger so far
+	taken    map[int]bool // the indexes in shown of the answers that are taken
 	steps    []line
 	reported bool
 	failed   []string // fatal errors of nodes
@@ -55,10 +55,12 @@ func Start(t testing.TB, bot func() *botnode.Bot, opts ...Option) *Cluster {
 			c.unregistered.Store(len(p.Commands) > 0)
 			return p.Program
 		},
-		// A test says one thing after the other, and would wait each time for events that never come.
+		// Commit each event at once. A test sends one thing after the other, so waiting to fill a batch would only slow
+		// it down.
 		Tune: func(_ string, o *node.Options) { o.Bots[0].Seed.EventDelayMS = new(int64(0)) },
 	}
-	// A test that shortens the time for an answer, or names Discord's own, is about lateness.
+	// Stalls of the machine don't count toward an interaction's age, unless the test is about late answers. Such a test
+	// sets the time for an answer to Discord's real three seconds, or less.
 	o.ExcuseStalls = o.Discord.AckWindow == 0 || o.Discord.AckWindow > interactions.AnswerWindow
 	if c.o.disk {
 		o.Dir = t.TempDir()
@@ -182,8 +184,8 @@ func (c *Cluster) Stop(id string) {
 	}
 }
 
-// Restart starts a killed or stopped node from its stored state, and waits until the node has
-// caught up. It doesn't wait unless a majority of the nodes is up.
+// Restart starts a killed or stopped node from its stored state. If a majority of the nodes is then up, it waits until
+// the node has caught up.
 func (c *Cluster) Restart(id string) {
 	c.t.Helper()
 	ctx, cancel := c.deadline()

@@ -6,7 +6,8 @@ import (
 	"github.com/botnode/botnode/node/lab"
 )
 
-// This file has the methods whose ids are of botnode's own type. Their successors have disgo's, as handlers do.
+// This file has the deprecated methods, whose ids are of botnode's own type. The methods that replace them use disgo's
+// type, as handlers do.
 
 // Guilds returns the guilds that the bot is in.
 //

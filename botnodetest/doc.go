@@ -19,7 +19,7 @@
 // Every step polls for its condition instead of sleeping, and fails the test with a list of what the
 // test and the bot have done; BOTNODETEST_LOG=1 adds the nodes' whole log. Everything stops when the test ends.
 //
-// A killed node is cut off from its peers and from Discord in one instant, like
-// a process under kill -9. But it shares the process of the test: a handler that
-// is running there sees its context end, and is not stopped if it ignores that.
+// A killed node is cut off from its peers and from Discord in one instant, like a process under kill -9. But the node
+// runs inside the test's process. So a handler that is running on it only sees its context end, and keeps running if it
+// ignores that.
 package botnodetest

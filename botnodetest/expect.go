@@ -49,7 +49,8 @@ func containsAll(texts, parts []string) bool {
 func (s *Sent) ExpectModal(name string) *Sent {
 	s.c.t.Helper()
 	return s.take(fmt.Sprintf("the modal %q in response", name), func(a *answer) bool {
-		return a.Kind == sim.ShownModal && (a.Title == name || a.CustomID == name)
+		hasName := a.Title == name || a.CustomID == name
+		return a.Kind == sim.ShownModal && hasName
 	})
 }
 
@@ -67,8 +68,8 @@ func (s *Sent) Answer() string {
 	return s.take("an answer", (*answer).isPosted).last.Content.Content
 }
 
-// ExpectNone waits until everything sent so far has been handled, and fails if there is a new message
-// that no Expect or Answer has taken, neither as it was sent nor after an edit.
+// ExpectNone waits until everything sent so far has been handled. It fails the test if the bot has answered with a new
+// message that no Expect or Answer has taken. A message also counts as taken if a later edit of it was taken.
 func (s *Sent) ExpectNone() {
 	s.c.t.Helper()
 	s.c.Settle()
@@ -120,7 +121,8 @@ func (s *Sent) take(wanted string, match func(*answer) bool) *Sent {
 	case found != nil:
 		s.c.mu.Lock()
 		defer s.c.mu.Unlock()
-		s.c.taken[found.index], s.last = true, found
+		s.c.taken[found.index] = true
+		s.last = found
 	case idle:
 		s.c.fail("%s, although all events have been handled%s", missing, s.instead())
 	default:

@@ -143,13 +143,14 @@ func (c *Cluster) awaitCallbacks() {
 	cancel()
 	c.await(func() bool {
 		return !slices.ContainsFunc(open, func(x *sim.Interacted) bool {
-			callback, _ := x.Callback(noWait) // its type is 0 until it comes
+			callback, _ := x.Callback(noWait) // the type is 0 until the answer comes
 			return callback.Type == 0
 		})
 	})
 }
 
-// interact sends an interaction, and fails the test if no session receives it. details follow what in the report.
+// interact sends an interaction, and fails the test if no session receives it. what and details describe the
+// interaction in the report.
 func (c *Cluster) interact(what, details string, in sim.Interact) *Sent {
 	c.t.Helper()
 	s := c.sendingAs(in.User, what, details)
@@ -169,7 +170,8 @@ func (c *Cluster) interact(what, details string, in sim.Interact) *Sent {
 	s.id = x.ID
 	s.interaction = x
 	s.own = func(a *sim.Shown) bool {
-		return a.Interaction == x.ID || a.Kind == sim.ShownEdit && a.Interaction == 0 && a.Message == in.Message
+		editsClickedMessage := a.Kind == sim.ShownEdit && a.Interaction == 0 && a.Message == in.Message
+		return a.Interaction == x.ID || editsClickedMessage
 	}
 	return s
 }

@@ -96,12 +96,13 @@ func (*logCore) Sync() error { return nil }
 // aboutBot reports whether an entry is about a handler, is a problem with a code, or comes from the bot's own code.
 func aboutBot(e zapcore.Entry, fields []zapcore.Field) bool {
 	return slices.ContainsFunc(fields, func(f zapcore.Field) bool {
-		return f.Key == "handler" || f.Key == "code" && e.Level >= zapcore.WarnLevel
+		isProblem := f.Key == "code" && e.Level >= zapcore.WarnLevel
+		return f.Key == "handler" || isProblem
 	}) || throughSlog()
 }
 
-// throughSlog reports whether the caller logs through package slog, which only the bot's own code does. Nothing in
-// the entry tells a task's line from a node's.
+// throughSlog reports whether the caller logs through package slog, which only the bot's own code does. It looks at the
+// call stack, because nothing in a log entry tells the line of a botnode.Task from a line of the node.
 func throughSlog() bool {
 	var stack [12]uintptr
 	frames := runtime.CallersFrames(stack[:runtime.Callers(0, stack[:])])

@@ -46,10 +46,12 @@ func Latency(d time.Duration) Option {
 }
 
 // Permissions invites the bot with these permissions in addition to those of @everyone, and enables Discord's
-// permission checks for users. In each guild the first of Members, who acts by default, is the owner, and the second
-// is a moderator; both are above the bot. A user who lacks a command's default member permissions can't run it.
+// permission checks for users. In each guild, the first of [Cluster.Users] is the owner, who also acts when a test
+// names no user. The second is a moderator. Both rank above the bot. A user who lacks a command's default member
+// permissions can't run it.
 //
-// Without this option the bot has all permissions, users aren't checked, and each has the permissions of @everyone.
+// Without this option the bot has all permissions, users aren't checked, and each user has the permissions of
+// @everyone.
 func Permissions(p dgo.Permissions) Option {
 	return Discord(func(o *sim.Options) {
 		o.AllRights = false

@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
-// Deny takes permissions from the bot in a channel or in a whole guild, and waits like Settle. Requests that
-// need them get 403. In a guild @everyone loses them, too.
+// Deny takes permissions from the bot in a channel or in a whole guild, and waits like Settle. Requests that need those
+// permissions get 403. If where is a guild, @everyone loses the permissions too.
 //
 //	tb.Deny(channel, dgo.PermissionSendMessages)
 func (c *Cluster) Deny(where ID, p dgo.Permissions) {
@@ -32,7 +32,8 @@ func (c *Cluster) DeleteChannel(channel ID) {
 	c.changed("deleting channel", simID(channel), c.Discord().DeleteChannel(simID(channel)))
 }
 
-// changed fails the test if a change of a guild has failed, and else waits until the bot knows of it.
+// changed is called after a change to a guild. It fails the test if err isn't nil, and else waits until the bot knows
+// of the change.
 func (c *Cluster) changed(doing string, where discord.Snowflake, err error) {
 	c.t.Helper()
 	if err != nil {
@@ -41,9 +42,9 @@ func (c *Cluster) changed(doing string, where discord.Snowflake, err error) {
 	c.Settle()
 }
 
-// Pinged waits like Settle, and returns whom the bot's messages have notified so far, in order: "@everyone",
-// "@here", a role as "<@&ID>", a user as "<@ID>". A mention that allowed_mentions or a missing permission holds
-// back isn't listed, nor is a user who can't see the message.
+// Pinged waits like Settle, and returns whom the bot's messages have notified so far, in order: "@everyone", "@here", a
+// role as "<@&ID>", a user as "<@ID>". It leaves out a mention that allowed_mentions or a missing permission has
+// suppressed, and a user who can't see the message.
 func (c *Cluster) Pinged() (pinged []string) {
 	c.t.Helper()
 	c.Settle()

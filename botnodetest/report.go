@@ -9,13 +9,14 @@ import (
 	"github.com/botnode/botnode/internal/author/transcript"
 )
 
-// wholeLog names the environment variable that puts everything into a report.
+// wholeLog is the environment variable that makes a report complete, with the nodes' whole log.
 const wholeLog = "BOTNODETEST_LOG"
 
 // lastLines is how many steps, answers and lines of the log a short report shows.
 const lastLines = 40
 
-// report tells what the test and the bot have done. It describes the cluster if that isn't in order.
+// report returns the text that explains a failed test: what the test and the bot have done. If the cluster isn't idle,
+// the report also describes the nodes.
 func (c *Cluster) report() string {
 	var b strings.Builder
 	lines := c.timeline()
@@ -60,7 +61,7 @@ func (c *Cluster) timeline() []line {
 	shown := d.Ledger().ShownFrom(0)
 	for i, s := range shown {
 		l := line{at: s.At}
-		if c.logs.all || i >= len(shown)-lastLines { // naming a channel copies its guild
+		if c.logs.all || i >= len(shown)-lastLines { // only for lines that are printed: naming a channel is slow
 			l.text = transcript.Shown(s, transcript.Where(d, s))
 		}
 		lines = append(lines, l)

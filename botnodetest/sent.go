@@ -13,17 +13,17 @@ import (
 	"github.com/botnode/botnode/internal/author/transcript"
 )
 
-// Sent is a message, command or event that was sent to the bot.
+// Sent is a message, command or event that was sent to the bot. Its methods check the bot's answers to it.
 //
-// Its methods that begin with Expect wait for an answer, and take it. Each answer is taken only once, so ten Sents
-// need ten answers. Ephemeral, Embed and the like check the current answer: the one that was taken last. If none was,
-// they take the next.
+// The methods whose names begin with Expect wait for an answer, and take it. Each answer can be taken only once, so ten
+// Sents need ten answers. Ephemeral, Embed and the like check the current answer, which is the one that was taken last.
+// If no answer has been taken yet, they take the next answer.
 type Sent struct {
 	c           *Cluster
 	what, where string                // for failure messages
-	from        int                   // how much the bot had shown earlier
-	own         func(*sim.Shown) bool // reports whether something is an answer
-	last        *answer
+	from        int                   // the length of Cluster.shown when this was sent
+	own         func(*sim.Shown) bool // reports whether a thing that the bot has shown is an answer to this
+	last        *answer               // the current answer
 
 	id, channel discord.Snowflake // ids of the message or interaction, and of a message's channel
 	interaction *sim.Interacted   // nil for a message or an event
@@ -42,17 +42,20 @@ func (c *Cluster) say(what sim.Say) *Sent {
 	c.t.Helper()
 	s := c.sendingAs(what.User, fmt.Sprintf("the message %q", what.Content), "")
 	m, err := c.Discord().Say(what)
-	switch {
-	case err != nil:
+	if err != nil {
 		c.fail("sending %q in channel %d: %v", what.Content, what.Channel, err)
-	case sim.IsForeign(m.Channel): // it can be the target of a message command
-	case m.Delivered == 0 && what.DM:
-		c.fail("the bot didn't receive the message %q: check that its Intents include direct messages", what.Content)
-	case m.Delivered == 0:
+	}
+	// The bot never gets a message in a foreign channel, but such a message can be the target of a message command.
+	if !sim.IsForeign(m.Channel) && m.Delivered == 0 {
+		if what.DM {
+			c.fail("the bot didn't receive the message %q: "+
+				"check that its Intents include direct messages", what.Content)
+		}
 		c.fail("the bot didn't receive the message %q: "+
 			"check that its Intents include guild messages, and that it can view the channel", what.Content)
 	}
-	s.id, s.channel = discord.Snowflake(m.ID), discord.Snowflake(m.Channel)
+	s.id = discord.Snowflake(m.ID)
+	s.channel = discord.Snowflake(m.Channel)
 	s.own = func(a *sim.Shown) bool { return a.Channel == m.Channel }
 	return s
 }
@@ -61,8 +64,8 @@ func (c *Cluster) say(what sim.Say) *Sent {
 // goes to the shard of its guild_id, or to shard 0 if it has none. The test is responsible for
 // making data look like Discord's. Any message of the bot, in any channel, counts as an answer.
 //
-// The simulated guild doesn't change. To change it as well, use Discord().Mutate, which has members
-// join and leave, and more.
+// The simulated guild doesn't change. To change it as well, use Discord().Mutate, which can make members join and
+// leave, among other things.
 func (c *Cluster) Emit(event string, data any) *Sent {
 	c.t.Helper()
 	s := c.sending("the event " + event)
@@ -78,10 +81,11 @@ func (c *Cluster) Emit(event string, data any) *Sent {
 	return s
 }
 
-// sending notes what is about to be sent. Any message of the bot counts as an answer.
+// sending adds what is about to be sent to the report, and returns its Sent. Any message of the bot counts as an
+// answer.
 func (c *Cluster) sending(what string) *Sent { return c.sendingAs(0, what, "") }
 
-// sendingAs is sending for a step of a user, with details for the report.
+// sendingAs is like sending, for something that a user sends. details are added to the report.
 func (c *Cluster) sendingAs(user sim.ID, what, details string) *Sent {
 	if user != 0 {
 		details += " by " + transcript.UserName(c.Discord(), user)
@@ -100,7 +104,7 @@ func (c *Cluster) note(step string) {
 	c.steps = append(c.steps, line{time.Now(), "test: " + strings.TrimPrefix(step, "the ")})
 }
 
-// mustBeMessage fails the test unless the step is a user's message. doing is what the test tried.
+// mustBeMessage fails the test unless s is a user's message. doing describes what the test tried to do with it.
 func (s *Sent) mustBeMessage(doing string) {
 	s.c.t.Helper()
 	if s.channel == 0 {
@@ -121,10 +125,10 @@ func (c *Cluster) Tick(schedule string) *Sent {
 	return s
 }
 
-// Advance moves the clock of all nodes forward: timers and schedules fire in order, and keys
-// expire. It waits for each to finish, except for those due in the last second, so that a test can
-// kill a node at that moment. The change shows in [botnode.Bot.Now], not in time.Now. Any message
-// of the bot, in any channel, counts as an answer.
+// Advance moves the clock of all nodes forward: timers and schedules fire in order, and keys expire. Advance waits for
+// each timer and schedule to finish, except for those due in the last second, so that a test can kill a node at that
+// moment. The change shows in [botnode.Bot.Now], not in time.Now. Any message of the bot, in any channel, counts as an
+// answer.
 func (c *Cluster) Advance(d time.Duration) *Sent {
 	c.t.Helper()
 	s := c.sending(fmt.Sprintf("advancing the clock by %v", d))

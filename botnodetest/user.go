@@ -12,7 +12,8 @@ import (
 	"github.com/botnode/botnode/internal/author/transcript"
 )
 
-// ID is a snowflake.ID of disgo, as handlers and this package return it. The simulator's ids are accepted too.
+// ID is the id of a guild, a channel or a user. It is usually a snowflake.ID of disgo, as handlers and this package
+// return it. The simulator's ids are accepted too.
 type ID interface {
 	String() string
 	Time() time.Time
@@ -30,11 +31,12 @@ type User struct {
 
 	c          *Cluster
 	locale     string
-	channelSet bool // by In, so that clicks and modals keep to Channel
+	channelSet bool // In has chosen Channel, so clicks and modals must happen there
 }
 
-// Member adds a new user to the first guild, and waits like Settle. The member has the permissions of @everyone, and a
-// role with p unless that is 0. The role is below the bot's, and above those of earlier members.
+// Member adds a new user to the first guild, and waits like Settle. The member has the permissions of @everyone. Unless
+// p is 0, the member also gets a role with the permissions p. That role is below the bot's role, and above the roles of
+// earlier members.
 //
 //	mod, spammer := tb.Member(dgo.PermissionBanMembers), tb.Member(0)
 //	mod.Command("ban", map[string]any{"user": spammer}).Expect("Banned.")
@@ -91,7 +93,8 @@ func (c *Cluster) firstGuild() sim.ID {
 	return guilds[0]
 }
 
-// locate returns a channel with its guild, or a guild with its first channel.
+// locate takes the id of a channel or a guild. For a channel it also finds the guild, and for a guild the first
+// channel.
 func (c *Cluster) locate(where sim.ID) (guild, channel snowflake.ID) {
 	c.t.Helper()
 	if guild, isChannel := c.Discord().ChannelGuild(where); isChannel {
@@ -136,7 +139,9 @@ func (u *User) InGroupDM() *User { return u.inForeign(0, sim.GroupDM) }
 
 func (u *User) inForeign(guild, channel sim.ID) *User {
 	there := *u
-	there.Guild, there.Channel, there.channelSet = snowflake.ID(guild), snowflake.ID(channel), true
+	there.Guild = snowflake.ID(guild)
+	there.Channel = snowflake.ID(channel)
+	there.channelSet = true
 	return &there
 }
 
@@ -147,7 +152,7 @@ func (u *User) WithLocale(locale dgo.Locale) *User {
 	return &other
 }
 
-// Above gives the user a role without permissions right above the other's highest, and waits like Settle.
+// Above gives the user a new role, without permissions, right above the highest role of other. It waits like Settle.
 //
 //	admin := tb.Member(dgo.PermissionAdministrator).Above(tb.Bot())
 func (u *User) Above(other *User) *User {
@@ -158,7 +163,7 @@ func (u *User) Above(other *User) *User {
 	return u
 }
 
-// CloseDMs disables the user's direct messages: sending one fails with 403 with code 50007.
+// CloseDMs disables the user's direct messages. Sending one then fails with status 403 and Discord's code 50007.
 func (u *User) CloseDMs() { u.c.Discord().CloseDMs(sim.ID(u.ID)) }
 
 // Mention returns "<@ID>".

@@ -7,10 +7,12 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// timeoutTick is the most that one stall of the process takes from a step's time.
+// timeoutTick is the unit in which a step's timeout is counted. A stall of the process, however long, uses up at most
+// one tick.
 const timeoutTick = 50 * time.Millisecond
 
-// deadline returns the context of a step. Its time is counted in ticks, not read from the clock.
+// deadline returns the context of one step of a test, which ends after the cluster's timeout. That time is counted in
+// ticks, not read from the clock, so that a stalled machine doesn't fail the test.
 func (c *Cluster) deadline() (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	go func() {
@@ -26,7 +28,7 @@ func (c *Cluster) deadline() (context.Context, context.CancelFunc) {
 
 type stepContext struct{ context.Context }
 
-// Err tells a timeout from a cancellation.
+// Err returns context.DeadlineExceeded after the timeout, where the embedded context would return context.Canceled.
 func (c stepContext) Err() error { return context.Cause(c.Context) }
 
 // Wait waits until cond returns true. what describes the condition in the failure message.
@@ -49,11 +51,13 @@ func (c *Cluster) within(cond func() bool) bool {
 	return true
 }
 
-// grace is how many milliseconds to keep waiting after everything has been handled: a goroutine that a handler left
-// running may still answer. They are counted, not read from the clock, so that a stall doesn't use them up.
+// grace is how many milliseconds to keep waiting after everything has been handled, because a goroutine that a handler
+// left running may still answer. The milliseconds are counted as polls, not read from the clock, so that a stall
+// doesn't use them up.
 const grace = 250
 
-// await waits for cond like within, but gives up once the bot has nothing left to do. It reports whether it did.
+// await waits for cond like within, but gives up once the bot has nothing left to do. It returns true if it gave up for
+// that reason.
 func (c *Cluster) await(cond func() bool) (idle bool) {
 	settled := 0
 	c.within(func() bool {

@@ -66,7 +66,7 @@ func (c *Cluster) reaction(event string, message *Sent, user discord.Snowflake, 
 		Remove: event == discord.EventMessageReactionRemove,
 	})
 	if guild, known := c.Discord().ChannelGuild(message.channel); known && errors.Is(err, sim.ErrUnknown) {
-		// The user is made up, or the message is deleted by now: there is only the event.
+		// The user doesn't exist, or the message is deleted by now. Send the event alone, without changing the guild.
 		n, err = c.lab.Emit(event, map[string]any{
 			"guild_id": guild, "channel_id": message.channel, "message_id": message.id, "user_id": user,
 			"emoji": map[string]any{"id": nil, "name": emoji}, "burst": false, "type": 0,

@@ -21,11 +21,11 @@ const (
 	// CloseAbnormal stands for a connection that ended without a close frame;
 	// it is never on the wire.
 	CloseAbnormal CloseCode = 1006
-	// CloseTooBig is a message above the receiver's bound.
+	// CloseTooBig means that a message was larger than the receiver accepts.
 	CloseTooBig CloseCode = 1009
-	// CloseInternalError is a server's fault.
+	// CloseInternalError means that the server has failed.
 	CloseInternalError CloseCode = 1011
-	// CloseServiceRestart is a server that restarts.
+	// CloseServiceRestart means that the server is restarting.
 	CloseServiceRestart CloseCode = 1012
 )
 
@@ -50,13 +50,14 @@ const (
 // Verdict is what the end of a connection means for its session.
 type Verdict int
 
-// The verdicts. The zero value is the safe one: a RESUME of a dead session costs one op 9 and no identify.
+// The verdicts. The zero value, VerdictResume, is the safe guess: a RESUME of a dead session only gets an op 9 in
+// reply, and uses up no IDENTIFY.
 const (
-	// VerdictResume: the session may live, reconnect and RESUME.
+	// VerdictResume means that the session may still be alive: reconnect, and send RESUME.
 	VerdictResume Verdict = iota
-	// VerdictNewSession: the session is gone, a new one may be identified.
+	// VerdictNewSession means that the session is gone: reconnect, and send IDENTIFY.
 	VerdictNewSession
-	// VerdictFatal: reconnecting cannot help until a human changes something.
+	// VerdictFatal means that reconnecting cannot help until a human changes something.
 	VerdictFatal
 )
 
@@ -73,9 +74,9 @@ func (v Verdict) String() string {
 	return "verdict " + strconv.Itoa(int(v))
 }
 
-// Verdict judges a code *received from Discord*. Undocumented codes resume. So do 1000 and 1001, which
-// kill a session only when the client sends them. 4001 means a new session although Discord's table says
-// "reconnect": it is never resumable.
+// Verdict says what a code means when it is *received from Discord*. An undocumented code gives VerdictResume. So do
+// 1000 and 1001, which end a session only when the client sends them. 4001 gives VerdictNewSession, although Discord's
+// table says "reconnect", because the session can never be resumed after it.
 func (c CloseCode) Verdict() Verdict {
 	switch c {
 	case CloseAuthenticationFailed, CloseInvalidShard, CloseShardingRequired,
@@ -87,9 +88,8 @@ func (c CloseCode) Verdict() Verdict {
 	return VerdictResume
 }
 
-// EndsSession tells whether a client that *sends* this code thereby kills its
-// session. Everything else, a plain end of TCP included, leaves it resumable for
-// a few minutes.
+// EndsSession reports whether a client that *sends* this code thereby ends its session. After any other code, or a TCP
+// connection that simply ends, the session can be resumed for a few minutes.
 func (c CloseCode) EndsSession() bool { return c == CloseNormal || c == CloseGoingAway }
 
 // String is the code with its meaning, such as "4004 authentication failed".

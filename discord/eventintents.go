@@ -1,7 +1,7 @@
 package discord
 
-// groups has the intents that bring an event: any of guild for an event in a guild, any of direct for an
-// event in a private channel.
+// groups holds the intents that make Discord send an event. For an event in a guild, any one intent of guild is enough.
+// For an event in a private channel, any one intent of direct is enough.
 type groups struct{ guild, direct Intents }
 
 // eventGroups is the list of events/gateway.mdx, "List of Intents". An event that isn't listed, known or

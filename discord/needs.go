@@ -24,7 +24,8 @@ func (i Intents) Switches() string {
 	return strings.Join(names, "")
 }
 
-// Setting formats the set so that both ParseIntents and ParseIntentsFor with needed read it back.
+// Setting formats the set as the value of a setting. Both ParseIntents and ParseIntentsFor with needed parse the result
+// to the same set.
 func (i Intents) Setting(needed Intents) string {
 	text := i.Short()
 	if without := needed &^ i; i.Has(IntentsDefault) && without != 0 {

@@ -12,8 +12,8 @@ import (
 // "Status Types").
 var statuses = []string{"online", "dnd", "idle", "invisible", "offline"}
 
-// MaxPresence bounds the d of an op 3, in bytes. A payload may have 4,096, and IDENTIFY needs room for the
-// token and other fields beside the presence.
+// MaxPresence is the largest size of a presence (the d of an op 3), in bytes. A gateway payload may have 4,096 bytes,
+// and IDENTIFY needs room for the token and other fields beside the presence.
 const MaxPresence = 3500
 
 // presence is the d of an op 3 (events/gateway-events.mdx, "Update Presence").

@@ -11,9 +11,8 @@ func ShardOf(guild Snowflake, total int) int {
 	return int(uint64(guild>>timestampShift) % uint64(total))
 }
 
-// IdentifyKey is the rate limit bucket of a shard's IDENTIFY: one op 2 in five
-// seconds for each key (events/gateway.mdx, "Max Concurrency"). A concurrency
-// below one counts as one.
+// IdentifyKey returns the rate limit bucket of a shard's IDENTIFY. Discord allows one IDENTIFY in five seconds for each
+// bucket (events/gateway.mdx, "Max Concurrency"). A concurrency below one counts as one.
 func IdentifyKey(shard, maxConcurrency int) int {
 	if maxConcurrency <= 1 {
 		return 0

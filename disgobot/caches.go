@@ -55,7 +55,8 @@ var kindOf = map[gateway.EventType]kinds.Kind{
 func newOverlay(c *botnode.Context, data gateway.EventData) *overlay {
 	t := &overlay{guild: c.Origin().Guild}
 	if kind, ok := kindOf[gateway.EventType(c.Event())]; ok {
-		t.kind, t.before = kind, c.Before()
+		t.kind = kind
+		t.before = c.Before()
 	}
 	switch data.(type) {
 	case gateway.EventGuildCreate:
@@ -115,7 +116,7 @@ func (t *overlay) old(kind kinds.Kind, id snowflake.ID) []byte {
 	return t.before
 }
 
-// replaced notes that the new object has been put in.
+// replaced notes that disgo has put the new object in, so that the overlay stops showing the old one.
 func (t *overlay) replaced(kind kinds.Kind) {
 	if t != nil && t.kind == kind {
 		t.before = nil

@@ -36,22 +36,20 @@ type adapter struct {
 	restOpts []rest.ConfigOpt // for each REST client
 }
 
-// New builds a client as disgo.New does and has b run it: b gets a handler, named "disgo/...", for
-// every event that disgo knows and the intents allow. b may also have handlers of its own.
+// New builds a client as disgo.New does, and makes b run it. b gets a handler, named "disgo/...", for every event that
+// disgo knows and the intents allow. b may also have handlers of its own.
 //
-// The intents are those of the gateway's options, GUILDS if there are none; a
-// client with a shard manager takes b.Intents. Shards and their number are the
-// cluster's configuration, whatever the options say. Caches and the gateway in
-// the options are replaced.
+// The intents come from the gateway's options, and are GUILDS if those name none. A client with a shard manager uses
+// b.Intents. The cluster's configuration decides the shards and their number, whatever the options say. Caches and a
+// gateway in the options are replaced.
 //
-// The REST options apply, except for the API's address and the rate limiter, which are the node's. Those of
+// The REST options apply, except for the API's address and the rate limiter, which are the node's. The options in
 // bot.WithRestClientConfigOpts are added to b.RESTOptions. Without rest.WithDefaultAllowedMentions, b.AllowedMentions
-// decides who is pinged: by default users only, where disgo pings everyone. A client of bot.WithRest or
-// bot.WithRestClient is replaced, with a warning.
+// decides who is pinged. Its default is to ping only users, whereas disgo alone pings everyone who is mentioned. A
+// client that is given with bot.WithRest or bot.WithRestClient is replaced, with a warning.
 //
-// token is the token that the node uses. It may be empty for commands that only talk to a node; the
-// client's ApplicationID is then 0. Until b's node has started, the client's REST calls go to
-// Discord directly.
+// token is the token that the node uses. It may be empty for commands that only talk to a node; the client's
+// ApplicationID is then 0. Until b's node has started, the client's REST calls go to Discord directly.
 func New(b *botnode.Bot, token string, opts ...bot.ConfigOpt) (*bot.Client, error) {
 	config, err := readRESTConfig(opts)
 	if err != nil {

@@ -15,13 +15,13 @@
 //
 // # Guarantees
 //
-//   - Each event reaches the listeners at least once, on one node at a time, in its guild's order.
-//     As for any botnode handler, it is repeated only after a node dies or goes silent, or a call
-//     is refused. It counts as handled when the listeners have returned.
-//   - Calls through event.Client().Rest, or through the event's own response methods, belong to the
-//     event: a repeat creates no message or channel again; the answer to an interaction
-//     counts once; and a node that has lost the event to another sends nothing. If a call was
-//     refused for that reason, the event is handled again, even if the listener ignored the error.
+//   - Each event reaches the listeners at least once, on one node at a time, in its guild's order. As for any botnode
+//     handler, an event is repeated only after a node dies or loses touch with the cluster, or after a call is refused.
+//     The event counts as handled when the listeners have returned.
+//   - Calls through event.Client().Rest, or through the event's own response methods, belong to the event. If the event
+//     is repeated, they create no second message or channel, and an interaction is answered once. A node that has lost
+//     the event to another node sends nothing. If a call was refused for that reason, the event is handled again, even
+//     if the listener ignored the error.
 //   - event.Client().Caches reads this node's replicated caches, also right after
 //     a take-over. Events of updates and deletions carry the old object
 //     (OldMember and the like) as it was before the event.
@@ -30,11 +30,11 @@
 //
 // # Limitations
 //
-//   - Goroutines that a listener starts, and listeners of a client with asynchronous events: the event may count as
-//     handled before they have done anything, so a node failure loses their work. Their calls after the listeners have
-//     returned aren't recognized as repeats.
+//   - An event may count as handled before the goroutines that its listeners started have done anything, so a node
+//     failure loses their work. The same holds for all listeners of a client with asynchronous events. Calls that are
+//     made after the listeners have returned aren't recognized as repeats.
 //   - A client kept in a variable works, but its calls belong to no event.
-//   - Errors and panics of listeners: disgo's listeners return no error, and disgo logs panics. The
+//   - A listener that fails isn't retried: disgo's listeners return no error, and disgo only logs their panics. The
 //     event counts as handled.
 //   - With an EventManager that the program supplies, listeners may run one event at a time,
 //     whatever the guild, as disgo's own manager does. Time spent waiting for other events counts

@@ -70,7 +70,7 @@ func (g *clusterGateway) Status() gateway.Status {
 	return gateway.StatusReady
 }
 
-// Latency implements gateway.Gateway: `botnode status` shows it.
+// Latency implements gateway.Gateway. It is always 0; `botnode status` shows the real latency.
 func (g *clusterGateway) Latency() time.Duration { return 0 }
 
 // Presence implements gateway.Gateway.

@@ -33,7 +33,8 @@ func (c *flat[T]) RemoveIf(cache.FilterFunc[T]) {}
 // All implements cache.Cache.
 func (c *flat[T]) All() iter.Seq[T] { return skipErrors(c.all()) }
 
-// Aliases for embedding: each interface has a method of its own name, which the field would hide.
+// These aliases give the embedded fields other names. Each interface has a method that is named like the interface, and
+// a field of that name would hide the method.
 type (
 	guildsBelow   = cache.GuildCache
 	channelsBelow = cache.ChannelCache
@@ -85,7 +86,7 @@ func (c *guildCache) UnavailableGuildIDs() []snowflake.ID {
 	return guilds
 }
 
-// channel makes channels of all types decodable.
+// channel decodes a guild channel of any type from JSON.
 type channel struct{ discord.GuildChannel }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -109,8 +110,8 @@ func newChannelCache(v *botnode.Cache, t *overlay) cache.ChannelCache {
 	return &channelCache{channelsBelow: cache.NewChannelCache(&channels{v, t}), v: v, t: t}
 }
 
-// Channels implements cache.ChannelCache. disgo's handler of GUILD_DELETE walks
-// every channel of the bot to find the guild's threads; there are none left.
+// Channels implements cache.ChannelCache. It yields nothing during a GUILD_DELETE. disgo's handler of that event walks
+// every channel of the bot to find the guild's threads, and the replicated cache has already removed those.
 func (c *channelCache) Channels() iter.Seq[discord.GuildChannel] {
 	if c.t != nil && c.t.leaving {
 		return func(func(discord.GuildChannel) bool) {}
@@ -145,7 +146,7 @@ func guildChannels(v *botnode.Cache, guild snowflake.ID) iter.Seq[discord.GuildC
 	}
 }
 
-// channels holds channels and threads, which the replicated caches keep apart.
+// channels presents channels and threads as one cache, as disgo expects. The replicated caches keep them apart.
 type channels struct {
 	v *botnode.Cache
 	t *overlay

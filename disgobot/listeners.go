@@ -6,12 +6,12 @@ import (
 	"github.com/disgoorg/disgo/bot"
 )
 
-// listeners is the client's EventManager. disgo's manager dispatches one event at a time, however
-// long the listeners take. So this type keeps a pool of them, one per event in flight, all with the
-// same listeners.
+// listeners is the client's EventManager. disgo's own manager dispatches one event at a time, however long the
+// listeners take. So this type keeps a pool of disgo's managers, one for each event in flight, all with the same
+// listeners.
 type listeners struct {
 	bot.EventManager                                  // the first manager; serves the methods not overridden here
-	first            *manager                         // the same, as a member of the pool
+	first            *manager                         // that same manager, as a member of the pool
 	build            func() (bot.EventManager, error) // builds a manager with the options' listeners
 
 	mu      sync.Mutex // guards what follows
@@ -24,7 +24,7 @@ type manager struct {
 	bot.EventManager
 
 	mu      sync.Mutex // guards applied, since events may share the first manager
-	applied int        // how many of listeners.changes it has
+	applied int        // how many of listeners.changes it has applied
 }
 
 // newListeners returns a pool that starts with the manager first.
@@ -75,8 +75,8 @@ func (l *listeners) take() (m *manager, changes []func(bot.EventManager)) {
 	return m, l.changes
 }
 
-// another builds a manager. It returns nil if the options supply their own, or if the build fails although it
-// succeeded in New.
+// another builds one more manager for the pool. It returns nil if the client's options supply a manager of their own,
+// or if the build fails although it succeeded in New.
 func (l *listeners) another() *manager {
 	made, err := l.build()
 	if err != nil || made == l.EventManager {

@@ -8,7 +8,8 @@ import (
 	"github.com/disgoorg/disgo/rest"
 )
 
-// restConfig is what a client's options say of REST. The fields have the names of those in disgo's configuration.
+// restConfig holds the REST settings among a client's options. Its fields are named like those of disgo's
+// configuration, because readRESTConfig copies them by name.
 type restConfig struct {
 	RestClient           rest.Client
 	RestClientConfigOpts []rest.ClientConfigOpt
@@ -37,7 +38,8 @@ func readRESTConfig[Config any, Option ~func(*Config)](opts []Option) (out restC
 	return out, nil
 }
 
-// warnReplaced warns of a REST client that the author has built: its options can't be read.
+// warnReplaced warns if the author has built a REST client. That client is replaced, and its options can't be read from
+// it.
 func (c restConfig) warnReplaced(client *bot.Client) {
 	if c.Rest != nil || c.RestClient != nil {
 		client.Logger.Warn("disgobot: the REST client set with bot.WithRest or bot.WithRestClient is ignored: " +

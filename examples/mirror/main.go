@@ -89,7 +89,7 @@ func (m *mirror) resume() error {
 
 type writeError struct{ error } // a failed write to the output file
 
-const silence = 40 * time.Second // a live node sends something sooner
+const silence = 40 * time.Second // a live node sends something, if only a keep-alive, within this time
 
 // read copies a node's stream of server-sent events until it breaks off.
 func (m *mirror) read(node string) error {
@@ -118,7 +118,10 @@ func (m *mirror) read(node string) error {
 		text, _ := in.ReadString('\n')
 		return fmt.Errorf("%s %s", res.Status, text)
 	}
-	for id, kind, data := uint64(0), "event", ""; ; {
+	var id uint64
+	kind := "event"
+	data := ""
+	for {
 		line, err := in.ReadBytes('\n')
 		if err != nil {
 			return err // drops a partial block, if any

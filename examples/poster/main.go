@@ -1,8 +1,8 @@
 // Command poster is a bot that posts a numbered tip every morning into the
 // channels that have subscribed by /tips on, until /tips off.
 //
-// Each firing of the schedule takes effect once, whichever node dies. It sends nothing itself, but
-// sets a timer for each channel. So a channel that is deleted, or slow, keeps no other from its tip.
+// Each firing of the schedule takes effect once, whichever node dies. The schedule sends nothing itself, but sets a
+// timer for each channel. So a deleted or slow channel doesn't hold up the tips of other channels.
 package main
 
 import (
@@ -63,7 +63,8 @@ type delivery struct {
 	Text    string
 }
 
-// post sets the timers of the next tip. They commit together with its number.
+// post sets one timer for each subscribed channel, to deliver the next tip. The timers commit together with the tip's
+// number.
 func post(c *botnode.Context, timer botnode.TimerHandle[delivery]) error {
 	n, err := c.KV().Increment("tips", 1)
 	if err != nil {

@@ -83,13 +83,16 @@ func (m message) show(c *botnode.Context) error {
 		stars++
 	}
 	post, err := id(c.KV(), m.post())
-	if err != nil || post == 0 && stars < enough {
+	if err != nil {
 		return err
+	}
+	if post == 0 && stars < enough {
+		return nil
 	}
 	err = m.publish(c, to, post, stars)
 	if botnode.Refused(err) { // the message, the post or the board is deleted, or a permission is missing
 		c.Logger().Info("can't post a starred message", "error", err)
-		return nil // so the star is stored
+		return nil // nil, so that the star is still stored
 	}
 	return err
 }
@@ -120,7 +123,7 @@ func ageRestricted(channel discord.GuildChannel) bool {
 	return false
 }
 
-// publish edits the post, or creates it if that is 0.
+// publish edits the message's post on the board. If post is 0, it creates the post.
 func (m message) publish(c *botnode.Context, to, post snowflake.ID, stars int) error {
 	api, err := c.REST()
 	if err != nil {
