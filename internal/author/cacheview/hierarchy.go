@@ -13,14 +13,14 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// role is what permissions and the hierarchy depend on in a role.
+// role holds the fields of a role that permissions and the hierarchy depend on.
 type role struct {
 	id          snowflake.ID
 	position    int64
 	permissions dgo.Permissions
 }
 
-// above compares two roles. Of two at the same position the older one is higher.
+// above reports whether r ranks above other. Of two roles at the same position, the older role is higher.
 func (r role) above(other role) bool {
 	if r.position != other.position {
 		return r.position > other.position
@@ -35,12 +35,12 @@ func roleOf(c *cache.Cache, guild, id snowflake.ID) (role, error) {
 	}
 	r := role{id: id, position: number(raw, "position"), permissions: bits(raw, "permissions")}
 	if id == guild {
-		r.position = math.MinInt64 // @everyone is the oldest role, and still the lowest
+		r.position = math.MinInt64 // @everyone is the oldest role, but must rank lowest
 	}
 	return r, nil
 }
 
-// rank is what a member's roles amount to.
+// rank sums up a member's roles: the highest role, and the permissions that all of them grant together.
 type rank struct {
 	owner   bool
 	top     role
@@ -65,7 +65,7 @@ func rankOf(c *cache.Cache, m *dgo.Member) (r rank, err error) {
 	for _, id := range m.RoleIDs {
 		has, err := roleOf(c, m.GuildID, id)
 		if err != nil && keepsAll(c, cache.Roles) {
-			continue // it is deleted, and Discord sends no update of its members
+			continue // the role is deleted; Discord sends no update for the members who had it
 		}
 		if err != nil {
 			return r, err
@@ -78,7 +78,7 @@ func rankOf(c *cache.Cache, m *dgo.Member) (r rank, err error) {
 	return r, nil
 }
 
-// keepsAll reports whether the policy of a kind leaves no object out.
+// keepsAll reports whether the cache keeps every object of a kind, so that a missing object doesn't exist.
 func keepsAll(c *cache.Cache, kind cache.Kind) bool {
 	p := c.Policies()[kind]
 	return p.Mode == cache.On && p.Filter == nil
@@ -107,7 +107,10 @@ func Outranks(c *cache.Cache, a, b *dgo.Member) (bool, error) {
 	if a.GuildID != b.GuildID {
 		return false, fmt.Errorf("botnode: can't compare members of different guilds, %d and %d", a.GuildID, b.GuildID)
 	}
-	return a.User.ID != b.User.ID && !lower.owner && (higher.owner || higher.top.above(lower.top)), nil
+	if a.User.ID == b.User.ID || lower.owner {
+		return false, nil
+	}
+	return higher.owner || higher.top.above(lower.top), nil
 }
 
 // OutranksRole reports whether a member is above a role of its guild.
@@ -117,10 +120,13 @@ func OutranksRole(c *cache.Cache, m *dgo.Member, id snowflake.ID) (bool, error) 
 		return false, err
 	}
 	other, err := roleOf(c, m.GuildID, id)
-	return err == nil && (r.owner || r.top.above(other)), err
+	if err != nil {
+		return false, err
+	}
+	return r.owner || r.top.above(other), nil
 }
 
-// missing returns the error for an object that a computation needs.
+// missing returns the error for an object that a computation needs, and that the cache doesn't have.
 func missing(c *cache.Cache, kind cache.Kind, what string, id discord.Snowflake) error {
 	if err := CheckEnabled(c, kind); err != nil {
 		return err

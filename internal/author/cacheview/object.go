@@ -1,5 +1,5 @@
-// Package cacheview reads a bot's caches as the node has them, and decodes what it finds into disgo's
-// types. Walks read in pages: no lock is held while a loop's body runs.
+// Package cacheview reads a bot's caches as the node has them, and decodes what it finds into disgo's types. Its
+// iterators read in pages, so no lock is held while a loop's body runs.
 package cacheview
 
 import (
@@ -56,7 +56,7 @@ func (read Reader) Find(kind cache.Kind, query func(*cache.Cache) ([]byte, bool)
 	return raw, err
 }
 
-// Compute runs a function that reads several objects, which are then of one moment.
+// Compute runs a function that reads several objects. The caches can't change meanwhile, so the objects are consistent.
 func Compute[T any](read Reader, f func(*cache.Cache) (T, error)) (out T, err error) {
 	if readErr := read(func(c *cache.Cache) { out, err = f(c) }); readErr != nil {
 		return out, readErr
@@ -98,7 +98,7 @@ func Channel(guild snowflake.ID, raw []byte) (dgo.GuildChannel, error) {
 	return dgo.ApplyGuildIDToChannel(ch, guild), nil
 }
 
-// Member decodes a member and its user, which are cached separately.
+// Member decodes a member from raw and its user from about. The two are cached separately, and about may be nil.
 func Member(guild, user snowflake.ID, raw, about []byte) (m dgo.Member, err error) {
 	if err := Decode(cache.Members, raw, &m); err != nil {
 		return m, err

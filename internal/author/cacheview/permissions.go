@@ -52,7 +52,8 @@ func Permissions(c *cache.Cache, m *dgo.Member, channel discord.Snowflake, now t
 	if channel == 0 {
 		return p, nil
 	}
-	if number(raw, "flags")&obfuscatedFlag != 0 { // its overwrites are placeholders
+	// A channel that is hidden from the bot has only placeholders as its overwrites.
+	if number(raw, "flags")&obfuscatedFlag != 0 {
 		if c.SelfID() == discord.Snowflake(m.User.ID) {
 			return 0, nil
 		}
@@ -61,7 +62,7 @@ func Permissions(c *cache.Cache, m *dgo.Member, channel discord.Snowflake, now t
 	return implied(p, dgo.ChannelType(number(raw, "type")), thread), nil
 }
 
-// governing returns the channel whose overwrites apply in a channel or a thread.
+// governing returns the channel whose permission overwrites apply: the channel itself, or the parent of a thread.
 func governing(c *cache.Cache, guild, channel discord.Snowflake) (raw []byte, thread bool, err error) {
 	raw, thread = c.Object(cache.Threads, cache.Ref{Group: guild, ID: channel})
 	if thread {
@@ -78,7 +79,8 @@ func governing(c *cache.Cache, guild, channel discord.Snowflake) (raw []byte, th
 func overwritten(p dgo.Permissions, m *dgo.Member, overwrites []byte) dgo.Permissions {
 	var everyone, roles, own struct{ allow, deny dgo.Permissions }
 	_ = jsonscan.Elements(overwrites, func(o []byte) bool {
-		id, to := idOf(o), &roles
+		id := idOf(o)
+		to := &roles
 		switch {
 		case id == m.GuildID:
 			to = &everyone
@@ -97,7 +99,7 @@ func overwritten(p dgo.Permissions, m *dgo.Member, overwrites []byte) dgo.Permis
 	return p &^ dgo.PermissionAdministrator // only a role can grant it
 }
 
-// implied takes away the permissions that are useless without another one.
+// implied applies Discord's implicit denials: it takes away each permission that depends on one that p lacks.
 func implied(p dgo.Permissions, kind dgo.ChannelType, thread bool) dgo.Permissions {
 	if !p.Has(dgo.PermissionViewChannel) {
 		return 0

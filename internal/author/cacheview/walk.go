@@ -116,7 +116,10 @@ func List[T any](read Reader, kind cache.Kind, group snowflake.ID, fix func(*T))
 func Filter(seq iter.Seq2[Item, error], want func(Item) bool) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
 		for x, err := range seq {
-			if (err != nil || want(x)) && !yield(x, err) {
+			if err == nil && !want(x) {
+				continue
+			}
+			if !yield(x, err) {
 				return
 			}
 		}

@@ -28,7 +28,8 @@ type Node interface {
 	View(f func(*fsm.State)) uint64
 }
 
-// errRestored ends the wait for an answer whose session or whose entries may be gone.
+// errRestored ends the wait for an answer after a backup has been restored. The session that was asked, or the journal
+// entries with its answer, may be gone.
 var errRestored = errors.New("botnode: the member list is incomplete: " +
 	"a backup was restored during the request; repeat it")
 
@@ -81,17 +82,17 @@ func Collect(ctx context.Context, n Node, bot string, ask func(nonce string) err
 	}
 }
 
-// answer is what has arrived of one request's answer.
+// answer collects the chunks that have arrived for one request.
 type answer struct {
 	nonce   string
 	retry   time.Duration // the wait that Discord has asked for, or 0
 	pos     uint64        // the last journal entry that was read
 	seen    map[int]bool  // the indexes of the chunks so far
-	total   int           // chunks in all; 0 until the first one arrives
+	total   int           // how many chunks there are; 0 until the first one arrives
 	members []dgo.Member
 }
 
-// read takes the journal's new entries. It decodes them outside of the state's lock.
+// read adds the chunks among the journal's new entries. It decodes them outside of the state's lock.
 func (a *answer) read(n Node, bot string) error {
 	var found []*fsm.Entry
 	gone := false
@@ -115,7 +116,7 @@ func (a *answer) read(n Node, bot string) error {
 	return nil
 }
 
-// add takes a chunk or a rate limit, if it belongs to this request.
+// add records a chunk or a rate limit, if it belongs to this request.
 func (a *answer) add(e *fsm.Entry) error {
 	var chunk struct {
 		RetryAfter float64 `json:"retry_after"`

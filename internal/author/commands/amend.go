@@ -11,8 +11,8 @@ import (
 // This file changes copies of definitions. It uses reflection, since disgo has some twenty types for commands, options
 // and choices, whose fields have the same names.
 
-// Restrict returns a command that Discord offers only to members with the permissions, and only in guilds if guildOnly
-// is set. What the definition says about either stays.
+// Restrict returns a command that Discord offers only to members with the permissions p, and only in guilds if
+// guildOnly is set. If def already sets its permissions or its contexts, that setting is kept.
 func Restrict(def dgo.ApplicationCommandCreate, p dgo.Permissions, guildOnly bool) dgo.ApplicationCommandCreate {
 	v := copyOf(reflect.ValueOf(def))
 	if f := v.FieldByName("DefaultMemberPermissions"); p != 0 && f.IsZero() {
@@ -24,8 +24,9 @@ func Restrict(def dgo.ApplicationCommandCreate, p dgo.Permissions, guildOnly boo
 	return v.Interface().(dgo.ApplicationCommandCreate)
 }
 
-// ForUserInstalls returns a command that Discord offers for both kinds of install, everywhere. What the definition
-// says about either stays (interactions/application-commands.mdx, "Contexts").
+// ForUserInstalls returns a command that Discord offers for both guild installs and user installs, in guilds and in all
+// direct messages. If def already sets its kinds of install or its contexts, that setting is kept
+// (interactions/application-commands.mdx, "Contexts").
 func ForUserInstalls(def dgo.ApplicationCommandCreate) dgo.ApplicationCommandCreate {
 	v := copyOf(reflect.ValueOf(def))
 	setDefault(v, "IntegrationTypes",
@@ -59,8 +60,8 @@ type Translation struct {
 	Texts  map[string]string
 }
 
-// Translate returns a command or an option with translations, down to its choices. Those that it has already stay.
-// Of two translations of a text the later one is used.
+// Translate returns a command or an option with translations added, down to its choices. Translations that def already
+// has are kept. If all has two translations of a text into one language, the later one is used.
 func Translate[T any](def T, all []Translation) T {
 	if len(all) == 0 {
 		return def
@@ -101,7 +102,7 @@ func withTranslations(have map[dgo.Locale]string, text string, all []Translation
 	return out
 }
 
-// copyOf returns a copy that can be changed of the struct in v, which may be behind an interface or a pointer.
+// copyOf returns a modifiable copy of the struct in v. The struct may be behind an interface or a pointer.
 func copyOf(v reflect.Value) reflect.Value {
 	for v.Kind() != reflect.Struct {
 		v = v.Elem()

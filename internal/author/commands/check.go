@@ -32,11 +32,11 @@ var maxCommands = map[dgo.ApplicationCommandType]int{
 	dgo.ApplicationCommandTypePrimaryEntryPoint: 1,
 }
 
-// commandName matches the names that Discord accepts for slash commands and options. Case is checked apart.
+// commandName matches the names that Discord accepts for slash commands and options. Lower case is checked separately.
 var commandName = regexp.MustCompile(`^[-_'\p{L}\p{N}\p{Devanagari}\p{Thai}]{1,32}$`)
 
-// Check refuses a command that lacks its function, or that Discord would reject beside those that are
-// defined already. One invalid command would fail the registration of all.
+// Check returns an error if a command lacks its function, or if Discord would reject it in addition to the commands
+// that are defined already. One invalid command would fail the registration of all commands.
 func Check(def dgo.ApplicationCommandCreate, hasFunction bool, defined []dgo.ApplicationCommandCreate) error {
 	name := def.CommandName()
 	if name == "" {
@@ -145,8 +145,8 @@ func (d definition) checkTexts(what string) error {
 	return nil
 }
 
-// size counts as Discord does for maxSize: each text in its longest language. Numbers are left out, since Discord
-// doesn't say how it counts them.
+// size returns the characters that count toward maxSize. Like Discord, it counts each text in its longest language.
+// Numbers are left out, since Discord doesn't say how it counts them.
 func (d definition) size() int {
 	value, _ := d.Value.(string)
 	size := longest(d.Name, d.Names) + longest(d.Description, d.Descriptions) + utf8.RuneCountInString(value)

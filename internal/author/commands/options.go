@@ -32,7 +32,7 @@ func checkOptions(of string, options []definition) error {
 	return nil
 }
 
-// checkPosition checks an option against those before it, which are valid.
+// checkPosition checks an option against the options before it, which are already known to be valid.
 func (d definition) checkPosition(of string, before []definition) error {
 	if slices.ContainsFunc(d.Options, definition.isSubcommand) && d.Type == dgo.ApplicationCommandOptionTypeSubCommand {
 		return fmt.Errorf("botnode: subcommand %s %s can't have subcommands: make it a subcommand group", of, d.Name)

@@ -49,8 +49,10 @@ func isRefusal(err error) bool {
 // inaccessible reports whether the bot has no access to the request's target (403 or 404).
 func inaccessible(err error) bool {
 	var no *disgorest.Error
-	return errors.As(err, &no) && no.Response != nil &&
-		(no.Response.StatusCode == http.StatusForbidden || no.Response.StatusCode == http.StatusNotFound)
+	if !errors.As(err, &no) || no.Response == nil {
+		return false
+	}
+	return no.Response.StatusCode == http.StatusForbidden || no.Response.StatusCode == http.StatusNotFound
 }
 
 // fieldErrors lists the errors of a form's fields (reference.mdx, "Error Messages"). List elements

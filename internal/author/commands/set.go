@@ -15,7 +15,7 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 )
 
-// commandSet is the commands of the program in one scope.
+// commandSet holds the program's commands in one scope, which is either "global" or a guild's id.
 type commandSet struct {
 	client disgorest.Rest
 	app    snowflake.ID
@@ -23,8 +23,9 @@ type commandSet struct {
 	defs   []dgo.ApplicationCommandCreate
 }
 
-// register syncs the scope's commands and returns the fingerprint to store: stored if they were in sync already, or ""
-// if the program has none in the scope.
+// register brings the scope's commands at Discord in line with the program's. stored is the fingerprint of the last
+// registration. The result is the fingerprint to store: stored itself if nothing had to change, or "" if the program
+// has no commands in the scope.
 func (s commandSet) register(ctx context.Context, stored string) (string, error) {
 	hash, err := hashOf(s.app, s.defs)
 	if err != nil {
@@ -64,8 +65,8 @@ func (s commandSet) foreign(c registeredCommand) bool {
 	})
 }
 
-// fingerprint hashes the definitions and the commands that Discord created from them. A command that is deleted,
-// recreated or edited at Discord changes the ids or versions.
+// fingerprint combines the hash of the definitions with the ids and versions of the commands that Discord has. If
+// somebody deletes, recreates or edits a command at Discord, its id or version changes, and so does the fingerprint.
 func (s commandSet) fingerprint(hash string, has []registeredCommand) string {
 	var made []string
 	for _, c := range has {
@@ -114,7 +115,7 @@ func (c *registeredCommand) UnmarshalJSON(b []byte) error {
 	return json.Unmarshal(b, &c.fields)
 }
 
-// definition returns the command as it is sent to Discord: without what Discord adds.
+// definition returns the command without the fields that Discord adds, so that it can be sent back to Discord.
 func (c registeredCommand) definition() map[string]json.RawMessage {
 	out := make(map[string]json.RawMessage)
 	for key, value := range c.fields {

@@ -1,5 +1,6 @@
-// Package commands keeps the commands registered at Discord in sync with the program's. Every leader does
-// this, so it survives any node's death. Only one acts at a time: a deposed leader's writes are refused.
+// Package commands keeps the commands that are registered at Discord in sync with the program's. Whichever node is the
+// leader does this, so the work survives any node's death. Only one node acts at a time, because a deposed leader's
+// writes are refused.
 package commands
 
 import (
@@ -80,7 +81,7 @@ func (s *Syncer) Run(ctx context.Context) {
 		case err == nil:
 			s.Node.Tell(s.Bot, api.Problem{Code: notRegistered})
 			retry = registerRetry
-		case errors.Is(err, shard.ErrNotFresh): // a new leader isn't for a moment
+		case errors.Is(err, shard.ErrNotFresh): // normal for a moment after an election
 			wait = registerNotFresh
 		case ctx.Err() == nil:
 			wait = retry
@@ -107,8 +108,8 @@ func (s *Syncer) api() (addr string) {
 	return addr
 }
 
-// awaitChange returns when the commands need another check: after wait, if it is positive, when the
-// bot has joined one of s.Guilds, or when the API address differs from api.
+// awaitChange returns when the commands need another check. That is after wait, if wait is positive, or when the bot
+// has joined one of s.Guilds, or when the API address differs from api. before is an earlier result of joined.
 func (s *Syncer) awaitChange(ctx context.Context, before map[snowflake.ID]string, api string, wait time.Duration) {
 	var again <-chan time.Time
 	if wait > 0 {
@@ -136,8 +137,8 @@ func (s *Syncer) awaitChange(ctx context.Context, before map[snowflake.ID]string
 	}
 }
 
-// joined returns the bot's join time for each of s.Guilds, or "" if the bot isn't in the guild. A
-// guild loses its commands when it removes the bot.
+// joined returns, for each of s.Guilds, a text with the time at which the bot joined it, or "" if the bot isn't in the
+// guild. A change of that text matters, because a guild loses its commands when it removes the bot.
 func (s *Syncer) joined() map[snowflake.ID]string {
 	if len(s.Guilds) == 0 {
 		return nil

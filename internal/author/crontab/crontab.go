@@ -12,15 +12,15 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// Times are the moments at which an expression is due. When the zone's clock is changed:
+// Times are the moments at which an expression is due. When the zone's clock is changed for summer time:
 //
-//   - an expression for every hour goes by the clock as it reads, and so keeps its pace;
-//   - any other is due once for each of its times: at the first of two equal times, and at the moment of the change
-//     for those that the clock skips.
+//   - An expression that matches every hour follows the clock as it reads, and so keeps its pace.
+//   - Any other expression is due once for each of its times. A time that the clock shows twice is due the first time.
+//     A time that the clock skips is due at the moment of the change.
 type Times struct {
-	clock cron.Schedule  // in UTC, which stands for the zone's clock
+	clock cron.Schedule  // matches readings of the zone's clock, written as times in UTC
 	zone  *time.Location // nil if clock needs no mapping
-	once  bool           // the expression names some hours only
+	once  bool           // the expression names only some hours
 }
 
 const allHours = 1<<24 - 1
@@ -37,7 +37,7 @@ func Parse(spec string) (*Times, error) {
 	}
 	t := &Times{clock: s}
 	if fields, ok := s.(*cron.SpecSchedule); ok {
-		if fields.Location != time.Local { // the nodes' own zones may differ
+		if fields.Location != time.Local { // never use the local zone: it may differ between nodes
 			t.zone = fields.Location
 		}
 		t.once = fields.Hour&allHours != allHours
@@ -96,9 +96,10 @@ func (t *Times) next(after time.Time) time.Time {
 			return at
 		}
 		if t.once && due.Before(t.reading(end)) {
-			return end // the clock skips it
+			return end // the clock skips this time
 		}
-		in, from = end, t.reading(end).Add(-1)
+		in = end
+		from = t.reading(end).Add(-1)
 	}
 }
 
@@ -112,7 +113,7 @@ func (t *Times) reading(at time.Time) time.Time {
 func (t *Times) period(at time.Time) (start, end time.Time) {
 	start, end = at.In(t.zone).ZoneBounds()
 	if !end.IsZero() && !end.After(at) {
-		end = end.Add(24 * time.Hour) // ZoneBounds takes a leap year for 365 days where it computes from a rule
+		end = end.Add(24 * time.Hour) // where ZoneBounds computes from a rule, it gives a leap year 365 days
 	}
 	return start, end
 }

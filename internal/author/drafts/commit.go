@@ -10,8 +10,8 @@ import (
 // maxRecomputes bounds how often a transaction's updates are recomputed before its handler runs again.
 const maxRecomputes = 100
 
-// settle waits until the transactions that must commit before t have done so, and returns what t commits. It returns
-// false if the handler has to run again.
+// settle waits until the transactions that must commit before t have done so, and returns the outcome that t commits.
+// It returns false if the handler has to run again.
 func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 	stop := t.startDelayTimer(ctx)
 	defer stop()
@@ -19,7 +19,7 @@ func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 	defer wait.end()
 	for tries := 0; ; {
 		changed := t.d.changed()
-		out, first, ok := t.prepareCommit()
+		out, first, ok := t.prepareCommit() // first is a transaction that t has to wait for
 		switch {
 		case ok:
 			return out, true
@@ -68,9 +68,10 @@ func (t *Txn) prepareCommit() (out shard.Outcome, first *predecessor, ok bool) {
 		return out, &predecessor{txn: blocker, left: blocker.left}, false
 	}
 	out = shard.Outcome{Again: t.afterConflict, End: t.end}
-	from := len(t.ranges) > 0 && d.rules() >= fsm.RulesRanges
+	withLowerBounds := len(t.ranges) > 0 && d.rules() >= fsm.RulesRanges
 	d.state(func(b *fsm.Bot) {
-		out.Ranges, ok = t.rangeChecksums(b, from), d.unchanged(b, t, func(string) bool { return false })
+		out.Ranges = t.rangeChecksums(b, withLowerBounds)
+		ok = d.unchanged(b, t, func(string) bool { return false })
 		for _, key := range t.keys() {
 			was, depends := t.readOf(key)
 			if !depends {
@@ -117,7 +118,8 @@ func (t *Txn) recompute() (ok bool) {
 	defer t.d.mu.Unlock()
 	t.d.drop(t)
 	restored := t.generation != t.d.current
-	if restored || !t.readsValid() || (len(t.updateReads) > 0 && len(t.ranges) > 0) {
+	mixesUpdatesAndRanges := len(t.updateReads) > 0 && len(t.ranges) > 0
+	if restored || !t.readsValid() || mixesUpdatesAndRanges {
 		return false
 	}
 	if len(t.updateReads) == 0 {

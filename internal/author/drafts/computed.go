@@ -15,8 +15,8 @@ func (t *Txn) WithContext(ctx context.Context) context.Context {
 	return context.WithValue(ctx, txnKey{}, t)
 }
 
-// Computed returns a key of the program that the handler of ctx has both read and written in this run, as Increment
-// and Update do. Another run may compute another value for it.
+// Computed returns one of the program's keys that the handler of ctx has both read and written in this run, as
+// Increment and Update do. Another run of the handler may compute a different value for such a key.
 func Computed(ctx context.Context) (key string, found bool) {
 	t, ok := ctx.Value(txnKey{}).(*Txn)
 	if !ok {
@@ -27,7 +27,8 @@ func Computed(ctx context.Context) (key string, found bool) {
 	for _, key := range t.order {
 		_, read := t.reads[key]
 		_, updated := t.updateReads[key]
-		if (read || updated) && !strings.HasPrefix(key, fsm.ReservedPrefix) {
+		wasRead := read || updated
+		if wasRead && !strings.HasPrefix(key, fsm.ReservedPrefix) {
 			return key, true
 		}
 	}

@@ -26,12 +26,13 @@ func (t *Txn) Range(r fsm.KVRange, reverse bool) iter.Seq2[string, []byte] {
 	}
 }
 
-// cursor is one loop over a range.
+// cursor is the state of one loop over a range of keys. It merges three sources: the committed keys, the keys that
+// other transactions are about to commit, and the handler's own writes.
 type cursor struct {
 	t       *Txn
 	whole   fsm.KVRange
 	reverse bool
-	// own is a copy of the handler's writes. A loop that saw its own writes might never end.
+	// own is a copy of the handler's writes from before the loop. A loop that saw the keys it adds might never end.
 	own     writeSet
 	ownKeys keySet
 	last    string     // the key of the last step, "" before the first
@@ -54,9 +55,10 @@ func (t *Txn) newCursor(r fsm.KVRange, reverse bool) *cursor {
 	return c
 }
 
-// step goes to the next key that may exist, and returns what it holds without the handler's writes.
+// step advances to the next key that may exist, and returns what that key holds without the handler's writes.
 func (c *cursor) step() (key string, was observed, ok bool) {
-	t, d := c.t, c.t.d
+	t := c.t
+	d := t.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if c.last == "" && t.running && d.ensureQueued(t) {
@@ -73,10 +75,11 @@ func (c *cursor) step() (key string, was observed, ok bool) {
 	return key, was, key != ""
 }
 
-// next returns the nearest key that is committed, has a queue or is written by the handler, and its committed item.
-// The key is empty at the end of the range.
+// next returns the nearest key after c.last that is committed, has a queue or is written by the handler. It also
+// returns that key's committed item. The key is empty at the end of the range.
 func (c *cursor) next() (next string, committed item) {
-	t, rest := c.t, c.whole
+	t := c.t
+	rest := c.whole
 	switch {
 	case c.last != "" && c.reverse:
 		rest.To = c.last
@@ -89,7 +92,8 @@ func (c *cursor) next() (next string, committed item) {
 		}
 		for key, i := range b.KVWalk(rest, c.reverse) {
 			if key != c.last {
-				next, committed = key, itemFrom(key, i)
+				next = key
+				committed = itemFrom(key, i)
 				break
 			}
 		}
@@ -99,7 +103,7 @@ func (c *cursor) next() (next string, committed item) {
 			if key == c.last {
 				continue
 			}
-			if next == "" || key != next && (key > next) == c.reverse {
+			if next == "" || c.comesBefore(key, next) {
 				next = key
 				committed = item{}
 			}
@@ -109,15 +113,23 @@ func (c *cursor) next() (next string, committed item) {
 	return next, committed
 }
 
-// observe returns what a key holds for the transaction. A key that no other transaction uses gets no queue: a range
-// may have very many.
+// comesBefore reports whether the loop reaches key a before key b.
+func (c *cursor) comesBefore(a, b string) bool {
+	if c.reverse {
+		return a > b
+	}
+	return a < b
+}
+
+// observe returns what a key holds for the transaction. A key that no other transaction uses gets no queue, because a
+// range may have very many keys.
 func (c *cursor) observe(key string, committed item) observed {
 	t := c.t
 	if was, again := t.readOf(key); again {
 		return was
 	}
 	if t.running && t.d.trackKey(t, key) {
-		t.rev = math.MaxUint64 // a draft may be withdrawn without a new revision
+		t.rev = math.MaxUint64 // never trust the revision: a draft can be withdrawn without a new one
 		return t.baseItem(key)
 	}
 	return t.d.observe(committed)

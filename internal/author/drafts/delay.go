@@ -18,8 +18,8 @@ type delayHook struct {
 	delayed func(context.Context)
 }
 
-// OnDelay calls delayed on a new goroutine if the commit still waits for other transactions after d. It is for
-// handlers whose user sees nothing before the commit.
+// OnDelay calls delayed on a new goroutine if the commit still waits for other transactions after d. It is for handlers
+// whose user sees no answer before the commit.
 func (t *Txn) OnDelay(d time.Duration, delayed func(context.Context)) {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
@@ -36,6 +36,6 @@ func (t *Txn) startDelayTimer(ctx context.Context) (stop func()) {
 	return func() { timer.Stop() }
 }
 
-// blockLimit returns how long a running transaction may hold up the commits behind it. A rerun gets time enough to
-// finish.
+// blockLimit returns how long a running transaction may hold up the commits behind it. A handler whose earlier run was
+// discarded gets twice as long as that run took, up to maxBlockLimit, so that it can finish this time.
 func (t *Txn) blockLimit() time.Duration { return max(t.d.blockLimit, min(2*t.wasted, maxBlockLimit)) }

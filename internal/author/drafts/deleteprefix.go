@@ -20,7 +20,8 @@ func (v *writeSet) written(key string) (fsm.KVChange, bool) {
 	return w, written
 }
 
-// deletePrefix deletes a prefix in the write set, and passes that on to the transactions behind. It reads nothing.
+// deletePrefix records the deletion of a prefix in the write set, and shows it to the transactions behind t. It reads
+// nothing.
 func (t *Txn) deletePrefix(prefix string) {
 	if t.d.ensureQueued(t) {
 		t.d.moveToBack(t)
@@ -35,8 +36,9 @@ func (t *Txn) deletePrefix(prefix string) {
 	t.d.refreshAll(t)
 }
 
-// trackKey reports whether a key that t lists has a queue, and creates one if another transaction has deleted the
-// key's prefix. Otherwise a list and a deletion wouldn't see each other, since neither names its keys.
+// trackKey is called for a key that t reads in a range, and reports whether the key has a queue. It creates a queue if
+// another transaction has deleted the key's prefix. Without that queue the range read and the deletion wouldn't notice
+// each other, since neither names its keys.
 func (d *Drafts) trackKey(t *Txn, key string) bool {
 	d.dropAppliedDeletes(key)
 	deletes := func(o *Txn) bool { return o != t && o.deletesPrefixOf(key) }
@@ -46,7 +48,7 @@ func (d *Drafts) trackKey(t *Txn, key string) bool {
 	return d.queues[key] != nil
 }
 
-// trackListed is trackKey for all keys that t has listed.
+// trackListed calls trackKey for each key that t has read in a range.
 func (d *Drafts) trackListed(t *Txn) {
 	if !slices.ContainsFunc(d.rangeTxns, func(o *Txn) bool { return len(o.deletedPrefixes) > 0 }) {
 		return
@@ -58,8 +60,8 @@ func (d *Drafts) trackListed(t *Txn) {
 	}
 }
 
-// dropAppliedDeletes removes the transactions that have deleted a prefix of a key, once this node has applied that.
-// They would hide what has been written since.
+// dropAppliedDeletes removes the transactions that have deleted a prefix of key, once this node has applied their
+// commits. If they stayed, they would hide what has been written under the prefix since.
 func (d *Drafts) dropAppliedDeletes(key string) {
 	var applied []*Txn
 	for _, t := range d.rangeTxns {

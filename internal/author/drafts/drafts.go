@@ -1,7 +1,10 @@
 // Package drafts lets a node's handlers use the keys of a bot's store concurrently. Each run of a handler is an
-// optimistic transaction ([Txn]). The package runs the handlers, keeps their reads and writes until they are
-// committed, and predicts the order of the commits. It decides nothing: the log does. docs/design/store.md gives the
-// reasons.
+// optimistic transaction ([Txn]). A draft is what such a transaction has read and written, but not yet committed.
+//
+// The package runs the handlers, keeps their drafts, and predicts the order of the commits. For that, each key has a
+// queue of the transactions that use it. A transaction is "queued" while it has a place in the predicted order. The
+// prediction decides nothing: the Raft log checks each commit, and a wrong prediction only costs a rerun of a handler.
+// docs/design/store.md gives the reasons.
 package drafts
 
 import (
@@ -15,17 +18,17 @@ import (
 // blockLimit is how long a running handler may hold up the commits of the handlers behind it.
 const blockLimit = 5 * time.Second
 
-// Drafts are the uncommitted reads and writes of this node's handlers in a bot's store, in their planned commit
-// order. Each handler reads what those before it wrote, so any number of handlers can increment one key while their
+// Drafts are the uncommitted reads and writes of this node's handlers in a bot's store, in their planned commit order.
+// Each handler reads what the handlers before it wrote, so any number of handlers can increment one key while their
 // requests to Discord are in flight.
 //
-// The order is only a forecast: the log knows nothing of drafts, and checks each commit by the versions that it read.
-// A transaction whose reads prove stale leaves the order, along with all transactions that built on it.
+// The order is only a forecast: the log knows nothing of drafts, and checks each commit by the versions that it read. A
+// transaction whose reads prove stale leaves the order, along with all transactions that have read its writes.
 type Drafts struct {
-	state      func(f func(*fsm.Bot)) // shows the state of this node
+	state      func(f func(*fsm.Bot)) // calls f with the state of this node
 	changed    func() <-chan struct{} // closed at the next change of the state
 	rules      func() uint64          // the rules in force
-	generation func() uint64          // of the state
+	generation func() uint64          // the state's generation, which each restore changes
 	now        func() time.Time
 	wall       func() time.Time // the clock by which keys expire
 	blockLimit time.Duration    // blockLimit, except in tests
@@ -38,8 +41,8 @@ type Drafts struct {
 	locks   map[string]*keyLock // locks in use
 	ended   []*Txn              // committed, and perhaps not applied here yet
 	reruns  reruns
-	// rangeTxns are the transactions that have listed or deleted ranges. They join every new queue whose key is in
-	// one.
+	// rangeTxns are the transactions that have read a range or deleted a prefix. When a queue is created for a key in
+	// that range or under that prefix, they join it.
 	rangeTxns []*Txn
 }
 
@@ -134,13 +137,13 @@ func (d *Drafts) newKeyQueue(key string) *keyQueue {
 	return q
 }
 
-// overtaken reports whether a queue has transactions whose position is behind that of t.
+// overtaken reports whether a queue has transactions that come after t in the commit order.
 func (d *Drafts) overtaken(t *Txn, q *keyQueue) bool {
 	return t.seq < d.last && slices.ContainsFunc(q.items, func(s queueItem) bool { return s.txn.rank() > t.seq })
 }
 
 // access prepares a key's queue for a transaction that is about to use the key. The transaction goes to the end of the
-// queue, unless others have built on it.
+// queue, unless other transactions depend on it.
 func (d *Drafts) access(t *Txn, key string) {
 	d.sync(key)
 	if !d.ensureQueued(t) {
@@ -152,14 +155,19 @@ func (d *Drafts) access(t *Txn, key string) {
 	d.join(t, key)
 }
 
-// ensureQueued reports whether a transaction is queued. A transaction that first uses the store after its first
-// request is enqueued now, since a conflict can no longer be resolved by a cheap rerun without requests.
+// ensureQueued reports whether a transaction is queued. A transaction is normally enqueued by its first request to
+// Discord. If it hadn't used the store by then, it is enqueued now, because a conflict can no longer be resolved by a
+// cheap rerun without requests.
 func (d *Drafts) ensureQueued(t *Txn) bool {
-	return t.queued || t.running && t.sent && t.empty() && d.enqueue(t)
+	if t.queued {
+		return true
+	}
+	firstUseAfterRequest := t.running && t.sent && t.empty()
+	return firstUseAfterRequest && d.enqueue(t)
 }
 
-// moveToBack moves a transaction behind all others, unless some have built on it. It reports whether the transaction
-// is queued.
+// moveToBack moves a transaction behind all others, unless some of them depend on it. It reports whether the
+// transaction is queued afterwards.
 func (d *Drafts) moveToBack(t *Txn) bool {
 	if !t.queued || t.seq == d.last || d.hasDependents(t) {
 		return t.queued
@@ -180,7 +188,13 @@ func (d *Drafts) observe(it item) observed { return observed{item: it, live: it.
 func (d *Drafts) peek(t *Txn, key string) item {
 	d.sync(key)
 	q := d.queues[key]
-	if q != nil && d.ensureQueued(t) && (q.index(t) >= 0 || d.overtaken(t, q) && d.hasDependents(t)) {
+	if q == nil || !d.ensureQueued(t) {
+		return d.tail(key)
+	}
+	if inQueue := q.index(t) >= 0; inQueue {
+		return d.baseItem(t, key)
+	}
+	if d.overtaken(t, q) && d.hasDependents(t) { // t can't move to the back, so the tail isn't what it would read
 		return d.baseItem(t, key)
 	}
 	return d.tail(key)
@@ -220,7 +234,7 @@ func (d *Drafts) readByLater(t *Txn, key string) bool {
 	})
 }
 
-// hasDependents reports whether a transaction has to commit before another one.
+// hasDependents reports whether t has to commit before some other transaction.
 func (d *Drafts) hasDependents(t *Txn) bool {
 	for key := range t.queues {
 		q := d.queues[key]
@@ -233,7 +247,8 @@ func (d *Drafts) hasDependents(t *Txn) bool {
 	return false
 }
 
-// blocker returns a transaction that has to commit before t, nil for none, and the key because of which it has to.
+// blocker returns a transaction that has to commit before t, and the key on which the two conflict. It returns nil if
+// there is no such transaction.
 func (d *Drafts) blocker(t *Txn) (*Txn, string) {
 	for key := range t.queues {
 		q := d.queues[key]
@@ -246,7 +261,7 @@ func (d *Drafts) blocker(t *Txn) (*Txn, string) {
 	return nil, ""
 }
 
-// drop takes a transaction out of the order, along with the transactions that built on it.
+// drop takes a transaction out of the order, along with the transactions that have read its writes.
 func (d *Drafts) drop(t *Txn) { d.refresh(d.remove(t)...) }
 
 // remove takes a transaction out of its queues, and returns the keys whose queues need a refresh.

@@ -50,13 +50,14 @@ func (d *Drafts) dropApplied() {
 // predecessor is a transaction that has to commit before another one.
 type predecessor struct {
 	txn *Txn
-	// left is that of the position in which txn was found. By the time of the wait txn may have been enqueued again,
-	// behind the waiter, and then the two would wait for each other.
+	// left is txn.left as it was when txn was found. It is copied because txn may be enqueued again before the wait
+	// begins, behind the waiter. With the new channel, the two would wait for each other.
 	left <-chan struct{}
 }
 
-// await waits until first leaves the order or commits, or, once it has committed, until the state changes. It evicts
-// first if its handler has blocked others for too long, or if the wait is overdue.
+// await waits until first commits or leaves the order. If first has committed already, it also returns at the next
+// change of the state. It drops first from the order if first's handler has blocked others for too long, or if the wait
+// is overdue.
 func (d *Drafts) await(ctx context.Context, first *predecessor, changed, overdue <-chan struct{}) error {
 	t := first.txn
 	left := first.left

@@ -8,31 +8,33 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// ErrStale is what a request to Discord fails with, unsent, if another handler
-// has changed what this one read from the store. The handler runs again from its
-// start once it has returned, whatever it returns.
+// ErrStale is returned for a request to Discord if another handler has changed what this handler read from the store.
+// The request isn't sent. Once the handler has returned, it runs again from its start, whatever it returns.
 var ErrStale = errors.New("botnode: stale read: a key changed after the handler read it; the handler will run again")
 
-// Thresholds for a handler's cheap runs: those whose reads went stale before its first request to Discord.
+// A run whose reads go stale before its first request to Discord is cheap, and is repeated at once. The more often that
+// happens to a handler, the more it is favored. Each constant is a number of such runs, and its comment says what holds
+// for the runs after them.
 const (
-	enqueueEarlyAfter = 1  // then it is enqueued before it starts
-	lockKeysAfter     = 2  // then it runs alone with the keys of its last run
-	stopYieldingAfter = 10 // then it makes others rerun rather than itself
-	allowStaleAfter   = 20 // then it sends its requests whatever it has read
+	enqueueEarlyAfter = 1  // the run is enqueued before it starts
+	lockKeysAfter     = 2  // the run locks the keys that the last run used
+	stopYieldingAfter = 10 // the run makes other handlers rerun, instead of rerunning itself
+	allowStaleAfter   = 20 // the run sends its requests even if its reads are stale
 )
 
 // errReturned is returned by a handler's Txn once the handler has returned.
 var errReturned = errors.New("botnode: a handler's KV store was used after the handler returned")
 
-// Handle runs a handler at an entry, and returns what commits with its acknowledgement. f is one run, and is repeated
-// if its reads go stale before its first request to Discord. An outcome that is late or has an error commits nothing.
-// done is false if the handler failed or has to run again.
+// Handle runs a handler for an entry, and returns the outcome that commits with its acknowledgement. f is one run, and
+// is repeated if its reads go stale before its first request to Discord. An outcome that is late or has an error
+// commits nothing. done is false if the handler failed or has to run again.
 func (d *Drafts) Handle(
 	ctx context.Context, e *fsm.Entry, handler string, f func(*Txn) shard.Outcome,
 ) (out shard.Outcome, done bool) {
 	var keys []string
 	r := d.prepareRun(e, handler)
-	for n, again := 1, true; again; n++ {
+	again := true
+	for n := 1; again; n++ {
 		r.yields = n <= stopYieldingAfter
 		r.allowStale = n > allowStaleAfter
 		t := newTxn(d, r)
@@ -55,7 +57,8 @@ func (d *Drafts) Handle(
 func (d *Drafts) prepareRun(e *fsm.Entry, handler string) runState {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.dropApplied() // or the handler of a retried dead letter might read what its earlier run wrote
+	// Otherwise the handler of a retried dead letter might read what its earlier run wrote.
+	d.dropApplied()
 	r := runState{entry: e, handler: handler}
 	r.wasted = d.reruns.conflicts[r.id()].wasted
 	return r
@@ -63,9 +66,9 @@ func (d *Drafts) prepareRun(e *fsm.Entry, handler string) runState {
 
 // handle runs a handler once. again means that the run was stale and can be repeated at once.
 func (t *Txn) handle(ctx context.Context, f func(*Txn) shard.Outcome) (out shard.Outcome, done, again bool) {
-	over := true
+	mustAbort := true
 	defer func() {
-		if over {
+		if mustAbort {
 			t.abort() // also if the handler panics
 		}
 	}()
@@ -74,19 +77,19 @@ func (t *Txn) handle(ctx context.Context, f func(*Txn) shard.Outcome) (out shard
 		return out, false, false
 	}
 	if !t.finish() && ctx.Err() == nil {
-		over = false
+		mustAbort = false
 		t.withdraw()
 		return shard.Outcome{Settle: t.rerun, End: t.end}, false, !t.sent
 	}
 	if out.Err != nil {
 		return out, false, false
 	}
-	over = false
+	mustAbort = false
 	return t.outcome(), true, false
 }
 
-// BeforeRequest is called before each request to Discord. With the first request, the handler's writes become visible
-// to the handlers after it.
+// BeforeRequest is called before each request to Discord, and returns ErrStale if the run's reads are stale. With the
+// first request, the handler's writes become visible to the handlers after it.
 func (t *Txn) BeforeRequest() error {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
@@ -105,8 +108,8 @@ func (t *Txn) BeforeRequest() error {
 	return nil
 }
 
-// AllowRequests lets requests pass even if the run's reads go stale, until end is called. It is for a step, whose
-// result outlasts the run, and would be lost with a request that fails.
+// AllowRequests lets requests pass even if the run's reads go stale, until end is called. It is for a step: the step's
+// result stays valid for later runs, and would be lost if one of its requests were refused.
 func (t *Txn) AllowRequests() (end func()) {
 	add := func(n int) {
 		t.d.mu.Lock()
@@ -153,8 +156,8 @@ func (t *Txn) validate() bool {
 	if t.queued || t.d.enqueue(t) {
 		return true
 	}
-	// Stale updates can be recomputed at the end. But while nothing has been sent a rerun is cheaper, and tells the
-	// user the values that will be committed.
+	// Only the reads of updates may be stale, and those could be recomputed at the end. But as long as nothing has been
+	// sent, a rerun is cheaper, and shows the user the values that will be committed.
 	return t.sent && t.readsValid()
 }
 
@@ -163,7 +166,10 @@ func (t *Txn) finish() bool {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
 	t.markReturned()
-	t.stale = t.stale || !t.allowStale && !t.validate() && !t.readsValid()
+	if !t.stale && !t.allowStale {
+		valid := t.validate() || t.readsValid()
+		t.stale = !valid
+	}
 	if t.empty() && !t.stale { // no commit will follow to clean up
 		t.d.drop(t)
 		t.d.release(t)
@@ -174,12 +180,13 @@ func (t *Txn) finish() bool {
 // markReturned records that the handler does nothing more in this run.
 func (t *Txn) markReturned() {
 	if t.running {
-		t.running, t.took = false, t.d.now().Sub(t.begun)
+		t.running = false
+		t.took = t.d.now().Sub(t.begun)
 	}
 	t.unlockAll()
 }
 
-// withdraw withdraws the transaction's writes.
+// withdraw takes the transaction out of the order, so that other handlers no longer see its writes.
 func (t *Txn) withdraw() {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()

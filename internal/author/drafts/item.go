@@ -17,7 +17,10 @@ type item struct {
 
 // live reports whether the item exists and hasn't expired.
 func (i item) live(now time.Time) bool {
-	return i.exists && (i.expires == 0 || i.expires > now.UnixMilli())
+	if !i.exists {
+		return false
+	}
+	return i.expires == 0 || i.expires > now.UnixMilli()
 }
 
 // observed is an item that a handler was shown, and whether it was live then.

@@ -18,7 +18,7 @@ type keyQueue struct {
 
 type queueItem struct {
 	txn   *Txn
-	after item // what the key holds once transaction is committed
+	after item // what the key holds once txn is committed
 }
 
 // sort orders a queue's transactions by rank.
@@ -26,6 +26,7 @@ func (q *keyQueue) sort() {
 	slices.SortStableFunc(q.items, func(a, b queueItem) int { return cmp.Compare(a.txn.rank(), b.txn.rank()) })
 }
 
+// before returns what the key holds before the i-th transaction of the queue commits.
 func (q *keyQueue) before(i int) item {
 	if i == 0 {
 		return q.base
@@ -59,7 +60,7 @@ func (d *Drafts) sync(key string) {
 	}
 }
 
-// tail returns what a key holds once all of its queue are committed.
+// tail returns what a key will hold once all transactions in its queue are committed.
 func (d *Drafts) tail(key string) item {
 	if q := d.queues[key]; q != nil {
 		return q.items[len(q.items)-1].after
@@ -100,7 +101,11 @@ func (d *Drafts) replay(q *keyQueue, key string) (out []*Txn) {
 		for i := range q.items {
 			t := q.items[i].txn
 			was, depends := t.readOf(key)
-			if t.committing && t.applied(b) || depends && !d.same(was, holds) {
+			if t.committing && t.applied(b) { // the state already includes t
+				out = append(out, t)
+				continue
+			}
+			if depends && !d.same(was, holds) { // t has read a stale value
 				out = append(out, t)
 				continue
 			}
@@ -111,11 +116,14 @@ func (d *Drafts) replay(q *keyQueue, key string) (out []*Txn) {
 	return out
 }
 
-// same reports whether a handler that was shown was would get the same answer from is.
-func (d *Drafts) same(was observed, is item) bool {
-	if was.exists == is.exists && was.expires == is.expires && bytes.Equal(was.value, is.value) {
+// same reports whether a handler would get the same answer from the item current as it got from was.
+func (d *Drafts) same(was observed, current item) bool {
+	if was.exists == current.exists && was.expires == current.expires && bytes.Equal(was.value, current.value) {
 		return true
 	}
-	live := is.live(d.wall())
-	return live == was.live && (!live || bytes.Equal(was.value, is.value))
+	live := current.live(d.wall())
+	if live != was.live {
+		return false
+	}
+	return !live || bytes.Equal(was.value, current.value)
 }

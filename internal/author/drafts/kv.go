@@ -39,8 +39,8 @@ func (t *Txn) read(key string) ([]byte, error) {
 	})
 }
 
-// get reads a key, including the handler's own writes. If the value depends on an underlying item, get passes that
-// item to note.
+// get reads a key, including the handler's own writes. If the result depends on what the key held before those writes,
+// get passes that earlier item to note.
 func (t *Txn) get(key string, note func(observed)) ([]byte, error) {
 	if w, written := t.written(key); written && w.Add == 0 {
 		if was, made := t.updateReads[key]; made {
@@ -61,7 +61,7 @@ func (t *Txn) baseItem(key string) observed {
 	return t.d.observe(t.d.baseItem(t, key))
 }
 
-// overlay returns what a key holds with the handler's write, if there is one.
+// overlay returns what a key holds once the handler's write to it, if any, is applied to was.
 func (v *writeSet) overlay(key string, was observed) ([]byte, error) {
 	w, written := v.written(key)
 	switch {

@@ -2,20 +2,21 @@ package drafts
 
 import "time"
 
-// lockTimeout is how long a transaction waits for a key's lock. Then it proceeds without it, and waits for no other
-// lock: the holder runs the author's code, which may take any time and hold many keys.
+// lockTimeout is how long a transaction waits for a key's lock. After that it proceeds without the lock, and waits for
+// no other lock. The wait must be bounded because the holder runs the author's code, which may take any time and hold
+// many keys.
 const lockTimeout = 100 * time.Millisecond
 
-// keyLock lets one transaction at a time compute a key's new value. If many did so concurrently, each would find again
-// and again that another was quicker.
+// keyLock lets one transaction at a time compute a key's new value. If many transactions did so concurrently, each
+// would find again and again that another was quicker.
 type keyLock struct {
 	held  chan struct{} // has one token while the lock is held
 	users int           // the holder and the waiters
 	since time.Time     // when the holder acquired it
 }
 
-// lockKey acquires a key's lock, or gives up after lockTimeout. It reports whether this call acquired it. The drafts
-// are unlocked while it waits.
+// lockKey acquires a key's lock, or gives up after lockTimeout. It reports whether this call acquired the lock. The
+// drafts' mutex is released during the wait.
 func (t *Txn) lockKey(key string) bool {
 	if _, inside := t.locks[key]; inside {
 		return false
@@ -71,7 +72,8 @@ func (t *Txn) unlockKeys(keys ...string) {
 	}
 }
 
-// unlockAll releases all locks: the transaction's writes are visible to others now, or never will be.
+// unlockAll releases all of the transaction's locks. It is called when its writes have become visible to others, or
+// never will.
 func (t *Txn) unlockAll() {
 	for key := range t.locks {
 		t.unlockKeys(key)

@@ -5,19 +5,19 @@ import "time"
 const (
 	// reportWaitAfter is how long a transaction waits for others before that is reported.
 	reportWaitAfter = 10 * time.Second
-	// maxWait is how long it waits at most. That is well over maxBlockLimit, so it passes only if commits don't end.
-	// To stop waiting is safe, since the log checks each commit.
+	// maxWait is how long a transaction waits for others at most. That is well over maxBlockLimit, so it is reached
+	// only if a commit never ends. It is safe to stop waiting, since the log checks each commit.
 	maxWait = 5 * time.Minute
 )
 
-// Wait says what a transaction has been waiting for since reportWaitAfter.
+// Wait describes the other transaction that a transaction has been waiting for, for at least reportWaitAfter.
 type Wait struct {
-	// Key is one that both transactions use.
+	// Key is a key that both transactions use.
 	Key string
 	// Handler and Pos name the other transaction.
 	Handler string
 	Pos     uint64
-	// State is what the other one does.
+	// State says what the other transaction is doing.
 	State string
 }
 
@@ -27,7 +27,8 @@ type longWait struct {
 	report, bound *time.Timer
 }
 
-// begin starts the timers, unless they run. awaited is called with the drafts locked, and may return nil.
+// begin starts the timers, unless they are running already. awaited describes what t waits for. It is called with the
+// drafts' mutex held, and may return nil.
 func (w *longWait) begin(t *Txn, awaited func() *Wait) {
 	if w.overdue != nil {
 		return
@@ -52,7 +53,8 @@ func (w *longWait) end() {
 	}
 }
 
-// awaitedCommit describes the first of the transactions that must commit before t. Those between wait for it too.
+// awaitedCommit follows the chain of transactions that must commit before t, and describes the one at its head. The
+// transactions in between are waiting for that one too.
 func (t *Txn) awaitedCommit() (w *Wait) {
 	for t.queued {
 		first, key := t.d.blocker(t)
@@ -78,7 +80,7 @@ func (t *Txn) state() string {
 	return "committing"
 }
 
-// awaitedRerun describes a handler that has one of t's keys to itself.
+// awaitedRerun describes a handler that is running alone with one of t's keys: see claimKeys.
 func (t *Txn) awaitedRerun() *Wait {
 	for _, key := range t.keys() {
 		if other, held := t.d.reruns.owners[key]; held && other != t.id() {

@@ -6,10 +6,10 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// rangeRead is the part of a range that a loop has read. It only grows, since other reads may rely on it.
+// rangeRead is the part of a range that a loop has read. It never shrinks, since other reads may rely on it.
 type rangeRead struct {
 	fsm.KVRange
-	shown map[string]observed // all other keys were absent
+	shown map[string]observed // the keys that the loop found; all other keys were absent
 }
 
 // rangeReadOf returns the first range read that covers a key, or nil.
@@ -22,8 +22,8 @@ func (t *Txn) rangeReadOf(key string) *rangeRead {
 	return nil
 }
 
-// joinRanges adds a queued transaction to the queues of all keys in the ranges that it has listed or deleted. It joins
-// later queues when they are created.
+// joinRanges adds a queued transaction to the existing queues of all keys in the ranges that it has read or deleted.
+// newKeyQueue adds it to the queues that are created later.
 func (d *Drafts) joinRanges(t *Txn) {
 	if !t.queued || len(t.ranges)+len(t.deletedPrefixes) == 0 {
 		return
@@ -48,12 +48,13 @@ func (d *Drafts) joinRanges(t *Txn) {
 	}
 }
 
-// rangeChecksums returns the checksums by which the log verifies a transaction's listings. Unless from is set, each
-// begins at the start of its prefix, as earlier rules require: that conflicts more often, and never less.
-func (t *Txn) rangeChecksums(b *fsm.Bot, from bool) (out []fsm.KVRange) {
+// rangeChecksums returns the checksums by which the log verifies a transaction's range reads. Without withLowerBounds,
+// each checksum covers its prefix from the start, as earlier rules of the cluster require. That causes more conflicts,
+// but misses none.
+func (t *Txn) rangeChecksums(b *fsm.Bot, withLowerBounds bool) (out []fsm.KVRange) {
 	for _, s := range t.ranges {
 		r := s.KVRange
-		if !from {
+		if !withLowerBounds {
 			r.From = ""
 		}
 		var sum fsm.RangeSum
@@ -66,7 +67,8 @@ func (t *Txn) rangeChecksums(b *fsm.Bot, from bool) (out []fsm.KVRange) {
 	return out
 }
 
-// unchanged reports whether the state has what each of a transaction's listings showed, apart from the keys to skip.
+// unchanged reports whether the state still has what each of a transaction's range reads found, apart from the keys for
+// which skip returns true.
 func (d *Drafts) unchanged(b *fsm.Bot, t *Txn, skip func(key string) bool) bool {
 	for _, s := range t.ranges {
 		missing := len(s.shown)
@@ -91,7 +93,7 @@ func (d *Drafts) unchanged(b *fsm.Bot, t *Txn, skip func(key string) bool) bool 
 	return true
 }
 
-// rangesValid reports whether a transaction's listings would still be valid if it were enqueued now.
+// rangesValid reports whether a transaction's range reads would still be valid if it were enqueued now.
 func (d *Drafts) rangesValid(t *Txn) bool {
 	if len(t.ranges) == 0 {
 		return true

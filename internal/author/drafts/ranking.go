@@ -21,8 +21,8 @@ func CommittedRanking(b *fsm.Bot, name string) RankingView {
 	return RankingView{bot: b, name: name, base: b.Ranking(name)}
 }
 
-// ViewRanking calls f with a ranking. The commit doesn't depend on it: every addition may change the order, so readers
-// of a busy ranking would never commit, or would hold up all who add.
+// ViewRanking calls f with a ranking. The commit doesn't depend on what f reads. Any addition may change the order, so
+// readers of a busy ranking would otherwise never commit, or would hold up every handler that adds to it.
 func (t *Txn) ViewRanking(name string, f func(RankingView)) error {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
@@ -85,7 +85,7 @@ func (s RankingView) Page(offset, limit int) []fsm.Score {
 			page[i] = score
 		}
 	}
-	// The handler's writes move a committed score by at most their number.
+	// The handler's writes shift a committed score by at most one position each, so only this window can matter.
 	for i := max(0, offset-len(s.own)); i < min(s.base.Len(), offset+len(page)+len(s.gone)); i++ {
 		if score := s.base.At(i); !s.replaced(score) {
 			fill(score, i)
@@ -97,7 +97,7 @@ func (s RankingView) Page(offset, limit int) []fsm.Score {
 	return page
 }
 
-// before returns how many scores come before one, given how many of base do.
+// before returns how many scores of the view come before score. inBase is how many scores of s.base do.
 func (s RankingView) before(score fsm.Score, inBase int) int {
 	gone, _ := slices.BinarySearchFunc(s.gone, score, fsm.Score.Compare)
 	own, _ := slices.BinarySearchFunc(s.own, score, fsm.Score.Compare)

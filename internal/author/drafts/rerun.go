@@ -7,9 +7,10 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// reruns tracks handlers that must rerun although their requests went out. The first rerun is concurrent. Handlers
-// that conflict even then use the same keys across several requests and undo each other's runs, so they run one at a
-// time. The drafts' mutex guards it.
+// reruns tracks the handlers that must run again although they have already sent requests. A handler's first rerun is
+// concurrent with others. If it conflicts again, it is probably one of several handlers that use the same keys across
+// several requests, and keep invalidating each other. Such handlers then run one at a time. The drafts' mutex guards
+// it.
 type reruns struct {
 	conflicts map[txnID]conflictRecord
 	owners    map[string]txnID // the transaction that holds each key, among those that run one at a time
@@ -25,9 +26,9 @@ type txnID struct {
 
 type conflictRecord struct {
 	runs  int       // number of discarded runs
-	until time.Time // expiry of this record: by then the handler may run elsewhere, or hang
+	until time.Time // when the record expires; by then the handler may run elsewhere, or hang
 
-	wasted time.Duration // the longest of those runs
+	wasted time.Duration // how long the longest discarded run took
 }
 
 func newReruns() reruns {
@@ -77,8 +78,8 @@ func (t *Txn) reportRerun() {
 	}
 }
 
-// changedKey returns a key that no longer has what the transaction has read. If there is none, a range has changed, or
-// a key has changed back: then it returns the first that was read.
+// changedKey returns a key whose value differs from what the transaction has read. There may be no such key, if a range
+// has changed or a key has changed back. Then it returns the first range or key that was read.
 func (t *Txn) changedKey() (first string) {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
@@ -97,8 +98,8 @@ func (t *Txn) changedKey() (first string) {
 	return first
 }
 
-// claimKeys takes a transaction's keys for its next run, all or none, if it has to run alone. If another transaction
-// holds one of them, claim returns the longest time to wait.
+// claimKeys reserves a transaction's keys for its next run, if the handler has to run alone. It takes all keys or none.
+// If another transaction holds one of them, claimKeys returns the longest time to wait.
 func (d *Drafts) claimKeys(t *Txn) (wait time.Duration) {
 	q := &d.reruns
 	now := d.now()
@@ -126,7 +127,8 @@ func (d *Drafts) claimKeys(t *Txn) (wait time.Duration) {
 
 // release forgets a finished transaction's conflicts, and frees its keys.
 func (d *Drafts) release(t *Txn) {
-	q, now := &d.reruns, d.now()
+	q := &d.reruns
+	now := d.now()
 	if len(q.conflicts) == 0 {
 		return
 	}
@@ -138,7 +140,7 @@ func (d *Drafts) release(t *Txn) {
 	}
 	freed := false
 	for key, id := range q.owners {
-		if _, lost := q.conflicts[id]; !lost {
+		if _, tracked := q.conflicts[id]; !tracked {
 			delete(q.owners, key)
 			freed = true
 		}

@@ -1,8 +1,8 @@
 package drafts
 
-// forgetRestored drops all transactions if the state has been restored since the last call, and returns the state's
-// generation. Their runs are over, and their entries may be pending again: a handler's next run would read what its
-// earlier one wrote, and wait for that.
+// forgetRestored drops all transactions if a backup has been restored since the last call, and returns the state's
+// generation. The runs of those transactions are over, and their entries may be pending again. If they stayed, a
+// handler's next run would read what its earlier run wrote, and wait for that run to commit.
 func (d *Drafts) forgetRestored() (generation uint64) {
 	generation = d.generation()
 	if generation == d.current {

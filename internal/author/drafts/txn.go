@@ -18,8 +18,8 @@ type position struct {
 	left       chan struct{}       // closed when the transaction leaves, or is committed
 	queues     map[string]struct{} // the keys whose queues it is in
 
-	// retries is the entry's, as of the start of the commit. The retry of a dead letter changes it, and makes the
-	// handler pending again at the same entry.
+	// retries is the entry's count of retries at the start of the commit. When an operator retries a dead letter, the
+	// handler becomes pending again for the same entry, and only this count shows the difference.
 	retries uint32
 }
 
@@ -39,7 +39,7 @@ type runState struct {
 	sent       bool // a request to Discord has gone out
 	stale      bool // the run must be repeated; its requests are rejected
 	allowStale bool // after allowStaleAfter reruns, requests go out even if reads are stale
-	yields     bool // until it sends a request, it reruns itself rather than make others rerun
+	yields     bool // before its first request, the run reruns itself instead of making others rerun
 
 	allowed int // see AllowRequests
 	begun   time.Time
@@ -59,17 +59,17 @@ func (t *Txn) markCommitting() {
 	})
 }
 
-// applied reports whether the state is past the transaction's commit: the handler is finished with its entry, or an
-// operator has retried the entry since.
+// applied reports whether this node's state includes the transaction's commit. That shows in one of two ways: the
+// handler is finished with its entry, or an operator has retried the entry since.
 func (t *Txn) applied(b *fsm.Bot) bool {
 	e, pending := b.Entry(t.entry.Shard, t.entry.Pos)
 	return !pending || !slices.Contains(e.Handlers, t.handler) || e.Retries != t.retries
 }
 
-// readOf returns the value of a key that the transaction depends on, if it depends on the key.
+// readOf reports whether the transaction's commit depends on a key, and returns the value that it read there.
 func (t *Txn) readOf(key string) (was observed, depends bool) {
 	was, depends = t.reads[key]
-	if depends { // an older read decides
+	if depends { // a plain read takes precedence over an update's read
 		return was, true
 	}
 	was, depends = t.updateReads[key]
@@ -77,12 +77,12 @@ func (t *Txn) readOf(key string) (was observed, depends bool) {
 		return was, true
 	}
 	if s := t.rangeReadOf(key); s != nil {
-		return s.shown[key], true // absent, if the listing didn't show it
+		return s.shown[key], true // the zero value if the range read didn't find the key
 	}
 	return observed{}, false
 }
 
-// keys lists what the transaction has read and written.
+// keys returns the keys that the transaction has read or written, sorted.
 func (t *Txn) keys() []string {
 	all := make(map[string]struct{}, len(t.reads)+len(t.writes))
 	for key := range t.reads {
@@ -99,18 +99,22 @@ func (t *Txn) keys() []string {
 
 // conflicting reports whether it matters which of two transactions commits first.
 func conflicting(a, b *Txn, key string) bool {
-	x, wrote := a.written(key)
-	y, wroteToo := b.written(key)
-	_, read := a.readOf(key)
-	_, readToo := b.readOf(key)
-	if x.Add != 0 && y.Add != 0 && !read && !readToo {
+	writeA, aWrote := a.written(key)
+	writeB, bWrote := b.written(key)
+	_, aRead := a.readOf(key)
+	_, bRead := b.readOf(key)
+	bothOnlyAdd := writeA.Add != 0 && writeB.Add != 0 && !aRead && !bRead
+	if bothOnlyAdd {
 		return false
 	}
-	return wrote && wroteToo || wrote && readToo || read && wroteToo
+	if aWrote {
+		return bWrote || bRead
+	}
+	return aRead && bWrote
 }
 
-// readsValid reports whether the handler's reads and listings would still be valid if the transaction were enqueued
-// now. It ignores what updates have read.
+// readsValid reports whether the handler's reads, including those of ranges, would still be valid if the transaction
+// were enqueued now. It ignores what updates have read.
 func (t *Txn) readsValid() bool {
 	for key, was := range t.reads {
 		t.d.sync(key)
@@ -139,22 +143,23 @@ func (t *Txn) empty() bool {
 type Txn struct {
 	// OnCommit, if set before the handler runs, is called when an outcome with reads or writes has committed.
 	OnCommit func()
-	// OnRerun, likewise, is called when the run is discarded because a key has changed.
+	// OnRerun, if set before the handler runs, is called when the run is discarded because a key has changed.
 	OnRerun func(key string, took time.Duration)
-	// OnWait, likewise, is called on a new goroutine when the run has waited long for another transaction.
+	// OnWait, if set before the handler runs, is called on a new goroutine when the run has waited long for another
+	// transaction.
 	OnWait func(Wait)
 
 	d          *Drafts
-	generation uint64 // the state's, when the run began
+	generation uint64 // the state's generation when the run began
 	runState
 	position
 
 	reads        map[string]observed // what the commit depends on
 	ranges       []*rangeRead
-	rev          uint64              // the version of the store at the first listing
+	rev          uint64              // the store's revision at the first range read
 	log          []writeOp           // the handler's writes, in order
 	locks        map[string]*keyLock // the locks that it holds
-	lockTimedOut bool                // if so, it waits for no other lock
+	lockTimedOut bool                // after a timeout, it waits for no other lock
 	writeSet
 }
 
@@ -163,18 +168,20 @@ type writeSet struct {
 	writes      map[string]fsm.KVChange
 	order       []string            // keys in the order of their first write
 	updateReads map[string]observed // the values that updates were computed from
-	// deletedPrefixes commit before writes, which has only what holds after them.
+	// deletedPrefixes are committed first, and writes after them. So writes holds only what is true after the
+	// deletions.
 	deletedPrefixes []string
 }
 
 func newTxn(d *Drafts, r runState) *Txn {
-	r.running, r.begun = true, d.now()
+	r.running = true
+	r.begun = d.now()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return &Txn{d: d, generation: d.forgetRestored(), runState: r}
 }
 
-// put sets a key of a map that is made on first use: most handlers never use the store.
+// put sets a key of a map, and makes the map on first use. That saves allocations: most handlers never use the store.
 func put[V any](m *map[string]V, key string, v V) {
 	if *m == nil {
 		*m = make(map[string]V)

@@ -27,8 +27,8 @@ func (t *Txn) Update(key string, f func([]byte) ([]byte, error)) error {
 	return t.do(writeOp{change: fsm.KVChange{Key: key}, update: f})
 }
 
-// DependOnUpdates makes the commit depend on what the updates so far have read. On a conflict the handler then runs
-// again, and not only their functions.
+// DependOnUpdates makes the commit depend on what the updates so far have read. On a conflict the whole handler then
+// runs again, not only the updates' functions.
 func (t *Txn) DependOnUpdates() {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
@@ -75,7 +75,7 @@ func (t *Txn) do(op writeOp) error {
 	return nil
 }
 
-// apply applies an action to the write set, and passes it on to the transactions that read this transaction's writes.
+// apply adds a write to the write set, and shows it to the transactions behind t.
 func (t *Txn) apply(op writeOp) error {
 	ch := op.change
 	if ch.DeletePrefix {
@@ -94,6 +94,7 @@ func (t *Txn) apply(op writeOp) error {
 	}
 	t.d.access(t, ch.Key)
 	if t.yields && !t.sent && t.d.readByLater(t, ch.Key) {
+		// This run has sent nothing and is cheap to repeat, so repeat it instead of the runs that have read the key.
 		t.markStale()
 		t.d.drop(t)
 	}
@@ -134,11 +135,13 @@ func (t *Txn) runUpdate(key string, f func([]byte) ([]byte, error)) (value []byt
 	}
 }
 
-// peek is get for an update's function, which may be slow. It sets was to the item that the value depends on, unless
-// the transaction already depends on the key.
+// peek is like get, but for an update's function, which may be slow: it avoids joining the key's queue. It sets was to
+// the item that the value depends on, unless the transaction already depends on the key.
 func (t *Txn) peek(key string, was **observed) ([]byte, error) {
 	w, written := t.written(key)
-	if _, again := t.readOf(key); again || written && w.Add == 0 {
+	_, alreadyRead := t.readOf(key)
+	overwritten := written && w.Add == 0
+	if alreadyRead || overwritten {
 		return t.get(key, func(observed) {})
 	}
 	shown := t.d.observe(t.d.peek(t, key))
@@ -146,7 +149,7 @@ func (t *Txn) peek(key string, was **observed) ([]byte, error) {
 	return t.overlay(key, shown)
 }
 
-// unlocked calls a function of the author's with the drafts unlocked.
+// unlocked calls f with the drafts' mutex released.
 func (t *Txn) unlocked(f func()) {
 	t.d.mu.Unlock()
 	defer t.d.mu.Lock()
@@ -173,7 +176,7 @@ func (t *Txn) write(ch fsm.KVChange) error {
 	return nil
 }
 
-// added returns a write with an addition after it.
+// added returns the single write that has the effect of w followed by an addition of delta.
 func added(w fsm.KVChange, delta int64) (fsm.KVChange, error) {
 	switch {
 	case w.Delete:
@@ -194,7 +197,7 @@ func added(w fsm.KVChange, delta int64) (fsm.KVChange, error) {
 	return w, nil
 }
 
-// effect returns what a key holds after the transaction, if it held was before.
+// effect returns what a key holds after the transaction. was is what it held before.
 func (t *Txn) effect(key string, was item) item {
 	w, written := t.written(key)
 	switch {

@@ -1,8 +1,9 @@
-// Package inherited gives a goroutine a value that the goroutines which it starts have too.
+// Package inherited attaches a value to a goroutine, so that the goroutines which it starts inherit the value.
 //
-// A context would be the usual way. But a handler sends its requests through methods that take none, such as disgo's,
-// and they may come from several steps at once. The only thing that Go passes on to a new goroutine is its set of
-// profiler labels, so the address of that set stands for the value. Its contents are never read.
+// A context would be the usual way to pass a value on. But a handler sends its requests through methods that take no
+// context, such as disgo's, and the requests may come from several steps at once. The only thing that Go passes on to a
+// new goroutine is its set of profiler labels. So the address of that set serves as the key of the value. The labels
+// themselves are never read.
 package inherited
 
 import (
@@ -20,13 +21,14 @@ func currentLabels() unsafe.Pointer
 //go:linkname setLabels runtime/pprof.runtime_setProfLabel
 func setLabels(labels unsafe.Pointer)
 
-// Value holds a *T for some goroutines. It keeps each *T for as long as it exists itself.
+// Value holds a *T for each goroutine that has set or inherited one. It releases no *T until it is itself released.
 type Value[T any] struct {
 	byLabels sync.Map
 }
 
-// Set gives the calling goroutine a value until it calls restore. Goroutines that it starts meanwhile keep the value.
-// One that sets profiler labels of its own has none until it goes back to those of the returned context.
+// Set gives the calling goroutine a value until it calls restore. Goroutines that it starts meanwhile keep the value. A
+// goroutine that sets profiler labels of its own loses the value, until it goes back to the labels of the returned
+// context.
 func (v *Value[T]) Set(ctx context.Context, label pprof.LabelSet, value *T) (_ context.Context, restore func()) {
 	before := currentLabels()
 	ctx = pprof.WithLabels(ctx, label)

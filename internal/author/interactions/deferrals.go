@@ -8,7 +8,8 @@ import (
 // Deferrals defers interactions whose handlers haven't answered in time. A deferral outlasts the handler's run that
 // planned it, so that it also covers the wait for a retry. The zero value is ready, and safe for concurrent use.
 type Deferrals struct {
-	// Excused, if set, returns how much of the time since a moment doesn't count towards a wait.
+	// Excused, if set, returns how much of the time since a moment doesn't count toward a wait. Tests use it to
+	// discount stalls of the machine.
 	Excused func(since time.Time) time.Duration
 
 	mu     sync.Mutex // guards what follows, and the fields of each deferral
@@ -16,24 +17,28 @@ type Deferrals struct {
 	closed bool
 }
 
-// deferral is planned until its timer fires. If Discord accepts it, it is kept until the token expires.
+// deferral is the deferral of one interaction. It is only planned until its timer fires. If Discord then accepts it,
+// the record is kept until the interaction's token expires.
 type deferral struct {
 	timer      *time.Timer
-	since, due time.Time // of the wait
+	since, due time.Time // when the wait began, and when it ends
 	send       func() (accepted bool)
 	done       chan struct{} // nil until send is called; closed when send has returned
 	accepted   bool
 }
 
-// Plan has send called after a wait, unless Cancel comes first. If the interaction has a plan already, send replaces
-// its function, and the earlier time holds. Plan reports whether it is too late for that: a deferral has been sent.
+// Plan arranges for send to be called after wait, unless Cancel comes first. If the interaction has a plan already,
+// send replaces that plan's function, and the earlier of the two times holds. Plan returns true if it comes too late,
+// because a deferral has already been sent.
 func (d *Deferrals) Plan(id uint64, wait time.Duration, send func() (accepted bool)) (sent bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.closed {
+		return false
+	}
 	due := time.Now().Add(wait)
 	x := d.all[id]
 	switch {
-	case d.closed:
 	case x == nil:
 		x = &deferral{since: time.Now(), due: due, send: send}
 		x.timer = time.AfterFunc(wait, func() { d.fire(id, x) })
@@ -73,7 +78,7 @@ func (d *Deferrals) fire(id uint64, x *deferral) {
 		delete(d.all, id)
 		return
 	}
-	x.send = nil // it holds the handler's run
+	x.send = nil // the function keeps the handler's run in memory
 	x.timer = time.AfterFunc(TokenWindow, func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
@@ -81,12 +86,15 @@ func (d *Deferrals) fire(id uint64, x *deferral) {
 	})
 }
 
-// prolong adds the excused time to a wait, and reports whether it goes on. The caller holds the lock.
+// prolong extends a deferral's wait by the excused time, and reports whether the wait goes on. The caller holds the
+// lock.
 func (d *Deferrals) prolong(x *deferral) bool {
 	if d.Excused == nil {
 		return false
 	}
-	x.since, x.due = time.Now(), x.due.Add(d.Excused(x.since))
+	now := time.Now()
+	x.due = x.due.Add(d.Excused(x.since))
+	x.since = now
 	left := x.due.Sub(x.since)
 	if left > 0 {
 		x.timer.Reset(left)
@@ -94,8 +102,8 @@ func (d *Deferrals) prolong(x *deferral) bool {
 	return left > 0
 }
 
-// Cancel drops the plan for an interaction, and reports whether Discord has accepted a deferral of it. It waits for
-// one that is being sent.
+// Cancel drops the plan for an interaction, and reports whether Discord has accepted a deferral of it. If a deferral is
+// being sent, Cancel waits for the outcome.
 func (d *Deferrals) Cancel(id uint64) (deferred bool) {
 	d.mu.Lock()
 	x := d.all[id]

@@ -13,11 +13,11 @@ import (
 // AnswerWindow is how long Discord accepts the first answer to an interaction.
 const AnswerWindow = shared.AnswerWindow
 
-// TokenWindow is how long an interaction that has an answer takes edits and follow-ups.
+// TokenWindow is how long Discord accepts edits and follow-ups for an interaction that has been answered.
 const TokenWindow = fsm.InteractionLife * time.Millisecond
 
-// Late reports whether an entry is an interaction that is past its AnswerWindow. It compares the nodes'
-// clocks only: measured against Discord's, a node that is off by seconds would skip every interaction.
+// Late reports whether an entry is an interaction that is past its AnswerWindow. It uses only the nodes' clocks. If it
+// compared with Discord's clock, a node whose clock is off by seconds would skip every interaction.
 func Late(e *fsm.Entry, now time.Time) bool {
 	return e.Type == discord.EventInteractionCreate && now.Sub(time.UnixMilli(e.At)) > AnswerWindow
 }

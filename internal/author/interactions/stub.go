@@ -6,7 +6,7 @@ import (
 	shared "github.com/botnode/botnode/internal/deferral"
 )
 
-// Stub returns the edit that ends a deferral which is going to be deleted.
+// Stub returns the edit that turns a deferral into a placeholder message, just before that message is deleted.
 func Stub() dgo.MessageUpdate {
 	return dgo.MessageUpdate{Content: new(shared.Stub), Flags: new(dgo.MessageFlags(shared.StubFlag))}
 }

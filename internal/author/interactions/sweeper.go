@@ -13,7 +13,7 @@ import (
 
 const (
 	every = time.Minute
-	page  = 1000 // letters that are looked at in one view of the state
+	page  = 1000 // how many dead letters are read in one view of the state
 )
 
 // Node has a bot's dead letters.
@@ -24,8 +24,8 @@ type Node interface {
 	Command(ctx context.Context, cmd fsm.Command) (fsm.Result, error)
 }
 
-// Sweeper drops the dead letters of interactions that a retry would skip as too old. They are left
-// by deaths and by nodes of older versions; a failing handler leaves none.
+// Sweeper drops the dead letters of interactions that a retry would skip as too old. Such dead letters come from the
+// death of a node, or from a node of an older version. A handler that merely fails leaves none.
 type Sweeper struct {
 	Bot  string // the bot's name
 	Node Node
@@ -53,7 +53,9 @@ func (s *Sweeper) Run(ctx context.Context) {
 
 // drop goes through all dead letters, and returns how many it has dropped.
 func (s *Sweeper) drop(ctx context.Context) (dropped int) {
-	for from, more := uint64(0), true; more && ctx.Err() == nil; {
+	var from uint64
+	more := true
+	for more && ctx.Err() == nil {
 		var found []uint64
 		found, from, more = s.unanswerable(from, time.Now())
 		for _, pos := range found {

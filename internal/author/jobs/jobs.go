@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// stopTimeout bounds a hook that runs when a shard goes, and those of Finish together.
+// stopTimeout bounds each hook that runs when a shard leaves, and all hooks of Finish together.
 const stopTimeout = 5 * time.Second
 
 // Bounds of Repeat's backoff after an error.
@@ -29,7 +29,7 @@ type Jobs struct {
 	ctx  context.Context // ends with the node
 	stop context.CancelFunc
 	wg   sync.WaitGroup
-	once sync.Once // of Close
+	once sync.Once // makes Close run once
 
 	mu   sync.Mutex // guards here
 	here map[fsm.ShardKey]context.CancelFunc
@@ -129,7 +129,7 @@ func (j *Jobs) Finish(ctx context.Context, hooks []Hook) {
 	j.Close()
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
-	// Hooks get their time also if ctx has ended already: they free what the next node in this process needs.
+	// Wait for the hooks even if ctx has ended already: they free what the next node in this process needs.
 	limit, done := context.WithTimeout(context.Background(), stopTimeout+time.Second)
 	defer done()
 	go func() {

@@ -1,5 +1,6 @@
-// Package messages knows the limits of a message (resources/message.mdx, resources/poll.mdx and
-// components/reference.mdx). It checks those that users' text and lists can exceed, not every rule of Discord's.
+// Package messages checks, splits and converts the messages that a bot sends. It checks the limits that a user's text
+// or a long list can exceed, not every rule of Discord's (resources/message.mdx, resources/poll.mdx and
+// components/reference.mdx).
 package messages
 
 import (
@@ -14,11 +15,11 @@ import (
 
 var errEmpty = errors.New("the message is empty")
 
-// CheckUpdate is Check for an edit. That may be empty, since the message keeps what the edit leaves out.
+// CheckUpdate is Check for an edit. An edit may be empty, since the message keeps what the edit leaves out.
 func CheckUpdate(u dgo.MessageUpdate) error {
 	m := AsMessage(u)
 	if u.Flags == nil && m.Content == "" && len(m.Embeds) == 0 && len(m.Components) > 5 {
-		m.Flags = dgo.MessageFlagIsComponentsV2 // the message may have it
+		m.Flags = dgo.MessageFlagIsComponentsV2 // the message that is edited may have this flag
 	}
 	if err := Check(m); !errors.Is(err, errEmpty) {
 		return err
@@ -54,7 +55,7 @@ func Check(m dgo.MessageCreate) error {
 	return c.err
 }
 
-// checker keeps the first fault.
+// checker checks the parts of one message, and keeps the first error.
 type checker struct {
 	err        error
 	components int
@@ -62,13 +63,14 @@ type checker struct {
 	ids        map[string]bool // the custom ids so far
 }
 
+// count records an error if n exceeds limit.
 func (c *checker) count(what string, n, limit int, unit string) {
 	if n > limit && c.err == nil {
 		c.err = fmt.Errorf("%s has %d %s; the limit is %d", what, n, unit, limit)
 	}
 }
 
-// text returns a text's length. White space at its ends doesn't count.
+// text checks a text's length against limit, and returns that length. White space at its ends doesn't count.
 func (c *checker) text(what, s string, limit int) int {
 	n := utf8.RuneCountInString(strings.TrimSpace(s))
 	c.count(what, n, limit, "characters")

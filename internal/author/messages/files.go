@@ -64,8 +64,8 @@ func (files Files) Attach(payload any) (any, error) {
 	return dgo.PayloadWithFiles(payload, files.Open()...)
 }
 
-// ListIn returns an edit whose attachments are the files, and those that it lists itself. Others are removed, so
-// that a repeated edit doesn't add the files a second time.
+// ListIn returns u with the files added to its list of attachments. Discord removes the attachments that an edit
+// doesn't list, so a repeated edit doesn't add the files a second time.
 func (files Files) ListIn(u dgo.MessageUpdate) dgo.MessageUpdate {
 	if len(files) == 0 {
 		return u

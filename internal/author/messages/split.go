@@ -12,8 +12,9 @@ const (
 	maxLanguage = 20
 )
 
-// Split divides a text into messages of at most limit characters, none of them blank. It prefers to cut after a line or
-// a word, and closes and reopens a code block. As the text grows, only the last message changes.
+// Split divides a text into messages of at most limit characters, none of them blank. It prefers to split after a line
+// or a word. A code block that is split is closed in one message and reopened in the next. As the text grows, only the
+// last message changes.
 func Split(text string, limit int) (parts []string) {
 	text = strings.TrimSpace(strings.ToValidUTF8(text, ""))
 	for reopen := ""; text != ""; {
@@ -23,7 +24,8 @@ func Split(text string, limit int) (parts []string) {
 		}
 		head := upToBreak(prefix(text, room-len("\n"+fence)))
 		part := strings.TrimRightFunc(reopen+head, unicode.IsSpace)
-		text, reopen = text[len(head):], openFence(part)
+		text = text[len(head):]
+		reopen = openFence(part)
 		if reopen != "" {
 			part += "\n" + fence
 		}
@@ -45,7 +47,7 @@ func prefix(text string, n int) string {
 	return text
 }
 
-// upToBreak drops an incomplete line or word from the end, unless that is over a quarter of the text.
+// upToBreak drops an incomplete line or word from the end, unless it makes up more than a quarter of the text.
 func upToBreak(text string) string {
 	for _, space := range []string{"\n", " "} {
 		if i := strings.LastIndex(text, space); i > len(text)*3/4 {
@@ -55,7 +57,7 @@ func upToBreak(text string) string {
 	return text
 }
 
-// openFence returns the first line of the code block that a text ends in, or "".
+// openFence returns the line that reopens the code block in which a text ends, or "" if it ends outside of a block.
 func openFence(text string) string {
 	if strings.Count(text, fence)%2 == 0 {
 		return ""

@@ -10,12 +10,12 @@ func AsUpdate(m dgo.MessageCreate) dgo.MessageUpdate {
 		Content: &m.Content, Embeds: &embeds, Components: &components, AllowedMentions: m.AllowedMentions,
 	}
 	if flags := m.Flags & (dgo.MessageFlagSuppressEmbeds | dgo.MessageFlagIsComponentsV2); flags != 0 {
-		u.Flags = &flags // an edit takes no others
+		u.Flags = &flags // an edit can't set other flags
 	}
 	return u
 }
 
-// AsMessage returns what an edit makes of an empty message.
+// AsMessage returns the message that results from applying an edit to an empty message.
 func AsMessage(u dgo.MessageUpdate) dgo.MessageCreate {
 	return dgo.MessageCreate{
 		Content: valueOf(u.Content), Embeds: valueOf(u.Embeds), Components: valueOf(u.Components),

@@ -11,7 +11,7 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 )
 
-// field is one option.
+// field is one option of a command, derived from one field of the author's struct.
 type field struct {
 	index []int
 	typ   reflect.Type // without the pointer of an optional field
@@ -101,7 +101,7 @@ func (f *field) definition() map[string]any {
 	return def
 }
 
-// read returns the value that a user has given, or else what the value must be.
+// read parses the value that a user has given. If the value is invalid, want says what it must be, such as "a number".
 func (f *field) read(text string, resolved dgo.ResolvedData) (v reflect.Value, want string) {
 	if e := entities[f.typ]; e != nil {
 		v, want = e.resolve(text, resolved)
@@ -114,7 +114,7 @@ func (f *field) read(text string, resolved dgo.ResolvedData) (v reflect.Value, w
 	return v, f.check(v)
 }
 
-// check returns what a value must be, or "" if it is valid.
+// check returns "" if a value is valid, and else says what the value must be, such as "at least 1".
 func (f *field) check(v reflect.Value) (want string) {
 	if len(f.choices) > 0 && !slices.ContainsFunc(f.choices, func(c choice) bool { return c.value.Equal(v) }) {
 		return "one of the listed choices"

@@ -12,7 +12,7 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 )
 
-// Form is the options that a struct type stands for.
+// Form describes the options of a command, as derived from a struct type.
 type Form struct {
 	fields []*field // the required ones first, as Discord demands
 }
@@ -76,7 +76,7 @@ func (form *Form) Complete(name string, suggested dgo.ApplicationCommandOptionTy
 	return nil
 }
 
-// Definitions returns the options as Discord is told them.
+// Definitions returns the definitions of the options, as they are sent to Discord.
 func (form *Form) Definitions() (all []dgo.ApplicationCommandOption, err error) {
 	for _, f := range form.fields {
 		// disgo has a type for each kind of option, and JSON is the one way to make any of them.

@@ -13,8 +13,8 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 )
 
-// tags are the keys that say something about an option, in the order in which they are read: choices and the default
-// are checked against what comes before them.
+// tags are the keys of a struct tag that describe an option. They are read in this order, because the choices and the
+// default are checked against the tags before them.
 var tags = []struct {
 	key  string
 	read func(f *field, text string) error
@@ -46,7 +46,8 @@ func (f *field) readTags(tag reflect.StructTag) error {
 	return nil
 }
 
-// checkKeys refuses what reflect would ignore, since a misspelt bound would then be no bound.
+// checkKeys refuses unknown and malformed tags. Package reflect would ignore them, so a misspelled bound would silently
+// be no bound.
 func checkKeys(tag reflect.StructTag) error {
 	if rest := strings.TrimSpace(tagPair.ReplaceAllString(string(tag), "")); rest != "" {
 		return fmt.Errorf(`malformed tag at %q: write key:"value", with spaces between the pairs`, rest)
@@ -57,7 +58,7 @@ func checkKeys(tag reflect.StructTag) error {
 	}
 	for _, pair := range tagPair.FindAllStringSubmatch(string(tag), -1) {
 		key := pair[1]
-		if key != "json" && !slices.Contains(known, key) { // the struct may be stored, too
+		if key != "json" && !slices.Contains(known, key) { // allow json: the struct may also be stored
 			return fmt.Errorf("unknown tag %q: valid tags are %s", key, strings.Join(known, ", "))
 		}
 		if _, readable := tag.Lookup(key); !readable {

@@ -22,7 +22,8 @@ var (
 	idType       = reflect.TypeFor[snowflake.ID]()
 )
 
-// entity is a type whose values Discord sends beside the options, by id.
+// entity is a type of option, such as a user or a role, whose value is an id. Discord sends the object for that id
+// beside the options, in the interaction's resolved data.
 type entity struct {
 	kind dgo.ApplicationCommandOptionType
 	want string
@@ -86,7 +87,9 @@ func rangeOf(t reflect.Type) (low, high *bound) {
 		return nil, nil
 	}
 	at := func(n int64) *bound { return &bound{size: float64(n), text: strconv.FormatInt(n, 10)} }
-	switch signed, bits := reflect.Zero(t).CanInt(), t.Bits(); {
+	signed := reflect.Zero(t).CanInt()
+	bits := t.Bits()
+	switch {
 	case signed && bits < 64:
 		return at(-1 << (bits - 1)), at(1<<(bits-1) - 1)
 	case signed:
@@ -97,7 +100,7 @@ func rangeOf(t reflect.Type) (low, high *bound) {
 	return at(0), nil
 }
 
-// parse returns the value of a text, or else what the text must be.
+// parse converts a text to a value of type t. If the text is invalid, want says what it must be, such as "a number".
 func parse(t reflect.Type, text string) (v reflect.Value, want string) {
 	v = reflect.New(t).Elem()
 	switch {
@@ -151,7 +154,8 @@ func unless(ok bool, want string) string {
 // weeksAndDays splits off the units that time.ParseDuration lacks. Four digits can't overflow.
 var weeksAndDays = regexp.MustCompile(`^(?:(\d{1,4})w)?(?:(\d{1,4})d)?(\d.*)?$`)
 
-// parseDuration reads what time.ParseDuration reads, after weeks and days, with spaces, and without a sign.
+// parseDuration is like time.ParseDuration, but also accepts leading weeks and days ("1w2d3h") and spaces, and accepts
+// no sign.
 func parseDuration(text string) (d time.Duration, ok bool) {
 	parts := weeksAndDays.FindStringSubmatch(strings.ToLower(strings.ReplaceAll(text, " ", "")))
 	if parts == nil || parts[0] == "" {
@@ -163,7 +167,7 @@ func parseDuration(text string) (d time.Duration, ok bool) {
 	return d, err == nil
 }
 
-// sizeOf returns what the bounds apply to.
+// sizeOf returns the number that the tags min and max apply to: a number's value, or a string's length.
 func sizeOf(v reflect.Value) float64 {
 	switch {
 	case v.CanInt():

@@ -14,6 +14,7 @@ func failingField(obj []byte, reads func([]byte) bool) string {
 	return search(obj, reads, maxSearchDepth)
 }
 
+// search implements failingField, down to a depth. It first looks for a field whose removal makes obj readable.
 func search(obj []byte, reads func([]byte) bool, depth int) string {
 	if depth == 0 || len(obj) == 0 || obj[0] != '{' {
 		return ""
@@ -29,7 +30,7 @@ func search(obj []byte, reads func([]byte) bool, depth int) string {
 	}); path != "" {
 		return path
 	}
-	// A required member can't be removed, but may contain the field.
+	// A required field can't be removed, but the failing field may be inside it.
 	if path := first(obj, func(name string, val []byte) string {
 		if inner := within(name, val); inner != "" {
 			return name + "." + inner
@@ -38,10 +39,13 @@ func search(obj []byte, reads func([]byte) bool, depth int) string {
 	}); path != "" {
 		return path
 	}
-	// A type can't be removed either: try other values.
+	// A field that names a type can't be removed either, so try other values for it.
 	return first(obj, func(name string, _ []byte) string {
 		readsAs := func(value string) bool { return reads(with(obj, name, []byte(value))) }
-		if strings.HasSuffix(name, "type") && (readsAs("1") || readsAs("2")) {
+		if !strings.HasSuffix(name, "type") {
+			return ""
+		}
+		if readsAs("1") || readsAs("2") {
 			return name
 		}
 		return ""

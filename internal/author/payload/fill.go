@@ -6,8 +6,9 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 )
 
-// filled returns an event with the fields that Discord leaves out of its parts because the event has them: the
-// guild of a member or a role, and the user of a message's member. disgo fills these in after decoding, in its client.
+// filled completes an event with the fields that Discord leaves out of nested objects because the event itself has
+// them: the guild of a member or a role, and the user of a message's member. disgo fills these in only in its client,
+// after decoding.
 func filled(event gateway.EventData) gateway.EventData {
 	switch e := event.(type) {
 	case gateway.EventMessageCreate:
@@ -35,7 +36,7 @@ func filled(event gateway.EventData) gateway.EventData {
 		}
 	case gateway.EventVoiceStateUpdate:
 		e.Member.GuildID = e.GuildID
-		return e // the others change through a pointer or a slice
+		return e // e is a copy; the other cases change the event through a pointer or a slice
 	}
 	return event
 }
@@ -100,7 +101,7 @@ func setGuilds[T any](objects []T, guild snowflake.ID) {
 	}
 }
 
-// SetGuild gives a guild's object its guild. object is a pointer to one of disgo's types; others stay as they are.
+// SetGuild sets the guild id of an object. object is a pointer to one of disgo's types; other values stay unchanged.
 func SetGuild(object any, guild snowflake.ID) {
 	if guild == 0 {
 		return

@@ -14,8 +14,9 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
-// disgo decodes with encoding/json, and reads an object again for each UnmarshalJSON around it. The events that
-// come in masses are decoded here in one pass, to the same values. After an error disgo decodes the event.
+// This file decodes the most frequent events faster than disgo does, to the same values. disgo uses encoding/json,
+// which parses an object again for each UnmarshalJSON method around it. The decoders here need one pass. If one of them
+// fails, disgo decodes the event.
 
 // The release of disgo whose UnmarshalJSON methods this file stands in for.
 const (
@@ -30,14 +31,17 @@ var knownDisgo = sync.OnceValue(func() bool {
 })
 
 func otherDisgo(m *debug.Module) bool {
-	return m.Path == disgoPath && (m.Version != disgoVersion || m.Replace != nil)
+	if m.Path != disgoPath {
+		return false
+	}
+	return m.Version != disgoVersion || m.Replace != nil
 }
 
-// asStandard gives the values that encoding/json gives, and also reads a time with escapes, which that refuses.
-// The errors of encoding/json would cost a pass of their own.
+// asStandard makes json/v2 produce the same values as encoding/json. It also accepts a time with escapes, which
+// encoding/json refuses. It doesn't imitate the errors of encoding/json, which would cost an extra pass.
 var asStandard = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
 
-// frequent has the decoders of the events that come in masses.
+// frequent has the fast decoders, by the type of event.
 var frequent = map[gateway.EventType]func(d []byte) (gateway.EventData, error){
 	gateway.EventTypeMessageCreate:         messageCreate,
 	gateway.EventTypeMessageUpdate:         messageUpdate,
@@ -103,7 +107,8 @@ func (m *message) read(decode func(into any) error) error {
 		return errComponents
 	}
 	*m = message(v.fields)
-	m.Components, m.ReferencedMessage = nil, (*dgo.Message)(v.Referenced)
+	m.Components = nil
+	m.ReferencedMessage = (*dgo.Message)(v.Referenced)
 	if m.Member != nil && m.GuildID != nil {
 		m.Member.GuildID = *m.GuildID
 	}

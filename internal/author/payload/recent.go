@@ -22,13 +22,14 @@ type Recent struct {
 	events [recentEvents]atomic.Pointer[original]
 }
 
-// original is a decoded event that no handler gets to see.
+// original is a decoded event from which the handlers' copies are made. No handler gets the original itself.
 type original struct {
 	d     []byte
 	value gateway.EventData
 }
 
-// of reports whether o was decoded from these very bytes. Positions won't tell: they start again after a restore.
+// of reports whether o was decoded from the very same bytes in memory as d. Journal positions can't be compared
+// instead, because they are used again after a restore.
 func (o *original) of(d []byte) bool { return o != nil && len(o.d) == len(d) && &o.d[0] == &d[0] }
 
 // Event is an event of the journal.

@@ -8,9 +8,9 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// lists names the lists whose elements are independent: dropping one leaves the others true. A
-// member's roles and a command's options don't qualify: without a role, a member might be allowed
-// what that role forbids.
+// lists names the lists of an event from which an element can safely be dropped, because the other elements stay true.
+// A member's roles and a command's options don't qualify: without a role, a member might be allowed what that role
+// forbids.
 var lists = []string{
 	"channels", "threads", "members", "presences", "voice_states", "stage_instances",
 	"guild_scheduled_events", "soundboard_sounds", "emojis", "stickers",
@@ -45,7 +45,7 @@ func repairLists(d []byte, reads func([]byte) bool) []byte {
 	return out
 }
 
-// readable returns the elements that can be read. It bisects, because most can.
+// readable returns the elements that can be read. It bisects the list, because most elements are readable.
 func readable(all [][]byte, read func([][]byte) bool) [][]byte {
 	switch {
 	case len(all) == 0 || read(all):
@@ -94,14 +94,14 @@ func addRecipient(d []byte) []byte {
 	return with(d, "channel", with(channel, "recipients", []byte("[{}]")))
 }
 
-// with returns an object with a member set.
+// with returns a copy of a JSON object in which the field name is set to val.
 func with(obj []byte, name string, val []byte) []byte {
 	key, _ := json.Marshal(name) // a string always encodes
 	patch := slices.Concat([]byte("{"), key, []byte(":"), val, []byte("}"))
 	return jsonscan.Merge(nil, obj, patch, nil)
 }
 
-// without returns an object without a member.
+// without returns a copy of a JSON object without the field name.
 func without(obj []byte, name string) []byte {
 	return jsonscan.Merge(nil, nil, obj, func(key []byte) bool { return string(key) == name })
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// repairRoles replaces role objects in members by role ids, which is what Discord sends. Some other
-// servers that speak its protocol send the objects.
+// repairRoles replaces the role objects in members by role ids. Discord sends ids, but some other servers that speak
+// its protocol send whole objects.
 func repairRoles(event string, d []byte) []byte {
 	in := json.NewDecoder(bytes.NewReader(d))
 	in.UseNumber()
@@ -38,7 +38,8 @@ func rolesToIDs(v any, member bool) (changed bool) {
 		}
 		for key, val := range v {
 			_, err := strconv.ParseUint(key, 10, 64)
-			inner := key == "member" || key == "members" || member && err == nil
+			isMemberByID := member && err == nil
+			inner := key == "member" || key == "members" || isMemberByID
 			changed = rolesToIDs(val, inner) || changed
 		}
 	}

@@ -1,5 +1,5 @@
-// Package refusal classifies Discord's errors: whether a retry can help, and who causes them. It also drops the dead
-// letters that guilds and users have caused.
+// Package refusal classifies Discord's errors: whether a retry can help, and who has caused them. It also drops refused
+// letters, which are the dead letters that a guild or a user has caused.
 package refusal
 
 import (
@@ -29,7 +29,8 @@ const (
 // joined is the type of what errors.Join returns.
 var joined = reflect.TypeOf(errors.Join(errors.ErrUnsupported))
 
-// Of returns the kind of an error. Joined errors are separate failures: if one is temporary, a retry is of use.
+// Of returns the kind of an error. Errors that errors.Join has combined are separate failures, so a retry is of use if
+// any of them is temporary. Errors that are combined in another way, as by several %w, describe one failure.
 func Of(err error) Kind {
 	switch e := err.(type) { //nolint:errorlint // this walks the tree of errors itself
 	case *disgorest.Error:
@@ -52,17 +53,17 @@ func Of(err error) Kind {
 	return Temporary
 }
 
-// ofAnswer goes by topics/opcodes-and-status-codes.mdx, "JSON Error Codes".
+// ofAnswer classifies an error response by topics/opcodes-and-status-codes.mdx, "JSON Error Codes".
 func ofAnswer(e *disgorest.Error) Kind {
 	if e == nil || e.Response == nil {
 		return Temporary
 	}
 	switch status := e.Response.StatusCode; {
-	case e.Code == rest.CodeSlowMode: // the transport has waited out a short one
+	case e.Code == rest.CodeSlowMode: // a long slow mode; the transport waits out a short one
 		return Denied
 	case status/100 != 4, status == http.StatusRequestTimeout, status == http.StatusTooManyRequests:
 		return Temporary
-	case e.Code == 0 && e.Message == "": // from in front of the API
+	case e.Code == 0 && e.Message == "": // the response comes from a proxy in front of the API
 		return Temporary
 	case slices.Contains(temporary, e.Code):
 		return Temporary
@@ -96,7 +97,7 @@ var temporary = []disgorest.JSONErrorCode{
 	disgorest.JSONErrorCodeAPIResourceOverloaded,
 }
 
-// denied lists what guilds and users cause, and may come with the status 400.
+// denied lists the error codes that guilds and users cause, and that may come with the status 400 instead of 403.
 var denied = []disgorest.JSONErrorCode{
 	disgorest.JSONErrorCodeExplicitContentCannotBeSent,
 	disgorest.JSONErrorCodeGuildPremiumSubscriptionLevelTooLow,

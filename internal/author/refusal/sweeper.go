@@ -9,12 +9,13 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// Kept is how long after its event a refused letter is dropped: long enough for a weekend.
+// Kept is how long after its event a refused letter is dropped: long enough for a weekend. A refused letter is a dead
+// letter that a guild or a user has caused, for example by a missing permission.
 const Kept = 72 * time.Hour
 
 const (
 	every = time.Second
-	// agedEvery is how often the letters are read although they are within their memory.
+	// agedEvery is how often the letters are checked for their age while their memory is within its limit.
 	agedEvery = time.Minute
 	// page is how many letters are read in one view of the state. They are dropped together, so that their commands
 	// share entries of the log.
@@ -40,7 +41,9 @@ func Sweep(ctx context.Context, n Node, bot string) {
 	for {
 		var bytes int64
 		_, _ = n.Bot(bot, func(b *fsm.Bot) { _, bytes = b.RefusedLetters() })
-		if bytes > fsm.RefusedBytes || bytes > 0 && time.Since(swept) > agedEvery {
+		overLimit := bytes > fsm.RefusedBytes
+		ageCheckDue := bytes > 0 && time.Since(swept) > agedEvery
+		if overLimit || ageCheckDue {
 			sweep(ctx, n, bot, bytes-fsm.RefusedBytes)
 			swept = time.Now()
 		}
@@ -52,10 +55,13 @@ func Sweep(ctx context.Context, n Node, bot string) {
 	}
 }
 
-// sweep goes through the letters once. excess is the memory to free.
+// sweep goes through the dead letters once, and drops the refused letters that are too old. excess is how many bytes of
+// memory it has to free by dropping younger ones too.
 func sweep(ctx context.Context, n Node, bot string, excess int64) {
 	oldest := n.Wall().Add(-Kept).UnixMilli()
-	for from, more := uint64(0), true; more && ctx.Err() == nil; {
+	var from uint64
+	more := true
+	for more && ctx.Err() == nil {
 		var found []uint64
 		more = false
 		_, _ = n.Bot(bot, func(b *fsm.Bot) {
@@ -69,7 +75,8 @@ func sweep(ctx context.Context, n Node, bot string, excess int64) {
 				}
 				// While another handler has the event, it may add a failure of its own to the letter.
 				_, pending := b.Entry(d.Entry.Shard, d.Entry.Pos)
-				if d.Refused() && !pending && (excess > 0 || d.Entry.At < oldest) {
+				mustGo := excess > 0 || d.Entry.At < oldest
+				if d.Refused() && !pending && mustGo {
 					found = append(found, d.Entry.Pos)
 					excess -= d.Memory()
 				}

@@ -20,8 +20,10 @@ func (t *runTransport) isCallback(req *http.Request) bool {
 	return req.Method == http.MethodPost && rest.ParseRoute(req.Method, path).Callback()
 }
 
-// answer turns Discord's rejection of a second answer into success, unless the first came from this run too: a handler
-// that answers twice gets the error. It also records that an interaction has expired.
+// answer processes Discord's response to an interaction's first answer. If Discord says that the interaction is already
+// answered, an earlier run has answered it, so the rejection is turned into a success. That isn't done if this run gave
+// the earlier answer: a handler that answers twice gets the error. answer also records whether the interaction has
+// expired.
 func (t *runTransport) answer(req *http.Request, res *http.Response) (*http.Response, error) {
 	t.run.mu.Lock()
 	defer t.run.mu.Unlock()
@@ -65,10 +67,10 @@ func (c *RunClient) Answer() dgo.InteractionResponseType {
 	return cmp.Or(dgo.InteractionResponseType(c.answer.Load()), dgo.InteractionResponseTypeCreateMessage)
 }
 
-// noteAnswer records what a successful request means for Answer. An answer with files has no type here: it is a
-// message.
+// noteAnswer updates the result of Answer after a successful request. The body of an answer with files doesn't show its
+// type here. Answer then reports a message, which such an answer is.
 func (c *RunClient) noteAnswer(endpoint *disgorest.Endpoint, body any) {
-	if endpoint == disgorest.CreateFollowupMessage { // it takes the place of a deferred answer
+	if endpoint == disgorest.CreateFollowupMessage { // a follow-up takes the place of a deferred answer
 		c.answer.Store(int32(dgo.InteractionResponseTypeCreateMessage))
 		c.reportAnswer()
 	}
@@ -95,7 +97,7 @@ func (c *RunClient) reportAnswer() {
 	}
 }
 
-// SetAnswer sets what Answer and AnsweredBefore return. After 0 the run may repeat its first answer.
+// SetAnswer sets what Answer and AnsweredBefore return. If answer is 0, the run may give its first answer again.
 func (c *RunClient) SetAnswer(answer dgo.InteractionResponseType, before bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -20,10 +20,10 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// usersOnly is whom a message pings if neither it nor the bot says otherwise.
+// usersOnly is the allowed_mentions of a message if neither the message nor the bot sets any.
 const usersOnly = `{"parse":["users"],"replied_user":true}`
 
-// placeholder is the JSON of what MentionsUnset has disgo write.
+// placeholder is the allowed_mentions that disgo writes under the option MentionsUnset.
 const placeholder = `{"parse":["users"],"roles":["1"],"users":null,"replied_user":true}`
 
 // MentionsUnset is the option that every disgo client needs on top of Mentions. disgo can't be told to leave
@@ -43,8 +43,8 @@ type Mentions struct {
 	reported     atomic.Bool // onSuppressed was called
 }
 
-// NewMentions returns a bot's default, which is allowed. If that is nil, only users are pinged, and onSuppressed is
-// called for the first message that would have pinged a role or everyone.
+// NewMentions returns a Mentions whose default is allowed. If allowed is nil, only users are pinged, and onSuppressed
+// is called for the first message that would have pinged a role or everyone.
 func NewMentions(allowed *dgo.AllowedMentions, onSuppressed func()) *Mentions {
 	value := []byte(usersOnly)
 	if allowed != nil {
@@ -58,15 +58,16 @@ func objectOf(name string, value []byte) []byte {
 	return []byte(`{"` + name + `":` + string(value) + "}")
 }
 
-// messagePath matches the routes whose POST or PATCH has a message. The groups are those that have it in a field:
-// a forum's post, and an interaction's answer.
+// messagePath matches the routes whose POST or PATCH has a message. Its two groups match the routes where the message
+// is nested in a field of the body: a forum's post, and an interaction's answer.
 var messagePath = regexp.MustCompile(`/(?:channels/\d+/(?:messages(?:/\d+)?|(threads))` +
 	`|webhooks/\d+/[^/]+(?:/messages/[^/]+)?|interactions/\d+/[^/]+/(callback))/?$`)
 
 // Wrap returns a transport that applies the default, and sends through next.
 func (m *Mentions) Wrap(next http.RoundTripper) http.RoundTripper {
 	return transportFunc(func(req *http.Request) (*http.Response, error) {
-		if req.Body == nil || req.Method != http.MethodPost && req.Method != http.MethodPatch {
+		mayHaveMessage := req.Method == http.MethodPost || req.Method == http.MethodPatch
+		if req.Body == nil || !mayHaveMessage {
 			return next.RoundTrip(req)
 		}
 		route := messagePath.FindStringSubmatch(req.URL.Path)
@@ -88,12 +89,13 @@ func (m *Mentions) Wrap(next http.RoundTripper) http.RoundTripper {
 	})
 }
 
-// inMessage returns a message with the default, unless it says itself whom it pings. An edit without text stays
-// as it is: of another user's message, only the flags may be sent.
+// inMessage adds the default to a message, unless the message has its own allowed_mentions. An edit without text stays
+// as it is, because an edit of another user's message may contain only the flags.
 func (m *Mentions) inMessage(message []byte) []byte {
 	own := jsonscan.Get(message, "allowed_mentions")
 	hasText := jsonscan.Get(message, "content") != nil || jsonscan.Get(message, "components") != nil
-	lacks := hasText && (own == nil || jsonscan.IsNull(own))
+	unset := own == nil || jsonscan.IsNull(own)
+	lacks := hasText && unset
 	if !lacks && string(own) != placeholder {
 		return message
 	}
@@ -107,7 +109,7 @@ func (m *Mentions) inPost(post []byte) []byte { return m.inField(post, "message"
 
 func (m *Mentions) inAnswer(answer []byte) []byte {
 	if kind, _ := jsonscan.Int(jsonscan.Get(answer, "type")); kind == int64(dgo.InteractionResponseTypeModal) {
-		return answer // it has components, but is no message
+		return answer // a modal has components, but is not a message
 	}
 	return m.inField(answer, "data")
 }
@@ -131,7 +133,7 @@ func namesGroup(object []byte) bool {
 	return found
 }
 
-// withPayload returns a copy of a request whose JSON has passed edit. It closes the request's body.
+// withPayload returns a copy of a request whose JSON has been changed by edit. It closes the request's body.
 func withPayload(req *http.Request, edit func([]byte) []byte) (*http.Request, error) {
 	var body []byte
 	out := *req

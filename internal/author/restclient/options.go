@@ -11,7 +11,8 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 )
 
-// Options are an author's options for disgo's client. Its address and its limiter are the node's, whatever they say.
+// Options are an author's options for disgo's client. Whatever they say, the client uses the node's API address and
+// rate limiter.
 type Options []disgorest.ClientConfigOpt
 
 // client returns disgo's client on top of a transport.
@@ -26,13 +27,14 @@ func (o Options) client(trip http.RoundTripper, api string) disgorest.Client {
 // HTTPClient returns the HTTP client that the options give, or nil.
 func (o Options) HTTPClient() *http.Client {
 	opts := slices.Concat(Options{disgorest.WithHTTPClient(nil)}, o)
-	opts = append(opts, disgorest.WithRateLimiter(disgorest.NewNoopRateLimiter())) // disgo's starts a goroutine
+	// Replace disgo's own rate limiter, which would start a goroutine.
+	opts = append(opts, disgorest.WithRateLimiter(disgorest.NewNoopRateLimiter()))
 	return disgorest.NewClient("", opts...).HTTPClient()
 }
 
-// Through returns a transport whose requests pass next, which is the node's limiter, and are then sent by client.
-// So the client's timeout doesn't count the wait for a limit, as in disgo. A client without a transport uses the
-// node's connections.
+// Through returns a transport whose requests first pass next, which is the node's limiter, and are then sent by client.
+// So, as in disgo, the client's timeout doesn't include the wait for a rate limit. A client without a transport uses
+// the node's connections.
 func Through(client *http.Client, next http.RoundTripper) http.RoundTripper {
 	if client == nil {
 		return next

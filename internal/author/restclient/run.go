@@ -17,23 +17,24 @@ import (
 // client is created on first use. One client for the whole node would save half a microsecond per run, but couldn't
 // tell which run a request belongs to: disgo's callers pass no context.
 type RunClient struct {
-	// Context is the run's, with its rest.Attempt.
+	// Context is the run's context, which carries its rest.Attempt.
 	Context context.Context
 	// Transport returns a transport that sends with the bot's token, and the API's address.
 	Transport func() (http.RoundTripper, string, error)
 	// BeforeRequest is called before each request, and may refuse it.
 	BeforeRequest func() error
-	// Options are the author's for the client.
+	// Options are the author's options for the client.
 	Options Options
-	// OnDeferred, if set, is called when Discord has accepted that an interaction's answer comes later.
+	// OnDeferred, if set, is called when Discord has accepted a deferral of the interaction.
 	OnDeferred func()
 	// BeforeAnswer, if set, is called before an interaction gets its first answer, and may refuse that.
 	BeforeAnswer func() error
 	// OnAnswer, if set, is called when the interaction gets an answer, by the goroutine that gives it.
 	OnAnswer func()
-	// Sequence, if set, returns what numbers the requests of the calling goroutine; nil for the run's own sequence.
+	// Sequence, if set, returns the sequence that numbers the requests of the calling goroutine. It returns nil for the
+	// run's own sequence.
 	Sequence func() *rest.Sequence
-	// Notes, if set, gets the run's requests.
+	// Notes, if set, records the run's requests for the event's story.
 	Notes *story.Notes
 
 	once           sync.Once
@@ -59,7 +60,7 @@ func (c *RunClient) Answered() bool { return c.answered.Load() }
 // AnsweredBefore reports whether Discord had an answer already when this run gave one.
 func (c *RunClient) AnsweredBefore() bool { return c.answeredBefore.Load() }
 
-// Observed returns a context whose requests are part of the run's story.
+// Observed returns a context whose requests are recorded in Notes.
 func (c *RunClient) Observed(ctx context.Context) context.Context {
 	if c.Notes == nil {
 		return ctx
@@ -111,7 +112,7 @@ func (c *contextClient) Do(endpoint *disgorest.CompiledEndpoint, body, into any,
 	return err
 }
 
-// runTransport puts requests under a handler's run, whatever context their caller gave them.
+// runTransport makes each request part of a handler's run, whatever context its caller gave it.
 type runTransport struct {
 	run      *RunClient
 	next     http.RoundTripper

@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 )
 
-// Send sends a message to a channel, at less cost than the client.
+// Send sends a text to a channel. It builds the request itself, which is cheaper than going through disgo's client.
 func (c *RunClient) Send(channel discord.Snowflake, content string) error {
 	trip, api, err := c.Transport()
 	if err != nil {
@@ -45,13 +45,13 @@ func (c *RunClient) Send(channel discord.Snowflake, content string) error {
 	return err
 }
 
-// refused returns the error that disgo's client makes of such an answer.
+// refused returns the error that disgo's client would return for this error response.
 func refused(req *http.Request, body []byte, res *http.Response) error {
 	answer, err := io.ReadAll(io.LimitReader(res.Body, 1<<20))
 	if err != nil {
 		return err
 	}
 	e := &disgorest.Error{Request: req, RqBody: body, Response: res, RsBody: answer}
-	_ = json.Unmarshal(answer, e) // an answer from in front of the API is a web page, and has no code
+	_ = json.Unmarshal(answer, e) // a proxy in front of the API may answer with a web page instead
 	return e
 }

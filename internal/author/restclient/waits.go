@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 )
 
-// roundTrip sends a request, and records how it has held the run up.
+// roundTrip sends a request, and records how long it took and whether it was rate limited.
 func (c *RunClient) roundTrip(next http.RoundTripper, req *http.Request) (*http.Response, error) {
 	if c.Sequence != nil {
 		if s := c.Sequence(); s != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // CheckOptions returns an error if a slash command's options aren't those that the table defines for it. Discord has
-// checked them against the definition that it has, which may be that of another version of the program.
+// checked the options only against the definition that it has, which may come from another version of the program.
 // Ranges and choices are compared only if values is set.
 func (t *Table[F]) CheckOptions(i dgo.Interaction, values bool) error {
 	command, ok := i.(dgo.ApplicationCommandInteraction)
@@ -58,7 +58,7 @@ func (t *Table[F]) optionsOf(given dgo.SlashCommandInteractionData) ([]dgo.Appli
 	return nil, false
 }
 
-// subcommands returns the subcommands of a group, or those outside of groups if it is nil.
+// subcommands returns the subcommands in a group. If group is nil, it returns the subcommands outside of all groups.
 func subcommands(def dgo.SlashCommandCreate, group *string) (out []dgo.ApplicationCommandOptionSubCommand) {
 	for _, o := range def.Options {
 		switch o := o.(type) {
@@ -77,7 +77,7 @@ func subcommands(def dgo.SlashCommandCreate, group *string) (out []dgo.Applicati
 
 // checkOption compares what was given for an option with its definition.
 func checkOption(def dgo.ApplicationCommandOption, given dgo.SlashCommandInteractionData, values bool) error {
-	var limits struct { // disgo's interface of options has none of these
+	var limits struct { // disgo's interface for options exposes none of these fields
 		Required bool
 		Choices  []struct{ Value any }
 		Min      *float64 `json:"min_value"`
@@ -103,14 +103,21 @@ func checkOption(def dgo.ApplicationCommandOption, given dgo.SlashCommandInterac
 	if len(limits.Choices) > 0 && !slices.Contains(limits.Choices, struct{ Value any }{value}) {
 		return fmt.Errorf("value of option %q is not one of its choices", o.Name)
 	}
-	if n, ok := value.(float64); ok && (limits.Min != nil && n < *limits.Min || limits.Max != nil && n > *limits.Max) {
+	n, isNumber := value.(float64)
+	if !isNumber {
+		return nil
+	}
+	tooSmall := limits.Min != nil && n < *limits.Min
+	tooLarge := limits.Max != nil && n > *limits.Max
+	if tooSmall || tooLarge {
 		return fmt.Errorf("value of option %q is out of range", o.Name)
 	}
 	return nil
 }
 
-// fits reports whether an option can be read as the type that is defined: 7 is a number too, and a user's id a
-// mentionable's. A user that Discord has resolved is no role, though.
+// fits reports whether an option can be read as the type that is defined, even if Discord sent another type. For
+// example, the integer 7 also fits a number, and a user's id fits a mentionable. An id that Discord has resolved as a
+// user doesn't fit a role, though.
 func fits(o dgo.SlashCommandOption, want dgo.ApplicationCommandOptionType, resolved dgo.ResolvedData) bool {
 	if o.Type == want {
 		return true
@@ -144,5 +151,6 @@ func resolvedAsOther(id snowflake.ID, want dgo.ApplicationCommandOptionType, r d
 		dgo.ApplicationCommandOptionTypeChannel:     channel,
 		dgo.ApplicationCommandOptionTypeAttachment:  attachment,
 	}
-	return !is[want] && (user || role || channel || attachment)
+	isResolved := user || role || channel || attachment
+	return isResolved && !is[want]
 }

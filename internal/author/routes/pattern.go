@@ -42,18 +42,18 @@ func addPattern[F any](list []pattern[F], text string, f F) []pattern[F] {
 // same ids are equal.
 func (p pattern[F]) compare(o pattern[F]) int {
 	for i := range min(len(p.segs), len(o.segs)) {
-		_, a := variable(p.segs[i])
-		_, b := variable(o.segs[i])
+		_, pIsVariable := variable(p.segs[i])
+		_, oIsVariable := variable(o.segs[i])
 		switch {
-		case a && b:
-		case a:
+		case pIsVariable && oIsVariable:
+			continue // the names of variables don't matter
+		case pIsVariable:
 			return 1
-		case b:
+		case oIsVariable:
 			return -1
-		default:
-			if n := strings.Compare(p.segs[i], o.segs[i]); n != 0 {
-				return n
-			}
+		}
+		if n := strings.Compare(p.segs[i], o.segs[i]); n != 0 {
+			return n
 		}
 	}
 	return len(p.segs) - len(o.segs)
@@ -87,7 +87,7 @@ func (t *Table[F]) Patterns() (all []string) {
 	return all
 }
 
-// LiteralBraces lists the patterns that have braces in a segment which is no variable.
+// LiteralBraces lists the patterns that have braces which don't form a variable, such as "vote:{x}".
 func (t *Table[F]) LiteralBraces() []string {
 	return slices.DeleteFunc(t.Patterns(), func(text string) bool {
 		return !slices.ContainsFunc(strings.Split(text, "/"), func(seg string) bool {

@@ -86,8 +86,8 @@ func (t *Table[F]) Component(pattern string, f F) {
 // Modal registers the function of the modals whose custom id matches a pattern.
 func (t *Table[F]) Modal(pattern string, f F) { t.modals = addPattern(t.modals, pattern, f) }
 
-// paths lists the paths of the slash commands that are defined: what a user can
-// run, not the commands that hold subcommands.
+// paths lists the paths of all slash commands and subcommands that a user can run. A command that only holds
+// subcommands isn't listed itself.
 func (t *Table[F]) paths() []string {
 	var out []string
 	for _, def := range t.Defined {
@@ -118,8 +118,8 @@ func (t *Table[F]) Slash(path string) F {
 	return t.commands[commandKey(dgo.ApplicationCommandTypeSlash, path)]
 }
 
-// Find returns what is registered for an interaction, given Discord's JSON. It decodes nothing else, since the
-// dispatcher asks several times for each interaction.
+// Find returns what is registered for an interaction, given Discord's JSON. It reads only the fields that it needs,
+// since the dispatcher asks several times for each interaction.
 func (t *Table[F]) Find(interaction []byte) (r Route[F], found bool) {
 	data := jsonscan.Get(interaction, "data")
 	switch typeOf[dgo.InteractionType](interaction) {

@@ -10,20 +10,21 @@ import (
 	"github.com/botnode/botnode/internal/userinput"
 )
 
-// secretName matches the names of settings that hold a secret, but not author or keyword.
+// secretName matches the names of settings that hold a secret. It doesn't match words such as "author" or "keyword".
 var secretName = regexp.MustCompile(
 	`(?i)token|secret|passw|passphrase|credential|webhook|authorization|keys?($|[^a-z])|` +
 		`(^|[^a-z])(auth|dsn|pass|pwd)($|[^a-z])`)
 
-// Values are the texts of a program's own settings. botnode doesn't know what they mean.
+// Values collects the values of a program's own settings, by whether they look like secrets. botnode can only guess,
+// since it doesn't know what the settings mean.
 type Values struct {
-	// Secrets are those that a name marks as such, and the passwords in URLs.
+	// Secrets are the values whose setting is named like a secret, and the passwords in URLs.
 	Secrets []string
-	// Others may be secrets, too. Numbers and durations aren't among them.
+	// Others are the remaining values, which may be secrets too. Numbers and durations are left out.
 	Others []string
 }
 
-// AddFile adds the values of a section app, however deep they are.
+// AddFile adds all values in the configuration file's section app, however deeply they are nested.
 func (v *Values) AddFile(app []*ast.MappingValueNode) { v.addNode(userinput.Mapping(app), false) }
 
 // AddEnviron adds the values of the variables with the settings' prefix.

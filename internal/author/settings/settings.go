@@ -60,7 +60,10 @@ func given(fields map[string]reflect.Type, environ []string) map[string]*ast.Map
 	out := make(map[string]*ast.MappingValueNode)
 	for field, t := range fields {
 		text, ok := vars[variable(field)]
-		if ok && (text != "" || userinput.IsText(t)) {
+		if !ok {
+			continue
+		}
+		if text != "" || userinput.IsText(t) { // an empty variable sets only a text field
 			out[field] = userinput.Pair(field, userinput.Variable(text, t))
 		}
 	}

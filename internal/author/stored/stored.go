@@ -40,13 +40,15 @@ func Decode[T any](raw []byte) (v T, err error) {
 	return v, nil
 }
 
-// renamed finds an object with a value that t has no field for, and a field of t that this object lacks.
+// renamed searches a decoded JSON value for an object that seems to have a renamed field. lost is a field of that
+// object which its struct type doesn't have. unset is a field of the struct which the object lacks. Both are "" if
+// there is no such object.
 func renamed(value any, t reflect.Type) (lost, unset string) {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
 	if p := reflect.PointerTo(t); p.Implements(unmarshaler) || p.Implements(marshaler) {
-		return "", "" // its fields say nothing about its JSON
+		return "", "" // the type has its own encoding, which its fields don't describe
 	}
 	var parts []any
 	switch value := value.(type) {
@@ -110,13 +112,15 @@ type field struct {
 func fieldsOf(t reflect.Type, outer ...reflect.Type) (out []field) {
 	var embedded []field
 	for f := range t.Fields() {
+		if f.Tag.Get("json") == "-" {
+			continue
+		}
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		inner := f.Type
 		if inner.Kind() == reflect.Pointer {
 			inner = inner.Elem()
 		}
 		switch {
-		case f.Tag.Get("json") == "-":
 		case f.Anonymous && name == "" && inner.Kind() == reflect.Struct:
 			if !slices.Contains(outer, inner) { // a struct may embed a pointer to itself
 				embedded = append(embedded, fieldsOf(inner, append(outer, t)...)...)
@@ -133,7 +137,8 @@ func fieldsOf(t reflect.Type, outer ...reflect.Type) (out []field) {
 	return out
 }
 
-// CheckType returns an error for a struct of which JSON would keep nothing, and for pointers, slices and maps of one.
+// CheckType returns an error for a struct without exported fields, which JSON would store as "{}". It does the same for
+// a pointer, slice or map of such a struct.
 func CheckType(t reflect.Type) error {
 	for t.Name() == "" && slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map}, t.Kind()) {
 		t = t.Elem()

@@ -7,7 +7,7 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// routineFields tell nothing about a bot that runs in a test or at the prompt.
+// routineFields are the log fields that are of no use for a bot in a test or under `botnode dev`.
 var routineFields = []string{"node", "bot", "pos", "shard", "guild", "last_at"}
 
 // Log shortens an entry of the log for a bot's author: it drops routine fields, and turns a panic's stack into lines.
@@ -24,7 +24,7 @@ func Log(e zapcore.Entry, fields []zapcore.Field) (zapcore.Entry, []zapcore.Fiel
 	return e, kept
 }
 
-// caller begins the names of the functions that call a handler.
+// caller marks the first frame of a stack that belongs to package shard, which calls the handlers.
 const caller = "\ngithub.com/botnode/botnode/shard."
 
 // ownFrames returns the frames of a stack from the panic down to the handler.

@@ -34,7 +34,7 @@ type Content struct {
 
 // Read decodes what was shown.
 func Read(s sim.Shown) (c Content) {
-	_ = json.Unmarshal(s.Data, &c) // the simulator has checked it
+	_ = json.Unmarshal(s.Data, &c) // the simulator has already validated the JSON
 	return c
 }
 

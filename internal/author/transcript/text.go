@@ -85,7 +85,7 @@ func (c *Content) Texts() []string {
 	return texts
 }
 
-// line formats a button or a menu with the command of the prompt that operates it.
+// line formats a button or a menu, together with the command that uses it at the prompt of `botnode dev`.
 func (c *Component) line() string {
 	label := cmp.Or(c.Label, c.Emoji.Name)
 	if c.Type != typeButton {
@@ -106,7 +106,7 @@ func (c *Component) line() string {
 	return fmt.Sprintf("[%s] :click %s %s", label, c.CustomID, cmp.Or(strings.Join(values, "|"), "VALUE"))
 }
 
-// modal formats a modal with the command of the prompt that fills it in.
+// modal formats a modal, together with the command that submits it at the prompt of `botnode dev`.
 func (c *Content) modal() string {
 	words := []string{c.Title + "\n:submit", c.CustomID}
 	for _, input := range c.Controls() {
@@ -117,7 +117,8 @@ func (c *Content) modal() string {
 	return strings.Join(words, " ")
 }
 
-// shownBuckets has the routes whose effect the simulator records as sim.Shown, and the registration of commands.
+// shownBuckets lists the routes whose successful requests a transcript leaves out. These are the routes whose effect
+// the simulator records as sim.Shown, and the registration of commands.
 var shownBuckets = map[string]bool{
 	"interactions.callback": true, "messages.create": true, "messages.edit": true, "webhooks.execute": true,
 	"webhooks.edit": true, "users.channels": true, "commands.put": true,
@@ -125,7 +126,8 @@ var shownBuckets = map[string]bool{
 
 // Request formats a request that Discord has refused, or whose effect isn't otherwise shown. It returns "" for others.
 func Request(r sim.Request) string {
-	if r.Status/100 == 2 && (r.Method == http.MethodGet || shownBuckets[r.Bucket]) {
+	isRoutine := r.Method == http.MethodGet || shownBuckets[r.Bucket]
+	if r.Status/100 == 2 && isRoutine {
 		return ""
 	}
 	why := ""
