@@ -247,8 +247,8 @@ func (c *Context) announce(a announcement) error {
 	err := c.rt.bot.checkTimer(a.function)
 	plain := a.User == 0 && len(a.Files) == 0 && a.Update == nil && !a.Notice
 	switch {
-	// keeps a bot working during an upgrade
 	case errors.Is(err, ErrNotYet), !plain && !c.rt.storesAllAnnouncements():
+		// An older node couldn't send the stored announcement, and the bot must keep working during its upgrade.
 		return c.deliverNow(a)
 	case c.failed: // nothing will commit
 		a.Notice = true

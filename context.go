@@ -23,6 +23,7 @@ import (
 	"github.com/botnode/botnode/internal/author/restclient"
 	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/shard"
 )
 
@@ -218,4 +219,49 @@ func (c *Context) SendIn(channel snowflake.ID, content string) error {
 // Deprecated: Use [Context.SendMessage] with [Text].
 func (c *Context) Send(channel discord.Snowflake, content string) error {
 	return c.api.Send(channel, content)
+}
+
+// Origin says where an event happened, and who caused it. The ids have the type that disgo, the
+// [Cache] and the REST client take. A field is 0 if the event has no such thing.
+type Origin struct {
+	Guild   snowflake.ID
+	Channel snowflake.ID // a channel or a thread
+	// User is the user who ran the command, wrote the message or reacted. In an event about a member, such as a ban, it
+	// is that member.
+	User snowflake.ID
+}
+
+// Origin returns the guild, channel and user of the event or interaction. A timer has the origin of
+// the handler that set it. A schedule has none, and neither has a timer that a [Store] has set.
+func (c *Context) Origin() Origin {
+	o := origin.Of(c.entry.Type, c.entry.Raw)
+	return Origin{Guild: snowflake.ID(c.entry.Guild), Channel: snowflake.ID(o.Channel), User: snowflake.ID(o.User)}
+}
+
+// Now is [Bot.Now]. Use it to compute the times of timers.
+func (c *Context) Now() time.Time { return c.rt.now() }
+
+// channel returns the channel of the event, 0 for none.
+func (c *Context) channel() discord.Snowflake {
+	return discord.Snowflake(jsonscan.ID(jsonscan.Get(c.entry.Raw, "channel_id")))
+}
+
+// idIn returns the id in a field of a JSON object, or 0 if there is none.
+func idIn(object []byte, field string) snowflake.ID {
+	return snowflake.ID(jsonscan.ID(jsonscan.Get(object, field)))
+}
+
+// Invited reports whether the event is the GUILD_CREATE of a guild that the bot was just added to, or was added to
+// while it was offline. It is false when Discord sends a guild again, after an outage or in a new session, and for the
+// guilds that the bot was in when its cluster first connected. Each attempt at an event gets the same answer.
+//
+// The counterpart of an invitation is a GUILD_DELETE whose Unavailable is false: the bot was removed from the guild,
+// perhaps while it was offline.
+func (c *Context) Invited() bool {
+	if c.entry.Join != fsm.JoinUnknown || c.entry.Type != discord.EventGuildCreate {
+		return c.entry.Join == fsm.JoinNew
+	}
+	// While a node of an older version is in the cluster, the state doesn't record joins. So go by the time of joining.
+	joined, err := time.Parse(time.RFC3339, jsonscan.String(jsonscan.Get(c.entry.Raw, "joined_at")))
+	return err == nil && time.UnixMilli(c.entry.At).Sub(joined) <= time.Minute
 }

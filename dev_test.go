@@ -2,16 +2,19 @@ package botnode_test
 
 import (
 	"bytes"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/disgo/gateway"
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/cli/dev"
+	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
@@ -77,4 +80,125 @@ func TestDevIsLikeDiscord(t *testing.T) {
 			}
 		})
 	}
+}
+
+// showcase is a bot that answers in each way that dev has to show.
+func showcase() cli.Program {
+	b := botnode.New()
+	b.Command(dgo.SlashCommandCreate{Name: "me", Description: "Who am I"}, func(i *botnode.Interaction) error {
+		may := func(p dgo.Permissions) bool { return i.Member() != nil && i.Member().Permissions.Has(p) }
+		return i.Reply(fmt.Sprintf("%s admin=%v bans=%v app=%v", i.Locale().Code(), may(dgo.PermissionAdministrator),
+			may(dgo.PermissionBanMembers), sim.ID(i.User().ID) == sim.OwnerID))
+	})
+	german := func(name string) map[dgo.Locale]string { return map[dgo.Locale]string{dgo.LocaleGerman: name} }
+	b.Command(dgo.SlashCommandCreate{
+		Name: "card", NameLocalizations: german("karte"), Description: "A card",
+		Options: []dgo.ApplicationCommandOption{dgo.ApplicationCommandOptionString{
+			Name: "of", NameLocalizations: german("von"), Description: "Of what", Autocomplete: true,
+		}},
+	}, func(i *botnode.Interaction) error {
+		if err := i.KV().Put("cards", []byte("1")); err != nil {
+			return err
+		}
+		return i.Respond(dgo.MessageCreate{
+			Flags: dgo.MessageFlagEphemeral, Embeds: []dgo.Embed{{Title: "Rank"}},
+			Files:      []*dgo.File{dgo.NewFile("rank.txt", "", strings.NewReader("seven"))},
+			Components: []dgo.LayoutComponent{dgo.NewActionRow(dgo.NewPrimaryButton("Rename", "rename"))},
+		})
+	})
+	b.Autocomplete("card", func(i *botnode.Interaction) error {
+		return i.Choices(dgo.AutocompleteChoiceString{Name: i.Completing().String("of") + "a", Value: "1"})
+	})
+	b.Component("rename", func(i *botnode.Interaction) error {
+		return i.Modal(dgo.ModalCreate{CustomID: "name", Title: "New name", Components: []dgo.LayoutComponent{
+			dgo.NewLabel("Name", dgo.NewShortTextInput("text")),
+		}})
+	})
+	b.Modal("name", func(i *botnode.Interaction) error {
+		text := i.Submitted().Text("text")
+		return i.UpdateMessage(dgo.MessageUpdate{Content: &text, Components: &[]dgo.LayoutComponent{}})
+	})
+	b.Command(dgo.UserCommandCreate{Name: "Open ticket"}, func(i *botnode.Interaction) error {
+		api, err := i.REST()
+		if err != nil {
+			return err
+		}
+		user := i.Interaction.(dgo.ApplicationCommandInteraction).UserCommandInteractionData().TargetUser()
+		if _, err = api.CreateGuildChannel(*i.GuildID(), dgo.GuildTextChannelCreate{Name: user.Username}); err != nil {
+			return err
+		}
+		return i.Reply("opened")
+	})
+	botnode.On(b, "mentions", func(c *botnode.Context, e gateway.EventMessageCreate) error {
+		if e.Author.Bot || len(e.Mentions) == 0 {
+			return nil
+		}
+		return c.Replyf("%d mentions", len(e.Mentions))
+	})
+	return botnode.Program(b)
+}
+
+// promptDialogue has the lines to type, after "> ", and what dev prints.
+const promptDialogue = `> @bot ask @user3, not @nobody or me@user4
+bot: 2 mentions
+> /me
+bot: en-US admin=true bans=true app=false
+> :as moderator
+> :locale de
+> /me
+bot: de admin=false bans=true app=false
+> :as app-owner
+> /me
+bot: de admin=false bans=false app=true
+> :complete karte von=te
+bot (choices): tea
+> :complete card of=te
+bot (choices): tea
+> /card
+bot (ephemeral): | Rank
+     file rank.txt (5 B)
+     [Rename] :click rename
+> :click Rename
+bot (modal): New name
+     :submit name text="Name"
+> :submit name txt=Ada
+! modal "New name" has no input "txt"; its inputs are ["text"]
+> :submit "New name" text=Ada
+bot (edited, ephemeral): Ada
+     | Rank
+     file rank.txt (5 B)
+> :menu Open ticket
+! a name with spaces needs quotes: :menu "Open ticket"
+> :menu Open ticket user3
+! a name with spaces needs quotes: :menu "Open ticket" user3
+> :menu "Open ticket" user3
+bot: opened
+> :channel user3
+> :dm
+> /me
+bot to @owner: de admin=false bans=false app=true
+> :kv
+cards = 1
+`
+
+func TestDevShowsWhatDiscordShows(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		var input, want, out, errs bytes.Buffer
+		for line := range strings.Lines(promptDialogue) {
+			if typed, is := strings.CutPrefix(line, "> "); is {
+				input.WriteString(typed)
+			} else {
+				want.WriteString(line)
+			}
+		}
+		input.WriteString(":kv botnode/commands/\n")
+		o := dev.Options{Program: showcase, Stdin: &input, Stdout: &out, Stderr: &errs, Timeout: time.Minute}
+		if err := dev.Run(t.Context(), o); err == nil {
+			t.Error("refused lines don't fail the script")
+		}
+		got := regexp.MustCompile(`(?m)^\(request .*\n`).ReplaceAllString(out.String(), "")
+		if got, _, _ = strings.Cut(got, "botnode/commands/global = "); got != want.String() {
+			t.Errorf("got:\n%swant:\n%s%s", &out, &want, &errs)
+		}
+	})
 }

@@ -294,3 +294,41 @@ func (b *Bot) listening() (names []string) {
 	}
 	return names
 }
+
+// HandlerFunc is a handler as middleware sees it: the event is in the Context.
+type HandlerFunc func(*Context) error
+
+// Middleware wraps every run of every handler that is registered after it. The middleware that was added first is the
+// outermost. It may look at the Context, refuse the run with an error, or skip the run by returning nil, which
+// acknowledges the event.
+type Middleware func(next HandlerFunc) HandlerFunc
+
+// Use adds middleware for all that is registered from here on: handlers, commands, components,
+// modals, timers, schedules and answers. What was registered before runs without it.
+func (b *Bot) Use(mw ...Middleware) { b.middleware = append(b.middleware, mw...) }
+
+// wrap returns run inside of middleware.
+func wrap(run HandlerFunc, middleware []Middleware) HandlerFunc {
+	for _, mw := range slices.Backward(middleware) {
+		run = mw(run)
+	}
+	return run
+}
+
+// wrapRoute wraps the function of an interaction in the middleware that was added after InteractionsHandler was
+// registered. The earlier middleware already wraps InteractionsHandler itself.
+func (b *Bot) wrapRoute(f func(*Interaction) error) func(*Interaction) error {
+	b.middlewareUsed = len(b.middleware)
+	if f == nil {
+		return nil
+	}
+	run := wrap(func(c *Context) error {
+		i := *c.routed
+		i.Context = c
+		return f(&i)
+	}, b.middleware[b.routerMiddleware:])
+	return func(i *Interaction) error {
+		i.routed = i
+		return run(i.Context)
+	}
+}

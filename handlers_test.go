@@ -1,6 +1,9 @@
 package botnode
 
 import (
+	"fmt"
+	"net/netip"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/author/stored"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/shard/protocol"
@@ -116,4 +120,91 @@ func TestLateInteractionsAreSkipped(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOriginOfEvents(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		event, raw string
+		want       Origin
+	}{
+		{"MESSAGE_CREATE", `{"id":"5","channel_id":"2","author":{"id":"3"}}`, Origin{1, 2, 3}},
+		{"MESSAGE_REACTION_ADD", `{"channel_id":"2","user_id":"3"}`, Origin{1, 2, 3}},
+		{"INTERACTION_CREATE", `{"id":"5","channel_id":"2","member":{"user":{"id":"3"}}}`, Origin{1, 2, 3}},
+		{"GUILD_BAN_ADD", `{"user":{"id":"3"}}`, Origin{1, 0, 3}},
+		{"THREAD_CREATE", `{"id":"2","parent_id":"7"}`, Origin{1, 2, 0}},
+		{"GUILD_CREATE", `{"id":"1"}`, Origin{1, 0, 0}},
+		{fsm.EventTimer, `{"channel_id":"2","value":{"user_id":"7"}}`, Origin{1, 2, 0}}, // of an earlier version
+	} {
+		c := &Context{entry: &fsm.Entry{Type: tc.event, Guild: 1, Raw: []byte(tc.raw)}}
+		if got := c.Origin(); got != tc.want {
+			t.Errorf("%s: %+v, want %+v", tc.event, got, tc.want)
+		}
+	}
+}
+
+// TestInvitedDuringAnUpgrade: while the state doesn't tell, the time of joining does.
+func TestInvitedDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	const joined = `{"joined_at":"1970-01-01T00:00:10.123000+00:00"}`
+	for _, tc := range []struct {
+		entry fsm.Entry
+		want  bool
+	}{
+		{fsm.Entry{Type: "GUILD_CREATE", At: 11_000}, true},
+		{fsm.Entry{Type: "GUILD_CREATE", At: 99_000}, false},
+		{fsm.Entry{Type: "GUILD_CREATE", At: 11_000, Join: fsm.JoinOld}, false},
+		{fsm.Entry{Type: "GUILD_MEMBER_ADD", At: 11_000}, false},
+	} {
+		tc.entry.Raw = []byte(joined)
+		if got := (&Context{entry: &tc.entry}).Invited(); got != tc.want {
+			t.Errorf("%+v: %v", tc.entry, got)
+		}
+	}
+}
+
+func TestTimersThatAPersonWaitsFor(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		event, function string
+		urgent          bool
+		timers          int
+		want            bool
+	}{
+		"an announced answer":            {discord.EventMessageCreate, announcer, true, 1, true},
+		"work for a message":             {discord.EventMessageCreate, "work", true, 1, true},
+		"the announcement of that work":  {fsm.EventTimer, announcer, true, 1, true},
+		"a further timer of that work":   {fsm.EventTimer, "work", true, 1, false},
+		"a reminder's announcement":      {fsm.EventTimer, announcer, false, 1, false},
+		"a command's thousandth message": {discord.EventInteractionCreate, announcer, true, 1000, false},
+	} {
+		c := &Context{entry: &fsm.Entry{Type: tt.event}, urgent: tt.urgent, timers: tt.timers}
+		if c.passesUrgency(tt.function) != tt.want {
+			t.Errorf("%s: urgent is %v", name, !tt.want)
+		}
+	}
+}
+
+func TestValuesThatJSONWouldEmptyAreRefused(t *testing.T) {
+	t.Parallel()
+	type hidden struct{ text string }
+	type shown struct{ Text string }
+	type embedding struct{ shown }
+	for value, refused := range map[any]bool{
+		hidden{"a"}: true, &hidden{}: true, new([]hidden): true, new(map[string]*hidden): true,
+		shown{}: false, embedding{}: false, struct{}{}: false, time.Time{}: false, netip.Addr{}: false, 7: false,
+	} {
+		if err := stored.CheckType(reflect.TypeOf(value)); (err != nil) != refused {
+			t.Errorf("%T: %v", value, err)
+		}
+	}
+	if err := Put(&KV{}, "key", hidden{"a"}); !strings.Contains(fmt.Sprint(err), "no exported field") {
+		t.Errorf("Put: %v", err)
+	}
+	defer func() {
+		if p := recover(); !strings.Contains(fmt.Sprint(p), "no exported field") {
+			t.Errorf("NewTimer: %v", p)
+		}
+	}()
+	NewTimer(New(), "later", func(*Context, hidden) error { return nil })
 }

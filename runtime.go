@@ -22,6 +22,7 @@ import (
 	"github.com/botnode/botnode/internal/author/refusal"
 	"github.com/botnode/botnode/internal/author/restclient"
 	"github.com/botnode/botnode/internal/logthrottle"
+	"github.com/botnode/botnode/internal/stack"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
@@ -407,4 +408,27 @@ func (rt *runtime) lead(ctx context.Context, n *node.Node, log *zap.Logger) {
 	rt.jobs.Go(func() { refusal.Sweep(ctx, n, rt.name) })
 	syncer := commands.Syncer{Bot: rt.name, Node: n, Log: log, Guilds: rt.bot.guilds, Defined: rt.bot.definitions()}
 	syncer.Run(ctx)
+}
+
+var _ shard.Locator = (*runtime)(nil)
+
+// Site implements shard.Locator: it returns where in the program the function for an entry was registered.
+func (rt *runtime) Site(e *fsm.Entry, handler string) stack.Stack {
+	if handler == InteractionsHandler && rt.bot.router != nil {
+		if r, found := rt.bot.router.Find(e.Raw); found {
+			return r.Do.site
+		}
+	} else if h := rt.bot.handlers[handler]; h != nil {
+		return h.site
+	}
+	return nil
+}
+
+// rules returns the version of the cluster's rules that is in force, or 0 before the node has started. That version
+// rises only when every node knows it, so it tells which features all nodes have.
+func (rt *runtime) rules() (rules uint64) {
+	if n := rt.node.Load(); n != nil {
+		n.View(func(s *fsm.State) { rules = s.Rules })
+	}
+	return rules
 }

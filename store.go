@@ -1,14 +1,23 @@
 package botnode
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
+	"slices"
+	"strings"
 	"time"
+
+	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/drafts"
+	"github.com/botnode/botnode/internal/author/stored"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/logthrottle"
 	"github.com/botnode/botnode/replica"
 )
 
@@ -310,4 +319,169 @@ func (s *Store) update(key string, f func([]byte) ([]byte, error)) error {
 			return context.Cause(s.ctx)
 		}
 	}
+}
+
+// DeletePrefix removes all keys and rankings that begin with a prefix, however many. It reads nothing, so it never
+// conflicts. The empty prefix is refused, and keys that begin with "botnode/" stay. End the prefix with a separator:
+// "guild/1" also matches "guild/12/xp".
+func (kv *KV) DeletePrefix(prefix string) error {
+	if err := checkPrefix(prefix); err != nil {
+		return err
+	}
+	if kv.bot.deletesPrefixes() {
+		return kv.change(fsm.KVChange{Key: prefix, DeletePrefix: true})
+	}
+	for key := range kv.Range(Range{Prefix: prefix}) {
+		if fsm.PrefixDeletes(prefix, key) {
+			kv.Delete(key)
+		}
+	}
+	return nil
+}
+
+// DeletePrefix removes all keys and rankings that begin with a prefix: see [KV.DeletePrefix].
+func (s *Store) DeletePrefix(prefix string) error {
+	if err := checkPrefix(prefix); err != nil {
+		return err
+	}
+	if s.bot.deletesPrefixes() {
+		return s.change(fsm.KVChange{Key: prefix, DeletePrefix: true})
+	}
+	items, err := s.Range(Range{Prefix: prefix})
+	for _, item := range items {
+		if err == nil && fsm.PrefixDeletes(prefix, item.Key) {
+			err = s.Delete(item.Key)
+		}
+	}
+	return err
+}
+
+func checkPrefix(prefix string) error {
+	switch {
+	case prefix == "":
+		return errors.New("botnode: prefix is required: an empty prefix would delete the whole store")
+	case len(prefix) > fsm.MaxKey:
+		return ErrTooLarge
+	case strings.HasPrefix(prefix, reservedPrefix):
+		return fmt.Errorf("%w: prefix %q can't be deleted", ErrReservedKey, prefix)
+	case !fsm.DeletablePrefix(prefix):
+		return fmt.Errorf("botnode: prefix %q is part of a ranking (leaderboard): use Ranking.Remove or Ranking.Clear",
+			prefix)
+	}
+	return nil
+}
+
+// deletesPrefixes reports whether all nodes can delete a prefix in one step. If not, the keys are deleted one by one.
+func (b *Bot) deletesPrefixes() bool {
+	if b == nil {
+		return false
+	}
+	rt := b.rt.Load()
+	return rt != nil && rt.rules() >= fsm.RulesRanges
+}
+
+// Updater is a store for [Get], [Put] and [Update]: a handler's KV, or a Store.
+type Updater interface {
+	get(key string) ([]byte, error)
+	change(ch fsm.KVChange) error
+	update(key string, f func(old []byte) ([]byte, error)) error
+}
+
+func (kv *KV) get(key string) ([]byte, error)   { return kv.Get(key) }
+func (s *Store) get(key string) ([]byte, error) { return s.Get(key) }
+
+// Get returns the JSON value of a key. An absent key is not an error, and gives the zero value. To tell the two apart,
+// ask for a pointer: Get[*Ticket] returns nil.
+func Get[T any](kv Updater, key string) (T, error) {
+	value, err := kv.get(key)
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		var zero T
+		return zero, err
+	}
+	return drafts.Decode[T](key, value)
+}
+
+// Put writes a value to a key, as JSON.
+func Put[T any](kv Updater, key string, value T) error {
+	encoded, err := json.Marshal(value)
+	// CheckType uses reflection, so it is called only for a value that contains an empty object.
+	if err == nil && bytes.Contains(encoded, []byte("{}")) {
+		err = stored.CheckType(reflect.TypeFor[T]())
+	}
+	if err != nil {
+		return Final(fmt.Errorf("botnode: key %q: %w", key, err))
+	}
+	return kv.change(fsm.KVChange{Key: key, Value: encoded})
+}
+
+// Update changes the JSON value of a key, and returns the new value. f gets a pointer to the current value, or to the
+// zero value if the key is absent, and changes that value.
+//
+// On a conflict with another writer only f runs again, not the handler. So f may run several times, and must depend on
+// nothing but its argument. The committed value may then differ from the value that Update returned. A handler that
+// shows the value to a user should therefore use [Context.Announce]: once a handler has announced a message, a conflict
+// reruns the whole handler.
+func Update[T any](kv Updater, key string, f func(*T) error) (T, error) {
+	var last T
+	err := kv.update(key, drafts.JSON(key, f, &last))
+	return last, err
+}
+
+// reservedPrefix begins the keys that botnode keeps in a bot's store.
+const reservedPrefix = fsm.ReservedPrefix
+
+// ownPrefixes are the prefixes below reservedPrefix that botnode uses. Any other key below reservedPrefix was stored by
+// an operator, or by the program before the prefix was reserved.
+var ownPrefixes = []string{
+	"botnode/asked/", "botnode/commands/", limitsPrefix, oncePrefix, "botnode/timeline/", "botnode/timer/",
+}
+
+// ErrReservedKey is returned for a key that begins with "botnode/", where botnode keeps its timers and the like.
+// Lists leave such keys out. See [Bot.UnreservedPrefixes].
+var ErrReservedKey = errors.New(`botnode: keys that begin with "botnode/" are reserved`)
+
+const reservedHint = "use another key, or add your keys' prefix to Bot.UnreservedPrefixes"
+
+func hasAnyPrefix(key string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+}
+
+// reserved reports whether the program must not use a key. A nil Bot stands for botnode's own code, which may use every
+// key.
+func (b *Bot) reserved(key string) bool {
+	return b != nil && strings.HasPrefix(key, reservedPrefix) && !hasAnyPrefix(key, b.UnreservedPrefixes)
+}
+
+// checkKey refuses a reserved key.
+func (b *Bot) checkKey(key string) error {
+	if b.reserved(key) {
+		return fmt.Errorf("%w: %q: %s", ErrReservedKey, key, reservedHint)
+	}
+	return nil
+}
+
+// hides reports whether listings leave a key out. If a hidden key isn't one of botnode's own, it logs a warning, since
+// the program may expect to find that key.
+func (b *Bot) hides(key string) bool {
+	if !b.reserved(key) {
+		return false
+	}
+	if !hasAnyPrefix(key, ownPrefixes) {
+		b.warnReserved("one of the bot's keys was left out of a store listing, "+
+			"because it begins with the reserved prefix botnode/", key)
+	}
+	return true
+}
+
+// warnReserved logs the use of a reserved key by a method that can't return an error.
+func (b *Bot) warnReserved(message, key string) {
+	rt := b.rt.Load()
+	at := logthrottle.Now()
+	if rt == nil {
+		return
+	}
+	rt.warnings.Add(message, func(times int) {
+		rt.log().Warn(message, zap.String("code", "reserved_key"), zap.String("key", key),
+			zap.String("hint", reservedHint), zap.Int("times", times), at)
+	})
 }

@@ -13,6 +13,67 @@ import (
 	"github.com/botnode/botnode/internal/logthrottle"
 )
 
+// Range selects keys of the store. Keys are ordered by their bytes, so "10" comes before "9": pad numbers with zeros.
+type Range struct {
+	// Prefix is what the keys begin with.
+	Prefix string
+	// From is the whole key to begin at, prefix included. If that key doesn't exist, the range begins at the next key.
+	// An empty From means the first key, or with Reverse the last key.
+	From string
+	// Reverse goes from higher keys to lower ones.
+	Reverse bool
+	// Limit is the largest number of keys to return. 0 or less means no limit.
+	Limit int
+}
+
+func (r Range) keys() fsm.KVRange {
+	if r.Reverse {
+		return fsm.KVRange{Prefix: r.Prefix, To: r.From}
+	}
+	return fsm.KVRange{Prefix: r.Prefix, From: r.From}
+}
+
+// Range iterates over keys and their values, which must not be changed. It includes what the handler has written before
+// the loop. Keys are read as the loop goes, so a loop that ends early costs only what it has read. If another writer
+// adds, changes or removes a key in the part that the loop has read, the handler runs again.
+func (kv *KV) Range(r Range) iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		n := 0
+		for key, value := range kv.txn.Range(r.keys(), r.Reverse) {
+			if kv.bot.hides(key) {
+				continue
+			}
+			n++
+			if !yield(key, value) || n == r.Limit {
+				return
+			}
+		}
+	}
+}
+
+// List is [KV.Range] over the keys with a prefix, in order of keys.
+//
+// Deprecated: Use [KV.Range].
+func (kv *KV) List(prefix string) iter.Seq2[string, []byte] { return kv.Range(Range{Prefix: prefix}) }
+
+// Range returns keys and their values, from one consistent snapshot. It fails if the node hasn't started, or doesn't
+// have the bot yet. The node can't apply log entries during the call, so read a large range in parts, with Limit and
+// From.
+func (s *Store) Range(r Range) (items []Item, err error) {
+	err = s.read(func(b *fsm.Bot) {
+		for key, item := range b.KVWalk(r.keys(), r.Reverse) {
+			if s.bot.hides(key) || !s.live(item) {
+				continue
+			}
+			items = append(items, Item{key, item.Value})
+			if len(items) == r.Limit {
+				return
+			}
+		}
+	})
+	return items, err
+}
+
 // Item is a key of the store with its value, which must not be changed.
 type Item struct {
 	Key   string

@@ -135,3 +135,35 @@ func ExampleBot_OnStart() {
 	// shard 0 of 1: normal
 	// shard 0 of 1: failover
 }
+
+// A reminder is set, the leader dies, and another node sends the reminder when it is due.
+func ExampleNewTimer() {
+	type remindOptions struct {
+		In   time.Duration `desc:"In how long"`
+		What string        `desc:"What to remind you of"`
+	}
+	newBot := func() *botnode.Bot {
+		bot := botnode.New()
+		reminder := botnode.NewTimer(bot, "reminder", func(c *botnode.Context, what string) error {
+			return c.Replyf("Reminder: %s", what) // in the channel of the command
+		})
+		botnode.Slash(bot, "remind", "Set a reminder", func(i *botnode.Interaction, o remindOptions) error {
+			if err := reminder.After(i, o.In, o.What); err != nil {
+				return err
+			}
+			return i.Announce("I'll remind you.") // sent once the timer is committed
+		})
+		return bot
+	}
+
+	t := faket.New() // in a test: its *testing.T
+	defer t.End()
+	tb := botnodetest.Start(t, newBot, botnodetest.Nodes(3))
+	fmt.Println(tb.Command("remind", map[string]any{"in": time.Hour, "what": "water the plants"}).Answer())
+	tb.Settle()
+	tb.KillLeader()
+	fmt.Println(tb.Advance(time.Hour).Answer())
+	// Output:
+	// I'll remind you.
+	// Reminder: water the plants
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -13,14 +14,72 @@ import (
 
 	"github.com/disgoorg/snowflake/v2"
 
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/author/stored"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
 )
+
+// TimerHandle sets and cancels the timers of one function, which takes a T. [NewTimer] returns it.
+type TimerHandle[T any] struct{ function string }
+
+// TimerScope is where a timer is set or canceled, and decides when that takes effect. With a handler's [*Context] or
+// [*Interaction], the change takes effect when the handler's writes commit. With a [*Store], it has taken effect when
+// the call returns.
+type TimerScope interface {
+	At(function string, t time.Time, value any, opts ...TimerOption) error
+	After(function string, d time.Duration, value any, opts ...TimerOption) error
+	cancelTimer(function, key string) (bool, error)
+}
+
+// NewTimer registers a function that runs later, and returns the handle that sets its timers. The function runs like an
+// event handler, on any live node: it is retried if it fails, and its writes to the store commit when it returns nil.
+// Its Context has the [Origin] of the handler that set the timer, so Reply answers in that handler's channel.
+//
+// Each timer is stored with the function's name, and with its value as JSON. A later version of the program may add
+// fields to T, or remove some. If a field seems to have been renamed, or has another type, the function isn't called
+// with a zero field. Instead the timer becomes a dead letter, and the status warns of that as soon as the new version
+// starts (timers_unreadable).
+//
+// For a function that sets its own timer again, declare the handle first:
+//
+//	var nag botnode.TimerHandle[string]
+//	nag = botnode.NewTimer(bot, "nag", func(c *botnode.Context, text string) error {
+//		return nag.After(c, time.Hour, text)
+//	})
+func NewTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Option) TimerHandle[T] {
+	if err := stored.CheckType(reflect.TypeFor[T]()); err != nil {
+		panic(fmt.Errorf("botnode: timer function %q: %w", name, err))
+	}
+	OnTimer(b, name, f, opts...)
+	return TimerHandle[T]{name}
+}
+
+// After schedules the function to run with value after d. With d = 0 it runs right after the commit. The timer fires
+// once, and its function is retried like any handler.
+func (h TimerHandle[T]) After(s TimerScope, d time.Duration, value T, opts ...TimerOption) error {
+	return s.After(h.function, d, value, opts...)
+}
+
+// At is After for a point in time. A time in the past means now.
+func (h TimerHandle[T]) At(s TimerScope, t time.Time, value T, opts ...TimerOption) error {
+	return s.At(h.function, t, value, opts...)
+}
+
+// Cancel cancels the timer that was set with this [TimerKey]. If it returns true, the timer's function won't run, or,
+// if it is running, its writes to the store are discarded. False means that the timer has run or never existed.
+func (h TimerHandle[T]) Cancel(s TimerScope, key string) (bool, error) {
+	return s.cancelTimer(h.function, key)
+}
+
+// Pending returns the timers that haven't fired and whose keys begin with a prefix, in the order of the keys, as this
+// node knows them.
+func (h TimerHandle[T]) Pending(s *Store, prefix string) ([]Timer, error) {
+	return s.Timers(h.function, prefix)
+}
 
 // OnTimer is [NewTimer] without the handle: its timers are set by the function's name, with [Context.After] or
 // [Store.After].
@@ -143,9 +202,6 @@ func (c *Context) cancelTimer(function, key string) (bool, error) {
 	return c.CancelTimer(function, key)
 }
 
-// Now is [Bot.Now]. Use it to compute the times of timers.
-func (c *Context) Now() time.Time { return c.rt.now() }
-
 // Late returns how overdue a timer or a schedule was when this attempt began. That can be long
 // if the cluster was down, or earlier attempts have failed.
 func (c *Context) Late() time.Duration { return c.late }
@@ -156,11 +212,6 @@ func (c *Context) overdue() time.Duration {
 		return 0
 	}
 	return max(0, c.Now().Sub(c.Scheduled()))
-}
-
-// channel returns the channel of the event, 0 for none.
-func (c *Context) channel() discord.Snowflake {
-	return discord.Snowflake(jsonscan.ID(jsonscan.Get(c.entry.Raw, "channel_id")))
 }
 
 // After is [Context.After] for code outside of handlers: the timer is set when it returns nil.
@@ -309,4 +360,82 @@ func (b *Bot) timerFunctions() (names []string) {
 		}
 	}
 	return names
+}
+
+// TimerOnce drops duplicates, such as a web hook that is delivered twice. The first call with an id sets the timer. For
+// the duration window, further calls with the same function and id do nothing and return nil. That holds on every node,
+// and whether the first timer is pending, has run or was canceled. The id isn't the timer's key, which [TimerKey] sets.
+//
+// With a [Store] the error is [ErrNotYet] until all nodes run a version of botnode that has this option.
+func TimerOnce(id string, window time.Duration) TimerOption {
+	return func(s *timerSetting) { s.once = &timerOnce{id, window} }
+}
+
+type timerOnce struct {
+	id     string
+	window time.Duration
+}
+
+// onceOf returns what TimerOnce says among the options, or nil.
+func onceOf(opts []TimerOption) *timerOnce {
+	var s timerSetting
+	for _, o := range opts {
+		o(&s)
+	}
+	return s.once
+}
+
+// oncePrefix begins the keys that record the ids of TimerOnce.
+const oncePrefix = "botnode/once/"
+
+// record returns the write that marks the id as seen. That write must commit together with the timer: if it committed
+// alone, the timer would be dropped as a duplicate without ever having been set.
+func (o *timerOnce) record(function string, now time.Time) (fsm.KVChange, error) {
+	key := oncePrefix + function + "/" + o.id
+	switch {
+	case o.id == "" || o.window < time.Second: // with an empty id, as from a missing header, all would be duplicates
+		return fsm.KVChange{}, fmt.Errorf("botnode: timer %q: TimerOnce needs an id and a window of at least 1s",
+			function)
+	case len(key) > fsm.MaxKey:
+		return fsm.KVChange{}, fmt.Errorf("%w: timer %q: use a shorter id for TimerOnce", ErrTooLarge, function)
+	}
+	return fsm.KVChange{Key: key, Value: []byte("1"), Expires: now.Add(o.window).UnixMilli()}, nil
+}
+
+// setOnce sets a timer with the handler's writes, unless its id has been seen.
+func (c *Context) setOnce(timer fsm.KVChange, function string, once *timerOnce) error {
+	seen, err := once.record(function, c.Now())
+	if err != nil {
+		return err
+	}
+	if _, err := c.kv.Get(seen.Key); !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	if err := c.kv.txn.Change(timer); err != nil {
+		return err
+	}
+	return c.kv.txn.Change(seen)
+}
+
+// setOnce sets a timer, unless its id has been seen.
+func (s *Store) setOnce(timer fsm.KVChange, function string, once *timerOnce) error {
+	seen, err := once.record(function, s.bot.Now())
+	if err != nil {
+		return err
+	}
+	if s.bot.rt.Load().rules() < fsm.RulesWriteAlso {
+		return ErrNotYet
+	}
+	for {
+		var item fsm.KVItem
+		if err := s.read(func(b *fsm.Bot) { item, _ = b.KVGet(seen.Key) }); err != nil || s.live(item) {
+			return err
+		}
+		if err := s.write(seen, &item.Version, timer); !errors.Is(err, errs.ErrConflict) {
+			return err
+		}
+		if err := pause.For(s.ctx, time.Millisecond); err != nil { // the conflicting write isn't applied here yet
+			return err
+		}
+	}
 }

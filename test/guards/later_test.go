@@ -61,7 +61,7 @@ func laterGuards() []guard {
 		},
 		{
 			name: "later/own-question", protects: "A bot's question isn't the answer to itself.",
-			file: "question.go",
+			file: "questions.go",
 			cut:  "return !m.Author.Bot && isWritten",
 			with: "return m.Author.ID != 0 && isWritten",
 			pkg:  "test/scenario/author", test: "TestAnyoneMayAnswer",
@@ -83,7 +83,7 @@ func laterGuards() []guard {
 		{
 			name:     "later/unshown-question",
 			protects: "A message doesn't answer a question that Discord is about to refuse.",
-			file:     "question.go",
+			file:     "questions.go",
 			cut:      "if !sending {",
 			with:     "if !sending || c != nil {",
 			pkg:      "test/scenario/author", test: "TestRefusedQuestionEndsUnanswered",

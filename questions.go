@@ -2,10 +2,12 @@ package botnode
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/questions"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/shard/protocol"
@@ -267,4 +270,200 @@ func (c *Context) runAnswer(open []byte, a Answer) error {
 		c.command = "answer " + function
 	}
 	return f.run(c, jsonscan.Get(open, "value"), a)
+}
+
+// questionTimers returns the store keys of a channel's question to a user, and of its question to anyone.
+func questionTimers(channel, user snowflake.ID) []string {
+	return []string{
+		fsm.TimerKey(questionTimer, questionKey(channel, user)), fsm.TimerKey(questionTimer, questionKey(channel, 0)),
+	}
+}
+
+// answerQuestionByMessage runs the function of the question that a message answers, if there is such a question.
+func (c *Context) answerQuestionByMessage(m *dgo.Message) error {
+	keys := questionTimers(m.ChannelID, m.Author.ID)
+	for _, key := range keys {
+		c.awaitShown(key)
+	}
+	_, err := c.answerFirst(keys, Answer{Message: m}, func(q *openQuestion) (bool, error) {
+		if len(q.Clicks) > 0 {
+			return false, nil
+		}
+		return c.mayAnswer(m, c.rt.bot.questions[q.Function])
+	})
+	return err
+}
+
+// mayAnswer reports whether the author of a message passes the checks of a function.
+func (c *Context) mayAnswer(m *dgo.Message, f *answerFunction) (bool, error) {
+	switch {
+	case f == nil: // runAnswer reports the missing function
+		return true, nil
+	case f.needsClick(): // another version of the program has asked this question
+		return false, nil
+	case m.GuildID == nil || m.Member == nil:
+		return !f.options.guildOnly, nil
+	case f.options.permissions == 0:
+		return true, nil
+	}
+	member := *m.Member
+	member.GuildID = *m.GuildID
+	member.User = m.Author
+	has, err := c.Cache().Permissions(member, m.ChannelID)
+	return has.Has(f.options.permissions), err
+}
+
+// answerQuestionByClick runs the function of the question that a click answers. It reports whether there is such a
+// question.
+func (i *Interaction) answerQuestionByClick() (bool, error) {
+	x, ok := i.Interaction.(dgo.ComponentInteraction)
+	if !ok || len(i.rt.bot.questions) == 0 {
+		return false, nil
+	}
+	keys := questionTimers(snowflake.ID(i.channel()), x.User().ID)
+	if own, found := i.questionOfMessage(keys[1] + "/"); found {
+		keys = []string{own}
+	}
+	return i.answerFirst(keys, Answer{Click: i}, func(q *openQuestion) (bool, error) {
+		if !slices.Contains(q.Clicks, x.Data.CustomID()) {
+			return false, nil
+		}
+		asked, err := i.kv.Get(questionMessageKey(q.ID)) // a question to another user may have the same buttons
+		return err != nil || string(asked) == x.Message.ID.String(), nil
+	})
+}
+
+// questionOfMessage returns the key of the question that the clicked message shows. It searches the questions whose
+// keys begin with prefix. It reads outside of the transaction, so that answers to different questions don't conflict.
+func (i *Interaction) questionOfMessage(prefix string) (key string, found bool) {
+	message := i.Message().ID.String()
+	// A click can arrive before the id of its message is stored, and the buttons alone may fit several questions.
+	i.awaitSent(func(b *fsm.Bot) (sending bool) {
+		for candidate, item := range b.KVScan(prefix, "") {
+			asked, known := b.KVGet(questionMessageKey(candidate[len(fsm.TimerKey(questionTimer, "")):]))
+			if string(asked.Value) == message {
+				key = candidate
+				return false
+			}
+			if !sending && !known {
+				sending = hasButton(item.Value, i.Component().CustomID()) && i.isSending(b, item.Value)
+			}
+		}
+		return sending
+	})
+	return key, key != ""
+}
+
+// hasButton reports whether a question, given by its timer, has a component with this custom id.
+func hasButton(timer []byte, customID string) (has bool) {
+	clicks := jsonscan.Get(jsonscan.Get(timer, "value"), "clicks")
+	_ = jsonscan.Elements(clicks, func(id []byte) bool { // an error means no list
+		has = jsonscan.String(id) == customID
+		return !has
+	})
+	return has
+}
+
+// answerFirst looks at the questions under keys, in order. It closes the first question that fits the answer, and runs
+// that question's function. It returns false if no question fits.
+func (c *Context) answerFirst(keys []string, a Answer, fits func(*openQuestion) (bool, error)) (bool, error) {
+	for _, key := range keys {
+		body, err := c.kv.Get(key)
+		if err != nil && !errors.Is(err, ErrNotFound) {
+			return true, err
+		}
+		if body == nil {
+			continue // there is no question, or it has timed out and its timer will run the function
+		}
+		open := jsonscan.Get(body, "value")
+		q, err := valueOf[openQuestion](c.rt.bot, open)
+		if err != nil {
+			return true, err
+		}
+		if c.entry.Pos <= q.After {
+			continue
+		}
+		ok, err := fits(&q)
+		if err != nil {
+			return true, err
+		}
+		if ok {
+			c.kv.Delete(key)
+			return true, c.runAnswer(open, a)
+		}
+	}
+	return false, nil
+}
+
+// announcementKey returns the store key of the announcement of a question, given the question's timer.
+func announcementKey(timer []byte) string {
+	return jsonscan.String(jsonscan.Get(jsonscan.Get(timer, "value"), "sent"))
+}
+
+// recordQuestion stores the id of the message that shows a question, until some time after the question's end.
+func (c *Context) recordQuestion(a *announcement, message snowflake.ID) error {
+	var timer fsm.Timer
+	c.rt.readBot(func(b *fsm.Bot) { timer, _ = b.Timer(questionTimer, a.Asks) })
+	return c.kv.change(fsm.KVChange{
+		Key: questionMessageKey(a.Question), Value: []byte(message.String()),
+		Expires: max(timer.Due, c.Now().UnixMilli()) + questions.MessageKept.Milliseconds(),
+	})
+}
+
+// endQuestions is called when an announcement can't be sent. It makes the questions that the announcement would have
+// asked time out now.
+func (c *Context) endQuestions(store *Store, given *announcement) error {
+	for _, a := range append([]announcement{*given}, given.Next...) {
+		if a.Asks == "" {
+			continue
+		}
+		key := fsm.TimerKey(questionTimer, a.Asks)
+		var item fsm.KVItem
+		c.rt.readBot(func(b *fsm.Bot) { item, _ = b.KVGet(key) })
+		if announcementKey(item.Value) != fsm.TimerKey(c.handler, c.timerKey()) {
+			continue // the question is over, or a newer question has replaced it
+		}
+		err := store.write(fsm.KVChange{Key: key, Value: item.Value, Expires: -c.Now().UnixMilli()}, &item.Version)
+		if err != nil && !errors.Is(err, errs.ErrConflict) {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitShown waits while the message of an open question is being sent. Until then it isn't known
+// whether the user has seen the question: Discord may have shown it already, or may refuse it.
+func (c *Context) awaitShown(question string) {
+	c.awaitSent(func(b *fsm.Bot) bool {
+		item, _ := b.KVGet(question)
+		return c.isSending(b, item.Value)
+	})
+}
+
+// isSending reports whether the message of a question, given by its timer, is being sent, so that this handler can wait
+// for it. Announcements to a channel run in the order ByChannel. If this handler has that order too, the announcement
+// may be queued behind the handler, and waiting for it would be in vain.
+func (c *Context) isSending(b *fsm.Bot, timer []byte) bool {
+	key := announcementKey(timer)
+	sameOrder := c.rt.bot.orderOf(c.rt.bot.handlerFor(c.entry, c.handler)) == protocol.OrderChannel
+	queued := sameOrder && strings.HasPrefix(key, fsm.TimerKey(announcer, ""))
+	return b.TimerRuns(key) && !queued
+}
+
+// awaitSent waits while isSending reports true, for a limited time.
+func (c *Context) awaitSent(isSending func(*fsm.Bot) bool) {
+	ctx, cancel := context.WithTimeout(c, questions.ShownWithin)
+	defer cancel()
+	for ctx.Err() == nil {
+		changed := c.rt.changed()
+		sending := false
+		c.rt.readBot(func(b *fsm.Bot) { sending = isSending(b) })
+		if !sending {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/logthrottle"
 )
 
 // This file warns of registrations that are probably mistakes: options that have no effect where they are given, and
@@ -111,4 +113,40 @@ func (rt *runtime) warnIgnoredOptions() {
 		rt.log().Warn("an option has no effect where it is given", zap.String("code", "option_ignored"),
 			zap.String("option", option), zap.String("given_to", where), zap.String("hint", hint))
 	})
+}
+
+// warnLiteralBraces warns of patterns such as "vote:{x}", whose braces are matched literally.
+func (rt *runtime) warnLiteralBraces() {
+	if rt.bot.router == nil {
+		return
+	}
+	for _, pattern := range rt.bot.router.LiteralBraces() {
+		rt.log().Warn("braces in this custom ID pattern are matched literally, not as a variable",
+			zap.String("code", "pattern_mismatch"),
+			zap.String("pattern", pattern),
+			zap.String("hint", "a variable must fill a whole segment between slashes, as in vote/{choice}"))
+	}
+}
+
+// warnUnmatched warns of a component or a modal whose custom id no pattern matches.
+func (c *Context) warnUnmatched() {
+	id := jsonscan.String(jsonscan.Get(jsonscan.Get(c.Raw(), "data"), "custom_id"))
+	if id != "" {
+		c.rt.warnPattern("no registered pattern matches the custom ID of a component or modal",
+			zap.String("custom_id", id), zap.Strings("patterns", c.rt.bot.router.Patterns()))
+	}
+}
+
+func (rt *runtime) warnPattern(message string, fields ...zap.Field) {
+	fields = append(fields, zap.String("code", "pattern_mismatch"), logthrottle.Now())
+	rt.warnings.Add(message, func(times int) { rt.log().Warn(message, append(fields, zap.Int("times", times))...) })
+}
+
+// warnUnusedMiddleware warns of a call of Use after the last registration. Such middleware never runs, although the
+// author may rely on it to guard handlers.
+func (rt *runtime) warnUnusedMiddleware() {
+	if unused := len(rt.bot.middleware) - rt.bot.middlewareUsed; unused > 0 {
+		rt.log().Warn("middleware is unused: call Use before registering the handlers it should wrap",
+			zap.String("code", "middleware_unused"), zap.Int("count", unused))
+	}
 }

@@ -14,13 +14,19 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
 	"github.com/disgoorg/snowflake/v2"
+	"go.opentelemetry.io/otel/trace"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/tracingtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
@@ -248,4 +254,110 @@ func TestMessagesAreNotCachedUnasked(t *testing.T) {
 		n.must(n.Restart(n.ctx, "joe"))
 		warns("needs the cache of messages", "`botnode config set 'caches.messages={max: 500}'`")
 	})
+}
+
+// TestTimersOfAnotherVersion: the status tells when the new version starts, and none of them runs with zeros.
+func TestTimersOfAnotherVersion(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		type before struct{ Coins int }
+		type after struct{ Amount int }
+		register := func(b *Bot) { OnTimer(b, "pay", func(*Context, before) error { return nil }) }
+		n := startNoted(t, func(_ *noted, b *Bot) { register(b) })
+		n.must(n.bot.Store(n.ctx).After("pay", time.Hour, before{7}))
+		for range timerPageSize {
+			n.must(n.bot.Store(n.ctx).After("pay", 24*time.Hour, before{7}))
+		}
+
+		n.Kill("joe")
+		register = func(b *Bot) {
+			OnTimer(b, "pay", func(_ *Context, v after) error {
+				t.Errorf("it runs with %+v", v)
+				return nil
+			})
+		}
+		n.must(n.Restart(n.ctx, "joe"))
+		want := fmt.Sprintf("%d timers of function pay", timerPageSize+1)
+		wait.Until(t, "the status names them", func() bool {
+			st, _ := n.Node("joe").Status(n.ctx) // on error it has no problems
+			return slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
+				return p.Code == "timers_unreadable" && strings.Contains(p.Message, want) &&
+					strings.Contains(p.Message, `"Coins"`)
+			})
+		})
+		n.Skip(2 * time.Hour)
+		wait.Until(t, "the due one is given up", func() (dead bool) {
+			_, _ = n.Node("joe").Bot("default", func(b *fsm.Bot) { dead = b.DeadCount() == 1 })
+			return dead
+		})
+	})
+}
+
+func TestTaskWritesToTheNodesLog(t *testing.T) {
+	t.Parallel()
+	core, logs := observer.New(zap.InfoLevel)
+	n, err := node.New(node.Options{
+		ID: "joe", Memory: node.NewMemory(), ClusterAddr: "127.0.0.1:0", Bots: []*node.Bot{{Name: "shop", Token: "t"}}, Logger: zap.New(core),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = n.Kill() }()
+	b := New()
+	rt := newRuntime(b, "shop")
+	rt.attach(n)
+	defer rt.close()
+	(&Task{bot: b}).Logger().Info("shard is here", "shard", 3)
+	if logs.FilterMessage("shard is here").FilterField(zap.String("bot", "shop")).FilterField(zap.Int64("shard", 3)).Len() != 1 {
+		t.Errorf("the log has %+v", logs.All())
+	}
+}
+
+func TestHandlersContextCarriesItsSpan(t *testing.T) {
+	collector := tracingtest.New(t)
+	env := map[string]string{
+		"OTEL_EXPORTER_OTLP_ENDPOINT": collector.URL,
+		"OTEL_EXPORTER_OTLP_HEADERS":  "Connection=close", // an open socket of the kernel would stop the virtual clock
+	}
+	simtest.Run(t, func(t *testing.T) {
+		tune := func(_ string, o *node.Options) { o.TracingEnv = func(name string) string { return env[name] } }
+		n := startTuned(t, tune, func(_ *noted, b *Bot) {
+			later := NewTimer(b, "later", func(*Context, int) error { return nil })
+			On(b, "greet", func(c *Context, e gateway.EventMessageCreate) error {
+				if e.Author.Bot {
+					return nil
+				}
+				_, query := trace.SpanFromContext(c).TracerProvider().Tracer("sql").Start(c, "SELECT")
+				query.End()
+				if err := c.Reply("hello"); err != nil {
+					return err
+				}
+				return later.After(c, 0, 1)
+			})
+		})
+		const text = "what the user wrote"
+		const run = "MESSAGE_CREATE > run greet > "
+		want := []string{
+			run + "SELECT", run + "POST /channels/{id}/messages", run + "set timer", "BOTNODE_TIMER > run later",
+		}
+		n.say(text)
+		wait.For(t, "the spans have arrived", func() error {
+			got := collector.Paths()
+			missing := slices.ContainsFunc(want, func(path string) bool { return got[path].Name == "" })
+			return wait.That(!missing, "want %q, got %+v", want, got)
+		})
+		if spans := fmt.Sprint(collector.Spans()); strings.Contains(spans, text) {
+			t.Errorf("a span has the message's text: %s", spans)
+		}
+	})
+}
+
+// SearchStories returns the records that a bot's node finds, for tests outside of the package.
+func SearchStories(ctx context.Context, b *Bot, q story.Query) []story.Record {
+	rt, n, err := b.running()
+	if err != nil {
+		return nil
+	}
+	q.Bot = rt.name
+	found, _ := n.Stories().Search(ctx, q) // the tests ask until they find
+	return found.Records
 }
