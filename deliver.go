@@ -1,18 +1,22 @@
 package botnode
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 
 	dgo "github.com/disgoorg/disgo/discord"
 	disgorest "github.com/disgoorg/disgo/rest"
 
+	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/author/messages"
 	"github.com/botnode/botnode/internal/author/refusal"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// send is the timer function of an announcement.
+// send is the timer function that sends a stored announcement, and then announces the next answer, if there is one.
 func (c *Context) send(a announcement) error {
 	c.sending = &a
 	message, err := c.deliver(&a)
@@ -37,7 +41,8 @@ func (c *Context) send(a announcement) error {
 // timerKey returns the key of the timer that is being run.
 func (c *Context) timerKey() string { return jsonscan.String(jsonscan.Get(c.entry.Raw, "key")) }
 
-// deliver sends an announcement. It returns the message, or nil for a first answer whose id isn't needed.
+// deliver sends an announcement with the request that fits its kind. It returns the message that was sent, or nil for a
+// first answer whose id isn't needed.
 func (c *Context) deliver(a *announcement) (m *dgo.Message, err error) {
 	client, err := c.REST()
 	if err != nil {
@@ -60,7 +65,7 @@ func (c *Context) deliver(a *announcement) (m *dgo.Message, err error) {
 		m, err = c.respond(client, a)
 	}
 	if a.Notice && !a.direct && refusal.Of(err) != refusal.Temporary {
-		return nil, nil // an error that can't be shown is worth no dead letter
+		return nil, nil // an error message that can't be shown isn't worth a dead letter
 	}
 	return m, err
 }
@@ -72,8 +77,10 @@ func (c *Context) respond(client disgorest.Rest, a *announcement) (*dgo.Message,
 	switch {
 	case err != nil:
 		return nil, err
-	case c.answeredBefore(): // by an earlier attempt, or it has been deferred
-		a.Public = a.Public || (c.reply.preempted.Load() && c.wouldBePublic(a))
+	case c.answeredBefore(): // an earlier attempt has answered, or botnode has deferred the interaction
+		if !a.Public && c.reply.preempted.Load() {
+			a.Public = c.wouldBePublic(a)
+		}
 		a.asFirstAnswer = c.rt.bot.encoded(a.Message.MessageCreate)
 		return a.fillIn(client, true)
 	case a.Question != "":
@@ -82,7 +89,7 @@ func (c *Context) respond(client disgorest.Rest, a *announcement) (*dgo.Message,
 	return nil, nil
 }
 
-// respondByUpdate is respond for a change of the component's message.
+// respondByUpdate gives an interaction its first answer, in the form of a change of the component's message.
 func (c *Context) respondByUpdate(client disgorest.Rest, a *announcement) (*dgo.Message, error) {
 	const kind = dgo.InteractionResponseTypeUpdateMessage
 	callback := disgorest.CreateInteractionResponse.Compile(nil, a.Interaction, a.Token)
@@ -94,7 +101,8 @@ func (c *Context) respondByUpdate(client disgorest.Rest, a *announcement) (*dgo.
 }
 
 // fillIn puts the announcement in the place of the interaction's first answer, or else sends it as a follow-up.
-// unknown means that this answer may be of any type.
+// unknown means that the first answer may be of any type, because this run didn't give it. docs/design/replies.md has
+// a table of the cases.
 func (a *announcement) fillIn(client disgorest.Rest, unknown bool) (*dgo.Message, error) {
 	if !unknown && !a.private() && a.Message.Poll == nil {
 		return a.edit(client)
@@ -109,17 +117,22 @@ func (a *announcement) fillIn(client disgorest.Rest, unknown bool) (*dgo.Message
 		return a.replace(client, first)
 	case isLoading(first):
 		return a.edit(client)
-	case a.Notice && (first.Content != a.Message.Content || first.Content == ""): // the handler's answer stays
+	case a.Notice && !a.hasTextOf(first): // first is the handler's own answer, which must stay
 		return a.followUp(client)
-	case a.Notice, a.direct && unknown: // an earlier attempt has sent it
+	case a.Notice, a.direct && unknown: // an earlier attempt has sent this message
 		return first, nil
-	case first.Poll != nil && a.Message.Poll != nil: // so it has here, and a poll can't be edited
+	case first.Poll != nil && a.Message.Poll != nil: // an earlier attempt has sent the poll, which can't be edited
 		return first, nil
 	}
 	return a.edit(client)
 }
 
-// errNoSource is the error of an update that has nothing to change.
+// hasTextOf reports whether m has a text, and the announcement has the same text.
+func (a *announcement) hasTextOf(m *dgo.Message) bool {
+	return m.Content != "" && m.Content == a.Message.Content
+}
+
+// errNoSource is the error of an update that has no message to change.
 var errNoSource = Final(errors.New(
 	"botnode: no message to update: the interaction didn't come from a message's button or menu"))
 
@@ -135,7 +148,7 @@ func (a *announcement) update(client disgorest.Rest) (updated *dgo.Message, err 
 		return nil, err
 	case first != nil && first.ID == a.Source:
 		endpoint = disgorest.UpdateInteractionResponse.Compile(nil, a.Application, a.Token)
-	case a.Channel != 0: // the token is left for a message that is ephemeral, or in a channel without the bot
+	case a.Channel != 0: // edit through the channel; if Discord refuses that, use the interaction's token
 		err = a.request(client, disgorest.UpdateMessage.Compile(nil, a.Channel, a.Source), a.Update, &updated)
 		if !Refused(err) {
 			return updated, err
@@ -150,7 +163,8 @@ func (a *announcement) followUp(client disgorest.Rest) (*dgo.Message, error) {
 	return client.CreateFollowupMessage(a.Application, a.Token, a.message(), a.options...)
 }
 
-// edit replaces the interaction's first answer. disgo's edits have no poll.
+// edit replaces the content of the interaction's first answer. It builds the payload itself, because disgo's type for
+// edits has no field for a poll.
 func (a *announcement) edit(client disgorest.Rest) (edited *dgo.Message, err error) {
 	payload := struct {
 		dgo.MessageUpdate
@@ -167,4 +181,127 @@ func (a *announcement) request(client disgorest.Rest, endpoint *disgorest.Compil
 		return err
 	}
 	return client.Do(endpoint, body, into)
+}
+
+// isLoading reports whether a message is a deferral, which Discord shows as "thinking…".
+func isLoading(m *dgo.Message) bool { return m.Flags.Has(dgo.MessageFlagLoading) }
+
+func isPrivate(m *dgo.Message) bool { return m.Flags.Has(dgo.MessageFlagEphemeral) }
+
+// isStub reports whether a message is the placeholder that endLoading has put in the place of a deferral.
+func isStub(m *dgo.Message) bool { return deferral.IsStub(m.Content, int(m.Flags)) }
+
+// original returns the interaction's first answer, which Discord calls @original. It returns nil if that answer has
+// been deleted, or isn't a message.
+func (a *announcement) original(client disgorest.Rest) (*dgo.Message, error) {
+	first, err := client.GetInteractionResponse(a.Application, a.Token)
+	if err != nil {
+		return nil, unlessGone(err)
+	}
+	return first, nil
+}
+
+// unlessGone drops the error for a message that doesn't exist. An earlier attempt may have deleted it.
+func unlessGone(err error) error {
+	if disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownMessage) {
+		return nil
+	}
+	return err
+}
+
+// isUnanswered reports whether an error says that the interaction has no first answer yet.
+func isUnanswered(err error) bool {
+	return disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownWebhook)
+}
+
+// encoded returns the JSON of a message as Discord gets it.
+func (b *Bot) encoded(m dgo.MessageCreate) []byte {
+	m.AllowedMentions = cmp.Or(m.AllowedMentions, b.AllowedMentions)
+	raw, _ := json.Marshal(m) // the request reports a message that can't be encoded
+	return raw
+}
+
+// needsNewMessage reports whether the announcement must be sent as a new message, although the deferral first has the
+// right visibility. That is the case if it was meant as a first answer, and would lose some of its effect as an edit,
+// which can't ping, for example.
+func (a *announcement) needsNewMessage(first *dgo.Message) bool {
+	var in deferral.Interaction
+	// The kind of install is read from the message, since the event of this run may be a timer.
+	if cause := first.InteractionMetadata; cause != nil {
+		_, byGuild := cause.AuthorizingIntegrationOwners[dgo.ApplicationIntegrationTypeGuildInstall]
+		_, byUser := cause.AuthorizingIntegrationOwners[dgo.ApplicationIntegrationTypeUserInstall]
+		in.UserInstall = byUser && !byGuild
+	}
+	return a.asFirstAnswer != nil && !in.Fills(a.asFirstAnswer, a.private())
+}
+
+// wouldBePublic reports whether everybody would see an answer to the event's interaction, if it came first.
+func (c *Context) wouldBePublic(a *announcement) bool {
+	return !a.private() && !deferral.Parse(c.entry.Raw).OnlyPrivate
+}
+
+// replaceable returns the interaction's first answer, or nil if the announcement can't take its place. obsolete means
+// that an edit isn't enough: the first answer has to be deleted, and the announcement sent as a follow-up.
+func (a *announcement) replaceable(client disgorest.Rest) (first *dgo.Message, obsolete bool, err error) {
+	first, err = a.original(client)
+	switch {
+	case first == nil || first.ID == a.Source: // after a deferred update, @original is the clicked message
+		return nil, false, err
+	case isStub(first): // an earlier attempt has begun to replace the deferral
+		return first, true, nil
+	case a.private() == isPrivate(first):
+		return first, isLoading(first) && a.needsNewMessage(first), nil
+	case isPrivate(first):
+		return first, a.Public && isLoading(first), nil
+	case isLoading(first), a.Edit && !a.Notice:
+		return first, true, nil
+	}
+	return nil, false, nil
+}
+
+// replace sends the announcement as a follow-up, and deletes the first answer.
+func (a *announcement) replace(client disgorest.Rest, first *dgo.Message) (*dgo.Message, error) {
+	if err := a.endLoading(client, first); err != nil {
+		return nil, err
+	}
+	sent, err := a.followUp(client)
+	if err != nil && refusal.Of(err) == refusal.Temporary {
+		return nil, err
+	}
+	return sent, cmp.Or(err, a.deleteOriginal(client))
+}
+
+// discard deletes the first answer in such a way that follow-ups still work.
+func (a *announcement) discard(client disgorest.Rest, first *dgo.Message) error {
+	if err := a.endLoading(client, first); err != nil {
+		return err
+	}
+	return a.deleteOriginal(client)
+}
+
+// endLoading edits a deferral into a stub: see deferral.Stub. Without that edit, a follow-up would fill the deferral,
+// or would fail once the deferral is deleted.
+func (a *announcement) endLoading(client disgorest.Rest, first *dgo.Message) error {
+	if !isLoading(first) {
+		return nil
+	}
+	_, err := client.UpdateInteractionResponse(a.Application, a.Token, interactions.Stub())
+	return unlessGone(err)
+}
+
+func (a *announcement) deleteOriginal(client disgorest.Rest) error {
+	return unlessGone(client.DeleteInteractionResponse(a.Application, a.Token))
+}
+
+// dropDeferral deletes the interaction's first answer if that is a deferral or the stub of one. Any other first answer
+// is returned.
+func (a *announcement) dropDeferral(client disgorest.Rest) (*dgo.Message, error) {
+	first, err := a.original(client)
+	if first == nil || first.ID == a.Source {
+		return first, err
+	}
+	if isLoading(first) || isStub(first) {
+		return nil, a.discard(client, first)
+	}
+	return first, err
 }

@@ -1,6 +1,7 @@
 package botnode
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -14,8 +15,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/cli"
+	"github.com/botnode/botnode/cli/demo"
 	"github.com/botnode/botnode/cli/dev"
+	"github.com/botnode/botnode/cli/scaffold"
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/author/settings"
+	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/node"
 )
 
@@ -71,13 +76,14 @@ func (b *Bot) commandNames() (names []string) {
 func (b *Bot) RegisterCommand(c *cobra.Command) { b.commands = append(b.commands, c) }
 
 // Settings loads the program's own settings into v before a node starts. v is a pointer to a struct, whose fields are
-// named by their yaml tags and hold the defaults. They come from the section app: of the configuration file, or of the
-// bot's own section there, and from the environment, which takes precedence: a field log_channel is set by
-// APP_LOG_CHANNEL. A key of the file that v doesn't have is an error, and so is a value that doesn't fit.
+// named by their yaml tags and hold the defaults.
 //
-// The field's type decides how a value is read. A string is taken as typed, so 0123
-// and 1.10 stay as they are. A number keeps all its digits and may be quoted. A list
-// in an environment variable is separated by commas.
+// The values come from the section `app:` of the configuration file, which is at the top or in the bot's own section.
+// Environment variables take precedence over the file: APP_LOG_CHANNEL sets the field log_channel. A key of the file
+// that v doesn't have is an error, and so is a value that doesn't fit its field.
+//
+// The field's type decides how a value is read. A string is taken as typed, so 0123 and 1.10 stay as they are. A number
+// keeps all its digits and may be quoted. A list in an environment variable is separated by commas.
 //
 // Settings are local to a process. Values that all nodes must agree on belong in the [Store].
 func (b *Bot) Settings(v any) {
@@ -97,4 +103,60 @@ func programName() string {
 		return ""
 	}
 	return strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
+}
+
+// Main is [Bot.Main]. With a nil Bot it is the main function of the stock binary, which has the commands demo and new,
+// and no handlers except those that `start --builtin` names. A program that calls Bot.Main instead doesn't link those
+// commands and handlers.
+//
+// Deprecated: Use [Bot.Main].
+func Main(b *Bot) {
+	os.Exit(Run(context.Background(), b, os.Args[1:])) //nolint:revive // it stands for the program's main
+}
+
+// Run is [Bot.Run], or with a nil Bot the command line of the stock binary.
+//
+// Deprecated: Use [Bot.Run].
+func Run(ctx context.Context, b *Bot, args []string) int {
+	if b != nil {
+		return b.Run(ctx, args)
+	}
+	ping := func() cli.Program { return Program(pingBot()) }
+	// `dev --proxy` runs no handlers, since a client is the bot.
+	noHandlers := func() cli.Program { return cli.Program{Program: node.Program{Intents: discord.IntentsAll}} }
+	o := cliOptions(args)
+	o.Extra = []*cobra.Command{scaffold.Command(Version), demo.Command(), dev.Command(ping, noHandlers)}
+	o.Builtins = map[string]func() cli.Program{"ping": ping}
+	return cli.Run(ctx, o)
+}
+
+// pingBot is the built-in bot: it answers "!ping X" with "pong X" in the same
+// channel.
+func pingBot() *Bot {
+	b := New()
+	OnRaw(b, "ping", discord.EventMessageCreate, func(c *Context) error {
+		raw := c.Raw()
+		var content string
+		var bot bool
+		err := jsonscan.Fields(raw, func(key, val []byte) bool {
+			switch string(key) {
+			case "content":
+				content = jsonscan.String(val)
+			case "author":
+				bot, _ = jsonscan.Bool(jsonscan.Get(val, "bot"))
+			}
+			return true
+		})
+		if err != nil || bot {
+			return err
+		}
+		switch rest, ok := strings.CutPrefix(content, "!ping"); {
+		case ok && rest == "":
+			return c.Reply("pong")
+		case ok && strings.HasPrefix(rest, " "):
+			return c.Reply("pong" + rest)
+		}
+		return nil
+	}, Filter(func(raw []byte) bool { return bytes.Contains(raw, []byte("!ping")) }))
+	return b
 }

@@ -1,32 +1,38 @@
 package botnode
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
+	"slices"
+	"strings"
 	"time"
+
+	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/drafts"
+	"github.com/botnode/botnode/internal/author/stored"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/logthrottle"
 	"github.com/botnode/botnode/replica"
 )
 
-// KV is a handler's view of the bot's replicated key-value store. Reads see
-// what was committed before the event, what other handlers of this node are
-// about to commit, and the handler's own writes. Writes commit with the
-// handler's acknowledgement, all or none, if everything that was read is still
-// current; else the handler runs again. One handler's KV is not safe for
-// concurrent use.
+// KV is a handler's view of the bot's replicated key-value store. It works like a transaction. Reads see what was
+// committed before the event, what other handlers of this node are about to commit, and the handler's own writes. The
+// writes commit together when the handler returns nil, provided that everything it has read is still current. Otherwise
+// there is a conflict, and the handler runs again. One handler's KV is not safe for concurrent use.
 //
-// Handlers that use one key at the same time need not wait for each other's requests to Discord. Once a handler sends
-// its first request, other handlers see its writes, although they aren't committed yet, and must commit after it. If
-// another handler was faster, the request fails with [ErrStale], unsent, and the handler runs again at once. So read
-// and write first, and then call Discord.
+// Handlers that use the same key at the same time need not wait for each other's requests to Discord. Once a handler
+// sends its first request, other handlers see its writes, although those aren't committed yet, and the other handlers
+// must commit after it. If another handler has changed the key first, the request isn't sent: it fails with [ErrStale],
+// and the handler runs again at once. So read and write first, and then call Discord.
 //
-// There are three ways to count. Add reads nothing and never conflicts. [Update]
-// reads, and on a conflict reruns only its function. A conflict on a key read by
-// Get or Increment reruns the whole handler.
+// There are three ways to count. Add reads nothing and never conflicts. [Update] reads, and on a conflict reruns only
+// its function. A conflict on a key read by Get or Increment reruns the whole handler.
 //
 // Keys that begin with "botnode/" are hidden and refused: see [ErrReservedKey].
 type KV struct {
@@ -39,9 +45,8 @@ var (
 	ErrNotFound = drafts.ErrNotFound
 	// ErrTooLarge is returned for a key or value that exceeds the store's limits.
 	ErrTooLarge = drafts.ErrTooLarge
-	// ErrStale is what a request to Discord fails with, unsent, if another handler
-	// has changed what this one read from the store. The handler runs again from its
-	// start once it has returned, whatever it returns.
+	// ErrStale is returned for a request to Discord if another handler has changed what this handler read from the
+	// store. The request isn't sent. Once the handler has returned, it runs again from its start, whatever it returns.
 	ErrStale = drafts.ErrStale
 )
 
@@ -137,9 +142,9 @@ func (c *Context) warnOfWait(w drafts.Wait) {
 	})
 }
 
-// Store is the bot's replicated key-value store for code outside of handlers: each write commits by itself, when its
-// method returns nil. After an error, the write may or may not have been committed. Reads see the state of this node,
-// which includes every completed write of this Store. A Store is safe for concurrent use.
+// Store is the bot's replicated key-value store for code outside of handlers. Each write commits by itself, and is
+// committed when its method returns nil. After an error, the write may or may not have been committed. Reads see the
+// state of this node, which includes every completed write of this Store. A Store is safe for concurrent use.
 type Store struct {
 	bot *Bot
 	ctx context.Context
@@ -173,7 +178,10 @@ func (s *Store) item(key string) (item fsm.KVItem, err error) {
 
 // live reports whether an item exists and hasn't expired.
 func (s *Store) live(item fsm.KVItem) bool {
-	return item.Version > 0 && (item.Expires == 0 || item.Expires > s.bot.Now().UnixMilli())
+	if item.Version == 0 {
+		return false
+	}
+	return item.Expires == 0 || item.Expires > s.bot.Now().UnixMilli()
 }
 
 // Get returns a key's value, which must not be changed, or ErrNotFound.
@@ -196,6 +204,8 @@ func (s *Store) change(ch fsm.KVChange) error {
 	return s.write(ch, nil)
 }
 
+// write commits ch, together with also, and waits until this node has applied it. If ifVersion isn't nil, the write
+// fails with errs.ErrConflict unless the key has that version. Reserved keys aren't refused here.
 func (s *Store) write(ch fsm.KVChange, ifVersion *uint64, also ...fsm.KVChange) error {
 	rt, n, err := s.bot.running()
 	if err != nil {
@@ -203,7 +213,8 @@ func (s *Store) write(ch fsm.KVChange, ifVersion *uint64, also ...fsm.KVChange) 
 	}
 	cmd := &fsm.KVWrite{Bot: rt.name, Change: ch, Also: also, Lock: s.lock, Fence: s.fence}
 	if ifVersion != nil {
-		cmd.Conditional, cmd.IfVersion = true, *ifVersion
+		cmd.Conditional = true
+		cmd.IfVersion = *ifVersion
 	}
 	generation := rt.generation()
 	version, err := n.WriteKV(s.ctx, cmd)
@@ -216,8 +227,9 @@ func (s *Store) write(ch fsm.KVChange, ifVersion *uint64, also ...fsm.KVChange) 
 	return err
 }
 
-// applied waits until this node has applied the write that gave a key this version. generation is from before the
-// write: a restore may have undone it, and then the store may never reach its version.
+// applied waits until this node has applied the write that gave a key this version. generation is the state's
+// generation from before the write. If that changes, a backup has been restored, which may have undone the write, and
+// then the store may never reach the version.
 func (s *Store) applied(rt *runtime, version, generation uint64) error {
 	n := rt.node.Load()
 	for {
@@ -227,7 +239,7 @@ func (s *Store) applied(rt *runtime, version, generation uint64) error {
 			return err
 		}
 		if rt.generation() != generation {
-			return n.Sync(s.ctx) // the write may as well have come after the restore
+			return n.Sync(s.ctx) // the write may also have come after the restore
 		}
 		select {
 		case <-changed:
@@ -267,8 +279,14 @@ func (s *Store) PutIfAbsent(key string, value []byte) (bool, error) {
 // is absent. It reports whether it did.
 func (s *Store) CompareAndSwap(key string, old, value []byte) (bool, error) {
 	item, err := s.item(key)
-	if err != nil || s.live(item) != (old != nil) || s.live(item) && string(item.Value) != string(old) {
+	if err != nil {
 		return false, err
+	}
+	if mustExist := old != nil; s.live(item) != mustExist {
+		return false, nil
+	}
+	if s.live(item) && string(item.Value) != string(old) {
+		return false, nil
 	}
 	err = s.write(fsm.KVChange{Key: key, Value: value}, &item.Version)
 	if errors.Is(err, errs.ErrConflict) {
@@ -301,4 +319,169 @@ func (s *Store) update(key string, f func([]byte) ([]byte, error)) error {
 			return context.Cause(s.ctx)
 		}
 	}
+}
+
+// DeletePrefix removes all keys and rankings that begin with a prefix, however many. It reads nothing, so it never
+// conflicts. The empty prefix is refused, and keys that begin with "botnode/" stay. End the prefix with a separator:
+// "guild/1" also matches "guild/12/xp".
+func (kv *KV) DeletePrefix(prefix string) error {
+	if err := checkPrefix(prefix); err != nil {
+		return err
+	}
+	if kv.bot.deletesPrefixes() {
+		return kv.change(fsm.KVChange{Key: prefix, DeletePrefix: true})
+	}
+	for key := range kv.Range(Range{Prefix: prefix}) {
+		if fsm.PrefixDeletes(prefix, key) {
+			kv.Delete(key)
+		}
+	}
+	return nil
+}
+
+// DeletePrefix removes all keys and rankings that begin with a prefix: see [KV.DeletePrefix].
+func (s *Store) DeletePrefix(prefix string) error {
+	if err := checkPrefix(prefix); err != nil {
+		return err
+	}
+	if s.bot.deletesPrefixes() {
+		return s.change(fsm.KVChange{Key: prefix, DeletePrefix: true})
+	}
+	items, err := s.Range(Range{Prefix: prefix})
+	for _, item := range items {
+		if err == nil && fsm.PrefixDeletes(prefix, item.Key) {
+			err = s.Delete(item.Key)
+		}
+	}
+	return err
+}
+
+func checkPrefix(prefix string) error {
+	switch {
+	case prefix == "":
+		return errors.New("botnode: prefix is required: an empty prefix would delete the whole store")
+	case len(prefix) > fsm.MaxKey:
+		return ErrTooLarge
+	case strings.HasPrefix(prefix, reservedPrefix):
+		return fmt.Errorf("%w: prefix %q can't be deleted", ErrReservedKey, prefix)
+	case !fsm.DeletablePrefix(prefix):
+		return fmt.Errorf("botnode: prefix %q is part of a ranking (leaderboard): use Ranking.Remove or Ranking.Clear",
+			prefix)
+	}
+	return nil
+}
+
+// deletesPrefixes reports whether all nodes can delete a prefix in one step. If not, the keys are deleted one by one.
+func (b *Bot) deletesPrefixes() bool {
+	if b == nil {
+		return false
+	}
+	rt := b.rt.Load()
+	return rt != nil && rt.rules() >= fsm.RulesRanges
+}
+
+// Updater is a store for [Get], [Put] and [Update]: a handler's KV, or a Store.
+type Updater interface {
+	get(key string) ([]byte, error)
+	change(ch fsm.KVChange) error
+	update(key string, f func(old []byte) ([]byte, error)) error
+}
+
+func (kv *KV) get(key string) ([]byte, error)   { return kv.Get(key) }
+func (s *Store) get(key string) ([]byte, error) { return s.Get(key) }
+
+// Get returns the JSON value of a key. An absent key is not an error, and gives the zero value. To tell the two apart,
+// ask for a pointer: Get[*Ticket] returns nil.
+func Get[T any](kv Updater, key string) (T, error) {
+	value, err := kv.get(key)
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		var zero T
+		return zero, err
+	}
+	return drafts.Decode[T](key, value)
+}
+
+// Put writes a value to a key, as JSON.
+func Put[T any](kv Updater, key string, value T) error {
+	encoded, err := json.Marshal(value)
+	// CheckType uses reflection, so it is called only for a value that contains an empty object.
+	if err == nil && bytes.Contains(encoded, []byte("{}")) {
+		err = stored.CheckType(reflect.TypeFor[T]())
+	}
+	if err != nil {
+		return Final(fmt.Errorf("botnode: key %q: %w", key, err))
+	}
+	return kv.change(fsm.KVChange{Key: key, Value: encoded})
+}
+
+// Update changes the JSON value of a key, and returns the new value. f gets a pointer to the current value, or to the
+// zero value if the key is absent, and changes that value.
+//
+// On a conflict with another writer only f runs again, not the handler. So f may run several times, and must depend on
+// nothing but its argument. The committed value may then differ from the value that Update returned. A handler that
+// shows the value to a user should therefore use [Context.Announce]: once a handler has announced a message, a conflict
+// reruns the whole handler.
+func Update[T any](kv Updater, key string, f func(*T) error) (T, error) {
+	var last T
+	err := kv.update(key, drafts.JSON(key, f, &last))
+	return last, err
+}
+
+// reservedPrefix begins the keys that botnode keeps in a bot's store.
+const reservedPrefix = fsm.ReservedPrefix
+
+// ownPrefixes are the prefixes below reservedPrefix that botnode uses. Any other key below reservedPrefix was stored by
+// an operator, or by the program before the prefix was reserved.
+var ownPrefixes = []string{
+	"botnode/asked/", "botnode/commands/", limitsPrefix, oncePrefix, "botnode/timeline/", "botnode/timer/",
+}
+
+// ErrReservedKey is returned for a key that begins with "botnode/", where botnode keeps its timers and the like.
+// Lists leave such keys out. See [Bot.UnreservedPrefixes].
+var ErrReservedKey = errors.New(`botnode: keys that begin with "botnode/" are reserved`)
+
+const reservedHint = "use another key, or add your keys' prefix to Bot.UnreservedPrefixes"
+
+func hasAnyPrefix(key string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+}
+
+// reserved reports whether the program must not use a key. A nil Bot stands for botnode's own code, which may use every
+// key.
+func (b *Bot) reserved(key string) bool {
+	return b != nil && strings.HasPrefix(key, reservedPrefix) && !hasAnyPrefix(key, b.UnreservedPrefixes)
+}
+
+// checkKey refuses a reserved key.
+func (b *Bot) checkKey(key string) error {
+	if b.reserved(key) {
+		return fmt.Errorf("%w: %q: %s", ErrReservedKey, key, reservedHint)
+	}
+	return nil
+}
+
+// hides reports whether listings leave a key out. If a hidden key isn't one of botnode's own, it logs a warning, since
+// the program may expect to find that key.
+func (b *Bot) hides(key string) bool {
+	if !b.reserved(key) {
+		return false
+	}
+	if !hasAnyPrefix(key, ownPrefixes) {
+		b.warnReserved("one of the bot's keys was left out of a store listing, "+
+			"because it begins with the reserved prefix botnode/", key)
+	}
+	return true
+}
+
+// warnReserved logs the use of a reserved key by a method that can't return an error.
+func (b *Bot) warnReserved(message, key string) {
+	rt := b.rt.Load()
+	at := logthrottle.Now()
+	if rt == nil {
+		return
+	}
+	rt.warnings.Add(message, func(times int) {
+		rt.log().Warn(message, zap.String("code", "reserved_key"), zap.String("key", key),
+			zap.String("hint", reservedHint), zap.Int("times", times), at)
+	})
 }

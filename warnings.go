@@ -7,17 +7,20 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/logthrottle"
 )
 
-// This file warns of options that have no effect where they are given. They don't panic, since programs that have
-// them do run.
+// This file warns of registrations that are probably mistakes: options that have no effect where they are given, and
+// custom id patterns that don't match as their author expects. None of these panics, because such a program works, and
+// a pattern may be meant as it is written.
 
-// registration is a set of the kinds of function that take options.
+// registration is a bit set of the kinds of function that take options.
 type registration uint8
 
 const (
 	forEvent       registration = 1 << iota // On and OnRaw
-	forInteraction                          // those of them that handle INTERACTION_CREATE
+	forInteraction                          // handlers of On and OnRaw for INTERACTION_CREATE
 	forTimer
 	forSchedule
 	forAnswer
@@ -26,7 +29,8 @@ const (
 	forSlash
 )
 
-// optionUse says whether an option is given, where it works, and why nowhere else.
+// optionUse describes one option of a handler: whether it is given, for which kinds of function it works, and the hint
+// for an author who gives it to another kind.
 type optionUse struct {
 	name  string
 	given bool
@@ -34,7 +38,7 @@ type optionUse struct {
 	hint  string
 }
 
-// optionUses lists all options but the checks and limits: those panic where they don't work.
+// optionUses lists all options except checks and limits, which panic where they don't work.
 func (h *handler) optionUses() []optionUse {
 	const shared = "all functions of OnAnswer share their handlers: let the function set a timer that has the option"
 	return []optionUse{
@@ -70,7 +74,8 @@ func (h *handler) registeredAs(name string) registration {
 	return forEvent | forInteraction
 }
 
-// noteUse records what is registered in g. An option of a group needs to work for only one of its functions.
+// noteUse records, in g and the groups around it, that a kind of function is registered there. An option of a group
+// counts as used if it works for at least one of the group's functions.
 func (g *Group) noteUse(kind registration) {
 	for _, outer := range g.chain() {
 		if outer.uses == 0 {
@@ -108,4 +113,40 @@ func (rt *runtime) warnIgnoredOptions() {
 		rt.log().Warn("an option has no effect where it is given", zap.String("code", "option_ignored"),
 			zap.String("option", option), zap.String("given_to", where), zap.String("hint", hint))
 	})
+}
+
+// warnLiteralBraces warns of patterns such as "vote:{x}", whose braces are matched literally.
+func (rt *runtime) warnLiteralBraces() {
+	if rt.bot.router == nil {
+		return
+	}
+	for _, pattern := range rt.bot.router.LiteralBraces() {
+		rt.log().Warn("braces in this custom ID pattern are matched literally, not as a variable",
+			zap.String("code", "pattern_mismatch"),
+			zap.String("pattern", pattern),
+			zap.String("hint", "a variable must fill a whole segment between slashes, as in vote/{choice}"))
+	}
+}
+
+// warnUnmatched warns of a component or a modal whose custom id no pattern matches.
+func (c *Context) warnUnmatched() {
+	id := jsonscan.String(jsonscan.Get(jsonscan.Get(c.Raw(), "data"), "custom_id"))
+	if id != "" {
+		c.rt.warnPattern("no registered pattern matches the custom ID of a component or modal",
+			zap.String("custom_id", id), zap.Strings("patterns", c.rt.bot.router.Patterns()))
+	}
+}
+
+func (rt *runtime) warnPattern(message string, fields ...zap.Field) {
+	fields = append(fields, zap.String("code", "pattern_mismatch"), logthrottle.Now())
+	rt.warnings.Add(message, func(times int) { rt.log().Warn(message, append(fields, zap.Int("times", times))...) })
+}
+
+// warnUnusedMiddleware warns of a call of Use after the last registration. Such middleware never runs, although the
+// author may rely on it to guard handlers.
+func (rt *runtime) warnUnusedMiddleware() {
+	if unused := len(rt.bot.middleware) - rt.bot.middlewareUsed; unused > 0 {
+		rt.log().Warn("middleware is unused: call Use before registering the handlers it should wrap",
+			zap.String("code", "middleware_unused"), zap.Int("count", unused))
+	}
 }
