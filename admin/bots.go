@@ -12,8 +12,8 @@ import (
 
 // Bots changes which bots the cluster has.
 type Bots interface {
-	// AddBot creates a bot of this node's settings, also if one of that name was removed. It does
-	// nothing if the cluster has the bot.
+	// AddBot creates a bot as this node's settings describe it, even if a bot of that name was removed earlier. It does
+	// nothing if the cluster already has the bot.
 	AddBot(ctx context.Context, bot string) error
 	// RemoveBot removes a bot with all its data. It does nothing if the bot is removed already.
 	RemoveBot(ctx context.Context, bot string) error
@@ -41,8 +41,8 @@ func (r botRoutes) remove(q *request) error {
 	return q.done(r.RemoveBot(ctx, q.PathValue("name")))
 }
 
-// release lets the bots of a held cluster run.
-func release(q *request) error {
+// unholdBots lets the bots of a held cluster run. It serves `botnode unhold`.
+func unholdBots(q *request) error {
 	ctx, cancel := q.command()
 	defer cancel()
 	if err := q.state.Sync(ctx); err != nil {

@@ -30,10 +30,12 @@ func Routes() []Route {
 	return out
 }
 
-// routes lists the API below /v1. The right read covers routes that show no secret and change nothing. operator
-// covers running the cluster, and events, because an interaction's event has the token that answers it. admin
-// covers routes that issue or change a secret, expose all stored data, or permanently change the membership or
-// remove a bot. deploy covers those that decide which code the nodes run.
+// routes lists the API below /v1, with the right that each route requires.
+//
+// The read right covers the routes that show no secret and change nothing. The operator right covers running the
+// cluster. It also covers reading events, because an interaction's event contains the token that answers it. The admin
+// right covers the routes that issue or change a secret, expose all stored data, permanently change the membership, or
+// remove a bot. The deploy right covers the routes that decide which code the nodes run.
 func (s *Server) routes() []route {
 	b := &s.o.Backend
 	reports := reportRoutes{b.Reporter}
@@ -147,7 +149,7 @@ func (s *Server) routes() []route {
 		{"POST /restore", fsm.AdminAll, backups.restore},
 		{"POST /restore/origin", fsm.AdminAll, originRoutes{b.Origins}.find},
 		{"POST /forget", fsm.AdminAll, reports.forget},
-		{"POST /release", fsm.AdminAll, release},
+		{"POST /release", fsm.AdminAll, unholdBots},
 	}
 }
 

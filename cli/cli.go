@@ -52,7 +52,8 @@ type Options struct {
 	Stderr  io.Writer
 	// LookupEnv reads the environment; nil is os.LookupEnv.
 	LookupEnv func(string) (string, bool)
-	// Environ lists the environment. If it is nil, that is os.Environ, or nothing where LookupEnv is set.
+	// Environ lists the environment. If Environ and LookupEnv are both nil, os.Environ is used. If only Environ is nil,
+	// the list is empty.
 	Environ func() []string
 	// Programs are the bots of this program. If there are none, each configured bot runs the entry
 	// of Builtins that --builtin names.
@@ -65,13 +66,13 @@ type Options struct {
 	Host Host
 }
 
-// hasExtra reports whether the author has a command of a name.
+// hasExtra reports whether the bot's author has added a command with this name or alias.
 func (o *Options) hasExtra(name string) bool {
 	return slices.ContainsFunc(o.Extra, func(c *cobra.Command) bool { return c.Name() == name || c.HasAlias(name) })
 }
 
-// usageError is a mistake in what was typed or configured: a restart won't
-// cure it.
+// usageError is a mistake in the command line or the configuration. It has its own exit code, because restarting the
+// program won't help.
 type usageError struct{ err error }
 
 func (e *usageError) Error() string { return e.err.Error() }
@@ -138,6 +139,7 @@ func newApp(o Options) *app {
 	a := &app{o: o}
 	p := &printer{name: o.Name, out: o.Stdout, errOut: o.Stderr, style: newStyle(o.Stdout, o.LookupEnv)}
 	p.backupTaken = o.hasExtra("backup")
+	p.unholdTaken = o.hasExtra("unhold")
 	a.caller = &caller{
 		printer: p, version: o.Version, stdin: o.Stdin, env: o.LookupEnv, environ: o.Environ,
 		flags: func() *pflag.FlagSet { return a.root.PersistentFlags() },
@@ -212,13 +214,14 @@ func (a *app) command() *cobra.Command {
 		configCommands{a.caller, a.start}.command(), botCommands{a.caller}.command(),
 		workerCommands{a.caller}.command(),
 		secrets.clientKeys(), secrets.joinTokens(), secrets.adminTokens(), secrets.botToken(), secrets.tls(),
-		snapshots.command(), snapshots.recover(), snapshots.release(), nodes.upgrade(),
+		snapshots.command(), snapshots.recover(), snapshots.unholdByOldName(), nodes.upgrade(),
 		a.forget(),
 	)
 	deploys := deployCommands{a.caller}
 	files := fileCommands{a.caller}
 	for _, c := range []*cobra.Command{
 		deploys.deploy(), deploys.rollback(), deploys.releases(), files.command(), errorsCommand(a.caller),
+		snapshots.unhold(),
 	} {
 		if !a.o.hasExtra(c.Name()) { // an author's command may have had the name first
 			root.AddCommand(c)
@@ -249,7 +252,8 @@ func group(use, short string, aliases []string, subs ...*cobra.Command) *cobra.C
 	return c
 }
 
-// runGroup runs a group without a subcommand: `nodes` lists, `node` explains itself.
+// runGroup runs a group that was called without a subcommand. Called by an alias, such as `nodes`, the group runs its
+// list command. Called by its name, such as `node`, it prints its help.
 func runGroup(cmd *cobra.Command) error {
 	for _, sub := range cmd.Commands() {
 		if sub.Name() == "list" && cmd.CalledAs() != cmd.Name() {
@@ -284,7 +288,8 @@ func (a *app) versionCommand() *cobra.Command {
 	}
 }
 
-// versionFlag gives the root command --version. Cobra's own would take -v, too.
+// versionFlag gives the root command --version. Cobra's built-in version flag isn't used, because it would also take
+// -v.
 func (a *app) versionFlag(root *cobra.Command) {
 	asked := root.Flags().Bool("version", false, "print the version")
 	run := root.RunE

@@ -71,7 +71,7 @@ func commandTables(b *strings.Builder, root *cobra.Command) {
 	b.WriteString("\n## Commands\n\n`botnode COMMAND --help` explains the flags. Those of `start` and `run` are above.\n\n" +
 		"| command | | flags |\n|---|---|---|\n")
 	walk(root, func(c *cobra.Command) {
-		if c.HasSubCommands() && c.Name() != "doctor" || c.Name() == "help" {
+		if c.HasSubCommands() && c.Name() != "doctor" || c.Name() == "help" || c.Hidden {
 			return
 		}
 		var names []string

@@ -30,7 +30,7 @@ var rootGroups = []commandGroup{
 	{"Manage the cluster", []string{"init", "join", "leave", "node", "drain", "undrain", "leader", "upgrade"}},
 	{"Manage bots and shards", []string{"config", "bot", "worker", "shard", "takeover", "reshard"}},
 	{"Manage a bot's data", []string{"kv", "timer", "dead-letter", "cache", "forget"}},
-	{"Back up and recover", []string{"backup", "snapshot", "release", "recover"}},
+	{"Back up and recover", []string{"backup", "snapshot", "unhold", "recover"}},
 	{"Manage credentials", []string{"admin-token", "join-token", "bot-token", "client-key", "tls"}},
 	{"Other commands", []string{"version", "completion", "help"}},
 }
@@ -119,7 +119,8 @@ func synopsis(c *cobra.Command) string {
 	return text
 }
 
-// addCommands lists the subcommands. Those without a group come first: at the top level they are the author's own.
+// addCommands lists the subcommands of c. Commands without a group come first, because at the top level they are the
+// commands that the bot's author has added.
 func (s *helpSections) addCommands(c *cobra.Command) {
 	groups := rootGroups
 	title := "This bot's commands"

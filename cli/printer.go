@@ -18,10 +18,14 @@ type printer struct {
 	errOut io.Writer
 	file   string // path of --out, which replaces standard output
 	style  style  // style for out
-	// appends says that the command has copied the old content of that file into the new one.
+	// appends says that the command has copied the old content of the file of --out into the new file.
 	appends bool
-	// backupTaken says that the author has a command called backup. Ours is then only called snapshot.
+	// backupTaken says that the author has a command called backup. The built-in command then has only its alias,
+	// snapshot.
 	backupTaken bool
+	// unholdTaken says that the author has a command called unhold. The built-in command then has only its former
+	// name, release.
+	unholdTaken bool
 }
 
 func (p *printer) printf(format string, args ...any) {
@@ -40,7 +44,7 @@ func (p *printer) screen(text string) string {
 	return visibleLines(text)
 }
 
-// visibleLines is visible for a text that keeps its lines.
+// visibleLines escapes a text as visible does, but keeps its line breaks.
 func visibleLines(text string) string {
 	lines := strings.Split(strings.ReplaceAll(text, "\t", "    "), "\n")
 	for i, line := range lines {

@@ -27,6 +27,9 @@ func (p *printer) withProgramName(text string) string {
 	if p.backupTaken {
 		text = strings.ReplaceAll(text, stockName+" backup ", stockName+" snapshot ")
 	}
+	if p.unholdTaken {
+		text = strings.ReplaceAll(text, stockName+" unhold", stockName+" release")
+	}
 	if p.name == stockName || p.named == nil {
 		return text
 	}

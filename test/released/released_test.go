@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/botnode/botnode/cli"
 )
 
 var (
@@ -63,6 +65,20 @@ func nameOf(text string) string {
 	return strings.Join(words[:end], " ")
 }
 
+// unlistedCommands returns the lines of operators.txt for the renamed commands that still work under their released
+// names. The reference doesn't list those names, so the program itself is asked.
+func unlistedCommands(t *testing.T) (lines []string) {
+	t.Helper()
+	for _, name := range []string{"release"} {
+		var help strings.Builder
+		cli.Run(t.Context(), cli.Options{Args: []string{name, "--help"}, Stdout: &help})
+		if strings.Contains(help.String(), "botnode "+name+" [flags]") {
+			lines = append(lines, "Commands: botnode "+name)
+		}
+	}
+	return lines
+}
+
 // TestWhatOperatorsUseStays: commands, flags, variables, keys, routes and metrics, as
 // docs/reference.md lists them, which is made from what the program has.
 func TestWhatOperatorsUseStays(t *testing.T) {
@@ -87,6 +103,7 @@ func TestWhatOperatorsUseStays(t *testing.T) {
 			}
 		}
 	}
+	have = append(have, unlistedCommands(t)...)
 	slices.Sort(have)
 	for line := range strings.SplitSeq(strings.TrimSpace(list(t, "operators.txt")), "\n") {
 		if !slices.Contains(have, line) {

@@ -12,9 +12,11 @@ import (
 	"github.com/botnode/botnode/node"
 )
 
-func (a backupCommands) release() *cobra.Command {
+// unhold returns the command that starts bots which are on hold. Bots are put on hold so that a cluster that was
+// restored from a backup doesn't act beside the cluster that saved the backup.
+func (a backupCommands) unhold() *cobra.Command {
 	c := &cobra.Command{
-		Use: "release", Short: "Start bots that were put on hold by a restore or --hold-bots", Args: exactly(),
+		Use: "unhold", Short: "Start bots that were put on hold by a restore or --hold-bots", Args: exactly(),
 		Long: "Start the bots that were put on hold by a restore or by --hold-bots. " +
 			"They connect to the Discord API in their configuration, using this cluster's tokens. " +
 			"Unhandled events, and timers and schedules that are due, run immediately.\n\n" +
@@ -26,12 +28,21 @@ func (a backupCommands) release() *cobra.Command {
 		case err != nil:
 			return err
 		case res.Was == "":
-			a.printf("nothing to release: the bots aren't on hold\n")
+			a.printf("nothing to do: the bots aren't on hold\n")
 		default:
-			a.printf("the bots are released; run `botnode wait --for ready` to wait for them\n")
+			a.printf("the bots are no longer on hold; run `botnode wait --for ready` to wait for them\n")
 		}
 		return nil
 	})
+}
+
+// unholdByOldName returns unhold under its former name, `release`, which scripts may still use. It is a hidden command
+// and not an alias, because help and suggestions show aliases.
+func (a backupCommands) unholdByOldName() *cobra.Command {
+	c := a.unhold()
+	c.Use = "release"
+	c.Hidden = true
+	return c
 }
 
 // checkHoldBots refuses settings with which --hold-bots would hold nothing.
