@@ -54,7 +54,7 @@ func (a backupCommands) command() *cobra.Command {
 	return group(name, "Save, inspect and restore backups", aliases, save, a.inspect(), a.restore())
 }
 
-// saveBackup writes a backup to path, which never holds a partial one.
+// saveBackup downloads a backup to path. The file appears there only when it is complete and verified.
 func saveBackup(
 	ctx context.Context, c *api.Client, path string, force bool,
 ) (h backupfile.Header, n int64, err error) {
@@ -148,7 +148,8 @@ func (a backupCommands) restore() *cobra.Command {
 		}
 		if !*yes {
 			a.header(h, size)
-			found, _ := client.FindOrigin(ctx, backup.OriginOf(h)) // an older node can't tell
+			// an older node has no such route, so errors are ignored
+			found, _ := client.FindOrigin(ctx, backup.OriginOf(h))
 			a.warnOfOrigin(h.Cluster, found.Addr,
 				"stop that cluster first, or restore with --hold to keep the bots stopped")
 			prompt := fmt.Sprintf("\nThis replaces the state of cluster %s (%s) with the backup above.",
@@ -167,8 +168,8 @@ func (a backupCommands) restore() *cobra.Command {
 	})
 }
 
-// decryptToTemp decrypts a backup into a temporary file that disappears when closed. So another cluster's
-// key is never sent to this cluster.
+// decryptToTemp decrypts a backup into a temporary file that disappears when it is closed. The backup is decrypted here
+// and not by the node, so that the key of another cluster is never sent to this cluster.
 func decryptToTemp(f io.ReadSeeker, keyFile string) (_ *disk.Scratch, err error) {
 	unseal, err := readBackupKeys(keyFile)
 	if err != nil {

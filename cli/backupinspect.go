@@ -40,7 +40,7 @@ type botReport struct {
 	Unacked     int    `json:"unacked"`
 	DeadLetters int    `json:"dead_letters"`
 	LastPos     uint64 `json:"last_pos"`
-	// The rest is its worker's. Release is the current one, or 0.
+	// The remaining fields describe the bot's worker. Release is the number of the current release, or 0.
 	Files             int    `json:"files"`
 	FilesBytes        int64  `json:"files_bytes"`
 	FilesUnreplicated bool   `json:"files_unreplicated"`

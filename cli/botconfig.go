@@ -24,7 +24,7 @@ import (
 type botKey struct {
 	name  string
 	usage string
-	// set puts the value into a configuration. It is nil for keys that are local to this node or use decode.
+	// set puts the value into a configuration. set is nil for a key that is local to this node, or that uses decode.
 	set func(c botConfig, value string) error
 	// decode reads a structured value.
 	decode func(c *fsm.Config, n ast.Node) error
@@ -39,7 +39,7 @@ type botConfig struct {
 	needed discord.Intents
 }
 
-// botKeyTable is the one list of the keys of a bot.
+// botKeyTable lists all keys of a bot's section in the configuration file.
 var botKeyTable = []botKey{
 	{name: "token_file", usage: "file with the bot's Discord token; local to this node, not replicated"},
 	{name: "discord_api", usage: "base URL of Discord's REST API", set: setAPI,
@@ -175,7 +175,9 @@ func setShards(c botConfig, v string) error {
 		}
 		lo, _ := strconv.Atoi(m[1]) // "" gives 0; a number that overflows fails below
 		hi, _ := strconv.Atoi(m[2])
-		if m[1] != "" && (lo > hi || hi >= total) {
+		hasRange := m[1] != ""
+		rangeFits := lo <= hi && hi < total
+		if hasRange && !rangeFits {
 			return fmt.Errorf("invalid range %q: LO-HI/N requires LO <= HI < N", v)
 		}
 	}
@@ -214,7 +216,7 @@ func setRetainTime(c botConfig, v string) error {
 	case "default":
 		c.RetainMS = 0
 		return nil
-	case "off", "false": // YAML 1.1 has made the second of the first
+	case "off", "false": // tools for YAML 1.1 turn off into false
 		c.RetainMS = fsm.RetainOff
 		return nil
 	}
@@ -228,7 +230,8 @@ func setRetainTime(c botConfig, v string) error {
 
 func setCatchUpTime(c botConfig, v string) error {
 	d, err := userinput.Duration(v)
-	if err != nil || d != 0 && d < time.Second {
+	tooShort := d != 0 && d < time.Second
+	if err != nil || tooShort {
 		return fmt.Errorf("invalid duration %q: must be at least 1s, or 0 for the default", v)
 	}
 	c.CatchUpMS = d.Milliseconds()
@@ -240,7 +243,7 @@ func setEventDelay(c botConfig, v string) error {
 	case "default":
 		c.EventDelayMS = nil
 		return nil
-	case "off", "false": // YAML 1.1 has made the second of the first
+	case "off", "false": // tools for YAML 1.1 turn off into false
 		v = "0"
 	}
 	d, err := userinput.Duration(v)

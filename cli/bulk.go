@@ -6,12 +6,12 @@ import (
 	"sync/atomic"
 )
 
-// bulkConcurrency is how many commands of a bulk operation are in flight at a time. Each needs an entry of
-// the log, and concurrent commands share one.
+// bulkConcurrency is how many commands of a bulk operation are in flight at a time. Each command has to be committed to
+// the Raft log, and concurrent commands can share one log entry.
 const bulkConcurrency = 32
 
-// sendAll sends a command for each item, up to most at a time, and returns how many had an effect. It stops at the
-// first error, and undoes nothing.
+// sendAll calls send for each item, with at most `most` calls running at a time. It returns how many calls reported an
+// effect. It stops at the first error, and undoes nothing.
 func sendAll[T any](
 	ctx context.Context, most int, items []T, send func(context.Context, T) (bool, error),
 ) (int, error) {

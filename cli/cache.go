@@ -60,10 +60,11 @@ func (a viewCommands) cache() *cobra.Command {
 	return group("cache", "Inspect the cached Discord objects", nil, guild, user, stats)
 }
 
-// cacheRead is what a command does that reads a cache.
+// cacheRead is the body of a command that reads a cache.
 type cacheRead = func(ctx context.Context, c *api.Client, args []string) error
 
-// linearizable gives a command the flag of that name, and returns read with the wait that the flag asks for.
+// linearizable adds the flag --linearizable to cmd. It returns a function that calls read, and that first waits for the
+// caches to be up to date if the flag is set.
 func linearizable(cmd *cobra.Command, read cacheRead) cacheRead {
 	asked := cmd.Flags().Bool("linearizable", false,
 		"first wait for the cache to include every event received from Discord so far")
@@ -79,7 +80,8 @@ func linearizable(cmd *cobra.Command, read cacheRead) cacheRead {
 	}
 }
 
-// guildList prints a list of a guild page by page: some guilds have a million members.
+// guildList prints one of a guild's lists, such as its members. It reads page by page, because some guilds have a
+// million members.
 func (a viewCommands) guildList(ctx context.Context, c *api.Client, id, kind string) error {
 	return eachPage(ctx, func(ctx context.Context, cursor string) ([]json.RawMessage, string, error) {
 		return c.GuildListPage(ctx, id, kind, cursor)

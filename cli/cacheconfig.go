@@ -18,11 +18,11 @@ import (
 	"github.com/botnode/botnode/internal/userinput"
 )
 
-// cacheKeys are the keys of a kind's policy. max is short for max_count.
+// cacheKeys are the keys in the policy for one kind of cached object. max is short for max_count.
 var cacheKeys = []string{"mode", "max", "max_count", "max_bytes", "filter"}
 
-// decodeCaches reads the policies of the kinds, each on, off, or
-// {max: 100000, filter: "..."}.
+// decodeCaches reads the caches section, which has a policy for each kind of cached object. A policy is on, off, or a
+// mapping such as {max: 100000, filter: "..."}.
 func decodeCaches(c *fsm.Config, n ast.Node) error {
 	var value any
 	if err := yaml.NodeToValue(n, &value); err != nil {
@@ -68,7 +68,7 @@ func setCache(c *fsm.Config, kind, value string) error {
 	return err
 }
 
-// withCaches returns the policies of both maps. Those of over take precedence.
+// withCaches merges two maps of policies. Where both have a policy for a kind, over wins.
 func withCaches(base, over map[string]fsm.CachePolicy) map[string]fsm.CachePolicy {
 	if len(base) == 0 {
 		return over
@@ -151,7 +151,8 @@ func parseBytes(raw json.RawMessage) (n int64, err error) {
 	return userinput.Size(text, 1)
 }
 
-// policyLine writes a policy as decodePolicy reads it: JSON is YAML.
+// policyLine formats a policy so that decodePolicy can read it back. A policy with limits is written as JSON, which is
+// also valid YAML.
 func policyLine(p fsm.CachePolicy) string {
 	if p == (fsm.CachePolicy{Mode: p.Mode}) && p.Mode != "bounded" {
 		return yamlText(p.Mode)

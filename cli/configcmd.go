@@ -164,7 +164,7 @@ func (a configCommands) show(b api.BotConfig) {
 	}
 }
 
-// checkFile checks a file as start does, and as apply does.
+// checkFile runs the checks of both `start` and `config apply` on a configuration file.
 func (a configCommands) checkFile(path string) error {
 	f, err := readFile(path)
 	if err != nil {
@@ -235,7 +235,7 @@ func setKeys(c botConfig, pairs []string) error {
 	return nil
 }
 
-// fileDiff is diff for the section of a file.
+// fileDiff is like diff, for the change that the bot's section in a configuration file would make.
 func (a configCommands) fileDiff(
 	ctx context.Context, client *api.Client, path string,
 ) (api.BotConfig, json.RawMessage, error) {
@@ -284,8 +284,7 @@ func (a configCommands) diff(now api.BotConfig, change func(*fsm.Config) error) 
 	return json.Marshal(c)
 }
 
-// printDiff prints the keys that differ and how each change takes effect. It
-// returns whether there is one.
+// printDiff prints the keys that differ, and how each change takes effect. It reports whether any key differs.
 func (a configCommands) printDiff(before, after []configLine) bool {
 	old := make(map[string]string)
 	next := make(map[string]string)
@@ -299,7 +298,8 @@ func (a configCommands) printDiff(before, after []configLine) bool {
 	for _, l := range append(before, after...) { // removed keys keep their position
 		was, had := old[l.key]
 		is, has := next[l.key]
-		if slices.Contains(changed, l.key) || had && has && was == is {
+		unchanged := had && has && was == is
+		if unchanged || slices.Contains(changed, l.key) {
 			continue
 		}
 		changed = append(changed, l.key)
@@ -322,7 +322,8 @@ func (a configCommands) printDiff(before, after []configLine) bool {
 	return len(changed) > 0
 }
 
-// configure replaces the configuration now by next, unless its revision has changed.
+// configure replaces the current configuration, now, by next. The node refuses if the configuration has changed since
+// now was read. next and err are the results of diff: configure does nothing if err is set or next is nil.
 func (a configCommands) configure(
 	ctx context.Context, client *api.Client, now api.BotConfig, next json.RawMessage, err error,
 ) error {

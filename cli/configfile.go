@@ -130,7 +130,7 @@ func (f *file) unknown(line int, where, key string, known []string) error {
 	return usagef("%s:%d: %sunknown key %q: %s", f.path, line, where, key, hint)
 }
 
-// keyHint names the known key that is nearest to an unknown one, or else all.
+// keyHint suggests the known key that is closest to an unknown key. If none is close, it lists all known keys.
 func keyHint(key string, known []string) string {
 	if near := suggest.Closest(key, known); near != "" {
 		return fmt.Sprintf("did you mean %q?", near)
@@ -138,7 +138,7 @@ func keyHint(key string, known []string) string {
 	return "valid keys are " + strings.Join(slices.Sorted(slices.Values(known)), ", ")
 }
 
-// fill gives the file's values to the flags that were not given otherwise.
+// fill sets each flag from the file, unless the command line or the environment has already set the flag.
 func (f *file) fill(fs *pflag.FlagSet) error {
 	for _, d := range flags(scopeStart) {
 		e, ok := f.keys[d.key()]

@@ -28,7 +28,8 @@ func readOutsideKeys(path string) (datakey.Outside, error) {
 	return keys, nil
 }
 
-// checkKeyIsOutside refuses a key file that each copy of the data directory would include.
+// checkKeyIsOutside refuses a key file inside the data directory, because every copy of the directory would then
+// include its own key.
 func checkKeyIsOutside(path, dataDir string) error {
 	if path == "" || !isInside(path, dataDir) {
 		return nil
@@ -37,7 +38,7 @@ func checkKeyIsOutside(path, dataDir string) error {
 		"the key: move the file elsewhere, ideally to another volume", path, dataDir)
 }
 
-// isInside reports whether a path is in a directory. It follows links if both exist.
+// isInside reports whether path is inside dir. Symbolic links are resolved if both path and dir exist.
 func isInside(path, dir string) bool {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -52,11 +53,15 @@ func isInside(path, dir string) bool {
 	return err == nil && filepath.IsLocal(rel)
 }
 
-// warnOfBackups says if backups inside the data directory undo its encryption: without TLS they are in clear, and with
-// TLS their key is in the directory.
+// warnOfBackups warns if backups are stored inside the data directory in a way that defeats the directory's encryption.
+// Without TLS, backups aren't encrypted. With TLS they are, but their key is also in the directory, which matters if
+// --data-key-file is meant to keep all keys outside.
 func warnOfBackups(o *node.Options, log *zap.Logger) {
-	if o.Backup.Dir == "" || len(o.OutsideKeys) == 0 && mayHaveKeys(o) {
+	if o.Backup.Dir == "" {
 		return
+	}
+	if len(o.OutsideKeys) == 0 && mayHaveKeys(o) {
+		return // the backups are protected as well as the rest of the directory
 	}
 	if isInside(o.Backup.Dir, o.DataDir) {
 		log.Warn("--backup-dir is inside the data directory, but backups aren't encrypted with that directory's key: "+

@@ -19,7 +19,7 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// deadLetterCommands manage events that handlers gave up.
+// deadLetterCommands manage dead letters: events that a handler has failed to process, and won't try again.
 type deadLetterCommands struct{ *caller }
 
 func (a deadLetterCommands) command() *cobra.Command {
@@ -29,8 +29,7 @@ func (a deadLetterCommands) command() *cobra.Command {
 		a.retryOrDrop("drop", "Delete dead letters (failed events)", "dropped", false))
 }
 
-// list prints dead letters page by page: a full backlog has hundreds of
-// thousands.
+// list prints dead letters page by page, because there may be hundreds of thousands.
 func (a deadLetterCommands) list() *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List the dead letters (failed events)", Args: exactly()}
 	handler := c.Flags().String("handler", "", "only dead letters of the handler `NAME`")
@@ -101,9 +100,10 @@ func eachDeadLetters(
 	}, show)
 }
 
-// retryOrDrop is a command for some dead letters, or for all.
+// retryOrDrop returns `dead-letter retry` or `dead-letter drop`. Both take the positions of dead letters, or --all.
 func (a deadLetterCommands) retryOrDrop(verb, short, done string, retry bool) *cobra.Command {
-	all, handler := false, ""
+	var all bool
+	var handler string
 	c := &cobra.Command{Use: verb + " POS... | --all", Short: short}
 	c.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -142,10 +142,10 @@ func (a deadLetterCommands) retryOrDrop(verb, short, done string, retry bool) *c
 	})
 }
 
-// all has the node retry or drop each dead letter once, and prints the count.
+// all asks the node to retry or drop each dead letter once, and prints the count.
 //
-// All handlers that gave up an event share one dead letter, so dropping by handler keeps those that
-// other handlers gave up too.
+// If several handlers have failed at the same event, they share one dead letter. So dropping the dead letters of one
+// handler keeps each dead letter that another handler has a part in.
 func (a deadLetterCommands) all(ctx context.Context, client *api.Client, handler, done string, retry bool) error {
 	n, err := client.AllDeadLetters(ctx, handler, retry)
 	if errors.Is(err, errs.ErrNotFound) {
@@ -168,7 +168,8 @@ func (a deadLetterCommands) all(ctx context.Context, client *api.Client, handler
 	return err
 }
 
-// oneByOne does the work of AllDeadLetters for an older node. It stops at the first error, and undoes nothing.
+// oneByOne retries or drops dead letters with one request each, for an older node that lacks the route of
+// AllDeadLetters. It stops at the first error, and undoes nothing.
 func oneByOne(ctx context.Context, client *api.Client, handler string, retry bool) (api.DeadLetterCounts, error) {
 	var counts api.DeadLetterCounts
 	act := func(ctx context.Context, d api.DeadLetter) (bool, error) {
@@ -196,7 +197,8 @@ func oneByOne(ctx context.Context, client *api.Client, handler string, retry boo
 	return counts, err
 }
 
-// ofWorker reports whether a dead letter is a consumer's, which can't be retried.
+// ofWorker reports whether a dead letter comes from a worker or a client of the proxy, not from a Go handler. Such a
+// dead letter can't be retried.
 func ofWorker(d api.DeadLetter) bool {
 	return slices.ContainsFunc(d.Handlers, func(name string) bool {
 		return strings.HasPrefix(name, fsm.ConsumerHandler)

@@ -25,11 +25,11 @@ import (
 // deployCommands manage the code of a bot's worker.
 type deployCommands struct{ *caller }
 
-// deployFunc is a command that needs the right deploy. Its result, unless nil, is printed for --json, also after an
-// error.
+// deployFunc is the body of a command that needs an admin token with the deploy right. With --json, a result that isn't
+// nil is printed, even after an error.
 type deployFunc func(ctx context.Context, n *anyNode, args []string) (result any, err error)
 
-// deploying gives such a command --json and --timeout.
+// deploying makes run the body of c, and gives c the flags --json and --timeout.
 func (a *caller) deploying(c *cobra.Command, run deployFunc) *cobra.Command {
 	asJSON := c.Flags().Bool("json", false, "print the outcome as JSON, and the progress on standard error")
 	timeout := c.Flags().Duration("timeout", 30*time.Minute, "how long to wait in all")
@@ -118,7 +118,8 @@ func (a deployCommands) deploy() *cobra.Command {
 	})
 }
 
-// shellCommands returns those that were given, and tells of those that the last release passes on.
+// shellCommands returns the values of --install and --build, or nil for a flag that wasn't given. The new release then
+// inherits that command from the newest release, and shellCommands tells the user so.
 func (r *rollout) shellCommands(fs *pflag.FlagSet) (install, build *string) {
 	var last api.Release
 	if all := r.list.Releases; len(all) > 0 {
@@ -136,7 +137,7 @@ func (r *rollout) shellCommands(fs *pflag.FlagSet) (install, build *string) {
 	return given("install", last.HasInstall), given("build", last.HasBuild)
 }
 
-// send makes a release of a folder.
+// send uploads a folder as a new release.
 func (r *rollout) send(ctx context.Context, from pack.Options, o api.DeployOptions) error {
 	var base api.ReleaseSums
 	err := r.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
@@ -164,7 +165,8 @@ func (r *rollout) send(ctx context.Context, from pack.Options, o api.DeployOptio
 		r.printf("new in this release: %s\n", visible(fewPaths(added)))
 	}
 	r.id = rand.Uint64() | 1
-	o.ID, o.Commit = r.id, pack.Commit(ctx, from.Dir)
+	o.ID = r.id
+	o.Commit = pack.Commit(ctx, from.Dir)
 	return r.upload(ctx, func(ctx context.Context, c *api.Client) (err error) {
 		archive := filetar.Stream(set, known)
 		defer func() { _ = archive.Close() }()
@@ -173,17 +175,21 @@ func (r *rollout) send(ctx context.Context, from pack.Options, o api.DeployOptio
 	})
 }
 
+// changesText says how many files of set have to be uploaded, and their size. known holds the checksums of the files
+// that the cluster already has.
 func changesText(set fileset.Set, known map[string]bool) string {
-	count, size := 0, int64(0)
+	var count int
+	var size int64
 	for f := range set.All() {
 		if f.Kind != fileset.Folder && !known[f.Sum().String()] {
-			count, size = count+1, size+f.Size()
+			count++
+			size += f.Size()
 		}
 	}
 	return fmt.Sprintf("%d of %s (%s)", count, plural.Of(set.Files(), "file"), bytesText(uint64(size)))
 }
 
-// newFiles returns the paths that aren't among the sorted ones of before.
+// newFiles returns the paths of the files in set that aren't in before. before must be sorted.
 func newFiles(set fileset.Set, before []string) (added []string) {
 	for f := range set.All() {
 		if _, had := slices.BinarySearch(before, f.Path); !had && f.Kind != fileset.Folder {

@@ -112,7 +112,7 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 		d.fail("version", "use the same botnode version as the node; during an upgrade, a difference is expected",
 			"the node runs version %s, but this command is version %s", orDash(st.Version), orDash(d.a.version))
 	}
-	for _, p := range st.Problems { // before the readiness, which follows from them
+	for _, p := range st.Problems { // listed before the readiness, because problems explain it
 		d.fail(p.Code, p.Hint, "%s", p.Message)
 	}
 	missing, err := client.Ready(ctx)
@@ -138,7 +138,8 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 	if err != nil {
 		return err
 	}
-	nodes = slices.DeleteFunc(nodes, func(e api.Examination) bool { // the problems have named those that are down
+	// the problems above have already named the nodes that are down
+	nodes = slices.DeleteFunc(nodes, func(e api.Examination) bool {
 		return e.Error != "" && slices.ContainsFunc(st.Nodes, func(n api.Node) bool {
 			return n.ID == e.ID && !n.Alive
 		})
@@ -165,8 +166,8 @@ func (d *doctor) versions(st *api.Status) {
 	}
 }
 
-// withSameScheme returns the URL of another node's API, with TLS if own has it. There is no fallback to
-// plain HTTP, which would expose the token.
+// withSameScheme returns the URL of another node's API at addr. The URL uses TLS if own, the URL of the node in use,
+// does. There is no fallback to plain HTTP, which would expose the token.
 func withSameScheme(own, addr string) string {
 	if strings.HasPrefix(own, "https://") {
 		return "https://" + addr
@@ -174,8 +175,8 @@ func withSameScheme(own, addr string) string {
 	return addr
 }
 
-// digests asks every node for its digest. Only those at the same index can be
-// compared, so a busy cluster may give nothing to compare.
+// digests asks every node for the digest of its replicated state, and compares the digests. Only digests that were
+// taken at the same log index can be compared, so on a busy cluster there may be nothing to compare.
 func (d *doctor) digests(ctx context.Context, client *api.Client, st *api.Status) {
 	byIndex := make(map[uint64]map[string]string)
 	for _, n := range st.Nodes {

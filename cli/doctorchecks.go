@@ -20,7 +20,7 @@ const (
 	maxLag          = 1000
 )
 
-// checkNodes looks at what the nodes found out about themselves. It is pure.
+// checkNodes turns what the nodes have measured about themselves into results of `botnode doctor`. It does no I/O.
 func checkNodes(nodes []api.Examination, now time.Time) (out []doctorCheck) {
 	bad := func(name, hint, format string, args ...any) {
 		out = append(out, doctorCheck{Name: name, Message: fmt.Sprintf(format, args...), Hint: hint})
@@ -50,12 +50,13 @@ func checkNodes(nodes []api.Examination, now time.Time) (out []doctorCheck) {
 	} else if len(nodes) > 1 {
 		ok("clock", "the nodes' clocks are at most %.0f ms apart", apart)
 	}
-	switch took := time.Duration(slowest.SyncMS * 1e6); {
-	case slowest.SyncMS < 0:
-	case took > slowSync:
+	if slowest.SyncMS < 0 { // no node could time a write
+		return append(out, checkLogStores(nodes)...)
+	}
+	if took := time.Duration(slowest.SyncMS * 1e6); took > slowSync {
 		bad("fsync", "a slow disk delays every event: move --data-dir to a faster disk",
 			"the disk of %s takes %s for a synced write of 4 KiB", slowest.ID, took.Round(10*time.Microsecond))
-	default:
+	} else {
 		ok("fsync", "a synced write of 4 KiB takes at most %s (slowest node: %s)",
 			took.Round(10*time.Microsecond), slowest.ID)
 	}
@@ -92,10 +93,12 @@ func checkNode(
 		bad("udp", "open the cluster port for UDP between all nodes",
 			"node %s receives no gossip (UDP heartbeats) from %s", n.ID, off)
 	}
-	if n.SyncMS < 0 && n.FreeBytes >= 0 {
+	freeSpaceKnown := n.FreeBytes >= 0
+	if freeSpaceKnown && n.SyncMS < 0 {
 		bad("disk", "check whether the disk is full or read-only", "node %s can't write to its --data-dir", n.ID)
 	}
-	if n.FreeBytes >= 0 && (n.FreeBytes < minFreeBytes || n.FreePercent < minFreePercent) {
+	nearlyFull := n.FreeBytes < minFreeBytes || n.FreePercent < minFreePercent
+	if freeSpaceKnown && nearlyFull {
 		free := bytesText(uint64(n.FreeBytes)) //nolint:gosec // checked
 		bad("disk", "free up disk space: a node stops when its disk is full",
 			"the disk of %s has %s left (%.0f %%)", n.ID, free, n.FreePercent)
@@ -111,7 +114,7 @@ func checkNode(
 	}
 }
 
-// unreached lists the nodes that answered and that aren't among those reached.
+// unreached lists the nodes, other than self, that have answered the doctor but are missing from reached.
 func unreached(reached []string, self string, nodes []api.Examination) string {
 	var off []string
 	for _, other := range nodes {

@@ -67,13 +67,13 @@ func (a *app) discordOptions(fs *pflag.FlagSet, channel string) (o discordcheck.
 		o.Dial = a.o.Host.DialContext
 	}
 	o.Token, err = a.env.botToken(text(fs, "token-file"), "BOTNODE_TOKEN", "DISCORD_TOKEN")
-	if errors.Is(err, errNoToken) { // its advice is for a node
+	if errors.Is(err, errNoToken) { // the advice in errNoToken only applies to starting a node
 		err = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN to a test bot's, or pass --token-file")
 	}
 	return o, err
 }
 
-// untilSignal returns a context that the first signal ends. A second one kills the process.
+// untilSignal returns a context that ends at the first signal. A second signal kills the process.
 func (a *app) untilSignal(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals, release := a.start.signals()

@@ -11,7 +11,8 @@ import (
 	"github.com/botnode/botnode/internal/envfile"
 )
 
-// envFile is where most bots keep their token. The node takes nothing else from it: it is the bot's file.
+// envFile is the file in which most bots keep their token. The node reads nothing else from the file, because the other
+// variables belong to the bot.
 const envFile = ".env"
 
 var (
@@ -21,12 +22,12 @@ var (
 	tokenForm = regexp.MustCompile(`^[MNO][\w-]{22,27}\.[\w-]{6,7}\.[\w-]{27,}$`)
 )
 
-// workerToken finds the token where a worker itself would: under a usual name in the environment, or else in envFile.
-// It also says where that is. Errors never contain a value.
+// workerToken looks for the bot's token where the worker's own program would: under a usual name in the environment, or
+// else in envFile. from says where the token was found. Errors never contain a variable's value.
 func (e environ) workerToken() (token, from string, err error) {
 	vars := make(map[string]string)
 	for _, name := range usualTokenNames {
-		if value, _ := e(name); hasTokenForm(value) { // a shell's TOKEN may be anybody's
+		if value, _ := e(name); hasTokenForm(value) { // a variable such as TOKEN may be for another service
 			vars[name] = value
 		}
 	}
@@ -39,7 +40,8 @@ func (e environ) workerToken() (token, from string, err error) {
 	return chooseToken(vars, envFile)
 }
 
-// chooseToken returns the only token among variables. It doesn't guess between two: one may be a test bot's.
+// chooseToken returns the bot's token among vars. If there are two different tokens it returns an error instead of
+// guessing, because one of them may belong to a test bot.
 func chooseToken(vars map[string]string, source string) (token, from string, err error) {
 	names := tokenNames(vars)
 	if len(names) == 0 {
@@ -68,8 +70,11 @@ func chooseToken(vars map[string]string, source string) (token, from string, err
 func tokenNames(vars map[string]string) []string {
 	var byForm, byName []string
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
-		switch value := vars[name]; {
-		case strings.Trim(value, "\"' \t") == "":
+		value := vars[name]
+		if strings.Trim(value, "\"' \t") == "" {
+			continue
+		}
+		switch {
 		case name == "BOTNODE_TOKEN":
 			return []string{name}
 		case hasTokenForm(value):

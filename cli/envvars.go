@@ -17,8 +17,8 @@ var adminVariables = []string{"BOTNODE_ADMIN_TOKEN", "BOTNODE_ADMIN_TOKEN_FILE"}
 // serviceLink matches what Kubernetes sets for each service whose name begins with botnode.
 var serviceLink = regexp.MustCompile(`^\w*_(SERVICE_(HOST|PORT\w*)=|PORT=(tcp|udp|sctp)://|PORT_\d+_(TCP|UDP|SCTP))`)
 
-// unknownVariable is a variable with botnode's prefix that nothing reads. It is no error, since a program
-// or a script may have variables of its own there. Its value may be a secret.
+// unknownVariable is an environment variable that begins with BOTNODE_, but that botnode doesn't read. Such a variable
+// is no error, because a program or a script may use the prefix too. The value isn't kept, because it may be a secret.
 type unknownVariable struct {
 	name  string
 	meant string // the known variable that it resembles, or ""
@@ -41,7 +41,8 @@ func variables(scopes ...scope) []string {
 	return names
 }
 
-// unknownVariables looks through environ, of a process that runs some bots.
+// unknownVariables returns the unknown BOTNODE_ variables in environ. bots are the names of the bots that the process
+// runs, each of which may have a variable for its token.
 func unknownVariables(environ, bots []string) (out []unknownVariable) {
 	known := append(variables(scopeGlobal, scopeStart, scopeSeed, scopeRun), "BOTNODE_TOKEN", clientKeyVariable)
 	for _, bot := range bots {
@@ -66,8 +67,8 @@ func unknownVariables(environ, bots []string) (out []unknownVariable) {
 	return out
 }
 
-// noteMistyped tells a command that speaks to a node of variables that resemble its own. The others may be
-// meant for the node, whose log names them.
+// noteMistyped warns of unknown variables that look like a misspelling of a variable that a client command reads, such
+// as BOTNODE_HTTP. Other unknown variables may be meant for the node, which reports them in its own log.
 func (a *caller) noteMistyped() {
 	own := variables(scopeGlobal)
 	for _, u := range unknownVariables(a.environ(), nil) {

@@ -31,7 +31,9 @@ func errorsCommand(a *caller) *cobra.Command {
 		id = strings.Join(args, "")
 		groups, err := client.Errors(ctx, *handler)
 		groups = slices.DeleteFunc(groups, func(g api.ErrorGroup) bool {
-			return id != "" && g.ID != id || *since > 0 && time.Since(time.UnixMilli(g.Latest.AtMS)) > *since
+			otherGroup := id != "" && g.ID != id
+			tooOld := *since > 0 && time.Since(time.UnixMilli(g.Latest.AtMS)) > *since
+			return otherGroup || tooOld
 		})
 		if err == nil && id != "" && len(groups) == 0 {
 			err = errs.WithHint(fmt.Errorf("%w: group of errors %q", errs.ErrNotFound, id),

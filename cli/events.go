@@ -19,7 +19,7 @@ import (
 // errStopping is why a node ends a followed stream.
 var errStopping = errors.New("the node is stopping")
 
-// eventCommands show the journal.
+// eventCommands show the journal: the bot's events that the cluster has stored.
 type eventCommands struct{ *caller }
 
 func (a eventCommands) command() *cobra.Command {
@@ -48,7 +48,7 @@ func (a eventCommands) command() *cobra.Command {
 	})
 }
 
-// stream prints events. When the stream breaks, it goes on at the position after the last one that it got.
+// stream prints events. If the connection breaks, it reconnects and continues after the last event that it received.
 func (a eventCommands) stream(ctx context.Context, client *api.Client, q api.EventsQuery, asJSON bool) error {
 	f := follower{printer: a.printer}
 	var printErr error
@@ -64,8 +64,13 @@ func (a eventCommands) stream(ctx context.Context, client *api.Client, q api.Eve
 	}
 	for {
 		next, err := client.StreamEvents(ctx, q, event, gap)
-		if printErr != nil || !q.Follow && (err == nil || next == q.From) {
-			return err // without -f, a script is waiting: only a stream that has advanced is tried again
+		if printErr != nil {
+			return err
+		}
+		// Without -f, a script is waiting for the end, so a broken stream is only tried again if it has made progress.
+		worthRetrying := err != nil && next != q.From
+		if !q.Follow && !worthRetrying {
+			return err
 		}
 		if err == nil || errors.Is(err, api.ErrStreamBroke) {
 			f.answered()

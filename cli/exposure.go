@@ -19,8 +19,9 @@ import (
 
 const gitIgnoreFile = ".gitignore"
 
-// hideFromGit keeps `git add` from staging a data directory, which by default is in the bot's repository. If the user
-// has files there too, it hides only the node's. A .gitignore that is there already stays as it is.
+// hideFromGit writes a .gitignore into a data directory, so that `git add` doesn't stage the directory, which by
+// default is in the bot's repository. If the directory also has files of the user, only the node's files are ignored.
+// An existing .gitignore is left unchanged.
 func hideFromGit(dir string) error {
 	if _, err := os.Lstat(filepath.Join(dir, gitIgnoreFile)); err == nil {
 		return nil
@@ -61,10 +62,10 @@ func (a *starter) keyFiles(fs *pflag.FlagSet, f *file, dataDir string) []string 
 	return slices.Compact(paths)
 }
 
-// warnOfReadable warns of secrets that every user may read. A group's access is taken as meant: that is how systemd
-// and Kubernetes hand secrets over.
+// warnOfReadable warns of secret files that every user may read. Access for the file's group is assumed to be intended,
+// because that is how systemd and Kubernetes provide secrets.
 func warnOfReadable(log *zap.Logger, paths ...string) {
-	if runtime.GOOS == "windows" { // where the mode doesn't tell
+	if runtime.GOOS == "windows" { // on Windows, a file's mode doesn't say who may read it
 		return
 	}
 	for _, path := range paths {

@@ -35,7 +35,7 @@ func (a fileCommands) command() *cobra.Command {
 // fileSource reads files from a node, or from a backup.
 type fileSource struct {
 	backup, keyFile string
-	set             fileset.Set // the backup's, after list
+	set             fileset.Set // the files of the backup; set by list
 }
 
 func fileSourceFlags(c *cobra.Command) *fileSource {
@@ -92,7 +92,7 @@ func (s *fileSource) readBackup(bot string) (*fsm.Bot, error) {
 	return nil, usagef("--bot must name one of the backup's bots: %s", orDash(strings.Join(names, ", ")))
 }
 
-// get follows list.
+// get returns the files that name selects. list must have been called before, because list reads the backup.
 func (s *fileSource) get(ctx context.Context, c *api.Client, name string) (fileset.Set, error) {
 	if s.backup != "" {
 		return filelist.Select(s.set, name)

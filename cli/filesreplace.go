@@ -9,7 +9,8 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// confirmPut returns the cluster's files, and those of them that a put replaces, once the user has agreed to that.
+// confirmPut returns the cluster's current files, and the paths among them that `files put` would replace. If any would
+// be replaced, it first asks the user for confirmation, unless yes is set.
 func (a fileCommands) confirmPut(
 	ctx context.Context, n *anyNode, put fileset.Set, yes bool,
 ) (list api.FileList, replaced []string, err error) {
@@ -27,7 +28,8 @@ func (a fileCommands) confirmPut(
 	return list, replaced, asker.confirm("This replaces it, with all that the bot has written there.", "replace")
 }
 
-// replacedBy returns the files whose contents a put changes or drops. A database drops its old journals.
+// replacedBy returns the paths of the files that a put changes or deletes. Putting an SQLite database deletes the
+// journal files of the database that it replaces.
 func replacedBy(put fileset.Set, files []api.File) (paths []string) {
 	sums := map[string]string{}
 	for f := range put.All() {
@@ -45,8 +47,9 @@ func replacedBy(put fileset.Set, files []api.File) (paths []string) {
 	return paths
 }
 
-// keptText says where replaced files are. Only the node that ran the bot last has them, and it moves them aside when
-// it starts the worker.
+// keptText tells the user where the old versions of replaced files are. Only last, the node that ran the bot most
+// recently, has them. That node moves them aside when it next starts the worker. active is the node that runs the
+// worker now.
 func keptText(last, active string) string {
 	const kept = "what the bot used last is on node %s, in botnode-aside/<time>/ of its working directory"
 	switch last {

@@ -59,7 +59,7 @@ func (a fileCommands) put() *cobra.Command {
 	})
 }
 
-// putFiles returns when the set is among the replicated files.
+// putFiles uploads set, and returns once its files are among the replicated files, or have been refused.
 func putFiles(ctx context.Context, n *anyNode, set fileset.Set) (now api.FileList, err error) {
 	var number uint64
 	id := rand.Uint64() | 1
@@ -77,8 +77,10 @@ func putFiles(ctx context.Context, n *anyNode, set fileset.Set) (now api.FileLis
 		slow.printf("waiting for the worker to stop\n")
 		return l.LastPut != number || !l.PutWaits
 	})
+	if err != nil {
+		return now, err
+	}
 	switch {
-	case err != nil:
 	case now.DroppedPut == number:
 		why := cmp.Or(now.Unreplicated, "they no longer fit beside what the worker has written meanwhile")
 		err = fmt.Errorf("%w: the files weren't taken: %s", errs.ErrRefused, why)
@@ -89,20 +91,24 @@ func putFiles(ctx context.Context, n *anyNode, set fileset.Set) (now api.FileLis
 	return now, err
 }
 
-// awaitWorker waits for the start after a put. crashes is their count before it.
+// awaitWorker waits until the worker has started with the new files, or keeps crashing. crashes is the worker's count
+// of crashes before the put.
 func awaitWorker(ctx context.Context, n *anyNode, crashes uint64) (api.FileList, error) {
 	now, err := awaitFiles(ctx, n, func(l *api.FileList) bool {
-		return l.Worker.Where != "" || l.Worker.Crashes >= crashes+startCrashes && !l.Worker.Crashing
+		active := l.Worker.Where != ""
+		keepsCrashing := l.Worker.Crashes >= crashes+startCrashes
+		reasonKnown := !l.Worker.Crashing
+		return active || (keepsCrashing && reasonKnown)
 	})
-	switch {
-	case err != nil:
-	case now.Worker.Where == "":
-		err = fmt.Errorf("the worker doesn't get ready with the new files, which stay: %s", now.Worker.Why)
-		err = errs.WithHint(codedError{err, exitStartFailed}, hintWorkerOutput)
-	default:
-		n.printf("the worker is active again on %s\n", visible(now.Worker.Where))
+	if err != nil {
+		return now, err
 	}
-	return now, err
+	if now.Worker.Where == "" {
+		err = fmt.Errorf("the worker doesn't get ready with the new files, which stay: %s", now.Worker.Why)
+		return now, errs.WithHint(codedError{err, exitStartFailed}, hintWorkerOutput)
+	}
+	n.printf("the worker is active again on %s\n", visible(now.Worker.Where))
+	return now, nil
 }
 
 func awaitFiles(ctx context.Context, n *anyNode, done func(*api.FileList) bool) (list api.FileList, err error) {
@@ -123,7 +129,9 @@ func (a fileCommands) acceptLoss() *cobra.Command {
 			"If that node won't come back, this gives up what the bot has written since. Needs the admin right.",
 	}
 	warning := func(list *api.FileList) (string, error) {
-		if list.Unreplicated == "" && (list.Node == "" || list.Worker.Where != "") { // else it may await first files
+		// An inactive worker may be waiting for a node that hasn't replicated its first files yet.
+		mayAwaitFirstFiles := list.Node != "" && list.Worker.Where == ""
+		if list.Unreplicated == "" && !mayAwaitFirstFiles {
 			return "", fmt.Errorf("%w: the files are replicated, so there is no loss to accept", errs.ErrRefused)
 		}
 		return fmt.Sprintf("This gives up what the bot has written on node %s since its files were last replicated.",
@@ -146,7 +154,9 @@ func (a fileCommands) forgetFiles() *cobra.Command {
 	return a.reset(c, warning, api.FileClient.Forget, "the cluster has dropped its copy of the files")
 }
 
-// reset makes c do something to the very revision of the files for which the user has confirmed it.
+// reset makes c a command that discards files. The command shows the text that warning returns, asks for confirmation,
+// calls do, and prints done. do gets the revision of the files that the user has confirmed, so that the node can refuse
+// if the files have changed since.
 func (a fileCommands) reset(
 	c *cobra.Command, warning func(*api.FileList) (string, error),
 	do func(api.FileClient, context.Context, uint64) error, done string,

@@ -13,13 +13,13 @@ import (
 	"github.com/botnode/botnode/internal/userinput"
 )
 
-// scope says which commands have a flag. A flag may have several.
+// scope says which commands have a flag. A flag may have several scopes.
 type scope uint8
 
 const (
 	scopeGlobal scope = 1 << iota // every command that speaks to a node
 	scopeStart                    // start: settings of this node
-	scopeSeed                     // start: seeds of a bot's replicated configuration
+	scopeSeed                     // start: the initial values (seeds) of a new bot's replicated configuration
 	scopeRun                      // run
 )
 
@@ -42,7 +42,7 @@ func (d flagDef) env() string {
 // key returns the flag's key in the file.
 func (d flagDef) key() string { return strings.ReplaceAll(d.name, "-", "_") }
 
-// flags returns the rows of scopes.
+// flags returns the definitions of the flags that have any of the scopes.
 func flags(scopes ...scope) []flagDef {
 	var out []flagDef
 	for _, g := range flagGroups {
@@ -68,7 +68,7 @@ func addFlags(fs *pflag.FlagSet, scopes ...scope) {
 			fs.Var(&countValue{def}, d.name, d.usage)
 		case time.Duration:
 			fs.Duration(d.name, def, d.usage)
-			normalizeFlagValue(fs.Lookup(d.name)) // while its type still says what it is
+			normalizeFlagValue(fs.Lookup(d.name)) // before the placeholder below hides the flag's type
 		case mebibytes:
 			fs.Var(&def, d.name, d.usage)
 		case []string:
@@ -125,7 +125,7 @@ func (v *countValue) Set(text string) (err error) {
 	return err
 }
 
-// mebibytes is a size in bytes, whose text counts MiB unless it has a unit.
+// mebibytes is a flag's size in bytes. A number without a unit is read as MiB.
 type mebibytes int64
 
 func (v mebibytes) Type() string { return "size" }

@@ -10,8 +10,8 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// flagGroups is the only list of the flags that are also environment variables, in the order of the help.
-// A seed's default applies only to a new bot: an existing bot keeps its replicated configuration.
+// flagGroups is the only list of the flags that are also environment variables, in the order of the help. A seed flag
+// (scopeSeed) and its default apply only to a new bot: an existing bot keeps its replicated configuration.
 var flagGroups = []struct {
 	title string
 	flags []flagDef

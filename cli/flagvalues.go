@@ -16,8 +16,9 @@ func normalizeFlagValues(c *cobra.Command) {
 	}
 }
 
-// normalizeFlagValue makes a flag take values as people write them: ~ in a path, and days in a duration. The flag's
-// placeholder in the help says what it is, so that no flag can be forgotten.
+// normalizeFlagValue makes a flag take values as people write them: ~ in a path, and days in a duration. A path flag is
+// recognized by its placeholder in the help, FILE or DIR, so there is no list of flags from which a new flag could be
+// missing.
 func normalizeFlagValue(f *pflag.Flag) {
 	if _, done := f.Value.(rewritten); done {
 		return
@@ -28,7 +29,7 @@ func normalizeFlagValue(f *pflag.Flag) {
 	case f.Value.Type() == "duration":
 		f.Value = rewritten{f.Value, goDuration}
 		if f.DefValue == "0s" {
-			f.DefValue = "0" // which the help leaves out, whatever the value's type
+			f.DefValue = "0" // the help leaves out a default of "0", whatever the flag's type
 		}
 	}
 }

@@ -17,7 +17,7 @@ const reconnectAfter = 500 * time.Millisecond
 type follower struct {
 	*printer
 	reached bool // the node has answered once
-	lost    bool // it hasn't answered since the user was told so
+	lost    bool // the user was told that the connection is lost, and it isn't back yet
 }
 
 // answered records that the node has answered.
@@ -29,7 +29,8 @@ func (f *follower) answered() {
 	f.lost = false
 }
 
-// retry waits for the next attempt after err. It returns an error if there is to be none.
+// retry is called after a request has failed with err. It waits and returns nil if the request should be repeated, and
+// returns an error otherwise.
 func (f *follower) retry(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -106,7 +106,8 @@ func (a *caller) printForgotten(res *api.Forgotten) {
 	}
 }
 
-// erasedText says what was erased. The nodes don't report how many stories they have dropped.
+// erasedText says what was erased. It has no count of the records of `botnode why`, because the nodes don't report how
+// many of those they have deleted.
 func erasedText(res *api.Forgotten) string {
 	known := slices.ContainsFunc(res.Remains, func(r api.Remainder) bool {
 		return r.Kind == "pending_events" || r.Kind == "members" || r.Kind == "guild"

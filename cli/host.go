@@ -9,8 +9,9 @@ import (
 	"github.com/botnode/botnode/internal/process"
 )
 
-// Host takes the place of the operating system's process, so that a test can run several command lines side by side
-// on a virtual clock. With a Host, `start` leaves the Go runtime's settings alone, and a fatal error blocks nobody.
+// Host takes the place of the operating system's process, so that a test can run several command lines side by side on
+// a virtual clock. With a Host, `start` doesn't change the Go runtime's settings, and the goroutine that reports a
+// fatal error isn't blocked.
 type Host interface {
 	// RoundTripper carries the requests to a node's admin API.
 	http.RoundTripper
@@ -18,6 +19,6 @@ type Host interface {
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 	// Signals delivers the signals that end a node.
 	Signals() <-chan os.Signal
-	// NewProcess is process.New on the host's network. What `start` leaves running, the host has to kill.
+	// NewProcess is process.New on the host's network. The host has to kill whatever `start` leaves running.
 	NewProcess(process.Options) (*process.Process, error)
 }

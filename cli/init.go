@@ -45,8 +45,8 @@ func (a nodeCommands) init() *cobra.Command {
 	})
 }
 
-// whileStarting repeats a request for as long as a node that it needs may be starting, and at most
-// for wait. That bounds the repeats, not a request in flight.
+// whileStarting repeats a request for as long as it fails because a node may still be starting. No new attempt begins
+// after wait has passed, but an attempt in flight isn't interrupted.
 func whileStarting(ctx context.Context, wait time.Duration, request func() error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()

@@ -7,10 +7,11 @@ import (
 	"github.com/botnode/botnode/admin/api"
 )
 
-// installLog prints what is new of each node's install.
+// installLog prints the progress of a deploy's install on each node. The deploy polls all installs again and again, and
+// installLog prints only what has changed.
 type installLog struct {
 	*printer
-	shown map[string]api.NodeInstall // by node
+	shown map[string]api.NodeInstall // the last state that was printed, by node
 }
 
 func (l installLog) show(installs []api.NodeInstall) {
@@ -18,7 +19,8 @@ func (l installLog) show(installs []api.NodeInstall) {
 	for _, in := range installs {
 		was := before[in.Node]
 		delete(before, in.Node)
-		changed := in.State != "waiting" && (in.State != was.State || in.Why != was.Why)
+		differs := in.State != was.State || in.Why != was.Why
+		changed := differs && in.State != "waiting"
 		echoed := strings.Contains(in.Output, "$ "+in.Why+"\n")
 		if changed && in.State == "running" && !echoed {
 			l.showState(in)
@@ -46,9 +48,9 @@ func (l installLog) showState(in api.NodeInstall) {
 	l.printf("%s: %s\n", visible(in.Node), visible(text))
 }
 
-// showOutput prints the lines after so many bytes.
+// showOutput prints the part of an install's output that follows the first `shown` bytes.
 func (l installLog) showOutput(in api.NodeInstall, shown uint64) {
-	if shown > in.Printed { // the node has begun again
+	if shown > in.Printed { // the node has restarted its install
 		shown = 0
 	}
 	fresh := in.Output

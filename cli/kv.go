@@ -15,7 +15,7 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 )
 
-// kvCommands are those of the store.
+// kvCommands read and write a bot's key-value store.
 type kvCommands struct{ *caller }
 
 func (a kvCommands) command() *cobra.Command {
@@ -120,8 +120,8 @@ func (a kvCommands) watch() *cobra.Command {
 	})
 }
 
-// readWatched reads a key, which has version 0 if it is absent. A change from the version seen is confirmed with a
-// linearizable read: a node that has restarted shows older values until it has caught up.
+// readWatched reads a key; an absent key has version 0. If the version differs from seen, readWatched reads the key
+// again with a linearizable read, because a node that has restarted shows older values until it has caught up.
 func readWatched(ctx context.Context, client *api.Client, key string, seen *uint64) (api.KVItem, error) {
 	read := func(consistency string) (api.KVItem, error) {
 		it, err := client.KV(ctx, key, consistency)
@@ -137,7 +137,7 @@ func readWatched(ctx context.Context, client *api.Client, key string, seen *uint
 	return read(api.Linearizable)
 }
 
-// valueText is a value as it is, or quoted where it isn't text.
+// valueText returns a value for display: unchanged if it is valid UTF-8, and quoted otherwise.
 func valueText(it api.KVItem) string {
 	b, err := it.Bytes()
 	if err != nil || !utf8.Valid(b) {
@@ -146,7 +146,8 @@ func valueText(it api.KVItem) string {
 	return string(b)
 }
 
-// keyText is a key as it is, or quoted where blanks at its ends would not be seen.
+// keyText returns a key for display. A key that begins or ends with white space is quoted, so that the space can be
+// seen.
 func keyText(key string) string {
 	if strings.TrimSpace(key) != key {
 		return strconv.Quote(key)

@@ -19,8 +19,8 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// An import sends importConcurrency requests at a time, each with at most importKeys keys and importBytes bytes.
-// The bot's events wait in the log behind what is in flight, so more would delay them.
+// An import sends importConcurrency requests at a time, each with at most importKeys keys and importBytes bytes. The
+// bot's events are committed through the same Raft log, so larger or more requests would delay them.
 const (
 	importConcurrency = 3
 	importKeys        = 2000
@@ -98,7 +98,7 @@ func (a kvCommands) readKeys(path string, keepBytes bool, shown *progress) ([]kv
 	return keys, nil
 }
 
-// notePast warns of keys whose time has passed.
+// notePast warns of keys whose expiry time has already passed.
 func (p *printer) notePast(keys []kvjson.Item, now time.Time) {
 	var first string
 	past := 0
@@ -154,7 +154,7 @@ func copyOf(k kvjson.Item) api.KVItem {
 // batches divides keys into requests.
 func batches(keys []kvjson.Item) (all [][]kvjson.Item) {
 	for len(keys) > 0 {
-		n, size := 0, 0
+		var n, size int // the batch's keys and bytes
 		for ; n < min(len(keys), importKeys); n++ {
 			size += len(keys[n].Key) + len(keys[n].Value)
 			if n > 0 && size > importBytes {

@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/internal/logqueue"
 )
 
-// logConfig is what the flags say of the log.
+// logConfig holds the values of --log-level and --log-format.
 type logConfig struct {
 	logLevel  zapcore.Level
 	logFormat string
@@ -42,8 +42,8 @@ func logLevel(text string) (zapcore.Level, error) {
 	return level, nil
 }
 
-// newLogger makes a log that goes to standard error and to tail, without what hide removes. From then on nothing that
-// is written to standard error waits for its reader.
+// newLogger returns a logger that writes to standard error and to tail. hide removes secrets from each line. newLogger
+// also puts a queue in front of standard error, so that from now on no write blocks on a slow reader.
 func (a *starter) newLogger(c logConfig, tail io.Writer, hide func(string) string) *zap.Logger {
 	out := a.errOut
 	a.queue = &logqueue.Queue{Out: out, Notice: c.droppedLine, Direct: a.o.Host != nil || isFile(out)}
@@ -55,7 +55,7 @@ func (a *starter) newLogger(c logConfig, tail io.Writer, hide func(string) strin
 	return c.loggerTo(hidingWriter{io.MultiWriter(tail, renamingWriter{a.printer, shown}), hide})
 }
 
-// flushLog lets the last lines out before the process ends.
+// flushLog writes the queued log lines to standard error. It is called before the process ends.
 func (a *starter) flushLog() {
 	if a.queue != nil {
 		a.queue.Flush()
@@ -74,7 +74,7 @@ func isFile(w io.Writer) bool {
 // droppedLine returns the line that marks a gap in the log.
 func (c logConfig) droppedLine(lines int) []byte {
 	var line bytes.Buffer
-	c.logLevel = zapcore.WarnLevel // the gap may have held errors
+	c.logLevel = zapcore.WarnLevel // logged at any --log-level, because the dropped lines may have been errors
 	log := c.loggerTo(&line)
 	log.Warn("log lines were dropped here, because standard error didn't take them",
 		zap.String("code", "log_dropped"), zap.Int("lines", lines))

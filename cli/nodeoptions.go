@@ -126,18 +126,20 @@ func nodeID(given, dir string) (string, error) {
 // may have several MiB.
 const minBacklog = 16
 
-// handlerDrainTimeout refuses a wait that is longer than the leader leaves events with an earlier owner.
+// handlerDrainTimeout parses --handler-drain-timeout. The upper limit is how long the leader lets a shard's previous
+// owner finish its events; waiting any longer would be useless.
 func handlerDrainTimeout(given string) (time.Duration, error) {
 	d, err := time.ParseDuration(given)
 	if err != nil || d < 0 || d > 15*time.Minute {
 		return 0, usagef("--handler-drain-timeout: invalid duration %q: must be between 0s and 15m", given)
 	}
-	return max(d, 1), nil // the node takes 0 for its default
+	return max(d, 1), nil // at least 1 ns, because 0 would select the node's default
 }
 
-// maxBacklog checks the bound of the backlog.
+// maxBacklog checks the value of --max-backlog, where 0 means no limit.
 func maxBacklog(bytes int64) (int64, error) {
-	if bytes != 0 && (bytes < minBacklog<<20 || bytes > maxCount<<20) {
+	inRange := bytes >= minBacklog<<20 && bytes <= maxCount<<20
+	if bytes != 0 && !inRange {
 		return 0, usagef("--max-backlog must be between %d and %d MiB, or 0 for no limit", minBacklog, maxCount)
 	}
 	return bytes, nil
@@ -149,7 +151,9 @@ func checkAddr(flag, addr string, dialled bool) error {
 	if err != nil {
 		return usagef("%s: %q is not HOST:PORT", flag, addr)
 	}
-	if n, err := net.LookupPort("tcp", port); err != nil || dialled && n == 0 {
+	n, err := net.LookupPort("tcp", port)
+	dialsPortZero := dialled && n == 0 // only a listener can leave the port to the system
+	if err != nil || dialsPortZero {
 		return usagef("%s: %q: the port must be a number from 1 to 65535", flag, addr)
 	}
 	if dialled && host == "" {
@@ -168,8 +172,9 @@ func checkAddrs(fs *pflag.FlagSet, o node.Options) error {
 	}
 	if o.AdvertiseAddr != "" {
 		host, _, err := net.SplitHostPort(o.AdvertiseAddr)
-		named := err != nil && !strings.Contains(o.AdvertiseAddr, ":") // the port is that of --cluster-addr
-		if err := checkAddr("--advertise-addr", o.AdvertiseAddr, false); !named && (err != nil || host == "") {
+		hostOnly := err != nil && !strings.Contains(o.AdvertiseAddr, ":") // the port is then that of --cluster-addr
+		hostAndPort := checkAddr("--advertise-addr", o.AdvertiseAddr, false) == nil && host != ""
+		if !hostOnly && !hostAndPort {
 			return usagef("--advertise-addr: invalid address %q: must be HOST:PORT or HOST", o.AdvertiseAddr)
 		}
 	} else if host, _, _ := net.SplitHostPort(o.ClusterAddr); host == "" || net.ParseIP(host).IsUnspecified() {

@@ -25,8 +25,8 @@ func offsiteTarget(fs *pflag.FlagSet, backups backup.Schedule) (*offsite.Target,
 	return &t, nil
 }
 
-// findCredentials checks that there are credentials for --backup-s3. A program or a service isn't asked
-// yet: it may fail for a while, and that must not keep the bot down.
+// findCredentials checks that --backup-s3 has a source of credentials. If the source is an external program or service,
+// it isn't asked yet: it may fail for a while, and such a failure must not keep the bot from starting.
 func (c *startConfig) findCredentials() (err error) {
 	if c.offsite == nil {
 		return nil

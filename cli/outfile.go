@@ -14,8 +14,8 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 )
 
-// outFlag adds --out to a command whose output is confidential. A shell's > keeps the file's mode
-// and truncates it first, so a failing command would destroy the old secret.
+// outFlag adds --out to a command whose output is confidential. The flag is safer than a shell's >, which keeps the
+// file's mode, and which truncates the file first, so that a failing command would destroy the old secret.
 func outFlag(c *cobra.Command) *string {
 	return c.Flags().String("out", "",
 		"write to `FILE` (readable only by you) instead of standard output; the file is unchanged if the command fails")
@@ -47,8 +47,8 @@ func forceFlag(c *cobra.Command) *bool {
 	return c.Flags().Bool("force", false, "replace FILE if it exists")
 }
 
-// writeFile has write fill a temporary file, and gives that the name path once it is complete. Without force, it
-// refuses to replace a file.
+// writeFile calls write with a temporary file, and renames the file to path once it is complete. Without force,
+// writeFile refuses to replace an existing file.
 func writeFile(path string, force bool, write func(f *os.File) error) error {
 	free := func() error {
 		exists, err := fileExists(path)
@@ -65,12 +65,12 @@ func writeFile(path string, force bool, write func(f *os.File) error) error {
 		if err := write(f); err != nil {
 			return "", err
 		}
-		return filepath.Base(path), free() // writing may have taken minutes
+		return filepath.Base(path), free() // checked again, because writing may have taken minutes
 	})
 }
 
-// fileExists reports whether path is a regular file. Anything else of that name is an error: a rename would replace
-// a link or a device itself.
+// fileExists reports whether path is a regular file. If path is anything else, such as a link or a device, fileExists
+// returns an error, because a rename would replace the link or the device instead of writing to it.
 func fileExists(path string) (bool, error) {
 	info, err := os.Lstat(path)
 	if err == nil && !info.Mode().IsRegular() {
@@ -79,13 +79,16 @@ func fileExists(path string) (bool, error) {
 	return err == nil, nil
 }
 
-// withOut gives a command --out, for what it prints.
+// withOut adds --out to c, and sends what c prints to that file if the flag is set.
 func (p *printer) withOut(c *cobra.Command) *cobra.Command {
-	out, run := outFlag(c), c.RunE
+	out := outFlag(c)
+	run := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		return p.output(*out, func(w io.Writer) error {
 			if *out != "" {
-				p.out, p.style, p.file = w, style{}, *out
+				p.out = w
+				p.style = style{}
+				p.file = *out
 			}
 			return run(cmd, args)
 		})

@@ -6,8 +6,8 @@ import (
 	"io"
 )
 
-// eachPage reads a list page by page, each within readTimeout, and passes the pages to show.
-// The zero cursor asks for the first page, and as next it marks the last.
+// eachPage reads a list page by page, each within readTimeout, and passes the pages to show. The first call of read
+// gets the zero cursor. A page is the last when read returns the zero cursor as next.
 func eachPage[T any, C comparable](
 	ctx context.Context, read func(ctx context.Context, cursor C) (page []T, next C, err error),
 	show func(page []T, last bool) error,

@@ -38,7 +38,9 @@ func (p *printer) withProgramName(text string) string {
 
 // renameInHelp applies withProgramName to the help of a command and its subcommands.
 func (p *printer) renameInHelp(c *cobra.Command) {
-	c.Short, c.Long, c.Example = p.withProgramName(c.Short), p.withProgramName(c.Long), p.withProgramName(c.Example)
+	c.Short = p.withProgramName(c.Short)
+	c.Long = p.withProgramName(c.Long)
+	c.Example = p.withProgramName(c.Example)
 	for _, fs := range []*pflag.FlagSet{c.Flags(), c.PersistentFlags()} {
 		fs.VisitAll(func(f *pflag.Flag) { f.Usage = p.withProgramName(f.Usage) })
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode/node"
 )
 
-// addBots makes the bots out of the programs, the file's sections and the seeds.
+// addBots configures the node's bots from the programs, the bots' sections in the file, and the seed flags.
 func (a *starter) addBots(c *startConfig, fs *pflag.FlagSet, f *file, seeded map[string]bool) error {
 	programs, err := a.programs(text(fs, "builtin"), f)
 	if err != nil {
@@ -48,8 +48,9 @@ func (a *starter) addBots(c *startConfig, fs *pflag.FlagSet, f *file, seeded map
 	return nil
 }
 
-// applyFor puts a bot's section into its configuration. The section's caches replace the earlier ones, but the program
-// still gets those that it asks for and the section doesn't name.
+// applyFor puts a bot's section of the file into its configuration. If the section has a caches key, that key replaces
+// the earlier cache policies. The program still gets the policy that it asks for, for each kind that the section
+// doesn't name.
 func (f *file) applyFor(p *Program, c *fsm.Config, bot string) error {
 	if err := f.apply(botConfig{c, p.Needs()}, bot, f.bots[bot]); err != nil {
 		return err
@@ -63,8 +64,8 @@ func (f *file) applyFor(p *Program, c *fsm.Config, bot string) error {
 // needed returns the privileged intents that a bot's handlers need, according to this binary's program.
 func (a *starter) needed(bot string) discord.Intents { return a.programOf(bot).Needs() }
 
-// programOf returns this binary's program for a bot. The stock binary has an empty one: it doesn't know what the
-// nodes run.
+// programOf returns this binary's program for a bot. In the stock binary it returns an empty program, because that
+// binary doesn't know what the nodes run.
 func (a *starter) programOf(bot string) *Program {
 	for i := range a.o.Programs {
 		if p := &a.o.Programs[i]; cmp.Or(p.Name, DefaultBot) == bot || len(a.o.Programs) == 1 {
@@ -82,12 +83,12 @@ func (a *starter) programs(builtin string, f *file) ([]Program, error) {
 		names = []string{DefaultBot}
 	}
 	for i := range programs {
-		switch {
-		case programs[i].Name != "":
-		case len(programs) == 1 && len(names) == 1:
+		if programs[i].Name != "" {
+			continue
+		}
+		programs[i].Name = DefaultBot
+		if len(programs) == 1 && len(names) == 1 {
 			programs[i].Name = names[0]
-		default:
-			programs[i].Name = DefaultBot
 		}
 	}
 	if len(programs) > 0 {
@@ -122,8 +123,8 @@ func checkSections(programs []Program, f *file) error {
 	return nil
 }
 
-// seed puts the seeds that were given by flag or environment into a bot's
-// configuration.
+// seed puts the values of the seed flags, such as --shards, into a new bot's initial configuration. seeded says which
+// of these flags were set on the command line or in the environment.
 func seed(c botConfig, fs *pflag.FlagSet, seeded map[string]bool, bots int) error {
 	set := map[string]func(botConfig, string) error{
 		"discord-api": setAPI, "shards": setShards, "intents": setIntents,

@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/proxy"
 )
 
-// proxyConfig is what the flags say of the proxy.
+// proxyConfig holds the values of the --proxy-* flags.
 type proxyConfig struct {
 	addr      string // "" for no proxy
 	publicURL string

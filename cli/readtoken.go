@@ -18,7 +18,7 @@ const maxTokenFile = 4096
 
 // readSecret reads a file that holds one token or key. The errors name the file.
 func readSecret(path string) (string, error) {
-	path, err := userinput.Home(path) // not every such path is a flag's value
+	path, err := userinput.Home(path) // the path may come from the environment or a file
 	if err != nil {
 		return "", err
 	}
@@ -80,7 +80,8 @@ func cleanToken(text string) (string, error) {
 
 // readToken reads a bot's token from a file, "" for standard input.
 func (a *caller) readToken(path string) (string, error) {
-	text, err := "", error(nil)
+	var text string
+	var err error
 	if path != "" {
 		if text, err = readSecret(path); err != nil {
 			return "", usagef("--file: %w", err)

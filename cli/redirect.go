@@ -17,11 +17,12 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// redirectFile marks a data directory whose cluster has stood down for another. The next start
-// joins that other cluster, even if its flags say to bootstrap.
+// redirectFile marks a data directory whose cluster has stood down: it has found that another cluster already runs the
+// same bot, and has stopped in favour of that cluster. The next start joins the other cluster, even if the node's flags
+// say to bootstrap.
 const redirectFile = "elsewhere.json"
 
-// redirect is what the file holds.
+// redirect is the content of redirectFile.
 type redirect struct {
 	Cluster string `json:"cluster"`
 	Addr    string `json:"addr"`            // address of one of that cluster's nodes
@@ -31,7 +32,7 @@ type redirect struct {
 // errStoodDown ends a node that has to start again, to join the cluster that it belongs to.
 var errStoodDown = errors.New("another cluster already runs this bot: restart this node to join that cluster")
 
-// stopAndRedirect ends a node whose cluster has stood down. That cluster's state is set aside, not deleted.
+// stopAndRedirect ends a node whose cluster has stood down. The node's state is moved aside, not deleted.
 func (r *running) stopAndRedirect(dir string) error {
 	to := r.process.Node().Elsewhere()
 	e := redirect{Cluster: to.Cluster, Addr: to.Addr, Aside: node.StoodDownPrefix + r.process.Node().ClusterID()}
@@ -47,7 +48,8 @@ func (r *running) stopAndRedirect(dir string) error {
 	return fmt.Errorf("%w (cluster %s, %s)", errStoodDown, e.Cluster, e.Addr)
 }
 
-// archiveState clears the directory for the other cluster. It is repeated after a crash midway.
+// archiveState moves the old state out of the data directory, so that the node can join the other cluster. After a
+// crash midway, the next start calls archiveState again.
 func (e *redirect) archiveState(dir string) error {
 	if err := e.write(dir); err != nil {
 		return err
@@ -114,8 +116,8 @@ func followRedirect(o *node.Options, log *zap.Logger) error {
 	return nil
 }
 
-// foundingPause is how long a new cluster waits for an older one to claim its node: nodes
-// dial a member that is away every 250 ms, and the network may take as long.
+// foundingPause is how long a node waits before it founds a new cluster, in case an existing cluster counts the node as
+// a member and contacts it. Nodes dial a missing member every 250 ms, and the network may add as much delay.
 func foundingPause(addr string) time.Duration {
 	if host, _, err := net.SplitHostPort(addr); err == nil && transport.IsLoopback(host) {
 		return time.Second

@@ -12,15 +12,15 @@ import (
 	"github.com/botnode/botnode/node"
 )
 
-// leftFile marks the data directory of a node that has left its cluster with --rejoin=false. A container's
-// engine starts such a node again at once, and --join would undo the leave.
+// leftFile marks the data directory of a node that has left its cluster with --rejoin=false. Without the mark, a
+// container engine would restart the node at once, and --join would make the node a member again.
 const leftFile = "left"
 
 // markLeft writes leftFile.
 func markLeft(dir string) error { return durable.WriteFile(dir, leftFile, nil) }
 
-// preventRejoin keeps a node that has left from joining or founding a cluster by its flags. The mark goes once
-// the node is a member again, or may rejoin.
+// preventRejoin keeps a node that has left from joining or founding a cluster because of its flags. It removes leftFile
+// once the node is a member again, or if rejoin is set.
 func preventRejoin(o *node.Options, rejoin bool, log *zap.Logger) error {
 	path := filepath.Join(o.DataDir, leftFile)
 	_, err := os.Stat(path)

@@ -47,7 +47,8 @@ func (a *caller) client() (*api.Client, error) {
 	return c, nil
 }
 
-// remote makes c call run with a client, and with a timeout unless that is 0.
+// remote makes run the body of c, and returns c. run gets a client for the node at --http, and a context that ends
+// after timeout, unless timeout is 0.
 func (a *caller) remote(
 	c *cobra.Command, timeout time.Duration, run func(ctx context.Context, c *api.Client, args []string) error,
 ) *cobra.Command {
@@ -67,7 +68,7 @@ func (a *caller) remote(
 	return c
 }
 
-// query is a command that reads and shows something, as JSON if asked.
+// query makes c a command that reads a value with get, and prints the value with show, or as JSON with --json.
 func query[T any](
 	a *caller, c *cobra.Command, get func(context.Context, *api.Client, []string) (T, error), show func(T),
 ) *cobra.Command {
@@ -85,7 +86,7 @@ func query[T any](
 	})
 }
 
-// act is a command that changes something and says that it did.
+// act makes c a command that changes something by calling run, and then prints the message done.
 func (a *caller) act(
 	c *cobra.Command, done string, run func(context.Context, *api.Client, []string) error,
 ) *cobra.Command {

@@ -59,7 +59,8 @@ func (a shardCommands) reshard() *cobra.Command {
 
 // followReshard prints the progress until resharding is done.
 func (a shardCommands) followReshard(ctx context.Context, client *api.Client, req api.ReshardRequest) error {
-	begun, last := time.Now(), -1
+	begun := time.Now()
+	printedDone := -1
 	f := follower{printer: a.printer, reached: true}
 	for {
 		var got api.Reshard
@@ -74,8 +75,8 @@ func (a shardCommands) followReshard(ctx context.Context, client *api.Client, re
 			a.printf("%s has %d shards now (took %s)\n", got.Bot, got.From, durationText(time.Since(begun)))
 			return nil
 		}
-		if got.Done != last {
-			last = got.Done
+		if got.Done != printedDone {
+			printedDone = got.Done
 			a.printf("%d of %d new shards have taken over; about %s remaining\n",
 				got.Done, got.To, durationText(time.Duration(got.RestMS)*time.Millisecond))
 		}

@@ -18,7 +18,8 @@ func addWaitFlags(fs *pflag.FlagSet) {
 		"(default: the nodes' --worker-quiet-timeout)")
 }
 
-// waitFlags returns the longest wait for a quiet moment, or nil for the nodes' own. It returns only usage errors.
+// waitFlags returns how long a restart may wait for a quiet moment, according to --now and --wait. It returns nil if
+// neither flag is set, so that the nodes' own setting applies. It returns only usage errors.
 func waitFlags(fs *pflag.FlagSet) (*time.Duration, error) {
 	wait, _ := fs.GetDuration("wait") // 0 for a command without the flag
 	given := fs.Changed("wait")
@@ -43,16 +44,16 @@ func timeoutAfterWait(fs *pflag.FlagSet) time.Duration {
 	return timeout
 }
 
-// restartProgress tells what a restart or a deploy is waiting for.
+// restartProgress prints what a restart or a deploy of the worker is waiting for.
 type restartProgress struct {
 	*printer
-	// cure ends a reminder of the pause; "" for none.
+	// cure is advice that is appended to each reminder that no process serves; "" for none.
 	cure string
 
 	told       api.RestartStep // what the last line was about
-	pausedAt   time.Time       // when no process was seen serving first
+	pausedAt   time.Time       // when it was first seen that no process serves
 	toldAt     time.Time
-	waitEndsAt time.Time // at the latest
+	waitEndsAt time.Time // when the wait for a quiet moment ends at the latest
 }
 
 // show prints a line if there is news. step is nil while nothing is being replaced.
@@ -65,6 +66,7 @@ func (p *restartProgress) show(step *api.RestartStep) {
 	}
 	p.waitEndsAt = time.Now().Add(time.Duration(step.LeftMS) * time.Millisecond)
 	paused := step.Step == api.StepStarting || step.Step == api.StepLoading
+	stepChanged := step.Step != p.told.Step || step.For != p.told.For
 	switch {
 	case paused && p.pausedAt.IsZero():
 		p.pausedAt = time.Now()
@@ -72,7 +74,7 @@ func (p *restartProgress) show(step *api.RestartStep) {
 	case paused && time.Since(p.toldAt) >= pauseReminderEvery:
 		p.printf("users have been waiting for %s: %s%s\n",
 			time.Since(p.pausedAt).Round(time.Second), stepText(step), p.cure)
-	case !paused && (step.Step != p.told.Step || step.For != p.told.For):
+	case !paused && stepChanged:
 		p.printf("%s\n", stepText(step))
 	default:
 		return
@@ -81,7 +83,8 @@ func (p *restartProgress) show(step *api.RestartStep) {
 	p.toldAt = time.Now()
 }
 
-// warnOfOverlap takes a worker's OverlapUnsafe.
+// warnOfOverlap warns that the old and the new process can't safely run at the same time. unsafe is the reason, from
+// api.Worker.OverlapUnsafe; with "" there is no warning.
 func (p *printer) warnOfOverlap(unsafe string) {
 	if unsafe != "" {
 		p.warnf("%s\n", unsafeOverlapText(unsafe))

@@ -39,7 +39,10 @@ func (a deployCommands) rollback() *cobra.Command {
 	})
 }
 
-// rollbackTarget is the current release while a newer one is being installed, which calls that deploy off.
+// rollbackTarget returns the number of the release that `botnode rollback` goes back to, where 0 stands for the code in
+// the nodes' own folders. Unless args names a release, the target is the newest release before the current one that has
+// served. While a newer release is being installed, the target is the current release, so the rollback cancels that
+// deploy.
 func rollbackTarget(list *api.ReleaseList, args []string) (uint64, error) {
 	if len(args) > 0 {
 		number, err := strconv.ParseUint(args[0], 10, 64)
@@ -51,12 +54,13 @@ func rollbackTarget(list *api.ReleaseList, args []string) (uint64, error) {
 	from := list.Current
 	if list.Next > from {
 		from++
-	} else if list.Previous != 0 && list.Previous < from { // those between were rolled back
+	} else if list.Previous != 0 && list.Previous < from { // any releases in between were rolled back
 		return list.Previous, nil
 	}
 	served := []string{api.ReleaseTrial, api.ReleaseLive, api.ReleaseReplaced}
 	for _, r := range slices.Backward(list.Releases) {
-		if r.Number < from && (slices.Contains(served, r.State) || r.Number == list.Next) {
+		usable := slices.Contains(served, r.State) || r.Number == list.Next
+		if r.Number < from && usable {
 			return r.Number, nil
 		}
 	}
@@ -87,7 +91,7 @@ func (a deployCommands) showReleases(list api.ReleaseList) {
 	a.printf("%s\n%s\n", t, visible(servingText(&list)))
 }
 
-// findRelease returns only the number of a release that isn't listed.
+// findRelease returns the release with this number. If the list doesn't have it, only the result's Number is set.
 func findRelease(list *api.ReleaseList, number uint64) api.Release {
 	if i := slices.IndexFunc(list.Releases, func(r api.Release) bool { return r.Number == number }); i >= 0 {
 		return list.Releases[i]
@@ -102,7 +106,7 @@ func releaseTitle(r api.Release) string {
 	return api.WorkerRelease{Number: r.Number, Commit: r.Commit}.String()
 }
 
-// servingText says what runs.
+// servingText says which release is running, and where.
 func servingText(list *api.ReleaseList) string {
 	switch w := list.Worker; {
 	case w.Where != "":

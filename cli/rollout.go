@@ -19,10 +19,11 @@ const (
 )
 
 const (
-	// recoveryWait is how long a failed deploy waits for the release before to serve again. The failed process
-	// has ten seconds to exit, and its last lines are known only then.
+	// recoveryWait is how long a failed deploy waits for the previous release to serve again. The failed process has
+	// ten seconds to exit, and its last lines of output are known only then.
 	recoveryWait = 15 * time.Second
-	// startCrashes end the wait for a start that nothing rolls back. One may be a node's death.
+	// startCrashes is the number of crashes after which a command stops waiting for the worker to start, in cases where
+	// the cluster has nothing to roll back to. A single crash isn't enough, because it may be the death of a node.
 	startCrashes = 2
 
 	hintWorkerOutput = "the worker's output is in the log of the node that started it"
@@ -42,10 +43,11 @@ var deployFailures = map[string]struct {
 	api.ReleaseCrashed:     {"kept crashing", hintWorkerOutput, exitCrashed},
 }
 
-// rollout follows a deploy or a rollback. The cluster takes each step by itself.
+// rollout reports the progress and the outcome of a deploy or a rollback. It only watches: the cluster takes each step
+// by itself.
 type rollout struct {
 	*anyNode
-	number, id   uint64          // of the release; its number alone may repeat after a restore
+	number, id   uint64          // identify the release; a number alone may repeat after a restore
 	before, list api.ReleaseList // at the beginning, and now
 	installs     installLog
 	restart      restartProgress
@@ -92,10 +94,14 @@ func (r *rollout) until(ctx context.Context, done func() bool) error {
 	}
 }
 
-// release returns the one that is followed. The cluster keeps no state for the nodes' own code, so that is derived.
+// release returns the release that the rollout follows. Number 0 stands for the code in the nodes' own folders. The
+// cluster keeps no state for that code, so its state is derived from the worker's.
 func (r *rollout) release() api.Release {
-	switch found, w := findRelease(&r.list, r.number), r.list.Worker; {
-	case found.ID != r.id, r.number == 0 && r.list.Current != 0:
+	found := findRelease(&r.list, r.number)
+	w := r.list.Worker
+	ownCodeReplaced := r.number == 0 && r.list.Current != 0
+	switch {
+	case found.ID != r.id, ownCodeReplaced:
 		return api.Release{Number: r.number, State: api.ReleaseCancelled, Why: "a restore or a deploy took its place"}
 	case r.number != 0:
 		return found
@@ -109,7 +115,7 @@ func (r *rollout) release() api.Release {
 
 func (r *rollout) is(state string) bool { return r.release().State == state }
 
-// serves goes by the release's state.
+// serves reports whether the release's state says that it serves, whether or not a process is running right now.
 func (r *rollout) serves() bool { return r.is(api.ReleaseTrial) || r.is(api.ReleaseLive) }
 
 func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) {
@@ -129,7 +135,7 @@ func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) 
 
 func (r *rollout) awaitStart(ctx context.Context) error {
 	told := ""
-	hasServed := r.before.Worker.Where != "" || r.before.Current != 0 // nobody waits for a first deploy
+	hasServed := r.before.Worker.Where != "" || r.before.Current != 0 // before a first deploy, no users are waiting
 	err := r.until(ctx, func() bool {
 		now := r.release()
 		waits := now.State == api.ReleaseInstalling || now.State == api.ReleaseStarting
@@ -137,13 +143,15 @@ func (r *rollout) awaitStart(ctx context.Context) error {
 			told = now.State
 			r.printf("%s is %s\n", visible(releaseTitle(now)), now.State)
 		}
-		// A rollback that calls a deploy off makes the release before live at once, though its process may have ended.
+		// A rollback that cancels a deploy makes the previous release live at once, even if its process has ended.
+		// The rollout then waits for a new process, unless that keeps crashing.
 		keepsCrashing := r.list.Worker.Crashes >= r.before.Worker.Crashes+startCrashes
-		returns := r.serves() && r.list.Worker.Where == "" && !keepsCrashing
-		if (now.State == api.ReleaseStarting || returns) && hasServed {
+		awaitsProcess := r.serves() && r.list.Worker.Where == "" && !keepsCrashing
+		starting := now.State == api.ReleaseStarting || awaitsProcess
+		if starting && hasServed {
 			r.restart.show(r.list.Worker.Restart)
 		}
-		return !waits && !returns
+		return !waits && !awaitsProcess
 	})
 	if err == nil && r.serves() {
 		r.printf("%s after %s\n", visible(servingText(&r.list)), durationText(time.Since(r.begun)))
@@ -166,7 +174,12 @@ func (r *rollout) outcome(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, recoveryWait)
 	defer cancel()
 	_ = r.until(ctx, func() bool { // after a timeout, the text says what is missing
-		return !r.list.Worker.Crashing && (r.list.Worker.Where != "" || r.list.Current == 0 && !r.list.OwnCode)
+		if r.list.Worker.Crashing {
+			return false
+		}
+		active := r.list.Worker.Where != ""
+		nothingToRun := r.list.Current == 0 && !r.list.OwnCode
+		return active || nothingToRun
 	})
 	now := r.release()
 	text := fmt.Sprintf("%s %s: %s\n%s", releaseTitle(now), failure.what, now.Why, servingText(&r.list))

@@ -40,7 +40,9 @@ func (a *starter) runCommand() *cobra.Command {
 			"Each flag can also be set in the environment (--proxy-ca is BOTNODE_PROXY_CA).",
 		Example: "  botnode run --proxy joe:7301,mike:7301,robert:7301 --client-key-file key -- node bot.js",
 		RunE: func(cmd *cobra.Command, command []string) error {
-			_ = crash.Abort() // before the key is read; if it fails, a core dump has no more than the environment
+			// Core dumps are turned off before the key is read. If that fails, a dump exposes no more than the
+			// environment does.
+			_ = crash.Abort()
 			if err := a.env.fill(cmd.Flags(), scopeRun); err != nil {
 				return err
 			}
@@ -55,7 +57,7 @@ func (a *starter) runCommand() *cobra.Command {
 	return c
 }
 
-// runOptions puts together what run runs. It returns only usage errors.
+// runOptions reads the flags of `botnode run` into the options of its supervisor. It returns only usage errors.
 func (a *starter) runOptions(fs *pflag.FlagSet, command []string) (o worker.Options, err error) {
 	if err := worker.Check(command); err != nil {
 		return o, &usageError{err}
@@ -133,7 +135,8 @@ func proxies(fs *pflag.FlagSet) (nodes []worker.Node, err error) {
 func proxyNode(word string, config *tls.Config) (worker.Node, error) {
 	scheme, addr, named := strings.Cut(strings.TrimSuffix(word, "/"), "://")
 	if !named {
-		scheme, addr = "", scheme
+		addr = scheme // Cut has returned the whole word first
+		scheme = ""
 	}
 	if err := checkAddr("--proxy", addr, true); err != nil {
 		return worker.Node{}, err

@@ -93,13 +93,13 @@ func (a shardCommands) refusedSession(ctx context.Context, client *api.Client, s
 	return nil
 }
 
-// releaseText explains the flag of shard move and takeover.
-const releaseText = "Use --release to return to automatic placement."
+// unpinText explains the flag --release of `shard move` and `takeover`.
+const unpinText = "Use --release to return to automatic placement."
 
 func (a shardCommands) move() *cobra.Command {
 	c := &cobra.Command{
 		Use: "move N --to ID", Short: "Move a shard to a node and pin it there", Args: exactly("N"),
-		Long: "Move a shard to a node and pin it there until that node stops, is drained or is removed. " + releaseText,
+		Long: "Move a shard to a node and pin it there until that node stops, is drained or is removed. " + unpinText,
 	}
 	to := c.Flags().String("to", "", "the `NODE` to move the shard to")
 	release := c.Flags().Bool("release", false, "unpin the shard and return to automatic placement")
@@ -141,7 +141,7 @@ func (a shardCommands) takeover() *cobra.Command {
 	c := &cobra.Command{
 		Use: "takeover --to ID", Short: "Move all of the bot's shards to one node and pin them there", Args: exactly(),
 		Long: "Move all of the bot's shards to one node and pin them there until that node stops, " +
-			"is drained or is removed. " + releaseText,
+			"is drained or is removed. " + unpinText,
 	}
 	to := c.Flags().String("to", "", "the `NODE` to move the shards to")
 	release := c.Flags().Bool("release", false, "unpin the shards and return to automatic placement")

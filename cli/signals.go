@@ -6,14 +6,14 @@ import (
 	"syscall"
 )
 
-// StopSignals returns the signals at which a command that runs a bot has to stop in order. From then on neither SIGHUP
-// nor a closed pipe kills the process.
+// StopSignals returns the signals at which a command that runs a bot has to stop gracefully. As a side effect, from
+// this call on neither SIGHUP nor a closed pipe kills the process.
 //
-// SIGHUP is among them only in a terminal, where it says that the user has gone. A service gets it from tools that
-// rotate logs, and wouldn't be restarted after an orderly stop.
+// SIGHUP is a stop signal only in a terminal, where it means that the user has gone. A service gets SIGHUP from tools
+// that rotate logs, and wouldn't be restarted after a graceful stop.
 func StopSignals() []os.Signal {
 	stop := []os.Signal{syscall.SIGTERM, os.Interrupt}
-	unread := make(chan os.Signal, 1) // workers would inherit the effect of signal.Ignore
+	unread := make(chan os.Signal, 1) // not signal.Ignore, whose effect workers would inherit
 	signal.Notify(unread, syscall.SIGPIPE)
 	if signal.Ignored(syscall.SIGHUP) { // by nohup
 		return stop

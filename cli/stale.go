@@ -7,13 +7,14 @@ import (
 	"sync"
 )
 
-// replicatedData are the routes whose answers look the same whether they are current or not. The status and the routes
-// derived from it say so themselves.
+// replicatedData lists the routes whose responses look the same whether they are current or stale, so that the user
+// needs a warning. The status, and the routes derived from it, aren't listed, because they show a missing leader
+// anyway.
 var replicatedData = []string{
 	"kv", "cache", "timers", "dead-letters", "events", "config", "snapshot", "files", "releases",
 }
 
-// staleNote is a transport that calls note at the first read that a node answers without a leader.
+// staleNote is an HTTP transport that calls note when a node without a leader answers a read of replicatedData.
 type staleNote struct {
 	http.RoundTripper
 	note func()

@@ -43,7 +43,8 @@ var errStopHangs = errors.New("shutdown timed out; exiting anyway")
 // some supervisors send two at once, to the process and to its group.
 const duplicateSignal = time.Second
 
-// configErrors are those that a restart can't cure.
+// configErrors are the errors that come from the configuration or the data directory, so that a restart can't cure
+// them.
 var configErrors = []error{
 	errs.ErrBadRequest, errs.ErrInsecureBind, transport.ErrInsecureBind,
 	membership.ErrOtherNode, membership.ErrBadID, membership.ErrCorruptIdentity,
@@ -60,7 +61,7 @@ type starter struct {
 	o       Options
 	env     environ
 	signals func() (<-chan os.Signal, func()) // a seam for tests
-	queue   *logqueue.Queue                   // before standard error; nil until there is a log
+	queue   *logqueue.Queue                   // buffers writes to standard error; nil until there is a log
 }
 
 func (a *starter) command() *cobra.Command {
@@ -188,8 +189,8 @@ func (r *running) processOptions(c *startConfig) process.Options {
 	}
 }
 
-// unlessFatal runs f, but stops waiting for it after a fatal error. The goroutine that reports the
-// error blocks until the process ends (see die), and that may be f's.
+// unlessFatal runs f, but stops waiting for f after a fatal error. The goroutine that reports a fatal error blocks
+// until the process ends (see die), so if f reports the error, f never returns.
 func (r *running) unlessFatal(f func() error) error {
 	if r.host != nil {
 		return f()
@@ -271,7 +272,7 @@ func stoppingText(worker bool) string {
 	return "stopping: handing over shards and leadership; a second signal exits immediately"
 }
 
-// leave hands the workers over.
+// leave hands the node's workers over to other nodes, before the node shuts down.
 func (r *running) leave(signals <-chan os.Signal, worker bool) error {
 	var hurry func()
 	if worker {

@@ -38,12 +38,14 @@ type startConfig struct {
 	credentials offsite.Source  // for offsite
 	self        inspector
 	keyFiles    []string
-	workDir     string     // with its links; "" if it is unknown
-	release     string     // where workDir led at the start; "" unless a deploy may repoint it
-	logDropped  func() int // set by logger
+	workDir     string // the working directory, with links unresolved; "" if unknown
+	// release is the directory that workDir resolved to at the start. It is "" unless workDir is reached through a
+	// symbolic link, which a deploy tool may repoint.
+	release    string
+	logDropped func() int // set by logger
 }
 
-// config puts together what start runs. It returns only usage errors.
+// config builds the startConfig from the flags, the environment and the file. It returns only usage errors.
 func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 	seeded, err := a.resolve(fs)
 	if err != nil {
@@ -94,7 +96,7 @@ func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 	return c, nil
 }
 
-// noteEnvironment finds settings that don't do what whoever wrote them may expect.
+// noteEnvironment records unknown variables and suspicious paths, so that the log can point them out.
 func (c *startConfig) noteEnvironment(fs *pflag.FlagSet, environ []string) {
 	var bots []string
 	for _, b := range c.node.Bots {
@@ -123,8 +125,8 @@ func appValues(f *file, bots []*node.Bot) (v settings.Values, err error) {
 	return v, nil
 }
 
-// resolve fills flags from the environment. It returns the seeds that were given by flag or
-// environment, which override the file.
+// resolve fills flags from the environment. It returns which seed flags were set on the command line or in the
+// environment, because those override the file.
 func (a *starter) resolve(fs *pflag.FlagSet) (map[string]bool, error) {
 	if err := a.env.fill(fs, scopeStart, scopeSeed); err != nil {
 		return nil, err

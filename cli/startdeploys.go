@@ -7,8 +7,8 @@ import (
 	"github.com/botnode/botnode/worker/survey"
 )
 
-// readAcceptDeploys reads --accept-deploys. Without it the command has to be runnable now. It returns only usage
-// errors.
+// readAcceptDeploys reads --accept-deploys, and checks the worker's command. Without the flag, the command has to be
+// runnable now. With the flag, the program may be missing, because a deploy can bring it. It returns only usage errors.
 func (c *startConfig) readAcceptDeploys(fs *pflag.FlagSet, command []string) error {
 	accepts := boolFlag(fs, "accept-deploys")
 	if len(command) == 0 {
@@ -22,6 +22,8 @@ func (c *startConfig) readAcceptDeploys(fs *pflag.FlagSet, command []string) err
 		return usagef("%w", err)
 	}
 	c.settings.AcceptsDeploys = accepts
-	c.settings.NeedsRelease = accepts && (err != nil || !survey.HasProgram(c.workDir, command))
+	if accepts {
+		c.settings.NeedsRelease = err != nil || !survey.HasProgram(c.workDir, command)
+	}
 	return nil
 }

@@ -50,12 +50,15 @@ func (c *startConfig) joinToken(path string) error {
 	c.node.ClusterTLS = true
 	c.node.ReadJoinToken = func() (string, error) { return readJoinToken(path) }
 	_, err := readJoinToken(path)
+	if err == nil {
+		return nil
+	}
+	notThereYet := errors.Is(err, fs.ErrNotExist) || errors.Is(err, errEmptyToken)
 	switch {
-	case err == nil:
 	case isMember(c.node.DataDir):
 		c.notes = append(c.notes,
 			"ignoring an unusable join token, because the node is already a cluster member: "+err.Error())
-	case len(c.node.Join) > 0 && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, errEmptyToken)):
+	case len(c.node.Join) > 0 && notThereYet:
 		c.notes = append(c.notes,
 			"waiting for a join token (if there is no cluster yet, run `botnode init`): "+err.Error())
 	default:
@@ -71,10 +74,12 @@ func (a *starter) loadTokens(c *startConfig, flags *pflag.FlagSet, f *file) erro
 		if errors.Is(err, errNoToken) && flags.NArg() > 0 && len(c.node.Bots) == 1 && !c.node.HoldBots {
 			token, err = a.tokenOfWorker(c)
 		}
+		if errors.Is(err, errNoToken) && startsWithoutToken(&c.node) {
+			continue
+		}
 		switch {
 		case err == nil:
 			b.Token = token
-		case errors.Is(err, errNoToken) && (mayHaveKeys(&c.node) || c.node.HoldBots):
 		case errors.Is(err, fs.ErrNotExist) && mayHaveKeys(&c.node) && isMember(c.node.DataDir):
 			c.notes = append(c.notes, "no local bot token; using the one stored in the cluster: "+err.Error())
 		default:
@@ -84,13 +89,20 @@ func (a *starter) loadTokens(c *startConfig, flags *pflag.FlagSet, f *file) erro
 	return nil
 }
 
-// tokenOfWorker takes the token that the worker's program would use.
+// startsWithoutToken reports whether a node may start without a bot's token: either the cluster may supply the token,
+// or the bots are on hold and don't connect yet.
+func startsWithoutToken(o *node.Options) bool {
+	return mayHaveKeys(o) || o.HoldBots
+}
+
+// tokenOfWorker returns the token that the worker's own program would use.
 func (a *starter) tokenOfWorker(c *startConfig) (string, error) {
 	token, from, err := a.env.workerToken()
 	switch {
 	case err == nil:
 		c.notes = append(c.notes, "found the bot token: "+from)
-	case !errors.Is(err, errNoToken) && mayHaveKeys(&c.node): // the cluster may have it, so the file mustn't matter
+	case !errors.Is(err, errNoToken) && mayHaveKeys(&c.node):
+		// The cluster may have the token, so a fault in the local file must not keep the node from starting.
 		c.notes = append(c.notes, "no local bot token: "+err.Error())
 		err = errNoToken
 	}
@@ -101,7 +113,9 @@ func (a *starter) tokenOfWorker(c *startConfig) (string, error) {
 // from the cluster. Only the node itself knows for sure.
 func mayHaveKeys(o *node.Options) bool {
 	host, _, err := net.SplitHostPort(o.ClusterAddr)
-	if o.ClusterTLS || err == nil && !o.Insecure && !transport.IsLoopback(host) {
+	onNetwork := err == nil && !transport.IsLoopback(host)
+	tlsByDefault := onNetwork && !o.Insecure
+	if o.ClusterTLS || tlsByDefault {
 		return true
 	}
 	_, err = os.Stat(filepath.Join(o.DataDir, trust.FileName))
@@ -145,7 +159,9 @@ func (a *starter) tokenOf(bot string, flags *pflag.FlagSet, f *file, bots int) (
 // in capitals, with _ for what can't be in a variable's name.
 func tokenVar(bot string) string {
 	return "BOTNODE_TOKEN_" + strings.Map(func(r rune) rune {
-		if r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {
+		isLetter := r >= 'A' && r <= 'Z'
+		isDigit := r >= '0' && r <= '9'
+		if isLetter || isDigit {
 			return r
 		}
 		return '_'

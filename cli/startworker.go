@@ -104,7 +104,7 @@ func (a *starter) addWorker(c *startConfig, fs *pflag.FlagSet, command []string)
 	for _, b := range c.node.Bots {
 		env.Secrets = append(env.Secrets, b.Token)
 	}
-	if c.offsite != nil { // otherwise they are the program's own
+	if c.offsite != nil { // without --backup-s3, the AWS variables belong to the worker's program
 		env.Withheld = storageVariables
 	}
 	hide := redact.New(env.Secrets) // a program may read its token from a file, and print it
@@ -112,7 +112,7 @@ func (a *starter) addWorker(c *startConfig, fs *pflag.FlagSet, command []string)
 		Command: command, Settings: c.settings, Environment: env, Dir: c.workDir,
 		Hide: func(line string) string { return c.node.Hide(hide(line)) },
 	}
-	if !c.inRelease(c.node.DataDir) { // or no worker could start once the release is deleted
+	if !c.inRelease(c.node.DataDir) { // a deploy would delete the add-on, and no worker could start
 		c.worker.AddonDir = filepath.Join(c.node.DataDir, addonDir)
 	}
 	return nil
@@ -134,8 +134,8 @@ func workerBot(bots []*node.Bot, name string) (*node.Bot, error) {
 // hurryText says what awaitLeave does at further signals.
 const hurryText = "a second signal stops without waiting for a replacement worker, and a third exits immediately"
 
-// awaitLeave runs leave after a signal, unless a fatal error arrives. The next signal calls hurry, if that isn't nil.
-// The one after that ends the process.
+// awaitLeave runs leave, which hands the worker over after a first signal, and waits until leave returns or a fatal
+// error arrives. A second signal calls hurry, unless hurry is nil. Any further signal ends the process.
 func awaitLeave(leave, hurry func(), signals <-chan os.Signal, fatal <-chan error, log *zap.Logger) error {
 	left := make(chan struct{})
 	go func() {

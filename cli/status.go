@@ -32,7 +32,8 @@ func (a viewCommands) statusCommand() *cobra.Command {
 	check := c.Flags().Bool("check", false, "exit with 1 if the cluster is degraded, with 3 if it is down")
 	all := c.Flags().Bool("all", false, "list all shards, even if there are many")
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
-		if *watch && (*asJSON || *check) {
+		forScript := *asJSON || *check
+		if *watch && forScript {
 			return usagef("--watch can't be combined with --json or --check")
 		}
 		if *watch {
@@ -296,7 +297,10 @@ func lastTakeover(shards []api.Shard, bot string) string {
 	var last *api.Takeover
 	for _, sh := range shards {
 		t := sh.LastTakeover
-		if sh.Bot == bot && t != nil && t.Kind != "normal" && (last == nil || t.At.After(last.At)) {
+		if sh.Bot != bot || t == nil || t.Kind == "normal" {
+			continue
+		}
+		if last == nil || t.At.After(last.At) {
 			last = t
 		}
 	}
@@ -360,7 +364,8 @@ func shardTable(s style, shards []api.Shard, bots bool) *table {
 func (a *caller) status(ctx context.Context, c *api.Client, all bool) (api.Status, error) {
 	st, err := c.Status(ctx, all)
 	for i, p := range st.Problems {
-		st.Problems[i].Message, st.Problems[i].Hint = a.withProgramName(p.Message), a.withProgramName(p.Hint)
+		st.Problems[i].Message = a.withProgramName(p.Message)
+		st.Problems[i].Hint = a.withProgramName(p.Hint)
 	}
 	return st, err
 }

@@ -179,7 +179,8 @@ func shorten(s string, most int) string {
 	if len(s) <= most {
 		return s
 	}
-	n, end := 0, 0
+	n := 0   // characters so far
+	end := 0 // the offset at which to cut, which leaves room for "..."
 	for i := range s {
 		if n == most-3 {
 			end = i

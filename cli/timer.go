@@ -72,7 +72,9 @@ func eachTimers(
 	ctx context.Context, client *api.Client, function string, limit int,
 	show func(timers []api.Timer, last bool) error,
 ) (api.TimerPage, error) {
-	for cursor, shown := "", 0; ; {
+	cursor := ""
+	shown := 0
+	for {
 		once, cancel := context.WithTimeout(ctx, readTimeout)
 		p, err := client.Timers(once, function, cursor, max(0, limit-shown))
 		cancel()
@@ -80,8 +82,9 @@ func eachTimers(
 			return p, err
 		}
 		cursor = p.Next
-		shown = shown + len(p.Timers)
-		last := cursor == "" || limit > 0 && shown >= limit
+		shown += len(p.Timers)
+		limitReached := limit > 0 && shown >= limit
+		last := cursor == "" || limitReached
 		if err := show(p.Timers, last); err != nil || last {
 			return p, err
 		}

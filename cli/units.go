@@ -11,10 +11,11 @@ func bytesText(n uint64) string {
 	if n < 1024 {
 		return strconv.FormatUint(n, 10) + " B"
 	}
-	v, unit := float64(n)/1024, 0
+	v := float64(n) / 1024
+	unit := 0
 	for v >= 1024 && unit < 3 {
-		v = v / 1024
-		unit = unit + 1
+		v /= 1024
+		unit++
 	}
 	if v < 10 {
 		return fmt.Sprintf("%.1f %ciB", v, "KMGT"[unit])

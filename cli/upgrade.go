@@ -36,7 +36,8 @@ func (a nodeCommands) upgrade() *cobra.Command {
 
 // heldRules checks the value of --hold-rules.
 func heldRules(n int) (uint64, error) {
-	if n != 0 && (n < fsm.OldestHeldRules || n > fsm.KnownRules) {
+	inRange := n >= fsm.OldestHeldRules && n <= fsm.KnownRules
+	if n != 0 && !inRange {
 		return 0, usagef("--hold-rules must be between %d and %d, not %d: set it to the data format "+
 			"(rules version) of the release that you may roll back to, or to 0 to turn it off",
 			fsm.OldestHeldRules, fsm.KnownRules, n)

@@ -67,7 +67,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	}
 	name := missing.GetSpecifiedName()
 	dashes := "--"
-	if group := missing.GetSpecifiedShortnames(); group != "" { // -id for --id
+	if group := missing.GetSpecifiedShortnames(); group != "" { // the user typed -id for --id
 		name = group
 		dashes = "-"
 	}

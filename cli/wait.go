@@ -46,7 +46,8 @@ func (a viewCommands) wait() *cobra.Command {
 	})
 }
 
-// condition returns what is missing, "" for nothing.
+// condition is what `botnode wait` waits for. It returns "" if the status meets the condition, and otherwise says what
+// is missing.
 type condition func(*api.Status) string
 
 func parseCondition(text string) (condition, error) {
@@ -88,7 +89,8 @@ func missingVoters(st *api.Status, want int) string {
 
 func notReady(st *api.Status) string {
 	for _, p := range st.Problems {
-		if p.Code == "bot_not_run" || p.Code == "bot_removed" && len(st.Bots) == 0 {
+		lastBotRemoved := p.Code == "bot_removed" && len(st.Bots) == 0
+		if p.Code == "bot_not_run" || lastBotRemoved {
 			return p.Message
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// whyCommand asks what became of events.
+// whyCommand returns `botnode why`, which shows stories: the nodes' records of what became of an event.
 func whyCommand(a *caller) *cobra.Command {
 	c := &cobra.Command{
 		Use: "why [LINK | ERROR-ID | POS]", Short: "Explain what happened to an event, or why a user got no reply",

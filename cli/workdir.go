@@ -8,11 +8,12 @@ import (
 	"go.uber.org/zap"
 )
 
-// anchorPaths keeps the node's paths valid when a deploy repoints a link on the way to the working directory, and
-// deletes the release that the node was started in.
+// anchorPaths keeps the node's paths valid across deploys by tools that use a symbolic link, such as current ->
+// releases/42. Such a tool points the link at a new directory, and later deletes the old directory, which the node was
+// started in. In this file, a release is such a directory.
 func (c *startConfig) anchorPaths(workDir string) {
 	c.workDir = workDir
-	c.node.DataDir = resolveLinks(c.node.DataDir) // or the node's next file would go into another directory
+	c.node.DataDir = resolveLinks(c.node.DataDir) // otherwise a deploy would move the data directory
 	if workDir == "" || !hasDeployLink(workDir) {
 		return
 	}
@@ -20,12 +21,14 @@ func (c *startConfig) anchorPaths(workDir string) {
 	if dir := c.node.Backup.Dir; dir != "" && !filepath.IsAbs(dir) {
 		c.node.Backup.Dir = resolveLinks(filepath.Join(c.release, dir))
 	}
-	for _, path := range []*string{&c.httpCert[0], &c.httpCert[1], &c.proxy.cert, &c.proxy.key} { // they are reloaded
-		switch {
-		case *path == "", filepath.IsAbs(*path):
-		case filepath.IsLocal(*path):
+	// The node reloads its certificates while it runs, so their relative paths have to stay valid too.
+	for _, path := range []*string{&c.httpCert[0], &c.httpCert[1], &c.proxy.cert, &c.proxy.key} {
+		if *path == "" || filepath.IsAbs(*path) {
+			continue
+		}
+		if filepath.IsLocal(*path) {
 			*path = filepath.Join(workDir, *path)
-		default:
+		} else {
 			*path = filepath.Join(c.release, *path)
 		}
 	}
@@ -42,8 +45,8 @@ func resolveLinks(path string) string {
 	return path
 }
 
-// hasDeployLink reports whether a directory is a link, or below one. Being below a link in the root doesn't count:
-// those are the system's, such as /home or /var.
+// hasDeployLink reports whether dir or one of its parents is a symbolic link. A parent directly below the root, such as
+// /home or /var, doesn't count, because such a link belongs to the system and not to a deploy tool.
 func hasDeployLink(dir string) bool {
 	for {
 		if info, err := os.Lstat(dir); err == nil && info.Mode()&fs.ModeSymlink != 0 {

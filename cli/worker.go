@@ -17,9 +17,10 @@ import (
 const (
 	// restartEvery is how often the outcome of a restart is polled.
 	restartEvery = 100 * time.Millisecond
-	// offerWait is how long a restart waits for any supervisor. One that pauses after a crash offers a copy at once.
+	// offerWait is how long a restart waits for any supervisor to offer to run the worker. The wait can be short,
+	// because even a supervisor that is pausing after a crash makes its offer at once.
 	offerWait = 5 * time.Second
-	// catchUpWait is how long it waits for the new process to be given the events that have waited.
+	// catchUpWait is how long a restart waits for the new process to be given the events that were queued for it.
 	catchUpWait = 3 * time.Second
 )
 
@@ -139,9 +140,11 @@ func (a workerCommands) awaitRestart(
 		if err = errors.Join(err, gone); err != nil {
 			return w, err
 		}
-		// How a copy has ended is known once its processes are gone.
+		// The reason for a crash is known only when the crashed process is gone, so a failure waits for that.
 		ending := slices.ContainsFunc(w.Copies, func(c api.WorkerCopy) bool { return c.Crashed })
-		if w.Started >= version || w.Failed >= version && !ending {
+		succeeded := w.Started >= version
+		failed := w.Failed >= version && !ending
+		if succeeded || failed {
 			return w, nil
 		}
 		progress(&w)
@@ -160,8 +163,8 @@ func (a workerCommands) awaitRestart(
 	}
 }
 
-// warnOfStale tells of the interactions that have expired during a restart. The new process counts them as it
-// catches up.
+// warnOfStale warns of the interactions that have expired during a restart. They are counted only as the new process
+// catches up, so warnOfStale waits for that. before is the count before the restart.
 func (a workerCommands) warnOfStale(ctx context.Context, c *api.Client, before uint64) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()

@@ -68,12 +68,14 @@ func workerOffers(w *api.Worker) (able, unable []string) {
 	return slices.Compact(able), slices.Compact(unable)
 }
 
-// whyNoStart says why no process starts unless an operator acts; "" if one may.
+// whyNoStart explains why no process of the worker will start until an operator acts. It returns "" if a process may
+// still start by itself.
 func whyNoStart(w *api.Worker) string {
 	able, unable := workerOffers(w)
 	coming := slices.ContainsFunc(w.Copies, func(c api.WorkerCopy) bool {
-		return c.Obstacle == api.WorkerInstalling || c.Crashed ||
-			!c.Standby && (c.State == "starting" || c.State == "ready")
+		starting := c.State == "starting" || c.State == "ready"
+		aboutToServe := starting && !c.Standby
+		return c.Obstacle == api.WorkerInstalling || c.Crashed || aboutToServe
 	})
 	switch {
 	case len(w.Copies) == 0:
@@ -97,18 +99,18 @@ func workerFacts(s style, w *api.Worker) (lines []painted) {
 	if step := w.Restart; step != nil {
 		lines = append(lines, painted(stepText(step)))
 	}
-	switch f := w.Files; {
-	case f == nil:
-	case f.Unreplicated != "":
-		lines = append(lines, s.red("files: NOT REPLICATED, only on "+f.Node+": "+f.Unreplicated))
-	default:
-		text := fmt.Sprintf("files: %s in %s, replicated", bytesText(uint64(f.Bytes)), plural.Of(f.Count, "file"))
-		if len(f.Paths) > 0 {
-			text += " (" + strings.Join(f.Paths, ", ") + ")"
-		}
-		lines = append(lines, visible(text))
+	f := w.Files
+	if f == nil {
+		return lines
 	}
-	return lines
+	if f.Unreplicated != "" {
+		return append(lines, s.red("files: NOT REPLICATED, only on "+f.Node+": "+f.Unreplicated))
+	}
+	text := fmt.Sprintf("files: %s in %s, replicated", bytesText(uint64(f.Bytes)), plural.Of(f.Count, "file"))
+	if len(f.Paths) > 0 {
+		text += " (" + strings.Join(f.Paths, ", ") + ")"
+	}
+	return append(lines, visible(text))
 }
 
 func copyState(s style, c api.WorkerCopy) painted {
@@ -170,8 +172,10 @@ func workerTable(s style, workers []api.Worker) *table {
 func noActiveWorker(st *api.Status) string {
 	missing := "no bot has a worker"
 	for _, b := range st.Bots {
+		if b.Worker == nil {
+			continue
+		}
 		switch {
-		case b.Worker == nil:
 		case b.Worker.State != api.WorkerActive:
 			return whyInactive(b.Worker)
 		case b.Worker.Restart != nil:

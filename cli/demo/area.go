@@ -12,8 +12,7 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// animate draws the live area ten times a second until the function that it
-// returns is called.
+// animate redraws the live area, the chart below the demo's timeline, ten times a second until stop is called.
 func (s *show) animate() (stop func()) {
 	if !s.screen.live {
 		return func() {}
@@ -27,7 +26,7 @@ func (s *show) animate() (stop func()) {
 	}
 }
 
-// area is the live area: the sparkline so far, and the score.
+// area returns the lines of the live area: the sparkline so far, and the counts of pings and answers.
 func (s *show) area() []string {
 	sum := s.srv.Ledger().Summary()
 	lines := append([]string{""}, s.sparkline()...)
@@ -66,8 +65,8 @@ type series struct {
 	par    float64 // a bucket's count when every ping is answered at once
 }
 
-// perShard counts answers by bucket: all of them, then those of each shard.
-// The load goes to all shards alike.
+// perShard counts the answers in n buckets of length step. The first row counts all answers, and each further row the
+// answers of one shard. Every shard gets the same share of the load.
 func perShard(list []answer, from time.Time, step time.Duration, n int) []series {
 	par := rate * step.Seconds()
 	rows := []series{{"all", bucketed(list, from, step, n), par}}
@@ -78,7 +77,7 @@ func perShard(list []answer, from time.Time, step time.Duration, n int) []series
 	return rows
 }
 
-// A chart is indented, its rows have names, and it fits 100 columns.
+// The widths of a row's name and of its sparkline. With the indentation, a chart fits into 100 columns.
 const (
 	nameWidth  = 9
 	chartWidth = 88

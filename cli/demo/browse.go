@@ -9,10 +9,10 @@ import (
 	"github.com/botnode/botnode/admin/api"
 )
 
-// How long a browser may take to show the leader's page before the leader is killed, and how
-// long the page stays after the last scene.
 const (
+	// opening is how long the demo waits for the browser to show the leader's console, before it kills the leader.
 	opening = 3 * time.Second
+	// looking is how long the cluster keeps running after the last scene, so that the user can explore the console.
 	looking = 15 * time.Second
 )
 

@@ -10,7 +10,7 @@ import (
 // Command is `botnode demo`. On a terminal it uses colors and redraws live; elsewhere, or with
 // NO_COLOR, it prints plain text.
 func Command() *cobra.Command {
-	open, worker := false, false
+	var open, worker bool
 	c := &cobra.Command{
 		Use:   "demo",
 		Short: "Show a failover: kill the leader of three nodes under load",

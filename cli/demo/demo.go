@@ -11,8 +11,8 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
-// ErrLedger is returned when the demo ran to its end and the ledger isn't
-// clean: something was lost, duplicated, or needed a new session.
+// ErrLedger is returned when the demo ran to its end, but the simulator's record of pings and answers (the ledger)
+// shows a fault: a ping was lost or answered twice, or a shard needed a new session.
 var ErrLedger = errors.New("verification failed")
 
 // ErrInterrupted is returned when the context ended before the demo did.
@@ -53,8 +53,8 @@ func (o *Options) fill() (err error) {
 	return nil
 }
 
-// The plan: how much load, and how long each scene has. The whole takes 12 to
-// 15 s, and its sparkline, at 100 ms a column, fits 100 columns.
+// The demo's plan: the size of the load, and the length of each scene. The demo takes 12 to 15 s, and the sparkline of
+// its load, at 100 ms a column, fits into 100 columns.
 const (
 	rate      = 200 // pings a second
 	shards    = 3
@@ -121,7 +121,7 @@ func withCluster(ctx context.Context, o Options, screen *screen, play func(*show
 	return err
 }
 
-// cleanUp cleans up. After a failure it adds the location of the logs to the error.
+// cleanUp stops the cluster and removes its files. After a failure it keeps the logs, and adds their location to err.
 func cleanUp(c *cluster, err error) error {
 	interrupted := errors.Is(err, context.Canceled)
 	keep := err != nil && !interrupted

@@ -13,10 +13,12 @@ import (
 )
 
 const (
-	// reportLead is how long /report has run when its process is killed. With the time that bot.js takes for it, that
-	// makes Discord's three seconds, however fast the next process starts.
+	// reportLead is how long /report has run when its process is killed. The next process runs /report again from its
+	// start. Both runs together use up the three seconds that Discord waits for an answer, however fast the next
+	// process starts.
 	reportLead = time.Second
-	// typeClick is the type of a component's interaction, and typeButton that of the component.
+	// Discord's numbers for the type of an interaction with a component, and for the type of component that a button
+	// is.
 	typeClick, typeButton = 3, 2
 )
 

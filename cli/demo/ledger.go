@@ -14,7 +14,7 @@ type incident struct {
 	node   string // the node that was killed, or that a shard moved to
 	from   string // the node that a shard moved from
 	shards []int  // the affected shards
-	window span   // when its effect shows
+	window span   // the time in which the incident can affect answers
 
 	silence time.Duration // longest time without any answer
 	own     time.Duration // longest silence of any one affected shard
@@ -44,7 +44,7 @@ type result struct {
 	cpus       int
 }
 
-// verdict reads the ledger, prints it, and judges.
+// verdict prints the ledger, and returns ErrLedger if the ledger shows a fault.
 func (s *show) verdict() error {
 	led := s.srv.Ledger()
 	list := s.answers()
@@ -52,7 +52,8 @@ func (s *show) verdict() error {
 	s.res.sum = led.Summary()
 	s.res.kill.measure(list, s.res.load, resumes)
 	s.res.move.measure(list, s.res.load, resumes)
-	s.res.took, s.res.cpus = time.Since(s.screen.began), runtime.NumCPU()
+	s.res.took = time.Since(s.screen.began)
+	s.res.cpus = runtime.NumCPU()
 	p := s.screen.p
 	s.screen.print("")
 	s.screen.print(s.sparkline()...)
@@ -76,7 +77,7 @@ func (s *show) judge() error {
 	return nil
 }
 
-// problems lists what must not be in the ledger.
+// problems describes each fault that the ledger shows. It returns nothing after a clean run.
 func (r *result) problems() []string {
 	var out []string
 	add := func(bad bool, format string, args ...any) {
@@ -108,7 +109,7 @@ func some(list []int) string {
 	return strings.Join(text, ", ")
 }
 
-// intro says what is about to be seen.
+// intro returns the lines that introduce the demo.
 func intro(p palette) []string {
 	return []string{
 		p.bold("botnode demo") + ": one bot on three nodes, and the leader is killed under load.",
@@ -148,7 +149,7 @@ func ledgerRow(p palette, name, value, note string, bad bool) string {
 	return "  " + pad(name, 19) + v + "   " + p.dim(note)
 }
 
-// countLines begin the ledger of so many pings a second.
+// countLines returns the first lines of the printed ledger, which count pings and answers. rate is in pings a second.
 func countLines(p palette, r *result, rate int) []string {
 	sum := &r.sum
 	lost := len(sum.Unanswered) + sum.Undeliverable
@@ -166,7 +167,7 @@ func countLines(p palette, r *result, rate int) []string {
 	}
 }
 
-// ledgerLines is the ledger.
+// ledgerLines returns all lines of the printed ledger.
 func ledgerLines(p palette, r *result) []string {
 	kill := fmt.Sprintf("%s of %s: silent %s, %s replayed",
 		shardList(r.kill.shards), r.kill.node, short(r.kill.own), count(r.kill.replays, "event"))

@@ -15,7 +15,7 @@ import (
 //go:embed bot.js
 var botSource []byte
 
-// installLimit bounds npm.
+// installLimit is how long npm may take to install discord.js.
 const installLimit = 5 * time.Minute
 
 // errNoNodeJS is returned where the demo of a worker can't run.
@@ -36,12 +36,13 @@ func installedModules(ctx context.Context) string {
 	return strings.TrimSpace(string(out))
 }
 
-// prepareBot writes the bot into a folder, and returns the folder with its library. It installs that if need be.
+// prepareBot writes the bot into dir, and returns the node_modules folder that has discord.js. If discord.js isn't
+// installed, prepareBot installs it.
 func prepareBot(ctx context.Context, dir string, screen *screen) (modules string, err error) {
 	if _, err := exec.LookPath("node"); err != nil {
 		return "", errNoNodeJS
 	}
-	// With a package.json of its own, none in a folder above counts.
+	// The empty package.json keeps Node.js and npm from using a package.json in a parent folder.
 	err = errors.Join(
 		os.WriteFile(filepath.Join(dir, "bot.js"), botSource, 0o600),
 		os.WriteFile(filepath.Join(dir, "package.json"), []byte("{}\n"), 0o600),

@@ -31,15 +31,16 @@ type cluster struct {
 	http    *http.Client
 	env     []string
 	args    []string // arguments common to all nodes
-	// bot are the last arguments, which say what the nodes run. botShown is how the demo writes them.
+	// bot holds the last arguments of a node's command line, which say which bot it runs. botShown is their short form
+	// for the demo's output.
 	bot      []string
 	botShown string
 	spawner  *spawner
 	nodes    []*node
 }
 
-// newCluster makes the folder and finds addresses. It starts nothing; close
-// undoes it.
+// newCluster creates the cluster's temporary folder and picks free addresses, but starts no node. The caller must call
+// close.
 func newCluster(program, discord, token string) (*cluster, error) {
 	ids := []string{"joe", "mike", "robert"}
 	ports := make([]string, 2*len(ids))
@@ -84,7 +85,7 @@ func (c *cluster) start(n *node) error {
 
 func (c *cluster) data(n *node) string { return filepath.Join(c.dir, n.id) }
 
-// kill is kill -9.
+// kill ends a node's process with SIGKILL.
 func (c *cluster) kill(n *node) {
 	n.proc.kill()
 	n.proc = nil

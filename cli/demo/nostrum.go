@@ -8,9 +8,9 @@ import (
 // quoted is an earlier measurement of another library, made elsewhere.
 type quoted struct{ what, outage, lost string }
 
-// nostrumKill is what kill -9 of the active node costs a bot that follows
-// nostrum's guide "Multi-node" (guides/advanced/multi_node.md), by the guide's
-// own configuration and by the one that is best for it.
+// nostrumKill is what kill -9 of the active node costs a bot that follows nostrum's guide "Multi-node"
+// (guides/advanced/multi_node.md). The first row uses the guide's own configuration, and the second row the
+// configuration that is most favourable to nostrum.
 var nostrumKill = [...]quoted{
 	{"nostrum, 5 s timeout (per its guide)", "5.43 s", "about 1,080"},
 	{"nostrum, timeout 0 (best case)", "0.36-0.39 s", "69-74"},

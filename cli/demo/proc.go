@@ -20,7 +20,7 @@ type spawner struct {
 
 func newSpawner() *spawner { return &spawner{work: make(chan func()), done: make(chan struct{})} }
 
-// run serves start until close.
+// run executes the functions that start sends, on one OS thread, until close is called.
 func (s *spawner) run() {
 	defer close(s.done)
 	runtime.LockOSThread()

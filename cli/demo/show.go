@@ -28,7 +28,7 @@ type show struct {
 	marks []mark
 }
 
-// play runs all scenes, and judges.
+// play runs all scenes, and then prints the verdict.
 func (s *show) play(ctx context.Context) error {
 	s.screen.print(intro(s.screen.p)...)
 	if err := playAll(ctx, s.begin, s.join, s.settle, s.open, s.ping, s.kill, s.restart, s.move); err != nil {
@@ -143,7 +143,7 @@ func (s *show) ping(ctx context.Context) error {
 	return s.wait(ctx, warmup)
 }
 
-// startLoad lets users write so many pings a second.
+// startLoad has simulated users send rate pings a second.
 func (s *show) startLoad(rate float64) {
 	s.res.load.from = time.Now()
 	s.load = s.srv.StartLoad(sim.Load{Kind: "ping", Rate: rate})
@@ -160,7 +160,9 @@ func (s *show) kill(ctx context.Context) error {
 	}
 	dead := s.c.byID(st.Leader.ID)
 	k := &s.res.kill
-	k.node, k.shards, k.window.from = dead.id, owned(&st, dead.id), time.Now()
+	k.node = dead.id
+	k.shards = owned(&st, dead.id)
+	k.window.from = time.Now()
 	pid := dead.proc.pid()
 	s.c.kill(dead)
 	s.mark(k.window.from, "kill -9 "+dead.id)
@@ -255,7 +257,11 @@ func (s *show) move(ctx context.Context) error {
 	}
 	m := &s.res.move
 	for _, sh := range st.Shards {
-		if sh.Owner != to && (len(m.shards) == 0 || slices.Contains(s.res.kill.shards, sh.ID)) {
+		if sh.Owner == to {
+			continue
+		}
+		// Any other node's shard will do, but a shard that the killed node had is preferred.
+		if len(m.shards) == 0 || slices.Contains(s.res.kill.shards, sh.ID) {
 			m.shards = []int{sh.ID}
 			m.from = sh.Owner
 		}

@@ -30,7 +30,7 @@ func spark(counts []int, par float64) string {
 	return b.String()
 }
 
-// paintSpark colours what is below par: none red, few yellow.
+// paintSpark colours the bars that are lower than normal: red for no answers, yellow for few.
 func paintSpark(p palette, line string) string {
 	if !p {
 		return line

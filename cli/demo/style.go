@@ -35,7 +35,8 @@ func padLeft(s string, n int) string {
 // clip cuts s after n visible columns, however it is coloured, so that a line
 // of the live area never wraps on a narrow terminal.
 func clip(s string, n int) string {
-	columns, escape := 0, false
+	columns := 0
+	escape := false // inside an escape sequence, which takes no columns
 	for i, r := range s {
 		switch {
 		case r == '\x1b':

@@ -31,7 +31,7 @@ type workerShow struct {
 // workerIncident is something that was done to the worker under load.
 type workerIncident struct {
 	name   string
-	window span // from then until another copy was active
+	window span // from the incident until another process of the bot was active
 }
 
 // runWorker is Run with Options.Worker.
@@ -82,7 +82,7 @@ func (w *workerShow) settle(ctx context.Context) error {
 	return err
 }
 
-// activeCopy waits for an active copy other than the one with an id.
+// activeCopy waits until a process of the worker (a copy) is active whose id differs from not, and returns that copy.
 func (w *workerShow) activeCopy(ctx context.Context, not string) (active api.WorkerCopy, err error) {
 	_, err = w.c.waitStatus(ctx, w.c.running()[0], "an active bot process", func(st *api.Status) bool {
 		if len(st.Bots) == 0 || st.Bots[0].Worker == nil {
@@ -132,7 +132,7 @@ func (w *workerShow) killCopy(ctx context.Context) error {
 	})
 }
 
-// beginDeploy asks for a restart, and returns when that waits for a quiet moment.
+// beginDeploy asks for a restart of the worker, and returns once the restart is waiting for a quiet moment.
 func (w *workerShow) beginDeploy(ctx context.Context, n *node) error {
 	w.screen.event(time.Now(), n.id, "botnode worker restart, as in a deploy")
 	if _, err := w.c.client(n).Worker().Restart(ctx); err != nil {
@@ -182,7 +182,7 @@ func workerIntro(p palette) []string {
 	}
 }
 
-// verdict reads the ledger, prints it, and judges.
+// verdict prints the ledger, and returns ErrLedger if the ledger shows a fault.
 func (w *workerShow) verdict() error {
 	w.res.sum = w.srv.Ledger().Summary()
 	w.res.took = time.Since(w.screen.began)

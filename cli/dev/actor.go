@@ -14,9 +14,10 @@ import (
 	"github.com/botnode/botnode/internal/author/transcript"
 )
 
-// This file has the commands that choose who types, and where.
+// This file has the prompt's commands that change the actor: the simulated user who types, and that user's channel and
+// language.
 
-// change changes the actor.
+// change applies f to the actor, under the lock that the output takes to read the actor.
 func (s *session) change(f func(*sim.Interact)) {
 	s.out.Lock()
 	defer s.out.Unlock()
@@ -47,7 +48,10 @@ func (s *session) channel(_ context.Context, wanted string) error {
 		case wanted == "":
 			s.printf("%s\n", name)
 		case "#"+strings.TrimPrefix(wanted, "#") == name:
-			s.change(func(a *sim.Interact) { a.Channel, a.DM = id, false })
+			s.change(func(a *sim.Interact) {
+				a.Channel = id
+				a.DM = false
+			})
 			return nil
 		}
 	}
@@ -58,7 +62,10 @@ func (s *session) channel(_ context.Context, wanted string) error {
 }
 
 func (s *session) dm(context.Context, string) error {
-	s.change(func(a *sim.Interact) { a.Channel, a.DM = 0, true })
+	s.change(func(a *sim.Interact) {
+		a.Channel = 0
+		a.DM = true
+	})
 	return nil
 }
 

@@ -17,8 +17,11 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-// Command is `botnode dev` for the bot that program makes. Unless beside is nil, the node runs that instead with
-// --proxy, and no handlers with a worker's command.
+// Command returns `botnode dev`, which runs the bot that program returns.
+//
+// An author's binary passes nil for beside, so its own bot always runs. The stock binary passes beside, because its
+// built-in bot would get in the way of a bot in another language. With --proxy, the node then runs the bot that beside
+// returns. With a worker's command, it runs no Go handlers at all.
 func Command(program, beside func() cli.Program) *cobra.Command {
 	var addr string
 	var fresh bool
@@ -53,12 +56,13 @@ application that hasn't enabled them.`,
 		RunE: func(cmd *cobra.Command, command []string) error {
 			ctx, stop := signal.NotifyContext(cmd.Context(), cli.StopSignals()...)
 			defer stop()
-			switch {
-			case beside == nil:
-			case addr != "":
-				program = beside
-			case len(command) > 0:
-				program = noHandlers
+			if beside != nil {
+				switch {
+				case addr != "":
+					program = beside
+				case len(command) > 0:
+					program = noHandlers
+				}
 			}
 			out := stoppingWriter{cmd.OutOrStdout(), stop}
 			return Run(ctx, Options{
@@ -117,15 +121,17 @@ type Options struct {
 	Timeout time.Duration
 	// Proxy is the address on which bots in any language are served, "" for none.
 	Proxy string
-	// NewApplication has Discord refuse privileged intents.
+	// NewApplication makes the simulated Discord refuse privileged intents, as Discord does for a new application.
 	NewApplication bool
 	// Command is run as the bot's worker; nil for none.
 	Command []string
 
-	dir string // the worker's. It is taken once, so that :restart follows a link that has changed
+	// dir is the worker's working directory. It is read only once, with its symbolic links unresolved, so that :restart
+	// follows a link that has been changed meanwhile.
+	dir string
 }
 
-// Run runs the bot until the input ends, a line says so, or ctx ends.
+// Run runs the bot until the input ends, the user quits, or ctx ends.
 func Run(ctx context.Context, o Options) error {
 	o.dir = worker.WorkingDir()
 	s, err := start(ctx, o)
@@ -133,7 +139,7 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("dev: %w", err)
 	}
 	err = s.run(ctx)
-	s.close() // handlers may give up until then
+	s.close() // a handler may still fail while the session closes
 	if err == nil && !o.Prompt && s.failed.Load() {
 		return errFailed
 	}

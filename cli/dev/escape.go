@@ -7,8 +7,8 @@ import (
 	"unicode"
 )
 
-// escaping writes the characters that a terminal would act on as escapes: a bot repeats what its users have typed.
-// Each Write has to pass whole characters.
+// escaping is a writer that replaces control characters by escapes, so that a terminal doesn't act on them: a bot may
+// repeat whatever its users have typed. Each Write has to pass whole characters.
 type escaping struct{ w io.Writer }
 
 // Write implements io.Writer.

@@ -14,7 +14,7 @@ type failureCore struct {
 	failed *atomic.Bool
 }
 
-// With implements zapcore.Core, as do the methods that follow.
+// With implements zapcore.Core.
 func (a failureCore) With(fields []zapcore.Field) zapcore.Core {
 	return failureCore{a.Core.With(fields), a.failed}
 }
@@ -30,8 +30,9 @@ func (a failureCore) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.C
 // Write checks an entry for a handler's failure, then writes it.
 func (a failureCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	for _, f := range fields {
-		last := f.Key == "last" && f.Type == zapcore.BoolType && f.Integer == 1
-		if last || f.Key == "code" && f.String == "interaction_unanswered" {
+		lastAttemptFailed := f.Key == "last" && f.Type == zapcore.BoolType && f.Integer == 1
+		unanswered := f.Key == "code" && f.String == "interaction_unanswered"
+		if lastAttemptFailed || unanswered {
 			a.failed.Store(true)
 		}
 	}

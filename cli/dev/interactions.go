@@ -31,7 +31,7 @@ func (s *session) complete(ctx context.Context, rest string) error {
 	return s.typed(ctx, in, rest, usage)
 }
 
-// typed sends a slash command with its options, as far as they are typed.
+// typed parses rest as the name and the options of a slash command, which may be incomplete, and sends the interaction.
 func (s *session) typed(ctx context.Context, in sim.Interact, rest, usage string) error {
 	words, err := split(rest)
 	if err != nil {
@@ -95,14 +95,15 @@ func (s *session) offered(ctx context.Context) (all []string) {
 	defer cancel()
 	_ = pause.Until(ctx, func() bool { // a timeout means that the bot has no commands
 		d := s.lab.Discord()
-		done := s.lab.Registered()
+		registrationDone := s.lab.Registered() && s.hasCommands
 		all = slices.Concat(d.Commands(s.guild), d.Commands(0))
-		return len(all) > 0 || s.hasCommands && done
+		return len(all) > 0 || registrationDone
 	})
 	return all
 }
 
-// checkOffered returns an error unless the bot has this command, in the user's language or in its own, or has none.
+// checkOffered returns an error if the bot has registered commands, but none with this name. The name may be the
+// command's own, or its translation into the user's language.
 func (s *session) checkOffered(ctx context.Context, name string) error {
 	all := s.offered(ctx)
 	if len(all) > 0 && !slices.Contains(all, s.lab.Discord().CommandName(s.guild, s.actor.Locale, name)) {
@@ -127,13 +128,15 @@ func cutSlash(line string) (rest string, ok bool) {
 // split cuts a line into words. Blanks between double quotes belong to a word.
 func split(line string) (words []string, err error) {
 	var word strings.Builder
-	quoted, begun := false, false
+	quoted := false // between double quotes
+	begun := false  // a word has begun, though it may still be empty, as in ""
 	for _, r := range line {
+		isBlank := r == ' ' || r == '\t'
 		switch {
 		case r == '"':
 			quoted = !quoted
 			begun = true
-		case !quoted && (r == ' ' || r == '\t'):
+		case isBlank && !quoted:
 			if begun {
 				words = append(words, word.String())
 			}

@@ -11,7 +11,8 @@ import (
 // take it in between.
 type port struct{ ln *net.TCPListener }
 
-// listener returns the port for one run of the node, or nil for a nil port. The previous one has been closed.
+// listener returns a listener on the port for one run of the node, or nil if p is nil. The listener of the previous run
+// must have been closed.
 func (p *port) listener() net.Listener {
 	if p == nil {
 		return nil
@@ -31,7 +32,7 @@ func (p *port) close() error {
 type portListener struct {
 	*net.TCPListener
 	closed atomic.Bool
-	// accepting has a reader for each call of Accept.
+	// accepting is read-locked during each call of Accept, so that Close can wait for those calls.
 	accepting sync.RWMutex
 }
 

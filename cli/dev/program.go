@@ -8,7 +8,8 @@ import (
 	"github.com/botnode/botnode/node"
 )
 
-// configured has a program read its settings from the environment. A wrong one keeps the node from starting.
+// configured lets a program read its settings from the environment. If a setting is invalid, the returned program fails
+// to open, so the node doesn't start.
 func (s *session) configured(p cli.Program) node.Program {
 	s.finishes = p.Finish != nil
 	if p.Configure == nil {
@@ -20,7 +21,8 @@ func (s *session) configured(p cli.Program) node.Program {
 	return p.Program
 }
 
-// finish stops the node in order if the program has functions for that. Otherwise a kill is quicker.
+// finish stops the node gracefully if the program has functions to run at shutdown. Otherwise finish does nothing,
+// because killing the node afterwards is quicker.
 func (s *session) finish() error {
 	if n := s.lab.Node(nodeID); !s.finishes || n == nil || !n.Registered() {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"github.com/botnode/botnode/internal/process"
 )
 
-// openPorts binds the proxy's port if it is wanted, and the console's for a person.
+// openPorts binds the proxy's port if a proxy was asked for, and the console's port if the session is interactive.
 func (s *session) openPorts() (err error) {
 	if s.o.Proxy != "" {
 		if s.proxyPort, err = listen(s.o.Proxy); err != nil {
@@ -29,7 +29,7 @@ func (s *session) servers(string) process.Options {
 	}
 }
 
-// close lets the worker end in order, and then ends everything.
+// close stops the worker gracefully, and then stops the node, the simulated Discord and the ports.
 func (s *session) close() {
 	if p := s.lab.Process(nodeID); p != nil {
 		p.Hurry()

@@ -29,19 +29,20 @@ const nodeID = "dev"
 // maxLine bounds a line of input.
 const maxLine = 1 << 20
 
-// session is one run.
+// session is one run of `botnode dev`: a node, a simulated Discord, and the state of the prompt.
 type session struct {
 	o     Options
 	lab   *lab.Lab
 	guild sim.ID
-	// actor is who types, where, and in which language. Changes hold out, since the output reads it.
+	// actor is who types, where, and in which language. It is changed only while out is locked, because the output
+	// reads it.
 	actor       sim.Interact
 	as          string      // the prompt's name for the user, "" before :as
 	hasCommands bool        // the program registers commands
 	lastMessage *sim.Said   // the user's last message, or nil
 	fatal       chan error  // capacity 1
-	finishes    bool        // the program has functions for its end
-	crashes     uint64      // of the worker, up to the node's last start
+	finishes    bool        // the program has functions to run at shutdown
+	crashes     uint64      // how often the worker had crashed when the node last started
 	switches    string      // privileged intents to switch on at the real Discord, or ""
 	begun       time.Time   // when the bot was connected
 	failed      atomic.Bool // a line was refused, or a handler has given up
@@ -56,7 +57,8 @@ type session struct {
 
 // start starts the node and waits until the bot is connected.
 func start(ctx context.Context, o Options) (*session, error) {
-	o.Stdout, o.Stderr = escaping{o.Stdout}, zapcore.Lock(zapcore.AddSync(o.Stderr))
+	o.Stdout = escaping{o.Stdout}
+	o.Stderr = zapcore.Lock(zapcore.AddSync(o.Stderr))
 	s := &session{o: o, fatal: make(chan error, 1)}
 	log := s.logger()
 	var err error
@@ -77,7 +79,10 @@ func start(ctx context.Context, o Options) (*session, error) {
 			s.hasCommands = len(p.Commands) > 0
 			return s.configured(p)
 		},
-		Tune: func(_ string, n *node.Options) { n.Bots[0].HasWorker, n.TracingEnv = len(o.Command) > 0, os.Getenv },
+		Tune: func(_ string, n *node.Options) {
+			n.Bots[0].HasWorker = len(o.Command) > 0
+			n.TracingEnv = os.Getenv
+		},
 		Fatal: func(_ string, err error) {
 			select {
 			case s.fatal <- err:
@@ -96,11 +101,12 @@ func start(ctx context.Context, o Options) (*session, error) {
 	}
 	s.begun = time.Now()
 	s.guild = s.lab.Discord().GuildIDs()[0]
-	s.actor.User, s.actor.Channel = s.lab.Discord().Members(s.guild)[0], s.lab.Discord().TextChannels(s.guild)[0]
+	s.actor.User = s.lab.Discord().Members(s.guild)[0]
+	s.actor.Channel = s.lab.Discord().TextChannels(s.guild)[0]
 	return s, nil
 }
 
-// open starts the node and what serves around it.
+// open starts the node and its servers.
 func (s *session) open(ctx context.Context) error {
 	if err := s.openPorts(); err != nil {
 		return err

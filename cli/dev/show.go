@@ -42,7 +42,8 @@ func (s *session) show() {
 	l := s.lab.Discord().Ledger()
 	s.out.Lock()
 	defer s.out.Unlock()
-	// Requests are recorded after their effects, so the messages of all these requests are listed below.
+	// The simulator records a request after the request's effects. The requests are read first here, so the list of
+	// messages below includes every message that these requests have created.
 	requests := l.RequestsFrom(s.seen.requests)
 	s.seen.requests += len(requests)
 	shown := l.ShownFrom(s.seen.shown)

@@ -14,7 +14,8 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// listenerTime is how long a line waits for the worker's listeners. One that takes longer may wait for the next line.
+// listenerTime is how long the prompt waits for the worker's event listeners after each line. It doesn't wait longer,
+// because a listener may itself be waiting for the user's next line.
 const listenerTime = 2 * time.Second
 
 // workerOptions returns how the command is run; nil without one.
@@ -41,7 +42,8 @@ func (s *session) consumer() (c fsm.Consumer, last uint64) {
 	return c, last
 }
 
-// workerStarted waits until a copy is active under the node's present process.
+// workerStarted waits until a process of the worker (a copy) is active under the node's current process. At the
+// session's first start, it returns an error as soon as a copy has failed to start.
 func (s *session) workerStarted(ctx context.Context, first bool) error {
 	if len(s.o.Command) == 0 {
 		return nil
@@ -52,7 +54,11 @@ func (s *session) workerStarted(ctx context.Context, first bool) error {
 		c, _ = s.consumer()
 		cp, ok := c.Active()
 		active = ok && cp.Node == s.lab.Node(nodeID).Self()
-		return active || first && c.Why != "" && !stopping(c)
+		if active {
+			return true
+		}
+		firstStartFailed := first && c.Why != ""
+		return firstStartFailed && !stopping(c)
 	})
 	s.crashes = c.Crashes
 	switch {
@@ -64,7 +70,8 @@ func (s *session) workerStarted(ctx context.Context, first bool) error {
 	return fmt.Errorf("the worker didn't log in with discord.js, discord.py, py-cord, nextcord or disnake: %w", late)
 }
 
-// stopping reports whether a copy is being ended. Its supervisor then tells better why.
+// stopping reports whether a copy is still being ended. It is worth waiting for that end, because the copy's supervisor
+// then reports a more exact reason.
 func stopping(c fsm.Consumer) bool {
 	for _, cp := range c.Copies {
 		if cp.State == fsm.CopyStopping {
@@ -74,7 +81,8 @@ func stopping(c fsm.Consumer) bool {
 	return false
 }
 
-// workerSettled waits until the worker was given all events, and for up to within until it has finished them.
+// workerSettled waits until the worker has been given all events. It then waits until the worker has finished them, but
+// no longer than within.
 func (s *session) workerSettled(ctx context.Context, within time.Duration) error {
 	if len(s.o.Command) == 0 {
 		return nil
@@ -90,7 +98,7 @@ func (s *session) workerSettled(ctx context.Context, within time.Duration) error
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	_ = pause.Until(ctx, func() bool { // what the listeners do later is shown then
+	_ = pause.Until(ctx, func() bool { // after a timeout, the listeners' output is shown when it comes
 		c, last = s.consumer()
 		return c.Watermark() >= last
 	})

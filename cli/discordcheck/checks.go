@@ -24,16 +24,17 @@ type Result struct {
 	Hint    string // what a failure means for a bot
 }
 
-// check tests one assumption. run returns what it has observed, a failure, or a skip. Any other error, such as an
-// outage, says nothing about the assumption.
+// check tests one assumption that botnode makes about Discord. If the assumption holds, run returns a description of
+// what it has observed. Otherwise run returns an error of type failure or skip. Any other error, such as an outage,
+// says nothing about the assumption.
 type check struct {
 	name string
 	run  func(*checker, context.Context) (string, error)
 	hint string
 }
 
-// checks run in this order. The click comes first, so that the user can leave. The deferral and the nonce age during
-// long_replay.
+// checks run in this order. The checks that need the user's click come first, so that the user can leave afterwards.
+// Later checks need an old deferral and an old nonce, and both grow old while long_replay runs.
 var checks = []check{
 	{"deferral", (*checker).deferLate, "commands may fail while a bot is slow or restarts"},
 	{"deferral_message", (*checker).readDeferralResponse, "a bot's own deferral gets another response if it is late"},
@@ -65,7 +66,8 @@ type skip string
 
 func (s skip) Error() string { return string(s) }
 
-// required marks a step that an assumption says will work: if Discord refuses or ignores it, that is a failure.
+// required wraps the error of a step that must work if the assumption holds. If Discord has refused or ignored the
+// step, the result is a failure.
 func required(step string, err error) error {
 	if is[refusal](err) || is[gatewayError](err) {
 		return failf("%s: %w", step, err)

@@ -58,7 +58,8 @@ func newClient(o Options) (c *client, err error) {
 	return c, err
 }
 
-// do returns the body of a success. It finishes a POST even if ctx ends, or its message couldn't be deleted.
+// do sends a request, and returns the body of a successful response. A POST is finished even if ctx ends, because the
+// response has the id that is needed to delete the created message.
 func (c *client) do(ctx context.Context, method, path string, body object) (res gjson.Result, err error) {
 	if err := ctx.Err(); err != nil {
 		return res, err

@@ -16,17 +16,17 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// gatewayError is what Discord did in place of sending what was awaited.
+// gatewayError describes what Discord's gateway did instead of sending the awaited event.
 type gatewayError struct {
 	what    string
-	invalid bool // it has said that the session can't go on
+	invalid bool // Discord has said that the session can't be resumed
 }
 
 func (e gatewayError) Error() string { return e.what }
 
 var (
 	errSilent = gatewayError{what: "nothing arrived in time"}
-	// These may happen at any time, so they contradict no assumption.
+	// The following errors may occur at any time, so they contradict no assumption.
 	errReconnect = errors.New("the gateway asked for a reconnect (op 7)")
 	errLost      = errors.New("the gateway connection ended")
 )
@@ -126,7 +126,7 @@ func (c *conn) await(ctx context.Context, limit time.Duration, match matcher) (e
 	return e, err
 }
 
-// heartbeat sends one, and waits for its answer.
+// heartbeat sends a heartbeat, and waits for Discord's acknowledgement.
 func (c *conn) heartbeat(ctx context.Context) error {
 	c.update(func(got *received) { got.caughtUp = false })
 	c.CatchUp()

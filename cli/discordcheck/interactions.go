@@ -25,14 +25,16 @@ type click struct {
 	callback, webhook string // paths
 	deferred, edited  bool
 	id, user          string
-	// response is Discord's to the deferral, and followUp the follow-up as it was created and as it was fetched.
+	// response is Discord's response to the deferral.
 	response gjson.Result
+	// followUp holds the follow-up message twice: as Discord returned it on creation, and as it was fetched later.
 	followUp []gjson.Result
 }
 
 func (k *click) original() string { return k.webhook + "/messages/@original" }
 
-// askForClick shows a button. Interactions with anything else are the bot's own business.
+// askForClick posts a button, and waits for the user to click it. It ignores all other interactions, which are meant
+// for the bot itself.
 func (c *checker) askForClick(ctx context.Context) error {
 	if c.ClickTimeout == 0 {
 		return skip("--click-timeout is 0")
@@ -77,13 +79,14 @@ func newClick(s *session, e event) click {
 	}
 }
 
-// deferLate defers as late as a node does, and looks for the deferral as another node would.
+// deferLate defers the click at the last moment at which a node would. It then checks that the deferral can be found,
+// as a node that takes over would have to find it.
 func (c *checker) deferLate(ctx context.Context) (string, error) {
 	if err := c.askForClick(ctx); err != nil {
 		return "", err
 	}
 	distance := c.api.transport.Distance()
-	id, _ := discord.ParseSnowflake(c.click.id) // without one the wait counts from the reading
+	id, _ := discord.ParseSnowflake(c.click.id) // without an id, the wait counts from when the click was read
 	if err := pause.For(ctx, distance.Wait(deferral.Latest, id, c.click.at)-time.Since(c.click.at)); err != nil {
 		return "", err
 	}
@@ -112,7 +115,8 @@ func (c *checker) deferLate(ctx context.Context) (string, error) {
 	return step + " was accepted", nil
 }
 
-// readDeferralResponse compares Discord's response to a deferral with the one that a node makes up for a late one.
+// readDeferralResponse checks Discord's response to a deferral. If a node has already deferred for a bot, it answers
+// the bot's own deferral with a made-up response, which has to look like the real response.
 func (c *checker) readDeferralResponse(context.Context) (string, error) {
 	if !c.click.deferred {
 		return "", errNotDeferred

@@ -13,11 +13,12 @@ import (
 
 const (
 	noticeText = "botnode is checking Discord, and will delete this message."
-	// nonceAge is the least that "a few minutes" can mean (resources/message.mdx, enforce_nonce).
+	// nonceAge is how long Discord is assumed to remember a nonce. Its documentation says "a few minutes"
+	// (resources/message.mdx, enforce_nonce), and two is the least that this can mean.
 	nonceAge = 2 * time.Minute
 )
 
-// message is one that this run has sent to the channel.
+// message is a message that this run has sent to the channel.
 type message struct {
 	id, path, nonce string
 	at              time.Time
@@ -28,7 +29,8 @@ func (c *checker) sendNew(ctx context.Context) (message, error) {
 }
 
 func (c *checker) send(ctx context.Context, nonce string, body object) (message, error) {
-	body["nonce"], body["enforce_nonce"] = nonce, true
+	body["nonce"] = nonce
+	body["enforce_nonce"] = true
 	channel := "/channels/" + c.Channel.String()
 	m, err := c.api.create(rest.Safe(ctx), channel, channel+"/messages", body)
 	if err != nil {
@@ -38,7 +40,8 @@ func (c *checker) send(ctx context.Context, nonce string, body object) (message,
 	return message{id: id, path: channel + "/messages/" + id, nonce: nonce, at: time.Now()}, nil
 }
 
-// causeEvent edits the notice, which notifies nobody. A bot sees its own texts without the Message Content intent.
+// causeEvent makes Discord send an event, and returns a matcher for the event. It edits this run's notice in the
+// channel, because an edit notifies nobody. A bot sees its own texts without the Message Content intent.
 func (c *checker) causeEvent(ctx context.Context) (matcher, error) {
 	c.edits++
 	text := fmt.Sprintf("%s Step %d.", noticeText, c.edits)
@@ -83,7 +86,8 @@ func (c *checker) repeatOldNonce(ctx context.Context) (string, error) {
 	return c.sendAgain(ctx, "after "+since(c.repeated.at))
 }
 
-// sendAgain uses another text, as a handler's second run may.
+// sendAgain repeats a nonce with a different text, as the second run of a handler may, and checks that Discord creates
+// no second message.
 func (c *checker) sendAgain(ctx context.Context, when string) (string, error) {
 	step := "a nonce repeated " + when
 	m, err := c.send(ctx, c.repeated.nonce, object{"content": noticeText + " This is a repeat."})

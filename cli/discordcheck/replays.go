@@ -19,7 +19,8 @@ const (
 	manyEvents = 120
 )
 
-// readEvents returns a session that has read n events and not committed them. Under a low rate limit there are fewer.
+// readEvents causes n events, and returns a session that has read them but hasn't confirmed them in a heartbeat. If a
+// low rate limit makes that take too long, there are fewer than n events.
 func (c *checker) readEvents(ctx context.Context, n int) (*session, error) {
 	s, err := c.sessions.live(ctx)
 	if err != nil {
@@ -37,8 +38,8 @@ func (c *checker) readEvents(ctx context.Context, n int) (*session, error) {
 	return s, nil
 }
 
-// replay resumes s, and requires the later events that it has read once more: in order, and under the same numbers.
-// It returns how many these are.
+// replay resumes s from the sequence number after. Discord has to send again every later event that s has read, in the
+// same order and under the same numbers. replay returns the number of those events.
 func (c *checker) replay(ctx context.Context, s *session, after int64, idle time.Duration) (int, error) {
 	want := slices.DeleteFunc(slices.Clone(s.conn.received().events), func(e event) bool { return e.seq <= after })
 	if err := c.sessions.resume(ctx, s, after, idle); err != nil {
@@ -62,7 +63,7 @@ func countMissing(want, got []event) (missing int) {
 	return missing
 }
 
-// resumeDropped does what follows a node's death.
+// resumeDropped drops a connection and resumes its session, as happens after a node's death.
 func (c *checker) resumeDropped(ctx context.Context) (string, error) {
 	s, err := c.readEvents(ctx, 2)
 	if err != nil {
@@ -150,7 +151,8 @@ func (c *checker) compareNumbers(context.Context) (string, error) {
 		for i := 1; i < len(events); i++ {
 			last := events[i-1]
 			e := events[i]
-			if e.kind == discord.EventResumed || last.kind == discord.EventResumed { // its number isn't documented
+			// the sequence number of RESUMED isn't documented
+			if e.kind == discord.EventResumed || last.kind == discord.EventResumed {
 				continue
 			}
 			if e.seq <= last.seq {

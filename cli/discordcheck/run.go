@@ -28,7 +28,7 @@ type Options struct {
 	API     string // base URL of the REST API
 	Token   string
 	Channel discord.Snowflake
-	// ClickTimeout is how long the user has to click the button. With 0 there is none.
+	// ClickTimeout is how long the user has to click the button. With 0, no button is posted.
 	ClickTimeout time.Duration
 	// Prompt tells the user what to do or to wait for. Its texts aren't part of the report.
 	Prompt func(text string)
@@ -49,8 +49,8 @@ type checker struct {
 	click    click
 }
 
-// Run runs the checks and cleans up, even after ctx has ended. Its error says why they couldn't all finish; a failed
-// check is only reported.
+// Run runs the checks, and cleans up even if ctx has ended. It returns an error only if the checks couldn't all be run.
+// A check that fails is passed to Options.Report, and is no error.
 func Run(ctx context.Context, o Options) error {
 	api, err := newClient(o)
 	if err != nil {
@@ -124,7 +124,9 @@ func (c *checker) runChecks(ctx context.Context) error {
 		case err == nil:
 			r.Outcome = Passed
 		case is[failure](err):
-			r.Outcome, r.Message, r.Hint = Failed, c.describe(err), check.hint
+			r.Outcome = Failed
+			r.Message = c.describe(err)
+			r.Hint = check.hint
 		case is[skip](err):
 			r.Message = err.Error()
 		default:
@@ -154,7 +156,8 @@ func (c *checker) cleanUp(ctx context.Context) {
 	defer c.sessions.close(ctx)
 	r := Result{Name: "cleanup", Outcome: Passed, Message: "the messages of this run are deleted"}
 	if err := c.api.deleteCreated(ctx); err != nil {
-		r.Outcome, r.Message = Failed, "messages may be left: "+c.describe(err)
+		r.Outcome = Failed
+		r.Message = "messages may be left: " + c.describe(err)
 		r.Hint = "delete them in the channel"
 	} else if len(c.api.created) == 0 {
 		return

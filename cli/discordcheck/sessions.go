@@ -48,7 +48,8 @@ type sessions struct {
 	identified time.Time
 }
 
-// live returns a session with nothing uncommitted. It begins one if an earlier check has lost its own.
+// live returns a connected session whose heartbeats confirm all that it has read. If an earlier check has lost the
+// current session, live begins a new session.
 func (g *sessions) live(ctx context.Context) (*session, error) {
 	if g.current == nil || g.current.conn.received().ended != nil {
 		if err := g.identify(ctx); err != nil {
@@ -78,7 +79,8 @@ func (g *sessions) identify(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("no READY after IDENTIFY: %w", err)
 	}
-	s.id, s.url = ready.data.Get("session_id").Str, ready.data.Get("resume_gateway_url").Str
+	s.id = ready.data.Get("session_id").Str
+	s.url = ready.data.Get("resume_gateway_url").Str
 	created := about(discord.EventGuildCreate, g.guild.String())
 	_, err = s.conn.await(ctx, timeout, func(e event) bool { return created(e) && !e.data.Get("unavailable").Bool() })
 	if err != nil {
@@ -99,8 +101,8 @@ func (g *sessions) connect(ctx context.Context, s *session) (*conn, error) {
 	return c, err
 }
 
-// resume continues s after an event on a new connection, which first stays idle for a while. It leaves the old
-// connection alone.
+// resume opens a new connection, waits for idle, and then resumes s from the sequence number after. It doesn't close
+// the old connection.
 func (g *sessions) resume(ctx context.Context, s *session, after int64, idle time.Duration) error {
 	c, err := g.connect(ctx, s)
 	if err != nil {
@@ -117,15 +119,15 @@ func (g *sessions) resume(ctx context.Context, s *session, after int64, idle tim
 	return err
 }
 
-// close ends all sessions. One that has lost its connection is resumed for that, or the bot would seem online for
-// minutes.
+// close ends all sessions. A session that has lost its connection is first resumed, so that it can be closed properly.
+// Otherwise the bot would seem to be online for minutes.
 func (g *sessions) close(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for _, s := range g.all {
 		if ended := s.conn.received().ended; ended != nil && !isInvalid(ended) && !s.closed && s.id != "" {
 			s.commit()
-			_ = g.resume(ctx, s, s.committed.Load(), 0) // else it expires
+			_ = g.resume(ctx, s, s.committed.Load(), 0) // after an error, the session expires by itself
 		}
 		s.close()
 	}

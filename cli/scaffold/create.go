@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 )
 
-// templates has a file for each of the bot's. The suffix hides them from Go's tools.
+// templates has one template for each file of a new bot. The suffix .tmpl hides the templates from Go's tools.
 //
 //go:embed template/*.tmpl
 var templates embed.FS
@@ -60,8 +60,8 @@ func write(dir string, from source) error {
 	return nil
 }
 
-// require has Go complete go.mod and go.sum. With a clone's checksums that needs no network, whereas `go mod tidy`
-// would download what the dependencies' own tests import.
+// require runs the go command to complete the new bot's go.mod and go.sum. With the checksums from a clone of botnode,
+// this needs no network. `go mod tidy` isn't used, because it would download what the dependencies' own tests import.
 func require(ctx context.Context, dir string, from source) error {
 	if from.Clone != "" {
 		sums, err := os.ReadFile(filepath.Join(from.Clone, "go.sum"))

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// maxName is the length of a label in DNS, which container platforms make of a program's name.
+// maxName is the maximum length of a DNS label. Container platforms use a program's name as such a label.
 const maxName = 63
 
-// validName fits a module, a program and a container image.
+// validName matches the names that are valid for a module, a program and a container image alike.
 var validName = regexp.MustCompile(`^[a-z][a-z0-9]*([-_][a-z0-9]+)*$`)
 
 // goNames can't name a module: they are packages of the standard library, or patterns of the go command.

@@ -17,7 +17,8 @@ type source struct {
 	Clone   string // an absolute path; "" for the published module
 }
 
-// findSource prefers the clone that was named, then the one that this program was built in.
+// findSource decides where the new bot gets botnode from. It prefers the clone that --clone names, then the clone that
+// this program was built in, and falls back on the published module.
 func findSource(named, version string) (source, error) {
 	s := source{Version: "v" + version}
 	if named != "" {

@@ -176,7 +176,8 @@ Flags:
 // driving returns help on acting as a user of the simulated Discord at url, and on its other controls.
 // certFile is "" without TLS.
 func driving(url, certFile string) string {
-	curl, trust := "curl", ""
+	curl := "curl"
+	trust := ""
 	if certFile != "" {
 		quoted := "'" + strings.ReplaceAll(certFile, "'", `'\''`) + "'"
 		curl += " --cacert " + quoted

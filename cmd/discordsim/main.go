@@ -72,7 +72,8 @@ func start(o settings) (*sim.Server, error) {
 		return nil, err
 	}
 	srv := sim.New(o.Options)
-	// It starts first: if the address is taken, the file may belong to the simulator that has it.
+	// The server starts before the certificate is written. If the address is taken, the file may belong to the
+	// simulator that listens there, and must not be overwritten.
 	if err := srv.Start(); err != nil {
 		return nil, err
 	}
