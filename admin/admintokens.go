@@ -15,7 +15,7 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// clusterTokens are the admin tokens that the cluster has made.
+// clusterTokens are the admin tokens that the cluster has issued, as opposed to the token that a node was started with.
 type clusterTokens struct {
 	state *replica.Replica
 	log   *zap.Logger
@@ -102,9 +102,9 @@ func (t *clusterTokens) right(text string) (fsm.AdminRight, bool) {
 	var made fsm.AdminToken
 	known := false
 	t.state.View(func(st *fsm.State) { made, known = st.AdminTokens().Token(shown.Name) })
-	good := trust.MatchesHash(shown.Secret, made.Hash) && known &&
-		(made.Expires == 0 || time.Now().UnixMilli() < made.Expires)
-	return made.Right, good
+	matches := trust.MatchesHash(shown.Secret, made.Hash) && known
+	expired := made.Expires != 0 && time.Now().UnixMilli() >= made.Expires
+	return made.Right, matches && !expired
 }
 
 // any reports whether the cluster has any admin tokens.
@@ -113,9 +113,10 @@ func (t *clusterTokens) any() (yes bool) {
 	return yes
 }
 
-// issued reports whether text counts as a token issued by the cluster: it has that form, and the
-// cluster has issued tokens or this node hasn't caught up. Only the replicated state can validate
-// such a token, so that revoking it works.
+// issued reports whether text has to be treated as a token that the cluster issued. That is so if text has the form of
+// such a token, and either the cluster has ever issued a token or this node hasn't caught up and can't tell. Such a
+// token is valid only if the replicated state says so, even if the node was started with it. Otherwise revoking it
+// would have no effect.
 func (t *clusterTokens) issued(text string) bool {
 	if _, ok := trust.ParseAdminToken(text); !ok {
 		return false

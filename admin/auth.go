@@ -29,9 +29,9 @@ type authenticator struct {
 
 // require rejects requests whose sender lacks the given right.
 //
-// A request with the node's own token, or with one of the cluster's, has that token's right. If
-// neither the node nor the cluster has a token, any client that reaches the address has the right admin,
-// unless another site's web page caused the request.
+// A request with the node's own token, or with a token that the cluster has issued, has that token's right. If neither
+// the node nor the cluster has a token, any client that reaches the address has the admin right, unless a web page of
+// another site caused the request.
 func (a *authenticator) require(right fsm.AdminRight, next http.Handler) http.Handler {
 	open := sameSite(next)
 	if !a.insecure {
@@ -41,20 +41,23 @@ func (a *authenticator) require(right fsm.AdminRight, next http.Handler) http.Ha
 		has, byToken, err := a.rightOf(r)
 		switch {
 		case err != nil:
+			writeAuthError(w, err)
 		case !has.Covers(right):
-			err = a.refusal(right)
+			writeAuthError(w, a.refusal(right))
 		case byToken:
 			next.ServeHTTP(w, withRight(r, has))
-			return
 		default:
 			open.ServeHTTP(w, withRight(r, has))
-			return
 		}
-		if errs.ToAPI(err).Status == http.StatusUnauthorized {
-			w.Header().Set("WWW-Authenticate", `Bearer realm="botnode"`)
-		}
-		writeError(w, err)
 	})
+}
+
+// writeAuthError rejects a request. If the token is missing or invalid, the response says how to send a token.
+func writeAuthError(w http.ResponseWriter, err error) {
+	if errs.ToAPI(err).Status == http.StatusUnauthorized {
+		w.Header().Set("WWW-Authenticate", `Bearer realm="botnode"`)
+	}
+	writeError(w, err)
 }
 
 // refusal is the error for a sender who lacks a route's right.
@@ -128,7 +131,8 @@ func (a *authenticator) rightOf(r *http.Request) (right fsm.AdminRight, byToken 
 	return 0, false, errs.WithHint(errs.ErrUnauthorized, hintToken)
 }
 
-// rightAfterSync looks for a token that may be newer than what this node has applied.
+// rightAfterSync catches up with the cluster and then looks the token up, because the token may have been issued after
+// the last entry that this node has applied.
 func (a *authenticator) rightAfterSync(r *http.Request, token string) (fsm.AdminRight, bool) {
 	ctx, cancel := context.WithTimeout(r.Context(), syncTimeout)
 	defer cancel()
@@ -138,7 +142,8 @@ func (a *authenticator) rightAfterSync(r *http.Request, token string) (fsm.Admin
 	return a.tokens.right(token)
 }
 
-// syncTimeout bounds the wait for catching up, where a request goes on without it.
+// syncTimeout limits the wait for catching up with the cluster, in requests that can also go on without having caught
+// up.
 const syncTimeout = time.Second
 
 const hintToken = "set BOTNODE_ADMIN_TOKEN or BOTNODE_ADMIN_TOKEN_FILE to a token from `botnode admin-token create`, " +
@@ -150,7 +155,8 @@ const hintNodeToken = "the admin token that this node was started with is revoke
 	"use another admin token. " +
 	"If the cluster has no admin tokens left, restart the node without BOTNODE_ADMIN_TOKEN or BOTNODE_ADMIN_TOKEN_FILE"
 
-// sameToken compares digests, so that not even the token's length can be measured.
+// sameToken compares two tokens in constant time. It compares their hashes, so that the time doesn't even reveal a
+// token's length.
 func sameToken(a, b string) bool {
 	x := sha256.Sum256([]byte(a))
 	y := sha256.Sum256([]byte(b))
@@ -164,7 +170,7 @@ func withRight(r *http.Request, right fsm.AdminRight) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), rightKey{}, right))
 }
 
-// needs checks a right that this request requires beyond its route's.
+// needs returns an error unless the sender has a right. It is for requests that require more than their route does.
 func (q *request) needs(right fsm.AdminRight) error {
 	if has, _ := q.Context().Value(rightKey{}).(fsm.AdminRight); !has.Covers(right) {
 		return forbidden(right)

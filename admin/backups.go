@@ -71,14 +71,15 @@ type pacedBody struct {
 }
 
 func (b pacedBody) Read(p []byte) (int, error) {
-	// Only a test's writer lacks deadlines.
+	// The error is ignored, because only a test's writer lacks deadlines.
 	_ = http.NewResponseController(b.q.w).SetReadDeadline(time.Now().Add(streamTimeout))
 	return b.q.rawBody.Read(p)
 }
 
 // Origins looks for the cluster that saved a backup.
 type Origins interface {
-	// FindOrigin returns OriginFound.Addr.
+	// FindOrigin returns the address at which a node of the cluster o answers, or "" if none does or if o is this
+	// cluster.
 	FindOrigin(ctx context.Context, o api.Origin) (addr string)
 }
 

@@ -34,15 +34,15 @@ func (q *request) body(v any) error {
 		}
 	}
 	in := json.NewDecoder(bytes.NewReader(b))
-	in.DisallowUnknownFields() // of nested objects
+	in.DisallowUnknownFields() // also rejects the unknown fields of nested objects
 	if err := in.Decode(v); err != nil {
 		return fmt.Errorf("%w: invalid JSON body: %w", errs.ErrBadRequest, err)
 	}
 	return nil
 }
 
-// onlyParameters rejects a query with other parameters than these and those of every route. A write
-// that ignored ?ttl= or ?if_version= would do something else than was asked.
+// onlyParameters rejects a query that has a parameter other than names, bot and consistency. A write that ignored an
+// unknown parameter, such as ?ttl= or ?if_version=, would not do what the client asked for.
 func (q *request) onlyParameters(names ...string) error {
 	names = append(names, "bot", "consistency")
 	for name := range q.URL.Query() {
@@ -66,10 +66,11 @@ func fieldsOf(v any) []string {
 
 // unknownField returns an error that suggests the known field with the longest common prefix.
 func unknownField(name string, known []string) error {
-	best, most := "", 0
+	best := ""
+	most := 0 // the length of the prefix that best shares with name
 	for _, k := range known {
 		n := 0
-		for n < min(len(k), len(name)) && k[n]|0x20 == name[n]|0x20 {
+		for n < min(len(k), len(name)) && k[n]|0x20 == name[n]|0x20 { // |0x20 ignores the case of letters
 			n++
 		}
 		if n > most {

@@ -20,7 +20,8 @@ type BotTokens interface {
 // botTokenRoutes deal with the bots' Discord tokens.
 type botTokenRoutes struct{ BotTokens }
 
-// botOrRemoved is like bot, but the request may name a removed bot: that needs its token before it comes back.
+// botOrRemoved is like bot, but the request may also name a removed bot, because a removed bot needs its token before
+// it can be added again.
 func (q *request) botOrRemoved() (string, error) {
 	name := q.URL.Query().Get("bot")
 	removed := false

@@ -71,7 +71,7 @@ type page struct {
 	guild   bool              // the guild is cached
 }
 
-// read reads up to limit objects with ids from from on, and below end unless that is 0.
+// read reads up to limit objects whose ids are at least from. If end isn't 0, the ids are also below end.
 func (l guildList) read(from, end discord.Snowflake, limit int) (page, error) {
 	var p page
 	err := l.q.viewBot(l.bot, func(b *fsm.Bot) {
@@ -91,7 +91,8 @@ func (l guildList) read(from, end discord.Snowflake, limit int) (page, error) {
 	return p, err
 }
 
-// skip returns the id that follows n objects from from on, or 0 if the list ends before.
+// skip passes over n objects, beginning at the id from, and returns the id of the next object. It returns 0 if the list
+// ends first.
 func (l guildList) skip(from discord.Snowflake, n int) (discord.Snowflake, error) {
 	for n > 0 && from != 0 {
 		p, err := l.read(from, 0, min(n, l.q.pageSize))
@@ -99,7 +100,7 @@ func (l guildList) skip(from discord.Snowflake, n int) (discord.Snowflake, error
 			return 0, err
 		}
 		from = p.next
-		n = n - len(p.objects)
+		n -= len(p.objects)
 	}
 	return from, nil
 }
@@ -132,8 +133,9 @@ func getGuildList(q *request) error {
 // write responds with an array of limit objects, or of all for 0. The header Botnode-Cursor has the
 // start of the next page.
 //
-// The header goes out first, so the end of a page that takes several reads is looked up in advance,
-// rather than the page held in memory. Objects that are added meanwhile make that page longer.
+// The header is sent before the objects. So for a page that takes several reads, the page's end is looked up in
+// advance, which avoids holding the whole page in memory. Objects that are added meanwhile make the page longer than
+// limit.
 func (l guildList) write(from discord.Snowflake, limit int) error {
 	p, err := l.read(from, 0, min(cmp.Or(limit, l.q.pageSize), l.q.pageSize))
 	if err != nil {

@@ -43,7 +43,7 @@ func listClientKeys(q *request) error {
 	return q.json(out)
 }
 
-// accountRoutes are those that need a bot's account.
+// accountRoutes are the routes that need a bot's account at Discord.
 type accountRoutes struct{ Accounts }
 
 func (a accountRoutes) createClientKey(q *request) error {

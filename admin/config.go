@@ -32,8 +32,8 @@ func getConfig(q *request) error {
 	return q.json(out)
 }
 
-// putConfig replaces a bot's configuration. Its revision comes with the body
-// or in If-Match: without one, two operators could undo each other's changes.
+// putConfig replaces a bot's configuration. The request has to name the revision that it replaces, in the body or in
+// If-Match. Otherwise two operators could undo each other's changes.
 func putConfig(q *request) error {
 	bot, err := q.bot()
 	if err != nil {
@@ -98,7 +98,8 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 		return 0, errs.WithHint(fmt.Errorf("%w: %w", errs.ErrBadRequest, err),
 			"`botnode config show` prints a valid configuration")
 	}
-	if c.CatchUpBytes != 0 || c.CatchUpMS != 0 || c.EventDelayMS != nil { // older rules would ignore them
+	// older rules versions would ignore these keys
+	if c.CatchUpBytes != 0 || c.CatchUpMS != 0 || c.EventDelayMS != nil {
 		if err := q.needsRules(fsm.KindOffer, "catch_up_bytes, catch_up_time and event_delay"); err != nil {
 			return 0, err
 		}
@@ -112,7 +113,8 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 	return res.Version, err
 }
 
-// minCatchUpBytes keeps a forgotten unit from dropping the events that a worker is about to get.
+// minCatchUpBytes is the smallest allowed catch_up_bytes. A smaller value is most likely a size without its unit, and
+// would make the cluster drop events that a worker is about to get.
 const minCatchUpBytes = 64 << 10
 
 const dayMS = 24 * 60 * 60 * 1000
@@ -127,21 +129,22 @@ func CheckConfig(c *fsm.Config) error {
 		}
 	}
 	u, err := url.Parse(c.API)
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
 	switch {
 	case err == nil && u.User != nil:
 		return errors.New("api: the URL must not contain a user name or password")
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
+	case !isHTTP || u.Host == "":
 		return fmt.Errorf("api: %q is not an http or https address", c.API)
 	case c.RetainBytes < 0 || c.IdentifyReserve < 0 || c.RESTPerSecond < 0:
 		return errors.New("retain_bytes, identify_reserve and rest_per_second must not be negative")
-	case c.RetainMS != 0 && c.RetainMS != fsm.RetainOff && (c.RetainMS < dayMS || c.RetainMS > 3650*dayMS):
+	case !validRetainMS(c.RetainMS):
 		return errors.New("retain_ms must be between 86400000 (1 day) and 315360000000 (10 years); " +
 			"use 0 for the default, or -1 for no limit")
 	case c.CatchUpBytes != 0 && c.CatchUpBytes < minCatchUpBytes:
 		return errors.New("catch_up_bytes must be at least 64KiB, or 0 for the default")
 	case c.CatchUpMS != 0 && c.CatchUpMS < time.Second.Milliseconds():
 		return errors.New("catch_up_ms must be at least 1000 (1 second), or 0 for the default")
-	case c.EventDelayMS != nil && (*c.EventDelayMS < 0 || *c.EventDelayMS > fsm.MaxEventDelayMS):
+	case !validEventDelayMS(c.EventDelayMS):
 		return errors.New("event_delay_ms must be between 0 and 1000")
 	case c.MaxAttempts < 1:
 		return errors.New("max_attempts must be at least 1")
@@ -157,6 +160,22 @@ func CheckConfig(c *fsm.Config) error {
 		return fmt.Errorf("placement: %w", err)
 	}
 	return nil
+}
+
+// validRetainMS accepts 0 for the default, fsm.RetainOff, and any time from one day to ten years.
+func validRetainMS(ms int64) bool {
+	if ms == 0 || ms == fsm.RetainOff {
+		return true
+	}
+	return ms >= dayMS && ms <= 3650*dayMS
+}
+
+// validEventDelayMS accepts nil for the default, and any delay up to the maximum.
+func validEventDelayMS(ms *int64) bool {
+	if ms == nil {
+		return true
+	}
+	return *ms >= 0 && *ms <= fsm.MaxEventDelayMS
 }
 
 // checkPresenceFields rejects the fields of a presence that discord.CompletePresence would drop.

@@ -11,16 +11,16 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 )
 
-// deadLetterBatch is how many dead letters are retried or dropped together. Their commands share entries of the log,
-// and the events of the moment wait behind no more than these.
+// deadLetterBatch is how many dead letters are retried or dropped together. The commands of a batch share entries of
+// the Raft log, and new events never wait behind more than one batch.
 const deadLetterBatch = 500
 
 func retryDeadLetters(q *request) error { return q.deadLetters(true) }
 
 func dropDeadLetters(q *request) error { return q.deadLetters(false) }
 
-// deadLetters retries or drops the dead letters that the filter selects now, so one that fails again stays. It goes on
-// if the client disconnects, stops at the first error, and undoes nothing.
+// deadLetters retries or drops the dead letters that the filter selects at the start, so an event that fails again
+// isn't retried twice. It goes on if the client disconnects, stops at the first error, and undoes nothing.
 func (q *request) deadLetters(retry bool) error {
 	if err := q.onlyParameters("group", "handler", "guild"); err != nil { // a misspelt filter would select all
 		return err
@@ -73,7 +73,8 @@ func (q *request) selectLetters(f letterFilter, retry bool) (positions []uint64,
 	return positions, kept, err
 }
 
-// commitLetters proposes cmd for all positions at once, and returns how many had a dead letter.
+// commitLetters proposes cmd for all positions concurrently, and returns how many of the positions still had a dead
+// letter.
 func (q *request) commitLetters(cmd fsm.ResolveDeadLetter, positions []uint64) (done int, err error) {
 	var mu sync.Mutex // guards the results
 	var wg sync.WaitGroup

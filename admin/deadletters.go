@@ -34,7 +34,8 @@ type letterFilter struct {
 
 func (q *request) letterFilter() (f letterFilter, err error) {
 	query := q.URL.Query()
-	f.handler, f.group = query.Get("handler"), query.Get("group")
+	f.handler = query.Get("handler")
+	f.group = query.Get("group")
 	if text := query.Get("guild"); text != "" {
 		if f.guild, err = discord.ParseSnowflake(text); err != nil || f.guild == 0 {
 			return f, fmt.Errorf("%w: invalid guild id %q", errs.ErrBadRequest, text)
@@ -45,13 +46,17 @@ func (q *request) letterFilter() (f letterFilter, err error) {
 }
 
 func (f letterFilter) selects(d *fsm.DeadLetter) bool {
-	return (f.guild == 0 || d.Entry.Guild == f.guild) &&
-		(f.handler == "" || slices.Contains(d.Entry.Handlers, f.handler)) &&
-		(f.group == "" || groupOf(d) == f.group)
+	if f.guild != 0 && d.Entry.Guild != f.guild {
+		return false
+	}
+	if f.handler != "" && !slices.Contains(d.Entry.Handlers, f.handler) {
+		return false
+	}
+	return f.group == "" || groupOf(d) == f.group
 }
 
-// eachDeadLetter passes the selected dead letters from a position on to show, until that returns false. Letters are
-// immutable, so the state is locked only while a page of them is collected.
+// eachDeadLetter calls show for each dead letter that f selects, beginning at the position from, until show returns
+// false. Dead letters are immutable, so the state is locked only while a page of them is collected.
 func (q *request) eachDeadLetter(f letterFilter, from uint64, show func(*fsm.DeadLetter) bool) error {
 	var page []*fsm.DeadLetter
 	for {
@@ -119,8 +124,8 @@ func (q *request) position() (uint64, error) {
 	return pos, nil
 }
 
-// getDeadLetter answers with one dead letter. Its payload may have a message's text and an interaction's token, so it
-// is left out for the right read.
+// getDeadLetter answers with one dead letter. The payload may contain a message's text or an interaction's token, so it
+// is left out for a sender who has only the read right.
 func getDeadLetter(q *request) error {
 	pos, err := q.position()
 	if err != nil {

@@ -18,13 +18,13 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// Limits of what describes a release, in bytes.
+// The longest install or build command, and the longest commit name, of a release, in bytes.
 const (
 	maxShellCommand = 4 << 10
 	maxCommit       = 80
 )
 
-// releaseRoutes change a worker's code, and log who did.
+// releaseRoutes change a worker's code, and log who changed it.
 type releaseRoutes struct {
 	uploader
 	log *zap.Logger
@@ -43,7 +43,8 @@ func listSums(q *request) error {
 	out := api.ReleaseSums{Sums: []string{}, Paths: []string{}}
 	_, err := q.viewCommitted(func(b *fsm.Bot) error {
 		base, _ = b.Base(fsm.ToRelease)
-		out.Replicated, out.Absent = filelist.Paths(b), filelist.Absent(b)
+		out.Replicated = filelist.Paths(b)
+		out.Absent = filelist.Absent(b)
 		return acceptsDeploys(b)
 	})
 	if err != nil {
@@ -118,7 +119,7 @@ func (q *request) releaseInfo() (fsm.ReleaseInfo, error) {
 	return info, err
 }
 
-// rememberCommands takes those that the request doesn't give from the newest release.
+// rememberCommands copies the install and the build command from the newest release, unless the request gives its own.
 func (q *request) rememberCommands(info *fsm.ReleaseInfo, newest *fsm.Release) {
 	if !q.URL.Query().Has("install") {
 		info.Install = newest.Install

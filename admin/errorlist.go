@@ -14,7 +14,7 @@ type ErrorList interface {
 
 type errorRoutes struct{ ErrorList }
 
-// list lists the groups. ?bot= leaves out those of other bots, and ?handler= all but a handler's.
+// list lists the groups of errors. With ?bot= or ?handler=, it lists only the groups of that bot or handler.
 func (r errorRoutes) list(q *request) error {
 	if err := q.onlyParameters("handler"); err != nil {
 		return err
@@ -25,7 +25,9 @@ func (r errorRoutes) list(q *request) error {
 		return q.unknownBot(bot)
 	}
 	groups := slices.DeleteFunc(r.Groups(), func(g api.ErrorGroup) bool {
-		return bot != "" && g.Latest.Bot != bot || handler != "" && g.Latest.Handler != handler
+		ofOtherBot := bot != "" && g.Latest.Bot != bot
+		ofOtherHandler := handler != "" && g.Latest.Handler != handler
+		return ofOtherBot || ofOtherHandler
 	})
 	if !q.seesText() {
 		for i := range groups {

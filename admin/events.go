@@ -93,11 +93,12 @@ func (e *eventStream) catchUp() error {
 
 // begin chooses the start position if the request gave none.
 func (e *eventStream) begin(b *fsm.Bot) {
-	switch {
-	case e.next > 0:
-	case e.follow || b.RetainedFirst() == 0:
+	if e.next > 0 {
+		return
+	}
+	if e.follow || b.RetainedFirst() == 0 {
 		e.next = b.LastPos + 1
-	default:
+	} else {
 		e.next = b.RetainedFirst()
 	}
 }
@@ -154,7 +155,9 @@ func (e *eventStream) step() (bool, error) {
 	}
 	for _, en := range entries {
 		e.next = en.Pos + 1
-		if (e.kind != "" && e.kind != en.Type) || (e.guild != 0 && e.guild != en.Guild) {
+		ofOtherType := e.kind != "" && e.kind != en.Type
+		ofOtherGuild := e.guild != 0 && e.guild != en.Guild
+		if ofOtherType || ofOtherGuild {
 			continue
 		}
 		fmt.Fprintf(&out, "id: %d\ndata: %s\n\n", en.Pos, eventJSON(e.bot, en))
@@ -189,7 +192,7 @@ func (e *eventStream) read(b *fsm.Bot) (entries []*fsm.Entry, gap *api.Gap, more
 			return entries, gap, true
 		}
 		entries = append(entries, en)
-		size = size + len(en.Raw)
+		size += len(en.Raw)
 	}
 	return entries, gap, false
 }

@@ -19,7 +19,7 @@ import (
 
 const hintFilesFlag = "start every node with `--files PATH`, for that file or for a folder above it"
 
-// fileRoutes read and change a worker's replicated files, and log who did.
+// fileRoutes read and change a worker's replicated files, and log who did so.
 type fileRoutes struct {
 	uploader
 	log *zap.Logger
@@ -47,7 +47,8 @@ func listFiles(q *request) error {
 	return q.json(out)
 }
 
-// listFileSums is only for those who may run code beside the files: a short secret can be guessed from its sum.
+// listFileSums lists the files with their checksums. A short secret can be guessed from its checksum, so the route
+// needs the deploy right, whose holder could run code that reads the files anyway.
 func listFileSums(q *request) error {
 	var out api.FileList
 	var set fileset.Set
@@ -111,7 +112,8 @@ func nodesWithFiles(b *fsm.Bot) []fsm.WorkerNode {
 	return slices.DeleteFunc(b.WorkerNodes(), func(n fsm.WorkerNode) bool { return len(n.Paths) == 0 })
 }
 
-// acceptPuts needs the consent of each node that may write the files out, since a file may be code.
+// acceptPuts returns an error unless every node that may write the files to its disk has --accept-deploys. A put needs
+// the same consent as a deploy, because a file may be code.
 func acceptPuts(nodes []fsm.WorkerNode) error {
 	if len(nodes) == 0 {
 		return errs.WithHint(fmt.Errorf("%w: no node replicates files", errs.ErrRefused), hintFilesFlag)
@@ -125,7 +127,8 @@ func acceptPuts(nodes []fsm.WorkerNode) error {
 	return nil
 }
 
-// checkPut refuses what one of the nodes wouldn't write out.
+// checkPut refuses a put with a file that any of the nodes wouldn't write to its disk: a link, or a file outside the
+// node's --files.
 func checkPut(set fileset.Set, nodes []fsm.WorkerNode) error {
 	for f := range set.All() {
 		if f.Kind == fileset.Link {

@@ -41,7 +41,7 @@ func (r reportRoutes) forget(q *request) error {
 	defer context.AfterFunc(q.shutdown, cancel)()
 	var out api.Forgotten
 	var nodes []api.Node
-	_ = pause.Poll(ctx, forgetPoll, func() bool { // the answer names the nodes that aren't done
+	_ = pause.Poll(ctx, forgetPoll, func() bool { // after a timeout, the response names the unfinished nodes
 		st, err := r.Status(ctx)
 		if err != nil {
 			return false

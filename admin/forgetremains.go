@@ -11,8 +11,9 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// pendingOf counts a subject's pending events, by bot. One that is finished while the nodes erase is gone from the
-// state afterwards, but may be in their new snapshots, and in a new story.
+// pendingOf counts, by bot, the events of a user or guild that handlers haven't finished yet. They are counted before
+// the erasure begins. An event that is finished during the erasure is gone from the state afterwards, but may still be
+// in the nodes' new snapshots and in their records for `botnode why`.
 func (q *request) pendingOf(subject fsm.Subject) map[string]int {
 	pending := make(map[string]int)
 	for _, bot := range q.botNames() {
@@ -34,7 +35,7 @@ func (q *request) membersOf(user discord.Snowflake) (n int) {
 	return n
 }
 
-// stoodDown lists the folders of the clusters that nodes have given up.
+// stoodDown lists the folders in which nodes keep the state of clusters that have stood down (see api.StoodDown).
 func stoodDown(nodes []api.Node) (out []api.Remainder) {
 	for _, node := range nodes {
 		if node.StoodDown == nil {
@@ -52,7 +53,8 @@ func stoodDown(nodes []api.Node) (out []api.Remainder) {
 	return out
 }
 
-// remains lists what an erasure has left of a subject. pending is pendingOf at its beginning.
+// remains lists the data about a user or guild that an erasure has left. pending is the result of pendingOf from before
+// the erasure, and down names the nodes that are down.
 func (q *request) remains(subject fsm.Subject, pending map[string]int, down []string) (out []api.Remainder) {
 	for _, bot := range q.botNames() {
 		out = append(out, q.remainsIn(bot, subject, pending[bot])...)
@@ -82,18 +84,21 @@ func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out [
 	var present bool
 	until := "kept until the user leaves"
 	_, err := q.state.Bot(bot, func(b *fsm.Bot) {
-		held, keys = b.Holdings(), b.KeyCount()+b.TimerCount()
+		held = b.Holdings()
+		keys = b.KeyCount() + b.TimerCount()
 		files = b.Files.Set.Files()
 		for guild := range b.Cache().UserGuilds(subject.User) {
 			guilds++
-			if !b.HearsOfMembers(guild) { // the user has acted since, or older rules hold
+			// The bot won't hear when the user leaves this guild. The member is still cached because the user has
+			// acted since the erasure, or because an older rules version is in force.
+			if !b.HearsOfMembers(guild) {
 				until = "kept until `botnode forget` is run again"
 			}
 		}
 		_, present = b.Cache().Home(subject.Guild)
 	})
 	if err != nil {
-		return nil // it was removed meanwhile
+		return nil // the bot was removed meanwhile
 	}
 	add := func(kind string, count int, format string, args ...any) {
 		if count > 0 {

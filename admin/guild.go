@@ -18,7 +18,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Timers have no index by guild, so only the bot's next maxTimersRead are looked at.
+// Timers have no index by guild. So only the bot's earliest maxTimersRead timers are searched, and at most
+// maxGuildTimers of a guild's timers are listed.
 const (
 	maxTimersRead  = 100_000
 	maxGuildTimers = 20
@@ -47,7 +48,8 @@ func describeGuild(q *request) error {
 	out := api.Guild{ID: id.String(), Lacks: []string{}, Channels: []api.ChannelLacks{}, Timers: []api.Timer{}}
 	var c *cache.Cache
 	err = q.view(func(b *fsm.Bot) {
-		out.Bot, c = b.Name, b.Cache().Freeze()
+		out.Bot = b.Name
+		c = b.Cache().Freeze()
 		out.Shard = int(uint64(id) >> 22 % uint64(max(b.Layout, 1)))
 	})
 	if err != nil {

@@ -142,7 +142,8 @@ func (q *request) writeKV(change fsm.KVChange) error {
 		return err
 	}
 	if version != nil {
-		cmd.Conditional, cmd.IfVersion = true, *version
+		cmd.Conditional = true
+		cmd.IfVersion = *version
 	}
 	now, err := q.state.WriteKV(q.Context(), cmd)
 	if err != nil {

@@ -18,7 +18,8 @@ import (
 // neither the page nor a reader of the browser's files learns it. Each request is checked against
 // the token itself, so revoking the token takes effect at once.
 
-// How long a login lasts, and how long a page may take to go to another node.
+// loginTTL is how long a login lasts. passTTL is how long a pass is valid: the ticket with which the console logs in at
+// another node when its own node has died.
 const (
 	loginTTL = 7 * 24 * time.Hour
 	passTTL  = 2 * time.Minute
@@ -50,7 +51,8 @@ type logins struct {
 	secret trust.Secret // encrypts where there is no sealer
 }
 
-// seal encrypts a token. own allows falling back to this node's private key.
+// seal encrypts a token with the key that all nodes share. If there is no such key, seal uses this node's private key
+// when own is set, and returns "" otherwise.
 func (l *logins) seal(purpose, token string, life time.Duration, own bool) string {
 	plain, _ := json.Marshal(login{token, time.Now().Add(life).Unix()}) // plain fields
 	if l.sealer != nil {
@@ -87,7 +89,8 @@ func (l *logins) unseal(purpose, text string) string {
 	return in.Token
 }
 
-// cookieName differs for the nodes of one machine: browsers don't tell ports apart.
+// cookieName returns the name of the login cookie. The name includes the port, because a browser shares cookies between
+// the ports of a machine, and a machine may run several nodes.
 func cookieName(r *http.Request) string {
 	_, port, _ := net.SplitHostPort(r.Host)
 	return "botnode_" + port
@@ -120,7 +123,8 @@ func (l *logins) get(q *request) error {
 	right, _ := q.Context().Value(rightKey{}).(fsm.AdminRight)
 	out := api.Session{Right: right.String()}
 	if token := tokenOf(q.Request); token != "" {
-		out.Token, out.Pass = true, l.seal(inPass, token, passTTL, false)
+		out.Token = true
+		out.Pass = l.seal(inPass, token, passTTL, false)
 	}
 	return q.json(out)
 }

@@ -24,7 +24,7 @@ type overviews struct {
 	lock    chan struct{} // lock for the fields below; holds a token while free
 	at      time.Time
 	latest  api.Overview
-	encoded map[bool]encodedOverview // latest, with its texts and without
+	encoded map[bool]encodedOverview // latest in encoded form; the key says whether texts are included
 }
 
 type encodedOverview struct{ plain, gzipped []byte }
@@ -72,7 +72,8 @@ func (o *overviews) get(ctx context.Context, withText bool) (plain, gzipped []by
 
 func encodeOverview(v api.Overview, withText bool) encodedOverview {
 	if !withText {
-		v.Status, v.Timeline = statusWithoutOutput(v.Status), timelineWithoutText(v.Timeline)
+		v.Status = statusWithoutOutput(v.Status)
+		v.Timeline = timelineWithoutText(v.Timeline)
 	}
 	plain := wire.EncodeJSON(v)
 	return encodedOverview{plain, compressed(plain)}

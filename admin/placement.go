@@ -53,6 +53,8 @@ func (r placementRoutes) takeover(q *request) error {
 	return q.done(r.Takeover(ctx, bot, to))
 }
 
+// target returns the node that the request's body names, or "". required is set by the routes that move shards: their
+// body has to name a node, or else ask to unpin the shards.
 func (q *request) target(required bool) (string, error) {
 	var t wire.Target
 	if err := q.body(&t); err != nil {
@@ -61,7 +63,8 @@ func (q *request) target(required bool) (string, error) {
 	if t.To == "" && required && !t.Release {
 		return "", fmt.Errorf(`%w: the body must name a node: {"to":"ID"}`, errs.ErrBadRequest)
 	}
-	if t.Release && (t.To != "" || !required) {
+	mayUnpin := required && t.To == ""
+	if t.Release && !mayUnpin {
 		return "", fmt.Errorf(
 			"%w: \"release\" (unpin) is valid only when moving a shard, and can't be combined with \"to\"",
 			errs.ErrBadRequest)

@@ -13,13 +13,18 @@ func listReleases(q *request) error {
 	if err != nil {
 		return err
 	}
-	// An install may print a secret that its node doesn't recognise.
+	// Only a trusted sender sees the output of installs, because an install may print a secret that its node doesn't
+	// recognise and so can't hide.
 	trusted := q.needs(fsm.AdminDeploy) == nil || q.needs(fsm.AdminAll) == nil
 	out := api.ReleaseList{Releases: []api.Release{}}
 	_, err = q.viewFiles(func(b *fsm.Bot) error {
 		rs := &b.Releases
-		out.Revision, out.Current, out.Next, out.Worker = rs.Rev, rs.Current, rs.Next, serving(b)
-		out.Previous, out.OwnCode = rs.Previous, b.HasOwnCode()
+		out.Revision = rs.Rev
+		out.Current = rs.Current
+		out.Next = rs.Next
+		out.Previous = rs.Previous
+		out.Worker = serving(b)
+		out.OwnCode = b.HasOwnCode()
 		for _, r := range rs.List() {
 			out.Releases = append(out.Releases, describeRelease(&r))
 		}
@@ -68,8 +73,11 @@ func describeRelease(r *fsm.Release) api.Release {
 func describeInstall(rs *fsm.Releases, n *fsm.WorkerNode, release uint64, trusted bool) api.NodeInstall {
 	in := n.Installs[release]
 	out := api.NodeInstall{Node: n.Node.ID, State: in.State.String(), Why: in.Why}
-	if in.State == fsm.InstallRunning && release != rs.Current && release != rs.Next && release != rs.Previous {
-		out.State, out.Why = "cancelled", "" // the node ends it without a report
+	stillNeeded := release == rs.Current || release == rs.Next || release == rs.Previous
+	if in.State == fsm.InstallRunning && !stillNeeded {
+		// The node ends such an install without reporting it.
+		out.State = "cancelled"
+		out.Why = ""
 	}
 	if !n.AcceptsDeploys {
 		out.State = "skipped"

@@ -49,13 +49,13 @@ func (s *Server) serve(f func(*request) error) http.Handler {
 		if err == nil {
 			err = f(q)
 		}
-		switch {
-		case err == nil:
-		case q.headerSent:
-			panic(http.ErrAbortHandler) // the only way to tell the client that its answer is cut off
-		default:
-			writeError(w, err)
+		if err == nil {
+			return
 		}
+		if q.headerSent {
+			panic(http.ErrAbortHandler) // the only way to tell the client that its answer is cut off
+		}
+		writeError(w, err)
 	})
 }
 
@@ -65,7 +65,9 @@ func (q *request) sync() error {
 	case "", "local":
 		return nil
 	case "linearizable":
-		if q.commitEvents != nil && strings.Contains(q.Pattern, "/cache/") { // only the caches follow events directly
+		// Events wait briefly before they are committed. Only the caches change with each event, so only a read of the
+		// caches has to commit the waiting events first.
+		if q.commitEvents != nil && strings.Contains(q.Pattern, "/cache/") {
 			q.commitEvents(q.Context())
 		}
 		return q.state.Sync(q.Context())

@@ -24,7 +24,8 @@ const (
 	searchTime = time.Second
 )
 
-// searched are the kinds of objects that a search finds. A name that begins with a kind's mark finds no other kind.
+// searched lists the kinds of objects that a search finds. A search text that begins with a kind's mark, # or @, finds
+// only that kind.
 var searched = []searchedKind{
 	{cache.Guilds, "guild", "", []string{"name"}},
 	{cache.Channels, "channel", "#", []string{"name"}},
@@ -35,10 +36,11 @@ var searched = []searchedKind{
 type searchedKind struct {
 	kind       cache.Kind
 	name, mark string
-	fields     []string // those with its names, the shown one first
+	fields     []string // the JSON fields with the object's names; the first is shown
 }
 
-// inGuild reports whether the kind is stored by guild and id. The others have their id as the group.
+// inGuild reports whether the cache stores objects of this kind under their guild and their id. It stores an object of
+// any other kind under its own id alone.
 func (k searchedKind) inGuild() bool { return k.kind == cache.Channels || k.kind == cache.Threads }
 
 // searchCache finds guilds, channels and users. ?q= is part of a name, or ids with commas between them.
@@ -60,8 +62,11 @@ func searchCache(q *request) error {
 		return err
 	}
 	out := api.Found{Matches: findIDs(c, ids)}
-	// A short number may be a name. An id that isn't cached is not worth a walk through millions of users.
-	if ids == nil || len(ids) == 1 && len(out.Matches) == 0 && len(text) < minIDDigits {
+	// A short number that matches no id may be part of a name. A number as long as an id isn't searched as a name,
+	// because that could mean a walk through millions of users.
+	shortNumber := len(ids) == 1 && len(text) < minIDDigits
+	mayBeName := shortNumber && len(out.Matches) == 0
+	if ids == nil || mayBeName {
 		out = findName(q.Context(), c, strings.ToLower(text))
 	}
 	return q.json(out)
@@ -124,7 +129,8 @@ func (k searchedKind) find(ctx context.Context, c *cache.Cache, text string) (ma
 	seen := 0
 	for ref, raw := range c.All(k.kind, cache.Ref{}) {
 		seen++
-		if len(exact) == maxMatches || seen%cachePage == 0 && ctx.Err() != nil {
+		outOfTime := seen%cachePage == 0 && ctx.Err() != nil
+		if len(exact) == maxMatches || outOfTime {
 			partial = true
 			break
 		}
@@ -139,7 +145,7 @@ func (k searchedKind) find(ctx context.Context, c *cache.Cache, text string) (ma
 	return matches[:min(len(matches), maxMatches)], partial || len(matches) > maxMatches
 }
 
-// named reports whether one of an object's names has text in it, and whether it is that text.
+// named reports whether any of an object's names contains text (has), and whether any of them equals text (is).
 func (k searchedKind) named(raw []byte, text string) (has, is bool) {
 	left := len(k.fields)
 	_ = jsonscan.Fields(raw, func(key, value []byte) bool { // the cache holds valid objects
@@ -168,7 +174,7 @@ func (k searchedKind) match(c *cache.Cache, ref cache.Ref, raw []byte) api.Match
 // textOf returns a field of an object, or "" unless it is a string.
 func textOf(raw []byte, field string) string { return jsonscan.String(jsonscan.Get(raw, field)) }
 
-// idText returns "" for no id.
+// idText formats an id, and returns "" for the id 0.
 func idText(id discord.Snowflake) string {
 	if id == 0 {
 		return ""

@@ -185,8 +185,8 @@ func (s *Server) Start() {
 	}()
 }
 
-// Stop ends streams, lets requests finish until ctx ends, and then cuts them
-// off, which is no error: they had their time. It is idempotent.
+// Stop ends streams, and lets other requests finish until ctx ends. It then cuts off the remaining requests, which
+// doesn't count as an error. Stop is idempotent.
 func (s *Server) Stop(ctx context.Context) error {
 	var err error
 	s.stop.Do(func() {

@@ -95,7 +95,7 @@ func (r sessionRoutes) connect(q *request) error {
 	if err := checkConnect(&body, bot, index); err != nil {
 		return err
 	}
-	if body.Resume != nil { // Resume names the address that the bot's token is sent to
+	if body.Resume != nil { // the bot's token is sent to the address in Resume
 		if err := q.needs(fsm.AdminAll); err != nil {
 			return err
 		}
@@ -132,6 +132,8 @@ func checkConnect(c *api.ConnectRequest, bot string, index int) error {
 		return nil
 	}
 	r := c.Resume
+	totalInRange := r.Total >= 1 && r.Total <= fsm.MaxShards
+	totalDiffers := c.Of != 0 && c.Of != r.Total
 	switch {
 	case r.Schema != 1:
 		return errs.WithHint(fmt.Errorf("%w: the resume data has unsupported schema version %d",
@@ -146,7 +148,7 @@ func checkConnect(c *api.ConnectRequest, bot string, index int) error {
 			"give the bot the same name in both clusters: the name is part of each event's id")
 	case r.Shard != index:
 		return fmt.Errorf("%w: the resume data is for shard %d, not %d", errs.ErrRefused, r.Shard, index)
-	case r.Total < 1 || r.Total > fsm.MaxShards || c.Of != 0 && c.Of != r.Total:
+	case !totalInRange || totalDiffers:
 		return fmt.Errorf("%w: the session was started with a shard count of %d, not %d",
 			errs.ErrRefused, r.Total, c.Of)
 	case len(r.User) > 0 && jsonscan.ID(jsonscan.Get(r.User, "id")) == 0:

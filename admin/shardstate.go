@@ -44,16 +44,17 @@ func exportState(q *request) error {
 	err = q.viewBot(bot, func(b *fsm.Bot) {
 		c := b.Cache()
 		sh, ok := b.Shard(fsm.ShardKey{Layout: b.Layout, Index: uint32(index)})
-		switch {
-		case !ok:
-		case !sh.Parked:
+		if !ok {
+			return
+		}
+		if !sh.Parked {
 			problem = errs.WithHint(
 				fmt.Errorf("%w: can't export shard %d while it is connected", errs.ErrRefused, index),
 				fmt.Sprintf("run `botnode shard disconnect %d` first", index))
-		default:
-			problem = nil
-			guilds = slices.Collect(c.ShardGuilds(index, int(b.Layout)))
+			return
 		}
+		problem = nil
+		guilds = slices.Collect(c.ShardGuilds(index, int(b.Layout)))
 	})
 	if err = errors.Join(err, problem); err != nil {
 		return err

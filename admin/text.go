@@ -11,10 +11,12 @@ import (
 	"github.com/botnode/botnode/internal/errpattern"
 )
 
-// seesText reports whether the caller may read events. An error may quote one, and so may a worker's output.
+// seesText reports whether the sender may read events. The same right is needed to read errors and a worker's output,
+// because they may quote an event.
 func (q *request) seesText() bool { return q.needs(fsm.AdminOperate) == nil }
 
-// seesOutput is seesText for a worker's last lines. Whoever deploys needs them, and could read the events anyway.
+// seesOutput reports whether the sender may read the last lines that a worker has printed. Beyond seesText, the deploy
+// right is enough: whoever deploys needs those lines, and could deploy code that reads the events anyway.
 func (q *request) seesOutput() bool { return q.seesText() || q.needs(fsm.AdminDeploy) == nil }
 
 // errorText returns a handler's error as the caller may see it.
@@ -29,7 +31,8 @@ func hideOutput(why *string) { *why = errpattern.WithoutOutput(*why, api.HiddenT
 
 // statusWithoutOutput returns a copy of a status without the last lines of its workers.
 func statusWithoutOutput(st api.Status) api.Status {
-	st.Problems, st.Bots = slices.Clone(st.Problems), slices.Clone(st.Bots)
+	st.Problems = slices.Clone(st.Problems)
+	st.Bots = slices.Clone(st.Bots)
 	for i := range st.Problems {
 		hideOutput(&st.Problems[i].Message)
 	}
@@ -39,7 +42,8 @@ func statusWithoutOutput(st api.Status) api.Status {
 		}
 		w := *b.Worker
 		hideOutput(&w.Why)
-		w.Release, w.RolledBack = releaseWithoutOutput(w.Release), releaseWithoutOutput(w.RolledBack)
+		w.Release = releaseWithoutOutput(w.Release)
+		w.RolledBack = releaseWithoutOutput(w.RolledBack)
 		st.Bots[i].Worker = &w
 	}
 	return st
@@ -54,7 +58,8 @@ func releaseWithoutOutput(r *api.WorkerRelease) *api.WorkerRelease {
 	return &out
 }
 
-// timelineWithoutText returns a copy without errors and stacks. Nothing tells which of them quote a message.
+// timelineWithoutText returns a copy of a timeline without any errors and stacks. All of them are removed, because
+// there is no way to tell which of them quote a user's message.
 func timelineWithoutText(list []api.Happening) []api.Happening {
 	list = slices.Clone(list)
 	for i := range list {
@@ -70,7 +75,8 @@ func hideError(h *api.Happening) {
 	}
 }
 
-// visibleItem returns an item of the store as the caller may see it: the timeline is kept there, too.
+// visibleItem returns an item of the store as the sender may see it. The cluster's timeline is kept in the store too,
+// so its errors have to be hidden here as well.
 func (q *request) visibleItem(key string, it fsm.KVItem) api.KVItem {
 	if strings.HasPrefix(key, fsm.TimelinePrefix) && !q.seesText() {
 		var h api.Happening

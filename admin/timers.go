@@ -18,9 +18,10 @@ import (
 
 func timerOf(bot string, t fsm.Timer) api.Timer {
 	out := api.Timer{Bot: bot, Function: t.Function, Key: t.ID, DueMS: t.Due, Value: t.Value()}
-	out.Guild, out.Channel = idText(t.Guild()), idText(t.Channel())
+	out.Guild = idText(t.Guild())
+	out.Channel = idText(t.Channel())
 	if out.Value == nil {
-		out.Value = t.Body // written by hand
+		out.Value = t.Body // the timer's key was written by hand, in another format
 	}
 	if !json.Valid(out.Value) {
 		out.Value, _ = json.Marshal(string(out.Value)) // a string always marshals
@@ -88,7 +89,8 @@ type timerPage struct {
 func (q *request) readTimers(function string, from fsm.Timer, limit int) (p timerPage, err error) {
 	size := 0
 	err = q.view(func(b *fsm.Bot) {
-		p.bot, p.total = b.Name, b.TimerCount()
+		p.bot = b.Name
+		p.total = b.TimerCount()
 		if function != "" {
 			p.total = b.TimersOf(function)
 		}
@@ -98,7 +100,7 @@ func (q *request) readTimers(function string, from fsm.Timer, limit int) (p time
 				return
 			}
 			p.timers = append(p.timers, t)
-			size = size + len(t.Body)
+			size += len(t.Body)
 		}
 	})
 	return p, err
@@ -149,8 +151,8 @@ func getTimer(q *request) error {
 	return q.json(timerOf(bot, t))
 }
 
-// runTimer fires a timer now by resetting its due time to now. The timer then fires with that
-// command, or not again if it has already fired.
+// runTimer fires a timer by setting its due time to now. The timer fires when that change is applied. If the timer has
+// fired in the meantime, it doesn't fire again.
 func runTimer(q *request) error {
 	return q.changeTimer(func(st *fsm.State, bot string, t fsm.Timer) (ch fsm.KVChange, err error) {
 		if !st.HasFunction(st.Bot(bot), t.Function) {

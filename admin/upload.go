@@ -18,13 +18,15 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// A part whose outcome is unknown is proposed so often. Then the client had better try another node.
+// An upload is proposed to the cluster in parts. A part whose outcome is unknown is proposed up to partTries times,
+// partPause apart. After that the request fails, so that the client can try another node.
 const (
 	partTries = 3
 	partPause = 100 * time.Millisecond
 )
 
-// uploader brings archives into the replicated state. It takes one at a time, which bounds the node's memory.
+// uploader stores uploaded archives, of a release or of a worker's files, in the replicated state. It handles one
+// archive at a time, which bounds the node's memory.
 type uploader struct {
 	self fsm.NodeRef
 	turn chan struct{}
@@ -32,17 +34,18 @@ type uploader struct {
 
 func newUploader(self fsm.NodeRef) uploader { return uploader{self, make(chan struct{}, 1)} }
 
-// upload says what is to become of a request's archive.
+// upload describes what to do with the archive in a request's body.
 type upload struct {
 	cmd      fsm.WriteFiles
 	maxBytes int64
-	// admit sees the bot before the body is read, and may complete the command. It returns the number of an upload
-	// with the same id, if it knows one.
+	// admit is called before the body is read. It may refuse the upload, or fill in more fields of the command. If the
+	// bot already has an upload with the same id, admit returns that upload's number, and otherwise 0.
 	admit func(*fsm.Bot, *fsm.WriteFiles) (uint64, error)
 	check func(fileset.Set) error
 }
 
-// store returns the number of the release, or of the put.
+// store reads the request's archive, checks it, and commits it. It returns the number of the new release, or of the
+// put.
 func (u uploader) store(q *request, up upload) (number uint64, err error) {
 	cmd := &up.cmd
 	cmd.Sender = u.self
@@ -67,7 +70,9 @@ func (u uploader) store(q *request, up upload) (number uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if number != 0 { // a client that is still sending might miss the answer
+	if number != 0 {
+		// The request is a repeat. Its body is read all the same, because a client that is still sending might miss the
+		// answer.
 		_, _ = io.CopyN(io.Discard, pacedBody{q}, 2*up.maxBytes)
 		return number, nil
 	}
@@ -81,7 +86,7 @@ func (u uploader) store(q *request, up upload) (number uint64, err error) {
 	return q.writeFiles(cmd, base, set)
 }
 
-// archive reads the body.
+// archive reads the archive in the request's body. Contents that the archive leaves out are taken from base.
 func (q *request) archive(base fileset.Set, maxBytes int64) (fileset.Set, error) {
 	set, err := filetar.Read(pacedBody{q}, base, maxBytes)
 	switch {
@@ -97,7 +102,8 @@ func (q *request) archive(base fileset.Set, maxBytes int64) (fileset.Set, error)
 	return set, nil
 }
 
-// writeFiles goes on without the client, since half an upload would stay in every node's memory.
+// writeFiles commits set in parts, and returns the upload's number. It goes on even if the client disconnects, because
+// half an upload would stay in every node's memory.
 func (q *request) writeFiles(cmd *fsm.WriteFiles, base, set fileset.Set) (uint64, error) {
 	for part := range cmd.Parts(base, set) {
 		res, err := q.state.Command(q.shutdown, part)
@@ -106,7 +112,7 @@ func (q *request) writeFiles(cmd *fsm.WriteFiles, base, set fileset.Set) (uint64
 				break
 			}
 			again, failed := q.state.Command(q.shutdown, part)
-			if !errors.Is(failed, errs.ErrNoQuorum) { // which says nothing of the first attempt
+			if !errors.Is(failed, errs.ErrNoQuorum) { // after ErrNoQuorum, the first outcome is still unknown
 				res = again
 				err = failed
 			}
@@ -118,7 +124,7 @@ func (q *request) writeFiles(cmd *fsm.WriteFiles, base, set fileset.Set) (uint64
 	return 0, fmt.Errorf("%w: another upload has used this id; choose a new one", errs.ErrConflict)
 }
 
-// viewCommitted is viewFiles after all that is committed.
+// viewCommitted catches up with everything that is committed, and then calls viewFiles.
 func (q *request) viewCommitted(f func(*fsm.Bot) error) (bot string, err error) {
 	if !q.state.Member() {
 		return "", errs.ErrNotInCluster
@@ -129,7 +135,8 @@ func (q *request) viewCommitted(f func(*fsm.Bot) error) (bot string, err error) 
 	return q.viewFiles(f)
 }
 
-// viewRecent is viewCommitted if there is a quorum. Without one, the files may be needed the most.
+// viewRecent is like viewCommitted, but without a quorum it shows what this node has. The loss of the quorum is when an
+// operator may need the files most.
 func (q *request) viewRecent(f func(*fsm.Bot) error) (bot string, err error) {
 	ctx, cancel := context.WithTimeout(q.Context(), syncTimeout)
 	defer cancel()
@@ -137,7 +144,8 @@ func (q *request) viewRecent(f func(*fsm.Bot) error) (bot string, err error) {
 	return q.viewFiles(f)
 }
 
-// viewFiles shows the request's bot, if the rules in force have files and releases.
+// viewFiles calls f with the request's bot. It fails if the rules version in force is too old for replicated files and
+// releases.
 func (q *request) viewFiles(f func(*fsm.Bot) error) (bot string, err error) {
 	if bot, err = q.bot(); err != nil {
 		return "", err

@@ -27,7 +27,8 @@ func (q *request) noWorker(bot string) error {
 	return errs.WithHint(fmt.Errorf("%w: bot %s has no worker", errs.ErrNotFound, bot), hintNoWorker)
 }
 
-// needsRules refuses what needs a kind of command that the rules in force lack. what is a plural.
+// needsRules returns an error if the rules version in force doesn't allow commands of this kind. what names the feature
+// in the error, in the plural, such as "workers".
 func (q *request) needsRules(kind fsm.Kind, what string) (err error) {
 	q.state.View(func(s *fsm.State) {
 		if !s.Allows(kind) {
@@ -78,17 +79,17 @@ func (q *request) currentWorker(ctx context.Context) (ref fsm.ConsumerRef, c fsm
 	return ref, c, err
 }
 
-// workerRoutes change a worker, and log that they did.
+// workerRoutes change a worker, and log each change.
 type workerRoutes struct{ log *zap.Logger }
 
 // quietWait returns how long a restart or a deploy may wait for a quiet moment. ms is nil if the request doesn't say.
 func (q *request) quietWait(ms *int64) (limit fsm.WaitLimit, err error) {
-	if ms != nil && (*ms < 0 || *ms > api.MaxQuietWait.Milliseconds()) {
-		return 0, fmt.Errorf("%w: wait_ms must be between 0 and %d (24 hours)",
-			errs.ErrBadRequest, api.MaxQuietWait.Milliseconds())
-	}
 	limit = fsm.DefaultWait
 	if ms != nil {
+		if *ms < 0 || *ms > api.MaxQuietWait.Milliseconds() {
+			return 0, fmt.Errorf("%w: wait_ms must be between 0 and %d (24 hours)",
+				errs.ErrBadRequest, api.MaxQuietWait.Milliseconds())
+		}
 		limit = fsm.WaitLimit(*ms)
 	}
 	q.state.View(func(s *fsm.State) {

@@ -41,7 +41,8 @@ type Session struct {
 	Right string `json:"right"` // read, operator, admin or deploy
 	// Token is set if the sender presented a token or is logged in with one.
 	Token bool `json:"token"`
-	// Pass logs the sender in at another node within the next two minutes. It is "" if the nodes share no key.
+	// Pass is a ticket with which the sender can log in at another node within the next two minutes. It is "" if the
+	// nodes share no key.
 	Pass string `json:"pass,omitempty"`
 }
 

@@ -20,9 +20,9 @@ type RestoreOptions struct {
 	ClusterID string
 	// KeepSessions makes the shards resume the sessions in the backup.
 	KeepSessions bool
-	// Hold says whether the restored bots are held until ReleaseBots. If it is nil, they are held when
-	// the backup is of another Discord address or another bot, or the node has --hold-bots. A cluster
-	// that is held stays so.
+	// Hold says whether the restored bots are put on hold, so that they don't run until ReleaseBots is called. If Hold
+	// is nil, the bots are put on hold when the backup was made with another Discord address or another bot, or when
+	// the node has --hold-bots. A cluster that is already on hold stays on hold.
 	Hold *bool
 }
 

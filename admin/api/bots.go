@@ -18,7 +18,7 @@ func (c *Client) AddBot(ctx context.Context, name string) error {
 	return c.command(ctx, http.MethodPost, "/bots", wire.AddBotRequest{Name: name})
 }
 
-// RemoveBot removes a bot with all its data. Only a backup brings that back.
+// RemoveBot removes a bot with all its data. Only restoring a backup brings the data back.
 func (c *Client) RemoveBot(ctx context.Context, name string) error {
 	return c.command(ctx, http.MethodDelete, "/bots/"+wire.Segment(name), nil)
 }
@@ -47,15 +47,15 @@ func (c *Client) Configure(ctx context.Context, rev uint64, config json.RawMessa
 	return out.Revision, err
 }
 
-// BotToken says whether the cluster has a bot's Discord token. Nothing shows the
-// token itself.
+// BotToken says whether the cluster has a bot's Discord token. No route returns the token itself.
 type BotToken struct {
 	Bot    string `json:"bot"`
 	Sealed bool   `json:"sealed"` // the replicated state has it, encrypted
 	// Revision counts the tokens that have been set so far.
 	Revision uint64 `json:"revision"`
 	Epoch    uint64 `json:"epoch"` // epoch of the cluster secret that encrypts the token
-	// Uses says which token the answering node uses: sealed, own or none; damaged if it can't decrypt the sealed one.
+	// Uses says which token the answering node uses: "sealed" (the cluster's), "own" (from the node's settings) or
+	// "none". It is "damaged" if the node can't decrypt the cluster's token.
 	Uses string `json:"uses"`
 	// Differs is set if the node has its own token, and that differs from the sealed one.
 	Differs bool `json:"differs,omitempty"`
@@ -82,7 +82,8 @@ type Released struct {
 	Was string `json:"was"`
 }
 
-// ReleaseBots lets the bots of a held cluster connect to Discord, and run their handlers and timers.
+// ReleaseBots lets the bots of a cluster that is on hold connect to Discord, and run their handlers and timers. It is
+// what `botnode unhold` calls, and has nothing to do with the releases of a worker's code.
 func (c *Client) ReleaseBots(ctx context.Context) (out Released, err error) {
 	return out, c.post(ctx, "/release", struct{}{}, &out)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/admin/internal/wire"
 )
 
-// CacheStats is one kind of cached object.
+// CacheStats describes the cache for one kind of object, such as a bot's members.
 type CacheStats struct {
 	Bot     string `json:"bot"`
 	Kind    string `json:"kind"`
@@ -32,7 +32,7 @@ type Match struct {
 	Kind string `json:"kind"` // guild, channel or user
 	ID   string `json:"id"`
 	Name string `json:"name"`
-	// Guild and GuildName are those of a channel.
+	// Guild and GuildName name the guild of a channel.
 	Guild     string `json:"guild_id,omitempty"`
 	GuildName string `json:"guild_name,omitempty"`
 }
@@ -45,13 +45,13 @@ type Guild struct {
 	Members     int64  `json:"members"`
 	Unavailable bool   `json:"unavailable,omitempty"` // Discord can't serve it now
 	Shard       int    `json:"shard"`                 // the ID of a Shard of the status
-	// Lacks names the permissions for answering that the bot's roles don't give, and Channels lists the channels in
-	// which it lacks any. If the cache can't tell, Unknown says why.
+	// Lacks names the permissions that the bot needs for answering, but that its roles don't give it. Channels lists
+	// the channels in which the bot lacks any such permission. If the cache can't tell, Unknown says why.
 	Lacks    []string       `json:"lacks"`
 	Channels []ChannelLacks `json:"channels"`
 	Unknown  string         `json:"unknown,omitempty"`
-	// Timers are the guild's next timers, and TimerCount counts all of them. TimersPartial is set if the bot has so
-	// many that only the earliest were looked at.
+	// Timers are the guild's next timers, and TimerCount counts all of the guild's timers. TimersPartial is set if the
+	// bot has so many timers that only the earliest were searched.
 	Timers        []Timer `json:"timers"`
 	TimerCount    int     `json:"timer_count"`
 	TimersPartial bool    `json:"timers_partial,omitempty"`

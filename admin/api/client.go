@@ -53,7 +53,8 @@ func (c *Client) url(r call) (string, error) {
 		base = "http://" + base
 	}
 	u, err := url.Parse(base)
-	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Host == "" {
 		return "", WithHint(fmt.Errorf("%w: invalid HTTP API address %q", ErrBadRequest, c.BaseURL),
 			"use --http http://HOST:PORT")
 	}
@@ -110,7 +111,8 @@ func (c *Client) httpClient() *http.Client { return cmp.Or(c.HTTP, http.DefaultC
 func (c *Client) transportError(r call, err error) error {
 	var dial *net.OpError
 	reading := r.method == http.MethodGet || r.method == http.MethodHead
-	notSent := errors.Is(err, syscall.ECONNREFUSED) || (errors.As(err, &dial) && dial.Op == "dial")
+	dialFailed := errors.As(err, &dial) && dial.Op == "dial"
+	notSent := dialFailed || errors.Is(err, syscall.ECONNREFUSED)
 	if ue, ok := errors.AsType[*url.Error](err); ok {
 		err = ue.Err // the URL is in the message already
 	}

@@ -127,12 +127,12 @@ func (c *Client) TransferLeadership(ctx context.Context, to string) error {
 
 // Finalized is the answer to POST /v1/upgrade/finalize.
 type Finalized struct {
-	Rules  uint64 `json:"rules"`  // the rules in force
-	Before uint64 `json:"before"` // those before the request; the same if none were held back
+	Rules  uint64 `json:"rules"`  // the rules version that is now in force
+	Before uint64 `json:"before"` // the version before the request; equals Rules if nothing was held back
 }
 
-// FinalizeUpgrade brings the rules that nodes hold back into force. From then on the previous
-// version can't read the cluster's directories and backups.
+// FinalizeUpgrade brings the newest rules version (the cluster's data format) into force, although nodes were started
+// with --hold-rules. From then on the previous version of the program can't read the cluster's directories and backups.
 func (c *Client) FinalizeUpgrade(ctx context.Context) (out Finalized, err error) {
 	return out, c.post(ctx, "/upgrade/finalize", struct{}{}, &out)
 }

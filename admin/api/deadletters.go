@@ -14,7 +14,8 @@ import (
 // MaxDeadLetterPage is how many dead letters are listed at a time.
 const MaxDeadLetterPage = 10_000
 
-// DeadLetter is an event that was given up.
+// DeadLetter is an event that a handler has failed to process, and that won't be tried again unless an operator retries
+// it.
 type DeadLetter struct {
 	Pos      uint64   `json:"pos"`
 	Bot      string   `json:"bot"`
@@ -24,11 +25,13 @@ type DeadLetter struct {
 	Attempts int      `json:"attempts"`
 	Error    string   `json:"error"`
 	AtMS     int64    `json:"at_ms"`
-	// Refused means that a guild or a user has caused it. It is dropped within three days.
+	// Refused is set if Discord refused the handlers' requests because of a guild or a user, so that the failure isn't
+	// the bot's fault. Such a dead letter is dropped within three days.
 	Refused bool `json:"refused,omitempty"`
-	// Group is the ID of its DeadLetterGroup.
+	// Group is the ID of the DeadLetterGroup that the dead letter belongs to.
 	Group string `json:"group,omitempty"`
-	// Guild, Channel, User and Message are "" where the event has none. Message is an interaction's id, too.
+	// Guild, Channel, User and Message are the event's ids, or "" where it has none. For an interaction, Message is the
+	// interaction's id.
 	Guild   string `json:"guild_id,omitempty"`
 	Channel string `json:"channel_id,omitempty"`
 	User    string `json:"user_id,omitempty"`
@@ -38,12 +41,13 @@ type DeadLetter struct {
 // DeadLetterDetail is the answer to GET /v1/dead-letters/{pos}.
 type DeadLetterDetail struct {
 	DeadLetter
-	// Payload is the event's data. It takes the right operator, like GET /v1/events.
+	// Payload is the event's data. It is included only for a token with the operator right, which GET /v1/events needs
+	// too.
 	Payload json.RawMessage `json:"payload,omitempty"`
 }
 
-// DeadLetterGroup is an item of GET /v1/dead-letters/groups: the dead letters that the same handlers gave up for the
-// same cause.
+// DeadLetterGroup is an item of GET /v1/dead-letters/groups. A group has the dead letters at which the same handlers
+// have failed for the same cause.
 type DeadLetterGroup struct {
 	ID      string     `json:"id"`
 	Cause   string     `json:"cause"` // as in ErrorGroup
@@ -55,7 +59,7 @@ type DeadLetterGroup struct {
 // DeadLetterCounts is the answer to POST /v1/dead-letters/retry and /v1/dead-letters/drop.
 type DeadLetterCounts struct {
 	Done int `json:"done"`
-	// Shared counts the letters that weren't dropped by handler, because other handlers gave them up too.
+	// Shared counts the dead letters that a drop by handler has kept, because other handlers have failed at them too.
 	Shared int `json:"shared,omitempty"`
 	// OfWorker counts a worker's letters, which can't be retried.
 	OfWorker int `json:"of_worker,omitempty"`
@@ -116,8 +120,8 @@ func (c *Client) DeadLetter(ctx context.Context, pos uint64, retry bool) error {
 	return c.command(ctx, http.MethodPost, "/dead-letters/"+wire.Number(pos)+verb, nil)
 }
 
-// AllDeadLetters has the node retry or drop the bot's dead letters, or those of a handler unless that is "". The
-// error of an older node is ErrNotFound.
+// AllDeadLetters asks the node to retry or drop all of the bot's dead letters, or only a handler's if handler isn't "".
+// A node that is too old for this request returns ErrNotFound.
 func (c *Client) AllDeadLetters(ctx context.Context, handler string, retry bool) (out DeadLetterCounts, err error) {
 	r := call{method: http.MethodPost, path: "/v1/dead-letters/drop"}
 	if retry {

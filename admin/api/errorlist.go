@@ -16,29 +16,33 @@ const (
 // ErrorGroup is an item of GET /v1/errors: a bot's errors that have the same cause and place in the code.
 type ErrorGroup struct {
 	ID string `json:"id"`
-	// Cause is the error's first line, with placeholders for its ids and numbers. Like Latest.Error it may quote a
-	// user, so without the right operator both are HiddenText, and Latest has no stack.
+	// Cause is the error's first line, with placeholders for its ids and numbers. Cause and Latest.Error may quote a
+	// user. So for a token without the operator right, both are replaced by HiddenText, and Latest has no stack.
 	Cause string   `json:"cause"`
 	Count int      `json:"count"`
 	Nodes []string `json:"nodes"`
-	// Latest is the last of the errors. Its Message is a title that quotes nobody, and its Pos names its story.
+	// Latest is the most recent error of the group. Latest.Message is a title that never quotes a user. Latest.Pos is
+	// the event's position, with which Client.Why finds what became of the event.
 	Latest Happening `json:"latest"`
 
 	Kind  string `json:"kind"`
 	Place string `json:"place,omitempty"` // such as "bot.js:12"
-	// Mixed says that the place has too many causes, and that this group has the rest of them.
+	// Mixed is set on a catch-all group. One place in the code gets only a limited number of groups, and its errors
+	// with any further causes are collected in this group.
 	Mixed   bool  `json:"mixed,omitempty"`
 	FirstMS int64 `json:"first_ms"`
-	// Release and Commit name the deployed code that had the first error, or Version the Go program.
+	// Release and Commit name the deployed code of a worker in which the first error occurred. For a Go program,
+	// Version names it instead.
 	Release uint64 `json:"release,omitempty"`
 	Commit  string `json:"commit,omitempty"`
 	Version string `json:"version,omitempty"`
-	// Guilds and Users count those who met it. Above 256 they are estimates.
+	// Guilds and Users count the guilds and users that were affected. Above 256 the counts are estimates.
 	Guilds int `json:"guilds"`
 	Users  int `json:"users"`
 }
 
-// Errors lists the groups of errors, the latest first: those of a command or handler, or with "" all.
+// Errors lists the groups of errors, the latest first. If handler isn't "", it lists only the groups of that handler or
+// command.
 func (c *Client) Errors(ctx context.Context, handler string) (out []ErrorGroup, err error) {
 	return out, c.get(ctx, "/errors", url.Values{"handler": {handler}}, &out)
 }

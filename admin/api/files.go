@@ -15,11 +15,12 @@ type FileList struct {
 	Paths     []string `json:"paths"` // those of --files
 	Count     int      `json:"count"`
 	SizeBytes int64    `json:"size_bytes"`
-	// Node has written the files last. Unreplicated says why it has newer ones than these, or is "".
+	// Node is the node that has written the files last. If that node has newer files that aren't replicated,
+	// Unreplicated says why; otherwise it is "".
 	Node         string `json:"node"`
 	Unreplicated string `json:"unreplicated,omitempty"`
-	// LastPut is the number of the last put, which waits for the worker's end while PutWaits is set. DroppedPut is
-	// that of the last one that couldn't be taken then.
+	// LastPut is the number of the last put (see FileClient.Put). A put is applied only when the worker has exited, and
+	// PutWaits is set until then. DroppedPut is the number of the last put that couldn't be applied at that point.
 	LastPut    uint64 `json:"last_put"`
 	PutWaits   bool   `json:"put_waits"`
 	DroppedPut uint64 `json:"dropped_put"`
@@ -44,7 +45,7 @@ func (c *Client) Files() FileClient { return FileClient{c} }
 // FileClient calls the routes of a worker's replicated files.
 type FileClient struct{ c *Client }
 
-// List lists the files. Like Get, it works without a quorum too, with what the node has.
+// List lists the files. Like Get, it also works without a quorum, and then shows what the node has.
 func (f FileClient) List(ctx context.Context) (out FileList, err error) {
 	return out, f.c.get(ctx, "/files", nil, &out)
 }
@@ -54,13 +55,14 @@ func (f FileClient) Summary(ctx context.Context) (out FileList, err error) {
 	return out, f.c.get(ctx, "/files", url.Values{"list": {"false"}, "consistency": {"linearizable"}}, &out)
 }
 
-// Sums is a linearizable List with each file's sum. It prepares a Put, and is refused if that would be.
+// Sums is like List, but is linearizable and includes each file's checksum. It is meant to precede Put, and fails if
+// the cluster would refuse the Put.
 func (f FileClient) Sums(ctx context.Context) (out FileList, err error) {
 	return out, f.c.get(ctx, "/files/sums", nil, &out)
 }
 
-// Get returns one version of a folder, or of a file with SQLite's journals, as a tar archive in gzip. The caller
-// closes it.
+// Get returns a folder, or a file together with its SQLite journals, as a gzipped tar archive. All files in the archive
+// are from the same revision. The caller closes the archive.
 func (f FileClient) Get(ctx context.Context, path string) (io.ReadCloser, error) {
 	q := url.Values{"path": {path}}
 	res, err := f.c.open(ctx, call{method: http.MethodGet, path: "/v1/files/archive", query: q})
@@ -70,18 +72,20 @@ func (f FileClient) Get(ctx context.Context, path string) (io.ReadCloser, error)
 	return res.Body, nil
 }
 
-// Put adds or replaces the files in a tar archive in gzip, which restarts the worker. It needs AdminDeploy, and id is
-// as in DeployOptions. Summary shows what becomes of the put with the returned number.
+// Put adds or replaces the files that are in a gzipped tar archive, and thereby restarts the worker. It needs
+// AdminDeploy. id makes the call safe to repeat, like DeployOptions.ID. Put returns the number of the put, which
+// Summary then reports in FileList.LastPut or FileList.DroppedPut.
 func (f FileClient) Put(ctx context.Context, archive io.Reader, id uint64) (number uint64, err error) {
 	return f.c.upload(ctx, "/files", archive, url.Values{"id": {wire.Number(id)}})
 }
 
-// AcceptLoss lets the worker go on with the last replicated files, unless their revision has changed.
+// AcceptLoss gives up the writes that weren't replicated, and lets the worker go on with the last replicated files. It
+// fails if the files no longer have the given revision.
 func (f FileClient) AcceptLoss(ctx context.Context, revision uint64) error {
 	return f.c.post(ctx, "/files/accept-loss", wire.ResetFilesRequest{Revision: &revision}, nil)
 }
 
-// Forget drops the cluster's copy of the files, unless their revision has changed.
+// Forget drops the cluster's copy of the files. It fails if the files no longer have the given revision.
 func (f FileClient) Forget(ctx context.Context, revision uint64) error {
 	return f.c.post(ctx, "/files/forget", wire.ResetFilesRequest{Revision: &revision}, nil)
 }

@@ -15,13 +15,14 @@ type ForgetRequest struct {
 
 // Forgotten is the answer to POST /v1/forget.
 type Forgotten struct {
-	// Events, DeadLetters and Messages count what was erased, or lost a quote, in all bots.
+	// Events, DeadLetters and Messages count the items, in all bots, that were erased or had a quotation removed.
 	Events      uint64 `json:"events"`
 	DeadLetters uint64 `json:"dead_letters"`
 	Messages    uint64 `json:"messages"`
 	// Members counts the user's cached members that were dropped.
 	Members int `json:"members,omitempty"`
-	// Nodes says how far each node is with its stories, its log and its snapshots.
+	// Nodes says how far each node is with erasing the data from its own disk: from its records for `botnode why`, its
+	// log and its snapshots.
 	Nodes []ForgetNode `json:"nodes"`
 	// Remains lists what the cluster still has, or can't reach.
 	Remains []Remainder `json:"remains"`
@@ -30,8 +31,8 @@ type Forgotten struct {
 // The states of a ForgetNode.
 const (
 	ForgetDone    = "done"
-	ForgetWorking = "working" // it wasn't done when the wait ended, and goes on
-	ForgetDown    = "down"    // it does its part when it is back
+	ForgetWorking = "working" // the node wasn't done when the wait ended, and continues
+	ForgetDown    = "down"    // the node will erase the data when it is back
 )
 
 // ForgetNode is one node's part in forgetting.
@@ -40,7 +41,7 @@ type ForgetNode struct {
 	State string `json:"state"`
 }
 
-// Remainder is something that forgetting has left.
+// Remainder is data about the user or guild that Forget couldn't erase.
 type Remainder struct {
 	// Kind is pending_events, members, guild, store, files, upgrade, nodes, stood_down, quotes, backups or logs.
 	Kind string `json:"kind"`

@@ -151,8 +151,9 @@ func (c *Client) writeKV(
 	return out.Version, c.do(ctx, r, &out)
 }
 
-// CopyKVs is CopyKV for up to MaxKVImport items, whose keys and values have at most 512 KiB in all. It writes all or
-// none. A node that is too old for it returns ErrNotFound, and a cluster below rules 7 ErrRefused.
+// CopyKVs is CopyKV for up to MaxKVImport items, whose keys and values have at most 512 KiB in all. It writes all items
+// or none. A node that is too old for this request returns ErrNotFound. A cluster whose rules version is below 7
+// returns ErrRefused.
 func (c *Client) CopyKVs(ctx context.Context, items []KVItem) error {
 	body := []byte{'['}
 	for i, it := range items {

@@ -55,7 +55,8 @@ const (
 	HappenedRollback      = "rolled_back"   // a worker runs an older release
 	HappenedDeployFailure = "deploy_failed" // a release was given up; Code is its state
 	HappenedUnreplicated  = "unreplicated"  // a worker's writes stay on one node
-	HappenedReplicated    = "replicated"    // that has ended; Code is loss_accepted if they were given up
+	// the writes are replicated again; Code is loss_accepted if some were given up
+	HappenedReplicated = "replicated"
 )
 
 // Happening is an item of the cluster's timeline. Fields that don't apply to its kind are omitted.
@@ -78,7 +79,7 @@ type Happening struct {
 	Error     string  `json:"error,omitempty"`
 	Stack     string  `json:"stack,omitempty"`
 	Times     int     `json:"times,omitempty"` // occurrences of a warning; AtMS is the latest
-	// Guild, Channel, User and Pos are those of the event at which a warning occurred last, as far as it has them.
+	// Guild, Channel, User and Pos identify the event at which a warning last occurred, as far as the event has them.
 	Guild   string `json:"guild_id,omitempty"`
 	Channel string `json:"channel_id,omitempty"`
 	User    string `json:"user_id,omitempty"`

@@ -15,11 +15,11 @@ import (
 const (
 	ReleaseInstalling    = "installing"
 	ReleaseStarting      = "starting"
-	ReleaseTrial         = "trial"     // it serves, and is rolled back if it keeps crashing
-	ReleaseLive          = "live"      // it serves
-	ReleaseReplaced      = "replaced"  // it has served
-	ReleaseCancelled     = "cancelled" // another deploy came before it served
-	ReleaseRefused       = "refused"   // it would leave state files behind
+	ReleaseTrial         = "trial"     // serving, but rolled back if it keeps crashing
+	ReleaseLive          = "live"      // serving
+	ReleaseReplaced      = "replaced"  // served earlier, until another release took over
+	ReleaseCancelled     = "cancelled" // another deploy came before this release served
+	ReleaseRefused       = "refused"   // deploying it would leave the bot's state files behind
 	ReleaseInstallFailed = "install_failed"
 	ReleaseStartFailed   = "start_failed"
 	ReleaseCrashed       = "crashed"
@@ -29,31 +29,34 @@ const (
 type ReleaseList struct {
 	// Revision rises with each deploy and each rollback that is asked for.
 	Revision uint64 `json:"revision"`
-	// New processes run Current. Next is being installed, or is 0.
+	// Current is the release that new processes run. Next is the release that is being installed, or 0.
 	Current uint64 `json:"current"`
 	Next    uint64 `json:"next"`
-	// Previous served before Current; 0 also after an automatic rollback.
+	// Previous is the release that served before Current. It is 0 if there is none, and after an automatic rollback.
 	Previous uint64 `json:"previous"`
 	// OwnCode is set if a node, or a host with `botnode run`, has a program in its own folder.
 	OwnCode  bool      `json:"own_code"`
 	Worker   Serving   `json:"worker"`
 	Releases []Release `json:"releases"` // the oldest first
-	// Installs are those of the release that was asked for, on each living node that has the worker's command.
+	// Installs has the progress of the release that ReleaseClient.Progress asked for, on each living node that has the
+	// worker's command.
 	Installs []NodeInstall `json:"installs,omitempty"`
 }
 
 // Serving says what a worker runs.
 type Serving struct {
-	// Where and Release are those of the active process. Where is "" without one.
+	// Where says where the active process runs, and is "" if no process is active. Release is the release that the
+	// process runs.
 	Where   string `json:"where"`
 	Release uint64 `json:"release"`
 	// Starting is set while a process is getting ready.
 	Starting bool `json:"starting,omitempty"`
-	// Crashes and Why are those of Worker. While Crashing, a process is ending, and Why may still change.
+	// Crashes and Why are as in Worker. Crashing is set while a crashed process is still ending, and Why may change
+	// until then.
 	Crashes  uint64 `json:"crashes"`
 	Why      string `json:"why,omitempty"`
 	Crashing bool   `json:"crashing,omitempty"`
-	// OverlapUnsafe and Restart are those of Worker.
+	// OverlapUnsafe and Restart are as in Worker.
 	OverlapUnsafe string       `json:"overlap_unsafe,omitempty"`
 	Restart       *RestartStep `json:"restart,omitempty"`
 }
@@ -69,41 +72,45 @@ type Release struct {
 	CreatedMS int64  `json:"created_ms"`
 	Files     int    `json:"files"`
 	SizeBytes int64  `json:"size_bytes"`
-	// HasInstall and HasBuild say that it has such a command. These aren't shown, since they may have a password.
+	// HasInstall and HasBuild say whether the release has its own install or build command. The commands themselves
+	// aren't shown, because they may contain a password.
 	HasInstall bool `json:"has_install"`
 	HasBuild   bool `json:"has_build"`
 }
 
-// NodeInstall is one node's work on a release.
+// NodeInstall is the progress of installing a release on one node.
 type NodeInstall struct {
 	Node  string `json:"node"`
 	State string `json:"state"`         // waiting, running, done, failed, refused, cancelled, skipped
-	Why   string `json:"why,omitempty"` // what it does, or why it has failed
-	// Output is the end of what its commands have printed, and Printed counts all those bytes. They are shown only
-	// with the right deploy or admin.
+	Why   string `json:"why,omitempty"` // what the node is doing, or why the install has failed
+	// Output is the end of what the install and build commands have printed. Printed counts all bytes that they have
+	// printed. Both are shown only to a token with the deploy or the admin right.
 	Output  string `json:"output,omitempty"`
 	Printed uint64 `json:"printed,omitempty"`
 }
 
-// ReleaseSums is the answer to GET /v1/releases/sums: what an archive may leave out, and what it has to.
+// ReleaseSums is the answer to GET /v1/releases/sums. A client uses it to build the archive for a deploy. The archive
+// may leave out contents that the cluster already has, and has to leave out the files that are replicated.
 type ReleaseSums struct {
-	Sums       []string `json:"sums"`       // of the contents of the newest release's files
+	Sums       []string `json:"sums"`       // checksums of the newest release's files
 	Replicated []string `json:"replicated"` // the paths of --files
-	Absent     []string `json:"absent"`     // those of them in which the cluster has no file
-	Paths      []string `json:"paths"`      // of the newest release's files
+	Absent     []string `json:"absent"`     // the paths in Replicated under which the cluster has no file
+	Paths      []string `json:"paths"`      // the paths of the newest release's files
 }
 
 // DeployOptions describe a new release.
 type DeployOptions struct {
-	// ID is a random number. A repeat with the same one, at any node, makes no second release. With 0 the node chooses.
+	// ID is a random number that makes Deploy safe to repeat: a second request with the same ID, at any node, creates
+	// no second release. If ID is 0, the node chooses an ID.
 	ID     uint64
 	Commit string
-	// Install is a shell command in place of the one that the lock file implies. Build is one that follows it.
-	// nil takes that of the newest release, and "" is none.
+	// Install is a shell command that replaces the install command which the lock file implies. Build is a shell
+	// command that runs after the install. For both, nil keeps the command of the newest release, and "" removes it.
 	Install, Build *string
 	// LeaveFiles allows the deploy to leave state files of the running bot behind.
 	LeaveFiles bool
-	// Wait bounds the wait for a quiet moment before the switch. nil takes the nodes' own bound, and 0 doesn't wait.
+	// Wait limits how long the deploy waits for a quiet moment before it switches to the new release. nil uses the
+	// nodes' own limit, and 0 switches without waiting.
 	Wait *time.Duration
 }
 
@@ -124,12 +131,13 @@ func (r ReleaseClient) Progress(ctx context.Context, number uint64) (out Release
 	return out, r.c.get(ctx, "/releases", q, &out)
 }
 
-// Sums prepares a deploy, and is refused if the cluster takes none.
+// Sums returns what a client needs to build the archive for Deploy. It fails if the cluster doesn't accept deploys.
 func (r ReleaseClient) Sums(ctx context.Context) (out ReleaseSums, err error) {
 	return out, r.c.get(ctx, "/releases/sums", nil, &out)
 }
 
-// Deploy makes a release of a tar archive in gzip. It returns when that is stored; Progress shows the outcome.
+// Deploy creates a release from a gzipped tar archive. It returns once the release is stored. Progress then shows how
+// the install and the start go.
 func (r ReleaseClient) Deploy(ctx context.Context, archive io.Reader, o DeployOptions) (number uint64, err error) {
 	q := url.Values{"id": {wire.Number(o.ID)}, "commit": {o.Commit}, "leave_files": {strconv.FormatBool(o.LeaveFiles)}}
 	for name, command := range map[string]*string{"install": o.Install, "build": o.Build} {
@@ -143,12 +151,14 @@ func (r ReleaseClient) Deploy(ctx context.Context, archive io.Reader, o DeployOp
 	return r.c.upload(ctx, "/releases", archive, q)
 }
 
-// Rollback deploys a release again, unless the list's revision has changed. It is safe to repeat, and doesn't wait.
+// Rollback deploys an earlier release again. It fails if ReleaseList.Revision is no longer revision. It is safe to
+// repeat, and doesn't wait for the release to start.
 func (r ReleaseClient) Rollback(ctx context.Context, number, revision uint64) error {
 	return r.c.post(ctx, "/releases/rollback", wire.RollbackRequest{Release: &number, Revision: &revision}, nil)
 }
 
-// upload lets the node refuse before the archive is sent.
+// upload posts an archive, and returns the number that the node has given it. It uses "Expect: 100-continue", so that
+// the node can refuse before the archive is sent.
 func (c *Client) upload(ctx context.Context, path string, archive io.Reader, q url.Values) (uint64, error) {
 	var out wire.Uploaded
 	err := c.do(ctx, call{

@@ -58,7 +58,7 @@ type Reshard struct {
 	Left   int `json:"left"`
 	// RestMS estimates how long the remaining shards take, in milliseconds.
 	RestMS int64 `json:"rest_ms"`
-	// VoiceCalls is how many voice calls of the bot end by it. It is 0 once the bot is resharding.
+	// VoiceCalls is how many of the bot's voice calls resharding would end. It is 0 once resharding has begun.
 	VoiceCalls int `json:"voice_calls,omitempty"`
 }
 
@@ -83,7 +83,8 @@ type Resume struct {
 	Seq     int64  `json:"seq"`
 	Guilds  int    `json:"guilds"`
 	Intents uint64 `json:"intents"`
-	// User is Discord's object of the bot's account, which only READY brings.
+	// User is Discord's user object for the bot's account. Discord sends it only in READY, so a resumed session
+	// wouldn't get it.
 	User json.RawMessage `json:"user,omitempty"`
 	// Undone counts the committed events that handlers haven't finished. They stay in the original
 	// cluster, which goes on handling them.

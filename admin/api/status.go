@@ -23,13 +23,15 @@ type Status struct {
 	Quorum       Quorum    `json:"quorum"`
 	Stale        bool      `json:"stale"`
 	Insecure     bool      `json:"insecure"`
-	// ClusterName is what --cluster-name says at this node, else at another; "" for none.
+	// ClusterName is the value of --cluster-name at this node or, if it isn't set here, at another node; "" for none.
 	ClusterName string `json:"cluster_name,omitempty"`
-	// Rules is the version of the commands' effects that is in force on all nodes.
+	// Rules is the rules version that is in force on all nodes. The version decides what each replicated command does,
+	// and so which data format the cluster has.
 	Rules uint64 `json:"rules"`
 	// RulesHeld is set while --hold-rules keeps newer rules from coming into force.
 	RulesHeld bool `json:"rules_held,omitempty"`
-	// BotsHeld says why no bot runs until POST /v1/release; "" if they may run.
+	// BotsHeld says why the bots are on hold, or is "" if they may run. POST /v1/release (`botnode unhold`) ends the
+	// hold.
 	BotsHeld string `json:"bots_held,omitempty"`
 	// StateHash is the state's digest that a majority of the voters agreed on, at the latest entry
 	// where they compared.
@@ -57,8 +59,11 @@ type Quorum struct {
 	Need int `json:"need"`
 }
 
-// Node is one node as the answering node knows it. Its State is "unknown" if it didn't answer for this status. If the
-// leader didn't, or hasn't heard from the node in its term, LastContactMS is 0 for a node that answered and else -1.
+// Node is one node as the answering node knows it. State is "unknown" if the node didn't answer when this status was
+// collected.
+//
+// LastContactMS normally comes from the leader. If the leader didn't answer, or hasn't heard from the node in its term,
+// LastContactMS is 0 for a node that answered, and -1 for a node that didn't.
 type Node struct {
 	ID            string  `json:"id"`
 	ClusterAddr   string  `json:"cluster_addr"`
@@ -86,23 +91,25 @@ type Node struct {
 	Clients    int    `json:"clients"`    // gateway connections of the proxy's clients
 	// Behind counts the committed entries that the node's log lacks, as the leader knows it.
 	Behind uint64 `json:"behind,omitempty"`
-	// Lagging is set if the node is so far behind that the cluster would have to wait for it after another's failure.
+	// Lagging is set if the node is so far behind that, should another node fail, the cluster would have to wait for
+	// this node to catch up.
 	Lagging bool `json:"lagging,omitempty"`
 	// Backups is nil if the node has no --backup-dir, or doesn't answer.
 	Backups *NodeBackups `json:"backups,omitempty"`
-	// StoodDown is nil if the node's data directory has no such folder, or the node doesn't answer.
+	// StoodDown is nil if the node's data directory has no StoodDownFolder, or if the node doesn't answer.
 	StoodDown *StoodDown `json:"stood_down,omitempty"`
 }
 
-// StoodDown lists the folders with the state of clusters that a node had created by mistake.
+// StoodDown lists the folders in which a node keeps the state of clusters that it had created by mistake. Such a
+// cluster stands down when it finds that another cluster already runs the bot.
 type StoodDown struct {
 	Folders []StoodDownFolder `json:"folders"`
 }
 
-// StoodDownFolder is one of them. It has that cluster's store, timers and files.
+// StoodDownFolder is a folder with the store, timers and files of one cluster that has stood down.
 type StoodDownFolder struct {
 	Name string `json:"name"`
-	// Events is set until its events and caches are removed.
+	// Events is set while the folder also still has that cluster's events and caches.
 	Events bool `json:"events"`
 }
 
@@ -135,10 +142,10 @@ type Bot struct {
 	RESTPerS      float64        `json:"rest_per_s"`
 	// RESTInvalid counts all nodes' invalid requests in the last ten minutes, as known to the answering node.
 	RESTInvalid int `json:"rest_invalid"`
-	// UserID and UserName are the bot's at Discord; "" before its first session.
+	// UserID and UserName identify the bot's account at Discord. Both are "" before the bot's first session.
 	UserID   string `json:"user_id,omitempty"`
 	UserName string `json:"user_name,omitempty"`
-	// Refused counts the listed dead letters that guilds and users have caused. They aren't in DeadLetters.
+	// Refused counts the dead letters that have DeadLetter.Refused set. They aren't counted in DeadLetters.
 	Refused int `json:"refused,omitempty"`
 	// OldIntents counts the sessions whose intents differ from the configuration and that are waiting to be replaced.
 	OldIntents int `json:"old_intents,omitempty"`
@@ -159,8 +166,8 @@ type Bot struct {
 type BotTimers struct {
 	Waiting int   `json:"waiting"`
 	NextMS  int64 `json:"next_ms,omitempty"` // when the next one is due, Unix milliseconds
-	// Stuck lists the functions whose timers are more than a minute overdue and that no node with
-	// shards has in its program.
+	// Stuck lists the functions whose timers are more than a minute overdue, because no node that owns shards has the
+	// function in its program.
 	Stuck []string `json:"stuck,omitempty"`
 }
 
@@ -171,8 +178,8 @@ type Backlog struct {
 	Bound     int64 `json:"bound"`      // limit on Bytes, from --max-backlog; 0 for none
 	// Paused is set once Bound is reached. Nothing is read from Discord until Bytes falls to three quarters of Bound.
 	Paused bool `json:"paused"`
-	// Handler is the handler with the most events, or "". Pending counts its unfinished events, and
-	// DeadLetters those that it gave up.
+	// Handler is the handler with the most events in the backlog, or "". Pending counts that handler's unfinished
+	// events, and DeadLetters counts its dead letters.
 	Handler     string `json:"handler"`
 	Pending     int    `json:"pending"`
 	DeadLetters int    `json:"dead_letters"`
@@ -209,7 +216,7 @@ type Shard struct {
 	NextTryMS int64 `json:"next_try_ms,omitempty"`
 	// Succeeding is set while a new session prepares to take over; the current one runs until then.
 	Succeeding bool `json:"succeeding,omitempty"`
-	// Lacks are the kinds of events that the shard doesn't get any more though others do.
+	// Lacks lists the kinds of events that this shard no longer gets, although other shards still get them.
 	Lacks []string `json:"lacks,omitempty"`
 }
 

@@ -11,8 +11,9 @@ import (
 	"github.com/botnode/botnode/admin/internal/wire"
 )
 
-// MaxTimerPage is the most timers on a page. With a million timers, listing each one blocks the
-// state for microseconds. A page also ends once its values reach MaxKVPageBytes.
+// MaxTimerPage is the most timers on a page. The limit is low because the replicated state is locked while a page is
+// read, and with a million timers each listed timer takes microseconds. A page also ends once its values reach
+// MaxKVPageBytes.
 const MaxTimerPage = 1000
 
 // Timer is a function that is to run at a time, and has not begun.

@@ -13,8 +13,8 @@ type JoinToken struct {
 	ID        string `json:"id"`
 	ExpiresMS int64  `json:"expires_ms"` // Unix milliseconds
 	Used      uint64 `json:"used"`       // nodes that were admitted with it
-	// Outdated is set if the token predates a rotation of the cluster's keys. It names the old
-	// authority, and a machine that uses it trusts no other.
+	// Outdated is set if the token predates a rotation of the cluster's keys. The token names the old certificate
+	// authority, so a machine that uses the token won't trust the new authority.
 	Outdated bool `json:"outdated,omitempty"`
 	// Token is the secret itself. Only the response that creates it includes it.
 	Token string `json:"token,omitempty"`

@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// WhyQuery selects events. An event matches if it has all that is set.
+// WhyQuery selects events. An event matches if it meets every field that is set.
 type WhyQuery struct {
 	User, Guild, Channel discord.Snowflake
 	// Command is a command's path, such as "tag create", or a component's custom id.
@@ -19,7 +19,8 @@ type WhyQuery struct {
 	Ref string
 	// Failed leaves out the stories in which nothing went wrong.
 	Failed bool
-	// Since is how far to look back; 0 for a day, or for all that is kept if one event is named.
+	// Since is how far to look back. 0 means a day or, if the query names a single event, as far as the nodes have
+	// records.
 	Since time.Duration
 	// Limit is the most stories to return; 0 for 20.
 	Limit int
@@ -27,21 +28,23 @@ type WhyQuery struct {
 	NoText bool
 }
 
-// HiddenText stands for an error or a worker's output, which may quote a message.
+// HiddenText replaces an error or a worker's output in a response to a token without the operator right, because such a
+// text may quote a user's message.
 const HiddenText = "(hidden: the text needs the right operator)"
 
-// Why is the answer to GET /v1/why: what became of the events that match a query, and what may have kept others from
-// coming. Its texts hold names that users chose.
+// Why is the answer to GET /v1/why. It says what became of the events that match a query, and why other events may
+// never have arrived. Its texts include names that users chose, so escape them for display.
 type Why struct {
 	Bot string `json:"bot"`
 	// SinceMS is the beginning of the time that was searched; 0 for all that the nodes keep.
 	SinceMS int64 `json:"since_ms"`
-	// Verdict is that of the newest story, or a finding that is newer, or says that nothing came.
+	// Verdict is the overall answer. It is the verdict of the newest story, or a finding if that is newer. If there is
+	// neither, it says that no event came.
 	Verdict Verdict `json:"verdict"`
 	// Stories are the matching events, the newest first. More says that the limit has cut off older ones.
 	Stories []Story `json:"stories"`
 	More    bool    `json:"more,omitempty"`
-	// Findings are reasons for which an event may not have come at all, the weightiest first.
+	// Findings are reasons why an event may not have arrived at all, the most important first.
 	Findings []Verdict `json:"findings"`
 	// Missing has a sentence for each node whose records may be incomplete.
 	Missing []string `json:"missing"`
@@ -56,7 +59,7 @@ type Verdict struct {
 	Message string `json:"message"`
 	// Level is "ok" for an answer, "error" if something went wrong, and else "info".
 	Level string `json:"level"`
-	// Hint is the cure, if there is one.
+	// Hint says how to fix the cause, if there is a way.
 	Hint string `json:"hint,omitempty"`
 	// Possible says that the cause would explain a missing answer, but that nothing proves it.
 	Possible bool `json:"possible,omitempty"`
@@ -66,7 +69,8 @@ type Verdict struct {
 
 // Story is what became of one event.
 type Story struct {
-	// Ref finds the story again, as WhyQuery.Ref. It is empty for an event with neither a position nor an id.
+	// Ref can be passed as WhyQuery.Ref to find the story again. It is empty for an event with neither a position nor
+	// an id.
 	Ref string `json:"ref,omitempty"`
 	// Pos is the event's position in the journal, and that of its dead letter; 0 if it didn't enter the journal.
 	Pos     uint64 `json:"pos,omitempty"`
@@ -80,7 +84,8 @@ type Story struct {
 	Message string `json:"message_id,omitempty"`
 	// Name is the command's path, the component's custom id, or the timer's name.
 	Name string `json:"name,omitempty"`
-	// Text is the message's content, if the nodes are set to record it. The right read doesn't get it.
+	// Text is the message's content, if the nodes are set to record it. It is left out for a token that has only the
+	// read right.
 	Text string `json:"text,omitempty"`
 	// Steps are in the order in which they happened.
 	Steps []Step `json:"steps"`
@@ -94,7 +99,7 @@ type Step struct {
 	// Kind is arrived, skipped, run, request, committed, timer, pending or dead_letter.
 	Kind string `json:"kind"`
 	AtMS int64  `json:"at_ms"`
-	// Message says all of the step in one line.
+	// Message describes the whole step in one line.
 	Message string `json:"message"`
 	// Failed marks a step that went wrong.
 	Failed  bool   `json:"failed,omitempty"`
@@ -107,7 +112,8 @@ type Step struct {
 	Commit  string `json:"commit,omitempty"`
 	// Outcome is how a run ended, or why a handler was skipped.
 	Outcome string `json:"outcome,omitempty"`
-	// WaitedMS is the time from the event to a run, or the part of a request's TookMS that a rate limit took.
+	// WaitedMS is, for a run, the time from the event until the run began. For a request, it is the part of TookMS that
+	// was spent waiting for a rate limit.
 	WaitedMS float64 `json:"waited_ms,omitempty"`
 	TookMS   float64 `json:"took_ms,omitempty"`
 	Error    string  `json:"error,omitempty"`

@@ -8,28 +8,30 @@ import (
 	"github.com/botnode/botnode/admin/internal/wire"
 )
 
-// The states of a worker.
+// The states of a worker. A copy is one process of the worker's program.
 const (
 	WorkerActive    = "active"    // a copy runs the events
 	WorkerReplacing = "replacing" // one copy has stopped as planned, and the next isn't active yet
-	WorkerStarting  = "starting"  // a copy starts, and none has served just before
+	WorkerStarting  = "starting"  // a copy is starting, and it doesn't directly replace another
 	WorkerDown      = "down"      // no copy runs
-	WorkerWaiting   = "waiting"   // none has ever run, since nothing is deployed yet
+	WorkerWaiting   = "waiting"   // no copy has ever run, because nothing is deployed yet
 )
 
 // How far the processes of a worker overlap at a deploy.
 const (
-	OverlapFull  = "full"  // the new one serves while the old one finishes its events
-	OverlapStart = "start" // only older nodes: the new one starts beside the old one, and serves when that has exited
-	OverlapNone  = "none"  // the old one exits before the new one starts
+	OverlapFull = "full" // the new process serves while the old process finishes its events
+	// OverlapStart is reported only by older nodes: the new process starts beside the old process, and serves when the
+	// old process has exited.
+	OverlapStart = "start"
+	OverlapNone  = "none" // the old process exits before the new process starts
 )
 
 // The steps in which a worker's process is replaced.
 const (
-	StepWaiting  = "waiting"  // the old one serves as usual until a quiet moment
-	StepDraining = "draining" // it finishes its events
-	StepStarting = "starting" // no process serves, and the new one hasn't logged in
-	StepLoading  = "loading"  // it has logged in, and events wait until it has loaded
+	StepWaiting  = "waiting"  // the old process serves as usual until a quiet moment
+	StepDraining = "draining" // the old process finishes its events
+	StepStarting = "starting" // no process serves, and the new process hasn't logged in
+	StepLoading  = "loading"  // the new process has logged in, and events wait until it has loaded
 )
 
 // MaxQuietWait is the longest wait for a quiet moment that can be asked for.
@@ -38,7 +40,8 @@ const MaxQuietWait = 24 * time.Hour
 // RestartStep says how far the replacement of a worker's process has got.
 type RestartStep struct {
 	Step string `json:"step"` // waiting, draining, starting, loading
-	// While it is waiting, For says for people what is in use, and LeftMS how long it still waits at most.
+	// For and LeftMS are set in StepWaiting. For describes, for people, what is still in use, such as an open menu.
+	// LeftMS is the longest that the restart will still wait.
 	For    string `json:"for,omitempty"`
 	LeftMS int64  `json:"left_ms,omitempty"`
 }
@@ -47,46 +50,52 @@ type RestartStep struct {
 type Worker struct {
 	Bot   string `json:"bot"`
 	State string `json:"state"` // active, replacing, starting, down, waiting
-	// Node and Where are those of the active copy, or "".
+	// Node and Where say where the active copy runs, as in WorkerCopy. Both are "" if no copy is active.
 	Node  string `json:"node"`
 	Where string `json:"where"`
-	// Copies are the runs of the program, and the supervisors' offers of one.
+	// Copies lists the program's processes. It also has an item in the state "offered" for each supervisor that offers
+	// to start a process.
 	Copies []WorkerCopy `json:"copies"`
 	// Intents is the bit set that the program asks for.
 	Intents uint64 `json:"intents"`
-	// Overlap says how the copy that serves or stops is replaced, and OverlapWhy says why. Both are "" without one.
+	// Overlap says how the current copy will be replaced, or is being replaced, and OverlapWhy says why. Both are "" if
+	// no copy is serving or stopping.
 	Overlap    string `json:"overlap,omitempty"` // full, start, none
 	OverlapWhy string `json:"overlap_why,omitempty"`
-	// OverlapUnsafe is a sign that the program loses data at an overlap, in words that continue "the program ...".
+	// OverlapUnsafe is set if there is a sign that the program loses data when two of its processes overlap. The text
+	// completes the sentence "the program ...".
 	OverlapUnsafe string `json:"overlap_unsafe,omitempty"`
 	// Handover names a timer or a port that the active copy gives up when its successor starts, or is "".
 	Handover string `json:"handover,omitempty"`
-	// Restart is nil unless a restart waits for a quiet moment, or users wait for the next process.
+	// Restart says how far a restart has got. It is nil unless a restart is waiting for a quiet moment, or users are
+	// waiting for the next process.
 	Restart *RestartStep `json:"restart,omitempty"`
 
-	// Release is what new copies run; nil for the code in the nodes' own folders. NextRelease is being installed.
-	// RolledBack is the release of the last deploy, if that was rolled back by itself.
+	// Release is the release that new copies run, or nil if they run the code in the nodes' own folders. NextRelease is
+	// the release that is being installed. RolledBack is the release of the last deploy, if the cluster has rolled that
+	// deploy back automatically.
 	Release     *WorkerRelease `json:"release,omitempty"`
 	NextRelease *WorkerRelease `json:"next_release,omitempty"`
 	RolledBack  *WorkerRelease `json:"rolled_back,omitempty"`
-	// Files is nil if the cluster has none of the worker's.
+	// Files is nil if the cluster has no replicated files of the worker.
 	Files *WorkerFiles `json:"files,omitempty"`
 	// Folders has an item for each living node with the worker's command.
 	Folders []WorkerFolder `json:"folders,omitempty"`
 
-	// Version counts the restarts that were asked for. One has succeeded when Started reaches its version, and else
-	// has failed when Failed does.
+	// Version counts the restarts that were asked for, so each restart has a version. A restart has succeeded when
+	// Started reaches its version. It has failed when Failed reaches its version and Started hasn't.
 	Version uint64 `json:"version"`
 	Started uint64 `json:"started"`
 	Failed  uint64 `json:"failed"`
-	// Crashes counts the copies that have ended unplanned, and RecentCrashes those that the answering node has seen
-	// in the last five minutes, and since the last restart. Why says where and how the last one ended.
+	// Crashes counts the copies that have ended unplanned. RecentCrashes counts only the crashes that the answering
+	// node has seen within the last five minutes and after the last restart. Why says where and how the last crash
+	// happened.
 	Crashes       uint64 `json:"crashes"`
 	RecentCrashes int    `json:"recent_crashes"`
 	Why           string `json:"why"`
 
-	// Unfinished counts the events that run or wait, and OldestMS is the age of the oldest. WaitingMS is the age of
-	// the oldest that no copy has been given.
+	// Unfinished counts the events that are running or waiting, and OldestMS is the age of the oldest of them.
+	// WaitingMS is the age of the oldest event that hasn't been given to any copy yet.
 	Unfinished uint64 `json:"unfinished"`
 	OldestMS   int64  `json:"oldest_ms"`
 	WaitingMS  int64  `json:"waiting_ms"`
@@ -99,7 +108,8 @@ type Worker struct {
 	Deferred uint64 `json:"deferred"`  // interactions that a node has deferred
 }
 
-// WorkerCopy is one run of a worker's program.
+// WorkerCopy is one process of a worker's program, or a supervisor's offer to start a process. A supervisor is a node
+// with the worker's command, or a `botnode run` process.
 type WorkerCopy struct {
 	ID    string `json:"id"`
 	Node  string `json:"node"`  // the node that serves it
@@ -107,27 +117,29 @@ type WorkerCopy struct {
 	State string `json:"state"` // offered, starting, ready, active, draining, stopping
 	// Standby is set while the copy waits to take over from one that fails.
 	Standby bool `json:"standby,omitempty"`
-	// Crashed is set while a copy is stopping that wasn't meant to.
+	// Crashed is set while a copy is stopping without having been asked to.
 	Crashed bool `json:"crashed,omitempty"`
-	// Lingers says what a draining copy stays for, or is "".
+	// Lingers says why a replaced copy is still running, such as an open conversation, or is "".
 	Lingers string `json:"lingers,omitempty"`
-	// Release and Commit name the code of a copy that has been started. Release is 0 for its node's own.
+	// Release and Commit name the code of a copy that has been started. Release is 0 for the code in the node's own
+	// folder.
 	Release uint64 `json:"release,omitempty"`
 	Commit  string `json:"commit,omitempty"`
-	// Obstacle is why an offered copy can't start, such as WorkerLacksPath, or "". ObstacleWhy says it for people.
+	// Obstacle is a code for the reason why an offered copy can't start, such as WorkerLacksPath, or "". ObstacleWhy
+	// explains the reason to people.
 	Obstacle    string `json:"obstacle,omitempty"`
 	ObstacleWhy string `json:"obstacle_why,omitempty"`
 
-	// The rest is what the add-on has seen that a second process wouldn't share, or would repeat: the first of each
-	// kind, or "".
+	// The remaining fields are observations by botnode's add-on, which is loaded into the program. Each names something
+	// that a second process wouldn't share, or would repeat. A field has the first observation of its kind, or "".
 
 	// StateFile is a file that the program has read, and then written.
 	StateFile string `json:"state_file,omitempty"`
 	// Cache is a package that keeps a database in memory.
 	Cache string `json:"cache,omitempty"`
-	// Database is one that the copy has opened as a standby.
+	// Database is a database that the copy has opened while it was a standby.
 	Database string `json:"database,omitempty"`
-	// Job is a periodic job or a port, in words that continue "the program ...".
+	// Job describes a periodic job or a listening port. The text completes the sentence "the program ...".
 	Job string `json:"job,omitempty"`
 }
 
@@ -157,7 +169,8 @@ func (w WorkerClient) RestartWithin(ctx context.Context, wait time.Duration) (ou
 	return out, w.c.post(ctx, "/worker/restart", wire.RestartRequest{WaitMS: new(wait.Milliseconds())}, &out)
 }
 
-// EndLingering ends the replaced copies that stay for their conversations. It doesn't wait for that.
+// EndLingering ends the replaced copies that are still running because of open conversations. It doesn't wait until
+// they have ended.
 func (w WorkerClient) EndLingering(ctx context.Context) error {
 	return w.c.command(ctx, http.MethodDelete, "/worker/lingering", nil)
 }

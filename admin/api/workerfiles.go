@@ -25,13 +25,13 @@ type WorkerFiles struct {
 	Bytes int64    `json:"bytes"`
 	// Folders aren't in Count, but count toward the limit.
 	Folders int `json:"folders,omitempty"`
-	// Node has written them last.
+	// Node is the node that has written the files last.
 	Node string `json:"node"`
 	// Unreplicated says why the newest writes are only on Node; "" while they are replicated.
 	Unreplicated string `json:"unreplicated,omitempty"`
 }
 
-// WorkerFolder is what a node with the worker's command has found where that runs.
+// WorkerFolder is what a node has found in the folder in which it runs the worker's command.
 type WorkerFolder struct {
 	Node string `json:"node"`
 	// Code is a hash of code that was copied there by hand, or "".
@@ -44,9 +44,9 @@ type WorkerFolder struct {
 const (
 	WorkerLacksPath      = "lacks_path"      // the cluster has files that the node's --files don't name
 	WorkerLacksWrites    = "lacks_writes"    // another node has writes that aren't replicated
-	WorkerLacksProgram   = "lacks_program"   // its folder has none, and nothing is deployed
-	WorkerRefusesDeploys = "refuses_deploys" // it lacks --accept-deploys
-	WorkerInstallFailed  = "install_failed"  // it couldn't install the current release
-	WorkerInstalling     = "installing"      // it is installing the current release, or the first one
+	WorkerLacksProgram   = "lacks_program"   // the node's folder has no program, and nothing is deployed
+	WorkerRefusesDeploys = "refuses_deploys" // the node lacks --accept-deploys
+	WorkerInstallFailed  = "install_failed"  // the node couldn't install the current release
+	WorkerInstalling     = "installing"      // the node is installing the current release, or the first release
 	WorkerNodeDraining   = "node_draining"   // an operator has drained the node
 )

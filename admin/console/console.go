@@ -23,8 +23,8 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 	"worker-src 'self'; manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
 	"require-trusted-types-for 'script'; trusted-types probe"
 
-// probePolicy is the policy of the worker that looks for another node when the page's node has died: it
-// may probe any address. The worker has no access to the page.
+// probePolicy is the Content-Security-Policy of probeFile, a web worker that looks for another node when the page's
+// node has died. The web worker may connect to any address, but has no access to the page.
 const (
 	probeFile   = "probe.js"
 	probePolicy = "default-src 'none'; connect-src http: https:"

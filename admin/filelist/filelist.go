@@ -1,4 +1,5 @@
-// Package filelist (not public API) describes and selects a worker's files, alike for a node and for a backup.
+// Package filelist (not public API) lists and selects a worker's replicated files. A node uses it for the cluster's
+// state, and the command line for the state in a backup.
 package filelist
 
 import (
@@ -16,7 +17,7 @@ var kinds = [...]string{
 	fileset.Regular: "file", fileset.Executable: "executable", fileset.Folder: "folder", fileset.Link: "link",
 }
 
-// Describe returns all but the list.
+// Describe sums up a bot's replicated files. It leaves the list of the files themselves empty; see Of.
 func Describe(b *fsm.Bot) api.FileList {
 	f := &b.Files
 	return api.FileList{
@@ -26,7 +27,7 @@ func Describe(b *fsm.Bot) api.FileList {
 	}
 }
 
-// Paths returns those that the cluster has, or that a node has in --files.
+// Paths returns the replicated paths: those that the cluster has stored, and those that any node names in --files.
 func Paths(b *fsm.Bot) []string {
 	paths := append([]string{}, b.Files.Paths...)
 	for _, n := range b.WorkerNodes() {
@@ -36,7 +37,8 @@ func Paths(b *fsm.Bot) []string {
 	return slices.Compact(paths)
 }
 
-// Of lists a set. It leaves out the sums, from which a short secret could be guessed.
+// Of lists the files of a set. It leaves out their checksums, because a short secret could be guessed from its
+// checksum.
 func Of(set fileset.Set) []api.File {
 	out := make([]api.File, 0, set.Len())
 	for f := range set.All() {
@@ -49,7 +51,7 @@ func Of(set fileset.Set) []api.File {
 	return out
 }
 
-// Select returns a folder, or a file with its journals.
+// Select returns the part of set that path names: a folder with its contents, or a file with its SQLite journals.
 func Select(set fileset.Set, path string) (fileset.Set, error) {
 	files := fileset.Changes{}
 	found := false
@@ -66,7 +68,7 @@ func Select(set fileset.Set, path string) (fileset.Set, error) {
 	return fileset.Set{}.With(files), nil
 }
 
-// Absent returns those of Paths in which the cluster has no file.
+// Absent returns the replicated paths under which the cluster has no file.
 func Absent(b *fsm.Bot) []string {
 	return slices.DeleteFunc(Paths(b), func(path string) bool {
 		for f := range b.Files.Set.All() {

@@ -10,7 +10,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Of returns nil while a process serves and no restart waits, and while no process runs at all.
+// Of returns the step that the replacement of a worker's process has reached. It returns nil if nothing is being
+// replaced: either a process serves and no restart is waiting, or no process runs at all.
 func Of(worker *fsm.Consumer, now time.Time) *api.RestartStep {
 	if wait := worker.Quiet; wait.For != "" {
 		return &api.RestartStep{Step: api.StepWaiting, For: wait.For, LeftMS: max(0, wait.Until-now.UnixMilli())}
@@ -22,7 +23,7 @@ func Of(worker *fsm.Consumer, now time.Time) *api.RestartStep {
 		return nil
 	case has(func(cp fsm.Copy) bool { return cp.State == fsm.CopyDraining }):
 		return &api.RestartStep{Step: api.StepDraining}
-	case has(func(cp fsm.Copy) bool { return starts(cp) && cp.Pinned }): // it is from its IDENTIFY on
+	case has(func(cp fsm.Copy) bool { return starts(cp) && cp.Pinned }): // a copy is pinned once it has logged in
 		return &api.RestartStep{Step: api.StepLoading}
 	case has(starts):
 		return &api.RestartStep{Step: api.StepStarting}

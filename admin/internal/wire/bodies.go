@@ -33,8 +33,8 @@ type BackupKey struct {
 	Key string `json:"key"`
 }
 
-// Target is the body of the commands that name a node. Release names no node: it lets the cluster
-// place the shards again.
+// Target is the body of the commands that name a node. A request with Release names no node: it unpins the shards, so
+// that the cluster places them again.
 type Target struct {
 	To      string `json:"to"`
 	Release bool   `json:"release,omitempty"`
