@@ -23,7 +23,7 @@ const (
 	noLogFlush   = 2 // nothing more reaches the device
 )
 
-// Disk is a file system that fails. Its methods are for one goroutine.
+// Disk is a file system that fails on command. Its methods are for one goroutine.
 type Disk struct {
 	// Dir is the mount point.
 	Dir string

@@ -1,4 +1,5 @@
-// Package labtest starts the labs of tests, and has what several packages do with them.
+// Package labtest starts clusters of package node/lab for tests, and has helpers that the tests of several packages use
+// with them.
 package labtest
 
 import (

@@ -1,3 +1,3 @@
-// Package layout holds no code: its test keeps the repository's shape, the
-// direction of imports above all, from being a wish only.
+// Package layout holds no code. Its tests enforce the rules for the repository's shape, above all which package may
+// import which.
 package layout

@@ -12,13 +12,13 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// Sink is a log as the product writes it, one object of JSON a line. No line may have a
-// key twice: readers of JSON keep one of the two, and not always the same.
+// Sink collects a log in the product's format, one JSON object a line. No line may have a key twice, since readers of
+// JSON keep only one of the two values, and differ in which.
 type Sink struct {
 	t *testing.T
 
 	mu    sync.Mutex
-	lines []map[string]any // from info on
+	lines []map[string]any // the lines of level info and above
 }
 
 // New returns an empty log, which fails t at a malformed line.

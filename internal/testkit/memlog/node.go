@@ -25,7 +25,7 @@ func NewNode(t testing.TB, bot string) *Node {
 // Self names the node's process.
 func (*Node) Self() fsm.NodeRef { return fsm.NodeRef{ID: Leader, Inc: 1} }
 
-// Apply is the replica's.
+// Apply calls the replica's Apply, for one goroutine at a time.
 func (n *Node) Apply(ctx context.Context, build func(*fsm.State) fsm.Command) (fsm.Result, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -68,13 +68,19 @@ func (h *Host) plug() error {
 	return errors.Join(
 		set(ctl, unix.SIOCSIFADDR, name, func(r *unix.Ifreq) error { return r.SetInet4Addr(h.Addr.AsSlice()) }),
 		set(ctl, unix.SIOCSIFNETMASK, name, func(r *unix.Ifreq) error { return r.SetInet4Addr(mask) }),
-		set(ctl, unix.SIOCSIFMTU, name, func(r *unix.Ifreq) error { r.SetUint32(mtu); return nil }),
+		set(ctl, unix.SIOCSIFMTU, name, func(r *unix.Ifreq) error {
+			r.SetUint32(mtu)
+			return nil
+		}),
 		set(ctl, unix.SIOCSIFFLAGS, name, up),
 		set(ctl, unix.SIOCSIFFLAGS, "lo", up),
 	)
 }
 
-func up(r *unix.Ifreq) error { r.SetUint16(unix.IFF_UP | unix.IFF_RUNNING); return nil }
+func up(r *unix.Ifreq) error {
+	r.SetUint16(unix.IFF_UP | unix.IFF_RUNNING)
+	return nil
+}
 
 // set changes one attribute of an interface.
 func set(ctl int, what uint, name string, value func(*unix.Ifreq) error) error {

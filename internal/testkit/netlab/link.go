@@ -50,16 +50,17 @@ func (p *pipe) set(l Link) {
 // send delivers a packet, queues a copy of it, or drops it.
 func (p *pipe) send(packet []byte, now time.Time) {
 	due, ok := p.judge(len(packet), now)
-	switch {
-	case !ok:
-	case due.After(now):
-		select {
-		case p.queue <- late{due, append([]byte(nil), packet...)}:
-		default:
-			p.lose()
-		}
-	default:
+	if !ok {
+		return
+	}
+	if !due.After(now) {
 		p.deliver(packet)
+		return
+	}
+	select {
+	case p.queue <- late{due, append([]byte(nil), packet...)}:
+	default:
+		p.lose()
 	}
 }
 
@@ -69,12 +70,12 @@ func (p *pipe) lose() {
 	p.lost++
 }
 
-// judge says when a packet is due, and false if it is lost.
+// judge returns when a packet is to be delivered, or false if it is lost.
 func (p *pipe) judge(size int, now time.Time) (due time.Time, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l := p.link
-	if l.Cut || l.Loss > 0 && p.rng.Float64() < l.Loss {
+	if isLost(l, p.rng) {
 		p.lost++
 		return due, false
 	}
@@ -82,7 +83,15 @@ func (p *pipe) judge(size int, now time.Time) (due time.Time, ok bool) {
 	return p.last, true
 }
 
-// run delivers what is held back, until done is closed.
+// isLost decides whether a link loses the next packet.
+func isLost(l Link, rng *rand.Rand) bool {
+	if l.Cut {
+		return true
+	}
+	return l.Loss > 0 && rng.Float64() < l.Loss
+}
+
+// run delivers the queued packets when they are due, until done is closed.
 func (p *pipe) run(done <-chan struct{}) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

@@ -32,7 +32,7 @@ type Node interface {
 	Close() error
 }
 
-// Election is the method that carries the reports of the fast election. The others are the test's.
+// Election is the transport method that carries the reports of the fast election. A test may use all other methods.
 const Election transport.Method = 1
 
 // Peer is a consensus.Options.Peer.
@@ -40,7 +40,7 @@ func Peer(c net.Conn) string {
 	return c.(*transport.Conn).Peer().ID //nolint:forcetypeassert // a RaftLayer accepts no others
 }
 
-// machines are those of n1 to n9.
+// machines are the numbers of the machines of n1 to n9.
 var machines = []int{1, 2, 3, 4, 5, 6, 7, 8, 9}
 
 // Cluster is a group of nodes, whose ids are n1 to n9.
@@ -79,7 +79,8 @@ func (c *Cluster[N]) Context() context.Context {
 	return ctx
 }
 
-// Listen returns a new port of a node. A benchmark's has the kernel's sockets, whose cost is part of its figures.
+// Listen returns a new port of a node. In a benchmark the port uses the kernel's sockets, whose cost is part of the
+// figures.
 func (c *Cluster[N]) Listen(id, addr string) *transport.Transport {
 	c.t.Helper()
 	o := transport.Options{Bind: addr, ID: id, Incarnation: uint64(len(c.ports) + 1)}
@@ -139,7 +140,7 @@ func (c *Cluster[N]) Add(n N) {
 	c.must(l.AddNonvoter(ctx, n.ID(), addr))
 	c.must(n.WaitApplied(ctx, l.CommitIndex()))
 	c.must(l.AddVoter(ctx, n.ID(), addr))
-	// Every voter must know the new one before the leader may die: one that doesn't refuses to vote for it.
+	// Every voter must know the new voter before the leader may die, since a node refuses to vote for a stranger.
 	c.WaitApplied(l.CommitIndex())
 }
 
@@ -156,7 +157,8 @@ func (c *Cluster[N]) Kill(n N, tell bool) {
 // Close kills a node, and waits until it has closed its files.
 func (c *Cluster[N]) Close(n N) { <-c.end(n) }
 
-// end begins to close a node, once: a second call of its Close would wait for a mutex, and stop the virtual clock.
+// end begins to close a node, only at the first call: a second call of the node's Close would wait for a mutex, and
+// stop the virtual clock. The channel is closed when the node has closed its files.
 func (c *Cluster[N]) end(n N) <-chan struct{} {
 	c.mu.Lock()
 	closed, again := c.dead[n]

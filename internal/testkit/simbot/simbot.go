@@ -10,8 +10,9 @@ import (
 	"github.com/botnode/botnode/internal/author/interactions"
 )
 
-// Start is botnodetest.Start without its allowances for a busy machine: Raft has production's timeouts, and nothing
-// stops an interaction's three seconds. Naming Discord's own time for an answer is what turns them off.
+// Start is botnodetest.Start without its allowances for a busy machine: Raft has production's timeouts, and an
+// interaction has only its three seconds. Setting the simulator's AckWindow explicitly is what turns the allowances
+// off.
 func Start(t testing.TB, bot func() *botnode.Bot, opts ...botnodetest.Option) *botnodetest.Cluster {
 	t.Helper()
 	strict := botnodetest.Discord(func(o *sim.Options) { o.AckWindow = interactions.AnswerWindow })

@@ -37,8 +37,8 @@ func newPayments(p *Process, url string) *payments {
 }
 
 // order is a slow handler. It writes a key that all orders write, so it often runs again after a conflict. Its step
-// pays and sends a picture. Then it sends a receipt to the same channel, and announces a confirmation. With the word
-// "once" it rather goes without the payment than calls the service twice.
+// pays and sends a picture. Then the handler sends a receipt to the same channel, and announces a confirmation. If the
+// message has the word "once", the handler would rather go without the payment than call the service twice.
 func (p *payments) order(c *botnode.Context, m message) error {
 	kv := c.KV()
 	if err := countByReading(c, "order/count"); err != nil {
@@ -69,7 +69,8 @@ func (p *payments) order(c *botnode.Context, m message) error {
 	return c.Announcef("confirmation %d", m.n)
 }
 
-// countByReading adds 1 to a key in the way that conflicts with others who do the same.
+// countByReading adds 1 to a key by reading and then writing it, so that it conflicts with other handlers that do the
+// same.
 func countByReading(c *botnode.Context, key string) error {
 	count, err := botnode.Get[int](c.KV(), key)
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// Stuck has handlers that hang, as over a database that is gone, until the file exists that STUCKBOT_OPEN names. Then
-// they count the messages, and add up the numbers in them. With STUCKBOT_FAILS they fail at once instead, and what they
-// fail at is a dead letter.
+// Stuck has handlers that hang, as if their database were gone, until the file exists that STUCKBOT_OPEN names. Then
+// they count the messages, and add up the numbers in them. With STUCKBOT_FAILS they fail at once instead of hanging,
+// and their events become dead letters.
 var Stuck = Bot{"stuck", func(p *Process) *botnode.Bot {
 	isOpen := func() bool {
 		_, err := os.Stat(p.Getenv("STUCKBOT_OPEN"))

@@ -11,8 +11,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Talk does on command what handlers must not: it panics, hangs, and ends its process. It counts pings in one key, for
-// which all guilds compete. With TESTBOT_VERSION it is that version of the program, and counts them by guild.
+// Talk does on command what handlers must not do: it panics, hangs, and ends its process. It counts pings in one key,
+// for which all guilds compete. With TESTBOT_VERSION it plays that version of a program, and counts the pings by guild.
 var Talk = Bot{"talk", func(p *Process) *botnode.Bot {
 	b := botnode.New()
 	t := &talker{Process: p, version: p.Getenv("TESTBOT_VERSION")}
@@ -27,7 +27,8 @@ var Talk = Bot{"talk", func(p *Process) *botnode.Bot {
 	return b
 }}
 
-// Ping answers as the stock binary's `--builtin ping` does, which only its own main can make.
+// Ping answers like the stock binary's `--builtin ping`. That bot can't be used here, since only the stock binary's
+// main can make it.
 var Ping = Bot{"ping", func(*Process) *botnode.Bot {
 	b := botnode.New()
 	botnode.OnRaw(b, "ping", "MESSAGE_CREATE", func(c *botnode.Context) error {
@@ -48,13 +49,13 @@ func Words(c *botnode.Context) (first, rest string) {
 type talker struct {
 	*Process
 	version string
-	// settings are secrets, of which only the first is named like one.
+	// settings are both secrets, but only the first has a name that suggests a secret.
 	settings struct{ Password, Weather string }
 }
 
 var errAsked = errors.New("asked to fail")
 
-// talk answers messages. "once" limits a misdeed to the first attempt.
+// talk answers messages. If "once" follows the command word, the handler misbehaves only at its first attempt.
 func (t *talker) talk(c *botnode.Context) error {
 	word, rest := Words(c)
 	if rest == "once" && c.Attempt() > 1 {
@@ -78,7 +79,7 @@ func (t *talker) talk(c *botnode.Context) error {
 		return c.Announce("announced " + rest)
 	case "!fail":
 		return errAsked
-	case "!leak": // as libraries do that tell the address which they asked
+	case "!leak": // like a library whose error contains the URL that it requested
 		return fmt.Errorf("GET https://example.org/?key=%s: refused", t.Getenv("TESTBOT_API_KEY"))
 	case "!quote":
 		err := fmt.Errorf("refused: %q, %s", t.settings.Password, t.settings.Weather)

@@ -48,14 +48,17 @@ func (m message) after(prefix string) (string, bool) {
 // handlers and announcements. TALLYBOT_COMMANDS gives it slash commands.
 var Tally = Bot{"tally", func(p *Process) *botnode.Bot {
 	b := botnode.New()
-	// A handler that loses a race for its keys, or finds no leader for a write of
-	// its own, is not poison here: nothing here is meant to become a dead letter.
+	// Nothing here is meant to become a dead letter. So a handler gets many retries, for when it loses a race for its
+	// keys, or finds no leader for a direct write to the store.
 	patience := botnode.Retries(100, 5*time.Millisecond)
 	on := func(name, word string, f func(*botnode.Context, message) error) {
 		botnode.OnRaw(b, name, "MESSAGE_CREATE", func(c *botnode.Context) error {
 			m, err := parse(c.Raw())
-			if err != nil || word != "" && !m.has(word) {
+			if err != nil {
 				return err
+			}
+			if word != "" && !m.has(word) {
+				return nil
 			}
 			return f(c, m)
 		}, botnode.Filter(told), patience)
@@ -100,8 +103,8 @@ var prefix = []byte(`"content":"message `)
 
 func ordinary(raw []byte) bool { return bytes.Contains(raw, prefix) }
 
-// chatter counts ordinary messages, which have numbers, and adds these up: there
-// are too many of them for an answer to each.
+// chatter counts the messages of the simulator's load, and adds up the numbers in them. It doesn't answer them, since
+// they are too many.
 func chatter(c *botnode.Context) error {
 	_, text, _ := bytes.Cut(c.Raw(), prefix)
 	digits := 0
@@ -168,7 +171,7 @@ func count(c *botnode.Context, m message) error {
 	return answer(c, "count", m)
 }
 
-// calm succeeds at what its neighbour stubborn fails at.
+// calm handles the same messages as stubborn, and succeeds at once.
 func calm(c *botnode.Context, m message) error {
 	if err := c.KV().Add("calm", 1); err != nil {
 		return err
@@ -176,7 +179,8 @@ func calm(c *botnode.Context, m message) error {
 	return answer(c, "calm", m)
 }
 
-// stubborn fails some times, after it has written: that must leave no trace.
+// stubborn fails at its first attempts, after it has written to the store. The writes of a failed attempt must leave no
+// trace.
 func stubborn(c *botnode.Context, m message) error {
 	if err := c.KV().Add("stubborn", 1); err != nil {
 		return err
@@ -190,8 +194,9 @@ func stubborn(c *botnode.Context, m message) error {
 	return answer(c, "stubborn", m)
 }
 
-// mortal ends its process after its message was sent, once a message: that it
-// did is written apart from the acknowledgement, which therefore is not made.
+// mortal sends its answer and then ends its process, so that the event is never acknowledged and runs again. It does so
+// only once for each message: it notes the death by a direct write to the store, which doesn't wait for the
+// acknowledgement.
 func mortal(p *Process, b *botnode.Bot, c *botnode.Context, m message) error {
 	if err := c.KV().Add("mortal", 1); err != nil {
 		return err

@@ -14,7 +14,8 @@ import (
 	"github.com/botnode/botnode/internal/testkit/testbot"
 )
 
-// BacklogOptions are a Discord with large messages that forgets none, so that all can be counted.
+// BacklogOptions returns a simulated Discord that sends large messages and forgets none of them, so that all can be
+// counted.
 func BacklogOptions() sim.Options {
 	o := Options(3)
 	o.Guilds = 300
@@ -33,7 +34,7 @@ func (c *Cluster) Stuck(bound int, env ...string) (open func()) {
 	return func() { c.Must(os.WriteFile(file, nil, 0o600)) }
 }
 
-// BacklogFull is nil if a status says that the backlog is full, and of which handler.
+// BacklogFull returns nil if a status says that the backlog is full, and names the handler "save" as the cause.
 func BacklogFull(st api.Status) error {
 	for _, p := range st.Problems {
 		if p.Code == "backlog_full" && strings.Contains(p.Message, "handler save") && st.Health != "ok" {

@@ -19,7 +19,7 @@ import (
 // refusalLimit is how long a command may take to say that it can't be done.
 const refusalLimit = 10 * time.Second
 
-// Refused asserts that a client command ends with a code, and says some words.
+// Refused asserts that a client command ends with the exit code, and that its message has the words.
 func (c *Cluster) Refused(id string, code int, words []string, args ...string) {
 	c.T.Helper()
 	what := "botnode " + strings.Join(args, " ")
@@ -29,7 +29,8 @@ func (c *Cluster) Refused(id string, code int, words []string, args ...string) {
 	c.AtMost(what, time.Since(begun), refusalLimit)
 }
 
-// AtMost asserts a time on Virtual. On Real it would measure the machine.
+// AtMost asserts that something took no longer than most. It does so only on Virtual, since on Real it would measure
+// the machine's speed.
 func (c *Cluster) AtMost(what string, took, most time.Duration) {
 	c.T.Helper()
 	if _, exact := c.System.(*Virtual); exact && took > most {
@@ -70,7 +71,7 @@ func (c *Cluster) Counted(key string, want int) {
 	}
 }
 
-// Answers waits until n pings that are sent from now on are answered, whatever became of those before.
+// Answers sends n pings and waits for as many new answers. It doesn't matter what became of earlier pings.
 func (c *Cluster) Answers(n int) {
 	c.T.Helper()
 	from := len(c.Sim.Ledger().Posted())
@@ -111,7 +112,7 @@ func (c *Cluster) WaitShard(shard int, state string) {
 	})
 }
 
-// CameBy asserts how every shard came to its owner.
+// CameBy asserts the kind of each shard's last take-over, and that the shard came from one of the given nodes.
 func (c *Cluster) CameBy(kind string, from ...string) {
 	c.T.Helper()
 	for _, s := range c.Status().Shards {

@@ -25,8 +25,9 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// Cluster is a simulated Discord and the nodes that were started against it. Its verbs end the test at the first thing
-// that can't be done. The fields below Nodes apply to what is started after they are set.
+// Cluster is a simulated Discord and the nodes that were started against it. Its methods end the test at the first
+// thing that can't be done, unless they return an error. The fields below Nodes apply to the nodes that are started
+// after they are set.
 type Cluster struct {
 	T      testing.TB
 	System System
@@ -34,11 +35,11 @@ type Cluster struct {
 	Dir    string
 	Nodes  map[string]*Node
 
-	// Program is that of new nodes, and its Path that of the commands.
+	// Program is what new nodes run. Client commands also use its Path.
 	Program Program
 	// Env is added to the environment of every node.
 	Env []string
-	// Token is the bot's, and Admin the one that requests and commands show.
+	// Token is the bot's token, and Admin the admin token that requests and commands send.
 	Token, Admin string
 	// Config is the nodes' configuration file, which then says where Discord is; "" for flags.
 	Config string
@@ -74,8 +75,8 @@ type Node struct {
 	Proc Process
 }
 
-// Options are a Discord that limits nothing. A guild's messages are answered one after the other, ten a second at
-// Discord's pace, so the guilds are many.
+// Options returns a simulated Discord without rate limits. It has many guilds, since the messages of one guild are
+// answered one after the other, which is only ten a second at Discord's latency.
 func Options(shards int) sim.Options {
 	return sim.Options{
 		Shards: shards, MaxConcurrency: shards, Guilds: 40 * shards, ReplayBuffer: 3000,
@@ -83,8 +84,8 @@ func Options(shards int) sim.Options {
 	}
 }
 
-// FewGuilds is for tests that count the guilds, four a shard. That is too few for the load at Discord's pace, so
-// requests take no time.
+// FewGuilds returns a Discord with four guilds a shard, for tests that count the guilds. So few guilds couldn't take
+// the load at Discord's latency, so requests take no time.
 func FewGuilds(shards int) sim.Options {
 	o := Options(shards)
 	o.Guilds = 4 * shards
@@ -187,7 +188,9 @@ func (c *Cluster) New(id string, args ...string) *Node {
 	c.T.Helper()
 	*c.machines++
 	n := &Node{ID: id, Dir: filepath.Join(c.Dir, id), Machine: *c.machines, Program: c.Program, Args: args}
-	n.LogFile, n.Addr, n.HTTP = n.Dir+".log", c.Addr(n, true), c.Addr(n, false)
+	n.LogFile = n.Dir + ".log"
+	n.Addr = c.Addr(n, true)
+	n.HTTP = c.Addr(n, false)
 	if c.Proxies {
 		n.Proxy = c.Addr(n, false)
 	}
@@ -203,7 +206,8 @@ func (c *Cluster) Addr(n *Node, public bool) string {
 	return addr
 }
 
-// Spawn starts a process of a node and returns it. Unlike the verbs, it may be called from any goroutine.
+// Spawn starts a process of a node and returns it. Unlike the methods that end the test, it may be called from any
+// goroutine.
 func (c *Cluster) Spawn(n *Node) (Process, error) {
 	args := []string{
 		"start", "--id", n.ID, "--data-dir", n.Dir, "--cluster-addr", n.Addr, "--http-addr", n.HTTP,
@@ -332,7 +336,7 @@ func (c *Cluster) WaitExit(id string) int {
 	return code
 }
 
-// clock is how steps and silences show their time, which the nodes' logs have too.
+// clock is the format of the times in the test's log. The nodes' logs show the same times.
 const clock = "15:04:05.000"
 
 // step logs what the test does to the cluster.

@@ -14,10 +14,10 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// Round is what a stretch of load measured.
+// Round is what was measured during a stretch of load.
 type Round struct {
-	// Whole is the longest time without an answer of any shard, and Worst that of the shard that was silent longest.
-	// A shard that works is silent between two of its pings.
+	// Whole is the longest time in which no shard answered. Worst is the longest time in which a single shard didn't
+	// answer. Even a shard that works is silent between two of its pings.
 	Whole, Worst time.Duration
 	// Slowest is the longest time from a ping to its answer.
 	Slowest time.Duration
@@ -25,7 +25,7 @@ type Round struct {
 	Repeats int
 }
 
-// Load sends pings for a time, does something when a third of them is answered, and waits until all are.
+// Load sends pings for a time, calls during when a third of them are answered, and waits until all are answered.
 func (c *Cluster) Load(length time.Duration, during func()) Round {
 	c.T.Helper()
 	pings := int(length.Seconds() * float64(c.PingRate))
@@ -53,7 +53,7 @@ func (c *Cluster) While(during func()) Round {
 	return c.Measure(start)
 }
 
-// WaitPosted waits for n messages from a place in the ledger on.
+// WaitPosted waits until the ledger has n messages at or after the index from.
 func (c *Cluster) WaitPosted(from, n int) {
 	c.T.Helper()
 	c.waitMessage("answers", from, func(sim.Posted) bool {
@@ -80,7 +80,7 @@ func (c *Cluster) WaitAnswered() {
 	})
 }
 
-// Measure finds the silences between the first answers since a time.
+// Measure finds the longest silences since start. It counts repeated answers apart, since users don't see them.
 func (c *Cluster) Measure(start time.Time) (r Round) {
 	c.T.Helper()
 	shardOf := map[sim.ID]int{}
@@ -95,20 +95,22 @@ func (c *Cluster) Measure(start time.Time) (r Round) {
 	last := start
 	lastOf := slices.Repeat([]time.Time{start}, c.Sim.Info().Shards)
 	for _, p := range c.Sim.Ledger().Posted() {
-		switch shard := shardOf[p.Channel]; {
-		case p.At.Before(start):
-		case p.Deduped:
-			r.Repeats++
-		default:
-			if silence := p.At.Sub(lastOf[shard]); silence > r.Worst {
-				r.Worst = silence
-				worstShard = shard
-				worstFrom = lastOf[shard]
-			}
-			r.Whole = max(r.Whole, p.At.Sub(last))
-			last = p.At
-			lastOf[shard] = p.At
+		if p.At.Before(start) {
+			continue
 		}
+		if p.Deduped {
+			r.Repeats++
+			continue
+		}
+		shard := shardOf[p.Channel]
+		if silence := p.At.Sub(lastOf[shard]); silence > r.Worst {
+			r.Worst = silence
+			worstShard = shard
+			worstFrom = lastOf[shard]
+		}
+		r.Whole = max(r.Whole, p.At.Sub(last))
+		last = p.At
+		lastOf[shard] = p.At
 	}
 	c.T.Logf("the longest silence: shard %d, for %v from %s", worstShard, r.Worst, worstFrom.UTC().Format(clock))
 	r.Slowest = time.Duration(c.Sim.Ledger().SummarySince(start).MaxMS * float64(time.Millisecond))
@@ -151,7 +153,7 @@ func (c *Cluster) Inject(f sim.Fault) {
 	c.Must(c.Sim.Inject(f))
 }
 
-// Summary is the ledger's, without its long lists.
+// Summary returns the ledger's summary, with its lists cut to 20 elements.
 func (c *Cluster) Summary() sim.Summary {
 	s := c.Sim.Ledger().Summary()
 	s.Unanswered = s.Unanswered[:min(len(s.Unanswered), 20)]
@@ -159,7 +161,7 @@ func (c *Cluster) Summary() sim.Summary {
 	return s
 }
 
-// Intact is Unharmed, Emptied and SameDigests.
+// Intact runs the checks Unharmed, Emptied and SameDigests.
 func (c *Cluster) Intact() {
 	c.T.Helper()
 	c.Unharmed()

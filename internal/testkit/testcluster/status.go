@@ -30,7 +30,7 @@ func (c *Cluster) StatusAt(id string) (st api.Status, err error) {
 	return st, err
 }
 
-// Status is that of the first node that knows a leader.
+// Status returns the status of the first node that knows a leader.
 func (c *Cluster) Status() (st api.Status) {
 	c.T.Helper()
 	wait.For(c.T, "a node knows a leader", func() (err error) {
@@ -55,7 +55,7 @@ func (c *Cluster) Bot() api.Bot {
 	return bots[0]
 }
 
-// WaitAll waits until a condition holds by the word of every live node.
+// WaitAll waits until the status of every live node meets a condition.
 func (c *Cluster) WaitAll(what string, cond func(api.Status) error) {
 	c.T.Helper()
 	wait.Within(c.T, what, 2*wait.Patience, func() error {
@@ -76,7 +76,9 @@ func (c *Cluster) WaitAll(what string, cond func(api.Status) error) {
 func (c *Cluster) Leader() (leader string) {
 	c.T.Helper()
 	c.WaitAll("one leader", func(st api.Status) error {
-		if st.Leader == nil || !slices.Contains(c.Alive(), st.Leader.ID) || leader != "" && leader != st.Leader.ID {
+		hasLiveLeader := st.Leader != nil && slices.Contains(c.Alive(), st.Leader.ID)
+		disagrees := hasLiveLeader && leader != "" && leader != st.Leader.ID
+		if !hasLiveLeader || disagrees {
 			leader = ""
 			return fmt.Errorf("its leader is %+v", st.Leader)
 		}
@@ -174,7 +176,7 @@ func (c *Cluster) WaitReady() {
 	c.WaitAll("the cluster is ready", func(st api.Status) error { return cmp.Or(c.Served(st), even(st)) })
 }
 
-// WaitPlaced is WaitServed, and waits until each node has so many shards.
+// WaitPlaced is WaitServed, and waits until each node has the number of shards that want says.
 func (c *Cluster) WaitPlaced(want map[string]int) {
 	c.T.Helper()
 	c.WaitAll(fmt.Sprintf("the shards are placed as %v", want), func(st api.Status) error {

@@ -3,9 +3,10 @@
 // Package testcluster starts nodes as an operator does, by `botnode start`, against a simulated Discord, and talks to
 // them by the command line and the HTTP API.
 //
-// The nodes run on a System. Virtual has them in the test's own process, on the clock of package simtest, where times
-// are exact. Real has them as processes, for what needs a kernel; a test on it asserts no speed. The verbs are the
-// same. The judge is the simulator's ledger, and never a node's word where the ledger can tell.
+// The nodes run on a System. Virtual runs them in the test's own process, on the clock of package simtest, where times
+// are exact. Real runs them as processes, for tests that need a kernel; such a test asserts no speed. The methods of
+// Cluster are the same on both. The checks use the simulator's ledger wherever it has the answer, and not what a node
+// says about itself.
 package testcluster
 
 import (
@@ -66,8 +67,8 @@ const program = "botnode"
 // Self is the path of the test binary under the name that makes it the stock binary. Main sets it.
 var Self string
 
-// Main is the TestMain of a package that uses Real. The test binary is also the nodes' program, which saves a link
-// for each bot. bots are those beside package testbot's own.
+// Main is the TestMain of a package that uses Real. The test binary is also the nodes' program, so that no program has
+// to be linked for each bot. bots are further bots, beside those of package testbot.
 func Main(m *testing.M, bots ...testbot.Bot) int {
 	if filepath.Base(os.Args[0]) == program {
 		testbot.Main(bots...)
@@ -88,7 +89,8 @@ type Real struct {
 	Dir string
 }
 
-// InNamespaces returns Discord's machine and so many more, in a network that ends with the test.
+// InNamespaces returns a System with Discord's machine and the given number of further machines, in a network that ends
+// with the test.
 func InNamespaces(t testing.TB, machines int) Real {
 	t.Helper()
 	lab, err := netlab.New(machines+1, 1)

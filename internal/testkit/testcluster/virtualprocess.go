@@ -27,7 +27,7 @@ var errKilled = errors.New("killed")
 // virtualProcess is a process of Virtual, and the cli.Host of its command line.
 //
 // Go can't stop goroutines. So a process ends by losing its sockets and its log in one instant, and is cleaned up
-// afterwards. To its peers and its disk that is a machine which lost its network just before the kill.
+// afterwards. Its peers and its disk see the same as if a machine had lost its network just before it was killed.
 type virtualProcess struct {
 	http.RoundTripper
 	machine, pid int

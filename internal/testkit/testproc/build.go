@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 )
 
-// Build puts the program of a package into a folder, and returns its path. root is the module's folder,
-// and flags are those of go build. It copies what `go run` would run: only that command keeps linked programs in the
-// build cache, and it leaves out what only debuggers read.
+// Build puts the program of a package into a folder, and returns its path. root is the module's folder, and flags are
+// flags of go build. Build copies the binary that `go run` would run, for two reasons: only `go run` keeps linked
+// programs in the build cache, and it leaves out the debug information.
 func Build(ctx context.Context, root, pkg, dir string, flags ...string) (string, error) {
 	path := filepath.Join(dir, filepath.Base(pkg))
 	if err := os.MkdirAll(dir, 0o700); err != nil {

@@ -5,6 +5,5 @@
 // Close kills it, and on Linux the kernel does when the test process dies. Only
 // processes that this package started are ever signalled, by their id.
 //
-// The package refuses to look into a process: what one says of itself is in its
-// log, and what it does is asked over its own interfaces.
+// The package doesn't look inside a process. A test reads the process's log, or asks it through its own interfaces.
 package testproc

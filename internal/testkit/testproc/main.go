@@ -8,9 +8,8 @@ import (
 	"github.com/botnode/botnode/internal/testkit/leak"
 )
 
-// Main runs a package's tests with a folder of their own, which use is told and
-// which goes with them, and returns the exit code: that of the tests, or 1 if
-// they leave goroutines behind.
+// Main runs a package's tests with a temporary folder. It passes the folder to use first, and removes it afterwards. It
+// returns the tests' exit code, or 1 if they leave goroutines behind.
 func Main(m *testing.M, name string, use func(dir string)) int {
 	dir, err := os.MkdirTemp("", name)
 	if err != nil {

@@ -26,8 +26,8 @@ type Options struct {
 	Env []string
 	// Dir is the working directory.
 	Dir string
-	// Enter, if set, is called on the thread that starts the process, which
-	// inherits what it changes there: a network namespace.
+	// Enter, if set, is called on the thread that starts the process. The process inherits what Enter changes in that
+	// thread, such as the network namespace.
 	Enter func() error
 	// Log is the file that standard output and error are appended to.
 	Log string
@@ -67,9 +67,8 @@ func Start(o Options) (*Proc, error) {
 	return p, nil
 }
 
-// run starts the process and waits for it. The kernel ties a child's life to
-// the thread that made it, so the goroutine keeps its thread until the end; one
-// that was changed ends with it.
+// run starts the process and waits for it. The kernel ties a child's life to the thread that made it, so the goroutine
+// keeps its thread until the end. If Enter has changed the thread, the thread ends with the goroutine.
 func (p *Proc) run(log *os.File, started chan<- error) {
 	runtime.LockOSThread()
 	if p.o.Enter == nil {
@@ -157,7 +156,7 @@ func (p *Proc) Wait(ctx context.Context) (int, error) {
 	}
 }
 
-// Log returns what the process has written, all its lives in one file.
+// Log returns the log file, which also has the output of earlier processes that used the same file.
 func (p *Proc) Log() string {
 	b, err := os.ReadFile(p.o.Log)
 	if err != nil {
@@ -169,7 +168,7 @@ func (p *Proc) Log() string {
 // Logged reports whether the log has a text.
 func (p *Proc) Logged(text string) bool { return strings.Contains(p.Log(), text) }
 
-// Result is what a command that ended by itself came to.
+// Result is the exit code and the output of a command that has ended by itself.
 type Result struct {
 	Code           int
 	Stdout, Stderr string

@@ -39,7 +39,7 @@ type library struct {
 	link     *link.Conn
 	gateway  *websocket.Conn
 
-	// The node wants to know when these events begin, and when those are idle.
+	// The node wants to be told when an event in confirm begins, and when an event in pace is idle.
 	confirm, pace map[uint64]bool
 	held          map[uint64]*Event
 }
@@ -141,13 +141,14 @@ func (l *library) readGateway() {
 			return
 		}
 		l.awaitTurn()
+		isAboutGuild := m.T == discord.EventGuildCreate || m.T == discord.EventGuildDelete
 		switch {
 		case m.T == discord.EventReady:
 			var ready struct{ Guilds []struct{} }
 			_ = json.Unmarshal(m.D, &ready) // the node has encoded it
 			missingGuilds = len(ready.Guilds)
 			l.reportReadyIf(missingGuilds == 0)
-		case missingGuilds > 0 && (m.T == discord.EventGuildCreate || m.T == discord.EventGuildDelete):
+		case missingGuilds > 0 && isAboutGuild:
 			// A guild that is unavailable comes as its deletion.
 			missingGuilds--
 			l.reportReadyIf(missingGuilds == 0)

@@ -14,8 +14,9 @@ import (
 
 // Process is one run of a script.
 //
-// Go can neither pause nor kill goroutines. So a script does all that others could notice through the methods of its
-// process. They wait while it is paused, and end the calling goroutine once it has ended.
+// Go can neither pause nor kill goroutines. So a script must use the methods of its Process for everything that others
+// could notice. These methods wait while the process is paused, and end the calling goroutine once the process has
+// ended.
 type Process struct {
 	PID int
 	// Dir is its working directory, and Release the number of its release.

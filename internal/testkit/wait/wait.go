@@ -16,7 +16,7 @@ const (
 	mostPause  = 50 * time.Millisecond
 )
 
-// ErrNotYet is a condition's error that has nothing more to say.
+// ErrNotYet is the error for a condition that isn't met and has no details to report.
 var ErrNotYet = errors.New("not yet")
 
 // T is a test, or one run of a property.
@@ -62,7 +62,7 @@ func Try(limit time.Duration, cond func() error) error {
 	}
 }
 
-// That is a condition's result: nil if ok, else an error with the text.
+// That makes the result of a condition: nil if ok is true, and otherwise an error with the text.
 func That(ok bool, format string, args ...any) error {
 	if ok {
 		return nil
