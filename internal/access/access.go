@@ -1,5 +1,5 @@
-// Package access names the rights of admin tokens. The replicated state stores them and the API's client asks for
-// them, and neither imports the other.
+// Package access names the rights of admin tokens. It is a package of its own because both the replicated state and the
+// API's client need the rights, and neither of them may import the other.
 package access
 
 import "slices"

@@ -12,7 +12,7 @@ import (
 // PerMinute is how many failed attempts an address gets in a minute.
 const PerMinute = 10
 
-// maxAddrs bounds the addresses that are told apart; those beyond share one count.
+// maxAddrs is how many addresses get a count of their own. All further addresses share one count.
 const maxAddrs = 10_000
 
 // Limiter counts failed attempts by address. The zero value is ready, and safe for concurrent use.
@@ -48,7 +48,7 @@ func (l *Limiter) roll(now time.Time) {
 	}
 }
 
-// key is what an address is counted under. mu is held.
+// key returns the network under which an address is counted. The caller holds mu.
 func (l *Limiter) key(remote string) netip.Prefix {
 	p := NetOf(remote)
 	if _, known := l.byNet[p]; !known && len(l.byNet) >= maxAddrs {

@@ -45,8 +45,8 @@ type Header struct {
 	Counts     Counts    `json:"counts"`
 	// Encryption is None, or the id of the key that the payload is sealed with.
 	Encryption string `json:"encryption"`
-	// Addrs are the cluster addresses of the cluster's nodes, and TLS says how they are spoken to.
-	// Older versions wrote neither.
+	// Addrs are the cluster addresses of the cluster's nodes, and TLS says whether the nodes use TLS. Older versions
+	// wrote neither field.
 	Addrs []string `json:"addrs,omitempty"`
 	TLS   bool     `json:"tls,omitempty"`
 }
@@ -87,5 +87,5 @@ var (
 
 var order = binary.LittleEndian
 
-// chunkSum is the checksum of one chunk; its number keeps chunks in their order.
+// chunkSum is the checksum of one chunk. It covers the chunk's number, so that reordered chunks are detected.
 func chunkSum(number uint64, chunk []byte) uint64 { return xxh3.HashSeed(chunk, number) }

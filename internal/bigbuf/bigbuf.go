@@ -1,7 +1,8 @@
 // Package bigbuf grows buffers of many megabytes without stalling the process.
 //
-// The runtime can't interrupt a goroutine that clears or copies memory, and a collection that begins
-// meanwhile stops all others until it is done. For 25 MB of fresh memory that takes a tenth of a second.
+// The Go runtime can't preempt a goroutine while it clears or copies memory. If a garbage collection begins meanwhile,
+// all other goroutines are stopped until that goroutine is done. For 25 MB of fresh memory this takes a tenth of a
+// second. So this package avoids clearing, and copies in small steps.
 package bigbuf
 
 import (

@@ -31,7 +31,7 @@ type Certificate struct {
 
 	mu      sync.Mutex // guards what follows
 	current *tls.Certificate
-	files   [2]fileMark // as they were when current was read
+	files   [2]fileMark // the versions of the files from which current was read
 	looked  time.Time
 }
 
@@ -116,7 +116,7 @@ func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 
 // NotAfter returns the expiry time of the current certificate.
 func (c *Certificate) NotAfter() time.Time {
-	pair, _ := c.get(nil) // there is always one
+	pair, _ := c.get(nil) // get never fails
 	return pair.Leaf.NotAfter
 }
 

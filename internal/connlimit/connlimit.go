@@ -42,7 +42,7 @@ func (l *Limiter) State(c net.Conn, state http.ConnState) {
 	switch state {
 	case http.StateNew:
 		if over := l.add(c); over != nil {
-			_ = over.Close() // its goroutine sees it, and ends
+			_ = over.Close() // the goroutine that serves the connection then ends
 		}
 	case http.StateClosed, http.StateHijacked: // gateway connections are counted separately
 		l.mu.Lock()

@@ -14,9 +14,11 @@ import (
 // coreFilter is where Linux is told which memory goes into a core dump: core(5).
 const coreFilter = "/proc/self/coredump_filter"
 
-// Abort makes a crash end the process by SIGABRT. By itself Go exits with 2, which supervisors are told
-// to take for a wrong setting. SIGABRT asks for a core dump, which would hold every secret, so Abort
-// turns those off. Whoever wants one sets GOTRACEBACK=crash and a limit of core files above 0.
+// Abort makes a crash end the process by SIGABRT. Without it, a crashed Go program exits with code 2. botnode uses that
+// code for a wrong setting, so supervisors are configured not to restart after it.
+//
+// SIGABRT asks for a core dump, which would contain every secret, so Abort also turns core dumps off. To get a core
+// dump all the same, set GOTRACEBACK=crash and a core file size limit above 0.
 //
 // An error means that core dumps may still be written.
 func Abort() error {
@@ -35,10 +37,11 @@ func Abort() error {
 	return dumpNoMemory()
 }
 
-// dumpNoMemory is for machines that pipe core dumps to a program: Linux ignores the limit then.
+// dumpNoMemory tells Linux to leave all memory out of a core dump. This is needed on machines that pipe core dumps to a
+// program, because Linux then ignores the size limit.
 func dumpNoMemory() error {
 	f, err := os.OpenFile(coreFilter, os.O_WRONLY, 0)
-	if errors.Is(err, fs.ErrNotExist) { // another system
+	if errors.Is(err, fs.ErrNotExist) { // not Linux
 		return nil
 	}
 	if err != nil {

@@ -13,10 +13,10 @@ import (
 // FileName is the file of a data directory that holds its key.
 const FileName = "data-key.json"
 
-// purposeSeal is what an outside key is used for.
+// purposeSeal is the purpose (see Key.Derive) for which an outside key encrypts the data key.
 const purposeSeal = "data key"
 
-// Errors of a directory's key. After each of them the directory is as it was.
+// Errors from opening a directory's key. None of them leaves the directory changed.
 var (
 	// ErrNeeded says that the key is sealed, and no outside key was given.
 	ErrNeeded = errors.New("the data directory is encrypted with an external key: " +
@@ -28,14 +28,21 @@ var (
 	ErrLost = errors.New("the data directory can't be decrypted without its " + FileName + ": restore that file")
 )
 
-// stored is the content of FileName. It has one of its fields.
+// stored is the content of FileName. Exactly one field is set: the key in clear, or the key encrypted with an outside
+// key.
 type stored struct {
 	Key    []byte `json:"key,omitempty"`
 	Sealed []byte `json:"sealed,omitempty"`
 }
 
-// Open returns the key of a locked directory, and seals it under the first outside key if there is one. id is the ID
-// of the key that the directory is known to need. If it is "", a directory without a key gets a new one.
+// hasKey reports whether the file has a key in either form.
+func (s *stored) hasKey() bool { return len(s.Key) == size || s.Sealed != nil }
+
+// Open returns the key of a data directory that the caller has locked. If there are outside keys, Open makes sure that
+// the stored key is encrypted with the first of them.
+//
+// id is the ID of the key that the directory is known to need. If id is "" and the directory has no key, Open creates a
+// key.
 func Open(dir, id string, outside Outside) (*Key, error) {
 	k, current, err := load(dir, id, outside)
 	if id == "" && errors.Is(err, os.ErrNotExist) {
@@ -65,7 +72,8 @@ func Load(dir, id string, outside Outside) (*Key, error) {
 	return k, err
 }
 
-// load also reports whether the key is stored as outside asks for.
+// load reads a directory's key. current reports whether the key is already stored in the form that outside calls for,
+// so that the file needn't be rewritten.
 func load(dir, id string, outside Outside) (k *Key, current bool, err error) {
 	var s stored
 	b, err := durable.ReadChecked(dir, FileName)
@@ -74,7 +82,7 @@ func load(dir, id string, outside Outside) (k *Key, current bool, err error) {
 		return nil, false, fmt.Errorf("%w (%w)", ErrLost, err)
 	case err != nil:
 		return nil, false, fmt.Errorf("can't read the data directory's encryption key: %w", err)
-	case json.Unmarshal(b, &s) != nil || len(s.Key) != size && s.Sealed == nil:
+	case json.Unmarshal(b, &s) != nil || !s.hasKey():
 		return nil, false, fmt.Errorf("%w (%s contains no key)", ErrLost, filepath.Join(dir, FileName))
 	}
 	if k, current, err = s.open(outside); err != nil {

@@ -1,9 +1,10 @@
-// Package datakey keeps a node's data key, under which all that the node writes about people is encrypted.
+// Package datakey keeps a node's data key, which encrypts everything that the node writes to disk about people.
 //
-// The key is made at the node's first start, and never changes. It lies in the data directory: in clear, or sealed
-// under a key from outside the directory. So the outside key can be added or replaced without rewriting any data.
+// The key is created at the node's first start, and never changes. It is stored in the data directory, either in clear
+// or encrypted with an "outside key" that the operator keeps elsewhere. So an outside key can be added or replaced
+// without rewriting any data.
 //
-// The package knows nothing of the cluster: each node has its own key, and none is ever sent to another.
+// The package knows nothing of the cluster: each node has its own key, and no key is ever sent to another node.
 package datakey
 
 import (
@@ -15,7 +16,7 @@ import (
 	"encoding/hex"
 )
 
-// size is the size of a key, and of those that derive from it, in bytes.
+// size is the size in bytes of a data key, and of each key that is derived from it.
 const size = 32
 
 // Key is a data key. It is safe for concurrent use.
@@ -37,8 +38,9 @@ func (k *Key) Derive(purpose string) [size]byte {
 	return [size]byte(b)
 }
 
-// AEAD returns AES-256-GCM under the key for a purpose. Seal draws a random nonce and puts it before the result, so
-// Seal and Open take a nil nonce. One purpose may seal 2^32 messages: for more, put a file's number into it.
+// AEAD returns AES-256-GCM with the key that is derived for a purpose. Seal draws a random nonce and puts it before the
+// result, so Seal and Open take a nil nonce. One purpose may seal at most 2^32 messages. For more, use several
+// purposes, for example by including a file's number in the purpose.
 func (k *Key) AEAD(purpose string) cipher.AEAD {
 	key := k.Derive(purpose)
 	block, err := aes.NewCipher(key[:])

@@ -7,11 +7,13 @@ import (
 	"github.com/botnode/botnode/internal/textfile"
 )
 
-// Outside is the keys that an operator keeps outside the data directory: the one in force, then earlier ones.
+// Outside holds the keys that an operator keeps outside the data directory. The first is the current key, and the
+// others are earlier keys.
 type Outside []*Key
 
 const (
-	// leastLength keeps passwords out: a key isn't stretched, so it must be too long to guess.
+	// leastLength is the minimum length of an outside key, and rules out passwords. The key isn't stretched, so it must
+	// be too long to guess.
 	leastLength  = 32
 	maxFileBytes = 4 << 10
 	makeOne      = "generate a key with `openssl rand -base64 32`"

@@ -15,7 +15,7 @@ func Of[T any](v T) (_ T, ok bool) {
 	return v, ok
 }
 
-// detach replaces what v refers to by copies.
+// detach replaces everything that v refers to by copies. It reports false if something can't be copied.
 func detach(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Struct:
@@ -23,7 +23,10 @@ func detach(v reflect.Value) bool {
 	case reflect.Array:
 		return detachElements(v)
 	case reflect.Pointer, reflect.Interface, reflect.Slice, reflect.Map:
-		return v.IsNil() || v.CanSet() && replace(v)
+		if v.IsNil() {
+			return true
+		}
+		return v.CanSet() && replace(v)
 	case reflect.Func, reflect.Chan, reflect.UnsafePointer:
 		return v.IsNil()
 	default:

@@ -9,8 +9,9 @@ import (
 // maxBytes is how much of an error is read.
 const maxBytes = 300
 
-// Of returns the first line of an error, with N for each word that has a digit and "..." for each quoted value. Those
-// are ids, counts, times, addresses and users' input.
+// Of returns the pattern of an error: its first line, with N for each word that has a digit, and "..." for each quoted
+// value. Such words and values differ between repeats of an error, because they are ids, counts, times, addresses and
+// users' input.
 func Of(text string) string {
 	text, _, _ = strings.Cut(text, "\n")
 	var out strings.Builder
@@ -23,7 +24,8 @@ func Of(text string) string {
 	return out.String()
 }
 
-// part returns the length of the word, quoted value or character at an offset, and what stands for it.
+// part reads the word, quoted value or character at an offset of text. It returns that part's length, and the text that
+// replaces the part in the pattern.
 func part(text string, at int) (n int, with string) {
 	rest := text[at:]
 	n = word(rest)
@@ -33,7 +35,7 @@ func part(text string, at int) (n int, with string) {
 		}
 		return n, rest[:n]
 	}
-	// The strings of a JSON body stay: they are its message.
+	// Quoted strings inside a JSON body aren't replaced, because they are the error's message.
 	if before := text[:at]; strings.HasSuffix(before, " ") && !strings.ContainsRune(before, '{') {
 		n = quoted(rest)
 		if n > 0 {
@@ -44,7 +46,8 @@ func part(text string, at int) (n int, with string) {
 	return n, rest[:n]
 }
 
-// word returns the length of the word that text begins with. Dots and dashes within it belong to it, as in a UUID.
+// word returns the length of the word that text begins with. A single dot or dash inside a word is part of the word, as
+// in a UUID.
 func word(text string) (n int) {
 	for i := range len(text) {
 		switch c := text[i]; {

@@ -2,7 +2,7 @@ package errpattern
 
 import "regexp"
 
-// LastLines stands between the reason for which a process was stopped, and what it has printed last.
+// LastLines separates the reason why a process was stopped from the last lines that the process has printed.
 const LastLines = "; its last lines: "
 
 // exitWithOutput matches how a process has ended, and the last lines that the supervisor has added.

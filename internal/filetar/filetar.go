@@ -15,16 +15,17 @@ import (
 )
 
 const (
-	// sumRecord is the PAX record of a file whose contents are left out, because the reader has them.
+	// sumRecord is the name of a PAX record with a file's checksum. It marks a file whose contents are left out of the
+	// archive, because the reader already has them.
 	sumRecord = "BOTNODE.sum"
-	// maxHeaders bounds what an archive has beside the contents.
+	// maxHeaders is the most bytes that an archive may have in addition to the files' contents.
 	maxHeaders = fileset.MaxFiles * (8 << 10)
 )
 
 // ErrUnknownSum means that an archive has left out contents that the reader doesn't have.
 var ErrUnknownSum = errors.New("the archive refers to contents that the newest release doesn't have")
 
-// Budget counts the files of a set before they are read.
+// Budget enforces the limits on the size and the number of a set's files, before each file is read.
 type Budget struct {
 	MaxBytes int64
 
@@ -43,7 +44,7 @@ func (b *Budget) Take(path string, size int64) error {
 	return nil
 }
 
-// Write writes a set, without the contents whose sums are known.
+// Write writes a set as an archive. It leaves out the contents of each file whose checksum is in known.
 func Write(w io.Writer, set fileset.Set, known map[string]bool) error {
 	zipped, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
 	out := tar.NewWriter(zipped)
@@ -69,7 +70,8 @@ func header(f *fileset.File, known map[string]bool) *tar.Header {
 	case f.Kind == fileset.Folder:
 		h.Typeflag = tar.TypeDir
 	case f.Kind == fileset.Link:
-		h.Typeflag, h.Linkname = tar.TypeSymlink, string(f.Bytes())
+		h.Typeflag = tar.TypeSymlink
+		h.Linkname = string(f.Bytes())
 	case known[sum]:
 		h.PAXRecords = map[string]string{sumRecord: sum}
 	default:
@@ -85,7 +87,8 @@ func Stream(set fileset.Set, known map[string]bool) io.ReadCloser {
 	return r
 }
 
-// Read reads a valid set of at most maxBytes. It takes from base what was left out, and shares its memory.
+// Read reads an archive into a valid set of at most maxBytes. Contents that the archive leaves out are taken from base,
+// and the result shares their memory with base.
 func Read(from io.Reader, base fileset.Set, maxBytes int64) (fileset.Set, error) {
 	zipped, err := gzip.NewReader(from)
 	if err != nil {
@@ -103,7 +106,7 @@ func Read(from io.Reader, base fileset.Set, maxBytes int64) (fileset.Set, error)
 		err = r.next()
 	}
 	if errors.Is(err, io.EOF) {
-		_, err = io.Copy(io.Discard, plain) // up to the checksum
+		_, err = io.Copy(io.Discard, plain) // reading to the end verifies gzip's checksum
 	}
 	if plain.N == 0 {
 		err = fileset.ErrTooLarge
@@ -131,7 +134,7 @@ func (r *reader) next() error {
 	if h.Typeflag == tar.TypeXGlobalHeader || h.Name == "./" { // as git and tar begin their archives
 		return nil
 	}
-	// The name may be part of a large header, which would stay in memory.
+	// The name is cloned because it may be a slice of a large header, which would otherwise stay in memory.
 	f := &fileset.File{Path: strings.Clone(strings.TrimSuffix(strings.TrimPrefix(h.Name, "./"), "/"))}
 	if err := fileset.CheckPath(f.Path); err != nil {
 		return err
@@ -143,7 +146,8 @@ func (r *reader) next() error {
 	case tar.TypeDir:
 		f.Kind = fileset.Folder
 	case tar.TypeSymlink:
-		f.Kind, f.Contents = fileset.Link, fileset.Of([]byte(h.Linkname))
+		f.Kind = fileset.Link
+		f.Contents = fileset.Of([]byte(h.Linkname))
 	default:
 		return fmt.Errorf("%q is not a regular file, a folder or a symbolic link", f.Path)
 	}

@@ -10,12 +10,14 @@ import (
 	"sync"
 )
 
-// The range lies below the one for outgoing connections: a port must stay free while its node is down.
+// The range of ports lies below the range that the kernel uses for outgoing connections, because a port must stay free
+// while its node is down.
 const first, last = 20_000, 32_000
 
 var (
 	mu sync.Mutex
-	// taken keeps each port's reservation, if any, from being collected and closed.
+	// taken holds the ports that Addr has returned. It also refers to each port's reservation, if any, so that the
+	// garbage collector doesn't close the reservation.
 	taken = make(map[int]net.Listener)
 )
 
@@ -40,8 +42,8 @@ func Addr() (string, error) {
 	return "", fmt.Errorf("no free port on 127.0.0.1 between %d and %d", first, last)
 }
 
-// reserve keeps Addr in other processes from returning a port while its node is down. The reservation is an abstract
-// socket, which ends with the process and accepts nothing. Only Linux has those.
+// reserve keeps Addr in other processes from returning a port while the port's node is down. The reservation is an
+// abstract Unix socket, which ends with the process and accepts nothing. Only Linux has abstract sockets.
 func reserve(port int) (net.Listener, bool) {
 	if runtime.GOOS != "linux" {
 		return nil, true

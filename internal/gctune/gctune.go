@@ -15,8 +15,8 @@ import (
 const (
 	// period is the time between two adjustments.
 	period = 5 * time.Second
-	// enough is the collector's budget, as a share of one core. Above it collections are made
-	// rarer; below half of it, more frequent.
+	// enough is the collector's budget, as a share of one core. If collections take more, they are made rarer. If they
+	// take less than half of the budget, they are made more frequent.
 	enough = 0.03
 	// idle is how much free memory a quiet program may keep, in percent of the memory in use. A
 	// burst leaves more, which the runtime returns only after further collections, minutes apart.
@@ -33,7 +33,8 @@ func Tune(ctx context.Context) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	percent, used := most, spent()
+	percent := most
+	used := spent()
 	tick := pause.NewTicker(period)
 	defer tick.Stop()
 	for {

@@ -2,8 +2,9 @@ package jsonscan
 
 import "encoding/binary"
 
-// The functions here validate JSON that has no white space (RFC 8259). Each returns the index after what
-// begins at i, or -1 if that isn't valid. Like encoding/json they don't look at the encoding of strings.
+// The functions here validate JSON that has no white space (RFC 8259). Each reads one piece of JSON that begins at
+// index i, and returns the index after that piece, or -1 if the piece isn't valid. Like encoding/json, they don't check
+// the encoding of strings.
 
 // at returns b[i], or 0 outside of b.
 func at(b []byte, i int) byte {
@@ -13,30 +14,34 @@ func at(b []byte, i int) byte {
 	return 0
 }
 
-// compactValue also refuses what is nested more than 63 levels.
+// compactValue reads any value. It also returns -1 for a value that is nested more than 63 levels deep.
 func compactValue(b []byte, i int) int {
-	levels := uint64(1) // a bit stack under a leading 1; per open bracket, 1 for an object
+	// levels is a stack of bits, with one bit for each open bracket: 1 for an object, 0 for an array. The lowest bit
+	// is the innermost bracket. A leading 1 marks the bottom of the stack, so levels is 1 when no bracket is open.
+	levels := uint64(1)
 	for {
 		switch c := at(b, i); {
 		case c == '"':
 			i = compactString(b, i)
 		case c != '{' && c != '[':
 			i = compactScalar(b, i)
-		case at(b, i+1) == c+('}'-'{'):
+		case at(b, i+1) == c+('}'-'{'): // {} or []: in ASCII, both pairs of brackets are equally far apart
 			i += len("{}")
-		case levels>>63 != 0:
+		case levels>>63 != 0: // the stack is full
 			return -1
 		case c == '{':
-			levels, i = levels<<1|1, compactName(b, i+1)
+			levels = levels<<1 | 1
+			i = compactName(b, i+1)
 			continue
 		default:
-			levels = levels << 1
-			i = i + 1
+			levels <<= 1
+			i++
 			continue
 		}
+		// A value has ended. Close each bracket that follows, if it matches the innermost open bracket.
 		for levels > 1 && at(b, i) == "]}"[levels&1] {
-			levels = levels >> 1
-			i = i + 1
+			levels >>= 1
+			i++
 		}
 		if levels == 1 {
 			return i

@@ -20,7 +20,10 @@ func Covers(base, patch []byte, skip func(key []byte) bool) bool {
 		if bytes.IndexByte(raw, '\\') >= 0 {
 			return false
 		}
-		if skip != nil && skip(raw) || b.pass(raw, val) {
+		if skip != nil && skip(raw) {
+			continue
+		}
+		if b.pass(raw, val) {
 			continue
 		}
 		have, ok := b.seek(base, raw)
@@ -49,7 +52,7 @@ func (m *members) pass(name, val []byte) bool {
 		bytes.Equal(m.b[value:end], val)
 	if same {
 		m.i = end
-		m.n = m.n + 1
+		m.n++
 	}
 	return same
 }

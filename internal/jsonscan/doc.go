@@ -1,8 +1,8 @@
 // Package jsonscan slices raw JSON without decoding it.
 //
-// Every event passes through it several times (envelope on the owner, ids and
-// members at apply), so it allocates nothing: what it returns are slices of its
-// input. A caller that keeps one must copy it, or a small value pins its frame.
+// Every event passes through this package several times: the shard's owner reads its envelope, and every node reads
+// its ids and members when the event is applied. So the package allocates nothing, and returns slices of its input. A
+// caller that keeps such a slice must copy it, or a small value keeps its whole frame in memory.
 //
 // On any input the scanner terminates, never panics, never recurses, and reports truncation. Only
 // Frame validates. The other functions check the structure of the level that they walk, and below

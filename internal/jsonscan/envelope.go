@@ -22,7 +22,7 @@ func Envelope(frame []byte) (Env, error) {
 		if !ok {
 			return env, m.err
 		}
-		// Only a name with escapes can be longer and still be one of ours.
+		// The names that set knows have at most two characters, so a longer name can only match if it has escapes.
 		if len(raw) > 2 && bytes.IndexByte(raw, '\\') < 0 {
 			continue
 		}

@@ -37,7 +37,8 @@ func Frame(frame []byte, fields []Field) (env Env, _ []Field, ok bool) {
 	return env, fields, end == len(frame)
 }
 
-// compactFields is compactValue for the start of b, and lists the members of an object.
+// compactFields is like compactValue for the value at the start of b. If the value is an object, compactFields also
+// appends the positions of its members to fields.
 func compactFields(b []byte, fields []Field) (end int, _ []Field) {
 	if !bytes.HasPrefix(b, []byte(`{"`)) {
 		return compactValue(b, 0), fields
@@ -56,7 +57,8 @@ func compactFields(b []byte, fields []Field) (end int, _ []Field) {
 // compactObject walks a non-empty object. It calls member with the start of each name and value;
 // member returns the end of the value.
 func compactObject(b []byte, member func(name, value int) (end int)) int {
-	for i, before := 0, byte('{'); at(b, i) == before; before = ',' {
+	before := byte('{') // the character before a member: the brace for the first member, and then a comma
+	for i := 0; at(b, i) == before; before = ',' {
 		name := i + len(`,"`)
 		end := plainRun(b, name)
 		if at(b, i+1) != '"' || at(b, end) != '"' || at(b, end+1) != ':' {

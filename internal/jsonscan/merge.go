@@ -1,8 +1,7 @@
 package jsonscan
 
-// inlineMembers is how many members of a patch are held on the stack and
-// searched one by one. Discord's partial objects have fewer; a larger one costs
-// allocations, but never time that is quadratic in its size.
+// inlineMembers is how many members of a patch are held on the stack and searched one by one. Discord's partial objects
+// have fewer members. A larger patch costs allocations, but never time that is quadratic in its size.
 const inlineMembers = 48
 
 // member is one member of a patch.
@@ -12,8 +11,8 @@ type member struct {
 	escaped  bool // raw contains escapes
 }
 
-// patchSet holds the members of a patch; of duplicates, the last value. inline is an array because
-// a slice of a local array, stored through a pointer, would move that array to the heap.
+// patchSet holds the members of a patch. For a duplicate name it keeps the last value. inline is an array and not a
+// slice, because storing a slice of a local array through a pointer would move that array to the heap.
 type patchSet struct {
 	inline [inlineMembers]member
 	n      int            // members in inline

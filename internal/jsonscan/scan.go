@@ -32,11 +32,13 @@ var scalar = func() (t [256]bool) {
 
 // space returns the index of the first byte at or after i that isn't white space.
 func space(b []byte, i int) int {
-	for i < len(b) && (b[i] == ' ' || b[i] == '\n' || b[i] == '\t' || b[i] == '\r') {
+	for i < len(b) && isSpace(b[i]) {
 		i++
 	}
 	return i
 }
+
+func isSpace(c byte) bool { return c == ' ' || c == '\n' || c == '\t' || c == '\r' }
 
 // stringEnd returns the index after the quote that closes the string whose
 // content starts at i, or -1. Each byte is looked at a bounded number of times:

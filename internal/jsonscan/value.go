@@ -50,8 +50,9 @@ func Int(val []byte) (int64, bool) {
 		val = val[1:]
 	}
 	n, ok := digits(val)
+	leadingZero := len(val) > 1 && val[0] == '0'
 	switch {
-	case !ok || len(val) > 1 && val[0] == '0':
+	case !ok || leadingZero:
 		return 0, false
 	case neg && n <= 1<<63:
 		return -int64(n), true
@@ -166,7 +167,7 @@ func hex4(b []byte) (rune, bool) {
 		case '0' <= c && c <= '9':
 			c -= '0'
 		case 'a' <= c|0x20 && c|0x20 <= 'f':
-			c = c | 0x20 - 'a' + 10
+			c = (c | 0x20) - 'a' + 10
 		default:
 			return 0, false
 		}

@@ -6,9 +6,9 @@ import (
 	"math/bits"
 )
 
-// Names and values in Discord's objects are about a dozen bytes long. That is too short to pay for
-// the call of a vector search, but long enough that reading eight bytes at a time beats reading
-// one.
+// This file reads eight bytes at a time, as one uint64 (a word). Names and values in Discord's objects are about a
+// dozen bytes long. That is too short to pay for the call of a vector search such as bytes.IndexByte, but long enough
+// that reading words beats reading single bytes.
 
 const (
 	word  = 8
@@ -43,8 +43,8 @@ func quoteIndex(b []byte, i int) int {
 	return -1
 }
 
-// eightDigits reads the decimal number in the first word of b. Neighbours are joined three times: into
-// numbers of two digits, of four, and of eight.
+// eightDigits parses the first eight bytes of b as a decimal number. ok is false unless all are digits. It joins
+// neighbouring digits in three steps: into numbers of two digits, then of four, then of eight.
 func eightDigits(b []byte) (n uint64, ok bool) {
 	x := binary.LittleEndian.Uint64(b) ^ '0'*ones
 	ok = (x|(x+(0x80-10)*ones))&highs == 0

@@ -26,7 +26,7 @@ const (
 	fieldBase64
 	fieldKeyBase64
 	fieldValueBase64
-	fieldVersion // a store numbers its writes itself, so this one is only accepted
+	fieldVersion // accepted but ignored, because a store numbers its writes itself
 )
 
 var names = [...]string{"key", "value", "ttl", "expires_ms", "base64", "key_base64", "value_base64", "version"}
@@ -34,7 +34,7 @@ var names = [...]string{"key", "value", "ttl", "expires_ms", "base64", "key_base
 // object has the JSON text of each field, nil for one that is absent.
 type object [len(names)][]byte
 
-// add appends the key of an object, whose text is valid JSON.
+// add parses one object of the list, whose text must be valid JSON, and appends the item that the object describes.
 func (l *List) add(text []byte, opts Options) error {
 	o, fieldErr := split(text)
 	key, err := o.key(opts.MaxKey)
@@ -58,7 +58,8 @@ func (l *List) add(text []byte, opts Options) error {
 	return nil
 }
 
-// split returns the fields of an object. It goes on after a wrong one, so that the error can name the key.
+// split returns the fields of an object. After an unknown or duplicate field it goes on reading, so that the error can
+// name the object's key.
 func split(text []byte) (o object, wrong error) {
 	err := jsonscan.Fields(text, func(name, value []byte) bool {
 		i := slices.IndexFunc(names[:], func(known string) bool { return strings.EqualFold(known, string(name)) })
@@ -145,7 +146,7 @@ func (o *object) value() ([]byte, error) {
 	}
 	var short bytes.Buffer
 	err := json.Compact(&short, o[fieldValue])
-	return bytes.Clone(short.Bytes()), err // without the room that the indentation took
+	return bytes.Clone(short.Bytes()), err // the clone drops the spare capacity that the indentation needed
 }
 
 // exactValue returns the bytes of value_base64, provided that value says the same.
@@ -196,7 +197,7 @@ func (o *object) expires(now time.Time) (int64, error) {
 		if !ok || at < 0 {
 			return 0, fmt.Errorf(`"expires_ms" must be a time in Unix milliseconds, not %.40s`, o[fieldExpires])
 		}
-		if at >= 1e9 && at < 1e10 { // January to April 1970; as seconds, the years 2001 to 2286
+		if at >= 1e9 && at < 1e10 { // probably seconds: as milliseconds, this is early in 1970
 			return 0, fmt.Errorf(`"expires_ms" is %d, a time in 1970: if these are seconds, multiply by 1000`, at)
 		}
 		return min(at, 1<<62), nil

@@ -37,8 +37,8 @@ type Item struct {
 // List is the content of a valid text.
 type List struct {
 	Keys []Item // in order, each key once
-	// NotUTF8 is the first key whose value has bytes outside of UTF-8, or "". Either an editor has changed the
-	// encoding, or the first release has printed such a value.
+	// NotUTF8 is the first key whose value isn't valid UTF-8, or "". Either an editor has changed the file's encoding,
+	// or the file was printed by botnode's first version, which printed such values unchanged.
 	NotUTF8 string
 }
 
@@ -58,7 +58,7 @@ func Read(r io.Reader, opts Options) (List, error) {
 	return list, err
 }
 
-// source is the text between its reader and the decoder. It counts lines, and bounds what the decoder holds.
+// source wraps the reader from which the JSON decoder reads. It counts lines, and limits how much the decoder buffers.
 type source struct {
 	r        io.Reader
 	json     *json.Decoder
@@ -136,8 +136,8 @@ func (s *source) malformed(err error) error {
 	return fmt.Errorf("line %d: %w", line, err)
 }
 
-// distinct sorts the keys and drops exact repeats. Keys are written concurrently, so of two different writes to one
-// key either might win.
+// distinct sorts the keys, and drops exact repeats. It refuses a key that appears with different values, because keys
+// are written concurrently, so either value might win.
 func distinct(keys []Item) ([]Item, error) {
 	slices.SortFunc(keys, func(a, b Item) int { return strings.Compare(a.Key, b.Key) })
 	keys = slices.CompactFunc(keys, func(a, b Item) bool {

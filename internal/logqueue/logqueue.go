@@ -1,4 +1,5 @@
-// Package logqueue stands between a log and its reader, so that a reader that is slow or gone holds nobody up.
+// Package logqueue buffers log lines on their way to a reader, such as a pipe, so that a slow or absent reader never
+// blocks the code that logs.
 package logqueue
 
 import (
@@ -9,11 +10,13 @@ import (
 )
 
 const (
-	// maxWaiting bounds the lines that wait, in bytes. The oldest are dropped: the last ones say why a process ends.
+	// maxWaiting is the most bytes of lines that may wait. Beyond it the oldest lines are dropped, because the newest
+	// lines say why a process ends.
 	maxWaiting = 4 << 20
 	// maxWrite is what Linux writes to a pipe in one piece, so that the lines of several processes don't mix.
 	maxWrite = 4096
-	// Flush waits for flushTime, and then as long again for the last lastBytes.
+	// Flush waits up to flushTime for all lines. If some remain, it drops all but the last lastBytes, and waits up to
+	// flushTime again.
 	flushTime, lastBytes = 2 * time.Second, 32 << 10
 )
 
@@ -23,14 +26,14 @@ type Queue struct {
 	Out io.Writer
 	// Notice returns the line that stands for lines that were dropped.
 	Notice func(lines int) []byte
-	// Direct is for an Out that waits for no reader, such as a file. Write then writes to it, so that the lines
-	// before a crash aren't lost.
+	// Direct is for an Out that never waits for a reader, such as a file. Write then writes to Out before it returns,
+	// so that the lines before a crash aren't lost.
 	Direct bool
 
 	mu            sync.Mutex // guards what follows
 	waiting       bytes.Buffer
 	drained       chan struct{} // closed when drain ends; nil while it doesn't run
-	dropped, told int           // lines; told <= dropped
+	dropped, told int           // the lines that were dropped, and those of them that a Notice has reported
 }
 
 // Write implements io.Writer. It never fails.
@@ -116,11 +119,15 @@ func (q *Queue) drain() {
 	}
 }
 
-// take returns the next lines, and how many are missing before them. If it returns none, drain has to end.
+// take removes the next lines from the queue, as many as fit into one write. missing is the number of lines that were
+// dropped before them. If take returns no lines, drain has to end.
 func (q *Queue) take() (text []byte, lines, missing int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for q.waiting.Len() > 0 && (lines == 0 || len(text)+q.firstLine() <= maxWrite) {
+	for q.waiting.Len() > 0 {
+		if lines > 0 && len(text)+q.firstLine() > maxWrite {
+			break // a first line is taken however long it is
+		}
 		text = append(text, q.waiting.Next(q.firstLine())...)
 		lines++
 	}

@@ -38,7 +38,8 @@ func (t *Tail) Write(lines []byte) (int, error) {
 	return len(lines), nil
 }
 
-// Clear drops what is held. Lines that package logthrottle still holds back are dropped when they come.
+// Clear drops all lines. Package logthrottle may still be holding back lines about earlier events, so for a while Write
+// drops throttled lines too.
 func (t *Tail) Clear() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

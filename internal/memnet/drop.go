@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// DropStreams drops for good all packets of the streams that are open between two groups of machines, as a router
-// does that has forgotten them. Writes succeed, nothing arrives, and neither end learns of the other's Close. New
-// streams work.
+// DropStreams permanently drops all packets of the streams that are open between two groups of machines, as a router
+// does that has forgotten those connections. Writes succeed, nothing arrives, and neither end learns of the other's
+// Close. New streams work.
 func (n *Net) DropStreams(a, b []int) {
 	between := func(x, y int) bool { return x != y && slices.Contains(a, x) && slices.Contains(b, y) }
 	n.mu.Lock()
@@ -16,7 +16,10 @@ func (n *Net) DropStreams(a, b []int) {
 	for h := range n.hosts {
 		for open := range h.open {
 			c, isStream := open.(*conn)
-			if isStream && (between(h.machine, c.peerMachine) || between(c.peerMachine, h.machine)) {
+			if !isStream {
+				continue
+			}
+			if between(h.machine, c.peerMachine) || between(c.peerMachine, h.machine) {
 				c.in.drop(&c.in.readerProbes, c.probesFor)
 				c.out.drop(&c.out.writerProbes, c.probesFor)
 			}
@@ -36,8 +39,8 @@ func (p *pipe) drop(probes *limit, failAfter time.Duration) {
 	p.change.Broadcast()
 }
 
-// SetKeepAliveConfig is that of net.TCPConn, without defaults: once the stream is dropped, it fails with ETIMEDOUT
-// after the time that the probes take. A cut doesn't end it.
+// SetKeepAliveConfig is like the method of net.TCPConn, but has no defaults. After DropStreams, the stream fails with
+// ETIMEDOUT once the probes would have given up. A cut link (Link.Cut) doesn't make the stream fail.
 func (c *conn) SetKeepAliveConfig(config net.KeepAliveConfig) error {
 	c.host.net.mu.Lock()
 	defer c.host.net.mu.Unlock()

@@ -23,16 +23,17 @@ type Link struct {
 // and returns the link with the faults of both.
 func (l Link) and(o Link) Link {
 	l.Cut = l.Cut || o.Cut
-	l.Delay = l.Delay + o.Delay
-	l.Jitter = l.Jitter + o.Jitter
+	l.Delay += o.Delay
+	l.Jitter += o.Jitter
 	l.Loss = 1 - (1-l.Loss)*(1-o.Loss)
-	if o.Rate > 0 && (l.Rate == 0 || o.Rate < l.Rate) {
+	slower := l.Rate == 0 || o.Rate < l.Rate
+	if o.Rate > 0 && slower {
 		l.Rate = o.Rate
 	}
 	return l
 }
 
-// Due returns when a packet that is sent now arrives. last is when the packet before it does.
+// Due returns when a packet that is sent now arrives. last is the arrival time of the previous packet.
 func (l Link) Due(size int, now, last time.Time, rng *rand.Rand) time.Time {
 	due := now.Add(l.Delay)
 	if l.Jitter > 0 {
@@ -134,7 +135,8 @@ func (r *route) cut() bool {
 	return r.link.Cut
 }
 
-// send returns when a packet arrives, the zero time for at once, and whether it is lost by chance.
+// send returns when a packet arrives, or the zero time if it arrives at once. lost says whether Link.Loss has hit the
+// packet.
 func (r *route) send(size int) (due time.Time, lost bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -23,7 +23,8 @@ type Net struct {
 	streams map[netip.AddrPort]*listener
 	packets map[netip.AddrPort]*packetConn
 	hosts   map[*Host]struct{} // those that live
-	// machines remembers where an address was last bound: a dial to a dead host is refused only if it gets there.
+	// machines remembers the machine on which each address was last bound. A dial to a dead host is refused only if the
+	// dial can reach that machine.
 	machines map[netip.AddrPort]int
 	faults   Faults
 	routes   map[[2]int]*route // by sender and receiver
@@ -37,7 +38,7 @@ func New() *Net {
 	}
 }
 
-// Outside is the machine of the hosts that are on no other.
+// Outside is the machine of the hosts that Net.Host creates.
 const Outside = -1
 
 // Host returns a new host on the machine Outside.
@@ -126,7 +127,8 @@ func (n *Net) port() uint16 {
 	return n.next
 }
 
-// DialContext opens a stream to a listener of any host. It takes a round trip, and waits while that is cut.
+// DialContext opens a stream to a listener of any host. The dial takes a round trip, and waits while the link is cut in
+// either direction.
 func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, opError("dial", network, nil, err)

@@ -70,11 +70,13 @@ func (c *packetConn) WriteTo(p []byte, addr net.Addr) (int, error) {
 		return len(p), nil
 	}
 	d := datagram{c.at, slices.Clone(p)}
-	switch due, lost := way.send(len(p)); {
-	case lost:
-	case due.IsZero():
+	due, lost := way.send(len(p))
+	if lost {
+		return len(p), nil
+	}
+	if due.IsZero() {
 		peer.deliver(d)
-	default:
+	} else {
 		time.AfterFunc(time.Until(due), func() { peer.deliver(d) })
 	}
 	return len(p), nil

@@ -36,7 +36,7 @@ type pipe struct {
 	readerProbes, writerProbes limit
 }
 
-// segment is a write on its way. One without bytes is the end of the stream.
+// segment is a write that is on its way. A segment of size 0 is the end of the stream.
 type segment struct {
 	size int
 	due  time.Time
@@ -74,7 +74,7 @@ func (p *pipe) receive() {
 			}
 		}
 		p.flight = p.flight[1:]
-		p.flying = p.flying - next.size
+		p.flying -= next.size
 	}
 }
 
@@ -153,7 +153,8 @@ func (p *pipe) put(b []byte) (n int, err error) {
 		case p.writerProbes.passed():
 			return n, os.NewSyscallError("write", syscall.ETIMEDOUT)
 		case p.dropped:
-			// A write that waited here could hold a mutex of TLS or HTTP/2, which stops a virtual clock.
+			// The write succeeds without waiting. A waiting writer could hold a mutex of TLS or HTTP/2, and a goroutine
+			// that waits for a mutex stops the virtual clock of tests.
 			return n + len(b), nil
 		case p.gone && !p.way.cut() && !p.back.cut(): // the reset has to get through
 			return n, os.NewSyscallError("write", syscall.EPIPE)
@@ -166,7 +167,7 @@ func (p *pipe) put(b []byte) (n int, err error) {
 			p.compact()
 			k := min(room, len(b), maxSegment)
 			p.buf = append(p.buf, b[:k]...)
-			n = n + k
+			n += k
 			b = b[k:]
 			p.send(k)
 			continue

@@ -42,7 +42,8 @@ func Bridge(reg prometheus.Registerer) error {
 		return err
 	}
 	hc := hashi.DefaultConfig("botnode")
-	hc.EnableHostname, hc.EnableRuntimeMetrics = false, false // the registry has the runtime's own
+	hc.EnableHostname = false
+	hc.EnableRuntimeMetrics = false // the registry already has the runtime's metrics
 	ac := armon.DefaultConfig("botnode")
 	ac.EnableHostname = false
 	ac.EnableRuntimeMetrics = false
@@ -109,7 +110,8 @@ func oldHelp(old, name string) string {
 func translated(m *dto.Metric, name, help string, scale float64, label func(string) string) prometheus.Metric {
 	var names, values []string
 	for _, l := range m.GetLabel() {
-		names, values = append(names, label(l.GetName())), append(values, l.GetValue())
+		names = append(names, label(l.GetName()))
+		values = append(values, l.GetValue())
 	}
 	desc := prometheus.NewDesc(name, help, names, nil)
 	var out prometheus.Metric
@@ -147,6 +149,10 @@ func snake(s string) string {
 
 // startsWord reports whether a word of a camelCase name starts at i, which is above 0.
 func startsWord(name []rune, i int) bool {
+	if !unicode.IsUpper(name[i]) {
+		return false
+	}
+	afterWord := unicode.IsLower(name[i-1])
 	afterAcronym := unicode.IsUpper(name[i-1]) && i+1 < len(name) && unicode.IsLower(name[i+1])
-	return unicode.IsUpper(name[i]) && (unicode.IsLower(name[i-1]) || afterAcronym)
+	return afterWord || afterAcronym
 }

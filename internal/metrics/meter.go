@@ -169,7 +169,7 @@ func (m *Meter) ForgetBot(bot string) {
 	}
 }
 
-// HandlerEnded implements the node's Metrics, as do the methods that follow.
+// HandlerEnded records how long a run of a handler took. This method and those that follow implement node.Metrics.
 func (m *Meter) HandlerEnded(bot, handler, result string, took time.Duration) {
 	m.handlers.WithLabelValues(bot, handler, result).Observe(took.Seconds())
 }

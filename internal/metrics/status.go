@@ -2,7 +2,8 @@ package metrics
 
 import "github.com/botnode/botnode/admin/api"
 
-// The metrics. docs/monitoring.md tells which to watch.
+// The tables in this file define the metrics that are read from a node's status at each scrape. docs/monitoring.md says
+// which metrics to watch.
 
 var nodeMetrics = []metric[*api.Status]{
 	{"info", "Always 1; the labels give the node's id, version and cluster.", gauge,

@@ -22,7 +22,7 @@ var ErrCredentials = errors.New("no credentials: " +
 
 // Source is where credentials come from.
 type Source struct {
-	// Name is for people, and has no secret.
+	// Name describes the source for people. It contains no secret.
 	Name string
 	// External is true if a program or a service has to be asked, which may fail for a while.
 	External bool
@@ -61,7 +61,7 @@ func FindSource() (Source, error) {
 // profileHas reports whether a file gives a profile's key a value.
 func profileHas(path, profile, key string) bool {
 	f, err := ini.Load(path)
-	if err != nil { // its text may quote a secret
+	if err != nil { // the error isn't returned, because it may quote a secret
 		return false
 	}
 	return f.Section(profile).Key(key).String() != "" || f.Section("profile "+profile).Key(key).String() != ""
@@ -87,7 +87,8 @@ func (s Source) Read(ctx context.Context) (credentials.Value, error) {
 	case <-ctx.Done():
 		r.err = context.Cause(ctx)
 	}
-	if r.err == nil && (r.v.AccessKeyID == "" || r.v.SecretAccessKey == "") {
+	incomplete := r.v.AccessKeyID == "" || r.v.SecretAccessKey == ""
+	if r.err == nil && incomplete {
 		r.err = errors.New("the access key ID or the secret access key is empty")
 	}
 	if r.err != nil {

@@ -32,7 +32,7 @@ type Options struct {
 	Retry time.Duration
 	// Stall is how long an attempt may make no progress before it fails.
 	Stall time.Duration
-	// Tried is called with the result of each attempt, also of one that finds the bucket up to date.
+	// Tried is called with the result of each attempt, even if the attempt finds the bucket up to date.
 	Tried func(error)
 	// Copied is called for each backup that has been uploaded.
 	Copied func()
@@ -57,8 +57,8 @@ func (c *Copier) Wake() {
 	}
 }
 
-// Run copies what is new after each Wake, until ctx ends. It may return a minute after that: the library
-// asks the storage to drop an unfinished upload, and waits for the answer.
+// Run uploads any new backup after each Wake, until ctx ends. It may take a minute longer to return, because the S3
+// library asks the storage to drop an unfinished upload, and waits for the answer.
 func (c *Copier) Run(ctx context.Context) {
 	for {
 		select {
@@ -75,14 +75,15 @@ func (c *Copier) Run(ctx context.Context) {
 			c.o.Log.Warn("failed to copy a backup to S3", zap.String("code", "backup_copy_failed"),
 				zap.Stringer("to", &c.o.Target), zap.Error(err))
 			_ = pause.For(ctx, c.o.Retry) // the loop checks ctx
-			c.Wake()                      // nobody else does once the node has stopped leading
+			c.Wake()                      // no other Wake comes once the node has stopped leading
 		}
 	}
 }
 
 var errStalled = errors.New("the upload has made no progress")
 
-// progress restarts a timer whenever the library, which takes it for a reader, has sent some bytes.
+// progress restarts the stall timer whenever an upload advances. The S3 library reports the bytes that it has sent by
+// passing them to Read.
 type progress struct {
 	timer *time.Timer
 	stall time.Duration
@@ -94,7 +95,8 @@ func (p progress) Read(sent []byte) (int, error) {
 	return len(sent), nil
 }
 
-// attempt is copy with a limit on stalls: a write to a storage that has stopped reading never ends.
+// attempt calls copy, and cancels it if it makes no progress for Options.Stall. A write to a storage that has stopped
+// reading would otherwise never end.
 func (c *Copier) attempt(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -132,7 +134,8 @@ func (c *Copier) copy(ctx context.Context, sent progress) error {
 	}
 	if len(there) == 0 || there[0].index < here[0].index {
 		name := here[0].name
-		// A bucket with Object Lock refuses bytes without a checksum. MD5 is the one that every storage knows.
+		// A bucket with Object Lock refuses an upload without a checksum. MD5 is the checksum that every storage
+		// supports.
 		o := minio.PutObjectOptions{ContentType: "application/octet-stream", SendContentMd5: true, Progress: sent}
 		if _, err := client.FPutObject(ctx, c.o.Target.Bucket, c.o.Target.key(name), filepath.Join(c.o.Dir, name),
 			o); err != nil {

@@ -33,11 +33,12 @@ func ParseTarget(text string) (Target, error) {
 	}
 	bucket, prefix, _ := strings.Cut(strings.Trim(u.Path, "/"), "/")
 	t := Target{Host: u.Host, Plain: u.Scheme == "http", Bucket: bucket, Prefix: prefix}
+	isHTTP := u.Scheme == "https" || u.Scheme == "http"
 	switch {
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
 		return t, errors.New("the URL must contain only a host, a bucket and a prefix; " +
 			"set credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-	case u.Host == "" || bucket == "" || u.Scheme != "https" && u.Scheme != "http":
+	case u.Host == "" || bucket == "" || !isHTTP:
 		return t, fmt.Errorf("invalid URL %q: expected https://HOST/BUCKET/PREFIX", text)
 	case t.Plain && !loopback(u.Hostname()):
 		return t, errors.New("http is only allowed for loopback addresses: use https")
@@ -46,8 +47,11 @@ func ParseTarget(text string) (Target, error) {
 }
 
 func loopback(host string) bool {
+	if host == "localhost" {
+		return true
+	}
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return ip != nil && ip.IsLoopback()
 }
 
 // String implements fmt.Stringer.

@@ -9,7 +9,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// The types of the journal's own entries. Package fsm names them, and imports this one.
+// The event types of the entries that botnode itself adds to the journal. They are repeated here because package fsm,
+// which defines them, imports this package.
 const (
 	timer = "BOTNODE_TIMER"
 	tick  = "BOTNODE_TICK"
@@ -17,12 +18,12 @@ const (
 
 // Origin is what a payload says of its cause. A field is zero where the event has no such thing.
 type Origin struct {
-	// User wrote, reacted or ran the command. In an event about a member it is that member. A timer has the guild, the
-	// channel and the user of the run that set it.
+	// User is who wrote the message, reacted, or ran the command. In an event about a member, User is that member. A
+	// timer has the guild, the channel and the user of the handler's run that set the timer.
 	Guild, Channel, User discord.Snowflake
 	// Message is the id of the message or the interaction.
 	Message discord.Snowflake
-	// Kind is that of an interaction.
+	// Kind is set only for an interaction.
 	Kind Kind
 	// Name is a command's path as in "config/set", a custom id, a schedule's name, or a timer's "function/key".
 	Name string
@@ -41,7 +42,7 @@ const (
 	Modal        Kind = "modal"
 )
 
-// kinds has them by Discord's number (interactions/receiving-and-responding.mdx, "Interaction Type").
+// kinds maps Discord's interaction types to Kind (interactions/receiving-and-responding.mdx, "Interaction Type").
 var kinds = map[int64]Kind{2: Command, 3: Component, 4: Autocomplete, 5: Modal}
 
 // Of returns the origin of an event of a type, such as "MESSAGE_CREATE". It allocates nothing but the name.
@@ -51,23 +52,30 @@ func Of(event string, raw []byte) Origin {
 		return Origin{Guild: firstID(raw)}
 	}
 	var f fields
-	_ = jsonscan.Fields(raw, f.take) // what precedes a fault still counts
+	_ = jsonscan.Fields(raw, f.take) // after a syntax error, the fields before it are used
 	o := Origin{Guild: id(f.guild), Channel: id(f.channel), User: f.userID(), Message: id(f.message)}
 	switch {
 	case event == discord.EventMessageCreate, event == discord.EventMessageUpdate, event == discord.EventMessageDelete:
 		o.Message = id(f.id)
 		o.Content = f.content
 	case event == discord.EventInteractionCreate:
-		o.Message, o.Kind = id(f.id), kinds[number(f.kind)]
+		o.Message = id(f.id)
+		o.Kind = kinds[number(f.kind)]
 		o.Name = interactionName(o.Kind, f.data)
 	case event == timer:
-		o.User, o.Name = id(f.by), jsonscan.String(f.name)+"/"+jsonscan.String(f.key)
+		o.User = id(f.by)
+		o.Name = jsonscan.String(f.name) + "/" + jsonscan.String(f.key)
 	case event == tick:
 		o.Name = jsonscan.String(f.name)
-	case id(f.id) != 0 && (strings.HasPrefix(event, "CHANNEL_") || strings.HasPrefix(event, "THREAD_")):
+	case id(f.id) != 0 && isAboutChannel(event):
 		o.Channel = id(f.id)
 	}
 	return o
+}
+
+// isAboutChannel reports whether the payload of an event type describes a channel or a thread.
+func isAboutChannel(event string) bool {
+	return strings.HasPrefix(event, "CHANNEL_") || strings.HasPrefix(event, "THREAD_")
 }
 
 // fields are the members of a payload that Of looks at.

@@ -7,8 +7,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Recipient returns the user of a direct message that one of botnode's own timers sends, or reports as refused. It is
-// 0 for any other event.
+// Recipient returns the user to whom one of botnode's own timers sends a direct message, or about whom such a timer
+// reports that the message was refused. It returns 0 for any other event.
 func Recipient(event string, raw []byte) discord.Snowflake {
 	if event != timer || !strings.HasPrefix(jsonscan.String(jsonscan.Get(raw, "name")), "botnode.") {
 		return 0
@@ -16,7 +16,8 @@ func Recipient(event string, raw []byte) discord.Snowflake {
 	return id(jsonscan.Get(jsonscan.Get(raw, "value"), "user"))
 }
 
-// Concerns reports whether an event is about a user in another way than Origin.User tells.
+// Concerns reports whether an event is about a user who isn't its Origin.User, such as the target of an invite or of an
+// audit log entry.
 func Concerns(event string, raw []byte, user discord.Snowflake) bool {
 	switch event {
 	case discord.EventInviteCreate:
@@ -32,8 +33,8 @@ func ByBot(message []byte) bool {
 	return string(jsonscan.Get(jsonscan.Get(message, "author"), "bot")) == "true"
 }
 
-// ShowsContent reports whether a bot gets the content of a guild's message without the intent MESSAGE_CONTENT: it has
-// written the message, or is mentioned (events/gateway.mdx, "Message Content Intent").
+// ShowsContent reports whether a bot gets the content of a guild's message even without the intent MESSAGE_CONTENT.
+// That is so if the bot has written the message, or is mentioned in it (events/gateway.mdx, "Message Content Intent").
 func ShowsContent(message []byte, bot discord.Snowflake) (shown bool) {
 	shown = firstID(jsonscan.Get(message, "author")) == bot
 	_ = jsonscan.Elements(jsonscan.Get(message, "mentions"), func(user []byte) bool {

@@ -25,8 +25,8 @@ const (
 // DialFunc opens a connection, like DialContext of a net.Dialer.
 type DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// Dialer returns a function like dial whose TCP connections fail when their peer has been silent for 7 s. A write
-// on an idle connection begins that time anew. A nil dial is that of the machine's network.
+// Dialer wraps dial, so that its TCP connections fail when their peer has been silent for 7 s. A write on an idle
+// connection restarts those 7 s. If dial is nil, the machine's network is used.
 func Dialer(dial DialFunc) DialFunc {
 	if dial == nil {
 		dial = new(net.Dialer).DialContext

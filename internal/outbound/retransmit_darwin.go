@@ -6,7 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// limitRetransmission has the kernel end the connection when it has repeated data in vain for maxSilence.
+// limitRetransmission tells the kernel to end the connection when it has retransmitted data for maxSilence without an
+// acknowledgement.
 func limitRetransmission(c socket) net.Conn {
 	if raw, err := c.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) {

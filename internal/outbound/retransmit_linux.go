@@ -13,11 +13,12 @@ import (
 
 // limitRetransmission returns a connection that fails if its peer is silent while data waits to be acknowledged.
 //
-// TCP_USER_TIMEOUT would do that, but it also ends a connection whose peer answers and has no room for more data
-// (tcp(7)). That is how a slow upload through a proxy looks.
+// The socket option TCP_USER_TIMEOUT would do the same, but it also ends a connection whose peer answers and only has
+// no room for more data (tcp(7)). A slow upload through a proxy looks like that.
 func limitRetransmission(c socket) net.Conn { return &watchedConn{socket: c} }
 
-// watchedConn asks the kernel for the connection's state once a second, from a write until all is acknowledged.
+// watchedConn closes its connection when the peer has gone silent. After a write, it asks the kernel for the
+// connection's state once a second, until all data is acknowledged.
 type watchedConn struct {
 	socket
 	timedOut atomic.Bool
@@ -52,7 +53,8 @@ func (c *watchedConn) countWrite(change int) {
 	}
 }
 
-// cause returns the kernel's own error for a timeout, in place of the error of a connection that check has closed.
+// cause returns err, unless check has closed the connection because of a silent peer. It then returns the timeout error
+// that the kernel would have returned.
 func (c *watchedConn) cause(op string, err error) error {
 	if err == nil || !c.timedOut.Load() {
 		return err
@@ -69,9 +71,9 @@ func (c *watchedConn) check() {
 	switch {
 	case info == nil:
 		c.timer = nil
-	case isSilent(info) && time.Since(c.since) >= maxSilence: // before that write, the peer had nothing to answer
+	case isSilent(info) && time.Since(c.since) >= maxSilence: // silence before the write doesn't count
 		c.timedOut.Store(true)
-		_ = c.SetLinger(0) // else the kernel might still deliver a request after its repeat
+		_ = c.SetLinger(0) // or the kernel might deliver a request after the caller has repeated it
 		_ = c.Close()
 	case c.writing > 0 || info.Unacked > 0 || info.Notsent_bytes > 0:
 		c.timer.Reset(probeEvery)
@@ -95,8 +97,8 @@ func (c *watchedConn) info() (info *unix.TCPInfo) {
 	return info
 }
 
-// isSilent reports whether the peer owes an answer, and has sent nothing for maxSilence. The probes of a full window
-// grow further apart than that, so one of them may just be on its way.
+// isSilent reports whether the peer owes an answer, and has sent nothing for maxSilence. A single unanswered probe of a
+// full window doesn't count: such probes get further apart than maxSilence, so its answer may still be on its way.
 func isSilent(info *unix.TCPInfo) bool {
 	owesAnswer := info.Retransmits > 0 || info.Probes > 1
 	silence := time.Duration(min(info.Last_ack_recv, info.Last_data_recv)) * time.Millisecond

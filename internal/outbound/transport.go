@@ -19,18 +19,19 @@ const (
 // Transport sends HTTP requests on the connections of Dialer. All small requests to a host that speaks HTTP/2 share
 // one connection, which also fails if a ping gets no answer.
 //
-// An upload has a connection to itself, in HTTP/1.1. On a shared one, pings and small requests would wait behind it,
-// and on a slow line the late ping would end it.
+// An upload gets a connection to itself, in HTTP/1.1. On a shared connection, pings and small requests would wait
+// behind the upload, and on a slow line the late ping would end the connection.
 type Transport struct {
 	small, uploads *http.Transport
 }
 
 var _ http.RoundTripper = (*Transport)(nil)
 
-// Defaults returns a copy of http.DefaultTransport, for NewTransport. A dial that isn't nil replaces its own.
+// Defaults returns a copy of http.DefaultTransport, to be passed to NewTransport. If dial isn't nil, the copy uses it
+// to connect.
 func Defaults(dial DialFunc) *http.Transport {
 	settings := &http.Transport{Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true}
-	if usual, ok := http.DefaultTransport.(*http.Transport); ok { // the program that we are part of may replace it
+	if usual, ok := http.DefaultTransport.(*http.Transport); ok { // a bot's program may have replaced it
 		settings = usual.Clone()
 	}
 	if dial != nil {
@@ -39,7 +40,8 @@ func Defaults(dial DialFunc) *http.Transport {
 	return settings
 }
 
-// NewTransport returns a Transport with the settings of another, which it doesn't use.
+// NewTransport returns a Transport that copies its settings from settings. It sends no requests through settings
+// itself.
 func NewTransport(settings *http.Transport) *Transport {
 	small := settings.Clone()
 	small.DialContext = Dialer(dialOf(settings))
@@ -72,7 +74,8 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	res, err := connections.RoundTrip(req)
 	if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Timeout() {
-		// What has dropped this connection has probably dropped the idle ones, and a repeat would take one of them.
+		// Whatever has dropped this connection has probably dropped the idle connections too, and a repeated request
+		// would use one of them.
 		t.CloseIdleConnections()
 	}
 	return res, err
@@ -81,7 +84,9 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 // isUpload reports whether a request's body is large, or of unknown length.
 func isUpload(req *http.Request) bool {
 	hasBody := req.Body != nil && req.Body != http.NoBody
-	return hasBody && (req.ContentLength <= 0 || req.ContentLength > maxSmallBody)
+	unknownLength := req.ContentLength <= 0
+	large := req.ContentLength > maxSmallBody
+	return hasBody && (unknownLength || large)
 }
 
 // CloseIdleConnections closes the connections that no request uses.

@@ -2,8 +2,9 @@ package pause
 
 import "sync"
 
-// Mutex is a lock that may be held while its holder waits for the network. A goroutine that waits for a sync.Mutex
-// stops the virtual clock of tests, so that holder would wait for ever. The zero value is unlocked.
+// Mutex is a lock that may be held while its holder waits for the network. A sync.Mutex can't be used for that in tests
+// with a virtual clock: the clock stands still while any goroutine waits for a sync.Mutex, so the holder's wait would
+// never end. The zero value is unlocked.
 type Mutex struct {
 	once sync.Once
 	held chan struct{}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Beat is the interval of the instants at which a process does its periodic work. Waking an idle process costs more
-// than most of that work, so loops whose periods are multiples of Beat wake together.
+// Beat is the interval of a clock to which a process aligns its periodic work. Waking an idle process costs more than
+// most of that work, so all loops whose periods are multiples of Beat wake at the same instants (beats).
 const Beat = 200 * time.Millisecond
 
 // Next returns the wait before the next run of periodic work. If period is a multiple of Beat, the wait ends at the

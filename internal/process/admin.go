@@ -63,8 +63,8 @@ func (p *Process) addAdminServer(name string, o admin.ServerOptions) error {
 	return nil
 }
 
-// adminListener returns the admin API's listener. Beyond loopback, one without a certificate gets the node's own.
-// Plain HTTP there requires --insecure.
+// adminListener returns the admin API's listener. If the listener is on the network and has no certificate of its own,
+// it uses the node's cluster certificate. Plain HTTP on the network requires --insecure.
 func (p *Process) adminListener() (ln net.Listener, https bool, err error) {
 	ln = p.adminPort.listener
 	host, _, _ := net.SplitHostPort(p.o.Admin.Addr) // it is bound, or empty

@@ -9,7 +9,8 @@ import (
 	"github.com/botnode/botnode/worker/files"
 )
 
-// openFiles puts the keeper of --files last among the worker's keepers.
+// openFiles sets up the replication of the worker's --files. It adds the keeper of those files as the last of the
+// worker's keepers, which take part in the start and the end of each worker process (see worker.Keeper).
 func (p *Process) openFiles(o *worker.Options) error {
 	if len(p.o.Files) == 0 {
 		return nil
@@ -25,7 +26,8 @@ func (p *Process) openFiles(o *worker.Options) error {
 	})
 	p.cleanups.Add("files", keeper.Close)
 	p.proxyOptions.CommitFiles = keeper.Commit
-	o.Settings.Files, o.Settings.HasFiles = p.o.Files.Names(), p.o.Files.HasFiles(o.Dir)
+	o.Settings.Files = p.o.Files.Names()
+	o.Settings.HasFiles = p.o.Files.HasFiles(o.Dir)
 	p.keeperLoops = append(p.keeperLoops, keeper.WarnOfOldRules)
 	o.Keepers = append(slices.Clip(o.Keepers), keeper)
 	return nil

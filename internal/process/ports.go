@@ -32,7 +32,8 @@ func (p port) addr() string {
 	return p.listener.Addr().String()
 }
 
-// openPorts binds the addresses before the node is made, which tells them to its peers.
+// openPorts binds the addresses of the admin API and the proxy. They are bound before the node is created, because the
+// node announces them to its peers.
 func (p *Process) openPorts() (err error) {
 	mayExpose := p.o.AdminToken != "" || p.o.Node.Insecure
 	if p.adminPort, err = p.listen("admin", "--http", p.o.Admin, mayExpose); err != nil {

@@ -36,8 +36,8 @@ const remoteTimeout = worker.DefaultStartTimeout + worker.DefaultDrainTimeout
 type Options struct {
 	// Node needs a Logger.
 	Node node.Options
-	// Prepare, if set, may change the data directory and the node's options. It runs once the ports are bound, so
-	// that a second start of a running node fails before it.
+	// Prepare, if set, may change the data directory and the node's options. It runs after the ports are bound, so that
+	// starting a node that is already running fails before Prepare changes anything.
 	Prepare func(*node.Options) error
 
 	// Admin serves the admin API and the console.
@@ -179,7 +179,7 @@ func (p *Process) Drain() {
 	}
 }
 
-// Hurry makes Drain wait for no successors.
+// Hurry makes Drain stop the workers without waiting for their replacements on other nodes.
 func (p *Process) Hurry() {
 	p.hurry()
 	if p.supervisor != nil {
@@ -190,7 +190,7 @@ func (p *Process) Hurry() {
 // Stop ends the process gracefully. A worker that wasn't drained is killed. ctx bounds the node's hand-over.
 func (p *Process) Stop(ctx context.Context) error {
 	if p.copier != nil {
-		p.copier.cancel() // its cleanup waits for it: the hand-over must not wait for a storage
+		p.copier.cancel() // a cleanup waits for the copier later, so that it can't delay the hand-over
 	}
 	p.hurry()
 	p.closeWorker()

@@ -8,7 +8,8 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-// openProxy prepares the proxy. It serves as soon as it is made, so only startProxy makes it.
+// openProxy prepares the proxy's options. The proxy itself is created later, by startProxy, because it serves as soon
+// as it exists.
 func (p *Process) openProxy() error {
 	p.proxyOptions = proxy.Options{
 		Listener: p.proxyPort.listener, TLS: p.proxyPort.cert != nil, PublicURL: p.o.ProxyURL,
@@ -24,7 +25,8 @@ func (p *Process) openProxy() error {
 			return fmt.Errorf("can't bind a loopback port for the worker: %w", err)
 		}
 		p.addListener("worker", ln)
-		p.proxyOptions.Local, p.proxyOptions.LocalSecret = ln, rand.Text()
+		p.proxyOptions.Local = ln
+		p.proxyOptions.LocalSecret = rand.Text()
 	}
 	p.closeProxy = p.cleanups.Add("proxy", func() error {
 		if p.proxy == nil {

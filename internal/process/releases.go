@@ -10,7 +10,9 @@ import (
 	"github.com/botnode/botnode/worker/survey"
 )
 
-// openReleases puts the installer and the survey first among the worker's keepers.
+// openReleases sets up the installer, which installs deployed releases, and the survey, which reports the code and the
+// state files in the worker's folder. Both become the first of the worker's keepers, which take part in the start and
+// the end of each worker process (see worker.Keeper).
 func (p *Process) openReleases(o *worker.Options) {
 	if !p.o.Survey && !o.Settings.AcceptsDeploys {
 		return

@@ -18,8 +18,8 @@ const collectEvery = time.Second
 // handleOf finds the process in the description of a pidfd: proc_pid_fdinfo(5).
 var handleOf = regexp.MustCompile(`(?m)^Pid:\s+(\d+)$`)
 
-// CollectOrphans does the duty of process 1, if this is it, until stop is called: it inherits every orphan, which stays
-// a zombie until it is waited for.
+// CollectOrphans reaps orphaned processes until stop is called, if this process has PID 1, as in a container. PID 1
+// inherits every orphan, and an orphan that has ended stays a zombie until PID 1 waits for it.
 func CollectOrphans() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
@@ -35,10 +35,12 @@ func CollectOrphans() (stop func()) {
 	}
 }
 
-// collect waits for the ended children that nobody else waits for, and returns those that it has left.
+// collect waits for the zombie children that nobody else waits for. It returns the zombies that it has left alone, to
+// be passed as seen to the next call.
 //
 // Waiting for any child would take exit codes away from package exec, which a bot's handlers may use too. That package
-// holds a pidfd for each of its children. For kernels without those, a zombie must also have been seen before.
+// holds a pidfd for each of its children, so such children are left alone. Older kernels have no pidfds, so a zombie is
+// also left alone until the second call that sees it.
 func collect(seen map[Process]bool) map[Process]bool {
 	left := make(map[Process]bool)
 	held := sync.OnceValue(handles)

@@ -15,7 +15,7 @@ type Process struct {
 	PID, Parent, Group, Session int
 	// Started is in clock ticks since the boot. It tells apart two processes that have had the same PID.
 	Started uint64
-	// Ended says that it is a zombie: it only waits for its parent to collect it.
+	// Ended says that the process is a zombie: it has exited, and its parent hasn't waited for it yet.
 	Ended bool
 }
 
@@ -35,7 +35,7 @@ func Read() map[int]Process {
 }
 
 func read(name string) (Process, bool) {
-	// The places among the fields that follow the program's name: proc_pid_stat(5).
+	// The indexes of the fields in /proc/PID/stat, counted from the field after the program's name: proc_pid_stat(5).
 	const state, parent, group, session, threads, started = 0, 1, 2, 3, 17, 19
 	pid, err := strconv.Atoi(name)
 	if err != nil {

@@ -38,7 +38,8 @@ func New(secrets []string) func(string) string {
 	return strings.NewReplacer(pairs...).Replace
 }
 
-// forms returns how an error may quote a secret, and how a log or a status in JSON then writes that.
+// forms returns the spellings in which a secret may appear: as it is, quoted or escaped in an error, and each of those
+// again as JSON writes it in a log or a status.
 func forms(secret string) (out []string) {
 	for _, s := range []string{secret, inner(strconv.Quote(secret)), url.QueryEscape(secret), url.PathEscape(secret)} {
 		out = append(out, s, inJSON(s, true), inJSON(s, false))

@@ -11,7 +11,7 @@ import (
 // maxFrames is how deep Here looks.
 const maxFrames = 48
 
-// Here returns the caller's stack. While that panics, it begins at the panic.
+// Here returns the caller's stack. During a panic, the stack begins where the panic was raised.
 func Here() (s Stack) {
 	var counters [maxFrames]uintptr
 	frames := runtime.CallersFrames(counters[:runtime.Callers(2, counters[:])])

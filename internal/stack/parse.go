@@ -9,7 +9,8 @@ import (
 )
 
 var (
-	// A call has its place in brackets if it names a function. A folder's name may have brackets, too.
+	// In a Node.js stack, a call that names a function has its file and line in parentheses. A folder's name may
+	// contain parentheses, too.
 	namedCall     = regexp.MustCompile(`^    at (?:async )?(.*?) \((.+):(\d+):\d+\)(?: \{)?$`)
 	anonymousCall = regexp.MustCompile(`^    at (?:async )?()(.+):(\d+):\d+(?: \{)?$`)
 	// nodeSource is what Node.js prints above an uncaught error. A syntax error has no other trace of its file.

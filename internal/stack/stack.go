@@ -39,7 +39,8 @@ func (s Stack) Own() Frame {
 	return Frame{}
 }
 
-// String returns a line for each call, up to the program's outermost: those around that are always the same.
+// String returns a line for each call. It leaves out the library calls around the program's outermost call, because
+// they are the same in every stack.
 func (s Stack) String() string {
 	for i, f := range slices.Backward(s) {
 		if !f.Library {

@@ -14,8 +14,9 @@ var (
 	networkPath = regexp.MustCompile(`^[/\\][/\\?]`)
 )
 
-// Trusted returns the output of a program that ran in dir, without the calls in files that don't exist. An error's
-// message is printed with its stack, and a user may have written what looks like a call.
+// Trusted returns the output of a program that ran in dir, without the lines that look like calls in files that don't
+// exist. Such lines may be forged: an error's message is printed together with its stack, and the message may quote a
+// user who has written something that looks like a call.
 func Trusted(output, dir string) string {
 	var out strings.Builder
 	for line := range strings.Lines(output) {
@@ -28,7 +29,10 @@ func Trusted(output, dir string) string {
 
 func trusted(line, dir string) bool {
 	if m := matchNodeCall(line); m != nil {
-		return functionName.MatchString(m[1]) && (nodeBuiltin.MatchString(m[2]) || exists(nodePath(m[2]), dir))
+		if !functionName.MatchString(m[1]) {
+			return false
+		}
+		return nodeBuiltin.MatchString(m[2]) || exists(nodePath(m[2]), dir)
 	}
 	if m := pythonFrame.FindStringSubmatch(line); m != nil {
 		return functionName.MatchString(m[3]) && exists(m[1], dir)

@@ -24,7 +24,8 @@ func (e *encoder) uint(v uint64) { e.b = binary.AppendUvarint(e.b, v) }
 
 func (e *encoder) int(v int) { e.uint(uint64(v)) }
 
-// fixed takes 8 bytes, the high ones first: neighbours share them, so they compress.
+// fixed appends v as 8 bytes, the high bytes first. Neighbouring records mostly share the high bytes, so these compress
+// well.
 func (e *encoder) fixed(v uint64) { e.b = binary.BigEndian.AppendUint64(e.b, v) }
 
 func (e *encoder) bool(v bool) {
@@ -95,7 +96,9 @@ func (r *Record) Encode() []byte { return appendRecord(nil, r) }
 // Decode reverses Encode.
 func Decode(b []byte) (r Record, ok bool) { return decodeRecord(b) }
 
-// additions come last, where versions that don't know them stop reading: releases, and then invalid fields.
+// additions appends the fields that were added to the format later: first each run's release, and then each request's
+// invalid field. They come last in a record, because older versions stop reading before them. They are left out if all
+// are empty.
 func (e *encoder) additions(runs []Run) {
 	fields := slices.ContainsFunc(runs, func(r Run) bool {
 		return slices.ContainsFunc(r.Requests, func(q Request) bool { return q.Field != "" })
@@ -228,18 +231,30 @@ func decodeRecord(b []byte) (r Record, ok bool) {
 	if d.base != 0 {
 		ev.At = time.Unix(0, d.base)
 	}
-	ev.Guild, ev.Channel, ev.User, ev.Message = d.id(), d.id(), d.id(), d.id()
-	ev.Pos, ev.Bot, ev.Name = d.fixed(), d.Text(), d.Text()
-	r.Node, r.Version = d.Text(), d.Text()
-	ev.Type, ev.Kind, ev.Generation, ev.Shard = d.Text(), origin.Kind(d.Text()), d.uint(), d.int()
-	ev.Session, ev.Seq, ev.Text = d.Text(), int64(d.uint()), d.Text()
+	ev.Guild = d.id()
+	ev.Channel = d.id()
+	ev.User = d.id()
+	ev.Message = d.id()
+	ev.Pos = d.fixed()
+	ev.Bot = d.Text()
+	ev.Name = d.Text()
+	r.Node = d.Text()
+	r.Version = d.Text()
+	ev.Type = d.Text()
+	ev.Kind = origin.Kind(d.Text())
+	ev.Generation = d.uint()
+	ev.Shard = d.int()
+	ev.Session = d.Text()
+	ev.Seq = int64(d.uint())
+	ev.Text = d.Text()
 	if d.bool() {
 		r.Arrival = &Arrival{Wanted: list(d, d.Text), Skipped: list(d, d.skip), NoContent: d.bool()}
 	}
 	r.Runs = list(d, d.run)
 	if len(d.Rest) > 0 {
 		for i := range r.Runs {
-			r.Runs[i].Release, r.Runs[i].Commit = d.uint(), d.Text()
+			r.Runs[i].Release = d.uint()
+			r.Runs[i].Commit = d.Text()
 		}
 	}
 	if len(d.Rest) > 0 {

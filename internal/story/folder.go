@@ -23,16 +23,17 @@ type Folder interface {
 
 	names() ([]string, error)
 	open(name string) (file, error)
-	// write writes at a file's end, which is offset, without syncing. If it fails, the file is as before.
+	// write appends b to a file whose current size is offset, without syncing. If write fails, the file is unchanged.
 	write(name string, offset int64, b []byte) error
-	// replace sets a file's content atomically and durably. A file that is open keeps the old one.
+	// replace sets a file's content atomically and durably. A reader that has the file open keeps seeing the old
+	// content.
 	replace(name string, b []byte) error
 	remove(name string) error
 	// free returns how many more bytes fit.
 	free() int64
 }
 
-// file is an open file, with the size that it had then.
+// file is an open file, with the size that it had when it was opened.
 type file struct {
 	io.ReaderAt
 	size  int64
@@ -113,7 +114,7 @@ const memorySize = 64 << 20
 // Memory is a Folder for nodes without a data directory. The zero Memory is empty.
 type Memory struct {
 	mu    sync.Mutex
-	files map[string][]byte // a file's bytes never change, but for appending
+	files map[string][]byte // a file's bytes are appended to, but never changed
 }
 
 // Clone returns a copy of what is stored now.

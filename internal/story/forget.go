@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Subject names whose records are to be forgotten: those that have all of the fields that are set.
+// Subject says whose records to forget. A record belongs to the subject if it matches every field that is set.
 type Subject struct {
 	Bot         string
 	User, Guild discord.Snowflake
@@ -35,7 +35,8 @@ func (s *Store) Forget(ctx context.Context, of Subject) (removed int, err error)
 	return removed, errors.Join(errs...)
 }
 
-// forgetIn holds the lock for one segment, so that records are written in between.
+// forgetIn removes the matching records from one segment. The lock is taken for each segment separately, so that new
+// records can be written between two segments.
 func (s *Store) forgetIn(seg *segment, want *head) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,8 +58,8 @@ func (s *Store) forgetIn(seg *segment, want *head) (int, error) {
 	return n, err
 }
 
-// rewrite replaces a segment by a finished one without the records that have drop's fields, and without what can't
-// be read. drop may be nil. If that fails, the whole segment goes.
+// rewrite replaces a segment by a finished segment that lacks the records matching drop, and lacks whatever can't be
+// read. drop may be nil. If the rewrite fails, the whole segment is removed.
 func (s *Store) rewrite(seg *segment, drop *head) (removed int, err error) {
 	f, err := s.o.Folder.open(seg.name)
 	if err != nil {
@@ -92,7 +93,9 @@ func (s *Store) rewrite(seg *segment, drop *head) (removed int, err error) {
 		s.recordGap(b.span().gap(WriteFailed, seg.class))
 		return removed, s.remove(seg)
 	}
-	seg.size, seg.span, seg.builder = int64(len(out)), b.span(), nil
+	seg.size = int64(len(out))
+	seg.span = b.span()
+	seg.builder = nil
 	if s.current[seg.class] == seg {
 		s.current[seg.class] = nil
 	}
@@ -128,11 +131,12 @@ func (s *Store) eachBlock(r *reader, seg *segment, f func(block []byte)) {
 	}
 }
 
-// NoBot is SetBot's identity of a bot that was removed.
+// NoBot is the identity to pass to SetBot for a bot that was removed.
 const NoBot = math.MaxUint64
 
-// SetBot says which bot has a name now: identity differs from that of any earlier bot of the name, and is 0 for the
-// first. The records of an earlier one are removed.
+// SetBot tells the store which bot currently has a name. A bot can be removed and another added under the same name, so
+// each has an identity, which is 0 for the first bot of a name. If the identity has changed, the records of the earlier
+// bot are removed.
 func (s *Store) SetBot(ctx context.Context, name string, identity uint64) error {
 	s.mu.Lock()
 	old := s.state.Bots[name]

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// Gap is a time for whose events a node may lack records.
+// Gap is a period of time for which a node may lack the records of events.
 type Gap struct {
 	Node string
 	// From is zero if the gap has no beginning.
 	From, Until time.Time
 	Cause       Cause
-	// SeenOnly says that only records of what neither acted nor failed are missing.
+	// SeenOnly says that the missing records are only those of events at which no handler acted or failed.
 	SeenOnly bool
 }
 
@@ -36,11 +36,13 @@ func (s span) gap(cause Cause, c class) Gap {
 
 // Overlaps reports whether the gap concerns the times that q asks for.
 func (g Gap) Overlaps(q Query) bool {
-	return !g.Until.Before(q.Since) && (q.Until.IsZero() || !g.From.After(q.Until))
+	endsBefore := g.Until.Before(q.Since)
+	beginsAfter := !q.Until.IsZero() && g.From.After(q.Until)
+	return !endsBefore && !beginsAfter
 }
 
 const (
-	// maxGaps bounds a list of gaps. Beyond it the oldest two become one.
+	// maxGaps is the longest list of gaps. Beyond it, the two oldest gaps are joined.
 	maxGaps = 64
 	// nearGaps is the distance up to which two gaps of one cause are joined.
 	nearGaps = 5 * time.Second

@@ -11,8 +11,8 @@ import (
 // idFields counts a head's fields that are numbers: guild, channel, user, message and position.
 const idFields = 5
 
-// head is the beginning of an encoded record: all that the index knows and a search compares. Reading it allocates
-// nothing.
+// head is the beginning of an encoded record. It has all the fields that the index covers and that a search compares.
+// Reading a head allocates nothing.
 type head struct {
 	at     int64                // Unix nanoseconds
 	fields [idFields + 2][]byte // the ids, the bot and the name; empty where the event has none

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// buckets is the number of parts of a segment's index, of which a search reads one for each id.
+	// buckets is the number of parts of a segment's index. A search reads one bucket for each field that it looks for.
 	buckets = 256
 	// entrySize is the size of a bucket's entry: 16 further bits of a field's hash, and the number of a block.
 	entrySize = 4
@@ -28,7 +28,9 @@ func (s span) join(o span) span { return span{min(s.from, o.from), max(s.until, 
 
 func (s span) overlaps(o span) bool { return s.from <= o.until && o.from <= s.until }
 
-// index says which blocks of a segment may have a field's value. A bucket's entries are in the order of their blocks.
+// index says which blocks of a segment may contain a record with a given value in a field, such as a certain user. It
+// is a hash table: the value's hash selects a bucket, and a bucket has an entry for each block with such a value. The
+// entries of a bucket are in the order of their blocks.
 type index [buckets][]byte
 
 func hashField(i int, value []byte) (bucket int, tag uint16) {
@@ -39,7 +41,7 @@ func hashField(i int, value []byte) (bucket int, tag uint16) {
 // add notes the records of the segment's newest block, and returns their times.
 func (x *index) add(number int, block []byte) span {
 	times := noSpan()
-	var last head // spares the hash of what neighbours share
+	var last head // a value that the previous record had too isn't hashed again
 	for r := range records(block) {
 		h := parseHead(r[lengthSize:])
 		times = times.join(span{h.at, h.at})
@@ -68,7 +70,8 @@ func addEntry(bucket []byte, entry uint32) []byte {
 	return binary.LittleEndian.AppendUint32(bucket, entry)
 }
 
-// candidates returns the blocks that may have a record with want's fields. It does without a bucket that can't be read.
+// candidates returns the blocks that may have a record with want's fields. read returns a bucket of the index. If a
+// bucket can't be read, its field is ignored, so the result only has more blocks.
 func candidates(blocks []blockRef, want *head, read func(bucket int) ([]byte, error)) []blockRef {
 	hits := make([]uint8, len(blocks))
 	needed := uint8(0)

@@ -9,9 +9,9 @@ import (
 
 // Limits say what a store keeps.
 type Limits struct {
-	// Keep is how long the records of whatever acted or failed stay.
+	// Keep is how long a record is kept if a handler acted or failed at its event.
 	Keep time.Duration
-	// KeepSeen is how long the others stay, at most Keep; 0 for not at all.
+	// KeepSeen is how long all other records are kept, at most Keep. With 0 they aren't stored at all.
 	KeepSeen time.Duration
 	// Bytes bounds the files.
 	Bytes int64
@@ -29,8 +29,9 @@ func (l Limits) Off() bool { return l.Keep <= 0 || l.Bytes <= 0 }
 type class int
 
 const (
+	// a handler has acted or failed, or the event is a timer or an interaction
 	acted class = iota
-	seen        // only looked at, or wanted by nobody
+	seen        // handlers only looked at the event, or no handler wanted it
 	classes
 )
 
@@ -43,7 +44,8 @@ func (l Limits) keep(c class) time.Duration {
 	return l.Keep
 }
 
-// segmentTime is how long a segment is written to, and so by how much a record may outlast its time.
+// segmentTime is how long records are added to one segment. A segment expires as a whole, so a record may be kept up to
+// this much longer than its limit.
 func (l Limits) segmentTime(c class) time.Duration { return min(l.keep(c)/24, time.Hour) }
 
 // segmentBytes is the size at which a segment is finished. It bounds the memory of its index and of a rewrite.
@@ -67,8 +69,9 @@ func classOf(r *Record) class {
 
 func (s Skip) failed() bool { return s.Reason != NoHandler && s.Reason != Filtered }
 
-// slow is the time after which a run is recorded as Running or Queued. The record of its end must stay as long as
-// those, or it would seem never to have ended.
+// slow is the time after which an unfinished run is recorded as Running or Queued. Such a record has the class acted.
+// The record of a slow run's end gets the same class, because if it expired first, the run would seem never to have
+// ended.
 const slow = time.Second
 
 func (r *Run) acted(event time.Time) bool {

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// DefaultLimit stands for a Query's Limit of 0.
+	// DefaultLimit is used if a Query's Limit is 0.
 	DefaultLimit = 20
-	// MaxLimit stands for any larger Limit.
+	// MaxLimit is used if a Query's Limit is larger.
 	MaxLimit = 2000
 	// maxAnswer bounds the encoded records of a node's answer. As JSON they must fit a message between nodes.
 	maxAnswer = 2 << 20
@@ -33,7 +33,8 @@ func (e Event) Key() Key {
 	if e.Pos != 0 {
 		return Key{bot: e.Bot, generation: e.Generation, pos: e.Pos}
 	}
-	// The guild counts because the deletions that follow from a READY share its number.
+	// The guild is part of the key, because the GUILD_DELETE events that are derived from one READY share its sequence
+	// number.
 	return Key{bot: e.Bot, shard: e.Shard, session: e.Session, seq: e.Seq, kind: e.Type, guild: e.Guild}
 }
 
@@ -46,7 +47,8 @@ func Merge(all []Record, limit int) []Record {
 	return n.records()
 }
 
-// newest collects the records of the newest events, and holds few more than it will return.
+// newest collects the records of the newest events during a search. It prunes older events as it goes, so it never
+// holds many more than it will return.
 type newest struct {
 	limit, maxBytes int
 	events          map[Key]*collected
@@ -130,7 +132,7 @@ func (r *Record) began() time.Time {
 	return r.Runs[0].Began
 }
 
-// progress orders the records of one run.
+// progress says how far a run had got when the record was made. It orders several records of the same run.
 func (r *Record) progress() int {
 	if len(r.Runs) > 0 && r.Runs[0].End == Running {
 		return len(r.Runs[0].Requests)

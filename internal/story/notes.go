@@ -7,8 +7,10 @@ import (
 	"github.com/botnode/botnode/internal/stack"
 )
 
-// Notes collects what only a handler's own side knows of a run. The zero value is empty. It is safe for concurrent
-// use, and its own methods accept a nil receiver.
+// Notes collects the facts about a handler's run that only the code around the author's function knows, such as the
+// run's requests, or that a check has rejected the user. When the run is recorded, CopyTo adds them to its Run.
+//
+// The zero value is empty. Notes is safe for concurrent use, and its own methods accept a nil receiver.
 type Notes struct {
 	Requests Requests
 
@@ -42,8 +44,13 @@ func (n *Notes) change(f func(*noted)) {
 // Skip notes that the author's function wasn't called.
 func (n *Notes) Skip(why Reason) { n.change(func(d *noted) { d.skipped = why }) }
 
-// Reject notes that the user is told no, with a text.
-func (n *Notes) Reject(text string) { n.change(func(d *noted) { d.rejected, d.text = true, text }) }
+// Reject notes that the user's request was turned down, and the text that the user was shown.
+func (n *Notes) Reject(text string) {
+	n.change(func(d *noted) {
+		d.rejected = true
+		d.text = text
+	})
+}
 
 // Restart takes a rejection back, since the handler begins again.
 func (n *Notes) Restart() { n.change(func(d *noted) { d.rejected = false }) }
@@ -51,13 +58,14 @@ func (n *Notes) Restart() { n.change(func(d *noted) { d.rejected = false }) }
 // SetErrorID notes the id under which the user hears of the run's failure.
 func (n *Notes) SetErrorID(id string) { n.change(func(d *noted) { d.errorID = id }) }
 
-// AddTimer notes a timer that was stored for the run apart from its commit.
+// AddTimer notes a timer that the run has stored separately, and not in the run's own commit.
 func (n *Notes) AddTimer(t Timer) { n.change(func(d *noted) { d.timers = append(d.timers, t) }) }
 
 // Panicked notes the stack of the caller's panic.
 func (n *Notes) Panicked() { n.change(func(d *noted) { d.panicked = stack.Here() }) }
 
-// Refused notes where the program has made the caller's request, which has got a status of refusal.
+// Refused notes that Discord has refused a request with an HTTP status. It records the caller's stack, which shows
+// where the program made the request.
 func (n *Notes) Refused(status int) {
 	n.change(func(d *noted) {
 		if d.refusedAt == nil {

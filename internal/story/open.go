@@ -17,7 +17,8 @@ const stateFile = "state.json"
 
 // state is what a store knows beside its records.
 type state struct {
-	// Open says that the store was opened at At, and not closed. Otherwise it was closed at At.
+	// Open is set if the store was opened at the time At, and hasn't been closed since. Otherwise the store was closed
+	// at At.
 	Open bool      `json:"open"`
 	At   time.Time `json:"at"`
 	Gaps []Gap     `json:"gaps,omitempty"`
@@ -25,7 +26,7 @@ type state struct {
 	Made time.Time `json:"made"`
 	// Keep is how long each class was kept.
 	Keep [classes]time.Duration `json:"keep"`
-	// Bots has what SetBot was told last.
+	// Bots has the identity of each bot, as last passed to SetBot.
 	Bots map[string]uint64 `json:"bots,omitempty"`
 }
 
@@ -41,8 +42,9 @@ func Open(o Options) *Store {
 		s.state.Made = now
 	}
 	err := s.openSegments(now)
+	stateDamaged := stateErr != nil && !errors.Is(stateErr, fs.ErrNotExist)
 	switch {
-	case err != nil || stateErr != nil && !errors.Is(stateErr, fs.ErrNotExist):
+	case err != nil || stateDamaged:
 		s.recordGap(Gap{Until: now, Cause: Damaged})
 	case s.state.Open:
 		s.recordGap(Gap{From: s.lastEvent(s.state.At, now), Until: now, Cause: Killed})
@@ -90,10 +92,14 @@ func (s *Store) save() error {
 	return err
 }
 
-// recordGap notes a gap.
-func (s *Store) recordGap(g Gap) { s.state.Gaps, s.unsaved = addGap(s.state.Gaps, g), true }
+// recordGap adds a gap to the state, which is saved later.
+func (s *Store) recordGap(g Gap) {
+	s.state.Gaps = addGap(s.state.Gaps, g)
+	s.unsaved = true
+}
 
-// lastEvent returns a time from first to last up to which all records were written.
+// lastEvent returns the latest time, between first and last, up to which all records are known to be written. After a
+// crash, the gap begins at that time.
 func (s *Store) lastEvent(first, last time.Time) time.Time {
 	for _, seg := range s.segments {
 		if at := time.Unix(0, seg.span.until); at.Before(last) {
@@ -131,7 +137,7 @@ func (s *Store) openSegments(now time.Time) error {
 }
 
 func (s *Store) openSegment(seg *segment, now time.Time) error {
-	// What is known of a segment without a table:
+	// These times are estimates, for the case that the segment has no table. A table replaces them below.
 	seg.written = seg.begun.Add(min(s.o.segmentTime(seg.class), now.Sub(seg.begun)))
 	seg.span = span{seg.begun.Add(-flushAfter).UnixNano(), seg.written.UnixNano()}
 	f, err := s.o.Folder.open(seg.name)
@@ -142,12 +148,13 @@ func (s *Store) openSegment(seg *segment, now time.Time) error {
 	t, err := (&reader{file: f, cipher: s.o.Cipher}).table()
 	f.close()
 	if err != nil {
-		if !s.state.Open { // Close has finished it, so it is cut short
+		if !s.state.Open { // Close finishes every segment, so this file was truncated
 			s.recordGap(seg.span.gap(Damaged, seg.class))
 		}
 		_, err = s.rewrite(seg, nil)
 		return err
 	}
-	seg.written, seg.span = t.written, t.span()
+	seg.written = t.written
+	seg.span = t.span()
 	return nil
 }

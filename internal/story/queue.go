@@ -51,7 +51,8 @@ func (q *queue) add(r *Record, c class) {
 	}
 }
 
-// take returns what waits, and goes on in the buffers that an earlier call has returned.
+// take returns the waiting records, and the gaps of the records that were dropped. spare is the result of an earlier
+// call, whose buffers the queue reuses.
 func (q *queue) take(spare [classes][]byte) (waiting [classes][]byte, dropped []Gap) {
 	for c, b := range spare {
 		spare[c] = b[:0]

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// MaxRequests bounds the requests of a run. Of more, the first half and the last half are kept.
+// MaxRequests is how many requests of a run are kept. If a run makes more, its first and its last requests are kept,
+// half of MaxRequests each.
 const MaxRequests = 20
 
 // Requests collects the requests of a run, as a rest.Observer. The zero value is empty. It is safe for concurrent use.
@@ -30,7 +31,7 @@ func (l *Requests) Observe(r Request, waits Wait) {
 		return
 	}
 	if len(l.list) == MaxRequests {
-		if l.list[MaxRequests/2].waits == "" { // one that hasn't ended comes again
+		if l.list[MaxRequests/2].waits == "" { // an unfinished request will be observed again
 			l.omitted++
 		}
 		l.list = slices.Delete(l.list, MaxRequests/2, MaxRequests/2+1)
@@ -38,8 +39,9 @@ func (l *Requests) Observe(r Request, waits Wait) {
 	l.list = append(l.list, observed{r, waits})
 }
 
-// CopyTo sets a run's Requests and Omitted. It returns what the requests that haven't ended wait for, a limit first.
-// Those have neither a Status nor an Err, and their durations so far.
+// CopyTo sets a run's Requests and Omitted. It returns what the unfinished requests are waiting for, and prefers
+// ForLimit if they wait for different things. An unfinished request has neither a Status nor an Err, and has its
+// durations so far.
 func (l *Requests) CopyTo(run *Run) (waits Wait) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -64,7 +64,7 @@ func newSearch(q Query, c cipher.AEAD) *search {
 	return se
 }
 
-// nanos is UnixNano that stops at the ends of its range.
+// nanos is like UnixNano, but clamps a time that doesn't fit.
 func nanos(t time.Time) int64 { return int64(t.Sub(time.Unix(0, 0))) }
 
 func (s *Store) list() []*segment {
@@ -98,7 +98,8 @@ func (s *Store) blocksFor(se *search, seg *segment) (blocks []blockRef, ok bool)
 	return blocks, err == nil
 }
 
-// lookUp opens a segment in r, unless it fails, and returns the blocks that may have want's fields.
+// lookUp opens a segment's file in r, and returns the blocks that may have a record with want's fields. After an error,
+// the file isn't open.
 func (s *Store) lookUp(r *reader, seg *segment, want *head) (_ []blockRef, err error) {
 	if r.file, err = s.o.Folder.open(seg.name); err != nil {
 		return nil, err
@@ -132,15 +133,20 @@ func (se *search) read(blocks []blockRef, c class) {
 	}
 }
 
-// take keeps a record if it matches. It reports false for one that is malformed.
+// take adds an encoded record to the results if it matches the query. It returns false if the record is malformed.
 func (se *search) take(b []byte) bool {
 	if h := parseHead(b); !h.has(se.want) || !se.times.overlaps(span{h.at, h.at}) {
 		return true
 	}
 	r, ok := decodeRecord(b)
-	if q := &se.query; ok && !q.Excludes(&r.Event) && (q.Generation == 0 || q.Generation == r.Event.Generation) {
+	if !ok {
+		return false
+	}
+	q := &se.query
+	inGeneration := q.Generation == 0 || q.Generation == r.Event.Generation
+	if inGeneration && !q.Excludes(&r.Event) {
 		se.found.add(r, len(b))
 		se.times.from = max(se.times.from, nanos(se.found.floor))
 	}
-	return ok
+	return true
 }

@@ -12,8 +12,9 @@ import (
 	"github.com/botnode/botnode/internal/varint"
 )
 
-// A segment is a file of frames: a kind, a length of 4 bytes, and that many encrypted bytes. Blocks come first. A
-// finished segment goes on with its index's buckets, its table, and 4 bytes with the table's offset.
+// A segment is a file of records. It consists of frames, each with a byte for its kind, a length of 4 bytes, and that
+// many encrypted bytes. The frames with blocks of records come first. When a segment is finished, three things are
+// appended: the buckets of its index, a table that locates all frames, and 4 bytes with the table's offset.
 const (
 	blockFrame  = 'b' // records, compressed with S2
 	bucketFrame = 'i'
@@ -178,8 +179,8 @@ func decodeTable(b []byte) (*table, error) {
 	return t, nil
 }
 
-// walk finds the blocks of a segment without a table by their headers. whole is false if something else than the
-// index follows them.
+// walk finds the blocks of a segment that has no table, by following the frames' headers. whole is false if the blocks
+// are followed by anything but the index or the end of the file.
 func (r *reader) walk() (blocks []blockRef, whole bool) {
 	for offset := int64(0); offset < r.size; {
 		b, err := r.read(frameRef{offset, frameHeader})

@@ -18,13 +18,15 @@ type Options struct {
 	Cipher cipher.AEAD
 	// Node and Version are set in the records that lack them.
 	Node, Version string
-	// Ran is the last time at which the node is known to have run before. If the store wasn't open then, it has a
-	// gap. It is zero for a node without a cluster, whose stories would be another cluster's and are deleted.
+	// Ran is the last time at which the node is known to have run before. If the store wasn't open at that time, Open
+	// records a gap. Ran is zero for a node that is in no cluster. Any records that such a node has are from an earlier
+	// cluster, so Open deletes them.
 	Ran time.Time
 	Log *zap.Logger
 }
 
-// Store keeps a node's records. No failure of its files is its caller's: what is lost becomes a Gap.
+// Store keeps a node's records in files. It never reports a failure of its files to its caller: whatever is lost is
+// recorded as a Gap.
 type Store struct {
 	o     Options
 	queue queue
@@ -97,7 +99,7 @@ func (s *Store) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range classes {
-		_ = s.finish(c) // Open does it then
+		_ = s.finish(c) // after a failure, the next Open finishes the segment
 	}
 	s.state.Open = false
 	s.state.At = time.Now()

@@ -1,5 +1,6 @@
-// Package story keeps what became of events: when each came, who wanted it, its runs and their requests. Each node
-// records what it did itself, on its own disk, and a search merges those of all nodes. See docs/design/stories.md.
+// Package story records what became of events, for `botnode why`. The story of an event says when the event came, which
+// handlers wanted it, how their runs ended, and which requests they sent to Discord. Each node records what it did
+// itself, on its own disk, and a search merges the records of all nodes. See docs/design/stories.md.
 package story
 
 import (
@@ -47,10 +48,12 @@ type Event struct {
 type Arrival struct {
 	// Wanted names the handlers, or the worker, that were to get the event.
 	Wanted []string
-	// Skipped lists those that didn't get it. Its handler is empty for a reason that holds for all.
+	// Skipped lists the handlers that didn't get the event. An item without a Handler has a reason that applies to all
+	// handlers.
 	Skipped []Skip
-	// NoContent says that Discord left out the message's text, as it does without the intent MESSAGE_CONTENT.
-	// Without Wanted and Skipped it says that the program of the record's run hadn't asked for that intent.
+	// NoContent says that Discord left out the message's text, as it does without the intent MESSAGE_CONTENT. In an
+	// Arrival without Wanted and Skipped, it says that the program which made the record's run hadn't asked for that
+	// intent.
 	NoContent bool
 }
 
@@ -78,7 +81,7 @@ const (
 type Run struct {
 	Handler string
 	Attempt int
-	// Release and Commit name a worker's code. Release is 0 unless that was deployed.
+	// Release and Commit name a worker's code. Release is 0 if the code wasn't deployed with `botnode deploy`.
 	Release uint64 `json:",omitempty"`
 	Commit  string `json:",omitempty"`
 	// Began minus the event's At is the run's wait.
@@ -89,8 +92,8 @@ type Run struct {
 	Err, ErrorID string
 	// Final says that the run has failed, and that no attempt follows.
 	Final bool
-	// WaitsFor says what holds up a run that is Running, Queued or Postponed. Behind is the position of the event that
-	// a run waits for in its lane, if that is known.
+	// WaitsFor says what holds up a run that is Running, Queued or Postponed. If the run waits for an earlier event
+	// (ForLane), Behind is that event's position, if it is known.
 	WaitsFor Wait
 	Behind   uint64
 	// Requests has the first and the last requests. Omitted counts those in between.
@@ -103,12 +106,13 @@ type Run struct {
 	// Span is what Trace has begun for the run. It isn't stored.
 	Span any `json:"-"`
 
-	// The rest is for the list of errors, and isn't stored either. Command is the registered name of an interaction's
-	// function. Stack is that of Err, and RefusedAt that of the last request with each status of refusal.
+	// The remaining fields are for `botnode errors`, and aren't stored either. Command is the registered name of an
+	// interaction's function. Stack is the stack of Err. RefusedAt maps each HTTP status with which Discord has refused
+	// a request to the stack of the last such request.
 	Command   string              `json:"-"`
 	Stack     stack.Stack         `json:"-"`
 	RefusedAt map[int]stack.Stack `json:"-"`
-	// Crash says how a worker's process has ended at this run. Stack is then that of the crash.
+	// Crash says how a worker's process ended, if it crashed during this run. Stack is then the stack of the crash.
 	Crash string `json:"-"`
 }
 
@@ -141,7 +145,7 @@ const (
 	ForResponse Wait = "response" // Discord's response to a request
 	ForCommit   Wait = "commit"   // the commit of its writes, or of another run's writes to the same keys
 	ForLane     Wait = "lane"     // an earlier event of its channel, guild or user
-	ForPlace    Wait = "place"    // the end of another run, since the handler has as many as it may have
+	ForPlace    Wait = "place"    // a free slot: the handler already has as many runs as it may have
 )
 
 // Request is a request to Discord's API.
@@ -166,7 +170,8 @@ type Request struct {
 	Answer, Deferral bool
 }
 
-// Timer is a timer or an announcement that a run set. Its own story has Name, and an At from Due on.
+// Timer is a timer or an announcement that a run has set. When it fires, it gets a story of its own, whose Event has
+// the same Name and an At that is no earlier than Due.
 type Timer struct {
 	Name string
 	Due  time.Time
@@ -179,7 +184,7 @@ type Query struct {
 	Pos                           uint64
 	// NotUser leaves out a user's events. Older versions ignore it.
 	NotUser discord.Snowflake `json:",omitempty"`
-	// Generation is that of Pos; 0 for any.
+	// Generation is the generation of the journal that Pos refers to; 0 for any.
 	Generation uint64
 	// Name is an Event's Name.
 	Name         string

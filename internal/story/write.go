@@ -81,7 +81,9 @@ func (s *Store) append(c class, block []byte, now time.Time) error {
 	}
 	seg.builder.add(block, frame)
 	seg.span = seg.span.join(seg.builder.blocks[len(seg.builder.blocks)-1].span)
-	seg.size, seg.written, seg.builder.written = seg.builder.size, now, now
+	seg.size = seg.builder.size
+	seg.written = now
+	seg.builder.written = now
 	return nil
 }
 
@@ -148,14 +150,15 @@ func (s *Store) nextExpiry() (next time.Time) {
 // trim removes the segments that have expired, and the oldest ones while there are too many bytes.
 func (s *Store) trim(now time.Time) error {
 	var used [classes]int64
-	for _, seg := range slices.Backward(s.segments) { // remove moves only those that follow
+	for _, seg := range slices.Backward(s.segments) { // backwards, because remove shifts the later segments
 		if now.Before(s.expiry(seg)) {
 			used[seg.class] += seg.size
 		} else if err := s.remove(seg); err != nil {
 			return err
 		}
 	}
-	// The log needs the disk more: stories take at most half of what they could.
+	// The Raft log needs the disk more than stories do. So stories take at most half of the space that they could have:
+	// half of what they use plus what is free.
 	limit := min(s.o.Bytes, (used[acted]+used[seen])/2+max(s.o.Folder.free(), 0)/2)
 	for used[acted]+used[seen] > limit {
 		c := acted

@@ -11,8 +11,9 @@ import (
 	tracepb "go.opentelemetry.io/proto/slim/otlp/trace/v1"
 )
 
-// encode returns the body of a request for spans of one provider. TracesData has the bytes of an
-// ExportTraceServiceRequest. Handlers may make spans of their own with the provider, so all of a span is encoded.
+// encode returns the body of an export request for spans that come from one provider. The result is a TracesData, which
+// has the same encoding as an ExportTraceServiceRequest. Every part of a span is encoded, even the parts that botnode
+// doesn't use, because handlers may make spans of their own with the provider.
 func encode(spans []sdk.ReadOnlySpan) *tracepb.TracesData {
 	process := &tracepb.ResourceSpans{}
 	scopes := map[[2]string]*tracepb.ScopeSpans{}
@@ -34,7 +35,7 @@ func encode(spans []sdk.ReadOnlySpan) *tracepb.TracesData {
 	return &tracepb.TracesData{ResourceSpans: []*tracepb.ResourceSpans{process}}
 }
 
-// statusCodes is needed because the API and the protocol number them differently.
+// statusCodes maps the status codes of OpenTelemetry's Go API to those of its protocol, which numbers them differently.
 var statusCodes = map[codes.Code]tracepb.Status_StatusCode{
 	codes.Ok: tracepb.Status_STATUS_CODE_OK, codes.Error: tracepb.Status_STATUS_CODE_ERROR,
 }

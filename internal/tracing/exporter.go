@@ -24,12 +24,14 @@ type exporter struct {
 	settings
 	client *http.Client
 	log    *zap.Logger
-	lines  logthrottle.Log[*atomic.Int64] // by the count of a loss; nil for the collector's warnings
-	ctx    context.Context                //nolint:containedctx // it ends with giveUp
+	// lines throttles the log. Its key is one of the counters below, or nil for the collector's warnings.
+	lines  logthrottle.Log[*atomic.Int64]
+	ctx    context.Context //nolint:containedctx // it ends with giveUp
 	giveUp context.CancelFunc
 
 	waiting atomic.Int64 // spans in the queue
-	// The spans that were lost since their last line in the log: with their batch, at the collector, and at the queue.
+	// These count the spans that were lost since the last log line about them: because their batch failed, because the
+	// collector rejected them, or because the queue was full.
 	failed, rejected, dropped atomic.Int64
 }
 
@@ -57,7 +59,9 @@ func (e *exporter) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) er
 	defer context.AfterFunc(e.ctx, cancel)()
 	e.waiting.Add(-int64(len(spans)))
 	partial, err := e.send(ctx, spans)
-	switch rejected, why := partial.GetRejectedSpans(), partial.GetErrorMessage(); {
+	rejected := partial.GetRejectedSpans()
+	why := partial.GetErrorMessage()
+	switch {
 	case err != nil:
 		e.lose(&e.failed, int64(len(spans)), err)
 	case rejected > 0:
@@ -80,7 +84,7 @@ func (e *exporter) lose(count *atomic.Int64, spans int64, err error) {
 	at := logthrottle.Now()
 	e.lines.Add(count, func(batches int) {
 		if count == &e.dropped {
-			batches = 0 // these spans never got into one
+			batches = 0 // dropped spans never got into a batch
 		}
 		e.log.Warn("failed to export spans; check the collector and OTEL_EXPORTER_OTLP_ENDPOINT",
 			zap.String("code", "spans_lost"), zap.Int64("spans", count.Swap(0)), zap.Int("batches", batches), at,

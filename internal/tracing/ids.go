@@ -24,7 +24,8 @@ func (g ids) NewIDs(ctx context.Context) (id trace.TraceID, span trace.SpanID) {
 		_, _ = rand.Read(id[:]) // it never fails
 		return id, g.NewSpanID(ctx, id)
 	}
-	// An arrival may be recorded before the event has a position. Events that follow from a READY share its number.
+	// The id isn't derived from the event's position, because an arrival may be recorded before the event has a
+	// position. The guild is included because the events that are derived from one READY share its sequence number.
 	name := fmt.Appendf(nil, "%q %d %q %d %d", e.Bot, e.Shard, e.Session, e.Seq, e.Guild)
 	if e.Session == "" {
 		name = fmt.Appendf(nil, "%q %d %d %d", e.Bot, e.Generation, e.Pos, e.At.UnixMilli())

@@ -9,7 +9,8 @@ import (
 var errQueueFull = errors.New("the queue of spans is full: " +
 	"if the collector is up, sample fewer events or raise OTEL_BSP_MAX_QUEUE_SIZE")
 
-// queue is the SDK's batcher, but drops itself what wouldn't fit: the SDK would do so in silence.
+// queue wraps the SDK's batching span processor. When the queue is full, the wrapper drops the span and counts the
+// loss, because the SDK would drop the span silently.
 type queue struct {
 	sdk.SpanProcessor
 	exporter *exporter
@@ -25,12 +26,14 @@ func newQueue(e *exporter) *queue {
 
 // OnEnd implements the SDK's SpanProcessor.
 func (q *queue) OnEnd(span sdk.ReadOnlySpan) {
-	switch e := q.exporter; {
-	case !span.SpanContext().IsSampled():
-	case e.waiting.Add(1) > q.size:
+	if !span.SpanContext().IsSampled() {
+		return
+	}
+	e := q.exporter
+	if e.waiting.Add(1) > q.size {
 		e.waiting.Add(-1)
 		e.lose(&e.dropped, 1, errQueueFull)
-	default:
-		q.SpanProcessor.OnEnd(span)
+		return
 	}
+	q.SpanProcessor.OnEnd(span)
 }

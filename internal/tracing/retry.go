@@ -44,7 +44,8 @@ func retry(ctx context.Context, attempt func(context.Context) error) error {
 	for backoff := firstBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		err := attempt(ctx)
 		temporary, ok := errors.AsType[temporaryError](err)
-		// A wait that outlasts the batch is begun all the same, or the next batch would follow at once.
+		// The wait begins even if it will outlast the batch's deadline. Otherwise the next batch would be sent at once,
+		// although the collector has asked for a pause.
 		if !ok || pause.For(ctx, max(temporary.after, backoff-rand.N(backoff/2))) != nil {
 			return err
 		}

@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// Each variable of the exporter has two names, of which the one for traces wins.
+	// Each variable of the exporter has a general name and a name for traces. If both are set, the name for traces
+	// wins.
 	general   = "OTEL_EXPORTER_OTLP_"
 	forTraces = general + "TRACES_"
 
@@ -79,11 +80,12 @@ func (s *settings) readFormat(v variables) error {
 	return nil
 }
 
-// readURL quotes nothing in its error: a URL may hold a password.
+// readURL reads the collector's URL. Its error doesn't quote the URL, which may contain a password.
 func (s *settings) readURL(v variables) error {
 	value, name := v.get("ENDPOINT")
 	u, err := url.Parse(value)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Host == "" {
 		return fmt.Errorf("%s: invalid URL: expected one like http://localhost:4318", name)
 	}
 	if name == general+"ENDPOINT" {

@@ -41,15 +41,16 @@ func concernsHandler(a *story.Arrival) bool {
 	})
 }
 
-// startEvent begins an event's span. Each node that has a part in the event does so, to get the parent's ids and the
-// sampler's decision. Only the one that has recorded the arrival ends it, and so sends it.
+// startEvent begins an event's span. Every node that has a part in the event begins this span, to get the ids for its
+// child spans and the sampler's decision. Only the node that has recorded the event's arrival ends the span, and
+// thereby sends it.
 func (t *Tracer) startEvent(e *story.Event) (context.Context, trace.Span) {
 	ctx := context.WithValue(context.Background(), eventKey{}, e)
 	return t.tracer.Start(ctx, e.Type, trace.WithTimestamp(e.At), trace.WithSpanKind(trace.SpanKindProducer))
 }
 
-// emitArrival ends the event's span. A second arrival only adds a handler that was skipped when its turn had come,
-// maybe at another node. It gets a span of its own.
+// emitArrival ends the event's span. An event may have a second arrival, maybe at another node, which only says that a
+// handler was skipped when its turn came. A second arrival gets a child span instead.
 func (t *Tracer) emitArrival(ctx context.Context, span trace.Span, r *story.Record) {
 	a := r.Arrival
 	var skipped []string
@@ -57,8 +58,13 @@ func (t *Tracer) emitArrival(ctx context.Context, span trace.Span, r *story.Reco
 		skipped = append(skipped, cmp.Or(s.Handler, "all")+": "+string(s.Reason))
 	}
 	at := r.Event.At
-	late := len(a.Skipped) > 0 && (a.Skipped[0].Reason == story.TooOld || a.Skipped[0].Reason == story.WorkerDown)
-	if len(a.Wanted) == 0 && (len(r.Runs) > 0 || late) {
+	skippedAsTooOld := false
+	if len(a.Skipped) > 0 {
+		reason := a.Skipped[0].Reason
+		skippedAsTooOld = reason == story.TooOld || reason == story.WorkerDown
+	}
+	hasHadItsTurn := len(r.Runs) > 0 || skippedAsTooOld
+	if len(a.Wanted) == 0 && hasHadItsTurn {
 		at = time.Now()
 		span = t.child(ctx, "skip", trace.SpanKindInternal, at)
 	}

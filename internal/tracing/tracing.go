@@ -1,7 +1,9 @@
 // Package tracing sends the records of package story to an OpenTelemetry collector, as spans. The spans of an event
-// are one trace, though the nodes that make them never speak of it. docs/design/tracing.md lists the spans.
+// form one trace, even if several nodes make them: each node derives the trace's id from the event, so the nodes
+// needn't exchange it. docs/design/tracing.md lists the spans.
 //
-// It has the official SDK, but an exporter of its own: the official one for HTTP links all of gRPC.
+// The package uses the official SDK, but has an exporter of its own, because the official exporter for HTTP links all
+// of gRPC into the program.
 package tracing
 
 import (

@@ -1,5 +1,8 @@
-// Package urgency guesses which events a bot will answer, so that only those are committed at once. It learns from the
-// gateway alone, which shows what the bot has sent, whatever program and node has sent it. It keeps no text.
+// Package urgency guesses which events a bot will answer. Events normally wait a moment, so that many can be committed
+// together; an event that the bot will probably answer is committed at once instead.
+//
+// The package learns from the gateway's events alone. They include the bot's own messages and reactions, whichever
+// program and node has sent them. The package keeps no text.
 package urgency
 
 import (
@@ -11,21 +14,24 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Level says how long an event may wait for others.
+// Level says how long an event may wait to be committed together with other events.
 type Level uint8
 
 // The levels.
 const (
-	Later Level = iota
-	Soon        // somebody may wait, or too many do to give each a commit
-	Now
+	Later Level = iota // nobody is likely to wait for the event
+	Soon               // a user may be waiting, or there are too many urgent events to give each its own commit
+	Now                // a user is probably waiting for an answer
 )
 
 // Times in milliseconds.
 const (
+	// answerWithin is how soon after a message an action of the bot counts as the answer to it. For the same time
+	// after a message of the bot, anybody's message in the channel may be a reply.
 	answerWithin = 3000
-	replyWithin  = 60_000
-	// nowEvery and nowBurst bound the events with the level Now.
+	// replyWithin is how long the user whom the bot has answered may take for a reply.
+	replyWithin = 60_000
+	// nowEvery and nowBurst limit the rate of events with the level Now: one per nowEvery, in bursts of up to 40.
 	nowEvery = 25
 	nowBurst = 40 * nowEvery
 )
@@ -33,28 +39,30 @@ const (
 // replies is how many messages of a channel are urgent after a message of the bot.
 const replies = 3
 
-// Guesser is safe for concurrent use. The zero value knows nothing yet.
+// Guesser gives each event of a bot a Level, and learns from the events which messages the bot answers. It is safe for
+// concurrent use. The zero value knows nothing yet.
 type Guesser struct {
 	mu       sync.Mutex
-	self     uint64
-	quoted   []byte // self, as JSON has it
-	answered bool   // any message so far
-	all      score
-	starts   [1024]score // by a hash of a message's first two bytes
-	recent   [512]message
-	next     int // in recent
-	spoken   [256]spoken
-	paidTo   int64 // when the budget of Now is full again
+	self     uint64       // the bot's user id
+	quoted   []byte       // self as a JSON string
+	answered bool         // the bot has answered some message with a message
+	all      score        // of all messages that aren't addressed to the bot
+	starts   [1024]score  // of those messages, by a hash of their first two bytes
+	recent   [512]message // a ring buffer of the users' latest messages
+	next     int          // the index in recent that is written next
+	spoken   [256]spoken  // by a hash of the channel
+	paidTo   int64        // when the budget of events with the level Now is full again
 }
 
-// score is the share of answered messages among the last few dozen.
+// score counts how many of the last few dozen messages the bot has answered, and how many were deleted.
 type score struct{ seen, answered, deleted uint8 }
 
+// see counts a message. It halves all counts now and then, so that old messages fade out.
 func (s *score) see() {
 	if s.seen == 64 {
-		s.seen = s.seen / 2
-		s.answered = s.answered / 2
-		s.deleted = s.deleted / 2
+		s.seen /= 2
+		s.answered /= 2
+		s.deleted /= 2
 	}
 	s.seen++
 }
@@ -67,32 +75,38 @@ func (s *score) answer(event string) {
 	}
 }
 
-// oneIn reports whether at least one message in n was answered, or most were deleted. A deletion proves less: Discord
-// doesn't say whose it is.
+// oneIn reports whether the bot has answered at least one message in n, or probably deletes most messages. It takes
+// more deletions than answers, because Discord doesn't say who has deleted a message.
 func (s *score) oneIn(n int) bool {
-	return s.answered > 0 && int(s.answered)*n >= int(s.seen) || s.deleted >= 3 && 2*s.deleted > s.seen
+	oftenAnswered := s.answered > 0 && int(s.answered)*n >= int(s.seen)
+	mostlyDeleted := s.deleted >= 3 && 2*s.deleted > s.seen
+	return oftenAnswered || mostlyDeleted
 }
 
-// message is one that the bot hasn't answered yet.
+// message is a user's recent message that the bot hasn't answered yet.
 type message struct {
 	id, channel, user uint64
 	at                int64
-	start             *score // nil if it was urgent whatever its text
-	expected          bool
+	start             *score // the score of its first two bytes; nil if it is addressed to the bot
+	expected          bool   // the bot is expected to answer it
 }
 
 // spoken is a channel in which the bot has sent a message.
 type spoken struct {
 	channel uint64
-	user    uint64 // whom it has answered, or 0
+	user    uint64 // the user whom the bot has answered, or 0
 	at      int64
-	left    int
+	left    int // how many more messages may count as replies
 }
 
 // awaits reports whether a message may be a reply to the bot.
 func (s *spoken) awaits(m *message) bool {
+	if s.channel != m.channel || s.left <= 0 {
+		return false
+	}
 	since := m.at - s.at
-	return s.channel == m.channel && s.left > 0 && (since < answerWithin || since < replyWithin && s.user == m.user)
+	fromAnsweredUser := s.user == m.user && since < replyWithin
+	return since < answerWithin || fromAnsweredUser
 }
 
 func idOf(user []byte) uint64 { return jsonscan.ID(jsonscan.Get(user, "id")) }
@@ -101,7 +115,8 @@ func idOf(user []byte) uint64 { return jsonscan.ID(jsonscan.Get(user, "id")) }
 func (g *Guesser) SetSelf(id discord.Snowflake) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.self, g.quoted = uint64(id), []byte(`"`+id.String()+`"`)
+	g.self = uint64(id)
+	g.quoted = []byte(`"` + id.String() + `"`)
 }
 
 // Event is what the guess needs of an event.
@@ -142,7 +157,8 @@ func (g *Guesser) Guess(e *Event) Level {
 	return Now
 }
 
-// level gives Later only to the types that come in masses.
+// level returns an event's level without regard to the rate limit, and learns from the event. Only the event types that
+// come in large numbers can get Later.
 func (g *Guesser) level(e *Event) Level {
 	switch e.Type {
 	case discord.EventMessageCreate:
@@ -173,6 +189,7 @@ func nowIf(awaited bool, otherwise Level) Level {
 	return otherwise
 }
 
+// names reports whether a JSON value contains the bot's user id.
 func (g *Guesser) names(value []byte) bool { return g.self != 0 && bytes.Contains(value, g.quoted) }
 
 func (g *Guesser) spokenIn(channel uint64) *spoken { return &g.spoken[hash(channel)%len(g.spoken)] }
@@ -185,13 +202,14 @@ func (g *Guesser) seeMessage(e *Event) Level {
 	m := message{id: e.ID, channel: e.Channel, user: idOf(e.get("author")), at: e.At}
 	m.expected = e.Guild == 0 || g.names(e.get("mentions")) || g.names(e.get("referenced_message"))
 	if !m.expected {
-		var first [3]byte // with the quote
+		var first [3]byte // the opening quote of the JSON string, and the text's first two bytes
 		copy(first[:], e.get("content"))
 		const lower = 'a' - 'A'
 		m.start = &g.starts[hash(uint64(first[1]|lower)<<8|uint64(first[2]|lower))%len(g.starts)]
 		untried := !g.answered || m.start.seen < 8
-		m.expected = m.start.oneIn(4) || g.all.oneIn(2) || untried && isCommandPrefix(first[1])
-		if isCommandPrefix(first[1]) { // its answers may be slow, or elsewhere
+		mayBeNewCommand := untried && isCommandPrefix(first[1])
+		m.expected = m.start.oneIn(4) || g.all.oneIn(2) || mayBeNewCommand
+		if isCommandPrefix(first[1]) { // the bot may answer such a command slowly, or in another channel
 			unexpected = Soon
 		}
 		m.start.see()
@@ -208,8 +226,9 @@ func (g *Guesser) seeMessage(e *Event) Level {
 
 func isCommandPrefix(c byte) bool { return bytes.IndexByte([]byte("!?$%&+-.,;=~"), c) >= 0 }
 
-// seeAnswer credits the message with an id. For 0 that is the channel's newest for which an answer was expected, or
-// else its newest. It returns the author, or 0.
+// seeAnswer notes that the event e answers a recent message, and returns that message's author, or 0 if there is no
+// such message. id is the message's id. If id is 0, the answer is credited to the channel's newest message for which an
+// answer was expected, or else to the channel's newest message.
 func (g *Guesser) seeAnswer(e *Event, id uint64) (user uint64) {
 	var found *message
 	for back := range len(g.recent) {
@@ -217,8 +236,12 @@ func (g *Guesser) seeAnswer(e *Event, id uint64) (user uint64) {
 		if e.At-m.at > answerWithin {
 			break
 		}
-		fits := m.channel == e.Channel && (id == 0 || m.id == id)
-		if fits && (found == nil || m.expected && !found.expected) {
+		otherMessage := id != 0 && m.id != id
+		if m.channel != e.Channel || otherMessage {
+			continue
+		}
+		isBetter := found != nil && m.expected && !found.expected
+		if found == nil || isBetter {
 			found = m
 		}
 	}
@@ -230,6 +253,6 @@ func (g *Guesser) seeAnswer(e *Event, id uint64) (user uint64) {
 		g.all.answer(e.Type)
 	}
 	g.answered = g.answered || e.Type == discord.EventMessageCreate
-	found.channel = 0 // it is credited once
+	found.channel = 0 // so that the message isn't credited twice
 	return found.user
 }

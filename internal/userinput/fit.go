@@ -38,8 +38,11 @@ func Fields(t reflect.Type) map[string]reflect.Type {
 			tag = f.Tag.Get("json")
 		}
 		name, options, _ := strings.Cut(tag, ",")
+		unexported := !f.IsExported() && !f.Anonymous
+		if unexported || name == "-" {
+			continue
+		}
 		switch {
-		case !f.IsExported() && !f.Anonymous || name == "-":
 		case slices.Contains(strings.Split(options, ","), "inline"):
 			if inner := base(f.Type); inner.Kind() == reflect.Struct {
 				maps.Copy(out, Fields(inner))
@@ -63,8 +66,10 @@ func base(t reflect.Type) reflect.Type {
 // IsText reports whether a field takes any text.
 func IsText(t reflect.Type) bool {
 	t = base(t)
-	return !ownYAML(t) &&
-		(t.Kind() == reflect.String || reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()))
+	if ownYAML(t) {
+		return false
+	}
+	return t.Kind() == reflect.String || reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
 }
 
 // ownYAML reports whether a type reads YAML by a method of its own.
@@ -141,7 +146,8 @@ func pair(n *ast.MappingValueNode, t reflect.Type) (_ *ast.MappingValueNode, err
 	return &c, err
 }
 
-// tagged fits a value with a tag. In a text field, the author meant ! as a character, not as a tag.
+// tagged fits a value that YAML reads as having a tag, because it begins with "!". In a text field, the author meant
+// the "!" as a character, as in a command prefix.
 func tagged(n *ast.TagNode, t reflect.Type) (ast.Node, error) {
 	switch {
 	case !IsText(t):

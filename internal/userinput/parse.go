@@ -18,8 +18,9 @@ import (
 // maxNodes bounds the size of a document after its aliases are expanded.
 const maxNodes = 1 << 20
 
-// Parse parses a single YAML document, and returns nil for an empty one. It doesn't use the
-// decoder's own parser, whose time is quadratic in the number of keys.
+// Parse parses a single YAML document, and returns nil for an empty document. It parses with a different YAML library
+// than the one that decodes the result, because the decoding library's parser takes time that is quadratic in the
+// number of keys.
 func Parse(text []byte) (ast.Node, error) {
 	dec := yaml3.NewDecoder(bytes.NewReader(text))
 	var doc, more yaml3.Node
@@ -84,17 +85,22 @@ type converter struct {
 	lone map[[2]int]bool // line and column of each lone !, which the parser drops
 }
 
-// loneTags finds each ! before white space or the end. Most are inside texts, and match no value's position.
+// loneTags returns the line and column of each "!" that is followed by white space or the end of the text. Most of them
+// are inside other values, and do no harm, because only the positions at which a value begins are looked up.
 func loneTags(text []byte) map[[2]int]bool {
 	out := make(map[[2]int]bool)
-	line, column := 1, 0
+	line := 1
+	column := 0
 	for i, r := range string(text) {
 		column++
-		if r == '!' && (i+1 == len(text) || bytes.IndexByte([]byte(" \t\n"), text[i+1]) >= 0) {
-			out[[2]int{line, column}] = true
+		if r == '!' {
+			atEnd := i+1 == len(text)
+			if atEnd || bytes.IndexByte([]byte(" \t\n"), text[i+1]) >= 0 {
+				out[[2]int{line, column}] = true
+			}
 		}
 		if r == '\n' {
-			line = line + 1
+			line++
 			column = 0
 		}
 	}

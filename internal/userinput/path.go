@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// Home replaces a leading ~ or ~USER by the home directory, as a shell does in most places, but not after
-// --flag=, in a file, or in a unit's environment. A path that exists as it is written stays: a node may keep
-// its state in a folder called ~.
+// Home replaces a leading ~ or ~USER by the home directory. A shell does that in most places, but not after --flag=,
+// and nothing does it in a file or in a systemd unit's environment. A path that exists as it is written is left
+// unchanged, because a node may keep its state in a folder called ~.
 func Home(path string) (string, error) {
 	rest, ok := strings.CutPrefix(path, "~")
 	if !ok {

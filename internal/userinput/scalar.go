@@ -36,11 +36,12 @@ func Whole(text string) (*big.Int, error) {
 // Int is Whole for an int.
 func Int(text string) (int, error) {
 	n, err := Whole(text)
-	if err == nil && (!n.IsInt64() || int64(int(n.Int64())) != n.Int64()) {
-		err = errLarge
-	}
 	if err != nil {
 		return 0, err
+	}
+	fitsInt := n.IsInt64() && int64(int(n.Int64())) == n.Int64()
+	if !fitsInt {
+		return 0, errLarge
 	}
 	return int(n.Int64()), nil
 }

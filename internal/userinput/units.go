@@ -67,8 +67,7 @@ var sizeUnits = map[string]int64{
 	"kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40,
 }
 
-// Size reads a number of bytes: 64MiB, 64Mi, 64M, or 1.5 GB. A whole number without a unit counts in
-// units of bare bytes.
+// Size reads a number of bytes: 64MiB, 64Mi, 64M, or 1.5 GB. A whole number without a unit is multiplied by bare.
 func Size(text string, bare int64) (int64, error) {
 	text = strings.ToLower(strings.TrimSpace(text))
 	if len(text) > longestAmount {

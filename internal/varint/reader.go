@@ -13,7 +13,8 @@ type Reader struct {
 // Uint reads a number that must fit the given number of bits.
 func (r *Reader) Uint(bits int) uint64 {
 	v, n := binary.Uvarint(r.Rest)
-	if r.Bad || n <= 0 || bits < 64 && v>>bits != 0 {
+	tooLarge := bits < 64 && v>>bits != 0
+	if r.Bad || n <= 0 || tooLarge {
 		r.Bad = true
 		r.Rest = nil
 		return 0
