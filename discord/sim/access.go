@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// This file decides which of the bot's requests Discord refuses. Its checks return nil for a request that may
-// go on. The codes are those of topics/opcodes-and-status-codes.mdx.
+// This file decides which of the bot's requests Discord refuses. Each check returns the refusal, or nil if the request
+// may go on. The error codes are from topics/opcodes-and-status-codes.mdx in Discord's documentation.
 
 func refuse(status, code int, message string) *reply {
 	r := apiError(status, code, message)
@@ -33,7 +33,8 @@ func (r route) needs(p Permissions) route {
 	return r
 }
 
-// checks adds a check that depends on more than the route. It runs under the world's lock, and only in a guild.
+// checks adds a check to a route, for a rule that depends on more than the route's permissions. The check runs under
+// the world's lock, and only for a request in a guild.
 func (r route) checks(f func(*call, *guild) *reply) route {
 	r.check = f
 	return r
@@ -58,7 +59,8 @@ func (c *call) admit(rt *route, segs []string) *reply {
 		}
 		have = g.rightsOf(BotID).granted
 	case "channels":
-		g, have = w.owner[id], w.may(BotID, id)
+		g = w.owner[id]
+		have = w.may(BotID, id)
 		if g == nil && w.dms[id] == 0 && !w.left[id] {
 			return refuse(http.StatusNotFound, 10003, "Unknown Channel")
 		}
@@ -98,7 +100,7 @@ func (c *call) mayPost(b *messageBody) *reply {
 	return require(have, b.permissions(c.files))
 }
 
-// permissions returns those that the parts of a message need.
+// permissions returns the permissions that the parts of a message need, such as its embeds and files.
 func (b *messageBody) permissions(files []attached) (p Permissions) {
 	if len(b.Embeds) > 0 {
 		p |= EmbedLinks
@@ -115,13 +117,17 @@ func (b *messageBody) permissions(files []attached) (p Permissions) {
 	return p
 }
 
-// mayWriteTo checks a direct message of the bot. A user whom the world never had counts as reachable. So does
-// the application's owner, who is in no guild here, but shares one with any real bot.
+// mayWriteTo checks a direct message from the bot to a user, which needs a guild that both share. A user whom the
+// simulator has never known counts as reachable. So does the application's owner, who is in no guild here, but who
+// shares a guild with any real bot.
 func (w *world) mayWriteTo(user ID) *reply {
 	if w.closedDMs[user] {
 		return refuse(http.StatusForbidden, 50007, "Cannot send messages to this user")
 	}
-	shared := func(g *guild) bool { return g.lenient || w.byID[g.id] == g && g.members.has(user) }
+	shared := func(g *guild) bool {
+		botIsIn := w.byID[g.id] == g
+		return g.lenient || (botIsIn && g.members.has(user))
+	}
 	if _, known := w.user(user); known && user != OwnerID && !slices.ContainsFunc(w.guilds, shared) {
 		return refuse(http.StatusForbidden, 50278, "Cannot send messages to this user due to having no mutual guilds")
 	}
@@ -131,7 +137,8 @@ func (w *world) mayWriteTo(user ID) *reply {
 // speaker is a user in a channel.
 type speaker struct{ user, channel ID }
 
-// slowMode returns how long a user has to wait in a channel. If that is 0, it counts a message.
+// slowMode returns how long a user has to wait before writing in a channel. If the user needn't wait, slowMode records
+// that the user has written now.
 func (g *guild) slowMode(user, channel ID) time.Duration {
 	pause := time.Duration(g.state(channel).SlowMode) * time.Second
 	if pause <= 0 || g.permissions(g.rightsOf(user), channel).has(BypassSlowMode) {
@@ -154,7 +161,8 @@ func slowedDown(wait time.Duration) reply {
 	return r
 }
 
-// inActiveThread refuses what an archived thread doesn't allow: all but sending and deleting.
+// inActiveThread refuses a request in an archived thread. It is a check for all routes but sending and deleting, which
+// an archived thread allows.
 func inActiveThread(c *call, g *guild) *reply {
 	if g.state(c.id(0)).archived() {
 		return threadArchived()
@@ -201,6 +209,7 @@ func mayEditChannel(c *call, g *guild) *reply {
 	}
 	archives, given := f["archived"].(bool)
 	reopens := given && !archives
+	onlyReopens := reopens && len(f) <= 1
 	switch {
 	case state.archived() && !reopens:
 		return threadArchived()
@@ -208,7 +217,7 @@ func mayEditChannel(c *call, g *guild) *reply {
 		return nil
 	case state.locked():
 		return threadLocked()
-	case len(pickFields(f, "locked", "rate_limit_per_user")) > 0, state.Owner != BotID && (!reopens || len(f) > 1):
+	case len(pickFields(f, "locked", "rate_limit_per_user")) > 0, state.Owner != BotID && !onlyReopens:
 		return missingPermissions()
 	}
 	return nil

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// This file has what the people who run a guild do, and what users do to their own accounts. Each change sends
-// the events that Discord would send.
+// This file has the actions of a guild's administrators, and the changes that users make to their own accounts. Each
+// action sends the events that Discord would send.
 
 // Deny takes permissions from a member, such as BotID, or from a role.
 //
@@ -65,7 +65,8 @@ func (s *Server) Allow(who, where ID, p Permissions) error {
 	})
 }
 
-// overwrite adds to the overwrite of a role or a member. A thread has none: its parent's is changed.
+// overwrite adds to the permission overwrite of a role or a member in a channel. A thread has no overwrites, so for a
+// thread the parent channel is changed.
 func (s *Server) overwrite(g *guild, who, channel ID, allow, deny Permissions) {
 	if c := g.state(channel); c.Thread != nil {
 		channel = c.Parent
@@ -133,8 +134,8 @@ func (s *Server) DeleteChannel(channel ID) error {
 	})
 }
 
-// SetThread archives and locks a thread, or undoes that. Only who has ManageThreads writes in a locked thread;
-// the bot has it until a test denies it.
+// SetThread archives and locks a thread, or undoes that. Only a member with ManageThreads can write in a locked thread.
+// The bot has that permission until a test denies it.
 func (s *Server) SetThread(thread ID, archived, locked bool) error {
 	return s.administer(thread, func(g *guild) error {
 		if g.threads.rows[thread] == nil {

@@ -26,8 +26,8 @@ var ordinaryShares = []share{
 // recentMessages is how many messages a blend remembers, to edit them, react to them and delete them.
 const recentMessages = 256
 
-// blend is a load of the events that a bot gets all day. Each member is as active as any other, so a guild's share
-// follows its size. Its methods need the world's lock.
+// blend generates the load of kind "blend": the mix of events that a real bot gets all day. Every member is equally
+// active, so a guild's share of the events follows its size. The methods of blend need the world's lock.
 type blend struct {
 	*Server
 	dice dice
@@ -36,7 +36,8 @@ type blend struct {
 	pingEvery int
 	messages  int // sent so far
 
-	// kinds are the rest of a hundred shuffled events, which keeps the shares exact in a short run.
+	// kinds holds what is left of a shuffled deck of a hundred events. Drawing from a deck keeps the shares exact even
+	// in a short run.
 	kinds  []func(*blend)
 	recent []chat
 }
@@ -48,7 +49,7 @@ type chat struct {
 	at time.Time
 }
 
-// blendLoad is what one event of a "blend" load does.
+// blendLoad returns the function that sends one event of a "blend" load.
 func (s *Server) blendLoad(l *Load) (func(int), error) {
 	if l.Presences < 0 || l.Presences > 100 || l.PingEvery < 0 {
 		return nil, fmt.Errorf("%w: presences must be 0 to 100, and ping_every must not be negative", ErrLoad)
@@ -80,7 +81,8 @@ func (b *blend) next() {
 	send(b)
 }
 
-// somebody picks a member of any guild, and a text channel there. It returns false if that guild has none or is gone.
+// somebody picks a random member of any guild, and a text channel in that guild. It returns false if the guild has no
+// text channel or is gone.
 func (b *blend) somebody() (actor, bool) {
 	w := b.world
 	if len(w.guilds) == 0 {
@@ -100,7 +102,8 @@ func (b *blend) somebody() (actor, bool) {
 // open reports whether a guild sends events.
 func (b *blend) open(g *guild) bool { return b.world.guildOf(g.id) == g && !g.unavailable }
 
-// earlier picks the index of a recent message. Without one it sends a message instead, and returns false.
+// earlier picks the index of a recent message. If there is none to pick, it sends a new message instead, and returns
+// false.
 func (b *blend) earlier() (int, bool) {
 	if len(b.recent) > 0 {
 		i := b.dice.IntN(len(b.recent))

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// render is a message with the fields that Discord sends. edited is JSON.
+// render returns a message with the fields that Discord sends. edited is the JSON value of edited_timestamp.
 func (b *blend) render(m chat, content, edited string) raw {
-	d := newDice(uint64(m.id)) // an edit keeps what the message had
+	d := newDice(uint64(m.id)) // seeded by the id, so that an edit keeps the other fields
 	author, _ := b.world.user(m.user)
 	kind := 0
 	mentions := raw("[]")
@@ -16,7 +16,8 @@ func (b *blend) render(m chat, content, edited string) raw {
 	if to := m.guild.members.pick(d.Rand); to != 0 && d.chance(15) {
 		const messageReply = 19
 		user, _ := b.world.user(to)
-		kind, mentions = messageReply, joinArray([]raw{splice(user, "member", m.guild.partialMember(to))})
+		kind = messageReply
+		mentions = joinArray([]raw{splice(user, "member", m.guild.partialMember(to))})
 		reference = replyTo(d, m, user)
 	}
 	return fmt.Appendf(nil, `{"type":%d,"tts":false,"timestamp":"%s",%s"pinned":false,"nonce":"%d","mentions":%s,`+
@@ -27,7 +28,7 @@ func (b *blend) render(m chat, content, edited string) raw {
 		someEmbed(d), edited, content, m.channel, author, someAttachment(d, m), m.guild.id)
 }
 
-// replyTo is the fields of a reply to an earlier message of an author, with a comma at the end.
+// replyTo returns the JSON fields that make m a reply to an earlier message of author. They end with a comma.
 func replyTo(d dice, m chat, author raw) string {
 	id := m.id - ID(d.between(1000, 600_000))<<22
 	return fmt.Sprintf(`"referenced_message":{"type":0,"tts":false,"timestamp":"%s","pinned":false,"mentions":[],`+

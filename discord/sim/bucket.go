@@ -16,7 +16,7 @@ const unlimited = 1 << 20
 // bucket is the state of one rate limit.
 type bucket struct {
 	Limit
-	// whole is when all slots are free again. In a fixed window, requests don't move it.
+	// whole is the time at which all slots are free again. With a fixed window, requests don't change that time.
 	whole time.Time
 	used  int // slots taken; fixed windows only
 }

@@ -29,7 +29,8 @@ const (
 	interactionModal        = 5
 )
 
-// callbacks has the effect of each type of answer, given its data. A function returns nil if Discord accepts it.
+// callbacks maps each type of first answer to the function that carries it out, given the answer's data. The function
+// returns nil if Discord accepts the answer.
 var callbacks = map[int]func(*call, *interaction, raw) *reply{
 	CallbackMessage:        answerWithMessage,
 	CallbackDeferred:       answerLater,
@@ -126,7 +127,8 @@ func answerWithMessage(c *call, x *interaction, data raw) *reply {
 	return nil
 }
 
-// answerLater shows that the bot is thinking. It fixes whether the answer is ephemeral, and no other flag.
+// answerLater shows that the bot is thinking. The deferral decides whether the later answer is ephemeral. All its other
+// flags are ignored.
 func answerLater(c *call, x *interaction, data raw) *reply {
 	c.postFor(x, &messageBody{Flags: flagLoading | flagsOf(data)&flagEphemeral})
 	return nil
@@ -191,8 +193,9 @@ func checkChoices(list []choiceForm) *formProblem {
 	return p.under("choices")
 }
 
-// callbackResponse is the answer to a callback with with_response. Its resource is of the type 4, 7 or 12, so that of
-// a deferral has the message too (discord-api-spec, InteractionCallbackResponse).
+// callbackResponse returns the response to a callback that has asked for one with with_response. Discord's
+// specification only has resources of the types 4, 7 and 12, so the resource of a deferral includes the message too
+// (discord-api-spec, InteractionCallbackResponse).
 func (c *call) callbackResponse(x *interaction) obj {
 	act := obj{"id": x.id, "type": x.kind}
 	response := obj{"interaction": act}

@@ -46,8 +46,9 @@ func readCommands(list []json.RawMessage) (forms []commandForm, wanted map[comma
 	return forms, wanted, nil
 }
 
-// refuses returns an error response if a scope can't have the commands in all, of which fresh are
-// new. Otherwise it counts the new ones and returns nil. The lock is held.
+// refuses returns an error response if a scope would exceed a limit on commands. all are the commands that the scope
+// would have, and fresh is how many of them are new. If no limit is exceeded, refuses counts the new commands and
+// returns nil. The caller holds the lock.
 func (a *apps) refuses(scope string, all map[commandKey]ID, fresh int) *reply {
 	count := map[int]int{}
 	for key := range all {

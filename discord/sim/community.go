@@ -5,9 +5,11 @@ import (
 	"slices"
 )
 
-// This file has the everyday changes of a guild, for tests that have to choose each one. Mutate makes random ones.
+// This file has the everyday changes of a guild, for tests that choose each change themselves. Mutate makes random
+// changes.
 
-// create runs a change in the guild of where, and returns the id of what it has made.
+// create calls change for the guild that where names, as a guild or as one of its channels. It returns the id of the
+// object that change has made.
 func (s *Server) create(where ID, change func(*guild) ID) (id ID, err error) {
 	err = s.administer(where, func(g *guild) error {
 		id = change(g)

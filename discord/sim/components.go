@@ -94,9 +94,9 @@ func (s *Server) Component(customID string) (channel, message ID) {
 	return channel, message
 }
 
-// FindComponent returns the newest message that has a component with this custom_id, or else with this label. It
-// looks only in the channel in, and only at messages that viewer sees, unless these are 0. The message is 0 if
-// there is none.
+// FindComponent returns the newest message that has a component whose custom_id is name, or else whose label is name.
+// If in isn't 0, it looks only in that channel. If viewer isn't 0, it looks only at messages which that user sees. The
+// returned message is 0 if there is none.
 func (s *Server) FindComponent(viewer, in ID, name string) (c Component, channel, message ID) {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()
@@ -109,7 +109,8 @@ func (s *Server) FindComponent(viewer, in ID, name string) (c Component, channel
 
 func (w *world) findComponent(viewer, in ID, match func(Component) bool) (c Component, channel, message ID) {
 	for id, h := range w.msgs {
-		if in != 0 && in != id || !w.exists(id) {
+		otherChannel := in != 0 && in != id
+		if otherChannel || !w.exists(id) {
 			continue
 		}
 		for key, m := range h.rows {
@@ -127,7 +128,8 @@ func (w *world) findComponent(viewer, in ID, match func(Component) bool) (c Comp
 	return c, channel, message
 }
 
-// hides reports whether a message is ephemeral or direct, and for another user than viewer. Nothing is hidden from 0.
+// hides reports whether viewer can't see a message, because it is an ephemeral or direct message for another user. If
+// viewer is 0, nothing is hidden.
 func (w *world) hides(channel ID, message raw, viewer ID) bool {
 	only := w.dms[channel]
 	if flagsOf(message)&flagEphemeral != 0 {

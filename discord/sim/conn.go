@@ -91,8 +91,9 @@ func (s *Server) serveGateway(w http.ResponseWriter, r *http.Request) {
 	c.version, _ = strconv.Atoi(q.Get("v"))
 	s.wg.Add(1)
 	go c.write()
+	tooOld := q.Get("v") != "" && c.version < 6
 	switch enc := q.Get("encoding"); {
-	case q.Get("v") != "" && c.version < 6 || c.version > 10:
+	case tooOld || c.version > 10:
 		c.stop(4012)
 	case !ok, enc != "" && enc != "json":
 		c.stop(4002)

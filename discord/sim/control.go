@@ -27,7 +27,7 @@ type SayRequest struct {
 	WaitMS int `json:"wait_ms,omitempty"`
 }
 
-// SayResponse is its answer.
+// SayResponse is the response to a SayRequest or an InteractRequest.
 type SayResponse struct {
 	ID        ID      `json:"id"`
 	Channel   ID      `json:"channel"`
@@ -199,7 +199,7 @@ func controlInteract(s *Server, _ http.ResponseWriter, r *http.Request) (any, er
 	return s.waited(r, q.WaitMS, SayResponse{ID: x.ID, Token: x.Token, Delivered: x.Delivered}, start, x.awaitOutcome)
 }
 
-// waited fills in the answer, if one is waited for.
+// waited completes a response with the bot's answer, if the request has asked to wait for it for ms milliseconds.
 func (s *Server) waited(r *http.Request, ms int, out SayResponse, start time.Time,
 	await func(context.Context, *SayResponse) error,
 ) (any, error) {
@@ -234,7 +234,7 @@ func controlLoad(s *Server, _ http.ResponseWriter, r *http.Request) (any, error)
 	return s.ledger.Summary(), nil
 }
 
-// controlStop stops all load that was started here.
+// controlStop stops all load that was started through the control API.
 func controlStop(s *Server, _ http.ResponseWriter, _ *http.Request) (any, error) {
 	s.loads.mu.Lock()
 	list := s.loads.list

@@ -16,7 +16,8 @@ func scramble(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// A Feistel network permutes numbers of twice halfBits, which hold decadeMS.
+// scatter and unscatter use a Feistel network, which permutes the numbers of 2*halfBits bits. That is enough bits for
+// decadeMS.
 const (
 	halfBits      = 20
 	halfMask      = 1<<halfBits - 1
@@ -25,7 +26,8 @@ const (
 
 func feistelRound(half, round uint64) uint64 { return scramble(half+(round+1)<<halfBits) & halfMask }
 
-// scatter permutes the numbers below decadeMS. A result beyond them is permuted again.
+// scatter maps the numbers below decadeMS one to one onto the same range, in a random-looking order. If the network's
+// result is outside the range, the network is applied again.
 func scatter(n uint64) uint64 {
 	for n %= decadeMS; ; {
 		left := n >> halfBits
@@ -64,16 +66,16 @@ type dice struct{ *rand.Rand }
 
 func newDice(seed uint64) dice { return dice{rand.New(rand.NewPCG(scramble(seed), seed))} }
 
-// chance is true in so many of a hundred cases.
+// chance returns true with a probability of percent.
 func (d dice) chance(percent int) bool { return d.IntN(100) < percent }
 
-// between includes both bounds.
+// between returns a random number from least to most, both included.
 func (d dice) between(least, most int) int { return least + d.IntN(most-least+1) }
 
-// id is that of something outside the world.
+// id returns a random id of an object that the simulator doesn't model.
 func (d dice) id() ID { return scatteredID(d.Uint64()) }
 
-// hash is that of an image.
+// hash returns a random hash of an image, such as an avatar.
 func (d dice) hash() string { return fmt.Sprintf("%016x%016x", d.Uint64(), d.Uint64()) }
 
 // name is three to five syllables.
@@ -92,7 +94,7 @@ func (d dice) text(least, most int) string { return prose(d.Uint64(), d.between(
 // date is a moment of the decade, as Discord writes it.
 func (d dice) date() string { return ts(time.UnixMilli(epochMS + d.Int64N(decadeMS))) }
 
-// orNull is s as JSON in so many of a hundred cases, else null. s must need no escapes.
+// orNull returns s as a JSON string with a probability of percent, and null otherwise. s must need no escapes.
 func (d dice) orNull(percent int, s string) string {
 	if d.chance(percent) {
 		return `"` + s + `"`

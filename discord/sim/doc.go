@@ -11,7 +11,7 @@
 // encoding/json only. Its own behavior is in turn checked against discord.js and discordgo
 // (test/clients).
 //
-// It refuses what Discord refuses. Server.Deny, DeleteChannel and CloseDMs give it a reason to.
+// The simulator refuses the requests that Discord refuses. Server.Deny, DeleteChannel and CloseDMs set up such cases.
 //
 // Behavior that Discord doesn't document is a field of Switches; the zero value is what the project
 // assumes. See docs/design/sim.md.

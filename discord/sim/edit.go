@@ -38,7 +38,9 @@ func (s *Server) edit(e edit) (*edited, *reply) {
 	given := decode(e.body)
 	out := &edited{body: read[messageBody](old)}
 	loading := out.body.Flags&flagLoading != 0
-	if patch.Poll != nil && !loading || out.body.Poll != nil && len(pickFields(given, "content", "embeds")) > 0 {
+	addsPollLate := patch.Poll != nil && !loading // only the edit that ends a deferral may add a poll
+	rewritesPoll := out.body.Poll != nil && len(pickFields(given, "content", "embeds")) > 0
+	if addsPollLate || rewritesPoll {
 		return nil, refuse(http.StatusBadRequest, 520003, "Cannot edit a poll message")
 	}
 	out.body.apply(&patch, given)
@@ -57,7 +59,9 @@ func (s *Server) edit(e edit) (*edited, *reply) {
 	if !loading {
 		fields["edited_timestamp"] = ts(time.Now())
 	}
-	if _, rewritten := given["content"]; rewritten || patch.Components != nil && b.Flags&flagComponentsV2 != 0 {
+	_, newContent := given["content"]
+	newTextComponents := patch.Components != nil && b.Flags&flagComponentsV2 != 0
+	if newContent || newTextComponents {
 		mentioned := b.mentions(s.world, e.channel, e.byDefault)
 		maps.Copy(fields, mentioned.fields(s.world, e.channel))
 	}
@@ -87,7 +91,8 @@ func (b *messageBody) apply(patch *messageBody, given obj) {
 	b.Poll = cmp.Or(patch.Poll, b.Poll)
 }
 
-// attachments returns those that the edit keeps, and its new files.
+// attachments returns the message's attachments after the edit: the old attachments that the edit keeps, and its new
+// files.
 func (e *edit) attachments(old raw, given obj) []obj {
 	keep := map[ID]bool{}
 	listed, _ := given["attachments"].([]any)

@@ -164,8 +164,11 @@ func (s *Server) eachConn(shard *int, f func(*conn)) {
 	conns := s.hub.connList()
 	s.hub.mu.Unlock()
 	for _, c := range conns {
-		sess := c.sess.Load()
-		if shard == nil || sess != nil && sess.shard[0] == int64(*shard) {
+		if shard == nil {
+			f(c)
+			continue
+		}
+		if sess := c.sess.Load(); sess != nil && sess.shard[0] == int64(*shard) {
 			f(c)
 		}
 	}
@@ -177,7 +180,8 @@ func (s *Server) guildOutage(id ID, on bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, g := range w.guilds {
-		if w.byID[g.id] == nil || id != 0 && g.id != id || g.unavailable == on {
+		otherGuild := id != 0 && g.id != id
+		if w.byID[g.id] == nil || otherGuild || g.unavailable == on {
 			continue
 		}
 		g.unavailable = on
@@ -253,13 +257,29 @@ func (f *faults) inOutage() bool {
 	return time.Now().Before(f.outage)
 }
 
-func (f *faults) mute() bool { f.mu.Lock(); defer f.mu.Unlock(); return f.noAck }
+func (f *faults) mute() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.noAck
+}
 
-func (f *faults) deaf() bool { f.mu.Lock(); defer f.mu.Unlock(); return f.deafened }
+func (f *faults) deaf() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.deafened
+}
 
-func (f *faults) writeDelay() time.Duration { f.mu.Lock(); defer f.mu.Unlock(); return f.delay }
+func (f *faults) writeDelay() time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.delay
+}
 
-func (f *faults) answerDelay() time.Duration { f.mu.Lock(); defer f.mu.Unlock(); return f.restDelay }
+func (f *faults) answerDelay() time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.restDelay
+}
 
 // refuseResume consumes one pending "refuse_resume" fault.
 func (f *faults) refuseResume() bool { return f.countdown(&f.refuse) }

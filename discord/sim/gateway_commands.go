@@ -39,7 +39,7 @@ func (c *conn) setPresence(s *session, d json.RawMessage) int {
 		c.srv.hub.end(s)
 		c.op(opInvalid, "false")
 		return 0
-	case !c.shows():
+	case !c.countPresenceUpdate():
 		s.log.note("presence_ignored", p.Status)
 		return 0
 	}
@@ -123,7 +123,8 @@ func (c *conn) requestMembers(s *session, d json.RawMessage) int {
 		return 4002
 	}
 	ids := oneOrMany(p.GuildID)
-	if len(ids) != 1 || p.Query == nil && p.UserIDs == nil {
+	selectsNobody := p.Query == nil && p.UserIDs == nil
+	if len(ids) != 1 || selectsNobody {
 		return 4002
 	}
 	if len(p.Nonce) > 32 {
@@ -169,7 +170,7 @@ func (c *conn) memberWait(g *guild, s *session, whole bool) time.Duration {
 	return wait
 }
 
-// match is the ids of the members asked for, and the ids that aren't members.
+// match returns the ids of the members that a request asks for, and the requested ids that belong to no member.
 func (g *guild) match(p *memberRequest, whole bool) (found []ID, missing []string) {
 	if p.UserIDs != nil {
 		var asked []string
@@ -274,7 +275,10 @@ func (c *conn) requestChannelInfo(s *session, d json.RawMessage) int {
 		GuildID ID       `json:"guild_id"`
 		Fields  []string `json:"fields"`
 	}
-	if json.Unmarshal(d, &p) != nil || len(p.Fields) == 0 && c.srv.opts.ChannelInfoFields {
+	if json.Unmarshal(d, &p) != nil {
+		return 4002
+	}
+	if len(p.Fields) == 0 && c.srv.opts.ChannelInfoFields {
 		return 4002
 	}
 	s.push(p.GuildID, "CHANNEL_INFO", encode(obj{"guild_id": p.GuildID, "channels": []any{}}))
@@ -300,9 +304,9 @@ func badPresence(d json.RawMessage) bool {
 	return said && !bytes.HasPrefix(activities, []byte("["))
 }
 
-// shows counts a change of presence, and reports whether it is within the limit. Only the
+// countPresenceUpdate counts a change of presence, and reports whether it is within the limit. Only the
 // connection's reader calls it.
-func (c *conn) shows() bool {
+func (c *conn) countPresenceUpdate() bool {
 	now := time.Now()
 	for len(c.shown) > 0 && now.Sub(c.shown[0]) > presenceWindow {
 		c.shown = c.shown[1:]

@@ -275,8 +275,8 @@ func (c *changes) guildReturn(g *guild) {
 	c.greet(g)
 }
 
-// greet sends a guild that the bot has just joined. It has no field "unavailable", by which libraries tell it from
-// one that comes back after an outage.
+// greet sends the GUILD_CREATE of a guild that the bot has just joined. The event lacks the field "unavailable", which
+// is how libraries tell a new guild from a guild that is back after an outage.
 func (c *changes) greet(g *guild) {
 	for _, sess := range c.hub.live(-1) {
 		if sess.wants(g.id, "GUILD_CREATE", false) {

@@ -66,7 +66,10 @@ func (h *hub) connList() []*conn { return slices.Collect(maps.Keys(h.conns)) }
 func (h *hub) authentic(token string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return !h.reset && token != "" && (h.token == "" || token == h.token)
+	if h.reset || token == "" {
+		return false
+	}
+	return h.token == "" || token == h.token
 }
 
 // replaceToken makes another token the bot's and returns the connections.
@@ -184,7 +187,8 @@ func (h *hub) emit(g ID, kind string, data raw) int { return h.deliver(g, kind, 
 func (h *hub) deliver(g ID, kind string, data, alt raw, dm bool) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	n, expired := 0, false
+	n := 0
+	expired := false
 	var told raw
 	for _, s := range h.sessions {
 		if !s.wants(g, kind, dm) {

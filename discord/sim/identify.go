@@ -41,7 +41,7 @@ func (c *conn) identify(d json.RawMessage) int {
 		c.srv.ledger.identify(rec)
 		return code
 	}
-	c.srv.outlast()
+	c.srv.delayIdentify()
 	var evicted []*conn
 	rec.Result, evicted = c.srv.hub.admit(p.Shard[0])
 	if rec.Result == "ok" {
@@ -110,7 +110,8 @@ func (c *conn) start(p *identifyData, rec Identify, enter func(Identify)) {
 	if p.LargeThreshold < 50 || p.LargeThreshold > 250 {
 		p.LargeThreshold = 50
 	}
-	srv, w := c.srv, c.srv.world
+	srv := c.srv
+	w := srv.world
 	w.mu.Lock()
 	shard := [2]int64{p.Shard[0], p.Shard[1]}
 	s := srv.hub.open(c, shard, *p.Intents, p.LargeThreshold, srv.guildsLocked(shard[0], shard[1]))
@@ -224,7 +225,8 @@ const sayInvalid = -1
 // tryResume returns the code to close with, sayInvalid, or 0 for a session that
 // goes on.
 func (c *conn) tryResume(rec *Resume, token string) int {
-	srv, o := c.srv, &c.srv.opts
+	srv := c.srv
+	o := &srv.opts
 	if !srv.hub.authentic(token) {
 		rec.Result = "bad_token"
 		return 4004
@@ -267,8 +269,8 @@ func (c *conn) tryResume(rec *Resume, token string) int {
 	return 0
 }
 
-// outlast delays the counting of an IDENTIFY by a random time up to IdentifyLate.
-func (s *Server) outlast() {
+// delayIdentify delays the counting of an IDENTIFY by a random time up to IdentifyLate.
+func (s *Server) delayIdentify() {
 	if most := s.opts.IdentifyLate; most > 0 {
 		s.sleep(rand.N(most))
 	}

@@ -151,8 +151,8 @@ func (s *Server) Interact(in Interact) (*Interacted, error) {
 	return sent, nil
 }
 
-// source reports whether an interaction's answer may update a message. A modal that a component opened gets that
-// component's message.
+// source reports whether the answer to an interaction may update a message. If the interaction submits a modal that a
+// component has opened, source also sets the channel and the message of in to those of that component.
 func (a *interactions) source(in *Interact) (updatable bool) {
 	if in.Type != interactionModal {
 		return in.Type == interactionComponent
@@ -164,8 +164,9 @@ func (a *interactions) source(in *Interact) (updatable bool) {
 	if opener == nil || in.Message != 0 {
 		return true
 	}
-	there := cmp.Or(in.Channel, opener.channel) == opener.channel && (!in.DM || opener.guild == 0)
-	if opener.message != 0 && in.Guild == 0 && there {
+	sameChannel := cmp.Or(in.Channel, opener.channel) == opener.channel
+	movedToDM := in.DM && opener.guild != 0
+	if opener.message != 0 && in.Guild == 0 && sameChannel && !movedToDM {
 		in.Channel = opener.channel
 		in.Message = opener.message
 	}
@@ -212,12 +213,15 @@ func (s *Server) interactionEvent(x *interaction, a actor, data obj, locale stri
 	case g != nil:
 		member, _ := g.members.get(x.user)
 		body["member"] = splice(member, "permissions", encode(w.may(x.user, x.channel)))
-		body["guild_id"], body["guild_locale"], body["context"] = g.id, "en-US", contextGuild
+		body["guild_id"] = g.id
+		body["guild_locale"] = "en-US"
+		body["context"] = contextGuild
 		body["guild"] = obj{"id": g.id, "locale": "en-US", "features": []any{}}
 		body["channel"] = g.in(g.row(x.channel))
 	default:
 		body["user"], _ = w.user(x.user)
-		body["context"], body["channel"] = contextBotDM, s.world.dmObject(x.channel, x.user)
+		body["context"] = contextBotDM
+		body["channel"] = s.world.dmObject(x.channel, x.user)
 	}
 	if m, has := w.history(x.channel).rows[x.message]; has {
 		body["message"] = m

@@ -2,7 +2,7 @@ package sim
 
 import "fmt"
 
-// interactionLoad is what one event of an "interaction" load does.
+// interactionLoad returns the function that sends event i of an "interaction" load.
 func (s *Server) interactionLoad(l *Load) (func(i int), error) {
 	in := Interact{Name: "ping"}
 	if l.Interact != nil {

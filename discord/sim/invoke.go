@@ -48,7 +48,9 @@ func (s *Server) invoked(in *Interact, by actor, resolved obj) error {
 // (interactions/application-commands.mdx, "Permissions" and "Contexts").
 func (f *commandForm) offeredTo(by actor) error {
 	if by.guild == nil {
-		if len(f.Contexts) > 0 && !slices.Contains(f.Contexts, contextBotDM) || f.InDMs != nil && !*f.InDMs {
+		lacksContext := len(f.Contexts) > 0 && !slices.Contains(f.Contexts, contextBotDM)
+		dmsSwitchedOff := f.InDMs != nil && !*f.InDMs
+		if lacksContext || dmsSwitchedOff {
 			return fmt.Errorf("%w: /%s isn't available in direct messages", ErrRefused, f.Name)
 		}
 		return nil
@@ -89,7 +91,8 @@ func fits(of, locale string, known []optionForm, given []givenOption) error {
 		if o == nil {
 			return fmt.Errorf("%w: %s has no option %q", ErrOptions, of, g.Name)
 		}
-		g.Name, g.Value = o.Name, o.chosen(locale, g.Value)
+		g.Name = o.Name
+		g.Value = o.chosen(locale, g.Value)
 		switch {
 		case o.sub():
 			g.Type = o.Type
@@ -113,7 +116,8 @@ func fits(of, locale string, known []optionForm, given []givenOption) error {
 	return nil
 }
 
-// chosen returns the value of the choice that has this label. A choice's own value, and anything else, stays.
+// chosen returns the value of the choice whose label is value. If value is already a choice's value, or is no label,
+// chosen returns it unchanged.
 func (o *optionForm) chosen(locale string, value any) any {
 	label, _ := value.(string)
 	if c := o.choiceNamed(locale, label); c != nil && !o.takes(value) {
@@ -157,7 +161,9 @@ func (o *optionForm) takes(value any) bool {
 }
 
 func between(n float64, least, most *float64) bool {
-	return (least == nil || n >= *least) && (most == nil || n <= *most)
+	highEnough := least == nil || n >= *least
+	lowEnough := most == nil || n <= *most
+	return highEnough && lowEnough
 }
 
 // bounds describes the limits of an option's value or length.

@@ -27,7 +27,7 @@ type Load struct {
 	// Presences is how many of a hundred events of a "blend" are presences. Of the others 45 % are messages, 25 %
 	// typing, 10 % edits, 10 % reactions, 5 % deletions and 5 % changes of members.
 	Presences int `json:"presences,omitempty"`
-	// PingEvery makes one of so many messages of a "blend" a ping; default 100.
+	// PingEvery makes every PingEvery-th message of a "blend" a ping; default 100.
 	PingEvery int `json:"ping_every,omitempty"`
 	// Shard limits a firehose to one shard of Options.Shards; nil is all.
 	Shard *int `json:"shard,omitempty"`
@@ -60,7 +60,7 @@ func (s *Server) RunLoad(ctx context.Context, l Load) error {
 	return pace(ctx, l, step)
 }
 
-// loadStep is what one event of a load does.
+// loadStep returns the function that sends event i of a load.
 func (s *Server) loadStep(l *Load) (func(i int), error) {
 	switch l.Kind {
 	case "message":

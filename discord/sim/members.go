@@ -14,7 +14,7 @@ type memberSet struct {
 	first   int64 // world-wide user number of member 0
 	n       int   // members 0 <= i < n were there from the start; 0 is the bot
 	roles   []ID
-	staff   map[int]ID // the members that have this one role in place of ordinary ones
+	staff   map[int]ID // by member number: a staff role, which replaces the ordinary roles
 	gone    map[int]bool
 	changed map[ID]raw // members that changed, and later ones
 	extra   []ID       // members that joined later
@@ -44,8 +44,11 @@ func (m *memberSet) id(i int) ID {
 
 // has reports whether a user is a member.
 func (m *memberSet) has(id ID) bool {
+	if m.changed[id] != nil {
+		return true
+	}
 	i, original := m.index(id)
-	return m.changed[id] != nil || original && !m.gone[i]
+	return original && !m.gone[i]
 }
 
 // get returns a member.

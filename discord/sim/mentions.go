@@ -45,7 +45,7 @@ func (a *allowedMentions) allows(kind string, ids []ID, id ID) bool {
 	return slices.Contains(a.Parse, kind) || slices.Contains(ids, id)
 }
 
-// mentions are those of a message that Discord has accepted.
+// mentions holds the mentions in a message that Discord has accepted.
 type mentions struct {
 	everyone     string // "@everyone", "@here" or ""
 	roles, users []ID
@@ -73,9 +73,11 @@ func (w *world) mentionsIn(text string, author, channel, replyTo ID, allowed *al
 			if allowed.allows("users", allowed.Users, id) {
 				m.addUser(w, id)
 			}
-		case g == nil || g.roles.rows[id] == nil || slices.Contains(m.roles, id):
-		case allowed.allows("roles", allowed.Roles, id) && (mayAll || g.role(id).Mentionable):
-			m.roles = append(m.roles, id)
+		case g != nil && g.roles.rows[id] != nil && !slices.Contains(m.roles, id):
+			mentionable := mayAll || g.role(id).Mentionable
+			if mentionable && allowed.allows("roles", allowed.Roles, id) {
+				m.roles = append(m.roles, id)
+			}
 		}
 	}
 	return m

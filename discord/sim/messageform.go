@@ -46,13 +46,13 @@ func (b *messageBody) replyTo() ID {
 	return b.Reference.MessageID
 }
 
-// empty reports whether a message with so many files has nothing to show.
+// empty reports whether a message has nothing to show. files is the number of its files.
 func (b *messageBody) empty(files int) bool {
 	forwards := b.Reference != nil && b.Reference.Type != 0
 	return b.Content == "" && len(b.Embeds)+len(b.Components)+len(b.Stickers)+files == 0 && b.Poll == nil && !forwards
 }
 
-// mentions returns those of a message of the bot. byDefault stands in for a missing allowed_mentions.
+// mentions returns the mentions in a message of the bot. byDefault is used if the message has no allowed_mentions.
 func (b *messageBody) mentions(w *world, channel ID, byDefault *allowedMentions) mentions {
 	text := b.Content
 	if b.Flags&flagComponentsV2 != 0 {
@@ -70,7 +70,7 @@ func unreadableMessage() reply {
 	return invalidForm("content", "BASE_TYPE_BAD_STRING", "Could not interpret this as a message.")
 }
 
-// check validates a message with so many files (resources/message.mdx). It returns nil for a valid one.
+// check validates a message (resources/message.mdx), and returns nil if it is valid. files is the number of its files.
 func (b *messageBody) check(files int) *reply {
 	p := cmp.Or(
 		atMost(textLen(b.Content), 2000, "content"),

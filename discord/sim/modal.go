@@ -33,8 +33,9 @@ func (s *Server) FillModal(user ID, name string, inputs map[string]string) (stri
 		if _, given := filled[c.CustomID]; !given {
 			filled[c.CustomID] = c.Value
 		}
+		required := c.Required == nil || *c.Required
 		switch text := filled[c.CustomID]; {
-		case text == "" && (c.Required == nil || *c.Required):
+		case text == "" && required:
 			return "", nil, fmt.Errorf("modal %q requires input %q", f.Title, c.CustomID)
 		case text != "" && !between(float64(textLen(text)), c.MinLength, c.MaxLength):
 			return "", nil, fmt.Errorf("input %q of modal %q must be a string%s, got length %d", c.CustomID, f.Title,
@@ -44,8 +45,8 @@ func (s *Server) FillModal(user ID, name string, inputs map[string]string) (stri
 	return f.CustomID, filled, nil
 }
 
-// opened returns the newest modal with this custom_id or title, nil for none. The user's own come first, since
-// modals of one title often differ by user.
+// opened returns the newest modal whose custom_id or title is name, or nil. A modal that was opened for this user is
+// preferred, because modals with the same title often differ by user.
 func (a *interactions) opened(user ID, name string) (found *modalForm) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -54,8 +55,11 @@ func (a *interactions) opened(user ID, name string) (found *modalForm) {
 		if x.callback.Type != CallbackModal {
 			continue
 		}
-		switch f := read[modalForm](x.callback.Data); {
-		case f.CustomID != name && f.Title != name:
+		f := read[modalForm](x.callback.Data)
+		if f.CustomID != name && f.Title != name {
+			continue
+		}
+		switch {
 		case x.user == user:
 			return &f
 		case found == nil:

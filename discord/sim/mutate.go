@@ -108,11 +108,14 @@ func mutateChannel(s *Server, g *guild) {
 func mutateThread(s *Server, g *guild) {
 	rng := s.world.rng
 	n := len(g.threads.keys)
-	switch op := rng.IntN(4); {
-	case op == 0 && len(g.text) > 0, n == 0 && len(g.text) > 0:
+	op := rng.IntN(4)
+	creates := op == 0 || n == 0
+	switch {
+	case creates && len(g.text) > 0:
 		s.changes.threadCreate(g, g.text[rng.IntN(len(g.text))], g.members.pick(rng),
 			fmt.Sprintf("thread %d", rng.IntN(1000)), 0)
 	case n == 0:
+		return // there is no thread to change, and no channel to create one in
 	case op == 1:
 		s.changes.threadDelete(g, g.threads.keys[rng.IntN(n)], true)
 	default:
@@ -137,9 +140,11 @@ func mutateVoice(s *Server, g *guild) {
 			channels = append(channels, c)
 		}
 	}
+	if id == 0 {
+		return // the bot is the guild's only member
+	}
 	_, in := g.voice[id]
 	switch {
-	case id == 0:
 	case in && rng.IntN(2) == 0:
 		s.changes.putVoice(g, id, 0, "", false, false)
 	case len(channels) > 0:

@@ -46,7 +46,7 @@ func (g *guild) shownChannels() raw {
 	return joinArray(out)
 }
 
-// visible returns those of the guild's channels or threads that the bot can view.
+// visible returns the rows of t, which has the guild's channels or its threads, that the bot can view.
 func (g *guild) visible(t *table) []raw {
 	out := make([]raw, 0, len(t.keys))
 	for _, id := range t.keys {
@@ -57,8 +57,8 @@ func (g *guild) visible(t *table) []raw {
 	return out
 }
 
-// review finds the channels that the bot can't view after a change of a channel, or, with 0, of the roles. It
-// sends CHANNEL_UPDATE for each other channel that has become hidden or visible.
+// review works out again which channels the bot can't view. changed is the channel that has changed, or 0 if roles have
+// changed. review sends CHANNEL_UPDATE for each other channel that has become hidden or visible.
 func (c *changes) review(g *guild, changed ID) {
 	if changed == 0 {
 		g.bot = nil

@@ -35,9 +35,12 @@ func channelObject(id ID, kind int, name string, pos int) raw {
 	}
 	switch kind {
 	case channelVoice:
-		o["bitrate"], o["user_limit"], o["rtc_region"] = 64000, 0, nil
+		o["bitrate"] = 64000
+		o["user_limit"] = 0
+		o["rtc_region"] = nil
 	case 0, 5:
-		o["topic"], o["last_pin_timestamp"] = nil, nil
+		o["topic"] = nil
+		o["last_pin_timestamp"] = nil
 	}
 	return encode(o)
 }
@@ -80,14 +83,17 @@ type guildView struct {
 	threshold int
 }
 
-// create renders GUILD_CREATE (events/gateway-events.mdx, "Guild Create" and
-// "Request Guild Members"): without the presence intent only those in voice and
-// the bot; above the threshold only those that are online or in voice.
+// create renders GUILD_CREATE (events/gateway-events.mdx, "Guild Create" and "Request Guild Members"). It doesn't
+// always list all members. Without the presence intent, it lists only the bot and the members in voice channels. In a
+// guild above the large threshold, it lists only the members who are online or in voice channels.
 func (g *guild) create(v guildView) raw {
 	var members []raw
 	all := v.intents&intentPresences != 0 && g.members.count() <= v.threshold
 	if all {
-		g.members.each(func(_ ID, r raw) bool { members = append(members, r); return true })
+		g.members.each(func(_ ID, r raw) bool {
+			members = append(members, r)
+			return true
+		})
 	} else {
 		members = g.someMembers(v)
 	}

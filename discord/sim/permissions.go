@@ -179,7 +179,10 @@ func (g *guild) rightsOf(user ID) *rights {
 	}](row)
 	r.roles = m.Roles
 	r.granted = r.top.Permissions
-	r.owner, r.timedOut = user == g.owner && (!g.lenient || g.handedOver), time.Now().Before(m.Until)
+	isOwner := user == g.owner
+	treatedAsMember := g.lenient && !g.handedOver // see Options.AllRights
+	r.owner = isOwner && !treatedAsMember
+	r.timedOut = time.Now().Before(m.Until)
 	for _, id := range m.Roles {
 		role := g.role(id)
 		r.granted |= role.Permissions
@@ -199,7 +202,10 @@ func (g *guild) rightsOf(user ID) *rights {
 
 // outranks reports whether a member may kick, ban, rename or time out another.
 func (r *rights) outranks(other *rights) bool {
-	return !other.owner && (r.owner || r.top.above(other.top))
+	if other.owner {
+		return false
+	}
+	return r.owner || r.top.above(other.top)
 }
 
 // permissions returns what a member may do in a channel or a thread.
@@ -252,7 +258,9 @@ func (w *world) may(user, channel ID) Permissions {
 	if g := w.owner[channel]; g != nil {
 		return g.permissions(g.rightsOf(user), channel)
 	}
-	if recipient := w.dms[channel]; recipient != 0 && (user == recipient || user == BotID) {
+	recipient := w.dms[channel]
+	takesPart := user == recipient || user == BotID
+	if recipient != 0 && takesPart {
 		return dmPermissions
 	}
 	return 0

@@ -31,7 +31,8 @@ func (f *pollForm) check() *formProblem {
 	for i, a := range f.Answers {
 		p = cmp.Or(p, oneTo(textLen(a.Media.Text), 55, "answers", strconv.Itoa(i), "poll_media", "text"))
 	}
-	if p == nil && (f.Hours < 0 || f.Hours > maxPollHours) {
+	badDuration := f.Hours < 0 || f.Hours > maxPollHours
+	if p == nil && badDuration {
 		return problem("NUMBER_TYPE_MAX", "int value should be between 1 and 768.", "duration")
 	}
 	return p

@@ -52,8 +52,8 @@ func (c *conn) ignore(msg []byte) {
 	}
 }
 
-// cutIfUnidentified ends a connection whose IDENTIFY was ignored. TCP loses no single message, and a client couldn't
-// tell that from a late READY.
+// cutIfUnidentified ends a connection whose IDENTIFY was ignored during a silence. The connection mustn't go on,
+// because TCP never loses a single message, and a client couldn't tell a lost IDENTIFY from a late READY.
 func (c *conn) cutIfUnidentified() {
 	if c.unidentified.Load() {
 		c.cut()

@@ -44,8 +44,9 @@ func (w *world) resolveChosen(out obj, a actor, data obj) {
 // resolveID adds the object of an id, given the type of its option.
 func (w *world) resolveID(out obj, a actor, kind int, id ID) {
 	g := a.guild
+	mayBeRole := kind == optionRole || kind == optionMentionable
 	switch {
-	case (kind == optionRole || kind == optionMentionable) && g != nil && g.roles.rows[id] != nil:
+	case mayBeRole && g != nil && g.roles.rows[id] != nil:
 		put(out, "roles", id, g.roles.rows[id])
 	case kind == optionUser || kind == optionMentionable:
 		user, _ := w.user(id)

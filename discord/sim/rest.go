@@ -149,7 +149,10 @@ func (r *route) match(segs []string) ([]string, bool) {
 // segments is the path below /api/vN, unescaped, or nil for another version.
 func segments(u *url.URL) []string {
 	parts := strings.Split(strings.Trim(u.EscapedPath(), "/"), "/")
-	if len(parts) < 3 || parts[1] != "v10" && parts[1] != "v9" {
+	if len(parts) < 3 {
+		return nil
+	}
+	if version := parts[1]; version != "v10" && version != "v9" {
 		return nil
 	}
 	parts = parts[2:]
@@ -315,7 +318,8 @@ func (rep *reply) write(w http.ResponseWriter, compress bool) {
 	kind := "application/json"
 	b, isRaw := rep.body.(raw)
 	if text, isText := rep.body.(string); isText {
-		kind, b = "text/plain; charset=UTF-8", raw(text)
+		kind = "text/plain; charset=UTF-8"
+		b = raw(text)
 	} else if !isRaw {
 		b = encode(rep.body)
 	}

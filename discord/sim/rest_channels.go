@@ -233,7 +233,9 @@ func createWebhook(c *call) reply {
 
 func createInvite(c *call) reply {
 	o := c.fields()
-	o["type"], o["code"], o["inviter"] = 0, "sim"+c.srv.world.ids.next().String(), botUser
+	o["type"] = 0
+	o["code"] = "sim" + c.srv.world.ids.next().String()
+	o["inviter"] = botUser
 	o["channel"] = obj{"id": c.p[0], "type": 0}
 	return ok(o)
 }

@@ -27,7 +27,9 @@ func (c *call) postFor(x *interaction, b *messageBody) raw {
 	id := w.ids.next()
 	m := b.mentions(w, x.channel, interactionMentions)
 	more := m.fields(w, x.channel)
-	more["type"], more["application_id"], more["webhook_id"] = 20, BotID, BotID
+	more["type"] = 20
+	more["application_id"] = BotID
+	more["webhook_id"] = BotID
 	c.describeCause(more, x)
 	if x.onlyPrivate {
 		b.Flags |= flagEphemeral
@@ -66,7 +68,9 @@ func (c *call) recordFor(x *interaction, p Posted, b *messageBody, m mentions) {
 		m = m.onlyFor(x.user)
 	}
 	x.posted = true
-	p.Channel, p.Interaction, p.Pinged = x.channel, x.id, m.pinged(c.srv.world, x.channel)
+	p.Channel = x.channel
+	p.Interaction = x.id
+	p.Pinged = m.pinged(c.srv.world, x.channel)
 	c.record(p, b)
 }
 
@@ -76,13 +80,17 @@ func (c *call) editFor(x *interaction, id ID) reply {
 	loading := c.loading(x)
 	isStub := c.srv.opts.IsStub
 	e, no := c.srv.edit(edit{x.channel, id, c.body, c.files, interactionMentions})
-	switch {
-	case no != nil:
+	if no != nil {
 		return *no
-	case id == x.original && loading && isStub != nil && isStub(e.body.Content, e.body.Flags):
-	case id == x.original && (loading || !x.posted):
+	}
+	endsDeferral := id == x.original && loading
+	if endsDeferral && isStub != nil && isStub(e.body.Content, e.body.Flags) {
+		return ok(e.message) // see Options.IsStub
+	}
+	firstAnswer := id == x.original && !x.posted
+	if endsDeferral || firstAnswer {
 		c.recordFor(x, Posted{ID: id, Edited: !loading}, &e.body, mentions{})
-	default:
+	} else {
 		c.show(Shown{Kind: ShownEdit, Channel: x.channel, Message: id, Interaction: x.id})
 	}
 	return ok(e.message)

@@ -81,8 +81,11 @@ func createMessage(c *call) reply {
 
 // record adds a posted message to the ledger, with what the request and its body tell.
 func (c *call) record(p Posted, b *messageBody) {
-	p.Remote, p.UserAgent = c.r.RemoteAddr, c.r.UserAgent()
-	p.Content, p.Nonce, p.Flags = b.Content, b.nonce(), b.Flags
+	p.Remote = c.r.RemoteAddr
+	p.UserAgent = c.r.UserAgent()
+	p.Content = b.Content
+	p.Nonce = b.nonce()
+	p.Flags = b.Flags
 	if !p.Deduped {
 		c.showPosted(&p)
 	}
@@ -92,8 +95,10 @@ func (c *call) record(p Posted, b *messageBody) {
 // echo dispatches the event for the bot's own message, which keeps its content regardless of
 // intents.
 func (s *Server) echo(channel ID, kind string, r raw) {
+	if s.opts.NoEcho && kind == "MESSAGE_CREATE" {
+		return
+	}
 	switch g := s.world.owner[channel]; {
-	case s.opts.NoEcho && kind == "MESSAGE_CREATE":
 	case s.world.dms[channel] != 0:
 		s.hub.deliver(0, kind, r, nil, true)
 	case g != nil && g.sees(channel):
@@ -167,7 +172,8 @@ func attachments(id, channel ID, files []attached) []obj {
 	return out
 }
 
-// message finds a message. Only its interaction's token reaches an ephemeral one. The caller holds the world's lock.
+// message finds the message of the request's path. It doesn't find an ephemeral message, which can only be reached with
+// its interaction's token. The caller holds the world's lock.
 func (c *call) message() (raw, ID, ID, bool) {
 	channel := c.id(0)
 	id := c.id(1)
@@ -208,7 +214,9 @@ func listMessages(c *call) reply {
 	h := w.history(c.id(0))
 	out := []raw{}
 	for i := len(h.keys) - 1; i >= 0 && len(out) < min(limit, 100); i-- {
-		if k := h.keys[i]; (before == 0 || k < before) && k > after && flagsOf(h.rows[k])&flagEphemeral == 0 {
+		k := h.keys[i]
+		oldEnough := before == 0 || k < before
+		if oldEnough && k > after && flagsOf(h.rows[k])&flagEphemeral == 0 {
 			out = append(out, h.rows[k])
 		}
 	}

@@ -55,7 +55,9 @@ type actor struct {
 
 // actor fills in the defaults of Say and Interact.
 func (w *world) actor(guildID, channel, user ID, dm bool) (actor, error) {
-	if recipient := w.dms[channel]; recipient != 0 && (user == 0 || user == recipient) {
+	recipient := w.dms[channel]
+	byRecipient := user == 0 || user == recipient
+	if recipient != 0 && byRecipient {
 		return actor{channel: channel, user: recipient}, nil
 	}
 	g := w.at(0)
@@ -185,7 +187,8 @@ func (s *Server) Edit(e Edit) (int, error) {
 	b := read[messageBody](r)
 	found := w.mentionsIn(e.Content, author, e.Channel, b.replyTo(), channelMentions)
 	fields := found.fields(w, e.Channel)
-	fields["content"], fields["edited_timestamp"] = e.Content, ts(time.Now())
+	fields["content"] = e.Content
+	fields["edited_timestamp"] = ts(time.Now())
 	r = with(r, fields)
 	w.history(e.Channel).put(e.Message, r)
 	return s.emitMessage(g, e.Channel, "MESSAGE_UPDATE", r), nil

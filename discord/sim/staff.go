@@ -21,8 +21,8 @@ func (s *Server) JoinAs(guildID, user ID) error {
 	})
 }
 
-// Appoint gives a member a new role with these permissions. The role stands right above the highest role of the
-// member above, or right below the bot's role if above is 0.
+// Appoint gives a member a new role with the permissions p. In the hierarchy, the new role comes directly above the
+// highest role of the member whose id is above. If above is 0, the role comes directly below the bot's role.
 func (s *Server) Appoint(guildID, user ID, p Permissions, above ID) error {
 	return s.changeMember(guildID, user, func(g *guild) error {
 		position := g.role(g.botRole).Position

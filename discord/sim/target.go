@@ -36,7 +36,8 @@ func (s *Server) contextMenu(in *Interact, a actor) (obj, error) {
 		}
 	}
 	data := obj{"id": s.apps.find(in.Name), "name": in.Name, "type": kind}
-	data["target_id"], data["resolved"] = in.Target, resolved
+	data["target_id"] = in.Target
+	data["resolved"] = resolved
 	return data, nil
 }
 
@@ -57,7 +58,8 @@ func (w *world) upload(resolved obj, channel ID, options []givenOption) {
 		name, _ := fields["filename"].(string)
 		file := attachments(id, channel, []attached{{name: name, kind: mime.TypeByExtension(path.Ext(name))}})[0]
 		maps.Copy(file, fields)
-		file["id"], file["ephemeral"] = id, true
+		file["id"] = id
+		file["ephemeral"] = true
 		o.Value = id.String()
 		put(resolved, "attachments", id, file)
 	}

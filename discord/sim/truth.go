@@ -35,7 +35,10 @@ func (s *Server) Truth(id ID) (Truth, bool) {
 		return Truth{}, false
 	}
 	members := make(map[ID]raw, g.members.count())
-	g.members.each(func(u ID, r raw) bool { members[u] = r; return true })
+	g.members.each(func(u ID, r raw) bool {
+		members[u] = r
+		return true
+	})
 	return Truth{
 		Guild: g.base, MemberCount: g.members.count(), Unavailable: g.unavailable,
 		Channels: maps.Clone(g.channels.rows), Threads: maps.Clone(g.threads.rows), Roles: maps.Clone(g.roles.rows),

@@ -65,7 +65,8 @@ func (w *world) typed(guild ID, locale string, known []optionForm, words []strin
 		}
 		g := givenOption{Name: key}
 		if o := optionNamed(known, locale, key); o != nil {
-			g.Type, g.Value = o.Type, w.valueOf(guild, locale, o, text)
+			g.Type = o.Type
+			g.Value = w.valueOf(guild, locale, o, text)
 		} else {
 			g.Type, g.Value = guess(text)
 		}

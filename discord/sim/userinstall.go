@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// Where the bot isn't. Any user can act there, and has added the application to their account. The bot gets only
-// interactions from there, on shard 0, and only of commands that are registered for user installs.
+// These are foreign places: a guild and channels that the bot isn't in. Any user can act there, and counts as having
+// installed the application on their own account. From there the bot gets only interactions, on shard 0, and only for
+// commands that are registered for user installs.
 const (
 	// ForeignGuild is a guild that hasn't installed the application, and ForeignChannel its channel.
 	ForeignGuild   ID = 40_000_000_001<<22 | 1
@@ -26,7 +27,7 @@ const (
 	userInstallPermissions  = AttachFiles | EmbedLinks | MentionEveryone
 )
 
-// IsForeign reports whether a channel is one of those where the bot isn't.
+// IsForeign reports whether a channel is ForeignChannel or GroupDM, which the bot isn't in.
 func IsForeign(channel ID) bool { return channel == ForeignChannel || channel == GroupDM }
 
 func foreignContext(channel ID) int {
@@ -59,10 +60,11 @@ func (x *interaction) owners() obj {
 	return obj{"0": x.guild.String()}
 }
 
-// describeForeign adds the user and the channel to an interaction from where the bot isn't.
+// describeForeign adds the user and the channel to an interaction that comes from a foreign channel.
 func (w *world) describeForeign(body obj, x *interaction) {
 	user, _ := w.user(x.user)
-	body["context"], body["app_permissions"] = foreignContext(x.channel), userInstallPermissions
+	body["context"] = foreignContext(x.channel)
+	body["app_permissions"] = userInstallPermissions
 	if x.channel == GroupDM {
 		body["user"] = user
 		body["channel"] = obj{"id": GroupDM, "type": 3, "name": "friends", "owner_id": x.user, "flags": 0}
@@ -73,7 +75,8 @@ func (w *world) describeForeign(body obj, x *interaction) {
 		member["permissions"] = memberPermissions &^ UseExternalApps
 	}
 	body["member"] = splice(encode(member), "user", user)
-	body["guild_id"], body["guild_locale"] = ForeignGuild, "en-US"
+	body["guild_id"] = ForeignGuild
+	body["guild_locale"] = "en-US"
 	body["guild"] = obj{"id": ForeignGuild, "locale": "en-US", "features": []any{}}
 	body["channel"] = with(channelObject(ForeignChannel, 0, "foreign", 0), obj{"guild_id": ForeignGuild})
 }

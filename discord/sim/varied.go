@@ -15,7 +15,8 @@ func variedSize(d dice, mean int) int {
 	return max(2, int(math.Round(float64(mean)*math.Exp(sizeSpread*d.NormFloat64()-sizeSpread*sizeSpread/2))))
 }
 
-// variedID returns the id of a guild or of something in it. Users take their numbers from the other end.
+// variedID returns a new id for a guild or for something in a guild. These ids are made from numbers that count down
+// from decadeMS, so that they don't collide with the users' ids, whose numbers count up.
 func (w *world) variedID() ID {
 	w.objects++
 	return scatteredID(decadeMS - w.objects)
@@ -36,7 +37,8 @@ func (w *world) populateVaried(g *guild) {
 		g.roles.put(role, variedRole(d, role, position+1))
 		g.members.roles = append(g.members.roles, role)
 	}
-	g.botRole, g.moderators = w.variedID(), w.variedID()
+	g.botRole = w.variedID()
+	g.moderators = w.variedID()
 	w.addVariedChannels(d, g)
 	for range d.between(0, 40) {
 		emoji := w.variedID()
@@ -83,7 +85,7 @@ func (w *world) addVariedChannels(d dice, g *guild) {
 	}
 }
 
-// variedOverwrites are up to three. They deny nothing that a load needs.
+// variedOverwrites returns up to three random permission overwrites. They deny nothing that a load needs.
 func variedOverwrites(d dice, g *guild) raw {
 	var list []raw
 	first := d.IntN(len(g.roles.keys))
@@ -124,11 +126,12 @@ func someRoles(d dice, from []ID) []ID {
 	return roles
 }
 
-// listed reports whether a large varied guild comes with its original member i. Discord also sends those who have a
-// role or a nickname (events/gateway-events.mdx, "Request Guild Members"), which here are nine of ten.
+// listed reports whether the GUILD_CREATE of a large varied guild lists the original member i. Discord also sends the
+// members who have a role or a nickname (events/gateway-events.mdx, "Request Guild Members"), and here nine of ten
+// members have one.
 func listed(i int) bool { return i%10 != 9 }
 
-// variedPresence has an activity in every second case.
+// variedPresence returns a user's presence. Half of the users who aren't offline get an activity.
 func variedPresence(d dice, user ID, status string) raw {
 	activity := ""
 	if status != "offline" && d.chance(50) {

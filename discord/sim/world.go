@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// world is the true state. Its lock also orders events: code that changes the state dispatches the
-// event before unlocking, so every session sees changes in the order in which they were made. Lock
-// order: world, hub, session, conn; no I/O happens under any of them.
+// world is the true state of the simulated Discord: its guilds, channels, users and messages. Its lock also orders
+// events: code that changes the state dispatches the event before unlocking, so every session sees changes in the order
+// in which they were made. Lock order: world, hub, session, conn; no I/O happens under any of them.
 type world struct {
 	mu     sync.Mutex
 	guilds []*guild
@@ -118,7 +118,10 @@ func (w *world) addGuild(o *Options, members int) *guild {
 // populate gives a new guild what the options say that each has.
 func (w *world) populate(o *Options, g *guild) {
 	next := g.id
-	id := func() ID { next += 1 << 8; return next }
+	id := func() ID {
+		next += 1 << 8
+		return next
+	}
 	g.base = baseGuild(g)
 	g.roles.put(g.id, roleObject(g.id, "@everyone", 0))
 	for r := 1; r < o.Roles; r++ {
@@ -149,7 +152,8 @@ func (w *world) populate(o *Options, g *guild) {
 		u := g.members.id(p + 1)
 		g.presences[u] = presenceObject(u, "online")
 	}
-	g.botRole, g.moderators = id(), id()
+	g.botRole = id()
+	g.moderators = id()
 }
 
 // addStaff gives the bot its role, above the ordinary ones, and makes the member after the owner a moderator.
@@ -193,7 +197,8 @@ func (w *world) user(id ID) (raw, bool) {
 		return applicationOwner, true
 	}
 	number := w.people.number(id)
-	return w.people.render(id, number), id == BotID || number >= 1 && number < w.users && w.people.id(number) == id
+	numbered := number >= 1 && number < w.users && w.people.id(number) == id
+	return w.people.render(id, number), id == BotID || numbered
 }
 
 // dmWith returns the channel of the direct messages with a user.
@@ -203,7 +208,8 @@ func (w *world) dmWith(user ID) ID {
 		return channel
 	}
 	channel = w.ids.next()
-	w.dms[channel], w.dmOf[user] = user, channel
+	w.dms[channel] = user
+	w.dmOf[user] = channel
 	return channel
 }
 
