@@ -8,9 +8,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// client is a bot in another language: a client of the proxy. It knows what a
-// library knows, the id of its session and the highest number that it was sent,
-// and begins anew when it is told to.
+// client is a bot in another language: a client of the proxy. Like a Discord library, it knows only the id of its
+// session and the highest sequence number that it was sent. It starts a new session when it is told to.
 type client struct {
 	s       *Sim
 	id      int
@@ -19,9 +18,9 @@ type client struct {
 
 	sid  string
 	seq  int64
-	gen  uint64 // in which its session began
-	at   int    // of what is committed in gen, what it has still to be sent begins here
-	mark mark   // where it was a while ago
+	gen  uint64 // the generation in which its session began
+	at   int    // the index in oracle.commits[gen] of the first commit not yet sent to it
+	mark mark   // an earlier position, from which it may resume
 	conn *clientConn
 }
 
@@ -32,7 +31,7 @@ type mark struct {
 	at  int
 }
 
-// clientLife is how long a session can be resumed that no heartbeat speaks for.
+// clientLife is how long a client's session can be resumed after its last heartbeat.
 const clientLife = 3 * time.Second
 
 func newClient(s *Sim, id int) *client {
@@ -56,7 +55,7 @@ func (c *client) connectSoon() {
 	c.s.after(c.s.between(20*time.Millisecond, 400*time.Millisecond), c.connect)
 }
 
-// connect goes to a node, as a balancer has it, and identifies or resumes there.
+// connect picks a random node, as a load balancer would, and identifies or resumes there.
 func (c *client) connect() {
 	s := c.s
 	if c.conn != nil {
@@ -78,12 +77,13 @@ func (c *client) connect() {
 		s.on(n, s.delay(), x.identify)
 		return
 	}
-	// One that was started again may go on from an older number that it has saved.
+	// A client that was restarted may resume from an older sequence number that it has saved.
 	if c.mark.sid == c.sid && s.fault(0.2) {
 		c.seq = c.mark.seq
 		c.at = c.mark.at
 	}
-	sid, seq := c.sid, c.seq
+	sid := c.sid
+	seq := c.seq
 	s.tracef("%s resumes %s after %d at %s", c, sid, seq, n.ref)
 	s.on(n, s.delay(), func() { x.resume(sid, seq, 0) })
 }
@@ -94,8 +94,8 @@ func (c *client) drop() {
 	c.connectSoon()
 }
 
-// begun is READY, and then the last event of a session's begin. From it on the
-// client is to be sent what is committed at or after a place in the log.
+// begun records that the client has received READY and the other first events of a new session. From now on, the client
+// has to be sent every commit from the index at on.
 func (c *client) begun(sid string, seq int64, gen uint64, at int) {
 	c.sid = sid
 	c.seq = seq
@@ -104,7 +104,7 @@ func (c *client) begun(sid string, seq int64, gen uint64, at int) {
 	c.mark = mark{sid, seq, at}
 }
 
-// invalidated is op 9: the session is over, and the client knows.
+// invalidated handles op 9, which tells the client that its session is over.
 func (c *client) invalidated() {
 	c.s.stats.Anew++
 	c.sid = ""
@@ -112,7 +112,7 @@ func (c *client) invalidated() {
 	c.drop()
 }
 
-// beats sends the connection's heartbeats: two without an answer end it.
+// beats sends the connection's heartbeats. Two heartbeats without an answer end the connection.
 func (c *client) beats(x *clientConn) {
 	s := c.s
 	s.after(300*time.Millisecond, func() {
@@ -134,7 +134,7 @@ func (c *client) beats(x *clientConn) {
 	})
 }
 
-// cut ends a client's connection for no reason, or the client closes its session.
+// cutClients picks a client, and either breaks its connection or has the client close its session.
 func (s *Sim) cutClients() {
 	if !s.faults || len(s.clients) == 0 {
 		return
@@ -151,8 +151,8 @@ func (s *Sim) cutClients() {
 	s.after(s.between(100*time.Millisecond, 1500*time.Millisecond), s.cutClients)
 }
 
-// rekey takes the right to events from the clients' key, and gives it back after a
-// while. From rules 2 on the first ends their sessions.
+// rekey takes the right to events from the clients' key, and gives the right back after a while. From rules version 2
+// on, losing the right ends the clients' sessions.
 func (s *Sim) rekey() {
 	if !s.faults || len(s.clients) == 0 {
 		return
@@ -162,8 +162,8 @@ func (s *Sim) rekey() {
 	s.after(s.between(time.Second, 4*time.Second), s.rekey)
 }
 
-// putKey has an operator give the clients' key its rights; once all is quiet he
-// makes sure of it.
+// putKey has an operator set the rights of the clients' key. Once the faults have stopped, the operator keeps restoring
+// the full rights, in case a proposal was lost.
 func (s *Sim) putKey(rights fsm.Rights) {
 	if n := s.someone(); n != nil && n.applied > 0 {
 		n.propose(&fsm.PutClientKey{Bot: botName, Key: fsm.ClientKey{Name: clientKey, Rights: rights, At: 1}},
@@ -174,7 +174,7 @@ func (s *Sim) putKey(rights fsm.Rights) {
 	}
 }
 
-// clientsOf ends the connections of a process that has died.
+// clientsOf ends the clients' connections to a node's process that has died.
 func (s *Sim) clientsOf(n *node, life uint64) {
 	for _, c := range s.clients {
 		if x := c.conn; x != nil && x.n == n && x.life == life {

@@ -8,13 +8,13 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// clientConn is a client's connection, with what the proxy of its node knows of
-// it: it follows proxy's session, feed and events.
+// clientConn is a client's connection, with what the proxy of its node knows about it. Its methods imitate the session,
+// the feed and the events of package proxy.
 type clientConn struct {
 	c      *client
 	n      *node
 	life   uint64
-	number uint64 // that it drew
+	number uint64 // a random number that identifies the connection
 
 	sid    string
 	attach uint64
@@ -29,7 +29,7 @@ type clientConn struct {
 	upTo   uint64
 	view   int // entries that were applied when it was resumed
 
-	live    bool // the session is its own
+	live    bool // this connection currently serves the session
 	pumping bool
 	touched Time
 	missed  int
@@ -53,7 +53,7 @@ func (x *clientConn) toClient(fn func()) {
 	}})
 }
 
-// askReconnect is op 7, or an end that says as little: the session may be resumed.
+// askReconnect sends op 7, or ends the connection without a reason. Either way the client may resume the session.
 func (x *clientConn) askReconnect() {
 	x.live = false
 	x.toClient(x.c.drop)
@@ -65,8 +65,8 @@ func (x *clientConn) invalid() {
 	x.toClient(x.c.invalidated)
 }
 
-// awaitLog goes on once the node has applied the log up to an index, as whoever
-// proposes waits for its own command.
+// awaitLog calls then once the node has applied the log up to index, as a proposer waits for its own command. After
+// tries attempts it asks the client to reconnect instead.
 func (x *clientConn) awaitLog(index, tries int, then func()) {
 	switch {
 	case x.n.applied >= index:
@@ -78,9 +78,10 @@ func (x *clientConn) awaitLog(index, tries int, then func()) {
 	}
 }
 
-// identify opens a session and begins it from the state after that.
+// identify opens a session, and then sends the session's first events from the state as it is after the opening.
 func (x *clientConn) identify() {
-	n, c := x.n, x.c
+	n := x.n
+	c := x.c
 	c.s.sids++
 	cs := fsm.ClientSession{
 		SID: fmt.Sprintf("client-%d", c.s.sids), Key: clientKey, Shard: uint32(c.i),
@@ -89,7 +90,10 @@ func (x *clientConn) identify() {
 	}
 	var early uint64
 	var gaps uint64
-	n.view(func(_ *fsm.State, b *fsm.Bot) { early, gaps = b.LastPos, b.OpenMark() })
+	n.view(func(_ *fsm.State, b *fsm.Bot) {
+		early = b.LastPos
+		gaps = b.OpenMark()
+	})
 	index := n.applied
 	open := &fsm.OpenClient{Bot: botName, Session: cs, Room: 4, Gaps: gaps}
 	n.propose(open, n.generation(), func(r fsm.Result, unknown bool) {
@@ -101,7 +105,10 @@ func (x *clientConn) identify() {
 		x.attach = r.Version
 		x.awaitLog(len(c.s.raft.log), 400, func() {
 			if !c.s.knobs.EarlyView {
-				n.view(func(_ *fsm.State, b *fsm.Bot) { early, index = b.LastPos, n.applied })
+				n.view(func(_ *fsm.State, b *fsm.Bot) {
+					early = b.LastPos
+					index = n.applied
+				})
 			}
 			x.beginsWith(early, func() { x.begin(early, index) })
 		})
@@ -111,8 +118,8 @@ func (x *clientConn) identify() {
 // beginSize is how many events a session begins with here: READY, and one for all guilds.
 const beginSize = 2
 
-// beginsWith has the cluster know what a counted session begins with, before its client is
-// sent anything.
+// beginsWith commits the position at which a counted session begins, and then calls then. The commit has to come before
+// the client is sent anything.
 func (x *clientConn) beginsWith(last uint64, then func()) {
 	n := x.n
 	var cs fsm.ClientSession
@@ -131,7 +138,7 @@ func (x *clientConn) beginsWith(last uint64, then func()) {
 	})
 }
 
-// begin sends READY and the guilds as of a view, whose last position was last.
+// begin sends READY and the guilds. They come from a view of the state whose last journal position was last.
 func (x *clientConn) begin(last uint64, index int) {
 	ok := false
 	x.n.view(func(s *fsm.State, b *fsm.Bot) {
@@ -144,7 +151,8 @@ func (x *clientConn) begin(last uint64, index int) {
 		x.askReconnect()
 		return
 	}
-	c, o := x.c, x.c.s.oracle
+	c := x.c
+	o := c.s.oracle
 	sid := x.sid
 	gen := x.gen
 	at := o.committed(index)
@@ -197,7 +205,7 @@ func (x *clientConn) resume(sid string, seq int64, tries int) {
 	})
 }
 
-// resumed goes on after a number, if nothing of what follows is gone.
+// resumed continues the session after the sequence number seq, unless some of the later events are no longer stored.
 func (x *clientConn) resumed(seq int64) {
 	result := fsm.ResumeLost
 	x.n.view(func(s *fsm.State, b *fsm.Bot) {
@@ -296,7 +304,8 @@ func (x *clientConn) pump() {
 		}
 		sent := 0
 		for e := range b.RetainedFrom(x.next) {
-			more = sent == clientPage || x.replay && e.Pos > x.upTo
+			pastReplay := x.replay && e.Pos > x.upTo
+			more = sent == clientPage || pastReplay
 			if more {
 				break
 			}
@@ -304,7 +313,9 @@ func (x *clientConn) pump() {
 			sent++
 			x.send(e)
 		}
-		more = more || x.replay && x.next > x.upTo
+		if x.replay && x.next > x.upTo {
+			more = true // the replay is complete, and the next call ends it
+		}
 	})
 	if more && x.live {
 		x.pumping = true
@@ -354,7 +365,8 @@ func (x *clientConn) send(e *fsm.Entry) {
 
 // heartbeat answers a heartbeat, and tells the cluster of it now and then.
 func (x *clientConn) heartbeat(seq int64) {
-	n, c := x.n, x.c
+	n := x.n
+	c := x.c
 	if c.conn != x || !x.live {
 		return
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// commit is one thing that the cluster has committed and that clients are to be
-// told of, in the order of the log: an event, or a gap of one of the bot's shards.
+// commit is something that the cluster has committed, and that clients have to be told of in the order of the log. It
+// is an event, or a gap in the events of one of the bot's shards.
 type commit struct {
 	gap   bool
 	k     fsm.ShardKey
@@ -20,8 +20,7 @@ type commit struct {
 	guild discord.Snowflake
 }
 
-// committed returns how much was committed, in its generation, once an entry of
-// the log was applied.
+// committed returns how many commits its generation had once the log's entry at index was applied.
 func (o *oracle) committed(index int) int { return o.ends[index] }
 
 // noteEnd notes how much is committed after an entry of the log.
@@ -43,18 +42,19 @@ type clientKeyed struct {
 // opening is what became of a session of a client.
 type opening struct {
 	ended  bool
-	counts bool // its end, or its last, came under rules that remember it
+	counts bool // it last ended under rules that remember ended sessions
 	again  bool // it was opened after its end
 }
 
 // rulesOpenOnce are the rules from which on no session of a client is opened again after its end.
 const rulesOpenOnce = 3
 
-// judgeOpen: a late repeat of an OpenClient doesn't open a session again that is over (I10). One that ended under older
-// rules may be, and the client that resumes it is sent other events under its numbers; nothing is asked of it then.
+// judgeOpen checks that a late repeat of an OpenClient doesn't reopen a session that has ended (I10). A session that
+// ended under older rules may be reopened. A client that resumes such a session gets other events under the same
+// numbers, so the client isn't checked any further.
 func (o *oracle) judgeOpen(c *fsm.OpenClient, pre observation) {
 	if pre.open {
-		return // a repeat of what holds
+		return // a repeat for a session that is still open
 	}
 	key := clientKeyed{pre.gen, c.Session.SID}
 	was := o.opened[key]
@@ -91,8 +91,8 @@ func (c *client) reopened() bool {
 	return was != nil && was.again
 }
 
-// wants says what a client is due by its shard and intents, in the words of
-// Discord's documents and not of the proxy's code.
+// wants reports whether a client has to get an event, given its shard and its intents. It follows Discord's
+// documentation, and deliberately shares no code with the proxy.
 func (c *client) wants(e *commit) bool {
 	if int(uint64(e.guild)>>22)%c.n != c.i {
 		return false
@@ -110,19 +110,28 @@ func (c *client) wants(e *commit) bool {
 	return false
 }
 
-// due returns the position of the next thing that a client has to be told of, before
-// the end; a gap of a shard that may have its guilds is one.
+// due returns the next commit before the index end that the client has to be told of, and that commit's index. e is
+// nil if there is no such commit.
 func (c *client) due(end int) (at int, e *commit) {
 	list := c.s.oracle.commits[c.gen]
 	for at = c.at; at < min(end, len(list)); at++ {
-		if e := &list[at]; e.gap && e.k.Shares(uint32(c.i), uint32(c.n)) || !e.gap && c.wants(e) {
+		if e := &list[at]; c.mustHearOf(e) {
 			return at, e
 		}
 	}
 	return at, nil
 }
 
-// got judges an event that a client is sent: it is the next that it is due (I10).
+// mustHearOf reports whether a commit concerns the client. A gap does if its shard may have some of the client's
+// guilds.
+func (c *client) mustHearOf(e *commit) bool {
+	if e.gap {
+		return e.k.Shares(uint32(c.i), uint32(c.n))
+	}
+	return c.wants(e)
+}
+
+// got checks that an event which a client is sent is the next event that the client has to get (I10).
 func (c *client) got(e *fsm.Entry, seq int64) {
 	if seq <= c.seq {
 		c.s.fail("I10", "%s is sent number %d after %d", c, seq, c.seq)
@@ -143,7 +152,7 @@ func (c *client) got(e *fsm.Entry, seq int64) {
 	c.s.stats.Sent++
 }
 
-// positionOf returns where an event is among what is committed, or a position if it is not there.
+// positionOf returns the index of an event among the commits. If the event isn't among them, it returns or.
 func (c *client) positionOf(e *fsm.Entry, or int) int {
 	at := slices.IndexFunc(c.s.oracle.commits[c.gen], func(have commit) bool {
 		return !have.gap && have.sid == sessionOf(e) && have.s == e.S
@@ -154,8 +163,8 @@ func (c *client) positionOf(e *fsm.Entry, or int) int {
 	return at
 }
 
-// hasResumed judges RESUMED: nothing is missing that was committed before, and
-// what was of another generation doesn't count (I10).
+// hasResumed checks a client's RESUMED (I10). The client must have got everything that was committed before, and its
+// session must be of the current generation.
 func (c *client) hasResumed(seq int64, index int, gen uint64) {
 	if gen != c.gen {
 		c.s.fail("I10", "%s goes on in generation %d with a session of generation %d", c, gen, c.gen)

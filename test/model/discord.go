@@ -14,7 +14,7 @@ import (
 // sent is one dispatch event of a session's stream.
 type sent struct {
 	fsm.Event
-	world uint64 // the happening that it reports, 0 for what belongs to the session
+	world uint64 // the happening that the event reports; 0 for an event of the session itself
 }
 
 // session is a gateway session as Discord keeps it.
@@ -22,13 +22,13 @@ type session struct {
 	id       string
 	k        int
 	stream   []sent // READY first
-	base     int    // what is before is no longer in the replay buffer
+	base     int    // the events before this index have left the replay buffer
 	conn     *dconn // that it is attached to, or nil
 	detached Time
 	ended    bool
 
-	since uint64   // the happenings before it
-	late  Time     // by which it is behind, at most
+	since uint64   // how many happenings came before the session
+	late  Time     // the longest delay with which the session hears of a happening
 	next  Time     // when it is told of the newest happening
 	way   []uint64 // happenings that it hasn't been told of yet
 }
@@ -44,14 +44,15 @@ type dconn struct {
 	id    uint64 // the owner's number
 	up    bool   // Discord holds it
 	gone  bool   // the client has dropped it, or knows of its end
-	black bool   // nothing gets through any more
+	black bool   // the connection is a black hole: nothing gets through any more
 	beats int    // heartbeats without an answer
 	sess  *session
 	fifo  Time // when the newest message to the client arrives
 	reply Time // when the newest message to Discord arrives
 }
 
-// discordSim is Discord.
+// discordSim models Discord's gateway. A happening is something that occurs in a guild, such as a message. Each session
+// that has the guild reports the happening as an event, under a sequence number of its own.
 type discordSim struct {
 	s          *Sim
 	sessions   map[string]*session
@@ -136,8 +137,8 @@ func (c *dconn) drop() {
 	c.d.s.after(late, c.release)
 }
 
-// beat sends the client's heartbeats. Two without an answer end a connection;
-// Discord gives up one that sends none.
+// beat sends the client's heartbeats. The client ends the connection after two heartbeats without an answer. Discord
+// gives up a connection that sends no heartbeats.
 func (c *dconn) beat() {
 	c.d.s.push(event{at: c.d.s.now + 400*time.Millisecond, node: c.n, life: c.life, fn: func() {
 		if c.gone {
@@ -201,6 +202,7 @@ func (c *dconn) identify(k int) {
 		case used && d.s.now-last < d.s.timing.Identify, d.s.fault(d.s.knobs.Refuse):
 			c.toClient(protocol.Invalidated{Conn: c.id})
 		case d.s.fault(d.s.knobs.Swallow):
+			return // Discord never answers
 		default:
 			d.s.after(d.s.between(2*time.Millisecond, 100*time.Millisecond), func() { d.ready(c, k) })
 		}
@@ -232,8 +234,8 @@ func (d *discordSim) ready(c *dconn, k int) {
 	}
 }
 
-// guilds returns a shard's guilds: two, or one when the bot was removed from
-// the other while nobody looked.
+// guilds returns a shard's guilds. There are two at first. Halfway through the faults the bot is removed from the
+// second guild, without an event.
 func (d *discordSim) guilds(k int) []discord.Snowflake {
 	one := discord.Snowflake(uint64(d.s.knobs.Shards+k) << 22)
 	two := discord.Snowflake(uint64(4*d.s.knobs.Shards+k) << 22)
@@ -352,7 +354,8 @@ func (d *discordSim) attach(c *dconn, x *session, from int) {
 		from += d.s.rng.IntN(len(x.stream) - from)
 	}
 	d.s.tracef("discord: %s is resumed on %s/%d, replays %d", x.id, c.n.ref, c.id, len(x.stream)-from)
-	x.conn, c.sess = c, x
+	x.conn = c
+	c.sess = x
 	for i := from; i < len(x.stream); i++ {
 		c.dispatch(&x.stream[i])
 	}

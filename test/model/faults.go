@@ -75,7 +75,7 @@ func (s *Sim) firstCommands() []proposal {
 	return out
 }
 
-// firstRules are those that the cluster begins with.
+// firstRules returns the rules version that the cluster begins with.
 func (s *Sim) firstRules() uint64 {
 	if s.knobs.Rules {
 		return 1
@@ -83,8 +83,8 @@ func (s *Sim) firstRules() uint64 {
 	return fsm.KnownRules
 }
 
-// interests are handlers for all processes, or types alone where each registers
-// its own.
+// interests returns the event types that the bot's configuration asks for. They include the handlers that all processes
+// have, unless each process registers its own handlers (Knobs.Programs).
 func (s *Sim) interests() []fsm.Interest {
 	list := handlersOf(0)
 	if s.knobs.Programs {
@@ -95,7 +95,7 @@ func (s *Sim) interests() []fsm.Interest {
 	return list
 }
 
-// watch has the others notice a leader that is gone.
+// watch checks every 50 ms whether the leader is gone, and starts an election if so.
 func (s *Sim) watch() {
 	s.raft.check()
 	s.after(50*time.Millisecond, s.watch)
@@ -206,7 +206,7 @@ func (n *node) heal() {
 	}
 }
 
-// Move has an operator want a shard on a node, "" for where it belongs.
+// Move has an operator pin shard k to a node. If to is "", the operator removes the pin.
 func (s *Sim) Move(k int, to string) {
 	leader := s.raft.leader
 	if leader == nil || !leader.alive {
@@ -267,7 +267,7 @@ func (s *Sim) modelConfig(intents uint64) []byte {
 		retain, s.knobs.Placement, s.knobs.Failback, intents)
 }
 
-// discordFault does something to a connection that is up.
+// discordFault injects a fault into a random gateway connection that is up.
 func (s *Sim) discordFault() {
 	var up []*dconn
 	for _, c := range s.discord.conns {

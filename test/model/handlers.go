@@ -13,12 +13,12 @@ import (
 type run struct {
 	run       *protocol.Run
 	cancelled bool
-	gen       uint64 // in which the entry was read
+	gen       uint64 // the generation in which the entry was read
 	tries     int
 }
 
-// handlersOf lists the handlers of a version of the program: 0 is what all
-// versions have, and of the others every second one has a handler of its own.
+// handlersOf lists the handlers of a version of the bot's program. Version 0 has the handlers that all versions share.
+// Every second of the other versions has one more handler.
 func handlersOf(version uint64) (list []fsm.Interest) {
 	for _, event := range []string{
 		discord.EventReady, discord.EventResumed, discord.EventGuildCreate, discord.EventGuildDelete,
@@ -48,7 +48,7 @@ func (n *node) cancel(runs []*protocol.Run) {
 	}
 }
 
-// dispatch starts what may start, if this node is fresh.
+// dispatch starts the runs that may start. It does nothing unless the node is fresh: a leader has answered it recently.
 func (n *node) dispatch() {
 	if n.local() >= n.freshUntil && !n.s.knobs.Stale {
 		return
@@ -92,7 +92,7 @@ func (n *node) handle(x *run) {
 	}
 	limit := n.s.knobs.Run
 	if !n.s.faults {
-		limit = min(limit, 4*time.Millisecond) // so that the backlog goes
+		limit = min(limit, 4*time.Millisecond) // so that the backlog drains
 	}
 	takes := n.s.between(time.Millisecond, limit)
 	if n.s.fault(n.s.knobs.FailRate) {
@@ -191,8 +191,7 @@ func (n *node) commitDone(x *run, done *fsm.Done) {
 	})
 }
 
-// acknowledge proposes until the outcome is known or the entry is somebody
-// else's.
+// acknowledge proposes cmd again and again, until the outcome is known or the entry has another runner.
 func (n *node) acknowledge(k fsm.ShardKey, pos, gen uint64, cmd fsm.Command) {
 	n.propose(cmd, gen, func(_ fsm.Result, unknown bool) {
 		if !unknown {
@@ -208,7 +207,7 @@ func (n *node) acknowledge(k fsm.ShardKey, pos, gen uint64, cmd fsm.Command) {
 	})
 }
 
-// reportRun tells the lanes what a run came to.
+// reportRun tells the lanes how a run has ended.
 func (n *node) reportRun(x *run, tell func(*protocol.Lanes, *protocol.Run)) {
 	delete(n.runs, x.run)
 	n.s.oracle.ended(n, x)

@@ -12,8 +12,8 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// judgeDone: an acknowledgement counts once, is the runner's, and its writes
-// follow from what was read (I3).
+// judgeDone checks an acknowledgement (I3). It must count only once, come from the entry's runner, and have writes that
+// follow from what the handler read.
 func (o *oracle) judgeDone(d *fsm.Done, pre observation) {
 	if pre.entry == nil || pre.entry.Runner != d.Runner || !slices.Contains(pre.entry.Handlers, d.Handler) {
 		o.s.fail("I3", "a Done of %s for %s took effect on entry %d, which is another's", d.Runner, d.Handler, d.Pos)
@@ -55,8 +55,8 @@ func (o *oracle) judgeSideEffects(c fsm.Command, gen uint64) {
 	}
 }
 
-// judgeAttempts: an entry begins again only for a reason (I5). A planned move
-// or an operator's command is none, and neither is the death or silence of another node than its runner.
+// judgeAttempts checks that an entry is taken from its runner only for a good reason (I5). A planned move or an
+// operator's command is no such reason, and neither is the death or silence of another node than the runner.
 func (o *oracle) judgeAttempts(c fsm.Command, owner fsm.NodeRef, before map[uint64]*fsm.Entry) {
 	g, grant := c.(*fsm.Grant)
 	if before == nil {
@@ -64,7 +64,11 @@ func (o *oracle) judgeAttempts(c fsm.Command, owner fsm.NodeRef, before map[uint
 	}
 	for _, e := range o.changes.Altered {
 		was := before[e.Pos]
-		if was == nil || was.Runner.None() || grant && g.Adopt && (was.Runner == owner || was.Runner == g.From) {
+		if was == nil || was.Runner.None() {
+			continue
+		}
+		ranAtOldOwner := grant && (was.Runner == owner || was.Runner == g.From)
+		if ranAtOldOwner && g.Adopt {
 			continue
 		}
 		o.s.fail("I5", "%T takes entry %d from %s, which may be running it", c, e.Pos, was.Runner)
@@ -90,25 +94,26 @@ func (o *oracle) decided(n *node, b *ownerBox, a protocol.Action) {
 	o.s.tracef("%s shard %d: %s%+v", n.ref, b.k, short(a), a)
 }
 
-// wroteResume: RESUME carries a sequence that is committed (I2).
+// wroteResume checks that a RESUME carries a sequence number that is committed (I2).
 func (o *oracle) wroteResume(n *node, _ *ownerBox, a protocol.Resume) {
 	if a.Seq > o.peak[a.SID] {
 		o.s.fail("I2", "%s resumes %s from %d, committed is %d", n.ref, a.SID, a.Seq, o.peak[a.SID])
 	}
 }
 
-// heartbeat: so do heartbeats (I2).
+// heartbeat checks that a heartbeat carries a sequence number that is committed (I2).
 func (o *oracle) heartbeat(c *dconn, seq int64) {
 	if c.sess != nil && seq > o.peak[c.sess.id] {
 		o.s.fail("I2", "%s acknowledges %d of %s, committed is %d", c.n.ref, seq, c.sess.id, o.peak[c.sess.id])
 	}
 }
 
-// wroteIdentify: every op 2 has its permit, and those of one key keep their
-// distance (I6). A process that was frozen for long between the decision and
-// the write, or in it across a restore, escapes the second. So does one that was
-// frozen in it at all and hasn't heard of a restore: all keys wait then for as long
-// as an owner may use what it was given before, and no longer.
+// wroteIdentify checks that every IDENTIFY has a permit, and that the IDENTIFYs of one concurrency key keep their
+// distance (I6).
+//
+// The distance isn't checked for a process that froze between its decision and the write, if the freeze was long or
+// spanned a restore. Nor is it checked after any such freeze if the process hasn't heard of a restore yet: after a
+// restore, all keys wait only for as long as an owner may use a permit that it got before.
 func (o *oracle) wroteIdentify(n *node, a protocol.Identify, decided Time) {
 	o.identifies++
 	if o.identifies > o.permits {
@@ -125,8 +130,8 @@ func (o *oracle) wroteIdentify(n *node, a protocol.Identify, decided Time) {
 	o.late[key] = late
 }
 
-// identified: Discord counts an IDENTIFY when it comes, which may be some time after it was
-// written (I6). late says that it, or the one before, was written late.
+// identified checks the distance between two IDENTIFYs of a key as they arrive at Discord, which may be some time after
+// they were written (I6). late says that either of the two was written late, and excuses them.
 func (o *oracle) identified(key int, after Time, late bool) {
 	if !late && after < o.s.timing.Identify {
 		o.s.fail("I6", "an IDENTIFY of key %d comes to Discord %v after the last one", key, after)
@@ -140,7 +145,8 @@ func startOf(x *run, by fsm.NodeRef) startKey {
 
 // started judges the start of a handler (I5, I7).
 func (o *oracle) started(n *node, x *run) {
-	e, t := x.run.Entry, x.run
+	t := x.run
+	e := t.Entry
 	o.s.stats.Starts++
 	o.s.tracef("%s starts %s of entry %d, attempt %d", n.ref, t.Handler, e.Pos, t.Attempt)
 	if o.s.now >= n.lease {
@@ -179,10 +185,11 @@ func (o *oracle) ackOfEntry(n *node, gen uint64, e *fsm.Entry, handler string) a
 	return ackKey{gen, e.Pos, handler, o.anew[tryKey{gen, e.Pos, e.Retries}], moves, n.ref}
 }
 
-// notePlainAck notes an acknowledgement that can't be refused for what was read.
+// notePlainAck notes an acknowledgement that has no reads, so that the cluster can't refuse it because of a conflict.
 func (o *oracle) notePlainAck(n *node, x *run) { o.acked[o.ackOf(n, x)] = true }
 
-// judgeRun: a handler that is done isn't run again by the process that did it (I5).
+// judgeRun checks that a process doesn't run a handler again at an entry for which it has acknowledged that handler
+// (I5).
 func (o *oracle) judgeRun(n *node, x *run) {
 	if o.acked[o.ackOf(n, x)] {
 		o.s.fail("I5", "%s runs handler %s of entry %d again, which it has acknowledged",
@@ -213,8 +220,8 @@ func (s *Sim) converged() bool {
 	return s.workers == nil || s.workers.unsettled() == ""
 }
 
-// backlogTime is how long the lag of followers alone may hold up the entries that are pending. One that has had
-// another runner blocks its lane until its runner has applied each acknowledgement.
+// backlogTime returns how long the followers' lag alone may hold up the pending entries. An entry that has had another
+// runner blocks its lane until its new runner has applied each acknowledgement.
 func (s *Sim) backlogTime() (total Time) {
 	s.oracle.m.View(func(_ uint64, st *fsm.State) {
 		b := st.Bot(botName)
@@ -301,8 +308,10 @@ func (s *Sim) misplaced(st *fsm.State, b *fsm.Bot, sh *fsm.Shard) string {
 	owner, _ := st.Node(sh.Owner.ID)
 	for _, id := range st.Nodes() {
 		n, _ := st.Node(id)
+		if !n.Up || n.Draining || n.Weight == 0 || id == s.knobs.Unplugged {
+			continue // this node can't take the shard
+		}
 		switch {
-		case !n.Up || n.Draining || n.Weight == 0 || id == s.knobs.Unplugged:
 		case owner.Weight == 0:
 			return "it is with a node of weight 0"
 		case b.Config.Failback && where.Group(id) < where.Group(sh.Owner.ID):

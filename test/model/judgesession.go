@@ -5,8 +5,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// judgeReidentify: a session ends on purpose only for other intents, and one
-// shard at a time.
+// judgeReidentify checks that a session is ended on purpose only to change its intents, and for only one shard at a
+// time.
 func (o *oracle) judgeReidentify(c *fsm.Reidentify, pre observation) {
 	o.s.stats.Renewed++
 	o.m.View(func(_ uint64, st *fsm.State) {
@@ -24,7 +24,8 @@ func (o *oracle) judgeReidentify(c *fsm.Reidentify, pre observation) {
 	})
 }
 
-// judgeReady: I7 and the beginning of I1.
+// judgeReady checks a new session. If it replaces another session, there must be a gap record (I7). judgeReady also
+// begins the session's bookkeeping for I1.
 func (o *oracle) judgeReady(r *fsm.Ready, pre, post observation) {
 	if pre.sh.Sessions > 0 && post.gaps != pre.gaps+1 {
 		o.s.fail("I7", "%s replaced a session of %v without a gap record", r.SID, r.Shard)
@@ -49,8 +50,8 @@ func (o *oracle) judgeReady(r *fsm.Ready, pre, post observation) {
 	}
 }
 
-// judgeEvents: the applied events are the session's stream, without a hole or
-// a repeat; what Discord withheld has a gap record (I1).
+// judgeEvents checks that the applied events are exactly the session's stream, without a hole or a repeat. Events that
+// Discord has withheld must have a gap record (I1).
 func (o *oracle) judgeEvents(ev *fsm.Events, pre, post observation) {
 	x := o.s.discord.sessions[ev.SID]
 	if x == nil || o.s.key(x.k) != ev.Shard {
@@ -62,18 +63,21 @@ func (o *oracle) judgeEvents(ev *fsm.Events, pre, post observation) {
 		number := e.s
 		o.s.stats.Events++
 		at := o.progress[ev.SID]
-		switch {
-		case number <= x.stream[at-1].S:
+		if number <= x.stream[at-1].S {
 			o.s.fail("I1", "event %d of %s was applied again after %d", number, ev.SID, x.stream[at-1].S)
-		case at < len(x.stream) && number == x.stream[at].S:
-		case excuse:
+			return
+		}
+		isNext := at < len(x.stream) && number == x.stream[at].S
+		if !isNext && !excuse {
+			o.s.fail("I1", "event %d of %s was applied after %d: a hole without a gap record",
+				number, ev.SID, x.stream[at-1].S)
+			return
+		}
+		if !isNext {
 			for at < len(x.stream) && x.stream[at].S < number {
 				o.withheld[x.stream[at].world] = true
 				at++
 			}
-		default:
-			o.s.fail("I1", "event %d of %s was applied after %d: a hole without a gap record",
-				number, ev.SID, x.stream[at-1].S)
 		}
 		excuse = false
 		if o.s.failure != nil || at >= len(x.stream) {
@@ -103,24 +107,27 @@ func unhandled(event string) bool {
 		event == discord.EventVoiceStateUpdate
 }
 
-// batch returns the numbers of a batch's events that were applied: those that
-// handlers want are in the journal, of the others c tells. It notes what clients
-// are to be sent.
+// batch returns the events of a batch that were applied. An event that handlers want was applied if it is in the
+// journal. For any other event, the shard's committed sequence number C tells. batch also notes the events that clients
+// have to be sent.
 func (o *oracle) batch(ev *fsm.Events, pre, post observation) (applied []effect) {
 	added := o.changes.Added
 	for _, e := range ev.Evs {
 		in := e.S > pre.sh.C && e.S <= post.sh.C
+		// A session that succeeds another one owes the events that the old session has already brought.
+		paidDebt := pre.sh.Owes > post.sh.Owes
 		owed := false
 		switch {
 		case unhandled(e.Type):
 			if in {
-				owed = pre.sh.Owes > post.sh.Owes && o.known(ev.SID, e.S) || o.gone(ev.Shard, e.Guild)
+				repeatsKnownEvent := paidDebt && o.known(ev.SID, e.S)
+				owed = repeatsKnownEvent || o.gone(ev.Shard, e.Guild)
 				applied = append(applied, effect{e.S, owed})
 			}
 		case len(added) > 0 && added[0].S == e.S:
 			applied = append(applied, effect{s: e.S})
 			added = added[1:]
-		case in && (pre.sh.Owes > post.sh.Owes || o.gone(ev.Shard, e.Guild)):
+		case in && (paidDebt || o.gone(ev.Shard, e.Guild)):
 			owed = true
 			applied = append(applied, effect{e.S, owed})
 		}

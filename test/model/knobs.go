@@ -6,8 +6,8 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// Knobs are what a seed draws before anything happens: how large the cluster
-// is and how much of each trouble there is.
+// Knobs are the parameters of a history, which are drawn from the seed before anything happens: the size of the
+// cluster, and how often each kind of fault occurs. A float64 is a probability.
 type Knobs struct {
 	Nodes       int
 	Shards      int
@@ -15,10 +15,10 @@ type Knobs struct {
 	Chaos       Time // how long faults go on
 	Quiet       Time // how long the cluster may then take to come to rest
 
-	Latency Time    // of a message between nodes, at most, when nothing is wrong
-	Lag     Time    // of a follower's apply, at most, when nothing is wrong
-	Loss    float64 // of a message between nodes
-	Dup     float64 // of a proposal
+	Latency Time    // the longest delay of a message between nodes, when nothing is wrong
+	Lag     Time    // the longest delay before a follower applies, when nothing is wrong
+	Loss    float64 // a message between nodes is lost
+	Dup     float64 // a proposal is duplicated
 	Limbo   float64 // a copy of a proposal arrives very late
 	Split   float64 // a batch goes as two proposals, which may be reordered
 	Freeze  float64 // a node freezes between a decision and its execution
@@ -27,13 +27,13 @@ type Knobs struct {
 	SplitVote float64 // two stand for election at once, and nobody wins
 
 	Links   bool // leaders learn who is unreachable
-	NoIndex bool // freshness without having applied what was committed
+	NoIndex bool // a node counts as fresh without having applied what was committed
 
-	EventEvery Time // between two events of a shard
-	Delay      Time // for which an event waits for others
-	Run        Time // of a handler, at most
-	SlowAfter  Time // for which a handler holds up others, at most
-	Slots      int  // of a handler
+	EventEvery Time // the time between two events of a shard
+	Delay      Time // how long an event waits to be committed with others
+	Run        Time // the longest run of a handler
+	SlowAfter  Time // the longest time for which a handler holds up others
+	Slots      int  // how many runs a handler may have at a time
 	Order      protocol.Order
 	Retries    bool // an operator retries dead letters
 	FailRate   float64
@@ -57,14 +57,14 @@ type Knobs struct {
 
 	Successions int  // how often a new session is to succeed a shard's
 	Grow        bool // the bot gets twice as many shards
-	Late        Time // by which a session may be behind what happens
+	Late        Time // the longest delay with which a session hears of a happening
 
 	Placement string // of the bot
 	Failback  bool
 	Idle      bool // node c is of weight 0
 	Programs  bool // each process registers its handlers, and those of the next one differ
 	Clients   int  // of the proxy
-	Slow      Time // that a client takes for some events, at most
+	Slow      Time // the longest time that a client takes for a page of events
 	Store     bool // programs write to the store, under a lock and without
 	Ticks     bool // there is a schedule
 	Rules     bool // the cluster begins with the oldest rules, and raises them at RulesAt
@@ -76,7 +76,7 @@ type Knobs struct {
 	Stale       bool // nodes start handlers without a leader's word
 	Again       bool // an entry starts again while its acknowledgement is on its way
 	NoFloor     bool // a client is sent what the journal still has, whatever is gone
-	Unconfirmed bool // a client that goes on before what it has confirmed is led past that
+	Unconfirmed bool // a client that resumes before its confirmed number is moved past that number
 
 	Unplugged string // a node that never reaches Discord again, once it is unplugged
 
@@ -132,7 +132,9 @@ func drawKnobs(s *Sim) Knobs {
 	}
 	k.SplitVote = pick(0, 0, 0.3)
 	k.Slow = Time(pick(2, 2, 300)) * time.Millisecond
-	k.Store, k.Ticks, k.Rules = s.chance(0.2), s.chance(0.2), s.chance(0.2)
+	k.Store = s.chance(0.2)
+	k.Ticks = s.chance(0.2)
+	k.Rules = s.chance(0.2)
 	k.RulesAt = s.between(0, k.Chaos)
 	k.SlowAfter = Time(pick(5, 100, 1000)) * time.Millisecond
 	k.Slots = int(pick(1, 4, 4))
@@ -141,8 +143,9 @@ func drawKnobs(s *Sim) Knobs {
 	k.Retries = s.chance(0.3)
 	k.Curt = s.chance(0.3)
 	k.Slack = pick(0, 0.5)
-	if s.seed%3 == 0 { // drawn from nothing that others are drawn from
-		k.Successions, k.Late = 1+int(s.seed/3%4), Time(s.seed/12%3)*120*time.Millisecond
+	if s.seed%3 == 0 { // derived from the seed and not drawn, so that the other knobs' draws stay the same
+		k.Successions = 1 + int(s.seed/3%4)
+		k.Late = Time(s.seed/12%3) * 120 * time.Millisecond
 	}
 	k.Delay = []Time{0, 40 * time.Millisecond, 0, 40 * time.Millisecond, 300 * time.Millisecond}[s.seed%5]
 	return k

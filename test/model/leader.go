@@ -7,7 +7,7 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// establish makes the rules of a new term.
+// establish creates the node's protocol.Leader for a new term.
 func (n *node) establish(term uint64) {
 	n.s.tracef("%s is established in term %d", n.ref, term)
 	n.lead = protocol.NewLeader(n.s.timing, n.local())
@@ -16,7 +16,8 @@ func (n *node) establish(term uint64) {
 	n.lead.Self = n.ref
 	n.lead.Permits = &n.permits
 	if n.s.knobs.Await {
-		n.lead.Await, n.lead.AwaitUntil = []string{"c"}, n.local()+time.Second
+		n.lead.Await = []string{"c"}
+		n.lead.AwaitUntil = n.local() + time.Second
 	}
 	for ref := range n.killed {
 		n.lead.Killed(ref)
@@ -25,7 +26,8 @@ func (n *node) establish(term uint64) {
 	n.planLoop(n.lead)
 }
 
-// watchLinks tells the rules who is unreachable. It does so at once, which leaves the least time to a fresh node.
+// watchLinks tells the protocol.Leader which nodes are unreachable. It does so without delay, which is the hardest
+// case: a node that is cut off but still fresh then has the least time to stop.
 func (n *node) watchLinks() {
 	for _, m := range n.s.nodes {
 		if n.s.raft.reach(m) {
@@ -92,8 +94,8 @@ func (n *node) carryOutPlan(actions []protocol.LeaderAction) {
 	}
 }
 
-// proposeAsLeader proposes a decision of this node's rules: to its own log and
-// nowhere else, since a successor has other grounds to decide on.
+// proposeAsLeader proposes a decision of this node's protocol.Leader. The proposal goes only to the node's own log, and
+// isn't forwarded, because a later leader may have reasons to decide otherwise.
 func (n *node) proposeAsLeader(cmd fsm.Command, gen uint64, answer func(fsm.Result)) {
 	p := command{
 		bytes: fsm.Encode(gen, cmd), gen: gen, cmd: cmd, by: n.ref, term: n.leadTerm,
@@ -114,11 +116,18 @@ func (n *node) proposeAsLeader(cmd fsm.Command, gen uint64, answer func(fsm.Resu
 
 // reachesDiscord reports whether the node can ask Discord, or have another one ask.
 func (n *node) reachesDiscord() bool {
-	ok := n.offline <= n.s.now
-	for _, m := range n.s.nodes {
-		ok = ok || !n.isolated && m != n && m.alive && !m.isolated && m.frozenUntil <= n.s.now && m.offline <= n.s.now
+	if n.offline <= n.s.now {
+		return true
 	}
-	return ok
+	if n.isolated {
+		return false
+	}
+	for _, m := range n.s.nodes {
+		if m != n && n.s.raft.reach(m) && m.offline <= n.s.now {
+			return true
+		}
+	}
+	return false
 }
 
 func (n *node) readBudget(led *protocol.Leader) {

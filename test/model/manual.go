@@ -7,9 +7,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// An operator's commands about single shards. They are given at any node, which
-// makes them of what it has applied, and may be lost, late or repeated like every
-// proposal.
+// This file has an operator's commands about single shards. The operator gives a command at any node, and that node
+// builds the proposal from the state that it has applied. Like every proposal, it may be lost, late or repeated.
 
 // parkedAt returns a shard as a node has it.
 func (n *node) parkedAt(k int) (sh fsm.Shard, known bool) {
@@ -21,7 +20,7 @@ func (n *node) parkedAt(k int) (sh fsm.Shard, known bool) {
 	return sh, known
 }
 
-// retry has an operator put back dead letters now and then, whatever runs.
+// retry has an operator retry dead letters now and then, regardless of what is running.
 func (s *Sim) retry() {
 	if !s.faults {
 		return
@@ -60,9 +59,8 @@ func (s *Sim) Disconnect(k int, away Time) {
 	s.after(away, func() { s.Connect(k) })
 }
 
-// Connect has a shard connected by an operator: to a node of his choice or to
-// any, and now and then with the session as another cluster has left it, which
-// has handled more of it meanwhile.
+// Connect has an operator connect a disconnected shard, to a chosen node or to any. Now and then the operator passes
+// the session as another cluster would have left it, with more of its events handled.
 func (s *Sim) Connect(k int) {
 	n := s.someone()
 	if n == nil {
@@ -79,7 +77,9 @@ func (s *Sim) Connect(k int) {
 	if x := s.discord.sessions[sh.SID]; x != nil && s.chance(0.4) {
 		rest := slices.IndexFunc(x.stream, func(e sent) bool { return e.S >= sh.C })
 		if rest >= 0 {
-			cmd.SID, cmd.URL, cmd.C = sh.SID, sh.URL, x.stream[rest+s.rng.IntN(len(x.stream)-rest)].S
+			cmd.SID = sh.SID
+			cmd.URL = sh.URL
+			cmd.C = x.stream[rest+s.rng.IntN(len(x.stream)-rest)].S
 		}
 	}
 	s.tracef("an operator connects shard %d at %s: to %s, session %q up to %d", k, n.ref, cmd.To, cmd.SID, cmd.C)
@@ -103,8 +103,8 @@ func (s *Sim) reconnect() {
 	s.after(500*time.Millisecond, s.reconnect)
 }
 
-// judgeParked: nobody owns a shard that is disconnected, and its session stays
-// as it is until the Connect (I4).
+// judgeParked checks that nobody owns a disconnected shard, and that the shard's session stays unchanged until the
+// Connect (I4).
 func (o *oracle) judgeParked(c fsm.Command, pre, post observation) {
 	if post.sh.Parked && !post.sh.Owner.None() {
 		o.s.fail("I4", "%T made %s the owner of %v, which an operator has disconnected", c, post.sh.Owner, post.sh.Key)
@@ -117,8 +117,8 @@ func (o *oracle) judgeParked(c fsm.Command, pre, post observation) {
 	}
 }
 
-// judgeConnect: what another cluster has handled counts as handled; whoever is in
-// the middle of a handler keeps his entries (I1, I5).
+// judgeConnect checks a Connect (I1, I5). Events that another cluster has handled count as handled, and a node that is
+// in the middle of a handler keeps its entries.
 func (o *oracle) judgeConnect(c *fsm.Connect, pre, post observation) {
 	if post.sh.Epoch == pre.sh.Epoch {
 		return // a repeat

@@ -18,12 +18,15 @@ func (s *Sim) delay() Time {
 
 // deliver delivers a message to another node, or loses it.
 func (n *node) deliver(to *node, f func(to *node)) {
-	switch {
-	case to == nil:
-	case to == n:
+	if to == nil {
+		return
+	}
+	if to == n {
 		n.s.on(n, 0, func() { f(n) })
-	case n.isolated || to.isolated || !to.alive || n.s.fault(n.s.knobs.Loss):
-	default:
+		return
+	}
+	lost := n.isolated || to.isolated || !to.alive || n.s.fault(n.s.knobs.Loss)
+	if !lost {
 		n.s.on(to, n.s.delay(), func() { f(to) })
 	}
 }
@@ -58,8 +61,8 @@ func (n *node) propose(cmd fsm.Command, gen uint64, back func(r fsm.Result, unkn
 	}
 }
 
-// send carries one copy of a proposal to whom the node takes for the leader
-// when it arrives; c is nil for copies whose answer nobody awaits.
+// send carries one copy of a proposal to the node that n believes to be the leader when the copy arrives. c is nil for
+// a copy whose answer nobody awaits, and such a copy goes to the true leader.
 func (n *node) send(p command, c *call, lost bool, delay Time) {
 	if lost || n.isolated {
 		return
@@ -70,7 +73,10 @@ func (n *node) send(p command, c *call, lost bool, delay Time) {
 		if c != nil {
 			to = n.believes
 		}
-		if to == nil || !to.alive || to.isolated && to != n {
+		if to == nil || !to.alive {
+			return
+		}
+		if to.isolated && to != n {
 			return
 		}
 		n.s.on(to, 0, func() { n.arrive(p, c, to, life) })
@@ -81,8 +87,11 @@ func (n *node) arrive(p command, c *call, to *node, life uint64) {
 	var answer func(fsm.Result)
 	if c != nil {
 		answer = func(r fsm.Result) {
-			if to != n && (to.isolated || n.isolated || n.s.fault(n.s.knobs.Loss)) {
-				return
+			if to != n {
+				lost := to.isolated || n.isolated || n.s.fault(n.s.knobs.Loss)
+				if lost {
+					return
+				}
 			}
 			d := n.s.delay()
 			if to == n {
@@ -111,20 +120,24 @@ func (n *node) proposeFor(b *ownerBox, a protocol.Propose) {
 	n.propose(a.Cmd, a.Generation, back)
 }
 
-// proposeSplit sends a batch as two that may overtake each other, as a node
-// would that has several in flight.
+// proposeSplit sends a batch of events as two proposals that may overtake each other, as happens when a node has
+// several proposals in flight.
 func (n *node) proposeSplit(ev *fsm.Events, gen uint64, back func(fsm.Result, bool)) {
 	at := 1 + n.s.rng.IntN(len(ev.Evs)-1)
-	one, two := *ev, *ev
-	one.Evs, two.Evs = ev.Evs[:at], ev.Evs[at:]
+	one := *ev
+	one.Evs = ev.Evs[:at]
+	two := *ev
+	two.Evs = ev.Evs[at:]
 	two.Prev = one.Evs[at-1].S
 	two.Jump = false
-	left, unknown := 2, false
+	left := 2
+	unknown := false
 	var worst fsm.Result
 	join := func(r fsm.Result, unk bool) {
 		left--
 		unknown = unknown || unk
-		if r.Code > worst.Code || r.Code == worst.Code && r.C > worst.C {
+		sameCodeButFurther := r.Code == worst.Code && r.C > worst.C
+		if r.Code > worst.Code || sameCodeButFurther {
 			worst = r
 		}
 		if left == 0 {
@@ -165,9 +178,9 @@ type answer struct {
 	index          int    // what was committed then
 }
 
-// refreshed takes an answer. For a node that is not fresh it counts once the
-// node's state holds what was committed when leadership was verified: one that
-// comes back would else act on what it knew before it was cut off.
+// refreshed handles the leader's answer to a ping. If the node isn't fresh, the answer counts only once the node has
+// applied what was committed when the leadership was verified. Otherwise a node that comes back would act on what it
+// knew before it was cut off.
 func (n *node) refreshed(a answer) {
 	if n.applied < a.index && n.local() >= n.freshUntil && !n.s.knobs.NoIndex {
 		if n.s.now < a.sentTrue+n.s.timing.Fresh {
@@ -193,8 +206,8 @@ func (n *node) refreshed(a answer) {
 	}
 }
 
-// verified answers a node's question whether this one leads, if a round that
-// begins after the question came confirms it.
+// verified handles another node's ping at the leader n. It calls answer only if n's leadership is confirmed by a round
+// that begins after the ping has arrived.
 func (n *node) verified(ref fsm.NodeRef, leaving bool, answer func(at Time, term uint64, index int)) {
 	led := n.lead
 	if led == nil {

@@ -35,7 +35,7 @@ type node struct {
 	jobs   uint64
 	host   *workerHost // nil without a worker
 
-	believes *node // whom it takes for the leader
+	believes *node // the node that this node believes to be the leader
 	lead     *protocol.Leader
 	leadTerm uint64
 	permits  protocol.PermitHistory
@@ -44,15 +44,15 @@ type node struct {
 	killed   map[fsm.NodeRef]bool
 	leaving  bool
 
-	freshUntil  Time // by its own clock, as it believes
-	lease       Time // by the model's clock, as the oracle works it out
+	freshUntil  Time // when the node stops being fresh, by its own clock
+	lease       Time // the same moment by the model's clock, as the oracle works it out
 	leaseAt     Time // when leadership was verified for it
 	leaseTerm   uint64
 	knows       Time // when an answer was given whose index it has applied, or should have
 	registering bool
 
-	skew  Time   // of its clock on the wall
-	fence uint64 // of the lock, that it has used last
+	skew  Time   // the error of its wall clock
+	fence uint64 // the lock's fence that it has used last
 	using bool   // it writes under the lock
 }
 
@@ -129,8 +129,8 @@ func (n *node) boot() {
 	}
 }
 
-// key returns the shard that the model knows by a number: the first are those that there are,
-// the others those that the bot grows to.
+// key returns the shard that the model knows by the number k. The numbers below Knobs.Shards are the bot's initial
+// shards. The higher numbers are the shards that it has after resharding.
 func (s *Sim) key(k int) fsm.ShardKey {
 	if n := s.knobs.Shards; k >= n {
 		return fsm.ShardKey{Layout: uint32(2 * n), Index: uint32(k - n)}
@@ -180,18 +180,20 @@ func (n *node) kill() {
 
 // Applied implements fsm.Observer.
 func (n *node) Applied(_ uint64, c fsm.Changes) {
-	n.replan = n.replan || c.Topology || c.Sweep // as the manager has it
+	n.replan = n.replan || c.Topology || c.Sweep // as the manager of package shard does
 	for _, ref := range c.Shards {
 		n.owners[n.s.index(ref.Shard)].moved = true
 	}
-	for _, b := range n.owners {
-		b.moved = b.moved || c.Topology && n.s.knobs.Grow // as the manager has it
+	if c.Topology && n.s.knobs.Grow { // as the manager of package shard does
+		for _, b := range n.owners {
+			b.moved = true
+		}
 	}
 	n.cancel(n.lanes.Apply(c))
 }
 
-// Restored implements fsm.Observer. The state is locked only for those who
-// come from another goroutine: here there is one.
+// Restored implements fsm.Observer. The state's lock only keeps out other goroutines, and the model has a single
+// goroutine.
 func (n *node) Restored(uint64) {
 	n.replan = true
 	n.permits.Forget()
@@ -341,7 +343,7 @@ func (s *Sim) node(id string) *node {
 	return nil
 }
 
-// park keeps what happens to a frozen node until it goes on, in order.
+// park queues an event of a frozen node, until the node thaws.
 func (n *node) park(e event) {
 	n.parked = append(n.parked, e)
 	if len(n.parked) == 1 {

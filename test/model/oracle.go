@@ -8,8 +8,8 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// oracle applies the log beside the nodes, one command at a time, and judges
-// what it sees by the invariants of the design.
+// oracle applies the log beside the nodes, one command at a time, and checks each step against the invariants of the
+// design. The names I1 to I12 in its failures refer to those invariants (see the package comment).
 type oracle struct {
 	s *Sim
 	*expectedState
@@ -28,7 +28,7 @@ type oracle struct {
 	failed              map[tryKey][]uint32 // the attempts that a failure led to
 	anew                map[tryKey]uint32   // the retry since which an entry has been pending
 	excused             map[startKey]bool
-	spells              map[lastRunKey]lastRun
+	lastRuns            map[lastRunKey]lastRun
 	began               map[startKey]bool // in whatever attempt
 	moved               map[uint64]Time   // when the log gave an entry another runner
 	renewed             Time              // of the last restore
@@ -45,8 +45,8 @@ type oracle struct {
 	withheld   map[uint64]bool // happenings that a replay left out
 }
 
-// expectedState is what follows from the prefix of the log that is in force. A restore
-// turns it back.
+// expectedState is what the oracle expects, given the part of the log that is in force. A restore turns it back to the
+// time of the backup.
 type expectedState struct {
 	progress map[string]int // events of a session that were applied
 	world    map[uint64]string
@@ -80,7 +80,8 @@ type ackKey struct {
 	runner     fsm.NodeRef
 }
 
-// tryKey is an entry from when it came, or came back from the dead letters.
+// tryKey identifies an entry during one stay in the journal: since it first came, or since it was retried as a dead
+// letter.
 type tryKey struct {
 	generation, pos uint64
 	retries         uint32
@@ -93,7 +94,7 @@ type backup struct {
 	book  *expectedState
 }
 
-// oracleMachine adds what the oracle often asks.
+// oracleMachine adds accessors that the oracle often needs to an fsm.Machine.
 type oracleMachine struct{ *fsm.Machine }
 
 func (m *oracleMachine) generation() (g uint64) {
@@ -107,7 +108,7 @@ func newOracle(s *Sim) *oracle {
 		late: make(map[uint32]bool),
 		peak: make(map[string]int64), starts: make(map[startKey]int), acked: make(map[ackKey]bool),
 		failed: make(map[tryKey][]uint32), anew: make(map[tryKey]uint32), excused: make(map[startKey]bool),
-		spells: make(map[lastRunKey]lastRun), began: make(map[startKey]bool),
+		lastRuns: make(map[lastRunKey]lastRun), began: make(map[startKey]bool),
 		moved: make(map[uint64]Time), commits: make(map[uint64][]commit), epochs: make(map[epochKey]uint64),
 	}
 	o.opened = make(map[clientKeyed]*opening)
@@ -317,16 +318,17 @@ func (o *oracle) judge(c command, pre, post observation) {
 	s.stats.Gaps += int(post.gaps - pre.gaps)
 }
 
-// judgeAuthority: only the owner of the epoch in force changes a session (I4).
+// judgeAuthority checks that only the owner of the epoch in force changes a session (I4).
 func (o *oracle) judgeAuthority(c command, epoch uint64, pre observation) {
-	if epoch != pre.sh.Epoch || pre.sh.Owner != c.by && !pre.sh.Owner.None() {
+	ownedByAnother := !pre.sh.Owner.None() && pre.sh.Owner != c.by
+	if epoch != pre.sh.Epoch || ownedByAnother {
 		o.s.fail("I4", "%T of %s under epoch %d took effect; %s owns %v under epoch %d",
 			c.cmd, c.by, epoch, pre.sh.Owner, pre.sh.Key, pre.sh.Epoch)
 	}
 }
 
-// judgeGrant: an owner that is alive loses its shard to another node only by a
-// planned move, or when it can't be fresh any more (I4, I5).
+// judgeGrant checks that a living owner loses its shard to another node only by a planned move, or when it can't be
+// fresh any more (I4, I5).
 func (o *oracle) judgeGrant(c command, g *fsm.Grant, pre, post observation) {
 	if post.sh.Epoch == pre.sh.Epoch {
 		return // a repeat
@@ -343,8 +345,8 @@ func (o *oracle) judgeGrant(c command, g *fsm.Grant, pre, post observation) {
 			o.s.fail("I4", "a Grant to %s gave entry %d to %s", g.To, e.Pos, e.Runner)
 		}
 		if g.Adopt && old == g.To {
-			// Out of time to drain: its runner is fresh, and may have started
-			// it before it hears of this.
+			// The time to drain has run out. The entry's runner is still fresh, and may have started the entry before
+			// it hears of this.
 			delete(o.moved, e.Pos)
 		} else {
 			o.moved[e.Pos] = o.s.now
@@ -389,7 +391,7 @@ func (o *oracle) restored(b *backup, renewed []byte) {
 	o.frontier = 0
 	o.renewed = o.s.now
 	o.moved = make(map[uint64]Time)
-	// A process that starts from a snapshot must not get one of before.
+	// A process that starts from a snapshot must not get a snapshot from before the restore.
 	o.snapshot = &backup{index: len(o.s.raft.log) + 1, bytes: renewed, book: b.book}
 }
 
@@ -402,7 +404,7 @@ func (o *oracle) noteDigest(index int) {
 	}
 }
 
-// checkDigest: equal prefixes give equal states (I8).
+// checkDigest checks that a node has the same state as the oracle had after the same part of the log (I8).
 func (o *oracle) checkDigest(n *node) {
 	want, ok := o.digests[n.applied]
 	if !ok {

@@ -18,7 +18,7 @@ type lastRunKey struct {
 type lastRun struct {
 	began Time
 	runs  bool
-	ended bool // once at least: if it is left, it has stepped aside
+	ended bool // a run has ended, so a still pending entry has stepped aside for later ones
 }
 
 func (o *oracle) lastRunOf(n *node, gen, pos uint64, handler string) lastRunKey {
@@ -28,10 +28,10 @@ func (o *oracle) lastRunOf(n *node, gen, pos uint64, handler string) lastRunKey 
 // ended notes the end of a run, however it came.
 func (o *oracle) ended(n *node, x *run) {
 	key := o.lastRunOf(n, x.gen, x.run.Entry.Pos, x.run.Handler)
-	o.spells[key] = lastRun{began: o.spells[key].began, ended: true}
+	o.lastRuns[key] = lastRun{began: o.lastRuns[key].began, ended: true}
 }
 
-// judgeOrder: messages of one channel begin one after the other (I12).
+// judgeOrder checks that the messages of one channel begin one after the other (I12).
 func (o *oracle) judgeOrder(n *node, x *run) {
 	e := x.run.Entry
 	if strings.HasPrefix(e.Type, "MESSAGE_") && x.gen == n.generation() {
@@ -50,25 +50,32 @@ func (o *oracle) judgeOrder(n *node, x *run) {
 		})
 	}
 	key := o.lastRunOf(n, x.gen, e.Pos, x.run.Handler)
-	o.spells[key] = lastRun{began: o.s.now, runs: true, ended: o.spells[key].ended}
+	o.lastRuns[key] = lastRun{began: o.s.now, runs: true, ended: o.lastRuns[key].ended}
 }
 
-// holds says why a run has to wait for a handler of an entry.
+// holds says why the run x has to wait for a handler of the pending entry p, which is of the same channel. It returns
+// "" if x needn't wait.
 func (o *oracle) holds(n *node, x *run, p *fsm.Entry, handler string) (why string) {
 	t := x.run
-	before, began := o.spells[o.lastRunOf(n, x.gen, p.Pos, handler)]
-	switch {
-	case o.s.knobs.Order != protocol.OrderUsual:
+	before, began := o.lastRuns[o.lastRunOf(n, x.gen, p.Pos, handler)]
+	if o.s.knobs.Order != protocol.OrderUsual {
 		switch {
 		case before.runs:
 			return "is under way"
 		case p.Pos < t.Entry.Pos && p.Retries == 0 && !o.acked[o.ackOfEntry(n, x.gen, p, handler)]:
 			return "is left"
 		}
-	case p.Pos >= t.Entry.Pos || handler != t.Handler || p.Runner != n.ref || p.Attempts+p.Retries > 0:
-		// Others wait for it, too, but not if the handler has ever been slow.
-	case o.spells[o.lastRunOf(n, x.gen, t.Entry.Pos, handler)].ended:
-		// It is tried again.
+		return ""
+	}
+	// In the usual order, only an earlier first attempt of the same handler at this node is checked. Other handlers
+	// wait for that attempt too, but not if its handler has ever been slow.
+	if p.Pos >= t.Entry.Pos || handler != t.Handler || p.Runner != n.ref || p.Attempts+p.Retries > 0 {
+		return ""
+	}
+	if o.lastRuns[o.lastRunOf(n, x.gen, t.Entry.Pos, handler)].ended {
+		return "" // x is a retry, which has already had its turn
+	}
+	switch {
 	case !began:
 		return "hasn't begun"
 	case !before.ended && o.s.now-before.began < o.s.knobs.SlowAfter:

@@ -34,7 +34,6 @@ func (n *node) shardView(k int) (v protocol.View, ok bool) {
 	return v, ok
 }
 
-// input gives an owner an input, after the applied state if that has changed.
 // dialOrphans connects early for the shards of a dead process.
 func (n *node) dialOrphans(dead fsm.NodeRef) {
 	for k := range n.owners {
@@ -44,6 +43,7 @@ func (n *node) dialOrphans(dead fsm.NodeRef) {
 	}
 }
 
+// input gives the owner of shard k an input. If the applied state has changed, the owner gets that change first.
 func (n *node) input(k int, in protocol.Input) { n.step(n.owners[k], in) }
 
 func (n *node) step(b *ownerBox, in protocol.Input) {

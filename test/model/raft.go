@@ -20,7 +20,7 @@ type command struct {
 	by      fsm.NodeRef // whose decision it is
 	term    uint64      // of the leader that decided; 0 for others
 	decided Time
-	age     int // restores that the state had seen on which it was decided
+	age     int // how many restores had been applied to the state on which it was decided
 }
 
 // proposal is a command at a leader; answer is nil where nobody waits.
@@ -29,9 +29,8 @@ type proposal struct {
 	answer func(fsm.Result)
 }
 
-// raft is a model of the log: one leader a term appends, a quorum commits in
-// order, and what a deposed leader had appended is committed or lost, from
-// some point on.
+// raft is a model of the log. In each term one leader appends, and a quorum commits the entries in order. Of the
+// entries that a deposed leader had appended, some first part is committed, and the rest is lost.
 type raft struct {
 	s       *Sim
 	log     []logEntry // index i holds entry i+1
@@ -39,7 +38,7 @@ type raft struct {
 	leader  *node // of this term; it may not know that it is deposed
 	pending []proposal
 	busy    bool // a commit is under way
-	// undecided led before a vote was split; what it had appended waits for a leader.
+	// undecided is the node that led before a split vote. The entries that it had appended wait for the next leader.
 	undecided *node
 	voting    bool // an election is under way
 
@@ -131,7 +130,7 @@ func (r *raft) write(batch []proposal) []fsm.Result {
 
 // check starts an election if the leader can't be reached.
 func (r *raft) check() {
-	if r.voting || r.leader != nil && r.reach(r.leader) {
+	if r.voting || r.reach(r.leader) {
 		return
 	}
 	r.voting = true
@@ -149,7 +148,8 @@ func (r *raft) elect(want *node) {
 	}
 	var able []*node
 	for _, n := range r.s.nodes {
-		if r.reach(n) && (want == nil || n == want) {
+		wanted := want == nil || n == want
+		if wanted && r.reach(n) {
 			able = append(able, n)
 		}
 	}
@@ -176,8 +176,8 @@ func (r *raft) elect(want *node) {
 	r.busy = false
 	r.s.stats.Elections++
 	r.s.tracef("election: %s leads term %d", n.ref, r.term)
-	// What the old leader had appended survives up to some point, if the new
-	// one has it; nobody is told.
+	// The entries that the old leader had appended survive as far as the new leader has them. Their proposers aren't
+	// told.
 	kept := 0
 	if len(r.pending) > 0 {
 		kept = r.s.rng.IntN(len(r.pending) + 1)

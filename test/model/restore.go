@@ -38,8 +38,8 @@ func (s *Sim) Restore() {
 	if s.knobs.LateRenew {
 		s.renewLater(renew)
 	} else {
-		// The new generation is part of what is restored: were it a command of its
-		// own, old proposals could come between the two.
+		// The new generation is part of the restored state. If it were a command of its own, old proposals could be
+		// applied between the restore and that command.
 		before := shardsOf(m)
 		m.Apply(1, fsm.EncodeBatch([][]byte{fsm.Encode(next, renew)}))
 		s.oracle.judgeRenewed(m, before, keep)
@@ -50,8 +50,8 @@ func (s *Sim) Restore() {
 	s.oracle.noteDigest(len(s.raft.log))
 }
 
-// renewLater has the leader begin the generation by a command, as a restore that
-// is no more than raft's would.
+// renewLater has the leader begin the new generation by a separate command, as it would have to after a plain restore
+// by Raft. This is the faulty design that Knobs.LateRenew tests.
 func (s *Sim) renewLater(renew *fsm.Renew) {
 	s.after(s.between(0, 50*time.Millisecond), func() {
 		if n := s.raft.leader; n != nil {
@@ -65,12 +65,13 @@ func shardsOf(m *fsm.Machine) (list []fsm.Shard) {
 	return list
 }
 
-// judgeRenewed: a new generation leaves nothing with a process or a client of the
-// one before, and sessions as the operator has asked (I4).
+// judgeRenewed checks the state after a restore (I4). No process and no client of the earlier generation may keep
+// anything, and the sessions must be kept or dropped as the operator has asked.
 func (o *oracle) judgeRenewed(m *fsm.Machine, before []fsm.Shard, keep bool) {
 	for i, sh := range shardsOf(m) {
 		was := before[i]
-		sid, c := was.SID, was.C
+		sid := was.SID
+		c := was.C
 		if !keep {
 			sid = ""
 		}
@@ -91,8 +92,8 @@ func (o *oracle) judgeRenewed(m *fsm.Machine, before []fsm.Shard, keep bool) {
 	})
 }
 
-// judgeAge: what was decided on a state of before a restore changes nothing after
-// it, and epochs never fall within a generation (I4).
+// judgeAge checks that a command which was decided before a restore changes nothing after the restore, and that epochs
+// never fall within a generation (I4).
 func (o *oracle) judgeAge(c command, post observation) {
 	if _, renew := c.cmd.(*fsm.Renew); !renew && !c.by.None() && c.age < o.s.raft.restores() {
 		o.s.fail("I4", "%T, decided before a restore, took effect after it", c.cmd)

@@ -121,8 +121,8 @@ type Sim struct {
 	failure *Violation
 }
 
-// event is something that happens at a time. One that is bound to a node waits
-// while the node is frozen and is void once the node's process has died.
+// event is something that happens at a time of the model's clock. An event that is bound to a node waits while the node
+// is frozen, and is dropped if the node's process has died.
 type event struct {
 	at   Time
 	seq  uint64
@@ -240,7 +240,7 @@ func (s *Sim) on(n *node, d Time, fn func()) {
 
 func (s *Sim) chance(p float64) bool { return p > 0 && s.rng.Float64() < p }
 
-// fault is chance while there are faults at all.
+// fault is like chance, but always returns false once the faults have stopped.
 func (s *Sim) fault(p float64) bool { return s.faults && s.chance(p) }
 
 func (s *Sim) between(lo, hi Time) Time {
@@ -268,7 +268,12 @@ func (s *Sim) fail(invariant, format string, args ...any) {
 // eventHeap is a binary heap by time, then by order of making.
 type eventHeap []event
 
-func (e *event) before(o *event) bool { return e.at < o.at || e.at == o.at && e.seq < o.seq }
+func (e *event) before(o *event) bool {
+	if e.at != o.at {
+		return e.at < o.at
+	}
+	return e.seq < o.seq
+}
 
 func (h *eventHeap) push(e event) {
 	q := append(*h, event{})
@@ -287,7 +292,8 @@ func (h *eventHeap) push(e event) {
 
 func (h *eventHeap) pop() event {
 	q := *h
-	top, last := q[0], len(q)-1
+	top := q[0]
+	last := len(q) - 1
 	e := q[last] // it goes down from the top
 	q[last] = event{}
 	q = q[:last]

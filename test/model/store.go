@@ -7,8 +7,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// What is replicated besides events: the key-value store as programs outside of
-// handlers write it, named locks, and schedules.
+// This file exercises what is replicated besides events: writes to the key-value store from outside of handlers, named
+// locks, and schedules.
 
 const (
 	lockName  = "lock"
@@ -18,8 +18,7 @@ const (
 	tickEvery = 400
 )
 
-// wall is a process's clock on the wall, in Unix milliseconds. Those of two
-// processes differ.
+// wall returns a process's wall clock, in Unix milliseconds. The wall clocks of two processes differ.
 func (n *node) wall() int64 { return (n.s.now + n.skew).Milliseconds() + 1 }
 
 // workLoop has a process write to the store, with and without a lock.
@@ -27,15 +26,16 @@ func (n *node) workLoop() {
 	if !n.s.faults {
 		return
 	}
-	if n.serves() || n.s.chance(0.3) && n.applied > 0 {
+	if n.serves() || n.worksAnyway() {
 		n.work()
 	}
 	n.s.on(n, n.s.between(50*time.Millisecond, 400*time.Millisecond), n.workLoop)
 }
 
-// work follows the rules of package shard's table of locks: what the applied
-// state says counts, a fence is used once, and a lock that nobody here wants is
-// given back.
+// worksAnyway decides by chance whether a program writes although its node is cut off or behind.
+func (n *node) worksAnyway() bool { return n.s.chance(0.3) && n.applied > 0 }
+
+// work takes, uses or releases the lock, and also writes to the store without the lock.
 func (n *node) work() {
 	var l fsm.LockState
 	var held bool
@@ -44,16 +44,8 @@ func (n *node) work() {
 		l, held = b.LockHolder(lockName)
 		item, _ = b.KVGet("outside")
 	})
-	switch mine := held && l.Holder == n.ref; {
-	case n.using:
-	case mine && l.Fence > n.fence:
-		n.fence = l.Fence
-		n.using = true
-		n.useLock(l.Fence, 1+n.s.rng.IntN(3))
-	case mine:
-		n.propose(&fsm.Unlock{Bot: botName, Name: lockName, Fence: l.Fence}, n.generation(), func(fsm.Result, bool) {})
-	case !held || n.s.chance(0.2):
-		n.propose(&fsm.Lock{Bot: botName, Name: lockName, Node: n.ref}, n.generation(), func(fsm.Result, bool) {})
+	if !n.using {
+		n.manageLock(l, held)
 	}
 	// Beside the lock: a plain addition, and a write on condition.
 	n.write(&fsm.KVWrite{Bot: botName, ID: n.s.rng.Uint64() | 1, Change: fsm.KVChange{Key: "sum", Add: 1}},
@@ -64,8 +56,23 @@ func (n *node) work() {
 	}, n.generation(), 3, nil)
 }
 
-// useLock writes under a lock so many times, and gives it back. A process that
-// was frozen meanwhile doesn't know that the lock is another's.
+// manageLock follows the rules of package shard's table of locks: the applied state says who holds the lock, a fence
+// is used once, and a lock that this process no longer wants is given back.
+func (n *node) manageLock(l fsm.LockState, held bool) {
+	switch mine := held && l.Holder == n.ref; {
+	case mine && l.Fence > n.fence:
+		n.fence = l.Fence
+		n.using = true
+		n.useLock(l.Fence, 1+n.s.rng.IntN(3))
+	case mine:
+		n.propose(&fsm.Unlock{Bot: botName, Name: lockName, Fence: l.Fence}, n.generation(), func(fsm.Result, bool) {})
+	case !held || n.s.chance(0.2):
+		n.propose(&fsm.Lock{Bot: botName, Name: lockName, Node: n.ref}, n.generation(), func(fsm.Result, bool) {})
+	}
+}
+
+// useLock makes the given number of writes under a lock, and then gives the lock back. A process that was frozen
+// meanwhile doesn't know that another process now holds the lock.
 func (n *node) useLock(fence uint64, writes int) {
 	if writes == 0 {
 		n.using = false
@@ -96,7 +103,7 @@ func (n *node) write(w *fsm.KVWrite, gen uint64, tries int, then func()) {
 	})
 }
 
-// chores is what a leader does by its clock on the wall: see package shard's.
+// chores does a leader's periodic work that depends on its wall clock, like the chores of package shard.
 func (n *node) chores() {
 	if n.s.faults && n.s.knobs.Rules && n.s.now > n.s.knobs.RulesAt {
 		n.view(func(s *fsm.State, _ *fsm.Bot) {
@@ -114,7 +121,8 @@ func (n *node) chores() {
 			n.proposeAsLeader(&fsm.ExpireClients{Bot: botName, Now: now}, s.Generation, nil)
 		}
 		last, known := b.LastTick(tickName)
-		if n.s.knobs.Ticks && n.s.faults && (!known || now-last >= tickEvery) {
+		tickDue := !known || now-last >= tickEvery
+		if n.s.knobs.Ticks && n.s.faults && tickDue {
 			due := now / tickEvery * tickEvery
 			tick := &fsm.Tick{Bot: botName, Name: tickName, Due: due, At: now}
 			n.proposeAsLeader(tick, s.Generation, nil)

@@ -6,7 +6,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// judged is what a write from outside of a handler was answered first.
+// judged is the first answer that a write from outside of a handler has got.
 type judged struct {
 	code    fsm.Code
 	applied bool
@@ -20,7 +20,10 @@ type stored struct {
 	lastPos uint64
 }
 
-// storedBy looks at what a command of the store is about.
+// heldUnder reports whether the lock is held, and with this fence.
+func (v stored) heldUnder(fence uint64) bool { return v.held && v.lock.Fence == fence }
+
+// storedBy returns the part of the store that a command is about. ok is false for a command that isn't about the store.
 func (o *oracle) storedBy(c fsm.Command) (v stored, ok bool) {
 	key := ""
 	switch c := c.(type) {
@@ -64,8 +67,8 @@ func (o *oracle) judgeStore(c command, res fsm.Result, pre stored) {
 	}
 }
 
-// judgeWrite: a write takes effect once, with the answer that it was given first;
-// one on condition only on that, and one under a lock only while it is held (I11).
+// judgeWrite checks a write (I11). A write takes effect once, and a repeat gets the same answer as the first attempt. A
+// conditional write takes effect only if its condition holds, and a write under a lock only while the lock is held.
 func (o *oracle) judgeWrite(w *fsm.KVWrite, res fsm.Result, pre, post stored) {
 	changed := pre.item.Version != post.item.Version || string(pre.item.Value) != string(post.item.Value)
 	if was, again := o.writes[w.ID]; again {
@@ -91,7 +94,7 @@ func (o *oracle) judgeWrite(w *fsm.KVWrite, res fsm.Result, pre, post stored) {
 	case w.Conditional && pre.item.Version != w.IfVersion:
 		o.s.fail("I11", "write %d to %s took effect on version %d, and was made of %d",
 			w.ID, w.Change.Key, pre.item.Version, w.IfVersion)
-	case w.Lock != "" && (!pre.held || pre.lock.Fence != w.Fence):
+	case w.Lock != "" && !pre.heldUnder(w.Fence):
 		o.s.fail("I11", "a write under fence %d took effect; the lock is held: %v, with fence %d",
 			w.Fence, pre.held, pre.lock.Fence)
 	}
@@ -110,8 +113,8 @@ func (o *oracle) judgeWrite(w *fsm.KVWrite, res fsm.Result, pre, post stored) {
 	}
 }
 
-// judgeLock: a lock has one holder, who keeps it until it is released, and a
-// fence is given once, whatever is restored (I11).
+// judgeLock checks that a lock has one holder, who keeps it until it is released, and that no fence is given twice,
+// even across restores (I11).
 func (o *oracle) judgeLock(c *fsm.Lock, pre, post stored) {
 	switch {
 	case pre.held && post.lock != pre.lock:

@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// lateness draws by how much a new session is behind what happens.
+// lateness draws the longest delay with which a new session hears of happenings.
 func (d *discordSim) lateness() Time {
 	if d.s.knobs.Late == 0 {
 		return 0
@@ -32,7 +32,8 @@ func (d *discordSim) deliver(x *session, e fsm.Event, world uint64) {
 	})
 }
 
-// Succeed has an operator want another session for a shard, or now and then none after all.
+// Succeed has an operator ask for a new session to succeed a shard's current session. Now and then the operator cancels
+// the request instead.
 func (s *Sim) Succeed(k int) {
 	n := s.someone()
 	if n == nil {
@@ -53,8 +54,9 @@ func (s *Sim) Succeed(k int) {
 	})
 }
 
-// judgeSucceed: a session takes over where nothing is lost: what it had brought up to there
-// has been applied, and so has all that it will never bring.
+// judgeSucceed checks that a new session takes over at a point where no event is lost. Every happening that the new
+// session has reported up to that point must have been applied, and so must every happening that the new session will
+// never report.
 func (o *oracle) judgeSucceed(c *fsm.Succeed, pre, post observation) {
 	x := o.s.discord.sessions[c.SID]
 	old := o.s.discord.sessions[pre.sh.SID]
@@ -115,7 +117,7 @@ func (s *Sim) has(k int, g discord.Snowflake) bool {
 	return discord.ShardOf(g, int(key.Layout)) == int(key.Index)
 }
 
-// guildsOf returns the guilds of a shard, be it one that is to come.
+// guildsOf returns the guilds of a shard, which may be a shard that only exists after resharding.
 func (d *discordSim) guildsOf(k int) (out []discord.Snowflake) {
 	for i := range d.s.knobs.Shards {
 		for _, g := range d.guilds(i) {
@@ -127,7 +129,7 @@ func (d *discordSim) guildsOf(k int) (out []discord.Snowflake) {
 	return out
 }
 
-// Double has an operator want twice as many shards, until the log says so.
+// Double has an operator ask for twice as many shards, again and again until the log has the request.
 func (s *Sim) Double() {
 	total := uint32(2 * s.knobs.Shards)
 	begun := false
@@ -168,7 +170,8 @@ func (o *oracle) gone(k fsm.ShardKey, g discord.Snowflake) (gone bool) {
 	return gone
 }
 
-// effect is what became of an event: it was applied, or had been as one of an earlier session.
+// effect is what became of an event of a batch. owed says that the event was left out, because an earlier session had
+// already brought it.
 type effect struct {
 	s    int64
 	owed bool
@@ -188,14 +191,14 @@ func (o *oracle) known(sid string, s int64) bool {
 	return applied
 }
 
-// judgeOwed: only what has been applied is left out.
+// judgeOwed checks that an event is left out only if its happening has already been applied (I1).
 func (o *oracle) judgeOwed(sid string, w uint64, pre observation) {
 	if _, applied := o.world[w]; w > 0 && !applied && !o.unsure[sid] {
 		o.s.fail("I1", "happening %d is lost: %s brought it, and owed %d", w, sid, pre.sh.Owes)
 	}
 }
 
-// closes: a session that is the shard's is never ended by its owner (I2).
+// closes checks that an owner never ends the session that is in force for its shard (I2).
 func (o *oracle) closes(n *node, x *session) {
 	o.m.View(func(_ uint64, s *fsm.State) {
 		b := s.Bot(botName)

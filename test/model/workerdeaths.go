@@ -2,7 +2,8 @@ package model
 
 import "time"
 
-// stage is a state of a hand-over, of lingering or of a deferral. Most are too short for a random fault to hit.
+// stage is a step of a hand-over, of lingering or of a deferral. Most stages are too short for a random fault to hit,
+// so reach injects deaths into them on purpose.
 type stage int
 
 const (
@@ -32,18 +33,22 @@ func (st stage) String() string {
 	}[st]
 }
 
-// reach may kill the node or a program, before any time passes. p may be nil. Each history aims at a few stages, or
-// it would seldom get to the later ones.
+// reach is called when a stage begins. It may kill the node or the program p, before any time passes. p may be nil.
+// Each history aims at only a few stages, because a history with deaths in every stage would seldom get to the later
+// stages.
 func (h *workerHost) reach(st stage, p *program) {
 	const groups = 5
 	s := h.s
 	rare := st == resuming || st == withdrawing
-	if !rare && uint64(st)%groups != s.seed%groups || !s.fault(0.3) {
+	aimedAt := rare || uint64(st)%groups == s.seed%groups
+	if !aimedAt || !s.fault(0.3) {
 		return
 	}
 	s.on(h.node, 0, func() {
+		if !s.faults {
+			return
+		}
 		switch {
-		case !s.faults:
 		case s.chance(0.5):
 			s.stats.NodeDeaths[st]++
 			s.Kill(h.ref.ID, s.between(50*time.Millisecond, 3*time.Second))

@@ -73,15 +73,18 @@ func (h *workerHost) connect(id uint64) {
 			LoadTimeoutMS: loadTimeout.Milliseconds(), QuietTimeoutMS: quietTimeout.Milliseconds(), Pace: true,
 		}
 		if k.Conversations {
-			settings.LingerMS, settings.VoiceLingerMS = lingerFor.Milliseconds(), lingerForVoice.Milliseconds()
-			settings.Defer, settings.StartTimeoutMS = true, longStart.Milliseconds()
+			settings.LingerMS = lingerFor.Milliseconds()
+			settings.VoiceLingerMS = lingerForVoice.Milliseconds()
+			settings.Defer = true
+			settings.StartTimeoutMS = longStart.Milliseconds()
 		}
 		h.link.rules = h.rules.Connect(h.link, key, settings)
 		h.stepIn(0)
 	})
 }
 
-// disconnect ends a link, at which its supervisor kills its programs. One that was leaving is followed by a new one.
+// disconnect ends a supervisor's link, which makes the supervisor kill its programs. If the supervisor was leaving, a
+// new supervisor takes its place.
 func (h *workerHost) disconnect(l *supervisor) {
 	if l.closed {
 		return
@@ -118,7 +121,8 @@ func (h *workerHost) obey(l *supervisor, m link.Message) {
 	}
 }
 
-// input gives the rules an input that comes by a connection, and keeps the order of those.
+// input gives the rules an input that arrives over a connection. All such inputs have the same delay, so they stay in
+// order.
 func (h *workerHost) input(f func()) {
 	h.s.on(h.node, linkDelay, func() {
 		f()

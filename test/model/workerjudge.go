@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// workerJudge judges the worker's copies, by the invariants W1 to W14.
+// workerJudge checks the worker's processes (copies) against the invariants W1 to W15 of docs/design/model.md.
 type workerJudge struct {
 	s        *Sim
 	programs []*program
@@ -46,7 +46,7 @@ func (w *workerJudge) fenced(p *program) bool {
 	return w.removed[p.copy.ID] || p.generation != w.s.oracle.m.generation()
 }
 
-// judgeLaunch: without an overlap, a worker never has two programs, except for a standby (W1).
+// judgeLaunch checks that without an overlap a worker never has two programs, except for a standby (W1).
 func (w *workerJudge) judgeLaunch(p *program) {
 	w.s.stats.Copies++
 	w.programs = slices.DeleteFunc(w.programs, func(old *program) bool { return !old.lives() })
@@ -66,8 +66,8 @@ func (w *workerJudge) judgeLaunch(p *program) {
 	})
 }
 
-// judgeRun: an event runs again only if its copy has stopped before it was finished (W2), and only in a
-// program that has loaded (W15).
+// judgeRun checks that an event runs again only if its copy has stopped before finishing it (W2), and that events run
+// only in a program that has loaded (W15).
 func (w *workerJudge) judgeRun(id, pos uint64) {
 	p := w.byID[id]
 	if w.fenced(p) {
@@ -77,8 +77,11 @@ func (w *workerJudge) judgeRun(id, pos uint64) {
 		w.s.fail("W15", "copy %d runs event %d before it has loaded", id, pos)
 	}
 	key := eventKey{p.generation, pos}
-	if old := w.runner[key]; old != nil && !w.fenced(old) && (!old.halted || old.finished[pos]) {
-		w.s.fail("W2", "copy %d runs event %d, which %d is running or has finished", id, pos, old.copy.ID)
+	if old := w.runner[key]; old != nil && !w.fenced(old) {
+		leftUnfinished := old.halted && !old.finished[pos]
+		if !leftUnfinished {
+			w.s.fail("W2", "copy %d runs event %d, which %d is running or has finished", id, pos, old.copy.ID)
+		}
 	}
 	w.runner[key] = p
 }
@@ -88,7 +91,8 @@ func (w *workerJudge) noteLogout(p *program) {
 	maps.DeleteFunc(w.runner, func(key eventKey, by *program) bool { return by == p && !p.finished[key.pos] })
 }
 
-// judgeSave: no program overwrites what another one has saved under its supervisor, except for a standby (W7).
+// judgeSave checks that no program overwrites what another program under the same supervisor has saved, except for a
+// standby (W7).
 func (w *workerJudge) judgeSave(p *program) {
 	if old := p.outdatedBy; old != nil && !p.copy.Standby && !w.fenced(p) && !w.fenced(old) {
 		w.s.fail("W7", "copy %d overwrites the state that %d has saved", p.copy.ID, old.copy.ID)
@@ -100,7 +104,7 @@ func (w *workerJudge) judgeSave(p *program) {
 	}
 }
 
-// judgeRequest: no request leaves a node that isn't fresh (W3).
+// judgeRequest checks that no request leaves a node that isn't fresh (W3).
 func (w *workerJudge) judgeRequest(p *program, pos uint64) {
 	if w.s.now >= p.h.lease {
 		w.s.fail("W3", "copy %d writes to Discord, but %s isn't fresh", p.copy.ID, p.h.ref)
@@ -129,11 +133,13 @@ func (w *workerJudge) judgeCommand(c command, st *fsm.State) {
 	w.generation = st.Generation
 }
 
-// judgeCopies: one copy is active (W4), and only a program that has started replaces it (W5).
+// judgeCopies checks that at most one copy is active (W4), and that only a program which has started replaces the
+// active copy (W5).
 func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer) {
 	update, _ := c.cmd.(*fsm.UpdateCopy)
+	byCopysOwnNode := update != nil && c.term == 0
 	for _, cp := range before.Copies {
-		if _, there := w.consumer.Copy(cp.ID); !there && (update == nil || c.term != 0) {
+		if _, there := w.consumer.Copy(cp.ID); !there && !byCopysOwnNode {
 			w.removed[cp.ID] = true
 		}
 	}
@@ -161,7 +167,7 @@ func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer) {
 	}
 }
 
-// judgeFinished: an event counts as finished only if it was handled, or is a dead letter (W6).
+// judgeFinished checks that an event counts as finished only if it was handled, or is a dead letter (W6).
 func (w *workerJudge) judgeFinished(b *fsm.Bot) {
 	for e := range b.RetainedFrom(w.seen + 1) {
 		w.expectAnswer(e)
@@ -190,8 +196,13 @@ func (w *workerJudge) unsettled() string {
 	active, _ := c.Active()
 	for _, cp := range c.Copies {
 		p := w.byID[cp.ID]
-		settled := cp.State == fsm.CopyActive || cp.State == fsm.CopyReady && cp.Standby
-		if cp.State != fsm.CopyOffered && (!settled || p == nil || !p.lives()) {
+		readyStandby := cp.State == fsm.CopyReady && cp.Standby
+		settled := cp.State == fsm.CopyActive || readyStandby
+		alive := p != nil && p.lives()
+		if cp.State == fsm.CopyOffered {
+			continue
+		}
+		if !settled || !alive {
 			return fmt.Sprintf("copy %d is %v", cp.ID, cp.State)
 		}
 	}

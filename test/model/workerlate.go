@@ -9,9 +9,10 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// This file stands for worker/controller and rest.Late: it has their order of requests and commits, without contents.
+// This file imitates how worker/controller and rest.Late defer interactions and deliver late answers. It makes their
+// requests and commits in the same order, but without contents.
 
-// ask makes a request, which arrives even if the node dies meanwhile.
+// ask makes a request to Discord. The request arrives even if the node dies meanwhile.
 func (h *workerHost) ask(atDiscord, back func()) {
 	way := h.s.between(time.Millisecond, 50*time.Millisecond)
 	h.s.after(way, atDiscord)
@@ -52,7 +53,7 @@ func (h *workerHost) sendDeferral(a protocol.Defer) {
 		h.postDeferral(a, x)
 		return
 	}
-	h.save(x, func(*deferral.Record) {}, func() { // the new Rev tells the first sender that it may be overtaken
+	h.save(x, func(*deferral.Record) {}, func() { // a new Rev warns the first sender that it may be overtaken
 		if h.record(x).Outcome == deferral.Unsent {
 			h.postDeferral(a, x)
 		} else {
@@ -117,7 +118,8 @@ func (h *workerHost) withdraw(a protocol.Withdraw) {
 
 // answer sends a program's first answer, which outlasts the program.
 func (p *program) answer(x *interaction, back func()) {
-	h, w := p.h, p.h.s.workers
+	h := p.h
+	w := h.s.workers
 	in, a := p.beginAnswer(x)
 	end := func(taken bool) {
 		w.judgeAnswer(x, taken)
@@ -140,7 +142,8 @@ func (p *program) answer(x *interaction, back func()) {
 		h.reload(func() {
 			r := h.record(x)
 			answered := outcome == deferral.Preceded || a.Reached || r.Outcome == deferral.Preceded
-			if r.MayBeDeferred() || answered && a.Repeated {
+			answeredByEarlierRun := answered && a.Repeated
+			if r.MayBeDeferred() || answeredByEarlierRun {
 				p.deliver(x, end)
 			} else {
 				end(answered)
@@ -181,8 +184,10 @@ func (p *program) deliver(x *interaction, end func(taken bool)) {
 	stub := false
 	send := func() {
 		taken = x.original != showsNothing && x.asks != askForm
+		if !taken || x.original == showsAnswer {
+			return
+		}
 		switch {
-		case !taken, x.original == showsAnswer:
 		case x.original == showsSource, x.original == showsThinking && x.private == (x.asks == askPrivate):
 			x.original = showsAnswer
 		case x.original == showsDeleted:

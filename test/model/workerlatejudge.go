@@ -18,42 +18,51 @@ func (w *workerJudge) responsible(x *interaction) *program {
 	return w.programs[len(w.programs)-1]
 }
 
-// judgeDeferral: a deferral is committed before it is sent, and public only for a command that answers so (W12).
+// judgeDeferral checks that a deferral is committed before it is sent, and that it is public only for a command that
+// answers publicly (W12).
 func (w *workerJudge) judgeDeferral(x *interaction, r deferral.Record) {
-	if r.Type == 0 || (r.Type == deferral.DeferredUpdate) != (x.asks == askClick) ||
-		r.Type == deferral.Deferred && !r.Private && x.asks != askMenu {
+	uncommitted := r.Type == 0
+	wrongType := (r.Type == deferral.DeferredUpdate) != (x.asks == askClick)
+	wronglyPublic := r.Type == deferral.Deferred && !r.Private && x.asks != askMenu
+	if uncommitted || wrongType || wronglyPublic {
 		w.s.fail("W12", "event %d, which asks for %q, is deferred as %+v", x.pos, x.asks, r)
 	}
 }
 
-// judgeAnswer: an answer reaches its user, unless the interaction has expired or no modal can follow (W13).
+// judgeAnswer checks that an answer reaches its user, unless the interaction has expired, or the answer is a form,
+// which can't follow a deferral (W13).
 func (w *workerJudge) judgeAnswer(x *interaction, taken bool) {
-	if x.asks != askForm && x.original != showsAnswer && !x.followed && (taken || x.original != showsNothing) {
+	reachedUser := x.original == showsAnswer || x.followed
+	expired := !taken && x.original == showsNothing
+	if x.asks != askForm && !reachedUser && !expired {
 		w.s.fail("W13", "the answer to event %d is lost: %+v", x.pos, *x)
 	}
 }
 
-// judgeSkipped: a deferred interaction isn't left out as too old (W13), even by a node that lags.
+// judgeSkipped checks that a deferred interaction isn't left out as too old, even by a node that lags (W13).
 func (w *workerJudge) judgeSkipped(a protocol.Skipped) {
 	x := w.users.of(a.Entry)
 	w.handled[eventKey{w.generation, x.pos}] = true
 	var committed deferral.Record
 	w.s.oracle.m.View(func(_ uint64, s *fsm.State) { committed = s.Bot(botName).Deferral(fsm.DeferralName(x.token())) })
-	if (x.original == showsThinking || x.original == showsSource) && committed.Type != 0 {
+	showsDeferral := x.original == showsThinking || x.original == showsSource
+	if showsDeferral && committed.Type != 0 {
 		w.s.fail("W13", "copy %d leaves out event %d, which is deferred: %+v", a.Copy, x.pos, committed)
 	}
 }
 
-// judgeWithdrawal: a deferral stays while its event is unfinished (W13).
+// judgeWithdrawal checks that a deferral stays while its event is unfinished (W13).
 func (w *workerJudge) judgeWithdrawal(x *interaction) {
 	if x.original == showsThinking && !w.consumer.Finished(x.pos) {
 		w.s.fail("W13", "the deferral of event %d is withdrawn before that is finished", x.pos)
 	}
 }
 
-// expectAnswer: an interaction has a first answer in time, whatever programs do, if the cluster works (W14).
+// expectAnswer checks that an interaction gets a first answer in time, whatever the programs do, as long as the cluster
+// works (W14).
 func (w *workerJudge) expectAnswer(e *fsm.Entry) {
-	s, x := w.s, w.users.of(e)
+	s := w.s
+	x := w.users.of(e)
 	if x == nil {
 		return
 	}

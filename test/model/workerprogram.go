@@ -45,7 +45,7 @@ type program struct {
 	// For the judge.
 	generation uint64
 	replaces   uint64   // the copy that was active at its start
-	outdatedBy *program // has written the state file since this one read it
+	outdatedBy *program // another program that has written the state file since this program read it
 	ready      bool
 	halted     bool
 	finished   map[uint64]bool // the events that it has reported before it was halted
@@ -58,7 +58,11 @@ func (h *workerHost) launch(a protocol.Start) {
 		h: h, supervisor: a.Supervisor.(*supervisor), copy: a.Copy, script: quick, generation: h.generation(),
 		finished: map[uint64]bool{}, entries: map[uint64]*fsm.Entry{},
 	}
-	if s.fault(0.7) && (!s.knobs.Conversations || s.chance(0.6)) {
+	misbehaves := s.fault(0.7)
+	if misbehaves && s.knobs.Conversations {
+		misbehaves = s.chance(0.6)
+	}
+	if misbehaves {
 		scripts := []script{
 			slowStart, neverReady, failsToInit, crashes, slowEvents, stubborn, noAddon, logsOut, savesState, savesState,
 		}
@@ -87,13 +91,14 @@ func (p *program) lives() bool { return !p.exited && p.h.alive && p.h.host == p.
 // after has the program do something later, unless it has exited. While it is paused it does nothing.
 func (p *program) after(d Time, f func()) {
 	p.h.s.on(p.h.node, d, func() {
-		switch {
-		case p.exited:
-		case p.supervisor.paused:
-			p.after(50*time.Millisecond, f)
-		default:
-			f()
+		if p.exited {
+			return
 		}
+		if p.supervisor.paused {
+			p.after(50*time.Millisecond, f)
+			return
+		}
+		f()
 	})
 }
 
@@ -105,7 +110,8 @@ func (p *program) send(m link.Message) {
 
 // identify does what worker/controller does at an IDENTIFY.
 func (p *program) identify() {
-	h, c := p.h, p.copy
+	h := p.h
+	c := p.copy
 	_, _, err := c.Identify()
 	h.stepIn(0)
 	may := false
@@ -176,7 +182,8 @@ func (p *program) logOut() {
 	p.after(p.h.s.between(linkDelay, 50*time.Millisecond), p.identify)
 }
 
-// save writes the state file from memory, if the program has one. Its owner doesn't allow an overlap then.
+// save writes the state file from memory, if the program has a state file. Histories with an overlap leave this out,
+// because an operator wouldn't allow an overlap for such a program.
 func (p *program) save() {
 	if p.script == savesState && p.ready && !p.h.s.knobs.Overlap {
 		p.h.s.workers.judgeSave(p)
@@ -268,7 +275,8 @@ func (p *program) finish(pos uint64) {
 
 // stop is a SIGTERM, with a SIGKILL after it or at once.
 func (p *program) stop(kill bool) {
-	s, grace := p.h.s, killAfter
+	s := p.h.s
+	grace := killAfter
 	if kill {
 		grace = 0
 	}

@@ -15,7 +15,8 @@ const (
 	lingerForVoice = 6 * time.Second
 )
 
-// talk is what a program has in the histories with conversations.
+// talk is the state that a program has only in histories with Knobs.Conversations: its jobs, its open conversations and
+// its voice call.
 type talk struct {
 	hasJobs    bool // or ports
 	jobsPaused bool
@@ -24,7 +25,7 @@ type talk struct {
 	waits      int
 	askedVoice bool
 	wantsVoice bool // Discord has got its request to join, and none to leave
-	inVoice    bool // and it has seen the result before it began to linger
+	inVoice    bool // wantsVoice, and the program saw the result before it began to linger
 }
 
 func (p *program) hello() link.Message {
@@ -113,7 +114,7 @@ func (p *program) converse(e *fsm.Entry) {
 			p.addWaits(-1)
 			finish()
 		})
-	case isMessage(e) && e.Guild == voiceGuild && (!p.wantsVoice || s.chance(0.2)):
+	case isMessage(e) && e.Guild == voiceGuild && p.togglesVoice():
 		p.updateVoice(!p.wantsVoice)
 		finish()
 	default:
@@ -134,6 +135,10 @@ func (p *program) updateVoice(join bool) {
 		p.h.s.workers.users.updateVoice(d)
 	}
 }
+
+// togglesVoice decides whether a message in the voice guild makes the program join or leave the voice channel. The
+// program always joins, and leaves now and then.
+func (p *program) togglesVoice() bool { return !p.wantsVoice || p.h.s.chance(0.2) }
 
 // noteVoice follows the bot's voice state, as a library's cache does.
 func (p *program) noteVoice(e *fsm.Entry) {

@@ -9,21 +9,21 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// talkNotes are the judge's about a program with conversations.
+// talkNotes are the judge's notes about a program with conversations.
 type talkNotes struct {
 	lingerAt    Time   // when it was told to linger; 0 if it wasn't
-	cut         uint64 // its cut then
+	drainLimit  uint64 // its drain limit at that time
 	mayEnd      bool   // it has had a reason not to linger
 	pausedLate  bool   // it has once taken longer for a pause than a successor waits
 	drained     bool   // it was halted by a step while it drained, and not by the news of its end
 	lastMessage uint64
-	// missedClick and missedVoice are events of its own that another program has run. That is right only if it has
-	// ceased to linger, and then it gets no later one.
+	// missedClick and missedVoice are events that belonged to this program, but that another program has run. That is
+	// right only if this program has stopped lingering, and then it must get no later event.
 	missedClick, missedVoice uint64
 }
 
-// judgeJobs: two programs never run their jobs at once, except for a standby (W8). With an overlap that holds at one
-// node, and unless the old program is too busy to pause in time.
+// judgeJobs checks that two programs never run their jobs at once, except for a standby (W8). With an overlap, this is
+// required only of two programs at the same node, and only if neither was too busy to pause in time.
 func (w *workerJudge) judgeJobs(p *program) {
 	counts := func(p *program) bool { return p.runsJobs() && !w.fenced(p) && !p.copy.Standby }
 	for _, o := range w.programs {
@@ -31,7 +31,8 @@ func (w *workerJudge) judgeJobs(p *program) {
 			continue
 		}
 		handsOver := o.h == p.h && !o.pausedLate && !p.pausedLate
-		if counts(o) && (handsOver || !w.s.knobs.Overlap) {
+		mustTakeTurns := handsOver || !w.s.knobs.Overlap
+		if counts(o) && mustTakeTurns {
 			w.s.fail("W8", "copies %d and %d both run their jobs", o.copy.ID, p.copy.ID)
 		}
 		if o.lives() && o.hasJobs && o.jobsPaused && o.copy.ID == p.replaces {
@@ -41,7 +42,8 @@ func (w *workerJudge) judgeJobs(p *program) {
 	}
 }
 
-// judgeHandover: jobs alone don't make a program end before a successor under its supervisor starts (W8).
+// judgeHandover checks that having jobs isn't enough to make a program end before its successor under the same
+// supervisor starts (W8).
 func (w *workerJudge) judgeHandover(c command, before *fsm.Consumer) {
 	old, _ := before.Active()
 	now, _ := w.consumer.Copy(old.ID)
@@ -52,9 +54,15 @@ func (w *workerJudge) judgeHandover(c command, before *fsm.Consumer) {
 	offered := false
 	hindered := false
 	for _, cp := range before.Copies {
-		offered = offered || cp.State == fsm.CopyOffered && cp.Supervisor == old.Supervisor
-		waits := cp.State == fsm.CopyOffered || cp.Standby && cp.State < fsm.CopyActive
-		hindered = hindered || cp.Hazard.Level != fsm.HazardNone || cp.Node != old.Node && !waits
+		if cp.State == fsm.CopyOffered && cp.Supervisor == old.Supervisor {
+			offered = true
+		}
+		idleStandby := cp.Standby && cp.State < fsm.CopyActive
+		waits := cp.State == fsm.CopyOffered || idleStandby
+		runsElsewhere := cp.Node != old.Node && !waits
+		if cp.Hazard.Level != fsm.HazardNone || runsElsewhere {
+			hindered = true
+		}
 	}
 	if offered && !hindered {
 		w.s.fail("W8", "copy %d has to end first, though it could hand its jobs over", old.ID)
@@ -70,7 +78,10 @@ func (w *workerJudge) noteCopies(before *fsm.Consumer) {
 	newer := 0
 	for _, cp := range slices.Backward(w.consumer.Copies) {
 		if p := w.byID[cp.ID]; p != nil && cp.State == fsm.CopyDraining {
-			p.mayEnd = p.mayEnd || cp.Dismissed || cp.Leaving || newer >= 2 || hasActive && active.Node != cp.Node
+			activeElsewhere := hasActive && active.Node != cp.Node
+			if cp.Dismissed || cp.Leaving || newer >= 2 || activeElsewhere {
+				p.mayEnd = true
+			}
 			newer++
 		}
 	}
@@ -82,13 +93,14 @@ func (w *workerJudge) noteLinger(p *program) {
 		consumer, _ := b.Consumer(fsm.WorkerConsumer)
 		me, _ := consumer.Copy(p.copy.ID)
 		p.lingerAt = w.s.now
-		p.cut = me.DrainLimit
+		p.drainLimit = me.DrainLimit
 	})
 }
 
-func (p *program) lingersAt(pos uint64) bool { return p.lingerAt != 0 && pos > p.cut }
+func (p *program) lingersAt(pos uint64) bool { return p.lingerAt != 0 && pos > p.drainLimit }
 
-// judgeRoute: a lingering program runs the clicks on its menus and the events of its voice guild, and no others (W9).
+// judgeRoute checks that a lingering program runs the clicks on its menus and the events of its voice guild, and no
+// other events (W9).
 func (w *workerJudge) judgeRoute(p *program, e *fsm.Entry) {
 	var writers []*program
 	if x := w.users.of(e); x != nil && x.menu != nil {
@@ -106,8 +118,10 @@ func (w *workerJudge) judgeRoute(p *program, e *fsm.Entry) {
 		}
 	}
 	for _, o := range w.programs {
+		if o == p || o.h != p.h || !o.lingersAt(e.Pos) || w.runner[eventKey{p.generation, e.Pos}] != nil {
+			continue
+		}
 		switch {
-		case o == p || o.h != p.h || !o.lingersAt(e.Pos) || w.runner[eventKey{p.generation, e.Pos}] != nil:
 		case e.Guild == voiceGuild:
 			o.missedVoice = e.Pos
 		case len(writers) == 1 && writers[0] == o && w.s.now-o.lingerAt < lingerFor:
@@ -116,15 +130,20 @@ func (w *workerJudge) judgeRoute(p *program, e *fsm.Entry) {
 	}
 }
 
-// judgeItem: a program gets each message once and in order, and a lingering one isn't deaf to any (W10).
+// judgeItem checks that a program gets each message once and in order, and that a lingering program misses no message
+// (W10).
 func (w *workerJudge) judgeItem(p *program, it protocol.Item) {
 	id := p.copy.ID
 	fed := bytes.Contains(it.Tag, []byte(`"feed"`))
-	if p.missedClick != 0 && it.Pos > p.missedClick || p.inVoice && it.Pos == p.missedVoice {
+	goesOnAfterMissedClick := p.missedClick != 0 && it.Pos > p.missedClick
+	missedOwnVoiceEvent := p.inVoice && it.Pos == p.missedVoice
+	if goesOnAfterMissedClick || missedOwnVoiceEvent {
 		w.s.fail("W9", "copy %d lingers, and another has run its event %d or %d", id, p.missedClick, p.missedVoice)
 	}
-	if fed && (p.lingerAt == 0 || it.Type == discord.EventInteractionCreate) ||
-		!fed && p.lingersAt(it.Pos) && !bytes.Contains(it.Tag, []byte(`"run"`)) {
+	mayBeFed := p.lingerAt != 0 && it.Type != discord.EventInteractionCreate
+	wronglyFed := fed && !mayBeFed
+	lacksMode := !fed && p.lingersAt(it.Pos) && !bytes.Contains(it.Tag, []byte(`"run"`))
+	if wronglyFed || lacksMode {
 		w.s.fail("W10", "copy %d gets event %d as %s", id, it.Pos, it.Tag)
 	}
 	if fed {
@@ -139,7 +158,7 @@ func (w *workerJudge) judgeItem(p *program, it protocol.Item) {
 	p.lastMessage = it.Pos
 }
 
-// judgeHalt: a lingering program that awaits a user isn't ended without a reason (W11).
+// judgeHalt checks that a lingering program which awaits a user isn't ended without a reason (W11).
 func (w *workerJudge) judgeHalt(p *program) {
 	me, _ := w.consumer.Copy(p.copy.ID)
 	p.halted = true
@@ -150,7 +169,7 @@ func (w *workerJudge) judgeHalt(p *program) {
 	}
 }
 
-// judgeVoice: the end of a program doesn't take another one out of its voice channel (W11).
+// judgeVoice checks that the end of a program doesn't take another program out of its voice channel (W11).
 func (w *workerJudge) judgeVoice(h *workerHost, d []byte) {
 	for _, p := range w.programs {
 		if w.s.knobs.Calm && !hasChannel(d) && p.lives() && p.wantsVoice && !p.halted && !w.fenced(p) {
@@ -159,8 +178,9 @@ func (w *workerJudge) judgeVoice(h *workerHost, d []byte) {
 	}
 }
 
-// noteGivenUp records the events that count as finished though they may not be handled: those that outlast a drain,
-// and those that a lingering program runs when their owner stops or logs out.
+// noteGivenUp records the events that count as finished although they may not have been handled. These are the events
+// that outlast a drain, and the events that a lingering program is running when the copy that owns them stops or logs
+// out.
 func (w *workerJudge) noteGivenUp(cmd fsm.Command) {
 	ack, ok := cmd.(*fsm.Ack)
 	if !ok {
@@ -169,8 +189,15 @@ func (w *workerJudge) noteGivenUp(cmd fsm.Command) {
 	from := w.byID[ack.ID]
 	for _, pos := range w.waiting {
 		by := w.runner[eventKey{w.generation, pos}]
-		if by != nil && ack.Finished(pos) &&
-			(by.drained || by != from && by.lingerAt != 0 && !by.halted && (from.halted || from.script == logsOut)) {
+		if by == nil || !ack.Finished(pos) {
+			continue
+		}
+		if by.drained {
+			w.givenUp[pos] = true
+			continue
+		}
+		runByLingerer := by != from && by.lingerAt != 0 && !by.halted
+		if runByLingerer && (from.halted || from.script == logsOut) {
 			w.givenUp[pos] = true
 		}
 	}

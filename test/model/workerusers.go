@@ -45,7 +45,7 @@ type interaction struct {
 	at       Time
 	menu     *interaction // whose answer was clicked
 	original display
-	private  bool // its deferral is
+	private  bool // the deferral is private
 	followed bool // a follow-up has the answer
 
 	// For the judge.
@@ -55,7 +55,7 @@ type interaction struct {
 
 func (x *interaction) token() string { return x.id.String() }
 
-// users are those of a worker with conversations, and Discord's side of their interactions.
+// users models the users of a worker with conversations, and Discord's side of their interactions.
 type users struct {
 	s          *Sim
 	all, menus []*interaction
@@ -85,7 +85,8 @@ func (u *users) vary(e *fsm.Event) {
 	x.asks = []string{askMenu, askMenu, askPrivate, askForm, askNothing}[s.rng.IntN(5)]
 	what := fmt.Sprintf(`"type":2,"data":{"name":%q}`, x.asks)
 	if n := len(u.menus); n > 0 && s.chance(0.4) {
-		x.asks, x.menu = askClick, u.menus[n-1-s.rng.IntN(min(n, 4))]
+		x.asks = askClick
+		x.menu = u.menus[n-1-s.rng.IntN(min(n, 4))]
 		what = fmt.Sprintf(`"type":3,"data":{"custom_id":"b"},"message":{"id":"%d","interaction_metadata":{"id":"%d"}}`,
 			x.menu.id+1<<21, x.menu.id)
 	}
