@@ -16,7 +16,7 @@ type waits struct{ p50, p99 float64 }
 
 func (w waits) String() string { return fmt.Sprintf("%.0f, %.0f ms", w.p50, w.p99) }
 
-// answers is what the users of one side wait.
+// answers has how long the users of one side wait for each kind of answer.
 type answers struct {
 	command, message waits // among other events
 	quiet            waits // for the answer to a message after a quiet moment
@@ -64,7 +64,7 @@ func (c *cluster) commandWaits(ctx context.Context, d time.Duration) (waits, err
 	if err := errors.Join(c.sim.RunLoad(ctx, load), others.Stop()); err != nil {
 		return waits{}, err
 	}
-	// Discord takes no answer after 3 s: what isn't there soon after that never comes.
+	// Discord accepts no answer after 3 s, so an answer that isn't there soon after that never comes.
 	led := c.sim.Ledger()
 	_ = c.until(ctx, 5*time.Second, func() bool { return led.SummarySince(begun).Interactions.Unanswered == 0 })
 	s := led.SummarySince(begun).Interactions
@@ -77,7 +77,8 @@ func (c *cluster) commandWaits(ctx context.Context, d time.Duration) (waits, err
 // noLonger is the goal for an answer that waits for nothing but its commit.
 var noLonger = waits{p50: 5}
 
-// beside compares the row's waits with others. most is the goal for the difference; a zero in it sets none.
+// beside compares the row's waits with those of another side. most is the goal for the difference. A field of most that
+// is zero sets no goal.
 func (g goal) beside(ours, theirs, most waits) goal {
 	more := waits{ours.p50 - theirs.p50, ours.p99 - theirs.p99}
 	g.compared = fmt.Sprintf("%+.0f, %+.0f ms", more.p50, more.p99)

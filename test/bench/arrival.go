@@ -13,24 +13,27 @@ import (
 )
 
 const (
-	// crowd is the members of the guild whose arrival the others are to survive.
+	// crowd is the number of members of the large guild, whose arrival must not hold up the other guilds.
 	crowd = 50_000
-	// arrivals is how often it comes, in turns with a time in which nothing does.
+	// arrivals is how often the large guild comes. Each arrival alternates with a time in which no guild comes.
 	arrivals = 7
 )
 
-// pingOptions are a Discord of many guilds: the events of each come in order.
+// pingOptions returns a Discord with many guilds, since the events of one guild are handled in order.
 func pingOptions() sim.Options {
 	return sim.Options{
 		Shards: 1, Guilds: 100, GlobalLimit: -1, NoRouteLimits: true, Switches: sim.Switches{NoEcho: true},
 	}
 }
 
-// arrival measures how long pings of other guilds wait once a very large guild has come. On its own
-// shard they stand behind it in the connection.
+// arrival measures how long the pings of other guilds wait once a very large guild has come. The pings on the large
+// guild's shard are queued behind it in the connection.
 func arrival(ctx context.Context, t *table, bin string) error {
 	o := pingOptions()
-	o.Latency, o.Shards, o.MaxConcurrency, o.Presences = -1, 2, 2, crowd // Discord names those who are online
+	o.Latency = -1
+	o.Shards = 2
+	o.MaxConcurrency = 2
+	o.Presences = crowd // Discord sends the members who are online
 	return compare(ctx, t, stock(bin, "ping"), libraries, o, func(c *cluster, t column) error {
 		return c.arrival(ctx, t)
 	})
@@ -46,7 +49,10 @@ func (c *cluster) arrival(ctx context.Context, t column) error {
 		var took [3][2]float64
 		for i, happen := range []func() error{
 			func() error { return nil },
-			func() error { large = c.sim.AddGuild(crowd); return nil },
+			func() error {
+				large = c.sim.AddGuild(crowd)
+				return nil
+			},
 			func() error { return c.sim.RemoveGuild(large) },
 		} {
 			pings, err := c.pingsAfter(ctx, happen)
@@ -83,8 +89,8 @@ func (c *cluster) pingsAfter(ctx context.Context, happen func() error) ([]sim.Pi
 	return slices.DeleteFunc(c.sim.Ledger().Pings(), func(p sim.Ping) bool { return p.At.Before(begun) }), err
 }
 
-// slowest returns the milliseconds of the slowest answer to other guilds than a large one: on its shard,
-// and on the other.
+// slowest returns the milliseconds of the slowest answer to any guild but the large one: first on the large guild's
+// shard, then on the other shard.
 func slowest(pings []sim.Ping, large sim.ID) (took [2]float64) {
 	for _, p := range pings {
 		if i := shardOf(p.Guild) ^ shardOf(large); p.Guild != large {

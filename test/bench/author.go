@@ -11,7 +11,8 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
-// botBinary and stockBinary are test/bench/bot and cmd/botnode as somebody has built them, "" to have them built.
+// botBinary and stockBinary are the paths of prebuilt binaries of test/bench/bot and cmd/botnode. If a path is "", the
+// bench builds the binary.
 var botBinary, stockBinary string
 
 // benchBot is the program of test/bench/bot with a number of further handlers.
@@ -34,8 +35,7 @@ func (s spent) rate() float64 { return float64(s.events) / s.took.Seconds() }
 // each is the CPU of an event in microseconds.
 func (s spent) each() float64 { return float64(s.cpu.Microseconds()) / float64(s.events) }
 
-// spend sends events of a number of guilds through a cluster that runs p, after
-// half as many that warm it up.
+// spend measures what events cost a cluster that runs p. It first sends half as many events to warm the cluster up.
 func spend(ctx context.Context, p program, guilds, events int) (spent, error) {
 	o := firehoseOptions()
 	o.Guilds = guilds
@@ -56,16 +56,15 @@ func spend(ctx context.Context, p program, guilds, events int) (spent, error) {
 // readsEach is how many keys a handler of the bench bot's work "read" reads.
 const readsEach = 100
 
-// Guilds of the runs. The events of a guild come in order, so that a write or a
-// read of one is committed before the next is handled: what a store takes a
-// second is a matter of how many guilds are busy.
+// The numbers of guilds in the runs. The events of a guild are handled in order, so each is committed before the next
+// begins. The store's throughput therefore depends on how many guilds are busy.
 const (
 	fewGuilds  = 60
 	manyGuilds = 1000
 )
 
-// kv measures the store as handlers use it: a write commits with the handler's
-// acknowledgement, and a read is one that the commit depends on.
+// kv measures the store as handlers use it: a write commits with the handler's acknowledgement, and each read becomes a
+// condition of that commit.
 func kv(ctx context.Context, t *table, events int) error {
 	for _, guilds := range []int{fewGuilds, manyGuilds} {
 		write, err := spend(ctx, benchBot(1, "write"), guilds, events/4)
@@ -93,8 +92,8 @@ const smallGuild = 50
 // Bytes of a membership in the cache of twilight, a library in Rust, as its users report them. It isn't run here.
 const twilightLeast, twilightMost = 250, 350
 
-// memory measures a node without and with members in its cache. It is one node:
-// each node of a cluster has the same.
+// memory measures a node without and with members in its cache. One node is enough, since each node of a cluster has
+// the same cache.
 func memory(ctx context.Context, t *table, bin string, members int) error {
 	p := stock(bin, "none")
 	p.nodes = 1

@@ -177,7 +177,8 @@ func (c *cluster) joining(ctx context.Context) ([]string, error) {
 // command runs a command of botnode against the first node, and returns its output.
 func (c *cluster) command(ctx context.Context, args ...string) (string, error) {
 	o := c.nodes[0].options
-	o.Path, o.Args = c.bin, append(args, "--http", "http://"+c.nodes[0].http)
+	o.Path = c.bin
+	o.Args = append(args, "--http", "http://"+c.nodes[0].http)
 	res, err := testproc.Run(ctx, o)
 	if err == nil && res.Code != 0 {
 		err = fmt.Errorf("botnode %s: %s", strings.Join(args, " "), strings.TrimSpace(res.Stderr))
@@ -234,7 +235,8 @@ func (c *cluster) status(p *proc) (st status) {
 	return st
 }
 
-// get leaves into as it is if the node doesn't answer: a zero value is a state that is waited on.
+// get decodes a node's answer into into. If the node doesn't answer, into stays as it is, and the caller goes on
+// waiting.
 func (c *cluster) get(p *proc, path string, into any) {
 	if body, err := p.ask(2*time.Second, http.MethodGet, path, ""); err == nil {
 		_ = json.Unmarshal(body, into)

@@ -63,8 +63,9 @@ func (g *goals) silence(ctx context.Context) error {
 	return nil
 }
 
-// kill measures what users see of kill -9 where Discord is a round trip of 50 ms away: of the leader, which has the
-// shard, and of the single process of a library. That is started again at once, as a supervisor does it.
+// kill measures what users see of a kill -9 where Discord is a round trip of 50 ms away. It kills botnode's leader,
+// which has the shard, and the single process of each library. A library's process is started again at once, as a
+// supervisor would do.
 func (g *goals) kill(ctx context.Context) error {
 	const most = 280 // milliseconds, of which TLS takes a round trip
 	world, err := killWorld()
@@ -81,8 +82,10 @@ func (g *goals) kill(ctx context.Context) error {
 	}
 	silence := goal{what: "the longest silence then", ours: fmt.Sprintf("%.0f ms", median(all.silence))}
 	lost := goal{what: "messages without an answer then", ours: fmt.Sprintf("%.0f", slices.Max(all.lost))}
-	lost.aim, lost.met = "0", slices.Max(all.lost) == 0
-	silence.theirs, lost.theirs = map[library]string{}, map[library]string{}
+	lost.aim = "0"
+	lost.met = slices.Max(all.lost) == 0
+	silence.theirs = map[library]string{}
+	lost.theirs = map[library]string{}
 	// The libraries take their guilds at the same time, which isn't measured, and are killed one after the other.
 	bots := make([]*cluster, len(libraries))
 	errs := make([]error, len(libraries))
@@ -106,7 +109,8 @@ func (g *goals) kill(ctx context.Context) error {
 		case err != nil:
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", l, err))
 		case bots[i] != nil:
-			silence.theirs[l], lost.theirs[l] = fmt.Sprintf("%.0f ms", its.silence[0]), fmt.Sprintf("%.0f", its.lost[0])
+			silence.theirs[l] = fmt.Sprintf("%.0f ms", its.silence[0])
+			lost.theirs[l] = fmt.Sprintf("%.0f", its.lost[0])
 		}
 	}
 	g.add(all.slowestRow("kill -9, Discord 50 ms away, with TLS: slowest answer", most))
@@ -140,10 +144,10 @@ func (c *cluster) kill(ctx context.Context) (all deaths, err error) {
 // fault is what happens to a node, and what brings it back.
 type fault struct{ begin, end func(*proc) error }
 
-// deaths is what users have seen of several: an element for each.
+// deaths is what users have seen of several deaths. Each slice has one element for each death.
 type deaths struct {
 	silence []float64 // the most milliseconds between two answers
-	slowest []float64 // and from a message to its answer
+	slowest []float64 // the most milliseconds from a message to its answer
 	lost    []float64 // messages
 }
 

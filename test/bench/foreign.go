@@ -100,9 +100,8 @@ func (c *cluster) heard(shards int) bool {
 	return len(live) == shards
 }
 
-// beside measures one unreplicated process of each library: a shared machine's
-// figures change from hour to hour, but not so much the ratio of two of the same
-// minutes.
+// beside measures one unreplicated process of each library, for comparison. The figures of a shared machine change from
+// hour to hour, but the ratio of two figures from the same minutes changes much less.
 func beside(
 	ctx context.Context, t *table, list []library, o sim.Options, measure func(c *cluster, t column) error,
 ) error {

@@ -42,7 +42,8 @@ func (c *cluster) place(p *proc) error {
 		return errors.Join(errHTTP, errAddr)
 	}
 	host := c.net.Host(len(c.nodes))
-	p.http, p.addr = "127.0.0.1:7201", host.Addr.String()+":7101"
+	p.http = "127.0.0.1:7201"
+	p.addr = host.Addr.String() + ":7101"
 	p.dial = host.DialContext
 	p.options.Enter = host.Enter
 	return nil

@@ -121,14 +121,19 @@ func (p *proc) peak() int64 { return p.counter("status", "VmHWM") * 1024 }
 
 // settled returns the resident memory once it no longer falls: the runtime gives memory back little by little.
 func (p *proc) settled(ctx context.Context) int64 {
-	for low, same := p.rss(), 0; ; {
+	low := p.rss()
+	same := 0 // the seconds for which low hasn't fallen
+	for {
 		if pause(ctx, time.Second) != nil {
 			return low
 		}
 		if now := p.rss(); now < low-low/100 {
 			low = now
 			same = 0
-		} else if same++; same == 20 {
+			continue
+		}
+		same++
+		if same == 20 {
 			return low
 		}
 	}

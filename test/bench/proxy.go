@@ -35,10 +35,9 @@ type way struct {
 	rates, costs     []float64
 }
 
-// proxyREST measures requests through a node's proxy beside direct ones and, if
-// beside names one, beside another proxy: a program that reads from its
-// environment the address to listen on (BIND_IP, PORT) and the address of the API
-// (TARGET). All in turns, so that what the machine does else meets all alike.
+// proxyREST compares requests through a node's proxy with direct requests. If beside names a program, it also measures
+// that program as another proxy. The program reads from its environment the address to listen on (BIND_IP, PORT) and
+// the address of the API (TARGET). The ways take turns, so that other load on the machine affects all alike.
 func proxyREST(ctx context.Context, t *table, bin, beside string) error {
 	addr, err := freeport.Addr()
 	if err != nil {
@@ -160,7 +159,7 @@ func (w *way) measure(ctx context.Context, kind string, channels []string) error
 				path := "/channels/" + channels[n%len(channels)]
 				body := ""
 				if kind == http.MethodPost {
-					path = path + "/messages"
+					path += "/messages"
 					body = `{"content":"a message of an ordinary length, ` +
 						`as bots send them all day long"}`
 				}

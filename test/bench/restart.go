@@ -13,7 +13,9 @@ import (
 func (g *goals) restart(ctx context.Context) error {
 	const most = 5 * time.Second
 	o := ordinaryWorld()
-	o.Guilds, o.Shards, o.MaxConcurrency = 10*o.Guilds, 10*o.Shards, 10*o.Shards
+	o.Guilds *= 10
+	o.Shards *= 10
+	o.MaxConcurrency = o.Shards
 	p := benchBot(0, "")
 	p.nodes = 1
 	c, err := warmed(ctx, p, o)

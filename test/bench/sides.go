@@ -29,7 +29,8 @@ type side struct {
 }
 
 func (s side) String() string {
-	if s.bin == "" || s.name != threeNodes && s.name != oneNode {
+	runsBenchBot := s.name == threeNodes || s.name == oneNode
+	if s.bin == "" || !runsBenchBot {
 		return s.name
 	}
 	return s.name + " " + filepath.Base(s.bin)
@@ -108,7 +109,8 @@ func worker(ctx context.Context) (program, error) {
 // its runtime compiles.
 const warmUp = 3 * time.Second
 
-// warm returns the cluster once its bot has taken all guilds, and then each kind of event. If it fails, it closes it.
+// warm returns the cluster once its bot has taken all guilds, and then each kind of event. After an error it closes the
+// cluster.
 func (c *cluster) warm(ctx context.Context) (*cluster, error) {
 	cached := func() bool {
 		return c.library || !slices.ContainsFunc(c.nodes, func(p *proc) bool { return !c.caughtUp(p) })

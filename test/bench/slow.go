@@ -48,7 +48,8 @@ func (g *goals) slow(ctx context.Context, d time.Duration) error {
 	message := goal{what: "the same: answer to a message", ours: a.message.String()}
 	if fast := g.sides[threeNodes]; fast != nil {
 		most := waits{30, 30}
-		command, message = command.beside(a.command, fast.command, most), message.beside(a.message, fast.message, most)
+		command = command.beside(a.command, fast.command, most)
+		message = message.beside(a.message, fast.message, most)
 		command.compared += " to botnode above"
 		message.compared += " to botnode above"
 	}

@@ -129,7 +129,8 @@ func caches(t *table, members int) error {
 	s.m.View(func(_ uint64, st *fsm.State) {
 		c := st.Bot("default").Cache()
 		const reads = 2_000_000
-		begun, found := time.Now(), 0
+		begun := time.Now()
+		found := 0
 		for i := range reads {
 			m := s.members[(i*7919)%len(s.members)]
 			if _, ok := c.Member(m[0], m[1]); ok {
@@ -149,7 +150,8 @@ func caches(t *table, members int) error {
 // fold returns the microseconds that looking at every member of a guild takes.
 func fold(c *cache.Cache, guild discord.Snowflake) float64 {
 	const rounds = 20_000
-	begun, seen := time.Now(), 0
+	begun := time.Now()
+	seen := 0
 	for range rounds {
 		for _, raw := range c.GuildMembers(guild) {
 			if len(raw) > 0 {
@@ -163,8 +165,8 @@ func fold(c *cache.Cache, guild discord.Snowflake) float64 {
 	return float64(time.Since(begun).Nanoseconds()) / rounds / 1000
 }
 
-// snapshotRounds is how many snapshots are measured: the longest apply beside
-// one is a matter of chance.
+// snapshotRounds is how many snapshots are measured. It takes several, since the longest apply during a snapshot is a
+// matter of chance.
 const snapshotRounds = 5
 
 // snapshots measures snapshots that are written while events are applied, and
@@ -178,7 +180,8 @@ func snapshots(t *table, members int) error {
 	defer func() { _ = os.Remove(f.Name()) }()
 
 	var took, captures, stalls, control []time.Duration
-	applied, size := 0, int64(0)
+	applied := 0
+	size := int64(0)
 	for range snapshotRounds {
 		if _, err := f.Seek(0, io.SeekStart); err != nil {
 			return err
@@ -248,9 +251,8 @@ func (s *state) snapshot(to io.Writer, applied *int) (written, error) {
 	return w, err
 }
 
-// busy is what snapshot is measured against: the longest apply in as long a
-// time beside a loop that takes a core but does nothing, which is what the
-// machine and the scheduler alone do to an apply.
+// busy is the control for snapshot. It returns the longest apply while a loop keeps one core busy for as long as the
+// snapshot took. That shows how much the machine and the scheduler alone delay an apply.
 func (s *state) busy(long time.Duration, applied *int) time.Duration {
 	done := make(chan error, 1)
 	go func() {

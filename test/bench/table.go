@@ -33,8 +33,8 @@ type column struct {
 	aside    bool
 }
 
-// of returns the column of a program. What is measured of it in several ways has a row for each: how
-// is added to its name.
+// of returns the column of a program. If the program is measured in several ways, each way has its own row, and how is
+// added to that row's name.
 func (t *table) of(who, how string) column { return column{t: t, who: who, how: how} }
 
 // add notes a figure of botnode alone.

@@ -24,8 +24,8 @@ const (
 	eachSets   = 1_000  // by one message
 )
 
-// timers measures what a million timers cost that are far ahead, and what ten thousand do to
-// others that are due in one second.
+// timers measures what a million timers cost that are due far ahead. It also measures how much ten thousand timers that
+// are due within one second delay other work.
 func timers(ctx context.Context, t *table) error {
 	c, err := newCluster(ctx, benchBot(0, "timers"), pingOptions())
 	if err != nil {

@@ -19,7 +19,8 @@ import (
 	"github.com/botnode/botnode/test/tally"
 )
 
-// said is a message that was said.
+// said is a message that a simulated user has written. n is its number, and delivered says whether Discord has sent it
+// to a session.
 type said struct {
 	n         int
 	guild     string
@@ -28,11 +29,13 @@ type said struct {
 	delivered bool
 }
 
-// books are what was said, and what may be missing of it.
+// books are the test's own record of the messages that users have written. They also work out which of these messages
+// the bot may have missed without being at fault.
 type books struct {
 	r      *run
 	guilds [][]sim.ID // by shard
-	of     map[sim.ID]int
+	// the shard of each channel
+	of map[sim.ID]int
 
 	mu   sync.Mutex // guards what follows
 	said []said
@@ -73,7 +76,7 @@ func (b *books) write(ctx context.Context) {
 		channels := b.r.cluster.Sim.TextChannels(g)
 		m.guild = g.String()
 		text := tally.New().Add(n, m.guild, false)
-		if !b.r.o.soak { // whose store must not grow
+		if !b.r.o.soak { // the store of a soak run must not grow
 			text += " mark"
 		}
 		if b.r.o.isOrder(n) {
@@ -95,8 +98,8 @@ func (b *books) write(ctx context.Context) {
 	}
 }
 
-// end notes that Discord is about to end the session of a shard, with a close
-// code that leaves no RESUME to try. What is not committed is gone.
+// end notes that Discord is about to end the session of a shard, with a close code after which no RESUME is possible.
+// The session's events that aren't committed by then are lost.
 func (b *books) end(shard int) {
 	at := ended{shard: shard, at: time.Now()}
 	for _, s := range b.r.cluster.Sim.LiveSessions() {
@@ -116,21 +119,23 @@ type ended struct {
 	at      time.Time
 }
 
-// counted is the number of the message that a post answers by "count".
+// counted returns N if a post is the bot's visible answer "count N" to message N.
 func counted(p sim.Posted) (int, bool) {
 	text, ok := strings.CutPrefix(p.Content, "count ")
 	n, err := strconv.Atoi(text)
 	return n, ok && err == nil && !p.Deduped
 }
 
-// withheld is a time in which Discord took away what a session had not delivered.
+// withheld is a span of time in which the messages of a shard may never reach the bot, for example because Discord has
+// ended their session before it delivered them.
 type withheld struct {
 	shard    int
 	from, to time.Time
 }
 
-// withheldBy finds when sessions were refused: what came after the committed
-// sequence that a RESUME carried is gone, until the next session begins.
+// withheldBy returns all spans in which messages may have been lost: because a RESUME was refused, a session was ended
+// by a close code or was orphaned, or a backup was restored without its sessions. A lost session takes with it the
+// events after its committed sequence number, and the messages that are written until the next session begins.
 func (b *books) withheldBy(l *sim.Ledger) (out []withheld) {
 	sessions := map[string]sim.SessionRecord{}
 	for _, s := range l.Sessions() {
@@ -141,7 +146,7 @@ func (b *books) withheldBy(l *sim.Ledger) (out []withheld) {
 		if r.Result == "ok" {
 			continue
 		}
-		of := sessions[r.Session] // the RESUME of one that has expired names no shard
+		of := sessions[r.Session] // the record of a RESUME of an expired session names no shard
 		shard := int(of.Shard[0])
 		out = append(out, withheld{shard, follows(of, r.Seq, r.At), nextSession(ids, shard, r.At)})
 	}
@@ -162,13 +167,14 @@ func (b *books) withheldBy(l *sim.Ledger) (out []withheld) {
 	return out
 }
 
-// has reports whether a message was said in that time.
+// has reports whether the message was written to the span's shard during the span.
 func (w withheld) has(m said) bool {
 	return w.shard == m.shard && !m.at.Before(w.from) && !m.at.After(w.to)
 }
 
-// afterBackup is when a shard's messages may be missing from a restored state. Events are committed in order, so the
-// backup has all up to the newest that was answered before it, unless an earlier restore had taken that one back.
+// afterBackup returns the span in which a shard's messages may be missing from a restored state. Events are committed
+// in order. So the backup has all messages up to the newest that was answered before the backup, unless an earlier
+// restore had taken that message back.
 func (b *books) afterBackup(x *restoration, shard int) withheld {
 	restores := b.r.restorations()
 	inBackup := func(answered time.Time) bool {
@@ -189,11 +195,12 @@ func (b *books) afterBackup(x *restoration, shard int) withheld {
 	return w
 }
 
-// saying is how long a message may take from its writer into the stream.
+// saying is how long a message may take from the moment at which its user writes it until it is in the session's
+// stream.
 const saying = 50 * time.Millisecond
 
-// follows is when what follows a sequence in a session was said first, no later
-// than end.
+// follows returns the earliest time at which a user may have written the message that follows the sequence number seq
+// in a session. The result is never later than end.
 func follows(s sim.SessionRecord, seq int64, end time.Time) time.Time {
 	if i := slices.IndexFunc(s.Made, func(e sim.Made) bool { return e.S > seq }); i >= 0 && s.Made[i].At.Before(end) {
 		end = s.Made[i].At
@@ -201,7 +208,7 @@ func follows(s sim.SessionRecord, seq int64, end time.Time) time.Time {
 	return end.Add(-saying)
 }
 
-// nextSession is when the next session of a shard began; now if none did.
+// nextSession returns when the first session of a shard after the given time began, or the present if none did.
 func nextSession(ids []sim.Identify, shard int, after time.Time) time.Time {
 	for _, id := range ids {
 		if id.Result == "ok" && int(id.Shard[0]) == shard && id.At.After(after) {
@@ -217,14 +224,15 @@ func (b *books) endings() []ended {
 	return slices.Clone(b.ends)
 }
 
-// orphan is a session that nobody has resumed in vain, and in whose place another
-// one began: whoever began it ended, or lost the shard, before its READY was
-// committed. What came in it is lost, and is a gap.
+// orphan is a session that the cluster has forgotten: Discord neither ended it nor refused a RESUME of it, and yet
+// another session began in its place. That happens if the node that began the session ended, or lost the shard, before
+// the READY was committed. The events of an orphan are lost, and count as a gap.
 type orphan struct {
 	sid             string
 	shard           int
 	begun, replaced time.Time
-	// dropped says that a restore has forgotten it, which loses only what the backup lacks.
+	// dropped says that a restore made the cluster forget the session. Then only the events that the backup lacks are
+	// lost.
 	dropped  bool
 	lostFrom time.Time
 }
@@ -272,17 +280,17 @@ func (b *books) orphan(old, next sim.Identify) orphan {
 // markPrefix begins the key that the bot writes for each message that it counts.
 const markPrefix = "mark/"
 
-// fate is what must have come of a message. One that neither counts nor is undone was withheld by Discord.
+// fate says what effect a message must have had. If it counts, the bot must have handled it. A message that neither
+// counts nor is undone was withheld by Discord.
 type fate struct {
 	said
 	counts bool
 	undone bool // a restore has taken it back, perhaps after its answer
 }
 
-// fates divides the messages into those that must have come to what they come to,
-// and those that Discord may have kept for itself: no session was there, or it
-// ended before it delivered them. Of the latter those that were answered count.
-// But if a restore may have undone one, it counts if the store has its mark.
+// fates decides the fate of each message. A message counts unless it may have been lost, because its shard had no
+// session, or the session ended before it delivered the message. Such a message still counts if it was answered. But if
+// a restore may have undone it, it counts only if the store has its mark.
 func (b *books) fates(ctx context.Context) (fates []fate, err error) {
 	answered := map[int]bool{}
 	for _, p := range b.r.cluster.Sim.Ledger().Posted() {
@@ -304,7 +312,8 @@ func (b *books) fates(ctx context.Context) (fates []fate, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, m := range b.said {
-		in, mark := func(w withheld) bool { return w.has(m) }, markPrefix+strconv.Itoa(m.n)
+		in := func(w withheld) bool { return w.has(m) }
+		mark := markPrefix + strconv.Itoa(m.n)
 		lost := !m.delivered || slices.ContainsFunc(gone, in)
 		undoable := slices.ContainsFunc(restored, in)
 		isMarked := slices.ContainsFunc(marks, func(it api.KVItem) bool { return it.Key == mark })
@@ -315,7 +324,8 @@ func (b *books) fates(ctx context.Context) (fates []fate, err error) {
 	return fates, err
 }
 
-// wanted returns what messages come to, and how many of them Discord has withheld, and restores have undone.
+// wanted returns what the store and Discord must show for the messages. It also returns how many of them Discord has
+// withheld, and how many restores have undone.
 func wanted(fates []fate) (want *tally.Want, withheld, undone int) {
 	want = tally.New()
 	for _, m := range fates {
@@ -354,7 +364,7 @@ func (b *books) answeredPromptly(shard int, s span) (prompt bool) {
 
 var errMissing = errors.New("answers are missing")
 
-// allAnswered returns nil if nothing that must be answered is left.
+// allAnswered returns nil if every message that must be answered has its answers.
 func (b *books) allAnswered(ctx context.Context) error {
 	fates, err := b.fates(ctx)
 	want, _, _ := wanted(fates)
@@ -368,9 +378,8 @@ func (b *books) allAnswered(ctx context.Context) error {
 	return err
 }
 
-// silence is the longest time, of any shard, between two answers that lay in a
-// span of time at least in part. One that had lasted for a second when the span
-// began is of another making.
+// silence returns the longest pause between two answers on the same shard, among the pauses that overlap the span
+// from..to. A pause that had already lasted a second when the span began has another cause, and is left out.
 func (b *books) silence(posted []sim.Posted, from, to time.Time) (worst time.Duration) {
 	last := map[int]time.Time{}
 	for _, p := range posted {

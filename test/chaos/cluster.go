@@ -27,31 +27,32 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// names are the nodes'.
+// names are the ids of the nodes.
 var names = []string{"joe", "mike", "robert", "virding", "williams"}
 
-// cluster adds to the harness what faults need: verbs that any goroutine may call, and a watch on each process.
+// cluster adds to testcluster.Cluster what faults need: methods that any goroutine may call, and a goroutine that
+// watches each process.
 type cluster struct {
 	*testcluster.Cluster
 	r      *run
 	nodes  []*node
 	closed atomic.Bool    // no process is to run any more
-	wg     sync.WaitGroup // those who wait for processes
+	wg     sync.WaitGroup // the goroutines that wait for processes
 }
 
 // node is a node of a run.
 type node struct {
 	*testcluster.Node
-	clock, token string        // the files that shift its clock, and that have its join token
-	disk         *disklab.Disk // nil if it is the machine's
+	clock, token string        // paths of the file that shifts its clock, and of the file with its join token
+	disk         *disklab.Disk // nil if the node uses the machine's own disk
 	client       *api.Client
 	deployer     *api.Client          // with the right to deploy; nil without a worker
-	life         atomic.Pointer[life] // the last one
+	life         atomic.Pointer[life] // its newest process
 	sound        time.Time            // when its watcher last saw no uncommitted state
 
-	// hold is locked by the fault that has the node's process in its hands.
+	// hold is locked by the fault that is acting on the node's process, to keep other faults away.
 	hold hold
-	// joining is set while it has no vote.
+	// joining is set while the node has no vote.
 	joining atomic.Bool
 }
 
@@ -62,7 +63,7 @@ func (h *hold) TryLock() bool { return h.held.CompareAndSwap(false, true) }
 func (h *hold) Unlock()       { h.held.Store(false) }
 func (h *hold) Held() bool    { return h.held.Load() }
 
-// Lock waits for the fault that has it, and every fault ends.
+// Lock waits until the fault that has the lock gives it back. Every fault ends, so the wait ends too.
 func (h *hold) Lock() {
 	for !h.TryLock() {
 		time.Sleep(50 * time.Millisecond)
@@ -72,7 +73,7 @@ func (h *hold) Lock() {
 // life is one process of a node.
 type life struct {
 	testcluster.Process
-	ending atomic.Bool // by what the run does
+	ending atomic.Bool // set if the run itself ends the process, so that the end is no violation
 }
 
 // form starts the nodes, with TLS between them, and has them join the first.
@@ -121,7 +122,7 @@ func (c *cluster) newNode(id string) *node {
 	return n
 }
 
-// environment chooses what the bot has.
+// environment returns the variables that turn on the features of the bot that this run uses.
 func (c *cluster) environment(n *node) []string {
 	variables := []string{testbot.PaymentsURL + "=" + c.r.payments.url}
 	if c.r.o.keepsTime() {
@@ -141,7 +142,8 @@ func (c *cluster) newHome(n *node) {
 	}
 }
 
-// workerArgs end the flags of each node. No node has the worker's code before the first deploy.
+// workerArgs returns the last flags of each node, which give it a worker. No node has the worker's code before the
+// first deploy.
 func (c *cluster) workerArgs() []string {
 	if !c.r.o.worker {
 		return nil
@@ -149,7 +151,7 @@ func (c *cluster) workerArgs() []string {
 	return []string{"--files", dataFolder, "--accept-deploys", "--", "scripted", codeFile}
 }
 
-// joinArgs are the flags of a node that joins. The third keeps its log in bbolt, the others in a WAL.
+// joinArgs returns the flags of a node that joins. The third node keeps its log in bbolt, the others in a WAL.
 func (c *cluster) joinArgs(n *node) []string {
 	args := []string{"--cluster-tls", "--join-token-file", n.token}
 	for _, other := range c.nodes {
@@ -179,7 +181,7 @@ func (n *node) votes() error {
 	return cmp.Or(err, wait.That(voter && st.Leader != nil && !st.Stale, "it is %s: %v", st.State, st.Problems))
 }
 
-// stop ends all processes, and with them the judging.
+// stop ends all processes. No violation is recorded after that.
 func (c *cluster) stop() {
 	c.closed.Store(true)
 	for _, n := range c.nodes {
@@ -198,7 +200,7 @@ func (c *cluster) close() {
 	}
 }
 
-// keep copies the logs into a folder, and the directories of real processes.
+// keep copies the nodes' logs into a folder. For real processes it also copies their data directories.
 func (c *cluster) keep(dir string) (err error) {
 	for _, n := range c.nodes {
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, n.ID+".log"), []byte(n.proc().Log()), 0o600))
@@ -216,8 +218,8 @@ func (c *cluster) byID(id string) *node {
 	return nil
 }
 
-// start starts a node's process, and has it watched: one that ends on its own
-// account is a violation, and is started again.
+// start starts a node's process and watches it. If the process ends without the run's doing, that is a violation, and
+// the node is started again.
 func (c *cluster) start(n *node) {
 	p, err := c.Spawn(n.Node)
 	if err != nil {
@@ -252,7 +254,7 @@ func (c *cluster) kill(n *node) {
 // proc is the node's last process.
 func (n *node) proc() *life { return n.life.Load() }
 
-// ending marks the process as one that is to end, and returns it.
+// ending marks the node's process as expected to end, and returns it.
 func (n *node) ending() *life {
 	l := n.proc()
 	l.ending.Store(true)
@@ -270,7 +272,8 @@ func (c *cluster) term(n *node) {
 	c.endsWell(n, "SIGTERM")
 }
 
-// endsWell waits for a process that was asked to end.
+// endsWell waits for a process that was asked to end. It is a violation if the process takes too long or ends with an
+// error.
 func (c *cluster) endsWell(n *node, after string) {
 	ctx, cancel := context.WithTimeout(context.Background(), termLimit)
 	defer cancel()
@@ -296,7 +299,7 @@ func (n *node) status(ctx context.Context) (api.Status, error) {
 	return n.client.Status(ctx, true)
 }
 
-// lastLines are those of the node's log.
+// lastLines returns the last five lines of the node's log.
 func (n *node) lastLines() string {
 	lines := slices.Collect(strings.Lines(n.proc().Log()))
 	return strings.Join(lines[max(0, len(lines)-5):], "")

@@ -35,7 +35,7 @@ type command struct {
 // commands are the slash commands of a run. The worker answers them if there is one, and else handlers in Go.
 type commands struct {
 	r   *run
-	all []command // only run writes it, and the judge reads it afterwards
+	all []command // only the method run writes it, and the judge reads it afterwards
 }
 
 // run has users run commands until the faults are over.
@@ -141,7 +141,8 @@ func (c *commands) logRequests(x command) {
 	}
 }
 
-// couldBeAcknowledged reports whether nothing kept the cluster from a command while Discord waited for its answer.
+// couldBeAcknowledged reports whether the cluster had every chance to acknowledge a command while Discord waited for
+// the first answer.
 func (c *commands) couldBeAcknowledged(x command) bool {
 	window := span{x.at, x.at.Add(answerWindow)}
 	if !x.delivered || !c.r.books.answeredPromptly(x.shard, window) || c.r.faultMayDelay(window) {
@@ -176,8 +177,9 @@ func (r *run) faultMayDelay(s span) bool {
 	})
 }
 
-// mayLoseResponse reports whether the cluster may not have learned of a request that took effect at some time: Discord
-// has dropped the response, or a node has died or fallen silent before it was committed.
+// mayLoseResponse reports whether the cluster may not have learned of a request that took effect at the given time.
+// That happens if Discord has dropped the response, or if a node has died or fallen silent before the result was
+// committed.
 func (r *run) mayLoseResponse(at time.Time) bool {
 	return r.faultMayDelay(span{at.Add(-second), at.Add(commitTime)})
 }

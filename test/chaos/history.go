@@ -19,19 +19,19 @@ import (
 
 const (
 	clients = 4
-	// window is how long the clients write to the same keys: a short history is
-	// checked soon, a long one with unknown outcomes never.
+	// window is how long the clients write to the same keys. A short history is checked quickly, while the check of a
+	// long history with unknown outcomes would never end.
 	window     = 4 * time.Second
 	windowKeys = 2
 	// clientPause is the mean time between two requests of a client.
 	clientPause = 25 * time.Millisecond
 	// patience is how long a client waits for an answer.
 	patience = 3 * time.Second
-	// historyPrefix is that of the clients' keys.
+	// historyPrefix begins the clients' keys.
 	historyPrefix = "history/"
 )
 
-// history is what clients of the store asked for and learned.
+// history records the requests that clients have sent to the store, and the answers that they got.
 type history struct {
 	r *run
 
@@ -41,8 +41,8 @@ type history struct {
 
 func newHistory(r *run) *history { return &history{r: r} }
 
-// client asks for one thing after the other at nodes by chance, until the faults
-// are over. It remembers the versions that it saw, for conditions.
+// client sends one request after the other to random nodes, until the faults are over. It remembers the versions that
+// it has seen, and uses them for conditional writes.
 func (h *history) client(ctx context.Context, id int) {
 	rng := rand.New(rand.NewPCG(h.r.o.seed, uint64(100+id)))
 	seen := map[string]uint64{}
@@ -72,7 +72,7 @@ func (h *history) client(ctx context.Context, id int) {
 	}
 }
 
-// ask sends a request to a node, and returns false if it did certainly nothing.
+// ask sends a request to a node. It returns false if the request certainly had no effect.
 func (h *history) ask(ctx context.Context, o *op, n *node) bool {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -99,16 +99,22 @@ func (h *history) ask(ctx context.Context, o *op, n *node) bool {
 	return h.learn(o, err)
 }
 
-// nothing are the codes that say that nothing was changed (docs/errors.md): they
-// are taken at their word, so that one that lies makes a history that can't be.
+// nothing has the error codes that promise that nothing was changed (docs/errors.md). The client believes them. So if a
+// node answers with such a code and changes a key anyway, the history fails the check.
 var nothing = []string{"no_quorum", "not_ready"}
 
-// learn makes out of an error what the client knows.
+// learn records in o what the client can conclude from a request's error. It returns false if the request certainly
+// had no effect.
 func (*history) learn(o *op, err error) bool {
+	if err == nil {
+		return true
+	}
 	answer, answered := errors.AsType[*errs.APIError](err)
+	// The code decides, since a node that has just started answers unknown_bot, which says nothing about the key.
+	if o.verb == get && answered && answer.Code == "not_found" {
+		return true
+	}
 	switch {
-	case err == nil:
-	case o.verb == get && answered && answer.Code == "not_found": // not unknown_bot: a node that has just started
 	case answered && answer.Status == http.StatusPreconditionFailed:
 		o.conflict = true
 	case errors.Is(err, errs.ErrUnreachable), answered && slices.Contains(nothing, answer.Code):
@@ -128,7 +134,7 @@ func (h *history) judge() (ops, unknown int) {
 			unknown++
 		}
 	}
-	var all []op // of all keys
+	var all []op // operations that affect all keys: backups and restores
 	at := func(verb verb, s span) op {
 		return op{client: clients, verb: verb, call: s.from.Sub(h.r.started), back: s.to.Sub(h.r.started)}
 	}

@@ -19,42 +19,42 @@ import (
 const (
 	// healLimit is how long a cluster may take to be well once all faults are over.
 	healLimit = 60 * time.Second
-	// drainLimit is how long it may then take to handle what is left.
+	// drainLimit is how long the healthy cluster may then take to handle the events that are left.
 	drainLimit = 90 * time.Second
 )
 
-// result is what a run came to.
+// result has the figures of a run.
 type result struct {
 	seed       uint64
 	length     time.Duration
 	faults     map[string]int // by the group of the kind: kill, stop, ...
-	actions    map[string]int // of operators, that had their effect
+	actions    map[string]int // operators' actions that had their effect
 	skipped    int
 	messages   int
-	withheld   int // that Discord kept for itself
-	undone     int // that a restore took back
+	withheld   int // messages that Discord never delivered
+	undone     int // messages that a restore took back
 	hidden     int // answers that only the nonce kept from being seen twice
 	blamed     int // entries whose fourth runner was killed, retried as an operator does
-	orders     int // that have committed
+	orders     int // orders that have committed
 	calls      int // of the paid service
-	commands   int // that were acknowledged
+	commands   int // commands that were acknowledged
 	processes  int // of the worker
 	listeners  int // runs of the worker's listeners
 	identifies int
 	resumes    int
-	digests    int // told by all nodes
-	compared   int // indexes at which several told one
+	digests    int // digests that the nodes have reported, all together
+	compared   int // indexes at which several nodes reported a digest
 	epochs     int // pairs of shard and epoch with an owner
-	ops        int // of the clients' history
-	unknown    int // of those, without a known outcome
-	packets    int // that the network lost
+	ops        int // operations in the clients' history
+	unknown    int // operations without a known outcome
+	packets    int // packets that the network lost
 	heal       time.Duration
 	silent     time.Duration              // the longest silence of a shard while a majority could talk
 	silences   map[string][]time.Duration // by kind
 	violations []string
 }
 
-// judge waits until the cluster is well again, and compares all that there is.
+// judge waits until the cluster is healthy again, and then runs all checks.
 func (r *run) judge(ctx context.Context) {
 	over := time.Now()
 	err := wait.Try(healLimit, func() error {
@@ -145,8 +145,8 @@ func (r *run) drained(ctx context.Context) error {
 	return nil
 }
 
-// revive has dead letters tried again, as an operator does. Only an entry whose
-// fourth runner in a row was killed may be one.
+// revive retries the dead letters, as an operator does. A dead letter is allowed only if the fourth node in a row was
+// killed while it ran the entry.
 func (r *run) revive(ctx context.Context) error {
 	for _, n := range r.cluster.nodes {
 		dead, err := n.client.DeadLetters(ctx)
@@ -168,8 +168,8 @@ func (r *run) revive(ctx context.Context) error {
 	return nil
 }
 
-// sameEverywhere waits until all nodes have applied the same entry: their digests
-// are compared as always.
+// sameEverywhere waits until all nodes have applied the log up to the same entry. Their digests are compared on the
+// way, as they are during the whole run.
 func (r *run) sameEverywhere(ctx context.Context) {
 	err := wait.Try(20*time.Second, func() error {
 		var first api.Digest
@@ -193,7 +193,7 @@ func (r *run) sameEverywhere(ctx context.Context) {
 	}
 }
 
-// store compares a node's keys with what was said.
+// store compares a node's keys with the values that the users' messages must have produced.
 func (r *run) store(ctx context.Context, n *node, want *tally.Want) {
 	items, err := n.client.KVList(ctx, "")
 	if err != nil {
@@ -213,8 +213,8 @@ func (r *run) store(ctx context.Context, n *node, want *tally.Want) {
 	}
 }
 
-// sessions judges what was begun and resumed: no session begins in place of one
-// that Discord has not ended, and no gap is recorded without a reason.
+// sessions checks the IDENTIFYs and RESUMEs that Discord has seen. Above all, no new session may replace a session that
+// Discord hasn't ended.
 func (r *run) sessions() {
 	l := r.cluster.Sim.Ledger()
 	renewed := r.renewals()
@@ -229,12 +229,15 @@ func (r *run) sessions() {
 			r.violate("a RESUME was refused: %+v", x)
 		}
 	}
-	r.result.identifies, r.result.resumes = len(ids), len(l.Resumes())
-	// A node may die between a new session's first event and its entry in the log:
-	// the next one begins yet another.
+	r.result.identifies = len(ids)
+	r.result.resumes = len(l.Resumes())
 	over := refused + len(r.books.endings())
 	most := r.o.shards*(1+len(r.restorations())) + over
-	if renewed == 0 && len(ids) != r.o.shards || renewed > 0 && len(ids) > most+len(r.records) {
+	notOnePerShard := renewed == 0 && len(ids) != r.o.shards
+	// Each fault may cost one more IDENTIFY: if a node dies between a new session's first event and its entry in the
+	// log, the next owner begins yet another session.
+	tooMany := renewed > 0 && len(ids) > most+len(r.records)
+	if notOnePerShard || tooMany {
 		r.violate("%d IDENTIFYs for %d shards and %d sessions that Discord ended: %+v", len(ids), r.o.shards, over, ids)
 	}
 	lost := map[string]bool{}
@@ -256,8 +259,8 @@ func (r *run) sessions() {
 	}
 }
 
-// gaps: what Discord has taken away is recorded, and nothing else is, unless its
-// numbers skip.
+// gaps checks the gaps that the nodes have recorded. There must be a gap if Discord has withheld messages. There may be
+// none if no session was lost, unless the simulator skips sequence numbers in this run.
 func (r *run) gaps(ctx context.Context) {
 	w := r.o.discordOptions().Switches
 	renewed := r.renewals() > 0
@@ -268,15 +271,18 @@ func (r *run) gaps(ctx context.Context) {
 			r.violate("%s: %d bots, %v", n.ID, len(st.Bots), err)
 			continue
 		}
-		if g := st.Bots[0].Gaps; g > 0 && !renewed && !skips || g == 0 && r.result.withheld > 0 {
+		g := st.Bots[0].Gaps
+		hasNeedlessGap := g > 0 && !renewed && !skips
+		lacksGap := g == 0 && r.result.withheld > 0
+		if hasNeedlessGap || lacksGap {
 			r.violate("%s has recorded %d gaps: %d messages were withheld, sessions refused: %v, numbers skip: %v",
 				n.ID, g, r.result.withheld, renewed, skips)
 		}
 	}
 }
 
-// troubled reports whether a fault of nodes or of the network between them lasted
-// at a time, or began soon after.
+// troubled reports whether a fault of nodes, or of the network between them, was going on at the given time or began
+// within two seconds after it.
 func (r *run) troubled(at time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -298,13 +304,13 @@ func (r *run) renewals() (n int) {
 	return n + len(r.restores)
 }
 
-// longSilence is worth a line: a take-over is over sooner.
+// longSilence is the length above which a silence is logged. An ordinary take-over is shorter.
 const longSilence = 5 * time.Second
 
-// silent are the groups after whose faults another node takes shards over.
+// silent has the groups of faults after which another node takes shards over, so that these are silent for a while.
 var silent = []string{"kill", "stop", "term", "disk", "net", "clock", "op", "member"}
 
-// count writes down the rest of the figures.
+// count fills in the rest of the result's figures.
 func (r *run) count() {
 	res := &r.result
 	res.seed = r.o.seed
@@ -317,7 +323,9 @@ func (r *run) count() {
 	for _, x := range r.records {
 		group, _, _ := strings.Cut(x.kind.name, "-")
 		res.faults[group]++
-		if x.again || slices.Contains(silent, group) && !x.kind.renews && r.alone(x) {
+		causesTakeover := slices.Contains(silent, group) && !x.kind.renews
+		isOnlyCause := causesTakeover && r.alone(x)
+		if x.again || isOnlyCause {
 			d := r.books.silence(posted, x.begun, x.end)
 			name := x.kind.name
 			if x.again {
@@ -341,15 +349,15 @@ func (r *run) count() {
 	}
 }
 
-// alone reports whether no other fault lasted while one did, nor ended shortly
-// before: a silence is then of its making.
+// alone reports whether no other fault overlapped x, or ended within a second before x began. Then x is the cause of
+// any silence during x.
 func (r *run) alone(x record) bool {
 	return !slices.ContainsFunc(r.records, func(o record) bool {
 		return o.n != x.n && o.begun.Before(x.end) && x.begun.Before(o.end.Add(time.Second))
 	})
 }
 
-// String is the line of figures.
+// String returns the figures as one line.
 func (res *result) String() string {
 	return fmt.Sprintf("%v: faults %v, %d left out; actions %v; %d messages, %d withheld by Discord, "+
 		"%d undone by restores, answers hidden by their nonce %d, retried dead letters %d; "+

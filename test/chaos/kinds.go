@@ -15,27 +15,29 @@ import (
 type kind struct {
 	name   string
 	weight int // how often it is drawn, relative to others
-	// least and most bound its length: for what ends at once, the time until what
-	// ended is started again.
+	// least and most bound the fault's length. For a fault that ends a process at once, the length is the time until
+	// the process is started again.
 	least, most time.Duration
 	network     bool // it needs a network that breaks
 	disk        bool // it needs disks that fail
 	clock       bool // it needs clocks that jump
 	pauses      bool // it needs processes that can be stopped
-	nodes       int  // it needs so many nodes
+	nodes       int  // it needs at least this many nodes
 	renews      bool // Discord ends a session
 	ofWorker    bool // it needs a worker, and touches nothing else
 	idles       bool // nobody uses the cluster meanwhile
-	// then lists groups of kinds. A fault of each follows within moments, which chance alone would hardly ever do.
+	// then lists groups of kinds. One fault of each group follows this fault within moments. A random schedule would
+	// hardly ever put them so close together.
 	then []string
-	// begin does it, and returns what was done to whom and what undoes it. An
-	// error means that it could not be done as things are: that is no failure.
+	// begin starts the fault. It returns a description of what was done to which node, and a function that ends the
+	// fault. An error means that the fault isn't possible in the cluster's present state, which is no failure of the
+	// test.
 	begin func(*run, fault) (what string, end func(), err error)
 }
 
 const second = time.Second
 
-// kinds is what can go wrong. Names begin with the group.
+// kinds lists all that can go wrong. The part of a name before its first hyphen is the kind's group.
 var kinds = []kind{
 	{name: "kill-leader", weight: 6, most: 3 * second, begin: kill(leader)},
 	{name: "kill-follower", weight: 4, most: 3 * second, begin: kill(follower)},
@@ -132,7 +134,7 @@ var kinds = []kind{
 // chooser finds a victim.
 type chooser func(*run, *rand.Rand) (*node, error)
 
-// leader is the node that most take for the leader.
+// leader chooses the node that most nodes take for the leader.
 func leader(r *run, _ *rand.Rand) (*node, error) {
 	if n := r.seen.leader(); n != "" {
 		return r.cluster.byID(n), nil
@@ -149,7 +151,7 @@ func (r *run) nodesBut(n *node) []*node {
 	return slices.DeleteFunc(slices.Clone(r.cluster.nodes), func(x *node) bool { return x == n })
 }
 
-// owner is the owner of a shard by chance.
+// owner chooses the owner of a random shard.
 func owner(r *run, rng *rand.Rand) (*node, error) {
 	shard := rng.IntN(r.o.shards)
 	if id := r.seen.owner(shard); id != "" {
@@ -175,7 +177,7 @@ func anyone(r *run, rng *rand.Rand) (*node, error) { return r.anyNode(rng), nil 
 
 func (r *run) anyNode(rng *rand.Rand) *node { return r.cluster.nodes[rng.IntN(len(r.cluster.nodes))] }
 
-// oftenLeader is the leader every other time, if one is known.
+// oftenLeader returns the leader in half of the calls, if a leader is known, and otherwise a random node.
 func (r *run) oftenLeader(rng *rand.Rand) *node {
 	n := r.anyNode(rng)
 	if lead := r.cluster.byID(r.seen.leader()); rng.IntN(2) == 0 && lead != nil {
@@ -184,8 +186,8 @@ func (r *run) oftenLeader(rng *rand.Rand) *node {
 	return n
 }
 
-// held chooses a victim that no other fault has in its hands, and holds it until
-// the fault has ended.
+// held chooses a victim and locks its hold, which the caller unlocks when the fault has ended. It fails if another
+// fault is acting on the victim.
 func (c chooser) held(r *run, f fault) (*node, error) {
 	n, err := c(r, f.rng())
 	if err != nil {
@@ -204,12 +206,15 @@ func kill(who chooser) func(*run, fault) (string, func(), error) {
 			return "", nil, err
 		}
 		r.cluster.kill(n)
-		return "kill -9 " + n.ID, func() { defer n.hold.Unlock(); r.cluster.start(n) }, nil
+		return "kill -9 " + n.ID, func() {
+			defer n.hold.Unlock()
+			r.cluster.start(n)
+		}, nil
 	}
 }
 
-// powerCut kills all nodes, and starts them again one after the other. What they
-// have written is there: see blackout.
+// powerCut kills all nodes, and starts them again one after the other. Their disks keep all that they have written,
+// even what they haven't synced. blackout is the fault that loses unsynced data.
 func powerCut(r *run, f fault) (string, func(), error) {
 	held := r.holdAll()
 	for _, n := range held {
@@ -218,7 +223,7 @@ func powerCut(r *run, f fault) (string, func(), error) {
 	return fmt.Sprintf("kill -9 of %d nodes at once", len(held)), func() { r.startAll(held, f, r.cluster.start) }, nil
 }
 
-// holdAll holds all nodes that no other fault has in its hands.
+// holdAll locks the hold of each node on which no other fault is acting, and returns these nodes.
 func (r *run) holdAll() (held []*node) {
 	for _, n := range r.cluster.nodes {
 		if n.hold.TryLock() {
@@ -228,7 +233,7 @@ func (r *run) holdAll() (held []*node) {
 	return held
 }
 
-// startAll starts nodes in an order by chance, and lets go of them.
+// startAll starts held nodes in a random order, and unlocks their holds.
 func (r *run) startAll(held []*node, f fault, start func(*node)) {
 	rng := f.rng()
 	rng.Shuffle(len(held), func(i, k int) { held[i], held[k] = held[k], held[i] })
@@ -246,7 +251,10 @@ func stop(who chooser) func(*run, fault) (string, func(), error) {
 			return "", nil, err
 		}
 		r.cluster.signal(n, syscall.SIGSTOP)
-		return "SIGSTOP " + n.ID, func() { defer n.hold.Unlock(); r.cluster.signal(n, syscall.SIGCONT) }, nil
+		return "SIGSTOP " + n.ID, func() {
+			defer n.hold.Unlock()
+			r.cluster.signal(n, syscall.SIGCONT)
+		}, nil
 	}
 }
 
@@ -257,7 +265,10 @@ func term(r *run, f fault) (string, func(), error) {
 		return "", nil, err
 	}
 	r.cluster.term(n)
-	return "SIGTERM " + n.ID, func() { defer n.hold.Unlock(); r.cluster.start(n) }, nil
+	return "SIGTERM " + n.ID, func() {
+		defer n.hold.Unlock()
+		r.cluster.start(n)
+	}, nil
 }
 
 func rolling(r *run, _ fault) (string, func(), error) {
@@ -268,7 +279,7 @@ func rolling(r *run, _ fault) (string, func(), error) {
 		r.cluster.term(n)
 		r.cluster.start(n)
 		n.hold.Unlock()
-		r.settle(10 * second) // as far as other faults let it
+		r.settle(10 * second) // other faults may keep the cluster from settling
 	}
 	return "SIGTERM and start of every node in turn", func() {}, nil
 }

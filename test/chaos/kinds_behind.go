@@ -23,7 +23,7 @@ const ballastKey = "ballast"
 // farBehind is how many bytes of the log a follower on a thin line lacks.
 const farBehind = 50 << 20
 
-// ballast writes so many bytes to the log at one node, and returns an index that covers them.
+// ballast writes about the given number of bytes to the log through one node, and returns an index that covers them.
 func (r *run) ballast(n *node, bytes int) (index uint64, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), healLimit)
 	defer cancel()
@@ -39,8 +39,9 @@ func (r *run) ballast(n *node, bytes int) (index uint64, err error) {
 	return d.AppliedIndex, err
 }
 
-// thinLine has a follower fall far behind while it is down. Then so many others die that the majority needs it, and it
-// comes back over a line of 2.5 MB/s. The fault's length begins when it has the log.
+// thinLine has a follower fall far behind while it is down. Then so many other nodes die that no majority is possible
+// without this follower, and it comes back over a line of 2.5 MB/s. The fault's length counts from when the follower
+// has caught up.
 func thinLine(r *run, f fault) (string, func(), error) {
 	lead, err := leader(r, f.rng())
 	if err != nil {
@@ -97,8 +98,8 @@ func (n *node) hasApplied(index uint64) error {
 	return err
 }
 
-// forgetSlowly has a user forgotten while a follower's links are slow. It returns in the middle of the leader's purge,
-// which has its snapshot then, and waits for that follower.
+// forgetSlowly runs `forget` for a user while a follower's links are slow. It returns in the middle of the leader's
+// purge, when the leader has taken its snapshot and waits for the slow follower.
 func forgetSlowly(r *run, f fault) (string, func(), error) {
 	rng := f.rng()
 	request, err := r.forgetRequest(rng)
@@ -149,7 +150,7 @@ func paused(r *run, victim, _ *node) (func(), error) {
 	return func() { r.cluster.signal(victim, syscall.SIGCONT) }, nil
 }
 
-// lagging leaves the victim alive, with more of the log to get than its line carries during the fault.
+// lagging leaves the victim alive, but makes the log grow by more than the victim's link can carry during the fault.
 func lagging(r *run, victim, healthy *node) (func(), error) {
 	heal := r.around([]int{victim.Machine}, r.others(victim), memnet.Link{Rate: 300_000})
 	_, err := r.ballast(healthy, 8<<20)

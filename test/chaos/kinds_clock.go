@@ -29,7 +29,8 @@ func (c *cluster) shift(n *node, d time.Duration) {
 	}
 }
 
-// jump makes one node's clock wrong. It is one at a time, since a majority of wrong clocks is believed.
+// jump makes one node's clock wrong. Only one such fault runs at a time, since the cluster believes a majority of wrong
+// clocks.
 func jump(who chooser) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
 		if !r.clocks.TryLock() {
@@ -52,7 +53,7 @@ func jumpAll(r *run, f fault) (string, func(), error) {
 	return r.jumpClocks(r.holdAll(), f)
 }
 
-// jumpClocks shifts the clocks of nodes that are held, and releases them at the fault's end.
+// jumpClocks shifts the clocks of held nodes, and unlocks their holds at the fault's end.
 func (r *run) jumpClocks(held []*node, f fault) (string, func(), error) {
 	by := shifts[f.seed%uint64(len(shifts))]
 	var ids []string

@@ -12,16 +12,15 @@ import (
 // errSkipped is why a fault was not done.
 var errSkipped = errors.New("left out")
 
-// resumable are close codes after which the simulator keeps the session and
-// botnode resumes it: 1001 ends it there, and 4001 is judged lost here.
+// resumable are close codes after which the simulator keeps the session and botnode resumes it. Two codes are left out:
+// after 1001 the simulator ends the session, and after 4001 botnode takes the session for lost.
 var resumable = []int{4000, 4002, 4005, 4008}
 
-// ending are close codes after which a session is over, and a new one begins
-// without a RESUME. After the others (4004, 4010 to 4014) a bot stops until
-// somebody has cured the reason, so that they are no fault for a run like this.
+// ending are close codes after which a session is over, and a new session begins without a RESUME. The codes 4004 and
+// 4010 to 4014 are left out: after them a bot stops until somebody has cured the cause, so a run couldn't go on.
 var ending = []int{4001, 4003, 4007, 4009}
 
-// atDiscord injects a fault of the simulator, with details by chance.
+// atDiscord injects the simulator's fault of the given name, with random details.
 func atDiscord(name string) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
 		rng := f.rng()
@@ -37,7 +36,9 @@ func atDiscord(name string) func(*run, fault) (string, func(), error) {
 			x.Count = 1 + rng.IntN(3)
 			r.inject(sim.Fault{Kind: "cut"})
 		case "rest_error":
-			x.Status, x.After, x.Count = 500+rng.IntN(4), rng.IntN(2) == 0, 1+rng.IntN(30)
+			x.Status = 500 + rng.IntN(4)
+			x.After = rng.IntN(2) == 0
+			x.Count = 1 + rng.IntN(30)
 			x.Bucket = "messages.create"
 		case "rest_429":
 			x.Scope = []string{"user", "shared", "global"}[rng.IntN(3)]
@@ -62,7 +63,7 @@ func describe(x sim.Fault) string {
 	return s + fmt.Sprintf(" (code %d, count %d, %d ms, status %d, after %v)", x.Code, x.Count, x.MS, x.Status, x.After)
 }
 
-// closeAnew has Discord end a session and say so with the code of the close.
+// closeAnew has Discord close a shard's connection with a code that ends the session.
 func closeAnew(r *run, f fault) (string, func(), error) {
 	rng := f.rng()
 	shard := rng.IntN(r.o.shards)
@@ -73,7 +74,8 @@ func closeAnew(r *run, f fault) (string, func(), error) {
 	return fmt.Sprintf("Discord ends the session of shard %d with %d", shard, code), func() {}, nil
 }
 
-// newSession has Discord refuse a RESUME: what it has not delivered is gone.
+// newSession cuts a shard's connection and has Discord refuse the RESUME. The events that Discord hasn't delivered are
+// lost.
 func newSession(r *run, f fault) (string, func(), error) {
 	shard := f.rng().IntN(r.o.shards)
 	r.inject(sim.Fault{Kind: "refuse_resume", Count: 1})

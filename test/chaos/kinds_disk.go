@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// diskSize is that of each node's disk; its file is sparse.
+	// diskSize is the size of each node's disk. The disk's image file is sparse.
 	diskSize = 1 << 30
-	// hangLimit is for how long a disk may hang while its node goes on. Beyond
-	// it the node may end itself, by consensus's guard.
+	// hangLimit is how long a node has to survive a disk that hangs. After that, the guard in package consensus may end
+	// the node.
 	hangLimit = 4 * time.Second
-	// errorLimit is how long a node may go on with a disk that errs: until it
-	// writes, which one that hears from nobody does when it stands for election.
+	// errorLimit is how long a node may go on with a disk that returns errors. The node notices at its next write. A
+	// node that hears from nobody writes only when it stands for election.
 	errorLimit = 30 * time.Second
 )
 
@@ -45,8 +45,7 @@ func hangs(r *run, f fault) (string, func(), error) {
 	}, nil
 }
 
-// revived waits until a node whose disk works again answers, or has ended, and
-// starts it in that case.
+// revived waits until a node whose disk works again either answers or has ended. If it has ended, revived starts it.
 func (r *run) revived(n *node) {
 	if r.answers(n) {
 		n.proc().ending.Store(false)
@@ -55,7 +54,7 @@ func (r *run) revived(n *node) {
 	}
 }
 
-// answers waits until a node answers or has ended, and reports which.
+// answers waits until a node answers or has ended, and returns true if it answers.
 func (r *run) answers(n *node) bool {
 	err := wait.Try(healLimit, func() error {
 		if _, err := n.status(context.Background()); n.proc().Alive() {
@@ -69,8 +68,8 @@ func (r *run) answers(n *node) bool {
 	return n.proc().Alive()
 }
 
-// diskErrors has a node's disk fail for good: the node must end itself. It is started
-// again with what it had synced.
+// diskErrors makes a node's disk return errors, so the node must end itself. Then the node is started again with the
+// data that it had synced.
 func diskErrors(r *run, f fault) (string, func(), error) {
 	n, err := chooser(diskVictim).held(r, f)
 	if err != nil {
@@ -103,8 +102,7 @@ func (r *run) replug(n *node) {
 	r.cluster.start(n)
 }
 
-// blackout takes the power of all nodes at once: what none of them had synced is
-// gone, on every disk.
+// blackout cuts the power of all nodes at once. Every disk loses the data that wasn't synced.
 func blackout(r *run, f fault) (string, func(), error) {
 	held := r.holdAll()
 	for _, n := range held {
@@ -121,7 +119,7 @@ func blackout(r *run, f fault) (string, func(), error) {
 	return fmt.Sprintf("%d nodes are without power", len(held)), func() { r.startAll(held, f, r.replug) }, nil
 }
 
-// fills leaves a node's disk no room. The node may end itself.
+// fills uses up the free space on a node's disk. The node may end itself.
 func fills(r *run, f fault) (string, func(), error) {
 	n, err := chooser(diskVictim).held(r, f)
 	if err != nil {

@@ -4,8 +4,9 @@ package chaos
 
 import "time"
 
-// idle has users, the store's clients and the run's own questions rest, so that only heartbeats cross the connections
-// between nodes, and nothing crosses those to Discord's API. The schedule has the next fault begin before that ends.
+// idle pauses the users, the store's clients and the run's own status requests. Then only heartbeats cross the
+// connections between nodes, and nothing crosses the connections to Discord's API. The schedule has the next fault
+// begin before the idle time ends.
 func idle(r *run, _ fault) (string, func(), error) {
 	r.did("idle")
 	return "nobody uses the cluster", r.beginIdleTime(), nil

@@ -14,8 +14,8 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// replace has a node go in some way, and join again with an empty directory. It is one at a time, since a majority of
-// empty directories is the end of a cluster.
+// replace takes a node out of the cluster by the function how, and has it join again with an empty directory. Only one
+// node is replaced at a time, since a cluster can't survive a majority of empty directories.
 func replace(how func(*run, *node) string) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
 		r.members.Lock()
@@ -72,7 +72,7 @@ func remove(r *run, n *node) string {
 	return "remove"
 }
 
-// leave has a node leave. If other faults keep it from that for long, it is removed.
+// leave has a node leave the cluster. If other faults prevent that for long, the node is removed instead.
 func leave(r *run, n *node) string {
 	ctx, cancel := context.WithTimeout(context.Background(), healLimit)
 	defer cancel()
@@ -86,7 +86,7 @@ func leave(r *run, n *node) string {
 	return "leave"
 }
 
-// rejoin starts a node that is held with an empty directory, and waits for its vote. Other faults may hit it meanwhile.
+// rejoin starts a held node with an empty directory, and waits until it is a voter. Other faults may hit it meanwhile.
 func (r *run) rejoin(n *node) {
 	n.joining.Store(true)
 	defer n.joining.Store(false)
@@ -95,7 +95,8 @@ func (r *run) rejoin(n *node) {
 	}
 	invite()
 	old := n.Dir
-	n.Dir, n.Args = fmt.Sprint(old, "+"), r.cluster.joinArgs(n)
+	n.Dir = fmt.Sprint(old, "+")
+	n.Args = r.cluster.joinArgs(n)
 	r.cluster.start(n)
 	_ = os.RemoveAll(old) // not before: a virtual process closes its files after its end
 	n.hold.Unlock()

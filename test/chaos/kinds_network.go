@@ -13,7 +13,7 @@ import (
 
 var severed = memnet.Link{Cut: true}
 
-// others are the machines of all nodes but one.
+// others returns the machines of all nodes except n.
 func (r *run) others(n *node) (out []int) {
 	for _, x := range r.nodesBut(n) {
 		out = append(out, x.Machine)
@@ -25,10 +25,13 @@ func (r *run) others(n *node) (out []int) {
 func (r *run) around(some, others []int, l memnet.Link) (heal func()) {
 	out := r.cluster.System.Break(memnet.Fault{From: some, To: others, Link: l})
 	in := r.cluster.System.Break(memnet.Fault{From: others, To: some, Link: l})
-	return func() { out(); in() }
+	return func() {
+		out()
+		in()
+	}
 }
 
-// isolate cuts a node off the others. Discord is still there for it.
+// isolate cuts a node off the other nodes. It can still reach Discord.
 func isolate(who chooser) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
 		n, err := who(r, f.rng())
@@ -45,8 +48,8 @@ func unplug(r *run, f fault) (string, func(), error) {
 	return n.ID + " is unplugged", r.around([]int{n.Machine}, append(r.others(n), testcluster.Discord), severed), nil
 }
 
-// oneWay loses what a node sends to the others, or what they send to it. Every
-// other time that is the leader.
+// oneWay drops the packets that a node sends to the others (out), or that they send to it. In half of the cases the
+// node is the leader.
 func oneWay(out bool) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
 		n := r.oftenLeader(f.rng())
@@ -59,8 +62,8 @@ func oneWay(out bool) func(*run, fault) (string, func(), error) {
 	}
 }
 
-// killUnheard kills a node whose last answers were lost: its disk has more than the others know. The cut has to
-// outlast a request's timeout, or they would arrive after all.
+// killUnheard kills a node whose last answers were lost, so that its disk has more entries than the others know of. The
+// link has to stay cut for longer than a request's timeout, or the answers would arrive after all.
 func killUnheard(r *run, f fault) (string, func(), error) {
 	n, err := chooser(slowest).held(r, f)
 	if err != nil {
@@ -76,7 +79,7 @@ func killUnheard(r *run, f fault) (string, func(), error) {
 	}, nil
 }
 
-// pair cuts the leader off one follower: the others see both.
+// pair cuts the link between the leader and one follower. The other nodes can reach both.
 func pair(r *run, f fault) (string, func(), error) {
 	a, err := leader(r, f.rng())
 	if err != nil {
@@ -106,7 +109,10 @@ func flap(r *run, f fault) (string, func(), error) {
 			}
 		}
 	}()
-	return n.ID + " flaps", func() { close(done); <-ended }, nil
+	return n.ID + " flaps", func() {
+		close(done)
+		<-ended
+	}, nil
 }
 
 // slow makes all links between nodes slow and lossy.
@@ -133,7 +139,7 @@ func slowOne(r *run, f fault) (string, func(), error) {
 	return fmt.Sprintf("%s: %+v", n.ID, l), r.around([]int{n.Machine}, r.others(n), l), nil
 }
 
-// offDiscord cuts a node off Discord alone.
+// offDiscord cuts a shard's owner off Discord. It can still reach the other nodes.
 func offDiscord(r *run, f fault) (string, func(), error) {
 	n, err := owner(r, f.rng())
 	if err != nil {
@@ -142,7 +148,7 @@ func offDiscord(r *run, f fault) (string, func(), error) {
 	return n.ID + " is cut off Discord", r.around([]int{n.Machine}, []int{testcluster.Discord}, severed), nil
 }
 
-// dropDiscordConnections drops for good the packets of an owner's open connections to Discord. New ones work.
+// dropDiscordConnections drops for good the packets of an owner's open connections to Discord. New connections work.
 func dropDiscordConnections(r *run, f fault) (string, func(), error) {
 	n, err := owner(r, f.rng())
 	if err != nil {
@@ -153,7 +159,7 @@ func dropDiscordConnections(r *run, f fault) (string, func(), error) {
 	return "the open connections of " + n.ID + " to Discord are dead", func() {}, nil
 }
 
-// dropPeerConnections does the same to a node's connections to the other nodes.
+// dropPeerConnections drops for good the packets of a node's open connections to the other nodes.
 func dropPeerConnections(r *run, f fault) (string, func(), error) {
 	n := r.oftenLeader(f.rng())
 	r.cluster.DropPeerConnections(n.ID)

@@ -15,8 +15,8 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// operate asks a node by chance for something, as an operator does who doesn't
-// know what state the cluster is in. A refusal is no failure.
+// operate sends a request to a random node, like an operator who doesn't know what state the cluster is in. A refusal
+// is no failure of the test.
 func (r *run) operate(f fault, ask func(context.Context, *node) error) error {
 	n := r.anyNode(f.rng())
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -94,7 +94,8 @@ func (r *run) forgetRequest(rng *rand.Rand) (api.ForgetRequest, error) {
 	return api.ForgetRequest{User: discord.Snowflake(user)}, err
 }
 
-// insist asks one node after the other until one does it.
+// insist sends a request to one node after the other until it succeeds. If it never does, the text otherwise is
+// reported as a violation.
 func (r *run) insist(otherwise string, ask func(context.Context, *node) error) {
 	i := 0
 	err := wait.Try(healLimit, func() error {
@@ -108,7 +109,7 @@ func (r *run) insist(otherwise string, ask func(context.Context, *node) error) {
 	}
 }
 
-// rotated waits until no node knows of a rotation that goes on.
+// rotated waits until no node reports an unfinished rotation of the keys.
 func (r *run) rotated(ctx context.Context) {
 	err := wait.Try(healLimit, func() error {
 		for _, n := range r.cluster.nodes {

@@ -10,14 +10,13 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
-// permitLimit is how long a shard may take to come to a step of its new session
-// for a fault that waits for it: it may have no owner just now.
+// permitLimit is how long stopPermit waits for a shard to reach the chosen step of its new session. The shard may have
+// no owner just now.
 const permitLimit = 15 * time.Second
 
-// stopPermit has Discord refuse a RESUME, and stops a process at a step of the
-// permit by which the shard gets its new session: just after the refusal, while
-// the owner asks for the permit and has it, or just after its IDENTIFY, before
-// the permit is cleared.
+// stopPermit has Discord refuse a RESUME, so that the shard's owner needs a permit to send an IDENTIFY. It then pauses
+// the owner, or with leads the leader, at one of three moments: just after the refusal; while the owner asks for the
+// permit or holds it; or just after the IDENTIFY, before the permit is cleared.
 func stopPermit(leads bool) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
 		rng := f.rng()
@@ -40,7 +39,8 @@ func stopPermit(leads bool) func(*run, fault) (string, func(), error) {
 		come := func() bool { return len(l.Resumes()) > refused }
 		switch rng.IntN(3) {
 		case 0:
-			step, after = "around the permit", time.Duration(rng.IntN(6000))*time.Millisecond
+			step = "around the permit"
+			after = time.Duration(rng.IntN(6000)) * time.Millisecond
 		case 1:
 			step = "after the IDENTIFY"
 			come = func() bool { return len(l.Identifies()) > begun }

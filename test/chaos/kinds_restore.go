@@ -25,7 +25,8 @@ import (
 // restoration is a backup, and the attempt to restore it.
 type restoration struct {
 	file bytes.Buffer
-	// The file has the state of some moment of saved, and that replaced the cluster's at some moment of restored.
+	// saved is the span of time in which the backup was taken, and restored the span in which it replaced the cluster's
+	// state.
 	saved, restored span
 	keep            bool // the sessions in the file are resumed
 	// witness is a key that is written after the backup. It is gone if, and only if, the restore has happened.
@@ -33,8 +34,8 @@ type restoration struct {
 	happened bool
 }
 
-// restore saves a backup, and restores it at the fault's end. With interrupt the node that does it is cut off in the
-// middle. No member changes meanwhile, since that node may have to be replaced.
+// restore saves a backup, and restores it at the fault's end. With interrupt, the node that restores it is cut off in
+// the middle. No member changes meanwhile, since that node may have to be replaced.
 func restore(interrupt bool) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
 		r.backups.Lock()
@@ -54,9 +55,9 @@ func restore(interrupt bool) func(*run, fault) (string, func(), error) {
 	}
 }
 
-// restoreWhenIdle has nobody use the cluster between the backup and its restore. So the last thing that each node has
-// done, and may still remember, is work that the restore brings back. The links have jitter meanwhile, so that
-// a follower hears of its commit before it applies it.
+// restoreWhenIdle has nobody use the cluster between the backup and its restore. So the restore brings back the very
+// work that each node has done last, and may still remember. The links have jitter meanwhile, so that a follower hears
+// that its command is committed before it applies the command.
 func restoreWhenIdle(r *run, f fault) (string, func(), error) {
 	r.sleep(between(f.rng(), 0, second)) // or each run's first backup would meet a message of the same shard
 	what, end, err := restore(false)(r, f)
@@ -93,7 +94,8 @@ func (n *node) has(ctx context.Context, key string) (bool, error) {
 	return err == nil, err
 }
 
-// restore asks until a node doesn't refuse, and finds out what came of it.
+// restore sends the backup to one node after the other until a node doesn't refuse it. Then it finds out whether the
+// restore has happened.
 func (r *run) restore(x *restoration, rng *rand.Rand, interrupt bool) {
 	var n *node
 	var answer error
@@ -101,7 +103,7 @@ func (r *run) restore(x *restoration, rng *rand.Rand, interrupt bool) {
 	defer r.restoring.Store(false)
 	err := wait.Try(healLimit, func() error {
 		n = r.oftenLeader(rng)
-		// The manual allows that only if no session has begun since the backup.
+		// The manual allows keeping the sessions only if no session has begun since the backup.
 		x.keep = x.keep && !slices.ContainsFunc(r.cluster.Sim.Ledger().Identifies(), func(id sim.Identify) bool {
 			return id.At.After(x.saved.from)
 		})
@@ -145,7 +147,7 @@ func (r *run) restore(x *restoration, rng *rand.Rand, interrupt bool) {
 	}
 }
 
-// agrees judges that a node comes to know what came of a restore. It may end instead if that has failed.
+// agrees checks that a node learns the outcome of a restore. If the restore has failed, the node may end instead.
 func (r *run) agrees(x *restoration, n *node) {
 	err := wait.Try(3*healLimit, func() error { // generous, since other faults may hold it back
 		if r.cluster.closed.Load() {
@@ -179,7 +181,7 @@ func (r *run) upload(x *restoration, n *node, rng *rand.Rand, interrupt bool) er
 		o := api.RestoreOptions{KeepSessions: x.keep}
 		_, err = n.client.RestoreSnapshot(context.Background(), file, file.Size(), o)
 	}()
-	// A restore takes a few round trips, so a fault at a time by chance would hardly ever meet one.
+	// A restore takes only a few round trips, so a fault at a random time would hardly ever hit it.
 	for interrupt && sleep(done, time.Duration(rng.IntN(800))*time.Microsecond) {
 		if _, missing := os.Stat(filepath.Join(n.Dir, "restoring.json")); missing == nil {
 			rest := r.others(n)
@@ -200,7 +202,7 @@ func (r *run) leftRestoreUnfinished(n *node) bool {
 	return r.restoring.Load() && strings.Contains(n.lastLines(), consensus.ErrRestoreUnfinished.Error())
 }
 
-// replaceIfEnded does what the manual says of a node whose restore was interrupted, if it refuses to start.
+// replaceIfEnded replaces a node whose restore was interrupted and that refuses to start, as the manual says.
 func (r *run) replaceIfEnded(n *node) {
 	n.hold.Lock()
 	time.Sleep(second) // its answer may come before its end
@@ -214,7 +216,7 @@ func (r *run) replaceIfEnded(n *node) {
 	r.rejoin(n)
 }
 
-// restorations are those that have happened.
+// restorations returns the restores that have happened.
 func (r *run) restorations() []*restoration {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -54,7 +54,8 @@ func restartWorker(r *run, f fault) (string, func(), error) {
 	return "the worker is restarted", func() {}, err
 }
 
-// deploy sends a release that behaves as its code says. The cluster has to roll back one that doesn't work.
+// deploy sends a release that behaves as code says, such as codeCrashes. The cluster has to roll back a release that
+// doesn't work.
 func deploy(code string) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
 		var number uint64
@@ -69,7 +70,7 @@ func deploy(code string) func(*run, fault) (string, func(), error) {
 	}
 }
 
-// deploy returns when the release is stored. A repeat with the same id makes no second one.
+// deploy returns when the release is stored. A repeat with the same id makes no second release.
 func (n *node) deploy(ctx context.Context, code string, id uint64) (number uint64, err error) {
 	archive := archiveOf(codeFile, code)
 	defer func() { _ = archive.Close() }()

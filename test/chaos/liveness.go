@@ -26,8 +26,8 @@ const (
 // span is a stretch of time.
 type span struct{ from, to time.Time }
 
-// watchMajority notes the times without a majority, until the faults are over. It asks no node: the run knows what it
-// has broken.
+// watchMajority notes the times at which no majority of the nodes can talk, until the faults are over. It asks no node,
+// since the run knows what it has broken.
 func (r *run) watchMajority() {
 	for last := time.Now(); sleep(r.done, majorityEvery); last = time.Now() {
 		if !r.majorityTalks() {
@@ -67,7 +67,7 @@ func usable(l memnet.Link) bool {
 	return !l.Cut && l.Delay+l.Jitter <= 60*time.Millisecond && l.Loss < 0.055
 }
 
-// liveness judges that no shard, nor the worker, was silent for answerLimit without an excuse.
+// liveness checks that no shard, nor the worker, was silent for answerLimit at a time when no fault excuses it.
 func (r *run) liveness() {
 	r.mu.Lock()
 	excuses := slices.Concat(r.noMajority, r.idleTimes)
@@ -107,7 +107,7 @@ func (r *run) judgeSilence(who string, silences []span) {
 	}
 }
 
-// ofDiscord reports whether a kind of fault keeps Discord from the bot.
+// ofDiscord reports whether a kind of fault disturbs the bot's contact with Discord.
 func (k *kind) ofDiscord() bool {
 	isOfSimulator := strings.HasPrefix(k.name, "dc-") || strings.HasPrefix(k.name, "rest-")
 	return k.renews || isOfSimulator || strings.HasSuffix(k.name, "-discord")

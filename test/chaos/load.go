@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// loadGuilds is over how many guilds the messages of a load are spread. The
-	// events of one guild come in order, so that each waits for the commit of the
-	// one before it: few guilds could not have so many a second.
+	// loadGuilds is the number of guilds over which the messages of a load are spread. The events of one guild are
+	// handled in order, so each waits for the commit of the event before it. A few guilds couldn't take so many
+	// messages a second.
 	loadGuilds = 600
-	// loadReplay is how many events Discord keeps of a session, for a silence of
-	// some seconds.
+	// loadReplay is how many events of a session Discord keeps for a RESUME. It is enough for a silence of some
+	// seconds.
 	loadReplay = 100_000
 )
 
@@ -32,8 +32,8 @@ type flood struct {
 	took    time.Duration
 }
 
-// begin has the messages come at an even rate for the run's length. What is late
-// is caught up with, so that their number is known from the beginning.
+// begin has the messages come at an even rate for the run's length. The simulator catches up if it falls behind, so the
+// number of messages is known from the beginning.
 func (fl *flood) begin() {
 	fl.n = fl.r.o.flood * int(fl.r.o.length/time.Second)
 	fl.running = fl.r.cluster.Sim.StartLoad(sim.Load{Kind: "message", Rate: float64(fl.r.o.flood), N: fl.n})
@@ -49,8 +49,8 @@ func (fl *flood) wait(ctx context.Context) {
 	fl.took = time.Since(fl.r.started)
 }
 
-// want is what the messages come to. The simulator numbers them and goes through
-// the guilds in turn.
+// want returns the counts and sums that the store must have for each guild. The simulator numbers the messages and goes
+// through the guilds in turn.
 func (fl *flood) want() map[string]tally.Chatter {
 	guilds := fl.r.cluster.Sim.GuildIDs()
 	out := map[string]tally.Chatter{}
@@ -64,8 +64,8 @@ func (fl *flood) want() map[string]tally.Chatter {
 	return out
 }
 
-// killEvery makes a schedule of kills: the leader, the owner of a shard and a
-// follower in turn, each of which is started again before the next one dies.
+// killEvery makes a schedule that kills the leader, the owner of a shard and a follower in turn. Each victim is started
+// again before the next is killed.
 func killEvery(seed uint64, period, length time.Duration) (out []fault) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	victims := []string{"kill-leader", "kill-owner", "kill-follower"}
@@ -77,7 +77,7 @@ func killEvery(seed uint64, period, length time.Duration) (out []fault) {
 	return out
 }
 
-// answerTimes are how long it took from a message to its answer, sorted.
+// answerTimes returns how long it took from each message to its answer, sorted.
 func (b *books) answerTimes(posted []sim.Posted) (out []time.Duration) {
 	at := map[int]time.Time{}
 	b.mu.Lock()
@@ -94,7 +94,7 @@ func (b *books) answerTimes(posted []sim.Posted) (out []time.Duration) {
 	return out
 }
 
-// figures are what a load came to.
+// figures describes the load and its answer times in one line.
 func (fl *flood) figures() string {
 	d := fl.r.books.answerTimes(fl.r.cluster.Sim.Ledger().Posted())
 	if len(d) == 0 {

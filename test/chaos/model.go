@@ -22,18 +22,19 @@ const (
 	load // the last backup is restored
 )
 
-// op is a request about one key, and what the client learned of it.
+// op is a request about one key, and what the client learned from the answer.
 type op struct {
 	client int
 	key    string
 	verb   verb
 	value  string // that is put
-	// match is the version that the key must have, if conditional; 0 is no key.
+	// A conditional write succeeds only if the key has the version match. A match of 0 means that the key must not
+	// exist.
 	conditional bool
 	match       uint64
 
-	call, back time.Duration // since the beginning
-	unknown    bool          // no answer, or one that says so
+	call, back time.Duration // when it was sent and answered, since the run began
+	unknown    bool          // there was no answer, or the answer says that the outcome is unknown
 	conflict   bool          // the key had another version
 	found      bool          // of a get
 	gotValue   string
@@ -55,7 +56,8 @@ func (o op) String() string {
 	return fmt.Sprintf("client %d, %v to %v: %s %s: %s", o.client, o.call, o.back, what, o.key, res)
 }
 
-// content is what a key has. A version is sure if someone was told it, and else it is the least that it can be.
+// content is the value and version of a key. sure says that a client was told the version. Otherwise version is only a
+// lower bound.
 type content struct {
 	exists  bool
 	value   string
@@ -67,19 +69,19 @@ type content struct {
 type cell struct {
 	content
 	saved content // in the last backup
-	// floor is the highest version that was seen: those of writes only rise.
+	// floor is the highest version that a client has seen. Each later write must get a higher version.
 	floor uint64
 }
 
-// model is a key that is written and read one operation after the other. Versions
-// are the store's to choose; they rise.
+// model specifies a key on which the operations happen one after the other. The store may choose any versions, as long
+// as they rise.
 var model = porcupine.Model{
 	Init:              func() any { return cell{content: content{sure: true}} },
 	Step:              func(state, input, _ any) (bool, any) { return step(state.(cell), input.(op)) },
 	DescribeOperation: func(input, _ any) string { return input.(op).String() },
 }
 
-// step says whether an operation can come next, and what the key is then.
+// step reports whether an operation with its result can come next, and returns the state of the key after it.
 func step(c cell, o op) (bool, cell) {
 	switch o.verb {
 	case get:
@@ -117,12 +119,13 @@ func write(c cell, o op, to content) (bool, cell) {
 	matches := !o.conditional || !c.sure || o.match == c.version
 	next := cell{to, c.saved, c.floor}
 	switch {
-	case o.unknown && (o.conditional && c.sure && !matches):
+	case o.unknown && !matches:
 		return true, c
 	case o.unknown:
 		return true, next
 	case o.conflict:
-		return o.conditional && (!c.sure || !matches), c
+		mayHaveOtherVersion := !c.sure || !matches
+		return o.conditional && mayHaveOtherVersion, c
 	case !matches, o.verb == put && o.gotVersion <= c.floor:
 		return false, c
 	case o.verb == put:
@@ -137,9 +140,9 @@ func write(c cell, o op, to content) (bool, cell) {
 // number of operations that may be concurrent.
 const checkLimit = time.Minute
 
-// check reports whether a history is one of a store that does one thing at a time,
-// and shows a key's history for which it isn't. done is false if that took too
-// long to find out. The operations of all happen to every key.
+// check reports whether a history is linearizable: whether a store that does one thing at a time could have produced
+// it. If not, why shows the history of a key that is wrong. done is false if the check took longer than limit. The
+// operations in all, which are backups and restores, happen to every key.
 func check(history, all []op, limit time.Duration) (ok, done bool, why string) {
 	byKey := map[string][]op{}
 	for _, o := range history {
@@ -164,9 +167,8 @@ func check(history, all []op, limit time.Duration) (ok, done bool, why string) {
 	return true, done, ""
 }
 
-// operations writes a history as porcupine wants it. What has no answer may take
-// effect at any time, or as good as never: after everything else. A read without
-// one says nothing.
+// operations converts a history for porcupine. A write with an unknown outcome may take effect at any later time, even
+// after everything else, which is as good as never. A read without an answer tells nothing.
 func operations(ops []op) []porcupine.Operation {
 	var out []porcupine.Operation
 	for _, o := range ops {

@@ -51,7 +51,7 @@ func (r *run) judgeOrders(ctx context.Context, fates []fate) {
 	}
 }
 
-// order is all that is known of one.
+// order is all that is known about one order.
 type order struct {
 	fate
 	r      *run
@@ -72,10 +72,13 @@ func (o *order) judgeMessages() (problems []string) {
 	}
 	for _, word := range []string{"picture", "receipt", "confirmation"} {
 		times := len(o.shown.of(word, o.n))
-		required := o.counts && (word != "picture" || o.charge != interrupted)
+		mayLackPicture := word == "picture" && o.charge == interrupted
+		required := o.counts && !mayLackPicture
 		// A restore takes back the memory that an announcement was sent.
 		mayBeTwice := word == "confirmation" && o.mayBeRepeated()
-		if (required && times == 0) || (times > 1 && !mayBeTwice) {
+		isMissing := required && times == 0
+		isDoubled := times > 1 && !mayBeTwice
+		if isMissing || isDoubled {
 			problems = append(problems, fmt.Sprintf("its %s is shown %d times", word, times))
 		}
 	}
@@ -112,8 +115,8 @@ func (o *order) judgePayment() (problems []string) {
 // commitTime is generous for the time between a handler's last request and its commit, while a majority can talk.
 const commitTime = 2 * time.Second
 
-// restoredMeanwhile reports whether a restore came after some work began, with a backup that may lack its end. ends
-// are the times at which its last message was shown.
+// restoredMeanwhile reports whether a restore came after some work began, with a backup that may lack the end of that
+// work. ends are the times at which the work's last message was shown.
 func (r *run) restoredMeanwhile(began time.Time, ends []time.Time) bool {
 	return slices.ContainsFunc(r.restorations(), func(x *restoration) bool {
 		isInBackup := len(ends) > 0 && r.majorityTalkedBetween(ends[0], x.saved.from) >= commitTime

@@ -15,11 +15,11 @@ type fault struct {
 	n          int
 	kind       *kind
 	at, length time.Duration
-	// seed decides what the kind leaves open: the victim among equals, codes, rates.
+	// seed decides the details that the kind leaves open, such as the victim, codes and rates.
 	seed uint64
-	// again marks the second of a pair, whose silence is measured.
+	// again marks the second fault of a pair (see pairs). The silence that it causes is always measured.
 	again bool
-	// then are the faults that follow it at once. Their times count from when it has begun.
+	// then are the faults that follow this fault at once. Their times count from when this fault has begun.
 	then []fault
 }
 
@@ -32,14 +32,14 @@ func (f fault) String() string {
 	return strings.Join(parts, ", then ")
 }
 
-// rng is what the fault draws from.
+// rng returns the source of the fault's random choices. Each call begins the same sequence anew.
 func (f fault) rng() *rand.Rand { return rand.New(rand.NewPCG(f.seed, 7)) }
 
 // calm is the time before the first fault, and after the last has ended.
 const calm = time.Second
 
-// plan makes a schedule of some length, in which so many of ten faults begin while
-// the one before still lasts. Idle times come on top of the length. Equal arguments make equal schedules.
+// plan makes a schedule of the given length. Of ten faults, about overlap begin while the fault before them still
+// lasts. Idle times come on top of the length. Equal arguments make equal schedules.
 func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	var out []fault
@@ -75,10 +75,10 @@ func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault
 // moment is the longest time between faults that follow each other at once: about a round trip on a slow link.
 const moment = 300 * time.Millisecond
 
-// draw returns a fault for a run of some length, with those that follow it at once.
+// draw returns a random fault for a run of the given length, together with the faults that follow it at once.
 func draw(rng *rand.Rand, kinds []*kind, length time.Duration) fault {
 	k := pick(rng, kinds)
-	most := max(k.least, min(k.most, length/4)) // a short run has short faults, or it would have one
+	most := max(k.least, min(k.most, length/4)) // a short run has short faults, or it would have only one
 	if k.idles {                                // it adds to the run's length
 		most = k.most
 	}
@@ -111,8 +111,8 @@ func pick(rng *rand.Rand, kinds []*kind) *kind {
 	return kinds[0] // not reached: the weights add up to total
 }
 
-// chosen returns the kinds that can be had, of those that o.kinds (separated by
-// commas; "" for all) begin.
+// chosen returns the kinds that are possible in this run and whose names begin with one of the prefixes in o.kinds.
+// Commas separate the prefixes, and "" allows all kinds.
 func chosen(o options) []*kind {
 	var out []*kind
 	for i := range kinds {
@@ -131,15 +131,16 @@ func chosen(o options) []*kind {
 func (o options) has(k *kind) bool {
 	lacksNetwork := k.network && !o.network
 	lacksDisks := k.disk && !o.disks
-	lacksClocks := k.clock && (!clocksJump || o.bin == "")
+	canShiftClocks := clocksJump && o.bin != ""
+	lacksClocks := k.clock && !canShiftClocks
 	lacksProcesses := k.pauses && o.virtual
 	lacksWorker := k.ofWorker && !o.worker
 	lacksAnything := lacksNetwork || lacksDisks || lacksClocks || lacksProcesses || lacksWorker
 	return !lacksAnything && o.nodes >= k.nodes
 }
 
-// pairs makes a schedule in which a fault comes up to gap after another has ended, when a cluster has no reserve left.
-// names is as in "net-leader+net-owner,kill-owner+kill-owner".
+// pairs makes a schedule of pairs of faults. The second of a pair comes up to gap after the first has ended, when the
+// cluster has no reserve left. names lists the pairs, as in "net-leader+net-owner,kill-owner+kill-owner".
 func pairs(seed uint64, length, gap time.Duration, names string) (out []fault) {
 	rng := rand.New(rand.NewPCG(seed, 4))
 	all := strings.Split(names, ",")

@@ -22,7 +22,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// options say how the cluster is tried.
+// options describe one run.
 type options struct {
 	seed          uint64
 	length        time.Duration
@@ -44,8 +44,8 @@ type options struct {
 	nonceOff      bool          // Discord forgets nonces: a planted fault that must be found
 }
 
-// every is the time between two of the run's own requests, given that for real processes. On the virtual clock they
-// are rarer, since they would take most of a seed's CPU.
+// every returns the time between two of the run's own requests. d is that time for real processes. On the virtual clock
+// the requests are rarer, since they would take most of a seed's CPU time.
 func (o options) every(d time.Duration) time.Duration {
 	if o.virtual {
 		return 10 * d
@@ -60,7 +60,7 @@ type record struct {
 	begun, end time.Time
 }
 
-// run is one run.
+// run is one run of a schedule of faults on a cluster, with all that is recorded about it.
 type run struct {
 	o        options
 	net      *netlab.Lab // nil without namespaces
@@ -79,7 +79,7 @@ type run struct {
 	clocks   hold // held while a clock is wrong
 	members  hold // held while the voters change, may have to, or must not
 	backups  hold // held from a backup to its restore
-	// generation counts the restores that have happened, and one that still may.
+	// generation counts the restores that have happened, including a restore whose outcome isn't known yet.
 	generation atomic.Int64
 	// restoring is set while a node may have a restored state that no majority has.
 	restoring atomic.Bool
@@ -97,13 +97,13 @@ type run struct {
 	ended      time.Time // when the users stopped writing
 }
 
-// maxViolations is how many of them are written down.
+// maxViolations is how many violations are written down.
 const maxViolations = 50
 
 // violate notes that something happened that must not.
 func (r *run) violate(format string, args ...any) {
 	if r.cluster != nil && r.cluster.closed.Load() {
-		return // it follows from what has ended the run
+		return // the run is over, and this is only a consequence
 	}
 	text := fmt.Sprintf(format, args...)
 	r.mu.Lock()
@@ -130,7 +130,7 @@ func (r *run) inject(f sim.Fault) {
 	}
 }
 
-// sleep waits, or until the faults are over.
+// sleep waits for d, or until the faults are over.
 func (r *run) sleep(d time.Duration) { sleep(r.done, d) }
 
 // sleep waits, and returns false as soon as done is closed.
@@ -143,8 +143,8 @@ func sleep(done <-chan struct{}, d time.Duration) bool {
 	}
 }
 
-// discordOptions are a Discord whose undocumented ways are drawn by the seed, and
-// that limits nothing.
+// discordOptions returns a simulated Discord without rate limits. The seed chooses how it behaves where Discord's
+// documentation leaves that open.
 func (o options) discordOptions() sim.Options {
 	rng := rand.New(rand.NewPCG(o.seed, 2))
 	percent := func() int {
@@ -160,7 +160,9 @@ func (o options) discordOptions() sim.Options {
 		guilds = 4 * o.shards
 	}
 	if o.flood > 0 {
-		guilds, replay, sent = loadGuilds, loadReplay, 1 // what was sent is asked for where Discord ends a session
+		guilds = loadGuilds
+		replay = loadReplay
+		sent = 1 // the record of sent events is needed only in runs in which Discord ends a session
 	}
 	discord := sim.Options{
 		Shards: o.shards, MaxConcurrency: o.shards, Guilds: guilds, ReplayBuffer: replay, Members: 20,
@@ -206,7 +208,9 @@ func begin(t *testing.T, o options) *run {
 	r.commands = &commands{r: r}
 	r.payments = newPayments(r)
 	r.cluster.form()
-	r.books, r.seen, r.history = newBooks(r), newSeen(r), newHistory(r)
+	r.books = newBooks(r)
+	r.seen = newSeen(r)
+	r.history = newHistory(r)
 	o.logf("seed %d: %d nodes, %d shards, %d messages/s for %v, network that breaks: %v, worker: %v, HTTP/2: %v, "+
 		"Discord %+v", o.seed, o.nodes, o.shards, o.rate, o.length, o.network, o.worker, o.http2, discord.Switches)
 	if o.worker {
@@ -220,7 +224,7 @@ func begin(t *testing.T, o options) *run {
 	return r
 }
 
-// spread returns nil if each shard is served by another node.
+// spread returns nil if each shard is served by a different node.
 func (r *run) spread(ctx context.Context) error {
 	time.Sleep(second) // the leader waits for seconds before it moves a shard, and each question costs CPU
 	st, err := r.cluster.nodes[0].status(ctx)
@@ -241,7 +245,7 @@ func (r *run) failures() []string {
 	return slices.Clone(r.violations)
 }
 
-// execute has the schedule happen, and judges what came of it.
+// execute carries out a schedule of faults, and judges the outcome.
 func (r *run) execute(ctx context.Context, faults []fault) {
 	r.during(ctx, func(ctx context.Context) {
 		var happening sync.WaitGroup
@@ -255,9 +259,8 @@ func (r *run) execute(ctx context.Context, faults []fault) {
 	})
 }
 
-// during does what goes wrong while users write, clients use the store and all
-// nodes are watched, and judges what came of it. trouble closes r.done when no more
-// is to be written.
+// during runs trouble while users write, clients use the store and all nodes are watched. Then it judges the outcome.
+// trouble has to close r.done, which stops the users and the clients.
 func (r *run) during(ctx context.Context, trouble func(context.Context)) {
 	r.started = time.Now()
 	ctx, cancel := context.WithCancel(ctx)
@@ -339,7 +342,8 @@ func served(st api.Status, o options) error {
 	isOnlyOfThePast := !slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
 		return !slices.Contains([]string{"worker_crashing", "worker_deploy_failed", "worker_rolled_back"}, p.Code)
 	})
-	isWell := st.Health == "ok" || (o.worker && isOnlyOfThePast)
+	hasOnlyPastWorkerProblems := o.worker && isOnlyOfThePast
+	isWell := st.Health == "ok" || hasOnlyPastWorkerProblems
 	if !isWell || st.Leader == nil || st.Stale || len(st.Nodes) != o.nodes || len(st.Shards) != o.shards {
 		return fmt.Errorf("%w: health %q, leader %v, stale %v, %d nodes, %d shards, %v", errNotWell,
 			st.Health, st.Leader, st.Stale, len(st.Nodes), len(st.Shards), st.Problems)
@@ -357,7 +361,7 @@ func served(st api.Status, o options) error {
 	return nil
 }
 
-// settle waits until the cluster is well, but not beyond a limit or the end.
+// settle waits until the cluster is healthy, but no longer than limit, and not beyond the end of the faults.
 func (r *run) settle(limit time.Duration) {
 	end := time.Now().Add(limit)
 	for r.healthy(context.Background()) != nil && time.Now().Before(end) {
@@ -367,7 +371,7 @@ func (r *run) settle(limit time.Duration) {
 	}
 }
 
-// panics is what no log may have.
+// panics are the texts that no log may contain.
 var panics = []string{"panic: ", "fatal error: ", "DATA RACE", `"level":"panic"`, `"level":"fatal"`, `"level":"dpanic"`}
 
 // logs looks for panics in all nodes' logs.

@@ -17,7 +17,7 @@ import (
 // soakEvery is how often resources are looked at.
 const soakEvery = 5 * time.Second
 
-// use is what a process uses at one time.
+// use is the resources that a process uses at one time.
 type use struct {
 	pid                     int
 	at                      time.Duration
@@ -25,7 +25,7 @@ type use struct {
 	resident                float64
 }
 
-// soak watches what the nodes' processes use.
+// soak watches the resources that the nodes' processes use during a long run, to find leaks.
 type soak struct {
 	r *run
 
@@ -94,12 +94,12 @@ func (n *node) metrics(ctx context.Context, want map[string]*float64) error {
 	return lines.Err()
 }
 
-// full is how long a run must be for its memory to be judged: before that the
-// events that are retained for readers fill their bound.
+// full is how long a run must be for its memory to be judged. Until then memory grows for a good reason: the events
+// that are retained for readers haven't reached their bound.
 const full = 20 * time.Minute
 
-// judge compares the least that each process used in the second quarter of the
-// run with the least in the last one: what grows without end has no such low.
+// judge compares each process's lowest use in the second quarter of the run with its lowest use in the last quarter. A
+// peak leaves the lowest use alone, while a leak raises it.
 func (s *soak) judge() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,7 +107,7 @@ func (s *soak) judge() {
 		for _, x := range []struct {
 			what          string
 			of            func(use) float64
-			times, beside float64 // what it may grow to and by
+			times, beside float64 // the use may grow by this factor, plus this amount
 			long          bool
 		}{
 			{"goroutines", func(u use) float64 { return u.goroutines }, 1.1, 20, false},
@@ -119,7 +119,8 @@ func (s *soak) judge() {
 			s.r.o.logf("SOAK %s: %s, least of each eighth: %.0f", id, x.what, low)
 			early := min(low[2], low[3])
 			late := min(low[6], low[7])
-			if late > early*x.times+x.beside && (!x.long || s.r.o.length >= full) {
+			isJudged := !x.long || s.r.o.length >= full
+			if isJudged && late > early*x.times+x.beside {
 				s.r.violate("%s: %s grow: at least %.0f in the second quarter, %.0f in the last",
 					id, x.what, early, late)
 			}
@@ -127,13 +128,15 @@ func (s *soak) judge() {
 	}
 }
 
-// lows are the least values of each eighth of the run, of the process that lived
-// last; 0 where it has none.
+// lows returns the lowest value in each eighth of the run, for the node's last process. The value is 0 for an eighth in
+// which that process has no sample.
 func lows(uses []use, length time.Duration, of func(use) float64) (low [8]float64) {
 	pid := uses[len(uses)-1].pid
 	for _, u := range uses {
 		i := min(int(u.at*8/length), 7)
-		if v := of(u); u.pid == pid && (low[i] == 0 || v < low[i]) {
+		v := of(u)
+		isLowest := low[i] == 0 || v < low[i]
+		if u.pid == pid && isLowest {
 			low[i] = v
 		}
 	}

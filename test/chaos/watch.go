@@ -19,24 +19,25 @@ const (
 	uncommittedLimit = 2 * time.Second
 )
 
-// seen is what the nodes said at all times: digests by index and owners by epoch,
-// none of which may contradict another.
+// seen collects what the nodes report during the whole run: digests by index, and shard owners by epoch. No report may
+// contradict another.
 type seen struct {
 	r *run
 
 	mu      sync.Mutex // guards what follows
 	digests map[uint64]told
 	owners  map[shardEpoch]told
-	leaders map[string]string  // by the node that says so
-	shards  map[int]shardEpoch // the newest that was heard of
-	seqs    map[string]int64   // committed, by session
+	leaders map[string]string  // the leader, by the node that reports it
+	shards  map[int]shardEpoch // the newest epoch of each shard that was reported
+	seqs    map[string]int64   // the committed sequence number, by session
 	views   map[string]view    // by the node that has it
-	// compared counts the indexes at which several nodes told a digest.
+	// compared counts the indexes at which several nodes reported a digest.
 	compared int
 	answers  int
 }
 
-// told is what a node told first, and whether another has agreed.
+// told is the first report of a digest or an owner: which node made it, what it says, and whether another node has
+// agreed.
 type told struct {
 	by, what string
 	agreed   bool
@@ -55,7 +56,7 @@ func newSeen(r *run) *seen {
 	}
 }
 
-// watchers are the functions that ask.
+// watchers returns the functions that keep asking the nodes for their reports.
 func (s *seen) watchers() (out []func(context.Context)) {
 	for _, n := range s.r.cluster.nodes {
 		out = append(out,
@@ -69,8 +70,8 @@ func (s *seen) watchers() (out []func(context.Context)) {
 	return out
 }
 
-// every calls f every so often until ctx ends. A node that is down doesn't answer,
-// and one that is stopped not in time.
+// every calls f once per period until ctx ends. f may get no answer: a node that is down gives none, and a paused node
+// gives none in time.
 func (s *seen) every(ctx context.Context, period time.Duration, f func(context.Context)) {
 	for sleep(ctx.Done(), period) {
 		if s.r.isIdle() {
@@ -120,7 +121,7 @@ func (s *seen) askStatus(ctx context.Context, n *node) {
 	}
 }
 
-// digest compares a digest with what others told of the same index.
+// digest compares a node's digest with the digests that other nodes reported for the same index.
 func (s *seen) digest(by string, d api.Digest) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -140,8 +141,9 @@ func (s *seen) digest(by string, d api.Digest) error {
 	return nil
 }
 
-// view is the members that a node has told in each status of a term, while it applied the indexes from and to. The
-// first status doesn't count, since members change before their entry is applied; from is 0 until a later index.
+// view is a list of members that a node has reported without a change in one term, while its applied index went from
+// the index from to the index to. The first such report doesn't count, since members change before their entry is
+// applied. So from is 0 until a report with a later index.
 type view struct {
 	members        string
 	term, from, to uint64
@@ -176,8 +178,8 @@ func (s *seen) members(by string, st api.Status) error {
 	return nil
 }
 
-// owned compares a shard's owner with what others told of the same epoch. An
-// owner that is down is none: that is no other.
+// owned compares the owner that a node reports for a shard with the other nodes' reports for the same epoch. A shard
+// whose owner is down is reported without an owner, which is no contradiction.
 func (s *seen) owned(by string, generation uint64, sh api.Shard) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -215,7 +217,9 @@ func (s *seen) leader() (most string) {
 		votes[id]++
 	}
 	for id, n := range votes {
-		if m := votes[most]; n > m || n == m && id < most {
+		m := votes[most]
+		winsTie := n == m && id < most
+		if n > m || winsTie {
 			most = id
 		}
 	}

@@ -11,14 +11,15 @@ import (
 	"github.com/botnode/botnode/internal/testkit/testworker"
 )
 
-// workerBooks are what the worker's processes have done, by their own account. A job is what one event asks of them.
+// workerBooks record what the worker's processes have done, by their own account. A job is the work that one event asks
+// of the worker.
 type workerBooks struct {
 	r *run
 
 	mu       sync.Mutex // guards what follows, and the fields of the runs
 	starts   []*workerStart
 	runs     map[string][]*listenerRun // by job
-	newest   int                       // the last of starts that has begun a job
+	newest   int                       // the index in starts of the newest process that has begun a job
 	settings []settingsPut
 }
 
@@ -27,11 +28,11 @@ type workerStart struct {
 	*testworker.Process
 	at       time.Time
 	code     string
-	jobs     []string // that its file had
+	jobs     []string // the jobs that its state file had
 	settings string
 }
 
-// listenerRun is one run of a job. Its times are zero if it hasn't come so far.
+// listenerRun is one run of a job. A time is zero if the run hasn't got that far.
 type listenerRun struct {
 	start               *workerStart
 	began, saved, ended time.Time
@@ -123,8 +124,8 @@ func (w *workerBooks) hasGivenUp(job string) bool {
 // reportTime is generous for a worker's request and for the commit of the report that it was made.
 const reportTime = second / 2
 
-// wasInterruptedAtOnce reports whether a job has had one run, whose node may have died or fallen silent before it could
-// report its first answer. w may be nil.
+// wasInterruptedAtOnce reports whether a job has had only one run, and the node of that run may have died or fallen
+// silent before it could report the job's first answer. w may be nil.
 func (w *workerBooks) wasInterruptedAtOnce(job string) bool {
 	if w == nil {
 		return false

@@ -37,7 +37,8 @@ func (w *workerBooks) settled(ctx context.Context) error {
 	return w.hasNewestSettings(running)
 }
 
-// judge returns how often each job has taken effect by the cluster's files.
+// judge checks the worker's jobs. It returns how often each job has taken effect, according to the cluster's copy of
+// the worker's files.
 func (w *workerBooks) judge(ctx context.Context, fates []fate) (effects map[string]int) {
 	effects, err := w.effects(ctx)
 	if err != nil {
@@ -95,16 +96,18 @@ func (w *workerBooks) problemsOf(m fate, answers []time.Time, effects int) (prob
 		return problems
 	}
 	isOwed := m.counts && !w.hasGivenUp(messageJob(m.n))
-	if len(answers) > 1 || (isOwed && len(answers) == 0) {
+	lacksAnswer := isOwed && len(answers) == 0
+	if len(answers) > 1 || lacksAnswer {
 		problems = append(problems, fmt.Sprintf("its answer is shown %d times", len(answers)))
 	}
-	if (m.counts || len(answers) > 0) && effects == 0 {
+	mustHaveEffect := m.counts || len(answers) > 0
+	if mustHaveEffect && effects == 0 {
 		problems = append(problems, "the file lacks it")
 	}
 	return problems
 }
 
-// judgeRuns judges that a listener runs again only after a crash, and fails only by a fault of Discord's.
+// judgeRuns checks that a listener runs again only after a crash, and fails only because of a fault at Discord.
 func (w *workerBooks) judgeRuns(job string, runs []*listenerRun) {
 	for i, run := range runs {
 		if run.err != nil && !w.r.requestMayFail(span{run.began, run.ended}, run.err) {
@@ -124,7 +127,8 @@ func (w *workerBooks) judgeRuns(job string, runs []*listenerRun) {
 	}
 }
 
-// judgeStarts judges that each process has found in its file what users were told before.
+// judgeStarts checks that no answered job was lost: each process that started after users saw the job's answer must
+// have found the job in its file.
 func (w *workerBooks) judgeStarts(job string, runs []*listenerRun) {
 	for _, run := range runs {
 		if run.ended.IsZero() || run.err != nil {

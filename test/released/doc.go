@@ -1,10 +1,12 @@
-// Package released holds what authors and operators rely on. What is in the lists of testdata stays, and what comes
-// later may be added: api.txt declares the Go API, which apidiff compares with today's, and operators.txt has the
-// commands, flags, routes and metrics. They are those of the newest release, and contain the earlier ones.
+// Package released checks that a new version keeps all that authors and operators rely on. The lists in testdata
+// describe the newest release, and contain those of earlier releases. Nothing in them may go away, but a later version
+// may add to them. api.txt declares the Go API, which apidiff compares with today's. operators.txt has the commands,
+// flags, routes and metrics.
 //
-// Each release also has a folder, named after its commit, with a data directory and a backup that its program wrote
-// and each later one opens. From b21134f0 on both have replicated files, and releases of testdata/bot.py. The folder
-// then also has the sums of those files on the worker's disk, and the two tokens of that throwaway cluster.
+// Each release also has a folder, named after its commit. It has a data directory and a backup that the release's
+// program wrote, and that every later program must open. From b21134f0 on both have replicated files, and releases of
+// testdata/bot.py. The folder then also has the sums of those files on the worker's disk, and the two tokens of that
+// throwaway cluster.
 //
 // A new release is added in a checkout of its commit. The lists are replaced only by ones that contain them:
 //

@@ -1,8 +1,7 @@
-// Package tally keeps the books of what is said to testbot.Tally:
-// what each message asks for, and what the replicated store and Discord must
-// show for it in the end, to the last unit.
+// Package tally works out what the messages to testbot.Tally must cause: which exact values the replicated store must
+// have in the end, and which answers Discord must show.
 //
-// The package asks no node and no Discord for anything: it compares.
+// The package contacts neither a node nor Discord. It only compares what its caller passes in.
 package tally
 
 import (
@@ -17,32 +16,31 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
-// Want is what some messages come to.
+// Want is the keys and the answers that a set of messages must cause.
 type Want struct {
-	// Guilds counts the messages, and Updates those that update the shared value.
+	// Guilds counts the messages of each guild, and Updates the messages of each guild that update the shared value.
 	Guilds, Updates map[string]int
-	// Sums is what Increment adds to each of its keys. SumKeys says over how many it is spread.
+	// Sums is what Increment adds to each of its keys. SumKeys is the number of these keys.
 	Sums    map[string]int
 	SumKeys int
-	// Races are the messages of each race for a key, and Racers their number.
+	// Races has, for each key, the messages that race to write it first. Racers counts all these messages.
 	Races  map[string][]string
 	Racers int
 	// Pairs counts the messages that have a handler that fails beside one that doesn't.
 	Pairs int
 	// Deaths counts the messages whose handler ends its process.
 	Deaths int
-	// Chatter is what is to be seen of ordinary messages, by guild.
+	// Chatter is what the store must have for the ordinary messages, by guild.
 	Chatter map[string]Chatter
-	// Answers is each answer that must be seen once, or with false at most once.
+	// Answers has the texts of the answers. An answer with true must be seen exactly once, and with false at most once.
 	Answers map[string]bool
 }
 
-// Chatter is what a guild's ordinary messages, which are numbered, come to: their
-// number, and the sum of their numbers. One that is lost for another that is
-// doubled shows in the sum.
+// Chatter is the count of a guild's ordinary messages, and the sum of their numbers. If one message is lost and another
+// is doubled, the count is right but the sum isn't.
 type Chatter struct{ Count, Sum int }
 
-// New is what no message comes to.
+// New returns the Want of no messages.
 func New() *Want {
 	return &Want{
 		Guilds: map[string]int{}, Updates: map[string]int{}, Sums: map[string]int{}, SumKeys: 1,
@@ -50,8 +48,8 @@ func New() *Want {
 	}
 }
 
-// Add notes what message i to a guild comes to, and returns its text. Of each
-// thousand one ends the process that handles it, if deadly.
+// Add notes what message number i to a guild must cause, and returns the message's text. With deadly, one message in a
+// thousand ends the process that handles it.
 func (w *Want) Add(i int, guild string, deadly bool) string {
 	n := strconv.Itoa(i)
 	words := []string{"!tally", n}
@@ -75,7 +73,8 @@ func (w *Want) Add(i int, guild string, deadly bool) string {
 	if i%20 == 3 {
 		words = append(words, "pair")
 		w.Pairs++
-		w.Answers["calm "+n], w.Answers["stubborn "+n] = true, true
+		w.Answers["calm "+n] = true
+		w.Answers["stubborn "+n] = true
 	}
 	if i%1000 == 500 && deadly {
 		words = append(words, "die")
@@ -85,7 +84,7 @@ func (w *Want) Add(i int, guild string, deadly bool) string {
 	return strings.Join(words, " ")
 }
 
-// Undone notes that a restore has taken message i back. It comes to nothing, but may have been answered.
+// Undone notes that a restore has taken message i back. It must leave nothing in the store, but may have been answered.
 func (w *Want) Undone(i int) {
 	one := New()
 	one.Add(i, "", false)
@@ -102,7 +101,7 @@ func Sum(m map[string]int) (n int) {
 	return n
 }
 
-// Store compares the keys of a node with what they must be, but for botnode's own.
+// Store compares the keys of a node with the values that they must have. It skips botnode's own keys.
 func (w *Want) Store(items []api.KVItem) error {
 	got := map[string]string{}
 	for _, it := range items {
@@ -165,8 +164,7 @@ func number(want map[string]string, key string, n int) {
 	}
 }
 
-// updates judges the shared value. Like those below it takes out what it has
-// judged.
+// updates checks the shared value. Like the checks below, it removes the keys that it has checked from got.
 func (w *Want) updates(got map[string]string) error {
 	var tally struct {
 		Count   int            `json:"count"`
@@ -177,7 +175,8 @@ func (w *Want) updates(got map[string]string) error {
 			return fmt.Errorf("tally is %q: %w", got["tally"], err)
 		}
 	}
-	if tally.Count != Sum(w.Updates) || !maps.Equal(tally.ByGuild, w.Updates) && len(w.Updates) > 0 {
+	guildsDiffer := len(w.Updates) > 0 && !maps.Equal(tally.ByGuild, w.Updates)
+	if tally.Count != Sum(w.Updates) || guildsDiffer {
 		return fmt.Errorf("%d updates are counted as %+v, want %v", Sum(w.Updates), tally, w.Updates)
 	}
 	delete(got, "tally")
@@ -194,12 +193,14 @@ func (w *Want) races(got map[string]string) error {
 	return nil
 }
 
-// attempts: each of the pairs fails twice, and more often if it is interrupted.
+// attempts checks how often the stubborn handler has run: at least three times for each of the Pairs, since it fails
+// twice. It runs more often if it is interrupted.
 func (w *Want) attempts(got map[string]string) error {
 	text := got["stubborn/attempts"]
 	delete(got, "stubborn/attempts")
 	n, err := strconv.Atoi(text)
-	if w.Pairs > 0 && (err != nil || n < 3*w.Pairs) {
+	tooFew := err != nil || n < 3*w.Pairs
+	if w.Pairs > 0 && tooFew {
 		return fmt.Errorf("%q attempts of %d messages that fail twice", text, w.Pairs)
 	}
 	return nil
@@ -220,8 +221,8 @@ func (w *Want) ends(got map[string]string) error {
 	return nil
 }
 
-// Ledger compares the messages that can be seen with those that must be, and
-// returns how many a nonce kept from being seen twice.
+// Ledger compares the answers that users can see with the answers that they must see. It returns how many repeated
+// answers were hidden by their nonce.
 func (w *Want) Ledger(posted []sim.Posted) (hidden int, err error) {
 	seen := map[string]int{}
 	for _, p := range posted {

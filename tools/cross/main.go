@@ -15,8 +15,7 @@ import (
 
 var systems = []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64", "windows/amd64", "windows/arm64"}
 
-// module is what errors are looked for in: a dependency may be wrong where nothing of it
-// is used.
+// module is the only module whose errors count. A dependency may have errors in parts that botnode doesn't use.
 const module = "github.com/botnode/botnode"
 
 func main() {

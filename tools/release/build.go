@@ -28,9 +28,8 @@ func output(env []string, name string, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// source builds the program for this machine and has it tell its version and write its
-// completions. The version is the library's constant, which programs that others build
-// show, too: a tag that says something else is a mistake.
+// source builds the program for this machine, and has it print its version and write its completions. The version is
+// the library's constant, which programs that others build show too. So a tag that says something else is a mistake.
 func source(work string) (version string, at time.Time, err error) {
 	host := filepath.Join(work, "host")
 	if _, err := output([]string{"CGO_ENABLED=0"}, "go", "build", "-o",
@@ -67,7 +66,7 @@ func source(work string) (version string, at time.Time, err error) {
 	return version, time.Unix(seconds, 0).UTC(), err
 }
 
-// fits refuses tags of a commit that aren't its version.
+// fits returns an error if a tag of the commit doesn't match the version.
 func fits(version string, tags []string) error {
 	for _, tag := range tags {
 		if tag != "v"+version {
@@ -90,7 +89,8 @@ func build(t target, stage string) error {
 	return err
 }
 
-// furnish puts beside the programs what belongs to them.
+// furnish puts the files that are shipped with the programs, such as the licence and the completions, into their
+// folder.
 func (r *release) furnish(t target, stage string) error {
 	from := map[string]string{"LICENSE": "LICENSE"}
 	for _, ending := range shells {

@@ -1,6 +1,6 @@
-// Command release makes what is handed out of a version: static binaries for six
-// systems in archives, packages for Debian's and Red Hat's families, and their
-// checksums. The same commit gives the same bytes, on whatever machine and day.
+// Command release builds the files that are published for a version: archives with static binaries for six systems,
+// packages for Debian's and Red Hat's families, and their checksums. The same commit gives the same bytes on any
+// machine and day.
 package main
 
 import (
@@ -29,11 +29,11 @@ type target struct{ os, arch string }
 
 func (t target) String() string { return t.os + "/" + t.arch }
 
-// release is one version on its way.
+// release is the version that is being built.
 type release struct {
 	version string    // without a v
 	time    time.Time // of the commit: every file has it
-	work    string    // a folder for what isn't handed out
+	work    string    // a folder for intermediate files
 	out     string
 	files   []string // names in out
 }

@@ -116,7 +116,10 @@ func (b *bot) onGuild(_ *discordgo.Session, g *discordgo.GuildCreate) {
 }
 
 func (b *bot) onInteraction(s *discordgo.Session, i *discordgo.InteractionCreate) {
-	if i.Type != discordgo.InteractionApplicationCommand || b.tag != "" && i.ApplicationCommandData().Name != b.tag {
+	if i.Type != discordgo.InteractionApplicationCommand {
+		return
+	}
+	if b.tag != "" && i.ApplicationCommandData().Name != b.tag {
 		return
 	}
 	err := s.InteractionRespond(i.Interaction, &discordgo.InteractionResponse{

@@ -32,14 +32,15 @@ func (b *bot) onMessage(s *discordgo.Session, m *discordgo.MessageCreate) {
 	}
 }
 
-// argument is what follows a command word, if it is this bot's to answer.
+// argument returns the text after a command word, and whether this bot is to answer it.
 func (b *bot) argument(content, word string) (string, bool) {
 	x, ok := strings.CutPrefix(content, word)
-	return x, ok && (b.tag == "" || strings.HasPrefix(x, b.tag+"-"))
+	hasOurTag := b.tag == "" || strings.HasPrefix(x, b.tag+"-")
+	return x, ok && hasOurTag
 }
 
-// once makes a request that answers a message one request for the proxy,
-// however often it comes: discordgo 0.29 can't set the nonce of a message.
+// once gives the answer to a message an idempotency key, so that the proxy treats all repeats of the request as one.
+// discordgo 0.29 can't set the nonce of a message.
 func once(m *discordgo.MessageCreate) discordgo.RequestOption {
 	return discordgo.WithHeader("Botnode-Idempotency-Key", m.ID)
 }
@@ -50,7 +51,8 @@ func persist(what string, send func() error) error {
 	for i := 0; ; i++ {
 		err := send()
 		no := (*discordgo.RESTError)(nil)
-		if err == nil || errors.As(err, &no) && no.Response.StatusCode < 500 || i == 300 {
+		isRefused := errors.As(err, &no) && no.Response.StatusCode < 500
+		if err == nil || isRefused || i == 300 {
 			return err
 		}
 		fmt.Println("repeat", what, err)

@@ -33,10 +33,11 @@ func (p *pinger) onMessage(e *events.MessageCreate) {
 	}
 }
 
-// argument is what follows a command word, if it is this bot's to answer.
+// argument returns the text after a command word, and whether this bot is to answer it.
 func (p *pinger) argument(content, word string) (string, bool) {
 	x, ok := strings.CutPrefix(content, word)
-	return x, ok && (p.tag == "" || strings.HasPrefix(x, p.tag+"-"))
+	hasOurTag := p.tag == "" || strings.HasPrefix(x, p.tag+"-")
+	return x, ok && hasOurTag
 }
 
 // persist sends until Discord has answered. disgo repeats a request after a 429,
@@ -45,7 +46,8 @@ func persist(what string, send func() error) error {
 	for i := 0; ; i++ {
 		err := send()
 		no := (*rest.Error)(nil)
-		if err == nil || errors.As(err, &no) && no.Response.StatusCode < 500 || i == 300 {
+		isRefused := errors.As(err, &no) && no.Response.StatusCode < 500
+		if err == nil || isRefused || i == 300 {
 			return err
 		}
 		fmt.Println("repeat", what, err)

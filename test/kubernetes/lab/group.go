@@ -18,7 +18,7 @@ type group string
 // tree is where the machine has its control groups.
 const tree = "/sys/fs/cgroup"
 
-// newGroup makes one for each controller.
+// newGroup makes a control group, with a folder for each controller.
 func newGroup() (group, error) {
 	g := group(fmt.Sprintf("kubernetes-%d", os.Getpid()))
 	if err := handDown(); err != nil {
@@ -32,7 +32,8 @@ func newGroup() (group, error) {
 	return g, nil
 }
 
-// handDown gives the groups of version 2 all controllers. Those of version 1 have them.
+// handDown makes all controllers available to child groups, which version 2 of control groups needs. In version 1 the
+// groups have them already.
 func handDown() error {
 	all, err := os.ReadFile(filepath.Join(tree, "cgroup.controllers"))
 	if errors.Is(err, fs.ErrNotExist) {

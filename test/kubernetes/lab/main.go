@@ -35,7 +35,7 @@ func run(command []string) int {
 	return 0
 }
 
-// within runs a command with a folder and a control group that go with it.
+// within runs a command with a temporary folder and a control group, and removes both afterwards.
 func within(command []string) (err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -60,8 +60,9 @@ func within(command []string) (err error) {
 	return cmd.Run()
 }
 
-// apart are the namespaces. The users are the machine's but for the last one: by that a kubelet sees that
-// the machine isn't its own, and goes on where it can't change kernel settings, which `start` mounts read-only.
+// apart returns the attributes that give the command its namespaces. All user ids of the machine are mapped except the
+// last. From that a kubelet sees that it runs in a user namespace, and so it goes on although it can't change kernel
+// settings, which `start` mounts read-only.
 func apart() *syscall.SysProcAttr {
 	users := []syscall.SysProcIDMap{{Size: 1<<32 - 2}}
 	return &syscall.SysProcAttr{
