@@ -7,8 +7,9 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// laneKey names a lane. While one of a handler's runs has stepped aside, the handler has its own lane beside the
-// common one, so that only its own runs wait for it.
+// laneKey names a lane. All handlers share the common lane of an order, whose key names no handler. While one of a
+// handler's runs has stepped aside, that handler has its own lane beside the common lane, so that only its own later
+// runs wait for the slow run.
 type laneKey struct {
 	bot     string
 	shard   fsm.ShardKey
@@ -16,13 +17,14 @@ type laneKey struct {
 	handler string
 }
 
-// lane holds runs that begin one entry at a time, in order of position.
+// lane holds runs that begin one entry at a time, in order of position: for example those of one channel. A slow or
+// failing run "steps aside": it leaves the lane, so that the runs behind it can begin. In a strict lane no run does.
 type lane struct {
 	key     laneKey
 	runs    []*pendingRun // may include runs that have left the lane
 	left    int           // number of runs that have left
-	past    int           // at least this many leading runs have left or passed
-	current *pendingRun   // in a strict lane, the run last allowed to begin
+	past    int           // at least this many runs at the front have left the lane or have passed
+	current *pendingRun   // in a strict lane, the run that was last allowed to begin
 	ready   bool          // listed in Lanes.queue
 	// slow counts, by handler, the runs that have stepped aside and those that
 	// wait in the handler's own lane.
@@ -30,7 +32,7 @@ type lane struct {
 	common *lane // for a handler's own lane, the common lane
 }
 
-// laneOf finds the lane that a run waits in, nil for none.
+// laneOf returns the lane in which a handler's run of an entry waits, or nil if the run waits for no other.
 func (l *Lanes) laneOf(e *fsm.Entry, handler string) *lane {
 	order := OrderUsual
 	if l.Order != nil {
@@ -51,6 +53,7 @@ func (l *Lanes) laneOf(e *fsm.Entry, handler string) *lane {
 	return ln
 }
 
+// lane returns the lane with a key, and creates it if there is none.
 func (l *Lanes) lane(k laneKey) *lane {
 	ln := l.lanes[k]
 	if ln == nil {
@@ -89,6 +92,7 @@ func (ln *lane) insert(t *pendingRun) {
 	}
 }
 
+// markSlow counts one more run of a handler that has stepped aside from this lane, or waits in the handler's own lane.
 func (ln *lane) markSlow(handler string) {
 	if ln.slow == nil {
 		ln.slow = make(map[string]int)
@@ -105,7 +109,7 @@ func (l *Lanes) caughtUp(ln *lane, handler string) {
 	l.dropIfEmpty(ln)
 }
 
-// wake queues a lane to be examined. Callers may skip lanes in which this node runs nothing.
+// wake queues a lane for the next call of Next to examine. Callers needn't wake a lane in which this node runs nothing.
 func (l *Lanes) wake(ln *lane) {
 	if ln != nil && !ln.ready {
 		ln.ready = true
@@ -113,7 +117,7 @@ func (l *Lanes) wake(ln *lane) {
 	}
 }
 
-// leave takes a run out of its lane, which goes on.
+// leave takes a run out of its lane, and wakes the lane so that the runs behind it can begin.
 func (l *Lanes) leave(t *pendingRun) {
 	ln := t.lane
 	if ln == nil {
@@ -132,12 +136,12 @@ func (l *Lanes) leave(t *pendingRun) {
 	}
 }
 
-// compact removes runs that have left: at once from the front, and from the rest when they are the majority. So each
-// run is copied only a few times, however long the lane is.
+// compact removes the runs that have left the lane from its list. Those at the front go at once, the others only when
+// they are more than half of the list. So each run is copied only a few times, however long the lane is.
 func (ln *lane) compact() {
 	for len(ln.runs) > 0 && ln.runs[0].lane != ln {
 		shift(&ln.runs)
-		ln.left = ln.left - 1
+		ln.left--
 		ln.past = max(0, ln.past-1)
 	}
 	if 2*ln.left > len(ln.runs) {
@@ -185,7 +189,10 @@ func (l *Lanes) stepAside(t *pendingRun) {
 // for it.
 func (l *Lanes) unblockLane(t *pendingRun) {
 	ln := t.lane
-	if t.job.entry.Runner != l.Self || t.startedAt == 0 && t.phase != waiting {
+	runsElsewhere := t.job.entry.Runner != l.Self
+	// startedAt is cleared once a run has ended or has been running for SlowAfter.
+	hasHadItsTime := t.startedAt == 0 && t.phase != waiting
+	if runsElsewhere || hasHadItsTime {
 		l.stepAside(t)
 		return
 	}
@@ -199,11 +206,12 @@ func (l *Lanes) unblockLane(t *pendingRun) {
 func (l *Lanes) splitOffHandler(ln *lane, handler string) {
 	var rest, own []*pendingRun
 	for _, t := range ln.runs {
-		switch {
-		case t.lane != ln:
-		case t.handler == handler && t.phase != passed:
+		if t.lane != ln {
+			continue // the run has left the lane
+		}
+		if t.handler == handler && t.phase != passed {
 			own = append(own, t)
-		default:
+		} else {
 			rest = append(rest, t)
 		}
 	}
@@ -229,7 +237,7 @@ func (l *Lanes) clearAside(t *pendingRun) {
 	}
 }
 
-// scanLane finds the runs of a lane's first entry that may begin now.
+// scanLane lists those runs of a lane's first unfinished entry that may begin now.
 func (l *Lanes) scanLane(ln *lane, now Time) {
 	for ln.past < len(ln.runs) && ln.isPast(ln.runs[ln.past]) {
 		ln.past++
@@ -262,7 +270,7 @@ func (l *Lanes) scanLane(ln *lane, now Time) {
 	}
 }
 
-// isPast reports whether a lane needn't wait for one of its runs.
+// isPast reports whether a lane needn't wait for one of its runs, because the run has left the lane or has passed.
 func (ln *lane) isPast(t *pendingRun) bool { return t.lane != ln || t.phase == passed }
 
 // isHead reports whether all earlier entries in a run's strict lane are over; in other lanes it is always true. An
@@ -280,10 +288,10 @@ func (t *pendingRun) isHead() bool {
 	return true
 }
 
-// mayEnqueue reports whether a run at the head of its lane is due and not listed yet.
+// mayEnqueue reports whether a run at the head of its lane is due, and isn't listed as ready yet.
 func (l *Lanes) mayEnqueue(t *pendingRun, now Time) bool { return !t.queued && l.due(t, now) }
 
-// due reports whether this node is to start a run, and its time has come.
+// due reports whether a run waits to be started by this node, and its time has come.
 func (l *Lanes) due(t *pendingRun, now Time) bool {
 	return t.phase == waiting && !t.gone && t.job.entry.Runner == l.Self && now >= t.notBefore
 }

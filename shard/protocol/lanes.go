@@ -7,7 +7,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// EntryKey names an entry.
+// EntryKey names an entry of a bot's journal.
 type EntryKey struct {
 	Bot string
 	Pos uint64
@@ -16,9 +16,12 @@ type EntryKey struct {
 // Lanes decides which handlers may begin at which journal entries on this node. It mirrors all pending entries of the
 // applied state, including those that other nodes run. One goroutine uses it.
 //
-// A run begins iff its entry's runner is this node, it isn't running, the runs before it in its lane are over or
-// have stepped aside, and its handler has a slot left. A run steps aside when it fails or takes longer than SlowAfter:
-// its lane goes on, and its further attempts block no other run.
+// A run is one execution of one handler for one entry. An entry's runner is the process that is to run it. A lane is a
+// queue of runs that keep their order, such as those of one channel.
+//
+// A run begins if and only if its entry's runner is this node, the run isn't running already, the runs before it in its
+// lane are over or have stepped aside, and its handler has a slot left. A run steps aside when it fails or takes longer
+// than SlowAfter: its lane goes on without it, and its further attempts block no other run.
 type Lanes struct {
 	// Self is this node's process.
 	Self fsm.NodeRef
@@ -37,8 +40,8 @@ type Lanes struct {
 	// Urgent reports whether a person waits for an entry. Some of each handler's slots are kept for such runs. Nil
 	// means never.
 	Urgent func(e *fsm.Entry) bool
-	// Harmless reports whether a handler can't end its process, so that its entries are never suspects. Nil means that
-	// any can.
+	// Harmless reports whether a handler can't crash the process, so that its entries are never suspects. Nil means
+	// that every handler can.
 	Harmless func(bot, handler string) bool
 
 	generation uint64
@@ -50,26 +53,30 @@ type Lanes struct {
 	laneless  []*pendingRun // runs without a lane to examine
 	ready     []*pendingRun // runs that may begin, in order
 	pools     map[slotKey]*slotPool
-	fullPools []*slotPool // slots with waiting runs
+	fullPools []*slotPool // the pools that have runs waiting for a slot
 	delayed   delayHeap   // runs that wait for a time
+	// counts the pushes to delayed, to keep the order of equal times
 	delays    uint64
 	watched   []delay // runs that block others, and since when
 	failQueue []*job  // jobs with a failure to record in the log
 	promoted  []*Run  // see TakePromoted
 
-	leftovers  []*job // see findLeftovers
-	nextSearch Time   // for them
-	yieldAgain []*job
+	leftovers  []*job // this node's entries in shards that have moved away
+	nextSearch Time   // when findLeftovers is called next
+	yieldAgain []*job // entries whose Yield has to be proposed once more
 
+	// the number of active runs
 	running         int
 	crashCandidates int // runs active for less than SlowAfter, which may yet crash the process
 
-	// suspects are entries that have outlived too many runners. They run alone.
+	// suspects are entries that were pending at the deaths of too many runners, and so may have caused them. They run
+	// alone.
 	suspects    []*job
 	blamed      int         // entries to be run here that have outlived AloneFrom runners
 	othersFirst bool        // a suspect has just run, so other ready runs go before the next suspect
 	alone       *pendingRun // the run that executes alone, for at most SlowAfter
-	// awaited is the suspect whose record or outcome is in flight to the log, or nil. No run begins meanwhile.
+	// awaited is the suspect for which this node waits to apply a command: the mark that it runs alone, or its outcome.
+	// No run begins meanwhile. It is nil if there is no such suspect.
 	awaited *job
 }
 
@@ -81,7 +88,8 @@ func NewLanes(self fsm.NodeRef) *Lanes {
 }
 
 func (l *Lanes) clear() {
-	l.jobs, l.lanes = make(map[EntryKey]*job), make(map[laneKey]*lane)
+	l.jobs = make(map[EntryKey]*job)
+	l.lanes = make(map[laneKey]*lane)
 	l.queue = nil
 	l.laneless = nil
 	l.ready = nil
@@ -100,10 +108,10 @@ func (l *Lanes) clear() {
 // Generation returns the entries' generation, as set by the last Reset.
 func (l *Lanes) Generation() uint64 { return l.generation }
 
-// Len returns the number of entries that are left, and how many runs are active here.
+// Len returns the number of pending entries, and how many runs are active on this node.
 func (l *Lanes) Len() (left, running int) { return len(l.jobs), l.running }
 
-// IsRunner reports whether this node is to run an entry, as far as it knows.
+// IsRunner reports whether this node is to run an entry, as far as the applied state shows.
 func (l *Lanes) IsRunner(e EntryKey) bool {
 	j := l.jobs[e]
 	return j != nil && j.entry.Runner == l.Self
@@ -168,7 +176,7 @@ func (l *Lanes) add(e *fsm.Entry) {
 		return
 	}
 	j := newJob(e)
-	j.excused = min(e.Deaths, e.Attempts) // of the other attempts it isn't known
+	j.excused = min(e.Deaths, e.Attempts) // the entry doesn't tell whether its other attempts were failures
 	l.jobs[key] = j
 	l.updateBlamed(j)
 	for _, h := range e.Handlers {
@@ -224,8 +232,8 @@ func (l *Lanes) drop(t *pendingRun) (cancel []*Run) {
 	return cancel
 }
 
-// update handles a changed entry. unsure means that some changes may have been missed, so another node may have been
-// the runner in between.
+// update handles a changed entry, and returns the runs to cancel. unsure means that some changes may have been missed,
+// so another node may have been the runner in between.
 func (l *Lanes) update(j *job, e *fsm.Entry, unsure bool) (cancel []*Run) {
 	was := j.entry
 	j.entry = e
@@ -233,7 +241,8 @@ func (l *Lanes) update(j *job, e *fsm.Entry, unsure bool) (cancel []*Run) {
 	l.updateBlamed(j)
 	retried := was.Retries != e.Retries
 	counted := was.Attempts != e.Attempts
-	moved := was.Runner != e.Runner || unsure && (retried || counted)
+	mayHaveMovedAndReturned := unsure && (retried || counted)
+	moved := was.Runner != e.Runner || mayHaveMovedAndReturned
 	kept := j.runs[:0]
 	for _, t := range j.runs {
 		if !slices.Contains(e.Handlers, t.handler) {
@@ -241,8 +250,10 @@ func (l *Lanes) update(j *job, e *fsm.Entry, unsure bool) (cancel []*Run) {
 			continue
 		}
 		kept = append(kept, t)
+		// A Yield in flight is refused if the entry's counts have changed.
+		yieldOutdated := t.phase == yielded && (retried || counted)
 		switch {
-		case moved, t.phase == yielded && (retried || counted):
+		case moved, yieldOutdated:
 			t.runnerChanged = true
 			if t.run != nil && e.Runner != l.Self {
 				cancel = append(cancel, t.run)
@@ -256,7 +267,7 @@ func (l *Lanes) update(j *job, e *fsm.Entry, unsure bool) (cancel []*Run) {
 		case retried:
 			t.attempts = min(t.attempts, e.Attempts)
 			t.excused = min(t.excused, t.attempts)
-		case counted && t.phase == failed && (t.failProposed || !t.needsFail()):
+		case counted && t.failureIsCounted():
 			t.failApplied()
 		default:
 			continue

@@ -8,11 +8,12 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Next returns the runs to begin now, and marks them running. record holds the commands that the log needs before
-// other runs may begin: failures, and entries that are about to run alone.
+// Next returns the runs to begin now, and marks them running. record holds the commands that the log needs before other
+// runs may begin: failures, and the marks of entries that are about to run alone.
 //
-// Once a suspect is recorded, nothing else begins here until its outcome is applied or it has run for SlowAfter. So if
-// the process dies, only the suspect is given up.
+// A suspect is an entry that may have crashed earlier runners. Once the log marks a suspect as running alone, nothing
+// else begins on this node until the suspect's outcome is applied or it has run for SlowAfter. So if the process dies,
+// only the suspect is given up.
 func (l *Lanes) Next(now Time) (start []*Run, record []*fsm.Fail) {
 	record = l.takeFails()
 	l.advanceTime(now)
@@ -21,7 +22,7 @@ func (l *Lanes) Next(now Time) (start []*Run, record []*fsm.Fail) {
 	}
 	l.collectReady(now)
 	for {
-		if len(l.suspects) == 0 || l.othersFirst && !l.suspects[0].entry.Alone {
+		if l.othersMayStart() {
 			start = append(start, l.startAll(now)...)
 			l.othersFirst = false
 		}
@@ -32,6 +33,15 @@ func (l *Lanes) Next(now Time) (start []*Run, record []*fsm.Fail) {
 			return append(start, alone...), append(record, fail...)
 		}
 	}
+}
+
+// othersMayStart reports whether runs that aren't suspects may begin. While there are suspects, the other runs get one
+// turn after each suspect, unless the log already marks the next suspect as running alone.
+func (l *Lanes) othersMayStart() bool {
+	if len(l.suspects) == 0 {
+		return true
+	}
+	return l.othersFirst && !l.suspects[0].entry.Alone
 }
 
 // advanceTime handles the passing of time: runs that have blocked others for SlowAfter step aside, and delayed runs
@@ -95,8 +105,8 @@ func (l *Lanes) enqueue(t *pendingRun) {
 	l.ready = append(l.ready, t)
 }
 
-// startAll starts the runs that are ready. It loops, since a run that must yield to an earlier one queues its lane
-// again.
+// startAll starts the runs that are ready. It loops, because a listed run may turn out to have an earlier run before
+// it, which queues its lane to be examined again.
 func (l *Lanes) startAll(now Time) (start []*Run) {
 	for {
 		l.collectReady(now)
@@ -166,6 +176,7 @@ func (l *Lanes) startWaiting(now Time) (start []*Run) {
 	return start
 }
 
+// enqueueIn has a run wait for a slot of a pool.
 func (l *Lanes) enqueueIn(p *slotPool, t *pendingRun) {
 	p.queue = append(p.queue, t)
 	if !p.full {
@@ -174,6 +185,7 @@ func (l *Lanes) enqueueIn(p *slotPool, t *pendingRun) {
 	}
 }
 
+// poolOf returns the pool of slots that a run uses, and creates it if there is none.
 func (l *Lanes) poolOf(t *pendingRun) *slotPool {
 	k := slotKey{t.job.entry.Bot, t.handler, t.job.entry.Type == discord.EventInteractionCreate}
 	p := l.pools[k]
@@ -192,7 +204,10 @@ func (l *Lanes) poolOf(t *pendingRun) *slotPool {
 
 // hasSlot reports whether there is a slot for a run. Expired runs end at once, and may use up to twice the limit.
 func (l *Lanes) hasSlot(p *slotPool, t *pendingRun) bool {
-	return p.used < p.limit || p.used < 2*p.limit && l.Expired != nil && l.Expired(t.job.entry, t.handler)
+	if p.used < p.limit {
+		return true
+	}
+	return p.used < 2*p.limit && l.Expired != nil && l.Expired(t.job.entry, t.handler)
 }
 
 // startRun marks a run as running, in one of p's slots.
@@ -232,7 +247,8 @@ func (l *Lanes) addSuspect(j *job, first bool) {
 	}
 }
 
-// runSuspect starts a handler of the first suspect, or first returns the Fail that marks it as running alone.
+// runSuspect starts a handler of the first suspect. If the log doesn't mark that suspect as running alone yet,
+// runSuspect starts nothing, and returns the Fail that sets the mark.
 func (l *Lanes) runSuspect(now Time) (start []*Run, record []*fsm.Fail) {
 	for len(l.suspects) > 0 {
 		j := l.suspects[0]
@@ -277,12 +293,15 @@ func (l *Lanes) Deadline() (at Time, ok bool) {
 		at = l.watched[0].at + l.SlowAfter
 		ok = true
 	}
-	if len(l.delayed) > 0 && (!ok || l.delayed[0].at < at) {
-		at = l.delayed[0].at
-		ok = true
+	if len(l.delayed) == 0 {
+		return at, ok
+	}
+	if due := l.delayed[0].at; !ok || due < at {
+		return due, true
 	}
 	return at, ok
 }
 
-// isCurrent reports whether a watch is still current: its run has blocked others since d.at.
+// isCurrent reports whether an element of Lanes.watched still applies: its run has been running, or has blocked its
+// lane, since d.at.
 func (d delay) isCurrent() bool { return d.t.startedAt == d.at || d.t.blockingSince == d.at }

@@ -6,8 +6,10 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// endRun undoes the bookkeeping of startRun. It returns the run, or nil if its outcome no longer matters, and whether
-// it ran alone.
+// This file has the methods by which the caller tells Lanes how a run has ended.
+
+// endRun undoes the bookkeeping of startRun. It returns the run's pendingRun, or nil if the outcome no longer matters,
+// and whether the run was running alone.
 func (l *Lanes) endRun(r *Run) (t *pendingRun, alone bool) {
 	t = r.pending
 	if t.run != r {
@@ -36,8 +38,10 @@ func (l *Lanes) Returned(r *Run) { r.pool.used-- }
 // so it can't conflict, and the lane goes on before it is applied.
 func (l *Lanes) Passed(r *Run) {
 	t, alone := l.endRun(r)
+	if t == nil {
+		return
+	}
 	switch {
-	case t == nil:
 	case t.runnerChanged:
 		l.schedule(t) // the acknowledgement may have been refused while another node had the entry
 	case t.job.entry.Attempts > 0 || t.job.entry.Alone:
@@ -54,15 +58,17 @@ func (l *Lanes) Passed(r *Run) {
 // means that the log rejected the acknowledgement because another node runs the entry.
 func (l *Lanes) Settled(r *Run, refused bool) {
 	t, alone := l.endRun(r)
-	switch {
-	case t == nil:
-	case refused && t.runnerChanged:
-		l.schedule(t) // the entry has since returned to this node
-	default:
-		l.markDecided(t, alone)
+	if t == nil {
+		return
 	}
+	if refused && t.runnerChanged {
+		l.schedule(t) // the entry has since returned to this node
+		return
+	}
+	l.markDecided(t, alone)
 }
 
+// markDecided has a run's lane wait until the run's outcome is applied. If the run was alone, all other runs wait too.
 func (l *Lanes) markDecided(t *pendingRun, alone bool) {
 	t.phase = decided
 	if alone {
@@ -103,8 +109,8 @@ func (l *Lanes) clearAlone(j *job) {
 	}
 }
 
-// Failed records that a run has failed, for the last time if spent. The run is retried no earlier than notBefore
-// and, if the log needs the failure (see needsFail), only once that is applied.
+// Failed records that a run has failed. spent says that this was its last attempt. The run is retried no earlier than
+// notBefore and, if the log needs the failure (see needsFail), only once the Fail is applied.
 func (l *Lanes) Failed(r *Run, failure fsm.HandlerError, spent bool, notBefore Time) {
 	t, alone := l.endRun(r)
 	if t == nil {
@@ -174,9 +180,9 @@ func (l *Lanes) takeFails() (record []*fsm.Fail) {
 				failed = append(failed, *t.failure)
 			}
 		}
-		released := j.clearAlone && j.entry.Alone
+		noLongerAlone := j.clearAlone && j.entry.Alone
 		j.clearAlone = false
-		if len(failed) > 0 || released {
+		if len(failed) > 0 || noLongerAlone {
 			j.failInFlight = true
 			record = append(record, l.failCommand(j.entry, false, failed))
 		}

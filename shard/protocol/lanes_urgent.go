@@ -3,19 +3,23 @@ package protocol
 import "slices"
 
 const (
-	// reserveShare says that one in so many of a handler's slots is kept for urgent runs.
+	// reserveShare is the part of a handler's slots that is kept for urgent runs: one slot in eight.
 	reserveShare = 8
-	// maxPromoted is how many runs may be before an urgent one in its lane, and be promoted for its sake. More are a
-	// backlog, which would be in the way of other lanes' urgent runs.
+	// maxPromoted is the most runs that become urgent because an urgent run waits behind them in their lane. If there
+	// are more, they are a backlog and none is promoted: they would be in the way of other lanes' urgent runs.
 	maxPromoted = 8
 )
 
-// urgent reports whether a person waits for a run, or for one behind it.
+// urgent reports whether a person waits for a run, or for a run behind it in its lane.
 func (l *Lanes) urgent(t *pendingRun) bool {
-	return t.promoted || l.Urgent != nil && l.Urgent(t.job.entry)
+	if t.promoted {
+		return true
+	}
+	return l.Urgent != nil && l.Urgent(t.job.entry)
 }
 
-// freePoolFor returns the slots of which a run that has just become ready may take one, or nil if it has to wait.
+// freePoolFor returns the pool from which a run that has just become ready may take a slot, or nil if the run has to
+// wait.
 func (l *Lanes) freePoolFor(t *pendingRun) *slotPool {
 	p := l.poolOf(t)
 	if len(p.queue) == 0 && l.hasSlot(p, t) {
@@ -27,7 +31,8 @@ func (l *Lanes) freePoolFor(t *pendingRun) *slotPool {
 	return nil
 }
 
-// awaitSlot has a run wait for a slot. An urgent one takes whichever comes first, of the reserve or of the others.
+// awaitSlot has a run wait for a slot. An urgent run also waits for the reserve, and takes whichever slot is free
+// first.
 func (l *Lanes) awaitSlot(t *pendingRun) {
 	p := l.poolOf(t)
 	l.enqueueIn(p, t)
@@ -36,7 +41,8 @@ func (l *Lanes) awaitSlot(t *pendingRun) {
 	}
 }
 
-// promoteBlockers makes the runs urgent that an urgent one has to wait for. It is the last in its lane.
+// promoteBlockers is called with a run that was just added to its lane. If that run is urgent, the runs that it has to
+// wait for become urgent too.
 func (l *Lanes) promoteBlockers(last *pendingRun) {
 	ln := last.lane
 	if l.Urgent == nil || len(ln.runs)-ln.left-1 > maxPromoted {
@@ -56,7 +62,7 @@ func (l *Lanes) promoteBlockers(last *pendingRun) {
 		if t.run != nil {
 			l.promoted = append(l.promoted, t.run)
 		} else if t.queued {
-			l.ready = append(l.ready, t) // it may take a slot of the reserve now
+			l.ready = append(l.ready, t) // the run may take a slot of the reserve now
 		}
 	}
 }

@@ -6,9 +6,10 @@ import "github.com/botnode/botnode/fsm"
 type WaitingRun struct {
 	Entry   *fsm.Entry
 	Handler string
-	// NeedsSlot says that it waits for a slot. Else Behind is the position of the entry before it, or 0.
+	// NeedsSlot says that the run waits for a slot of its handler.
 	NeedsSlot bool
-	Behind    uint64
+	// Behind is the position of the entry that the run's lane waits for, or 0 if nothing is before the run.
+	Behind uint64
 }
 
 // Waiting returns an entry's runs that this node has never begun, with what they wait for.
@@ -30,7 +31,7 @@ func (l *Lanes) Waiting(key EntryKey) (runs []WaitingRun) {
 	return runs
 }
 
-// blockerOf returns the position of the first entry that a lane waits for, or 0 if a run is the first itself.
+// blockerOf returns the position of the first entry that a lane waits for, or 0 if the lane waits for nothing before t.
 func (ln *lane) blockerOf(t *pendingRun) uint64 {
 	for _, first := range ln.runs[ln.past:] {
 		if first == t {

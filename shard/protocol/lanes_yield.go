@@ -6,8 +6,9 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Yields returns the commands that pass this node's waiting entries to the new owners of their shards. None of those
-// entries begins here until it has changed. Call it before Next.
+// Yields returns the commands that pass this node's waiting entries to the new owners of their shards, after those
+// shards have moved. Such an entry doesn't begin on this node until the applied state shows a change of it. Call Yields
+// before Next.
 func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
 	if now >= l.nextSearch {
 		l.nextSearch = now + l.SlowAfter
@@ -22,11 +23,11 @@ func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
 	l.leftovers = slices.DeleteFunc(l.leftovers, func(j *job) bool {
 		e := j.entry
 		if e.Runner != l.Self || len(j.runs) == 0 || slices.ContainsFunc(j.runs, waitsBriefly) {
-			return true
+			return true // the entry has moved, is finished, or stays here
 		}
 		busy := slices.ContainsFunc(j.runs, func(t *pendingRun) bool { return t.phase != waiting })
 		if busy || e.Alone || j == l.awaited || j.failInFlight {
-			return false
+			return false // look again at the next call
 		}
 		if s.MayYield(e) {
 			yields = append(yields, j.yield())
@@ -36,8 +37,8 @@ func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
 	return yields
 }
 
-// waitsBriefly reports whether a run is in a lane that moves on within SlowAfter. It stays: the other nodes have given
-// up its place in the order by now, or may do so before it arrives.
+// waitsBriefly reports whether a run is in a lane that moves on within SlowAfter. Such a run isn't yielded: the other
+// nodes have let it step aside from their copy of the lane by now, or may do so before the Yield arrives.
 func waitsBriefly(t *pendingRun) bool { return t.lane != nil && !t.lane.key.order.strict }
 
 // findLeftovers lists this node's entries in shards that have moved away.
@@ -56,8 +57,10 @@ func (l *Lanes) findLeftovers(s *fsm.State) {
 	slices.SortFunc(l.leftovers, (*job).compare)
 }
 
+// isYielded reports whether a Yield of the entry is in flight.
 func (j *job) isYielded() bool { return len(j.runs) > 0 && j.runs[0].phase == yielded }
 
+// yield marks an entry's runs as yielded, and returns the command that passes the entry on.
 func (j *job) yield() *fsm.Yield {
 	e := j.entry
 	y := &fsm.Yield{Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Runner: e.Runner, Attempts: e.Attempts, Retries: e.Retries}

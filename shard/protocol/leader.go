@@ -21,14 +21,14 @@ type (
 		Generation uint64
 		Cmd        fsm.Command
 	}
-	// Announce tells the target of a planned move to connect up to HELLO.
+	// Announce tells the target of a planned move to connect to Discord, and to go no further than reading HELLO.
 	Announce struct {
 		Bot   string
 		Shard fsm.ShardKey
 		Epoch uint64 // the epoch after the Grant
 		To    fsm.NodeRef
 	}
-	// TryAgain tells an owner that doesn't reach Discord to dial at once, since another node has reached it.
+	// TryAgain tells an owner that doesn't reach Discord to dial at once, since another node has reached Discord.
 	TryAgain struct {
 		Bot   string
 		Shard fsm.ShardKey
@@ -50,8 +50,11 @@ type shardID struct {
 	key fsm.ShardKey
 }
 
-// Leader is the leader's side of the protocol. A new one is made for every
-// term, once the term's Barrier has succeeded. One goroutine uses it.
+// Leader is the leader's side of the protocol: it decides which node owns each shard, and hands out the permits to
+// IDENTIFY. A new Leader is made for every term, once the term's Barrier has succeeded. One goroutine uses it.
+//
+// Each node keeps sending the leader requests for freshness, and may act for Timing.Fresh after it sent a request that
+// was answered. A node that has gone unanswered for longer is silent, and loses its shards.
 type Leader struct {
 	// Self is this node's process, which counts as heard without a request for freshness.
 	Self fsm.NodeRef
@@ -64,7 +67,8 @@ type Leader struct {
 	Stable time.Duration
 	// MaxMoves bounds the planned moves in progress, not counting those of stranded shards.
 	MaxMoves int
-	// Await names the nodes that must be up before the first shard of a run is granted. The wait ends at AwaitUntil.
+	// Await names the nodes that must be up before the first shard is granted after a cold start of the cluster. The
+	// wait ends at AwaitUntil.
 	Await      []string
 	AwaitUntil Time
 	// Permits is what this process has seen of the permits. NewLeader begins with an empty history, in which every key
@@ -76,7 +80,7 @@ type Leader struct {
 	GrowAtGuilds int
 	// MaxBacklog is the node's backlog bound, from shard.Options.
 	MaxBacklog int64
-	// Begun means that shards may be granted: as far as this process knows, the run has begun.
+	// Begun means that shards may be granted: as far as this process knows, the wait of the cold start is over.
 	Begun bool
 
 	waiting         []string // nodes that the first start waits for
@@ -86,6 +90,7 @@ type Leader struct {
 	earlierTermsEnd Time     // see EarlierTermsEnded; Established until it is known
 
 	answered map[fsm.NodeRef]Time // when each node's request for freshness was last answered
+	// when this leader first saw each live process up
 	firstUp  map[fsm.NodeRef]Time
 	deaths   map[string]int       // each node's recent deaths: see recordDown
 	killed   map[fsm.NodeRef]bool // processes whose death is confirmed
@@ -93,6 +98,7 @@ type Leader struct {
 	sent     map[string]Time      // proposals in flight, by key
 	moves    map[shardID]*move
 	stranded map[shardID]strandedReport
+	// the nodes that have recently failed to connect a bot's shards
 	avoid    map[avoidKey]avoidance
 	keys     map[permitKey]*keyState
 	budgets  map[string]bool // bots whose budget was read in this term
@@ -100,15 +106,15 @@ type Leader struct {
 	backoffs map[string]*identifyBackoff
 	growths  map[string]growth
 
-	quietSince  map[fsm.NodeRef]Time // see Refuses
+	quietSince  map[fsm.NodeRef]Time // since when each owner has asked without becoming fresh: see Refuses
 	unreachable map[fsm.NodeRef]bool
 
 	// shardCounts counts the shards that each node has or is to have, by bot.
 	shardCounts map[string]map[string]int
-	// avoided holds the nodes that recently failed to connect a shard of the bot being planned. It is empty if all
-	// targets failed.
+	// avoided holds the nodes that recently failed to connect a shard of the bot that is being planned. It is empty if
+	// all targets failed.
 	avoided   map[string]bool
-	canRescue bool // some target is not avoided, so that bot's stranded shards may move
+	canRescue bool // some target is not avoided, so stranded shards of that bot may move
 
 	out []LeaderAction
 }
@@ -139,8 +145,9 @@ func NewLeader(t Timing, established Time) *Leader {
 	}
 }
 
-// Answered records that a node's request for freshness is being answered. Call it before the answer is sent, and only
-// after leadership was verified by a round that began after the request arrived.
+// Answered records that a node's request for freshness is being answered. leaving says that the node is shutting down.
+// Call Answered before the answer is sent, and only after leadership was verified by a round that began after the
+// request arrived.
 func (l *Leader) Answered(ref fsm.NodeRef, now Time, leaving bool) {
 	l.answered[ref] = now
 	if leaving {
@@ -169,10 +176,9 @@ func (l *Leader) propose(now Time, s *fsm.State, key string, cmd fsm.Command) {
 	}
 }
 
-// Plan compares the applied state with what it should be. It is
-// level-triggered: call it after every change, and several times per Fresh.
-// A longer gap counts as a pause of the leader. The returned slice is valid until
-// the next call.
+// Plan compares the applied state with what the state should be, and returns the actions that bring it closer. Call
+// Plan after every change of the state, and several times per Timing.Fresh: a longer gap counts as a pause of the
+// leader. The returned slice is valid until the next call.
 func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 	clear(l.out)
 	l.out = l.out[:0]
@@ -237,6 +243,12 @@ type liveNode struct {
 	maxShards int // negative for no bound
 }
 
+// isLive reports whether a process is among the live ones. Another process of the same node doesn't count.
+func isLive(live map[string]liveNode, ref fsm.NodeRef) bool {
+	n, ok := live[ref.ID]
+	return ok && n.ref == ref
+}
+
 // planNodes records confirmed deaths and returns the nodes that live, by id.
 func (l *Leader) planNodes(now Time, s *fsm.State) map[string]liveNode {
 	live := make(map[string]liveNode)
@@ -282,7 +294,8 @@ type permitKey struct {
 	key uint32
 }
 
-// IdentifyKey returns the key of a shard (events/gateway.mdx, "Rate Limiting").
+// IdentifyKey returns the identify key of a shard. Shards with the same key share one rate limit for IDENTIFY
+// (events/gateway.mdx, "Rate Limiting").
 func IdentifyKey(b *fsm.Bot, k fsm.ShardKey) uint32 {
 	return uint32(discord.IdentifyKey(int(k.Index), max(1, b.Budget.MaxConcurrency)))
 }
@@ -306,7 +319,8 @@ func (l *Leader) TakeActions() []LeaderAction {
 	return out
 }
 
-// Propose proposes a command, unless one with the same step as its key was proposed recently.
+// Propose proposes a command, unless a command with the same step was proposed recently. step names the intention, like
+// LeaderPropose.Key.
 func (l *Leader) Propose(now Time, s *fsm.State, step string, cmd fsm.Command) {
 	l.propose(now, s, step, cmd)
 }

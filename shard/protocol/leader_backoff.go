@@ -13,7 +13,7 @@ import (
 type identifyBackoff struct {
 	tried    map[fsm.ShardKey]sessionStart // the last start of each shard
 	sessions map[fsm.ShardKey]uint64       // each shard's session count, without sessions that may be short-lived
-	failures int                           // failed starts since one of those counts changed
+	failures int                           // failed starts since a count in sessions last changed
 	next     Time                          // earliest time of the next retry
 
 	budgetExhausted bool // only the reserve of session starts is left
@@ -24,8 +24,9 @@ type identifyBackoff struct {
 // as failed.
 const flappingStarts = 3
 
-// sessionStart is a shard's state at its last IDENTIFY. If the state is still the same, that attempt failed. An
-// operator's order or a move begins another epoch, and so resets this.
+// sessionStart is a shard's state at its last IDENTIFY. If the shard's epoch and count of sessions are still the same,
+// that attempt has failed. An operator's order or a move begins another epoch, and so the next start counts as a first
+// one again.
 type sessionStart struct {
 	epoch, sessions uint64
 	at              Time
@@ -68,7 +69,7 @@ func (l *Leader) updateBackoff(now Time, b *fsm.Bot) {
 func (l *Leader) recordStart(now Time, b *fsm.Bot, k fsm.ShardKey) {
 	sh, ok := b.Shard(k)
 	if !ok || sh.SID != "" {
-		return // it has its session already
+		return // the shard has its session already
 	}
 	p := l.backoff(b.Name)
 	last := p.tried[k]
@@ -76,7 +77,8 @@ func (l *Leader) recordStart(now Time, b *fsm.Bot, k fsm.ShardKey) {
 	if last.begun == 0 || last.sessions != sh.Sessions {
 		t.begun++
 	}
-	if t.begun >= flappingStarts || last.epoch == sh.Epoch && last.sessions == sh.Sessions {
+	lastStartFailed := last.epoch == sh.Epoch && last.sessions == sh.Sessions
+	if t.begun >= flappingStarts || lastStartFailed {
 		p.failures++
 		p.next = now + min(l.Timing.Identify<<min(p.failures, 20), l.Timing.Pause)
 	}
@@ -86,7 +88,11 @@ func (l *Leader) recordStart(now Time, b *fsm.Bot, k fsm.ShardKey) {
 // appliesTo reports whether a shard's next start is subject to the backoff.
 func (p *identifyBackoff) appliesTo(k fsm.ShardKey, epoch uint64) bool {
 	t := p.tried[k]
-	return t.epoch == epoch && (t.begun >= flappingStarts || t.sessions == p.sessions[k])
+	if t.epoch != epoch {
+		return false // the first start of an epoch never waits
+	}
+	lastStartFailed := t.sessions == p.sessions[k]
+	return t.begun >= flappingStarts || lastStartFailed
 }
 
 // mayStart reports whether the backoff lets a shard start a session now.

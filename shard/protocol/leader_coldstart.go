@@ -13,8 +13,10 @@ func (l *Leader) seenAlive(ref fsm.NodeRef) bool {
 	return ok || ref == l.Self
 }
 
-// planColdStart reports whether shards may be granted, and enlists the live processes in the cluster's run. If an
-// enlisted process is still alive, the cluster is not starting from cold, and shards are granted at once.
+// planColdStart reports whether shards may be granted. After a start from cold that is only so once the nodes of Await
+// are up, or AwaitUntil has passed. From then on it enlists the live processes: the state records that they take part
+// in the running cluster. So if a later leader finds an enlisted process alive, it knows that the cluster is not
+// starting from cold, and grants shards at once.
 func (l *Leader) planColdStart(now Time, s *fsm.State, live map[string]liveNode) bool {
 	if !l.Begun {
 		l.waiting = l.missing(s, live)
@@ -33,7 +35,8 @@ func (l *Leader) planColdStart(now Time, s *fsm.State, live map[string]liveNode)
 	return true
 }
 
-// missing returns the nodes of Await that are not up, or none if the run has begun.
+// missing returns the nodes of Await that are not up. It returns none if an enlisted process is alive, since the
+// cluster is then running already.
 func (l *Leader) missing(s *fsm.State, live map[string]liveNode) []string {
 	for id, n := range live {
 		if node, _ := s.Node(id); node.Enlisted && l.seenAlive(n.ref) {

@@ -7,21 +7,27 @@ import (
 )
 
 // planSessions rolls out a change of intents. Discord accepts intents only in IDENTIFY, so every session that began
-// with other intents gets a successor. That happens one shard at a time: if Discord rejects the new intents, only one
-// shard has asked for them. While the cluster has an older version, a session is ended before the next one begins.
+// with other intents gets a successor: a second session, which takes over from it. That happens one shard at a time, so
+// if Discord rejects the new intents, only one shard has asked for them. While a node of an older version is in the
+// cluster, there are no successors, and a session is ended before the next one begins.
 func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	if b.Next != 0 || l.backlogAbove(s, b, resumeBelow) {
 		return // the next session would have to wait
 	}
 	var next fsm.Shard
 	for _, sh := range b.Shards() {
-		switch {
-		case sh.Parked: // its session may be in use elsewhere
-		case sh.Planned, sh.Succession, sh.SID == "" && !sh.Owner.None():
+		if sh.Parked {
+			continue // its session may be in use elsewhere
+		}
+		awaitsSession := sh.SID == "" && !sh.Owner.None()
+		if sh.Planned || sh.Succession || awaitsSession {
 			return // let this shard finish first
-		case sh.SID == "" || sh.Intents == b.Config.Intents || next.SID != "":
-		case l.Moving(b.Name, sh.Key) || live[sh.Owner.ID].ref != sh.Owner:
-		default:
+		}
+		outdated := sh.SID != "" && sh.Intents != b.Config.Intents
+		if !outdated || next.SID != "" {
+			continue
+		}
+		if !l.Moving(b.Name, sh.Key) && live[sh.Owner.ID].ref == sh.Owner {
 			next = sh
 		}
 	}

@@ -64,12 +64,10 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 	orphan := make([]bool, len(shards))
 	for i, sh := range shards {
 		placed[i] = Assignment{Bot: b.Name, Index: sh.Key.Index, Pin: sh.Pin}
-		n, ok := live[sh.Owner.ID]
-		switch {
-		case !ok || n.ref != sh.Owner:
-			orphan[i] = true
-		default:
+		if isLive(live, sh.Owner) {
 			placed[i].Node = sh.Owner.ID
+		} else {
+			orphan[i] = true
 		}
 		if l.isStranded(b, sh) {
 			placed[i].Node = ""
@@ -83,15 +81,20 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 	}
 	want := l.desiredNodes(b, where, placed, live)
 	for i, sh := range shards {
-		switch {
-		case orphan[i] && want[i] != "":
-			delete(l.moves, shardID{b.Name, sh.Key})
-			l.grant(now, s, b, sh, live[want[i]].ref)
-		case orphan[i]:
-		case l.adoptLeftEntries(now, s, b, sh, live):
-		case IsManual(b) && live[sh.Owner.ID].target && sh.Pin != want[i] && !l.isStranded(b, sh):
-			// A manual shard moves only for a pin, a drain, or an owner that can't reach Discord.
-		case want[i] != "" && want[i] != sh.Owner.ID:
+		if orphan[i] {
+			if want[i] != "" {
+				delete(l.moves, shardID{b.Name, sh.Key})
+				l.grant(now, s, b, sh, live[want[i]].ref)
+			}
+			continue
+		}
+		if l.adoptLeftEntries(now, s, b, sh, live) {
+			continue
+		}
+		if IsManual(b) && live[sh.Owner.ID].target && sh.Pin != want[i] && !l.isStranded(b, sh) {
+			continue // a manual shard moves only for a pin, a drain, or an owner that can't reach Discord
+		}
+		if want[i] != "" && want[i] != sh.Owner.ID {
 			l.rebalance(now, b, sh, where, live[sh.Owner.ID], live[want[i]])
 		}
 	}
@@ -142,38 +145,50 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 	if l.moves[id] != nil && l.moves[id].phase != draining {
 		return
 	}
-	why, after, most := fsm.WhyHandoff, l.Stable, l.MaxMoves // a node that has just come up may go down again
+	why := fsm.WhyHandoff
+	minUptime := l.Stable // a node that has just come up may go down again
+	maxMoves := l.MaxMoves
 	rescue := false
 	switch {
 	case sh.Pin == to.ref.ID:
-		why, after = sh.PinWhy, 0 // an operator's pin takes effect at once
+		why = sh.PinWhy
+		minUptime = 0 // an operator's pin takes effect at once
 	case l.avoided[to.ref.ID] && from.target:
 		return
 	case l.isStranded(b, sh):
 		why = fsm.WhyFailover
-		after = 0
-		most = maxRescues
+		minUptime = 0
+		maxMoves = maxRescues
 		rescue = true
 	case !from.target:
-		after = 0
+		minUptime = 0 // the owner is draining or shutting down
 	case sh.SID == "", b.Next != 0:
 		return // no move without a session, or while the bot is getting more shards
 	case where.Group(to.ref.ID) < where.Group(from.ref.ID):
-		why, after = fsm.WhyTakeover, l.failbackAfter(b, to.ref.ID)
+		why = fsm.WhyTakeover
+		minUptime = l.failbackAfter(b, to.ref.ID)
 	}
-	if to.up < after {
+	if to.up < minUptime {
 		return
 	}
-	// Rescues are counted separately and per bot: failing rescues must not hold up a drain or another bot's rescues.
-	active := 0
-	for of, m := range l.moves {
-		if m.phase != draining && m.rescue == rescue && (!rescue || of.bot == b.Name) {
-			active++
-		}
-	}
-	if active < most {
+	if l.movesInProgress(b.Name, rescue) < maxMoves {
 		l.startMove(now, b, sh, to.ref, why, rescue)
 	}
+}
+
+// movesInProgress counts the planned moves that haven't been granted yet: with rescue, the moves of one bot's stranded
+// shards; without, the other moves of all bots. Rescues are counted separately and per bot, since failing rescues must
+// not hold up a drain or another bot's rescues.
+func (l *Leader) movesInProgress(bot string, rescue bool) (n int) {
+	for shard, m := range l.moves {
+		if m.phase == draining || m.rescue != rescue {
+			continue
+		}
+		if !rescue || shard.bot == bot {
+			n++
+		}
+	}
+	return n
 }
 
 // grant gives a shard without a living owner to a node, with the journal entries that its handlers haven't finished.
@@ -192,7 +207,8 @@ func (l *Leader) grant(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, to fsm.
 }
 
 // adoptLeftEntries hands unfinished journal entries from an earlier owner to the current one. It does so when the
-// earlier owner is gone, or when its drain time after a planned move is over. It reports whether it has proposed that.
+// earlier owner is gone, or when its drain time after a planned move is over. It reports whether it has proposed such a
+// Grant.
 func (l *Leader) adoptLeftEntries(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, live map[string]liveNode) bool {
 	others := sh.OtherRunners()
 	if len(others) == 0 {
@@ -215,7 +231,9 @@ func (l *Leader) adoptLeftEntries(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Sha
 		}
 		from = others[late]
 	}
-	why := sh.Why // the other earlier owners keep their time, which a failover would shorten
+	// While other earlier owners are still draining, the shard keeps its reason: WhyFailover would shorten their
+	// drainTime.
+	why := sh.Why
 	if gone || len(others) == 1 {
 		why = fsm.WhyFailover
 		delete(l.moves, id)
@@ -229,20 +247,30 @@ func (l *Leader) adoptLeftEntries(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Sha
 // goneRunner finds an earlier owner that has entries of a shard, and is down or silent.
 func goneRunner(sh *fsm.Shard, live map[string]liveNode) (fsm.NodeRef, bool) {
 	for _, ref := range sh.OtherRunners() {
-		if n, ok := live[ref.ID]; !ok || n.ref != ref {
+		if !isLive(live, ref) {
 			return ref, true
 		}
 	}
 	return fsm.NodeRef{}, false
 }
 
-// drainTime returns how long an earlier owner may run a shard's entries. One that reaches Discord and yields what
-// waits has as long as a deferred interaction lasts. Under older rules only such an interaction has, on a node that
-// stays.
+// drainTime returns how long an earlier owner may go on running a shard's entries. After a failover that is
+// Timing.Drain. After any other move the earlier owner still reaches Discord, and yields the entries that only wait, so
+// it gets as long as a deferred interaction lasts. Under older rules, which have no Yield, it gets that long only if it
+// is running an interaction and isn't draining or shutting down.
 func (l *Leader) drainTime(s *fsm.State, sh *fsm.Shard, runner liveNode) time.Duration {
-	other := func(e *fsm.Entry) bool { return e.Runner != runner.ref || e.Type != discord.EventInteractionCreate }
-	if sh.Why != fsm.WhyFailover && (s.Allows(fsm.KindYield) || runner.target && sh.OldestBut(other) != nil) {
-		return max(l.Timing.Drain, fsm.InteractionLife*time.Millisecond)
+	if sh.Why == fsm.WhyFailover {
+		return l.Timing.Drain
+	}
+	long := max(l.Timing.Drain, fsm.InteractionLife*time.Millisecond)
+	if s.Allows(fsm.KindYield) {
+		return long
+	}
+	notItsInteraction := func(e *fsm.Entry) bool {
+		return e.Runner != runner.ref || e.Type != discord.EventInteractionCreate
+	}
+	if runner.target && sh.OldestBut(notItsInteraction) != nil {
+		return long
 	}
 	return l.Timing.Drain
 }

@@ -26,14 +26,17 @@ func (l *Leader) Recommended(bot string, shards int) {
 	l.growths[bot] = g
 }
 
-// planGrowth adds shards to a bot whose shard count is automatic. It does so when Discord recommends more or a shard
-// is crowded, and enough of the day's session starts are left. Voice calls delay it until Discord is about to
-// refuse the present number.
+// planGrowth adds shards to a bot whose shard count is automatic. It does so when Discord recommends more shards or a
+// shard is crowded, and enough of the day's session starts are left. Growing ends voice calls, so while there are any,
+// the bot grows only if Discord is about to refuse the present number of shards.
 func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 	set, err := fsm.ParseShards(b.Config.Shards)
 	g := l.growths[b.Name]
-	if err != nil || set != (fsm.ShardSet{}) || b.Layout == 0 || b.Next != 0 ||
-		now < max(g.next, l.Established+l.Timing.Grow) || !s.Allows(fsm.KindSuccession) {
+	automatic := err == nil && set == (fsm.ShardSet{})
+	if !automatic || b.Layout == 0 || b.Next != 0 {
+		return
+	}
+	if now < max(g.next, l.Established+l.Timing.Grow) || !s.Allows(fsm.KindSuccession) {
 		return
 	}
 	g.next = now + l.Timing.Grow
@@ -67,7 +70,9 @@ func grownTo(layout, recommended uint32, concurrency int, crowded bool) uint32 {
 		step = layout // Discord allows what it recommends
 	}
 	total := (least + step - 1) / step * step
-	if total > fsm.MaxShards || !crowded && total > 2*least { // growth can't be undone: so much is an operator's choice
+	// Growth can't be undone, so going far beyond the recommendation is left to an operator.
+	excessive := !crowded && total > 2*least
+	if total > fsm.MaxShards || excessive {
 		return layout
 	}
 	return total

@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Fire fires the timers that are due, if some shard's owner has their function.
+// Fire fires the timers that are due, if the program of some shard's owner has their function.
 func (l *Leader) Fire(now Time, wall time.Time, s *fsm.State, b *fsm.Bot) {
 	for function, next := range s.TimerFunctions(b) {
 		if next.Due > wall.UnixMilli() || !next.Known || l.backlogAbove(s, b, noTicksAbove) {
@@ -24,21 +24,21 @@ func (l *Leader) Fire(now Time, wall time.Time, s *fsm.State, b *fsm.Bot) {
 // planLocks frees the locks of silent processes. A dead process loses its locks with its Down.
 func (l *Leader) planLocks(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	b.Locks(func(name string, lock fsm.LockState) {
-		n, ok := live[lock.Holder.ID]
-		if (!ok || n.ref != lock.Holder) && now > l.unheardAfter(lock.Holder) {
+		if !isLive(live, lock.Holder) && now > l.unheardAfter(lock.Holder) {
 			l.propose(now, s, "unlock "+b.Name+"/"+name, &fsm.Unlock{Bot: b.Name, Name: name, Fence: lock.Fence})
 		}
 	})
 }
 
-// planCopies removes the copies of consumers at nodes that are silent, so that others run their events.
+// planCopies removes the copies (the processes of a worker or client) that are on silent nodes, so that other copies
+// get their events.
 func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	for _, name := range b.ConsumerNames() {
 		c, _ := b.Consumer(name)
-		// Offers go first, or the removal of a running copy would start one of them.
+		// Copies that are only offered go first. Otherwise the removal of a running copy would start one of them.
 		slices.SortStableFunc(c.Copies, func(x, y fsm.Copy) int { return cmp.Compare(x.State, y.State) })
 		for _, cp := range c.Copies {
-			if n, ok := live[cp.Node.ID]; ok && n.ref == cp.Node || now <= l.unheardAfter(cp.Node) {
+			if isLive(live, cp.Node) || now <= l.unheardAfter(cp.Node) {
 				continue
 			}
 			l.propose(now, s, fmt.Sprintf("copy %d", cp.ID), &fsm.UpdateCopy{
@@ -61,7 +61,8 @@ func (l *Leader) planSweep(now Time, s *fsm.State, b *fsm.Bot) {
 	}
 }
 
-// planErasures sweeps held bots for as long as an erasure needs it: an operator forgets again after a restore.
+// planErasures sweeps the caches of held bots, which are otherwise left alone, until every erasure is complete. After a
+// restore an operator has to erase users' data again, and may do that before the bots run.
 func (l *Leader) planErasures(now Time, s *fsm.State) {
 	if s.Scanned() == s.LastErasure() {
 		return

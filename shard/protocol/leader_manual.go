@@ -5,8 +5,8 @@ import "github.com/botnode/botnode/fsm"
 // IsManual reports whether a bot's shards are connected by an operator.
 func IsManual(b *fsm.Bot) bool { return b.Config.Shards == "manual" }
 
-// planParked handles the entries of a parked shard. They finish on their runner. If the runner is gone they go to
-// another node, since the shard may stay parked indefinitely.
+// planParked handles the entries of a parked shard, which is one that an operator has disconnected. The entries finish
+// on their runner. If the runner is gone they go to another node, since the shard may stay parked indefinitely.
 func (l *Leader) planParked(
 	now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, where fsm.Placement, live map[string]liveNode,
 ) {

@@ -23,17 +23,17 @@ type move struct {
 	to          fsm.NodeRef
 	from        fsm.NodeRef
 	epoch       uint64 // the epoch after the Grant
-	pinRev      uint64 // the bot's when the move was decided
+	pinRev      uint64 // the bot's PinRev when the move was decided
 	why         fsm.Why
 	phase       movePhase
-	since       Time
-	announcedAt Time // when it was last announced
+	since       Time // when the move began; in the phase draining, when it was granted
+	announcedAt Time // when the target was last told of the move
 
 	rescue bool // the owner doesn't reach Discord
 	tried  Time // when the owner was told to dial once more, or 0
 }
 
-// startMove begins a planned move. It is done when the applied state says so.
+// startMove begins a planned move. The move is done when the applied state shows the new owner.
 func (l *Leader) startMove(now Time, b *fsm.Bot, sh fsm.Shard, to fsm.NodeRef, why fsm.Why, rescue bool) {
 	l.moves[shardID{b.Name, sh.Key}] = &move{
 		to: to, from: sh.Owner, epoch: sh.Epoch + 1, why: why, since: now, announcedAt: now, rescue: rescue,
@@ -67,7 +67,7 @@ func (l *Leader) planMoves(now Time, s *fsm.State, b *fsm.Bot, live map[string]l
 	}
 }
 
-// forgetRemoved ends the moves of removed bots, which would count against MaxMoves for good.
+// forgetRemoved ends the moves of removed bots, which would otherwise count against MaxMoves forever.
 func (l *Leader) forgetRemoved(s *fsm.State) {
 	for id := range l.moves {
 		if s.Removed(id.bot) {
@@ -76,6 +76,7 @@ func (l *Leader) forgetRemoved(s *fsm.State) {
 	}
 }
 
+// planMove takes one planned move a step further, or ends it.
 func (l *Leader) planMove(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, m *move, live map[string]liveNode) {
 	id := shardID{b.Name, sh.Key}
 	target, alive := live[m.to.ID]
@@ -99,20 +100,29 @@ func (l *Leader) planMove(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, m *m
 	case now >= m.since+l.Timing.Prepare:
 		delete(l.moves, id) // the target can't connect: the shard stays where it is
 		l.moveTimedOut(now, b.Name, m)
-	case m.phase == granting && holdsPermit(b, sh):
-		// The owner is starting a session, whose events a move would lose. Wait for it.
-	case m.phase == granting && m.rescue && !l.triedAgain(now, b, sh, m):
-		// The target has reached Discord. If an outage has just ended, the owner's next dial succeeds too, and it
-		// keeps its shard.
 	case m.phase == granting:
-		l.propose(now, s, proposalKey("move", b, sh), &fsm.Grant{
-			Bot: b.Name, Shard: sh.Key, Epoch: m.epoch - 1, To: m.to, Why: m.why, From: m.from,
-			PinsSeen: s.PinsSeen(m.pinRev),
-		})
+		l.grantMove(now, s, b, sh, m)
 	case now >= m.announcedAt+l.Timing.Ask:
 		m.announcedAt = now
 		l.out = append(l.out, Announce{Bot: b.Name, Shard: sh.Key, Epoch: m.epoch, To: m.to})
 	}
+}
+
+// grantMove proposes the Grant of a planned move whose target has read HELLO, unless the move has to wait for the
+// owner.
+func (l *Leader) grantMove(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, m *move) {
+	if holdsPermit(b, sh) {
+		return // the owner is starting a session, whose events a move would lose
+	}
+	if m.rescue && !l.triedAgain(now, b, sh, m) {
+		// The target has reached Discord. If an outage has just ended, the owner's next dial succeeds too, and the
+		// owner keeps its shard.
+		return
+	}
+	l.propose(now, s, proposalKey("move", b, sh), &fsm.Grant{
+		Bot: b.Name, Shard: sh.Key, Epoch: m.epoch - 1, To: m.to, Why: m.why, From: m.from,
+		PinsSeen: s.PinsSeen(m.pinRev),
+	})
 }
 
 // holdsPermit reports whether a shard's owner holds a permit. If so, it may have begun a session that isn't committed

@@ -16,11 +16,13 @@ type keyState struct {
 	asks   []permitAsk
 }
 
+// permitAsk is an owner's request for a permit, which is the leader's permission to send one IDENTIFY.
 type permitAsk struct {
 	shard fsm.ShardKey
 	epoch uint64
-	ask   uint64
-	at    Time
+	// the number of the request, which the permit repeats
+	ask uint64
+	at  Time
 }
 
 // budgetEvery is the shortest interval between two requests for a bot's budget.
@@ -55,8 +57,8 @@ func (l *Leader) key(k permitKey) *keyState {
 	return ks
 }
 
-// planPermits paces a bot's IDENTIFYs. Each key has one permit at a time, and the next follows Timing.Identify after
-// the last was seen cleared.
+// planPermits paces a bot's IDENTIFYs. Each identify key has at most one permit at a time. The next permit follows
+// Timing.Identify after this node saw the previous one cleared.
 func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 	l.updateBackoff(now, b)
 	for _, key := range b.PermitKeys() {
@@ -118,15 +120,24 @@ func (l *Leader) askedKeys(bot string) []uint32 {
 	return keys
 }
 
+// askIsObsolete reports whether a request for a permit of a key needs no answer any more.
+func (l *Leader) askIsObsolete(now Time, b *fsm.Bot, key uint32, a permitAsk) bool {
+	sh, ok := b.Shard(a.shard)
+	if !ok || sh.Epoch != a.epoch {
+		return true
+	}
+	needsNoSession := sh.SID != "" && b.Successor(sh.Key) == fsm.ShardKey{}
+	expired := now >= a.at+l.Timing.Permit
+	return needsNoSession || expired || wantedKey(b, &sh) != key
+}
+
+// planKey gives the permit of an identify key to one of the shards that have asked for it, if the backoff, the budget
+// and Discord's rate limit allow that.
 func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *keyState) {
 	if _, held := b.Permit(key); held {
 		return
 	}
-	ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool {
-		sh, ok := b.Shard(a.shard)
-		return !ok || sh.Epoch != a.epoch || sh.SID != "" && b.Successor(sh.Key) == fsm.ShardKey{} ||
-			now >= a.at+l.Timing.Permit || wantedKey(b, &sh) != key
-	})
+	ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool { return l.askIsObsolete(now, b, key, a) })
 	asks := slices.DeleteFunc(slices.Clone(ks.asks), func(a permitAsk) bool {
 		sh, _ := b.Shard(a.shard)
 		return !l.backoff(b.Name).mayStart(now, &sh)

@@ -2,15 +2,16 @@ package protocol
 
 import "github.com/botnode/botnode/fsm"
 
-// quietFor is how many times Fresh an owner may keep asking for freshness without becoming fresh.
+// quietFor is how long an owner may keep asking for freshness without becoming fresh, as a multiple of Timing.Fresh.
 const quietFor = 3
 
 // Refuses reports whether a request for freshness is to go unanswered. stuck says that its sender owns a shard and
 // isn't fresh.
 //
-// On a bad line an owner's requests may arrive while the answers come too late. It then does nothing, and yet is never
-// silent. So the leader stops answering it until its shards have moved, or long enough for that: there may be no other
-// node to take them.
+// On a bad line an owner's requests may arrive while the answers come too late. Such an owner does nothing, because it
+// isn't fresh, and yet it never counts as silent. So the leader stops answering it, which makes its shards move. The
+// leader answers again when the shards have moved, or after they have had enough time to: there may be no other node to
+// take them.
 func (l *Leader) Refuses(now Time, ref fsm.NodeRef, stuck bool) bool {
 	if !stuck || ref == l.Self {
 		delete(l.quietSince, ref)

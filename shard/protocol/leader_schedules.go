@@ -10,13 +10,14 @@ import (
 type Schedule struct {
 	// Name of the handler, and of the schedule in the cluster.
 	Name string
-	// Times describes what Due computes, so that a change is noticed. It is "" if changes needn't be.
+	// Times describes what Due computes, so that a change of the schedule is noticed. It is "" if changes needn't be
+	// noticed.
 	Times string
 	// Spec is the times as the author wrote them, for people.
 	Spec string
 	// Due returns the schedule's latest time in (after, until], if there is one. Earlier missed times are skipped.
 	Due func(after, until time.Time) (time.Time, bool)
-	// Queued gives a time its entry also while an earlier one is pending.
+	// Queued means that a due time gets its entry even while an earlier entry of the schedule is pending.
 	Queued bool
 }
 
@@ -73,14 +74,15 @@ func (l *Leader) Tick(now Time, wall time.Time, s *fsm.State, b *fsm.Bot, sched 
 	}
 	due, ok := sched.Due(time.UnixMilli(last), wall)
 	if !ok {
-		l.recordTimes(now, s, b, sched) // from here on, what falls due is due by these times
+		l.recordTimes(now, s, b, sched) // from now on, whatever falls due does so by the present times
 		return
 	}
 	if l.backlogAbove(s, b, noTicksAbove) {
 		return // one later entry stands for all missed times
 	}
 	cmd.Due = due.UnixMilli()
-	cmd.Quiet = sched.changed(b, last) // then that time passed while the schedule had other times
+	// If the schedule had other times while this time passed, the time is recorded without an entry.
+	cmd.Quiet = sched.changed(b, last)
 	if !cmd.Quiet && !sched.Queued && b.PendingOf(sched.Name) > 0 {
 		return // so runs don't pile up behind a slow or failing one
 	}
@@ -95,12 +97,14 @@ func (s Schedule) changed(b *fsm.Bot, last int64) bool {
 	if same, recorded := b.HasTimes(s.Name, s.Times); recorded {
 		return !same
 	}
-	// An older version of botnode led, which records no times. A tick off the full minute may only mark the beginning.
+	// The last tick is from a leader of an older version, which records no times. So the schedule has changed if that
+	// tick isn't one of its times now. A tick that isn't on a full minute proves nothing: it may only mark the
+	// beginning.
 	_, fits := s.Due(time.UnixMilli(last-1), time.UnixMilli(last))
 	return !fits && last%time.Minute.Milliseconds() == 0
 }
 
-// recordTimes has the state note the schedule's times, unless it has them.
+// recordTimes proposes to record the schedule's times in the state, unless the state has them already.
 func (l *Leader) recordTimes(now Time, s *fsm.State, b *fsm.Bot, sched Schedule) {
 	if same, _ := b.HasTimes(sched.Name, sched.Times); !same && sched.Times != "" {
 		l.propose(now, s, "times "+b.Name+"/"+sched.Name, b.RecordTimes(sched.Name, sched.Times))

@@ -5,8 +5,9 @@ import "github.com/botnode/botnode/fsm"
 // Unreachable records that a process answers nothing on its link, until Alive is called.
 func (l *Leader) Unreachable(ref fsm.NodeRef) { l.unreachable[ref] = true }
 
-// EarlierTermsEnded records a time after which no request was sent that an earlier leader answered. After a long time
-// without a leader it is ignored: links are then only just coming back, and their nodes get the usual time to ask.
+// EarlierTermsEnded records the latest time at which a node can have sent a request for freshness that an earlier
+// leader answered. The time is ignored if the cluster has been without a leader for long: links are then only just
+// coming back, and their nodes get the usual time to ask.
 func (l *Leader) EarlierTermsEnded(at Time) {
 	if l.Established-at < 2*l.Timing.Fresh {
 		l.earlierTermsEnd = min(at, l.Established)
@@ -16,8 +17,8 @@ func (l *Leader) EarlierTermsEnded(at Time) {
 // silent reports whether a node has gone unanswered for so long that it can't be fresh any more.
 func (l *Leader) silent(ref fsm.NodeRef, now Time) bool { return now > l.silentAfter(ref) }
 
-// silentAfter returns when a node will count as silent. One that is also unreachable isn't merely late, so it gets only
-// the time for which it may still be fresh.
+// silentAfter returns when a node will count as silent. A node that is also unreachable isn't merely late, so it gets
+// only the time for which it may still be fresh.
 func (l *Leader) silentAfter(ref fsm.NodeRef) Time {
 	if l.unreachable[ref] {
 		return max(l.answered[ref], l.earlierTermsEnd, l.resumed) + l.Timing.Lapsed()
@@ -37,7 +38,8 @@ func (l *Leader) unheardAfter(ref fsm.NodeRef) Time {
 // goes by the time of the last Plan, which allows for pauses of this leader.
 func (l *Leader) Unheard(ref fsm.NodeRef) bool { return l.planned > l.unheardAfter(ref) }
 
-// NextSilence returns the earliest moment after which a live node of the last Plan counts as silent, or limit.
+// NextSilence returns the earliest moment after which a node that was live at the last Plan counts as silent, or limit
+// if that is earlier.
 func (l *Leader) NextSilence(limit Time) Time {
 	for ref := range l.firstUp {
 		limit = min(limit, l.silentAfter(ref))

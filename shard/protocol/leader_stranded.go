@@ -6,6 +6,9 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// A shard is stranded if its owner doesn't reach Discord. A rescue is the planned move of a stranded shard. A node that
+// has failed to connect a shard is avoided for a while: it gets no further shards if there is a choice.
+
 // maxRescues bounds the concurrent planned moves of a bot's stranded shards. Each costs the target one connection,
 // and Discord doesn't limit connections as it does IDENTIFYs.
 const maxRescues = 16
@@ -40,8 +43,8 @@ func (l *Leader) Stranded(now Time, by fsm.NodeRef, bot string, k fsm.ShardKey, 
 	l.stranded[shardID{bot, k}] = strandedReport{by: by, epoch: epoch, at: now}
 }
 
-// isStranded reports whether a shard's owner recently sent Stranded and another node may do better. An owner that
-// stopped reporting is connected, so no move starts; it is still avoided for a while.
+// isStranded reports whether a shard's owner recently sent Stranded, and another node may do better. An owner that has
+// stopped sending Stranded is connected, so no move starts, though that owner is still avoided for a while.
 func (l *Leader) isStranded(b *fsm.Bot, sh fsm.Shard) bool {
 	return l.canRescue && l.reportedStranded(b, sh) &&
 		l.planned < l.stranded[shardID{b.Name, sh.Key}].at+l.Timing.Ask*3/2
@@ -101,7 +104,9 @@ func (l *Leader) planAvoided(now Time, bot string, live map[string]liveNode) {
 		}
 	}
 	maps.Copy(lost, failing)
-	l.avoided, l.canRescue = make(map[string]bool), false
+	l.avoided = make(map[string]bool)
+	l.canRescue = false
+	// lost includes failing, and replaces it if lost too leaves a target.
 	for _, avoided := range []map[string]bool{failing, lost} {
 		for id, n := range live {
 			if n.target && !avoided[id] {
@@ -161,7 +166,7 @@ func (l *Leader) moveGranted(now Time, bot string, m *move) {
 	}
 	a := l.avoid[avoidKey{bot, m.from}]
 	if now >= a.lost {
-		a.times++ // shards of one outage count once
+		a.times++ // the shards that are lost in one outage count as one time
 	}
 	a.lost = now + l.Timing.Avoid<<min(a.times-1, maxAvoidDoublings)
 	l.avoid[avoidKey{bot, m.from}] = a

@@ -25,8 +25,8 @@ const (
 	OrderUser
 	// OrderNone waits for nothing.
 	OrderNone
-	// OrderGuildApart is OrderGuild in lanes of its own. It is for writes to a database, whose outage mustn't hold up
-	// the handlers with OrderGuild.
+	// OrderGuildApart is like OrderGuild, but has lanes of its own. It is for writes to a database, whose outage
+	// mustn't hold up the handlers that have OrderGuild.
 	OrderGuildApart
 )
 
@@ -76,6 +76,7 @@ func ofChannel(event string) bool {
 	return strings.HasPrefix(event, "MESSAGE_") || event == discord.EventTypingStart
 }
 
+// guildOf returns an entry's guild, or its channel if it has no guild.
 func guildOf(e *fsm.Entry) discord.Snowflake {
 	if e.Guild != 0 {
 		return e.Guild

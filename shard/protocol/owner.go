@@ -14,16 +14,16 @@ type Time = time.Duration
 // View is what a node's applied state says of one shard.
 type View struct {
 	Generation uint64
-	Epoch      uint64
+	Epoch      uint64 // counts the shard's owners
 	Owner      fsm.NodeRef
-	SID        string
-	URL        string
-	C          int64
-	Sessions   uint64  // number of sessions the shard has had
-	Session    uint64  // number that identifies the session along with SID: fsm.State.SessionNumber
-	Why        fsm.Why // why Owner got the shard, and from whom
-	From       fsm.NodeRef
-	Key        uint32 // the shard's identify key
+	SID        string      // Discord's id of the shard's session; "" if there is none
+	URL        string      // the session's own address, for RESUME
+	C          int64       // the sequence number of the session's last committed event
+	Sessions   uint64      // number of sessions the shard has had
+	Session    uint64      // number that identifies the session along with SID: fsm.State.SessionNumber
+	Why        fsm.Why     // why Owner got the shard
+	From       fsm.NodeRef // from whom Owner got the shard
+	Key        uint32      // the shard's identify key
 	Permit     fsm.PermitHolder
 	HasPermit  bool   // a permit for Key is outstanding
 	ConfigRev  uint64 // revision of the bot's configuration
@@ -35,15 +35,16 @@ type View struct {
 	// into. The zero key means none.
 	Successor fsm.ShardKey
 	Announced uint64 // number of successor announcements for the bot's shards
-	Begun     uint64 // intents that SID was started with
-	Owes      uint64 // already applied events that SID is still expected to repeat
+	Begun     uint64 // the intents that the session was started with
+	Owes      uint64 // already applied events that the session is still expected to repeat
 	Retired   bool   // the bot has other shards now
-	// NoSuccessors: the rules are too old for them, so the leader ends a session that lacks a configured intent.
+	// NoSuccessors says that the cluster's rules are too old for successors. The leader then ends a session that lacks
+	// a configured intent.
 	NoSuccessors bool
 	// Delay is how long an event may wait for others, in whole milliseconds; 0 for not at all.
 	Delay    time.Duration
 	Audience fsm.Audience
-	// Guesses says that urgent events wait less than Delay.
+	// Guesses says that events which are guessed to be urgent wait less than Delay.
 	Guesses bool
 }
 
@@ -67,15 +68,16 @@ func (p Phase) String() string { return phaseNames[p] }
 
 // conn is an owner's connection: the epoch under which it may write, its session, and its read position.
 type conn struct {
-	id       uint64
-	phase    Phase
-	epoch    uint64 // epoch of the Grant it serves; above the view's while it is only prepared
+	id    uint64
+	phase Phase
+	epoch uint64 // epoch of the Grant it serves; above the view's while it is only prepared
+	// the generation in which it was dialled
 	gen      uint64
 	general  bool   // dialled at Discord's general address
 	api      string // View.API when it was dialled
-	bound    bool   // RESUME or IDENTIFY was written
+	bound    bool   // RESUME or IDENTIFY was written, which binds the connection to a session
 	sid      string // "" before READY
-	prev     int64  // the last s read, or the seq sent in RESUME
+	prev     int64  // the last sequence number read, or the one sent in RESUME
 	first    bool   // no event was read since RESUME
 	after    uint64 // the shard's session count when IDENTIFY was written
 	intents  uint64 // intents sent in IDENTIFY
@@ -86,8 +88,11 @@ type conn struct {
 	readTo   Time   // everything Discord sent up to this time has been read
 }
 
-// Owner is a node's side of the protocol for one shard. It lives as long as
-// the node, whoever owns the shard. One goroutine uses it.
+// Owner is a node's side of the protocol for one shard. It decides when to dial Discord, to RESUME or IDENTIFY, and to
+// propose the events that were read. It lives as long as the node, whoever owns the shard. One goroutine uses it.
+//
+// An Owner dials and begins sessions only while its node is fresh, that is, while a leader has answered the node
+// recently. It is fenced when the shard's epoch has moved on, and then drops its connection.
 type Owner struct {
 	Bot    string
 	Shard  fsm.ShardKey
@@ -96,7 +101,8 @@ type Owner struct {
 	// Rand returns a number in [0,1), for jitter.
 	Rand func() float64
 
-	view        View
+	view View
+	// until when this node may act
 	freshUntil  Time
 	conn        conn
 	fencedEpoch uint64 // never dial under an epoch up to this one again
@@ -104,28 +110,30 @@ type Owner struct {
 	lostEpoch   uint64 // epoch of the lost session's connection
 	lostAt      int64  // last sequence read from the lost session
 	granted     Time   // when a planned Grant was seen, while waiting for the handover
-	released    uint64 // epoch for which the old owner reported dropping its connection
+	released    uint64 // the epoch for which the old owner has reported that it dropped its connection
 	prepare     uint64 // the epoch that a planned move has announced
 	speculative bool   // prepare comes from Orphaned: no leader has announced it
-	prepareEnd  Time
+	// when the announcement of prepare expires
+	prepareEnd Time
 
-	buf           []bufEvent // read events above the committed sequence
-	bufBytes      int        // total size of buf
-	due           Time       // when the first of buf is due
-	quietAt       Time       // from when on the shard counts as quiet
-	full          bool       // the backlog reached its bound and hasn't fallen to resumeBelow since
-	inflight      *proposal  // the proposal in flight
-	permitRelease *proposal  // the ReleasePermit in flight
-	next          successor  // the session that is to replace the shard's
-	settled       Time       // when Settle was last proposed
-	asks          []permitRequest
-	askSeq        uint64
-	usedAsk       uint64 // the newest ask whose permit was spent
-	abandonedAsk  uint64 // the ask of an IDENTIFY whose connection was dropped before Discord answered
+	buf           []bufEvent      // read events above the committed sequence
+	bufBytes      int             // total size of buf
+	due           Time            // the earliest time at which an event of buf is to be proposed
+	quietAt       Time            // when the shard begins to count as quiet: see quietAfter
+	full          bool            // the backlog reached its bound and hasn't fallen to resumeBelow since
+	inflight      *proposal       // the proposal in flight
+	permitRelease *proposal       // the ReleasePermit in flight
+	next          successor       // the session that is to replace the shard's
+	settled       Time            // when Settle was last proposed
+	asks          []permitRequest // the recent requests for a permit
+	askSeq        uint64          // the number of the newest request
+	usedAsk       uint64          // the newest ask whose permit was spent
+	abandonedAsk  uint64          // the ask of an IDENTIFY whose connection was dropped before Discord answered
 
-	connSeq        uint64
-	propSeq        uint64
-	failures       int // consecutive failed dials and sessions
+	connSeq  uint64
+	propSeq  uint64
+	failures int // consecutive failed dials and sessions
+	// the earliest time of the next dial
 	retryAt        Time
 	earlyLossAt    Time // when a session was lost right after its RESUME or IDENTIFY
 	resumeFailures resumeFailures
@@ -139,12 +147,13 @@ type Owner struct {
 	out []Action
 }
 
+// bufEvent is an event that was read, and isn't committed yet.
 type bufEvent struct {
 	fsm.Event
-	prev int64
-	at   int64
-	due  Time // when it is to be proposed; 0 for at once
-	jump bool
+	prev int64 // the sequence number of the event before it
+	at   int64 // when it was read, in Unix milliseconds
+	due  Time  // when it is to be proposed; 0 for at once
+	jump bool  // sequence numbers before it were skipped, so events may be missing
 }
 
 // size estimates the event's bytes in a batch.
@@ -162,6 +171,7 @@ type proposal struct {
 	overtakes bool
 }
 
+// permitRequest is the request for a permit with the number n.
 type permitRequest struct {
 	n  uint64
 	at Time
@@ -208,8 +218,8 @@ func (o *Owner) Step(now Time, in Input) []Action {
 
 func (o *Owner) emit(a Action) { o.out = append(o.out, a) }
 
-// decide brings the connection in line with the applied state. It is
-// level-triggered: calling it once more changes nothing.
+// decide brings the connection in line with the applied state. It looks only at the present state, not at what has
+// changed, so calling it once more changes nothing.
 func (o *Owner) decide(now Time) {
 	o.promoteSuccessor(now)
 	o.fence(now)
@@ -242,6 +252,7 @@ func (o *Owner) fence(now Time) {
 	if c.phase == Idle {
 		return
 	}
+	// A connection that isn't bound has gone no further than HELLO.
 	switch {
 	case c.gen != o.view.Generation, o.view.Epoch > c.epoch, c.bound && !o.Mine():
 		if c.bound && c.gen == o.view.Generation {
@@ -258,15 +269,30 @@ func (o *Owner) fence(now Time) {
 		o.drop() // the announced move did not come
 	case !c.bound && o.view.Epoch == c.epoch && !o.Mine():
 		o.drop() // the Grant went to another node, or this node was declared dead
-	case !c.bound && o.view.SID == "" && (!c.general || c.api != o.view.API):
+	case !c.bound && o.view.SID == "" && !o.atGeneralAddress():
 		o.drop() // an IDENTIFY must go to the general address of the API that is configured now
-	case c.readying && o.view.SID != c.sid && o.view.Sessions > c.after,
-		c.bound && !c.readying && c.phase != Identifying && o.view.SID != c.sid && o.lostSID != c.sid:
+	case o.sessionNotOnRecord():
 		// A command ended the session, perhaps applied together with its READY, or the READY never counted. Discord
 		// needn't keep the session.
 		o.emit(Drop{Conn: c.id, End: true})
 		o.reset()
 	}
+}
+
+// atGeneralAddress reports whether the connection was dialled at the general address of the API that is configured now.
+func (o *Owner) atGeneralAddress() bool { return o.conn.general && o.conn.api == o.view.API }
+
+// sessionNotOnRecord reports whether the connection has a session that the applied state doesn't have, and never will.
+func (o *Owner) sessionNotOnRecord() bool {
+	c := &o.conn
+	if o.view.SID == c.sid {
+		return false
+	}
+	if c.readying {
+		// The connection's READY can count only while the shard has had no other session since the IDENTIFY.
+		return o.view.Sessions > c.after
+	}
+	return c.bound && c.phase != Identifying && o.lostSID != c.sid
 }
 
 // checkHandshakeTimeout drops a connection on which Discord doesn't answer RESUME or IDENTIFY. Heartbeats alone could
@@ -314,6 +340,8 @@ func (o *Owner) drop() {
 	o.reset()
 }
 
+// reset forgets the connection, its buffered events and the proposal in flight. A Lost or a Succeed stays in flight,
+// since neither depends on the connection.
 func (o *Owner) reset() {
 	o.conn = conn{}
 	o.buf = nil
@@ -327,6 +355,7 @@ func (o *Owner) reset() {
 	}
 }
 
+// decideIdle dials if this node owns the shard or is about to get it, and nothing says to wait.
 func (o *Owner) decideIdle(now Time) {
 	if o.stopped {
 		return
@@ -334,7 +363,7 @@ func (o *Owner) decideIdle(now Time) {
 	epoch := o.view.Epoch
 	switch {
 	case o.Mine():
-		if !o.fresh(now) || now < o.retryAt || o.identifyPaused() || o.lostSID != "" && o.view.SID == o.lostSID {
+		if !o.fresh(now) || now < o.retryAt || o.identifyPaused() || o.sessionEnded() {
 			return
 		}
 	case o.prepare > epoch && now < o.prepareEnd && now >= o.retryAt:
@@ -344,8 +373,10 @@ func (o *Owner) decideIdle(now Time) {
 	}
 	o.connSeq++
 	url := o.view.URL
-	if o.view.SID == "" || o.failures > 1 && o.failures%2 == 0 {
-		url = "" // after a failure, every other attempt goes to the general address
+	// After a failure, every other attempt goes to the general address.
+	generalAddressIsNext := o.failures > 1 && o.failures%2 == 0
+	if o.view.SID == "" || generalAddressIsNext {
+		url = ""
 	}
 	o.conn = conn{
 		id: o.connSeq, phase: Dialing, epoch: epoch, gen: o.view.Generation, general: url == "", api: o.view.API,
@@ -375,7 +406,8 @@ func (o *Owner) retryProposals(now Time) {
 // handleClose handles the end of the connection; v says what that means for the session.
 func (o *Owner) handleClose(now Time, v discord.Verdict) {
 	if o.speculative && o.conn.epoch > o.view.Epoch {
-		o.prepare = 0 // a guess is worth one attempt, which doesn't count as a failure
+		// This node only guessed that it would get the shard. That is worth one dial, which doesn't count as a failure.
+		o.prepare = 0
 		o.reset()
 		return
 	}

@@ -51,21 +51,15 @@ func (f *proposal) events() *fsm.Events {
 	return cmd
 }
 
-// proposeEvents proposes buffered events if nothing is in flight, or an interaction may overtake it. The next batch
-// accumulates meanwhile.
+// proposeEvents proposes the buffered events as one batch. It does so if no proposal is in flight, or if an interaction
+// may overtake the batch in flight. Otherwise the events accumulate for the next batch.
 func (o *Owner) proposeEvents(sid string, epoch uint64) {
 	overtakes := o.mayOvertake()
-	if o.inflight != nil && !overtakes || len(o.buf) == 0 || o.conn.readying || o.view.SID != sid {
+	mustWait := o.inflight != nil && !overtakes
+	if mustWait || len(o.buf) == 0 || o.conn.readying || o.view.SID != sid {
 		return
 	}
-	n, size := 0, 0
-	for n < len(o.buf) && (n == 0 || size+o.buf[n].size() <= fsm.MaxBatch) {
-		size += o.buf[n].size()
-		n++
-		if n < len(o.buf) && o.buf[n].jump {
-			break
-		}
-	}
+	n := o.batchLength()
 	first := &o.buf[0]
 	cmd := &fsm.Events{
 		Bot: o.Bot, Shard: o.Shard, Epoch: epoch, SID: sid,
@@ -83,16 +77,31 @@ func (o *Owner) proposeEvents(sid string, epoch uint64) {
 	o.inflight.overtakes = overtakes
 }
 
+// batchLength returns how many events of the buffer, which isn't empty, go into the next batch. The first event always
+// does, however large it is. The batch ends when it is full, or before an event that is marked as a jump.
+func (o *Owner) batchLength() int {
+	size := o.buf[0].size()
+	for n := 1; n < len(o.buf); n++ {
+		size += o.buf[n].size()
+		if o.buf[n].jump || size > fsm.MaxBatch {
+			return n
+		}
+	}
+	return len(o.buf)
+}
+
 const (
-	// overtakeBytes bounds the events that the log may get twice for an interaction's sake.
+	// overtakeBytes bounds the size of the events that are proposed twice so that an interaction needn't wait.
 	overtakeBytes = 32 << 10
-	// overtakeMS bounds how much older it may seem for that: a batch carries the time of its first interaction.
+	// overtakeMS bounds how much older an overtaking interaction may seem than it is. All events of a batch carry the
+	// time of the batch's first interaction.
 	overtakeMS = 100
 )
 
-// mayOvertake reports whether an interaction waits for the batch in flight, and a longer batch should replace that. The
-// state skips the events that it has, so either may be applied, or both. A replacement isn't replaced, which bounds the
-// repeats under a flood of commands.
+// mayOvertake reports whether an interaction waits behind the batch in flight, and a longer batch that includes the
+// interaction should replace that batch. The state skips the events that it already has, so either batch may be
+// applied, or both. A batch that has replaced another isn't replaced itself, which bounds the repeats under a flood of
+// commands.
 func (o *Owner) mayOvertake() bool {
 	f := o.inflight
 	if f.events() == nil || f.waiting || f.overtakes || o.bufBytes > overtakeBytes {

@@ -8,7 +8,7 @@ import "time"
 type contest struct {
 	gen, epoch uint64
 	sid        string
-	losses     int           // in a row
+	losses     int           // how many such connections there were in a row
 	wait       time.Duration // the wait after the last loss
 	until      Time          // the session counts as contested before this time
 }
@@ -20,15 +20,17 @@ const freeLosses = 8
 // recordInterruption records that Discord or the network ends the connection of a session that can be resumed. It
 // returns the least wait before the next dial.
 func (o *Owner) recordInterruption(now Time) time.Duration {
-	c, k := &o.conn, &o.contest
+	c := &o.conn
+	k := &o.contest
 	if c.phase != Live {
-		return 0 // failures counts it
+		return 0 // Owner.failures counts such a connection
 	}
 	if !o.contestIsCurrent() {
 		*k = contest{gen: o.view.Generation, epoch: o.view.Epoch, sid: o.view.SID}
 	}
-	// A rival with these rules waits about as long as this owner did. If it waits much longer, this owner starts
-	// again without a wait, and so keeps the session most of the time.
+	// The count starts again if the connection has lasted. A rival cluster with these rules waits about as long as this
+	// owner did. If the rival waits much longer, this owner goes back to dialling without a wait, and so keeps the
+	// session most of the time.
 	if now > c.since+2*o.Timing.Fresh+2*k.wait {
 		k.losses = 0
 		k.wait = 0
@@ -49,8 +51,8 @@ func (o *Owner) recordInterruption(now Time) time.Duration {
 // contestIsCurrent reports whether the count is of the present session and ownership. A take-over or a new session
 // starts without a wait.
 func (o *Owner) contestIsCurrent() bool {
-	k, v := &o.contest, &o.view
-	return k.gen == v.Generation && k.epoch == v.Epoch && k.sid == v.SID
+	k := &o.contest
+	return k.gen == o.view.Generation && k.epoch == o.view.Epoch && k.sid == o.view.SID
 }
 
 // Contested reports whether the session is lost again and again right after it was resumed.

@@ -7,7 +7,10 @@ import "time"
 func (o *Owner) Deadline(now Time) (Time, bool) {
 	next := Time(-1)
 	sooner := func(t Time) {
-		if t > now && (next < 0 || t < next) {
+		if t <= now {
+			return
+		}
+		if next < 0 || t < next {
 			next = t
 		}
 	}

@@ -9,15 +9,17 @@ import (
 	"github.com/botnode/botnode/internal/urgency"
 )
 
-// An entry of the log costs far more than an event, so events wait for each other. Discord keeps what RESUME and
-// the heartbeats haven't confirmed, as long as the session lasts.
+// An entry of the log costs far more than an event in it, so events wait for each other and are proposed in batches.
+// The wait loses nothing: as long as the session lasts, Discord keeps the events that RESUME and the heartbeats haven't
+// confirmed.
 
 const (
-	// quietAfter is the time without a wanted event after which the next one doesn't wait.
+	// quietAfter is how long a shard must have had no wanted event to count as quiet. On a quiet shard the next event
+	// doesn't wait.
 	quietAfter = 250 * time.Millisecond
 	// ignoredDelay is how long an event waits that nobody wants.
 	ignoredDelay = time.Second
-	// flushBytes of events are worth an entry of their own.
+	// flushBytes is the size at which the buffered events are worth a log entry of their own, and stop waiting.
 	flushBytes = fsm.MaxBatch / 2
 )
 
@@ -43,19 +45,20 @@ func (o *Owner) dueAt(now Time, in *EventRead) Time {
 	}
 	quiet := now >= o.quietAt
 	o.quietAt = now + quietAfter
-	if quiet || o.view.Guesses && in.Urgency == urgency.Now {
+	urgent := o.view.Guesses && in.Urgency == urgency.Now
+	if quiet || urgent {
 		return 0
 	}
 	if o.view.Guesses && in.Urgency == urgency.Soon {
 		delay /= 4
 	}
-	// By the wall clock all shards of all nodes propose at the same moments, and so share writes to the disks. A wrong
-	// clock loses only that.
+	// Round down to a multiple of the delay on the wall clock. So all shards of all nodes propose at the same moments,
+	// and share writes to the disks. A wrong clock costs only that sharing.
 	return now + delay - time.Duration(uint64(in.At)%uint64(delay.Milliseconds()))*time.Millisecond
 }
 
-// waitsUntil returns until when the buffered events wait. Two sessions are compared by what is committed, so nothing
-// waits while one replaces another.
+// waitsUntil returns until when the buffered events wait, or 0 if they don't. No event waits while a new session
+// replaces the old one, because the two sessions are compared by what is committed.
 func (o *Owner) waitsUntil() Time {
 	if len(o.buf) == 0 || o.bufBytes >= flushBytes || o.view.Delay <= 0 || o.next.phase != Idle || o.view.Owes > 0 {
 		return 0
@@ -63,15 +66,16 @@ func (o *Owner) waitsUntil() Time {
 	return o.due
 }
 
-// Collects reports whether the next batch leaves within the delay. An event that isn't urgent then changes nothing
-// until it does.
+// Collects reports whether the owner is collecting a batch that will be proposed within View.Delay. Until then, one
+// more event changes nothing unless it is urgent.
 func (o *Owner) Collects(now Time) bool {
 	until := o.waitsUntil()
 	return o.conn.phase == Live && o.inflight == nil && !o.full && until > now && until <= o.quietAt &&
 		until <= now+o.view.Delay
 }
 
-// flushBeforeClose proposes what waits before a connection is given up, in case Discord refuses the RESUME.
+// flushBeforeClose proposes the waiting events before a connection is given up. They would be lost if Discord refused
+// the RESUME.
 func (o *Owner) flushBeforeClose() {
 	if o.conn.phase == Live && !o.full && o.waitsUntil() > 0 {
 		Flush{}.step(o, 0)
@@ -80,7 +84,7 @@ func (o *Owner) flushBeforeClose() {
 }
 
 // readAt returns the time that a batch carries for all its events: that of the first interaction, or else of the first
-// wanted event. Neither may seem as old as the events that have waited for it.
+// wanted event. The time of the batch's first event would make those seem older than they are.
 func (o *Owner) readAt(batch []bufEvent) int64 {
 	i := slices.IndexFunc(batch, func(e bufEvent) bool { return e.Type == discord.EventInteractionCreate })
 	if i < 0 {
@@ -97,7 +101,7 @@ func (o *Owner) LastRead() int64 {
 	return o.buf[len(o.buf)-1].S
 }
 
-// Holds reports whether the event with a number waits to be committed.
+// Holds reports whether the event with the sequence number s waits to be committed.
 func (o *Owner) Holds(s int64) bool {
 	return slices.ContainsFunc(o.buf, func(e bufEvent) bool { return e.S == s })
 }

@@ -4,8 +4,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// decideHello writes the connection's first payload when the applied state
-// permits it.
+// decideHello writes the connection's first payload, RESUME or IDENTIFY, when the applied state permits it.
 func (o *Owner) decideHello(now Time) {
 	if !o.Mine() || o.conn.epoch != o.view.Epoch || !o.fresh(now) || o.identifyPaused() {
 		return
@@ -39,6 +38,7 @@ func (o *Owner) mayBeDeposed() bool {
 	return o.earlyLossAt > 0 && o.freshUntil <= o.earlyLossAt+o.Timing.Fresh
 }
 
+// bind notes that RESUME or IDENTIFY is being written, which ties the connection to a session.
 func (o *Owner) bind(now Time, p Phase, sid string, prev int64) {
 	o.conn.since = now
 	o.conn.phase = p
@@ -54,13 +54,14 @@ func (o *Owner) bind(now Time, p Phase, sid string, prev int64) {
 func (o *Owner) identify(now Time) {
 	if o.takePermit(now) {
 		o.bind(now, Identifying, "", 0)
-		o.conn.after, o.conn.intents = o.view.Sessions, o.allowedIntents()
+		o.conn.after = o.view.Sessions
+		o.conn.intents = o.allowedIntents()
 		o.emit(Identify{Conn: o.conn.id, Intents: o.conn.intents, Shard: o.Shard})
 	}
 }
 
-// takePermit spends a permit for an IDENTIFY if the applied state has one that answers a request made less than
-// Timing.Permit ago. Otherwise it asks for one.
+// takePermit spends the permit for an IDENTIFY, and reports whether there was one. The applied state must have a permit
+// that answers a request made less than Timing.Permit ago. Otherwise takePermit asks the leader for a permit.
 func (o *Owner) takePermit(now Time) bool {
 	v := &o.view
 	o.asks = dropBefore(o.asks, now-o.Timing.Permit)
@@ -84,6 +85,7 @@ func (o *Owner) takePermit(now Time) bool {
 	return false
 }
 
+// dropBefore removes the requests that were made at t or earlier.
 func dropBefore(asks []permitRequest, t Time) []permitRequest {
 	for len(asks) > 0 && asks[0].at <= t {
 		asks = asks[1:]
@@ -91,8 +93,9 @@ func dropBefore(asks []permitRequest, t Time) []permitRequest {
 	return asks
 }
 
-// releasePermit returns the permit that the view shows. If the permit's connection was dropped before Discord answered,
-// the IDENTIFY may still be in flight. Then the leader clears the permit after a timeout instead.
+// releasePermit gives back the permit that the view shows. If the permit's connection was dropped before Discord
+// answered, the IDENTIFY may still be in flight. Then the permit isn't given back, and the leader clears it after a
+// timeout.
 func (o *Owner) releasePermit() {
 	p := o.view.Permit
 	if o.permitRelease != nil || p.Ask == o.abandonedAsk {
@@ -103,13 +106,14 @@ func (o *Owner) releasePermit() {
 	})
 }
 
-// releaseUsedPermit returns a spent permit once Discord has answered its IDENTIFY. Only then is it certain that the
+// releaseUsedPermit gives back a spent permit once Discord has answered its IDENTIFY. Only then is it certain that the
 // key's next IDENTIFY arrives late enough.
 func (o *Owner) releaseUsedPermit() {
 	v := &o.view
-	unanswered := o.conn.phase == Identifying && !o.conn.readying || o.next.phase == Identifying
-	if v.HasPermit && v.Permit == (fsm.PermitHolder{Shard: o.Shard, Epoch: v.Epoch, Ask: o.usedAsk}) &&
-		o.Mine() && !unanswered {
+	spent := v.HasPermit && v.Permit == fsm.PermitHolder{Shard: o.Shard, Epoch: v.Epoch, Ask: o.usedAsk}
+	awaitsReady := o.conn.phase == Identifying && !o.conn.readying
+	successorAwaitsReady := o.next.phase == Identifying
+	if spent && o.Mine() && !awaitsReady && !successorAwaitsReady {
 		o.releasePermit()
 	}
 }

@@ -54,8 +54,8 @@ type (
 	Closed struct {
 		Conn    uint64
 		Verdict discord.Verdict
-		// Disallowed says that Discord has closed it for its intents. Denied are then the privileged intents that
-		// the application lacks by its flags, as far as those could be read.
+		// Disallowed says that Discord has closed the connection because of its intents. Denied then has the privileged
+		// intents that the application lacks according to its flags, if the flags could be read.
 		Disallowed bool
 		Denied     discord.Intents
 	}
@@ -117,7 +117,8 @@ type (
 	Prepare struct{ Shard fsm.ShardKey }
 	// PassOn tells the future shard's Owner that this Owner has dropped the new session's connection.
 	PassOn struct{ Shard fsm.ShardKey }
-	// CatchUp asks a connection for a CaughtUp.
+	// CatchUp asks a connection to report, with CaughtUp, when it has delivered everything that Discord has sent so
+	// far.
 	CatchUp struct{ Conn uint64 }
 	// Propose proposes a command. A retry has the same ID and bytes.
 	Propose struct {
@@ -183,6 +184,7 @@ func (Restart) step(o *Owner, now Time) {
 	}
 }
 
+// step takes over a new view, and resets what the change has made obsolete.
 func (in Applied) step(o *Owner, now Time) {
 	old := o.view
 	o.view = in.View
@@ -195,7 +197,9 @@ func (in Applied) step(o *Owner, now Time) {
 		o.next.retryAt = min(o.next.retryAt, now)
 	}
 	if old.Epoch != in.View.Epoch && o.contest.wait > 0 {
-		o.contest.wait, o.retryAt = 0, now // the wait was for an earlier ownership
+		// The wait was for an earlier ownership.
+		o.contest.wait = 0
+		o.retryAt = now
 	}
 	if old.Announced != in.View.Announced {
 		o.next.retryAt = min(o.next.retryAt, now) // a new announcement asks for another attempt
@@ -213,8 +217,7 @@ func (in Applied) step(o *Owner, now Time) {
 		o.lostSID = ""
 		o.permitRelease = nil
 	}
-	if o.permitRelease != nil &&
-		(!o.view.HasPermit || o.view.Permit.Ask != o.releasedAsk() || o.view.Permit.Shard != o.Shard) {
+	if o.permitRelease != nil && !o.releaseIsOutstanding() {
 		o.permitRelease = nil // the ReleasePermit was applied, even if its answer was lost
 	}
 	c := &o.conn
@@ -224,14 +227,16 @@ func (in Applied) step(o *Owner, now Time) {
 		o.failures = 0
 		o.inflight = nil
 	}
-	if c.bound && o.view.SID == c.sid || o.lostSID != "" && o.view.SID == o.lostSID {
+	connectedToSession := c.bound && o.view.SID == c.sid
+	if connectedToSession || o.sessionEnded() {
 		o.trim(o.view.C)
 	}
 }
 
-func (o *Owner) releasedAsk() uint64 {
-	c, _ := o.permitRelease.cmd.(*fsm.ReleasePermit)
-	return c.Ask
+// releaseIsOutstanding reports whether the applied state still has the permit that o.permitRelease gives back.
+func (o *Owner) releaseIsOutstanding() bool {
+	release, _ := o.permitRelease.cmd.(*fsm.ReleasePermit)
+	return o.view.HasPermit && o.view.Permit.Ask == release.Ask && o.view.Permit.Shard == o.Shard
 }
 
 func (in Connected) step(o *Owner, _ Time) {
@@ -363,7 +368,10 @@ func (in Answered) step(o *Owner, now Time) {
 	}
 }
 
-func (f *proposal) scheduleRetry(at Time) { f.waiting, f.retryAt = true, at }
+func (f *proposal) scheduleRetry(at Time) {
+	f.waiting = true
+	f.retryAt = at
+}
 
 // handleResult handles the definite answer to the proposal in o.inflight.
 func (o *Owner) handleResult(now Time, r fsm.Result) {
@@ -377,8 +385,8 @@ func (o *Owner) handleResult(now Time, r fsm.Result) {
 	case fsm.OK, fsm.Old:
 		switch f.cmd.(type) {
 		case *fsm.Ready:
-			// Only the applied state makes the connection live. Keep the flight until then, so that no events
-			// overtake READY.
+			// Only the applied state makes the connection live. Keep the proposal in flight until then, so that no
+			// events overtake READY.
 			if o.conn.readying {
 				o.inflight = f
 			}

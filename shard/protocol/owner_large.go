@@ -23,7 +23,7 @@ func (o *Owner) skipOversized() bool {
 	if len(o.buf) > 0 {
 		o.buf[0].prev = first.prev
 		o.buf[0].jump = true
-	} else if o.conn.prev == first.S { // the next one is still to be read
+	} else if o.conn.prev == first.S { // the next event is still to be read
 		o.conn.prev = first.prev
 		o.conn.first = true
 	}

@@ -17,7 +17,7 @@ func (o *Owner) sessionLost() {
 	f := o.inflight
 	o.reset()
 	if c.readying || o.view.SID != c.sid {
-		return // READY is not committed, so the session's events can't be
+		return // READY is not committed, so the session's events can't be committed either
 	}
 	o.buf = buf
 	o.bufBytes = size
@@ -37,7 +37,7 @@ func (o *Owner) drainLostSession() {
 	if len(o.buf) == 0 && !inFlight {
 		return
 	}
-	if o.lostSID != "" && o.view.SID == o.lostSID && o.Mine() && o.view.Epoch == o.lostEpoch {
+	if o.sessionEnded() && o.Mine() && o.view.Epoch == o.lostEpoch {
 		o.proposeEvents(o.lostSID, o.lostEpoch)
 		return
 	}
@@ -72,7 +72,8 @@ func (f *proposal) obsolete(o *Owner) bool {
 	case *fsm.Lost:
 		return f.gen != o.view.Generation || c.Epoch != o.view.Epoch || c.SID != o.view.SID
 	case *fsm.Succeed:
-		// After its commit the next successor may be announced at once. Then only the count of sessions shows it.
+		// Once a Succeed has committed, the next successor may be announced at once. Then only the count of sessions
+		// shows that the Succeed was applied.
 		return f.gen != o.view.Generation || c.Epoch != o.view.Epoch || c.To != o.view.Successor ||
 			c.After != o.view.Sessions
 	}

@@ -1,6 +1,7 @@
 package protocol
 
-// The inputs of a node that connects before the shard is granted to it.
+// This file has the inputs of a node that connects to Discord before the shard is granted to it, so that it can resume
+// the session without delay.
 
 func (in Announced) step(o *Owner, now Time) {
 	if in.Epoch > o.view.Epoch {

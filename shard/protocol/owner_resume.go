@@ -4,19 +4,20 @@ package protocol
 // failures from before another node had the shard are stale. Discord doesn't always say that a session is over: it
 // may close the connection at each RESUME, or never answer.
 type resumeFailures struct {
-	sid     string
-	epoch   uint64
-	since   Time // time of the first failed RESUME
-	own     int  // failures at the session's own address, which may itself be gone
+	sid   string
+	epoch uint64
+	since Time // time of the first failed RESUME
+	own   int  // failures at the session's own address, which may itself be gone
+	// failures at Discord's general address
 	general int
 }
 
 // maxResumeFailures is how many failures at each address it takes to give up a session.
 const maxResumeFailures = 2
 
-// recordResumeFailure records that the current connection ended or timed out (silent) with its RESUME unanswered. It
-// reports whether the session counts as lost: both addresses have been tried, and a transient failure at Discord has
-// had time to pass.
+// recordResumeFailure records that the current connection ended with its RESUME unanswered. silent says that it timed
+// out. recordResumeFailure reports whether the session counts as lost: both addresses have been tried, and a transient
+// failure at Discord has had time to pass.
 func (o *Owner) recordResumeFailure(now Time, silent bool) bool {
 	c := &o.conn
 	r := &o.resumeFailures
@@ -27,18 +28,19 @@ func (o *Owner) recordResumeFailure(now Time, silent bool) bool {
 	if r.since == 0 {
 		r.since = c.since
 	}
-	says := 1
+	weight := 1
 	if silent { // one timeout of half a minute is enough; try the other address next
-		says = maxResumeFailures
+		weight = maxResumeFailures
 		o.failures = max(o.failures, 1)
 	}
 	if c.general {
-		r.general += says
+		r.general += weight
 	} else {
-		r.own += says
+		r.own += weight
 	}
-	return r.general >= maxResumeFailures && (r.own >= maxResumeFailures || o.view.URL == "") &&
-		now >= r.since+o.Timing.Forgotten
+	generalFailed := r.general >= maxResumeFailures
+	ownFailed := r.own >= maxResumeFailures || o.view.URL == ""
+	return generalFailed && ownFailed && now >= r.since+o.Timing.Forgotten
 }
 
 // resetUnless resets the count if the session or epoch has changed.
@@ -60,5 +62,5 @@ func (o *Owner) recordDialFailure() {
 // abandonSession gives up a session that Discord neither resumes nor ends.
 func (o *Owner) abandonSession() {
 	o.sessionLost()
-	o.failures = 0 // the connections were good
+	o.failures = 0 // the dials succeeded, so the next one needs no backoff
 }

@@ -10,8 +10,7 @@ func (o *Owner) reportStranded(now Time) {
 		o.dialingSince = now // a node that isn't fresh doesn't dial, so restart the count
 	case o.dialingSince == 0 && o.conn.phase == Dialing:
 		o.dialingSince = max(now, 1)
-	case o.strandedAt() < 0 || now < o.strandedAt():
-	default:
+	case o.strandedIsDue(now):
 		o.emit(Stranded{Epoch: o.view.Epoch, Again: o.strandedSentAt >= o.dialingSince})
 		o.strandedSentAt = now
 	}
@@ -21,6 +20,12 @@ func (in TriedAgain) step(o *Owner, now Time) {
 	if o.dialingSince > 0 && in.Epoch == o.view.Epoch && o.conn.phase == Idle {
 		o.retryAt = min(o.retryAt, now)
 	}
+}
+
+// strandedIsDue reports whether it is time to send the next Stranded.
+func (o *Owner) strandedIsDue(now Time) bool {
+	at := o.strandedAt()
+	return at >= 0 && now >= at
 }
 
 // strandedAt returns when the next Stranded is due, or a negative time for never.

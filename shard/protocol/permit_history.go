@@ -2,11 +2,13 @@ package protocol
 
 import "github.com/botnode/botnode/fsm"
 
-// PermitHistory records when a process first saw each identify key in its present state. Every node keeps one, also
-// while it follows, so that a new leader continues the waits of the earlier ones instead of beginning them again.
+// PermitHistory records when a process first saw each identify key in its present state. Every node keeps a history,
+// also while it isn't the leader, so that a new leader continues the waits of earlier leaders instead of beginning them
+// again.
 //
-// A node sees a change only after it was committed. So a wait that counts from then is never too short, whichever
-// leader made the change, and no clocks are compared. The zero value has seen nothing. One goroutine uses it at a time.
+// A node sees a change only after the change was committed. So a wait that counts from then is never too short,
+// whichever leader made the change, and no clocks are compared. The zero value has seen nothing. One goroutine uses a
+// history at a time.
 type PermitHistory struct {
 	generation      uint64 // 0 until the next Observe
 	generationSince Time
@@ -41,12 +43,13 @@ func (h *PermitHistory) Observe(now Time, s *fsm.State) {
 // restore that follows a failed one may have the same generation and the same permits.
 func (h *PermitHistory) Forget() { h.generation = 0 }
 
-// expiresAt returns when the permit that is held for a key can't be used any more, and its IDENTIFY has arrived.
+// expiresAt returns the time by which the permit that is held for a key can't be used any more, and any IDENTIFY sent
+// under it has arrived at Discord.
 func (h *PermitHistory) expiresAt(t Timing, id permitKey) Time {
 	return h.keys[id].since + t.Permit + t.Identify
 }
 
-// freeAt returns when a key that isn't held may be permitted again.
+// freeAt returns the earliest time of the next permit for a key whose permit isn't held.
 func (h *PermitHistory) freeAt(t Timing, id permitKey) Time {
 	free := Time(0) // a key that was never permitted can't have been used
 	if last, ok := h.keys[id]; ok {

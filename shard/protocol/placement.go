@@ -35,10 +35,10 @@ const unbounded = math.MaxInt32
 // Assign assigns shards to nodes. It returns a node id for each element of shards, in the same order, or "" if no
 // target has room.
 //
-// A pinned shard goes to its node. The others go to the first group with room; with keep, they stay in their current
-// group as long as it has room. Within a group a shard stays where it is as long as its node has no more than its
-// share. The rest go, by rendezvous hashing, to targets below their share. So a node that leaves moves only its own
-// shards, and a node that joins takes only enough to even the load.
+// A pinned shard goes to its node. The other shards go to the first group with room; with keep, they stay in their
+// current group as long as that group has room. Within a group a shard stays where it is as long as its node has no
+// more than its share. The rest go, by rendezvous hashing, to targets below their share. So a node that leaves moves
+// only its own shards, and a node that joins takes only enough to even the load.
 func Assign(shards []Assignment, targets []Target, keep bool) []string {
 	p := &assigner{shards: shards, out: make([]string, len(shards)), load: make(map[string]int)}
 	p.group(targets)
@@ -69,17 +69,19 @@ func (p *assigner) group(targets []Target) {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.ID, b.ID))
 	})
 	for _, idle := range []bool{false, true} {
-		group, fresh := 0, true
+		group := 0
+		first := true
 		for _, t := range targets {
-			if (weighty && t.Weight <= 0) != idle {
+			weightless := weighty && t.Weight <= 0
+			if weightless != idle {
 				continue
 			}
-			if fresh || t.Group != group {
+			if first || t.Group != group {
 				p.levels = append(p.levels, nil)
 				p.idle = append(p.idle, idle)
 			}
 			group = t.Group
-			fresh = false
+			first = false
 			p.join(len(p.levels)-1, t)
 		}
 	}
@@ -103,8 +105,7 @@ func (p *assigner) put(i int, id string) {
 	p.load[id]++
 }
 
-// pinned places what is pinned to a target with room. Shards that are already
-// on their node go first.
+// pinned places the shards that are pinned to a target with room. Shards that are already on their node go first.
 func (p *assigner) pinned() {
 	for _, there := range []bool{true, false} {
 		for i, sh := range p.shards {
@@ -121,7 +122,8 @@ func (p *assigner) pinned() {
 	}
 }
 
-// assign returns the indexes of the remaining shards that each level gets.
+// assign divides the shards that aren't placed yet among the levels. It returns, for each level, the indexes of its
+// shards.
 func (p *assigner) assign(keep bool) [][]int {
 	out := make([][]int, len(p.levels))
 	room := make([]int, len(p.levels))
@@ -153,8 +155,12 @@ func (p *assigner) assign(keep bool) [][]int {
 		}
 	}
 	for l := range p.levels {
+		// A level takes first its own shards, then shards that are on no target, then those of other levels.
 		fill(l, at(l))
-		fill(l, func(sh Assignment) bool { _, ok := p.levelOf[sh.Node]; return !ok })
+		fill(l, func(sh Assignment) bool {
+			_, onTarget := p.levelOf[sh.Node]
+			return !onTarget
+		})
 		fill(l, func(Assignment) bool { return true })
 	}
 	return out
@@ -200,7 +206,8 @@ func shares(n int, level []Target, pinned, has map[string]int) map[string]int {
 	more := make(map[string]bool, len(open))
 	remainder := make(map[string]float64, len(open))
 	for _, t := range open {
-		more[t.ID], remainder[t.ID] = has[t.ID] > out[t.ID], want[t.ID]-float64(out[t.ID])
+		more[t.ID] = has[t.ID] > out[t.ID]
+		remainder[t.ID] = want[t.ID] - float64(out[t.ID])
 	}
 	slices.SortFunc(open, func(a, b Target) int {
 		if more[a.ID] != more[b.ID] {
@@ -227,7 +234,7 @@ func idealShares(n int, level []Target, pinned map[string]int) (want map[string]
 	open = slices.Clone(level)
 	left := float64(n)
 	for len(open) > 0 {
-		total, off := 0.0, 0.0
+		var total, off float64
 		for _, t := range open {
 			total += t.Weight
 		}
@@ -238,12 +245,15 @@ func idealShares(n int, level []Target, pinned map[string]int) (want map[string]
 		}
 		// off is positive if clamping has added shards, and negative if it has removed some. The targets that were
 		// clamped in that direction keep their bound. The others share the rest in the next round.
-		low := off > -1e-9
-		high := off < 1e-9
+		keepRaised := off > -1e-9
+		keepLowered := off < 1e-9
 		var stay []Target
 		for _, t := range open {
 			w := left * t.Weight / total
-			if low && want[t.ID] > w+1e-9 || high && want[t.ID] < w-1e-9 {
+			if keepRaised && want[t.ID] > w+1e-9 {
+				continue
+			}
+			if keepLowered && want[t.ID] < w-1e-9 {
 				continue
 			}
 			stay = append(stay, t)
@@ -263,14 +273,17 @@ func idealShares(n int, level []Target, pinned map[string]int) (want map[string]
 
 // bestTarget returns the target below its share that scores highest.
 func bestTarget(sh Assignment, targets []Target, share, load map[string]int) string {
-	best, score := "", uint64(0)
+	var best string
+	var bestScore uint64
 	for _, t := range targets {
 		if load[t.ID] >= share[t.ID] {
 			continue
 		}
-		if s := rendezvousScore(t.ID, sh); best == "" || s > score || s == score && t.ID < best {
+		score := rendezvousScore(t.ID, sh)
+		winsTie := score == bestScore && t.ID < best
+		if best == "" || score > bestScore || winsTie {
 			best = t.ID
-			score = s
+			bestScore = score
 		}
 	}
 	return best

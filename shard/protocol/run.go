@@ -14,8 +14,8 @@ type Run struct {
 	Handler string
 	// Attempt counts the handler's attempts at the entry from 1, including those that died with their process.
 	Attempt uint32
-	// Excused is how many of the earlier attempts were no failures: the entry has moved to another runner, or has
-	// stopped running alone. They don't count toward the handler's limit.
+	// Excused is how many of the earlier attempts were not failures. The log also counts an attempt when the entry
+	// moves to another runner, or stops running alone. Excused attempts don't count toward the handler's limit.
 	Excused uint32
 	// Promoted says that a person waits for a run behind this one.
 	Promoted bool
@@ -25,44 +25,46 @@ type Run struct {
 	Hangs bool
 
 	pending *pendingRun
-	pool    *slotPool // where it has its slot
+	pool    *slotPool // the pool in which the run holds a slot
 }
 
-// phase is what this node knows of a handler that an entry still names.
+// phase is how far a pendingRun has come on this node.
 type phase uint8
 
 const (
-	// waiting: it may begin when its lane, its time and its handler's slots allow.
+	// waiting: the run may begin when its lane, its time and its handler's slots allow.
 	waiting phase = iota
-	// running: it is running on this node.
+	// running: the run is executing on this node.
 	running
-	// passed: over, with an acknowledgement in flight that depends on no reads and so can't conflict. The lane goes
-	// on before the commit.
+	// passed: the run is over, and its acknowledgement is in flight. The acknowledgement depends on no reads and so
+	// can't conflict. The lane goes on before the commit.
 	passed
-	// decided: over, and the log has its outcome. The lane waits until this node has applied that, so that the next
-	// handler reads what this one wrote.
+	// decided: the run is over, and the log has its outcome. The lane waits until this node has applied the outcome, so
+	// that the next handler reads what this one wrote.
 	decided
-	// failed: over, and a Fail has to be applied before it may begin again.
+	// failed: the run is over, and a Fail has to be applied before it may begin again.
 	failed
-	// yielded: a Yield is in flight, which is refused only if the entry has changed.
+	// yielded: a Yield, which passes the entry to the shard's new owner, is in flight. The log refuses it only if the
+	// entry has changed.
 	yielded
 )
 
-// pendingRun is a handler that an entry still names. Each of its attempts is a Run.
+// pendingRun is one handler that hasn't finished an entry yet. Each of its attempts is a Run.
 type pendingRun struct {
 	job     *job
 	handler string
 	phase   phase
-	run     *Run // while it runs
+	run     *Run // the present attempt, or nil
 
 	lane          *lane // the lane that waits for it; nil once it has stepped aside
 	aside         *lane // the common lane that it stepped aside from
 	blockingSince Time  // when its lane began to wait for it, or 0
 	startedAt     Time  // when it began; 0 if it isn't running or has run for SlowAfter
 
+	// the earliest time of the next attempt
 	notBefore     Time
 	attempts      uint32 // finished attempts
-	excused       uint32 // those of them that were no failures
+	excused       uint32 // the finished attempts that were not failures
 	promoted      bool   // an urgent run waits behind it
 	everStarted   bool   // it has begun at least once on this node
 	runnerChanged bool   // its entry's runner has changed since it began
@@ -70,19 +72,19 @@ type pendingRun struct {
 	gone          bool   // the entry no longer names the handler
 
 	failure      *fsm.HandlerError // the failure to record in the log
-	lastAttempt  bool              // that was the last attempt
+	lastAttempt  bool              // the failure was that of the last attempt that the handler gets
 	failProposed bool              // a Fail with the failure is in flight
 }
 
-// job is an entry that handlers still want.
+// job is this node's scheduling state for an entry that some handler hasn't finished.
 type job struct {
 	entry        *fsm.Entry
 	runs         []*pendingRun
 	spare        []pendingRun // preallocated runs
-	excused      uint32       // the entry's attempts that are known to be no failures
+	excused      uint32       // the entry's attempts that are known not to be failures
 	failInFlight bool         // a Fail for this entry is in flight
 	failQueued   bool         // listed in Lanes.failQueue
-	clearAlone   bool         // the next Fail must record that it no longer runs alone
+	clearAlone   bool         // the next Fail must record that the entry no longer runs alone
 	suspect      bool         // listed among the suspects
 	blamed       bool         // counted by Lanes.updateBlamed
 }
@@ -121,11 +123,12 @@ func (j *job) compare(o *job) int {
 	return cmp.Or(cmp.Compare(j.entry.Bot, o.entry.Bot), cmp.Compare(j.entry.Pos, o.entry.Pos))
 }
 
-// updateExcused updates excused after a change of the entry. The log counts a move to another runner as an attempt, and
-// also the end of running alone.
+// updateExcused updates j.excused after the entry has changed from was. Besides failures, the log counts two things as
+// an attempt: a move to another runner, and the end of running alone.
 func (j *job) updateExcused(was *fsm.Entry) {
 	e := j.entry
-	if e.Attempts > was.Attempts && (e.Runner != was.Runner || was.Alone) {
+	movedOrWasAlone := e.Runner != was.Runner || was.Alone
+	if e.Attempts > was.Attempts && movedOrWasAlone {
 		j.excused++
 	}
 	j.excused = min(max(j.excused, e.Deaths), e.Attempts)
@@ -143,7 +146,19 @@ func (j *job) find(handler string) *pendingRun {
 // needsFail reports whether the log needs a run's failure. The log keeps only the highest attempt count among the
 // entry's handlers, and gives up on handlers that have had their last attempt.
 func (t *pendingRun) needsFail() bool {
-	return t.failure != nil && (t.lastAttempt || t.attempts > t.job.entry.Attempts)
+	if t.failure == nil {
+		return false
+	}
+	return t.lastAttempt || t.attempts > t.job.entry.Attempts
+}
+
+// failureIsCounted reports whether a run has failed, and the entry's new count of attempts settles that failure: either
+// the run's own Fail was proposed, or the count has become so high that the log doesn't need the failure any more.
+func (t *pendingRun) failureIsCounted() bool {
+	if t.phase != failed {
+		return false
+	}
+	return t.failProposed || !t.needsFail()
 }
 
 // active reports whether a run is about to begin, is running, or has an outcome that this node hasn't applied yet.
@@ -172,10 +187,11 @@ type slotPool struct {
 	used  int
 	queue []*pendingRun // waiting runs, in the order in which they became ready
 	full  bool          // listed in Lanes.fullPools
-	// reserve has further slots, for urgent runs that find these taken. It may be nil.
+	// reserve has further slots, for urgent runs that find all slots of this pool taken. It may be nil.
 	reserve *slotPool
 }
 
+// slotKey names a slotPool. A handler has one pool for interactions, and one for all other entries.
 type slotKey struct {
 	bot, handler string
 	interactions bool
@@ -197,6 +213,8 @@ func shift[T any](list *[]T) T {
 // delayHeap is a heap of runs that wait for a time, earliest first.
 type delayHeap []delay
 
+// delay is a run with a time: in a delayHeap the time at which the run may begin, in Lanes.watched the time since which
+// it has blocked others.
 type delay struct {
 	t   *pendingRun
 	at  Time
@@ -205,7 +223,10 @@ type delay struct {
 
 func (d delayHeap) Len() int { return len(d) }
 func (d delayHeap) Less(i, j int) bool {
-	return d[i].at < d[j].at || d[i].at == d[j].at && d[i].seq < d[j].seq
+	if d[i].at != d[j].at {
+		return d[i].at < d[j].at
+	}
+	return d[i].seq < d[j].seq
 }
 func (d delayHeap) Swap(i, j int) { d[i], d[j] = d[j], d[i] }
 

@@ -2,11 +2,17 @@ package protocol
 
 import "github.com/botnode/botnode/fsm"
 
-// settle clears the list of events that a new session was still expected to repeat: Discord
-// hasn't sent them in time. The clock alone can't tell, since they may wait unread in the connection.
+// When a new session has replaced an old one, it may still repeat events that were already applied from the old
+// session. The state lists those events as owed, so that it can skip the repeats.
+
+// settle proposes to clear the list of owed events, once Discord has failed to send them in time. The clock alone can't
+// tell that, since the events may wait unread in the connection.
 func (o *Owner) settle(now Time) {
 	at, waits := o.settleAt()
-	if waits && now >= at && o.caughtUp(&o.conn, o.owedUntil(), now) && o.inflight == nil && len(o.buf) == 0 {
+	if !waits || now < at {
+		return
+	}
+	if o.caughtUp(&o.conn, o.owedUntil(), now) && o.inflight == nil && len(o.buf) == 0 {
 		o.settled = now
 		o.inflight = o.propose(&fsm.Settle{Bot: o.Bot, Shard: o.Shard, Epoch: o.view.Epoch, SID: o.view.SID})
 	}
@@ -15,15 +21,17 @@ func (o *Owner) settle(now Time) {
 // owedUntil returns the time by which Discord must have sent the owed events.
 func (o *Owner) owedUntil() Time { return o.conn.since + 2*o.Timing.Apart }
 
-// settleAt returns when settle has something to do.
+// settleAt returns when settle has something to do, and whether it has anything to do at all.
 func (o *Owner) settleAt() (at Time, waits bool) {
 	c := &o.conn
-	return max(o.owedUntil(), o.settled+o.Timing.Ask),
-		o.view.Owes > 0 && o.Mine() && c.phase == Live && c.sid == o.view.SID && c.probed == 0
+	at = max(o.owedUntil(), o.settled+o.Timing.Ask)
+	waits = o.view.Owes > 0 && o.Mine() && c.phase == Live && c.sid == o.view.SID && c.probed == 0
+	return at, waits
 }
 
-// caughtUp reports whether a connection has brought all that Discord had sent by a time, and asks it
-// if not. Only one request is in flight, since an answer doesn't say which one it belongs to.
+// caughtUp reports whether a connection has delivered all that Discord had sent by a time. If not, it asks the
+// connection for a CaughtUp. Only one request is in flight at a time, since an answer doesn't say which request it
+// belongs to.
 func (o *Owner) caughtUp(c *conn, by, now Time) bool {
 	if c.readTo < by && c.probed == 0 {
 		c.probed = now
@@ -33,4 +41,7 @@ func (o *Owner) caughtUp(c *conn, by, now Time) bool {
 }
 
 // answered takes the answer to a CatchUp.
-func (c *conn) answered() { c.readTo, c.probed = max(c.readTo, c.probed), 0 }
+func (c *conn) answered() {
+	c.readTo = max(c.readTo, c.probed)
+	c.probed = 0
+}

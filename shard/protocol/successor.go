@@ -9,8 +9,9 @@ import (
 	"github.com/botnode/botnode/shard/succession"
 )
 
-// successor is a new session that will replace the shard's current one: its connection and its
-// buffered events. Until it takes over nothing depends on it, so it can be dropped at any moment.
+// successor is a new session that will replace the shard's current one, after a change of intents or when the bot gets
+// more shards. Both sessions run side by side and their events are compared, until the command Succeed makes the new
+// session the shard's. Until then nothing depends on the successor, so it can be dropped at any moment.
 type successor struct {
 	conn
 	to              fsm.ShardKey // the shard of the new session
@@ -22,7 +23,7 @@ type successor struct {
 	before          int64                      // the old session's last read sequence when the new one began
 	oldDisconnected bool                       // the old session has no connection
 	gapless         bool                       // Discord has ended the old session; the new one continues without a gap
-	compareAt       Time                       // when the two are compared next
+	compareAt       Time                       // when the two sessions are compared next
 	wake            Time                       // when a Tick is wanted
 	at              int64                      // when its newest event was read, Unix milliseconds
 	probe           catchUpProbe               // the catch-up of both connections
@@ -33,7 +34,8 @@ type successor struct {
 	retryAt         Time
 }
 
-// catchUpProbe tracks the heartbeats that show both connections to be drained.
+// catchUpProbe tracks the question to both connections whether they have delivered all that Discord has sent. Each
+// connection finds that out with a heartbeat.
 type catchUpProbe struct {
 	asked Time   // when both were asked, 0 for not yet
 	old   uint64 // the old session's connection at that time; 0 once it has answered
@@ -63,10 +65,7 @@ func (o *Owner) successorIsGapless() bool { return o.next.gapless }
 // planSuccessor brings the successor in line with the applied state.
 func (o *Owner) planSuccessor(now Time) {
 	n := &o.next
-	if n.phase != Idle && (!n.proposed && (!o.successorWanted() || n.to != o.view.Successor || n.api != o.view.API) ||
-		n.epoch != o.view.Epoch || n.gen != o.view.Generation ||
-		n.proposed && o.inflight == nil ||
-		o.sessionEnded() && !n.gapless && !n.proposed) {
+	if n.phase != Idle && o.successorObsolete() {
 		if n.phase == Identifying {
 			o.abandonedAsk = o.usedAsk
 		}
@@ -104,6 +103,23 @@ func (o *Owner) planSuccessor(now Time) {
 	}
 }
 
+// successorObsolete reports whether the successor's connection has become useless.
+func (o *Owner) successorObsolete() bool {
+	n := &o.next
+	if n.epoch != o.view.Epoch || n.gen != o.view.Generation {
+		return true
+	}
+	if n.proposed {
+		// Succeed is no longer in flight, and promoteSuccessor hasn't made the connection the shard's.
+		return o.inflight == nil
+	}
+	if !o.successorWanted() || n.to != o.view.Successor || n.api != o.view.API {
+		return true
+	}
+	// The old session has ended before the new one could continue it without a gap.
+	return o.sessionEnded() && !n.gapless
+}
+
 // dropSuccessor drops the new session's connection. It ends the session too, unless Succeed was proposed.
 func (o *Owner) dropSuccessor(now Time, failed bool) {
 	n := &o.next
@@ -116,7 +132,8 @@ func (o *Owner) dropSuccessor(now Time, failed bool) {
 
 // resetSuccessor resets the successor. It backs off after failures, since each costs a session start.
 func (o *Owner) resetSuccessor(now Time, failed bool) {
-	failures, wait := 0, Time(0)
+	var failures int
+	var wait Time
 	if failed {
 		failures = o.next.failures + 1
 		wait = min(o.Timing.Identify<<min(failures, 10), o.Timing.Pause)
@@ -124,7 +141,7 @@ func (o *Owner) resetSuccessor(now Time, failed bool) {
 	o.next = successor{failures: failures, retryAt: now + wait}
 }
 
-// stepSuccessor takes an input that is about the successor's connection.
+// stepSuccessor handles an input if it is about the successor's connection, and reports whether it was.
 func (o *Owner) stepSuccessor(now Time, in Input) bool {
 	n := &o.next
 	if n.phase == Idle {
@@ -176,6 +193,7 @@ func (o *Owner) stepSuccessor(now Time, in Input) bool {
 	return true
 }
 
+// successorReady handles the new session's READY, and notes the guilds that READY names.
 func (o *Owner) successorReady(now Time, in *ReadyRead) {
 	n := &o.next
 	if n.phase != Identifying || in.SID == "" {
@@ -203,6 +221,7 @@ func (n *successor) loading() bool {
 	return len(n.awaited) > 0 && discord.Intents(n.intents).Has(discord.IntentGuilds)
 }
 
+// successorRead buffers an event of the new session.
 func (o *Owner) successorRead(now Time, in *EventRead) {
 	n := &o.next
 	if n.phase != Live || in.Event.S <= n.prev {
@@ -221,7 +240,7 @@ func (o *Owner) successorRead(now Time, in *EventRead) {
 	}
 }
 
-// recordNew compares an event of the new session.
+// recordNew enters an event of the new session into the comparison.
 func (n *successor) recordNew(now Time, e *fsm.Event) {
 	switch {
 	case n.takeInitialGuild(e):
@@ -237,9 +256,11 @@ func (n *successor) recordNew(now Time, e *fsm.Event) {
 	}
 }
 
-// takeInitialGuild reports whether an event delivers a guild that READY named, or reports it as unavailable.
+// takeInitialGuild reports whether an event delivers a guild that READY named, or says that such a guild is
+// unavailable. A guild that was delivered or deleted is no longer awaited.
 func (n *successor) takeInitialGuild(e *fsm.Event) bool {
-	if !n.awaited[e.Guild] || e.Type != discord.EventGuildCreate && e.Type != discord.EventGuildDelete {
+	createsOrDeletes := e.Type == discord.EventGuildCreate || e.Type == discord.EventGuildDelete
+	if !n.awaited[e.Guild] || !createsOrDeletes {
 		return false
 	}
 	away, _ := jsonscan.Bool(jsonscan.Get(e.Raw, "unavailable"))
@@ -249,10 +270,13 @@ func (n *successor) takeInitialGuild(e *fsm.Event) bool {
 	return e.Type == discord.EventGuildCreate || away
 }
 
-// recordOld enters an event of the old session, which is shard from's, into the comparison.
+// recordOld enters an event of the old session into the comparison, unless the new session can't get that event. from
+// is the old session's shard.
 func (n *successor) recordOld(now Time, from fsm.ShardKey, e *fsm.Event) {
-	if n.overlap == nil || isReply(e.Type) || !n.hasGuild(e.RoutedBy(from)) ||
-		intentsCover(n.oldIntents, e) && !intentsCover(n.intents, e) {
+	if n.overlap == nil || isReply(e.Type) || !n.hasGuild(e.RoutedBy(from)) {
+		return
+	}
+	if intentsCover(n.oldIntents, e) && !intentsCover(n.intents, e) {
 		return
 	}
 	if n.awaited[e.Guild] && n.loading() {
@@ -264,6 +288,7 @@ func (n *successor) recordOld(now Time, from fsm.ShardKey, e *fsm.Event) {
 // Successor returns the phase of the successor's connection.
 func (o *Owner) Successor() Phase { return o.next.phase }
 
+// intentsCover reports whether a session with these intents gets events like e.
 func intentsCover(intents uint64, e *fsm.Event) bool {
 	return discord.Intents(intents).Brings(e.Type, e.Guild != 0)
 }
@@ -319,7 +344,9 @@ func (o *Owner) probeSessions(now Time) {
 	case o.sessionEnded():
 		e.old = 0 // nothing more comes
 	case e.old != 0 && e.old != o.conn.id:
-		e.asked, e.old = 0, 0 // that connection is gone
+		// The connection that was asked is gone.
+		e.asked = 0
+		e.old = 0
 	}
 	if e.asked > 0 && o.bothCaughtUp(now) {
 		n.overlap.CaughtUp(e.asked)
@@ -345,10 +372,10 @@ func (o *Owner) bothCaughtUp(now Time) bool {
 	return next && e.old == 0
 }
 
-// sessionEnded reports whether Discord has ended the session that is on record.
+// sessionEnded reports whether Discord has ended the session that the applied state still has.
 func (o *Owner) sessionEnded() bool { return o.lostSID != "" && o.view.SID == o.lostSID }
 
-// discardThrough lets go of the events up to a number.
+// discardThrough removes the buffered events up to and including the sequence number s.
 func (n *successor) discardThrough(s int64) {
 	i := 0
 	for ; i < len(n.buf) && n.buf[i].S <= s; i++ {
@@ -375,13 +402,16 @@ func (o *Owner) committed() int64 {
 // proposeSucceed proposes Succeed when nothing is in flight and the sessions agree, or Timing.Agree has passed.
 func (o *Owner) proposeSucceed(now Time) {
 	n := &o.next
-	if n.overlap == nil || n.phase != Live || o.inflight != nil || now < n.compareAt ||
-		!o.sessionEnded() && (o.conn.phase != Live || o.conn.sid != o.view.SID) {
+	if n.overlap == nil || n.phase != Live || o.inflight != nil || now < n.compareAt {
+		return
+	}
+	oldSessionIsLive := o.conn.phase == Live && o.conn.sid == o.view.SID
+	if !oldSessionIsLive && !o.sessionEnded() {
 		return
 	}
 	n.overlap.Committed(o.committed())
 	if o.committed() < n.before {
-		return // only the old session has these events
+		return // events from before the new session began, which only the old session has, aren't committed yet
 	}
 	sure := n.overlap.Ready(now)
 	if !sure && now < n.since+o.Timing.Agree {
@@ -403,7 +433,7 @@ func (o *Owner) proposeSucceed(now Time) {
 func (o *Owner) handleSucceedResult(now Time, f *proposal, r fsm.Result) {
 	switch r.Code {
 	case fsm.OK, fsm.Old:
-		f.scheduleRetry(now + o.Timing.Ask) // unless the applied state shows it before
+		f.scheduleRetry(now + o.Timing.Ask) // retry unless the applied state shows the Succeed first
 		o.inflight = f
 	case fsm.Gap, fsm.Refused:
 		o.next.proposed = false // Succeed was refused, so the session may be ended

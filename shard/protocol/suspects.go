@@ -6,18 +6,21 @@ import "slices"
 // death to suspect an entry.
 const fewSuspects = 16
 
-// isSuspect reports whether an entry has outlived so many runners that it must run alone. If nodes die for another
-// reason, such as being killed repeatedly, many entries qualify. Running each alone would be slow, and more entries
-// would become suspects meanwhile. So the threshold rises with their number.
+// isSuspect reports whether an entry has outlived so many runners that it may have crashed them, and so must run alone.
+// If nodes die for another reason, such as being killed repeatedly, many entries qualify. Running each alone would be
+// slow, and more entries would become suspects meanwhile. So the threshold rises with the number of such entries.
 func (l *Lanes) isSuspect(j *job) bool {
-	from := l.AloneFrom
-	for n := l.blamed; n > fewSuspects; n /= fewSuspects {
-		from++
+	if j.entry.Alone {
+		return true
 	}
-	return j.entry.Alone || j.entry.Deaths >= from && !l.harmless(j)
+	threshold := l.AloneFrom
+	for n := l.blamed; n > fewSuspects; n /= fewSuspects {
+		threshold++
+	}
+	return j.entry.Deaths >= threshold && !l.harmless(j)
 }
 
-// harmless reports whether none of an entry's handlers can end a process.
+// harmless reports whether none of an entry's handlers can crash a process.
 func (l *Lanes) harmless(j *job) bool {
 	e := j.entry
 	return l.Harmless != nil && !slices.ContainsFunc(e.Handlers, func(h string) bool { return !l.Harmless(e.Bot, h) })
@@ -25,12 +28,12 @@ func (l *Lanes) harmless(j *job) bool {
 
 // updateBlamed updates the count of this node's entries that may have crashed earlier runners.
 func (l *Lanes) updateBlamed(j *job) {
-	now := j.runs != nil && j.entry.Runner == l.Self && j.entry.Deaths >= l.AloneFrom && !l.harmless(j)
-	if now == j.blamed {
+	blamed := j.runs != nil && j.entry.Runner == l.Self && j.entry.Deaths >= l.AloneFrom && !l.harmless(j)
+	if blamed == j.blamed {
 		return
 	}
-	j.blamed = now
-	if now {
+	j.blamed = blamed
+	if blamed {
 		l.blamed++
 	} else {
 		l.blamed--

@@ -17,7 +17,8 @@ type Timing struct {
 	Handoff time.Duration
 	// Prepare bounds how long a planned target holds a connection at HELLO.
 	Prepare time.Duration
-	// Drain bounds how long an old owner may run entries after a planned move, but see drainTime.
+	// Drain bounds how long an old owner may run entries after a planned move. Leader.drainTime says when it gets
+	// longer.
 	Drain time.Duration
 	// Ask is the interval at which a waiting owner asks for a permit again.
 	Ask time.Duration
@@ -28,7 +29,7 @@ type Timing struct {
 	// Ready is how long a connection waits for READY while its heartbeats are answered. In an outage READY is late,
 	// and another IDENTIFY would cost one of the day's session starts and the position in the queue.
 	Ready time.Duration
-	// Late is how long the owner waits for READY before it reports it as late.
+	// Late is how long the owner waits for READY before it reports that READY is late.
 	Late time.Duration
 	// Pause is the longest wait between two session starts of a bot that gets no sessions.
 	Pause time.Duration
@@ -56,7 +57,8 @@ type Timing struct {
 // Unheard is how long a leader goes without a node's request for freshness before it gives the node's shards away.
 func (t Timing) Unheard() time.Duration { return t.Fresh * 5 / 4 }
 
-// Lapsed is Unheard for a node that is unreachable as well: Fresh, and a margin for clocks that differ in speed.
+// Lapsed replaces Unheard for a node that is also unreachable. It is Fresh plus a margin for clocks that differ in
+// speed.
 func (t Timing) Lapsed() time.Duration { return t.Fresh * 21 / 20 }
 
 // DefaultTiming returns the intervals of a cluster.

@@ -49,8 +49,8 @@ func shardGuards() []guard {
 		{
 			name: "stranded/outage", protects: "Where no node reaches Discord, shards stay where they are.",
 			file: "shard/protocol/leader_stranded.go",
-			cut:  "l.avoided, l.canRescue = make(map[string]bool), false",
-			with: "l.avoided, l.canRescue = make(map[string]bool), true",
+			cut:  "l.avoided = make(map[string]bool)\n\tl.canRescue = false",
+			with: "l.avoided = make(map[string]bool)\n\tl.canRescue = true",
 			test: "TestLeaderLeavesShardsInAnOutage",
 		},
 		{
