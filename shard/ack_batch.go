@@ -12,7 +12,7 @@ import (
 type ackBatch struct {
 	mu    sync.Mutex // guards what follows
 	acks  []entryAck
-	index map[*fsm.Entry]int // in acks
+	index map[*fsm.Entry]int // the position in acks of each entry
 }
 
 // entryAck names the handlers that have finished an entry.
@@ -46,7 +46,7 @@ func (p *ackBatch) take() []entryAck {
 	return acks
 }
 
-// proposeAcks proposes what passed has collected.
+// proposeAcks proposes the acknowledgements that queueAck has collected.
 func (d *dispatcher) proposeAcks() {
 	acks := d.acks.take()
 	if len(acks) == 0 {

@@ -7,17 +7,17 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// batchingProposer is a Proposer that can hold back a command for a few milliseconds, until it can ride along in a
-// batch.
+// batchingProposer is a Proposer that can hold back a command for a few milliseconds, so that the command shares a log
+// entry with others. A rider is a command that waits for a log entry which is written anyway.
 type batchingProposer interface {
 	SubmitShared(cmd []byte, done func(res []byte, err error))
 	SubmitRider(cmd []byte, done func(res []byte, err error))
 	FlushRiders()
 }
 
-// acknowledgeLater is acknowledge for an entry whose lane may go on before the acknowledgement is applied. The
-// command rides along with others instead of costing a log entry of its own. If the node dies in those milliseconds
-// the entry runs again, as it would have a moment earlier.
+// acknowledgeLater is like acknowledge, for an entry whose lane may go on before the acknowledgement is applied. The
+// command waits to share a log entry with others, instead of costing one of its own. If the node dies in those
+// milliseconds the entry runs again, as it would have if the node had died a moment earlier.
 func (d *dispatcher) acknowledgeLater(e protocol.EntryKey, generation uint64, cmd fsm.Command) {
 	r, ok := d.m.o.Proposer.(batchingProposer)
 	if !ok {

@@ -12,6 +12,9 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
+// A bot's backlog is its events that handlers haven't finished, and its dead letters. Every node has them in memory.
+// While the backlog is full, owners stop reading from Discord.
+
 const (
 	// fullBytes is how much a shard may have read and not committed while the backlog is full. It is small because a
 	// node may have many shards, and all of them fill up together.
@@ -33,8 +36,9 @@ func (ol *ownerLoop) canRead() bool {
 	return ol.owner.BufferedBytes() <= bufferBytes
 }
 
-// checkBacklog rechecks a full backlog, since the commands that shrink it don't touch the shard. It also detects the
-// end of an unread connection, which the reader would report only after all buffered events.
+// checkBacklog has the owner loop read the state again while the backlog is full, since the commands that shrink a
+// backlog don't wake the loop. It also detects the end of a connection that isn't being read, which the reader would
+// report only after all buffered events.
 func (ol *ownerLoop) checkBacklog() {
 	now := ol.m.now()
 	if !ol.owner.Full() || now < ol.backlogCheckedAt+backlogCheckInterval {
@@ -54,18 +58,23 @@ type backlogLevel uint8
 
 const (
 	backlogFits  backlogLevel = iota
-	backlogGrows              // half of the bound
-	backlogFull               // all of it
+	backlogGrows              // it has reached half of the bound
+	backlogFull               // it has reached the bound
 )
 
-// levelOf returns a backlog's new level, given the previous one. paused means that a shard isn't being read; with a
-// small backlog the cause is guilds being cached, which ends by itself. The level falls with hysteresis: handlers
-// that are catching up let events in again and again, and that needn't be logged each time.
+// levelOf returns a backlog's new level, given the previous one. paused means that a shard isn't being read. If the
+// backlog is small, the cause of such a pause is that guilds are being cached, which ends by itself.
+//
+// A level is left only well below the size at which it was reached. Handlers that are catching up let events in again
+// and again, and that needn't be logged each time.
 func levelOf(was backlogLevel, bytes, bound int64, paused bool) backlogLevel {
-	switch part := float64(bytes) / float64(max(bound, 1)); {
-	case bound <= 0:
+	if bound <= 0 {
 		return backlogFits
-	case part >= 1, (paused || was == backlogFull) && part > 0.5:
+	}
+	part := float64(bytes) / float64(bound)
+	countedAsFull := paused || was == backlogFull
+	switch {
+	case part >= 1, countedAsFull && part > 0.5:
 		return backlogFull
 	case part >= 0.5, was >= backlogGrows && part > 0.4:
 		return backlogGrows
@@ -111,8 +120,8 @@ func (m *Manager) watchBacklog() {
 	}
 }
 
-// readingPaused reports whether this node has stopped reading one of a bot's shards because the backlog is full. That
-// lasts until there is plenty of room, while the backlog itself may be full only for a moment.
+// readingPaused reports whether this node has stopped reading one of a bot's shards because the backlog is full. The
+// pause lasts until there is plenty of room, while the backlog itself may be full only for a moment.
 func (m *Manager) readingPaused(bot string) bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -8,10 +8,10 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// Waking a goroutine costs more than an event. So while a batch waits anyway, its owner loop wakes only for urgent
-// inputs, and takes the others from the queue when the batch is due.
+// Waking a goroutine costs more than handling an event. So while a shard's batch of events waits to be proposed anyway,
+// the owner loop wakes only for urgent inputs, and takes the other inputs from its queue when the batch is due.
 
-// canWait reports whether an input may stay in the queue until then.
+// canWait reports whether an input may stay in the owner loop's queue until the batch is due.
 func canWait(in protocol.Input) bool {
 	e, ok := in.(protocol.EventRead)
 	return ok && e.Urgency == urgency.Later
@@ -51,7 +51,7 @@ func (m *Manager) Collects() bool {
 	return false
 }
 
-// guesserOf returns the guesser that a bot's shards share. The caller holds mu.
+// guesserOf returns the guesser that a bot's shards share, which guesses how urgent an event is. The caller holds mu.
 func (m *Manager) guesserOf(bot string) *urgency.Guesser {
 	for ref, ol := range m.owners {
 		if ref.Bot == bot {
@@ -61,7 +61,7 @@ func (m *Manager) guesserOf(bot string) *urgency.Guesser {
 	return new(urgency.Guesser)
 }
 
-// tellGuesser names the bot's user, which the state has once a session is live.
+// tellGuesser tells the guesser the id of the bot's own user, which the state has once a session is live.
 func (ol *ownerLoop) tellGuesser() {
 	ol.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		if b := s.Bot(ol.ref.Bot); b != nil {

@@ -13,19 +13,20 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// connection is a connection or an attempt at one.
+// connection is an owner loop's connection to Discord's gateway, or an attempt at one.
 type connection struct {
 	id   uint64
 	ctx  context.Context //nolint:containedctx // ends with the connection
 	stop context.CancelFunc
-	gone chan struct{}
-	conn atomic.Pointer[gateway.Conn]
-	next atomic.Bool // it is a successor's connection, not yet the shard's
+	gone chan struct{}                // closed when the owner loop has dropped the connection
+	conn atomic.Pointer[gateway.Conn] // nil until the dial has succeeded
+	next atomic.Bool                  // it is a successor's connection, not yet the shard's
 
 	identified protocol.Time // when IDENTIFY was written
 	presence   []byte        // the presence sent in IDENTIFY
 }
 
+// withConn calls f with the gateway connection that has the id conn, unless that was dropped or is still being dialled.
 func (ol *ownerLoop) withConn(conn uint64, f func(*gateway.Conn)) {
 	for _, l := range []*connection{ol.current, ol.next} {
 		if l == nil || l.id != conn {
@@ -52,15 +53,18 @@ func (ol *ownerLoop) disconnect(end bool) {
 func (l *connection) end(session bool) {
 	close(l.gone)
 	l.stop()
-	switch c := l.conn.Load(); {
-	case c == nil:
-	case session:
+	c := l.conn.Load()
+	if c == nil {
+		return // the dial hasn't succeeded, and has just been cancelled
+	}
+	if session {
 		c.CloseSession()
-	default:
+	} else {
 		c.Drop()
 	}
 }
 
+// dial starts a goroutine that connects to the gateway, and then runs the connection until it ends.
 func (ol *ownerLoop) dial(a protocol.Dial) {
 	ctx, stop := context.WithCancel(ol.ctx)
 	l := &connection{id: a.Conn, ctx: ctx, stop: stop, gone: make(chan struct{})}
@@ -101,6 +105,7 @@ func (ol *ownerLoop) dial(a protocol.Dial) {
 	})
 }
 
+// connect dials url, or Discord's general address if url is "".
 func (ol *ownerLoop) connect(ctx context.Context, url string, s *sink) (*gateway.Conn, error) {
 	if url == "" {
 		var err error

@@ -8,28 +8,29 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// longestPause bounds the sum of a run's pauses. A handler that always has a request waiting would never end otherwise.
+// longestPause bounds the sum of a run's pauses. Otherwise a handler that always has a request waiting would never end.
 const longestPause = 15 * time.Minute
 
 // deadlineContext is the context of a handler's invocation. It is like context.WithDeadline, but its deadline can be
-// put off, and its time can be paused.
+// put off, and its time can be paused while the handler waits for Discord's rate limits.
 type deadlineContext struct {
 	parent context.Context //nolint:containedctx // it is one
 
-	mu     sync.Mutex // guards what follows
-	timer  *time.Timer
+	mu    sync.Mutex // guards what follows
+	timer *time.Timer
+	// the deadline, not counting the present pause
 	at     time.Time
 	pauses int           // calls of pause without resume
 	since  time.Time     // when pauses rose above 0
 	paused time.Duration // the sum of the finished pauses
-	err    error         // why it has ended, unless by its parent
+	err    error         // why the context has ended, unless only its parent has
 	// inner is made on first use. Most runs never use their context.
 	inner  context.Context //nolint:containedctx // it is one
 	cancel context.CancelCauseFunc
 }
 
-// newDeadlineContext returns a context that ends at a time. If end isn't called within grace after that, hangs is
-// called.
+// newDeadlineContext returns a context that ends at the time at. If end hasn't been called within grace after the
+// deadline, hangs is called.
 func newDeadlineContext(parent context.Context, at time.Time, grace time.Duration, hangs func()) *deadlineContext {
 	c := &deadlineContext{parent: parent, at: at}
 	c.mu.Lock()
@@ -37,11 +38,13 @@ func newDeadlineContext(parent context.Context, at time.Time, grace time.Duratio
 	c.timer = time.AfterFunc(time.Until(at), func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
+		if c.err != nil {
+			return
+		}
 		switch now := time.Now(); {
-		case c.err != nil:
 		case c.pauses > 0 && now.Before(c.latest()):
 			c.timer.Reset(c.latest().Sub(now))
-		case !now.Before(c.at): // else the timer has been set anew
+		case !now.Before(c.at): // otherwise the deadline was put off, and the timer has been set anew
 			c.finish(context.DeadlineExceeded)
 			c.timer = time.AfterFunc(grace, hangs)
 		}
@@ -57,7 +60,7 @@ func (c *deadlineContext) pausedNow() time.Duration {
 	return min(time.Since(c.since), longestPause-c.paused)
 }
 
-// finish ends the context, unless its parent has ended before. The caller holds mu.
+// finish ends the context with err, or with its parent's error if the parent has already ended. The caller holds mu.
 func (c *deadlineContext) finish(err error) {
 	if c.err != nil {
 		return
@@ -70,7 +73,8 @@ func (c *deadlineContext) finish(err error) {
 	}
 }
 
-// extend moves the deadline, unless it is later already or has passed. It reports whether it did.
+// extend puts the deadline off until at, unless the deadline is later already or the context has ended. It reports
+// whether it has moved the deadline.
 func (c *deadlineContext) extend(at time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -92,6 +96,7 @@ func (c *deadlineContext) pause() {
 	}
 }
 
+// resume ends one pause. After the last one, the deadline is put off by the time that was paused.
 func (c *deadlineContext) resume() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -101,7 +106,7 @@ func (c *deadlineContext) resume() {
 	}
 	d := c.pausedNow()
 	c.at = c.at.Add(d)
-	c.paused = c.paused + d
+	c.paused += d
 	c.timer.Reset(time.Until(c.at))
 }
 
@@ -161,7 +166,7 @@ func (c *deadlineContext) Err() error {
 // not from inner.
 func (c *deadlineContext) Value(key any) any { return c.parent.Value(key) }
 
-// AfterFunc saves each derived context a goroutine.
+// AfterFunc lets package context derive a context from this one without starting a goroutine.
 func (c *deadlineContext) AfterFunc(f func()) (stop func() bool) {
 	return context.AfterFunc(c.context(), f)
 }
@@ -178,12 +183,16 @@ func (x *execution) extender(ctx *deadlineContext) func(time.Duration) {
 	}
 }
 
-// outOfTime reports whether the invocations so far leave no time for another after a conflict. One that was
-// told that its failure is final gets another anyway, or the conflict would discard its refund for good.
+// outOfTime reports whether the invocations so far leave no time for another after a conflict. If IsFinal has told the
+// handler that its failure is final, the handler gets another invocation anyway. It may have written a refund because
+// of that answer, and the conflict would discard the refund for good.
 func (x *execution) outOfTime() bool {
 	if x.promisedEnd.Load() {
 		return false
 	}
 	until := x.extended.Load()
-	return x.spent >= x.timeout() && (until == nil || time.Now().After(*until))
+	if x.spent < x.timeout() {
+		return false
+	}
+	return until == nil || time.Now().After(*until)
 }

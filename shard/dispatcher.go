@@ -23,10 +23,11 @@ const (
 	maxConflictRetries = 200                    // roughly what fits into a handler's timeout
 )
 
-// dispatchInput is a message to the dispatcher's loop. Only one kind is set.
+// dispatchInput is a message to the dispatcher's loop. Only one of its kinds is set.
 type dispatchInput struct {
-	changes  *fsm.Changes
-	index    uint64 // index of the log entry that made the changes
+	changes *fsm.Changes
+	index   uint64 // index of the log entry that made the changes
+	// a snapshot has replaced the state
 	restored bool
 	granted  *fsm.ShardRef // a shard without an owner loop has changed
 	ended    *runReport
@@ -42,7 +43,8 @@ type pendingAck struct {
 	at    protocol.Time
 }
 
-// dispatcher starts handlers for the entries that this node runs.
+// dispatcher starts handlers for the journal entries that this node runs. Its loop passes the changes of the applied
+// state and the ends of runs to protocol.Lanes, and starts the runs that Lanes allows.
 type dispatcher struct {
 	m            *Manager
 	mail         *mailbox[dispatchInput]
@@ -50,7 +52,7 @@ type dispatcher struct {
 	running      map[*protocol.Run]*execution
 	retries      []pendingAck
 	grace        time.Duration // handlerGrace, except in tests
-	upTo         uint64        // the index that the lanes were last rebuilt at
+	upTo         uint64        // the log index at which the lanes were last rebuilt
 	queue        runQueue
 	acks         ackBatch
 	timers       *mailbox[*execution] // see startTimers
@@ -63,7 +65,8 @@ type dispatcher struct {
 	reviewed protocol.Time // when recordSlowRuns last looked
 	skew     atomic.Int64  // see measureSkew
 
-	mu          sync.Mutex // guards what follows
+	mu sync.Mutex // guards what follows
+	// the figures of Manager.Handling
 	left, inUse int
 }
 
@@ -93,8 +96,11 @@ func (m *Manager) age(e *fsm.Entry) time.Duration { return m.o.Wall().Sub(time.U
 
 // expired reports whether an interaction is too old for Discord to accept an answer. Its run then ends at once.
 func (d *dispatcher) expired(e *fsm.Entry, handler string) bool {
-	if e.Type != discord.EventInteractionCreate || e.Attempts > 0 { // it may have deferred its answer
+	if e.Type != discord.EventInteractionCreate {
 		return false
+	}
+	if e.Attempts > 0 {
+		return false // an earlier attempt may have deferred its answer, which gives it more time
 	}
 	window := d.m.policyFor(e, handler).Window
 	return window > 0 && d.m.age(e) > window
@@ -108,6 +114,7 @@ func (m *Manager) Handling() (left, running int) {
 	return m.disp.left, m.disp.inUse
 }
 
+// run is the dispatcher's loop. It returns when the manager stops.
 func (d *dispatcher) run() {
 	d.wg.Go(d.startTimers)
 	timer := time.NewTimer(time.Hour)
@@ -147,6 +154,7 @@ func (d *dispatcher) run() {
 	}
 }
 
+// wait returns how long the loop may sleep if no mail comes.
 func (d *dispatcher) wait() time.Duration {
 	wait := time.Second
 	now := d.m.now()
@@ -226,6 +234,7 @@ func (d *dispatcher) handleInput(in dispatchInput) {
 	}
 }
 
+// cancel cancels runs that this node may no longer execute, unless they have proposed their outcome already.
 func (d *dispatcher) cancel(runs []*protocol.Run) {
 	for _, t := range runs {
 		if x := d.running[t]; x != nil && !x.acked.Load() {
@@ -268,8 +277,8 @@ func (d *dispatcher) finish(v *runReport) {
 	v.apply(d.lanes, d.m.now())
 }
 
-// acknowledge proposes a command until its outcome is known or the entry has another runner. generation is the one in
-// which the entry was read; in another, its position may belong to another event.
+// acknowledge proposes a command until its outcome is known or the entry has another runner. generation is the
+// generation in which the entry was read. After a restore, the entry's position may belong to another event.
 func (d *dispatcher) acknowledge(e protocol.EntryKey, generation uint64, cmd fsm.Command) {
 	d.submit(e, fsm.Encode(generation, cmd))
 }

@@ -8,11 +8,11 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// startAtOnce is how many timers' runs begin before the goroutines that are ready get the processors.
+// startAtOnce is how many runs of timers begin before startTimers yields the processor to other goroutines.
 const startAtOnce = 8
 
-// start finds executors for runs. An interaction gets one of its own, and a timer for which nobody waits is left to
-// startTimers. Other events go through the run queue.
+// start finds executors, the goroutines that execute runs. An interaction gets an executor of its own, and so does a
+// timer, but a timer for which nobody waits is left to startTimers. Other events go through the run queue.
 func (d *dispatcher) start(runs []*execution) {
 	events := runs[:0]
 	for _, x := range runs {
@@ -54,15 +54,16 @@ func (d *dispatcher) startTimers() {
 	}
 }
 
-// startQueued begins a run that start has left for later, unless that has happened. It gives the run back if this
-// node may no longer run it.
+// startQueued begins a run that start has left to startTimers, unless the run has been begun already. If this node may
+// no longer execute the run, it reports the run as interrupted instead.
 func (d *dispatcher) startQueued(x *execution) {
-	switch {
-	case !x.queued.Swap(false):
-	case x.gate() == nil:
-		d.execute(x)
-	default:
+	if !x.queued.Swap(false) {
+		return
+	}
+	if x.gate() != nil {
 		x.cancel(nil)
 		x.report(func(l *protocol.Lanes, _ protocol.Time) { l.Interrupted(x.run) })
+		return
 	}
+	d.execute(x)
 }

@@ -33,22 +33,23 @@ type execution struct {
 	// extended is the deadline that Delivery.Extend has given an invocation, or nil.
 	extended atomic.Pointer[time.Time]
 
-	// What IsFinal has last told the current invocation. The handler may have acted on it, so it is binding.
+	// promisedEnd and promisedRetry hold what IsFinal has last told the current invocation: that a failure would be
+	// final, or that it would be retried. The handler may have acted on that answer, so the answer is binding.
 	promisedEnd, promisedRetry atomic.Bool
 
 	// promoted means that a person waits for a run behind this one.
 	promoted  atomic.Bool
-	queued    atomic.Bool // it waits for startTimers
+	queued    atomic.Bool // the run waits for startTimers
 	aloneMark *aloneMark  // nil unless the run began alone
 
 	sibling *execution // the entry's next run in the run queue, or nil
-	taken   bool       // an executor has taken it from the run queue
+	taken   bool       // an executor has taken the run from the run queue
 	urgent  bool       // a person waits for the entry
 
-	spent      time.Duration // by the handler itself, not by waiting for others or for limits
+	spent      time.Duration // time used by the handler itself, without waits for others or for limits
 	generation uint64        // the generation in which the entry was read
 	ran        bool          // the handler was already invoked in this run, and had a conflict
-	stalled    bool          // it ran out of time because Discord was slow
+	stalled    bool          // the handler ran out of time because Discord was slow
 }
 
 // runReport carries an execution's outcome to the dispatcher's loop.
@@ -74,11 +75,12 @@ type postponedError struct {
 	wait time.Duration
 }
 
+// execute runs the handler, and reports how the run has ended.
 func (x *execution) execute() {
 	defer x.cancel(nil)
 	plain, err := x.handle()
 	if x.ended.Swap(true) {
-		x.d.mail.push(dispatchInput{returned: x.run}) // given up meanwhile
+		x.d.mail.push(dispatchInput{returned: x.run}) // the run was abandoned meanwhile
 		return
 	}
 	var later postponedError
@@ -101,7 +103,7 @@ func (x *execution) execute() {
 	x.recordEnd(err)
 }
 
-// report reports the outcome to the loop.
+// report passes the run's outcome to the dispatcher's loop.
 func (x *execution) report(apply func(*protocol.Lanes, protocol.Time)) {
 	x.acked.Store(true)
 	x.d.mail.put(dispatchInput{ended: &runReport{x, apply}})
@@ -132,8 +134,7 @@ func (x *execution) timeout() time.Duration {
 	return cmp.Or(x.policy().Timeout, x.d.m.o.HandlerTimeout)
 }
 
-// abandon gives up on a handler that does not return. Its goroutine stays
-// behind; its writes are refused.
+// abandon gives up on a handler that does not return. The handler's goroutine stays behind, and its writes are refused.
 func (x *execution) abandon(inv *invocation) {
 	inv.starting.Wait()
 	if !x.current.CompareAndSwap(inv, nil) || x.ended.Swap(true) {
@@ -157,7 +158,8 @@ func (x *execution) excused(err error) bool {
 func (x *execution) fail(err error) {
 	p := x.policy()
 	failures := x.run.Attempt - x.run.Excused
-	slow := errors.Is(err, errDeadline) && !x.stalled && x.d.m.Fresh() // else the handler isn't what was slow
+	// If Discord stalled or the node lost its leader, it wasn't the handler that was slow.
+	slow := errors.Is(err, errDeadline) && !x.stalled && x.d.m.Fresh()
 	if slow {
 		x.logTimeout()
 	}
@@ -169,19 +171,20 @@ func (x *execution) fail(err error) {
 	if limit > 1 && x.run.Excused > 0 { // the log counts the excused attempts, too
 		f.Limit = limit + x.run.Excused
 	}
-	over := spent && x.run.Entry.Type == discord.EventInteractionCreate && p.Window > 0
-	defer x.recordFailure(err, spent, over) // after notifyFailure, which adds to the run's story
+	// An interaction is dropped after its last attempt, instead of becoming a dead letter.
+	dropped := spent && x.run.Entry.Type == discord.EventInteractionCreate && p.Window > 0
+	defer x.recordFailure(err, spent, dropped) // after notifyFailure, which adds to the run's story
 	if IsDenied(err) {
 		x.logRefusal(f.Err, spent)
 		f.Err = fsm.RefusedMark + f.Err
 	} else {
-		x.logFailure(f.Err, spent, over)
+		x.logFailure(f.Err, spent, dropped)
 	}
-	if spent && x.notifyFailure(err, over) {
+	if spent && x.notifyFailure(err, dropped) {
 		x.report(func(l *protocol.Lanes, _ protocol.Time) { l.Settled(x.run, false) })
 		return
 	}
-	if over {
+	if dropped {
 		// A dead letter would be useless: the interaction would be too old by the time of a retry.
 		x.queueAck()
 		x.report(func(l *protocol.Lanes, _ protocol.Time) { l.Passed(x.run) })
@@ -222,9 +225,9 @@ func (x *execution) handle() (plain bool, err error) {
 			return false, err
 		}
 		if out.Settle != nil {
-			var again bool
-			out, again = out.Settle(x.ctx)
-			if !again {
+			var settled bool
+			out, settled = out.Settle(x.ctx)
+			if !settled {
 				x.d.m.o.Metrics.HandlerConflict(x.run.Entry.Bot, name)
 				if x.outOfTime() {
 					return false, fmt.Errorf("handler %s: timed out while retrying: "+
@@ -242,7 +245,7 @@ func (x *execution) handle() (plain bool, err error) {
 			return true, nil
 		}
 		res, err := x.commit(x.doneCommand(&out))
-		out.end(err == nil && (res.Code == fsm.OK || res.Code == fsm.Old))
+		out.end(err == nil && tookEffect(res))
 		if errors.Is(err, ErrTooLarge) {
 			return false, fmt.Errorf("handler %s: its writes were refused: %w", name, err)
 		}
@@ -344,7 +347,7 @@ func (x *execution) commit(cmd fsm.Command) (fsm.Result, error) {
 	}
 }
 
-// gate is called before every write to Discord.
+// gate returns nil if the run may write to Discord now. It is called before every such write.
 func (x *execution) gate() error {
 	if x.ctx.Err() != nil {
 		return context.Cause(x.ctx)

@@ -2,6 +2,8 @@ package shard
 
 import "sync"
 
+// An executor is a goroutine that executes runs of handlers, one after the other.
+
 // maxIdle bounds the executors that wait for work.
 const maxIdle = 256
 
@@ -16,6 +18,7 @@ func (d *dispatcher) execute(x *execution) {
 	d.wg.Go(func() { d.executor(x) })
 }
 
+// executor is the loop of an executor, whose first work is x.
 func (d *dispatcher) executor(x *execution) {
 	work := make(chan *execution, 1)
 	for {
@@ -35,14 +38,14 @@ func (d *dispatcher) executor(x *execution) {
 	}
 }
 
-// idleExecutors has the channels of the executors that wait for work. The last to come is the first to get some: the
-// collector has shrunk the stacks of the others.
+// idleExecutors has the channels of the executors that wait for work. The executor that became idle last gets work
+// first, because the garbage collector has shrunk the stacks of those that have waited longer.
 type idleExecutors struct {
 	mu    sync.Mutex // guards stack
 	stack []chan<- *execution
 }
 
-// push adds an executor, unless there are enough.
+// push adds an idle executor, and reports false if there are maxIdle already.
 func (w *idleExecutors) push(work chan<- *execution) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -74,13 +77,13 @@ type runQueue struct {
 
 	mu      sync.Mutex   // guards what follows, and execution.taken
 	runs    []*execution // may include runs that are taken
-	waiting int          // those that aren't
+	waiting int          // how many of runs aren't taken
 	called  bool         // an executor is on its way
 	unread  bool         // the loop has reports in its mail, and wasn't woken
 }
 
-// add queues runs. The first of each entry come first: an executor goes on to the entry's other runs, which find the
-// event decoded, while a second executor takes the next entry.
+// add queues runs. The first run of each entry is queued before all others. So an executor goes on to the other runs of
+// its entry, which find the event decoded, while a second executor takes the next entry.
 func (q *runQueue) add(runs []*execution) {
 	q.mu.Lock()
 	for i, x := range runs {
@@ -104,7 +107,8 @@ func (q *runQueue) drain() {
 	}
 }
 
-// take returns an executor's next run, or nil. last is its previous one; nil if the executor has just been called.
+// take returns an executor's next run, or nil if the queue is empty. last is the executor's previous run, or nil if the
+// executor has just been called.
 func (q *runQueue) take(last *execution) (x *execution) {
 	q.mu.Lock()
 	defer q.unlock()
@@ -129,14 +133,15 @@ func (q *runQueue) take(last *execution) (x *execution) {
 	return x
 }
 
-// reported wakes the loop for a report in its mail, at the latest when the last queued run is taken.
+// reported has the dispatcher's loop woken for a report in its mail, at the latest when the last queued run is taken.
 func (q *runQueue) reported() {
 	q.mu.Lock()
 	q.unread = true
 	q.unlock()
 }
 
-// unlock releases mu, and wakes whom the queue's state needs.
+// unlock releases mu. It then calls an executor if runs are waiting and none is on its way, or wakes the dispatcher's
+// loop if the queue is empty and the loop has unread reports.
 func (q *runQueue) unlock() {
 	call := q.waiting > 0 && !q.called
 	wake := q.waiting == 0 && q.unread

@@ -8,19 +8,20 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// A failover's silence begins when the old owner stops serving the shard, which is before the Grant. The new owner
-// finds that time in one of three ways, by what is left of the old one:
+// This file measures how long a failover leaves a shard without events. That silence begins when the old owner stops
+// serving the shard, which is before the Grant. How the new owner finds that time depends on the old owner:
 //
-//   - It is dead or unreachable: the Observer knows since when.
-//   - It lives and doesn't reach Discord: the move is announced, and the target asks it.
-//   - It lives and the leader doesn't hear it: the leader has waited Timing.Unheard.
+//   - If the old owner is dead or unreachable, the Observer knows since when.
+//   - If it lives and doesn't reach Discord, the move is announced, and the move's target asks it.
+//   - If it lives and the leader doesn't hear it, the leader has waited for Timing.Unheard.
 
 // silentFor is an owner's answer to msgSilent.
 type silentFor struct {
 	MS int64 `json:"silent_ms"` // how long the shard has had no connection with events; 0 while it has one
 }
 
-// ownerSilent is that answer in an owner loop's mail. The Owner never sees it.
+// ownerSilent carries an answer to msgSilent in an owner loop's mail. The loop keeps it, and doesn't pass it on to the
+// protocol.Owner.
 type ownerSilent struct {
 	protocol.Input
 	epoch uint64 // of the announced Grant

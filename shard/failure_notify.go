@@ -23,9 +23,11 @@ type FailureNotifier interface {
 	NotifyFailure(ctx context.Context, f Failure) []fsm.KVChange
 }
 
-// notifyFailure passes a last failure to the bot's FailureNotifier. It reports whether it has acknowledged the entry.
+// notifyFailure passes a handler's last failure at an interaction to the bot's FailureNotifier. It reports whether it
+// has acknowledged the entry, which it does to commit the notifier's writes.
 func (x *execution) notifyFailure(cause error, dropped bool) (acknowledged bool) {
-	m, t := x.d.m, x.run
+	m := x.d.m
+	t := x.run
 	bot := m.bots[t.Entry.Bot]
 	if bot == nil || t.Entry.Type != discord.EventInteractionCreate {
 		return false
@@ -34,7 +36,7 @@ func (x *execution) notifyFailure(cause error, dropped bool) (acknowledged bool)
 	if !ok {
 		return false
 	}
-	gate := func() error { // the execution's own is closed by now
+	gate := func() error { // x.gate would refuse every write by now
 		if !m.Fresh() {
 			return ErrNotFresh
 		}
@@ -49,15 +51,15 @@ func (x *execution) notifyFailure(cause error, dropped bool) (acknowledged bool)
 		return false
 	}
 	res, err := x.commit(x.doneCommand(&Outcome{Writes: writes}))
-	if err != nil || res.Code != fsm.OK && res.Code != fsm.Old {
+	if err != nil || !tookEffect(res) {
 		return false
 	}
 	x.committed(writes)
 	return true
 }
 
-// expired reports whether the handler has used up the time that Delivery.Extend gave it. Its interaction would be
-// over before another attempt is.
+// expired reports whether the handler has used up the time that Delivery.Extend gave it. Another attempt would then be
+// useless: the interaction would expire before that attempt ended.
 func (x *execution) expired() bool {
 	until := x.extended.Load()
 	return until != nil && !time.Now().Before(*until)

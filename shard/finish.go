@@ -8,10 +8,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// ErrFinishing ends a run that would begin a step on a node that is about to stop.
+// ErrFinishing ends a run that would begin a step, which is a slow call to another service, on a node that is about to
+// stop.
 var ErrFinishing = errors.New("this node is stopping, so the step is left to the next one")
 
-// untilStopped is longer than any stop.
+// untilStopped is for how long such a run is postponed: longer than any stop takes.
 const untilStopped = 24 * time.Hour
 
 // FinishRuns waits for the runs that are in progress, and returns how many of them outlast ctx. The node must stop
@@ -38,8 +39,8 @@ func (m *Manager) FinishRuns(ctx context.Context) (left int) {
 	return left
 }
 
-// BeforeStep implements StepGate. It ends the run with its refusal, since a handler may take any error of a step for
-// a failure of the service, and tell its user so.
+// BeforeStep implements StepGate. If it refuses the step, it also cancels the run. Otherwise a handler might take the
+// refusal for a failure of the service that the step calls, and tell its user so.
 func (x *execution) BeforeStep() error {
 	err := x.gate()
 	if err == nil && x.d.finishing.Load() {

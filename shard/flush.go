@@ -9,15 +9,16 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// flush asks an owner loop to commit the events that it has read. The Owner never sees it.
+// flush asks an owner loop to commit the events that it has read. The loop handles it, and doesn't pass it on to the
+// protocol.Owner.
 type flush struct {
 	protocol.Input
-	last int64         // the newest of those events
-	done chan struct{} // closed when the owner loop holds that event no more
+	last int64         // the sequence number of the newest of those events
+	done chan struct{} // closed when that event is committed or dropped
 }
 
-// Flush has all owners commit the events that they have read, and waits for that. It gives an owner up after
-// messageTimeout: what that one holds, its successor reads again.
+// Flush has all owners commit the events that they have read, and waits until they have. It waits no longer than
+// messageTimeout for an owner. Events that such an owner doesn't commit are read again by the shard's next owner.
 func (m *Manager) Flush(ctx context.Context) {
 	owners := map[string]bool{}
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
@@ -50,7 +51,7 @@ func (m *Manager) flushOwn(ctx context.Context) {
 		}
 		f := flush{done: make(chan struct{})}
 		select {
-		case m.findOwnerLoop(ref).events <- f: // behind what its connection has read
+		case m.findOwnerLoop(ref).events <- f: // behind the events that the shard's connection has read
 			waits = append(waits, f.done)
 			signal(m.findOwnerLoop(ref).urgent)
 		case <-ctx.Done():
@@ -64,7 +65,7 @@ func (m *Manager) flushOwn(ctx context.Context) {
 	}
 }
 
-// beginFlush proposes what the owner loop holds.
+// beginFlush has the events proposed that wait in the owner's buffer.
 func (ol *ownerLoop) beginFlush(f flush) {
 	f.last = ol.owner.LastRead()
 	ol.flushes = append(ol.flushes, f)

@@ -14,9 +14,13 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// freshUntil returns the time until which this node may act. Only answers to requests for freshness count: the leader
-// records those, and judges by them when a silent node has stopped acting. The answer to a proposal also proves that
-// there is a leader, but the leader doesn't record it.
+// A node is fresh for Timing.Fresh after it has sent a request that the leader answered. Only a fresh node starts
+// handlers and writes to Discord. So the leader can safely give away the shards of a node that it hasn't answered for
+// longer than that.
+
+// freshUntil returns the time until which this node may act. Only answers to requests for freshness count, because the
+// leader records those, and judges by them when a silent node has stopped acting. The answer to a proposal also proves
+// that there is a leader, but the leader doesn't record it.
 func (m *Manager) freshUntil() protocol.Time {
 	if m.quiet.Load() {
 		return 0
@@ -31,9 +35,9 @@ func (m *Manager) Quiet() { m.quiet.Store(true) }
 // and starts no handler.
 func (m *Manager) Fresh() bool { return m.now() < m.freshUntil() }
 
-// freshLoop asks the leader whether it still leads, five times per Fresh, and ten times as often while this node
-// isn't fresh and so can do nothing. Freshness counts from when the request was sent, not from the answer. A change
-// of leadership cancels the request, since it may hang.
+// freshLoop keeps asking the leader whether it still leads: five times per Timing.Fresh, and ten times as often while
+// this node isn't fresh and so can do nothing. A change of leadership cancels the request in flight, which might
+// otherwise hang.
 func (m *Manager) freshLoop() {
 	for {
 		ctx, cancel := context.WithTimeout(m.ctx, m.o.Timing.Fresh/2)
@@ -66,6 +70,7 @@ func (m *Manager) freshLoop() {
 	}
 }
 
+// renewFresh sends one request for freshness. Freshness counts from when the request was sent, not from the answer.
 func (m *Manager) renewFresh(ctx context.Context) {
 	before := m.Fresh()
 	sent := m.now()
@@ -94,8 +99,8 @@ func (m *Manager) renewFresh(ctx context.Context) {
 	}
 }
 
-// recordLeaderReply handles the part of a leader's answer after the index: the nodes that the bots' first start waits
-// for.
+// recordLeaderReply handles the part of a leader's answer that follows the log index: the list of nodes that the bots'
+// first start waits for.
 func (m *Manager) recordLeaderReply(answer []byte) {
 	m.lead.leaderSeen()
 	_, n := binary.Uvarint(answer)
@@ -112,8 +117,8 @@ func (m *Manager) recordLeaderReply(answer []byte) {
 // setWaiting notes the nodes that the bots' first start waits for.
 func (m *Manager) setWaiting(ids []string) { m.waiting.Store(&ids) }
 
-// Waiting returns the nodes that the bots' first start waits for, as the leader
-// last said; none once it has begun.
+// Waiting returns the nodes that the bots' first start waits for, as the leader last said. It returns none once the
+// bots have started.
 func (m *Manager) Waiting() []string {
 	if ids := m.waiting.Load(); ids != nil {
 		return *ids
@@ -121,9 +126,10 @@ func (m *Manager) Waiting() []string {
 	return nil
 }
 
-// catchUp waits until this node has applied what the leader had when it answered. A node that resumes after a pause
-// gets its answer before it learns of the Grants made meanwhile, and on its stale state it would resume other nodes'
-// sessions. A fresh node needn't wait, since nothing is granted behind its back.
+// catchUp waits until this node has applied what the leader had applied when it answered. A node that continues after a
+// pause gets the answer before it learns of the Grants made meanwhile. With its stale state it would resume sessions
+// that other nodes own by now. A node that is still fresh needn't wait, since the leader gives none of its shards away
+// without its knowledge.
 func (m *Manager) catchUp(ctx context.Context, answer []byte) error {
 	index, n := binary.Uvarint(answer)
 	if n <= 0 {

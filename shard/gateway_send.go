@@ -41,7 +41,7 @@ func (m *Manager) shardForPayload(bot string, k fsm.ShardKey, data []byte) fsm.S
 	return k
 }
 
-// handleSendGateway carries out a Speak on the shard's owner.
+// handleSendGateway handles msgSendGateway on the shard's owner: it sends the payload on the shard's connection.
 func (m *Manager) handleSendGateway(ctx context.Context, msg message) error {
 	ref := fsm.ShardRef{Bot: msg.Bot, Shard: msg.Shard}
 	v := m.view(ref)

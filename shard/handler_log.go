@@ -38,8 +38,8 @@ func (m *Manager) command(e *fsm.Entry, handler string) string {
 // maxErrorText bounds the bytes of an author's error or panic in a log line.
 const maxErrorText = 500
 
-// logHandler logs a problem with a handler's run. The first of its kind is logged at once; after that, one line a
-// minute gives the newest and a count.
+// logHandler logs a problem with a handler's run. The first problem of its kind is logged at once. After that, one line
+// a minute gives the newest occurrence and a count.
 func (m *Manager) logHandler(level zapcore.Level, what string, e *fsm.Entry, handler string, fields ...zap.Field) {
 	fields = append(fields, zap.String("bot", e.Bot), zap.String("handler", handler),
 		zap.String("event", e.Type), zap.Uint64("pos", e.Pos))
@@ -68,12 +68,12 @@ func OriginFields(e *fsm.Entry) (fields []zap.Field) {
 	return fields
 }
 
-// logFailure logs a failed attempt. The last attempt has its own message: the event is now a dead letter, or is over
-// if no retry could help.
-func (x *execution) logFailure(err string, last, over bool) {
+// logFailure logs a failed attempt. The last attempt has its own message, which says whether the event is dropped or
+// kept as a dead letter.
+func (x *execution) logFailure(err string, last, dropped bool) {
 	what := "handler failed"
 	switch {
-	case over:
+	case dropped:
 		what = "handler failed and won't be retried: dropping the interaction"
 	case last:
 		what = "handler failed and won't be retried: the event is kept as a dead letter"

@@ -20,7 +20,7 @@ type Delivery struct {
 	// an earlier one may have had an effect.
 	Attempt uint32
 	Repeat  bool
-	// Excused is how many of the earlier attempts were no failures, and don't count toward the handler's limit.
+	// Excused is how many of the earlier attempts were not failures, and don't count toward the handler's limit.
 	Excused uint32
 	// Urgent says that a person waits for the entry to be handled.
 	Urgent bool
@@ -29,20 +29,21 @@ type Delivery struct {
 	// Gate returns nil if the handler may write to Discord now: this node is
 	// fresh and still the entry's runner.
 	Gate func() error
-	// Steps is asked before each step. It is nil after the last attempt.
+	// Steps is asked before each step. It is nil in the Delivery of a Failure, which follows the last attempt.
 	Steps StepGate
-	// Attempts is nil after the last attempt, too.
+	// Attempts says whether a failure would be final. Like Steps, it is nil in the Delivery of a Failure.
 	Attempts Attempts
-	// Extend gives the run so much time from now on, if it has less. It is nil unless the entry is an interaction
-	// and the handler has no Timeout of its own.
+	// Extend gives the run the given time from now on, if it has less left. It is nil unless the entry is an
+	// interaction and the handler has no Timeout of its own.
 	Extend func(time.Duration)
-	// Notes takes what the run's story is to tell. It is nil if no stories are recorded.
+	// Notes collects what the run does, for the event's story. It is nil if no stories are recorded.
 	Notes *story.Notes
 }
 
 // StepGate decides whether a run may begin a slow call to another service.
 type StepGate interface {
-	// BeforeStep returns nil if it may. Otherwise the run is over, and is repeated without counting as a failure.
+	// BeforeStep returns nil if the run may begin the call. Otherwise the run is over, and is repeated without counting
+	// as a failure.
 	BeforeStep() error
 }
 
@@ -86,7 +87,7 @@ type Handlers interface {
 }
 
 // Skipper is implemented by Handlers that can tell from the payload alone which handlers will ignore an event. The
-// node that reads the event from Discord asks it.
+// Skipper is asked on the node that reads the event from Discord.
 type Skipper interface {
 	// Skips returns those handlers' names, sorted. The caller doesn't modify the list.
 	Skips(event string, raw []byte) []string
@@ -109,7 +110,7 @@ type HandlerPolicy struct {
 	// Window is how old an interaction may be before the handler has no use for it;
 	// 0 for any age.
 	Window time.Duration
-	// Harmless says that the handler can't end its process, so that no death is blamed on its entries.
+	// Harmless says that the handler can't crash its process, so that no death of a node is blamed on its entries.
 	Harmless bool
 }
 

@@ -11,6 +11,7 @@ import (
 // (events/gateway-events.mdx, "Identify Structure").
 const largeThreshold = 250
 
+// identifyOf returns a shard's IDENTIFY payload according to the bot's configuration.
 func identifyOf(b *fsm.Bot, k fsm.ShardKey) gateway.Identify {
 	return gateway.Identify{
 		Shard:          [2]int{int(k.Index), int(k.Layout)},

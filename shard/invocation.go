@@ -18,8 +18,8 @@ type invocation struct {
 	since   time.Time
 	waits   limitWaits
 	story   runStory
-	// starting holds the watchdog back until the invocation is current. It looks only once, and a stall may use up the
-	// time.
+	// starting makes abandon wait until the invocation is stored in execution.current. abandon is called only once, and
+	// if the process stalls, the deadline may pass before the invocation is stored.
 	starting sync.WaitGroup
 }
 
@@ -27,7 +27,7 @@ type invocation struct {
 func (x *execution) invoke() (out Outcome, err error) {
 	name := x.run.Handler
 	if x.ran {
-		x.urgent = x.d.m.urgent(x.run.Entry) // time has passed
+		x.urgent = x.d.m.urgent(x.run.Entry) // the entry has aged since the last invocation
 	}
 	inv := &invocation{handler: name, since: time.Now()}
 	inv.starting.Add(1)
@@ -90,6 +90,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 	return out, nil
 }
 
+// measure reports the end of an invocation to the metrics and the Observer.
 func (x *execution) measure(inv *invocation, result string) {
 	x.d.m.o.Metrics.HandlerEnded(x.run.Entry.Bot, inv.handler, result, time.Since(inv.since))
 	command := x.d.m.command(x.run.Entry, inv.handler)

@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// errPartsLost means that a late part of another command has replaced this command's committed parts. As after any
-// error, the owner proposes the command again.
+// errPartsLost means that a late part of another command has replaced the committed parts of this command. As after any
+// other error, the owner proposes the command again.
 var errPartsLost = errors.New("replication of a large event was interrupted by another write")
 
 // submit proposes one of the owner's commands. A large event is split into parts, so that other shards' commands can
@@ -40,7 +40,7 @@ func (ol *ownerLoop) commitParts(generation uint64, events *fsm.Events, encoded 
 		if err == nil && res.Code == fsm.Conflict {
 			err = errPartsLost
 		}
-		if err != nil || res.Code != fsm.OK && res.Code != fsm.Old || res.C >= part.Last {
+		if err != nil || !tookEffect(res) || res.C >= part.Last {
 			break
 		}
 	}

@@ -12,14 +12,15 @@ import (
 func (x *execution) attemptLimit(err error, slow bool) uint32 {
 	p := x.policy()
 	hopeless := errors.Is(err, ErrNoHandler) || errors.Is(err, ErrUnreadable) || errors.Is(err, ErrFinal)
-	if hopeless || x.expired() || (slow && p.FinalTimeout) {
+	finalTimeout := slow && p.FinalTimeout
+	if hopeless || x.expired() || finalTimeout {
 		return 1
 	}
 	return uint32(max(0, p.Attempts))
 }
 
-// reachesLimit takes a result of attemptLimit. It returns the number of attempts that this stands for, and whether a
-// failure of this attempt is the last of them.
+// reachesLimit takes a result of attemptLimit. It returns that limit, with 0 replaced by the bot's default, and whether
+// a failure of this attempt reaches the limit.
 func (x *execution) reachesLimit(limit uint32) (_ uint32, spent bool) {
 	limit = cmp.Or(limit, x.d.m.maxAttempts(x.run.Entry.Bot))
 	return limit, limit > 0 && x.run.Attempt-x.run.Excused >= limit
@@ -31,7 +32,8 @@ func (inv *invocation) stalledBy(out *Outcome) bool {
 	return out.Waited-paused > (time.Since(inv.since)-paused)/2
 }
 
-// IsFinal implements Attempts. It goes the way of an error through invoke, execute and fail.
+// IsFinal implements Attempts. It predicts what invoke, execute and fail would make of the outcome, so it has to make
+// the same checks as they do.
 func (x *execution) IsFinal(out Outcome) bool {
 	inv := x.current.Load()
 	if inv == nil || x.ctx.Err() != nil || x.excused(out.Err) || out.Postpone > 0 {

@@ -15,6 +15,9 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
+// A bot's budget is its session start limit: how many more IDENTIFYs Discord accepts today. The leader reads it from
+// Discord, and commits it to the state.
+
 // loggedWarning is a logged warning, kept so that it isn't repeated at every attempt.
 type loggedWarning struct {
 	text string
@@ -75,7 +78,7 @@ func (l *leaderLoop) readBudget(led *protocol.Leader, term uint64, bot string) {
 	defer l.endBudgetRead(led, bot)
 	ctx, cancel := context.WithTimeout(l.m.ctx, 15*time.Second)
 	defer cancel()
-	open := l.m.outstandingPermits(bot)
+	outstanding := l.m.outstandingPermits(bot)
 	info, err := l.m.gatewayInfo(ctx, b)
 	if err != nil {
 		l.warnBudgetUnread(bot, err)
@@ -101,7 +104,7 @@ func (l *leaderLoop) readBudget(led *protocol.Leader, term uint64, bot string) {
 		l.m.leadSubmit(term, fsm.Encode(generation, cmd), func(fsm.Result, error) {})
 	}
 	budget := fsm.IdentifyBudget{
-		Remaining: max(0, info.Remaining-open), Limit: info.Limit, MaxConcurrency: info.MaxConcurrency,
+		Remaining: max(0, info.Remaining-outstanding), Limit: info.Limit, MaxConcurrency: info.MaxConcurrency,
 	}
 	l.m.leadSubmit(term, fsm.Encode(generation, &fsm.Budget{Bot: bot, Budget: budget}), func(r fsm.Result, err error) {
 		if err != nil || r.Code != fsm.OK {
@@ -134,7 +137,8 @@ func (m *Manager) outstandingPermits(bot string) (n int) {
 	return n
 }
 
-// layoutOf reads a bot's shard setting: auto, a number, or LO-HI/N.
+// layoutOf returns the command that sets a bot's shards according to its setting: auto, a number, or LO-HI/N. With
+// auto, the bot gets the recommended number.
 func layoutOf(bot, setting string, recommended int) (*fsm.Layout, error) {
 	set, err := fsm.ParseShards(setting)
 	if err == nil && set.Total == 0 {
@@ -185,15 +189,17 @@ func (m *Manager) gatewayInfo(ctx context.Context, b *BotOptions) (GatewayInfo, 
 // valid reports whether the answer names a gateway and a number of shards.
 func (i GatewayInfo) valid() bool { return i.URL != "" && i.Shards > 0 }
 
-// infoViaPeers asks nodes in turn. Several may be cut off, so it waits only infoHedgeDelay before it also asks the
-// next. It returns the first good answer, or the zero value.
+// infoViaPeers asks the nodes in turn for a bot's gateway information. Several of them may be cut off from Discord, so
+// it waits only infoHedgeDelay for one node before it also asks the next. It returns the first good answer, or the zero
+// value.
 func (m *Manager) infoViaPeers(ctx context.Context, ids []string, bot string) GatewayInfo {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := make(chan GatewayInfo, len(ids))
 	next := time.NewTimer(0)
 	defer next.Stop()
-	for asked, answered := 0, 0; answered < len(ids); {
+	var asked, answered int
+	for answered < len(ids) {
 		select {
 		case <-ctx.Done():
 			return GatewayInfo{}

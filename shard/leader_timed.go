@@ -9,8 +9,8 @@ import (
 )
 
 // planTimedWork plans the leader's work that depends on the wall clock: schedule ticks, due timers, and the removal of
-// expired keys and client sessions. Its arguments are those of Options.Reached. It reports whether a timer or a
-// schedule is due before the next beat. The lock is held.
+// expired keys and client sessions. Its arguments are the results of Options.Reached. It reports whether a timer or a
+// schedule is due within pause.Beat, the usual interval of the leader's loop. The caller holds mu.
 func (l *leaderLoop) planTimedWork(wall time.Time, sure bool) (dueSoon bool) {
 	if wall.IsZero() {
 		return false
@@ -29,7 +29,9 @@ func (l *leaderLoop) planTimedWork(wall time.Time, sure bool) (dueSoon bool) {
 			}
 			l.leader.Fire(l.m.now(), wall, s, b)
 			for _, next := range s.TimerFunctions(b) {
-				dueSoon = dueSoon || next.Known && next.Due <= wall.Add(pause.Beat).UnixMilli()
+				if next.Known && next.Due <= wall.Add(pause.Beat).UnixMilli() {
+					dueSoon = true
+				}
 			}
 			if bot := l.m.bots[name]; bot != nil && b.Serves() {
 				for _, sched := range bot.Schedules {

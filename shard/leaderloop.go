@@ -15,14 +15,14 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// A leader also plans when nothing has changed, since some of its rules depend on time: at every beat, and more often
-// shortly before a timer or schedule is due, and after it was woken.
+// A leader also plans when nothing has changed, since some of its rules depend on time. It does so once per pause.Beat.
+// Shortly before a timer or schedule is due, and for activeFor after the loop was woken, it does so once per planEvery.
 const (
 	planEvery = 50 * time.Millisecond
 	activeFor = 6 * time.Second // spans the wait between two permits
 )
 
-// leaderLoop carries out the Leader's actions while this node leads.
+// leaderLoop calls the rules of protocol.Leader while this node leads, and carries out their actions.
 type leaderLoop struct {
 	m       *Manager
 	wake    chan struct{} // holds a token if there may be something to plan
@@ -39,13 +39,13 @@ type leaderLoop struct {
 	mu     sync.Mutex
 	term   uint64
 	leader *protocol.Leader // nil unless this node leads an established term
-	// begun means that the run has begun, as far as this process knows.
+	// begun means that the wait for SyncNodes is over, as far as this process knows.
 	begun         bool
 	loggedWaiting []string // the awaited nodes that were last logged
 	// awaitUntil is when the wait for SyncNodes ends; 0 until there has been a leader.
 	awaitUntil     protocol.Time
 	killed         map[fsm.NodeRef]bool        // processes whose death is confirmed, kept for later terms
-	lost           map[fsm.NodeRef]bool        // the same for processes that are unreachable
+	lost           map[fsm.NodeRef]bool        // processes that are unreachable, also kept for later terms
 	budgetWarnings map[string]loggedWarning    // the last warning about an unread session start limit, by bot
 	reading        map[string]*protocol.Leader // the Leader that is reading each bot's session start limit
 }
@@ -87,7 +87,8 @@ func (l *leaderLoop) leaderSeen() {
 	l.startSyncTimeout()
 }
 
-// logColdStart records whether the run has begun, and logs the nodes that it waits for. The lock is held.
+// logColdStart records whether the wait for SyncNodes is over, and logs the nodes that are still awaited. The lock is
+// held.
 func (l *leaderLoop) logColdStart(led *protocol.Leader) {
 	waiting := led.Waiting()
 	switch {
@@ -110,13 +111,15 @@ func (l *leaderLoop) logColdStart(led *protocol.Leader) {
 
 func (l *leaderLoop) notify() { signal(l.wake) }
 
+// setLeadership makes a new protocol.Leader when this node begins to lead a term, and discards it when the node stops.
 func (l *leaderLoop) setLeadership(term uint64, established bool) {
 	l.mu.Lock()
 	switch {
 	case !established:
 		l.leader = nil
 	case l.leader == nil || l.term != term:
-		l.term, l.leader = term, l.newLeader()
+		l.term = term
+		l.leader = l.newLeader()
 		for ref := range l.killed {
 			l.leader.Killed(ref)
 		}
@@ -195,18 +198,21 @@ func (l *leaderLoop) update(f func(*protocol.Leader)) error {
 	return nil
 }
 
-// maxLag is how far behind the log a node may be and stay fresh. An owner's handlers see an event only when the log
-// has reached them. A node that is further behind goes quiet, and so loses its shards like a silent one.
+// maxLag is how far behind the log a node may be and stay fresh. An owner's handlers see an event only when the owner
+// has applied it. The leader doesn't answer a node that is further behind, so that node stops acting, and loses its
+// shards like a silent one.
 const maxLag = 4 * time.Second
 
-// handleFresh answers a node's request for freshness. Leadership is verified for a time after the request was sent: by
-// the sender's own word, or by a round that begins after the request arrived. Both hold for the term of the current
-// Leader only. Otherwise a node that was deposed and reelected could answer without having applied the Grants made in
-// between.
+// handleFresh decides whether a node's request for freshness is answered; nil means that it is. This node must be known
+// to have led at some time after the request was sent. Either the term in the request proves that (see
+// Cluster.Vouched), or a round of verification that begins after the request arrived. Both count only for the term of
+// the current Leader. Otherwise a node that was deposed and reelected could answer without having applied the Grants
+// made in between.
 func (l *leaderLoop) handleFresh(ctx context.Context, msg message) error {
 	node := msg.Node
 	l.mu.Lock()
-	led, term := l.leader, l.term
+	led := l.leader
+	term := l.term
 	l.mu.Unlock()
 	if led == nil {
 		return ErrNotLeading
@@ -220,7 +226,7 @@ func (l *leaderLoop) handleFresh(ctx context.Context, msg message) error {
 		return fmt.Errorf("node %s is %v behind in applying the Raft log", node.ID, lag.Round(time.Second))
 	}
 	stuck := false
-	if msg.Quiet { // a fresh node's answer mustn't wait for the state
+	if msg.Quiet { // only then: the answer to a fresh node mustn't wait for the state's lock
 		l.m.o.Machine.View(func(_ uint64, s *fsm.State) { stuck = protocol.OwnsAShard(s, node) })
 	}
 	l.mu.Lock()
@@ -258,13 +264,14 @@ func (l *leaderLoop) run() {
 // A follower only notes the changes of permits. Only the loop calls it, so that proposals keep their order.
 func (l *leaderLoop) plan() (wait time.Duration, leads bool) {
 	l.mu.Lock()
-	led, term := l.leader, l.term
+	led := l.leader
+	term := l.term
 	if led == nil {
 		l.mu.Unlock() // a follower's requests for freshness take the lock, and mustn't wait for the state
 		l.m.o.Machine.View(func(_ uint64, s *fsm.State) { l.observePermits(s) })
 		return 0, false
 	}
-	held, dueSoon := false, false
+	var held, dueSoon bool
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		l.observePermits(s)
 		led.Plan(l.m.now(), s)

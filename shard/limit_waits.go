@@ -8,9 +8,11 @@ import (
 )
 
 const (
-	// maxUrgentWaits is how many urgent requests of one run may wait at a time. More are a crowd of their own.
+	// maxUrgentWaits is how many waiting requests of one run count as urgent at a time. More would hold up the urgent
+	// requests of other runs.
 	maxUrgentWaits = 20
-	// maxExcusedDeaths is how many runners may die while a suspect waits. Another of its goroutines may be the cause.
+	// maxExcusedDeaths is how many deaths of its runners an entry is excused for because its run was waiting for
+	// Discord. After that it stays marked while it waits, since another goroutine of its handler may be the cause.
 	maxExcusedDeaths = 10
 )
 
@@ -41,7 +43,7 @@ func (w *limitWaits) BeginWait(hurry func()) (urgent bool, end func()) {
 	}
 }
 
-// promote makes the run urgent, and the requests that wait already.
+// promote makes the run urgent, including the requests that are waiting already.
 func (w *limitWaits) promote() {
 	w.mu.Lock()
 	first := slices.Clone(w.waiting[:min(len(w.waiting), maxUrgentWaits)])
@@ -60,17 +62,18 @@ func (x *execution) promote() {
 	}
 }
 
-// aloneMark keeps the mark of an entry that runs alone off while its run waits for Discord. A marked entry is given up
-// if its runner dies, and a run that waits can't be the cause of that.
+// aloneMark takes the log's mark that an entry runs alone off while the entry's run waits for Discord. An entry runs
+// alone when it is suspected of crashing its runners, and is given up if its runner dies while it is marked. But a run
+// that only waits can't be the cause of a crash.
 type aloneMark struct {
 	x *execution
 
 	mu       sync.Mutex // guards what follows, and is held during a commit to keep the commits in order
 	unmarked bool
-	attempts uint32 // the entry's, after the last unmarking; this node may not have applied that yet
+	attempts uint32 // the entry's count after the last unmarking; this node may not have applied that yet
 }
 
-// wait begins a wait, and returns the function that ends it. It accepts a nil receiver.
+// wait takes the mark off, and returns the function that puts it back. It accepts a nil receiver.
 func (s *aloneMark) wait() (end func()) {
 	if s == nil || s.x.run.Entry.Deaths > maxExcusedDeaths {
 		return func() {}
@@ -79,13 +82,14 @@ func (s *aloneMark) wait() (end func()) {
 	return func() { s.set(true) }
 }
 
-// set records in the log whether the entry runs alone. If that fails, the entry is found after one more death, or
-// is blamed as before.
+// set records in the log whether the entry runs alone. A failure of the commit is tolerated. If the mark isn't put
+// back, a guilty entry is found after one more death. If it isn't taken off, the entry can be blamed while it waits.
 func (s *aloneMark) set(alone bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := s.x
-	if s.unmarked != alone || x.ended.Load() || x.ctx.Err() != nil {
+	marked := !s.unmarked
+	if marked == alone || x.ended.Load() || x.ctx.Err() != nil {
 		return
 	}
 	e := x.run.Entry

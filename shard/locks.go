@@ -52,8 +52,9 @@ func (h *Held) Release() {
 	h.t.notify()
 }
 
-// lockTable reconciles the locks that this process wants with the applied state. It is level-triggered: if the state
-// gives this process a lock that no caller wants, as after a retried proposal, the lock is released.
+// lockTable reconciles the locks that this process wants with the applied state. It looks only at the present state,
+// not at the answers to its proposals: if the state gives this process a lock that no caller wants, as after a retried
+// proposal, the lock is released.
 type lockTable struct {
 	m    *Manager
 	wake chan struct{} // holds a token if there may be something to do
@@ -150,7 +151,8 @@ type lockView struct {
 func (t *lockTable) view() lockView {
 	v := lockView{mine: make(map[lockID]uint64), taken: make(map[lockID]bool)}
 	t.m.o.Machine.View(func(_ uint64, s *fsm.State) {
-		v.generation, v.removed = s.Generation, s.RemovedBots()
+		v.generation = s.Generation
+		v.removed = s.RemovedBots()
 		v.botsHeld = s.BotsHeld != ""
 		for _, bot := range s.BotNames() {
 			s.Bot(bot).Locks(func(name string, l fsm.LockState) {
@@ -165,7 +167,8 @@ func (t *lockTable) view() lockView {
 	return v
 }
 
-// reconcile reconciles the locks once. It reports whether any lock is held or awaited.
+// reconcile compares the locks with the applied state once: it ends the locks that are lost, hands out those that were
+// won, and proposes Lock and Unlock. It reports whether any lock is held or awaited.
 func (t *lockTable) reconcile() bool {
 	// Read freshness before the state. If the node is fresh, the state then shows every lock that was taken from it
 	// while it was silent.
@@ -185,18 +188,19 @@ func (t *lockTable) reconcile() bool {
 		delete(t.held, id)
 	}
 	for id, fence := range v.mine {
-		switch {
-		case t.held[id] != nil:
-		case fresh && len(t.waiting[id]) > 0 && t.given[id] != fence:
-			t.grant(id, fence)
-		default:
-			t.given[id] = fence // the Unlock may commit at any moment, so nobody gets this fence any more
-			t.propose(v.generation, "unlock "+id.bot+"/"+id.name, &fsm.Unlock{Bot: id.bot, Name: id.name, Fence: fence})
+		if t.held[id] != nil {
+			continue
 		}
+		if fresh && len(t.waiting[id]) > 0 && t.given[id] != fence {
+			t.grant(id, fence)
+			continue
+		}
+		t.given[id] = fence // the Unlock may commit at any moment, so nobody gets this fence any more
+		t.propose(v.generation, "unlock "+id.bot+"/"+id.name, &fsm.Unlock{Bot: id.bot, Name: id.name, Fence: fence})
 	}
 	for id, fence := range t.given {
 		if v.mine[id] != fence && t.held[id] == nil {
-			delete(t.given, id) // it is spent: fences only rise
+			delete(t.given, id) // this fence can't come again, since fences only rise
 		}
 	}
 	for id := range t.waiting {
@@ -233,7 +237,7 @@ func (t *lockTable) propose(generation uint64, key string, cmd fsm.Command) {
 			t.mu.Lock()
 			delete(t.sent, key)
 			t.mu.Unlock()
-			// No poke, to avoid a tight loop on errors: the loop polls again soon.
+			// The loop isn't woken, or it would spin on errors. It polls again soon.
 		})
 	})
 }

@@ -18,11 +18,12 @@ import (
 // Stats count what a node has done since it started. Figures for operators go to Metrics.
 type Stats struct {
 	Identifies atomic.Uint64
-	Started    atomic.Uint64 // entries whose handlers began, each attempt
+	Started    atomic.Uint64 // runs of handlers that began, counting each attempt
 }
 
 // Manager runs a node's part of the ownership protocol: an owner loop for each shard that this node has dealt with, the
-// dispatcher, the requests for freshness, and the leader's rules while this node leads.
+// dispatcher that starts handlers, the requests by which the node stays fresh (allowed to act), and the leader's rules
+// while this node leads.
 type Manager struct {
 	o       Options
 	log     *zap.Logger
@@ -41,11 +42,11 @@ type Manager struct {
 	handlerLogs logthrottle.Log[handlerLogKey] // rate-limits log lines about handlers
 	paused      chan struct{}                  // capacity 1: a shard stopped reading because its bot's backlog is full
 
-	fresh   atomic.Int64 // Time until which this node is fresh
-	quiet   atomic.Bool  // this node is never fresh again: see Quiet
-	waiting atomic.Pointer[[]string]
-	leaving atomic.Bool
-	started atomic.Bool // Start was called; changes replayed before that needn't be queued
+	fresh   atomic.Int64             // Time until which this node is fresh
+	quiet   atomic.Bool              // this node is never fresh again: see Quiet
+	waiting atomic.Pointer[[]string] // see Waiting
+	leaving atomic.Bool              // see SetLeaving
+	started atomic.Bool              // Start was called; changes replayed before that needn't be queued
 
 	mu      sync.RWMutex // guards what follows
 	owners  map[fsm.ShardRef]*ownerLoop
@@ -132,7 +133,7 @@ func (m *Manager) Stop() {
 // now is this node's monotonic time.
 func (m *Manager) now() protocol.Time { return time.Since(m.start) + startsAt }
 
-// wall converts a time of now to a time.Time.
+// wall converts an instant of the monotonic clock, as now returns it, to a time.Time.
 func (m *Manager) wall(at protocol.Time) time.Time { return m.start.Add(at - startsAt) }
 
 // startsAt is the monotonic time at a manager's start. It is above 0, which stands for never.
@@ -166,7 +167,7 @@ func (m *Manager) Applied(index uint64, c fsm.Changes) {
 		m.locks.notify()
 	}
 	if c.Clients {
-		m.notifyOwners() // they may want other events
+		m.notifyOwners() // the proxy's clients may want other events now
 	}
 	if c.Sweep {
 		m.lead.notify()
@@ -225,7 +226,9 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 		}
 		sh, found := b.Shard(ref.Shard)
 		if !found {
-			v.Generation, v.Epoch = s.Generation, b.FirstEpoch() // a future shard of a growing bot
+			// This is a future shard of a growing bot.
+			v.Generation = s.Generation
+			v.Epoch = b.FirstEpoch()
 			return
 		}
 		v = protocol.View{
@@ -246,7 +249,8 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 // Killed records the confirmed death of a node's process.
 func (m *Manager) Killed(ref fsm.NodeRef) {
 	m.lead.markDead(ref)
-	if leader, known := m.o.Cluster.Leader(); !known || leader == ref.ID { // else its shards are granted at once
+	// If there is a living leader, it grants the dead process's shards at once, and dialling early gains nothing.
+	if leader, known := m.o.Cluster.Leader(); !known || leader == ref.ID {
 		m.dialOrphans(ref)
 	}
 }

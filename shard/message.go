@@ -27,7 +27,7 @@ const (
 	msgAnnounce    = "announce" // leader to target: connect up to HELLO
 	msgInfo        = "info"     // leader to any node: read the bot's gateway information
 	msgStranded    = "stranded" // owner to leader: I don't reach Discord
-	msgTry         = "try"      // leader to such an owner: dial now, another node does
+	msgTry         = "try"      // leader to a stranded owner: dial now, another node reaches Discord
 	msgReleased    = "released" // old owner to new owner: my connection is gone
 	msgSilent      = "silent"   // target to owner: since when has the shard been silent?
 	msgFlush       = "flush"    // any node to owner: commit the events that you have read
@@ -45,7 +45,7 @@ type message struct {
 	Node    fsm.NodeRef  `json:"node,omitzero"`
 	Leaving bool         `json:"leaving,omitempty"`
 	Quiet   bool         `json:"quiet,omitempty"` // the sender isn't fresh
-	Term    uint64       `json:"term,omitempty"`  // the sender's: see Cluster.Term
+	Term    uint64       `json:"term,omitempty"`  // the sender's Raft term: see Cluster.Term
 
 	Op   discord.Opcode  `json:"op,omitempty"`
 	Data json.RawMessage `json:"data,omitempty"`
@@ -54,7 +54,7 @@ type message struct {
 // ErrNotLeading is returned by a node that is asked as the leader but isn't, or whose term is not established yet.
 var ErrNotLeading = errors.New("this node is not the leader")
 
-// send delivers a message to a node, or to the leader where to is "".
+// send delivers a message to the node with the id to, or to the leader if to is "", and returns the answer.
 func (m *Manager) send(ctx context.Context, to string, msg message) ([]byte, error) {
 	if to == "" {
 		id, ok := m.o.Cluster.Leader()
@@ -139,6 +139,7 @@ func (m *Manager) handlePermitRequest(msg message) ([]byte, error) {
 	return json.Marshal(wait)
 }
 
+// handleNotice handles the kinds of message that have no answer, and only inform a loop.
 func (m *Manager) handleNotice(msg message) error {
 	ref := fsm.ShardRef{Bot: msg.Bot, Shard: msg.Shard}
 	switch msg.Kind {

@@ -32,13 +32,15 @@ type Proposer interface {
 type Cluster interface {
 	// Leader returns the id of the leader that this node knows.
 	Leader() (id string, known bool)
-	// Verify returns nil if this node still led in a term after the call began.
+	// Verify returns nil if this node still led in the given term at some time after the call began.
 	Verify(ctx context.Context, term uint64) error
-	// Term returns this node's term. Sent with a request, it is the node's word that it has voted in no later one.
+	// Term returns this node's Raft term. By sending it with a request, the node declares that it has voted in no later
+	// term.
 	Term() uint64
-	// Vouched reports whether a node's word proves that this node led in the term then, so that Verify is needless.
+	// Vouched reports whether such a declaration of the node id proves that this node led in the term when the request
+	// was sent. Then Verify isn't needed.
 	Vouched(id string, term uint64) bool
-	// Vouch reports whether this node may rely on the answer to a request with that term.
+	// Vouch reports whether this node may rely on the answer to a request that it sent with that term.
 	Vouch(term uint64) bool
 	// Lag returns, on the leader, how long a node takes to get a committed entry.
 	Lag(id string) time.Duration
@@ -97,7 +99,7 @@ type Options struct {
 	// waits at most SyncTimeout.
 	SyncNodes   []string
 	SyncTimeout time.Duration
-	// DelayIdentify is protocol.Leader's. May be nil.
+	// DelayIdentify is passed on to protocol.Leader.DelayIdentify. May be nil.
 	DelayIdentify func(*fsm.Bot) bool
 	// Wall is the clock by which events get their age; nil means time.Now.
 	Wall func() time.Time
@@ -129,10 +131,11 @@ type Options struct {
 	Observer Observer
 	// Stories, if set, gets the records of arrivals and runs, until Stop returns.
 	Stories story.Recorder
-	// StoryText adds the texts of messages to them.
+	// StoryText adds the texts of messages to those records.
 	StoryText bool
 	Logger    *zap.Logger
 }
 
-// Schedule is the name under which the first release had the elements of node.Program.Schedules.
+// Schedule is protocol.Schedule. The alias stays because the first release used this name for the elements of
+// node.Program.Schedules.
 type Schedule = protocol.Schedule

@@ -8,9 +8,9 @@ import (
 // maxEarlyDials bounds the connections that a node opens for shards which it may never get.
 const maxEarlyDials = 16
 
-// dialOrphans connects up to HELLO for the shards of a dead leader or of an unreachable node. That takes two or three
-// round trips to Discord, during which a leader is elected or the node's freshness lapses. Nodes that don't get a shard
-// hang up.
+// dialOrphans connects up to HELLO for the shards of a dead leader or of an unreachable node, in case this node gets
+// them. That takes two or three round trips to Discord, which so overlap with the election of a leader, or with the
+// wait until the unreachable node has stopped acting. A node that doesn't get a shard drops that connection.
 func (m *Manager) dialOrphans(owner fsm.NodeRef) {
 	if !m.started.Load() || m.leaving.Load() {
 		return

@@ -21,8 +21,9 @@ import (
 // stops reading from its socket.
 const bufferBytes = 4 * fsm.MaxBatch
 
-// ownerLoop carries out one Owner's actions. Its goroutine is the only one that
-// touches the Owner.
+// ownerLoop runs one shard on this node. It passes what happens to the shard's protocol.Owner, which decides, and
+// carries out the Owner's actions: it dials, writes to the gateway and proposes commands. Its goroutine is the only one
+// that touches the Owner.
 type ownerLoop struct {
 	m   *Manager
 	bot *BotOptions
@@ -37,7 +38,7 @@ type ownerLoop struct {
 	current   *connection              // the shard's connection, or nil
 	next      *connection              // the successor session's connection, or nil
 	takeover  takeoverRecorder         // measures how long the shard was without events
-	prevOwner ownerSilent              // what the owner said before the newest announced move
+	prevOwner ownerSilent              // the old owner's answer to msgSilent at the newest announced move
 
 	latency      atomic.Int64  // round trip of the last heartbeat, in nanoseconds
 	read         atomic.Uint64 // events read from the socket
@@ -48,16 +49,17 @@ type ownerLoop struct {
 	refused      atomic.Pointer[string] // why Discord rejected the successor session
 	conn         atomic.Pointer[gateway.Conn]
 
-	permitAt atomic.Int64 // Time until which the leader gives no permit
+	permitAt atomic.Int64 // a protocol.Time: until when the leader gives no permit
 
 	guesser  *urgency.Guesser
-	urgent   chan struct{} // capacity 1: events has an input that can't wait for the next batch
-	collects atomic.Bool   // the loop doesn't watch events: see collect
+	urgent   chan struct{} // capacity 1: signals that events holds an input that can't wait
+	collects atomic.Bool   // the loop doesn't read events until the batch is due: see collect
 
+	// the flushes whose events aren't committed yet
 	flushes          []flush
 	presence         presenceState
 	announcedLive    bool          // OnLive was called for the shard, and OnGone not yet
-	stepped          protocol.Time // of the owner's last step
+	stepped          protocol.Time // the time of the owner's last step
 	backlogCheckedAt protocol.Time // when a full backlog was last checked
 	loggedProposal   uint64        // id of the last Lost or Succeed proposal that was logged
 }
@@ -216,6 +218,7 @@ func (ol *ownerLoop) refresh() {
 	ol.syncPresence()
 }
 
+// step gives the owner one input, and carries out the resulting actions. A few inputs are for the loop itself.
 func (ol *ownerLoop) step(in protocol.Input) {
 	switch in := in.(type) {
 	case mark:
@@ -264,7 +267,7 @@ func (ol *ownerLoop) live(now protocol.Time) {
 	ol.syncPresence()
 }
 
-// callOnLive and callOnGone tell the program whether the shard is this node's.
+// callOnLive tells the program that the shard is this node's, and live.
 func (ol *ownerLoop) callOnLive(t Takeover) {
 	ol.callOnGone() // the shard may have left and returned between two refreshes
 	ol.announcedLive = true
@@ -273,6 +276,7 @@ func (ol *ownerLoop) callOnLive(t Takeover) {
 	}
 }
 
+// callOnGone tells the program that the shard is no longer this node's, if callOnLive has told it otherwise.
 func (ol *ownerLoop) callOnGone() {
 	if ol.announcedLive && ol.bot.OnGone != nil {
 		ol.bot.OnGone(ol.ref.Shard)
@@ -280,6 +284,7 @@ func (ol *ownerLoop) callOnGone() {
 	ol.announcedLive = false
 }
 
+// perform carries out one of the owner's actions.
 func (ol *ownerLoop) perform(a protocol.Action) {
 	switch a := a.(type) {
 	case protocol.Dial:
@@ -373,6 +378,7 @@ func (ol *ownerLoop) call(to string, msg message, answered func([]byte)) {
 // countGateway counts a connection event, one of the Gateway constants, in the metrics.
 func (ol *ownerLoop) countGateway(what string) { ol.m.o.Metrics.Gateway(ol.ref.Bot, what) }
 
+// publish makes the shard's status and the sequence for heartbeats visible to other goroutines.
 func (ol *ownerLoop) publish() {
 	st := Status{
 		Phase: ol.owner.Phase(), Next: ol.owner.Successor(), Mine: ol.owner.Mine(),

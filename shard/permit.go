@@ -17,7 +17,7 @@ type permitWait struct {
 // longWait is the wait for a permit, in multiples of Timing.Identify, above which a warning is logged.
 const longWait = 2
 
-// askPermit asks the leader for a permit, and notes how long it will take.
+// askPermit asks the leader for a permit to IDENTIFY, and notes how long the leader says that it will take.
 func (ol *ownerLoop) askPermit(msg message) {
 	ol.call("", msg, func(answer []byte) {
 		var wait permitWait

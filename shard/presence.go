@@ -14,8 +14,8 @@ import (
 // noPresence clears a presence (events/gateway-events.mdx, "Update Presence").
 var noPresence = []byte(`{"since":null,"activities":[],"status":"online","afk":false}`)
 
-// Discord accepts presenceChanges changes per presenceWindow on a connection, perhaps counting the one in IDENTIFY.
-// The window has half a second added, since payloads can bunch up in transit.
+// Discord accepts presenceChanges changes per presenceWindow on a connection, perhaps counting the presence in
+// IDENTIFY. The window has half a second added, since payloads can bunch up in transit.
 const (
 	presenceChanges = 5
 	presenceWindow  = 20*time.Second + 500*time.Millisecond
@@ -106,10 +106,10 @@ func (ol *ownerLoop) syncPresence() {
 	x := &presenceUpdate{done: make(chan struct{})}
 	s.change = x
 	ol.wg.Go(func() {
-		defer ol.notify() // there may be a newer one by now
+		defer ol.notify() // there may be a newer presence by now
 		defer close(x.done)
 		if err := c.Send(ol.ctx, discord.OpPresenceUpdate, want); err != nil {
-			// The next connection shows it, since a resumed session is always sent the presence.
+			// The next connection shows the presence, since a resumed session is always sent it.
 			ol.log.Debug("failed to send the presence update", zap.Error(err))
 		}
 		x.at = ol.m.now()

@@ -9,7 +9,7 @@ type redactedError struct {
 func (e redactedError) Error() string { return e.text }
 func (e redactedError) Unwrap() error { return e.err }
 
-// redact removes secrets from a handler's error before that is shortened, logged, or stored with its entry.
+// redact removes secrets from a handler's error before the error is shortened, logged, or stored with its entry.
 func (m *Manager) redact(err error) error {
 	if err == nil {
 		return nil

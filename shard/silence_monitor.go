@@ -14,8 +14,8 @@ import (
 	"github.com/botnode/botnode/shard/silence"
 )
 
-// silenceMonitor watches the applied events of all shards, and finds the kinds that a shard of this node has stopped
-// getting.
+// silenceMonitor watches the applied events of all shards. It finds the kinds of events that a shard of this node has
+// stopped getting although other shards still get them.
 type silenceMonitor struct {
 	mu       sync.Mutex // guards what follows
 	detector *silence.Detector
@@ -61,11 +61,11 @@ func (m *Manager) MissingEvents(ref fsm.ShardRef) []string {
 	return nil
 }
 
-// check returns the kinds that a shard lacks, whether that list is news, and whether a new session may help. intents
-// are the session's: a kind that it didn't ask for isn't missing.
+// check returns the kinds of events that a shard lacks, whether that list has changed and isn't empty, and whether a
+// new session may help. intents are the session's: a kind that the session didn't ask for isn't missing.
 func (e *silenceMonitor) check(
 	now int64, ref fsm.ShardRef, session, intents uint64,
-) (lacks []string, fresh, curable bool) {
+) (lacks []string, changed, curable bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	h := e.shards[ref]
@@ -78,7 +78,10 @@ func (e *silenceMonitor) check(
 	for _, l := range e.detector.Missing(now, shardOf(ref), h.since, session) {
 		if discord.Intents(intents).Brings(l.Kind, true) {
 			h.missing = append(h.missing, l.Kind)
-			curable = curable || !l.NewSession && session > 0 // 0 while the cluster has an older version
+			// Sessions have no numbers while a node of an older version is in the cluster.
+			if !l.NewSession && session > 0 {
+				curable = true
+			}
 		}
 	}
 	return h.missing, !slices.Equal(before, h.missing) && len(h.missing) > 0, curable
@@ -118,6 +121,8 @@ func (m *Manager) watchSilence() {
 	}
 }
 
+// checkSilence warns of the kinds of events that this node's shards lack, and renews their sessions if RenewSilent is
+// set.
 func (m *Manager) checkSilence(now int64) {
 	for ref, s := range m.Status() {
 		if !s.Mine || s.Phase != protocol.Live || s.Full {
@@ -125,8 +130,8 @@ func (m *Manager) checkSilence(now int64) {
 			continue
 		}
 		v := m.view(ref)
-		lacks, fresh, curable := m.silence.check(now, ref, v.Session, v.Begun)
-		if fresh {
+		lacks, changed, curable := m.silence.check(now, ref, v.Session, v.Begun)
+		if changed {
 			m.log.Warn("shard stopped receiving an event type that other shards still receive",
 				zap.String("code", "events_missing"),
 				zap.String("bot", ref.Bot), zap.Uint32("shard", ref.Shard.Index), zap.Strings("kinds", lacks),
@@ -151,8 +156,11 @@ func (m *Manager) renewSession(ref fsm.ShardRef) {
 	var cmd []byte
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		b := s.Bot(ref.Bot)
-		if b == nil || !s.Allows(fsm.KindSuccession) || b.Next != 0 || b.Budget.Remaining <= b.Config.IdentifyReserve ||
-			slices.ContainsFunc(b.Shards(), func(sh fsm.Shard) bool { return sh.Succession }) {
+		if b == nil || !s.Allows(fsm.KindSuccession) {
+			return
+		}
+		replacing := b.Next != 0 || slices.ContainsFunc(b.Shards(), func(sh fsm.Shard) bool { return sh.Succession })
+		if replacing || b.Budget.Remaining <= b.Config.IdentifyReserve {
 			return
 		}
 		cmd = fsm.Encode(s.Generation, &fsm.Succession{

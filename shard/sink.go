@@ -23,7 +23,7 @@ type sink struct {
 	loop *ownerLoop
 	conn uint64
 	gone chan struct{} // closed when the owner loop has dropped the connection
-	next *atomic.Bool  // the session isn't the shard's yet
+	next *atomic.Bool  // the connection is a successor's, and not the shard's yet
 
 	token [sha256.Size]byte // hash of the token that the connection uses
 
@@ -34,7 +34,8 @@ type sink struct {
 // markBytes is how much of a connection's events lies between two marks.
 const markBytes = 256 << 10
 
-// mark is a marker in an owner loop's queue of events. The Owner never sees it.
+// mark is a marker in an owner loop's queue of events, by which pace learns how far the loop has got. The loop doesn't
+// pass it on to the protocol.Owner.
 type mark struct {
 	protocol.Input
 	reached chan struct{} // closed when the owner loop has handled everything before the mark
@@ -59,6 +60,7 @@ func (s *sink) pace(bytes int) {
 	s.push(mark{reached: s.reached})
 }
 
+// push queues an input for the owner loop, and blocks while the queue is full.
 func (s *sink) push(in protocol.Input) {
 	select {
 	case s.loop.events <- in:
@@ -107,12 +109,12 @@ func (s *sink) Closed(c gateway.Closure) {
 		s.token != sha256.Sum256([]byte(s.loop.bot.Token())) {
 		c.Verdict = discord.VerdictResume // there is another token to try by now
 	}
-	switch {
-	case c.Verdict != discord.VerdictFatal:
-	case s.next.Load():
-		s.loop.successorRefused(c)
-	default:
-		s.loop.recordFatal(c)
+	if c.Verdict == discord.VerdictFatal {
+		if s.next.Load() {
+			s.loop.successorRefused(c)
+		} else {
+			s.loop.recordFatal(c)
+		}
 	}
 	closed := protocol.Closed{Conn: s.conn, Verdict: c.Verdict}
 	closed.Disallowed = c.Code == discord.CloseDisallowedIntents && !s.loop.m.o.RequireIntents

@@ -22,8 +22,9 @@ const (
 	maxQueuedBytes = 1 << 20
 )
 
-// stories makes the records of arrivals and runs. Those who have one only queue it. A goroutine of its own reads the
-// payloads and calls Options.Stories.
+// stories makes the records from which `botnode why` tells what became of an event: the event's arrival, and the runs
+// of its handlers. Callers only queue an arrival or a run. A separate goroutine reads the payloads and calls
+// Options.Stories, which keeps that work off the hot paths.
 type stories struct {
 	o    *Options
 	wake chan struct{} // holds a token once something is queued
@@ -34,14 +35,14 @@ type stories struct {
 
 	// These belong to flush.
 	spare storyQueue
-	index map[storyKey]int // in the records that are being made
+	index map[storyKey]int // each event's position among the records that are being made
 }
 
 // storyQueue is what waits to be recorded.
 type storyQueue struct {
 	arrivals []arrival
 	runs     []queuedRun
-	payloads []byte // of the arrivals that have no entry
+	payloads []byte // copies of the payloads of the arrivals that have no journal entry
 }
 
 // queuedRun is a run with its entry.
@@ -72,7 +73,8 @@ func (s *stories) wakeUp() {
 	}
 }
 
-// ran queues a run, unless still is set and returns false. Nothing else is queued between its call and the run.
+// ran queues a run, unless still is set and returns false. still is called with the queue locked, so nothing else is
+// queued between that check and the run.
 func (s *stories) ran(r *queuedRun, still func() bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,6 +132,7 @@ func (s *stories) flush() {
 	s.spare = q.emptied()
 }
 
+// recordsOf makes a record for each queued arrival.
 func (s *stories) recordsOf(queued []arrival) []story.Record {
 	records := make([]story.Record, len(queued))
 	arrivals := make([]story.Arrival, len(queued))
@@ -151,17 +154,21 @@ func (s *stories) recordsOf(queued []arrival) []story.Record {
 	return records
 }
 
-// describe is the function of that name, with the text if the operator has asked for it.
+// describe calls the function describe, and adds a message's text to the event if the operator has asked for texts.
 func (s *stories) describe(event *story.Event, raw []byte) (content []byte) {
 	content = describe(event, raw)
+	if !s.o.StoryText {
+		return content
+	}
 	// The bot's direct messages don't name their recipient, so `botnode forget` wouldn't find their text.
-	if s.o.StoryText && (event.Guild != 0 || !origin.ByBot(raw)) {
+	botsDirectMessage := event.Guild == 0 && origin.ByBot(raw)
+	if !botsDirectMessage {
 		event.Text = jsonscan.String(content)
 	}
 	return content
 }
 
-// addRun adds a run to the record of its event, or in a new one.
+// addRun adds a run to the record of its event, and makes that record if records doesn't have it.
 func (s *stories) addRun(records []story.Record, q *queuedRun) []story.Record {
 	key := storyKey{q.entry.Bot, q.generation, q.entry.Pos}
 	i, ok := s.index[key]

@@ -9,17 +9,18 @@ import (
 	"github.com/botnode/botnode/internal/story"
 )
 
-// arrival is a committed event that is to be recorded.
+// arrival is a committed event that is to be recorded for its story.
 type arrival struct {
 	event    story.Event // without what describe adds
 	raw      []byte
-	wanted   []string
-	filtered []string
+	wanted   []string // the handlers and consumers that get the event
+	filtered []string // the handlers whose filters have rejected it
 	// noIntent says that the session lacks the intent MESSAGE_CONTENT.
 	noIntent bool
 }
 
-// causedByUser reports whether somebody may ask why events of a type had no answer, even if nobody has wanted them.
+// causedByUser reports whether a person causes events of a type, and so may ask why the bot didn't answer. Such events
+// are recorded even if no handler wants them.
 func causedByUser(event string) bool {
 	switch event {
 	case discord.EventInteractionCreate, discord.EventVoiceStateUpdate,
@@ -51,7 +52,8 @@ func (s *stories) arrived(intakes []fsm.Intake) {
 			e := fsm.Entry{
 				Bot: in.Bot.Name, Shard: in.Shard.Key, SID: in.SID, S: in.S, Type: in.Type, Guild: in.Guild, At: in.At,
 			}
-			a.event, a.raw = eventOf(&e, in.Generation), s.queued.keep(in.Raw)
+			a.event = eventOf(&e, in.Generation)
+			a.raw = s.queued.keep(in.Raw)
 		}
 		s.queued.arrivals = append(s.queued.arrivals, a)
 		s.wakeUp()
@@ -78,10 +80,11 @@ func (s *stories) fired(e *fsm.Entry, generation uint64) {
 	s.wakeUp()
 }
 
-// noHandler is what is skipped of an event that nobody listens to.
+// noHandler is the list of skips for an event that no handler listens to.
 var noHandler = []story.Skip{{Reason: story.NoHandler}}
 
-// skipped returns who didn't get the event. It returns previous if that says the same, as it mostly does.
+// skipped returns the handlers that didn't get the event, with the reason. To save an allocation it returns previous,
+// the list of the event before, if that is the same, as it mostly is.
 func (a *arrival) skipped(previous []story.Skip) []story.Skip {
 	same := func(name string, s story.Skip) bool { return s == story.Skip{Handler: name, Reason: story.Filtered} }
 	switch {

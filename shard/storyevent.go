@@ -9,14 +9,15 @@ import (
 	"github.com/botnode/botnode/internal/story"
 )
 
-// StoryEvent returns what names an entry in the records of its story. generation is the one in which it was read.
+// StoryEvent returns the description by which the records of a story name an entry. generation is the generation in
+// which the entry was read.
 func StoryEvent(e *fsm.Entry, generation uint64) story.Event {
 	event := eventOf(e, generation)
 	describe(&event, e.Raw)
 	return event
 }
 
-// eventOf is StoryEvent without what only the payload tells.
+// eventOf is like StoryEvent, but leaves out the fields that come from the payload.
 func eventOf(e *fsm.Entry, generation uint64) story.Event {
 	event := story.Event{
 		Bot: e.Bot, Generation: generation, Pos: e.Pos, Shard: int(e.Shard.Index), Session: e.SID, Seq: e.S,
@@ -45,12 +46,13 @@ func describe(event *story.Event, raw []byte) (content []byte) {
 	return o.Content
 }
 
-// StoryTimer returns the timer that a write sets, if it does. Its name is that of the timer's own event.
+// StoryTimer returns the timer that a write to the store sets, and false if the write sets none. The timer's name is
+// the one that its event will have when it fires.
 func StoryTimer(w fsm.KVChange) (story.Timer, bool) {
 	if w.Delete || !fsm.IsTimer(w.Key) {
 		return story.Timer{}, false
 	}
 	name := w.Key[len(fsm.TimerKey("", ""))-len("/"):]
-	due := max(w.Expires, -w.Expires) // negative if it fires at once
+	due := max(w.Expires, -w.Expires) // Expires is negative if the timer fires at once
 	return story.Timer{Name: truncate(name, maxStoryName), Due: time.UnixMilli(due)}, true
 }

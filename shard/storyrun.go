@@ -15,17 +15,17 @@ import (
 // maxStoryTimers bounds the timers in the record of a run.
 const maxStoryTimers = 20
 
-// runStory is what is known of a run until it is recorded.
+// runStory collects what one invocation of a handler does, until that is recorded for the event's story.
 type runStory struct {
 	notes story.Notes
 	span  any           // see story.Run
-	skew  time.Duration // from the machine's clock to that of the events' times
+	skew  time.Duration // how far the clock of the events' times is ahead of the machine's
 
 	// These are set by the goroutine that ends the invocation.
 	err        error // the handler's own
 	panicked   bool
 	late       bool
-	writes     []fsm.KVChange // that have committed
+	writes     []fsm.KVChange // the writes that have committed
 	committing atomic.Bool    // the handler has succeeded
 
 	progress *runProgress // belongs to the dispatcher's loop
@@ -36,7 +36,8 @@ func (x *execution) beginStory(ctx context.Context, inv *invocation) (context.Co
 	if !x.d.m.stories.on() {
 		return ctx, nil
 	}
-	x.record(story.Run{End: story.Conflict}) // only then has the run had an invocation before
+	// If the run has an earlier invocation that isn't recorded yet, that invocation has ended in a conflict.
+	x.record(story.Run{End: story.Conflict})
 	inv.story.skew = time.Duration(x.d.skew.Load())
 	if tracer, ok := x.d.m.o.Stories.(story.Tracer); ok {
 		event := StoryEvent(x.run.Entry, x.generation)
@@ -48,7 +49,7 @@ func (x *execution) beginStory(ctx context.Context, inv *invocation) (context.Co
 	return ctx, &inv.story.notes
 }
 
-// returned takes what a handler has returned.
+// returned notes what a handler has returned.
 func (s *runStory) returned(out *Outcome, panicked bool) {
 	s.err = out.Err
 	s.panicked = panicked
@@ -65,8 +66,10 @@ func (x *execution) committed(writes []fsm.KVChange) {
 
 // recordEnd records the newest invocation of a run that hasn't failed. err is what handle has returned.
 func (x *execution) recordEnd(err error) {
+	if x.unrecorded.Load() == nil {
+		return
+	}
 	switch {
-	case x.unrecorded.Load() == nil:
 	case err == nil:
 		x.record(story.Run{End: story.Done})
 	case errors.As(err, new(postponedError)):
@@ -97,10 +100,11 @@ func (x *execution) recordFailure(err error, last, dropped bool) {
 	x.record(run)
 }
 
-// failureText leaves out what the run's field Final says.
+// failureText returns an error's text without the prefix of ErrFinal, since the run's field Final says the same.
 func failureText(err error) string { return strings.TrimPrefix(err.Error(), ErrFinal.Error()+": ") }
 
-// record queues the newest invocation with an end, unless that has happened.
+// record queues the record of the newest invocation, with the end that run describes, unless that invocation has been
+// recorded already.
 func (x *execution) record(run story.Run) {
 	inv := x.unrecorded.Swap(nil)
 	if inv == nil {
@@ -117,7 +121,9 @@ func (x *execution) record(run story.Run) {
 	if r := &q.run; r.End == story.Done { // the entry is acknowledged, which needn't mean success
 		switch {
 		case inv.story.err != nil:
-			r.End, r.Final, r.Err = story.Failed, true, failureText(inv.story.err)
+			r.End = story.Failed
+			r.Final = true
+			r.Err = failureText(inv.story.err)
 		case inv.story.late && len(r.Requests) > 0:
 			r.End = story.Failed
 			r.Final = true
@@ -130,7 +136,7 @@ func (x *execution) record(run story.Run) {
 	x.d.m.stories.ran(&q, nil)
 }
 
-// snapshot completes a run with what it has done so far.
+// snapshot returns the record of a run, completed with what the invocation has done so far.
 func (x *execution) snapshot(inv *invocation, run story.Run) queuedRun {
 	run.Handler = inv.handler
 	run.Attempt = int(x.run.Attempt)

@@ -8,12 +8,13 @@ import (
 
 // Locator is implemented by Handlers that know where their code is.
 type Locator interface {
-	// Site returns where the program has registered the function that a handler runs for an entry. That stands for
-	// the place of its errors, which in Go have no stack.
+	// Site returns where the program has registered the function that a handler runs for an entry. The site stands in
+	// for the place of the function's errors, since errors in Go have no stack.
 	Site(e *fsm.Entry, handler string) stack.Stack
 }
 
-// locate tells the list of errors where a run has gone wrong, if it has.
+// locate adds the command and the place in the code to the record of a run that has gone wrong. The list of errors
+// shows them.
 func (m *Manager) locate(e *fsm.Entry, run *story.Run) {
 	if run.Err == "" && run.RefusedAt == nil {
 		return

@@ -8,16 +8,18 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// This file records the runs that take long, or don't begin, while that lasts. It runs in the dispatcher's loop.
+// This file records runs that take long or haven't begun, while they still run or wait, so that `botnode why` can tell
+// of them before they end. Its functions are called in the dispatcher's loop.
 
 const (
-	// reviewEvery is how often the runs are looked at. A run that has waited so long for a limit is recorded.
+	// reviewEvery is how often the runs are looked at. A run that has lasted this long is recorded if it waits for a
+	// rate limit.
 	reviewEvery = 500 * time.Millisecond
-	// longAfter is the time after which any run is recorded, and a run that hasn't begun.
+	// longAfter is the time after which a run is recorded whatever it is doing, even if it hasn't begun.
 	longAfter = time.Second
 )
 
-// addedEntry is an entry that this node was given to run at some time.
+// addedEntry is an entry that this node is to run, with the time at which the node learned of it.
 type addedEntry struct {
 	key protocol.EntryKey
 	at  protocol.Time
@@ -47,7 +49,7 @@ func (d *dispatcher) noteAdded(added []*fsm.Entry) {
 	}
 }
 
-// recordSlowRuns records what has taken long.
+// recordSlowRuns records the runs that have been running or waiting for long.
 func (d *dispatcher) recordSlowRuns() {
 	now := d.m.now()
 	if now < d.reviewed+reviewEvery || !d.m.stories.on() {
@@ -65,8 +67,8 @@ func (d *dispatcher) recordSlowRuns() {
 	}
 }
 
-// measureSkew notes how far the clock of the events' times is ahead of the machine's, if that is wrong. Reading both
-// for each run would cost too much.
+// measureSkew notes how far the clock of the events' times (Options.Wall) is ahead of the machine's clock, or 0 if they
+// nearly agree. Reading both clocks for each run would cost too much.
 func (d *dispatcher) measureSkew() {
 	before := time.Now()
 	skew := d.m.o.Wall().Sub(before)
@@ -76,6 +78,7 @@ func (d *dispatcher) measureSkew() {
 	d.skew.Store(int64(skew))
 }
 
+// recordWaiting records a run that hasn't begun, and what it waits for.
 func (d *dispatcher) recordWaiting(u protocol.WaitingRun) {
 	run := story.Run{Handler: u.Handler, End: story.Queued, Began: d.m.o.Wall(), Behind: u.Behind}
 	switch {
@@ -87,7 +90,8 @@ func (d *dispatcher) recordWaiting(u protocol.WaitingRun) {
 	d.m.stories.ran(&queuedRun{entry: u.Entry, generation: d.lanes.Generation(), run: run}, nil)
 }
 
-// recordRunning records a long run, and again when it has got on. The intervals grow, which bounds the records.
+// recordRunning records a run that has lasted long, and records it again when it has made progress. The intervals
+// between those records grow, which bounds their number.
 func (x *execution) recordRunning() {
 	inv := x.unrecorded.Load()
 	if inv == nil {
@@ -95,21 +99,25 @@ func (x *execution) recordRunning() {
 	}
 	took := time.Since(inv.since)
 	shown := inv.story.progress
-	if took < reviewEvery || shown != nil && took < shown.took+shown.took/4 {
+	if took < reviewEvery {
 		return
+	}
+	if shown != nil && took < shown.took+shown.took/4 {
+		return // too soon after the previous record
 	}
 	run := story.Run{End: story.Running}
 	if inv.story.committing.Load() {
 		run.WaitsFor = story.ForCommit
 	}
 	q := x.snapshot(inv, run)
-	q.skipped = "" // the run's last record has it
+	q.skipped = "" // the record of the run's end will have the reason
 	now := runProgress{took, q.run.WaitsFor, len(q.run.Requests) + q.run.Omitted}
 	if took < longAfter && now.waits != story.ForLimit {
 		return
 	}
 	if shown == nil || shown.waits != now.waits || shown.requests != now.requests {
 		inv.story.progress = new(now)
-		x.d.m.stories.ran(&q, func() bool { return x.unrecorded.Load() == inv }) // or it would replace the run's end
+		// The record mustn't follow that of the run's end, which it would replace.
+		x.d.m.stories.ran(&q, func() bool { return x.unrecorded.Load() == inv })
 	}
 }

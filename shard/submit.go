@@ -2,10 +2,13 @@ package shard
 
 import "github.com/botnode/botnode/fsm"
 
-// submit proposes a command. A malformed answer counts as unknown.
+// submit proposes a command. An answer that can't be decoded counts as an unknown outcome.
 func (m *Manager) submit(cmd []byte, done func(fsm.Result, error)) {
 	m.o.Proposer.Submit(cmd, decoding(done))
 }
+
+// tookEffect reports whether a command was applied, either now or when it was proposed before.
+func tookEffect(res fsm.Result) bool { return res.Code == fsm.OK || res.Code == fsm.Old }
 
 // decoding turns a function that takes a result into one that takes a Proposer's answer.
 func decoding(done func(fsm.Result, error)) func([]byte, error) {

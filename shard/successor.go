@@ -8,6 +8,9 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
+// A successor is a second session of a shard, which runs beside the present session and then replaces it. This file
+// carries out what protocol.Owner decides about it.
+
 // disconnectNext drops the successor session's connection, and ends that session if end is set.
 func (ol *ownerLoop) disconnectNext(end bool) {
 	if l := ol.next; l != nil {
@@ -56,8 +59,9 @@ func (ol *ownerLoop) successorRefused(c gateway.Closure) {
 		zap.Int("close_code", int(c.Code)), zap.String("why", why), zap.String("code", "successor_refused"))
 }
 
-// prepare has the owner loop of a future shard connect up to HELLO, so that it can take over the shard's session at
-// once. With gone it instead tells the owner loop that the session's old connection has ended.
+// prepare has the owner loop of a future shard of a growing bot connect up to HELLO, so that it can take over the
+// shard's session at once. With gone, prepare instead tells that owner loop that the session's old connection has
+// ended.
 func (m *Manager) prepare(ref fsm.ShardRef, gone bool) {
 	ol := m.ensureOwnerLoop(ref)
 	if ol == nil {

@@ -19,21 +19,22 @@ type Takeover struct {
 	At       time.Time
 }
 
-// replayWait bounds how long the report of a take-over, and so the program's OnStart, waits for RESUMED. A full
-// backlog stops the reading before it.
+// replayWait bounds how long the report of a take-over, and so the program's OnStart, waits for RESUMED. Without a
+// bound it might wait for long, since a full backlog stops the reading before RESUMED.
 const replayWait = time.Second
 
-// takeoverRecorder measures take-overs of one shard.
+// takeoverRecorder measures the take-overs of one shard: how long the shard was without events when it came to this
+// node, and how many events Discord replayed.
 type takeoverRecorder struct {
 	generation, epoch uint64 // of the last Grant
 	why               fsm.Why
 	from              fsm.NodeRef
-	since             protocol.Time // when it was applied
-	mine              bool          // it names this process
-	kept              bool          // and so did the Grant before it
+	since             protocol.Time // when the Grant was applied
+	mine              bool          // the Grant names this process
+	kept              bool          // the Grant before it named this process too
 
 	silent protocol.Time // since when this node's shard has had no events; 0 while they flow
-	lived  protocol.Time // when it went live
+	lived  protocol.Time // when the shard went live
 
 	wait      bool // granted, and not live yet
 	replaying bool // RESUMED hasn't come yet
@@ -100,7 +101,10 @@ func (t *takeoverRecorder) live(now protocol.Time, log *zap.Logger) *Takeover {
 
 // complete returns the take-over once, when its replay is over or has taken replayWait. Otherwise it returns nil.
 func (t *takeoverRecorder) complete(now protocol.Time) *Takeover {
-	if !t.report || t.replaying && now < t.lived+replayWait {
+	if !t.report {
+		return nil
+	}
+	if t.replaying && now < t.lived+replayWait {
 		return nil
 	}
 	whole := *t.last // a copy, since the published status points to the old one

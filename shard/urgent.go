@@ -21,14 +21,14 @@ func (m *Manager) urgent(e *fsm.Entry) bool {
 	case fsm.EventTimer:
 		return string(jsonscan.Get(e.Raw, "urgent")) == "true"
 	case discord.EventMessageCreate:
-		// After an outage old messages have just been read. Only the id tells their age.
+		// After an outage, old messages have only just been read. So only the time in the id tells their age.
 		return m.o.Wall().Sub(idOf(e.Raw).Time()) < urgentFor
 	}
 	asks := strings.HasPrefix(e.Type, "MESSAGE_") || e.Type == discord.EventVoiceStateUpdate
 	return asks && m.age(e) < urgentFor
 }
 
-// idOf returns an object's id, and reads no further.
+// idOf returns the id of a JSON object. It stops scanning as soon as it has found the id.
 func idOf(obj []byte) (id discord.Snowflake) {
 	_ = jsonscan.Fields(obj, func(name, val []byte) bool {
 		if string(name) == "id" {

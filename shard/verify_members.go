@@ -65,11 +65,13 @@ func (v *verifier) step(ctx context.Context, now time.Time) error {
 	}
 	v.asked = 0
 	if len(v.queue) == 0 && !now.Before(v.nextScan) {
-		v.queue, v.nextScan = v.loop.m.unverifiedGuilds(v.loop.ref), now.Add(verifyScanInterval)
+		v.queue = v.loop.m.unverifiedGuilds(v.loop.ref)
+		v.nextScan = now.Add(verifyScanInterval)
 	}
 	for len(v.queue) > 0 && v.asked == 0 {
 		if guild := v.queue[0]; v.loop.m.unverified(v.loop.ref, guild) {
-			v.asked, v.until = guild, now.Add(verifyTimeout)
+			v.asked = guild
+			v.until = now.Add(verifyTimeout)
 		}
 		v.queue = v.queue[1:]
 	}
@@ -111,8 +113,7 @@ func (m *Manager) unverifiedGuilds(ref fsm.ShardRef) (guilds []discord.Snowflake
 	})
 }
 
-// unverified reports whether a guild has unverified members and Discord can
-// serve it.
+// unverified reports whether a guild has unverified members, and is available at Discord.
 func (m *Manager) unverified(ref fsm.ShardRef, guild discord.Snowflake) (yes bool) {
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		if b := s.Bot(ref.Bot); b != nil {

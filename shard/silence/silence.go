@@ -43,7 +43,7 @@ func New() *Detector { return &Detector{shards: make(map[Shard]*Kinds)} }
 // Kinds are the kinds of events that one shard has had.
 type Kinds struct {
 	kinds map[string]*record
-	name  string // the name of newest
+	name  string // the kind that newest is the record of
 	// newest caches the kind of the last event, since most events come in runs of one kind.
 	newest *record
 }
@@ -55,7 +55,7 @@ type record struct {
 	guilds  [2]uint64 // bitmaps of guild hashes: for the newest event's hour, and the hour before
 	session uint64    // the session that delivered the newest event
 	found   uint64    // the session that lacks the kind, plus 1; 0 for none
-	usual   int64     // twice the longest lack, in minutes, that has ended without a new session
+	usual   int64     // twice the longest silence, in minutes, that has ended without a new session
 }
 
 // Of returns the kinds of a shard.
@@ -88,7 +88,8 @@ func (k *Kinds) Record(minute int64, session uint64, kind string, guild uint64) 
 func (r *record) add(minute int64, session, guild uint64) {
 	minute = max(minute, r.last) // the clock may be set back
 	if hours := minute/60 - r.last/60; hours > 0 {
-		r.guilds[1], r.guilds[0] = r.guilds[0], 0
+		r.guilds[1] = r.guilds[0]
+		r.guilds[0] = 0
 		if hours > 1 {
 			r.guilds[1] = 0
 		}
@@ -141,18 +142,18 @@ func (w *Detector) Missing(now int64, s Shard, since int64, session uint64) (out
 
 // othersGet reports whether most of the other shards that used to get a kind still get it.
 func (w *Detector) othersGet(now int64, but Shard, kind string) bool {
-	get, used := 0, 0
+	var stillGet, usedToGet int
 	for s, k := range w.shards {
 		r := k.kinds[kind]
 		if s == but || s.Bot != but.Bot || s.Layout != but.Layout || r == nil || !r.steady() {
 			continue
 		}
-		used++
+		usedToGet++
 		if r.active(now) {
-			get++
+			stillGet++
 		}
 	}
-	return 2*get > used
+	return 2*stillGet > usedToGet
 }
 
 // Keep forgets a bot's shards except those of the given layout.

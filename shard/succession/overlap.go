@@ -1,11 +1,11 @@
-// Package succession (not public API) compares two gateway sessions that are told of the same guilds.
+// Package succession (not public API) compares two gateway sessions that get the events of the same guilds, so that a
+// new session can replace an old one without losing or repeating an event.
 //
-// Discord numbers each session's events apart. They carry the same payloads, in each
-// guild's order, and either session may be some seconds behind the other. Overlap says
-// when the new session may take over, and from which event on. It also says which of the
-// events still to come have been applied already: docs/design/succession.md.
+// Discord numbers each session's events separately. The sessions carry the same payloads, in each guild's order, and
+// either may be some seconds behind the other. Overlap says when the new session may take over, and from which event
+// on. It also says which of the events still to come have been applied already: docs/design/succession.md.
 //
-// It compares events by a hash of their contents. Callers pass the time in. It does no I/O.
+// The package compares events by a hash of their contents, the fingerprint. Callers pass the time in. It does no I/O.
 package succession
 
 import "time"
@@ -13,22 +13,21 @@ import "time"
 // Time is an instant of a clock that never stands still or goes back.
 type Time = time.Duration
 
-// Overlap follows an old session and the new one that is to succeed it. One goroutine
-// uses it.
+// Overlap follows an old session and the new session that is to succeed it. One goroutine uses it.
 //
-// Equal events can't be told apart, so they are counted: a burst is a row of equal events
-// without a pause of span. No session lags by more than span. So when a burst is over, both
-// sessions have brought all of it, and a burst that begins later begins for both.
+// Equal events can't be told apart, so they are counted. A burst is a series of equal events with no pause as long as
+// span between them. Neither session lags behind the other by more than span. So when a burst is over, both sessions
+// have delivered all of it, and a later burst of the same events is a new one for both sessions.
 type Overlap struct {
 	span           Time
-	comparableFrom Time // bursts that began before may have begun before the new session did
-	caughtUpTo     Time // both sessions are read up to what Discord had sent by then
+	comparableFrom Time // a burst that began before this time may be older than the new session
+	caughtUpTo     Time // both sessions have delivered all that Discord had sent by this time
 	bursts         map[uint64]*burst
 	recent         []moment // when events were read, the oldest first
 	old            []event  // the old session's events that are read and not committed yet
 	new            []event  // the new session's events, from the first that isn't known to be applied
-	last           int64    // the number read last from the new session
-	read           int64    // the highest number read from the old one
+	last           int64    // the sequence number last read from the new session
+	read           int64    // the highest sequence number read from the old session
 	lacks          bool     // the old session lacked an event that the new one had
 	awaits         bool     // the new session hasn't got all of its guilds yet
 	ended          bool     // the old session brings nothing more
@@ -37,12 +36,14 @@ type Overlap struct {
 // burst counts equal events.
 type burst struct {
 	fingerprint uint64
+	// when its first and its last event were read
 	first, last Time
 	old, new    int  // how many each session has brought
 	done        int  // how many of the old session's are committed
-	over        bool // all of them are applied
+	over        bool // the burst has ended, and all of its events are applied
 }
 
+// moment says that an event of a burst was read at a time.
 type moment struct {
 	at Time
 	b  *burst
@@ -50,10 +51,11 @@ type moment struct {
 
 // event is an event of a session.
 type event struct {
+	// its sequence number, and that of the event before it
 	s, prev int64
 	at      Time
 	b       *burst // nil for what only the new session brings
-	n       int    // its index in the burst
+	n       int    // it is the new session's nth event of the burst, counted from 1
 	own     uint64 // the fingerprint of an event that only starts the new session, else 0
 }
 
@@ -64,14 +66,17 @@ func New(now, span Time, s int64) *Overlap {
 }
 
 // Begun reports the new session's READY and its sequence.
-func (o *Overlap) Begun(now Time, s int64) { o.comparableFrom, o.last = now+o.span, s }
+func (o *Overlap) Begun(now Time, s int64) {
+	o.comparableFrom = now + o.span
+	o.last = s
+}
 
 // guildPause is for how many spans Discord may pause between two guilds of a new session. A guild that hasn't come by
 // then counts as unavailable.
 const guildPause = 3
 
-// Loading reports that the new session has got READY or one of its guilds, and whether more guilds are to come. It
-// gets no events of a guild before the guild itself, so the comparison begins anew.
+// Loading reports that the new session has got READY or one of its guilds, and whether more guilds are to come. A
+// session gets no events of a guild before the guild itself, so the comparison begins anew.
 func (o *Overlap) Loading(now Time, more bool) {
 	o.awaits = more
 	o.Restart(now)
@@ -91,14 +96,14 @@ func (o *Overlap) Restart(now Time) {
 	}
 	o.lacks = false
 	for _, b := range o.bursts {
-		if b.last+o.span <= o.caughtUpTo { // the old session may bring it yet
+		if b.last+o.span <= o.caughtUpTo { // the old session may still deliver the burst's events
 			o.touch(now, b)
 		}
 	}
 }
 
-// CaughtUp reports that both sessions are read up to what Discord had sent by a time. Only this ends
-// a burst. The clock can't, since a connection or its reader may stall.
+// CaughtUp reports that both sessions have delivered all that Discord had sent by a time. Only CaughtUp ends a burst.
+// The passing of time can't, since a connection or its reader may stall.
 func (o *Overlap) CaughtUp(at Time) {
 	o.caughtUpTo = max(o.caughtUpTo, at)
 	o.advance()
@@ -118,8 +123,8 @@ func (o *Overlap) End(s int64) bool {
 	return o.ended
 }
 
-// Old takes an event of the old session. It may come again on another connection, under the same
-// number, if it wasn't committed.
+// Old takes an event of the old session; mark is its fingerprint. An event that wasn't committed may come again on
+// another connection, under the same sequence number s.
 func (o *Overlap) Old(now Time, s int64, mark uint64) {
 	b := o.burst(now, mark)
 	if s <= o.read {
@@ -146,10 +151,10 @@ func (o *Overlap) New(now Time, s int64, mark uint64) {
 	o.appendNew(event{s: s, at: now, b: b, n: b.new})
 }
 
-// Own takes an event that belongs to the new session itself, as the guilds that it begins with.
+// Own takes an event that belongs to the new session itself, such as the guilds that the session begins with.
 func (o *Overlap) Own(s int64, mark uint64) { o.appendNew(event{s: s, own: mark}) }
 
-// Extra takes an event of a kind that the old session isn't told.
+// Extra takes an event of a kind that the old session doesn't get.
 func (o *Overlap) Extra(s int64) { o.appendNew(event{s: s}) }
 
 func (o *Overlap) appendNew(e event) {
@@ -169,6 +174,7 @@ func (o *Overlap) burst(now Time, mark uint64) *burst {
 	return b
 }
 
+// touch keeps a burst open for another span from now.
 func (o *Overlap) touch(now Time, b *burst) {
 	b.last = now
 	o.recent = append(o.recent, moment{now, b})
@@ -185,13 +191,14 @@ func (o *Overlap) advance() {
 	o.recent = o.recent[n:]
 }
 
+// endBurst ends a burst that has had no event for a span, unless some of its events still have to be applied.
 func (o *Overlap) endBurst(b *burst) {
 	sure := b.first >= o.comparableFrom
 	switch {
 	case b.done < b.old:
-		o.touch(o.caughtUpTo, b) // there is no leader to commit it
+		o.touch(o.caughtUpTo, b) // the old session's events aren't all committed, as when there is no leader
 		return
-	case b.new > b.old: // it comes from the new one
+	case b.new > b.old: // the old session lacks an event, which has to come from the new session
 		b.first = max(b.first, o.comparableFrom)
 		o.lacks = true
 		return
@@ -206,8 +213,11 @@ func (o *Overlap) endBurst(b *burst) {
 // Ready reports whether the new session may take over: each event that one session has delivered
 // has arrived on the other, or is certain to.
 func (o *Overlap) Ready(now Time) bool {
-	if o.caughtUpTo < o.comparableFrom || len(o.old) > 0 && o.old[0].at+o.span/2 <= now {
+	if o.caughtUpTo < o.comparableFrom {
 		return false
+	}
+	if len(o.old) > 0 && o.old[0].at+o.span/2 <= now {
+		return false // an event of the old session has waited long for its commit
 	}
 	for _, b := range o.bursts {
 		if b.first < o.comparableFrom {
@@ -217,9 +227,25 @@ func (o *Overlap) Ready(now Time) bool {
 	return true
 }
 
-// applied reports whether an event of the new session has been applied as one of the old.
+// applied reports whether an event of the new session is known to need no applying: the old session's copy of it has
+// been applied, or it is an event that only the new session gets.
 func (o *Overlap) applied(e *event) bool {
-	return e.b == nil || e.b.over || e.b.first >= o.comparableFrom && e.n <= e.b.done
+	if e.b == nil || e.b.over {
+		return true
+	}
+	return e.b.first >= o.comparableFrom && e.n <= e.b.done
+}
+
+// probablyApplied is like applied, but guesses about an event whose burst began too early to be compared. Such an event
+// counts as applied if the old session has committed as many of the burst's events, or if it is older than a span.
+func (o *Overlap) probablyApplied(e *event, now Time) bool {
+	if o.applied(e) {
+		return true
+	}
+	if e.b.first >= o.comparableFrom {
+		return false
+	}
+	return e.n <= e.b.done || e.at+o.span <= now
 }
 
 // Settled returns the new session's sequence up to which all events are applied, and can be dropped.
@@ -237,26 +263,31 @@ func (o *Overlap) Settled() int64 {
 
 // Cut is where the new session takes over.
 type Cut struct {
-	// From is the number of the new session after which its events count.
+	// From is the sequence number of the new session after which its events count.
 	From int64
 	// Owed are the fingerprints of events after From that have been applied already, with how
 	// often each will come.
 	Owed map[uint64]uint32
 }
 
-// Cut returns where the new session takes over from the old one as it is committed now.
-// Before Ready it is a guess: an uncertain event that is older than a span counts as applied.
+// Cut returns where the new session takes over, given what is committed of the old session now. Until Ready reports
+// true, the result is a guess: see probablyApplied.
 func (o *Overlap) Cut(now Time) Cut {
 	c := Cut{From: o.last, Owed: make(map[uint64]uint32)}
-	begun := false
+	foundFrom := false
 	for i := range o.new {
 		e := &o.new[i]
-		applied := o.applied(e) || e.b.first < o.comparableFrom && (e.n <= e.b.done || e.at+o.span <= now)
+		if !o.probablyApplied(e, now) {
+			if !foundFrom {
+				foundFrom = true
+				c.From = e.prev
+			}
+			continue
+		}
+		if !foundFrom {
+			continue // the event comes before the cut
+		}
 		switch {
-		case !applied && !begun:
-			begun = true
-			c.From = e.prev
-		case !begun || !applied:
 		case e.b != nil:
 			c.Owed[e.b.fingerprint]++
 		case e.own != 0:

@@ -175,8 +175,8 @@ func shardGuards() []guard {
 		{
 			name: "close-codes/drop", protects: "A shard that moves, or whose node stops, leaves its session alive at Discord.",
 			file: "shard/connection.go",
-			cut:  "\tdefault:\n\t\tc.Drop()\n\t}\n}",
-			with: "\tdefault:\n\t\tc.CloseSession()\n\t}\n}",
+			cut:  "\t} else {\n\t\tc.Drop()\n\t}\n}",
+			with: "\t} else {\n\t\tc.CloseSession()\n\t}\n}",
 			test: "TestDroppedConnectionsKeepTheirSession",
 		},
 		{
