@@ -7,11 +7,11 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// Limits of the handlers' statistics, which cover the last minutes. The program chooses the handlers'
-// names; maxHandlers keeps a mistake there from using up memory.
+// Limits of the handlers' statistics, which cover the last minutes. The program chooses the handlers' names, so
+// maxHandlers keeps a mistake in the program from using up memory.
 const (
-	activitySeconds = 60 // seconds
-	handlerMinutes  = 5
+	activitySeconds = 60 // how many seconds are counted one by one
+	handlerMinutes  = 5  // how many minutes of each handler's runs are kept
 	maxHandlers     = 500
 )
 
@@ -20,7 +20,7 @@ type botCounters struct {
 	totals                   Totals
 	events, answers, failure secondRing
 	handlers                 map[string]*handlerStats
-	worker                   *workerWatch // nil before the first look
+	worker                   *workerWatch // nil before the first call of WatchWorker
 }
 
 // secondRing is a ring of counts, one for each recent second.
@@ -29,7 +29,7 @@ type secondRing struct {
 	count [activitySeconds + 2]uint32
 }
 
-// add counts n in a second.
+// add adds n to the count of the second now.
 func (s *secondRing) add(now int64, n uint32) {
 	s.forward(now)
 	s.count[now%int64(len(s.count))] += n
@@ -61,8 +61,8 @@ type handlerStats [handlerMinutes]runStats
 type runStats struct {
 	Minute        int64 `json:"-"`
 	Count, Failed uint64
-	// Took is a histogram of the time from the event to the run's end: Took[i] counts the runs that
-	// took more than step^(i-1) and at most step^i milliseconds.
+	// Took is a histogram of the time from the event to the run's end: Took[i] counts the runs that took more than
+	// bucketRatio^(i-1) and at most bucketRatio^i milliseconds.
 	Took [60]uint32
 }
 
@@ -98,6 +98,7 @@ func (t *runStats) quantile(part float64) float64 {
 	return 0
 }
 
+// bot returns a bot's counters, and creates them if there are none. The caller holds r.mu.
 func (r *Recorder) bot(name string) *botCounters {
 	b := r.bots[name]
 	if b == nil {
@@ -128,7 +129,7 @@ func (r *Recorder) Count(name string, now Totals) {
 	if more == (Totals{}) {
 		return
 	}
-	second := time.Now().Unix() - 1 // in which it happened
+	second := time.Now().Unix() - 1 // the second in which the counted things happened
 	b.events.add(second, uint32(more.Events))
 	r.Series.count(name, second, func(p *Period) {
 		p.Events += more.Events
@@ -137,7 +138,8 @@ func (r *Recorder) Count(name string, now Totals) {
 	})
 }
 
-// RunEnded implements shard.Observer: it counts a run of a handler.
+// RunEnded implements shard.Observer: it counts a run of a handler. name is the bot's name, and handled that of the
+// handler or command.
 func (r *Recorder) RunEnded(name, handled, result string, age time.Duration) {
 	failed := result != shard.ResultOK
 	if failed && result != shard.ResultFailed && result != shard.ResultPanicked && result != shard.ResultTimedOut {

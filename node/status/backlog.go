@@ -8,8 +8,8 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// Backlog describes what waits for a bot's handlers. Whether reading is paused comes from the shards'
-// owners.
+// Backlog describes what waits for a bot's handlers. Only the shards' owners know whether reading is paused, so that is
+// taken from shards.
 func Backlog(b *fsm.Bot, bound int64, shards []api.Shard) api.Backlog {
 	load := b.Backlog()
 	out := api.Backlog{
@@ -26,7 +26,8 @@ func Backlog(b *fsm.Bot, bound int64, shards []api.Shard) api.Backlog {
 // "".
 func backlogProblem(bot *api.Bot) (p api.Problem) {
 	b := &bot.Backlog
-	if b.Bound <= 0 || b.Bytes < b.Bound/2 { // a shard that is paused here is caching very large guilds
+	// With so small a backlog, a shard is paused only while it caches very large guilds, which is no problem.
+	if b.Bound <= 0 || b.Bytes < b.Bound/2 {
 		return p
 	}
 	full := b.Paused || b.Bytes >= b.Bound

@@ -13,7 +13,7 @@ func overdueBackup(reports map[string]Report, leader *api.LeaderID, now time.Tim
 	var newest, every, since int64
 	for _, r := range reports {
 		if b := r.Backup; b != nil {
-			if b.LastMS <= now.Add(backup.Skew).UnixMilli() { // else its clock was ahead
+			if b.LastMS <= now.Add(backup.Skew).UnixMilli() { // a later time comes from a clock that was ahead
 				newest = max(newest, b.LastMS)
 			}
 			every = max(every, b.EveryMS)

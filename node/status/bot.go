@@ -9,8 +9,7 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Bot describes a bot and its shards out of the applied state and the
-// owners' reports.
+// Bot describes a bot and its shards, from the applied state and the reports of the shards' owners.
 func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (api.Bot, []api.Shard) {
 	bot := api.Bot{
 		Name: b.Name, Layout: int(b.Layout), GrowingTo: int(b.Next), ShardsByState: map[string]int{},
@@ -48,8 +47,10 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (api.Bot, []api.Sh
 		if sh.SID != "" && sh.Intents != b.Config.Intents {
 			bot.OldIntents++
 		}
-		if e := sh.OldestBut(deferred); e != nil && (oldest == 0 || e.At < oldest) {
-			oldest = e.At
+		if e := sh.OldestBut(deferred); e != nil {
+			if oldest == 0 || e.At < oldest {
+				oldest = e.At
+			}
 		}
 		rep, ok := byOwner.of(sh.Owner.ID, sh.Key)
 		switch {
@@ -65,7 +66,7 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (api.Bot, []api.Sh
 			out.NextTryMS = rep.NextTryMS
 			out.Lacks = rep.Lacks
 			if !reports[sh.Owner.ID].Fresh {
-				out.State = "stalled" // it may keep its connection, but it handles nothing
+				out.State = "stalled" // the owner may keep its connection, but it handles nothing
 			}
 			if rep.Fatal != "" {
 				bot.Fatal = rep.Fatal
@@ -94,8 +95,9 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (api.Bot, []api.Sh
 	return bot, shards
 }
 
-// deferred reports whether an entry is taken for a deferred interaction, whose handler isn't late while its token
-// lives. Another interaction is done or has timed out within half a minute.
+// deferred reports whether an entry is probably an interaction whose handler has deferred its answer. Such a handler
+// isn't late as long as the interaction's token is valid. The age tells: any other interaction is done or has timed out
+// within half a minute.
 func deferred(e *fsm.Entry) bool {
 	age := time.Now().UnixMilli() - e.At
 	return e.Type == discord.EventInteractionCreate && e.Attempts == 0 && age > 30_000 && age < fsm.InteractionLife

@@ -12,8 +12,9 @@ import (
 // suggestedMessages is the limit that a hint proposes for the cache of messages, which would grow without one.
 const suggestedMessages = 10_000
 
-// CacheProblems reports the caches that a program needs and the bot's configuration turns off. Limits and filters are
-// the operator's choice, and so is a cache that the node's own file turns off.
+// CacheProblems reports the caches that a program needs and the bot's configuration turns off. Different limits and
+// filters aren't reported, since they are the operator's choice. Nor is a cache that the node's own config file turns
+// off.
 func CacheProblems(p *Requirements, config *fsm.Config) (out []api.Problem) {
 	have, err := config.Policies()
 	if err != nil {
@@ -22,7 +23,8 @@ func CacheProblems(p *Requirements, config *fsm.Config) (out []api.Problem) {
 	for _, kind := range cache.Kinds() {
 		want, named := p.Caches[kind.String()]
 		readers := p.OldValues[kind]
-		if have[kind].Mode != cache.Off || want.Mode == "off" || !named && len(readers) == 0 {
+		needed := named || len(readers) > 0
+		if have[kind].Mode != cache.Off || want.Mode == "off" || !needed {
 			continue
 		}
 		message := fmt.Sprintf("this node's program or config file needs the cache of %s, which is off for bot %s",

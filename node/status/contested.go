@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// contested names the cause if shards of a bot lose their sessions right after each RESUME.
+// contested reports shards of a bot that lose their sessions right after each RESUME, and names the likely cause.
 func (f *finder) contested(b *api.Bot) {
 	var shards []uint32
 	for _, r := range f.Reports {

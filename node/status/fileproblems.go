@@ -13,10 +13,13 @@ import (
 // nearLimitPercent is the share of a limit from which a worker's files are reported.
 const nearLimitPercent = 80
 
-// files finds what endangers a worker's replicated files.
+// files reports a worker's files that aren't replicated, or are near the limit for replication.
 func (f *finder) files(w *api.Worker) {
-	switch files := w.Files; {
-	case files == nil:
+	files := w.Files
+	if files == nil {
+		return
+	}
+	switch {
 	case files.Unreplicated != "":
 		f.add("files_unreplicated",
 			"remove that cause on node "+files.Node+", and replication resumes by itself. If its disk is lost, "+
@@ -32,7 +35,7 @@ func (f *finder) files(w *api.Worker) {
 	}
 }
 
-// stateFiles finds the files that a take-over or a deploy would leave behind.
+// stateFiles reports files that a worker writes outside of --files, if a take-over or a deploy would leave them behind.
 func (f *finder) stateFiles(w *api.Worker) {
 	var paths, nodes []string
 	for _, folder := range w.Folders {
@@ -63,6 +66,7 @@ func (f *finder) stateFiles(w *api.Worker) {
 // plainPath matches what is safe to paste into a shell. A bot may name its files after what users have typed.
 var plainPath = regexp.MustCompile(`^[\w.][\w./-]*$`)
 
+// filesFlags returns the --files flags that would replicate paths. A path that is unsafe or invalid appears as PATH.
 func filesFlags(paths []string) string {
 	var flags []string
 	for _, path := range paths {
@@ -74,7 +78,8 @@ func filesFlags(paths []string) string {
 	return strings.Join(slices.Compact(flags), " ")
 }
 
-// differentCode compares the code that was copied to the nodes by hand.
+// differentCode reports a worker whose code differs between the nodes. That happens only if the code was copied to them
+// by hand, not deployed.
 func (f *finder) differentCode(w *api.Worker) {
 	var codes groups
 	for _, folder := range w.Folders {
@@ -93,7 +98,7 @@ func (f *finder) differentCode(w *api.Worker) {
 		w.Bot, strings.Join(versions, "; "))
 }
 
-// obstacleCures are the hints for the reasons why a copy can't start.
+// obstacleCures has a hint for each reason why a copy, which is a process of the worker, can't start.
 var obstacleCures = map[string]string{
 	api.WorkerLacksPath: "start every node with the same --files. To drop a path on purpose, take it out everywhere; " +
 		"`botnode files forget` then drops all replicated files, and takes those of the node that runs the bot next",
@@ -106,7 +111,8 @@ var obstacleCures = map[string]string{
 	api.WorkerNodeDraining:   "a draining node doesn't start worker processes; `botnode undrain NODE` ends that",
 }
 
-// obstacles says where the worker can't start and why, and what cures that. It leaves out some kinds of obstacle.
+// obstacles says where the worker can't start and why, and what cures that. It leaves out the kinds of obstacle in
+// except.
 func obstacles(w *api.Worker, except ...string) (message, hint string) {
 	var reasons groups
 	var cures, parts []string
@@ -127,7 +133,8 @@ func obstacles(w *api.Worker, except ...string) (message, hint string) {
 
 func byWhere(a, b api.WorkerCopy) int { return cmp.Compare(a.Where, b.Where) }
 
-// cannotTakeOver leaves out what passes by itself, and what has a problem of its own.
+// cannotTakeOver reports the nodes on which the worker couldn't start if it had to. It leaves out obstacles that pass
+// by themselves, and those that are reported as a problem of their own.
 func (f *finder) cannotTakeOver(w *api.Worker) {
 	if where, hint := obstacles(w, api.WorkerInstalling, api.WorkerLacksWrites, api.WorkerNodeDraining); where != "" {
 		f.add("worker_cannot_take_over", hint, "the worker of bot %s can't take over %s", w.Bot, where)
@@ -144,10 +151,12 @@ type group struct {
 
 func (g group) String() string { return strings.Join(g.names, ", ") }
 
-// add ignores an empty key.
+// add adds a name to the group of a key, unless the key is empty or the group has the name already.
 func (gs *groups) add(key, name string) {
+	if key == "" {
+		return
+	}
 	switch i := slices.IndexFunc(*gs, func(g group) bool { return g.key == key }); {
-	case key == "":
 	case i < 0:
 		*gs = append(*gs, group{key, []string{name}})
 	case !slices.Contains((*gs)[i].names, name):

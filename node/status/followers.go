@@ -19,11 +19,13 @@ type Follower struct {
 }
 
 const (
-	// maxLag is how old an entry may be that a node lacks. The bound is a time, since one entry may have megabytes.
+	// maxLag is how old a log entry that a node lacks may be before the node counts as lagging. The bound is a time,
+	// not a count, since one entry may have megabytes.
 	maxLag = 2 * time.Second
-	// maxBehind bounds the entries that a node hasn't applied, where the leader doesn't know its log.
+	// maxBehind is how many entries a node may have left to apply before it counts as lagging. It is used only if the
+	// leader doesn't know how far the node's log goes.
 	maxBehind = 1000
-	// inContact is how recently a leader has heard from a node that counts as alive.
+	// inContact is how recently the leader must have heard from a suspect node for the node to count as alive.
 	inContact = time.Second
 )
 
@@ -33,7 +35,9 @@ func AddProgress(node *api.Node, leader *Report) {
 	if known && f.ContactMS >= 0 {
 		node.LastContactMS = f.ContactMS
 		if f.ContactMS < inContact.Milliseconds() && node.Status == "suspect" {
-			node.Alive, node.Status = true, "alive" // on a slow link, its report and its pings are late
+			// On a slow link the node's report and its pings are late, though it answers the leader.
+			node.Alive = true
+			node.Status = "alive"
 		}
 	}
 	switch {
@@ -43,10 +47,11 @@ func AddProgress(node *api.Node, leader *Report) {
 		node.Behind = leader.Commit - node.AppliedIndex
 		node.Lagging = true
 	}
-	node.Lagging = node.Alive && (node.Lagging || f.Snapshot || f.LagMS > maxLag.Milliseconds())
+	behind := node.Lagging || f.Snapshot || f.LagMS > maxLag.Milliseconds()
+	node.Lagging = node.Alive && behind
 }
 
-// lagging reports a voter that is too far behind to stand in for another.
+// lagging reports a voter that is too far behind to keep the cluster going if another voter fails.
 func (f *finder) lagging(node *api.Node) {
 	lacks := "it needs a snapshot from the leader"
 	if node.Behind > 0 {

@@ -2,8 +2,11 @@ package status
 
 import "github.com/botnode/botnode/admin/api"
 
-// withoutErrorUpTo returns a happening without what may quote or name a user, unless it is later than a time.
-// 0 stands for no time.
+// Errors may quote or name a user. So when an operator erases a user's data with `botnode forget`, the errors of all
+// earlier happenings are dropped.
+
+// withoutErrorUpTo returns a happening without the fields that may quote or name a user, if it happened at or before
+// the Unix millisecond ms. With ms 0 it returns the happening unchanged.
 func withoutErrorUpTo(h api.Happening, ms int64) api.Happening {
 	if ms != 0 && h.AtMS <= ms {
 		h.Error = ""

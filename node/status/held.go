@@ -6,13 +6,14 @@ import (
 	"github.com/botnode/botnode/admin/api"
 )
 
-// followFromHold are the problems that a held cluster has by design. Their hints would mislead.
+// followFromHold are the codes of the problems that a cluster has by design while its bots are held offline. Their
+// hints would mislead.
 var followFromHold = []string{
 	"shards_not_ready", "no_room", "sessions_outdated", "handlers_lag", "timers_stuck", "backup_overdue",
 	"worker_down", "worker_lags",
 }
 
-// held puts the hold of the bots in place of the problems that follow from it.
+// held reports that the bots are held offline, as after a restore, and removes the problems that follow from that.
 func (f *finder) held() {
 	if f.Status.BotsHeld == "" {
 		return

@@ -16,13 +16,13 @@ type Requirements struct {
 	Bot       string
 	Interests []fsm.Interest
 	Listening []string // handlers whose events are optional
-	// Asks are the intents that a new cluster would have, by the node's flags, file and program.
+	// Asks are the intents that a new cluster would have according to the node's flags, config file and program.
 	Asks discord.Intents
 	// Needs are the privileged intents that the handlers need.
 	Needs discord.Intents
 	// API is the Discord address that a new cluster would have.
 	API string
-	// Caches are the cache policies that a new cluster would have, by the node's file and program.
+	// Caches are the cache policies that a new cluster would have according to the node's config file and program.
 	Caches map[string]fsm.CachePolicy
 	// OldValues names the handlers that read old values, by their cache.
 	OldValues map[cache.Kind][]string

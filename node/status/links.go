@@ -7,11 +7,12 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// span is a stretch of time. A zero from means that its start is unknown, and a zero to that it lasts.
+// span is a stretch of time. If from is zero, its start is unknown. If to is zero, it hasn't ended.
 type span struct{ from, to time.Time }
 
 const (
-	// grantLag is how long before a Grant its old owner may have answered again: the leader had decided by then.
+	// grantLag is how long before a shard's Grant the old owner may have answered again, and still count as silent. The
+	// leader had decided on the Grant by then.
 	grantLag = time.Second
 	// startLag is how long after an outage a shard's Grant may come, while the leader waits for more nodes.
 	startLag = 2 * time.Minute
@@ -36,17 +37,21 @@ func (r *Recorder) LinkUp(process fsm.NodeRef) {
 	})
 }
 
-// SilentSince implements shard.Observer. A process that this one never had a link to has ended before this one began.
-// If that was in an outage, its shards have been silent since the outage began.
+// SilentSince implements shard.Observer. If this process has never had a link to the other process, the other one ended
+// before this one began. If that was in an outage of the cluster, the other process's shards have been silent since the
+// outage began.
 func (r *Recorder) SilentSince(process fsm.NodeRef, at time.Time) time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s, linked := r.silent[process]
-	switch {
-	case linked && (s.to.IsZero() || at.Sub(s.to) < grantLag):
+	if !linked {
+		if at.Sub(r.outage.to) < startLag {
+			return r.outage.from
+		}
+		return time.Time{}
+	}
+	if s.to.IsZero() || at.Sub(s.to) < grantLag {
 		return s.from
-	case !linked && at.Sub(r.outage.to) < startLag:
-		return r.outage.from
 	}
 	return time.Time{}
 }

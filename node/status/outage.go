@@ -6,8 +6,8 @@ import (
 	"github.com/botnode/botnode/admin/api"
 )
 
-// A node acts only while a leader answers it. A lapse is a time in which none did, whether the node ran or not. The
-// cluster was down while all nodes had a lapse: that is an outage.
+// A node acts only while a leader answers it. A node's lapse is a time in which no leader did, whether the node was
+// running or not. An outage is a time in which all nodes had a lapse, so that the cluster was down.
 
 // Lapse is a node's newest lapse, as it tells another node. Its times count back from the report, so that the nodes'
 // clocks needn't agree.
@@ -16,15 +16,15 @@ type Lapse struct {
 	EndedMS int64 `json:"ended_ms"` // 0 while it lasts
 }
 
-// lapseAfter is how long after a leader's last answer a node reports a lapse that lasts: a little more than the 200 ms
-// between two requests.
+// lapseAfter is how long a node must have had no answer from a leader before it reports an ongoing lapse. It is
+// somewhat more than the 200 ms between two requests.
 const lapseAfter = 500 * time.Millisecond
 
 // AnsweredBefore notes when a leader last answered an earlier process of this node.
 func (r *Recorder) AnsweredBefore(at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if at.Before(time.Now()) { // or the clock was set back
+	if at.Before(time.Now()) { // a time in the future means that the clock was set back
 		r.answered = at
 	}
 }
@@ -52,7 +52,8 @@ func (r *Recorder) LastAnswered() time.Time {
 	return r.answered
 }
 
-// Lapsed signals that a lapse of this node has ended. It counts as an outage until IntersectLapse says otherwise.
+// Lapsed signals that a lapse of this node has ended. The lapse counts as an outage until IntersectLapse shows
+// otherwise.
 func (r *Recorder) Lapsed() <-chan struct{} { return r.lapsed }
 
 // newestLapse returns the lapse for this node's report. The caller holds r.mu.

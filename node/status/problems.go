@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,15 +23,15 @@ type Facts struct {
 	Now     time.Time
 	// Waiting are the nodes without which the bots don't start yet.
 	Waiting []string
-	// Refusal returns the error if this node or the node at addr refuses the other's connections.
+	// Refusal returns the error with which this node or the node at addr refuses the other's connections, or nil.
 	Refusal func(addr string) error
-	// DivergedAt is the hash point at which no majority agrees; nil if there is none.
+	// DivergedAt is the log index at which no majority of the nodes agrees on the state's hash; nil if there is none.
 	DivergedAt *uint64
 	// MissingToken names a bot for which this node has no token, or "".
 	MissingToken string
-	// TLS: the nodes speak TLS, so that the cluster can keep a bot's token.
+	// TLS says that the nodes speak TLS, which the cluster needs in order to store a bot's token.
 	TLS bool
-	// Removed: this node was removed from its cluster.
+	// Removed says that this node was removed from its cluster.
 	Removed bool
 	// Rival is another cluster that runs the same bot, and one of its addresses; zero for none.
 	Rival struct{ Cluster, Addr string }
@@ -43,13 +44,13 @@ type Facts struct {
 	SessionIntents map[string]discord.Intents
 	// RemovedBots names the bots that an operator has removed.
 	RemovedBots []string
-	// Requirements are the bots that this node runs.
+	// Requirements has an element for each bot that this node runs.
 	Requirements []Requirements
 	// Holds are the values of --hold-rules, by node.
 	Holds map[string]uint64
 }
 
-// finder collects problems.
+// finder collects problems. Each of its methods looks for one kind of problem, and adds what it finds to out.
 type finder struct {
 	Facts
 	out []api.Problem
@@ -98,22 +99,23 @@ func Problems(facts Facts) []api.Problem {
 // notInCluster says why this node is in no cluster, unless it was removed from one.
 func (f *finder) notInCluster() {
 	const hint = "botnode join PEER"
-	switch {
-	case f.Removed:
-	case f.JoinPeer != "":
-		f.add("not_in_cluster", cmp.Or(errs.Hint(f.JoinError), hint),
-			"this node belongs to no cluster yet: still trying to join %s: %v", f.JoinPeer, f.JoinError)
-	default:
-		f.add("not_in_cluster", hint, "this node belongs to no cluster yet")
+	if f.Removed {
+		return // membership reports that
 	}
+	if f.JoinPeer == "" {
+		f.add("not_in_cluster", hint, "this node belongs to no cluster yet")
+		return
+	}
+	f.add("not_in_cluster", cmp.Or(errs.Hint(f.JoinError), hint),
+		"this node belongs to no cluster yet: still trying to join %s: %v", f.JoinPeer, f.JoinError)
 }
 
-// cluster finds what concerns the cluster as a whole.
+// cluster finds the problems of the cluster as a whole.
 func (f *finder) cluster() {
 	st := f.Status
 	if p, lost := QuorumProblem(st); lost {
 		f.out = append(f.out, p)
-		return // all below follows from it
+		return // the problems below would all follow from the lost quorum
 	}
 	if st.Leader == nil {
 		f.add("no_leader", "check another node's view with `botnode status --http URL`",
@@ -134,7 +136,7 @@ func (f *finder) cluster() {
 	}
 }
 
-// bot finds what concerns one bot.
+// bot finds the problems of one bot.
 func (f *finder) bot(b *api.Bot) {
 	if f.notRun(b) {
 		return // its other problems follow from this one
@@ -179,10 +181,13 @@ func (f *finder) bot(b *api.Bot) {
 	}
 }
 
-// shards finds what keeps a bot's shards from Discord.
-func (f *finder) shards(b *api.Bot) {
-	switch waiting := unconnected(b); {
-	case b.Fatal != "" || waiting == "":
+// unconnectedShards reports a bot's shards that aren't connected to Discord, with the most likely cause.
+func (f *finder) unconnectedShards(b *api.Bot) {
+	waiting := unconnected(b)
+	if waiting == "" || b.Fatal != "" { // Discord's refusal of a bot is reported as bot_refused
+		return
+	}
+	switch {
 	case f.MissingToken == b.Name:
 		f.add("shards_not_ready", "store a token with `botnode bot-token set`",
 			"bot %s: this node has no token for the bot, and serves none of its shards", b.Name)
@@ -199,6 +204,11 @@ func (f *finder) shards(b *api.Bot) {
 			"code=gateway_unreachable, discord_unreachable, identify_paused or ready_late",
 			"bot %s: %s%s", b.Name, waiting, nextTry(f.Status, b.Name))
 	}
+}
+
+// shards finds the problems of a bot's shards and their sessions.
+func (f *finder) shards(b *api.Bot) {
+	f.unconnectedShards(b)
 	if n := b.ShardsByState["manual"]; n > 0 && !b.Manual {
 		f.add("shards_disconnected", "reconnect each shard with `botnode shard connect N`",
 			"bot %s: an operator has disconnected %d of its shards", b.Name, n)
@@ -214,8 +224,10 @@ func (f *finder) shards(b *api.Bot) {
 			"bot %s is resharding to %d shards: %d are done", b.Name, b.GrowingTo, b.Grown)
 	}
 	f.missingEvents(b)
+	if f.withheld(b) {
+		return // the two problems below would follow from the withheld intents
+	}
 	switch {
-	case f.withheld(b): // the other two follow from that
 	case b.RefusedSession != "":
 		f.successorRefused(b)
 	case b.OldIntents > 0:
@@ -226,7 +238,7 @@ func (f *finder) shards(b *api.Bot) {
 	}
 }
 
-// nodes finds what concerns single nodes, and how they are run.
+// nodes finds the problems of single nodes, and of how the nodes are run.
 func (f *finder) nodes() {
 	voters := 0
 	for _, node := range f.Status.Nodes {
@@ -249,10 +261,9 @@ func (f *finder) nodes() {
 		case !node.Alive:
 			f.add("node_down", "restart the node, or remove it with `botnode node remove "+node.ID+"`",
 				"node %s is %s", node.ID, node.Condition())
-		case noQuorum(f.Status):
-		case node.Lagging && node.Voter:
+		case node.Lagging && node.Voter && !noQuorum(f.Status):
 			f.lagging(&node)
-		case node.Draining:
+		case node.Draining && !noQuorum(f.Status):
 			f.add("node_draining", "to let the node run shards again, run `botnode undrain "+node.ID+"`",
 				"node %s is draining: it gets no shards", node.ID)
 		}
@@ -273,7 +284,7 @@ func (f *finder) nodes() {
 	}
 }
 
-// membership says what keeps this node out of its cluster, or in two.
+// membership reports that this node was removed from its cluster, or that a second cluster lists it as a member.
 func (f *finder) membership() {
 	if f.Removed {
 		f.add("removed", "move the data directory aside, start the node with an empty one, and run `botnode join PEER`",
@@ -289,8 +300,7 @@ func (f *finder) membership() {
 	}
 }
 
-// silent reports whether Discord refuses a bot and no bot has a connected shard, so that no user gets
-// an answer.
+// silent reports whether Discord refuses some bot and no bot has a connected shard, so that no user gets an answer.
 func silent(bots []api.Bot) bool {
 	refused := false
 	for _, b := range bots {
@@ -302,23 +312,25 @@ func silent(bots []api.Bot) bool {
 	return refused
 }
 
+// advisoryCodes are the codes of the problems that leave a cluster's health ok.
+var advisoryCodes = []string{
+	"few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node",
+	"shards_growing", "intents_differ", "config_differs",
+	"rules_held", "rules_not_held", "caches_differ",
+	"worker_overlap_unsafe", "worker_standby_unsafe", "worker_standby_database",
+	"worker_not_deployed", "worker_rolled_back", "worker_state_files", "worker_code_differs",
+}
+
 // Health sums the problems up: ok, degraded or down.
 func Health(st *api.Status) string {
 	if st.Leader == nil || st.Stale || silent(st.Bots) {
 		return "down"
 	}
 	for _, p := range st.Problems {
-		switch p.Code {
-		case "few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node",
-			"shards_growing", "intents_differ", "config_differs":
-		case "rules_held", "rules_not_held", "caches_differ",
-			"worker_overlap_unsafe", "worker_standby_unsafe", "worker_standby_database":
-		case "worker_not_deployed", "worker_rolled_back", "worker_state_files", "worker_code_differs":
-		case "bot_removed":
-			if len(st.Bots) == 0 {
-				return "degraded"
-			}
-		default:
+		if p.Code == "bot_removed" && len(st.Bots) > 0 {
+			continue // other bots still run
+		}
+		if !slices.Contains(advisoryCodes, p.Code) {
 			return "degraded"
 		}
 	}

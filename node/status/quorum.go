@@ -26,7 +26,8 @@ func Quorum(nodes []api.Node) (q api.Quorum) {
 // missingVoters returns the voters that are down, or that run with an empty data directory and so have no vote.
 func missingVoters(nodes []api.Node) (ids []string) {
 	for _, n := range nodes {
-		if n.Voter && (!n.Alive || n.State == "idle" || n.State == "joining") {
+		hasVote := n.Alive && n.State != "idle" && n.State != "joining"
+		if n.Voter && !hasVote {
 			ids = append(ids, n.ID)
 		}
 	}
@@ -35,7 +36,8 @@ func missingVoters(nodes []api.Node) (ids []string) {
 
 // noQuorum reports whether too few voters are left, as far as the answering node can tell.
 func noQuorum(st *api.Status) bool {
-	return st.Quorum.Have < st.Quorum.Need && (st.Leader == nil || st.Stale)
+	withoutLeader := st.Leader == nil || st.Stale
+	return st.Quorum.Have < st.Quorum.Need && withoutLeader
 }
 
 // MarkStalled marks all shards as stalled if there is no majority. No node may act then, and none can be given a shard.

@@ -22,26 +22,27 @@ const (
 // they come milliseconds apart, or seconds with many sessions.
 const moveWindow = 5 * time.Second
 
-// Recorder remembers what one process of a node sees. Its methods may be called from any
-// goroutine, and don't block.
+// Recorder remembers what one process of a node sees: its counters, and the happenings for the console's timeline, such
+// as starts, deaths, moves of shards and warnings. Its methods may be called from any goroutine, and don't block.
 type Recorder struct {
 	// Series has the counts of the last day.
 	Series *SeriesStore
 
 	self fsm.NodeRef
 
-	mu       sync.Mutex // guards what follows
-	seq      uint64     // number of the last change to either ring
+	mu  sync.Mutex // guards what follows
+	seq uint64     // number of the last change to either ring
+	// the happenings other than warnings
 	seen     ring
 	warnings ring
 	bots     map[string]*botCounters
 
 	forgotten int64 // see ForgetErrors
 
-	silent   map[fsm.NodeRef]span // for each process that had a link, the last time without one
+	silent   map[fsm.NodeRef]span // for each process that this one had a link to, when that link was last down
 	answered time.Time            // when a leader last answered this node; zero for never
-	lapse    span                 // the last time without a leader's answer that has ended
-	outage   span                 // the part of lapse in which no other node had one either
+	lapse    span                 // the last finished time without a leader's answer
+	outage   span                 // the part of lapse in which no other node had an answer either
 	lapsed   chan struct{}        // capacity 1: a lapse has ended
 }
 

@@ -19,16 +19,20 @@ func (f *finder) refused(b *api.Bot) {
 	f.add("bot_refused", hint, "%s", message)
 }
 
-// Refusal says why Discord permanently refuses a bot or some of its intents, and what helps. ok is false if it doesn't.
+// Refusal says why Discord permanently refuses a bot or some of its intents, and what helps. ok is false if Discord
+// refuses nothing.
 func Refusal(facts Facts, bot string) (p api.Problem, ok bool) {
 	f := finder{Facts: facts}
 	for i := range f.Status.Bots {
-		switch b := &f.Status.Bots[i]; {
-		case b.Name != bot:
-		case b.Fatal != "":
+		b := &f.Status.Bots[i]
+		if b.Name != bot {
+			continue
+		}
+		if b.Fatal != "" {
 			f.refused(b)
 			return f.out[0], true
-		case f.withheld(b):
+		}
+		if f.withheld(b) {
 			return f.out[0], true
 		}
 	}
@@ -45,7 +49,7 @@ func (f *finder) successorRefused(b *api.Bot) {
 // have are the intents that Discord has already allowed.
 func (f *finder) refusal(b *api.Bot, why string, have discord.Intents) (message, hint string) {
 	first, _, _ := strings.Cut(why, " ")
-	code, _ := strconv.Atoi(first) // 0 is no close code
+	code, _ := strconv.Atoi(first) // 0 if why doesn't begin with a close code
 	message = "discord refuses bot " + b.Name + ": " + why
 	switch discord.CloseCode(code) {
 	case discord.CloseInvalidShard, discord.CloseShardingRequired:
@@ -81,13 +85,14 @@ func (f *finder) otherShards(b *api.Bot) string {
 		return fmt.Sprintf("add shards with `botnode reshard --to %d`", nextLayout(b))
 	}
 	hint := "`botnode config set shards=auto` uses the shard count that Discord recommends"
-	switch set, err := fsm.ParseShards(f.Configs[b.Name].Shards); {
-	case err != nil:
-	case set == fsm.ShardSet{}: // it was what Discord recommended
-		hint = fmt.Sprintf("`botnode config set shards=%d`", 2*b.Layout)
-	case set.To-set.From+1 < set.Total:
-		hint = "run `botnode config set shards=LO-HI/N` with a larger total N, " +
-			"in each cluster that runs some of the bot's shards"
+	if set, err := fsm.ParseShards(f.Configs[b.Name].Shards); err == nil {
+		switch {
+		case set == fsm.ShardSet{}: // the setting is auto already, so Discord's recommendation didn't help
+			hint = fmt.Sprintf("`botnode config set shards=%d`", 2*b.Layout)
+		case set.To-set.From+1 < set.Total: // this cluster runs only some of the bot's shards
+			hint = "run `botnode config set shards=LO-HI/N` with a larger total N, " +
+				"in each cluster that runs some of the bot's shards"
+		}
 	}
 	if len(live) > 0 {
 		hint = "run `botnode shard disconnect` for each shard that has a session (" + strings.Join(live, ", ") +
@@ -145,14 +150,15 @@ func (f *finder) refusedShard(b *api.Bot) string {
 	byOwner := ownersOf(f.Reports, b.Name)
 	for _, sh := range f.Status.Shards {
 		rep, ok := byOwner.of(sh.Owner, fsm.ShardKey{Layout: uint32(sh.Total), Index: uint32(sh.ID)})
-		if sh.Bot == b.Name && ok && (rep.Fatal != "" || rep.Refused != "") {
+		refused := rep.Fatal != "" || rep.Refused != ""
+		if sh.Bot == b.Name && ok && refused {
 			return strconv.Itoa(sh.ID)
 		}
 	}
 	return "0"
 }
 
-// requirements returns what this node's program wants of a bot: nothing if it doesn't run it.
+// requirements returns what this node's program needs of a bot. The result is empty if the program doesn't run the bot.
 func (f *finder) requirements(bot string) *Requirements {
 	i := slices.IndexFunc(f.Requirements, func(p Requirements) bool { return p.Bot == bot })
 	if i < 0 {

@@ -8,13 +8,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// RulesHeld reports whether nodes hold back rules that this version knows. holds are the values of
-// their --hold-rules.
+// RulesHeld reports whether nodes keep the cluster on older rules (an older data format) than this version knows. holds
+// are the values of their --hold-rules.
 func RulesHeld(inForce uint64, holds map[string]uint64) bool {
 	return len(holds) > 0 && max(inForce, slices.Min(slices.Collect(maps.Values(holds)))) < fsm.KnownRules
 }
 
-// rules says whether the cluster can go back to its previous version.
+// rules reports what --hold-rules does: it keeps the cluster on older rules, so that it can go back to its previous
+// version, or it came too late for that.
 func (f *finder) rules() {
 	inForce := f.Status.Rules
 	nodes := slices.Sorted(maps.Keys(f.Holds))

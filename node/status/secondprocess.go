@@ -12,7 +12,7 @@ import (
 const SecondProcessCondition = "reads its database at each use, keeps nothing of it from its start, " +
 	"and writes no file of its own"
 
-// secondProcess finds signs that a bot which runs in two processes doesn't meet the condition for that.
+// secondProcess finds signs that a bot which runs in two processes doesn't meet SecondProcessCondition.
 func (f *finder) secondProcess(w *api.Worker) {
 	if w.OverlapUnsafe != "" {
 		f.add("worker_overlap_unsafe",
@@ -24,7 +24,7 @@ func (f *finder) secondProcess(w *api.Worker) {
 	if len(standbys) == 0 || w.Overlap == api.OverlapFull {
 		return
 	}
-	// A job that begins when the program is ready doesn't run in a standby.
+	// Only the standbys' jobs count: a job that begins when the program is ready doesn't run in a standby.
 	job := firstFinding(standbys, func(c *api.WorkerCopy) string { return c.Job })
 	if why := cmp.Or(firstFinding(w.Copies, ownState), job); why != "" {
 		f.add("worker_standby_unsafe",
@@ -41,6 +41,7 @@ func (f *finder) secondProcess(w *api.Worker) {
 	}
 }
 
+// firstFinding returns the first result of the function of that isn't empty, or "".
 func firstFinding(copies []api.WorkerCopy, of func(*api.WorkerCopy) string) string {
 	for i := range copies {
 		if found := of(&copies[i]); found != "" {

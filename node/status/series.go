@@ -14,7 +14,8 @@ import (
 // Limits of a series store. A process fills up to 156 periods for each bot.
 const (
 	maxPeriods = 10_000
-	// maxPeriodHandlers is how many handlers a period counts one by one. The others are only in its total.
+	// maxPeriodHandlers is how many handlers a period counts one by one. Further handlers count only in the period's
+	// total.
 	maxPeriodHandlers = 100
 	// periodsAtOnce keeps an answer to another node within the size of a message.
 	periodsAtOnce = 100
@@ -65,8 +66,8 @@ func (p *Period) clone() Period {
 	return out
 }
 
-// SeriesStore holds the counts of the last day. Only a process itself counts in its periods. The other nodes copy them,
-// so they outlast it. Its methods may be called from any goroutine.
+// SeriesStore holds the counts of the last day, for the console's charts. Each process counts only in its own periods.
+// The other nodes copy those periods, so the counts outlast the process. Its methods may be called from any goroutine.
 type SeriesStore struct {
 	self fsm.NodeRef
 
@@ -79,7 +80,7 @@ func newSeriesStore(self fsm.NodeRef) *SeriesStore {
 	return &SeriesStore{self: self, periods: make(map[periodKey]*Period)}
 }
 
-// count changes this process's periods of a moment.
+// count applies change to this process's periods that contain the Unix second at: one for each resolution.
 func (s *SeriesStore) count(bot string, at int64, change func(*Period)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -160,7 +161,10 @@ func (s *SeriesStore) Merge(periods []Period) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range periods {
-		if had := s.periods[p.periodKey]; p.Process == s.self || had != nil && had.Changes >= p.Changes {
+		if p.Process == s.self {
+			continue
+		}
+		if had := s.periods[p.periodKey]; had != nil && had.Changes >= p.Changes {
 			continue
 		}
 		maps.DeleteFunc(p.Handlers, func(_ string, t *runStats) bool { return t == nil })
@@ -171,8 +175,8 @@ func (s *SeriesStore) Merge(periods []Period) {
 	s.trim(time.Now().Unix())
 }
 
-// Query sums up all processes' counts of a bot, or of one of its handlers unless that is "". A span of more than an
-// hour means a day. The result has no marks.
+// Query sums up all processes' counts of a bot, or of one of its handlers if handler isn't "". The result covers the
+// last hour, or the last day if span is more than an hour. It has no marks.
 func (s *SeriesStore) Query(bot, handler string, span time.Duration) api.Series {
 	r := resolutions[0]
 	if span > time.Hour {
@@ -194,7 +198,8 @@ func (s *SeriesStore) Query(bot, handler string, span time.Duration) api.Series 
 func (s *SeriesStore) sum(
 	bot, handler string, r resolution, first int64,
 ) (steps []Period, handlers map[string]*runStats) {
-	steps, handlers = make([]Period, r.span/r.step), make(map[string]*runStats)
+	steps = make([]Period, r.span/r.step)
+	handlers = make(map[string]*runStats)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, p := range s.periods {

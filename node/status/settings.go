@@ -10,8 +10,8 @@ import (
 
 // This file compares the bots of the cluster with those in the nodes' settings.
 
-// bySettings returns the nodes that report a bot in their settings, and those that report only others.
-// An older node is in neither list.
+// bySettings returns the nodes that have a bot in their settings, and the nodes that have only other bots. A node of an
+// older version doesn't report its bots, and is in neither list.
 func (f *finder) bySettings(bot string) (with, without []string) {
 	for _, id := range slices.Sorted(maps.Keys(f.Reports)) {
 		switch bots := f.Reports[id].Bots; {
@@ -24,7 +24,7 @@ func (f *finder) bySettings(bot string) (with, without []string) {
 	return with, without
 }
 
-// notRun finds a bot that is missing in the settings of the nodes that should run it.
+// notRun reports a bot that is missing in the settings of the nodes that should run it, and returns whether it has.
 func (f *finder) notRun(b *api.Bot) bool {
 	_, without := f.bySettings(b.Name)
 	if len(without) == 0 {
@@ -37,10 +37,13 @@ func (f *finder) notRun(b *api.Bot) bool {
 			b.Name)
 		return true
 	}
-	// The leader asks Discord for the number of shards, and their owners connect them.
+	// Two kinds of node need the bot in their settings: the leader, which asks Discord for the number of shards, and
+	// the owners, which connect them.
 	stuck := b.Layout == 0 && !b.Manual && f.Status.Leader != nil && slices.Contains(without, f.Status.Leader.ID)
 	for _, sh := range f.Status.Shards {
-		stuck = stuck || sh.Bot == b.Name && slices.Contains(without, sh.Owner)
+		if sh.Bot == b.Name && slices.Contains(without, sh.Owner) {
+			stuck = true
+		}
 	}
 	if stuck {
 		f.add("bot_not_run", "give all nodes the same `bots:` setting, or "+remove,

@@ -40,7 +40,7 @@ func unconnected(b *api.Bot) string {
 	if b.Layout == 0 {
 		return "its shard count is not known yet: no request to Discord has succeeded"
 	}
-	waiting, all := 0, 0
+	var waiting, all int
 	for state, n := range b.ShardsByState {
 		all += n
 		if state != "ready" && state != "manual" {
@@ -80,7 +80,10 @@ func (f *finder) identifying(b *api.Bot) bool {
 func nextTry(st *api.Status, bot string) string {
 	first := int64(0)
 	for _, sh := range st.Shards {
-		if sh.Bot == bot && sh.NextTryMS > 0 && (first == 0 || sh.NextTryMS < first) {
+		if sh.Bot != bot || sh.NextTryMS <= 0 {
+			continue
+		}
+		if first == 0 || sh.NextTryMS < first {
 			first = sh.NextTryMS
 		}
 	}

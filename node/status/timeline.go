@@ -13,7 +13,7 @@ import (
 // maxTimeline is how many happenings a timeline keeps.
 const maxTimeline = 400
 
-// Timeline merges the nodes' reports. It keeps the happenings of nodes that have died since.
+// Timeline merges the happenings that the nodes report. It keeps those of nodes that have died since.
 type Timeline struct {
 	mu      sync.Mutex // guards what follows
 	cursors map[string]Cursor
@@ -53,7 +53,10 @@ func (t *Timeline) Merge(node string, r Update) {
 func (t *Timeline) List(more []api.Happening) []api.Happening {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	list := slices.DeleteFunc(more, func(h api.Happening) bool { _, known := t.all[h.ID]; return known })
+	list := slices.DeleteFunc(more, func(h api.Happening) bool {
+		_, known := t.all[h.ID]
+		return known
+	})
 	list = t.withoutFalseDeaths(slices.AppendSeq(list, maps.Values(t.all)))
 	slices.SortFunc(list, func(x, y api.Happening) int {
 		return cmp.Or(cmp.Compare(y.AtMS, x.AtMS), cmp.Compare(x.ID, y.ID))
@@ -64,8 +67,8 @@ func (t *Timeline) List(more []api.Happening) []api.Happening {
 	return list[:min(maxTimeline, len(list))]
 }
 
-// withoutFalseDeaths drops the death of a process that has told some node of its stop. Another may have missed that, or
-// be too old to understand it.
+// withoutFalseDeaths drops the death of a process that has told some node of its planned stop. Another node may have
+// missed that message, or be too old to understand it, and so have recorded a death.
 func (t *Timeline) withoutFalseDeaths(list []api.Happening) []api.Happening {
 	wrong := make(map[string]bool)
 	for _, h := range list {
@@ -91,7 +94,8 @@ func Activity(reports []Update) []api.Activity {
 					Failures: make([]uint32, activitySeconds),
 					Limited:  make(map[string]int64),
 				}
-				sums[name], handlers[name] = a, make(map[string]*runStats)
+				sums[name] = a
+				handlers[name] = make(map[string]*runStats)
 			}
 			addTo(a.Events, b.Events)
 			addTo(a.Answers, b.Answers)

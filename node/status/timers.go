@@ -13,8 +13,8 @@ import (
 // during a rolling upgrade of the program.
 const stuckAfter = time.Minute
 
-// Timers sums up a bot's timers. None is stuck while no node has the bot's shards: then other
-// problems say what is missing.
+// Timers sums up a bot's timers. No timer counts as stuck while no node has the bot's shards, since other problems then
+// say what is missing.
 func Timers(s *fsm.State, b *fsm.Bot, now time.Time) (out api.BotTimers) {
 	served := slices.ContainsFunc(b.Shards(), func(sh fsm.Shard) bool { return !sh.Parked && s.IsUp(sh.Owner) })
 	for function, next := range s.TimerFunctions(b) {

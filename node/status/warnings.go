@@ -88,8 +88,8 @@ func (w *warningCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 // maxCauses is how many causes of one warning are told apart. An error that differs each time must not fill the ring.
 const maxCauses = 5
 
-// warn records a warning. Repeats with the same cause are merged into one happening. Beyond maxCauses, a repeat is
-// merged into the rarest.
+// warn records a warning. Repeats with the same cause are merged into one happening. Once a warning has maxCauses
+// causes, a repeat with yet another cause is merged into the happening that has occurred least often.
 func (r *Recorder) warn(h api.Happening) {
 	why := errpattern.Of(h.Error)
 	r.mu.Lock()
@@ -97,15 +97,16 @@ func (r *Recorder) warn(h api.Happening) {
 	list := r.warnings.list
 	if i := repeated(list, &h, why); i >= 0 {
 		h.ID = list[i].ID
-		h.Times = h.Times + list[i].Times
+		h.Times += list[i].Times
 		r.warnings.list = slices.Delete(list, i, i+1)
 	}
 	r.add(&r.warnings, h)
 }
 
-// repeated returns the index of the warning that h is merged into, or -1.
+// repeated returns the index of the warning that h is merged into, or -1. why is the pattern of h's error.
 func repeated(list []ringItem, h *api.Happening, why string) int {
-	rarest, causes := -1, 0
+	rarest := -1
+	causes := 0
 	for i := range list {
 		n := &list[i]
 		same := n.Code == h.Code && n.Message == h.Message && n.Bot == h.Bot && n.Handler == h.Handler

@@ -7,7 +7,8 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// withheld reports the intents that a bot's shards do without because Discord has taken them away, if there are any.
+// withheld reports the intents that a bot's shards do without because Discord has taken them away. It returns whether
+// there are any.
 func (f *finder) withheld(b *api.Bot) (found bool) {
 	var intents discord.Intents
 	for _, rep := range f.Reports {

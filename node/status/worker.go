@@ -19,8 +19,9 @@ const (
 	replaceGrace = time.Minute
 )
 
-// Workers describes the bots' workers. The replicated state has no times, so it remembers when this node saw what.
-// The zero value is ready for use, and safe for concurrent use.
+// Workers describes the bots' workers: the programs in other languages that botnode runs. The replicated state has no
+// times, so Workers remembers when this node saw each crash, and when it last saw an active copy (a process of the
+// worker). The zero value is ready for use, and safe for concurrent use.
 type Workers struct {
 	mu   sync.Mutex // guards seen
 	seen map[string]*workerHistory
@@ -28,14 +29,14 @@ type Workers struct {
 
 // workerHistory is what a node has seen of one worker.
 type workerHistory struct {
-	crashes uint64      // the consumer's at the last look
-	started uint64      // likewise
-	crashed []time.Time // when the recent ones were seen
+	crashes uint64      // Consumer.Crashes at the last call of note
+	started uint64      // Consumer.Started at the last call of note
+	crashed []time.Time // when the recent crashes were seen
 	// served is when a copy was last seen active. It is zero after a crash.
 	served time.Time
 }
 
-// note records a look at the worker.
+// note updates the history with the worker's present state.
 func (p *workerHistory) note(c *fsm.Consumer, now time.Time) {
 	for range min(c.Crashes-p.crashes, fsm.MaxCopies) {
 		p.crashed = append(p.crashed, now)
@@ -52,7 +53,7 @@ func (p *workerHistory) note(c *fsm.Consumer, now time.Time) {
 	}
 }
 
-// state returns the worker's state after note.
+// state returns the worker's state, one of the api.Worker constants. Call note first.
 func (p *workerHistory) state(c *fsm.Consumer, now time.Time) string {
 	has := func(from, to fsm.CopyState) bool {
 		return slices.ContainsFunc(c.Copies, func(cp fsm.Copy) bool { return cp.State >= from && cp.State <= to })
@@ -68,8 +69,8 @@ func (p *workerHistory) state(c *fsm.Consumer, now time.Time) string {
 	return api.WorkerDown
 }
 
-// Observe describes a bot's worker, or returns nil if it has none. Call it about once a second. live is false while the
-// node still replays its log, in which nothing happens now.
+// Observe describes a bot's worker, or returns nil if the bot has none. Call it about once a second. live is false
+// while the node still replays its log. The crashes that it sees then are old, and aren't remembered as recent.
 func (ws *Workers) Observe(s *fsm.State, b *fsm.Bot, now time.Time, live bool) *api.Worker {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -106,7 +107,9 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 		Lost: c.Lost, Stale: c.Stale, Thrown: c.Thrown, Late: c.Late, TimedOut: c.TimedOut, Deferred: b.Deferred,
 	}
 	if active, ok := c.Active(); ok {
-		w.Node, w.Where, w.Handover = active.Node.ID, active.Where, handover(&active)
+		w.Node = active.Node.ID
+		w.Where = active.Where
+		w.Handover = handover(&active)
 	}
 	for _, cp := range c.Copies {
 		w.Copies = append(w.Copies, describeCopy(s, b, &cp))
@@ -117,7 +120,8 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 	w.Restart = restartstep.Of(c, now)
 	if c.Begun {
 		w.Unfinished = uint64(len(c.Open)) + b.LastPos - c.Read
-		w.OldestMS, w.WaitingMS = ageAfter(b, c.Watermark(), now), ageAfter(b, c.Read, now)
+		w.OldestMS = ageAfter(b, c.Watermark(), now)
+		w.WaitingMS = ageAfter(b, c.Read, now)
 	}
 	return w
 }
@@ -138,7 +142,8 @@ func describeCopy(s *fsm.State, b *fsm.Bot, cp *fsm.Copy) api.WorkerCopy {
 	return out
 }
 
-// overlap says how the active copy, or else one that is ending, is replaced.
+// overlap says how far a new process may run beside the copy that it replaces, and why. It goes by the active copy. If
+// there is none, it goes by the ending copy with the highest hazard.
 func overlap(c *fsm.Consumer) (how, why string) {
 	cp, found := c.Active()
 	for _, other := range c.Copies {

@@ -24,7 +24,8 @@ func describeFiles(w *api.Worker, b *fsm.Bot) {
 	}
 }
 
-// describeRelease returns nil for the code in the nodes' own folders.
+// describeRelease describes a release of a worker's code. It returns nil if there is no such release, as when the code
+// is in the nodes' own folders.
 func describeRelease(b *fsm.Bot, number uint64) *api.WorkerRelease {
 	r, found := b.Releases.Get(number)
 	if !found {
@@ -42,7 +43,8 @@ var obstacleCodes = map[fsm.ObstacleKind]string{
 	fsm.StillInstalls:   api.WorkerInstalling,
 }
 
-// obstacle says why an offered copy can't start. Both results are "" for any other.
+// obstacle says why a copy that its node offers to start can't start. Both results are "" if it can, and for a copy in
+// any other state.
 func obstacle(s *fsm.State, b *fsm.Bot, cp *fsm.Copy) (code, why string) {
 	if cp.State != fsm.CopyOffered {
 		return "", ""

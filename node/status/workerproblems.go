@@ -20,7 +20,7 @@ const (
 // hintWorkerOutput says where the cause of a worker's failure is.
 const hintWorkerOutput = "see the worker's output in the log of its node, or of `botnode run`"
 
-// worker finds what keeps a bot's worker from its events.
+// worker finds the problems of a bot's worker.
 func (f *finder) worker(b *api.Bot) {
 	w := b.Worker
 	if w == nil {
@@ -43,13 +43,15 @@ func (f *finder) worker(b *api.Bot) {
 			b.Name, w.RecentCrashes, w.Why)
 	}
 	f.failedDeploy(w)
-	if w.State == api.WorkerActive || w.State == api.WorkerReplacing { // else worker_down says it
+	// otherwise worker_down reports the obstacles
+	if w.State == api.WorkerActive || w.State == api.WorkerReplacing {
 		f.cannotTakeOver(w)
 	}
 	f.stateFiles(w)
 	f.differentCode(w)
 	f.secondProcess(w)
-	if lacks := discord.Intents(w.Intents&^f.Configs[b.Name].Intents) & discord.IntentsAll; lacks != 0 && w.Node != "" {
+	lacks := discord.Intents(w.Intents&^f.Configs[b.Name].Intents) & discord.IntentsAll
+	if lacks != 0 && w.Node != "" {
 		f.add("missing_intents", "run `botnode worker restart` to add the intents back",
 			"the worker of bot %s asks for the intents %v, which were removed from the configuration", b.Name, lacks)
 	}
@@ -73,8 +75,7 @@ func (f *finder) notDeployed(w *api.Worker) {
 	f.add("worker_not_deployed", obstacleCures[next], "bot %s %s", w.Bot, message)
 }
 
-// failedDeploy reports new code that doesn't serve. A rollback begins a version of its own, so Failed is below Version
-// then, unless the code that serves has failed to start too.
+// failedDeploy reports new code that doesn't serve, because it was rolled back or has failed to start.
 func (f *finder) failedDeploy(w *api.Worker) {
 	if r := w.RolledBack; r != nil {
 		how := "didn't get ready"
@@ -84,7 +85,10 @@ func (f *finder) failedDeploy(w *api.Worker) {
 		f.add("worker_rolled_back", "see `botnode errors` or the node's log; fix the bot, then run `botnode deploy`",
 			"%s of bot %s %s, and was rolled back: %s", r, w.Bot, how, r.Why)
 	}
-	if w.State != api.WorkerActive || w.Failed <= w.Started || w.RolledBack != nil && w.Failed < w.Version {
+	// A rollback begins a version of its own. So after one, Failed is below Version, unless the code that was rolled
+	// back to has failed to start too.
+	failureWasRolledBack := w.RolledBack != nil && w.Failed < w.Version
+	if w.State != api.WorkerActive || w.Failed <= w.Started || failureWasRolledBack {
 		return
 	}
 	hint := "fix the program or put the old files back, then run `botnode worker restart`"
@@ -119,13 +123,14 @@ func (f *finder) workerDown(w *api.Worker) {
 	if w.Unfinished > 0 {
 		message += "; " + events(w.Unfinished) + " waiting, the oldest for " + age(w.OldestMS)
 	}
-	if w.Why != "" && w.RecentCrashes < crashLoop { // else worker_crashing says it
+	if w.Why != "" && w.RecentCrashes < crashLoop { // otherwise worker_crashing reports the crash
 		message += "; last crash: " + w.Why
 	}
 	f.add("worker_down", hint, "%s", message)
 }
 
-// awaitsRetry reports whether a node pauses after a crash. It has no offer then.
+// awaitsRetry reports whether some node of the worker is only pausing after a crash. Such a node offers no copy
+// meanwhile, so it is recognized by having no copy with an obstacle.
 func awaitsRetry(w *api.Worker) bool {
 	return w.RecentCrashes > 0 && slices.ContainsFunc(w.Folders, func(folder api.WorkerFolder) bool {
 		blocked := func(c api.WorkerCopy) bool { return c.Node == folder.Node && c.Obstacle != "" }
@@ -137,8 +142,8 @@ func starts(c api.WorkerCopy) bool {
 	return c.State == fsm.CopyStarting.String() || c.State == fsm.CopyReady.String()
 }
 
-// doWithout returns the advice to do without refused intents, by setting those that remain. A worker that asks for a
-// refused one would only add it again.
+// doWithout returns the advice to do without refused intents, by setting the intents that remain. If the bot's worker
+// asks for a refused intent, the advice is to change the worker first, since it would add the intent again.
 func (f *finder) doWithout(b *api.Bot, remaining discord.Intents) string {
 	advice := "`botnode config set intents=" + remaining.Setting(f.requirements(b.Name).Needs) + "`"
 	if b.Worker == nil {

@@ -9,11 +9,12 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// workerWatch finds happenings by comparing a worker with the last look at it. Nodes look at different moments, so
-// a happening's id is made of what stays the same for a while.
+// workerWatch finds happenings for the timeline by comparing a worker's state with its state at the previous look.
+// Nodes look at different moments, so a happening's id is made of values that stay the same for a while. All nodes then
+// give one happening the same id.
 type workerWatch struct {
 	generation uint64
-	// active is the last active copy. Before the first, only its Release is set.
+	// active is the copy that was last seen active. Until there has been one, only its Release is set.
 	active fsm.Copy
 	failed []uint64 // the ids of the releases whose deploy has failed
 
@@ -26,7 +27,8 @@ type workerWatch struct {
 func (r *Recorder) WatchWorker(b *fsm.Bot, generation uint64) {
 	r.mu.Lock()
 	counters := r.bot(b.Name)
-	if counters.worker == nil || counters.worker.generation != generation { // what a restore brings isn't news
+	// A restore begins another generation. What the restored state contains didn't happen now.
+	if counters.worker == nil || counters.worker.generation != generation {
 		counters.worker = newWorkerWatch(b, generation)
 	}
 	news := counters.worker.look(b)
@@ -48,11 +50,11 @@ func newWorkerWatch(b *fsm.Bot, generation uint64) *workerWatch {
 	return w
 }
 
-// look returns what is new. The ids lack their kinds.
+// look returns the happenings since the previous look. Recorder.happened still has to put the kind before each id.
 func (w *workerWatch) look(b *fsm.Bot) []api.Happening {
 	news := w.replication(&b.Files)
 	c, _ := b.Consumer(fsm.WorkerConsumer)
-	// How a copy has ended is known once its processes are gone.
+	// How a crashed copy has ended is known only once its processes are gone, so wait for that.
 	if !slices.ContainsFunc(c.Copies, func(cp fsm.Copy) bool { return cp.Crashed }) {
 		news = append(news, w.failures(&b.Releases)...)
 	}
@@ -62,6 +64,7 @@ func (w *workerWatch) look(b *fsm.Bot) []api.Happening {
 	return news
 }
 
+// deploys returns the deploy, rollback or restart that has made a copy the active one, if there was one.
 func (w *workerWatch) deploys(rs *fsm.Releases, active fsm.Copy) []api.Happening {
 	last := w.active
 	w.active = active
@@ -70,15 +73,15 @@ func (w *workerWatch) deploys(rs *fsm.Releases, active fsm.Copy) []api.Happening
 		ID: fmt.Sprintf("%d/%d", r.ID, active.Version), Kind: api.HappenedDeploy, Node: active.Node.ID,
 		Release: r.Number, Commit: r.Commit,
 	}
-	switch {
-	case active.Release < last.Release:
+	if active.Release < last.Release {
 		h.Kind = api.HappenedRollback
-	case active.Release > last.Release:
-	case last.ID == 0, active.Version <= last.Version:
-		return nil
-	case active.ID == last.ID: // a failed restart raises the version of the copy that stays
-		return nil
-	default:
+	}
+	if active.Release == last.Release {
+		// A failed restart also raises the version, but of the copy that stays.
+		restarted := last.ID != 0 && active.Version > last.Version && active.ID != last.ID
+		if !restarted {
+			return nil
+		}
 		h.Code = "restart"
 	}
 	if active.Release == 0 {
@@ -87,6 +90,7 @@ func (w *workerWatch) deploys(rs *fsm.Releases, active fsm.Copy) []api.Happening
 	return []api.Happening{h}
 }
 
+// failures returns the deploys that have failed since its last call.
 func (w *workerWatch) failures(rs *fsm.Releases) (news []api.Happening) {
 	known := w.failed
 	w.failed = nil
@@ -105,6 +109,7 @@ func (w *workerWatch) failures(rs *fsm.Releases) (news []api.Happening) {
 	return news
 }
 
+// replication returns a happening if the worker's files have ceased to be replicated, or are replicated again.
 func (w *workerWatch) replication(f *fsm.Files) []api.Happening {
 	was := w.unreplicated
 	w.unreplicated = f.Unreplicated != ""
