@@ -16,7 +16,7 @@ const (
 // cause is a verdict's code, with its level. docs/why.md lists all of them.
 type cause struct{ code, level string }
 
-// How stories end.
+// The ways in which an event's story can end.
 var (
 	answered  = cause{"answered", levelOK}
 	handled   = cause{"handled", levelInfo}
@@ -41,7 +41,7 @@ var (
 	discordFailed     = cause{"discord_failed", levelError}
 )
 
-// What keeps events from coming, or from their handlers.
+// The causes that keep events from arriving, or from reaching their handlers.
 var (
 	nothing       = cause{"nothing", levelInfo}
 	missingIntent = cause{"missing_intent", levelInfo}
@@ -64,7 +64,7 @@ func (c cause) say(hint, format string, args ...any) api.Verdict {
 	return api.Verdict{Cause: c.code, Level: c.level, Hint: hint, Message: fmt.Sprintf(format, args...)}
 }
 
-// suspect is say for a cause that nothing proves.
+// suspect is like say, for a cause that nothing proves. The verdict is marked as possible.
 func (c cause) suspect(hint, format string, args ...any) api.Verdict {
 	v := c.say(hint, format, args...)
 	v.Possible = true

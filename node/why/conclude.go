@@ -8,7 +8,8 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// conclude picks the verdict of a whole answer. stories are the newest first.
+// conclude picks the verdict of a whole answer. stories tell of the events that were found, the newest first. findings
+// are problems that may have kept other events from arriving.
 func conclude(stories []api.Story, findings []api.Verdict) api.Verdict {
 	if s := decisive(stories); s != nil {
 		return withLaterFinding(s, findings)
@@ -30,8 +31,9 @@ func conclude(stories []api.Story, findings []api.Verdict) api.Verdict {
 		"%s, and no known problem explains that", absent)
 }
 
-// decisive returns the story that a query is most likely about: the newest message, interaction, answer or failure;
-// nil if there is none. A user who got no answer often goes on writing, so a failure counts until an answer follows it.
+// decisive returns the story that a query is most likely about, or nil if there is none. As a rule that is the newest
+// message, interaction, answer or failure. But a user who got no answer often goes on writing, so an older failure is
+// chosen unless the bot has answered since.
 func decisive(stories []api.Story) (asked *api.Story) {
 	for i := range stories {
 		s := &stories[i]
@@ -52,10 +54,15 @@ func expectsAnswer(event string) bool {
 	return event == discord.EventMessageCreate || event == discord.EventInteractionCreate
 }
 
-// withLaterFinding returns a story's verdict, unless something has broken since. A proven failure outweighs that.
+// withLaterFinding returns a story's verdict, unless a finding shows that something has broken since the story's event.
+// A story that has failed keeps its verdict in any case, since that failure is proven.
 func withLaterFinding(s *api.Story, findings []api.Verdict) api.Verdict {
+	if s.Verdict.Level == levelError {
+		return s.Verdict
+	}
 	for _, v := range findings {
-		if s.Verdict.Level != levelError && v.Level == levelError && (v.AtMS == 0 || v.AtMS > s.AtMS) {
+		later := v.AtMS == 0 || v.AtMS > s.AtMS // a finding without a time is about the present
+		if v.Level == levelError && later {
 			v.Message = fmt.Sprintf("a later event may be missing: %s (outcome of the last recorded event: %s)",
 				v.Message, s.Verdict.Message)
 			return v

@@ -10,8 +10,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// environment is what is known of a bot and its cluster, apart from single events. Verdicts and findings are pure
-// functions of it and of the facts.
+// environment is what is known of a bot and its cluster, apart from single events. Verdicts on events, and findings
+// about events that may be missing, are pure functions of the environment and of the events' facts.
 type environment struct {
 	now   time.Time
 	names names
@@ -27,13 +27,13 @@ type environment struct {
 	// writable has the channels of failed requests in which the bot may write now.
 	writable map[discord.Snowflake]bool
 
-	// The following are limited to where the query's events would have come from.
+	// The following fields cover only the shards, guilds and channels that the query's events would have come from.
 
 	shards      []api.Shard
 	left        []discord.Snowflake // guilds that the bot isn't in
 	unavailable []discord.Snowflake
 	hidden      []discord.Snowflake // channels that the bot can't see
-	// hiddenIsAsked says that hidden is the channel of the query, not just one in a guild of the user.
+	// hiddenIsAsked says that hidden is the channel that the query names, not just some channel in a guild of the user.
 	hiddenIsAsked bool
 }
 
@@ -49,12 +49,14 @@ func (env *environment) due(t time.Time) string {
 // noticeableOutage is how much of an event's time an outage must have taken to be named as the reason for a delay.
 const noticeableOutage = time.Second
 
-// downBetween returns the length of an outage that took a noticeable part of a time.
+// downBetween returns the length of an outage that has noticeably delayed what happened between from and to: the outage
+// took a noticeable part of that time, or it was noticeable and from lies within it.
 func (env *environment) downBetween(from, to time.Time) (time.Duration, bool) {
 	for _, o := range env.outages {
-		shared := min(o.AtMS, to.UnixMilli()) - max(o.SinceMS, from.UnixMilli())
-		inside := o.SinceMS <= from.UnixMilli() && from.UnixMilli() <= o.AtMS
-		if shared >= noticeableOutage.Milliseconds() || inside && lengthOf(o) >= noticeableOutage {
+		sharedMS := min(o.AtMS, to.UnixMilli()) - max(o.SinceMS, from.UnixMilli())
+		beganInOutage := o.SinceMS <= from.UnixMilli() && from.UnixMilli() <= o.AtMS
+		beganInLongOutage := beganInOutage && lengthOf(o) >= noticeableOutage
+		if sharedMS >= noticeableOutage.Milliseconds() || beganInLongOutage {
 			return lengthOf(o), true
 		}
 	}
@@ -67,24 +69,30 @@ func lengthOf(o api.Happening) time.Duration {
 
 const hintOutage = "the web console's timeline shows which nodes were down"
 
+// noLeader returns the finding that this node has no leader, and whether that is so.
 func (env *environment) noLeader() (api.Verdict, bool) {
 	return outage.suspect("`botnode status` shows which nodes are missing",
 		"this node has no leader: the cluster is down, or the node is cut off from it"), env.leaderless
 }
 
+// botsHeld returns the finding that the bots are held offline, and whether that is so.
 func (env *environment) botsHeld() (api.Verdict, bool) {
 	return held.suspect("`botnode unhold`", "the bots are held offline: %s", env.held), env.held != ""
 }
 
+// noWorker returns the finding that the bot's worker isn't running, and whether that is so.
 func (env *environment) noWorker() (api.Verdict, bool) {
 	worker := env.bot.Worker
-	if worker != nil && worker.State == api.WorkerWaiting {
-		return workerDown.suspect("run `botnode deploy` in the bot's folder", "the bot isn't deployed yet"), true
-	}
-	if worker == nil || worker.State != api.WorkerDown && worker.State != api.WorkerStarting {
+	if worker == nil {
 		return api.Verdict{}, false
 	}
-	// Worker.Why isn't quoted: it has output about other events.
+	if worker.State == api.WorkerWaiting {
+		return workerDown.suspect("run `botnode deploy` in the bot's folder", "the bot isn't deployed yet"), true
+	}
+	if worker.State != api.WorkerDown && worker.State != api.WorkerStarting {
+		return api.Verdict{}, false
+	}
+	// Worker.Why isn't quoted, since it may contain the worker's output about other events.
 	return workerDown.suspect("`botnode worker status` shows the worker's processes and its last crash",
 		"the bot has no active worker"), true
 }
@@ -97,10 +105,12 @@ func (env *environment) workerLacksIntent(f *facts) bool {
 		worker.Intents != 0 && !discord.Intents(worker.Intents).Brings(f.Type, f.Guild != 0)
 }
 
-// hintProgramIntent is for workers and clients, which get only what they ask for, whatever the cluster has.
+// hintProgramIntent is the hint for workers and clients. They get only the intents that they ask for, whatever the
+// cluster's configuration has.
 const hintProgramIntent = "add the intent in the bot's code, and deploy that; " +
 	"a privileged one must also be enabled in Discord's developer portal"
 
+// hintIntent says how to give the bot the intents that it lacks.
 func (env *environment) hintIntent(lacks discord.Intents) string {
 	if worker := env.bot.Worker; worker != nil && !discord.Intents(worker.Intents).Has(lacks) {
 		return hintProgramIntent

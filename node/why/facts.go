@@ -11,19 +11,22 @@ import (
 	"github.com/botnode/botnode/internal/story"
 )
 
-// facts is all that is known of one event.
+// facts is all that is known of one event, from the records of all nodes and from the replicated state.
 type facts struct {
 	story.Event
 	story.Arrival
-	// reader is the node that recorded the arrival; "" if that record is missing.
+	// reader is the node that recorded the event's arrival, and version is that node's. Both are "" if the record of
+	// the arrival is missing.
 	reader, version string
-	runs            []*run // by their beginnings
-	// textless names the worker or client that got the message without its text, since it hadn't asked for that.
+	runs            []*run // in the order of their beginnings
+	// textless names the worker or client that got the message without its text, since it hadn't asked for the intent
+	// MESSAGE_CONTENT.
 	textless string
 
 	// pending names the handlers and consumers that haven't finished the event.
 	pending []string
-	dead    *fsm.DeadLetter
+	// the event's dead letter, or nil
+	dead *fsm.DeadLetter
 }
 
 // run is a run with its node, and with what became of its timers.
@@ -33,16 +36,15 @@ type run struct {
 	followed      []*timer
 }
 
-// timer is a timer that a run has set. It waits, or has fired, or neither is known.
+// timer is a timer that a run has set. Either it still waits, or it has fired, or neither is known.
 type timer struct {
 	story.Timer
-	// set is when its run began, and after is the position of that run's event. depth counts the timers before it.
-	set   time.Time
-	after uint64
-	depth int
+	set   time.Time // when the run that set the timer began
+	after uint64    // the position of that run's event
+	depth int       // how many timers come before this one in a chain of timers that set each other
 
-	waits bool
-	fired *facts
+	waits bool   // the state still has the timer
+	fired *facts // the event that the timer has fired, or nil
 }
 
 // merge returns the facts of each event that has a record, the newest event first.
@@ -73,30 +75,42 @@ func newestFirst(a, b *facts) int {
 // ownPrefix begins the names of the handlers that botnode adds to a program.
 const ownPrefix = "botnode."
 
+// add merges one node's record of the event into the facts.
 func (f *facts) add(r *story.Record) {
 	f.Name = cmp.Or(f.Name, r.Event.Name)
 	f.Text = cmp.Or(f.Text, r.Event.Text)
-	switch a := r.Arrival; {
-	case a == nil:
-	case a.NoContent && len(a.Wanted)+len(a.Skipped) == 0 && len(r.Runs) > 0:
-		f.textless = r.Runs[0].Handler
-	default:
-		if f.reader == "" || len(a.Wanted) > 0 { // a later skip may come from another node
-			f.reader = r.Node
-			f.version = r.Version
-		}
-		f.Wanted, f.Skipped = union(f.Wanted, a.Wanted), union(f.Skipped, a.Skipped)
-		f.Skipped = slices.DeleteFunc(f.Skipped, func(s story.Skip) bool {
-			return s.Reason == story.Filtered && strings.HasPrefix(s.Handler, ownPrefix) // it is not for them
-		})
-		f.NoContent = f.NoContent || a.NoContent
+	if r.Arrival != nil {
+		f.addArrival(r)
 	}
 	for _, one := range r.Runs {
 		f.addRun(&run{Run: one, node: r.Node, version: r.Version})
 	}
 }
 
-// addRun keeps one record of each run: that of its end, if there is one.
+// addArrival merges the arrival of a record, which has one, into the facts.
+func (f *facts) addArrival(r *story.Record) {
+	a := r.Arrival
+	if a.NoContent && len(a.Wanted)+len(a.Skipped) == 0 && len(r.Runs) > 0 {
+		// This is not the event's arrival at a shard. It only says that a worker or client got no text.
+		f.textless = r.Runs[0].Handler
+		return
+	}
+	// An arrival without Wanted may only add a later skip, and come from another node than the reader.
+	if f.reader == "" || len(a.Wanted) > 0 {
+		f.reader = r.Node
+		f.version = r.Version
+	}
+	f.Wanted = union(f.Wanted, a.Wanted)
+	f.Skipped = union(f.Skipped, a.Skipped)
+	f.Skipped = slices.DeleteFunc(f.Skipped, func(s story.Skip) bool {
+		// That botnode's own handlers filter an event out tells the author nothing.
+		return s.Reason == story.Filtered && strings.HasPrefix(s.Handler, ownPrefix)
+	})
+	f.NoContent = f.NoContent || a.NoContent
+}
+
+// addRun adds the record of a run. A long run is recorded several times. Of those records addRun keeps the one of the
+// run's end, or else the newest.
 func (f *facts) addRun(r *run) {
 	i := slices.IndexFunc(f.runs, func(o *run) bool {
 		return o.node == r.node && o.Handler == r.Handler && o.Attempt == r.Attempt && o.Began.Equal(r.Began)
@@ -104,9 +118,17 @@ func (f *facts) addRun(r *run) {
 	switch {
 	case i < 0 || r.End == story.Late:
 		f.runs = append(f.runs, r)
-	case r.hasEnded() || !f.runs[i].hasEnded() && r.Took >= f.runs[i].Took:
+	case r.supersedes(f.runs[i]):
 		f.runs[i] = r
 	}
+}
+
+// supersedes reports whether r tells more than another record of the same run.
+func (r *run) supersedes(other *run) bool {
+	if r.hasEnded() {
+		return true
+	}
+	return !other.hasEnded() && r.Took >= other.Took
 }
 
 func (r *run) hasEnded() bool { return r.End != story.Running && r.End != story.Queued }
@@ -133,9 +155,11 @@ func (f *facts) sent() time.Time {
 // lastRuns returns the newest run of each handler.
 func (f *facts) lastRuns() (last []*run) {
 	for _, r := range f.runs {
+		if r.End == story.Late || r.End == story.Deferred {
+			continue // these records stand for no run
+		}
 		i := slices.IndexFunc(last, func(o *run) bool { return o.Handler == r.Handler })
 		switch {
-		case r.End == story.Late, r.End == story.Deferred:
 		case i < 0:
 			last = append(last, r)
 		case r.End != story.Queued:
@@ -145,7 +169,8 @@ func (f *facts) lastRuns() (last []*run) {
 	return last
 }
 
-// skips reports whether a handler was kept from the event. It may have a run all the same, in which that was found.
+// skips reports whether a handler was kept from the event. The handler may have a run all the same, if the reason to
+// skip the event was found only in that run.
 func (f *facts) skips(handler string) bool {
 	return slices.ContainsFunc(f.Skipped, func(s story.Skip) bool { return s.Handler == handler || s.Handler == "" })
 }
@@ -168,7 +193,7 @@ func (f *facts) timers() (all []*timer) {
 	return all
 }
 
-// withFollowed returns the events, and all that followed from them.
+// withFollowed returns the events, together with the events that their timers have fired, and so on.
 func withFollowed(events []*facts) (all []*facts) {
 	for _, f := range events {
 		all = append(all, f)

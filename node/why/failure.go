@@ -39,11 +39,11 @@ var refusals = map[int]string{
 	200000: "the guild's AutoMod blocked the message",
 }
 
-// letterPreamble matches what a dead letter says before the handler's own error. $1 is the mark of a refusal.
+// letterPreamble matches what a dead letter's error says before the handler's own error. $1 is the mark of a refusal.
 var letterPreamble = regexp.MustCompile(
 	`^(` + regexp.QuoteMeta(fsm.RefusedMark) + `)?handler \S+: (another attempt would fail, too: )?`)
 
-// failure explains what went wrong, in the event's runs or in what followed from them.
+// failure explains what went wrong, in the event's own runs or in the timers that they have set.
 func (env *environment) failure(f *facts) (api.Verdict, bool) {
 	v, ok := env.ownFailure(f)
 	if !ok {
@@ -55,13 +55,14 @@ func (env *environment) failure(f *facts) (api.Verdict, bool) {
 	return v, ok
 }
 
+// ownFailure explains what went wrong in the event's own runs.
 func (env *environment) ownFailure(f *facts) (api.Verdict, bool) {
 	for _, r := range f.lastRuns() {
 		if r.hasFailed() {
 			return f.withRetryInfo(env.failedRun(f, r), r.Handler), true
 		}
 	}
-	if d := f.dead; d != nil { // its run's record is gone, or the run ended its process
+	if d := f.dead; d != nil { // the failed run's record is gone, or the run crashed its process
 		handlers := strings.Join(d.Entry.Handlers, ", ")
 		r := &run{Run: story.Run{Handler: handlers, End: story.DeadLetter, Err: d.Reason()}}
 		r.Err = letterPreamble.ReplaceAllString(r.Err, "$1")
@@ -70,14 +71,17 @@ func (env *environment) ownFailure(f *facts) (api.Verdict, bool) {
 	if _, replied := f.firstReply(); replied {
 		return api.Verdict{}, false
 	}
-	for _, r := range slices.Backward(f.runs) { // the handler has ignored the error
-		if q := r.failedAnswer(); q != nil && (r.End == story.Done || r.End == story.Late) {
+	// A handler may have ignored the error of its answer, and succeeded.
+	for _, r := range slices.Backward(f.runs) {
+		succeededAnyway := r.End == story.Done || r.End == story.Late
+		if q := r.failedAnswer(); q != nil && succeededAnyway {
 			return env.failedRequest(f, r, q), true
 		}
 	}
 	return api.Verdict{}, false
 }
 
+// followedFailure explains what went wrong in a timer that one of the event's runs has set.
 func (env *environment) followedFailure(f *facts) (api.Verdict, bool) {
 	for _, t := range f.timers() {
 		if t.fired == nil {
@@ -110,10 +114,12 @@ func (f *facts) canBeRetried() bool {
 	return f.dead != nil && !f.isInteraction() && !slices.ContainsFunc(f.dead.Entry.Handlers, isConsumer)
 }
 
+// failedRun explains why a run has failed.
 func (env *environment) failedRun(f *facts, r *run) api.Verdict {
 	name := f.handlerName(r.Handler)
-	_, value, hasValue := strings.Cut(r.Err, panicMark)
-	if r.End == story.Panicked || r.End == story.DeadLetter && hasValue {
+	_, value, hasPanicMark := strings.Cut(r.Err, panicMark)
+	lastAttemptPanicked := r.End == story.DeadLetter && hasPanicMark
+	if r.End == story.Panicked || lastAttemptPanicked {
 		return panicked.say("see the stack trace in the node's log",
 			"%s panicked: %s", name, brief(cmp.Or(value, r.Err)))
 	}
@@ -129,9 +135,13 @@ func (env *environment) failedRun(f *facts, r *run) api.Verdict {
 	return failed.say("", "%s failed: %s", name, brief(r.Err))
 }
 
-// timedOut reports whether a run took too long. Of the last attempt only the error says so.
+// timedOut reports whether a run took too long. A last attempt ends as DeadLetter whatever its cause, so there only the
+// error's text tells.
 func (r *run) timedOut() bool {
-	return r.End == story.TimedOut || r.End == story.DeadLetter && strings.Contains(r.Err, timeoutMark)
+	if r.End == story.DeadLetter {
+		return strings.Contains(r.Err, timeoutMark)
+	}
+	return r.End == story.TimedOut
 }
 
 // failedAnswer returns the run's last attempt to answer, if that failed.
@@ -147,7 +157,8 @@ func (r *run) failedAnswer() *story.Request {
 	return nil
 }
 
-// ignoredRefusal returns the last request that lacked a permission though its run succeeded; nil if there is none.
+// ignoredRefusal returns the last request that Discord refused for lack of a permission, with its run; nil if there is
+// none. It is asked about events whose runs have succeeded all the same.
 func (f *facts) ignoredRefusal() (*run, *story.Request) {
 	for _, r := range slices.Backward(f.runs) {
 		if r.End != story.Late && !slices.Contains(f.lastRuns(), r) {
@@ -155,7 +166,8 @@ func (f *facts) ignoredRefusal() (*run, *story.Request) {
 		}
 		for i := range slices.Backward(r.Requests) {
 			q := &r.Requests[i]
-			if (q.Code == codeMissingPermissions || q.Code == codeMissingAccess) && !r.retriedOK(i) {
+			lackedPermission := q.Code == codeMissingPermissions || q.Code == codeMissingAccess
+			if lackedPermission && !r.retriedOK(i) {
 				return r, q
 			}
 		}
@@ -163,14 +175,17 @@ func (f *facts) ignoredRefusal() (*run, *story.Request) {
 	return nil, nil
 }
 
-// blamed returns the request that made a run fail. A handler may expect an error, as in a look-up, and fail otherwise.
+// blamed returns the request that made a run fail, or nil. Not every failed request is to blame: a handler may expect
+// an error, as in a look-up, and then fail for another reason.
 func (r *run) blamed() *story.Request {
 	for i := range slices.Backward(r.Requests) {
 		q := &r.Requests[i]
-		quoted := q.Code != 0 && strings.Contains(r.Err, strconv.Itoa(q.Code))
+		if q.Code != 0 && strings.Contains(r.Err, strconv.Itoa(q.Code)) {
+			return q // the run's error quotes Discord's code for this request
+		}
 		unserved := q.Status == 0 || q.Status == http.StatusTooManyRequests || q.Status/100 == 5
-		cutShort := r.timedOut() && q.Took < r.Took/2 // the time was spent elsewhere
-		if quoted || unserved && !cutShort && !r.retriedOK(i) {
+		cutShort := r.timedOut() && q.Took < r.Took/2 // the run's time was spent elsewhere
+		if unserved && !cutShort && !r.retriedOK(i) {
 			return q
 		}
 	}
@@ -180,7 +195,7 @@ func (r *run) blamed() *story.Request {
 	return r.failedAnswer()
 }
 
-// retriedOK reports whether a later request of the run to the same route has succeeded.
+// retriedOK reports whether the run's request with the index i was followed by a successful request to the same route.
 func (r *run) retriedOK(i int) bool {
 	return slices.ContainsFunc(r.Requests[i+1:], func(later story.Request) bool {
 		return succeeded(&later) && later.Method == r.Requests[i].Method && later.Route == r.Requests[i].Route
@@ -192,6 +207,7 @@ const (
 	hintView  = "give the bot the View Channel permission in that channel"
 )
 
+// failedRequest explains why a request of a run has failed.
 func (env *environment) failedRequest(f *facts, r *run, q *story.Request) api.Verdict {
 	route := q.Method + " " + q.Route
 	channel := env.names.channel(cmp.Or(q.Channel, f.Channel))
@@ -211,7 +227,7 @@ func (env *environment) failedRequest(f *facts, r *run, q *story.Request) api.Ve
 	case q.Code == rest.CodeSlowMode:
 		return rateLimited.say("give the bot the Bypass Slowmode permission in that channel",
 			"Discord refused: %s is in slow mode", channel)
-	case q.Status == http.StatusTooManyRequests || q.Status == 0 && heldByLimit(q):
+	case q.Status == http.StatusTooManyRequests, q.Status == 0 && heldByLimit(q):
 		return rateLimited.say(hintLimit, "%s was rate limited; gave up after %s", route, formatDuration(q.Took))
 	case q.Status == 0:
 		return failed.say("", "%s got no response: %s", route, brief(cmp.Or(q.Err, r.Err)))
@@ -225,12 +241,15 @@ func (env *environment) failedRequest(f *facts, r *run, q *story.Request) api.Ve
 	return refused.say("", "Discord refused %s, with status %d and code %d", route, q.Status, q.Code)
 }
 
-// heldByLimit reports whether a request was never sent because of a rate limit. A wait that is known to be too long
-// fails at once.
+// heldByLimit reports whether a request without a response was never sent because of a rate limit. Either it has waited
+// for most of its time, or it failed at once because the wait was known to be too long. Only the error's text tells the
+// latter.
 func heldByLimit(q *story.Request) bool {
 	return q.Waited >= max(noticeableWait, q.Took/2) || strings.Contains(q.Err, "rate limited")
 }
 
+// lackedPermission explains a request that Discord has refused for lack of a permission, and names the permission if
+// the route tells it.
 func (env *environment) lackedPermission(q *story.Request, channel string) api.Verdict {
 	needs := permissionFor[q.Method+" "+q.Route]
 	switch {
@@ -258,7 +277,8 @@ func (env *environment) lackedPermission(q *story.Request, channel string) api.V
 		"Discord refused: the bot may not write in %s", channel)
 }
 
-// expired says where the time went that Discord allows for the first answer to an interaction.
+// expired explains an interaction whose first answer came too late for Discord. It names the step that took most of the
+// time: the way to the bot, the wait for the handler, or the handler itself.
 func (env *environment) expired(f *facts, r *run, q *story.Request) api.Verdict {
 	if v, ok := env.expiredInOutage(f, q.Began.Add(q.Took)); ok {
 		return v
@@ -278,7 +298,8 @@ func (env *environment) expired(f *facts, r *run, q *story.Request) api.Verdict 
 	return tooOld.say("", "the interaction reached the bot %s after it was sent, and %s", formatDuration(late), rule)
 }
 
-// expiredInOutage explains an event that became too old while the cluster was down. It was too old at noticed.
+// expiredInOutage explains an event that became too old while the cluster was down. noticed is when the event was found
+// to be too old.
 func (env *environment) expiredInOutage(f *facts, noticed time.Time) (api.Verdict, bool) {
 	down, was := env.downBetween(f.sent(), f.sent().Add(min(interactions.AnswerWindow, noticed.Sub(f.sent()))))
 	return outage.say(hintOutage,

@@ -17,8 +17,8 @@ import (
 // maxIncidents is how many past gaps and outages are listed.
 const maxIncidents = 10
 
-// findings lists what may have kept events from coming since a time, the weightiest first: what is broken now, what
-// was, and what may be meant as it is.
+// findings lists what may have kept events from arriving since a time, the most important first: what is broken now,
+// then what was broken, and then settings that may be intended.
 func (env *environment) findings(since time.Time) []api.Verdict {
 	all := []api.Verdict{}
 	add := func(v api.Verdict, holds bool) {
@@ -32,7 +32,7 @@ func (env *environment) findings(since time.Time) []api.Verdict {
 		len(env.left) > 0)
 	add(guildUnavailable.suspect("", "a Discord outage affects %s", list(env.unavailable, env.names.guild)),
 		len(env.unavailable) > 0)
-	if !env.leaderless && env.held == "" { // or all shards are down for that reason
+	if !env.leaderless && env.held == "" { // otherwise that is the reason why all shards are down
 		all = append(all, env.shardFindings()...)
 	}
 	add(env.noWorker())
@@ -53,7 +53,7 @@ func (env *environment) findings(since time.Time) []api.Verdict {
 	return all
 }
 
-// shardFindings has one finding for all shards in the same trouble.
+// shardFindings returns what is wrong with the shards. Shards with the same trouble share one finding.
 func (env *environment) shardFindings() (out []api.Verdict) {
 	if env.bot.Layout == 0 && len(env.shards) == 0 {
 		return []api.Verdict{disconnected.suspect("`botnode status` shows the cause", "the bot has no shards yet")}
@@ -113,8 +113,9 @@ var gapReasons = map[string]string{
 		"and events may have been missed between the old and the new session",
 }
 
-// incidents lists what ended since a time, the newest first: gaps, which lose events, and then outages, which only
-// delay them. An outage counts if an interaction can expire in it.
+// incidents lists the incidents that have ended since a time: first the gaps, which lose events, and then the outages,
+// which only delay them. Within each kind the newest comes first. An outage counts only if it was long enough for an
+// interaction to expire.
 func (env *environment) incidents(since time.Time) (out []api.Verdict) {
 	add := func(v api.Verdict, ended int64) {
 		v.AtMS = ended
@@ -140,12 +141,17 @@ func (env *environment) incidents(since time.Time) (out []api.Verdict) {
 	return out[:min(len(out), maxIncidents)]
 }
 
-// overlap reports whether a shard may have guilds in common with one that may be of an earlier shard count.
+// overlap reports whether two shards may have guilds in common. The other shard may be from an earlier number of
+// shards.
 func overlap(sh api.Shard, other fsm.ShardKey) bool {
-	a := sh.Total
-	b := int(other.Layout)
+	n := gcd(sh.Total, int(other.Layout))
+	return n == 0 || sh.ID%n == int(other.Index)%n
+}
+
+// gcd returns the greatest common divisor of a and b.
+func gcd(a, b int) int {
 	for b != 0 {
 		a, b = b, a%b
 	}
-	return a == 0 || sh.ID%a == int(other.Index)%a
+	return a
 }

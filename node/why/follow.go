@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// maxTimerDepth is how many timers in a row a story follows. A timer that sets itself again has no end.
+	// maxTimerDepth is how many timers in a row a story follows. Without a bound, a timer that sets itself again would
+	// make a story endless.
 	maxTimerDepth = 3
 	// maxTimerSearches bounds the searches for timers that one query causes.
 	maxTimerSearches = 16
@@ -18,8 +19,9 @@ const (
 	maxFirings = 100
 )
 
-// follow attaches to the events' runs what became of their timers. It returns the events that are no part of another's
-// story. A timer that isn't found stays unexplained.
+// follow finds out what became of the timers that the events' runs have set, and attaches that to the runs. A timer's
+// firing thereby becomes part of the story of the event that set it. follow returns the events that aren't part of
+// another event's story. A timer whose firing isn't found stays unexplained.
 func (e *Explainer) follow(ctx context.Context, bot string, events []*facts) []*facts {
 	p := pool{byName: make(map[string][]*facts), taken: make(map[story.Key]bool)}
 	p.add(events)
@@ -47,12 +49,13 @@ func (e *Explainer) follow(ctx context.Context, bot string, events []*facts) []*
 	return slices.DeleteFunc(roots, func(f *facts) bool { return p.taken[f.Key()] })
 }
 
+// searchTimers asks all nodes for the firings of timers.
 func (e *Explainer) searchTimers(ctx context.Context, bot string, timers []*timer) []*facts {
 	found := make([][]story.Record, len(timers))
 	var wg sync.WaitGroup
 	for i, t := range timers {
 		wg.Go(func() {
-			// The main search has reported the nodes that are missing, and an ended context.
+			// Errors are ignored: the main search has reported the nodes that are missing, and an ended context.
 			result, _ := e.Search(ctx, story.Query{Bot: bot, Name: t.Name, Since: t.set.Add(-skew), Limit: maxFirings})
 			found[i] = result.Records
 		})
@@ -61,12 +64,13 @@ func (e *Explainer) searchTimers(ctx context.Context, bot string, timers []*time
 	return merge(slices.Concat(found...))
 }
 
-// pool has the firings of timers. Each becomes a part of one story at most.
+// pool has the firings of timers that have been found. Each firing becomes part of at most one story.
 type pool struct {
 	byName map[string][]*facts
 	taken  map[story.Key]bool
 }
 
+// add adds those events that are firings. Only they have no session.
 func (p *pool) add(events []*facts) {
 	for _, f := range events {
 		if f.Session == "" {
@@ -75,7 +79,7 @@ func (p *pool) add(events []*facts) {
 	}
 }
 
-// attach follows the timers of an event's runs, and returns those whose firing isn't in the pool.
+// attach follows the timers of an event's runs, and returns the timers whose firing isn't in the pool.
 func (p *pool) attach(f *facts, depth int) (open []*timer) {
 	for _, r := range f.runs {
 		r.followed = nil
@@ -96,11 +100,15 @@ func (p *pool) attach(f *facts, depth int) (open []*timer) {
 // nodeSkew is what the clocks of two nodes may differ by.
 const nodeSkew = 2 * time.Second
 
-// fire gives a timer the first firing of its name since it was due, and attaches what followed from that.
+// fire gives a timer the first firing of its name since the timer was due, and attaches what followed from that firing.
+// It returns the later timers whose firing isn't in the pool.
 func (p *pool) fire(t *timer) (open []*timer) {
 	for _, f := range p.byName[t.Name] {
-		since := f.Pos > t.after && !f.At.Before(t.Due.Add(-nodeSkew))
-		if since && !p.taken[f.Key()] && (t.fired == nil || f.Pos < t.fired.Pos) {
+		sinceDue := f.Pos > t.after && !f.At.Before(t.Due.Add(-nodeSkew))
+		if !sinceDue || p.taken[f.Key()] {
+			continue
+		}
+		if t.fired == nil || f.Pos < t.fired.Pos {
 			t.fired = f
 		}
 	}

@@ -12,13 +12,14 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// The journal is replicated, so it knows events whose records are on a dead node, and what is unfinished now.
+// This file adds to a story what the journal knows. The journal is replicated, so it also has events whose records are
+// on a dead node, and it says which events are unfinished now.
 
 // candidates returns the journal's entries that may match a query, in three lists: pending entries, dead letters, and
 // the retained messages and interactions. It looks into no payload, since the state is locked.
 func candidates(b *fsm.Bot, q story.Query) (pending, dead, retained []*fsm.Entry) {
 	add := func(to *[]*fsm.Entry, e *fsm.Entry) {
-		if e.At >= q.Since.UnixMilli() && (q.Pos == 0 || q.Pos == e.Pos) && (q.Guild == 0 || q.Guild == e.Guild) {
+		if e.At >= q.Since.UnixMilli() && fits(q.Pos, e.Pos) && fits(q.Guild, e.Guild) {
 			*to = append(*to, e)
 		}
 	}
@@ -36,9 +37,10 @@ func candidates(b *fsm.Bot, q story.Query) (pending, dead, retained []*fsm.Entry
 	return pending, dead, retained
 }
 
-// matching returns a record without facts for each of the newest entries that match a query.
+// matching returns a record for each of the newest entries that match a query. Such a record only names its event: it
+// has no arrival and no runs.
 func matching(entries []*fsm.Entry, generation uint64, q story.Query) (records []story.Record) {
-	var needle []byte // spares most payloads the parsing
+	var needle []byte // a payload without this id can't match, and needn't be parsed
 	if id := cmp.Or(q.Message, q.User, q.Channel); id != 0 {
 		needle = []byte(id.String())
 	}
@@ -61,6 +63,7 @@ func matching(entries []*fsm.Entry, generation uint64, q story.Query) (records [
 	return records
 }
 
+// fits reports whether a value is the one that a query wants. The zero value wants any.
 func fits[T comparable](want, have T) bool {
 	var all T
 	return want == all || want == have
@@ -84,7 +87,9 @@ func (f *facts) readProgress(b *fsm.Bot, shards []fsm.Shard) {
 	}
 	for _, name := range b.ConsumerNames() {
 		c, _ := b.Consumer(name)
-		wanted := slices.Contains(f.Wanted, fsm.ConsumerHandler+name) || f.reader == "" && name == fsm.WorkerConsumer
+		// If the record of the arrival is missing, the worker is taken to have wanted the event.
+		presumed := f.reader == "" && name == fsm.WorkerConsumer
+		wanted := slices.Contains(f.Wanted, fsm.ConsumerHandler+name) || presumed
 		if wanted && c.Begun && !c.Finished(f.Pos) {
 			f.pending = append(f.pending, fsm.ConsumerHandler+name)
 		}
@@ -94,11 +99,12 @@ func (f *facts) readProgress(b *fsm.Bot, shards []fsm.Shard) {
 // stateLag is how long the journal may take to learn that a run has finished its event.
 const stateLag = 5 * time.Second
 
-// dropJustFinished takes the handlers that have just finished the event out of pending. If the journal still waits for
-// one after stateLag, its end may be lost, and it may run again.
+// dropJustFinished takes the handlers that have just finished the event out of f.pending. If the journal still waits
+// for a handler after stateLag, the handler stays pending: its acknowledgement may be lost, and it may run again.
 func (f *facts) dropJustFinished(now time.Time) {
 	for _, r := range f.lastRuns() {
-		if (r.End == story.Done || r.End == story.Rejected) && now.Sub(r.Began.Add(r.Took)) < stateLag {
+		finished := r.End == story.Done || r.End == story.Rejected
+		if finished && now.Sub(r.Began.Add(r.Took)) < stateLag {
 			f.pending = slices.DeleteFunc(f.pending, func(handler string) bool { return handler == r.Handler })
 		}
 	}

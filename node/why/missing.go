@@ -21,8 +21,9 @@ var lossWords = map[story.Cause]string{
 	story.TooLarge:    "the node's response would have been too large",
 }
 
-// missing says whose records since a time may be missing. A node's losses of one cause share a sentence. That old
-// records have expired is left out if there is a newer message or command.
+// missing returns sentences that say which nodes may lack records since a time. A node's losses with the same cause
+// share a sentence. The expiry of old records isn't mentioned if a message or command was found that is newer than they
+// are.
 func (env *environment) missing(found *search, since time.Time) []string {
 	out := []string{}
 	for _, m := range found.Missing {
@@ -40,20 +41,25 @@ func (env *environment) missing(found *search, since time.Time) []string {
 	var order []loss
 	gaps := make(map[loss][]story.Gap)
 	for _, g := range found.Gaps {
+		if g.Until.Before(since) {
+			continue
+		}
 		l := loss{g.Node, g.Cause, g.SeenOnly}
-		newer := func(f *facts) bool { return expectsAnswer(f.Type) && f.At.After(g.Until) }
-		switch {
-		case g.Until.Before(since):
-		case g.Cause != story.Expired:
+		if g.Cause != story.Expired {
 			order = union(order, []loss{l})
 			gaps[l] = append(gaps[l], g)
-		case slices.ContainsFunc(found.events, newer):
-		case g.Until.Sub(since) > skew: // a search of a day touches the end of a day's records
-			l.node = "the nodes"
-			if gaps[l] == nil || g.Until.After(gaps[l][0].Until) {
-				order = union(order, []loss{l})
-				gaps[l] = []story.Gap{g}
-			}
+			continue
+		}
+		newer := func(f *facts) bool { return expectsAnswer(f.Type) && f.At.After(g.Until) }
+		// A search of one day just touches the records that expire after one day, which isn't worth a sentence.
+		if slices.ContainsFunc(found.events, newer) || g.Until.Sub(since) <= skew {
+			continue
+		}
+		// Expiry has one sentence for all nodes, with the latest of their times.
+		l.node = "the nodes"
+		if gaps[l] == nil || g.Until.After(gaps[l][0].Until) {
+			order = union(order, []loss{l})
+			gaps[l] = []story.Gap{g}
 		}
 	}
 	for _, l := range order {

@@ -1,6 +1,6 @@
 package why
 
-// permissionFor names what the common routes need, as Discord's settings call it.
+// permissionFor has the permission that each common route needs, by the name that it has in Discord's settings.
 var permissionFor = map[string]string{
 	"DELETE /channels/{id}/messages/{id}":                        "Manage Messages",
 	"POST /channels/{id}/messages/bulk-delete":                   "Manage Messages",

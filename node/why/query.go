@@ -32,14 +32,16 @@ var (
 	errorIDPattern = regexp.MustCompile("^`?((\\d+)-[0-9a-f]{4})`?$")
 )
 
-// query is a query with its ref resolved.
+// query is a user's query with its ref resolved. The ref is a link to a message or channel, an error id, a position in
+// the journal, or an id of Discord's.
 type query struct {
 	story.Query
 	// withOwn includes the events that the bot itself has caused, even if the query doesn't name them.
 	withOwn bool
-	// errorID is that which the event must have, or "".
+	// errorID is the error id that the event must have, or "".
 	errorID string
-	// id is of a kind that the ref doesn't tell.
+	// id is set if the ref is an id of Discord's. The ref doesn't tell whether it names a guild, a channel, a user or a
+	// message.
 	id discord.Snowflake
 }
 
@@ -74,10 +76,13 @@ func (q *query) resolve(ref string) bool {
 		q.Guild = cmp.Or(guild, q.Guild)
 		q.Channel = channel
 		q.Message = message
-		return channel != 0 && (guild != 0 || m[1] == "@me") && (message != 0 || m[3] == "")
+		guildIsValid := guild != 0 || m[1] == "@me"  // a direct message has no guild
+		messageIsValid := message != 0 || m[3] == "" // a link to a channel has no message
+		return channel != 0 && guildIsValid && messageIsValid
 	}
 	if m := errorIDPattern.FindStringSubmatch(ref); m != nil {
-		q.errorID, q.Pos = m[1], uint64(number(m[2]))
+		q.errorID = m[1]
+		q.Pos = uint64(number(m[2]))
 		return q.Pos != 0
 	}
 	n := number(ref)
@@ -89,7 +94,7 @@ func (q *query) resolve(ref string) bool {
 	return n != 0
 }
 
-// number returns 0 for what isn't a number.
+// number parses an id or a position. It returns 0 if text isn't a number.
 func number(text string) discord.Snowflake {
 	n, err := discord.ParseSnowflake(text)
 	if err != nil {
@@ -130,8 +135,8 @@ func (q *query) interpretations(c *cache.Cache) []story.Query {
 	return []story.Query{user, message, channel, guild}
 }
 
-// excludes reports whether an event has the position of the query's error id, but is another one. That happens after
-// a restore, and with the id of another cluster.
+// excludes reports whether an event has the position that the query's error id names, but is a different event. That
+// happens after a restore, and with an error id from another cluster.
 func (q *query) excludes(f *facts) bool {
 	return q.errorID != "" && interactions.ErrorID(f.Pos, uint64(f.Message)) != q.errorID
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/botnode/botnode/internal/story"
 )
 
-// fromErrorList returns the replicated records of failed events that match a query, other than those found.
+// fromErrorList returns the records of failed events that match a query, from the bot's replicated list of errors. It
+// leaves out the records that are in found.
 func (e *Explainer) fromErrorList(q story.Query, found []story.Record) (records []story.Record) {
 	var list fsm.ErrorList
 	e.State.View(func(s *fsm.State) {
@@ -45,7 +46,7 @@ func hasRun(found []story.Record, r *story.Record) bool {
 	})
 }
 
-// resolved reports whether a record's dead letter is gone: it may have been retried with success.
+// resolved reports whether a record is of a dead letter that is gone, and so may have been retried with success.
 func (e *Explainer) resolved(r *story.Record) (gone bool) {
 	if len(r.Runs) == 0 || r.Runs[0].End != story.DeadLetter || r.Event.Type == discord.EventInteractionCreate {
 		return false

@@ -20,7 +20,8 @@ import (
 // maxGuildsInspected bounds the guilds whose channels are checked for a user.
 const maxGuildsInspected = 100
 
-// guildsOf returns the guilds from which a query's events would have come, 0 for direct messages; nil for any.
+// guildsOf returns the guilds from which a query's events would have come. The id 0 stands for direct messages, and a
+// nil result for any guild.
 func guildsOf(c *cache.Cache, q story.Query, events []*facts) (guilds []discord.Snowflake) {
 	if q.Guild != 0 {
 		return []discord.Snowflake{q.Guild}
@@ -48,11 +49,14 @@ func (env *environment) readScope(b *fsm.Bot, q story.Query, events []*facts) {
 		})
 	}
 	for i, guild := range guilds {
+		if guild == 0 {
+			continue
+		}
 		switch unavailable, in := c.Home(guild); {
-		case guild == 0:
 		case unavailable:
 			env.unavailable = append(env.unavailable, guild)
-		case !in && i == 0 && env.knowsGuilds(b, guild): // the user has been elsewhere since the others
+		case !in && i == 0 && env.knowsGuilds(b, guild):
+			// Only the first guild counts: the user has been in another guild since being in the others.
 			env.left = append(env.left, guild)
 		}
 	}
@@ -67,10 +71,13 @@ func (env *environment) knowsGuilds(b *fsm.Bot, guild discord.Snowflake) bool {
 	return ok && sh.Sessions > 0
 }
 
-// readHidden finds the channels that the bot can't see: the one in query, or else those of the user.
+// readHidden finds the channels that the bot can't see: the channel that the query names, or else those in which the
+// query's user may write.
 func (env *environment) readHidden(c *cache.Cache, q story.Query, events []*facts) {
+	if len(events) > 0 && events[0].isInteraction() {
+		return // interactions arrive also from channels that the bot can't see
+	}
 	switch {
-	case len(events) > 0 && events[0].isInteraction(): // interactions come from any channel
 	case q.Channel != 0:
 		if may, known := botMay(c, q.Channel, dgo.PermissionViewChannel, env.now); known && !may {
 			env.hidden = []discord.Snowflake{q.Channel}
@@ -84,8 +91,8 @@ func (env *environment) readHidden(c *cache.Cache, q story.Query, events []*fact
 	env.names.read(c, env.hidden[:min(len(env.hidden), maxListed)]...)
 }
 
-// guildsToInspect returns some guilds of a query's user. One who writes only in hidden channels isn't cached, and may
-// be in any.
+// guildsToInspect returns some guilds of a query's user. A user who writes only in hidden channels isn't cached, and
+// may be in any of the bot's guilds.
 func guildsToInspect(c *cache.Cache, q story.Query, events []*facts) []discord.Snowflake {
 	guilds := slices.DeleteFunc(guildsOf(c, q, events), func(guild discord.Snowflake) bool { return guild == 0 })
 	if len(guilds) > 0 {

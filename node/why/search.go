@@ -43,8 +43,8 @@ type nodeResult struct {
 	err error
 }
 
-// Search asks all nodes. It needs no quorum, and fails only if ctx ends. A position without a generation is one of the
-// current generation.
+// Search asks all nodes for the records that match a query. It needs no quorum, and fails only if ctx ends. If the
+// query has a position and no generation, the current generation is meant.
 func (s *Stories) Search(ctx context.Context, q story.Query) (Found, error) {
 	if q.Pos != 0 && q.Generation == 0 {
 		s.state.View(func(st *fsm.State) { q.Generation = st.Generation })
@@ -61,8 +61,8 @@ func (s *Stories) Search(ctx context.Context, q story.Query) (Found, error) {
 	return found, ctx.Err()
 }
 
-// askAll returns an answer for each node, sorted. It doesn't wait for those that are late, since this node's own disk
-// may hang, too.
+// askAll returns an answer for each node, sorted by node. After askTimeout it returns without waiting for the searches
+// that are late, even for this node's own, whose disk may hang.
 func (s *Stories) askAll(ctx context.Context, q story.Query) []nodeResult {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -92,7 +92,7 @@ func (s *Stories) ask(ctx context.Context, id string, q story.Query) (story.Resu
 		return s.searchLocal(ctx, q)
 	}
 	addr, ok := s.peers.Reach(id)
-	if !ok || s.peers.Dead(id) && !s.peers.Links(id) {
+	if !ok || s.isDown(id) {
 		return story.Result{}, errors.New("the node is down")
 	}
 	a, err := s.peers.Ask(ctx, addr, peers.Request{Kind: SearchKind, Query: &q})
@@ -101,6 +101,9 @@ func (s *Stories) ask(ctx context.Context, id string, q story.Query) (story.Resu
 	}
 	return *a.Stories, nil
 }
+
+// isDown reports whether a node counts as dead, and has no link to this one either.
+func (s *Stories) isDown(id string) bool { return s.peers.Dead(id) && !s.peers.Links(id) }
 
 func (s *Stories) searchLocal(ctx context.Context, q story.Query) (story.Result, error) {
 	if s.store == nil {

@@ -38,7 +38,8 @@ func idText(id discord.Snowflake) string {
 	return id.String()
 }
 
-// steps keeps the steps of a run together, though runs may overlap.
+// steps lists what happened to an event, for its story. The steps of one run stay together, even if runs have
+// overlapped.
 func (env *environment) steps(f *facts) []api.Step {
 	steps := []api.Step{f.arrivalStep()}
 	for _, s := range f.Skipped {
@@ -51,8 +52,7 @@ func (env *environment) steps(f *facts) []api.Step {
 		})
 	}
 	for _, r := range f.runs {
-		if r.End == story.Done && f.skips(r.Handler) && len(r.Requests) == 0 ||
-			r.End == story.Queued && !slices.Contains(f.lastRuns(), r) {
+		if !f.worthTelling(r) {
 			continue
 		}
 		steps = append(steps, f.runStep(r))
@@ -77,6 +77,18 @@ func (env *environment) steps(f *facts) []api.Step {
 		})
 	}
 	return steps
+}
+
+// worthTelling reports whether a run gets steps in the story. A run that only found the event to be skipped doesn't,
+// and neither does the record of a wait that a later run has ended.
+func (f *facts) worthTelling(r *run) bool {
+	switch r.End {
+	case story.Done:
+		return !f.skips(r.Handler) || len(r.Requests) > 0
+	case story.Queued:
+		return slices.Contains(f.lastRuns(), r)
+	}
+	return true
 }
 
 var skipWords = map[story.Reason]string{
@@ -117,14 +129,20 @@ var endWords = map[story.End]string{
 	story.DeadLetter: "failed its final attempt",
 }
 
-// attempt numbers a run if its handler has had several attempts. A retry of a dead letter counts from 1 again.
+// attempt returns the words that number a run in a sentence, or "" if its handler has had only one attempt. A retry of
+// a dead letter counts from 1 again.
 func (f *facts) attempt(r *run) string {
 	several := false
 	retried := false
 	for _, o := range f.runs {
-		if o.Handler == r.Handler {
-			several = several || o.Attempt > 1
-			retried = retried || o.End == story.DeadLetter && o.Began.Before(r.Began)
+		if o.Handler != r.Handler {
+			continue
+		}
+		if o.Attempt > 1 {
+			several = true
+		}
+		if o.End == story.DeadLetter && o.Began.Before(r.Began) {
+			retried = true
 		}
 	}
 	switch {
@@ -174,7 +192,8 @@ func (f *facts) runStep(r *run) api.Step {
 	return s
 }
 
-// minLimitWait is more than a request takes to pass limits that aren't reached.
+// minLimitWait is the shortest wait for a rate limit that a step mentions. A request takes less than that to pass
+// limits that aren't reached.
 const minLimitWait = 20 * time.Millisecond
 
 func (r *run) requestStep(q *story.Request) api.Step {
@@ -206,6 +225,7 @@ func (r *run) requestStep(q *story.Request) api.Step {
 	return s
 }
 
+// commitSteps returns the steps for the writes and timers that have committed with a run.
 func (env *environment) commitSteps(r *run) (steps []api.Step) {
 	note := func(kind, message string) {
 		steps = append(steps, api.Step{

@@ -14,8 +14,8 @@ import (
 // StoriesDir is the subdirectory of a data directory that holds the stories.
 const StoriesDir = "stories"
 
-// Stories runs a node's store of stories (package story), and searches those of all nodes. It judges nothing: it
-// returns records, and says where some may be missing.
+// Stories runs a node's store of stories (package story), and searches the stores of all nodes. A story is what became
+// of one event. Stories judges nothing: it returns records, and says where some may be missing.
 type Stories struct {
 	id    string
 	store *story.Store // nil if the node keeps none
@@ -24,7 +24,8 @@ type Stories struct {
 	log   *zap.Logger
 }
 
-// OpenStories opens a node's stories. If their limits are Off, it deletes them: nothing would expire or forget them.
+// OpenStories opens a node's store of stories. If the options turn stories off, it deletes those on disk, since nothing
+// would expire or erase them any more.
 func OpenStories(o story.Options, state *replica.Replica, p *peers.Peers) *Stories {
 	s := &Stories{id: o.Node, state: state, peers: p, log: o.Log}
 	if !o.Off() {
@@ -57,11 +58,12 @@ func (s *Stories) Write(ctx context.Context) {
 
 // Close ends the store, after Write has returned. A node that is killed doesn't write its last records.
 func (s *Stories) Close(killed bool) {
-	switch {
-	case s.store == nil:
-	case killed:
+	if s.store == nil {
+		return
+	}
+	if killed {
 		s.store.Abandon()
-	default:
+	} else {
 		s.store.Close()
 	}
 }
@@ -74,7 +76,8 @@ func (s *Stories) Forget(ctx context.Context, of story.Subject) (int, error) {
 	return s.store.Forget(ctx, of)
 }
 
-// FollowBots removes the stories of bots that were removed, also while this node was down, until ctx ends.
+// FollowBots deletes the stories of removed bots, until ctx ends. That includes bots that were removed while this node
+// was down.
 func (s *Stories) FollowBots(ctx context.Context) {
 	for s.store != nil {
 		changed := s.state.TopologyChanged()
@@ -91,8 +94,8 @@ func (s *Stories) FollowBots(ctx context.Context) {
 	}
 }
 
-// bots returns the identities of the bots, by name. While the log is replayed they are those of the past, so it
-// returns none.
+// bots returns an identity for each bot's name, which changes when the bot is removed or added again. It returns none
+// while the log is being replayed, since the state then has the bots of the past.
 func (s *Stories) bots() map[string]uint64 {
 	if !s.state.CaughtUp() {
 		return nil

@@ -9,13 +9,15 @@ import (
 	"github.com/botnode/botnode/internal/story"
 )
 
-// What verdicts look for in an error.
+// The marks that verdicts look for in the text of an error. A stored dead letter, and the record of a last attempt,
+// have no field for these causes.
 const (
 	panicMark   = "panic: "
 	timeoutMark = "did not return in time"
 )
 
-// hideText removes what may quote a user, before any sentence is made of it. The errors of requests are botnode's own.
+// hideText removes the texts that may quote a user, before any sentence is made of them. The errors of requests stay,
+// since botnode itself has written them.
 func (f *facts) hideText() {
 	f.Text = ""
 	for _, r := range f.runs {
@@ -26,7 +28,8 @@ func (f *facts) hideText() {
 	}
 }
 
-// hiddenError keeps only the marks of an error that decide a verdict's cause, so that all tokens get the same cause.
+// hiddenError replaces an error by the marks in it that decide a verdict's cause. So a caller whose admin token may not
+// see texts gets the same cause as any other.
 func hiddenError(err string, requests []story.Request) string {
 	if err == "" {
 		return ""

@@ -33,8 +33,8 @@ type reply struct {
 	waited time.Duration
 }
 
-// firstReply finds it in the event's runs and in their announcements. The notice of a failure or of an unknown
-// command is no reply.
+// firstReply finds the first reply in the event's runs, and in the timers and announcements that followed from them.
+// The notice of a failure or of an unknown command doesn't count as a reply.
 func (f *facts) firstReply() (first reply, ok bool) {
 	consider := func(r reply) {
 		if !ok || r.at.Before(first.at) {
@@ -43,7 +43,8 @@ func (f *facts) firstReply() (first reply, ok bool) {
 		}
 	}
 	for _, r := range f.runs {
-		if r.hasFailed() && r.ErrorID != "" || slices.Contains(f.skippedFor(story.NoCommand), r.Handler) {
+		sentFailureNotice := r.hasFailed() && r.ErrorID != ""
+		if sentFailureNotice || slices.Contains(f.skippedFor(story.NoCommand), r.Handler) {
 			continue
 		}
 		for i := range r.Requests {
@@ -66,6 +67,7 @@ func (f *facts) firstReply() (first reply, ok bool) {
 // noticeableWait is the wait for a rate limit from which a sentence names it.
 const noticeableWait = 500 * time.Millisecond
 
+// answer gives the verdict on an event that the bot has replied to.
 func (env *environment) answer(f *facts) (api.Verdict, bool) {
 	r, ok := f.firstReply()
 	if !ok {
@@ -85,6 +87,7 @@ func (env *environment) answer(f *facts) (api.Verdict, bool) {
 	return v, true
 }
 
+// rejection gives the verdict on an event at which a check, a cooldown or the handler has told the user no.
 func (env *environment) rejection(f *facts) (api.Verdict, bool) {
 	for _, r := range f.lastRuns() {
 		if r.End != story.Rejected {
@@ -99,7 +102,8 @@ func (env *environment) rejection(f *facts) (api.Verdict, bool) {
 	return api.Verdict{}, false
 }
 
-// handlerName names a handler in a sentence. For an interaction, the command says more than the handler of all of them.
+// handlerName names a handler in a sentence. For an interaction it names the command, since one handler serves all
+// commands.
 func (f *facts) handlerName(handler string) string {
 	if f.isInteraction() && f.Name != "" && !isConsumer(handler) {
 		return "the handler of " + f.subject()
@@ -128,7 +132,8 @@ func (env *environment) unfinished(f *facts) (api.Verdict, bool) {
 		return certain(v), true
 	}
 	for _, r := range f.lastRuns() {
-		if (!r.hasEnded() || r.End == story.Postponed) && slices.Contains(f.pending, r.Handler) {
+		stillToDo := !r.hasEnded() || r.End == story.Postponed
+		if stillToDo && slices.Contains(f.pending, r.Handler) {
 			return env.blockedOn(f, r), true
 		}
 	}
@@ -167,6 +172,7 @@ var waitWords = map[story.Wait]string{
 	story.ForPlace:    "is waiting, because it has reached its limit of concurrent runs",
 }
 
+// certain turns a possible cause into a proven one.
 func certain(v api.Verdict) api.Verdict {
 	v.Possible = false
 	return v
@@ -218,10 +224,9 @@ func (env *environment) unanswered(f *facts) api.Verdict {
 	last := slices.DeleteFunc(f.lastRuns(), func(r *run) bool { return f.skips(r.Handler) })
 	filters := f.skippedFor(story.Filtered)
 	ran := list(last, func(r *run) string { return f.handlerName(r.Handler) })
-	next := slices.IndexFunc(f.timers(), func(t *timer) bool {
-		return t.waits || t.fired != nil && len(t.fired.pending) > 0
-	})
+	next := slices.IndexFunc(f.timers(), (*timer).isUnfinished)
 	refusedRun, refusal := f.ignoredRefusal()
+	hasListener := len(f.Wanted) > 0 || len(filters) > 0
 	switch {
 	case next >= 0:
 		t := f.timers()[next]
@@ -240,7 +245,7 @@ func (env *environment) unanswered(f *facts) api.Verdict {
 		return missingIntent.suspect(hintProgramIntent,
 			"no answer: %s got the message without its text, since it doesn't ask for the intent MESSAGE_CONTENT",
 			who(f.textless))
-	case f.NoContent && (len(f.Wanted) > 0 || len(filters) > 0):
+	case f.NoContent && hasListener:
 		return missingIntent.suspect(env.hintIntent(discord.IntentMessageContent),
 			"no answer: the message came without its text, since the bot lacks the intent MESSAGE_CONTENT")
 	case slices.ContainsFunc(f.Wanted, isClient):
@@ -277,15 +282,29 @@ func (f *facts) recorded() bool {
 	return f.reader != "" || len(last) > 0
 }
 
-// announcementPrefix begins the names of the timers that send announcements.
+// announcementPrefix begins the names of the timers that send announcements: messages that a handler has queued, to be
+// sent after its commit.
 const announcementPrefix = "botnode.an"
 
 func (t *timer) announces() bool { return strings.HasPrefix(t.Name, announcementPrefix) }
 
-func (t *timer) lostAnnouncement() bool {
-	return t.announces() && (t.fired == nil || !t.fired.recorded())
+// isUnfinished reports whether a timer has yet to fire, or has fired and its function hasn't finished.
+func (t *timer) isUnfinished() bool {
+	if t.waits {
+		return true
+	}
+	return t.fired != nil && len(t.fired.pending) > 0
 }
 
+// lostAnnouncement reports whether a timer is an announcement of which the records don't tell the outcome.
+func (t *timer) lostAnnouncement() bool {
+	if !t.announces() {
+		return false
+	}
+	return t.fired == nil || !t.fired.recorded()
+}
+
+// unansweredInteraction explains an interaction whose handlers, which ran names, have returned without an answer.
 func (f *facts) unansweredInteraction(ran string) api.Verdict {
 	for _, r := range f.runs {
 		for i := range r.Requests {
@@ -296,7 +315,8 @@ func (f *facts) unansweredInteraction(ran string) api.Verdict {
 		}
 	}
 	byWorker := slices.ContainsFunc(f.runs, func(r *run) bool { return r.Handler == workerHandler })
-	if byWorker && (f.Kind == origin.Component || f.Kind == origin.Modal) {
+	awaitedByCollector := f.Kind == origin.Component || f.Kind == origin.Modal
+	if byWorker && awaitedByCollector {
 		return noAnswer.suspect("have the user run the command again; "+
 			"`botnode worker status` shows crashes and restarts",
 			"no listener answered %s: its collector or view may have timed out, or ended at a deploy or a crash",

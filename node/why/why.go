@@ -38,11 +38,13 @@ var _ admin.Explainer = (*Explainer)(nil)
 const (
 	// defaultLimit is the number of stories in an answer if the query sets none.
 	defaultLimit = 20
-	// eventsPerStory leaves room in a search for the timers that become parts of other stories.
+	// eventsPerStory is how many events are searched for each story of the answer. Some of them are firings of timers,
+	// which become parts of other stories.
 	eventsPerStory = 3
-	// A search that finds a message or command younger than youngFor without the end of a run is repeated once, after
-	// settleWait: a user sees the answer before its run has ended.
-	youngFor, settleWait = time.Second, 300 * time.Millisecond
+	// A search that finds a message or command younger than youngFor, without the end of its run, is repeated once
+	// after settleWait. A user sees the bot's answer before the run has ended, and may ask at once.
+	youngFor   = time.Second
+	settleWait = 300 * time.Millisecond
 )
 
 // search is what was found for a query.
@@ -83,7 +85,8 @@ func (e *Explainer) Why(ctx context.Context, bot string, q api.WhyQuery) (api.Wh
 	return why, nil
 }
 
-// findSettled finds a query's events and what followed from them.
+// findSettled finds a query's events and what followed from them. It searches a second time if the newest event is
+// still under way.
 func (e *Explainer) findSettled(ctx context.Context, asked *query) (search, error) {
 	for again := false; ; again = true {
 		began := e.Now()
@@ -103,6 +106,7 @@ func (e *Explainer) findSettled(ctx context.Context, asked *query) (search, erro
 	}
 }
 
+// isUnderWay reports whether an event is so young that its missing records are probably still to come.
 func (f *facts) isUnderWay(now time.Time) bool { return now.Sub(f.At) < youngFor && !f.recorded() }
 
 // find tries the interpretations of a query until one has events.
@@ -110,14 +114,15 @@ func (e *Explainer) find(ctx context.Context, asked *query) (first search, err e
 	var interpretations []story.Query
 	var self discord.Snowflake
 	_, err = e.State.Bot(asked.Bot, func(b *fsm.Bot) {
-		interpretations, self = asked.interpretations(b.Cache()), b.Cache().SelfID()
+		interpretations = asked.interpretations(b.Cache())
+		self = b.Cache().SelfID()
 	})
 	if err != nil {
 		return first, fmt.Errorf("%w: %s", errs.ErrUnknownBot, asked.Bot)
 	}
 	for i, q := range interpretations {
 		if !asked.withOwn && q.User == 0 && q.Message == 0 && q.Pos == 0 {
-			q.NotUser = self // an answer and its edits would push the user's message out
+			q.NotUser = self // the bot's own messages and edits would use up the limit
 		}
 		s := search{query: q}
 		if s.Found, err = e.Search(ctx, q); err != nil {
@@ -173,7 +178,9 @@ func (e *Explainer) readState(env *environment, s *search) (err error) {
 			return
 		}
 		handlers, _ := b.WantsType(discord.EventMessageCreate)
-		env.gaps, env.intents, env.listens = slices.Clone(b.Gaps), discord.Intents(b.Config.Intents), len(handlers) > 0
+		env.gaps = slices.Clone(b.Gaps)
+		env.intents = discord.Intents(b.Config.Intents)
+		env.listens = len(handlers) > 0
 		shards := b.Shards()
 		for _, f := range withFollowed(s.events) {
 			if f.Pos != 0 && f.Generation == st.Generation {
@@ -216,13 +223,17 @@ func (env *environment) explain(s *search, q api.WhyQuery) api.Why {
 		}
 		why.Stories = append(why.Stories, env.story(f))
 	}
+	// Findings explain why an event may not have arrived. They are left out if the query names one event and that was
+	// found, or if it names a position, which only an event that has arrived can have.
+	namesOneEvent := s.query.Pos != 0 || s.query.Message != 0
 	switch {
-	case len(s.events) > 0 && (s.query.Pos != 0 || s.query.Message != 0): // the event that was asked for has come
+	case namesOneEvent && len(s.events) > 0:
 		since = s.events[len(s.events)-1].At
-	case s.query.Pos == 0: // a position shows that an event has come
+	case s.query.Pos == 0:
 		why.Findings = env.findings(since)
 	}
-	why.Verdict, why.Missing = conclude(why.Stories, why.Findings), env.missing(s, since)
+	why.Verdict = conclude(why.Stories, why.Findings)
+	why.Missing = env.missing(s, since)
 	if q.Failed && len(why.Stories) == 0 && len(s.events) > 0 {
 		why.Verdict = nothing.say("", "no failure was found among the newest matching events")
 	}

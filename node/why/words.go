@@ -34,9 +34,13 @@ const workerHandler = fsm.ConsumerHandler + fsm.WorkerConsumer
 
 // isClient reports whether a reader of events is a client of the proxy.
 func isClient(handler string) bool {
-	return handler == fsm.ProxyClients || handler != workerHandler && isConsumer(handler)
+	if handler == fsm.ProxyClients {
+		return true
+	}
+	return isConsumer(handler) && handler != workerHandler
 }
 
+// isConsumer reports whether a reader of events is the worker or a named client, and not a handler written in Go.
 func isConsumer(handler string) bool { return strings.HasPrefix(handler, fsm.ConsumerHandler) }
 
 // who names a handler, a worker or a client in a sentence.
@@ -68,7 +72,8 @@ func list[T any](items []T, name func(T) string) string {
 	return strings.Join(parts, ", ")
 }
 
-// formatDuration writes a duration as precisely as a reader needs it. Clocks of two nodes can make one negative.
+// formatDuration writes a duration as precisely as a reader needs it. A negative duration, which the clocks of two
+// nodes can produce, is written as 0.
 func formatDuration(d time.Duration) string {
 	switch {
 	case d < time.Second:
@@ -81,7 +86,7 @@ func formatDuration(d time.Duration) string {
 	return fmt.Sprintf("%.0f h", d.Hours())
 }
 
-// maxQuoted bounds the characters of an error in a sentence. A step has all of it.
+// maxQuoted bounds the characters of an error in a sentence. The Error field of a step has the whole error.
 const maxQuoted = 200
 
 // brief returns the beginning of an error, without the stack that may follow it.
