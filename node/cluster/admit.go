@@ -15,7 +15,9 @@ import (
 	"github.com/botnode/botnode/node/peers"
 )
 
-// admit answers a request to join.
+// admit answers another node's request to join. A follower forwards the request to the leader, and a node without a
+// cluster bootstraps one first. The leader then checks the joiner, and adds it to Raft's configuration as a non-voter.
+// A request with Prepare only asks for the cluster's id and rules.
 func (m *Member) admit(ctx context.Context, req peers.Request) (peers.Answer, error) {
 	if m.stopping.Load() {
 		return refuseStopping(), nil
@@ -86,6 +88,7 @@ func refuse(d membership.Decision) peers.Answer {
 	return peers.Answer{Refused: d.Reason.Error(), Hint: d.Hint, Retryable: d.Retryable}
 }
 
+// joinState gathers what membership.DecideJoinRequest needs to know. A twin is a living node with the joiner's id.
 func (m *Member) joinState(req peers.Request) membership.JoinState {
 	l := m.o.Raft.Leader()
 	_, established := m.o.Raft.Established()
@@ -132,8 +135,8 @@ const assumedRules = 2
 // joinerRules returns the newest rules that a joiner knows.
 func joinerRules(req peers.Request) uint64 { return cmp.Or(req.Rules, assumedRules) }
 
-// refuseOlder refuses a joiner that doesn't know the rules in force. It would stop at
-// the first entry or snapshot that uses them, and still count for the quorum.
+// refuseOlder refuses a joiner that doesn't know the rules in force, which are the version of the cluster's data
+// format. Such a joiner would stop at the first entry or snapshot that uses them, and still count for the quorum.
 func refuseOlder(req peers.Request, rules uint64) peers.Answer {
 	return peers.Answer{
 		Refused: fmt.Sprintf("node %s runs an older version than the cluster: "+

@@ -10,15 +10,16 @@ import (
 	"github.com/botnode/botnode/node/peers"
 )
 
-// refuseUnconfirmed refuses a request that would replace a server of the configuration, unless the joiner confirms
-// that it still waits for an answer. A request may be held up until a later one has succeeded. The server is then the
-// joiner itself, and would lose its vote for good.
+// refuseUnconfirmed refuses a request to join that would replace a server of Raft's configuration, unless the joiner
+// confirms that it still waits for an answer. A request may be held up until a later request of the same joiner has
+// succeeded. The server to be replaced is then the joiner itself, which would lose its vote for good.
 func (m *Member) refuseUnconfirmed(ctx context.Context, req peers.Request) (a peers.Answer, refused bool) {
 	replaces := func(s consensus.Server) bool { return s.ID == req.ID || s.Addr == req.Addr }
 	if !slices.ContainsFunc(m.o.Raft.Servers(), replaces) {
 		return peers.Answer{}, false
 	}
-	registered := false // the only sign that a joiner of an older version has got in
+	// A joiner of an older version doesn't say whether it still waits. Only its registration shows that it has got in.
+	registered := false
 	m.o.State.View(func(s *fsm.State) { registered = s.IsUp(fsm.NodeRef{ID: req.ID, Inc: req.Incarnation}) })
 	if registered && m.o.Peers.IsMember(req.ID) {
 		return refuseLate(req), true

@@ -28,7 +28,7 @@ func (m *Member) bootstrap() error {
 	if err := errors.Join(m.pause.begin(), m.o.Keys.Found(id), m.o.Encrypt(rules)); err != nil {
 		return err
 	}
-	m.o.ClusterID.Set(id) // a sole voter leads at once, and writes it into the log
+	m.o.ClusterID.Set(id) // a sole voter leads at once, and writes the id into the log
 	if err := m.o.Raft.Bootstrap(); err != nil {
 		m.o.ClusterID.Set("")
 		return err
@@ -72,7 +72,8 @@ func (m *Member) adoptID() error {
 // yieldCheck is how often a bootstrap node asks its peers whether they have bootstrapped a cluster, too.
 const yieldCheck = 200 * time.Millisecond
 
-// yieldToOthers stands down if a node in --join has a cluster that outranks this one.
+// yieldToOthers makes this node give up the cluster that it has just bootstrapped, if a node in --join has a cluster
+// that outranks it. It keeps asking those nodes until the bootstrap pause is over.
 func (m *Member) yieldToOthers(ctx context.Context) {
 	mine := m.o.ClusterID.Get()
 	for m.pause.active() && m.Elsewhere().Cluster == "" {
@@ -91,15 +92,19 @@ func (m *Member) yieldToOthers(ctx context.Context) {
 	}
 }
 
-// outranks reports whether the new cluster mine gives way to the one that has answered. Of clusters that were
-// bootstrapped at the same moment, the one with the smallest id stays.
+// outranks reports whether this node's new cluster, whose id is mine, gives way to the cluster that has answered. It
+// always gives way to a cluster that is past its bootstrap pause. Of clusters that were bootstrapped at the same
+// moment, the one with the smallest id stays.
 func (a claimAnswer) outranks(mine string) bool {
-	return a.Cluster != "" && a.Cluster != mine && (!a.Paused || a.Cluster < mine)
+	if a.Cluster == "" || a.Cluster == mine {
+		return false
+	}
+	return !a.Paused || a.Cluster < mine
 }
 
-// awaitJoinable waits until others may join: this node leads a cluster that is set up, and an older cluster has
-// had time to claim it. A member that joined earlier would delay the cluster's rules until gossip had
-// reported which rules it knows.
+// awaitJoinable waits until others may join: this node leads a cluster that is set up, and an older cluster has had
+// time to claim this node. If a member joined before the cluster was set up, the cluster's rules would be delayed until
+// gossip had reported which rules that member knows.
 func (m *Member) awaitJoinable(ctx context.Context) error {
 	if err := m.awaitLead(ctx); err != nil {
 		return err
@@ -159,7 +164,7 @@ func (m *Member) Init(ctx context.Context) (api.InitResult, error) {
 		return api.InitResult{}, fmt.Errorf("%w: %w", errs.ErrRefused, err)
 	}
 	err := m.awaitLead(ctx)
-	if err == nil && pause.Until(ctx, m.leader.botsExist) != nil { // the operator's next command may name one
+	if err == nil && pause.Until(ctx, m.leader.botsExist) != nil { // the operator's next command may name a bot
 		err = fmt.Errorf("the cluster was created, but its bots are not set up yet: %w", ctx.Err())
 	}
 	return api.InitResult{ClusterID: m.o.ClusterID.Get(), Made: true}, err
@@ -175,13 +180,13 @@ func (m *Member) bootstrapUnlessMember() error {
 	return m.bootstrap()
 }
 
-// shouldJoin decides, for --bootstrap-expect, whether to join peer. If a listed node belongs to a cluster,
-// that node is joined. Otherwise, once enough nodes answer, the node with the lowest address bootstraps the
-// cluster, which may be this one.
+// shouldJoin decides, for --bootstrap-expect, whether to join peer. If a node in --join belongs to a cluster, that node
+// is the one to join. Otherwise, once enough nodes answer, the node with the lowest address bootstraps the cluster, and
+// the others join it. If this node has the lowest address, shouldJoin bootstraps the cluster and reports false.
 func (m *Member) shouldJoin(ctx context.Context, peer string) bool {
 	up := 1
 	lowest := m.o.Transport.Addr()
-	asked := ""
+	inCluster := "" // the address of a node that belongs to a cluster
 	for _, addr := range m.o.Join {
 		if addr == m.o.Transport.Addr() {
 			continue
@@ -195,11 +200,11 @@ func (m *Member) shouldJoin(ctx context.Context, peer string) bool {
 		up++
 		lowest = min(lowest, addr)
 		if report.ClusterID != "" {
-			asked = addr
+			inCluster = addr
 		}
 	}
-	if asked != "" {
-		return peer == asked
+	if inCluster != "" {
+		return peer == inCluster
 	}
 	if up < m.o.BootstrapExpect {
 		return false

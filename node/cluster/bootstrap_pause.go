@@ -14,8 +14,9 @@ import (
 // bots. So a process that ends in between repeats the pause after its restart.
 const bootstrapFile = "founding"
 
-// bootstrapPause is the time between a cluster's bootstrap and the start of its bots. Another node may be
-// bootstrapping at the same moment, or this node may be a member that has lost its disk.
+// bootstrapPause is the time between a cluster's bootstrap and the start of its bots. It keeps two clusters from
+// running one bot: another node may be bootstrapping at the same moment, or this node may be a member of an older
+// cluster that has lost its disk.
 type bootstrapPause struct {
 	o *Options
 
@@ -65,11 +66,13 @@ func (p *bootstrapPause) bootstrappedAt() time.Time {
 	return p.at
 }
 
-// active reports whether the cluster that this node has bootstrapped is still waiting to run its bots. If this
-// node is a member of an older cluster, that cluster's nodes dial it several times a second, and claim
-// it during the pause.
+// active reports whether the cluster that this node has bootstrapped is still waiting to run its bots. If this node is
+// a member of an older cluster, that cluster's nodes dial it several times a second, and so claim it (see claims)
+// before the pause is over.
 func (p *bootstrapPause) active() bool {
-	used := false // a process has registered, so the cluster has run its bots, even if a token is missing now
+	// Once a process has registered, the cluster has run its bots, and the pause is over even if a token is missing
+	// now.
+	used := false
 	p.o.State.View(func(s *fsm.State) { used = len(s.Nodes()) > 0 })
 	if used {
 		return false

@@ -20,9 +20,9 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// claim is the message to a member that now belongs to another cluster, for example because it lost its
-// disk and was started with --bootstrap again. Both clusters then run the same bot, and answer
-// everything twice.
+// claim is a cluster's message to one of its members that now belongs to another cluster, for example because the
+// member lost its disk and was started with --bootstrap again. Without claims both clusters would run the same bot, and
+// answer everything twice.
 type claim struct {
 	Cluster string `json:"cluster"`          // the claiming cluster
 	Member  string `json:"member"`           // the claimed node
@@ -35,13 +35,13 @@ type claim struct {
 // claimAnswer answers a claim.
 type claimAnswer struct {
 	Cluster string `json:"cluster"`            // the claimed node's cluster, or ""
-	Paused  bool   `json:"founding,omitempty"` // that cluster is new and has run nothing
+	Paused  bool   `json:"founding,omitempty"` // that cluster is new and has run nothing yet
 	// NotJoining says that the process doesn't wait to be admitted anywhere. Older versions never say so.
 	NotJoining bool `json:"not_joining,omitempty"`
 }
 
-// proof is an HMAC under a bot's token. It is valid against one claimed cluster only, and doesn't
-// reveal the token.
+// proof returns an HMAC of the claim under a bot's token. It is valid only against the claimed node's cluster, whose id
+// is against, and doesn't reveal the token.
 func (c *claim) proof(token, against string) []byte {
 	m := hmac.New(sha256.New, []byte(token))
 	fields := []string{"botnode claim", c.Cluster, against, c.Member, c.Addr, strconv.FormatBool(c.Quorum)}
@@ -53,8 +53,8 @@ func (c *claim) proof(token, against string) []byte {
 const claimCheck = 200 * time.Millisecond
 
 const (
-	// How soon a node is claimed again: claimEvery if it doesn't stand down, claimSoon if it
-	// belongs to no cluster yet, and claimSeldom if it refuses for another reason.
+	// How soon a node is claimed again: after claimSoon if it belongs to no cluster yet, after claimSeldom if its
+	// answer shows no second cluster for another reason, and otherwise after claimEvery.
 	claimEvery  = time.Second
 	claimSoon   = claimCheck
 	claimSeldom = 30 * time.Second
@@ -63,8 +63,8 @@ const (
 	maxClaimProofs = 64
 	// claimTimeout bounds a claim, including its quorum check.
 	claimTimeout = 3 * time.Second
-	// standDownWindow is how long after its bootstrap a single-node cluster stands down for an older one. After
-	// that, operators decide.
+	// standDownWindow is how long after its bootstrap a single-node cluster stands down for an older cluster. After
+	// that time, operators have to decide which cluster stays.
 	standDownWindow = time.Hour
 	// rivalLasts is how long the status shows a cluster that has claimed this node.
 	rivalLasts = 15 * time.Second
@@ -77,8 +77,8 @@ type Elsewhere struct {
 }
 
 // claims keeps two clusters from running one bot. A member that has lost its disk may bootstrap a new cluster at its
-// next start. The old cluster's nodes find it and claim it. If its cluster is new, the node abandons that cluster.
-// If both clusters have been in use, the operator is told.
+// next start. The old cluster's nodes find that member, and send it a claim. If the member's cluster is new, the member
+// abandons it, which is called standing down. If both clusters have been in use, the operator is told.
 type claims struct {
 	o     *Options
 	pause *bootstrapPause
@@ -137,7 +137,8 @@ func (s *claims) claimMembers(ctx context.Context) {
 	}
 }
 
-// claim claims the node id at addr, if it belongs to another cluster.
+// claim claims the node id at addr, if that node belongs to another cluster. The first message only asks for the node's
+// cluster, since the proofs in the second message are made for that cluster.
 func (s *claims) claim(ctx context.Context, addr, id string) {
 	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
@@ -175,10 +176,10 @@ func (s *claims) send(ctx context.Context, addr string, c claim) (a claimAnswer,
 	return a, json.Unmarshal(res, &a)
 }
 
-// handle answers a node of another cluster.
+// handle answers a node of another cluster, and acts on its claim if that is valid.
 //
-// The claim may name an id other than this node's: a container that has lost its disk also has a new
-// name. What counts is that this node has a member's address.
+// The claim may name an id other than this node's: a container that has lost its disk also has a new name. What counts
+// is that this node has a member's address.
 func (s *claims) handle(b []byte) []byte {
 	var c claim
 	mine := s.o.ClusterID.Get()
@@ -204,11 +205,10 @@ func (s *claims) verify(c *claim, mine string) bool {
 	return false
 }
 
-// claimed stands down for the claiming cluster if this node's cluster is new and has no other node.
-// Otherwise two clusters run one bot, and operators are told.
+// claimed stands down for the claiming cluster if this node's cluster is new and has no other node. Otherwise two
+// clusters run one bot, and operators are told.
 func (s *claims) claimed(c *claim) {
-	fresh := c.Quorum && time.Since(s.pause.bootstrappedAt()) < standDownWindow
-	if len(s.o.Raft.Servers()) < 2 && (s.pause.active() || fresh) {
+	if len(s.o.Raft.Servers()) < 2 && s.isNewEnoughToYield(c) {
 		s.standDown(Elsewhere{Cluster: c.Cluster, Addr: c.Addr})
 		return
 	}
@@ -225,6 +225,16 @@ func (s *claims) claimed(c *claim) {
 			zap.String("code", "second_cluster"), zap.String("other_cluster", c.Cluster),
 			zap.String("addr", c.Addr), at)
 	})
+}
+
+// isNewEnoughToYield reports whether this node's cluster is so new that it gives way to a claim. A cluster that has run
+// nothing gives way to any claim. One that has run its bots does so only within standDownWindow, and only to a cluster
+// with a quorum.
+func (s *claims) isNewEnoughToYield(c *claim) bool {
+	if s.pause.active() {
+		return true
+	}
+	return c.Quorum && time.Since(s.pause.bootstrappedAt()) < standDownWindow
 }
 
 // standDown stops this node's work for the cluster that it has bootstrapped.
@@ -250,8 +260,8 @@ func (s *claims) ask(ctx context.Context, addr string) (claimAnswer, error) {
 // HandleClaim answers a node of another cluster.
 func (m *Member) HandleClaim(b []byte) []byte { return m.claims.handle(b) }
 
-// StoodDown is closed when the node turns out to belong to an older cluster than the
-// one that it has bootstrapped. It does nothing more then, and Elsewhere says where to join.
+// StoodDown returns a channel that is closed when the node turns out to belong to an older cluster than the one that it
+// has bootstrapped. The node does no more work then, and Elsewhere says which cluster it has to join.
 func (m *Member) StoodDown() <-chan struct{} { return m.claims.stoodDown }
 
 // Elsewhere returns the cluster that this node has stood down for.
@@ -268,8 +278,8 @@ func (m *Member) Rival() (Elsewhere, bool) {
 	return m.claims.rival, time.Since(m.claims.rivalAt) < rivalLasts
 }
 
-// ClusterAt is claims.ask for a cluster that may differ from this node's in whether it uses TLS. It returns
-// that cluster's id.
+// ClusterAt returns the id of the cluster that the node at addr belongs to. It is like claims.ask, but also reaches a
+// cluster that differs from this node's in whether it uses TLS.
 func (m *Member) ClusterAt(ctx context.Context, addr string, useTLS bool) (string, error) {
 	res, err := m.o.Transport.AskAnyCluster(ctx, addr, useTLS, []byte("{}")) // a claim of nothing
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// logConfigDiff logs where this node's flags and program differ from a bot's replicated configuration,
-// which takes precedence. Every node logs differences in the intents and Discord's address itself.
+// logConfigDiff logs where this node's flags and program differ from a bot's replicated configuration, which takes
+// precedence. It leaves out the intents and Discord's address, since every node logs those differences itself.
 func (l *Leader) logConfigDiff(b *BotSeed, current *fsm.Config) {
 	if keys := differing(*current, b.Config); len(keys) > 0 {
 		l.o.Log.Info("some of this node's bot settings are ignored, because the cluster stores different values; "+
@@ -23,7 +23,8 @@ func (l *Leader) logConfigDiff(b *BotSeed, current *fsm.Config) {
 // differing lists the keys in which two configurations differ, except for the intents and Discord's
 // address.
 func differing(a, b fsm.Config) (keys []string) {
-	a.Intents, b.Intents, a.API, b.API = 0, 0, "", ""
+	a.Intents, b.Intents = 0, 0
+	a.API, b.API = "", ""
 	x := fieldsOf(a)
 	y := fieldsOf(b)
 	for field := range x {
@@ -59,7 +60,7 @@ func ConfigKey(field string) string {
 
 func fieldsOf(c fsm.Config) (out map[string]json.RawMessage) {
 	if b, err := json.Marshal(c); err == nil {
-		_ = json.Unmarshal(b, &out) // just marshaled
+		_ = json.Unmarshal(b, &out) // can't fail: b was just marshaled
 	}
 	return out
 }

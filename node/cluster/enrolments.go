@@ -13,8 +13,8 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// enrolGrace is how long a machine with a new certificate has to become a member. A join asks for
-// admission at once, and times out sooner.
+// enrolGrace is how long a machine with a new certificate has to become a member. A joining node asks for admission
+// right after it has got its certificate, and its join times out sooner than this.
 const enrolGrace = 10 * time.Minute
 
 // enrolCheck is how often a leader looks for such machines.
@@ -26,8 +26,8 @@ type enrolment struct {
 	number uint64
 }
 
-// followEnrolments forgets machines that got a certificate and were never admitted, while this node leads:
-// a rotation waits for every certificate holder.
+// followEnrolments revokes the certificates of machines that were never admitted, while this node leads. Otherwise a
+// rotation of the cluster's secrets would wait for those machines, as it does for every holder of a certificate.
 func (l *Leader) followEnrolments(ctx context.Context, term uint64) {
 	if !l.o.Keys.Enabled() {
 		return
@@ -55,7 +55,7 @@ func overdue(since map[enrolment]time.Time, unused []enrolment, now time.Time, g
 	return out
 }
 
-// unusedEnrolments are the holders of certificates that are in no configuration.
+// unusedEnrolments returns the holders of certificates that aren't in Raft's configuration.
 func (l *Leader) unusedEnrolments() (out []enrolment) {
 	servers := l.o.Raft.Servers()
 	l.o.State.View(func(s *fsm.State) {

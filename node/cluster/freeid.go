@@ -11,11 +11,12 @@ import (
 	"github.com/botnode/botnode/node/peers"
 )
 
-// FreeID returns an error if id belongs to a node that runs, or to a voter that may come back. addr is the new
-// machine's address, and cluster the cluster that it already belongs to, or "".
+// FreeID makes sure that a new machine may take a node id. It returns an error if id belongs to a node that runs, or to
+// a voter that may come back. addr is the new machine's address, and cluster the cluster that the machine already
+// belongs to, or "".
 //
-// A process that ended unseen, as in a power failure, is still up in the state, where it would block the enrolment for
-// good. FreeID has the leader record its end.
+// A process that ended unseen, as in a power failure, is still up in the state, and would block the new machine's
+// enrolment for good. FreeID has the leader record the end of that process.
 func (m *Member) FreeID(ctx context.Context, id, addr, cluster string) error {
 	const hint = "join with a different --id, or stop the other node first"
 	var last fsm.Node
@@ -46,8 +47,9 @@ func (m *Member) reaches(id string) bool { return id == m.o.Self.ID || m.o.Peers
 
 var errMayRun = errors.New("a node with that id may still be running")
 
-// markDown records the end of a process whose node nobody hears. Only the leader knows that its lease is over, so that
-// it has stopped its workers if it lives after all. Gossip also knows of a newer process that has yet to register.
+// markDown records the end of a process whose node nobody hears. It runs on the leader, because only the leader knows
+// that it hasn't answered the process for so long that the process, if it lives after all, has stopped its workers.
+// Gossip is asked too, since it also knows of a newer process of the node that has yet to register.
 func (l *Leader) markDown(ctx context.Context, req peers.Request) (peers.Answer, error) {
 	process := fsm.NodeRef{ID: req.ID, Inc: req.Incarnation}
 	term, ok := l.established()
@@ -59,6 +61,6 @@ func (l *Leader) markDown(ctx context.Context, req peers.Request) (peers.Answer,
 	if gossips || l.member.reaches(req.ID) || !l.o.Manager.Unheard(process) {
 		return peers.Answer{}, errMayRun
 	}
-	// If another process has registered meanwhile, this has no effect, and the enrolment is refused.
+	// If another process has registered meanwhile, the Down has no effect, and the enrolment is refused.
 	return peers.Answer{}, l.proposeInTerm(ctx, term, &fsm.Down{Node: process})
 }

@@ -22,8 +22,9 @@ const (
 	transferTimeout = time.Second
 )
 
-// HandOver hands the node's shards over until the context shards ends, waits for its handlers until the context
-// handlers ends, and then hands its leadership over. A node that is alone only waits.
+// HandOver prepares this node's stop. It hands the node's shards over to other nodes, waits for its handlers, and then
+// hands its leadership over. The context shards bounds the first step, and the context handlers the second. A node that
+// is alone in its cluster only waits for its handlers.
 func (m *Member) HandOver(ctx, shards, handlers context.Context) {
 	if m.o.Peers.Alone() {
 		m.finishRuns(handlers)
@@ -41,7 +42,7 @@ func (m *Member) HandOver(ctx, shards, handlers context.Context) {
 		settling, cancel := context.WithTimeout(handlers, settleTimeout)
 		idle := m.await(settling, m.o.Manager.Idle)
 		cancel()
-		// Entries that can't be yielded go on here.
+		// Entries that can't be passed to the shards' new owners go on running here, so wait for those runs too.
 		if _, running := m.o.Manager.Handling(); idle || running == 0 {
 			break
 		}
@@ -49,8 +50,8 @@ func (m *Member) HandOver(ctx, shards, handlers context.Context) {
 	m.handLeadershipOver(ctx)
 }
 
-// finishRuns waits for the handlers that run, and reports whether all have returned. Without a leader they can commit
-// nothing, so it gives up after moveTimeout.
+// finishRuns waits for the handlers that run, and reports whether all have returned. Without a leader the handlers can
+// commit nothing, so it gives up once no leader has answered for moveTimeout.
 func (m *Member) finishRuns(ctx context.Context) bool {
 	if _, running := m.o.Manager.Handling(); running > 0 {
 		m.o.Log.Info("waiting for running handlers", zap.Int("handlers", running))
@@ -120,8 +121,7 @@ func (p *progress) stuck(now time.Time, shards int) bool {
 
 var errStuck = errors.New("moving this node's shards to other nodes is making no progress")
 
-// whileMoving returns a context that ends once the hand-over makes no progress, or
-// with end.
+// whileMoving returns a context that is cancelled once the hand-over makes no progress, or when end is called.
 func (m *Member) whileMoving(ctx context.Context) (_ context.Context, end func()) {
 	p := progress{last: time.Now(), shards: m.ownedShards()}
 	return cancelOnError(ctx, func(now time.Time) error {

@@ -17,7 +17,8 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// Join implements admin.Member.
+// Join implements admin.Member. It takes this node into the cluster of peer: the node gets a certificate, asks to be
+// admitted, catches up with the log, and becomes a voter. stage, if set, is told of each step.
 func (m *Member) Join(ctx context.Context, peer, token string, stage func(string)) (api.JoinResult, error) {
 	begun := time.Now()
 	var result api.JoinResult
@@ -29,11 +30,13 @@ func (m *Member) Join(ctx context.Context, peer, token string, stage func(string
 	}
 	member := m.joined()
 	err := membership.CheckJoinTarget(m.o.Transport.Addr(), peer)
-	if err != nil && (!member || !errors.Is(err, membership.ErrJoinSelf)) {
+	// A member may be told to join its own address. joinAgain answers that.
+	memberJoinsItself := member && errors.Is(err, membership.ErrJoinSelf)
+	if err != nil && !memberJoinsItself {
 		return result, errs.WithHint(fmt.Errorf("%w: %w", errs.ErrBadRequest, err),
 			"specify the cluster address (--cluster-addr) of another node")
 	}
-	if member { // without the lock, which a member holds while it admits others
+	if member { // without taking joinMu, which a member holds while it admits others
 		return m.joinAgain(ctx, peer)
 	}
 	if !m.joinMu.TryLock() {
@@ -46,12 +49,12 @@ func (m *Member) Join(ctx context.Context, peer, token string, stage func(string
 		}
 		return result, err
 	}
-	had := m.o.Keys.Ready()
+	hadCertificate := m.o.Keys.Ready()
 	if err := m.o.Keys.Enrol(ctx, peer, token); err != nil {
 		return result, err
 	}
 	a, err := m.requestAdmission(ctx, peer)
-	if had && token != "" && errors.Is(err, transport.ErrUntrusted) {
+	if hadCertificate && token != "" && errors.Is(err, transport.ErrUntrusted) {
 		// The certificate is left over from a failed join, and has been revoked.
 		if err = m.o.Keys.EnrolAnew(ctx, peer, token); err == nil {
 			a, err = m.requestAdmission(ctx, peer)
@@ -77,8 +80,8 @@ func (m *Member) Join(ctx context.Context, peer, token string, stage func(string
 // requestAdmission first asks peer for the cluster's rules, which say how the log is stored. Then it asks to be
 // admitted.
 //
-// The node takes the cluster's id, and so its log, only afterwards. Until then the configuration may list it as the
-// voter that it was before it lost its disk.
+// The node adopts the cluster's id, and so accepts the cluster's log, only after its admission. Until then Raft's
+// configuration may still list the node as the voter that it was before it lost its disk.
 func (m *Member) requestAdmission(ctx context.Context, peer string) (peers.Answer, error) {
 	req := peers.Request{
 		Kind: "join", ID: m.o.Self.ID, Addr: m.o.Transport.Addr(), Incarnation: m.o.Self.Inc,
@@ -113,7 +116,7 @@ func (m *Member) askUntilDecided(ctx context.Context, peer string, req peers.Req
 		if errors.Is(err, errs.ErrNotReady) && try < 20 && pause.For(ctx, 100*time.Millisecond) == nil {
 			continue
 		}
-		// This node is in no configuration, unless the answer was lost.
+		// Unless the answer was lost, this node is certain not to have been admitted, and is no longer joining.
 		if !errors.Is(err, transport.ErrUnknownOutcome) {
 			err = errors.Join(err, m.o.Identity.ClearJoining())
 		}
@@ -169,7 +172,8 @@ func (m *Member) finishJoin(ctx context.Context, reached func(string)) error {
 	return m.becomeVoter(ctx, peers.Answer{}, reached)
 }
 
-// becomeVoter waits until this node is a voter.
+// becomeVoter waits until this node, which was admitted, has caught up with the log. It then asks the leader for a
+// vote, and waits until it has one.
 func (m *Member) becomeVoter(ctx context.Context, a peers.Answer, reached func(string)) error {
 	r := m.o.Raft
 	if err := pause.Until(ctx, m.o.State.Member); err != nil {

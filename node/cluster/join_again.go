@@ -28,7 +28,8 @@ func (m *Member) joined() bool {
 	return m.o.State.Member() && m.o.Identity.Joining() == "" && !m.o.Identity.AwaitsVote()
 }
 
-// joinAgain answers a join at a member: it succeeds if peer is of the same cluster.
+// joinAgain handles the order to join at a node that is a member already. It changes nothing, and succeeds if peer
+// belongs to the same cluster.
 func (m *Member) joinAgain(ctx context.Context, peer string) (api.JoinResult, error) {
 	if !membership.SameAddr(peer, m.o.Transport.Addr()) {
 		if err := m.checkSameCluster(ctx, peer); err != nil {
@@ -38,6 +39,7 @@ func (m *Member) joinAgain(ctx context.Context, peer string) (api.JoinResult, er
 	return api.JoinResult{ClusterID: m.o.ClusterID.Get(), Stages: []api.JoinStage{}, Already: true}, nil
 }
 
+// checkSameCluster returns an error, with advice, unless peer and this node are members of the same cluster.
 func (m *Member) checkSameCluster(ctx context.Context, peer string) error {
 	once, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
@@ -82,7 +84,7 @@ func (m *Member) checkNotRemoved(ctx context.Context, peer string) error {
 		case errors.Is(err, transport.ErrUntrusted):
 			return joinError(peer, err)
 		case err == nil, errors.Is(err, errs.ErrRefused), pause.For(ctx, confirmRetry) != nil:
-			return nil // without a majority nobody can say, and the node's own log counts
+			return nil // without a majority nobody can say, so the node's own log decides
 		}
 	}
 }

@@ -6,8 +6,9 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// joinHint returns the advice for joining any cluster. Beyond loopback the admin API needs TLS, and the node
-// has no certificate for it until it has joined.
+// joinHint returns the advice for joining any cluster. `botnode join` works through the admin API. On an address other
+// than loopback that API needs TLS, and the node has no certificate until it has joined. Such a node is advised to use
+// --join.
 func (o *Options) joinHint() string {
 	host, _, err := net.SplitHostPort(o.HTTPAddr)
 	if err == nil && o.Keys.Lacking() && !transport.IsLoopback(host) {

@@ -27,8 +27,8 @@ type Leader struct {
 // setUpRetry is the pause between attempts to set the cluster up.
 const setUpRetry = time.Second
 
-// Begin sets the cluster up, and reports false if ctx ended before that. ctx ends with
-// the leadership.
+// Begin sets the cluster up, retrying until that succeeds. It reports false if ctx ended first. ctx must end when this
+// node stops leading.
 func (l *Leader) Begin(ctx context.Context, term uint64) bool {
 	return pause.Poll(ctx, setUpRetry, func() bool { return l.SetUp(ctx, term) }) == nil
 }

@@ -32,7 +32,8 @@ const hintLeave = "leaving needs a quorum: restart the nodes that `botnode statu
 // Left is closed when the node has left its cluster and should end.
 func (m *Member) Left() <-chan struct{} { return m.left }
 
-// SetWorkers has Leave call handOver before anything else is given up. Its effect can't be undone.
+// SetWorkers sets the function that hands this node's workers over to other nodes. Leave calls it before anything else
+// is given up. Its effect can't be undone.
 func (m *Member) SetWorkers(handOver func()) { m.workers.Store(&handOver) }
 
 // Leave implements admin.Member.
@@ -76,7 +77,8 @@ func (m *Member) Leave(ctx context.Context) error {
 	return nil
 }
 
-// handWorkersOver waits for the workers, which may take longer than a request may. They go on leaving then.
+// handWorkersOver hands the node's workers over and waits for that, which may take longer than a request may last. If
+// ctx ends first, it returns an error, and the hand-over goes on.
 func (m *Member) handWorkersOver(ctx context.Context) error {
 	handOver := m.workers.Load()
 	if handOver == nil {
@@ -108,8 +110,8 @@ func (m *Member) checkQuorum(ctx context.Context) error {
 	return nil
 }
 
-// whileQuorum returns a context that ends when no leader has answered this node for
-// a while, or with end.
+// whileQuorum returns a context that is cancelled when no leader has answered this node for leaderlessTimeout, or when
+// end is called.
 func (m *Member) whileQuorum(ctx context.Context) (_ context.Context, end func()) {
 	last := time.Now()
 	return cancelOnError(ctx, func(now time.Time) error {
@@ -123,13 +125,14 @@ func (m *Member) whileQuorum(ctx context.Context) (_ context.Context, end func()
 	})
 }
 
-// cancelOnError polls on, and returns a context that is cancelled with on's first error, or by end.
-func cancelOnError(ctx context.Context, on func(now time.Time) error) (_ context.Context, end func()) {
+// cancelOnError calls check at short intervals. It returns a context that is cancelled with check's first error, or
+// when end is called.
+func cancelOnError(ctx context.Context, check func(now time.Time) error) (_ context.Context, end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watch sync.WaitGroup
 	watch.Go(func() {
 		for pause.For(ctx, 50*time.Millisecond) == nil {
-			if err := on(time.Now()); err != nil {
+			if err := check(time.Now()); err != nil {
 				cancel(err)
 			}
 		}

@@ -17,14 +17,14 @@ type Member struct {
 	claims *claims
 	leader *Leader
 
-	// joinMu lets one node enter the cluster at a time. It is held, also across I/O, while this node bootstraps,
-	// joins, answers a join or revokes an unused certificate. Requests only try it, so two nodes that join each other
-	// don't deadlock. Lock it before any other.
+	// joinMu lets one node enter the cluster at a time. It is held, also across I/O, while this node bootstraps, joins,
+	// answers a join or revokes an unused certificate. Requests only try to lock it, so two nodes that join each other
+	// don't deadlock. Lock it before any other mutex.
 	joinMu sync.Mutex
 	// admissionMu is held from the checks of a joiner to its admission, and for the two changes that would outdate
 	// those checks: raising the rules, and promoting a node. Lock it after joinMu.
 	admissionMu pause.Mutex
-	// handOverMu makes one step of changing handOvers and telling the shard manager. It is never held together with
+	// handOverMu makes changing handOvers and telling the shard manager one atomic step. It is never held together with
 	// another lock of this package.
 	handOverMu sync.Mutex
 

@@ -34,7 +34,7 @@ type Options struct {
 	// BootstrapPause is how long a new cluster waits before it runs its bots; 0 for no pause.
 	BootstrapPause time.Duration
 
-	// What the process registers with.
+	// What the process tells the cluster when it registers.
 	Weight, MaxShards uint32
 	Handlers          *fsm.RegisterHandlers
 
@@ -42,7 +42,7 @@ type Options struct {
 	Seeds []BotSeed
 	// HoldRules are the newest rules that this node lets come into force by themselves; 0 for no limit.
 	HoldRules uint64
-	// HoldBots holds the bots of a cluster that this node bootstraps.
+	// HoldBots keeps the bots of a cluster that this node bootstraps offline, until `botnode unhold`.
 	HoldBots bool
 
 	// The other parts of the node.
@@ -58,10 +58,11 @@ type Options struct {
 	Bots      *bots.Bots
 	Log       *zap.Logger
 
-	// Encrypt is called with the cluster's rules before the first entry is written. An older leader reports none: 0.
+	// Encrypt is called with the cluster's rules before the first entry is written, since the rules say whether the log
+	// is stored encrypted. A leader of an older version reports no rules, which is passed as 0.
 	Encrypt func(rules uint64) error
-	// Open prepares the process for work, and reports whether it may register. It is called once, when the state is
-	// recent.
+	// Open prepares the process for work, and reports whether the process may register. It is called once, when this
+	// node has caught up with the log.
 	Open func(context.Context) bool
 	// ProposeInTerm proposes a command if this node still leads in the given term.
 	ProposeInTerm func(term uint64, cmd []byte) func(context.Context) ([]byte, error)

@@ -53,8 +53,8 @@ func (l *Leader) misplaced() (out []misplaced) {
 	return out
 }
 
-// misplacedSince returns each entry of have once, when it has lasted for placementGrace. since holds
-// when each was first seen; the zero time marks those already returned.
+// misplacedSince returns the elements of have that have lasted for placementGrace, each only once. since holds when
+// each element was first seen, or the zero time if it has been returned already.
 func misplacedSince(since map[misplaced]time.Time, have []misplaced, now time.Time) (due []misplaced) {
 	maps.DeleteFunc(since, func(m misplaced, _ time.Time) bool { return !slices.Contains(have, m) })
 	for _, m := range have {

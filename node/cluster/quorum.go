@@ -15,9 +15,9 @@ import (
 // majorityTimeout is how long a node that has just been started may take to hear its leader.
 const majorityTimeout = 3 * time.Second
 
-// checkQuorumWithout says why a node's vote can't be taken away, "" if it can. A majority of the
-// remaining voters must be up to date: otherwise the cluster would stop at once, and for good if one
-// that is down never comes back.
+// checkQuorumWithout says why a node's vote can't be taken away, or returns "" if it can. A majority of the remaining
+// voters must be up to date. Otherwise the cluster would stop at once, and for good if a voter that is down never came
+// back.
 func (m *Member) checkQuorumWithout(ctx context.Context, id string) (refused, hint string) {
 	applied := m.o.Raft.AppliedIndex()
 	needed, ok := awaitMajority(ctx, func() (int, []string) { return m.missingVoters(ctx, id, applied) })
@@ -48,12 +48,13 @@ func awaitMajority(ctx context.Context, ask func() (voters int, missing []string
 	}
 }
 
-// missingVoters counts the voters that remain without the given node, and names those that take no part.
+// missingVoters counts the voters that remain without the given node, and names those of them that are down or haven't
+// applied the index applied.
 func (m *Member) missingVoters(ctx context.Context, without string, applied uint64) (voters int, missing []string) {
 	servers := slices.DeleteFunc(m.o.Raft.Servers(), func(s consensus.Server) bool { return !s.Voter })
 	others := slices.DeleteFunc(slices.Clone(servers), func(s consensus.Server) bool { return s.ID == without })
 	if len(others) == len(servers) {
-		return 1, nil // it has no vote to take away
+		return 1, nil // that node has no vote to take away
 	}
 	silent := make([]bool, len(others))
 	var asked sync.WaitGroup

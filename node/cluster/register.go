@@ -11,6 +11,8 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
+// A process registers by committing its handlers and then the command Up. Only a registered process gets shards.
+
 // ErrDeclaredDead is given to Options.Fatal when the cluster has recorded this process as dead, for
 // example after a firewall refused connections to it. The process gets no more work until it restarts
 // with a new incarnation.
@@ -28,9 +30,13 @@ func (m *Member) CatchingUp() bool {
 	return m.o.State.Member() && m.registrationDue()
 }
 
-// registrationDue reports whether there is something to register.
+// registrationDue reports whether the process has yet to catch up, or to register. A process that lacks a bot's token
+// doesn't register.
 func (m *Member) registrationDue() bool {
-	return !m.o.State.CaughtUp() || m.o.Bots.LacksToken() == "" && !m.Registered()
+	if !m.o.State.CaughtUp() {
+		return true
+	}
+	return m.o.Bots.LacksToken() == "" && !m.Registered()
 }
 
 // followRegistration registers the process with the cluster, again after a restore, until ctx ends.
@@ -71,9 +77,8 @@ func (m *Member) prepareToRegister(life context.Context) bool {
 	return true
 }
 
-// register registers the process once its state is recent. If it registered
-// earlier, it would get shards while it still reads the log, and others could
-// serve them at once.
+// register registers the process once it has caught up with the log. If it registered earlier, it would get shards
+// while it was still reading the log, although other nodes could serve those shards at once.
 func (m *Member) register(life context.Context) {
 	if !m.prepareToRegister(life) {
 		return
@@ -85,8 +90,10 @@ func (m *Member) register(life context.Context) {
 	if err == nil && res.Code == fsm.OK {
 		res, err = m.o.State.Propose(ctx, &fsm.Up{Node: m.o.Self, Weight: m.o.Weight, MaxShards: m.o.MaxShards})
 	}
+	if err != nil {
+		return // followRegistration tries again
+	}
 	switch {
-	case err != nil:
 	case res.Code == fsm.OK:
 		_ = pause.Until(ctx, m.Registered) // on timeout, followRegistration proposes again
 		m.pause.end()

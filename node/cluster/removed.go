@@ -16,20 +16,28 @@ const removedCheck = time.Second
 // Removed reports whether others say that the node was removed.
 func (m *Member) Removed() bool { return m.removed.Load() }
 
-// followRemoval detects that this node was removed, until ctx ends. If the node was down at the time, its own log
-// may not say so, and without TLS no peer refuses it: it would wait for a leader forever.
+// followRemoval detects that this node was removed from its cluster, until ctx ends. If the node was down at the time,
+// its own log may not show the removal, and without TLS no peer refuses its connections. It would then wait for a
+// leader forever.
 func (m *Member) followRemoval(ctx context.Context) {
 	var since time.Time // since when the node has looked removed
 	pause.Every(ctx, removedCheck, func(now time.Time) {
 		member := m.o.State.Member()
-		switch {
-		case m.o.ClusterID.Get() == "" || m.o.Identity.AwaitsVote() || m.o.Identity.Joining() != "",
-			member && m.o.Raft.Leader().Known:
+		notJoinedYet := m.o.ClusterID.Get() == "" || m.o.Identity.AwaitsVote() || m.o.Identity.Joining() != ""
+		hasLeader := !notJoinedYet && member && m.o.Raft.Leader().Known
+		if notJoinedYet || hasLeader {
 			since = time.Time{}
 			m.removed.Store(false)
-		case since.IsZero(): // wait a tick: an election may end, and a rejoining node is briefly removed
+			return
+		}
+		if since.IsZero() { // wait a tick: an election may end, and a rejoining node is briefly removed
 			since = now
-		case !m.Removed() && (!member || m.askIfRemoved(ctx)):
+			return
+		}
+		if m.Removed() {
+			return
+		}
+		if !member || m.askIfRemoved(ctx) {
 			m.removed.Store(true)
 			m.o.Log.Error("this node was removed from its cluster: "+
 				"move its data directory aside, start the node with an empty one, and join again",
@@ -38,7 +46,7 @@ func (m *Member) followRemoval(ctx context.Context) {
 	})
 }
 
-// askIfRemoved asks the other members whether this node is one.
+// askIfRemoved asks the other members whether this node was removed.
 func (m *Member) askIfRemoved(ctx context.Context) (removed bool) {
 	for _, s := range m.o.Raft.Servers() {
 		addr, known := m.o.Peers.Reach(s.ID)
@@ -55,8 +63,8 @@ func (m *Member) askIfRemoved(ctx context.Context) (removed bool) {
 	return false
 }
 
-// answerIfRemoved says whether another node was removed. It syncs first: a lagging node wouldn't know a new
-// member either.
+// answerIfRemoved tells another node whether it was removed. It catches up with the log first: a lagging node wouldn't
+// know a new member yet, and would call it removed.
 func (m *Member) answerIfRemoved(ctx context.Context, req peers.Request) (peers.Answer, error) {
 	if m.o.State.Sync(ctx) != nil {
 		return peers.Answer{}, nil

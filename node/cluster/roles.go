@@ -17,7 +17,8 @@ func (l *Leader) promote(ctx context.Context, req peers.Request) (peers.Answer, 
 	if !ok {
 		return peers.Answer{Refused: errs.ErrUnknownNode.Error()}, nil
 	}
-	// A vote that is never cast counts against the majority: with one other voter, the cluster would stop.
+	// A voter that is down or far behind raises the majority without helping to reach it. With only one other voter,
+	// the cluster would stop. So a non-voter has to be up to date first.
 	learner := func(s consensus.Server) bool { return s.ID == req.ID && !s.Voter }
 	if slices.ContainsFunc(l.o.Raft.Servers(), learner) {
 		if _, err := l.o.Raft.AwaitCurrent(ctx, req.ID); err != nil {
@@ -53,7 +54,7 @@ func (l *Leader) transfer(ctx context.Context, req peers.Request) (peers.Answer,
 	return refuseUnfit(l.o.Raft.TransferLeadership(ctx, req.ID))
 }
 
-// refuseUnfit turns an error about a node that can't take a role into a refusal. Other errors pass.
+// refuseUnfit turns an error about a node that can't take a role into a refusal. Other errors are returned unchanged.
 func refuseUnfit(err error) (peers.Answer, error) {
 	var hint string
 	switch {
@@ -73,7 +74,7 @@ func refuseUnfit(err error) (peers.Answer, error) {
 func (l *Leader) remove(ctx context.Context, req peers.Request) (peers.Answer, error) {
 	id := req.ID
 	member := l.o.Peers.IsMember(id)
-	registered := false // stays true after an interrupted removal
+	registered := false // still true if an earlier removal was interrupted
 	l.o.State.View(func(s *fsm.State) {
 		_, registered = s.Node(id)
 		_, trusted := s.Trust().Member(id)

@@ -53,7 +53,9 @@ func (l *Leader) writeFirstEntry(ctx context.Context) error {
 			return
 		}
 		batch := [][]byte{fsm.Encode(s.Generation, &fsm.Init{ClusterID: l.o.ClusterID.Get()})}
-		if len(l.o.Raft.Servers()) < 2 { // an older version may have bootstrapped the cluster and admitted others
+		// With more servers, an older version may have bootstrapped the cluster and admitted nodes that lack these
+		// rules.
+		if len(l.o.Raft.Servers()) < 2 {
 			batch = append(batch, fsm.Encode(s.Generation, &fsm.Rules{N: l.RulesLimit()}))
 		}
 		if l.o.HoldBots {
@@ -88,6 +90,7 @@ func (l *Leader) botsExist() (ok bool) {
 	return ok
 }
 
+// setUpBot creates a bot from its seed, unless the bot exists or was removed, and sets which events its journal keeps.
 func (l *Leader) setUpBot(ctx context.Context, b *BotSeed) error {
 	var current *fsm.Config
 	removed := false
@@ -115,15 +118,17 @@ func (l *Leader) setUpBot(ctx context.Context, b *BotSeed) error {
 	return l.setInterests(ctx, b)
 }
 
-// setInterests makes the journal keep the events that the bot's replicated configuration names,
-// or its seed while there is none.
+// setInterests makes the journal keep the events that the bot's replicated configuration names. While the bot has no
+// such configuration, those of its seed count.
 func (l *Leader) setInterests(ctx context.Context, b *BotSeed) error {
 	var have []fsm.Interest
 	want := interestsOf(b.Config.Journal)
 	cmd := &fsm.Interests{Bot: b.Name}
 	l.o.State.View(func(s *fsm.State) {
 		if bot := s.Bot(b.Name); bot != nil {
-			have, cmd.Rev, want = bot.InterestList(), bot.InterestsRev, interestsOf(bot.Config.Journal)
+			have = bot.InterestList()
+			cmd.Rev = bot.InterestsRev
+			want = interestsOf(bot.Config.Journal)
 		}
 	})
 	if reflect.DeepEqual(want, have) {
@@ -137,9 +142,8 @@ func (l *Leader) setInterests(ctx context.Context, b *BotSeed) error {
 	return err
 }
 
-// interestsOf lists the events that the journal keeps for its readers: the configured types, else all
-// but two that are frequent and seldom wanted. The handlers' interests are in each node's program
-// instead.
+// interestsOf lists the events that the journal keeps for its readers: the configured types, or by default all but two
+// that are frequent and seldom wanted. Which events the handlers want isn't listed here: each node's program says that.
 func interestsOf(configured []string) []fsm.Interest {
 	types := slices.Clone(configured)
 	if len(types) == 0 {

@@ -15,7 +15,7 @@ import (
 	"github.com/botnode/botnode/membership"
 )
 
-// Start takes the node into its cluster as its directory and its flags say.
+// Start takes the node into its cluster, according to its data directory and its flags.
 func (m *Member) Start() error {
 	has, err := m.o.Raft.HasState()
 	if err != nil {
@@ -51,8 +51,8 @@ func (m *Member) Start() error {
 	return nil
 }
 
-// retryJoin joins one of the nodes in --join. Where none belongs to a cluster
-// yet and --bootstrap-expect is met, the node with the lowest address makes one.
+// retryJoin keeps trying to join one of the nodes in --join. If none of them belongs to a cluster yet, and as many
+// nodes answer as --bootstrap-expect asks for, the node with the lowest address bootstraps the cluster.
 func (m *Member) retryJoin(ctx context.Context) {
 	wait := 200 * time.Millisecond
 	var failures logthrottle.Log[string] // by peer
@@ -62,7 +62,10 @@ func (m *Member) retryJoin(ctx context.Context) {
 			if m.o.State.Member() {
 				return
 			}
-			if membership.SameAddr(peer, m.o.Transport.Addr()) || m.o.BootstrapExpect > 0 && !m.shouldJoin(ctx, peer) {
+			if membership.SameAddr(peer, m.o.Transport.Addr()) {
+				continue
+			}
+			if m.o.BootstrapExpect > 0 && !m.shouldJoin(ctx, peer) {
 				continue
 			}
 			err := m.tryJoin(ctx, peer)
@@ -144,7 +147,8 @@ type JoinFailure struct {
 	Err  error
 }
 
-// recordJoinFailure keeps a failure for the status. One peer's answer says more than that another can't be reached.
+// recordJoinFailure keeps a failure for the status. That a peer can't be reached doesn't replace another peer's answer,
+// which tells the operator more.
 func (m *Member) recordJoinFailure(peer string, err error) {
 	last := m.joinFailure.Load()
 	otherAnswered := last != nil && last.Peer != peer && !errors.Is(last.Err, errs.ErrUnreachable)

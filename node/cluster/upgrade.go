@@ -16,14 +16,19 @@ import (
 	"github.com/botnode/botnode/node/peers"
 )
 
+// The rules are the version of the cluster's data format and of its commands' effects. They rise once every node knows
+// the newer ones. With --hold-rules a node keeps them down, so that the cluster can still go back to its previous
+// version.
+
 // rulesCheck is how often a leader checks whether all nodes know newer rules.
 const rulesCheck = time.Second
 
-// holdTag carries a node's Options.HoldRules in gossip. The replicated state can't carry it: the
-// previous version has to read that.
+// holdTag carries a node's Options.HoldRules in gossip. The replicated state can't carry that value, because the
+// previous version has to be able to read the state.
 const holdTag = "hold_rules"
 
-// HoldTags returns the tags by which a node tells every leader the rules that it holds; 0 for none.
+// HoldTags returns the gossip tags by which a node tells every leader its --hold-rules. It returns none for 0, which
+// means no limit.
 func HoldTags(rules uint64) map[string]string {
 	if rules == 0 {
 		return nil
@@ -109,7 +114,7 @@ func (l *Leader) KnownRules() (uint64, bool) {
 	return lowest, true
 }
 
-// Holds returns the rules that nodes of the cluster hold, by node.
+// Holds returns the values of --hold-rules, by node, for the nodes that have one.
 func (l *Leader) Holds() map[string]uint64 {
 	holds := make(map[string]uint64)
 	for _, s := range l.o.Raft.Servers() {
@@ -139,11 +144,12 @@ func (l *Leader) Finalize(ctx context.Context) (api.Finalized, error) {
 	if err := l.o.State.AwaitLeader(ctx); err != nil {
 		return out, err
 	}
-	l.o.State.View(func(s *fsm.State) { out.Before, out.Rules = s.Rules, fsm.KnownRules })
+	l.o.State.View(func(s *fsm.State) { out.Before = s.Rules })
+	out.Rules = fsm.KnownRules
 	if out.Before == out.Rules {
 		return out, nil
 	}
-	// A leader of an older version doesn't know the request, and couldn't say what is missing.
+	// Check here first: a leader of an older version doesn't know the request, and couldn't say what is missing.
 	if err := l.checkUpgraded(); err != nil {
 		return out, err
 	}

@@ -90,8 +90,8 @@ func securityGuards() []guard {
 		{
 			name: "security/stand-down", protects: "A cluster that is made on a member's lost disk ends.",
 			file: "node/cluster/claim.go",
-			cut:  "if len(s.o.Raft.Servers()) < 2 && (s.pause.active() || fresh) {",
-			with: "if len(s.o.Raft.Servers()) >= 2 && (s.pause.active() || fresh) {",
+			cut:  "if len(s.o.Raft.Servers()) < 2 && s.isNewEnoughToYield(c) {",
+			with: "if len(s.o.Raft.Servers()) >= 2 && s.isNewEnoughToYield(c) {",
 			test: "TestALostDiskMakesNoSecondCluster",
 		},
 		{
