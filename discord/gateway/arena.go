@@ -3,9 +3,8 @@ package gateway
 // chunkSize is how much an arena allocates at once. It bounds the memory that one small, long-lived event can pin.
 const chunkSize = 32 << 10
 
-// arena copies small byte slices into shared chunks: one allocation in about
-// thirty events instead of one each. The garbage collector frees a chunk with
-// its last slice.
+// arena copies the payloads of small events into shared chunks: one allocation for about thirty events, instead of one
+// for each. The garbage collector frees a chunk when none of its slices is in use any more.
 type arena struct{ free []byte }
 
 // copy returns a part of a message in memory that nothing else will write to.

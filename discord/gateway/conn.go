@@ -21,8 +21,8 @@ import (
 var (
 	// ErrClosed means that the connection ended before the payload was written.
 	ErrClosed = errors.New("gateway connection closed")
-	// ErrPayloadTooLarge means more than MaxPayload bytes, which would cost the
-	// connection a 4002.
+	// ErrPayloadTooLarge means that the payload has more than MaxPayload bytes. Discord would close the connection for
+	// it, with the code 4002.
 	ErrPayloadTooLarge = errors.New("gateway payload exceeds 4096 bytes")
 	// ErrPayload means that the data is not JSON.
 	ErrPayload = errors.New("gateway payload is not JSON")
@@ -30,11 +30,12 @@ var (
 	ErrOpcode = errors.New("this gateway opcode can't be sent by application code")
 )
 
-// Conn is one connection to the gateway, from the handshake to its Closed report.
+// Conn is one connection to the gateway, from the handshake to its Closed report. It does the I/O that a Machine asks
+// for.
 //
-// Two goroutines serve it. The reader (that of Run) reads, steps the machine and
-// calls the Sink. The writer owns the timer and every write, so that a heartbeat
-// waits neither for the Sink nor for more than one write in progress.
+// Two goroutines serve it. The reader, which is the goroutine that calls Run, reads, steps the machine and calls the
+// Sink. The writer owns the timer and every write, so that a heartbeat waits neither for the Sink nor for more than one
+// write in progress.
 type Conn struct {
 	opts  Options
 	token secret
@@ -45,8 +46,8 @@ type Conn struct {
 
 	mu        sync.Mutex // guards what follows; held for a step, never across I/O or a call
 	machine   *Machine
-	paused    time.Duration // total length of the finished pauses
-	sinkSince time.Duration // start of the current pause, or never
+	paused    time.Duration // total length of the finished pauses, in which nothing could be read
+	sinkSince time.Duration // when the present call of the Sink began, or never
 	armed     time.Duration // when the writer's timer will fire
 	urgent    urgent
 
@@ -56,7 +57,7 @@ type Conn struct {
 	wrote sync.WaitGroup
 }
 
-// urgent is what the writer does before anything else.
+// urgent is what the writer has to write before anything else: a heartbeat, IDENTIFY or RESUME, and a close frame.
 type urgent struct {
 	beat   bool
 	orders [][]byte
@@ -123,20 +124,25 @@ func handshake(ctx context.Context, o Options, addr string) (*websocket.Conn, er
 		_ = ws.NetConn().Close()
 		err = ctx.Err()
 	}
-	switch {
-	case err == nil:
-	case ctx.Err() != nil:
-		return nil, fmt.Errorf("gateway handshake: %w", ctx.Err())
-	case resp != nil:
-		return nil, fmt.Errorf("gateway handshake: http status %d: %w", resp.StatusCode, err)
-	default:
-		return nil, fmt.Errorf("gateway handshake: %w", err)
+	if err != nil {
+		return nil, handshakeError(ctx, resp, err)
 	}
 	// The default handler echoes the code that was received. An echoed 1000 or
 	// 1001 would end the session.
 	ws.SetCloseHandler(func(int, string) error { return nil })
 	ws.SetReadLimit(o.MaxMessage)
 	return ws, nil
+}
+
+// handshakeError explains a failed handshake. resp is the server's HTTP response, or nil.
+func handshakeError(ctx context.Context, resp *http.Response, err error) error {
+	if ctx.Err() != nil {
+		return fmt.Errorf("gateway handshake: %w", ctx.Err())
+	}
+	if resp != nil {
+		return fmt.Errorf("gateway handshake: http status %d: %w", resp.StatusCode, err)
+	}
+	return fmt.Errorf("gateway handshake: %w", err)
 }
 
 // Run serves the connection until it ends. It returns after Closed was reported
@@ -153,14 +159,14 @@ func (c *Conn) Run() {
 	c.apply(Input{Kind: InEnded}, nil)
 }
 
-// Resume orders op 6. Only the first order after Hello, or after an InvalidSession, takes effect. An order
-// before Hello is held until then.
+// Resume has RESUME (op 6) sent. A call of Resume or Identify is an order. Only the first order after Hello, or after
+// an InvalidSession, takes effect. An order before Hello is held until then.
 func (c *Conn) Resume(sid string, seq int64) {
 	c.order(InResume, discord.OpResume, resumeData{Token: string(c.token), SessionID: sid, Seq: seq})
 }
 
-// Identify orders op 2, under the same conditions as Resume. The caller holds
-// the permit for it.
+// Identify has IDENTIFY (op 2) sent, under the same conditions as Resume. The caller is responsible for Discord's
+// limits on IDENTIFY.
 func (c *Conn) Identify(p Identify) {
 	c.order(InIdentify, discord.OpIdentify, identifyData(string(c.token), p))
 }
@@ -168,7 +174,7 @@ func (c *Conn) Identify(p Identify) {
 func (c *Conn) order(kind InputKind, op discord.Opcode, data any) {
 	b, err := encodeOrder(op, data)
 	if err != nil {
-		// Discord would answer 4002, today and at every retry.
+		// Discord would close the connection with 4002, now and at every retry.
 		c.apply(Input{Kind: InFail, Closure: Closure{
 			Cause: CauseOrder, Err: err, Verdict: discord.VerdictFatal,
 		}}, nil)
@@ -185,8 +191,9 @@ func (c *Conn) Drop() { c.apply(Input{Kind: InDrop}, nil) }
 // arrive after it are not reported.
 func (c *Conn) CloseSession() { c.apply(Input{Kind: InCloseSession}, nil) }
 
-// CatchUp sends an extra heartbeat. Its answer follows everything that Discord had sent by then, and is reported to a
-// CatchUpSink. Call it only a few times a minute: it shares the room reserved for heartbeats.
+// CatchUp sends an extra heartbeat. Discord's answer comes after everything that it had sent until then, and is
+// reported to a CatchUpSink. Call CatchUp only a few times a minute: it uses the part of the send limit that is
+// reserved for heartbeats.
 func (c *Conn) CatchUp() { c.apply(Input{Kind: InCatchUp}, nil) }
 
 // State is the present state, for status pages.

@@ -34,7 +34,7 @@ type frame struct {
 	fields []jsonscan.Field // the fields of data, if known
 }
 
-// null stands for a d that is absent, so that every event has JSON.
+// null stands in for a payload's field d if that is absent, so that the data of every event is JSON.
 var null = []byte("null")
 
 // parseFrame reads one decoded message. After an error the stream cannot be trusted: skipping a frame
@@ -140,7 +140,7 @@ func helloInterval(d []byte) time.Duration {
 	return time.Duration(min(ms, math.MaxInt32)) * time.Millisecond
 }
 
-// types holds one string for each documented event name; nothing writes to it.
+// types holds one string for each documented event name. It is never modified.
 var types = func() map[string]string {
 	m := make(map[string]string)
 	for _, name := range discord.AllEvents() {

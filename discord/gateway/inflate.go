@@ -108,8 +108,7 @@ func (z *zlibStream) inflate(p []byte) ([]byte, error) {
 
 func (z *zlibStream) message(p []byte) ([]byte, error) {
 	if z.r == nil {
-		// RFC 1950: deflate, a check of the two bytes, no preset dictionary.
-		if len(p) < 2 || p[0]&0x0f != 8 || (int(p[0])<<8|int(p[1]))%31 != 0 || p[1]&0x20 != 0 {
+		if !hasZlibHeader(p) {
 			return nil, fmt.Errorf("%w: no zlib header", ErrStream)
 		}
 		z.src.Reset(p[2:])
@@ -139,6 +138,17 @@ func (z *zlibStream) message(p []byte) ([]byte, error) {
 			return z.out[start:], nil
 		}
 	}
+}
+
+// hasZlibHeader reports whether p begins with a header of RFC 1950 that this decoder supports.
+func hasZlibHeader(p []byte) bool {
+	if len(p) < 2 {
+		return false
+	}
+	isDeflate := p[0]&0x0f == 8
+	checksumHolds := (int(p[0])<<8|int(p[1]))%31 == 0
+	hasDictionary := p[1]&0x20 != 0
+	return isDeflate && checksumHolds && !hasDictionary
 }
 
 // slide moves the last window of output to the front when the buffer is nearly full, so that the window

@@ -14,12 +14,12 @@ const (
 // (events/gateway.mdx, "Sending Events").
 const MaxPayload = 4096
 
-// limiter is a sliding window over the payloads that are not heartbeats.
-// Heartbeats must never wait, so instead of being counted they have a part of
-// the allowance set aside for them.
+// limiter keeps a connection within Discord's limit on payloads, with a sliding window over the payloads that are not
+// heartbeats. Heartbeats must never wait, so instead of being counted they have a part of the allowance set aside for
+// them.
 type limiter struct {
 	at   [sendLimit]time.Duration // when the last payloads were sent, a ring
-	next int                      // where the next one goes
+	next int                      // the index in at of the next payload
 	n    int                      // how many are in the ring
 	room int                      // how many may be in a window
 }

@@ -50,7 +50,8 @@ type Moment struct {
 	Paused time.Duration
 }
 
-// reading is the time that was spent able to read.
+// reading returns the reading time: the time in which the connection could be read. Deadlines for Discord's answers are
+// counted in it.
 func (at Moment) reading() time.Duration { return at.Now - at.Paused }
 
 // Config is the fixed part of a Machine.
@@ -72,10 +73,10 @@ type Machine struct {
 
 	due      time.Duration // reading time by which the state must have been left
 	interval time.Duration // 0 before HELLO
-	beatDue  time.Duration // Now of the next heartbeat; the constant never until HELLO
+	beatDue  time.Duration // the Moment.Now of the next heartbeat; never until HELLO
 	ackDue   time.Duration // reading time by which the oldest unanswered heartbeat must be answered
 	sent     time.Duration // reading time of the newest heartbeat
-	closeDue time.Duration // Now by which Closing must have ended; the constant never in other states
+	closeDue time.Duration // the Moment.Now by which Closing must have ended; never in other states
 	held     Input         // an order that came before HELLO; Kind 0 if there is none
 	closure  Closure       // meaningful in Closing and Closed
 	reported bool          // Closed was reported
@@ -118,7 +119,7 @@ func (m *Machine) NextDeadline(paused time.Duration) time.Duration {
 // Step feeds one input. The outputs are valid until the next Step, and are to be
 // carried out in order. Time must not run backwards.
 func (m *Machine) Step(at Moment, in Input) []Output {
-	clear(m.out) // or a quiet connection would keep its last event
+	clear(m.out) // otherwise a quiet connection would keep its last event in memory
 	m.at = at
 	m.out = m.out[:0]
 	switch m.state {
@@ -207,7 +208,7 @@ func (m *Machine) stepResuming(in Input) {
 	m.stepOpen(in)
 }
 
-// stepOpen is the state Live, and what the other open states share with it.
+// stepOpen handles an input in the state Live, and the inputs that the other open states treat in the same way.
 func (m *Machine) stepOpen(in Input) {
 	switch in.Kind {
 	case InDispatch:
@@ -250,9 +251,9 @@ func (m *Machine) stepOpen(in Input) {
 	}
 }
 
-// closing waits for the other side to end the connection: after our close frame,
-// and after a failed write, because a close frame that explains the failure may
-// still lie unread in the socket.
+// closing enters the state Closing, which waits for the other side to end the connection. That follows our own close
+// frame. It also follows a failed write, because a close frame that explains the failure may still lie unread in the
+// socket.
 func (m *Machine) closing(c Closure) {
 	m.closure = c
 	m.beatDue = never
@@ -262,8 +263,7 @@ func (m *Machine) closing(c Closure) {
 	m.closeDue = m.at.Now + m.cfg.CloseTimeout
 }
 
-// stepClosing discards what still arrives: the session is to end, or its events
-// will be replayed.
+// stepClosing discards the events that still arrive: either the session is to end, or Discord will replay them.
 func (m *Machine) stepClosing(in Input) {
 	switch in.Kind {
 	case InTick:
@@ -283,7 +283,7 @@ func (m *Machine) stepClosing(in Input) {
 
 func (m *Machine) stepClosed(in Input) { m.report(in.Kind) }
 
-// tick ends a zombie connection, or sends a heartbeat if one is due.
+// tick ends a connection whose heartbeat is unanswered (a zombie), or sends a heartbeat if one is due.
 func (m *Machine) tick() {
 	if m.at.reading() >= m.ackDue {
 		m.end(Closure{Cause: CauseZombie})
@@ -311,8 +311,8 @@ func (m *Machine) beat() {
 	m.emit(Output{Do: DoBeat})
 }
 
-// MergeBeats reports that the last two DoBeat become one heartbeat, since the first wasn't written yet. Otherwise a
-// catch-up would wait for an answer that never comes.
+// MergeBeats tells the machine that its last two DoBeat become one heartbeat, since the first wasn't written yet.
+// Otherwise a catch-up would wait for an answer that never comes.
 func (m *Machine) MergeBeats() { m.inFlight = max(m.inFlight-1, 1) }
 
 func (m *Machine) ack() {
@@ -349,7 +349,11 @@ func (m *Machine) report(k InputKind) {
 	}
 }
 
-func (m *Machine) enter(s State, due time.Duration) { m.state, m.due = s, due }
+// enter changes the state. due is the reading time by which the new state must have been left.
+func (m *Machine) enter(s State, due time.Duration) {
+	m.state = s
+	m.due = due
+}
 
 func (m *Machine) emit(o Output) { m.out = append(m.out, o) }
 

@@ -123,7 +123,8 @@ func (o Options) address() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("gateway url: %w", err)
 	}
-	if (u.Scheme != "wss" && u.Scheme != "ws") || u.Host == "" {
+	isWebSocket := u.Scheme == "wss" || u.Scheme == "ws"
+	if !isWebSocket || u.Host == "" {
 		return "", fmt.Errorf("invalid gateway URL %q: expected ws://host or wss://host", u.Redacted())
 	}
 	if u.Path == "" {

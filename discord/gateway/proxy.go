@@ -19,8 +19,9 @@ import (
 // maxProxyAnswer bounds a proxy's answer to CONNECT, in bytes.
 const maxProxyAnswer = 64 << 10
 
-// useProxy makes d reach addr through the proxy that net/http would take, with the same schemes and default
-// ports. The dialer itself knows neither https nor socks5h, and panics at a refusal without a reason phrase.
+// useProxy makes d reach addr through the proxy that net/http would take, with the same schemes and default ports. The
+// WebSocket dialer's own support for proxies isn't enough: it knows neither https nor socks5h, and panics at a refusal
+// without a reason phrase.
 func useProxy(d *websocket.Dialer, o Options, addr string) error {
 	u, err := url.Parse(addr)
 	if err != nil {

@@ -70,7 +70,7 @@ func (r *receiver) readMessage(src io.Reader) ([]byte, error) {
 	}
 }
 
-// read serves the reader until the connection ends, and says why it did.
+// read is the reader's loop. It returns when the connection has ended, and says why it has.
 func (c *Conn) read() Closure {
 	var f frame
 	for {
@@ -82,7 +82,7 @@ func (c *Conn) read() Closure {
 			return Closure{Cause: CauseMalformed, Err: err}
 		}
 		c.apply(f.in, &f)
-		f.data = nil // or a quiet connection would keep a large message
+		f.data = nil // otherwise a quiet connection would keep a large message in memory
 	}
 }
 

@@ -10,7 +10,8 @@ import (
 // InputKind says what an Input is.
 type InputKind int
 
-// The inputs of a Machine: what was read, what was ordered, what went wrong.
+// The inputs of a Machine: what was read, what the connection's owner has ordered, and what went wrong. After the
+// semicolon, each comment names the field of Input that the kind uses.
 const (
 	InHello        InputKind = iota + 1 // op 10; Interval
 	InDispatch                          // op 0; Type

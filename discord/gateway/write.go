@@ -15,8 +15,9 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// late is how late the timer may fire before the delay counts as a pause: the process was stopped or starved, and
-// unread data may be in the socket. The pause is extended by late, to give time to read that data.
+// late is how late the timer may fire before the delay counts as a pause, in which no deadline runs. Such a delay means
+// that the process was stopped or starved, and unread data may be in the socket. The pause is extended by late, to give
+// time to read that data.
 const late = time.Second
 
 // request is one payload that waits for the writer.
@@ -45,7 +46,7 @@ func (c *Conn) Send(ctx context.Context, op discord.Opcode, data []byte) error {
 	case <-c.over:
 		return ErrClosed
 	}
-	// The writer has it; a write ends within WriteTimeout.
+	// The writer has taken the request, and a write ends within WriteTimeout.
 	return <-r.done
 }
 
@@ -87,7 +88,8 @@ func (c *Conn) write(stop <-chan struct{}) {
 	}
 }
 
-// arm notes the deadline that the writer is going to wait for.
+// arm returns and notes the deadline that the writer is going to wait for. live says that the session is live, so that
+// the owner's payloads may be sent.
 func (c *Conn) arm(lim *limiter) (deadline time.Duration, live bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -106,7 +108,7 @@ func (c *Conn) arm(lim *limiter) (deadline time.Duration, live bool) {
 // grain is the least time between two checks of the deadlines during a pause.
 const grain = 20 * time.Millisecond
 
-// tick lets time pass for the machine.
+// tick lets time pass for the machine. asked is the time for which the timer was set.
 func (c *Conn) tick(asked time.Duration) {
 	if over := c.now() - asked; over > late {
 		c.mu.Lock()
