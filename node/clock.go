@@ -28,7 +28,8 @@ func (n *Node) Now() time.Time {
 // Wall returns the machine's time or, if a majority of the voters agrees on another one, that time.
 func (n *Node) Wall() time.Time { return n.clock.Now() }
 
-// Excused returns the time that Options.Excused grants since a moment.
+// Excused returns how much of the time since a moment doesn't count towards an interaction's deadline. It is 0 except
+// in tests: see Options.Excused.
 func (n *Node) Excused(since time.Time) time.Duration {
 	if n.o.Excused == nil {
 		return 0
@@ -47,7 +48,8 @@ func newClock(n *Node) *clock.Clock {
 	return clock.New(clock.Options{Voters: v.voters, Ask: v.ask, OnPoll: v.updateProblems})
 }
 
-// reached is clock.Clock.Reached, unless a test has given the nodes a clock.
+// reached returns the time up to which timers may fire: that of clock.Clock.Reached, unless a test has given the nodes
+// a clock.
 func (v *clockView) reached() (time.Time, bool) {
 	if v.n.o.Clock != nil {
 		return v.n.o.Clock(), true
@@ -118,7 +120,7 @@ func describeFault(id string, f clock.Fault) string {
 func (v *clockView) schedulesAhead(bot string, schedules []protocol.Schedule) api.Problem {
 	var names []string
 	now := v.n.Now()
-	_, _ = v.n.Bot(bot, func(b *fsm.Bot) { // no bot yet, no problem
+	_, _ = v.n.Bot(bot, func(b *fsm.Bot) { // a bot that doesn't exist yet has no such problem
 		for _, s := range schedules {
 			if s.Ahead(b, now) {
 				names = append(names, s.Name)

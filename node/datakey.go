@@ -11,11 +11,11 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// rulesEncrypted are the first rules under which log and snapshots are encrypted. Under older ones a node must be able
-// to go back to a version that can't read that.
+// rulesEncrypted is the first version of the rules (the cluster's data format) under which the log and snapshots are
+// encrypted. Under older rules a node must be able to go back to a version of botnode that can't read encrypted files.
 const rulesEncrypted = 7
 
-// purgeRetry is the wait after a failure to remove what is in clear.
+// purgeRetry is the wait after a failure to remove the unencrypted log and snapshots.
 const purgeRetry = 10 * time.Second
 
 // openDataKey opens the key under which the node encrypts what it writes about people.
@@ -37,7 +37,8 @@ func (n *Node) encryptIfAllowed(rules uint64) error {
 	r := n.raft.Load()
 	used, err := r.HasState()
 	if err == nil {
-		err = n.identity.MarkEncrypted(n.dataKey.ID(), used) // first, so that no older version reads what follows
+		// Mark the directory first, so that no older version tries to read the encrypted files that follow.
+		err = n.identity.MarkEncrypted(n.dataKey.ID(), used)
 	}
 	if err == nil {
 		r.Encrypt()
@@ -45,12 +46,12 @@ func (n *Node) encryptIfAllowed(rules uint64) error {
 	return err
 }
 
-// encryptExisting encrypts a directory that was begun under older rules, once the cluster's allow it.
+// encryptExisting encrypts a data directory that was begun under older rules, once the cluster's rules allow that.
 func (n *Node) encryptExisting(ctx context.Context) {
 	if n.o.Memory != nil || n.Await(ctx, func(s *fsm.State) bool { return s.Rules >= rulesEncrypted }) != nil {
 		return
 	}
-	_ = pause.Try(ctx, purgeRetry, func() error { // it fails only when the node ends
+	_ = pause.Try(ctx, purgeRetry, func() error { // Try fails only when the node ends
 		err := n.purgePlaintext(ctx)
 		if err != nil && ctx.Err() == nil {
 			n.log.Warn("can't finish encrypting the data directory; retrying",
@@ -60,7 +61,7 @@ func (n *Node) encryptExisting(ctx context.Context) {
 	})
 }
 
-// purgePlaintext begins to encrypt, and removes what was written before.
+// purgePlaintext begins to encrypt, and removes the log and snapshots that were written unencrypted.
 func (n *Node) purgePlaintext(ctx context.Context) error {
 	if err := n.encryptIfAllowed(rulesEncrypted); err != nil || !n.identity.PlaintextLeft() {
 		return err

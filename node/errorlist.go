@@ -7,7 +7,8 @@ import (
 	"github.com/botnode/botnode/node/errorlist"
 )
 
-// openErrorList has the list of errors get the node's records, too.
+// openErrorList creates the collector for the list of errors, and has it get the node's records of events beside the
+// store of stories.
 func (n *Node) openErrorList() {
 	n.errorList = &errorlist.Collector{
 		Node: n.o.ID, Version: n.o.Version, State: n.Replica, Hide: n.o.Hide, KeepEvents: n.record != nil,
@@ -19,7 +20,7 @@ func (n *Node) openErrorList() {
 	n.record = all
 }
 
-// recorders gives each record to several that don't change it.
+// recorders gives each record to several recorders, which must not modify it.
 type recorders []story.Recorder
 
 // Record implements story.Recorder.
@@ -29,7 +30,7 @@ func (all recorders) Record(r *story.Record) {
 	}
 }
 
-// ErrorRecorder returns what takes the errors that belong in no story.
+// ErrorRecorder returns the recorder for errors that belong to no event's story. They go only to the list of errors.
 func (n *Node) ErrorRecorder() story.Recorder { return n.errorList }
 
 func (n *Node) newAlerter() *alert.Alerter {

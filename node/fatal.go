@@ -17,8 +17,8 @@ type fatal struct {
 	log      *zap.Logger
 }
 
-// raft handles a fatal error of Raft. A log that a leader contradicts is marked, because the next start
-// would discard committed entries.
+// raft handles a fatal error of Raft. If a leader has contradicted this node's log, the data directory is marked as
+// unusable, because the next start would discard committed entries.
 func (f *fatal) raft(err error) {
 	if errors.Is(err, consensus.ErrContradicted) {
 		f.mark(err)
@@ -37,6 +37,7 @@ func (f *fatal) state(err error) {
 	f.end(err)
 }
 
+// mark records in the data directory that its data differs from the cluster's.
 func (f *fatal) mark(why error) {
 	if err := f.identity.MarkDiverged(why.Error()); err != nil {
 		f.log.Error(

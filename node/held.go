@@ -11,22 +11,24 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// errHeld is why a held cluster sends nothing to Discord, and serves no client of the proxy.
+// errHeld is the reason why a cluster whose bots are held offline sends nothing to Discord, and serves no client of the
+// proxy.
 var errHeld = errors.New("the cluster's bots are held offline until you run `botnode unhold`")
 
-// held returns errHeld while the bots are held. With Options.HoldBots they also are until the first
-// entry of the log, which has the hold, is applied.
+// held returns errHeld while the bots are held offline.
 func (n *Node) held() (err error) {
 	n.View(func(s *fsm.State) {
-		if s.BotsHeld != "" || n.o.HoldBots && s.ClusterID == "" {
+		// With HoldBots the hold is in the first entry of the log. It also counts before that entry is applied.
+		holdIsComing := n.o.HoldBots && s.ClusterID == ""
+		if s.BotsHeld != "" || holdIsComing {
 			err = errHeld
 		}
 	})
 	return err
 }
 
-// warnIfNotHeld warns if Options.HoldBots holds nothing, since the cluster was made before this start.
-// It waits until the node has caught up, because the log may have a release after the hold.
+// warnIfNotHeld warns if Options.HoldBots has no effect, since the cluster was made before this start. It first waits
+// until the node has caught up, because a later entry of the log may have ended the hold.
 func (n *Node) warnIfNotHeld(ctx context.Context) {
 	known := func() (founded bool) {
 		n.View(func(s *fsm.State) { founded = s.ClusterID != "" })

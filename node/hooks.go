@@ -49,9 +49,13 @@ func (n *Node) botSetUp(bot string) bool {
 		known = s.Bot(bot) != nil || s.Removed(bot)
 		running = len(s.Nodes()) > 0
 	})
-	return known || running && !n.raft.Load().IsLeader()
+	if known {
+		return true
+	}
+	return running && !n.raft.Load().IsLeader()
 }
 
+// openProgram calls a program's Open function, and warns if that takes long.
 func (n *Node) openProgram(life context.Context, b *Bot) error {
 	slow := time.AfterFunc(openWarnAfter, func() {
 		n.log.Warn("the bot's OnOpen function hasn't returned, so this node runs no handlers",

@@ -12,8 +12,9 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// FollowIntents adds the intents that a worker asks for to the bot's, and returns when all its sessions have them. The
-// present sessions serve until then. If Discord refuses a privileged intent, the error wraps proxy.ErrIntentRefused.
+// FollowIntents adds the intents that a worker asks for to the bot's configured intents, and returns when all of the
+// bot's sessions have them. The present sessions serve until then. If Discord refuses a privileged intent, the error
+// wraps proxy.ErrIntentRefused.
 func (n *Node) FollowIntents(ctx context.Context, bot string, want discord.Intents) error {
 	follower := n.intents[bot]
 	if follower == nil {

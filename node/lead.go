@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// followLeadership tells the shard manager when this node leads.
+// followLeadership tells the shard manager when this node leads, and runs the leader's duties for as long as it does.
 func (n *Node) followLeadership(life context.Context, changes <-chan consensus.LeadershipChange) {
 	end := func() {} // cancels the work of the current leadership
 	defer func() { end() }()
@@ -40,8 +40,9 @@ func (n *Node) followLeadership(life context.Context, changes <-chan consensus.L
 	}
 }
 
-// askEarlierTerms finds out since when the earlier leaders have made no node fresh. Without an answer, as from voters
-// of an older version, the shard manager counts silences from the beginning of the term.
+// askEarlierTerms finds out when the earlier leaders can last have answered a node's request for freshness. That lets
+// the shard manager give an unreachable node's shards away sooner. Without an answer, as from voters of an older
+// version, the shard manager counts a node's silence from the beginning of this term.
 func (n *Node) askEarlierTerms(ctx context.Context, term uint64) {
 	at, err := n.raft.Load().EarlierTermsEnded(ctx, term)
 	if err != nil {
@@ -71,9 +72,8 @@ func (n *Node) lead(ctx context.Context, term uint64) {
 // interestsTimeout bounds awaitInterests: running the bot matters more than serving its journal's readers.
 const interestsTimeout = 5 * time.Second
 
-// awaitInterests waits until the log says which events a new bot's journal keeps. No session begins
-// earlier, or the journal's readers would miss its first events, such as the answer that RequestMembers
-// waits for.
+// awaitInterests waits until the log says which events a new bot's journal keeps. No session may begin earlier, or the
+// journal's readers would miss the session's first events, such as the answer that RequestMembers waits for.
 func awaitInterests(ctx context.Context, r *replica.Replica, bot string) {
 	ctx, cancel := context.WithTimeout(ctx, interestsTimeout)
 	defer cancel()

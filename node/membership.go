@@ -35,14 +35,15 @@ func (n *Node) Join(ctx context.Context, peer, token string, stage func(string))
 // Leave hands everything over and removes this node from its cluster.
 func (n *Node) Leave(ctx context.Context) error { return n.member.Leave(ctx) }
 
-// SetWorkers tells the node how the workers that run through it are handed over, before it leaves its cluster.
+// SetWorkers sets the function that hands the workers of this node over to other nodes, before the node leaves its
+// cluster.
 func (n *Node) SetWorkers(handOver func()) { n.member.SetWorkers(handOver) }
 
 // Registered reports whether this process is up in the state that this node has applied.
 func (n *Node) Registered() bool { return n.member.Registered() }
 
-// StoodDown is closed when the node turns out to belong to an older cluster than the
-// one that it has bootstrapped. It does nothing more then, and Elsewhere says where to join.
+// StoodDown returns a channel that is closed when the node turns out to belong to an older cluster than the one that it
+// has bootstrapped. The node does no more work then, and Elsewhere says which cluster it has to join.
 func (n *Node) StoodDown() <-chan struct{} { return n.member.StoodDown() }
 
 // Elsewhere returns the cluster that this node has stood down for.

@@ -34,7 +34,7 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// Node is one process of a cluster.
+// Node is one process of a cluster. It holds the node's parts, which New creates and connects, and Start sets running.
 type Node struct {
 	*replica.Replica // this node's copy of the cluster's state
 
@@ -50,18 +50,20 @@ type Node struct {
 	machine   *fsm.Machine
 	manager   *shard.Manager
 	raft      atomic.Pointer[consensus.Raft]
-	late      lateProposer
-	proposer  *forward.Proposer
-	acceptor  *forward.Acceptor
-	gossip    *membership.Membership
-	peers     *peers.Peers
-	bots      *bots.Bots
-	intents   map[string]*intents.Follower // by bot
-	backups   *backup.Keeper
-	past      backup.RecoveryRecord // record of a recovery of the data directory
-	hashes    *report.HashChecker
-	recorder  *status.Recorder // data for the console
-	stories   *why.Stories
+	// stands in for proposer until Raft is open
+	late     lateProposer
+	proposer *forward.Proposer
+	acceptor *forward.Acceptor
+	gossip   *membership.Membership
+	peers    *peers.Peers
+	bots     *bots.Bots
+	intents  map[string]*intents.Follower // by bot
+	backups  *backup.Keeper
+	past     backup.RecoveryRecord // record of a recovery of the data directory
+	hashes   *report.HashChecker
+	recorder *status.Recorder // data for the console
+	stories  *why.Stories
+	// takes the records of events, for stories, errors and tracing
 	record    story.Recorder
 	errorList *errorlist.Collector
 	backlog   backlogWatch
@@ -82,7 +84,7 @@ type Node struct {
 	stopErr  error
 	killed   bool // set under stopOnce
 
-	stoodDown []string // see findStoodDown
+	stoodDown []string // the folders of abandoned clusters: see findStoodDown
 }
 
 // New acquires the node's resources. Nothing runs until Start.
@@ -103,7 +105,7 @@ func New(o Options) (_ *Node, err error) {
 		return nil, err
 	}
 	n.recorder = status.NewRecorder(n.self)
-	if n.ClusterID() != "" { // or the time is left over from a cluster that the node has left
+	if n.ClusterID() != "" { // without a cluster, the recorded time is from one that the node has left
 		n.recorder.AnsweredBefore(report.LastAnswered(n.o.stateDir()))
 	}
 	n.log = n.log.WithOptions(zap.WrapCore(func(to zapcore.Core) zapcore.Core { return n.recorder.Log(to, o.Hide) }))

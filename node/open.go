@@ -48,10 +48,10 @@ func (n *Node) openKeys() (err error) {
 	if n.o.Memory != nil {
 		storage = n.o.Memory.trust
 	}
-	host, _, bad := net.SplitHostPort(n.o.ClusterAddr)
-	beyond := bad == nil && !transport.IsLoopback(host) && !n.o.Insecure
+	host, _, addrErr := net.SplitHostPort(n.o.ClusterAddr)
+	needsTLS := addrErr == nil && !transport.IsLoopback(host) && !n.o.Insecure
 	n.keys, err = keys.Open(keys.Options{
-		ID: n.o.ID, Storage: storage, Wanted: n.o.ClusterTLS || n.o.JoinToken != "" || beyond,
+		ID: n.o.ID, Storage: storage, Wanted: n.o.ClusterTLS || n.o.JoinToken != "" || needsTLS,
 		Explicit: n.o.ClusterTLS, Now: n.Wall,
 		Replica: n.Replica, ClusterID: n.ClusterID, Former: n.past.ObsoleteHint, Log: n.log, Fatal: n.o.Fatal,
 	})
@@ -77,6 +77,7 @@ func (n *Node) openState() {
 
 func (n *Node) fatal() *fatal { return &fatal{identity: n.identity, end: n.o.Fatal, log: n.log} }
 
+// listen binds the cluster port, and registers the methods that other nodes may call.
 func (n *Node) listen() error {
 	o := transport.Options{
 		Bind: n.o.ClusterAddr, Advertise: n.o.AdvertiseAddr, ID: n.o.ID, Incarnation: n.self.Inc,

@@ -113,7 +113,7 @@ type Options struct {
 	ClusterAddr   string     // host:port that the node binds for other nodes
 	AdvertiseAddr string     // host:port that others reach it under; "" for the bound one
 	HTTPAddr      string     // host:port of the admin API
-	// OutsideKeys seal the key under which DataDir is encrypted. Without them that key lies in DataDir in clear.
+	// OutsideKeys seal the key under which DataDir is encrypted. Without them that key lies unencrypted in DataDir.
 	OutsideKeys datakey.Outside
 	// ClusterName is shown in the status and the console, so that people tell clusters apart. Nothing depends on it.
 	ClusterName string
@@ -190,8 +190,8 @@ type Options struct {
 	// HoldRules keeps newer rules than these from coming into force until an operator finalizes the
 	// upgrade; 0 for no limit.
 	HoldRules uint64
-	// HoldBots makes a cluster that this node bootstraps begin with its bots held. It needs no token then.
-	// A restore at this node holds them too.
+	// HoldBots makes a cluster that this node bootstraps begin with its bots held offline. The node needs no token
+	// then. A restore at this node holds the bots, too.
 	HoldBots bool
 	// HashEvery is how many entries lie between two comparisons of the nodes'
 	// states, equal on all nodes; 0 for fsm.DefaultHashEvery. For tests.
@@ -267,7 +267,8 @@ func (o *Options) validate() error {
 	return nil
 }
 
-// hashInterval is how often a leader polls for a hash point: more often if tests have set HashEvery.
+// hashInterval is how often a leader checks whether the nodes' states are due to be compared: more often if tests have
+// set HashEvery.
 func (o *Options) hashInterval() time.Duration {
 	if o.HashEvery > 0 {
 		return time.Second / 20

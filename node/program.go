@@ -22,7 +22,7 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// This file has what bots' programs use outside of handlers.
+// This file has the methods that a bot's program uses outside of its handlers.
 
 // Lock waits until this process holds a named lock of a bot.
 func (n *Node) Lock(ctx context.Context, bot, name string) (*shard.Held, error) {
@@ -51,8 +51,8 @@ func (n *Node) Speak(ctx context.Context, bot string, index int, op discord.Opco
 	}
 }
 
-// Report proposes a command that may wait for the next entry of the log, and returns when it is committed. After an
-// error its outcome is unknown.
+// Report proposes a command that isn't urgent, and so may wait to share the next entry of the log. It returns when the
+// command is committed. After an error the outcome is unknown.
 func (n *Node) Report(ctx context.Context, cmd fsm.Command) error {
 	var raw []byte
 	n.View(func(s *fsm.State) { raw = fsm.Encode(s.Generation, cmd) })
@@ -85,7 +85,7 @@ func (n *Node) Warm(ctx context.Context, bot string) {
 	}
 }
 
-// Distance returns what a bot's last requests have shown of the way to Discord.
+// Distance returns what a bot's last requests have shown about how long a request takes to reach Discord.
 func (n *Node) Distance(bot string) deferral.Distance {
 	if b := n.bots.Bot(bot); b != nil {
 		return b.Distance()
@@ -93,7 +93,8 @@ func (n *Node) Distance(bot string) deferral.Distance {
 	return deferral.Distance{}
 }
 
-// Steps returns what remembers the steps of one of the program's bots.
+// Steps returns the transport through which the cluster remembers the results of a bot's steps, which are its slow
+// calls to other services.
 func (n *Node) Steps(bot string) (*rest.RoundTripper, error) {
 	allowed := false
 	n.View(func(s *fsm.State) { allowed = s.Allows(fsm.KindRememberAnswers) })

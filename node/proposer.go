@@ -14,8 +14,9 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// lateProposer forwards to the cluster's log, and fails until that is open. It exists because the state
-// machine needs its observers before Raft begins to apply.
+// lateProposer passes commands on to the cluster's log, and fails until that log is open. It exists because of the
+// order of the start: the state machine needs its observers before Raft begins to apply, and those observers need a
+// proposer.
 type lateProposer struct {
 	id   string // this node's id
 	p    atomic.Pointer[forward.Proposer]

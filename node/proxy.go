@@ -31,18 +31,19 @@ func (n *Node) Serving() error {
 	case n.held() != nil:
 		return errHeld
 	}
-	err := errNotRegistered
+	var registered, draining bool
 	n.View(func(s *fsm.State) {
 		me, ok := s.Node(n.o.ID)
-		switch {
-		case !ok || !s.IsUp(n.self):
-		case me.Draining:
-			err = errDraining
-		default:
-			err = nil
-		}
+		registered = ok && s.IsUp(n.self)
+		draining = me.Draining
 	})
-	return err
+	if !registered {
+		return errNotRegistered
+	}
+	if draining {
+		return errDraining
+	}
+	return nil
 }
 
 // Fresh implements proxy.Backend.

@@ -15,8 +15,11 @@ import (
 // election takes.
 const quorumWarnAfter = 5 * time.Second
 
-// leaderContact tracks since when no leader has answered this node, and when that was last logged.
-type leaderContact struct{ since, said time.Time }
+// leaderContact tracks this node's contact with a leader, for the log.
+type leaderContact struct {
+	since time.Time // since when no leader has answered
+	said  time.Time // when that was last logged; zero if it wasn't
+}
 
 // step records whether a leader answers now. It returns whether a warning is due, or the length of a
 // logged silence that has just ended.
@@ -40,7 +43,8 @@ func (s *leaderContact) step(now time.Time, answers bool) (silent bool, over tim
 func followQuorum(ctx context.Context, r *replica.Replica, log *zap.Logger) {
 	var s leaderContact
 	pause.Every(ctx, time.Second, func(now time.Time) {
-		switch silent, over := s.step(now, !r.Freshness().Stale || !r.Member()); {
+		answers := !r.Freshness().Stale || !r.Member() // a node without a cluster expects no leader
+		switch silent, over := s.step(now, answers); {
 		case silent:
 			log.Warn("no contact with a leader: this node serves no shards until a quorum of voters "+
 				"is up and connected; `botnode status` shows which nodes are down",

@@ -13,14 +13,15 @@ import (
 	"github.com/botnode/botnode/node/why"
 )
 
-// StoodDownPrefix begins the name of a folder in the data directory that has the state of a cluster which this node
-// had created by mistake. That cluster's id follows.
+// StoodDownPrefix begins the name of a stood-down folder. Such a folder in the data directory has the state of a
+// cluster that this node had created by mistake, and then abandoned for an older cluster. The abandoned cluster's id
+// follows the prefix.
 const StoodDownPrefix = "stood-down-"
 
-// strippedFile marks such a folder whose events are gone.
+// strippedFile marks a stood-down folder whose events have been removed.
 const strippedFile = "stripped"
 
-// findStoodDown returns the names of those folders. None is added while the node runs.
+// findStoodDown returns the names of the stood-down folders in dir. No such folder is added while the node runs.
 func findStoodDown(dir string) (names []string) {
 	entries, _ := os.ReadDir(dir) // a node in memory has no directory
 	for _, e := range entries {
@@ -31,7 +32,7 @@ func findStoodDown(dir string) (names []string) {
 	return names
 }
 
-// stoodDownFolders describes the folders that an operator hasn't deleted since the start.
+// stoodDownFolders describes the stood-down folders that an operator hasn't deleted since the start.
 func (n *Node) stoodDownFolders() (folders []api.StoodDownFolder) {
 	for _, name := range n.stoodDown {
 		dir := filepath.Join(n.o.DataDir, name)
@@ -43,8 +44,8 @@ func (n *Node) stoodDownFolders() (folders []api.StoodDownFolder) {
 	return folders
 }
 
-// StripStoodDown removes the events from those folders. No cluster runs there that would expire or erase them. A
-// failure is only logged: a damaged folder must not hold up the erasure of the node's own data.
+// StripStoodDown removes the events from the stood-down folders, since no cluster runs there that would expire or erase
+// them. A failure is only logged: a damaged folder must not hold up the erasure of the node's own data.
 func (n *Node) StripStoodDown() {
 	for _, folder := range n.stoodDownFolders() {
 		if !folder.Events {

@@ -24,19 +24,20 @@ const DefaultHandlerDrainTimeout = 20 * time.Second
 // idempotent. ctx bounds the hand-over, which ends sooner if it makes no progress.
 func (n *Node) Stop(ctx context.Context) error { return n.StopWith(ctx, func() {}) }
 
-// StopWith is Stop, and calls between after the hand-over, while the node still works. That is the time to close what
-// serves clients. It isn't called if the node was stopped before.
+// StopWith is like Stop, and calls between after the hand-over, while the node still works. That is the time to close
+// the servers that clients use. between isn't called if the node was stopped before.
 func (n *Node) StopWith(ctx context.Context, between func()) error {
 	n.stopOnce.Do(func() {
-		hand, cancel := context.WithTimeout(ctx, n.o.StopTimeout)
+		stopping, cancel := context.WithTimeout(ctx, n.o.StopTimeout)
 		defer cancel()
 		handlers, endHandlers := context.WithTimeout(ctx, n.o.HandlerDrainTimeout)
 		defer endHandlers()
-		n.member.StopAdmitting(hand)
-		n.backups.Finish(hand)
-		n.member.HandOver(ctx, hand, handlers)
+		n.member.StopAdmitting(stopping)
+		n.backups.Finish(stopping)
+		n.member.HandOver(ctx, stopping, handlers)
 		between()
-		deadline, _ := hand.Deadline() // handlers may have taken longer
+		// The handlers may have outlasted StopTimeout. The remaining steps get a second in any case.
+		deadline, _ := stopping.Deadline()
 		rest, endRest := context.WithTimeout(ctx, max(time.Until(deadline), time.Second))
 		defer endRest()
 		n.bots.Finish(rest)
@@ -44,7 +45,8 @@ func (n *Node) StopWith(ctx context.Context, between func()) error {
 		if err := n.raft.Load().Rest(rest); err != nil {
 			n.log.Debug("failed to take a snapshot at shutdown", zap.Error(err)) // the next start takes longer
 		}
-		n.peers.AnnounceStop(ctx, n.self) // last, since a process that is killed during its hand-over has died
+		// This comes last, so that a process which is killed during its hand-over counts as dead, not as stopped.
+		n.peers.AnnounceStop(ctx, n.self)
 		n.stopErr = n.end()
 	})
 	return n.stopErr

@@ -9,7 +9,8 @@ import (
 	"github.com/botnode/botnode/node/why"
 )
 
-// openStories opens the node's store of stories. It is closed after all that records.
+// openStories opens the node's store of stories, which tell what became of events. The store is closed only after all
+// parts that write to it.
 func (n *Node) openStories() {
 	o := story.Options{
 		Limits: *n.o.Stories, Folder: story.Dir(filepath.Join(n.o.DataDir, why.StoriesDir)),
@@ -21,7 +22,7 @@ func (n *Node) openStories() {
 	if n.ClusterID() != "" {
 		o.Ran = report.LastAnswered(n.o.stateDir())
 		if o.Ran.IsZero() {
-			o.Ran = time.Unix(0, 0) // at some time
+			o.Ran = time.Unix(0, 0) // the node has run before, but it isn't known when
 		}
 	}
 	n.stories = why.OpenStories(o, n.Replica, n.peers)
@@ -32,8 +33,8 @@ func (n *Node) openStories() {
 	})
 }
 
-// Recorder returns what takes the records of this node's stories.
+// Recorder returns the recorder for this node's stories.
 func (n *Node) Recorder() story.Recorder { return n.record }
 
-// Stories returns the node's stories, and its search of the cluster's.
+// Stories returns the node's store of stories, which can also search those of the whole cluster.
 func (n *Node) Stories() *why.Stories { return n.stories }

@@ -8,8 +8,9 @@ import (
 	"github.com/botnode/botnode/internal/tracing"
 )
 
-// openTracing has the node's records sent as spans too, if OpenTelemetry's variables ask for that. A value that isn't
-// supported doesn't stop the node: it may be meant for a worker, or for the program's own SDK.
+// openTracing has the node's records of events sent as spans too, if OpenTelemetry's environment variables ask for
+// that. A value that isn't supported doesn't stop the node: the variable may be meant for a worker, or for the
+// program's own SDK.
 func (n *Node) openTracing() {
 	tracer, err := tracing.New(tracing.Options{
 		Getenv: n.o.TracingEnv, Node: n.o.ID, Version: n.o.Version, Next: n.record, Logger: n.log,
