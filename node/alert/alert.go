@@ -22,7 +22,8 @@ const (
 	lookEvery = 10 * time.Second
 	// errorsEvery is the least time between two messages about a bot's errors.
 	errorsEvery = time.Minute
-	// settleTime is how long the health must have changed, so that a restart alerts nobody.
+	// settleTime is how long a change of the cluster's health must last before it is sent, so that a restart alerts
+	// nobody.
 	settleTime = time.Minute
 )
 
@@ -44,8 +45,9 @@ type Alerter struct {
 
 	retryAt, errorsAt time.Time // the earliest times of the next message, and of the next about errors
 	told              []string  // the symptoms that were sent since the cluster was last ok
-	changed           time.Time // since when there is news of the health; zero if there is none
-	wasOK             bool
+	changed           time.Time // since when the health has differed from what was sent; zero if it doesn't
+	// whether the health was ok at that time
+	wasOK bool
 }
 
 // Run sends alerts until ctx ends.
@@ -65,29 +67,36 @@ func (a *Alerter) Run(ctx context.Context) {
 	})
 }
 
-// alertHealth needs no quorum. Each node sends, since none knows whether another can.
+// alertHealth tells of a cluster that has new symptoms, or is ok again, once that has lasted for settleTime. It needs
+// no quorum. Every node sends such alerts, since no node knows whether another one can.
 func (a *Alerter) alertHealth(ctx context.Context, st *api.Status, now time.Time) {
 	ok := st.Health == "ok"
-	fresh := slices.DeleteFunc(append(symptoms(st), st.Health), func(symptom string) bool {
+	untold := slices.DeleteFunc(append(symptoms(st), st.Health), func(symptom string) bool {
 		return slices.Contains(a.told, symptom)
 	})
-	switch {
-	case ok && a.told == nil, !ok && len(fresh) == 0:
+	recovered := ok && a.told != nil
+	worsened := !ok && len(untold) > 0
+	if !recovered && !worsened {
 		a.changed = time.Time{}
-	case a.changed.IsZero() || ok != a.wasOK:
+		return
+	}
+	if a.changed.IsZero() || ok != a.wasOK {
 		a.changed = now
 		a.wasOK = ok
-	case now.Sub(a.changed) < settleTime:
-	case !a.send(ctx, healthMessage(st)):
-	case ok:
+		return
+	}
+	if now.Sub(a.changed) < settleTime || !a.send(ctx, healthMessage(st)) {
+		return
+	}
+	a.changed = time.Time{}
+	if recovered {
 		a.told = nil
-		a.changed = time.Time{}
-	default:
-		a.told = append(a.told, fresh...)
-		a.changed = time.Time{}
+	} else {
+		a.told = append(a.told, untold...)
 	}
 }
 
+// alertErrors tells of the groups of errors that no alert has named yet, and has the cluster mark them as sent.
 func (a *Alerter) alertErrors(ctx context.Context, st *api.Status, now time.Time) {
 	fresh := make(map[string]fsm.ErrorList)
 	a.State.View(func(s *fsm.State) {
@@ -108,7 +117,7 @@ func (a *Alerter) alertErrors(ctx context.Context, st *api.Status, now time.Time
 		for _, g := range fresh[bot] {
 			done.Alerted = append(done.Alerted, g.ID)
 		}
-		_, _ = a.State.Command(ctx, done) // at worst they are sent again
+		_, _ = a.State.Command(ctx, done) // if this fails, the groups are sent again
 	}
 }
 

@@ -36,13 +36,14 @@ func clusterName(st *api.Status) string {
 	return literal(cmp.Or(st.ClusterName, fmt.Sprintf("%.8s", st.ClusterID)))
 }
 
-// symptoms leaves the problems' messages out, which may quote an error.
+// symptoms returns the codes of the cluster's problems, and the nodes that are down. It leaves the problems' messages
+// out, since they may quote an error.
 func symptoms(st *api.Status) (codes []string) {
 	for _, p := range st.Problems {
 		codes = append(codes, p.Code)
 	}
 	for _, n := range st.Nodes {
-		if !n.Alive { // so that another node's death is news, too
+		if !n.Alive { // named one by one, so that a second node's death causes another alert
 			codes = append(codes, n.ID+" is down")
 		}
 	}

@@ -17,17 +17,19 @@ import (
 
 const (
 	postTimeout = 10 * time.Second
-	// retryAfter is the pause after a failure, and refusedPause after one that only a new URL mends: Discord bans an
-	// address for too many of those.
-	retryAfter, refusedPause = time.Minute, time.Hour
+	// retryAfter is the pause after a failure that may pass.
+	retryAfter = time.Minute
+	// refusedPause is the pause after a failure that only a new URL mends. Discord bans an IP address that makes too
+	// many such requests.
+	refusedPause = time.Hour
 	// suppressEmbeds is the flag of a message whose links get no preview.
 	suppressEmbeds = 1 << 2
 )
 
-// Secret checks a webhook's URL, and returns its token. The error doesn't quote it.
+// Secret checks a webhook's URL, and returns its token. The error doesn't quote the URL.
 func Secret(address string) (token string, err error) {
 	u, err := url.Parse(address)
-	if err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http" && transport.IsLoopback(u.Hostname())) {
+	if err == nil && u.Host != "" && keepsTokenSecret(u) {
 		_, rest, _ := strings.Cut(u.Path, "/webhooks/")
 		_, token, _ = strings.Cut(rest, "/")
 	}
@@ -38,8 +40,16 @@ func Secret(address string) (token string, err error) {
 	return token, nil
 }
 
-// post sends a message that pings nobody. After an error, which has no URL, it says how long to wait. It follows no
-// redirect.
+// keepsTokenSecret reports whether requests to a URL are encrypted, or stay on this machine.
+func keepsTokenSecret(u *url.URL) bool {
+	if u.Scheme == "http" {
+		return transport.IsLoopback(u.Hostname())
+	}
+	return u.Scheme == "https"
+}
+
+// post sends a message that pings nobody, and follows no redirect. After a failure it says how long to wait before the
+// next attempt. Its errors never contain the URL.
 func (a *Alerter) post(ctx context.Context, content string) (wait time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
@@ -51,7 +61,7 @@ func (a *Alerter) post(ctx context.Context, content string) (wait time.Duration,
 		return refusedPause, errors.New("the URL is invalid")
 	}
 	query := req.URL.Query()
-	query.Set("wait", "true") // or Discord doesn't tell of a message that it fails to save
+	query.Set("wait", "true") // otherwise Discord doesn't report a message that it fails to save
 	req.URL.RawQuery = query.Encode()
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "DiscordBot (https://github.com/botnode/botnode, alerts)")

@@ -8,6 +8,9 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 )
 
+// After a restore the bots may be held: they stay offline until `botnode unhold`. That keeps a restore into the wrong
+// cluster, or a trial, from connecting a bot that still runs elsewhere.
+
 // Account says which bot a name stands for, and at which Discord.
 type Account struct {
 	API  string
@@ -23,8 +26,9 @@ func accountOf(b *fsm.Bot) Account {
 	return a
 }
 
-// accounts returns the bots that this cluster runs. The replicated address counts before the node's
-// flag. The node's token counts before the cached user, since the next session begins with it.
+// accounts returns the bots that this cluster runs. The API's address is taken from the replicated state rather than
+// from the node's flag. The user is taken from the node's token rather than from the cache, since the next session
+// begins with that token.
 func (k *Keeper) accounts() map[string]Account {
 	all := k.o.Node.Accounts()
 	k.o.State.View(func(s *fsm.State) {
@@ -37,13 +41,16 @@ func (k *Keeper) accounts() map[string]Account {
 	return all
 }
 
-// difference says how a backup's bots differ from those that the cluster runs, or "" if they don't. A
-// cluster's own backup may have bots that it no longer runs.
+// difference says how a backup's bots differ from those that the cluster runs, or returns "" if they don't. own says
+// that the backup is from this cluster. Such a backup may have bots that the cluster no longer runs.
 func difference(backup *fsm.State, runs map[string]Account, own bool) string {
 	for _, name := range backup.BotNames() {
 		was := accountOf(backup.Bot(name))
-		switch is, known := runs[name]; {
-		case !known && own:
+		is, known := runs[name]
+		if !known && own {
+			continue
+		}
+		switch {
 		case !known:
 			return fmt.Sprintf("the backup has bot %s, which this cluster didn't run", name)
 		case was.API != is.API:
@@ -57,8 +64,8 @@ func difference(backup *fsm.State, runs map[string]Account, own bool) string {
 	return ""
 }
 
-// decideHold marks a backup's state as held, or as not held. A cluster that is held stays so. The state
-// has the rules that will be in force.
+// decideHold marks a backup's state as held, or as not held. asked is the operator's --hold, or nil if that wasn't
+// given. A cluster that is held stays held. The backup's state must already have the rules that will be in force.
 func (k *Keeper) decideHold(b *Backup, asked *bool) error {
 	why := ""
 	if asked == nil || *asked {

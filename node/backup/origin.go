@@ -20,7 +20,8 @@ func OriginOf(h backupfile.Header) api.Origin {
 	return api.Origin{Cluster: h.Cluster, Addrs: h.Addrs, TLS: h.TLS}
 }
 
-// FindOrigin implements admin.Origins.
+// FindOrigin implements admin.Origins. It returns an address at which the cluster that saved a backup still answers, or
+// "" if it doesn't, or is this cluster.
 func (k *Keeper) FindOrigin(ctx context.Context, o api.Origin) (addr string) {
 	if o.Cluster == "" || o.Cluster == k.o.ClusterID() {
 		return ""

@@ -136,7 +136,8 @@ func openDirectory(dir string, outside datakey.Outside, log *zap.Logger) (_ *Rec
 			err = errors.Join(err, r.Close())
 		}
 	}()
-	r.NodeID, r.Cluster = r.identity.ID(), r.identity.ClusterID()
+	r.NodeID = r.identity.ID()
+	r.Cluster = r.identity.ClusterID()
 	if r.file, err = readRecovery(dir); err != nil {
 		return nil, err
 	}
@@ -192,7 +193,10 @@ func (r *Recovery) replay() error {
 		}
 	}
 	r.machine.View(func(index uint64, s *fsm.State) {
-		r.Index, r.Generation, r.Counts, r.Digest = index, s.Generation, s.Counts(), s.Digest().String()
+		r.Index = index
+		r.Generation = s.Generation
+		r.Counts = s.Counts()
+		r.Digest = s.Digest().String()
 	})
 	return nil
 }
@@ -290,6 +294,7 @@ func (r *Recovery) rekey() error {
 	return r.keys.Rename(r.file.NewCluster, authority, time.Now())
 }
 
+// bootstrap writes the new cluster's first snapshot: the old state, with this node as its only member.
 func (r *Recovery) bootstrap(keepSessions bool) error {
 	done, err := r.offline.Founded(r.file.Index)
 	if err != nil {

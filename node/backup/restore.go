@@ -118,7 +118,7 @@ type prepared struct {
 	size     int64
 	index    uint64
 	renewal  fsm.Renewal
-	standing fsm.Standing // the cluster's standing when the snapshot was prepared
+	standing fsm.Standing // the cluster's keys, tokens and rules when the snapshot was prepared
 	held     string       // why its bots are held, or ""
 }
 
@@ -137,7 +137,8 @@ func (k *Keeper) prepare(b *Backup, o api.RestoreOptions) (*prepared, error) {
 	rules := b.State.Rules
 	var removed []string
 	k.o.State.View(func(s *fsm.State) {
-		p.standing, removed = s.Standing(), s.RemovedBots()
+		p.standing = s.Standing()
+		removed = s.RemovedBots()
 		p.renewal.Generation = max(s.Generation, b.State.Generation) + 1
 		b.State.Transplant(s) // keep this cluster's certificates
 	})
@@ -179,8 +180,9 @@ func (k *Keeper) prepare(b *Backup, o api.RestoreOptions) (*prepared, error) {
 	return p, nil
 }
 
-// checkTokens refuses a state that brings back one of the removed bots without a token. That includes a
-// state from before the bot was made, since the leader would make it anew. A trial needs no token.
+// checkTokens refuses a restored state that would bring back one of the removed bots without a token. A state from
+// before the bot was made does that too, since the leader would make the bot anew. A trial restore, whose bots stay
+// held, needs no token.
 func (k *Keeper) checkTokens(next *fsm.State, removed []string) error {
 	if k.o.HoldBots && next.BotsHeld != "" {
 		return nil
@@ -226,7 +228,7 @@ var errClusterChanged = errors.New("the cluster's keys, tokens or data format ch
 // that doesn't would stop.
 func rulesAllow(rules, inForce, known uint64, all bool) error {
 	switch {
-	case rules <= inForce || all && known >= rules:
+	case rules <= inForce, all && known >= rules:
 		return nil
 	case !all:
 		return errs.WithHint(fmt.Errorf(

@@ -57,8 +57,9 @@ func (a *saver) run(ctx context.Context) {
 			continue
 		}
 		if !a.manager.o.State.Released() {
-			// A trial may have the folder and the bucket of production in its settings. A state without its first entry
-			// would be an empty backup, and put off the next one.
+			// Save nothing while the bots are held: a trial restore may have production's folder and bucket in its
+			// settings. Nor before the log's first entry is applied: that would be an empty backup, and put off the
+			// next one.
 			continue
 		}
 		files, err := a.files()
@@ -89,9 +90,9 @@ type file struct {
 // Skew is how far ahead another node's clock may be.
 const Skew = time.Minute
 
-// files lists the cluster's backups in the directory, newest first. It orders by index, which never
-// goes back. A clock may: a file saved while it was years ahead would stay the newest, and no other
-// would be made or kept. Only names in the backup format count, so nothing else is ever removed.
+// files lists the cluster's backups in the directory, newest first. It orders them by log index, which never goes back.
+// A clock may go back: ordered by time, a file saved while the clock was years ahead would stay the newest, and no
+// other would be made or kept. Only names in the backup format count, so no other file is ever removed.
 func (a *saver) files() ([]file, error) {
 	entries, err := os.ReadDir(a.o.Dir)
 	if err != nil {

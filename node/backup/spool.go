@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// spool is a file that is written once, then read, and gone once it is closed or the process ends. Its blocks outlast
-// it on the disk, so it is encrypted, under a key that is stored nowhere.
+// spool is a temporary file that is written once, then read, and gone once it is closed or the process ends. Its blocks
+// stay on the disk after that, so the file is encrypted, under a key that is stored nowhere.
 type spool struct {
 	file   *disk.Scratch
 	key    trust.BackupKey

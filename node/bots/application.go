@@ -7,8 +7,8 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// intentFlags has, for each privileged intent, the two flags of an application that allow it: after a review, and by a
-// switch (resources/application.mdx, "Application Flags").
+// intentFlags has, for each privileged intent, the two flags of an application that allow it. One is set after
+// Discord's review, the other by a switch in the developer portal (resources/application.mdx, "Application Flags").
 var intentFlags = map[discord.Intents]uint64{
 	discord.IntentGuildPresences: 1<<12 | 1<<13,
 	discord.IntentGuildMembers:   1<<14 | 1<<15,

@@ -36,7 +36,8 @@ type Options struct {
 	State   *replica.Replica
 	Keys    *keys.Keys
 	Node    Node
-	// Limits is the method by which limiters call each other. OldLimits is the previous version's.
+	// Limits is the transport's method by which the nodes' rate limiters call each other. OldLimits is the method that
+	// the previous version uses.
 	Limits, OldLimits transport.Method
 	// Wall reads the clock by which events get their age.
 	Wall func() time.Time
@@ -44,7 +45,7 @@ type Options struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Held returns an error while no request may be sent. May be nil.
 	Held func() error
-	// NoRoutePauses is rest.Options.NoPauses.
+	// NoRoutePauses is passed on as rest.Options.NoPauses.
 	NoRoutePauses bool
 	// OnAnswer is called for each request to Discord. May be nil.
 	OnAnswer func(bot string, status int, took, waited time.Duration)

@@ -13,6 +13,9 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
+// A sealed token is a bot's token that the cluster stores in its replicated state, encrypted under the cluster's
+// secret.
+
 // LacksToken names a bot for which this node has no token, or "". A removed bot needs none.
 func (a *Bots) LacksToken() string {
 	for _, b := range a.all {
@@ -25,8 +28,8 @@ func (a *Bots) LacksToken() string {
 
 func (b *Bot) lacksToken() bool { return b.TokenNow() == "" && !b.removed() }
 
-// FollowTokens logs and applies changes of the sealed tokens, and keeps them sealed under the secret in
-// use.
+// FollowTokens logs and applies changes of the sealed tokens. After a rotation of the cluster's secret it has them
+// sealed again under the new secret.
 func (a *Bots) FollowTokens(ctx context.Context) {
 	if !a.o.Keys.Enabled() {
 		return // nothing is sealed, and nothing could be opened
@@ -37,10 +40,14 @@ func (a *Bots) FollowTokens(ctx context.Context) {
 		a.o.State.View(func(s *fsm.State) { epoch = s.Trust().Epoch })
 		failed := false
 		for _, b := range a.all {
-			failed = !a.noteToken(b, seen) || failed
+			if !a.noteToken(b, seen) {
+				failed = true
+			}
 		}
-		// In every round, since an earlier leader may have died before it resealed them.
-		failed = !a.resealTokens(ctx, epoch) || failed
+		// This is tried in every round, since an earlier leader may have died before it had resealed the tokens.
+		if !a.resealTokens(ctx, epoch) {
+			failed = true
+		}
 		if !failed {
 			a.waitTokens(ctx, seen, epoch)
 		} else if pause.For(ctx, time.Second) != nil {
@@ -90,7 +97,7 @@ func (a *Bots) noteToken(b *Bot, seen map[string]tokenSeen) bool {
 	case of.Rev == was.rev:
 		if b.lacksToken() && !was.logged {
 			if !a.o.State.Member() || !a.o.State.CaughtUp() {
-				return false // the cluster may have one
+				return false // the cluster may have a token that this node hasn't seen yet
 			}
 			log.Log(a.missingTokenLevel(b.Name), "this node has no token for the bot and serves none of its shards: "+
 				"run `botnode bot-token set`, set BOTNODE_TOKEN or DISCORD_TOKEN, or pass --token-file",
@@ -151,6 +158,7 @@ func (a *Bots) resealTokens(ctx context.Context, epoch uint64) bool {
 	return done
 }
 
+// reseal has a bot's token stored under the secret of an epoch.
 func (a *Bots) reseal(ctx context.Context, bot string, epoch uint64) error {
 	var of fsm.BotToken
 	a.o.State.View(func(s *fsm.State) { of = s.BotToken(bot) })
@@ -165,7 +173,7 @@ func (a *Bots) reseal(ctx context.Context, bot string, epoch uint64) error {
 	box := secret.Seal(sealBotToken, bot, []byte(text))
 	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
 	defer cancel()
-	// A newer token wins.
+	// The command carries the token's revision, so it can't replace a token that was stored meanwhile.
 	_, err = a.o.State.Propose(ctx, &fsm.SetBotToken{Bot: bot, Rev: of.Rev, Epoch: epoch, Box: box})
 	return err
 }

@@ -35,7 +35,7 @@ func forBot(bot string, msg []byte) []byte {
 
 var errStarting = errors.New("the node is starting")
 
-// limiterOf finds the limiter of the bot that a message names, and the rest of the message.
+// limiterOf returns the limiter of the bot that a message names, that bot's name, and the rest of the message.
 func (a *Bots) limiterOf(req []byte) (*rest.Cluster, string, []byte, error) {
 	size, read := binary.Uvarint(req)
 	if read <= 0 || size > uint64(len(req)-read) {
@@ -114,7 +114,7 @@ func (a *Bots) FollowLeader(ctx context.Context, changes <-chan consensus.Leader
 		case <-ctx.Done():
 			return
 		case <-changed:
-		case <-time.After(pause.Next(pause.Beat)): // nodes with old limiters aren't in the state
+		case <-time.After(pause.Next(pause.Beat)): // poll too: the state doesn't show nodes with old limiters
 		case _, ok := <-changes:
 			if !ok {
 				return

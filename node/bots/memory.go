@@ -10,7 +10,8 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// memory keeps Discord's answers to a bot in the replicated state. Before rules 7 it keeps nothing.
+// memory keeps Discord's answers to a bot's requests in the replicated state, so that a handler that runs again gets
+// the earlier answer instead of repeating the request. Before rules version 7 it keeps nothing.
 type memory struct {
 	bots *Bots
 	bot  string
@@ -21,7 +22,7 @@ var _ rest.Memory = memory{}
 // rememberAgain is the pause before a proposal with an unknown outcome is repeated.
 const rememberAgain = 50 * time.Millisecond
 
-// view shows the bot's state, if the rules in force have answers.
+// view calls f with the bot's state, unless the rules in force are too old to keep answers.
 func (m memory) view(f func(*fsm.Bot)) {
 	m.bots.o.State.View(func(s *fsm.State) {
 		if b := s.Bot(m.bot); b != nil && s.Allows(fsm.KindRememberAnswers) {
@@ -66,7 +67,7 @@ func (m memory) Remember(ctx context.Context, event uint64, answers []rest.Remem
 
 // Sync implements rest.Memory.
 func (m memory) Sync(ctx context.Context) error {
-	if !m.bots.o.Node.Fresh() { // without waiting for a leader, like any other write
+	if !m.bots.o.Node.Fresh() { // fail at once, like any other write, instead of waiting for a leader
 		return shard.ErrNotFresh
 	}
 	return m.bots.o.State.Sync(ctx)

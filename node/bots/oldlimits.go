@@ -14,7 +14,7 @@ import (
 // This file lets nodes of the previous version, whose limiters use another protocol, take part in a
 // cluster during an upgrade.
 
-// HandleOldLimits answers such a limiter. It doesn't block.
+// HandleOldLimits answers a message from a limiter of the previous version. It doesn't block.
 func (a *Bots) HandleOldLimits(from transport.Peer, req []byte, reply func([]byte, error)) {
 	inc, read := binary.Uvarint(req)
 	if read <= 0 || inc != a.o.Self.Inc {

@@ -11,7 +11,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// permissions is rest.Options.Permissions. What the caches don't keep can't change the result.
+// permissions implements rest.Options.Permissions: it returns a hash that changes when the bot's permissions for a path
+// may have changed. A change of something that the caches don't keep goes unnoticed.
 func (b *Bot) permissions(path string) (sum uint64) {
 	b.bots.o.State.View(func(s *fsm.State) {
 		if bot := s.Bot(b.Name); bot != nil {

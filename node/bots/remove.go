@@ -81,9 +81,12 @@ func (a *Bots) AddBot(ctx context.Context, bot string) error {
 		return err
 	}
 	cmd := &fsm.Configure{Bot: bot, Config: seed}
-	there := false
-	a.o.State.View(func(s *fsm.State) { cmd.Rev, there = s.AddRev(bot), s.Bot(bot) != nil })
-	if there {
+	exists := false
+	a.o.State.View(func(s *fsm.State) {
+		cmd.Rev = s.AddRev(bot)
+		exists = s.Bot(bot) != nil
+	})
+	if exists {
 		return nil
 	}
 	if err := a.NeedToken(bot); err != nil {

@@ -85,20 +85,31 @@ func (b *Bot) client() (*rest.RoundTripper, string, error) {
 	return trip, api, nil
 }
 
-// globalLimit is the cluster's maximum of requests a second. Another address than Discord's may be a simulator
-// without a limit or a relay to Discord; only its answers tell which.
+// globalLimit returns the most requests that the cluster may make in a second. An API at another address than Discord's
+// may be a simulator without a limit, or a relay to Discord. Only its answers tell which, so there the limit applies on
+// demand.
 func globalLimit(c *fsm.Config) int {
-	switch u, err := url.Parse(c.API); {
+	switch {
 	case c.RESTPerSecond > 0:
 		return c.RESTPerSecond
-	case err == nil && (u.Hostname() == "discord.com" || strings.HasSuffix(u.Hostname(), ".discord.com")):
+	case isDiscord(c.API):
 		return shareOfLimit(c.Shards)
 	}
 	return rest.OnDemand(shareOfLimit(c.Shards))
 }
 
-// shareOfLimit returns the part of Discord's global limit that goes with a shard setting. The limit is the bot's, and
-// clusters with ranges of its shards don't know of each other. So each rounds its share down, though not below 1.
+// isDiscord reports whether an API's address is Discord's own.
+func isDiscord(api string) bool {
+	u, err := url.Parse(api)
+	if err != nil {
+		return false
+	}
+	return u.Hostname() == "discord.com" || strings.HasSuffix(u.Hostname(), ".discord.com")
+}
+
+// shareOfLimit returns the part of Discord's global limit that goes with a shard setting. The limit applies to the
+// whole bot, and clusters that each run a range of its shards don't know of each other. So each cluster takes its
+// shards' share, rounded down, though not below 1.
 func shareOfLimit(shards string) int {
 	set, err := fsm.ParseShards(shards)
 	if err != nil || set.Total == 0 {
@@ -185,8 +196,8 @@ func (b *Bot) Info(ctx context.Context) (shard.GatewayInfo, error) {
 // gatewayAddress is the general gateway URL that an API gave. It is valid only while the bot uses that API.
 type gatewayAddress struct{ api, url string }
 
-// GatewayURL returns the general address of the gateway. All shards of a new node want it at once, so one asks and
-// the others wait for its answer.
+// GatewayURL returns the general address of the gateway. All shards of a new node want it at once, so one caller asks
+// Discord and the others wait for that answer.
 func (b *Bot) GatewayURL(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
@@ -210,15 +221,17 @@ func (b *Bot) GatewayURL(ctx context.Context) (string, error) {
 	}
 }
 
-// askGateway reads the gateway's address from Get Gateway. Get Gateway Bot has it too, but allows the whole cluster
-// two requests in five seconds, and a shard that waited so long would count as stranded. It is asked only if a server
-// in Discord's place lacks the other route.
+// askGateway reads the gateway's address from Discord's route Get Gateway. The route Get Gateway Bot has the address
+// too, but allows the whole cluster only two requests in five seconds, and the leader would take a shard that waited so
+// long for one that can't reach Discord. So Get Gateway Bot is asked only if a server in Discord's place lacks the
+// other route.
 func (b *Bot) askGateway(ctx context.Context) (string, error) {
 	var answer struct {
 		URL string `json:"url"`
 	}
 	err := b.get(ctx, "/gateway", &answer)
-	if errors.Is(err, shard.ErrBadResponse) || err == nil && answer.URL == "" {
+	lacksURL := err == nil && answer.URL == ""
+	if errors.Is(err, shard.ErrBadResponse) || lacksURL {
 		info, err := b.Info(ctx)
 		return info.URL, err
 	}
@@ -232,7 +245,7 @@ func (b *Bot) Warm(ctx context.Context) {
 	}
 }
 
-// Distance returns what the bot's last requests have shown of the way to Discord.
+// Distance returns what the bot's last requests have shown about how long a request takes to reach Discord.
 func (b *Bot) Distance() deferral.Distance {
 	b.mu.Lock()
 	defer b.mu.Unlock()

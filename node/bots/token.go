@@ -8,8 +8,8 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// sealBotToken is the purpose for which a bot's token is sealed; the context is the
-// bot's name.
+// sealBotToken is the purpose under which a bot's token is sealed (encrypted with the cluster's secret). The bot's name
+// is sealed in as the context.
 const sealBotToken = "bot token"
 
 // sealedToken caches a bot's unsealed token.

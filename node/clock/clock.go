@@ -1,7 +1,7 @@
 // Package clock (not public API) checks a node's wall clock against those of the other voters. A timer that has fired
 // and a key that has expired can't be taken back, so no single clock decides that their time has come.
 //
-// The package never sets the machine's clock. docs/design/timers.md, "Whose clock", gives the reasons.
+// The package never sets the machine's clock. docs/design/timers.md gives the reasons.
 package clock
 
 import (
@@ -15,10 +15,12 @@ import (
 const (
 	// pollEvery is the pause between two readings of the other clocks. The monotonic clock carries a reading forward.
 	pollEvery = 5 * time.Second
-	// pollRetry is that pause while a majority hasn't been read, and pollSkewed while the clocks disagree.
+	// pollRetry replaces pollEvery while fewer than a majority of the clocks have been read. pollSkewed replaces it
+	// while the clocks disagree.
 	pollRetry  = 100 * time.Millisecond
 	pollSkewed = time.Second
-	// askTimeout bounds a reading, and so its error. It must be below tolerance.
+	// askTimeout bounds the time that a reading takes, and so how far the reading can be off. It must be below
+	// tolerance.
 	askTimeout = time.Second
 )
 
@@ -67,9 +69,9 @@ func (c *Clock) Now() (t time.Time) {
 	return t
 }
 
-// Reached returns a time that a majority of the clocks has reached. It is Now while the clocks agree, and never later.
-// It is the zero time while too few have been read. sure is true if a majority agrees on it, and has done so for a
-// while.
+// Reached returns a time that a majority of the clocks has reached. That time is Now while the clocks agree, and never
+// later than Now. It is the zero time while too few clocks have been read. sure is true if a majority agrees on the
+// time, and has done so for a while.
 func (c *Clock) Reached() (t time.Time, sure bool) {
 	c.read(func(v *view) { t, sure = v.reached() })
 	return t, sure
@@ -122,13 +124,17 @@ func (c *Clock) poll(ctx context.Context, voters []string) (fault Fault, enough 
 			sent := time.Now()
 			theirs, err := c.o.Ask(ctx, id)
 			c.read(func(v *view) {
-				if err == nil && time.Since(sent) <= askTimeout { // else this process was paused
+				// a later answer means that this process was paused
+				if err == nil && time.Since(sent) <= askTimeout {
 					v.observe(id, theirs)
 				}
 			})
 		})
 	}
 	wg.Wait()
-	c.read(func(v *view) { fault, enough = v.fault(), 1+len(v.others) >= v.majority() })
+	c.read(func(v *view) {
+		fault = v.fault()
+		enough = 1+len(v.others) >= v.majority()
+	})
 	return fault, enough
 }

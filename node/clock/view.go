@@ -19,12 +19,12 @@ const (
 
 func near(a, b time.Time) bool { return a.Sub(b).Abs() <= tolerance }
 
-// track follows one wall clock. Its times are what the clock showed, or would have, at the monotonic time 0. So they
-// stay constant while the clock runs evenly.
+// track follows one wall clock by its origin: the time that the clock showed, or would have shown, at the monotonic
+// time 0. The origin stays constant while the clock runs evenly, and changes when the clock jumps.
 type track struct {
 	origin time.Time
-	// before is the origin before the clock jumped; after several jumps in a row, the earliest. It counts until
-	// settled.
+	// before is the origin before the clock jumped; after several jumps in a row, the earliest such origin. It counts
+	// until the monotonic time settled.
 	before  time.Time
 	settled time.Duration
 	// steadySince is the time of the last jump, or of the first reading.
@@ -56,7 +56,10 @@ func (t *track) earliest(at time.Duration) time.Time {
 
 // shows reports whether the clock agrees with an origin, or did before a recent jump.
 func (t *track) shows(at time.Duration, origin time.Time) bool {
-	return near(t.origin, origin) || at < t.settled && near(t.before, origin)
+	if near(t.origin, origin) {
+		return true
+	}
+	return at < t.settled && near(t.before, origin)
 }
 
 // view is what a node knows of all clocks at one moment. It reads no clock itself.
@@ -99,7 +102,7 @@ func (v *view) agree(test func(*track) bool) bool {
 	return n >= v.majority()
 }
 
-// now returns this machine's time, unless a majority agrees on another one. agreed is false if it agrees on none.
+// now returns this machine's time, unless a majority agrees on another time. agreed is false if no time has a majority.
 func (v *view) now() (_ time.Time, agreed bool) {
 	backed := func(origin time.Time) bool { return v.agree(func(t *track) bool { return t.shows(v.at, origin) }) }
 	if backed(v.own.origin) {
@@ -133,10 +136,10 @@ func (v *view) reached() (_ time.Time, sure bool) {
 
 // Fault says how a node's clock differs from the others'.
 type Fault struct {
-	// Ahead is how far it is ahead, or behind if negative.
+	// Ahead is how far the node's clock is ahead, or behind if negative.
 	Ahead time.Duration
-	// Of is the node that it was compared with if no majority agrees on any time. It is "" if one does: the node then
-	// goes by that time.
+	// Of is "" if a majority agrees on a time. The node's clock was then compared with that time, and the node goes by
+	// that time. Otherwise Of is the node whose clock it was compared with.
 	Of string
 }
 

@@ -32,7 +32,7 @@ type Collector struct {
 	pending map[string]fsm.ErrorList // by bot
 
 	reporting pause.Mutex // guards what follows
-	erased    *uint64     // fsm.ReportErrors.Erased for what is pending; nil until the node has caught up
+	erased    *uint64     // the last erasure that this node had carried out when take last ran; nil before
 	unsent    []*fsm.ReportErrors
 }
 
@@ -58,8 +58,8 @@ func (c *Collector) groupOf(f failure, r *story.Record, run *story.Run) fsm.Erro
 	return g
 }
 
-// encode returns what is replicated of an event. That has the run only if it was the last: a later success isn't
-// replicated, so the verdict would be wrong.
+// encode returns the record of a failed event that is replicated with its group. The record includes the run only if no
+// attempt follows it. A later success wouldn't be replicated, so `botnode why` would give a wrong verdict.
 func (c *Collector) encode(r *story.Record, run story.Run) []byte {
 	kept := story.Record{Event: r.Event, Node: c.Node, Version: c.Version}
 	kept.Event.Text = ""
@@ -85,7 +85,8 @@ func (c *Collector) Run(ctx context.Context) {
 	pause.Every(ctx, reportEvery, func(time.Time) { c.Report(ctx) })
 }
 
-// Report proposes what is pending. A report that may have been lost is repeated as it was, so it counts once.
+// Report proposes the pending errors to the cluster. A report that may have been lost is repeated unchanged, so that
+// the state can count it only once.
 func (c *Collector) Report(ctx context.Context) {
 	c.reporting.Lock()
 	defer c.reporting.Unlock()
@@ -102,12 +103,15 @@ func (c *Collector) flush(ctx context.Context) {
 	}
 }
 
-// propose waits only briefly, since a node that stops waits for it. A report for a removed bot is refused for good.
+// propose commits one report. It waits only briefly, since a node that stops waits for it. A refusal counts as done: a
+// report for a removed bot would be refused for good.
 func (c *Collector) propose(ctx context.Context, report *fsm.ReportErrors) error {
 	ctx, cancel := context.WithTimeout(ctx, reportEvery)
 	defer cancel()
 	c.State.View(func(s *fsm.State) {
-		if report.Erased < s.LastErasure() { // the state would drop it, but the log may be purged already
+		// Users' data has been erased since the report was made. The state would drop that data from the report, but
+		// the log would keep it, and may have been purged already.
+		if report.Erased < s.LastErasure() {
 			report.Groups = report.Groups.Anonymous()
 		}
 	})
@@ -117,11 +121,15 @@ func (c *Collector) propose(ctx context.Context, report *fsm.ReportErrors) error
 	return nil
 }
 
-// take makes reports of what is pending. Under older rules that stays, as this node's own list.
+// take turns the pending errors into reports. Under rules that are too old for reports, the errors stay pending, and
+// serve as this node's own list.
 func (c *Collector) take() {
 	var erased uint64
 	var allowed bool
-	c.State.View(func(s *fsm.State) { erased, allowed = s.ErasedBy(c.Node), s.Allows(fsm.KindReportErrors) })
+	c.State.View(func(s *fsm.State) {
+		erased = s.ErasedBy(c.Node)
+		allowed = s.Allows(fsm.KindReportErrors)
+	})
 	before := erased
 	if c.erased != nil {
 		before = *c.erased
@@ -138,7 +146,7 @@ func (c *Collector) take() {
 	c.pending = nil
 }
 
-// Forget drops what isn't reported yet about users and guilds.
+// Forget removes what concerns users and guilds from the errors that aren't reported yet.
 func (c *Collector) Forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -34,12 +34,12 @@ type failure struct {
 	kind  string
 	title string // quotes no user
 	text  string
-	cause string // what tells it from other errors at its site
+	cause string // what distinguishes it from other errors at the same place in the code
 	stack stack.Stack
 }
 
-// failuresOf returns what went wrong in a run: its own error, and a request that Discord refused. They are one if the
-// error quotes the refusal.
+// failuresOf returns what went wrong in a run: the run's own error, and a request that Discord refused. If the error
+// quotes the refusal, the two are one failure.
 func failuresOf(r *story.Run) (all []failure) {
 	if r.Crash != "" {
 		return []failure{crash(r)}
@@ -49,14 +49,18 @@ func failuresOf(r *story.Run) (all []failure) {
 	case story.Failed, story.Panicked, story.TimedOut:
 		failed = true
 	case story.DeadLetter:
-		failed = !ofWorker(r) // a worker's follows from crashes, which are reported by themselves
+		failed = !ofWorker(r) // a worker's dead letter follows from crashes, which are reported by themselves
 	case story.Done, story.Rejected, story.Late:
 	default:
 		return nil
 	}
 	for i := range slices.Backward(r.Requests) {
-		switch q := &r.Requests[i]; {
-		case q.Status/100 != 4 || q.Status == http.StatusTooManyRequests:
+		q := &r.Requests[i]
+		refused := q.Status/100 == 4 && q.Status != http.StatusTooManyRequests
+		if !refused {
+			continue
+		}
+		switch {
 		case failed && q.Code != 0 && strings.Contains(r.Err, strconv.Itoa(q.Code)):
 			f := refusal(q, r)
 			f.text = r.Err
@@ -76,15 +80,18 @@ func failuresOf(r *story.Run) (all []failure) {
 
 func ofWorker(r *story.Run) bool { return strings.HasPrefix(r.Handler, fsm.ConsumerHandler) }
 
-// expected reports whether a refusal is an ordinary answer to a program that has handled it.
+// expected reports whether a refusal is an ordinary answer that a program may well handle, and so isn't listed unless
+// it makes the run fail.
 func expected(q *story.Request) bool {
-	missing := q.Status == http.StatusNotFound && (q.Method == http.MethodGet || q.Method == http.MethodDelete)
+	readsOrDeletes := q.Method == http.MethodGet || q.Method == http.MethodDelete
+	missing := q.Status == http.StatusNotFound && readsOrDeletes
 	return missing || q.Code == codeAcknowledged
 }
 
 // index matches a list's index in the path of a field.
 var index = regexp.MustCompile(`\b\d+\b`)
 
+// refusal describes a request of a run that Discord has refused.
 func refusal(q *story.Request, r *story.Run) failure {
 	title := fmt.Sprintf("Discord refused %s %s: %d with code %d", q.Method, publicRoute(q.Route), q.Status, q.Code)
 	f := failure{kind: api.ErrorRefused, title: title, cause: title, stack: r.RefusedAt[q.Status]}
@@ -98,16 +105,21 @@ func refusal(q *story.Request, r *story.Run) failure {
 // class matches the name with which Node.js and Python begin an exception.
 var class = regexp.MustCompile(`^(?:\w+\.)*([A-Z]\w*)(?: ?\[\w+\])?(?::|$)`)
 
+// thrown describes a run's own error: what a Go handler has returned or panicked with, or a worker's listener has
+// thrown.
 func thrown(r *story.Run) failure {
 	f := failure{kind: api.ErrorFailed, title: "Error", text: r.Err, cause: causeOf(r.Err), stack: r.Stack}
-	switch m := class.FindStringSubmatch(r.Err); {
-	case !ofWorker(r) && strings.HasPrefix(r.Err, "panic: "):
-		f.kind = api.ErrorPanicked
-		f.title = "Panic"
-	case !ofWorker(r):
-	case r.End == story.TimedOut:
+	if !ofWorker(r) {
+		// A last attempt ends as DeadLetter whatever its cause, so only the text tells of a panic.
+		if strings.HasPrefix(r.Err, "panic: ") {
+			f.kind = api.ErrorPanicked
+			f.title = "Panic"
+		}
+		return f
+	}
+	if r.End == story.TimedOut {
 		f.title = "A listener took longer than --worker-event-timeout"
-	case m != nil:
+	} else if m := class.FindStringSubmatch(r.Err); m != nil {
 		f.title = m[1]
 	}
 	return f
@@ -116,6 +128,7 @@ func thrown(r *story.Run) failure {
 // exit matches how a process has ended, before what it has printed.
 var exit = regexp.MustCompile(`^(exit status \w+|signal: [a-z ]*[a-z])(?:: )?`)
 
+// crash describes the crash of a worker's process.
 func crash(r *story.Run) failure {
 	f := failure{kind: api.ErrorCrashed, title: "The worker crashed", text: r.Crash, stack: r.Stack}
 	m := exit.FindStringSubmatch(r.Crash)
@@ -126,7 +139,7 @@ func crash(r *story.Run) failure {
 	f.title += " (" + m[1] + ")"
 	f.text = r.Crash[len(m[0]):]
 	f.cause = m[1]
-	if r.Stack != nil { // otherwise the text is whatever it printed last
+	if r.Stack != nil { // without a stack, the text is only whatever the process printed last
 		f.cause += causeOf(f.text)
 	}
 	return f
@@ -158,15 +171,17 @@ func handlerOf(e *story.Event, r *story.Run) string {
 	return e.Type
 }
 
-// group returns a group with only this error. Its site has neither the line nor the number of a closure, or each
-// release would bring all errors anew.
+// group returns a group with only this error. The group's site says where in the code the error has occurred. The site
+// leaves out the line and the number of a closure. Otherwise each release would make all errors look new.
 func (f *failure) group(e *story.Event, r *story.Run) fsm.ErrorGroup {
 	own := f.stack.Own()
 	handler := handlerOf(e, r)
 	site := hash(e.Bot, f.kind, handler, own.Base(), strings.TrimRight(own.Function, ".0123456789"))
 	id := hash(site, f.cause)
 	if f.kind == api.ErrorRefused {
-		site = hash(id) // users don't choose its causes, so each gets a group
+		// The groups of a site are limited, since users can choose an error's text. They can't choose the cause of a
+		// refusal, so each cause gets a site of its own.
+		site = hash(id)
 	}
 	at := r.Began.Add(r.Took).UnixMilli()
 	return fsm.ErrorGroup{

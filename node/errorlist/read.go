@@ -56,8 +56,10 @@ func describe(bot string, g *fsm.ErrorGroup, generation uint64) api.ErrorGroup {
 	}
 	if n := len(g.Events); n > 0 {
 		r, _ := story.Decode(g.Events[n-1].Record) // the node that reported it has encoded it
-		latest.Guild, latest.Channel, latest.User = id(r.Event.Guild), id(r.Event.Channel), id(r.Event.User)
-		if r.Event.Generation == generation { // after a restore its position is another event's
+		latest.Guild = id(r.Event.Guild)
+		latest.Channel = id(r.Event.Channel)
+		latest.User = id(r.Event.User)
+		if r.Event.Generation == generation { // after a restore, the position may belong to another event
 			latest.Pos = r.Event.Pos
 		}
 	}

@@ -17,7 +17,8 @@ var routeWords = strings.Fields(`{id} {token} {emoji} {code}
 	sticker-packs stickers subscriptions target-users templates thread-members threads token typing unmerge userinfo
 	users vanity-url voice voice-states voice-status webhooks welcome-screen widget widget.json widget.png`)
 
-// publicRoute ends a route at its first unknown segment. That may be a token or a user's text, which may have slashes.
+// publicRoute cuts a route off at its first unknown segment. That segment may be a token or a user's text, which may
+// itself contain slashes.
 func publicRoute(route string) string {
 	segments := strings.Split(route, "/")
 	for i, s := range segments {

@@ -12,9 +12,9 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// A bot's bound is cut into periods, which are days by default. What is older than expireAfter periods expires as
-// soon as anything is older than dueAfter, so there is at most one expiry in a period. Each node purges its log once
-// in a period, which leaves one to spare.
+// A bot's retain_time is divided into 30 periods, which are days by default. As soon as any event is older than
+// dueAfter periods, all events older than expireAfter periods expire. So there is at most one expiry in a period. Each
+// node purges its log once in a period, so the events are gone from the disks with one period to spare.
 const (
 	periods     = 30
 	dueAfter    = 28
@@ -24,7 +24,7 @@ const (
 // expiryCheckEvery is the pause between two searches for what is due. It is below the shortest period, 48 minutes.
 const expiryCheckEvery = 10 * time.Minute
 
-// period returns a thirtieth of a bot's bound, if it has one.
+// period returns a thirtieth of a bot's retain_time. bounded is false if the bot keeps its events for ever.
 func period(b *fsm.Bot) (p time.Duration, bounded bool) {
 	ms, bounded := b.Config.RetainTime()
 	return time.Duration(ms/periods) * time.Millisecond, bounded
@@ -44,7 +44,8 @@ func (e *Eraser) Expire(ctx context.Context) {
 	}
 	var names []string
 	e.State.View(func(s *fsm.State) {
-		if s.Allows(fsm.KindExpireEvents) && s.BotsHeld == "" { // a held cluster is there to be looked at
+		// a held cluster is being inspected, and keeps its data
+		if s.Allows(fsm.KindExpireEvents) && s.BotsHeld == "" {
 			names = s.BotNames()
 		}
 	})
@@ -74,8 +75,8 @@ func (e *Eraser) expireBot(ctx context.Context, bot string, now time.Time) {
 	}
 }
 
-// logLetters logs the dead letters that expire, in one line for each handler. It leaves their errors out, which may
-// quote a message.
+// logLetters logs the dead letters that expire, in one line for each handler. It leaves their errors out, since those
+// may quote a message.
 func (e *Eraser) logLetters(bot string, letters []*fsm.DeadLetter) {
 	positions := make(map[string][]uint64)
 	for _, d := range letters {

@@ -24,7 +24,8 @@ type Log interface {
 	Servers() []consensus.Server
 }
 
-// Eraser erases a node's data. All fields but Dir, Tail and StoodDown are required.
+// Eraser erases a node's own data about a subject, which is a user or a guild, and the data that has expired. All
+// fields but Dir, Tail and StoodDown are required.
 type Eraser struct {
 	ID    string
 	Dir   string // data directory, "" for memory
@@ -32,9 +33,10 @@ type Eraser struct {
 	Raft  Log
 	// Stories drops this node's stories of a subject.
 	Stories func(context.Context, fsm.Subject) error
-	// Errors drops the texts of the errors up to a time that this node has in memory, and Tail its log's last lines.
+	// Errors drops the texts of the errors up to a time that this node has in memory.
 	Errors func(upTo time.Time, erasure bool)
-	Tail   func()
+	// Tail drops the last lines of the node's log output, which it keeps in memory.
+	Tail func()
 	// StoodDown drops the events of the clusters that this node has given up.
 	StoodDown func()
 	// Reached is clock.Clock.Reached.
@@ -61,7 +63,8 @@ func (e *Eraser) Follow(ctx context.Context) {
 			e.settle(ctx)
 			return
 		}
-		// A state that is behind may lack this node's own report that it is done, or still have what has expired.
+		// Catch up and check again. A state that is behind may lack this node's own report that it has done the
+		// erasure, or may still have what has expired.
 		if e.State.Sync(ctx) != nil || !e.due(now) {
 			return
 		}
@@ -84,7 +87,8 @@ func (e *Eraser) due(now time.Time) (due bool) {
 	return due
 }
 
-// erase drops the data of all subjects that wait for this node, with one purge. If there is none, it drops what is old.
+// erase drops this node's data about all subjects whose erasure waits for it, with one purge of the log. If no erasure
+// waits, it only drops what is old.
 func (e *Eraser) erase(ctx context.Context) error {
 	var waiting []fsm.Erasure
 	var every time.Duration
@@ -119,10 +123,13 @@ func (e *Eraser) erase(ctx context.Context) error {
 	return err
 }
 
-// settle has the state forget the subjects that all members have erased, if this node leads.
+// settle has the state drop the ids of the subjects that all members have erased, if this node leads.
 func (e *Eraser) settle(ctx context.Context) {
 	var all, settled uint64
-	e.State.View(func(s *fsm.State) { all, settled = s.Scanned(), s.ErasedBy("") })
+	e.State.View(func(s *fsm.State) {
+		all = s.Scanned()
+		settled = s.ErasedBy("")
+	})
 	if all == settled || e.State.Freshness().Leader != e.ID {
 		return
 	}

@@ -12,17 +12,22 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// PurgedFile is an empty file in the data directory. Its modification time is when the log was last purged: a node
-// that restarts more often than it purges must still come to it.
+// PurgedFile is an empty file in the data directory. Its modification time is when the log was last purged: replaced by
+// a snapshot, with all older entries and snapshots deleted. Without the file, a node that restarts more often than it
+// purges would never purge.
 const PurgedFile = "purged"
 
-// purgeInterval returns how often the log is to be purged, for the bot with the shortest bound.
+// purgeInterval returns how often the log is to be purged: once in the shortest period of any bot.
 func purgeInterval(s *fsm.State) (every time.Duration, bounded bool) {
 	if !s.Allows(fsm.KindExpireEvents) {
 		return 0, false
 	}
 	for _, name := range s.BotNames() {
-		if p, ok := period(s.Bot(name)); ok && (!bounded || p < every) {
+		p, ok := period(s.Bot(name))
+		if !ok {
+			continue
+		}
+		if !bounded || p < every {
 			every = p
 			bounded = true
 		}
@@ -58,5 +63,5 @@ func (e *Eraser) markPurged() time.Time {
 			e.Log.Debug("can't save the time of the last Raft log purge", zap.Error(err))
 		}
 	}
-	return time.Now().Round(0) // a machine's sleep counts, too
+	return time.Now().Round(0) // without the monotonic reading, so that a machine's sleep counts, too
 }

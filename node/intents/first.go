@@ -11,8 +11,9 @@ import (
 // firstWait is how long after a node's start a new bot's first session waits for a worker's intents.
 const firstWait = 15 * time.Second
 
-// Awaited reports whether a new bot's first session should wait for its worker to ask for intents. That saves a second
-// session, and the guilds come with what those intents add to them: a successor's guilds don't reach the cache.
+// Awaited reports whether a new bot's first session should wait for the bot's worker to ask for intents. Waiting saves
+// a second session. It also lets the guilds arrive with what those intents add to them: the guilds of a second session,
+// which replaces the first, don't reach the cache.
 func Awaited(b *fsm.Bot, nodeStarted time.Time) bool {
 	return time.Since(nodeStarted) < firstWait && mayNeedMore(b)
 }

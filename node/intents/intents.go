@@ -1,7 +1,7 @@
 // Package intents (not public API) gives a bot's sessions the intents that its worker asks for.
 //
 // It only changes the bot's configuration, as an operator would, and the leader replaces the sessions. It never takes
-// an intent away: it can't know who else needs one.
+// away an intent that the bot had, since it can't know who else needs that intent.
 package intents
 
 import (
@@ -37,8 +37,9 @@ type Follower struct {
 	refusedAt time.Time
 }
 
-// Follow returns when all of the bot's sessions have the intents. If Discord refuses a privileged one, the error wraps
-// proxy.ErrIntentRefused, and the configuration has the intents that it had.
+// Follow adds intents to the bot's configuration, and returns when all of the bot's sessions have them. If Discord
+// refuses a privileged intent, the error wraps proxy.ErrIntentRefused, and the configuration is left with the intents
+// that it had before.
 func (f *Follower) Follow(ctx context.Context, want discord.Intents) error {
 	want &= discord.IntentsAll
 	if err := f.State.Sync(ctx); err != nil {
@@ -63,13 +64,15 @@ func (f *Follower) Follow(ctx context.Context, want discord.Intents) error {
 	return errors.Join(refusal(refused), f.withdraw(ctx, added))
 }
 
-// missing returns the intents of want that a session of the bot lacks, or has yet to be begun with.
+// missing returns the intents of want that the configuration or a session of the bot lacks. Before the bot has shards,
+// all are missing.
 func (f *Follower) missing(want discord.Intents) (missing discord.Intents, err error) {
 	_, err = f.State.Bot(f.Bot, func(b *fsm.Bot) { missing = want &^ sessionIntents(b) })
 	return missing, err
 }
 
-// sessionIntents returns the intents that the configuration has, and the last session of each connected shard.
+// sessionIntents returns the intents that are both in the configuration and in the last session of every connected
+// shard.
 func sessionIntents(b *fsm.Bot) discord.Intents {
 	if b.Layout == 0 && b.Config.Shards != "manual" {
 		return 0
@@ -86,14 +89,14 @@ func sessionIntents(b *fsm.Bot) discord.Intents {
 // errUnchanged ends a change that has nothing to do.
 var errUnchanged = errors.New("unchanged")
 
-// configure adds intents to the configuration, and returns those that are new. With again it makes a new revision in
-// any case, at which the shards' owners try again what Discord has refused.
+// configure adds intents to the configuration, and returns those that are new. With again it makes a new revision even
+// if nothing is new. A new revision makes the shards' owners try again what Discord has refused.
 func (f *Follower) configure(ctx context.Context, want discord.Intents, again bool) (added discord.Intents, err error) {
 	err = f.change(ctx, func(b *fsm.Bot, c *fsm.Config) bool {
 		added = want &^ discord.Intents(c.Intents)
 		c.Intents |= uint64(want)
-		kept := want.Has(discord.IntentGuildPresences) && enableCache(c, cache.Presences)
-		return added != 0 || kept || again || mayNeedMore(b)
+		cacheEnabled := want.Has(discord.IntentGuildPresences) && enableCache(c, cache.Presences)
+		return added != 0 || cacheEnabled || again || mayNeedMore(b)
 	})
 	if err == nil && added != 0 {
 		f.Log.Info("added the intents that the worker requested", zap.Stringer("intents", added))
@@ -148,7 +151,8 @@ func (f *Follower) await(ctx context.Context, want discord.Intents) (refused dis
 			missing = want
 			dropped = want
 			if b := s.Bot(f.Bot); b != nil {
-				missing, dropped = want&^sessionIntents(b), want&^discord.Intents(b.Config.Intents)
+				missing = want &^ sessionIntents(b)
+				dropped = want &^ discord.Intents(b.Config.Intents)
 			}
 			return missing == 0 || dropped != 0
 		})

@@ -59,10 +59,12 @@ func (f *Follower) remember(intents discord.Intents) {
 
 // gatewayRefuses reports whether a shard's last attempt at a new session was closed for its intents.
 func (f *Follower) gatewayRefuses(ctx context.Context) bool {
+	// A report gives the reason as a text that begins with the close code.
 	code := strconv.Itoa(int(discord.CloseDisallowedIntents)) + " "
 	for _, report := range f.Reports(ctx) {
 		for _, sh := range report.Shards {
-			if sh.Bot == f.Bot && (strings.HasPrefix(sh.Fatal, code) || strings.HasPrefix(sh.Refused, code)) {
+			closedForIntents := strings.HasPrefix(sh.Fatal, code) || strings.HasPrefix(sh.Refused, code)
+			if sh.Bot == f.Bot && closedForIntents {
 				return true
 			}
 		}
@@ -70,7 +72,8 @@ func (f *Follower) gatewayRefuses(ctx context.Context) bool {
 	return false
 }
 
-// withdraw takes intents out of the configuration again, and calls off the successors that were announced for them.
+// withdraw takes intents out of the configuration again, and calls off the new sessions (successors) that the leader
+// has announced for them.
 func (f *Follower) withdraw(ctx context.Context, added discord.Intents) error {
 	if added == 0 {
 		return nil
@@ -89,7 +92,8 @@ func (f *Follower) withdraw(ctx context.Context, added discord.Intents) error {
 	return err
 }
 
-// cancelSuccessions makes the command that takes back the announcements for sessions which have the configured intents.
+// cancelSuccessions makes the command that calls off the successors of sessions which have the configured intents, and
+// so needn't be replaced.
 func (f *Follower) cancelSuccessions(s *fsm.State) (fsm.Command, error) {
 	b := s.Bot(f.Bot)
 	if b == nil {

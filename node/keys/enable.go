@@ -13,12 +13,12 @@ import (
 // replayTimeout bounds Enable's wait until the node has applied its own log.
 const replayTimeout = 5 * time.Minute
 
-// Enable gives TLS to a cluster that has none, if this is its only node. It is called after Attach,
-// before the node starts, and does nothing for a node that has keys or no cluster.
+// Enable gives TLS to a cluster that has none, if this is its only node. It is called after Attach, before the node
+// starts, and does nothing for a node that has keys or no cluster.
 //
-// The steps are those of a bootstrap: one durable write of trust.json here, and the Charter once the node leads
-// (Establish). After a crash before the write the directory is as it was. After the write every start
-// has TLS, whatever its flags, and proposes the Charter until it is in the state.
+// The steps are those of a bootstrap: one durable write of trust.json here, and the commit of the new certificate
+// authority once the node leads (Establish). After a crash before the write, the directory is as it was. After the
+// write every start has TLS, whatever its flags, and proposes the authority until it is in the state.
 func (k *Keys) Enable(ctx context.Context) error {
 	cluster := k.o.ClusterID()
 	if !k.Lacking() || cluster == "" {

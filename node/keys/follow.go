@@ -91,7 +91,8 @@ func (k *Keys) wait(ctx context.Context, rev uint64, wait time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// trustView is what a node needs of the replicated trust.
+// trustView is what a node needs to know of the replicated state's certificates and secrets. An epoch is a version of
+// the cluster's secret: epoch is the one in use, and next the one that a rotation is moving to, or 0.
 type trustView struct {
 	rev, epoch, next uint64
 	roots            [][]byte
@@ -117,8 +118,8 @@ func (k *Keys) expiresSoon() bool {
 	return k.Ready() && k.NotAfter().Sub(k.o.Now()) < trust.RenewBefore
 }
 
-// addrChanged reports whether this node has an address that its certificate doesn't name. Other nodes don't
-// mind, but clients of the admin API would refuse it.
+// addrChanged reports whether this node has an address that its certificate doesn't name. Other nodes don't mind that,
+// but clients of the admin API would refuse the certificate.
 func (k *Keys) addrChanged() bool {
 	own, err := k.Certificate()
 	return err == nil && slices.ContainsFunc(k.hosts(), func(host string) bool {
@@ -139,7 +140,7 @@ func (k *Keys) reconcile(ctx context.Context, t trustView) error {
 	if err := k.useForGossip(); err != nil {
 		return err
 	}
-	if !k.SignedBy(t.authority.Cert) || k.expiresSoon() || !k.named && k.addrChanged() {
+	if k.needsRenewal(t) {
 		if err := k.renew(t); err != nil {
 			return err
 		}
@@ -149,6 +150,15 @@ func (k *Keys) reconcile(ctx context.Context, t trustView) error {
 		return err
 	}
 	return k.sealSnapshot(ctx, t)
+}
+
+// needsRenewal reports whether this node's certificate is from an old authority, expires soon, or doesn't name the
+// addresses with which this process has started.
+func (k *Keys) needsRenewal(t trustView) bool {
+	if !k.SignedBy(t.authority.Cert) || k.expiresSoon() {
+		return true
+	}
+	return !k.named && k.addrChanged()
 }
 
 // sealSnapshot takes a new snapshot once a rotation is complete. A quiet cluster seldom takes one, and

@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// HandleStranger serves a Request.
+// HandleStranger serves a Request for a certificate, from a machine that has none yet.
 func (k *Keys) HandleStranger(ctx context.Context, from transport.Peer, host string, b []byte) []byte {
 	say := func(a answer) []byte {
 		out, _ := json.Marshal(a) // plain fields
@@ -80,7 +80,8 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 		if err != nil {
 			return g, err
 		}
-		// The command fails if any enrolment commits after makeGrant, so none can slip in behind this check.
+		// The command fails if any enrolment commits after makeGrant. So no enrolment can get in between this check and
+		// the commit.
 		if k.enrolmentOf(req.ID) != before {
 			return trust.Grant{}, errOvertaken
 		}
@@ -90,8 +91,8 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 			return g, fmt.Errorf("%w: %w", errs.ErrNoQuorum, err)
 		case res.Code == fsm.OK:
 			return g, nil
-		// Old may mean that another machine with this id got this enrolment number. Two must not share
-		// it, so retry as for a conflict.
+		// Old may mean that another machine with this id has got this enrolment number. Two machines must not share a
+		// number, so retry as for a conflict.
 		case res.Code != fsm.Conflict && res.Code != fsm.Old:
 			return g, fmt.Errorf("%w: %s", errs.ErrRefused, res.Msg)
 		}
@@ -101,9 +102,9 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 	}
 }
 
-// errOvertaken ends a request that has waited while another one for its id was granted. Its sender may have been
-// restarted meanwhile, and a further certificate would revoke the one with which it is joining. A sender that still
-// waits asks again.
+// errOvertaken ends a request that has waited while another request for the same node id was granted. The sender may
+// have been restarted meanwhile, and a further certificate would revoke the one with which it is joining. A sender that
+// still waits asks again.
 var errOvertaken = errors.New("another request for this node id was granted meanwhile")
 
 // enrolmentOf returns the number of the enrolment that a node's certificate must have, or 0.
@@ -126,7 +127,10 @@ func (k *Keys) validToken(req Request) bool {
 func (k *Keys) makeGrant(req Request) (trust.Grant, *fsm.Enrol, error) {
 	var t trustView
 	var enrolment uint64
-	k.state.View(func(s *fsm.State) { t, enrolment = viewTrust(s.Trust(), k.o.ID), s.Trust().Enrolments+1 })
+	k.state.View(func(s *fsm.State) {
+		t = viewTrust(s.Trust(), k.o.ID)
+		enrolment = s.Trust().Enrolments + 1
+	})
 	a, err := k.authority(t.authority)
 	if err != nil {
 		return trust.Grant{}, nil, err

@@ -72,12 +72,13 @@ type Node struct {
 // Keychain is nil.
 type Keys struct {
 	*trust.Keychain
-	o      Options
-	state  *replica.Replica
-	node   Node
-	wrong  authlimit.Limiter // wrong join tokens, by address
-	sealed uint64            // upper bound of the epoch of the node's snapshot; owned by Follow
-	named  bool              // the certificate was made to fit this process's addresses; owned by Follow
+	o     Options
+	state *replica.Replica
+	node  Node
+	wrong authlimit.Limiter // wrong join tokens, by address
+	// the node's snapshot is encrypted under this epoch of the secret or an earlier one; owned by Follow
+	sealed uint64
+	named  bool // the certificate was made to fit this process's addresses; owned by Follow
 }
 
 // Open opens a node's keys, if the node uses TLS to the others.
@@ -157,8 +158,12 @@ func (k *Keys) hosts() []string {
 	out := []string{"localhost", "127.0.0.1", "::1"}
 	for _, addr := range []string{k.node.Transport.Addr(), k.node.HTTPAddr} {
 		host, _, err := net.SplitHostPort(addr)
+		if err != nil || host == "" {
+			continue
+		}
 		ip := net.ParseIP(host)
-		if err == nil && host != "" && (ip == nil || !ip.IsUnspecified()) && !slices.Contains(out, host) {
+		wildcard := ip != nil && ip.IsUnspecified()
+		if !wildcard && !slices.Contains(out, host) {
 			out = append(out, host)
 		}
 	}
@@ -188,12 +193,14 @@ func (k *Keys) useForGossip() error {
 func (k *Keys) gossips(epoch uint64) (yes bool) {
 	k.state.View(func(s *fsm.State) {
 		t := s.Trust()
-		yes = t.Next != 0 && (epoch == t.Next || epoch+1 == t.Next)
+		rotating := t.Next != 0
+		newOrOld := epoch == t.Next || epoch+1 == t.Next
+		yes = rotating && newOrOld
 	})
 	return yes
 }
 
-// Found makes the keys of the cluster that this node bootstraps.
+// Found creates the keys of the cluster that this node founds, that is, bootstraps.
 func (k *Keys) Found(clusterID string) error {
 	if !k.Enabled() {
 		return nil

@@ -83,11 +83,22 @@ func (k *Keys) TLS() api.TLS {
 			m, _ := t.Member(id)
 			out.Members = append(out.Members, api.TLSMember{
 				ID: id, Holds: m.Holds, Certificate: m.Cert, NotAfter: time.Unix(m.NotAfter, 0).UTC(),
-				Behind: t.Next != 0 && (m.Holds < t.Next || t.Epoch == t.Next && m.Cert < t.Next),
+				Behind: holdsUpRotation(t, m),
 			})
 		}
 	})
 	return out
+}
+
+// holdsUpRotation reports whether a rotation waits for a member: for it to get the new secret or, once that secret is
+// in use, a certificate from the new authority.
+func holdsUpRotation(t *fsm.Trust, m fsm.Member) bool {
+	if t.Next == 0 {
+		return false
+	}
+	lacksSecret := m.Holds < t.Next
+	lacksCertificate := t.Epoch == t.Next && m.Cert < t.Next
+	return lacksSecret || lacksCertificate
 }
 
 // RotateTLS implements admin.Secrets.
@@ -99,7 +110,10 @@ func (k *Keys) RotateTLS(ctx context.Context) error {
 		return err
 	}
 	var rev, epoch uint64
-	k.state.View(func(s *fsm.State) { rev, epoch = s.Trust().Rev, s.Trust().Epoch })
+	k.state.View(func(s *fsm.State) {
+		rev = s.Trust().Rev
+		epoch = s.Trust().Epoch
+	})
 	secret, ok := k.Secret(epoch)
 	if !ok {
 		return fmt.Errorf("%w: this node has not received the current cluster secret yet", errs.ErrNotReady)

@@ -14,8 +14,8 @@ func (l *Lab) Now() time.Time { return time.Now().Add(time.Duration(l.ahead.Load
 // Skip moves the nodes' clock forward at once, without stopping for timers or schedules.
 func (l *Lab) Skip(d time.Duration) { l.ahead.Add(int64(max(0, d))) }
 
-// maxStops bounds how often Advance stops: with a schedule that runs every second, it would never
-// finish.
+// maxStops bounds how often Advance stops. Without a bound, advancing far with a schedule that runs every second would
+// take too long.
 const maxStops = 1000
 
 // Advance moves the nodes' clock forward. It stops whenever a timer or a schedule is due, and waits for

@@ -18,7 +18,10 @@ const (
 )
 
 // Types of Discord's components.
-const componentRow, componentText = 1, 4
+const (
+	componentRow  = 1
+	componentText = 4
+)
 
 // Click is the use of a button or a menu.
 type Click struct {
@@ -34,7 +37,8 @@ type Click struct {
 
 // Find returns the interaction of a click on the newest message that has the component.
 func (l *Lab) Find(c Click) (sim.Interact, error) {
-	in, viewer := c.By, c.By.User
+	in := c.By
+	viewer := c.By.User
 	if c.Unchecked {
 		viewer = 0
 	}

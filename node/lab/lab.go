@@ -65,7 +65,8 @@ type Lab struct {
 	net     *memnet.Net
 	discord *sim.Server
 	label   string // pprof label of its goroutines
-	ahead   atomic.Int64
+	// how far the nodes' clock is ahead, in nanoseconds
+	ahead atomic.Int64
 
 	stopWatching context.CancelFunc
 	watching     sync.WaitGroup
@@ -271,7 +272,8 @@ func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
 	}
 	proc.node = proc.process.Node()
 	l.mu.Lock()
-	m.proc, m.addr = proc, proc.node.Addr()
+	m.proc = proc
+	m.addr = proc.node.Addr()
 	l.mu.Unlock()
 	l.labelled(func() { err = proc.process.Start() })
 	return proc.node, err

@@ -30,7 +30,8 @@ func (l *Lab) RunSchedule(ctx context.Context, name string) error {
 
 // tick makes an entry for a schedule as if its time had come.
 func (l *Lab) tick(ctx context.Context, n *node.Node, name string) error {
-	last, begun := int64(0), false
+	var last int64
+	var begun bool
 	_, err := n.Bot(l.o.Bot, func(b *fsm.Bot) { last, begun = b.LastTick(name) })
 	if err == nil && !begun {
 		err = fmt.Errorf("schedule %q is not active: %w", name, errNotBegun)

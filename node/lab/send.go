@@ -25,7 +25,10 @@ func (l *Lab) Emit(event string, data any) (int, error) {
 // Registered reports whether Discord has accepted or refused the definitions of the bot's commands.
 func (l *Lab) Registered() bool {
 	return slices.ContainsFunc(l.discord.Ledger().Requests(), func(r sim.Request) bool {
-		return strings.HasPrefix(r.Bucket, "commands.") && (r.Status/100 != 2 || r.Method == http.MethodPut)
+		refused := r.Status/100 != 2
+		overwrites := r.Method == http.MethodPut
+		answersDefinitions := refused || overwrites
+		return strings.HasPrefix(r.Bucket, "commands.") && answersDefinitions
 	})
 }
 
@@ -68,28 +71,30 @@ type Attachment = json.RawMessage
 func CommandOptions(options map[string]any) ([]map[string]any, error) {
 	var out []map[string]any
 	for _, name := range slices.Sorted(maps.Keys(options)) {
-		o := map[string]any{"name": name}
+		o := map[string]any{"name": name, "value": options[name]}
 		switch v := options[name].(type) {
 		case string:
-			o["type"], o["value"] = optionString, v
+			o["type"] = optionString
 		case bool:
-			o["type"], o["value"] = optionBool, v
+			o["type"] = optionBool
 		case int, int64, int32, uint32:
-			o["type"], o["value"] = optionInteger, v
+			o["type"] = optionInteger
 		case float64, float32:
-			o["type"], o["value"] = optionNumber, v
+			o["type"] = optionNumber
 		case discord.Snowflake:
-			o["type"], o["value"] = optionUser, v.String()
+			o["type"] = optionUser
+			o["value"] = v.String()
 		case Focused:
-			o["type"], o["value"], o["focused"] = optionString, v, true
+			o["type"] = optionString
+			o["focused"] = true
 		case Attachment:
-			o["type"], o["value"] = optionAttachment, v
+			o["type"] = optionAttachment
 		case map[string]any:
 			inner, err := CommandOptions(v)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", name, err)
 			}
-			o["type"], o["options"] = subcommand(inner), inner
+			o = map[string]any{"name": name, "type": subcommand(inner), "options": inner}
 		default:
 			return nil, fmt.Errorf("option %s: unsupported value type %T", name, v)
 		}
@@ -98,7 +103,8 @@ func CommandOptions(options map[string]any) ([]map[string]any, error) {
 	return out, nil
 }
 
-// subcommand tells a group of subcommands from a subcommand.
+// subcommand returns the type of an option that contains the given options: a group if they are subcommands, and
+// otherwise a subcommand.
 func subcommand(options []map[string]any) int {
 	for _, o := range options {
 		if o["type"] == optionSub {

@@ -10,7 +10,8 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// stallCheck is how often the lab checks that it runs. A check that takes twice as long to come was held up.
+// stallCheck is how often the lab checks that its process is running. If a check comes twice as late, the process has
+// stalled.
 const stallCheck = 50 * time.Millisecond
 
 // stalls records the times in which the bot couldn't have answered: the process got no processor, or the cluster
@@ -31,16 +32,18 @@ func (s *stalls) watch(ctx context.Context, serving func() bool) {
 	}
 }
 
+// checked records one check. The time since the previous check counts as a stall if the cluster doesn't serve, or if
+// the check is late.
 func (s *stalls) checked(now time.Time, serving bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.spans = slices.DeleteFunc(s.spans, func(old span) bool { return now.Sub(old.to) > interactions.TokenWindow })
-	switch n := len(s.spans); {
-	case serving && now.Sub(s.last) <= 2*stallCheck:
-	case n > 0 && s.spans[n-1].to.Equal(s.last):
-		s.spans[n-1].to = now
-	default:
-		s.spans = append(s.spans, span{s.last, now})
+	if !serving || now.Sub(s.last) > 2*stallCheck {
+		if n := len(s.spans); n > 0 && s.spans[n-1].to.Equal(s.last) {
+			s.spans[n-1].to = now // the stall goes on
+		} else {
+			s.spans = append(s.spans, span{s.last, now})
+		}
 	}
 	s.last = now
 }

@@ -33,9 +33,9 @@ func (p *Peers) FollowAddresses(ctx context.Context) {
 	})
 }
 
-// nextMove returns the next server whose address is to change, with the new one. Two
-// servers can't have one address. If the new one is still recorded for another server, that
-// server is changed first, and gets a placeholder if nobody knows where it is.
+// nextMove returns the next server whose address is to change, with its new address. present says where a node is now.
+// Two servers can't have the same address. So if the new address is still recorded for another server, that server is
+// changed first, and gets a placeholder if nobody knows where it is.
 func nextMove(servers []consensus.Server, present func(id string) (string, bool)) (consensus.Server, bool) {
 	holder := make(map[string]consensus.Server)
 	for _, s := range servers {

@@ -18,7 +18,8 @@ import (
 // ErrStarting is returned while a node is being assembled.
 var ErrStarting = errors.New("the node is starting")
 
-// Request is a request from node to node about the cluster itself.
+// Request is a request from node to node about the cluster itself. Where a field's comment begins with a word and a
+// colon, that word is the kind of request that uses the field.
 type Request struct {
 	Kind        string `json:"kind"` // selects the Handler
 	ID          string `json:"id,omitempty"`
@@ -143,8 +144,8 @@ func (p *Peers) answer(ctx context.Context, req Request) (Answer, error) {
 	return f(ctx, req)
 }
 
-// UnknownKind reports whether a request failed because the other node's version doesn't know its kind. Released
-// versions say so only in words.
+// UnknownKind reports whether a request failed because the other node's version doesn't know its kind. It has to look
+// at the error's text, since released versions send nothing else that tells.
 func UnknownKind(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "a request of unknown kind")
 }

@@ -51,7 +51,10 @@ func (p *Peers) Each(f func(id, addr string)) {
 // Dead reports whether gossip considers a node dead.
 func (p *Peers) Dead(id string) bool {
 	m, ok := p.members.Load().Lookup(id)
-	return ok && (m.Status == membership.Dead || m.Status == membership.Left)
+	if !ok {
+		return false
+	}
+	return m.Status == membership.Dead || m.Status == membership.Left
 }
 
 // Others returns the ids of the other nodes.

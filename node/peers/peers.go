@@ -75,7 +75,8 @@ func (p *Peers) AddrOf(id string) (string, bool) {
 	if members := p.members.Load(); members != nil {
 		m, _ := members.Lookup(id)
 		last = m.ClusterAddr
-		if last != "" && (p.Links(id) || m.Status == membership.Alive) {
+		up := p.Links(id) || m.Status == membership.Alive
+		if last != "" && up {
 			return last, true
 		}
 	}
@@ -89,7 +90,8 @@ func (p *Peers) AddrOf(id string) (string, bool) {
 	return last, last != ""
 }
 
-// Reach is AddrOf for requests that no other node at that address may answer.
+// Reach is like AddrOf, but the address also names the node. So a request isn't answered by another node that has taken
+// over the address.
 func (p *Peers) Reach(id string) (string, bool) {
 	addr, ok := p.AddrOf(id)
 	return transport.To(id, addr), ok
@@ -193,7 +195,9 @@ func (p *Peers) find(ctx context.Context) {
 	missing := len(servers) == 0 // this node was admitted, but has no configuration yet
 	for _, s := range servers {
 		m, _ := p.members.Load().Lookup(s.ID)
-		missing = missing || s.ID != p.o.ID && m.Status != membership.Alive
+		if s.ID != p.o.ID && m.Status != membership.Alive {
+			missing = true
+		}
 	}
 	if !missing {
 		return

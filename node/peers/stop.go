@@ -13,8 +13,8 @@ const StopKind = "stop"
 // announceTimeout is how long a node that doesn't answer may delay another's stop.
 const announceTimeout = 500 * time.Millisecond
 
-// AnnounceStop tells the other nodes that this process ends as planned. To them a closed link looks the same after a
-// crash. Gossip would be too late, and the log needs a quorum.
+// AnnounceStop tells the other nodes that this process ends as planned. They couldn't tell otherwise: a link closes in
+// the same way after a crash. Gossip would be too late for that, and the log needs a quorum.
 func (p *Peers) AnnounceStop(ctx context.Context, self fsm.NodeRef) {
 	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()

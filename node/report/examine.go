@@ -38,8 +38,8 @@ func (c *Cluster) Examine(ctx context.Context) []api.Examination {
 	return out
 }
 
-// examineNode has a node examine itself. The clock is a separate request, so that the disk test doesn't add to
-// its round trip.
+// examineNode has a node examine itself. The node's clock is read by a separate request, so that the time of the disk
+// test doesn't add to the round trip, which bounds the error of the reading.
 func (c *Cluster) examineNode(ctx context.Context, id string) api.Examination {
 	if id == c.Self.ID {
 		return c.examineLocal(ctx).Examination

@@ -12,13 +12,13 @@ func (h *History) ForgetErrors(upTo time.Time) {
 	h.merged.ForgetErrors(upTo.UnixMilli())
 }
 
-// erased returns the number of the last erasure that this node has carried out.
+// erased returns the number of the last erasure, ordered with `botnode forget`, that this node has carried out.
 func (h *History) erased() (n uint64) {
 	h.State.View(func(s *fsm.State) { n = s.ErasedBy(h.Self.ID) })
 	return n
 }
 
-// erasingAfter reports whether there is an erasure with a higher number.
+// erasingAfter reports whether the state has an erasure with a higher number than n.
 func (h *History) erasingAfter(n uint64) (yes bool) {
 	h.State.View(func(s *fsm.State) { yes = s.LastErasure() > n })
 	return yes

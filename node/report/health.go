@@ -10,7 +10,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Live implements admin.Reporter: the state machine's lock can be taken.
+// Live implements admin.Reporter. The node counts as live if the state machine's lock can be taken.
 func (l *Local) Live() error {
 	free := make(chan struct{})
 	go func() {

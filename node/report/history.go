@@ -22,12 +22,13 @@ const askTimeout = 400 * time.Millisecond
 // gapsShown is how many of a bot's newest gaps are shown.
 const gapsShown = 50
 
-// History merges the records of all nodes. The leader stores the timeline in the replicated state. The counts for
-// the charts take no entries of the log: the nodes copy them from each other. All exported fields are required.
+// History merges what all nodes have recorded, for the console's timeline and charts. The leader stores the timeline in
+// the replicated state. The counts for the charts stay out of the log: the nodes copy them from each other. All
+// exported fields are required.
 type History struct {
 	*Cluster
 	Recorder *status.Recorder // this node's records
-	// Scheduled has the bots' schedules on this node, by bot. They go by Clock.
+	// Scheduled has the schedules of this node's programs, by bot. Their times are those of Cluster.Clock.
 	Scheduled map[string][]protocol.Schedule
 
 	merged status.Timeline
@@ -118,7 +119,8 @@ func (h *History) gaps() (out []api.Happening) {
 	return out
 }
 
-// gapHappening describes a gap. A consumer's is of no shard.
+// gapHappening describes a gap, which is a record that events may be lost. The gap of a worker or a proxy client
+// belongs to no shard.
 func gapHappening(bot string, g fsm.GapRecord) api.Happening {
 	out := api.Happening{
 		ID: fmt.Sprintf("gap/%s/%d/%d/%d", bot, g.Shard.Index, g.At, g.From), AtMS: g.At, Kind: api.HappenedGap,
@@ -175,7 +177,8 @@ func (h *History) count() {
 	}
 }
 
-// noteWorkers records what happens to the workers. A node that replays its log would record old deploys as new.
+// noteWorkers records what happens to the workers. It does nothing while the node replays its log, since it would
+// record old deploys as new.
 func (h *History) noteWorkers() {
 	if !h.State.CaughtUp() {
 		return

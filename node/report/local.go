@@ -104,7 +104,8 @@ func (l *Local) Report() status.Report {
 		StoodDown:   l.StoodDown(),
 	}
 	if p := l.proxy.Load(); p != nil {
-		rep.ProxyAddr, rep.Clients = p.addr, p.clients()
+		rep.ProxyAddr = p.addr
+		rep.Clients = p.clients()
 	}
 	for ref, s := range l.Manager.Status() {
 		if !s.Mine {
@@ -126,7 +127,8 @@ func (l *Local) Report() status.Report {
 			Withheld:  uint64(s.Withheld),
 		})
 	}
-	rep.Bots, rep.Refused = l.Bots.Names(), l.Bots.Usage().Refused
+	rep.Bots = l.Bots.Names()
+	rep.Refused = l.Bots.Usage().Refused
 	if r := l.rates.Load(); r != nil {
 		rep.EventsPerS = r.events
 		rep.RESTPerSOf = r.rest

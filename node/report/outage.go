@@ -23,7 +23,7 @@ import (
 // which tells the next process when an outage began. It isn't synced: a time that is a little old does no harm.
 const AnsweredFile = "answered"
 
-// markEvery is how often that time is written.
+// markEvery is how often the modification time of AnsweredFile is set.
 const markEvery = pause.Beat
 
 // LastAnswered returns when a leader last answered the node whose data directory is dir; zero if that is unknown.
@@ -66,7 +66,7 @@ func touch(path string, at time.Time) error {
 }
 
 // detectOutages finds out, after each time in which no leader answered this node, whether the whole cluster was down.
-// The leader puts that into the timeline. It runs until ctx ends.
+// If so, and if this node leads, it puts the outage into the timeline. It runs until ctx ends.
 func (h *History) detectOutages(ctx context.Context) {
 	for {
 		select {
@@ -83,15 +83,18 @@ func (h *History) detectOutages(ctx context.Context) {
 		})
 		cancel()
 		if leads && h.Recorder.NoteOutage() >= interactions.AnswerWindow {
-			h.storeOnce(ctx) // it has cost users their answers, and would be forgotten if this node died now
+			// The outage has cost users their answers. Store it at once, or it would be forgotten if this node died
+			// now.
+			h.storeOnce(ctx)
 		}
 	}
 }
 
-// compareTimeout bounds the wait for the other nodes' lapses. A majority answers: it has just confirmed the leader.
+// compareTimeout bounds the wait for the other nodes to say when they had no leader. A majority will answer, since it
+// has just confirmed the leader.
 const compareTimeout = 2 * time.Second
 
-// Outages returns the times in which the cluster was down, the newest first. It has those, too, that warnings have
+// Outages returns the times in which the cluster was down, the newest first. It includes outages that warnings have
 // pushed out of the console's timeline.
 func (h *History) Outages(ctx context.Context) []api.Happening {
 	h.collect(ctx)

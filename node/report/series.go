@@ -22,12 +22,13 @@ import (
 	"github.com/botnode/botnode/node/status"
 )
 
-// SeriesFile has the node's series store, in the data directory. It isn't synced, and a damaged one is ignored: the
-// other nodes have the same counts.
+// SeriesFile is the file in the data directory that has the node's series store: the counts for the console's charts.
+// It isn't synced, and a damaged file is ignored, since the other nodes have the same counts.
 const SeriesFile = "series.json.gz"
 
 const (
-	// copyEvery is how often a node copies the others' counts. A killed node's counts of that time are lost.
+	// copyEvery is how often a node copies the other nodes' counts. If a node is killed, what it has counted since the
+	// last copy is lost.
 	copyEvery = 15 * time.Second
 	// saveEvery is how often the series store is written if it has changed.
 	saveEvery = time.Minute
@@ -38,7 +39,7 @@ func (h *History) Series(ctx context.Context, bot, handler string, span time.Dur
 	h.copySeries(ctx, askTimeout)
 	h.collect(ctx)
 	out := h.Recorder.Series.Query(bot, handler, span)
-	// The store has the starts that have left the timeline.
+	// The stored happenings also have the nodes' starts that the timeline has dropped, which marks needs.
 	_, all := h.stored()
 	for _, event := range h.merged.List(nil) {
 		all[event.ID] = event

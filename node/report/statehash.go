@@ -55,22 +55,25 @@ func (c *HashChecker) ask(ctx context.Context, id string, index uint64) (peers.A
 // hashTimeout is how long a leader waits for the others to pass a hash point.
 const hashTimeout = 10 * time.Second
 
-// Run has the voters compare their states at each hash point while this
-// node leads. The hash that a majority has goes into the log. A node with
-// another one stops when it applies that entry, even if it is the leader.
+// Run has the voters compare their states at each hash point while this node leads. The hash that a majority has goes
+// into the log. A node with another hash stops when it applies that entry, even if it is the leader.
 func (c *HashChecker) Run(ctx context.Context) {
 	pause.Every(ctx, c.Interval, func(time.Time) {
 		point := c.Machine.NewestHash()
 		var agreed fsm.HashPoint
 		allowed := false
-		c.State.View(func(s *fsm.State) { agreed, allowed = s.Agreed(), s.Allows(fsm.KindStateHash) })
+		c.State.View(func(s *fsm.State) {
+			agreed = s.Agreed()
+			allowed = s.Allows(fsm.KindStateHash)
+		})
 		if allowed && point.Index > agreed.Index {
 			c.agree(ctx, point.Index)
 		}
 	})
 }
 
-// agree asks all voters for their digest at a hash point.
+// agree asks all voters for their digest at a hash point, and records the majority's. If the voters differ and there is
+// no majority, it reports that.
 func (c *HashChecker) agree(ctx context.Context, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, hashTimeout)
 	defer cancel()

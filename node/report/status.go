@@ -89,7 +89,8 @@ func (c *Cluster) statusFrom(reports map[string]status.Report) api.Status {
 	live := c.State.CaughtUp()
 	c.State.View(func(s *fsm.State) {
 		st.BotsHeld = s.BotsHeld
-		st.Rules, st.StateHash = s.Rules, stateHash(s.Agreed())
+		st.Rules = s.Rules
+		st.StateHash = stateHash(s.Agreed())
 		for _, name := range s.BotNames() {
 			bot, shards := status.Bot(s.Bot(name), reports, s)
 			bot.Backlog = status.Backlog(s.Bot(name), c.Manager.BacklogBound(s), shards)
@@ -159,7 +160,8 @@ func (c *Cluster) facts(st *api.Status, reports map[string]status.Report) status
 	c.State.View(func(s *fsm.State) {
 		f.RemovedBots = s.RemovedBots()
 		for _, name := range s.BotNames() {
-			f.Configs[name], f.SessionIntents[name] = s.Bot(name).Config, sessionIntents(s.Bot(name))
+			f.Configs[name] = s.Bot(name).Config
+			f.SessionIntents[name] = sessionIntents(s.Bot(name))
 		}
 	})
 	return f
@@ -184,6 +186,7 @@ func stateHash(p fsm.HashPoint) api.Digest {
 	return api.Digest{AppliedIndex: p.Index, Digest: p.Digest.String()}
 }
 
+// nodes describes the cluster's nodes, from Raft's configuration, gossip, the nodes' reports and the state.
 func (c *Cluster) nodes(reports map[string]status.Report) []api.Node {
 	out := []api.Node{}
 	leader := reports[c.Raft.Leader().ID]
@@ -194,10 +197,13 @@ func (c *Cluster) nodes(reports map[string]status.Report) []api.Node {
 		if m, ok := c.Members.Lookup(s.ID); ok {
 			node.ClusterAddr = m.ClusterAddr
 			node.HTTPAddr = m.HTTPAddr
-			node.Version, node.Status = m.Version, m.Status.String()
+			node.Version = m.Version
+			node.Status = m.Status.String()
 			node.Alive = m.Status == membership.Alive
 			if node.Alive && !c.Peers.Linked(fsm.NodeRef{ID: m.ID, Inc: m.Incarnation}) {
-				node.Alive, node.Status = false, "suspect" // gossip takes seconds to notice
+				// The link is gone, and gossip takes seconds to notice.
+				node.Alive = false
+				node.Status = "suspect"
 			}
 		}
 		if rep, ok := reports[s.ID]; ok {
@@ -221,7 +227,8 @@ func (c *Cluster) nodes(reports map[string]status.Report) []api.Node {
 		}
 		status.AddProgress(&node, &leader)
 		if s.ID == c.Self.ID {
-			node.HTTPAddr, node.ClusterAddr = c.HTTPAddr, c.Transport.Addr()
+			node.HTTPAddr = c.HTTPAddr
+			node.ClusterAddr = c.Transport.Addr()
 		}
 		c.State.View(func(st *fsm.State) {
 			known, _ := st.Node(s.ID)

@@ -50,8 +50,7 @@ func (h *History) storeChanges(ctx context.Context) bool {
 	erased := h.erased()
 	written := 0
 	for _, event := range h.merged.List(nil) {
-		was, known := kept[event.ID]
-		if known && (event.Times <= was.Times || event.AtMS-was.AtMS < storeAgainAfter.Milliseconds()) {
+		if was, known := kept[event.ID]; known && !worthStoringAgain(&event, &was) {
 			continue
 		}
 		if h.erasingAfter(erased) {
@@ -72,6 +71,12 @@ func (h *History) storeChanges(ctx context.Context) bool {
 		}
 	}
 	return true
+}
+
+// worthStoringAgain reports whether a happening has been repeated since its stored version, and that version is old
+// enough to be replaced.
+func worthStoringAgain(event, stored *api.Happening) bool {
+	return event.Times > stored.Times && event.AtMS-stored.AtMS >= storeAgainAfter.Milliseconds()
 }
 
 // stored returns the stored happenings by id, and the bot whose store holds them.

@@ -84,27 +84,21 @@ func (o *Ops) connect(
 	}
 }
 
-// unconnected returns a shard that may be connected: parked, or not known yet.
+// unconnected returns a shard that may be connected: one that an operator has disconnected, or that the cluster doesn't
+// know yet. of is the total number of shards that the operator has given, or 0.
 func (o *Ops) unconnected(bot string, index, of int) (record, fsm.ShardKey, error) {
 	sh, err := o.shardOf(bot, index)
 	key := fsm.ShardKey{Layout: sh.layout, Index: uint32(index)}
-	switch {
-	case err != nil:
-	case sh.layout == 0 && !sh.manual:
-		err = errs.WithHint(fmt.Errorf("%w: the shard count of bot %s is not known yet", errs.ErrNotReady, bot),
-			"`botnode status` shows the cause")
-	case sh.layout == 0 && of == 0:
-		err = errs.WithHint(fmt.Errorf("%w: the total shard count of bot %s is required", errs.ErrBadRequest, bot),
-			fmt.Sprintf("pass the total with `botnode shard connect %d --of N`", index))
-	case sh.layout == 0:
+	if err != nil {
+		return sh, key, err
+	}
+	if err := sh.checkTotal(bot, index, of); err != nil {
+		return sh, key, err
+	}
+	if sh.layout == 0 {
 		key.Layout = uint32(of)
-	case of != 0 && uint32(of) != sh.layout:
-		err = errs.WithHint(
-			fmt.Errorf("%w: bot %s has %d shards in this cluster, not %d", errs.ErrRefused, bot, sh.layout, of),
-			"a session can't change its shard count: use the same count in both clusters")
 	}
 	switch {
-	case err != nil:
 	case key.Index >= key.Layout:
 		err = errs.WithHint(fmt.Errorf("%w: %d (the shard count is %d)", errs.ErrUnknownShard, index, key.Layout),
 			"shard ids start at 0")
@@ -115,6 +109,24 @@ func (o *Ops) unconnected(bot string, index, of int) (record, fsm.ShardKey, erro
 				index, index))
 	}
 	return sh, key, err
+}
+
+// checkTotal returns an error if the bot's number of shards is unknown, or differs from of, which the operator has
+// given.
+func (r *record) checkTotal(bot string, index, of int) error {
+	switch {
+	case r.layout == 0 && !r.manual:
+		return errs.WithHint(fmt.Errorf("%w: the shard count of bot %s is not known yet", errs.ErrNotReady, bot),
+			"`botnode status` shows the cause")
+	case r.layout == 0 && of == 0:
+		return errs.WithHint(fmt.Errorf("%w: the total shard count of bot %s is required", errs.ErrBadRequest, bot),
+			fmt.Sprintf("pass the total with `botnode shard connect %d --of N`", index))
+	case r.layout != 0 && of != 0 && uint32(of) != r.layout:
+		return errs.WithHint(
+			fmt.Errorf("%w: bot %s has %d shards in this cluster, not %d", errs.ErrRefused, bot, r.layout, of),
+			"a session can't change its shard count: use the same count in both clusters")
+	}
+	return nil
 }
 
 func (o *Ops) connectCommand(
@@ -189,11 +201,7 @@ const importBatch = fsm.MaxBatch
 // importEvents proposes events for the caches, in order.
 func (o *Ops) importEvents(ctx context.Context, bot string, key fsm.ShardKey, epoch uint64, evs []fsm.Imported) error {
 	for len(evs) > 0 {
-		size, count := 0, 0
-		for count < len(evs) && (count == 0 || size+len(evs[count].Raw) <= importBatch) {
-			size += len(evs[count].Raw)
-			count++
-		}
+		count := batchLength(evs)
 		batch := evs[:count]
 		res, err := o.State.Command(ctx, &fsm.Import{Bot: bot, Shard: key, Epoch: epoch, Evs: batch})
 		if err != nil {
@@ -206,4 +214,16 @@ func (o *Ops) importEvents(ctx context.Context, bot string, key fsm.ShardKey, ep
 		evs = evs[count:]
 	}
 	return nil
+}
+
+// batchLength returns how many of the events go into the next Import. The first always does, however large it is.
+func batchLength(evs []fsm.Imported) int {
+	size := 0
+	for i := range evs {
+		size += len(evs[i].Raw)
+		if i > 0 && size > importBatch {
+			return i
+		}
+	}
+	return len(evs)
 }

@@ -18,8 +18,8 @@ import (
 
 // Timeouts of the commands that disconnect and connect shards.
 const (
-	// dropTimeout bounds the wait for the old owner to confirm that it has closed its connection. An owner
-	// that doesn't answer is fenced anyway.
+	// dropTimeout bounds the wait for the old owner to confirm that it has closed its connection. An owner that doesn't
+	// answer can commit nothing anyway, since its epoch is over.
 	dropTimeout = 2 * time.Second
 	// readyTimeout bounds the wait for a shard that was connected to be ready.
 	readyTimeout = 20 * time.Second
@@ -66,7 +66,7 @@ func (o *Ops) DisconnectShard(ctx context.Context, bot string, index int, drain 
 	return out, nil
 }
 
-// park parks a shard, and returns its previous owner.
+// park marks a shard as disconnected by an operator, which leaves it without an owner. It returns the previous owner.
 func (o *Ops) park(ctx context.Context, bot string, key fsm.ShardKey) (owner fsm.NodeRef, err error) {
 	for {
 		sh, err := o.shardOf(bot, int(key.Index))
@@ -84,8 +84,8 @@ func (o *Ops) park(ctx context.Context, bot string, key fsm.ShardKey) (owner fsm
 	}
 }
 
-// awaitEpoch waits until this node has applied a shard's epoch. The leader's answer shows only that the
-// leader has.
+// awaitEpoch waits until this node has applied a shard's epoch. The leader's answer to a command shows only that the
+// leader has applied it.
 func (o *Ops) awaitEpoch(ctx context.Context, bot string, key fsm.ShardKey, epoch uint64) error {
 	gone := false
 	err := o.State.Await(ctx, func(s *fsm.State) bool {
@@ -135,7 +135,10 @@ func (o *Ops) awaitDrained(ctx context.Context, bot string, key fsm.ShardKey, li
 			return true
 		}
 		sh, ok := b.Shard(key)
-		return !ok || sh.PendingCount() == 0 && !b.Arriving(key)
+		if !ok {
+			return true
+		}
+		return sh.PendingCount() == 0 && !b.Arriving(key)
 	})
 }
 

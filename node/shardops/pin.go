@@ -102,7 +102,7 @@ func (o *Ops) pin(ctx context.Context, p pinRequest) error {
 		return err
 	}
 	for ctx.Err() == nil {
-		pinned, moved := false, false
+		var pinned, moved bool
 		o.State.View(func(s *fsm.State) { pinned, moved = p.done(s) })
 		switch {
 		case !pinned:
@@ -148,8 +148,7 @@ func (o *Ops) proposePin(ctx context.Context, p *pinRequest) error {
 	return nil
 }
 
-// done reports whether all shards are pinned as wanted, and whether their
-// node has them.
+// done reports whether all shards of the request are pinned as wanted, and whether the target node has them.
 func (p *pinRequest) done(s *fsm.State) (pinned, moved bool) {
 	pinned = true
 	moved = true
@@ -190,8 +189,10 @@ func (o *Ops) checkTarget(p *pinRequest) (err error) {
 				}
 			}
 		}
+		if err != nil {
+			return
+		}
 		switch {
-		case err != nil:
 		case !ok || !node.Up:
 			err = errNotUp
 		case node.Draining:
@@ -223,7 +224,7 @@ func (o *Ops) awaitTarget(ctx context.Context, p *pinRequest) error {
 	}
 }
 
-// refusedTarget turns an error of unable into a refusal with a hint.
+// refusedTarget turns an error of checkTarget into a refusal with a hint.
 func refusedTarget(id string, err error) error {
 	refuse := func(hint string) error {
 		return errs.WithHint(fmt.Errorf("%w: %s %w", errs.ErrRefused, id, err), hint)

@@ -14,7 +14,8 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// RenewShard implements admin.Sessions.
+// RenewShard implements admin.Sessions. It gives a shard a new session. If possible, the new session first runs beside
+// the old one, so that no event is lost. Otherwise the old session is ended first.
 func (o *Ops) RenewShard(ctx context.Context, bot string, index int) (api.Shard, error) {
 	key, err := KeyOf(o.State, bot, index)
 	if err != nil {

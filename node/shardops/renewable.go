@@ -27,9 +27,9 @@ func (o *Ops) awaitOwner(ctx context.Context, bot string, key fsm.ShardKey) {
 	})
 }
 
-// renewable returns an error if no new session could follow the shard's current one, or if that session
-// may belong to another cluster. beside means that the current session continues until its successor
-// takes over, which waits until there is room for both.
+// renewable returns an error if no new session could follow the shard's current one, or if the current session may
+// belong to another cluster. beside means that the current session continues until the new one takes over. A full
+// backlog is no obstacle then, since the new session waits until there is room.
 func (o *Ops) renewable(bot string, sh fsm.Shard, beside bool) (err error) {
 	refused := func(hint, format string, args ...any) {
 		err = errs.WithHint(fmt.Errorf("%w: "+format, append([]any{errs.ErrRefused}, args...)...), hint)
@@ -66,18 +66,20 @@ func (o *Ops) renewable(bot string, sh fsm.Shard, beside bool) (err error) {
 	return err
 }
 
-// refusedWith lists the other shards that Discord permanently refuses, if it refuses this one: once
-// Discord accepts this shard, the others can be retried, too.
+// refusedWith lists the other shards that Discord permanently refuses, if it also refuses the shard key. Once Discord
+// accepts that shard, the others can be retried, too.
 func (o *Ops) refusedWith(ctx context.Context, bot string, key fsm.ShardKey) (others []fsm.ShardKey) {
 	reports := o.Node.Reports(ctx)
 	itself := false
 	o.State.View(func(s *fsm.State) {
 		for _, sh := range s.Bot(bot).Shards() {
-			switch rep, _ := status.OwnerReport(reports, sh.Owner.ID, bot, sh.Key); {
-			case rep.Fatal == "" || sh.SID != "":
-			case sh.Key == key:
+			rep, _ := status.OwnerReport(reports, sh.Owner.ID, bot, sh.Key)
+			if rep.Fatal == "" || sh.SID != "" {
+				continue
+			}
+			if sh.Key == key {
 				itself = true
-			default:
+			} else {
 				others = append(others, sh.Key)
 			}
 		}

@@ -55,7 +55,7 @@ func (o *Ops) reshardPlan(bot string, req api.ReshardRequest) (out api.Reshard, 
 			out.To = int(b.Next)
 		case req.To == int(b.Layout) && b.Next == 0, req.To == int(b.Next):
 			done = true
-		case req.To <= 0 || req.To > fsm.MaxShards || b.Layout > 0 && req.To%int(b.Layout) != 0:
+		case !isValidTotal(req.To, b.Layout):
 			next := protocol.NextLayout(int(b.Layout), b.Budget.MaxConcurrency)
 			refused(fmt.Sprintf("use a valid count, such as `botnode reshard --to %d`", next),
 				"the new shard count must be a multiple of the current one, %d", b.Layout)
@@ -69,15 +69,25 @@ func (o *Ops) reshardPlan(bot string, req api.ReshardRequest) (out api.Reshard, 
 	return out, done, err
 }
 
-// growthOf estimates a bot's progress toward a shard count. Each current shard hands its guilds to its
-// new shards one at a time, and each is compared with it for a little over twice Timing.Apart.
+// isValidTotal reports whether a bot with layout shards can grow to total shards. A layout of 0 is not known yet.
+func isValidTotal(total int, layout uint32) bool {
+	if total <= 0 || total > fsm.MaxShards {
+		return false
+	}
+	return layout == 0 || total%int(layout) == 0
+}
+
+// growthOf estimates a bot's progress toward a shard count. Each current shard hands its guilds to its new shards one
+// at a time. The session of each new shard is first compared with the current shard's for a little over twice
+// Timing.Apart.
 func growthOf(b *fsm.Bot, to int) api.Reshard {
 	t := protocol.DefaultTiming()
 	out := api.Reshard{
 		Bot: b.Name, From: int(b.Layout), To: to, Left: max(0, b.Budget.Remaining-b.Config.IdentifyReserve),
 	}
 	if b.Next != 0 {
-		out.To, out.Done = int(b.Next), b.Grown()
+		out.To = int(b.Next)
+		out.Done = b.Grown()
 	} else {
 		out.VoiceCalls = protocol.AllVoiceCalls(b)
 	}
