@@ -50,21 +50,19 @@ type Node struct {
 	machine   *fsm.Machine
 	manager   *shard.Manager
 	raft      atomic.Pointer[consensus.Raft]
-	// stands in for proposer until Raft is open
-	late     lateProposer
-	proposer *forward.Proposer
-	acceptor *forward.Acceptor
-	gossip   *membership.Membership
-	peers    *peers.Peers
-	bots     *bots.Bots
-	intents  map[string]*intents.Follower // by bot
-	backups  *backup.Keeper
-	past     backup.RecoveryRecord // record of a recovery of the data directory
-	hashes   *report.HashChecker
-	recorder *status.Recorder // data for the console
-	stories  *why.Stories
-	// takes the records of events, for stories, errors and tracing
-	record    story.Recorder
+	late      lateProposer // stands in for proposer until Raft is open
+	proposer  *forward.Proposer
+	acceptor  *forward.Acceptor
+	gossip    *membership.Membership
+	peers     *peers.Peers
+	bots      *bots.Bots
+	intents   map[string]*intents.Follower // by bot
+	backups   *backup.Keeper
+	past      backup.RecoveryRecord // record of a recovery of the data directory
+	hashes    *report.HashChecker
+	recorder  *status.Recorder // data for the console
+	stories   *why.Stories
+	record    story.Recorder // takes the records of events, for stories, errors and tracing
 	errorList *errorlist.Collector
 	backlog   backlogWatch
 	clock     *clock.Clock

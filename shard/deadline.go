@@ -16,10 +16,9 @@ const longestPause = 15 * time.Minute
 type deadlineContext struct {
 	parent context.Context //nolint:containedctx // it is one
 
-	mu    sync.Mutex // guards what follows
-	timer *time.Timer
-	// the deadline, not counting the present pause
-	at     time.Time
+	mu     sync.Mutex // guards what follows
+	timer  *time.Timer
+	at     time.Time     // the deadline, not counting the present pause
 	pauses int           // calls of pause without resume
 	since  time.Time     // when pauses rose above 0
 	paused time.Duration // the sum of the finished pauses
@@ -191,7 +190,7 @@ func (x *execution) outOfTime() bool {
 		return false
 	}
 	until := x.extended.Load()
-	if x.spent < x.timeout() {
+	if x.timeSpent < x.timeout() {
 		return false
 	}
 	return until == nil || time.Now().After(*until)

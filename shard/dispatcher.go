@@ -25,10 +25,9 @@ const (
 
 // dispatchInput is a message to the dispatcher's loop. Only one of its kinds is set.
 type dispatchInput struct {
-	changes *fsm.Changes
-	index   uint64 // index of the log entry that made the changes
-	// a snapshot has replaced the state
-	restored bool
+	changes  *fsm.Changes
+	index    uint64        // index of the log entry that made the changes
+	restored bool          // a snapshot has replaced the state
 	granted  *fsm.ShardRef // a shard without an owner loop has changed
 	ended    *runReport
 	returned *protocol.Run // a run that was abandoned as hanging and has now returned
@@ -46,28 +45,27 @@ type pendingAck struct {
 // dispatcher starts handlers for the journal entries that this node runs. Its loop passes the changes of the applied
 // state and the ends of runs to protocol.Lanes, and starts the runs that Lanes allows.
 type dispatcher struct {
-	m            *Manager
-	mail         *mailbox[dispatchInput]
-	lanes        *protocol.Lanes
-	running      map[*protocol.Run]*execution
-	retries      []pendingAck
-	grace        time.Duration // handlerGrace, except in tests
-	upTo         uint64        // the log index at which the lanes were last rebuilt
-	queue        runQueue
-	acks         ackBatch
-	timers       *mailbox[*execution] // see startTimers
-	wg           sync.WaitGroup
-	idle         idleExecutors
-	finishing    atomic.Bool  // see FinishRuns
-	deferredAcks atomic.Int64 // acknowledgements that were held back and have no outcome yet
+	m              *Manager
+	mail           *mailbox[dispatchInput]
+	lanes          *protocol.Lanes
+	running        map[*protocol.Run]*execution
+	retries        []pendingAck
+	grace          time.Duration // handlerGrace, except in tests
+	rebuiltAtIndex uint64        // the log index at which the lanes were last rebuilt
+	queue          runQueue
+	acks           ackBatch
+	timers         *mailbox[*execution] // see startTimers
+	wg             sync.WaitGroup
+	idle           idleExecutors
+	finishing      atomic.Bool  // see FinishRuns
+	deferredAcks   atomic.Int64 // acknowledgements that were held back and have no outcome yet
 
 	added    []addedEntry  // oldest first; see recordSlowRuns
 	reviewed protocol.Time // when recordSlowRuns last looked
 	skew     atomic.Int64  // see measureSkew
 
-	mu sync.Mutex // guards what follows
-	// the figures of Manager.Handling
-	left, inUse int
+	mu          sync.Mutex // guards what follows
+	left, inUse int        // the figures of Manager.Handling
 }
 
 func newDispatcher(m *Manager) *dispatcher {
@@ -195,14 +193,14 @@ func (d *dispatcher) handleInput(in dispatchInput) {
 		d.noteAdded(in.changes.Added)
 		// Skip changes that the last rebuild of the lanes already covers: an entry that is done by now must not be
 		// added again.
-		if in.index > d.upTo {
+		if in.index > d.rebuiltAtIndex {
 			d.cancel(d.lanes.Apply(*in.changes))
 		}
 	case in.restored:
 		var all []*fsm.Entry
 		var generation uint64
 		d.m.o.Machine.View(func(index uint64, s *fsm.State) {
-			d.upTo = index
+			d.rebuiltAtIndex = index
 			generation = s.Generation
 			for _, name := range s.BotNames() {
 				for e := range s.Bot(name).PendingEntries() {

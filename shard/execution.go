@@ -46,10 +46,10 @@ type execution struct {
 	taken   bool       // an executor has taken the run from the run queue
 	urgent  bool       // a person waits for the entry
 
-	spent      time.Duration // time used by the handler itself, without waits for others or for limits
-	generation uint64        // the generation in which the entry was read
-	ran        bool          // the handler was already invoked in this run, and had a conflict
-	stalled    bool          // the handler ran out of time because Discord was slow
+	timeSpent        time.Duration // time used by the handler itself, without waits for others or for limits
+	generation       uint64        // the generation in which the entry was read
+	invokedBefore    bool          // the handler was already invoked in this run, and had a conflict
+	stalledByDiscord bool          // the handler ran out of time because Discord was slow
 }
 
 // runReport carries an execution's outcome to the dispatcher's loop.
@@ -159,7 +159,7 @@ func (x *execution) fail(err error) {
 	p := x.policy()
 	failures := x.run.Attempt - x.run.Excused
 	// If Discord stalled or the node lost its leader, it wasn't the handler that was slow.
-	slow := errors.Is(err, errDeadline) && !x.stalled && x.d.m.Fresh()
+	slow := errors.Is(err, errDeadline) && !x.stalledByDiscord && x.d.m.Fresh()
 	if slow {
 		x.logTimeout()
 	}

@@ -75,11 +75,11 @@ type runQueue struct {
 	wakeExecutor func() // makes an executor call drain
 	wakeLoop     func() // proposes acknowledgements, and makes the dispatcher's loop read its mail
 
-	mu      sync.Mutex   // guards what follows, and execution.taken
-	runs    []*execution // may include runs that are taken
-	waiting int          // how many of runs aren't taken
-	called  bool         // an executor is on its way
-	unread  bool         // the loop has reports in its mail, and wasn't woken
+	mu             sync.Mutex   // guards what follows, and execution.taken
+	runs           []*execution // may include runs that are taken
+	waiting        int          // how many of runs aren't taken
+	executorCalled bool         // an executor is on its way
+	unread         bool         // the loop has reports in its mail, and wasn't woken
 }
 
 // add queues runs. The first run of each entry is queued before all others. So an executor goes on to the other runs of
@@ -113,7 +113,7 @@ func (q *runQueue) take(last *execution) (x *execution) {
 	q.mu.Lock()
 	defer q.unlock()
 	if last == nil {
-		q.called = false
+		q.executorCalled = false
 	} else {
 		x = last.sibling
 	}
@@ -143,9 +143,9 @@ func (q *runQueue) reported() {
 // unlock releases mu. It then calls an executor if runs are waiting and none is on its way, or wakes the dispatcher's
 // loop if the queue is empty and the loop has unread reports.
 func (q *runQueue) unlock() {
-	call := q.waiting > 0 && !q.called
+	call := q.waiting > 0 && !q.executorCalled
 	wake := q.waiting == 0 && q.unread
-	q.called = q.called || call
+	q.executorCalled = q.executorCalled || call
 	q.unread = q.unread && !wake
 	q.mu.Unlock()
 	if call {

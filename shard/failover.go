@@ -46,8 +46,8 @@ func (ol *ownerLoop) askOwner(epoch uint64) {
 func (m *Manager) handleSilent(ref fsm.ShardRef) ([]byte, error) {
 	var answer silentFor
 	if ol := m.findOwnerLoop(ref); ol != nil {
-		if st := ol.status.Load(); st.Mine && st.silent != 0 {
-			answer.MS = (m.now() - st.silent).Milliseconds()
+		if st := ol.status.Load(); st.Mine && st.silentSince != 0 {
+			answer.MS = (m.now() - st.silentSince).Milliseconds()
 		}
 	}
 	return json.Marshal(answer)
@@ -55,7 +55,7 @@ func (m *Manager) handleSilent(ref fsm.ShardRef) ([]byte, error) {
 
 // failedAt returns when the previous owner stopped serving the shard, at the latest the time of the Grant.
 func (ol *ownerLoop) failedAt() protocol.Time {
-	granted := ol.takeover.since
+	granted := ol.takeover.grantedAt
 	at := granted
 	if ol.prevOwner.epoch == ol.takeover.epoch {
 		at = min(at, ol.prevOwner.since)

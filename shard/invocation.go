@@ -26,7 +26,7 @@ type invocation struct {
 // invoke runs the handler once, within its time.
 func (x *execution) invoke() (out Outcome, err error) {
 	name := x.run.Handler
-	if x.ran {
+	if x.invokedBefore {
 		x.urgent = x.d.m.urgent(x.run.Entry) // the entry has aged since the last invocation
 	}
 	inv := &invocation{handler: name, since: time.Now()}
@@ -34,7 +34,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 	x.promisedEnd.Store(false)
 	x.promisedRetry.Store(false)
 	ctx := newDeadlineContext(x.ctx, inv.since.Add(x.timeout()), x.d.grace, func() { x.abandon(inv) })
-	defer func() { x.spent += time.Since(inv.since) - ctx.end() }()
+	defer func() { x.timeSpent += time.Since(inv.since) - ctx.end() }()
 	inv.waits.ctx = ctx
 	inv.waits.aloneMark = x.aloneMark
 	traced, notes := x.beginStory(ctx, inv)
@@ -44,7 +44,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 	}
 	inv.starting.Done()
 	out, panicked := x.callHandler(traced, Delivery{
-		Entry: x.run.Entry, Handler: name, Attempt: x.run.Attempt, Repeat: x.run.Repeat || x.ran,
+		Entry: x.run.Entry, Handler: name, Attempt: x.run.Attempt, Repeat: x.run.Repeat || x.invokedBefore,
 		Excused: x.run.Excused, Urgent: x.urgent, Waits: &inv.waits,
 		Gate: x.gate, Steps: x, Attempts: x, Extend: x.extender(ctx), Notes: notes,
 	})
@@ -62,7 +62,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 		result = ResultPostponed
 		out.Err = postponedError{out.Err, out.Postpone}
 	case out.Err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		x.stalled = inv.stalledBy(&out)
+		x.stalledByDiscord = inv.stalledBy(&out)
 		result = ResultTimedOut
 		out.Err = fmt.Errorf("%w: %w", errDeadline, out.Err)
 	case x.unanswerable(out.Err):
@@ -80,7 +80,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 		x.d.m.o.Metrics.InteractionSkipped(x.run.Entry.Bot, name)
 	}
 	x.measure(inv, result)
-	x.ran = true
+	x.invokedBefore = true
 	if out.Err != nil {
 		return out, fmt.Errorf("handler %s: %w", name, out.Err)
 	}

@@ -27,7 +27,7 @@ type leaderLoop struct {
 	m       *Manager
 	wake    chan struct{} // holds a token if there may be something to plan
 	changed chan struct{} // holds a token after a change of leadership
-	active  protocol.Time // when the loop was last woken; only run uses it
+	wokenAt protocol.Time // when the loop was last woken; only run uses it
 	// permits outlives the terms, and is kept up to date while this node follows. Only run uses it.
 	permits protocol.PermitHistory
 	// replaced is set when a snapshot replaces the state, and cleared when permits has been told. Both happen with the
@@ -45,7 +45,7 @@ type leaderLoop struct {
 	// awaitUntil is when the wait for SyncNodes ends; 0 until there has been a leader.
 	awaitUntil     protocol.Time
 	killed         map[fsm.NodeRef]bool        // processes whose death is confirmed, kept for later terms
-	lost           map[fsm.NodeRef]bool        // processes that are unreachable, also kept for later terms
+	unreachable    map[fsm.NodeRef]bool        // processes that are unreachable, also kept for later terms
 	budgetWarnings map[string]loggedWarning    // the last warning about an unread session start limit, by bot
 	reading        map[string]*protocol.Leader // the Leader that is reading each bot's session start limit
 }
@@ -53,7 +53,7 @@ type leaderLoop struct {
 func newLeaderLoop(m *Manager) *leaderLoop {
 	return &leaderLoop{
 		m: m, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), killed: make(map[fsm.NodeRef]bool),
-		lost: make(map[fsm.NodeRef]bool), budgetWarnings: make(map[string]loggedWarning),
+		unreachable: make(map[fsm.NodeRef]bool), budgetWarnings: make(map[string]loggedWarning),
 		reading: make(map[string]*protocol.Leader),
 	}
 }
@@ -123,7 +123,7 @@ func (l *leaderLoop) setLeadership(term uint64, established bool) {
 		for ref := range l.killed {
 			l.leader.Killed(ref)
 		}
-		for ref := range l.lost {
+		for ref := range l.unreachable {
 			l.leader.Unreachable(ref)
 		}
 	}
@@ -147,7 +147,7 @@ func (l *leaderLoop) markDead(ref fsm.NodeRef) {
 func (l *leaderLoop) markUnreachable(ref fsm.NodeRef) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lost[ref] = true
+	l.unreachable[ref] = true
 	if l.leader != nil {
 		l.leader.Unreachable(ref)
 		l.notify()
@@ -159,7 +159,7 @@ func (l *leaderLoop) markAlive(ref fsm.NodeRef) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.killed, ref)
-	delete(l.lost, ref)
+	delete(l.unreachable, ref)
 	if l.leader != nil {
 		l.leader.Alive(ref)
 	}
@@ -249,7 +249,7 @@ func (l *leaderLoop) run() {
 		case <-l.m.ctx.Done():
 			return
 		case <-l.wake:
-			l.active = l.m.now()
+			l.wokenAt = l.m.now()
 		case <-timer.C:
 		}
 		if wait, leads := l.plan(); leads {
@@ -285,7 +285,7 @@ func (l *leaderLoop) plan() (wait time.Duration, leads bool) {
 	todo := led.TakeActions()
 	now := l.m.now()
 	wait = pause.Next(min(pause.Beat, l.m.o.Timing.Fresh/5))
-	if dueSoon || len(todo) > 0 || now < l.active+activeFor {
+	if dueSoon || len(todo) > 0 || now < l.wokenAt+activeFor {
 		wait = min(wait, planEvery)
 	}
 	wait = max(led.NextSilence(now+wait)-now, time.Millisecond)

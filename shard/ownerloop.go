@@ -55,11 +55,10 @@ type ownerLoop struct {
 	urgent   chan struct{} // capacity 1: signals that events holds an input that can't wait
 	collects atomic.Bool   // the loop doesn't read events until the batch is due: see collect
 
-	// the flushes whose events aren't committed yet
-	flushes          []flush
+	flushes          []flush // the flushes whose events aren't committed yet
 	presence         presenceState
 	announcedLive    bool          // OnLive was called for the shard, and OnGone not yet
-	stepped          protocol.Time // the time of the owner's last step
+	steppedAt        protocol.Time // the time of the owner's last step
 	backlogCheckedAt protocol.Time // when a full backlog was last checked
 	loggedProposal   uint64        // id of the last Lost or Succeed proposal that was logged
 }
@@ -89,7 +88,7 @@ type Status struct {
 	Contested bool
 	NextTry   time.Time // a disconnected shard's next attempt; zero if that is now or unknown
 
-	silent protocol.Time // since when the shard has had no events; 0 while they flow
+	silentSince protocol.Time // since when the shard has had no events; 0 while they flow
 }
 
 func newOwnerLoop(m *Manager, bot *BotOptions, ref fsm.ShardRef) *ownerLoop {
@@ -140,7 +139,7 @@ func (ol *ownerLoop) run() {
 			events = nil
 		}
 		var urgent chan struct{}
-		if ol.owner.Collects(ol.stepped) {
+		if ol.owner.Collects(ol.steppedAt) {
 			events = nil
 			urgent = ol.urgent
 		}
@@ -197,7 +196,7 @@ func (ol *ownerLoop) wait() time.Duration {
 	now := ol.m.now()
 	wait := time.Second
 	// The owner knows nothing of the time since its last step, in which a deadline may have passed.
-	if at, ok := ol.owner.Deadline(ol.stepped); ok {
+	if at, ok := ol.owner.Deadline(ol.steppedAt); ok {
 		wait = min(wait, max(at-now, 0))
 	}
 	return wait
@@ -235,7 +234,7 @@ func (ol *ownerLoop) step(in protocol.Input) {
 	}
 	before := ol.owner.Phase()
 	now := ol.m.now()
-	ol.stepped = now
+	ol.steppedAt = now
 	ol.takeover.read(in, ol.owner.Conn())
 	for _, a := range ol.owner.Step(now, in) {
 		ol.perform(a)
@@ -244,8 +243,8 @@ func (ol *ownerLoop) step(in protocol.Input) {
 		ol.log.Debug("shard connection changed", zap.Stringer("phase", after))
 		if after == protocol.Live {
 			ol.live(now)
-		} else if before == protocol.Live && ol.takeover.silent == 0 {
-			ol.takeover.silent = now
+		} else if before == protocol.Live && ol.takeover.silentSince == 0 {
+			ol.takeover.silentSince = now
 		}
 	}
 	if t := ol.takeover.complete(now); t != nil {
@@ -257,7 +256,7 @@ func (ol *ownerLoop) step(in protocol.Input) {
 // live is called when the shard's events begin to flow.
 func (ol *ownerLoop) live(now protocol.Time) {
 	if ol.takeover.failover() {
-		ol.takeover.silent = ol.failedAt()
+		ol.takeover.silentSince = ol.failedAt()
 	}
 	if t := ol.takeover.live(now, ol.log); t != nil {
 		ol.m.o.Observer.Arrived(ol.ref, *t)
@@ -385,9 +384,9 @@ func (ol *ownerLoop) publish() {
 		Full: ol.owner.Full(), Buffered: ol.owner.BufferedEvents(),
 		Latency: time.Duration(ol.latency.Load()), Read: ol.read.Load(),
 		Takeover: ol.takeover.last, NextTry: ol.nextTry(),
-		Withheld:  ol.owner.Withheld(),
-		Contested: ol.owner.Contested(ol.m.now()),
-		silent:    ol.takeover.silent,
+		Withheld:    ol.owner.Withheld(),
+		Contested:   ol.owner.Contested(ol.m.now()),
+		silentSince: ol.takeover.silentSince,
 	}
 	if n := st.Read - ol.status.Load().Read; n > 0 {
 		ol.m.o.Metrics.EventsRead(ol.ref.Bot, n)

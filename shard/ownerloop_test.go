@@ -12,11 +12,11 @@ func TestDeadlineThatPassedSinceTheLastStepIsKept(t *testing.T) {
 	bot := &BotOptions{Name: "default"}
 	m, _ := newTestManager(t, bot)
 	ol := newOwnerLoop(m, bot, fsm.ShardRef{Bot: bot.Name, Shard: testShard})
-	ol.stepped = m.now() - time.Minute
+	ol.steppedAt = m.now() - time.Minute
 	view := protocol.View{Epoch: 1, Owner: m.o.Self, SID: "s"}
-	ol.owner.Step(ol.stepped, protocol.Applied{View: view, FreshUntil: m.now() + time.Hour})
+	ol.owner.Step(ol.steppedAt, protocol.Applied{View: view, FreshUntil: m.now() + time.Hour})
 	for range 2 { // after the second failed dial the owner waits some milliseconds
-		ol.owner.Step(ol.stepped, protocol.Closed{Conn: ol.owner.Conn()})
+		ol.owner.Step(ol.steppedAt, protocol.Closed{Conn: ol.owner.Conn()})
 	}
 	if wait := ol.wait(); wait != 0 {
 		t.Errorf("the owner gets its tick in %v", wait)

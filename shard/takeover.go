@@ -29,18 +29,18 @@ type takeoverRecorder struct {
 	generation, epoch uint64 // of the last Grant
 	why               fsm.Why
 	from              fsm.NodeRef
-	since             protocol.Time // when the Grant was applied
+	grantedAt         protocol.Time // when the Grant was applied
 	mine              bool          // the Grant names this process
 	kept              bool          // the Grant before it named this process too
 
-	silent protocol.Time // since when this node's shard has had no events; 0 while they flow
-	lived  protocol.Time // when the shard went live
+	silentSince protocol.Time // since when this node's shard has had no events; 0 while they flow
+	liveAt      protocol.Time // when the shard went live
 
-	wait      bool // granted, and not live yet
-	replaying bool // RESUMED hasn't come yet
-	report    bool // live, and not reported yet
-	count     int  // replayed events
-	last      *Takeover
+	awaitsLive bool // granted, and not live yet
+	replaying  bool // RESUMED hasn't come yet
+	unreported bool // live, and not reported yet
+	replayed   int  // replayed events
+	last       *Takeover
 }
 
 // applied notes a new Grant.
@@ -50,19 +50,21 @@ func (t *takeoverRecorder) applied(now protocol.Time, v protocol.View, self fsm.
 	}
 	mine := v.Owner == self
 	silent := now
-	if t.mine && t.silent != 0 {
-		silent = t.silent // the Grant only adopts entries, and ends no silence
+	if t.mine && t.silentSince != 0 {
+		silent = t.silentSince // the Grant only adopts entries, and ends no silence
 	}
 	*t = takeoverRecorder{
-		generation: v.Generation, epoch: v.Epoch, why: v.Why, from: v.From, since: now, mine: mine,
-		kept:   mine && t.mine,
-		silent: silent, wait: mine, replaying: mine, last: t.last,
+		generation: v.Generation, epoch: v.Epoch, why: v.Why, from: v.From, grantedAt: now, mine: mine,
+		kept:        mine && t.mine,
+		silentSince: silent, awaitsLive: mine, replaying: mine, last: t.last,
 	}
 }
 
 // failover reports whether the shard has come from an owner that failed, and isn't live yet. Its silence then began
 // before the Grant.
-func (t *takeoverRecorder) failover() bool { return t.wait && !t.kept && t.why == fsm.WhyFailover }
+func (t *takeoverRecorder) failover() bool {
+	return t.awaitsLive && !t.kept && t.why == fsm.WhyFailover
+}
 
 // read counts the events that Discord replays on the connection conn. A new session has none.
 func (t *takeoverRecorder) read(in protocol.Input, conn uint64) {
@@ -78,21 +80,21 @@ func (t *takeoverRecorder) read(in protocol.Input, conn uint64) {
 		}
 		t.replaying = in.Event.Type != discord.EventResumed
 		if t.replaying {
-			t.count++
+			t.replayed++
 		}
 	}
 }
 
 // live records that events flow again. It returns the take-over so far, or nil for a mere reconnect.
 func (t *takeoverRecorder) live(now protocol.Time, log *zap.Logger) *Takeover {
-	gap := now - t.silent
-	t.silent = 0
-	if !t.wait {
+	gap := now - t.silentSince
+	t.silentSince = 0
+	if !t.awaitsLive {
 		return nil
 	}
-	t.wait = false
-	t.report = true
-	t.lived = now
+	t.awaitsLive = false
+	t.unreported = true
+	t.liveAt = now
 	t.last = &Takeover{Why: t.why, From: t.from, Gap: gap, At: time.Now()}
 	log.Info("shard is live", zap.Uint64("epoch", t.epoch), zap.Stringer("why", t.why),
 		zap.Stringer("from", t.from), zap.Duration("gap", t.last.Gap))
@@ -101,16 +103,16 @@ func (t *takeoverRecorder) live(now protocol.Time, log *zap.Logger) *Takeover {
 
 // complete returns the take-over once, when its replay is over or has taken replayWait. Otherwise it returns nil.
 func (t *takeoverRecorder) complete(now protocol.Time) *Takeover {
-	if !t.report {
+	if !t.unreported {
 		return nil
 	}
-	if t.replaying && now < t.lived+replayWait {
+	if t.replaying && now < t.liveAt+replayWait {
 		return nil
 	}
 	whole := *t.last // a copy, since the published status points to the old one
-	whole.Replayed = t.count
+	whole.Replayed = t.replayed
 	t.last = &whole
-	t.report = false
+	t.unreported = false
 	t.replaying = false
 	return t.last
 }

@@ -46,8 +46,7 @@ type Alerter struct {
 	retryAt, errorsAt time.Time // the earliest times of the next message, and of the next about errors
 	told              []string  // the symptoms that were sent since the cluster was last ok
 	changed           time.Time // since when the health has differed from what was sent; zero if it doesn't
-	// whether the health was ok at that time
-	wasOK bool
+	wasOK             bool      // whether the health was ok at that time
 }
 
 // Run sends alerts until ctx ends.

@@ -24,7 +24,7 @@ func (m *Member) followRemoval(ctx context.Context) {
 	pause.Every(ctx, removedCheck, func(now time.Time) {
 		member := m.o.State.Member()
 		notJoinedYet := m.o.ClusterID.Get() == "" || m.o.Identity.AwaitsVote() || m.o.Identity.Joining() != ""
-		hasLeader := !notJoinedYet && member && m.o.Raft.Leader().Known
+		hasLeader := member && m.o.Raft.Leader().Known
 		if notJoinedYet || hasLeader {
 			since = time.Time{}
 			m.removed.Store(false)

@@ -44,7 +44,7 @@ func (e *Eraser) Expire(ctx context.Context) {
 	}
 	var names []string
 	e.State.View(func(s *fsm.State) {
-		// a held cluster is being inspected, and keeps its data
+		// A cluster whose bots are held is being inspected, and keeps its data.
 		if s.Allows(fsm.KindExpireEvents) && s.BotsHeld == "" {
 			names = s.BotNames()
 		}

@@ -76,7 +76,7 @@ type Keys struct {
 	state *replica.Replica
 	node  Node
 	wrong authlimit.Limiter // wrong join tokens, by address
-	// the node's snapshot is encrypted under this epoch of the secret or an earlier one; owned by Follow
+	// sealed is an upper bound of the epoch of the secret that encrypts the node's snapshot. It is owned by Follow.
 	sealed uint64
 	named  bool // the certificate was made to fit this process's addresses; owned by Follow
 }

@@ -64,9 +64,8 @@ type Lab struct {
 	o       Options
 	net     *memnet.Net
 	discord *sim.Server
-	label   string // pprof label of its goroutines
-	// how far the nodes' clock is ahead, in nanoseconds
-	ahead atomic.Int64
+	label   string       // pprof label of its goroutines
+	ahead   atomic.Int64 // how far the nodes' clock is ahead, in nanoseconds
 
 	stopWatching context.CancelFunc
 	watching     sync.WaitGroup

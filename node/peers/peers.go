@@ -75,7 +75,7 @@ func (p *Peers) AddrOf(id string) (string, bool) {
 	if members := p.members.Load(); members != nil {
 		m, _ := members.Lookup(id)
 		last = m.ClusterAddr
-		up := p.Links(id) || m.Status == membership.Alive
+		up := m.Status == membership.Alive || p.Links(id)
 		if last != "" && up {
 			return last, true
 		}

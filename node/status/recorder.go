@@ -30,10 +30,9 @@ type Recorder struct {
 
 	self fsm.NodeRef
 
-	mu  sync.Mutex // guards what follows
-	seq uint64     // number of the last change to either ring
-	// the happenings other than warnings
-	seen     ring
+	mu       sync.Mutex // guards what follows
+	seq      uint64     // number of the last change to either ring
+	seen     ring       // the happenings other than warnings
 	warnings ring
 	bots     map[string]*botCounters
 

@@ -43,7 +43,7 @@ func (f *finder) worker(b *api.Bot) {
 			b.Name, w.RecentCrashes, w.Why)
 	}
 	f.failedDeploy(w)
-	// otherwise worker_down reports the obstacles
+	// In the other states, worker_down reports the obstacles.
 	if w.State == api.WorkerActive || w.State == api.WorkerReplacing {
 		f.cannotTakeOver(w)
 	}

@@ -25,8 +25,7 @@ type facts struct {
 
 	// pending names the handlers and consumers that haven't finished the event.
 	pending []string
-	// the event's dead letter, or nil
-	dead *fsm.DeadLetter
+	dead    *fsm.DeadLetter // the event's dead letter, or nil
 }
 
 // run is a run with its node, and with what became of its timers.

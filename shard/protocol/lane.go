@@ -20,12 +20,12 @@ type laneKey struct {
 // lane holds runs that begin one entry at a time, in order of position: for example those of one channel. A slow or
 // failing run "steps aside": it leaves the lane, so that the runs behind it can begin. In a strict lane no run does.
 type lane struct {
-	key     laneKey
-	runs    []*pendingRun // may include runs that have left the lane
-	left    int           // number of runs that have left
-	past    int           // at least this many runs at the front have left the lane or have passed
-	current *pendingRun   // in a strict lane, the run that was last allowed to begin
-	ready   bool          // listed in Lanes.queue
+	key       laneKey
+	runs      []*pendingRun // may include runs that have left the lane
+	leftCount int           // number of runs that have left
+	past      int           // at least this many runs at the front have left the lane or have passed
+	current   *pendingRun   // in a strict lane, the run that was last allowed to begin
+	ready     bool          // listed in Lanes.queue
 	// slow counts, by handler, the runs that have stepped aside and those that
 	// wait in the handler's own lane.
 	slow   map[string]int
@@ -125,7 +125,7 @@ func (l *Lanes) leave(t *pendingRun) {
 	}
 	t.lane = nil
 	t.blockingSince = 0
-	ln.left++
+	ln.leftCount++
 	ln.compact()
 	if len(ln.runs) > 0 {
 		l.wake(ln)
@@ -141,12 +141,12 @@ func (l *Lanes) leave(t *pendingRun) {
 func (ln *lane) compact() {
 	for len(ln.runs) > 0 && ln.runs[0].lane != ln {
 		shift(&ln.runs)
-		ln.left--
+		ln.leftCount--
 		ln.past = max(0, ln.past-1)
 	}
-	if 2*ln.left > len(ln.runs) {
+	if 2*ln.leftCount > len(ln.runs) {
 		ln.runs = slices.DeleteFunc(ln.runs, func(t *pendingRun) bool { return t.lane != ln })
-		ln.left = 0
+		ln.leftCount = 0
 		ln.past = 0
 	}
 }
@@ -176,7 +176,7 @@ func (l *Lanes) stepAside(t *pendingRun) {
 	}
 	common := cmp.Or(ln.common, ln)
 	common.markSlow(t.handler)
-	t.aside = common
+	t.asideFrom = common
 	l.leave(t)
 	l.markDirty(t)
 	if ln == common {
@@ -216,7 +216,7 @@ func (l *Lanes) splitOffHandler(ln *lane, handler string) {
 		}
 	}
 	ln.runs = rest
-	ln.left = 0
+	ln.leftCount = 0
 	ln.past = 0
 	l.wake(ln)
 	if len(own) == 0 {
@@ -231,8 +231,8 @@ func (l *Lanes) splitOffHandler(ln *lane, handler string) {
 
 // clearAside tells a lane that a run which had stepped aside is over.
 func (l *Lanes) clearAside(t *pendingRun) {
-	if ln := t.aside; ln != nil {
-		t.aside = nil
+	if ln := t.asideFrom; ln != nil {
+		t.asideFrom = nil
 		l.caughtUp(ln, t.handler)
 	}
 }

@@ -55,29 +55,27 @@ type Lanes struct {
 	pools     map[slotKey]*slotPool
 	fullPools []*slotPool // the pools that have runs waiting for a slot
 	delayed   delayHeap   // runs that wait for a time
-	// counts the pushes to delayed, to keep the order of equal times
-	delays    uint64
-	watched   []delay // runs that block others, and since when
-	failQueue []*job  // jobs with a failure to record in the log
-	promoted  []*Run  // see TakePromoted
+	delays    uint64      // counts the pushes to delayed, to keep the order of equal times
+	watched   []delay     // runs that block others, and since when
+	failQueue []*job      // jobs with a failure to record in the log
+	promoted  []*Run      // see TakePromoted
 
 	leftovers  []*job // this node's entries in shards that have moved away
 	nextSearch Time   // when findLeftovers is called next
 	yieldAgain []*job // entries whose Yield has to be proposed once more
 
-	// the number of active runs
-	running         int
+	running         int // the number of active runs
 	crashCandidates int // runs active for less than SlowAfter, which may yet crash the process
 
 	// suspects are entries that were pending at the deaths of too many runners, and so may have caused them. They run
 	// alone.
 	suspects    []*job
-	blamed      int         // entries to be run here that have outlived AloneFrom runners
+	blamedCount int         // entries to be run here that have outlived AloneFrom runners
 	othersFirst bool        // a suspect has just run, so other ready runs go before the next suspect
 	alone       *pendingRun // the run that executes alone, for at most SlowAfter
-	// awaited is the suspect for which this node waits to apply a command: the mark that it runs alone, or its outcome.
-	// No run begins meanwhile. It is nil if there is no such suspect.
-	awaited *job
+	// awaitedSuspect is the suspect for which this node waits to apply a command: the mark that it runs alone, or its
+	// outcome. No run begins meanwhile. It is nil if there is no such suspect.
+	awaitedSuspect *job
 }
 
 // NewLanes returns the lanes of a node that knows no entry yet.
@@ -97,8 +95,8 @@ func (l *Lanes) clear() {
 	l.failQueue = nil
 	l.suspects = nil
 	l.fullPools = nil
-	l.awaited = nil
-	l.blamed = 0
+	l.awaitedSuspect = nil
+	l.blamedCount = 0
 	for _, p := range l.pools {
 		p.queue = nil
 		p.full = false
@@ -213,8 +211,8 @@ func (l *Lanes) remove(j *job) (cancel []*Run) {
 	for _, t := range j.runs {
 		cancel = append(cancel, l.drop(t)...)
 	}
-	if l.awaited == j {
-		l.awaited = nil
+	if l.awaitedSuspect == j {
+		l.awaitedSuspect = nil
 	}
 	j.runs = nil
 	l.updateBlamed(j)
@@ -289,8 +287,8 @@ func (l *Lanes) update(j *job, e *fsm.Entry, unsure bool) (cancel []*Run) {
 		j.failInFlight = false
 		l.queueFail(j)
 	}
-	if j == l.awaited {
-		l.awaited = nil
+	if j == l.awaitedSuspect {
+		l.awaitedSuspect = nil
 	}
 	return cancel
 }

@@ -17,7 +17,7 @@ import (
 func (l *Lanes) Next(now Time) (start []*Run, record []*fsm.Fail) {
 	record = l.takeFails()
 	l.advanceTime(now)
-	if l.alone != nil || l.awaited != nil {
+	if l.alone != nil || l.awaitedSuspect != nil {
 		return nil, record
 	}
 	l.collectReady(now)
@@ -264,7 +264,7 @@ func (l *Lanes) runSuspect(now Time) (start []*Run, record []*fsm.Fail) {
 		}
 		if len(due) > 0 && l.isSuspect(j) {
 			if !j.entry.Alone {
-				l.awaited = j
+				l.awaitedSuspect = j
 				return nil, []*fsm.Fail{l.failCommand(j.entry, true, nil)}
 			}
 			l.alone = due[0]

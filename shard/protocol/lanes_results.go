@@ -72,7 +72,7 @@ func (l *Lanes) Settled(r *Run, refused bool) {
 func (l *Lanes) markDecided(t *pendingRun, alone bool) {
 	t.phase = decided
 	if alone {
-		l.awaited = t.job
+		l.awaitedSuspect = t.job
 	}
 }
 
@@ -105,7 +105,7 @@ func (l *Lanes) clearAlone(j *job) {
 	if j.entry.Alone && j.entry.Runner == l.Self {
 		j.clearAlone = true
 		l.queueFail(j)
-		l.awaited = j
+		l.awaitedSuspect = j
 	}
 }
 
@@ -134,7 +134,7 @@ func (l *Lanes) Failed(r *Run, failure fsm.HandlerError, spent bool, notBefore T
 	t.phase = failed
 	l.queueFail(t.job)
 	if alone {
-		l.awaited = t.job
+		l.awaitedSuspect = t.job
 	}
 }
 

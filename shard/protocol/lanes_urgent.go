@@ -45,7 +45,7 @@ func (l *Lanes) awaitSlot(t *pendingRun) {
 // wait for become urgent too.
 func (l *Lanes) promoteBlockers(last *pendingRun) {
 	ln := last.lane
-	if l.Urgent == nil || len(ln.runs)-ln.left-1 > maxPromoted {
+	if l.Urgent == nil || len(ln.runs)-ln.leftCount-1 > maxPromoted {
 		return
 	}
 	holdsUp := func(t *pendingRun) bool {

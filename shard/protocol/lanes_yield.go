@@ -26,7 +26,7 @@ func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
 			return true // the entry has moved, is finished, or stays here
 		}
 		busy := slices.ContainsFunc(j.runs, func(t *pendingRun) bool { return t.phase != waiting })
-		if busy || e.Alone || j == l.awaited || j.failInFlight {
+		if busy || e.Alone || j == l.awaitedSuspect || j.failInFlight {
 			return false // look again at the next call
 		}
 		if s.MayYield(e) {

@@ -85,26 +85,24 @@ type Leader struct {
 
 	waiting         []string // nodes that the first start waits for
 	generation      uint64   // the state's generation at the last Plan, 0 before the first
-	planned         Time     // when Plan was last called
-	resumed         Time     // when this leader last resumed after a pause
+	plannedAt       Time     // when Plan was last called
+	resumedAt       Time     // when this leader last resumed after a pause
 	earlierTermsEnd Time     // see EarlierTermsEnded; Established until it is known
 
-	answered map[fsm.NodeRef]Time // when each node's request for freshness was last answered
-	// when this leader first saw each live process up
-	firstUp  map[fsm.NodeRef]Time
-	deaths   map[string]int       // each node's recent deaths: see recordDown
-	killed   map[fsm.NodeRef]bool // processes whose death is confirmed
-	leaving  map[fsm.NodeRef]bool // processes that are shutting down
-	sent     map[string]Time      // proposals in flight, by key
-	moves    map[shardID]*move
-	stranded map[shardID]strandedReport
-	// the nodes that have recently failed to connect a bot's shards
-	avoid    map[avoidKey]avoidance
-	keys     map[permitKey]*keyState
-	budgets  map[string]bool // bots whose budget was read in this term
-	asked    map[string]Time // when each bot's budget was last requested
-	backoffs map[string]*identifyBackoff
-	growths  map[string]growth
+	answeredAt    map[fsm.NodeRef]Time // when each node's request for freshness was last answered
+	firstUp       map[fsm.NodeRef]Time // when this leader first saw each live process up
+	deaths        map[string]int       // each node's recent deaths: see recordDown
+	killed        map[fsm.NodeRef]bool // processes whose death is confirmed
+	leaving       map[fsm.NodeRef]bool // processes that are shutting down
+	proposedAt    map[string]Time      // proposals in flight, by key
+	moves         map[shardID]*move
+	stranded      map[shardID]strandedReport
+	avoidances    map[avoidKey]avoidance // the nodes that have recently failed to connect a bot's shards
+	keys          map[permitKey]*keyState
+	budgetRead    map[string]bool // bots whose budget was read in this term
+	budgetAskedAt map[string]Time // when each bot's budget was last requested
+	backoffs      map[string]*identifyBackoff
+	growths       map[string]growth
 
 	quietSince  map[fsm.NodeRef]Time // since when each owner has asked without becoming fresh: see Refuses
 	unreachable map[fsm.NodeRef]bool
@@ -123,22 +121,22 @@ type Leader struct {
 func NewLeader(t Timing, established Time) *Leader {
 	return &Leader{
 		Timing: t, Established: established, earlierTermsEnd: established, Stable: 2 * time.Second, MaxMoves: 2,
-		answered:     make(map[fsm.NodeRef]Time),
-		firstUp:      make(map[fsm.NodeRef]Time),
-		deaths:       make(map[string]int),
-		killed:       make(map[fsm.NodeRef]bool),
-		leaving:      make(map[fsm.NodeRef]bool),
-		sent:         make(map[string]Time),
-		moves:        make(map[shardID]*move),
-		stranded:     make(map[shardID]strandedReport),
-		avoid:        make(map[avoidKey]avoidance),
-		keys:         make(map[permitKey]*keyState),
-		budgets:      make(map[string]bool),
-		asked:        make(map[string]Time),
-		backoffs:     make(map[string]*identifyBackoff),
-		growths:      make(map[string]growth),
-		GrowAtGuilds: GrowAtGuilds,
-		Permits:      new(PermitHistory),
+		answeredAt:    make(map[fsm.NodeRef]Time),
+		firstUp:       make(map[fsm.NodeRef]Time),
+		deaths:        make(map[string]int),
+		killed:        make(map[fsm.NodeRef]bool),
+		leaving:       make(map[fsm.NodeRef]bool),
+		proposedAt:    make(map[string]Time),
+		moves:         make(map[shardID]*move),
+		stranded:      make(map[shardID]strandedReport),
+		avoidances:    make(map[avoidKey]avoidance),
+		keys:          make(map[permitKey]*keyState),
+		budgetRead:    make(map[string]bool),
+		budgetAskedAt: make(map[string]Time),
+		backoffs:      make(map[string]*identifyBackoff),
+		growths:       make(map[string]growth),
+		GrowAtGuilds:  GrowAtGuilds,
+		Permits:       new(PermitHistory),
 
 		quietSince:  make(map[fsm.NodeRef]Time),
 		unreachable: make(map[fsm.NodeRef]bool),
@@ -149,7 +147,7 @@ func NewLeader(t Timing, established Time) *Leader {
 // Call Answered before the answer is sent, and only after leadership was verified by a round that began after the
 // request arrived.
 func (l *Leader) Answered(ref fsm.NodeRef, now Time, leaving bool) {
-	l.answered[ref] = now
+	l.answeredAt[ref] = now
 	if leaving {
 		l.leaving[ref] = true
 	} else {
@@ -160,18 +158,18 @@ func (l *Leader) Answered(ref fsm.NodeRef, now Time, leaving bool) {
 // Killed records the confirmed death of a process.
 func (l *Leader) Killed(ref fsm.NodeRef) { l.killed[ref] = true }
 
-// proposed reports whether a proposal with this key was sent recently, and records it if not. A lost proposal is thus
-// retried after a while. That is safe: every command is guarded by the state it was made from.
-func (l *Leader) proposed(key string, now Time) bool {
-	if at, ok := l.sent[key]; ok && now < at+10*l.Timing.Retry {
+// proposedRecently reports whether a proposal with this key was sent recently, and records it if not. A lost proposal
+// is thus retried after a while. That is safe: every command is guarded by the state it was made from.
+func (l *Leader) proposedRecently(key string, now Time) bool {
+	if at, ok := l.proposedAt[key]; ok && now < at+10*l.Timing.Retry {
 		return true
 	}
-	l.sent[key] = now
+	l.proposedAt[key] = now
 	return false
 }
 
 func (l *Leader) propose(now Time, s *fsm.State, key string, cmd fsm.Command) {
-	if !l.proposed(key, now) {
+	if !l.proposedRecently(key, now) {
 		l.out = append(l.out, LeaderPropose{Key: key, Generation: s.Generation, Cmd: cmd})
 	}
 }
@@ -182,18 +180,18 @@ func (l *Leader) propose(now Time, s *fsm.State, key string, cmd fsm.Command) {
 func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 	clear(l.out)
 	l.out = l.out[:0]
-	if l.planned > 0 && now-l.planned > l.Timing.Fresh/2 {
-		l.resumed = now
+	if l.plannedAt > 0 && now-l.plannedAt > l.Timing.Fresh/2 {
+		l.resumedAt = now
 	}
-	l.planned = now
+	l.plannedAt = now
 	if l.generation != 0 && l.generation != s.Generation {
 		l.resetAfterRestore()
 	}
 	l.generation = s.Generation
 	l.Permits.Observe(now, s)
-	for key, at := range l.sent {
+	for key, at := range l.proposedAt {
 		if now >= at+10*l.Timing.Retry {
-			delete(l.sent, key)
+			delete(l.proposedAt, key)
 		}
 	}
 	live := l.planNodes(now, s)
@@ -224,11 +222,11 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 // resetAfterRestore forgets all plans after a restore. The restored epochs, permits and budget may be older than those
 // that the plans were made from.
 func (l *Leader) resetAfterRestore() {
-	clear(l.sent)
+	clear(l.proposedAt)
 	clear(l.moves)
 	clear(l.stranded)
 	clear(l.keys)
-	clear(l.budgets)
+	clear(l.budgetRead)
 	clear(l.backoffs)
 }
 

@@ -11,10 +11,10 @@ import (
 // across the whole bot until one of its shards has a session. A series of short-lived sessions counts as failed starts
 // too.
 type identifyBackoff struct {
-	tried    map[fsm.ShardKey]sessionStart // the last start of each shard
-	sessions map[fsm.ShardKey]uint64       // each shard's session count, without sessions that may be short-lived
-	failures int                           // failed starts since a count in sessions last changed
-	next     Time                          // earliest time of the next retry
+	lastStarts map[fsm.ShardKey]sessionStart // the last start of each shard
+	sessions   map[fsm.ShardKey]uint64       // each shard's session count, without sessions that may be short-lived
+	failures   int                           // failed starts since a count in sessions last changed
+	retryAt    Time                          // earliest time of the next retry
 
 	budgetExhausted bool // only the reserve of session starts is left
 	budgetResetAt   Time // when Discord renews the budget, as far as known
@@ -30,15 +30,15 @@ const flappingStarts = 3
 type sessionStart struct {
 	epoch, sessions uint64
 	at              Time
-	// begun counts the starts since the shard last kept a session for Timing.Pause. A retry after a start that
+	// starts counts the starts since the shard last kept a session for Timing.Pause. A retry after a start that
 	// brought no session doesn't count.
-	begun int
+	starts int
 }
 
 func (l *Leader) backoff(bot string) *identifyBackoff {
 	p := l.backoffs[bot]
 	if p == nil {
-		p = &identifyBackoff{tried: make(map[fsm.ShardKey]sessionStart), sessions: make(map[fsm.ShardKey]uint64)}
+		p = &identifyBackoff{lastStarts: make(map[fsm.ShardKey]sessionStart), sessions: make(map[fsm.ShardKey]uint64)}
 		l.backoffs[bot] = p
 	}
 	return p
@@ -52,15 +52,15 @@ func (l *Leader) SetBudgetReset(bot string, at Time) { l.backoff(bot).budgetRese
 func (l *Leader) updateBackoff(now Time, b *fsm.Bot) {
 	p := l.backoff(b.Name)
 	for _, sh := range b.Shards() {
-		t := p.tried[sh.Key]
-		if t.begun > 0 && sh.SID != "" && now >= t.at+l.Timing.Pause {
-			t.begun = 0
-			p.tried[sh.Key] = t
+		t := p.lastStarts[sh.Key]
+		if t.starts > 0 && sh.SID != "" && now >= t.at+l.Timing.Pause {
+			t.starts = 0
+			p.lastStarts[sh.Key] = t
 		}
-		if t.begun < flappingStarts && p.sessions[sh.Key] != sh.Sessions {
+		if t.starts < flappingStarts && p.sessions[sh.Key] != sh.Sessions {
 			p.sessions[sh.Key] = sh.Sessions
 			p.failures = 0
-			p.next = 0
+			p.retryAt = 0
 		}
 	}
 }
@@ -72,32 +72,32 @@ func (l *Leader) recordStart(now Time, b *fsm.Bot, k fsm.ShardKey) {
 		return // the shard has its session already
 	}
 	p := l.backoff(b.Name)
-	last := p.tried[k]
-	t := sessionStart{epoch: sh.Epoch, sessions: sh.Sessions, at: now, begun: last.begun}
-	if last.begun == 0 || last.sessions != sh.Sessions {
-		t.begun++
+	last := p.lastStarts[k]
+	t := sessionStart{epoch: sh.Epoch, sessions: sh.Sessions, at: now, starts: last.starts}
+	if last.starts == 0 || last.sessions != sh.Sessions {
+		t.starts++
 	}
 	lastStartFailed := last.epoch == sh.Epoch && last.sessions == sh.Sessions
-	if t.begun >= flappingStarts || lastStartFailed {
+	if t.starts >= flappingStarts || lastStartFailed {
 		p.failures++
-		p.next = now + min(l.Timing.Identify<<min(p.failures, 20), l.Timing.Pause)
+		p.retryAt = now + min(l.Timing.Identify<<min(p.failures, 20), l.Timing.Pause)
 	}
-	p.tried[k] = t
+	p.lastStarts[k] = t
 }
 
 // appliesTo reports whether a shard's next start is subject to the backoff.
 func (p *identifyBackoff) appliesTo(k fsm.ShardKey, epoch uint64) bool {
-	t := p.tried[k]
+	t := p.lastStarts[k]
 	if t.epoch != epoch {
 		return false // the first start of an epoch never waits
 	}
 	lastStartFailed := t.sessions == p.sessions[k]
-	return t.begun >= flappingStarts || lastStartFailed
+	return t.starts >= flappingStarts || lastStartFailed
 }
 
 // mayStart reports whether the backoff lets a shard start a session now.
 func (p *identifyBackoff) mayStart(now Time, sh *fsm.Shard) bool {
-	return now >= p.next || !p.appliesTo(sh.Key, sh.Epoch)
+	return now >= p.retryAt || !p.appliesTo(sh.Key, sh.Epoch)
 }
 
 // NextStart returns the least time that a shard must wait for a permit because of the backoff or a spent budget. It
@@ -109,7 +109,7 @@ func (l *Leader) NextStart(now Time, bot string, k fsm.ShardKey, epoch uint64) t
 		until = p.budgetResetAt
 	}
 	if p.appliesTo(k, epoch) {
-		until = max(until, p.next)
+		until = max(until, p.retryAt)
 	}
 	return max(until-now, 0)
 }

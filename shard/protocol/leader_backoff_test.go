@@ -109,7 +109,7 @@ func TestLeaderSavesStartsOfBriefSessions(t *testing.T) {
 		b.settle()
 		b.pass(b.l.Timing.Pause)
 		b.settle()
-		if p := b.l.backoff(testBot); p.failures != 0 || p.next != 0 {
+		if p := b.l.backoff(testBot); p.failures != 0 || p.retryAt != 0 {
 			t.Errorf("%d shards: after a session that lasts: %d in vain", shards, p.failures)
 		}
 	}

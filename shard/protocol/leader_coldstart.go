@@ -9,7 +9,7 @@ import (
 
 // seenAlive reports whether a process is known to have been alive in this term.
 func (l *Leader) seenAlive(ref fsm.NodeRef) bool {
-	_, ok := l.answered[ref]
+	_, ok := l.answeredAt[ref]
 	return ok || ref == l.Self
 }
 

@@ -49,7 +49,7 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 func (l *Leader) mayIdentify(now Time, b *fsm.Bot, k fsm.ShardKey) bool {
 	key := IdentifyKey(b, k)
 	ks := l.key(permitKey{b.Name, key})
-	if !l.keyFree(now, b, key) || len(ks.asks) > 0 || now < l.backoff(b.Name).next {
+	if !l.keyFree(now, b, key) || len(ks.asks) > 0 || now < l.backoff(b.Name).retryAt {
 		return false
 	}
 	return l.withinBudget(now, b)

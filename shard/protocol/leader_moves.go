@@ -29,8 +29,8 @@ type move struct {
 	since       Time // when the move began; in the phase draining, when it was granted
 	announcedAt Time // when the target was last told of the move
 
-	rescue bool // the owner doesn't reach Discord
-	tried  Time // when the owner was told to dial once more, or 0
+	rescue       bool // the owner doesn't reach Discord
+	triedAgainAt Time // when the owner was told to dial once more, or 0
 }
 
 // startMove begins a planned move. The move is done when the applied state shows the new owner.

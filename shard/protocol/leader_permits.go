@@ -20,9 +20,8 @@ type keyState struct {
 type permitAsk struct {
 	shard fsm.ShardKey
 	epoch uint64
-	// the number of the request, which the permit repeats
-	ask uint64
-	at  Time
+	ask   uint64 // the number of the request, which the permit repeats
+	at    Time
 }
 
 // budgetEvery is the shortest interval between two requests for a bot's budget.
@@ -46,7 +45,7 @@ func (l *Leader) AskedPermit(now Time, bot string, key uint32, k fsm.ShardKey, e
 }
 
 // BudgetRead records that the bot's session start limit was read and committed in this term.
-func (l *Leader) BudgetRead(bot string) { l.budgets[bot] = true }
+func (l *Leader) BudgetRead(bot string) { l.budgetRead[bot] = true }
 
 func (l *Leader) key(k permitKey) *keyState {
 	ks := l.keys[k]
@@ -145,8 +144,8 @@ func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *key
 	if len(asks) == 0 {
 		return
 	}
-	if sharesBudget(b) && now >= l.asked[b.Name]+sharedEvery {
-		delete(l.budgets, b.Name)
+	if sharesBudget(b) && now >= l.budgetAskedAt[b.Name]+sharedEvery {
+		delete(l.budgetRead, b.Name)
 	}
 	if !l.withinBudget(now, b) {
 		return
@@ -165,8 +164,8 @@ func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *key
 
 // RequestBudget asks for the bot's gateway information, unless it did so recently.
 func (l *Leader) RequestBudget(now Time, bot string) {
-	if at, ok := l.asked[bot]; !ok || now >= at+budgetEvery {
-		l.asked[bot] = now
+	if at, ok := l.budgetAskedAt[bot]; !ok || now >= at+budgetEvery {
+		l.budgetAskedAt[bot] = now
 		l.out = append(l.out, ReadBudget{Bot: bot})
 	}
 }
@@ -174,7 +173,7 @@ func (l *Leader) RequestBudget(now Time, bot string) {
 // withinBudget reports whether session starts are left beyond the reserve. It requests the budget if this term hasn't
 // read it yet.
 func (l *Leader) withinBudget(now Time, b *fsm.Bot) bool {
-	if !l.budgets[b.Name] {
+	if !l.budgetRead[b.Name] {
 		l.RequestBudget(now, b.Name)
 		return false
 	}
@@ -184,7 +183,7 @@ func (l *Leader) withinBudget(now Time, b *fsm.Bot) bool {
 		return true
 	}
 	// Discord renews the budget once a day, and polling is the only way to find out.
-	if now >= l.asked[b.Name]+exhaustedEvery {
+	if now >= l.budgetAskedAt[b.Name]+exhaustedEvery {
 		l.RequestBudget(now, b.Name)
 	}
 	return false

@@ -21,7 +21,7 @@ func (l *Leader) silent(ref fsm.NodeRef, now Time) bool { return now > l.silentA
 // only the time for which it may still be fresh.
 func (l *Leader) silentAfter(ref fsm.NodeRef) Time {
 	if l.unreachable[ref] {
-		return max(l.answered[ref], l.earlierTermsEnd, l.resumed) + l.Timing.Lapsed()
+		return max(l.answeredAt[ref], l.earlierTermsEnd, l.resumedAt) + l.Timing.Lapsed()
 	}
 	return l.unheardAfter(ref)
 }
@@ -31,12 +31,12 @@ func (l *Leader) silentAfter(ref fsm.NodeRef) Time {
 //
 // Locks and the copies of workers always get this long: their node needs time to stop them once it isn't fresh.
 func (l *Leader) unheardAfter(ref fsm.NodeRef) Time {
-	return max(l.answered[ref], l.Established, l.resumed) + l.Timing.Unheard()
+	return max(l.answeredAt[ref], l.Established, l.resumedAt) + l.Timing.Unheard()
 }
 
 // Unheard reports whether a process has gone unanswered for so long that its locks and its workers are free. It
 // goes by the time of the last Plan, which allows for pauses of this leader.
-func (l *Leader) Unheard(ref fsm.NodeRef) bool { return l.planned > l.unheardAfter(ref) }
+func (l *Leader) Unheard(ref fsm.NodeRef) bool { return l.plannedAt > l.unheardAfter(ref) }
 
 // NextSilence returns the earliest moment after which a node that was live at the last Plan counts as silent, or limit
 // if that is earlier.

@@ -32,9 +32,9 @@ type avoidKey struct {
 
 // avoidance says until when a node gets no shards, if there is a choice.
 type avoidance struct {
-	failed Time // avoided until then because it got no HELLO as a target
-	lost   Time // avoided until then because it lost stranded shards
-	times  int  // outages in which it lost stranded shards
+	failedUntil Time // avoided until then because it got no HELLO as a target
+	lostUntil   Time // avoided until then because it lost stranded shards
+	times       int  // outages in which it lost stranded shards
 }
 
 // Stranded records an owner's report that it doesn't reach Discord for a shard. The shard gets a planned move, which
@@ -47,7 +47,7 @@ func (l *Leader) Stranded(now Time, by fsm.NodeRef, bot string, k fsm.ShardKey, 
 // stopped sending Stranded is connected, so no move starts, though that owner is still avoided for a while.
 func (l *Leader) isStranded(b *fsm.Bot, sh fsm.Shard) bool {
 	return l.canRescue && l.reportedStranded(b, sh) &&
-		l.planned < l.stranded[shardID{b.Name, sh.Key}].at+l.Timing.Ask*3/2
+		l.plannedAt < l.stranded[shardID{b.Name, sh.Key}].at+l.Timing.Ask*3/2
 }
 
 // reportedStranded reports whether there is a Stranded report from the shard's current owner and epoch.
@@ -59,11 +59,11 @@ func (l *Leader) reportedStranded(b *fsm.Bot, sh fsm.Shard) bool {
 // triedAgain tells an owner to dial once more, regardless of its backoff. It reports whether the owner has since said
 // that it is still stranded.
 func (l *Leader) triedAgain(now Time, b *fsm.Bot, sh fsm.Shard, m *move) bool {
-	if m.tried == 0 {
-		m.tried = max(now, 1)
+	if m.triedAgainAt == 0 {
+		m.triedAgainAt = max(now, 1)
 		l.out = append(l.out, TryAgain{Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: sh.Owner})
 	}
-	return l.stranded[shardID{b.Name, sh.Key}].at >= m.tried+2*l.Timing.Ask
+	return l.stranded[shardID{b.Name, sh.Key}].at >= m.triedAgainAt+2*l.Timing.Ask
 }
 
 // expireStranded drops stale Stranded reports and avoidances that expired long ago.
@@ -73,9 +73,9 @@ func (l *Leader) expireStranded(now Time) {
 			delete(l.stranded, id)
 		}
 	}
-	for k, a := range l.avoid {
-		if now >= max(a.failed, a.lost)+flapResetAfter {
-			delete(l.avoid, k)
+	for k, a := range l.avoidances {
+		if now >= max(a.failedUntil, a.lostUntil)+flapResetAfter {
+			delete(l.avoidances, k)
 		}
 	}
 }
@@ -95,11 +95,11 @@ func (l *Leader) planAvoided(now Time, bot string, live map[string]liveNode) {
 			note(failing, w.by)
 		}
 	}
-	for k, a := range l.avoid {
-		if k.bot == bot && now < a.failed {
+	for k, a := range l.avoidances {
+		if k.bot == bot && now < a.failedUntil {
 			note(failing, k.ref)
 		}
-		if k.bot == bot && now < a.lost {
+		if k.bot == bot && now < a.lostUntil {
 			note(lost, k.ref)
 		}
 	}
@@ -164,12 +164,12 @@ func (l *Leader) moveGranted(now Time, bot string, m *move) {
 	if !m.rescue {
 		return
 	}
-	a := l.avoid[avoidKey{bot, m.from}]
-	if now >= a.lost {
+	a := l.avoidances[avoidKey{bot, m.from}]
+	if now >= a.lostUntil {
 		a.times++ // the shards that are lost in one outage count as one time
 	}
-	a.lost = now + l.Timing.Avoid<<min(a.times-1, maxAvoidDoublings)
-	l.avoid[avoidKey{bot, m.from}] = a
+	a.lostUntil = now + l.Timing.Avoid<<min(a.times-1, maxAvoidDoublings)
+	l.avoidances[avoidKey{bot, m.from}] = a
 }
 
 // moveTimedOut records that a planned move timed out, and avoids the target if it never read HELLO.
@@ -177,7 +177,7 @@ func (l *Leader) moveTimedOut(now Time, bot string, m *move) {
 	if m.phase != announced {
 		return // the target did connect; the move waited for the owner
 	}
-	a := l.avoid[avoidKey{bot, m.to}]
-	a.failed = now + l.Timing.Avoid
-	l.avoid[avoidKey{bot, m.to}] = a
+	a := l.avoidances[avoidKey{bot, m.to}]
+	a.failedUntil = now + l.Timing.Avoid
+	l.avoidances[avoidKey{bot, m.to}] = a
 }

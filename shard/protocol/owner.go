@@ -68,24 +68,23 @@ func (p Phase) String() string { return phaseNames[p] }
 
 // conn is an owner's connection: the epoch under which it may write, its session, and its read position.
 type conn struct {
-	id    uint64
-	phase Phase
-	epoch uint64 // epoch of the Grant it serves; above the view's while it is only prepared
-	// the generation in which it was dialled
-	gen      uint64
-	general  bool   // dialled at Discord's general address
-	api      string // View.API when it was dialled
-	bound    bool   // RESUME or IDENTIFY was written, which binds the connection to a session
-	sid      string // "" before READY
-	prev     int64  // the last sequence number read, or the one sent in RESUME
-	first    bool   // no event was read since RESUME
-	after    uint64 // the shard's session count when IDENTIFY was written
-	intents  uint64 // intents sent in IDENTIFY
-	since    Time   // when RESUME or IDENTIFY was written
-	late     bool   // Late was reported
-	readying bool   // READY was read and is not applied yet
-	probed   Time   // when the CatchUp in flight was requested, or 0
-	readTo   Time   // everything Discord sent up to this time has been read
+	id             uint64
+	phase          Phase
+	epoch          uint64 // epoch of the Grant it serves; above the view's while it is only prepared
+	gen            uint64 // the generation in which it was dialled
+	general        bool   // dialled at Discord's general address
+	api            string // View.API when it was dialled
+	bound          bool   // RESUME or IDENTIFY was written, which binds the connection to a session
+	sid            string // "" before READY
+	lastSeq        int64  // the last sequence number read, or the one sent in RESUME
+	mayJump        bool   // the next event may skip numbers: none was read since RESUME, or one was too large
+	sessionsBefore uint64 // the shard's session count when IDENTIFY was written
+	intents        uint64 // intents sent in IDENTIFY
+	since          Time   // when RESUME or IDENTIFY was written
+	lateReported   bool   // Late was reported
+	readyPending   bool   // READY was read and is not applied yet
+	catchUpAskedAt Time   // when the CatchUp in flight was requested, or 0
+	caughtUpTo     Time   // everything Discord sent up to this time has been read
 }
 
 // Owner is a node's side of the protocol for one shard. It decides when to dial Discord, to RESUME or IDENTIFY, and to
@@ -101,40 +100,37 @@ type Owner struct {
 	// Rand returns a number in [0,1), for jitter.
 	Rand func() float64
 
-	view View
-	// until when this node may act
-	freshUntil  Time
-	conn        conn
-	fencedEpoch uint64 // never dial under an epoch up to this one again
-	lostSID     string // the session that Discord has ended, until a Lost is applied
-	lostEpoch   uint64 // epoch of the lost session's connection
-	lostAt      int64  // last sequence read from the lost session
-	granted     Time   // when a planned Grant was seen, while waiting for the handover
-	released    uint64 // the epoch for which the old owner has reported that it dropped its connection
-	prepare     uint64 // the epoch that a planned move has announced
-	speculative bool   // prepare comes from Orphaned: no leader has announced it
-	// when the announcement of prepare expires
-	prepareEnd Time
+	view          View
+	freshUntil    Time // until when this node may act
+	conn          conn
+	fencedEpoch   uint64 // never dial under an epoch up to this one again
+	lostSID       string // the session that Discord has ended, until a Lost is applied
+	lostEpoch     uint64 // epoch of the lost session's connection
+	lostSeq       int64  // last sequence read from the lost session
+	grantSeenAt   Time   // when a planned Grant was seen, while waiting for the handover
+	releasedEpoch uint64 // the epoch for which the old owner has reported that it dropped its connection
+	preparedEpoch uint64 // the epoch that a planned move has announced
+	speculative   bool   // preparedEpoch comes from Orphaned: no leader has announced it
+	preparedUntil Time   // when that announcement expires
 
-	buf           []bufEvent      // read events above the committed sequence
-	bufBytes      int             // total size of buf
-	due           Time            // the earliest time at which an event of buf is to be proposed
-	quietAt       Time            // when the shard begins to count as quiet: see quietAfter
-	full          bool            // the backlog reached its bound and hasn't fallen to resumeBelow since
-	inflight      *proposal       // the proposal in flight
-	permitRelease *proposal       // the ReleasePermit in flight
-	next          successor       // the session that is to replace the shard's
-	settled       Time            // when Settle was last proposed
-	asks          []permitRequest // the recent requests for a permit
-	askSeq        uint64          // the number of the newest request
-	usedAsk       uint64          // the newest ask whose permit was spent
-	abandonedAsk  uint64          // the ask of an IDENTIFY whose connection was dropped before Discord answered
+	buf              []bufEvent      // read events above the committed sequence
+	bufBytes         int             // total size of buf
+	bufDueAt         Time            // the earliest time at which an event of buf is to be proposed
+	quietAt          Time            // when the shard begins to count as quiet: see quietAfter
+	backlogFull      bool            // the backlog reached its bound and hasn't fallen to resumeBelow since
+	inflight         *proposal       // the proposal in flight
+	permitRelease    *proposal       // the ReleasePermit in flight
+	next             successor       // the session that is to replace the shard's
+	settleProposedAt Time            // when Settle was last proposed
+	asks             []permitRequest // the recent requests for a permit
+	askSeq           uint64          // the number of the newest request
+	usedAsk          uint64          // the newest ask whose permit was spent
+	abandonedAsk     uint64          // the ask of an IDENTIFY whose connection was dropped before Discord answered
 
-	connSeq  uint64
-	propSeq  uint64
-	failures int // consecutive failed dials and sessions
-	// the earliest time of the next dial
-	retryAt        Time
+	connSeq        uint64
+	propSeq        uint64
+	failures       int  // consecutive failed dials and sessions
+	retryAt        Time // the earliest time of the next dial
 	earlyLossAt    Time // when a session was lost right after its RESUME or IDENTIFY
 	resumeFailures resumeFailures
 	contest        contest
@@ -161,12 +157,12 @@ func (e *bufEvent) size() int { return len(e.Raw) + len(e.Slices) + 16 }
 
 // proposal is a command in flight.
 type proposal struct {
-	id      uint64
-	cmd     fsm.Command
-	gen     uint64
-	last    int64 // last sequence, if cmd is an Events
-	retryAt Time
-	waiting bool // to be retried at retryAt
+	id          uint64
+	cmd         fsm.Command
+	gen         uint64
+	lastSeq     int64 // last sequence, if cmd is an Events
+	retryAt     Time
+	awaitsRetry bool // to be retried at retryAt
 	// overtakes is set if cmd has replaced a shorter batch whose outcome wasn't known.
 	overtakes bool
 }
@@ -233,7 +229,7 @@ func (o *Owner) decide(now Time) {
 	case Hello:
 		o.decideHello(now)
 	case Identifying, Resuming, Live:
-		if !o.full {
+		if !o.backlogFull {
 			o.proposeSucceed(now)
 			o.settle(now)
 			if now >= o.waitsUntil() {
@@ -265,7 +261,7 @@ func (o *Owner) fence(now Time) {
 		}
 		o.retryAt = now
 		o.failures = 0
-	case !c.bound && o.view.Epoch < c.epoch && now >= o.prepareEnd:
+	case !c.bound && o.view.Epoch < c.epoch && now >= o.preparedUntil:
 		o.drop() // the announced move did not come
 	case !c.bound && o.view.Epoch == c.epoch && !o.Mine():
 		o.drop() // the Grant went to another node, or this node was declared dead
@@ -288,9 +284,9 @@ func (o *Owner) sessionNotOnRecord() bool {
 	if o.view.SID == c.sid {
 		return false
 	}
-	if c.readying {
+	if c.readyPending {
 		// The connection's READY can count only while the shard has had no other session since the IDENTIFY.
-		return o.view.Sessions > c.after
+		return o.view.Sessions > c.sessionsBefore
 	}
 	return c.bound && c.phase != Identifying && o.lostSID != c.sid
 }
@@ -302,8 +298,8 @@ func (o *Owner) checkHandshakeTimeout(now Time) {
 	if !waits {
 		return
 	}
-	if c := &o.conn; c.phase == Identifying && !c.late && now >= c.since+o.Timing.Late {
-		c.late = true
+	if c := &o.conn; c.phase == Identifying && !c.lateReported && now >= c.since+o.Timing.Late {
+		c.lateReported = true
 		o.emit(Late{})
 	}
 	if now < at {
@@ -324,7 +320,7 @@ func (o *Owner) handshakeDeadline() (until Time, waits bool) {
 	switch c := &o.conn; {
 	case c.phase == Resuming:
 		return c.since + o.Timing.Answer, o.Timing.Answer > 0
-	case c.phase == Identifying && !c.readying:
+	case c.phase == Identifying && !c.readyPending:
 		return c.since + o.Timing.Ready, o.Timing.Ready > 0
 	}
 	return 0, false
@@ -366,8 +362,8 @@ func (o *Owner) decideIdle(now Time) {
 		if !o.fresh(now) || now < o.retryAt || o.identifyPaused() || o.sessionEnded() {
 			return
 		}
-	case o.prepare > epoch && now < o.prepareEnd && now >= o.retryAt:
-		epoch = o.prepare
+	case o.preparedEpoch > epoch && now < o.preparedUntil && now >= o.retryAt:
+		epoch = o.preparedEpoch
 	default:
 		return
 	}
@@ -396,8 +392,8 @@ func (o *Owner) proposeShared(cmd fsm.Command, shared bool) *proposal {
 // retryProposals retries proposals that had no definite answer, with the same bytes.
 func (o *Owner) retryProposals(now Time) {
 	for _, f := range []*proposal{o.inflight, o.permitRelease} {
-		if f != nil && f.waiting && now >= f.retryAt {
-			f.waiting = false
+		if f != nil && f.awaitsRetry && now >= f.retryAt {
+			f.awaitsRetry = false
 			o.emit(Propose{ID: f.id, Generation: f.gen, Cmd: f.cmd})
 		}
 	}
@@ -407,7 +403,7 @@ func (o *Owner) retryProposals(now Time) {
 func (o *Owner) handleClose(now Time, v discord.Verdict) {
 	if o.speculative && o.conn.epoch > o.view.Epoch {
 		// This node only guessed that it would get the shard. That is worth one dial, which doesn't count as a failure.
-		o.prepare = 0
+		o.preparedEpoch = 0
 		o.reset()
 		return
 	}

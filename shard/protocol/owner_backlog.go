@@ -10,15 +10,15 @@ const resumeBelow = 0.75
 func (o *Owner) updateFull() {
 	switch v := &o.view; {
 	case v.Bound <= 0 || float64(v.Backlog) <= resumeBelow*float64(v.Bound):
-		o.full = false
+		o.backlogFull = false
 	case v.Backlog >= v.Bound:
-		o.full = true
+		o.backlogFull = true
 	}
 }
 
 // Full reports whether the backlog keeps this owner from proposing events.
-func (o *Owner) Full() bool { return o.full && o.Mine() }
+func (o *Owner) Full() bool { return o.backlogFull && o.Mine() }
 
 // identifyPaused reports whether the shard needs a new session while the backlog is full. Discord would end each unread
 // session in turn, and each costs a session start.
-func (o *Owner) identifyPaused() bool { return o.full && o.view.SID == "" }
+func (o *Owner) identifyPaused() bool { return o.backlogFull && o.view.SID == "" }

@@ -17,7 +17,7 @@ func (o *Owner) trim(c int64) {
 		i++
 	}
 	o.discard(i)
-	if o.inflight.events() != nil && o.inflight.last <= c {
+	if o.inflight.events() != nil && o.inflight.lastSeq <= c {
 		o.inflight = nil
 	}
 }
@@ -36,8 +36,8 @@ func (o *Owner) discard(n int) {
 	clear(o.buf[left:])
 	o.buf = o.buf[:left]
 	for i := range o.buf {
-		if i == 0 || o.buf[i].due < o.due {
-			o.due = o.buf[i].due
+		if i == 0 || o.buf[i].due < o.bufDueAt {
+			o.bufDueAt = o.buf[i].due
 		}
 	}
 }
@@ -56,7 +56,7 @@ func (f *proposal) events() *fsm.Events {
 func (o *Owner) proposeEvents(sid string, epoch uint64) {
 	overtakes := o.mayOvertake()
 	mustWait := o.inflight != nil && !overtakes
-	if mustWait || len(o.buf) == 0 || o.conn.readying || o.view.SID != sid {
+	if mustWait || len(o.buf) == 0 || o.conn.readyPending || o.view.SID != sid {
 		return
 	}
 	n := o.batchLength()
@@ -73,7 +73,7 @@ func (o *Owner) proposeEvents(sid string, epoch uint64) {
 		cmd.Evs[i] = audience.Blank(&o.buf[i].Event)
 	}
 	o.inflight = o.proposeShared(cmd, o.waitsUntil() > 0 && o.Shard.Layout > 1)
-	o.inflight.last = cmd.Evs[n-1].S
+	o.inflight.lastSeq = cmd.Evs[n-1].S
 	o.inflight.overtakes = overtakes
 }
 
@@ -104,11 +104,11 @@ const (
 // commands.
 func (o *Owner) mayOvertake() bool {
 	f := o.inflight
-	if f.events() == nil || f.waiting || f.overtakes || o.bufBytes > overtakeBytes {
+	if f.events() == nil || f.awaitsRetry || f.overtakes || o.bufBytes > overtakeBytes {
 		return false
 	}
 	i := slices.IndexFunc(o.buf, func(e bufEvent) bool {
-		return e.S > f.last && e.Type == discord.EventInteractionCreate
+		return e.S > f.lastSeq && e.Type == discord.EventInteractionCreate
 	})
 	return i >= 0 && o.buf[i].at-o.readAt(o.buf) <= overtakeMS
 }

@@ -15,7 +15,7 @@ func (o *Owner) Deadline(now Time) (Time, bool) {
 		}
 	}
 	for _, f := range []*proposal{o.inflight, o.permitRelease} {
-		if f != nil && f.waiting {
+		if f != nil && f.awaitsRetry {
 			sooner(f.retryAt)
 		}
 	}
@@ -27,7 +27,7 @@ func (o *Owner) Deadline(now Time) (Time, bool) {
 	}
 	if at, waits := o.handshakeDeadline(); waits {
 		sooner(at)
-		if c := &o.conn; c.phase == Identifying && !c.late {
+		if c := &o.conn; c.phase == Identifying && !c.lateReported {
 			sooner(c.since + o.Timing.Late)
 		}
 	}
@@ -40,12 +40,12 @@ func (o *Owner) Deadline(now Time) (Time, bool) {
 	case Idle:
 		sooner(o.retryAt)
 	case Hello:
-		sooner(o.prepareEnd)
+		sooner(o.preparedUntil)
 		if o.mayBeDeposed() {
 			sooner(now + o.Timing.Retry)
 		}
-		if o.granted > 0 {
-			sooner(o.granted + o.Timing.Handoff)
+		if o.grantSeenAt > 0 {
+			sooner(o.grantSeenAt + o.Timing.Handoff)
 		}
 		if n := len(o.asks); n > 0 {
 			sooner(o.asks[n-1].at + o.Timing.Ask)

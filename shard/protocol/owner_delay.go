@@ -30,7 +30,7 @@ func (Flush) step(o *Owner, _ Time) {
 	for i := range o.buf {
 		o.buf[i].due = 0
 	}
-	o.due = 0
+	o.bufDueAt = 0
 }
 
 // dueAt returns when an event that has just been read is to be proposed; 0 for at once.
@@ -63,21 +63,21 @@ func (o *Owner) waitsUntil() Time {
 	if len(o.buf) == 0 || o.bufBytes >= flushBytes || o.view.Delay <= 0 || o.next.phase != Idle || o.view.Owes > 0 {
 		return 0
 	}
-	return o.due
+	return o.bufDueAt
 }
 
 // Collects reports whether the owner is collecting a batch that will be proposed within View.Delay. Until then, one
 // more event changes nothing unless it is urgent.
 func (o *Owner) Collects(now Time) bool {
 	until := o.waitsUntil()
-	return o.conn.phase == Live && o.inflight == nil && !o.full && until > now && until <= o.quietAt &&
+	return o.conn.phase == Live && o.inflight == nil && !o.backlogFull && until > now && until <= o.quietAt &&
 		until <= now+o.view.Delay
 }
 
 // flushBeforeClose proposes the waiting events before a connection is given up. They would be lost if Discord refused
 // the RESUME.
 func (o *Owner) flushBeforeClose() {
-	if o.conn.phase == Live && !o.full && o.waitsUntil() > 0 {
+	if o.conn.phase == Live && !o.backlogFull && o.waitsUntil() > 0 {
 		Flush{}.step(o, 0)
 		o.proposeEvents(o.conn.sid, o.conn.epoch)
 	}

@@ -16,16 +16,16 @@ func (o *Owner) decideHello(now Time) {
 	if o.view.SID == o.lostSID || o.mayBeDeposed() {
 		return
 	}
-	if o.prepare == o.view.Epoch && o.released != o.view.Epoch && !o.speculative {
+	if o.preparedEpoch == o.view.Epoch && o.releasedEpoch != o.view.Epoch && !o.speculative {
 		// The old owner may still be reading. Give it a moment to drop its connection.
-		if o.granted == 0 {
-			o.granted = max(now, 1)
+		if o.grantSeenAt == 0 {
+			o.grantSeenAt = max(now, 1)
 		}
-		if now < o.granted+o.Timing.Handoff {
+		if now < o.grantSeenAt+o.Timing.Handoff {
 			return
 		}
 	}
-	o.granted = 0
+	o.grantSeenAt = 0
 	seq := o.view.C
 	o.bind(now, Resuming, o.view.SID, seq)
 	o.emit(Resume{Conn: o.conn.id, SID: o.view.SID, Seq: seq})
@@ -44,8 +44,8 @@ func (o *Owner) bind(now Time, p Phase, sid string, prev int64) {
 	o.conn.phase = p
 	o.conn.bound = true
 	o.conn.sid = sid
-	o.conn.prev = prev
-	o.conn.first = p == Resuming
+	o.conn.lastSeq = prev
+	o.conn.mayJump = p == Resuming
 	o.buf = nil
 	o.bufBytes = 0
 }
@@ -54,7 +54,7 @@ func (o *Owner) bind(now Time, p Phase, sid string, prev int64) {
 func (o *Owner) identify(now Time) {
 	if o.takePermit(now) {
 		o.bind(now, Identifying, "", 0)
-		o.conn.after = o.view.Sessions
+		o.conn.sessionsBefore = o.view.Sessions
 		o.conn.intents = o.allowedIntents()
 		o.emit(Identify{Conn: o.conn.id, Intents: o.conn.intents, Shard: o.Shard})
 	}
@@ -111,7 +111,7 @@ func (o *Owner) releasePermit() {
 func (o *Owner) releaseUsedPermit() {
 	v := &o.view
 	spent := v.HasPermit && v.Permit == fsm.PermitHolder{Shard: o.Shard, Epoch: v.Epoch, Ask: o.usedAsk}
-	awaitsReady := o.conn.phase == Identifying && !o.conn.readying
+	awaitsReady := o.conn.phase == Identifying && !o.conn.readyPending
 	successorAwaitsReady := o.next.phase == Identifying
 	if spent && o.Mine() && !awaitsReady && !successorAwaitsReady {
 		o.releasePermit()

@@ -172,7 +172,7 @@ func (Tick) step(*Owner, Time) {}
 
 func (in CaughtUp) step(o *Owner, _ Time) {
 	if in.Conn == o.conn.id {
-		o.conn.answered()
+		o.conn.catchUpAnswered()
 	}
 }
 
@@ -212,8 +212,8 @@ func (in Applied) step(o *Owner, now Time) {
 	}
 	if old.Generation != in.View.Generation {
 		o.fencedEpoch = 0
-		o.prepare = 0
-		o.released = 0
+		o.preparedEpoch = 0
+		o.releasedEpoch = 0
 		o.lostSID = ""
 		o.permitRelease = nil
 	}
@@ -221,8 +221,8 @@ func (in Applied) step(o *Owner, now Time) {
 		o.permitRelease = nil // the ReleasePermit was applied, even if its answer was lost
 	}
 	c := &o.conn
-	if c.readying && c.sid != "" && o.view.SID == c.sid {
-		c.readying = false
+	if c.readyPending && c.sid != "" && o.view.SID == c.sid {
+		c.readyPending = false
 		c.phase = Live
 		o.failures = 0
 		o.inflight = nil
@@ -252,7 +252,7 @@ func (in Connected) step(o *Owner, _ Time) {
 
 func (in ReadyRead) step(o *Owner, now Time) {
 	c := &o.conn
-	if in.Conn != c.id || c.phase != Identifying || c.readying {
+	if in.Conn != c.id || c.phase != Identifying || c.readyPending {
 		return
 	}
 	if in.SID == "" {
@@ -261,34 +261,34 @@ func (in ReadyRead) step(o *Owner, now Time) {
 		o.retryAt = now + max(o.backoff(), time.Second)
 		return
 	}
-	c.readying = true
+	c.readyPending = true
 	c.sid = in.SID
-	c.prev = in.S
+	c.lastSeq = in.S
 	o.inflight = o.propose(&fsm.Ready{
 		Bot: o.Bot, Shard: o.Shard, Epoch: c.epoch, SID: in.SID, URL: in.URL, S: in.S, At: in.At, Raw: in.Raw,
-		After: c.after, Intents: c.intents,
+		After: c.sessionsBefore, Intents: c.intents,
 	})
 }
 
 func (in EventRead) step(o *Owner, now Time) {
 	c := &o.conn
-	if in.Conn != c.id || c.sid == "" || in.Event.S <= c.prev {
+	if in.Conn != c.id || c.sid == "" || in.Event.S <= c.lastSeq {
 		return
 	}
-	ev := bufEvent{Event: in.Event, prev: c.prev, at: in.At, due: o.dueAt(now, &in)}
-	if len(o.buf) == 0 || ev.due < o.due {
-		o.due = ev.due
+	ev := bufEvent{Event: in.Event, prev: c.lastSeq, at: in.At, due: o.dueAt(now, &in)}
+	if len(o.buf) == 0 || ev.due < o.bufDueAt {
+		o.bufDueAt = ev.due
 	}
-	if c.first {
-		ev.jump = in.Event.S > c.prev+1
-		c.first = false
+	if c.mayJump {
+		ev.jump = in.Event.S > c.lastSeq+1
+		c.mayJump = false
 		if c.phase == Resuming {
 			c.phase = Live
 			o.failures = 0
 			o.resumeFailures = resumeFailures{}
 		}
 	}
-	c.prev = in.Event.S
+	c.lastSeq = in.Event.S
 	o.buf = append(o.buf, ev)
 	o.bufBytes += ev.size()
 	o.next.recordOld(now, o.Shard, &ev.Event)
@@ -369,7 +369,7 @@ func (in Answered) step(o *Owner, now Time) {
 }
 
 func (f *proposal) scheduleRetry(at Time) {
-	f.waiting = true
+	f.awaitsRetry = true
 	f.retryAt = at
 }
 
@@ -387,13 +387,13 @@ func (o *Owner) handleResult(now Time, r fsm.Result) {
 		case *fsm.Ready:
 			// Only the applied state makes the connection live. Keep the proposal in flight until then, so that no
 			// events overtake READY.
-			if o.conn.readying {
+			if o.conn.readyPending {
 				o.inflight = f
 			}
 		case *fsm.Events:
 			o.trim(r.C)
 		case *fsm.Settle:
-			o.settled = now // the applied state will show it
+			o.settleProposedAt = now // the applied state will show it
 		case *fsm.Lost:
 			f.scheduleRetry(now + o.Timing.Ask) // retry unless the applied state shows it first
 			o.inflight = f

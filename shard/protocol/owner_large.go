@@ -23,9 +23,9 @@ func (o *Owner) skipOversized() bool {
 	if len(o.buf) > 0 {
 		o.buf[0].prev = first.prev
 		o.buf[0].jump = true
-	} else if o.conn.prev == first.S { // the next event is still to be read
-		o.conn.prev = first.prev
-		o.conn.first = true
+	} else if o.conn.lastSeq == first.S { // the next event is still to be read
+		o.conn.lastSeq = first.prev
+		o.conn.mayJump = true
 	}
 	return true
 }

@@ -16,14 +16,14 @@ func (o *Owner) sessionLost() {
 	size := o.bufBytes
 	f := o.inflight
 	o.reset()
-	if c.readying || o.view.SID != c.sid {
+	if c.readyPending || o.view.SID != c.sid {
 		return // READY is not committed, so the session's events can't be committed either
 	}
 	o.buf = buf
 	o.bufBytes = size
-	o.lostAt = c.prev
+	o.lostSeq = c.lastSeq
 	if n := &o.next; n.overlap != nil {
-		n.gapless = n.overlap.End(o.lostAt)
+		n.gapless = n.overlap.End(o.lostSeq)
 	}
 	if f.events() != nil {
 		o.inflight = f

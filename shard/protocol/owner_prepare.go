@@ -5,9 +5,9 @@ package protocol
 
 func (in Announced) step(o *Owner, now Time) {
 	if in.Epoch > o.view.Epoch {
-		o.prepare = in.Epoch
-		o.prepareEnd = now + o.Timing.Prepare
-		o.granted = 0
+		o.preparedEpoch = in.Epoch
+		o.preparedUntil = now + o.Timing.Prepare
+		o.grantSeenAt = 0
 		o.speculative = false
 		if c := &o.conn; c.phase != Idle && !c.bound && c.epoch > o.view.Epoch {
 			// The connection was made for another announcement, perhaps by a leader that didn't know of a restore
@@ -22,11 +22,11 @@ func (in Announced) step(o *Owner, now Time) {
 
 func (in Orphaned) step(o *Owner, now Time) {
 	if in.Epoch > o.view.Epoch && o.conn.phase == Idle {
-		o.prepare = in.Epoch
-		o.prepareEnd = now + o.Timing.Prepare
-		o.granted = 0
+		o.preparedEpoch = in.Epoch
+		o.preparedUntil = now + o.Timing.Prepare
+		o.grantSeenAt = 0
 		o.speculative = true
 	}
 }
 
-func (in HandedOver) step(o *Owner, _ Time) { o.released = max(o.released, in.Epoch) }
+func (in HandedOver) step(o *Owner, _ Time) { o.releasedEpoch = max(o.releasedEpoch, in.Epoch) }

@@ -4,12 +4,11 @@ package protocol
 // failures from before another node had the shard are stale. Discord doesn't always say that a session is over: it
 // may close the connection at each RESUME, or never answer.
 type resumeFailures struct {
-	sid   string
-	epoch uint64
-	since Time // time of the first failed RESUME
-	own   int  // failures at the session's own address, which may itself be gone
-	// failures at Discord's general address
-	general int
+	sid     string
+	epoch   uint64
+	since   Time // time of the first failed RESUME
+	own     int  // failures at the session's own address, which may itself be gone
+	general int  // failures at Discord's general address
 }
 
 // maxResumeFailures is how many failures at each address it takes to give up a session.

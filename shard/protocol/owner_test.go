@@ -514,7 +514,7 @@ func TestOwnerEndsASessionThatACommandHasEnded(t *testing.T) {
 	} {
 		b := newOwnerBench(t)
 		if b.live(); strings.Contains(name, "READY") {
-			b.o.conn.readying, b.o.conn.after, b.view.SID = true, b.view.Sessions, ""
+			b.o.conn.readyPending, b.o.conn.sessionsBefore, b.view.SID = true, b.view.Sessions, ""
 		}
 		b.seen = nil
 		b.apply(tt.change)

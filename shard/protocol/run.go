@@ -57,12 +57,11 @@ type pendingRun struct {
 	run     *Run // the present attempt, or nil
 
 	lane          *lane // the lane that waits for it; nil once it has stepped aside
-	aside         *lane // the common lane that it stepped aside from
+	asideFrom     *lane // the common lane that it stepped aside from
 	blockingSince Time  // when its lane began to wait for it, or 0
 	startedAt     Time  // when it began; 0 if it isn't running or has run for SlowAfter
 
-	// the earliest time of the next attempt
-	notBefore     Time
+	notBefore     Time   // the earliest time of the next attempt
 	attempts      uint32 // finished attempts
 	excused       uint32 // the finished attempts that were not failures
 	promoted      bool   // an urgent run waits behind it

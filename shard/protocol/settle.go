@@ -13,7 +13,7 @@ func (o *Owner) settle(now Time) {
 		return
 	}
 	if o.caughtUp(&o.conn, o.owedUntil(), now) && o.inflight == nil && len(o.buf) == 0 {
-		o.settled = now
+		o.settleProposedAt = now
 		o.inflight = o.propose(&fsm.Settle{Bot: o.Bot, Shard: o.Shard, Epoch: o.view.Epoch, SID: o.view.SID})
 	}
 }
@@ -24,8 +24,8 @@ func (o *Owner) owedUntil() Time { return o.conn.since + 2*o.Timing.Apart }
 // settleAt returns when settle has something to do, and whether it has anything to do at all.
 func (o *Owner) settleAt() (at Time, waits bool) {
 	c := &o.conn
-	at = max(o.owedUntil(), o.settled+o.Timing.Ask)
-	waits = o.view.Owes > 0 && o.Mine() && c.phase == Live && c.sid == o.view.SID && c.probed == 0
+	at = max(o.owedUntil(), o.settleProposedAt+o.Timing.Ask)
+	waits = o.view.Owes > 0 && o.Mine() && c.phase == Live && c.sid == o.view.SID && c.catchUpAskedAt == 0
 	return at, waits
 }
 
@@ -33,15 +33,15 @@ func (o *Owner) settleAt() (at Time, waits bool) {
 // connection for a CaughtUp. Only one request is in flight at a time, since an answer doesn't say which request it
 // belongs to.
 func (o *Owner) caughtUp(c *conn, by, now Time) bool {
-	if c.readTo < by && c.probed == 0 {
-		c.probed = now
+	if c.caughtUpTo < by && c.catchUpAskedAt == 0 {
+		c.catchUpAskedAt = now
 		o.emit(CatchUp{Conn: c.id})
 	}
-	return c.readTo >= by
+	return c.caughtUpTo >= by
 }
 
-// answered takes the answer to a CatchUp.
-func (c *conn) answered() {
-	c.readTo = max(c.readTo, c.probed)
-	c.probed = 0
+// catchUpAnswered takes the answer to a CatchUp.
+func (c *conn) catchUpAnswered() {
+	c.caughtUpTo = max(c.caughtUpTo, c.catchUpAskedAt)
+	c.catchUpAskedAt = 0
 }

@@ -310,7 +310,7 @@ func TestLeaderRescuesFromAPin(t *testing.T) {
 func TestLeaderGivesAnAvoidedNodeWhatNobodyElseTakes(t *testing.T) {
 	b := newLeaderBench(t, 2)
 	a, c := b.boot("a", 1, 0), b.boot("c", 1, 1)
-	b.l.avoid[avoidKey{testBot, a}] = avoidance{failed: b.now + time.Hour}
+	b.l.avoidances[avoidKey{testBot, a}] = avoidance{failedUntil: b.now + time.Hour}
 	b.run(time.Second)
 	if got := slices.Sorted(slices.Values(b.owners())); !slices.Equal(got, []string{"a", "c"}) {
 		t.Errorf("c has room for one shard, the two are with %v", got)

@@ -15,17 +15,17 @@ import (
 type successor struct {
 	conn
 	to              fsm.ShardKey // the shard of the new session
-	prepared        Time         // when that shard's owner was last told to connect
+	prepareSentAt   Time         // when that shard's owner was last told to connect
 	url             string
 	overlap         *succession.Overlap        // nil before IDENTIFY and once Succeed is proposed
-	awaited         map[discord.Snowflake]bool // guilds that READY has named and that haven't come yet
+	awaitedGuilds   map[discord.Snowflake]bool // guilds that READY has named and that haven't come yet
 	oldIntents      uint64                     // the old session's intents
-	before          int64                      // the old session's last read sequence when the new one began
+	oldSeqAtStart   int64                      // the old session's last read sequence when the new one began
 	oldDisconnected bool                       // the old session has no connection
 	gapless         bool                       // Discord has ended the old session; the new one continues without a gap
 	compareAt       Time                       // when the two sessions are compared next
-	wake            Time                       // when a Tick is wanted
-	at              int64                      // when its newest event was read, Unix milliseconds
+	wakeAt          Time                       // when a Tick is wanted
+	lastEventAt     int64                      // when its newest event was read, Unix milliseconds
 	probe           catchUpProbe               // the catch-up of both connections
 	buf             []bufEvent                 // the new session's events, from the first that may be needed
 	bytes           int
@@ -56,7 +56,7 @@ const (
 // successorWanted reports whether a successor is announced, and this node may start it.
 func (o *Owner) successorWanted() bool {
 	v := &o.view
-	return v.Successor != fsm.ShardKey{} && v.SID != "" && o.Mine() && !o.full
+	return v.Successor != fsm.ShardKey{} && v.SID != "" && o.Mine() && !o.backlogFull
 }
 
 // successorIsGapless reports whether the successor can replace a session that Discord has ended, without a gap.
@@ -73,7 +73,7 @@ func (o *Owner) planSuccessor(now Time) {
 	}
 	switch n.phase {
 	case Idle:
-		if o.successorWanted() && o.conn.phase == Live && !o.conn.readying && o.fresh(now) && now >= n.retryAt {
+		if o.successorWanted() && o.conn.phase == Live && !o.conn.readyPending && o.fresh(now) && now >= n.retryAt {
 			o.connSeq++
 			n.conn = conn{
 				id: o.connSeq, phase: Dialing, epoch: o.view.Epoch, gen: o.view.Generation,
@@ -186,7 +186,7 @@ func (o *Owner) stepSuccessor(now Time, in Input) bool {
 		if in.Conn != n.id {
 			return false
 		}
-		n.answered()
+		n.catchUpAnswered()
 	default:
 		return false
 	}
@@ -203,14 +203,14 @@ func (o *Owner) successorReady(now Time, in *ReadyRead) {
 	n.phase = Live
 	n.sid = in.SID
 	n.url = in.URL
-	n.prev = in.S
+	n.lastSeq = in.S
 	n.since = now
-	n.at = in.At
-	n.before = o.conn.prev
+	n.lastEventAt = in.At
+	n.oldSeqAtStart = o.conn.lastSeq
 	n.overlap.Begun(now, in.S)
-	n.awaited = make(map[discord.Snowflake]bool)
+	n.awaitedGuilds = make(map[discord.Snowflake]bool)
 	_ = jsonscan.Elements(jsonscan.Get(in.Raw, "guilds"), func(g []byte) bool {
-		n.awaited[discord.Snowflake(jsonscan.ID(jsonscan.Get(g, "id")))] = true
+		n.awaitedGuilds[discord.Snowflake(jsonscan.ID(jsonscan.Get(g, "id")))] = true
 		return true
 	}) // anything but a list names no guilds
 	n.overlap.Loading(now, n.loading())
@@ -218,18 +218,18 @@ func (o *Owner) successorReady(now Time, in *ReadyRead) {
 
 // loading reports whether the new session still awaits guilds. Without the intent GUILDS none is sent.
 func (n *successor) loading() bool {
-	return len(n.awaited) > 0 && discord.Intents(n.intents).Has(discord.IntentGuilds)
+	return len(n.awaitedGuilds) > 0 && discord.Intents(n.intents).Has(discord.IntentGuilds)
 }
 
 // successorRead buffers an event of the new session.
 func (o *Owner) successorRead(now Time, in *EventRead) {
 	n := &o.next
-	if n.phase != Live || in.Event.S <= n.prev {
+	if n.phase != Live || in.Event.S <= n.lastSeq {
 		return
 	}
-	ev := bufEvent{Event: in.Event, prev: n.prev, at: in.At}
-	n.prev = in.Event.S
-	n.at = in.At
+	ev := bufEvent{Event: in.Event, prev: n.lastSeq, at: in.At}
+	n.lastSeq = in.Event.S
+	n.lastEventAt = in.At
 	if n.overlap != nil {
 		n.recordNew(now, &ev.Event)
 	}
@@ -260,12 +260,12 @@ func (n *successor) recordNew(now Time, e *fsm.Event) {
 // unavailable. A guild that was delivered or deleted is no longer awaited.
 func (n *successor) takeInitialGuild(e *fsm.Event) bool {
 	createsOrDeletes := e.Type == discord.EventGuildCreate || e.Type == discord.EventGuildDelete
-	if !n.awaited[e.Guild] || !createsOrDeletes {
+	if !n.awaitedGuilds[e.Guild] || !createsOrDeletes {
 		return false
 	}
 	away, _ := jsonscan.Bool(jsonscan.Get(e.Raw, "unavailable"))
 	if e.Type == discord.EventGuildDelete || !away {
-		delete(n.awaited, e.Guild)
+		delete(n.awaitedGuilds, e.Guild)
 	}
 	return e.Type == discord.EventGuildCreate || away
 }
@@ -279,7 +279,7 @@ func (n *successor) recordOld(now Time, from fsm.ShardKey, e *fsm.Event) {
 	if intentsCover(n.oldIntents, e) && !intentsCover(n.intents, e) {
 		return
 	}
-	if n.awaited[e.Guild] && n.loading() {
+	if n.awaitedGuilds[e.Guild] && n.loading() {
 		n.overlap.Restart(now) // the guild is available, and the new session doesn't get its events yet
 	}
 	n.overlap.Old(now, e.S, e.Fingerprint())
@@ -313,11 +313,11 @@ func (o *Owner) compareSessions(now Time) {
 	if n.overlap == nil {
 		return
 	}
-	n.wake = now + compareEvery
+	n.wakeAt = now + compareEvery
 	o.restartIfDisconnected(now)
 	o.probeSessions(now)
-	if n.to != o.Shard && now >= max(n.overlap.ComparableFrom(), n.prepared+o.Timing.Prepare/2) {
-		n.prepared = now
+	if n.to != o.Shard && now >= max(n.overlap.ComparableFrom(), n.prepareSentAt+o.Timing.Prepare/2) {
+		n.prepareSentAt = now
 		o.emit(Prepare{Shard: n.to})
 	}
 	n.overlap.Committed(o.committed())
@@ -394,9 +394,9 @@ func (o *Owner) committed() int64 {
 	case len(o.buf) > 0:
 		return o.buf[0].prev
 	case o.conn.phase == Live:
-		return o.conn.prev
+		return o.conn.lastSeq
 	}
-	return o.lostAt
+	return o.lostSeq
 }
 
 // proposeSucceed proposes Succeed when nothing is in flight and the sessions agree, or Timing.Agree has passed.
@@ -410,7 +410,7 @@ func (o *Owner) proposeSucceed(now Time) {
 		return
 	}
 	n.overlap.Committed(o.committed())
-	if o.committed() < n.before {
+	if o.committed() < n.oldSeqAtStart {
 		return // events from before the new session began, which only the old session has, aren't committed yet
 	}
 	sure := n.overlap.Ready(now)
@@ -421,11 +421,12 @@ func (o *Owner) proposeSucceed(now Time) {
 	cut := n.overlap.Cut(now)
 	n.discardThrough(cut.From)
 	n.overlap = nil
-	n.awaited = nil
+	n.awaitedGuilds = nil
 	n.proposed = true
 	o.inflight = o.propose(&fsm.Succeed{
 		Bot: o.Bot, Shard: o.Shard, To: n.to, Epoch: o.view.Epoch, After: o.view.Sessions, C: o.committed(),
-		SID: n.sid, URL: n.url, S: cut.From, Intents: n.intents, At: n.at, Unsure: !sure, Owed: fsm.Owing(cut.Owed),
+		SID: n.sid, URL: n.url, S: cut.From, Intents: n.intents, At: n.lastEventAt,
+		Unsure: !sure, Owed: fsm.Owing(cut.Owed),
 	})
 }
 
@@ -460,7 +461,7 @@ func (o *Owner) promoteSuccessor(now Time) {
 	o.bufBytes = n.bytes
 	o.inflight = nil
 	o.conn.since = now
-	o.due = 0
+	o.bufDueAt = 0
 	o.failures = 0
 	o.resumeFailures = resumeFailures{}
 	o.withheld &^= o.conn.intents
@@ -479,5 +480,5 @@ func (o *Owner) successorAt() (at Time, waits bool) {
 	case n.phase == Identifying:
 		return n.since + o.Timing.Answer, true
 	}
-	return n.wake, n.overlap != nil
+	return n.wakeAt, n.overlap != nil
 }

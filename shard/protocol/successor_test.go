@@ -117,7 +117,7 @@ func TestAppliedSucceedIsNotRepeated(t *testing.T) {
 // committed, is the old session's alone.
 func TestSuccessorWaitsForWhatWasBefore(t *testing.T) {
 	b := successorBench(t)
-	b.o.next.before = 13
+	b.o.next.oldSeqAtStart = 13
 	b.want(b.say(b.conn(), 12, 1), "Events(11..12)")
 	b.want(b.say(b.conn(), 13, 2), "")
 	b.pass(2 * time.Minute) // by now the new session would do

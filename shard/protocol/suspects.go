@@ -14,7 +14,7 @@ func (l *Lanes) isSuspect(j *job) bool {
 		return true
 	}
 	threshold := l.AloneFrom
-	for n := l.blamed; n > fewSuspects; n /= fewSuspects {
+	for n := l.blamedCount; n > fewSuspects; n /= fewSuspects {
 		threshold++
 	}
 	return j.entry.Deaths >= threshold && !l.harmless(j)
@@ -34,8 +34,8 @@ func (l *Lanes) updateBlamed(j *job) {
 	}
 	j.blamed = blamed
 	if blamed {
-		l.blamed++
+		l.blamedCount++
 	} else {
-		l.blamed--
+		l.blamedCount--
 	}
 }

@@ -26,20 +26,19 @@ type Overlap struct {
 	recent         []moment // when events were read, the oldest first
 	old            []event  // the old session's events that are read and not committed yet
 	new            []event  // the new session's events, from the first that isn't known to be applied
-	last           int64    // the sequence number last read from the new session
-	read           int64    // the highest sequence number read from the old session
-	lacks          bool     // the old session lacked an event that the new one had
-	awaits         bool     // the new session hasn't got all of its guilds yet
-	ended          bool     // the old session brings nothing more
+	lastNewSeq     int64    // the sequence number last read from the new session
+	lastOldSeq     int64    // the highest sequence number read from the old session
+	oldLackedEvent bool     // the old session lacked an event that the new one had
+	awaitsGuilds   bool     // the new session hasn't got all of its guilds yet
+	oldEnded       bool     // the old session brings nothing more
 }
 
 // burst counts equal events.
 type burst struct {
 	fingerprint uint64
-	// when its first and its last event were read
-	first, last Time
+	first, last Time // when its first and its last event were read
 	old, new    int  // how many each session has brought
-	done        int  // how many of the old session's are committed
+	committed   int  // how many of the old session's are committed
 	over        bool // the burst has ended, and all of its events are applied
 }
 
@@ -51,8 +50,7 @@ type moment struct {
 
 // event is an event of a session.
 type event struct {
-	// its sequence number, and that of the event before it
-	s, prev int64
+	s, prev int64 // its sequence number, and that of the event before it
 	at      Time
 	b       *burst // nil for what only the new session brings
 	n       int    // it is the new session's nth event of the burst, counted from 1
@@ -62,13 +60,15 @@ type event struct {
 // New starts a comparison; s is the new session's first sequence, and span the largest lag between two
 // sessions. Call it before IDENTIFY, so that it sees the old session's copy of every event of the new one.
 func New(now, span Time, s int64) *Overlap {
-	return &Overlap{span: span, comparableFrom: now + span, caughtUpTo: now, bursts: make(map[uint64]*burst), last: s}
+	return &Overlap{
+		span: span, comparableFrom: now + span, caughtUpTo: now, bursts: make(map[uint64]*burst), lastNewSeq: s,
+	}
 }
 
 // Begun reports the new session's READY and its sequence.
 func (o *Overlap) Begun(now Time, s int64) {
 	o.comparableFrom = now + o.span
-	o.last = s
+	o.lastNewSeq = s
 }
 
 // guildPause is for how many spans Discord may pause between two guilds of a new session. A guild that hasn't come by
@@ -78,23 +78,23 @@ const guildPause = 3
 // Loading reports that the new session has got READY or one of its guilds, and whether more guilds are to come. A
 // session gets no events of a guild before the guild itself, so the comparison begins anew.
 func (o *Overlap) Loading(now Time, more bool) {
-	o.awaits = more
+	o.awaitsGuilds = more
 	o.Restart(now)
 }
 
 // Restart restarts the comparison, because one of the sessions may be missing events for now.
 func (o *Overlap) Restart(now Time) {
-	if o.ended {
+	if o.oldEnded {
 		return // the old session is over, so every further event is new
 	}
 	o.comparableFrom = now + o.span
-	if o.awaits {
+	if o.awaitsGuilds {
 		o.comparableFrom = now + guildPause*o.span
 	}
-	if !o.lacks {
+	if !o.oldLackedEvent {
 		return
 	}
-	o.lacks = false
+	o.oldLackedEvent = false
 	for _, b := range o.bursts {
 		if b.last+o.span <= o.caughtUpTo { // the old session may still deliver the burst's events
 			o.touch(now, b)
@@ -119,18 +119,18 @@ func (o *Overlap) End(s int64) bool {
 		o.old[len(o.old)-1].b.old--
 		o.old = o.old[:len(o.old)-1]
 	}
-	o.ended = o.caughtUpTo >= o.comparableFrom
-	return o.ended
+	o.oldEnded = o.caughtUpTo >= o.comparableFrom
+	return o.oldEnded
 }
 
 // Old takes an event of the old session; mark is its fingerprint. An event that wasn't committed may come again on
 // another connection, under the same sequence number s.
 func (o *Overlap) Old(now Time, s int64, mark uint64) {
 	b := o.burst(now, mark)
-	if s <= o.read {
+	if s <= o.lastOldSeq {
 		return
 	}
-	o.read = s
+	o.lastOldSeq = s
 	b.old++
 	o.old = append(o.old, event{s: s, at: now, b: b})
 }
@@ -139,7 +139,7 @@ func (o *Overlap) Old(now Time, s int64, mark uint64) {
 func (o *Overlap) Committed(s int64) {
 	n := 0
 	for ; n < len(o.old) && o.old[n].s <= s; n++ {
-		o.old[n].b.done++
+		o.old[n].b.committed++
 	}
 	o.old = o.old[n:]
 }
@@ -158,8 +158,8 @@ func (o *Overlap) Own(s int64, mark uint64) { o.appendNew(event{s: s, own: mark}
 func (o *Overlap) Extra(s int64) { o.appendNew(event{s: s}) }
 
 func (o *Overlap) appendNew(e event) {
-	e.prev = o.last
-	o.last = e.s
+	e.prev = o.lastNewSeq
+	o.lastNewSeq = e.s
 	o.new = append(o.new, e)
 }
 
@@ -195,12 +195,12 @@ func (o *Overlap) advance() {
 func (o *Overlap) endBurst(b *burst) {
 	sure := b.first >= o.comparableFrom
 	switch {
-	case b.done < b.old:
+	case b.committed < b.old:
 		o.touch(o.caughtUpTo, b) // the old session's events aren't all committed, as when there is no leader
 		return
 	case b.new > b.old: // the old session lacks an event, which has to come from the new session
 		b.first = max(b.first, o.comparableFrom)
-		o.lacks = true
+		o.oldLackedEvent = true
 		return
 	case sure && b.old > b.new:
 		// The new session lacks an event, or is further behind than it may be.
@@ -233,7 +233,7 @@ func (o *Overlap) applied(e *event) bool {
 	if e.b == nil || e.b.over {
 		return true
 	}
-	return e.b.first >= o.comparableFrom && e.n <= e.b.done
+	return e.b.first >= o.comparableFrom && e.n <= e.b.committed
 }
 
 // probablyApplied is like applied, but guesses about an event whose burst began too early to be compared. Such an event
@@ -245,7 +245,7 @@ func (o *Overlap) probablyApplied(e *event, now Time) bool {
 	if e.b.first >= o.comparableFrom {
 		return false
 	}
-	return e.n <= e.b.done || e.at+o.span <= now
+	return e.n <= e.b.committed || e.at+o.span <= now
 }
 
 // Settled returns the new session's sequence up to which all events are applied, and can be dropped.
@@ -256,7 +256,7 @@ func (o *Overlap) Settled() int64 {
 	}
 	o.new = o.new[n:]
 	if len(o.new) == 0 {
-		return o.last
+		return o.lastNewSeq
 	}
 	return o.new[0].prev
 }
@@ -273,7 +273,7 @@ type Cut struct {
 // Cut returns where the new session takes over, given what is committed of the old session now. Until Ready reports
 // true, the result is a guess: see probablyApplied.
 func (o *Overlap) Cut(now Time) Cut {
-	c := Cut{From: o.last, Owed: make(map[uint64]uint32)}
+	c := Cut{From: o.lastNewSeq, Owed: make(map[uint64]uint32)}
 	foundFrom := false
 	for i := range o.new {
 		e := &o.new[i]
@@ -295,8 +295,8 @@ func (o *Overlap) Cut(now Time) Cut {
 		}
 	}
 	for mark, b := range o.bursts {
-		if b.done > b.new {
-			c.Owed[mark] += uint32(b.done - b.new)
+		if b.committed > b.new {
+			c.Owed[mark] += uint32(b.committed - b.new)
 		}
 	}
 	return c

@@ -110,7 +110,7 @@ func modelGuards() []guard {
 			name: "model/committed", protects: "Heartbeats carry the committed sequence, not what was read.",
 			file: "shard/protocol/owner.go",
 			cut:  "return o.view.C, true",
-			with: "return o.conn.prev, true",
+			with: "return o.conn.lastSeq, true",
 		},
 	}
 	for i := range guards {
