@@ -18,23 +18,23 @@ type invocation struct {
 	since   time.Time
 	waits   limitWaits
 	story   runStory
-	// starting holds the watchdog back until the invocation is current. It looks only once, and a stall may use up the
-	// time.
+	// starting makes abandon wait until the invocation is stored in execution.current. abandon is called only once, and
+	// if the process stalls, the deadline may pass before the invocation is stored.
 	starting sync.WaitGroup
 }
 
 // invoke runs the handler once, within its time.
 func (x *execution) invoke() (out Outcome, err error) {
 	name := x.run.Handler
-	if x.ran {
-		x.urgent = x.d.m.urgent(x.run.Entry) // time has passed
+	if x.invokedBefore {
+		x.urgent = x.d.m.urgent(x.run.Entry) // the entry has aged since the last invocation
 	}
 	inv := &invocation{handler: name, since: time.Now()}
 	inv.starting.Add(1)
 	x.promisedEnd.Store(false)
 	x.promisedRetry.Store(false)
 	ctx := newDeadlineContext(x.ctx, inv.since.Add(x.timeout()), x.d.grace, func() { x.abandon(inv) })
-	defer func() { x.spent += time.Since(inv.since) - ctx.end() }()
+	defer func() { x.timeSpent += time.Since(inv.since) - ctx.end() }()
 	inv.waits.ctx = ctx
 	inv.waits.aloneMark = x.aloneMark
 	traced, notes := x.beginStory(ctx, inv)
@@ -44,7 +44,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 	}
 	inv.starting.Done()
 	out, panicked := x.callHandler(traced, Delivery{
-		Entry: x.run.Entry, Handler: name, Attempt: x.run.Attempt, Repeat: x.run.Repeat || x.ran,
+		Entry: x.run.Entry, Handler: name, Attempt: x.run.Attempt, Repeat: x.run.Repeat || x.invokedBefore,
 		Excused: x.run.Excused, Urgent: x.urgent, Waits: &inv.waits,
 		Gate: x.gate, Steps: x, Attempts: x, Extend: x.extender(ctx), Notes: notes,
 	})
@@ -62,7 +62,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 		result = ResultPostponed
 		out.Err = postponedError{out.Err, out.Postpone}
 	case out.Err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		x.stalled = inv.stalledBy(&out)
+		x.stalledByDiscord = inv.stalledBy(&out)
 		result = ResultTimedOut
 		out.Err = fmt.Errorf("%w: %w", errDeadline, out.Err)
 	case x.unanswerable(out.Err):
@@ -80,7 +80,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 		x.d.m.o.Metrics.InteractionSkipped(x.run.Entry.Bot, name)
 	}
 	x.measure(inv, result)
-	x.ran = true
+	x.invokedBefore = true
 	if out.Err != nil {
 		return out, fmt.Errorf("handler %s: %w", name, out.Err)
 	}
@@ -90,6 +90,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 	return out, nil
 }
 
+// measure reports the end of an invocation to the metrics and the Observer.
 func (x *execution) measure(inv *invocation, result string) {
 	x.d.m.o.Metrics.HandlerEnded(x.run.Entry.Bot, inv.handler, result, time.Since(inv.since))
 	command := x.d.m.command(x.run.Entry, inv.handler)

@@ -21,8 +21,9 @@ import (
 // stops reading from its socket.
 const bufferBytes = 4 * fsm.MaxBatch
 
-// ownerLoop carries out one Owner's actions. Its goroutine is the only one that
-// touches the Owner.
+// ownerLoop runs one shard on this node. It passes what happens to the shard's protocol.Owner, which decides, and
+// carries out the Owner's actions: it dials, writes to the gateway and proposes commands. Its goroutine is the only one
+// that touches the Owner.
 type ownerLoop struct {
 	m   *Manager
 	bot *BotOptions
@@ -37,7 +38,7 @@ type ownerLoop struct {
 	current   *connection              // the shard's connection, or nil
 	next      *connection              // the successor session's connection, or nil
 	takeover  takeoverRecorder         // measures how long the shard was without events
-	prevOwner ownerSilent              // what the owner said before the newest announced move
+	prevOwner ownerSilent              // the old owner's answer to msgSilent at the newest announced move
 
 	latency      atomic.Int64  // round trip of the last heartbeat, in nanoseconds
 	read         atomic.Uint64 // events read from the socket
@@ -48,16 +49,16 @@ type ownerLoop struct {
 	refused      atomic.Pointer[string] // why Discord rejected the successor session
 	conn         atomic.Pointer[gateway.Conn]
 
-	permitAt atomic.Int64 // Time until which the leader gives no permit
+	permitAt atomic.Int64 // a protocol.Time: until when the leader gives no permit
 
 	guesser  *urgency.Guesser
-	urgent   chan struct{} // capacity 1: events has an input that can't wait for the next batch
-	collects atomic.Bool   // the loop doesn't watch events: see collect
+	urgent   chan struct{} // capacity 1: signals that events holds an input that can't wait
+	collects atomic.Bool   // the loop doesn't read events until the batch is due: see collect
 
-	flushes          []flush
+	flushes          []flush // the flushes whose events aren't committed yet
 	presence         presenceState
 	announcedLive    bool          // OnLive was called for the shard, and OnGone not yet
-	stepped          protocol.Time // of the owner's last step
+	steppedAt        protocol.Time // the time of the owner's last step
 	backlogCheckedAt protocol.Time // when a full backlog was last checked
 	loggedProposal   uint64        // id of the last Lost or Succeed proposal that was logged
 }
@@ -87,7 +88,7 @@ type Status struct {
 	Contested bool
 	NextTry   time.Time // a disconnected shard's next attempt; zero if that is now or unknown
 
-	silent protocol.Time // since when the shard has had no events; 0 while they flow
+	silentSince protocol.Time // since when the shard has had no events; 0 while they flow
 }
 
 func newOwnerLoop(m *Manager, bot *BotOptions, ref fsm.ShardRef) *ownerLoop {
@@ -138,7 +139,7 @@ func (ol *ownerLoop) run() {
 			events = nil
 		}
 		var urgent chan struct{}
-		if ol.owner.Collects(ol.stepped) {
+		if ol.owner.Collects(ol.steppedAt) {
 			events = nil
 			urgent = ol.urgent
 		}
@@ -195,7 +196,7 @@ func (ol *ownerLoop) wait() time.Duration {
 	now := ol.m.now()
 	wait := time.Second
 	// The owner knows nothing of the time since its last step, in which a deadline may have passed.
-	if at, ok := ol.owner.Deadline(ol.stepped); ok {
+	if at, ok := ol.owner.Deadline(ol.steppedAt); ok {
 		wait = min(wait, max(at-now, 0))
 	}
 	return wait
@@ -216,6 +217,7 @@ func (ol *ownerLoop) refresh() {
 	ol.syncPresence()
 }
 
+// step gives the owner one input, and carries out the resulting actions. A few inputs are for the loop itself.
 func (ol *ownerLoop) step(in protocol.Input) {
 	switch in := in.(type) {
 	case mark:
@@ -232,7 +234,7 @@ func (ol *ownerLoop) step(in protocol.Input) {
 	}
 	before := ol.owner.Phase()
 	now := ol.m.now()
-	ol.stepped = now
+	ol.steppedAt = now
 	ol.takeover.read(in, ol.owner.Conn())
 	for _, a := range ol.owner.Step(now, in) {
 		ol.perform(a)
@@ -241,8 +243,8 @@ func (ol *ownerLoop) step(in protocol.Input) {
 		ol.log.Debug("shard connection changed", zap.Stringer("phase", after))
 		if after == protocol.Live {
 			ol.live(now)
-		} else if before == protocol.Live && ol.takeover.silent == 0 {
-			ol.takeover.silent = now
+		} else if before == protocol.Live && ol.takeover.silentSince == 0 {
+			ol.takeover.silentSince = now
 		}
 	}
 	if t := ol.takeover.complete(now); t != nil {
@@ -254,7 +256,7 @@ func (ol *ownerLoop) step(in protocol.Input) {
 // live is called when the shard's events begin to flow.
 func (ol *ownerLoop) live(now protocol.Time) {
 	if ol.takeover.failover() {
-		ol.takeover.silent = ol.failedAt()
+		ol.takeover.silentSince = ol.failedAt()
 	}
 	if t := ol.takeover.live(now, ol.log); t != nil {
 		ol.m.o.Observer.Arrived(ol.ref, *t)
@@ -264,7 +266,7 @@ func (ol *ownerLoop) live(now protocol.Time) {
 	ol.syncPresence()
 }
 
-// callOnLive and callOnGone tell the program whether the shard is this node's.
+// callOnLive tells the program that the shard is this node's, and live.
 func (ol *ownerLoop) callOnLive(t Takeover) {
 	ol.callOnGone() // the shard may have left and returned between two refreshes
 	ol.announcedLive = true
@@ -273,6 +275,7 @@ func (ol *ownerLoop) callOnLive(t Takeover) {
 	}
 }
 
+// callOnGone tells the program that the shard is no longer this node's, if callOnLive has told it otherwise.
 func (ol *ownerLoop) callOnGone() {
 	if ol.announcedLive && ol.bot.OnGone != nil {
 		ol.bot.OnGone(ol.ref.Shard)
@@ -280,6 +283,7 @@ func (ol *ownerLoop) callOnGone() {
 	ol.announcedLive = false
 }
 
+// perform carries out one of the owner's actions.
 func (ol *ownerLoop) perform(a protocol.Action) {
 	switch a := a.(type) {
 	case protocol.Dial:
@@ -373,15 +377,16 @@ func (ol *ownerLoop) call(to string, msg message, answered func([]byte)) {
 // countGateway counts a connection event, one of the Gateway constants, in the metrics.
 func (ol *ownerLoop) countGateway(what string) { ol.m.o.Metrics.Gateway(ol.ref.Bot, what) }
 
+// publish makes the shard's status and the sequence for heartbeats visible to other goroutines.
 func (ol *ownerLoop) publish() {
 	st := Status{
 		Phase: ol.owner.Phase(), Next: ol.owner.Successor(), Mine: ol.owner.Mine(),
 		Full: ol.owner.Full(), Buffered: ol.owner.BufferedEvents(),
 		Latency: time.Duration(ol.latency.Load()), Read: ol.read.Load(),
 		Takeover: ol.takeover.last, NextTry: ol.nextTry(),
-		Withheld:  ol.owner.Withheld(),
-		Contested: ol.owner.Contested(ol.m.now()),
-		silent:    ol.takeover.silent,
+		Withheld:    ol.owner.Withheld(),
+		Contested:   ol.owner.Contested(ol.m.now()),
+		silentSince: ol.takeover.silentSince,
 	}
 	if n := st.Read - ol.status.Load().Read; n > 0 {
 		ol.m.o.Metrics.EventsRead(ol.ref.Bot, n)

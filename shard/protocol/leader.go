@@ -21,14 +21,14 @@ type (
 		Generation uint64
 		Cmd        fsm.Command
 	}
-	// Announce tells the target of a planned move to connect up to HELLO.
+	// Announce tells the target of a planned move to connect to Discord, and to go no further than reading HELLO.
 	Announce struct {
 		Bot   string
 		Shard fsm.ShardKey
 		Epoch uint64 // the epoch after the Grant
 		To    fsm.NodeRef
 	}
-	// TryAgain tells an owner that doesn't reach Discord to dial at once, since another node has reached it.
+	// TryAgain tells an owner that doesn't reach Discord to dial at once, since another node has reached Discord.
 	TryAgain struct {
 		Bot   string
 		Shard fsm.ShardKey
@@ -50,8 +50,11 @@ type shardID struct {
 	key fsm.ShardKey
 }
 
-// Leader is the leader's side of the protocol. A new one is made for every
-// term, once the term's Barrier has succeeded. One goroutine uses it.
+// Leader is the leader's side of the protocol: it decides which node owns each shard, and hands out the permits to
+// IDENTIFY. A new Leader is made for every term, once the term's Barrier has succeeded. One goroutine uses it.
+//
+// Each node keeps sending the leader requests for freshness, and may act for Timing.Fresh after it sent a request that
+// was answered. A node that has gone unanswered for longer is silent, and loses its shards.
 type Leader struct {
 	// Self is this node's process, which counts as heard without a request for freshness.
 	Self fsm.NodeRef
@@ -64,7 +67,8 @@ type Leader struct {
 	Stable time.Duration
 	// MaxMoves bounds the planned moves in progress, not counting those of stranded shards.
 	MaxMoves int
-	// Await names the nodes that must be up before the first shard of a run is granted. The wait ends at AwaitUntil.
+	// Await names the nodes that must be up before the first shard is granted after a cold start of the cluster. The
+	// wait ends at AwaitUntil.
 	Await      []string
 	AwaitUntil Time
 	// Permits is what this process has seen of the permits. NewLeader begins with an empty history, in which every key
@@ -76,39 +80,39 @@ type Leader struct {
 	GrowAtGuilds int
 	// MaxBacklog is the node's backlog bound, from shard.Options.
 	MaxBacklog int64
-	// Begun means that shards may be granted: as far as this process knows, the run has begun.
+	// Begun means that shards may be granted: as far as this process knows, the wait of the cold start is over.
 	Begun bool
 
 	waiting         []string // nodes that the first start waits for
 	generation      uint64   // the state's generation at the last Plan, 0 before the first
-	planned         Time     // when Plan was last called
-	resumed         Time     // when this leader last resumed after a pause
+	plannedAt       Time     // when Plan was last called
+	resumedAt       Time     // when this leader last resumed after a pause
 	earlierTermsEnd Time     // see EarlierTermsEnded; Established until it is known
 
-	answered map[fsm.NodeRef]Time // when each node's request for freshness was last answered
-	firstUp  map[fsm.NodeRef]Time
-	deaths   map[string]int       // each node's recent deaths: see recordDown
-	killed   map[fsm.NodeRef]bool // processes whose death is confirmed
-	leaving  map[fsm.NodeRef]bool // processes that are shutting down
-	sent     map[string]Time      // proposals in flight, by key
-	moves    map[shardID]*move
-	stranded map[shardID]strandedReport
-	avoid    map[avoidKey]avoidance
-	keys     map[permitKey]*keyState
-	budgets  map[string]bool // bots whose budget was read in this term
-	asked    map[string]Time // when each bot's budget was last requested
-	backoffs map[string]*identifyBackoff
-	growths  map[string]growth
+	answeredAt    map[fsm.NodeRef]Time // when each node's request for freshness was last answered
+	firstUp       map[fsm.NodeRef]Time // when this leader first saw each live process up
+	deaths        map[string]int       // each node's recent deaths: see recordDown
+	killed        map[fsm.NodeRef]bool // processes whose death is confirmed
+	leaving       map[fsm.NodeRef]bool // processes that are shutting down
+	proposedAt    map[string]Time      // proposals in flight, by key
+	moves         map[shardID]*move
+	stranded      map[shardID]strandedReport
+	avoidances    map[avoidKey]avoidance // the nodes that have recently failed to connect a bot's shards
+	keys          map[permitKey]*keyState
+	budgetRead    map[string]bool // bots whose budget was read in this term
+	budgetAskedAt map[string]Time // when each bot's budget was last requested
+	backoffs      map[string]*identifyBackoff
+	growths       map[string]growth
 
-	quietSince  map[fsm.NodeRef]Time // see Refuses
+	quietSince  map[fsm.NodeRef]Time // since when each owner has asked without becoming fresh: see Refuses
 	unreachable map[fsm.NodeRef]bool
 
 	// shardCounts counts the shards that each node has or is to have, by bot.
 	shardCounts map[string]map[string]int
-	// avoided holds the nodes that recently failed to connect a shard of the bot being planned. It is empty if all
-	// targets failed.
+	// avoided holds the nodes that recently failed to connect a shard of the bot that is being planned. It is empty if
+	// all targets failed.
 	avoided   map[string]bool
-	canRescue bool // some target is not avoided, so that bot's stranded shards may move
+	canRescue bool // some target is not avoided, so stranded shards of that bot may move
 
 	out []LeaderAction
 }
@@ -117,32 +121,33 @@ type Leader struct {
 func NewLeader(t Timing, established Time) *Leader {
 	return &Leader{
 		Timing: t, Established: established, earlierTermsEnd: established, Stable: 2 * time.Second, MaxMoves: 2,
-		answered:     make(map[fsm.NodeRef]Time),
-		firstUp:      make(map[fsm.NodeRef]Time),
-		deaths:       make(map[string]int),
-		killed:       make(map[fsm.NodeRef]bool),
-		leaving:      make(map[fsm.NodeRef]bool),
-		sent:         make(map[string]Time),
-		moves:        make(map[shardID]*move),
-		stranded:     make(map[shardID]strandedReport),
-		avoid:        make(map[avoidKey]avoidance),
-		keys:         make(map[permitKey]*keyState),
-		budgets:      make(map[string]bool),
-		asked:        make(map[string]Time),
-		backoffs:     make(map[string]*identifyBackoff),
-		growths:      make(map[string]growth),
-		GrowAtGuilds: GrowAtGuilds,
-		Permits:      new(PermitHistory),
+		answeredAt:    make(map[fsm.NodeRef]Time),
+		firstUp:       make(map[fsm.NodeRef]Time),
+		deaths:        make(map[string]int),
+		killed:        make(map[fsm.NodeRef]bool),
+		leaving:       make(map[fsm.NodeRef]bool),
+		proposedAt:    make(map[string]Time),
+		moves:         make(map[shardID]*move),
+		stranded:      make(map[shardID]strandedReport),
+		avoidances:    make(map[avoidKey]avoidance),
+		keys:          make(map[permitKey]*keyState),
+		budgetRead:    make(map[string]bool),
+		budgetAskedAt: make(map[string]Time),
+		backoffs:      make(map[string]*identifyBackoff),
+		growths:       make(map[string]growth),
+		GrowAtGuilds:  GrowAtGuilds,
+		Permits:       new(PermitHistory),
 
 		quietSince:  make(map[fsm.NodeRef]Time),
 		unreachable: make(map[fsm.NodeRef]bool),
 	}
 }
 
-// Answered records that a node's request for freshness is being answered. Call it before the answer is sent, and only
-// after leadership was verified by a round that began after the request arrived.
+// Answered records that a node's request for freshness is being answered. leaving says that the node is shutting down.
+// Call Answered before the answer is sent, and only after leadership was verified by a round that began after the
+// request arrived.
 func (l *Leader) Answered(ref fsm.NodeRef, now Time, leaving bool) {
-	l.answered[ref] = now
+	l.answeredAt[ref] = now
 	if leaving {
 		l.leaving[ref] = true
 	} else {
@@ -153,41 +158,40 @@ func (l *Leader) Answered(ref fsm.NodeRef, now Time, leaving bool) {
 // Killed records the confirmed death of a process.
 func (l *Leader) Killed(ref fsm.NodeRef) { l.killed[ref] = true }
 
-// proposed reports whether a proposal with this key was sent recently, and records it if not. A lost proposal is thus
-// retried after a while. That is safe: every command is guarded by the state it was made from.
-func (l *Leader) proposed(key string, now Time) bool {
-	if at, ok := l.sent[key]; ok && now < at+10*l.Timing.Retry {
+// proposedRecently reports whether a proposal with this key was sent recently, and records it if not. A lost proposal
+// is thus retried after a while. That is safe: every command is guarded by the state it was made from.
+func (l *Leader) proposedRecently(key string, now Time) bool {
+	if at, ok := l.proposedAt[key]; ok && now < at+10*l.Timing.Retry {
 		return true
 	}
-	l.sent[key] = now
+	l.proposedAt[key] = now
 	return false
 }
 
 func (l *Leader) propose(now Time, s *fsm.State, key string, cmd fsm.Command) {
-	if !l.proposed(key, now) {
+	if !l.proposedRecently(key, now) {
 		l.out = append(l.out, LeaderPropose{Key: key, Generation: s.Generation, Cmd: cmd})
 	}
 }
 
-// Plan compares the applied state with what it should be. It is
-// level-triggered: call it after every change, and several times per Fresh.
-// A longer gap counts as a pause of the leader. The returned slice is valid until
-// the next call.
+// Plan compares the applied state with what the state should be, and returns the actions that bring it closer. Call
+// Plan after every change of the state, and several times per Timing.Fresh: a longer gap counts as a pause of the
+// leader. The returned slice is valid until the next call.
 func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 	clear(l.out)
 	l.out = l.out[:0]
-	if l.planned > 0 && now-l.planned > l.Timing.Fresh/2 {
-		l.resumed = now
+	if l.plannedAt > 0 && now-l.plannedAt > l.Timing.Fresh/2 {
+		l.resumedAt = now
 	}
-	l.planned = now
+	l.plannedAt = now
 	if l.generation != 0 && l.generation != s.Generation {
 		l.resetAfterRestore()
 	}
 	l.generation = s.Generation
 	l.Permits.Observe(now, s)
-	for key, at := range l.sent {
+	for key, at := range l.proposedAt {
 		if now >= at+10*l.Timing.Retry {
-			delete(l.sent, key)
+			delete(l.proposedAt, key)
 		}
 	}
 	live := l.planNodes(now, s)
@@ -218,11 +222,11 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 // resetAfterRestore forgets all plans after a restore. The restored epochs, permits and budget may be older than those
 // that the plans were made from.
 func (l *Leader) resetAfterRestore() {
-	clear(l.sent)
+	clear(l.proposedAt)
 	clear(l.moves)
 	clear(l.stranded)
 	clear(l.keys)
-	clear(l.budgets)
+	clear(l.budgetRead)
 	clear(l.backoffs)
 }
 
@@ -235,6 +239,12 @@ type liveNode struct {
 	up        time.Duration
 	weight    uint32
 	maxShards int // negative for no bound
+}
+
+// isLive reports whether a process is among the live ones. Another process of the same node doesn't count.
+func isLive(live map[string]liveNode, ref fsm.NodeRef) bool {
+	n, ok := live[ref.ID]
+	return ok && n.ref == ref
 }
 
 // planNodes records confirmed deaths and returns the nodes that live, by id.
@@ -282,7 +292,8 @@ type permitKey struct {
 	key uint32
 }
 
-// IdentifyKey returns the key of a shard (events/gateway.mdx, "Rate Limiting").
+// IdentifyKey returns the identify key of a shard. Shards with the same key share one rate limit for IDENTIFY
+// (events/gateway.mdx, "Rate Limiting").
 func IdentifyKey(b *fsm.Bot, k fsm.ShardKey) uint32 {
 	return uint32(discord.IdentifyKey(int(k.Index), max(1, b.Budget.MaxConcurrency)))
 }
@@ -306,7 +317,8 @@ func (l *Leader) TakeActions() []LeaderAction {
 	return out
 }
 
-// Propose proposes a command, unless one with the same step as its key was proposed recently.
+// Propose proposes a command, unless a command with the same step was proposed recently. step names the intention, like
+// LeaderPropose.Key.
 func (l *Leader) Propose(now Time, s *fsm.State, step string, cmd fsm.Command) {
 	l.propose(now, s, step, cmd)
 }

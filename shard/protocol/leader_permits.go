@@ -16,10 +16,11 @@ type keyState struct {
 	asks   []permitAsk
 }
 
+// permitAsk is an owner's request for a permit, which is the leader's permission to send one IDENTIFY.
 type permitAsk struct {
 	shard fsm.ShardKey
 	epoch uint64
-	ask   uint64
+	ask   uint64 // the number of the request, which the permit repeats
 	at    Time
 }
 
@@ -44,7 +45,7 @@ func (l *Leader) AskedPermit(now Time, bot string, key uint32, k fsm.ShardKey, e
 }
 
 // BudgetRead records that the bot's session start limit was read and committed in this term.
-func (l *Leader) BudgetRead(bot string) { l.budgets[bot] = true }
+func (l *Leader) BudgetRead(bot string) { l.budgetRead[bot] = true }
 
 func (l *Leader) key(k permitKey) *keyState {
 	ks := l.keys[k]
@@ -55,8 +56,8 @@ func (l *Leader) key(k permitKey) *keyState {
 	return ks
 }
 
-// planPermits paces a bot's IDENTIFYs. Each key has one permit at a time, and the next follows Timing.Identify after
-// the last was seen cleared.
+// planPermits paces a bot's IDENTIFYs. Each identify key has at most one permit at a time. The next permit follows
+// Timing.Identify after this node saw the previous one cleared.
 func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 	l.updateBackoff(now, b)
 	for _, key := range b.PermitKeys() {
@@ -118,15 +119,24 @@ func (l *Leader) askedKeys(bot string) []uint32 {
 	return keys
 }
 
+// askIsObsolete reports whether a request for a permit of a key needs no answer any more.
+func (l *Leader) askIsObsolete(now Time, b *fsm.Bot, key uint32, a permitAsk) bool {
+	sh, ok := b.Shard(a.shard)
+	if !ok || sh.Epoch != a.epoch {
+		return true
+	}
+	needsNoSession := sh.SID != "" && b.Successor(sh.Key) == fsm.ShardKey{}
+	expired := now >= a.at+l.Timing.Permit
+	return needsNoSession || expired || wantedKey(b, &sh) != key
+}
+
+// planKey gives the permit of an identify key to one of the shards that have asked for it, if the backoff, the budget
+// and Discord's rate limit allow that.
 func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *keyState) {
 	if _, held := b.Permit(key); held {
 		return
 	}
-	ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool {
-		sh, ok := b.Shard(a.shard)
-		return !ok || sh.Epoch != a.epoch || sh.SID != "" && b.Successor(sh.Key) == fsm.ShardKey{} ||
-			now >= a.at+l.Timing.Permit || wantedKey(b, &sh) != key
-	})
+	ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool { return l.askIsObsolete(now, b, key, a) })
 	asks := slices.DeleteFunc(slices.Clone(ks.asks), func(a permitAsk) bool {
 		sh, _ := b.Shard(a.shard)
 		return !l.backoff(b.Name).mayStart(now, &sh)
@@ -134,8 +144,8 @@ func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *key
 	if len(asks) == 0 {
 		return
 	}
-	if sharesBudget(b) && now >= l.asked[b.Name]+sharedEvery {
-		delete(l.budgets, b.Name)
+	if sharesBudget(b) && now >= l.budgetAskedAt[b.Name]+sharedEvery {
+		delete(l.budgetRead, b.Name)
 	}
 	if !l.withinBudget(now, b) {
 		return
@@ -154,8 +164,8 @@ func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *key
 
 // RequestBudget asks for the bot's gateway information, unless it did so recently.
 func (l *Leader) RequestBudget(now Time, bot string) {
-	if at, ok := l.asked[bot]; !ok || now >= at+budgetEvery {
-		l.asked[bot] = now
+	if at, ok := l.budgetAskedAt[bot]; !ok || now >= at+budgetEvery {
+		l.budgetAskedAt[bot] = now
 		l.out = append(l.out, ReadBudget{Bot: bot})
 	}
 }
@@ -163,7 +173,7 @@ func (l *Leader) RequestBudget(now Time, bot string) {
 // withinBudget reports whether session starts are left beyond the reserve. It requests the budget if this term hasn't
 // read it yet.
 func (l *Leader) withinBudget(now Time, b *fsm.Bot) bool {
-	if !l.budgets[b.Name] {
+	if !l.budgetRead[b.Name] {
 		l.RequestBudget(now, b.Name)
 		return false
 	}
@@ -173,7 +183,7 @@ func (l *Leader) withinBudget(now Time, b *fsm.Bot) bool {
 		return true
 	}
 	// Discord renews the budget once a day, and polling is the only way to find out.
-	if now >= l.asked[b.Name]+exhaustedEvery {
+	if now >= l.budgetAskedAt[b.Name]+exhaustedEvery {
 		l.RequestBudget(now, b.Name)
 	}
 	return false

@@ -14,16 +14,16 @@ type Time = time.Duration
 // View is what a node's applied state says of one shard.
 type View struct {
 	Generation uint64
-	Epoch      uint64
+	Epoch      uint64 // counts the shard's owners
 	Owner      fsm.NodeRef
-	SID        string
-	URL        string
-	C          int64
-	Sessions   uint64  // number of sessions the shard has had
-	Session    uint64  // number that identifies the session along with SID: fsm.State.SessionNumber
-	Why        fsm.Why // why Owner got the shard, and from whom
-	From       fsm.NodeRef
-	Key        uint32 // the shard's identify key
+	SID        string      // Discord's id of the shard's session; "" if there is none
+	URL        string      // the session's own address, for RESUME
+	C          int64       // the sequence number of the session's last committed event
+	Sessions   uint64      // number of sessions the shard has had
+	Session    uint64      // number that identifies the session along with SID: fsm.State.SessionNumber
+	Why        fsm.Why     // why Owner got the shard
+	From       fsm.NodeRef // from whom Owner got the shard
+	Key        uint32      // the shard's identify key
 	Permit     fsm.PermitHolder
 	HasPermit  bool   // a permit for Key is outstanding
 	ConfigRev  uint64 // revision of the bot's configuration
@@ -35,15 +35,16 @@ type View struct {
 	// into. The zero key means none.
 	Successor fsm.ShardKey
 	Announced uint64 // number of successor announcements for the bot's shards
-	Begun     uint64 // intents that SID was started with
-	Owes      uint64 // already applied events that SID is still expected to repeat
+	Begun     uint64 // the intents that the session was started with
+	Owes      uint64 // already applied events that the session is still expected to repeat
 	Retired   bool   // the bot has other shards now
-	// NoSuccessors: the rules are too old for them, so the leader ends a session that lacks a configured intent.
+	// NoSuccessors says that the cluster's rules are too old for successors. The leader then ends a session that lacks
+	// a configured intent.
 	NoSuccessors bool
 	// Delay is how long an event may wait for others, in whole milliseconds; 0 for not at all.
 	Delay    time.Duration
 	Audience fsm.Audience
-	// Guesses says that urgent events wait less than Delay.
+	// Guesses says that events which are guessed to be urgent wait less than Delay.
 	Guesses bool
 }
 
@@ -67,27 +68,30 @@ func (p Phase) String() string { return phaseNames[p] }
 
 // conn is an owner's connection: the epoch under which it may write, its session, and its read position.
 type conn struct {
-	id       uint64
-	phase    Phase
-	epoch    uint64 // epoch of the Grant it serves; above the view's while it is only prepared
-	gen      uint64
-	general  bool   // dialled at Discord's general address
-	api      string // View.API when it was dialled
-	bound    bool   // RESUME or IDENTIFY was written
-	sid      string // "" before READY
-	prev     int64  // the last s read, or the seq sent in RESUME
-	first    bool   // no event was read since RESUME
-	after    uint64 // the shard's session count when IDENTIFY was written
-	intents  uint64 // intents sent in IDENTIFY
-	since    Time   // when RESUME or IDENTIFY was written
-	late     bool   // Late was reported
-	readying bool   // READY was read and is not applied yet
-	probed   Time   // when the CatchUp in flight was requested, or 0
-	readTo   Time   // everything Discord sent up to this time has been read
+	id             uint64
+	phase          Phase
+	epoch          uint64 // epoch of the Grant it serves; above the view's while it is only prepared
+	gen            uint64 // the generation in which it was dialled
+	general        bool   // dialled at Discord's general address
+	api            string // View.API when it was dialled
+	bound          bool   // RESUME or IDENTIFY was written, which binds the connection to a session
+	sid            string // "" before READY
+	lastSeq        int64  // the last sequence number read, or the one sent in RESUME
+	mayJump        bool   // the next event may skip numbers: none was read since RESUME, or one was too large
+	sessionsBefore uint64 // the shard's session count when IDENTIFY was written
+	intents        uint64 // intents sent in IDENTIFY
+	since          Time   // when RESUME or IDENTIFY was written
+	lateReported   bool   // Late was reported
+	readyPending   bool   // READY was read and is not applied yet
+	catchUpAskedAt Time   // when the CatchUp in flight was requested, or 0
+	caughtUpTo     Time   // everything Discord sent up to this time has been read
 }
 
-// Owner is a node's side of the protocol for one shard. It lives as long as
-// the node, whoever owns the shard. One goroutine uses it.
+// Owner is a node's side of the protocol for one shard. It decides when to dial Discord, to RESUME or IDENTIFY, and to
+// propose the events that were read. It lives as long as the node, whoever owns the shard. One goroutine uses it.
+//
+// An Owner dials and begins sessions only while its node is fresh, that is, while a leader has answered the node
+// recently. It is fenced when the shard's epoch has moved on, and then drops its connection.
 type Owner struct {
 	Bot    string
 	Shard  fsm.ShardKey
@@ -96,37 +100,37 @@ type Owner struct {
 	// Rand returns a number in [0,1), for jitter.
 	Rand func() float64
 
-	view        View
-	freshUntil  Time
-	conn        conn
-	fencedEpoch uint64 // never dial under an epoch up to this one again
-	lostSID     string // the session that Discord has ended, until a Lost is applied
-	lostEpoch   uint64 // epoch of the lost session's connection
-	lostAt      int64  // last sequence read from the lost session
-	granted     Time   // when a planned Grant was seen, while waiting for the handover
-	released    uint64 // epoch for which the old owner reported dropping its connection
-	prepare     uint64 // the epoch that a planned move has announced
-	speculative bool   // prepare comes from Orphaned: no leader has announced it
-	prepareEnd  Time
+	view          View
+	freshUntil    Time // until when this node may act
+	conn          conn
+	fencedEpoch   uint64 // never dial under an epoch up to this one again
+	lostSID       string // the session that Discord has ended, until a Lost is applied
+	lostEpoch     uint64 // epoch of the lost session's connection
+	lostSeq       int64  // last sequence read from the lost session
+	grantSeenAt   Time   // when a planned Grant was seen, while waiting for the handover
+	releasedEpoch uint64 // the epoch for which the old owner has reported that it dropped its connection
+	preparedEpoch uint64 // the epoch that a planned move has announced
+	speculative   bool   // preparedEpoch comes from Orphaned: no leader has announced it
+	preparedUntil Time   // when that announcement expires
 
-	buf           []bufEvent // read events above the committed sequence
-	bufBytes      int        // total size of buf
-	due           Time       // when the first of buf is due
-	quietAt       Time       // from when on the shard counts as quiet
-	full          bool       // the backlog reached its bound and hasn't fallen to resumeBelow since
-	inflight      *proposal  // the proposal in flight
-	permitRelease *proposal  // the ReleasePermit in flight
-	next          successor  // the session that is to replace the shard's
-	settled       Time       // when Settle was last proposed
-	asks          []permitRequest
-	askSeq        uint64
-	usedAsk       uint64 // the newest ask whose permit was spent
-	abandonedAsk  uint64 // the ask of an IDENTIFY whose connection was dropped before Discord answered
+	buf              []bufEvent      // read events above the committed sequence
+	bufBytes         int             // total size of buf
+	bufDueAt         Time            // the earliest time at which an event of buf is to be proposed
+	quietAt          Time            // when the shard begins to count as quiet: see quietAfter
+	backlogFull      bool            // the backlog reached its bound and hasn't fallen to resumeBelow since
+	inflight         *proposal       // the proposal in flight
+	permitRelease    *proposal       // the ReleasePermit in flight
+	next             successor       // the session that is to replace the shard's
+	settleProposedAt Time            // when Settle was last proposed
+	asks             []permitRequest // the recent requests for a permit
+	askSeq           uint64          // the number of the newest request
+	usedAsk          uint64          // the newest ask whose permit was spent
+	abandonedAsk     uint64          // the ask of an IDENTIFY whose connection was dropped before Discord answered
 
 	connSeq        uint64
 	propSeq        uint64
-	failures       int // consecutive failed dials and sessions
-	retryAt        Time
+	failures       int  // consecutive failed dials and sessions
+	retryAt        Time // the earliest time of the next dial
 	earlyLossAt    Time // when a session was lost right after its RESUME or IDENTIFY
 	resumeFailures resumeFailures
 	contest        contest
@@ -139,12 +143,13 @@ type Owner struct {
 	out []Action
 }
 
+// bufEvent is an event that was read, and isn't committed yet.
 type bufEvent struct {
 	fsm.Event
-	prev int64
-	at   int64
-	due  Time // when it is to be proposed; 0 for at once
-	jump bool
+	prev int64 // the sequence number of the event before it
+	at   int64 // when it was read, in Unix milliseconds
+	due  Time  // when it is to be proposed; 0 for at once
+	jump bool  // sequence numbers before it were skipped, so events may be missing
 }
 
 // size estimates the event's bytes in a batch.
@@ -152,16 +157,17 @@ func (e *bufEvent) size() int { return len(e.Raw) + len(e.Slices) + 16 }
 
 // proposal is a command in flight.
 type proposal struct {
-	id      uint64
-	cmd     fsm.Command
-	gen     uint64
-	last    int64 // last sequence, if cmd is an Events
-	retryAt Time
-	waiting bool // to be retried at retryAt
+	id          uint64
+	cmd         fsm.Command
+	gen         uint64
+	lastSeq     int64 // last sequence, if cmd is an Events
+	retryAt     Time
+	awaitsRetry bool // to be retried at retryAt
 	// overtakes is set if cmd has replaced a shorter batch whose outcome wasn't known.
 	overtakes bool
 }
 
+// permitRequest is the request for a permit with the number n.
 type permitRequest struct {
 	n  uint64
 	at Time
@@ -208,8 +214,8 @@ func (o *Owner) Step(now Time, in Input) []Action {
 
 func (o *Owner) emit(a Action) { o.out = append(o.out, a) }
 
-// decide brings the connection in line with the applied state. It is
-// level-triggered: calling it once more changes nothing.
+// decide brings the connection in line with the applied state. It looks only at the present state, not at what has
+// changed, so calling it once more changes nothing.
 func (o *Owner) decide(now Time) {
 	o.promoteSuccessor(now)
 	o.fence(now)
@@ -223,7 +229,7 @@ func (o *Owner) decide(now Time) {
 	case Hello:
 		o.decideHello(now)
 	case Identifying, Resuming, Live:
-		if !o.full {
+		if !o.backlogFull {
 			o.proposeSucceed(now)
 			o.settle(now)
 			if now >= o.waitsUntil() {
@@ -242,6 +248,7 @@ func (o *Owner) fence(now Time) {
 	if c.phase == Idle {
 		return
 	}
+	// A connection that isn't bound has gone no further than HELLO.
 	switch {
 	case c.gen != o.view.Generation, o.view.Epoch > c.epoch, c.bound && !o.Mine():
 		if c.bound && c.gen == o.view.Generation {
@@ -254,19 +261,34 @@ func (o *Owner) fence(now Time) {
 		}
 		o.retryAt = now
 		o.failures = 0
-	case !c.bound && o.view.Epoch < c.epoch && now >= o.prepareEnd:
+	case !c.bound && o.view.Epoch < c.epoch && now >= o.preparedUntil:
 		o.drop() // the announced move did not come
 	case !c.bound && o.view.Epoch == c.epoch && !o.Mine():
 		o.drop() // the Grant went to another node, or this node was declared dead
-	case !c.bound && o.view.SID == "" && (!c.general || c.api != o.view.API):
+	case !c.bound && o.view.SID == "" && !o.atGeneralAddress():
 		o.drop() // an IDENTIFY must go to the general address of the API that is configured now
-	case c.readying && o.view.SID != c.sid && o.view.Sessions > c.after,
-		c.bound && !c.readying && c.phase != Identifying && o.view.SID != c.sid && o.lostSID != c.sid:
+	case o.sessionNotOnRecord():
 		// A command ended the session, perhaps applied together with its READY, or the READY never counted. Discord
 		// needn't keep the session.
 		o.emit(Drop{Conn: c.id, End: true})
 		o.reset()
 	}
+}
+
+// atGeneralAddress reports whether the connection was dialled at the general address of the API that is configured now.
+func (o *Owner) atGeneralAddress() bool { return o.conn.general && o.conn.api == o.view.API }
+
+// sessionNotOnRecord reports whether the connection has a session that the applied state doesn't have, and never will.
+func (o *Owner) sessionNotOnRecord() bool {
+	c := &o.conn
+	if o.view.SID == c.sid {
+		return false
+	}
+	if c.readyPending {
+		// The connection's READY can count only while the shard has had no other session since the IDENTIFY.
+		return o.view.Sessions > c.sessionsBefore
+	}
+	return c.bound && c.phase != Identifying && o.lostSID != c.sid
 }
 
 // checkHandshakeTimeout drops a connection on which Discord doesn't answer RESUME or IDENTIFY. Heartbeats alone could
@@ -276,8 +298,8 @@ func (o *Owner) checkHandshakeTimeout(now Time) {
 	if !waits {
 		return
 	}
-	if c := &o.conn; c.phase == Identifying && !c.late && now >= c.since+o.Timing.Late {
-		c.late = true
+	if c := &o.conn; c.phase == Identifying && !c.lateReported && now >= c.since+o.Timing.Late {
+		c.lateReported = true
 		o.emit(Late{})
 	}
 	if now < at {
@@ -298,7 +320,7 @@ func (o *Owner) handshakeDeadline() (until Time, waits bool) {
 	switch c := &o.conn; {
 	case c.phase == Resuming:
 		return c.since + o.Timing.Answer, o.Timing.Answer > 0
-	case c.phase == Identifying && !c.readying:
+	case c.phase == Identifying && !c.readyPending:
 		return c.since + o.Timing.Ready, o.Timing.Ready > 0
 	}
 	return 0, false
@@ -314,6 +336,8 @@ func (o *Owner) drop() {
 	o.reset()
 }
 
+// reset forgets the connection, its buffered events and the proposal in flight. A Lost or a Succeed stays in flight,
+// since neither depends on the connection.
 func (o *Owner) reset() {
 	o.conn = conn{}
 	o.buf = nil
@@ -327,6 +351,7 @@ func (o *Owner) reset() {
 	}
 }
 
+// decideIdle dials if this node owns the shard or is about to get it, and nothing says to wait.
 func (o *Owner) decideIdle(now Time) {
 	if o.stopped {
 		return
@@ -334,18 +359,20 @@ func (o *Owner) decideIdle(now Time) {
 	epoch := o.view.Epoch
 	switch {
 	case o.Mine():
-		if !o.fresh(now) || now < o.retryAt || o.identifyPaused() || o.lostSID != "" && o.view.SID == o.lostSID {
+		if !o.fresh(now) || now < o.retryAt || o.identifyPaused() || o.sessionEnded() {
 			return
 		}
-	case o.prepare > epoch && now < o.prepareEnd && now >= o.retryAt:
-		epoch = o.prepare
+	case o.preparedEpoch > epoch && now < o.preparedUntil && now >= o.retryAt:
+		epoch = o.preparedEpoch
 	default:
 		return
 	}
 	o.connSeq++
 	url := o.view.URL
-	if o.view.SID == "" || o.failures > 1 && o.failures%2 == 0 {
-		url = "" // after a failure, every other attempt goes to the general address
+	// After a failure, every other attempt goes to the general address.
+	generalAddressIsNext := o.failures > 1 && o.failures%2 == 0
+	if o.view.SID == "" || generalAddressIsNext {
+		url = ""
 	}
 	o.conn = conn{
 		id: o.connSeq, phase: Dialing, epoch: epoch, gen: o.view.Generation, general: url == "", api: o.view.API,
@@ -365,8 +392,8 @@ func (o *Owner) proposeShared(cmd fsm.Command, shared bool) *proposal {
 // retryProposals retries proposals that had no definite answer, with the same bytes.
 func (o *Owner) retryProposals(now Time) {
 	for _, f := range []*proposal{o.inflight, o.permitRelease} {
-		if f != nil && f.waiting && now >= f.retryAt {
-			f.waiting = false
+		if f != nil && f.awaitsRetry && now >= f.retryAt {
+			f.awaitsRetry = false
 			o.emit(Propose{ID: f.id, Generation: f.gen, Cmd: f.cmd})
 		}
 	}
@@ -375,7 +402,8 @@ func (o *Owner) retryProposals(now Time) {
 // handleClose handles the end of the connection; v says what that means for the session.
 func (o *Owner) handleClose(now Time, v discord.Verdict) {
 	if o.speculative && o.conn.epoch > o.view.Epoch {
-		o.prepare = 0 // a guess is worth one attempt, which doesn't count as a failure
+		// This node only guessed that it would get the shard. That is worth one dial, which doesn't count as a failure.
+		o.preparedEpoch = 0
 		o.reset()
 		return
 	}

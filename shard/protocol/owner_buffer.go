@@ -17,7 +17,7 @@ func (o *Owner) trim(c int64) {
 		i++
 	}
 	o.discard(i)
-	if o.inflight.events() != nil && o.inflight.last <= c {
+	if o.inflight.events() != nil && o.inflight.lastSeq <= c {
 		o.inflight = nil
 	}
 }
@@ -36,8 +36,8 @@ func (o *Owner) discard(n int) {
 	clear(o.buf[left:])
 	o.buf = o.buf[:left]
 	for i := range o.buf {
-		if i == 0 || o.buf[i].due < o.due {
-			o.due = o.buf[i].due
+		if i == 0 || o.buf[i].due < o.bufDueAt {
+			o.bufDueAt = o.buf[i].due
 		}
 	}
 }
@@ -51,21 +51,15 @@ func (f *proposal) events() *fsm.Events {
 	return cmd
 }
 
-// proposeEvents proposes buffered events if nothing is in flight, or an interaction may overtake it. The next batch
-// accumulates meanwhile.
+// proposeEvents proposes the buffered events as one batch. It does so if no proposal is in flight, or if an interaction
+// may overtake the batch in flight. Otherwise the events accumulate for the next batch.
 func (o *Owner) proposeEvents(sid string, epoch uint64) {
 	overtakes := o.mayOvertake()
-	if o.inflight != nil && !overtakes || len(o.buf) == 0 || o.conn.readying || o.view.SID != sid {
+	mustWait := o.inflight != nil && !overtakes
+	if mustWait || len(o.buf) == 0 || o.conn.readyPending || o.view.SID != sid {
 		return
 	}
-	n, size := 0, 0
-	for n < len(o.buf) && (n == 0 || size+o.buf[n].size() <= fsm.MaxBatch) {
-		size += o.buf[n].size()
-		n++
-		if n < len(o.buf) && o.buf[n].jump {
-			break
-		}
-	}
+	n := o.batchLength()
 	first := &o.buf[0]
 	cmd := &fsm.Events{
 		Bot: o.Bot, Shard: o.Shard, Epoch: epoch, SID: sid,
@@ -79,27 +73,42 @@ func (o *Owner) proposeEvents(sid string, epoch uint64) {
 		cmd.Evs[i] = audience.Blank(&o.buf[i].Event)
 	}
 	o.inflight = o.proposeShared(cmd, o.waitsUntil() > 0 && o.Shard.Layout > 1)
-	o.inflight.last = cmd.Evs[n-1].S
+	o.inflight.lastSeq = cmd.Evs[n-1].S
 	o.inflight.overtakes = overtakes
 }
 
+// batchLength returns how many events of the buffer, which isn't empty, go into the next batch. The first event always
+// does, however large it is. The batch ends when it is full, or before an event that is marked as a jump.
+func (o *Owner) batchLength() int {
+	size := o.buf[0].size()
+	for n := 1; n < len(o.buf); n++ {
+		size += o.buf[n].size()
+		if o.buf[n].jump || size > fsm.MaxBatch {
+			return n
+		}
+	}
+	return len(o.buf)
+}
+
 const (
-	// overtakeBytes bounds the events that the log may get twice for an interaction's sake.
+	// overtakeBytes bounds the size of the events that are proposed twice so that an interaction needn't wait.
 	overtakeBytes = 32 << 10
-	// overtakeMS bounds how much older it may seem for that: a batch carries the time of its first interaction.
+	// overtakeMS bounds how much older an overtaking interaction may seem than it is. All events of a batch carry the
+	// time of the batch's first interaction.
 	overtakeMS = 100
 )
 
-// mayOvertake reports whether an interaction waits for the batch in flight, and a longer batch should replace that. The
-// state skips the events that it has, so either may be applied, or both. A replacement isn't replaced, which bounds the
-// repeats under a flood of commands.
+// mayOvertake reports whether an interaction waits behind the batch in flight, and a longer batch that includes the
+// interaction should replace that batch. The state skips the events that it already has, so either batch may be
+// applied, or both. A batch that has replaced another isn't replaced itself, which bounds the repeats under a flood of
+// commands.
 func (o *Owner) mayOvertake() bool {
 	f := o.inflight
-	if f.events() == nil || f.waiting || f.overtakes || o.bufBytes > overtakeBytes {
+	if f.events() == nil || f.awaitsRetry || f.overtakes || o.bufBytes > overtakeBytes {
 		return false
 	}
 	i := slices.IndexFunc(o.buf, func(e bufEvent) bool {
-		return e.S > f.last && e.Type == discord.EventInteractionCreate
+		return e.S > f.lastSeq && e.Type == discord.EventInteractionCreate
 	})
 	return i >= 0 && o.buf[i].at-o.readAt(o.buf) <= overtakeMS
 }

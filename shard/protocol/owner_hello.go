@@ -4,8 +4,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// decideHello writes the connection's first payload when the applied state
-// permits it.
+// decideHello writes the connection's first payload, RESUME or IDENTIFY, when the applied state permits it.
 func (o *Owner) decideHello(now Time) {
 	if !o.Mine() || o.conn.epoch != o.view.Epoch || !o.fresh(now) || o.identifyPaused() {
 		return
@@ -17,16 +16,16 @@ func (o *Owner) decideHello(now Time) {
 	if o.view.SID == o.lostSID || o.mayBeDeposed() {
 		return
 	}
-	if o.prepare == o.view.Epoch && o.released != o.view.Epoch && !o.speculative {
+	if o.preparedEpoch == o.view.Epoch && o.releasedEpoch != o.view.Epoch && !o.speculative {
 		// The old owner may still be reading. Give it a moment to drop its connection.
-		if o.granted == 0 {
-			o.granted = max(now, 1)
+		if o.grantSeenAt == 0 {
+			o.grantSeenAt = max(now, 1)
 		}
-		if now < o.granted+o.Timing.Handoff {
+		if now < o.grantSeenAt+o.Timing.Handoff {
 			return
 		}
 	}
-	o.granted = 0
+	o.grantSeenAt = 0
 	seq := o.view.C
 	o.bind(now, Resuming, o.view.SID, seq)
 	o.emit(Resume{Conn: o.conn.id, SID: o.view.SID, Seq: seq})
@@ -39,13 +38,14 @@ func (o *Owner) mayBeDeposed() bool {
 	return o.earlyLossAt > 0 && o.freshUntil <= o.earlyLossAt+o.Timing.Fresh
 }
 
+// bind notes that RESUME or IDENTIFY is being written, which ties the connection to a session.
 func (o *Owner) bind(now Time, p Phase, sid string, prev int64) {
 	o.conn.since = now
 	o.conn.phase = p
 	o.conn.bound = true
 	o.conn.sid = sid
-	o.conn.prev = prev
-	o.conn.first = p == Resuming
+	o.conn.lastSeq = prev
+	o.conn.mayJump = p == Resuming
 	o.buf = nil
 	o.bufBytes = 0
 }
@@ -54,13 +54,14 @@ func (o *Owner) bind(now Time, p Phase, sid string, prev int64) {
 func (o *Owner) identify(now Time) {
 	if o.takePermit(now) {
 		o.bind(now, Identifying, "", 0)
-		o.conn.after, o.conn.intents = o.view.Sessions, o.allowedIntents()
+		o.conn.sessionsBefore = o.view.Sessions
+		o.conn.intents = o.allowedIntents()
 		o.emit(Identify{Conn: o.conn.id, Intents: o.conn.intents, Shard: o.Shard})
 	}
 }
 
-// takePermit spends a permit for an IDENTIFY if the applied state has one that answers a request made less than
-// Timing.Permit ago. Otherwise it asks for one.
+// takePermit spends the permit for an IDENTIFY, and reports whether there was one. The applied state must have a permit
+// that answers a request made less than Timing.Permit ago. Otherwise takePermit asks the leader for a permit.
 func (o *Owner) takePermit(now Time) bool {
 	v := &o.view
 	o.asks = dropBefore(o.asks, now-o.Timing.Permit)
@@ -84,6 +85,7 @@ func (o *Owner) takePermit(now Time) bool {
 	return false
 }
 
+// dropBefore removes the requests that were made at t or earlier.
 func dropBefore(asks []permitRequest, t Time) []permitRequest {
 	for len(asks) > 0 && asks[0].at <= t {
 		asks = asks[1:]
@@ -91,8 +93,9 @@ func dropBefore(asks []permitRequest, t Time) []permitRequest {
 	return asks
 }
 
-// releasePermit returns the permit that the view shows. If the permit's connection was dropped before Discord answered,
-// the IDENTIFY may still be in flight. Then the leader clears the permit after a timeout instead.
+// releasePermit gives back the permit that the view shows. If the permit's connection was dropped before Discord
+// answered, the IDENTIFY may still be in flight. Then the permit isn't given back, and the leader clears it after a
+// timeout.
 func (o *Owner) releasePermit() {
 	p := o.view.Permit
 	if o.permitRelease != nil || p.Ask == o.abandonedAsk {
@@ -103,13 +106,14 @@ func (o *Owner) releasePermit() {
 	})
 }
 
-// releaseUsedPermit returns a spent permit once Discord has answered its IDENTIFY. Only then is it certain that the
+// releaseUsedPermit gives back a spent permit once Discord has answered its IDENTIFY. Only then is it certain that the
 // key's next IDENTIFY arrives late enough.
 func (o *Owner) releaseUsedPermit() {
 	v := &o.view
-	unanswered := o.conn.phase == Identifying && !o.conn.readying || o.next.phase == Identifying
-	if v.HasPermit && v.Permit == (fsm.PermitHolder{Shard: o.Shard, Epoch: v.Epoch, Ask: o.usedAsk}) &&
-		o.Mine() && !unanswered {
+	spent := v.HasPermit && v.Permit == fsm.PermitHolder{Shard: o.Shard, Epoch: v.Epoch, Ask: o.usedAsk}
+	awaitsReady := o.conn.phase == Identifying && !o.conn.readyPending
+	successorAwaitsReady := o.next.phase == Identifying
+	if spent && o.Mine() && !awaitsReady && !successorAwaitsReady {
 		o.releasePermit()
 	}
 }

@@ -9,22 +9,23 @@ import (
 	"github.com/botnode/botnode/shard/succession"
 )
 
-// successor is a new session that will replace the shard's current one: its connection and its
-// buffered events. Until it takes over nothing depends on it, so it can be dropped at any moment.
+// successor is a new session that will replace the shard's current one, after a change of intents or when the bot gets
+// more shards. Both sessions run side by side and their events are compared, until the command Succeed makes the new
+// session the shard's. Until then nothing depends on the successor, so it can be dropped at any moment.
 type successor struct {
 	conn
 	to              fsm.ShardKey // the shard of the new session
-	prepared        Time         // when that shard's owner was last told to connect
+	prepareSentAt   Time         // when that shard's owner was last told to connect
 	url             string
 	overlap         *succession.Overlap        // nil before IDENTIFY and once Succeed is proposed
-	awaited         map[discord.Snowflake]bool // guilds that READY has named and that haven't come yet
+	awaitedGuilds   map[discord.Snowflake]bool // guilds that READY has named and that haven't come yet
 	oldIntents      uint64                     // the old session's intents
-	before          int64                      // the old session's last read sequence when the new one began
+	oldSeqAtStart   int64                      // the old session's last read sequence when the new one began
 	oldDisconnected bool                       // the old session has no connection
 	gapless         bool                       // Discord has ended the old session; the new one continues without a gap
-	compareAt       Time                       // when the two are compared next
-	wake            Time                       // when a Tick is wanted
-	at              int64                      // when its newest event was read, Unix milliseconds
+	compareAt       Time                       // when the two sessions are compared next
+	wakeAt          Time                       // when a Tick is wanted
+	lastEventAt     int64                      // when its newest event was read, Unix milliseconds
 	probe           catchUpProbe               // the catch-up of both connections
 	buf             []bufEvent                 // the new session's events, from the first that may be needed
 	bytes           int
@@ -33,7 +34,8 @@ type successor struct {
 	retryAt         Time
 }
 
-// catchUpProbe tracks the heartbeats that show both connections to be drained.
+// catchUpProbe tracks the question to both connections whether they have delivered all that Discord has sent. Each
+// connection finds that out with a heartbeat.
 type catchUpProbe struct {
 	asked Time   // when both were asked, 0 for not yet
 	old   uint64 // the old session's connection at that time; 0 once it has answered
@@ -54,7 +56,7 @@ const (
 // successorWanted reports whether a successor is announced, and this node may start it.
 func (o *Owner) successorWanted() bool {
 	v := &o.view
-	return v.Successor != fsm.ShardKey{} && v.SID != "" && o.Mine() && !o.full
+	return v.Successor != fsm.ShardKey{} && v.SID != "" && o.Mine() && !o.backlogFull
 }
 
 // successorIsGapless reports whether the successor can replace a session that Discord has ended, without a gap.
@@ -63,10 +65,7 @@ func (o *Owner) successorIsGapless() bool { return o.next.gapless }
 // planSuccessor brings the successor in line with the applied state.
 func (o *Owner) planSuccessor(now Time) {
 	n := &o.next
-	if n.phase != Idle && (!n.proposed && (!o.successorWanted() || n.to != o.view.Successor || n.api != o.view.API) ||
-		n.epoch != o.view.Epoch || n.gen != o.view.Generation ||
-		n.proposed && o.inflight == nil ||
-		o.sessionEnded() && !n.gapless && !n.proposed) {
+	if n.phase != Idle && o.successorObsolete() {
 		if n.phase == Identifying {
 			o.abandonedAsk = o.usedAsk
 		}
@@ -74,7 +73,7 @@ func (o *Owner) planSuccessor(now Time) {
 	}
 	switch n.phase {
 	case Idle:
-		if o.successorWanted() && o.conn.phase == Live && !o.conn.readying && o.fresh(now) && now >= n.retryAt {
+		if o.successorWanted() && o.conn.phase == Live && !o.conn.readyPending && o.fresh(now) && now >= n.retryAt {
 			o.connSeq++
 			n.conn = conn{
 				id: o.connSeq, phase: Dialing, epoch: o.view.Epoch, gen: o.view.Generation,
@@ -104,6 +103,23 @@ func (o *Owner) planSuccessor(now Time) {
 	}
 }
 
+// successorObsolete reports whether the successor's connection has become useless.
+func (o *Owner) successorObsolete() bool {
+	n := &o.next
+	if n.epoch != o.view.Epoch || n.gen != o.view.Generation {
+		return true
+	}
+	if n.proposed {
+		// Succeed is no longer in flight, and promoteSuccessor hasn't made the connection the shard's.
+		return o.inflight == nil
+	}
+	if !o.successorWanted() || n.to != o.view.Successor || n.api != o.view.API {
+		return true
+	}
+	// The old session has ended before the new one could continue it without a gap.
+	return o.sessionEnded() && !n.gapless
+}
+
 // dropSuccessor drops the new session's connection. It ends the session too, unless Succeed was proposed.
 func (o *Owner) dropSuccessor(now Time, failed bool) {
 	n := &o.next
@@ -116,7 +132,8 @@ func (o *Owner) dropSuccessor(now Time, failed bool) {
 
 // resetSuccessor resets the successor. It backs off after failures, since each costs a session start.
 func (o *Owner) resetSuccessor(now Time, failed bool) {
-	failures, wait := 0, Time(0)
+	var failures int
+	var wait Time
 	if failed {
 		failures = o.next.failures + 1
 		wait = min(o.Timing.Identify<<min(failures, 10), o.Timing.Pause)
@@ -124,7 +141,7 @@ func (o *Owner) resetSuccessor(now Time, failed bool) {
 	o.next = successor{failures: failures, retryAt: now + wait}
 }
 
-// stepSuccessor takes an input that is about the successor's connection.
+// stepSuccessor handles an input if it is about the successor's connection, and reports whether it was.
 func (o *Owner) stepSuccessor(now Time, in Input) bool {
 	n := &o.next
 	if n.phase == Idle {
@@ -169,13 +186,14 @@ func (o *Owner) stepSuccessor(now Time, in Input) bool {
 		if in.Conn != n.id {
 			return false
 		}
-		n.answered()
+		n.catchUpAnswered()
 	default:
 		return false
 	}
 	return true
 }
 
+// successorReady handles the new session's READY, and notes the guilds that READY names.
 func (o *Owner) successorReady(now Time, in *ReadyRead) {
 	n := &o.next
 	if n.phase != Identifying || in.SID == "" {
@@ -185,14 +203,14 @@ func (o *Owner) successorReady(now Time, in *ReadyRead) {
 	n.phase = Live
 	n.sid = in.SID
 	n.url = in.URL
-	n.prev = in.S
+	n.lastSeq = in.S
 	n.since = now
-	n.at = in.At
-	n.before = o.conn.prev
+	n.lastEventAt = in.At
+	n.oldSeqAtStart = o.conn.lastSeq
 	n.overlap.Begun(now, in.S)
-	n.awaited = make(map[discord.Snowflake]bool)
+	n.awaitedGuilds = make(map[discord.Snowflake]bool)
 	_ = jsonscan.Elements(jsonscan.Get(in.Raw, "guilds"), func(g []byte) bool {
-		n.awaited[discord.Snowflake(jsonscan.ID(jsonscan.Get(g, "id")))] = true
+		n.awaitedGuilds[discord.Snowflake(jsonscan.ID(jsonscan.Get(g, "id")))] = true
 		return true
 	}) // anything but a list names no guilds
 	n.overlap.Loading(now, n.loading())
@@ -200,17 +218,18 @@ func (o *Owner) successorReady(now Time, in *ReadyRead) {
 
 // loading reports whether the new session still awaits guilds. Without the intent GUILDS none is sent.
 func (n *successor) loading() bool {
-	return len(n.awaited) > 0 && discord.Intents(n.intents).Has(discord.IntentGuilds)
+	return len(n.awaitedGuilds) > 0 && discord.Intents(n.intents).Has(discord.IntentGuilds)
 }
 
+// successorRead buffers an event of the new session.
 func (o *Owner) successorRead(now Time, in *EventRead) {
 	n := &o.next
-	if n.phase != Live || in.Event.S <= n.prev {
+	if n.phase != Live || in.Event.S <= n.lastSeq {
 		return
 	}
-	ev := bufEvent{Event: in.Event, prev: n.prev, at: in.At}
-	n.prev = in.Event.S
-	n.at = in.At
+	ev := bufEvent{Event: in.Event, prev: n.lastSeq, at: in.At}
+	n.lastSeq = in.Event.S
+	n.lastEventAt = in.At
 	if n.overlap != nil {
 		n.recordNew(now, &ev.Event)
 	}
@@ -221,7 +240,7 @@ func (o *Owner) successorRead(now Time, in *EventRead) {
 	}
 }
 
-// recordNew compares an event of the new session.
+// recordNew enters an event of the new session into the comparison.
 func (n *successor) recordNew(now Time, e *fsm.Event) {
 	switch {
 	case n.takeInitialGuild(e):
@@ -237,25 +256,30 @@ func (n *successor) recordNew(now Time, e *fsm.Event) {
 	}
 }
 
-// takeInitialGuild reports whether an event delivers a guild that READY named, or reports it as unavailable.
+// takeInitialGuild reports whether an event delivers a guild that READY named, or says that such a guild is
+// unavailable. A guild that was delivered or deleted is no longer awaited.
 func (n *successor) takeInitialGuild(e *fsm.Event) bool {
-	if !n.awaited[e.Guild] || e.Type != discord.EventGuildCreate && e.Type != discord.EventGuildDelete {
+	createsOrDeletes := e.Type == discord.EventGuildCreate || e.Type == discord.EventGuildDelete
+	if !n.awaitedGuilds[e.Guild] || !createsOrDeletes {
 		return false
 	}
 	away, _ := jsonscan.Bool(jsonscan.Get(e.Raw, "unavailable"))
 	if e.Type == discord.EventGuildDelete || !away {
-		delete(n.awaited, e.Guild)
+		delete(n.awaitedGuilds, e.Guild)
 	}
 	return e.Type == discord.EventGuildCreate || away
 }
 
-// recordOld enters an event of the old session, which is shard from's, into the comparison.
+// recordOld enters an event of the old session into the comparison, unless the new session can't get that event. from
+// is the old session's shard.
 func (n *successor) recordOld(now Time, from fsm.ShardKey, e *fsm.Event) {
-	if n.overlap == nil || isReply(e.Type) || !n.hasGuild(e.RoutedBy(from)) ||
-		intentsCover(n.oldIntents, e) && !intentsCover(n.intents, e) {
+	if n.overlap == nil || isReply(e.Type) || !n.hasGuild(e.RoutedBy(from)) {
 		return
 	}
-	if n.awaited[e.Guild] && n.loading() {
+	if intentsCover(n.oldIntents, e) && !intentsCover(n.intents, e) {
+		return
+	}
+	if n.awaitedGuilds[e.Guild] && n.loading() {
 		n.overlap.Restart(now) // the guild is available, and the new session doesn't get its events yet
 	}
 	n.overlap.Old(now, e.S, e.Fingerprint())
@@ -264,6 +288,7 @@ func (n *successor) recordOld(now Time, from fsm.ShardKey, e *fsm.Event) {
 // Successor returns the phase of the successor's connection.
 func (o *Owner) Successor() Phase { return o.next.phase }
 
+// intentsCover reports whether a session with these intents gets events like e.
 func intentsCover(intents uint64, e *fsm.Event) bool {
 	return discord.Intents(intents).Brings(e.Type, e.Guild != 0)
 }
@@ -288,11 +313,11 @@ func (o *Owner) compareSessions(now Time) {
 	if n.overlap == nil {
 		return
 	}
-	n.wake = now + compareEvery
+	n.wakeAt = now + compareEvery
 	o.restartIfDisconnected(now)
 	o.probeSessions(now)
-	if n.to != o.Shard && now >= max(n.overlap.ComparableFrom(), n.prepared+o.Timing.Prepare/2) {
-		n.prepared = now
+	if n.to != o.Shard && now >= max(n.overlap.ComparableFrom(), n.prepareSentAt+o.Timing.Prepare/2) {
+		n.prepareSentAt = now
 		o.emit(Prepare{Shard: n.to})
 	}
 	n.overlap.Committed(o.committed())
@@ -319,7 +344,9 @@ func (o *Owner) probeSessions(now Time) {
 	case o.sessionEnded():
 		e.old = 0 // nothing more comes
 	case e.old != 0 && e.old != o.conn.id:
-		e.asked, e.old = 0, 0 // that connection is gone
+		// The connection that was asked is gone.
+		e.asked = 0
+		e.old = 0
 	}
 	if e.asked > 0 && o.bothCaughtUp(now) {
 		n.overlap.CaughtUp(e.asked)
@@ -345,10 +372,10 @@ func (o *Owner) bothCaughtUp(now Time) bool {
 	return next && e.old == 0
 }
 
-// sessionEnded reports whether Discord has ended the session that is on record.
+// sessionEnded reports whether Discord has ended the session that the applied state still has.
 func (o *Owner) sessionEnded() bool { return o.lostSID != "" && o.view.SID == o.lostSID }
 
-// discardThrough lets go of the events up to a number.
+// discardThrough removes the buffered events up to and including the sequence number s.
 func (n *successor) discardThrough(s int64) {
 	i := 0
 	for ; i < len(n.buf) && n.buf[i].S <= s; i++ {
@@ -367,21 +394,24 @@ func (o *Owner) committed() int64 {
 	case len(o.buf) > 0:
 		return o.buf[0].prev
 	case o.conn.phase == Live:
-		return o.conn.prev
+		return o.conn.lastSeq
 	}
-	return o.lostAt
+	return o.lostSeq
 }
 
 // proposeSucceed proposes Succeed when nothing is in flight and the sessions agree, or Timing.Agree has passed.
 func (o *Owner) proposeSucceed(now Time) {
 	n := &o.next
-	if n.overlap == nil || n.phase != Live || o.inflight != nil || now < n.compareAt ||
-		!o.sessionEnded() && (o.conn.phase != Live || o.conn.sid != o.view.SID) {
+	if n.overlap == nil || n.phase != Live || o.inflight != nil || now < n.compareAt {
+		return
+	}
+	oldSessionIsLive := o.conn.phase == Live && o.conn.sid == o.view.SID
+	if !oldSessionIsLive && !o.sessionEnded() {
 		return
 	}
 	n.overlap.Committed(o.committed())
-	if o.committed() < n.before {
-		return // only the old session has these events
+	if o.committed() < n.oldSeqAtStart {
+		return // events from before the new session began, which only the old session has, aren't committed yet
 	}
 	sure := n.overlap.Ready(now)
 	if !sure && now < n.since+o.Timing.Agree {
@@ -391,11 +421,12 @@ func (o *Owner) proposeSucceed(now Time) {
 	cut := n.overlap.Cut(now)
 	n.discardThrough(cut.From)
 	n.overlap = nil
-	n.awaited = nil
+	n.awaitedGuilds = nil
 	n.proposed = true
 	o.inflight = o.propose(&fsm.Succeed{
 		Bot: o.Bot, Shard: o.Shard, To: n.to, Epoch: o.view.Epoch, After: o.view.Sessions, C: o.committed(),
-		SID: n.sid, URL: n.url, S: cut.From, Intents: n.intents, At: n.at, Unsure: !sure, Owed: fsm.Owing(cut.Owed),
+		SID: n.sid, URL: n.url, S: cut.From, Intents: n.intents, At: n.lastEventAt,
+		Unsure: !sure, Owed: fsm.Owing(cut.Owed),
 	})
 }
 
@@ -403,7 +434,7 @@ func (o *Owner) proposeSucceed(now Time) {
 func (o *Owner) handleSucceedResult(now Time, f *proposal, r fsm.Result) {
 	switch r.Code {
 	case fsm.OK, fsm.Old:
-		f.scheduleRetry(now + o.Timing.Ask) // unless the applied state shows it before
+		f.scheduleRetry(now + o.Timing.Ask) // retry unless the applied state shows the Succeed first
 		o.inflight = f
 	case fsm.Gap, fsm.Refused:
 		o.next.proposed = false // Succeed was refused, so the session may be ended
@@ -430,7 +461,7 @@ func (o *Owner) promoteSuccessor(now Time) {
 	o.bufBytes = n.bytes
 	o.inflight = nil
 	o.conn.since = now
-	o.due = 0
+	o.bufDueAt = 0
 	o.failures = 0
 	o.resumeFailures = resumeFailures{}
 	o.withheld &^= o.conn.intents
@@ -449,5 +480,5 @@ func (o *Owner) successorAt() (at Time, waits bool) {
 	case n.phase == Identifying:
 		return n.since + o.Timing.Answer, true
 	}
-	return n.wake, n.overlap != nil
+	return n.wakeAt, n.overlap != nil
 }

@@ -42,15 +42,15 @@ func shardGuards() []guard {
 		{
 			name: "lost/read", protects: "What was read of a session that Discord ends is committed, as it won't be replayed.",
 			file: "shard/protocol/owner_lost.go",
-			cut:  "if c.readying || o.view.SID != c.sid {",
+			cut:  "if c.readyPending || o.view.SID != c.sid {",
 			with: "if true {",
 			test: "TestOwnerCommitsWhatItReadOfALostSession/op_9",
 		},
 		{
 			name: "stranded/outage", protects: "Where no node reaches Discord, shards stay where they are.",
 			file: "shard/protocol/leader_stranded.go",
-			cut:  "l.avoided, l.canRescue = make(map[string]bool), false",
-			with: "l.avoided, l.canRescue = make(map[string]bool), true",
+			cut:  "l.avoided = make(map[string]bool)\n\tl.canRescue = false",
+			with: "l.avoided = make(map[string]bool)\n\tl.canRescue = true",
 			test: "TestLeaderLeavesShardsInAnOutage",
 		},
 		{
@@ -63,7 +63,7 @@ func shardGuards() []guard {
 		{
 			name: "stranded/again", protects: "At the end of an outage of Discord the shards stay with their owners, though others dial sooner.",
 			file: "shard/protocol/leader_stranded.go",
-			cut:  "return l.stranded[shardID{b.Name, sh.Key}].at >= m.tried+2*l.Timing.Ask",
+			cut:  "return l.stranded[shardID{b.Name, sh.Key}].at >= m.triedAgainAt+2*l.Timing.Ask",
 			with: "return true",
 			test: "TestShardsStayAtTheEndOfAnOutage",
 		},
@@ -175,8 +175,8 @@ func shardGuards() []guard {
 		{
 			name: "close-codes/drop", protects: "A shard that moves, or whose node stops, leaves its session alive at Discord.",
 			file: "shard/connection.go",
-			cut:  "\tdefault:\n\t\tc.Drop()\n\t}\n}",
-			with: "\tdefault:\n\t\tc.CloseSession()\n\t}\n}",
+			cut:  "\t} else {\n\t\tc.Drop()\n\t}\n}",
+			with: "\t} else {\n\t\tc.CloseSession()\n\t}\n}",
 			test: "TestDroppedConnectionsKeepTheirSession",
 		},
 		{
@@ -196,28 +196,28 @@ func shardGuards() []guard {
 		{
 			name: "succession/commits", protects: "What the old session brought and no majority has is not taken for applied.",
 			file: "shard/succession/overlap.go",
-			cut:  "\tcase b.done < b.old:",
-			with: "\tcase b.done > b.old:",
+			cut:  "\tcase b.committed < b.old:",
+			with: "\tcase b.committed > b.old:",
 			test: "TestOverlapWaitsForCommits",
 		},
 		{
 			name: "succession/before", protects: "No session takes over before what is the last one's alone is committed.",
 			file: "shard/protocol/successor.go",
-			cut:  "if o.committed() < n.before {",
+			cut:  "if o.committed() < n.oldSeqAtStart {",
 			with: "if o.committed() < 0 {",
 			test: "TestSuccessorWaitsForWhatWasBefore",
 		},
 		{
 			name: "succession/guilds", protects: "No session takes over while it lacks a guild that the old one has events of.",
 			file: "shard/protocol/successor.go",
-			cut:  "if n.awaited[e.Guild] && n.loading() {",
+			cut:  "if n.awaitedGuilds[e.Guild] && n.loading() {",
 			with: "if false {",
 			test: "TestSuccessorWaitsForItsGuilds/the_guild_has_events",
 		},
 		{
 			name: "succession/pause", protects: "A pause between two guilds of a new session is not taken for their end.",
 			file: "shard/succession/overlap.go",
-			cut:  "if o.awaits {",
+			cut:  "if o.awaitsGuilds {",
 			with: "if false {",
 			pkg:  "shard/protocol",
 			test: "TestSuccessorWaitsForItsGuilds/the_guild_comes_late",
