@@ -176,7 +176,11 @@ func (o *Ops) awaitReady(ctx context.Context, bot string, key fsm.ShardKey) (out
 func (o *Ops) shardNow(ctx context.Context, bot string, key fsm.ShardKey) (out api.Shard) {
 	reports := o.Node.Reports(ctx)
 	o.State.View(func(s *fsm.State) {
-		_, shards := status.Bot(s.Bot(bot), reports, s)
+		b := s.Bot(bot)
+		if b == nil {
+			return
+		}
+		_, shards := status.Bot(b, reports, s)
 		for _, sh := range shards {
 			if sh.ID == int(key.Index) && sh.Total == int(key.Layout) {
 				out = sh

@@ -153,6 +153,9 @@ func (o *Ops) resumeOf(bot string, key fsm.ShardKey) api.Resume {
 	}
 	o.State.View(func(s *fsm.State) {
 		b := s.Bot(bot)
+		if b == nil { // the bot was removed meanwhile, and its session with it
+			return
+		}
 		sh, _ := b.Shard(key)
 		out.SessionID = sh.SID
 		out.ResumeURL = sh.URL

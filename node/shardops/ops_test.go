@@ -1,6 +1,7 @@
 package shardops
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -97,3 +98,21 @@ func TestReshardPlan(t *testing.T) {
 		}
 	}
 }
+
+func TestBotIsRemovedDuringAnOperation(t *testing.T) {
+	o := newOps(t, startsLeft(100))
+	o.Node = withoutReports{}
+	if err := o.renewable("removed", fsm.Shard{}, false); !errors.Is(err, errs.ErrUnknownBot) {
+		t.Errorf("a renewal: %v", err)
+	}
+	if others := o.refusedWith(t.Context(), "removed", shard0); others != nil {
+		t.Errorf("other refused shards: %v", others)
+	}
+	if shard := o.shardNow(t.Context(), "removed", shard0); shard.Total != 0 {
+		t.Errorf("the shard: %+v", shard)
+	}
+}
+
+type withoutReports struct{ unbounded }
+
+func (withoutReports) Reports(context.Context) map[string]api.Report { return nil }

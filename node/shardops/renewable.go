@@ -36,6 +36,10 @@ func (o *Ops) renewable(bot string, sh fsm.Shard, beside bool) (err error) {
 	}
 	o.State.View(func(s *fsm.State) {
 		b := s.Bot(bot)
+		if b == nil {
+			err = errs.ErrUnknownBot
+			return
+		}
 		bound := o.Node.BacklogBound(s)
 		left := b.Budget.Remaining
 		reserve := b.Config.IdentifyReserve
@@ -72,7 +76,11 @@ func (o *Ops) refusedWith(ctx context.Context, bot string, key fsm.ShardKey) (ot
 	reports := o.Node.Reports(ctx)
 	itself := false
 	o.State.View(func(s *fsm.State) {
-		for _, sh := range s.Bot(bot).Shards() {
+		b := s.Bot(bot)
+		if b == nil {
+			return
+		}
+		for _, sh := range b.Shards() {
 			rep, _ := status.OwnerReport(reports, sh.Owner.ID, bot, sh.Key)
 			if rep.Fatal == "" || sh.SID != "" {
 				continue
