@@ -19,21 +19,37 @@ import (
 	"github.com/botnode/botnode/internal/origin"
 )
 
-// Late makes the requests for an interaction whose first answer isn't the program's: see deferral.Record. It goes by
-// what Discord shows, since a node may have died before it recorded what it had sent. Make one for each call.
+// Late makes the requests for an interaction whose first answer at Discord isn't the one that the program gives: a node
+// has deferred the interaction because the program was slow, or an earlier run of the event has answered it. Late sends
+// and withdraws such a deferral, and turns the program's late answer into an edit or a follow-up.
+//
+// The cluster keeps a deferral.Record of the interaction. But a node may have died between a request and the commit
+// that records it, so Late decides by the messages that it fetches from Discord. docs/design/deferring.md has the
+// cases.
+//
+// A Late serves one request of the program, or one task of the node. It isn't safe for concurrent use.
 type Late struct {
 	deferral.Interaction
-	// API is the URL that Discord's routes follow.
+	// API is the base URL of Discord's routes.
 	API string
-	// Send sends a request.
-	Send func(*http.Request) (*http.Response, error)
-	// Record is the interaction's. Save commits a change of the newest one, and returns the result.
+	// Transport sends the requests that Late makes.
+	Transport http.RoundTripper
+	// Record is the interaction's record as the caller has read it. Late replaces it whenever it commits a change.
 	Record deferral.Record
-	Save   func(ctx context.Context, change func(*deferral.Record)) (deferral.Record, error)
-	// ByOrder means that a repeated run's messages are the earlier run's, whatever their content.
+	// Store commits those changes.
+	Store RecordStore
+	// ByOrder means that a message of a repeated run counts as the message that the earlier run has sent in the same
+	// place, whatever its content.
 	ByOrder bool
-	// Shared means that the callers are clients, of which only one may give a first answer.
-	Shared bool
+	// ForClients means that the program is a client of the proxy, and no worker. Several clients may get the same
+	// interaction, and only one of them may give a first answer.
+	ForClients bool
+}
+
+// RecordStore keeps the record of one interaction.
+type RecordStore interface {
+	// Update applies change to the newest record, commits the result and returns it. It may call change several times.
+	Update(ctx context.Context, change func(*deferral.Record)) (deferral.Record, error)
 }
 
 const (
@@ -42,6 +58,7 @@ const (
 	codeUnknownWebhook = 10015
 )
 
+// messagePath returns the path of a message below the interaction's webhook. The id 0 stands for @original.
 func messagePath(id discord.Snowflake) string {
 	if id == 0 {
 		return originalPath
@@ -49,14 +66,18 @@ func messagePath(id discord.Snowflake) string {
 	return "/messages/" + id.String()
 }
 
+// save commits a change of the record, and updates l.Record.
 func (l *Late) save(ctx context.Context, change func(*deferral.Record)) (err error) {
-	l.Record, err = l.Save(ctx, change)
+	l.Record, err = l.Store.Update(ctx, change)
 	return err
 }
 
-// Defer sends the record's deferral, and saves the outcome. first means that nobody has sent it before.
+// Defer sends the deferral that the record describes, and commits the outcome. first means that no node has sent this
+// deferral before.
 func (l *Late) Defer(ctx context.Context, first bool) error {
-	if !first { // the new Rev tells the first sender that it may be overtaken
+	if !first {
+		// An empty change raises the record's Rev. That tells the first sender that this repeat may overtake its
+		// request.
 		if err := l.save(ctx, func(*deferral.Record) {}); err != nil || l.Record.Outcome != deferral.Unsent {
 			return err
 		}
@@ -67,10 +88,11 @@ func (l *Late) Defer(ctx context.Context, first bool) error {
 	}
 	path := fmt.Sprintf("/interactions/%d/%s/callback", l.ID, l.Token)
 	_, err := l.request(ctx, http.MethodPost, path, content{payload: body})
-	outcome := deferral.Accepted
+	var outcome deferral.Outcome
 	switch status, code := refusalOf(err); {
 	case err == nil:
-	case status/100 != 4, status == http.StatusTooManyRequests:
+		outcome = deferral.Accepted
+	case status/100 != 4, status == http.StatusTooManyRequests: // no outcome: the deferral has to be sent again
 		return err
 	case code == CodeAcknowledged:
 		outcome = deferral.Preceded
@@ -81,21 +103,22 @@ func (l *Late) Defer(ctx context.Context, first bool) error {
 	}
 	return l.save(ctx, func(r *deferral.Record) {
 		r.Outcome = max(r.Outcome, outcome)
-		if outcome == deferral.Preceded && r.Rev > 1 {
+		if outcome == deferral.Preceded && r.Rev > 1 { // the earlier answer may be another node's repeat of the deferral
 			r.Outcome = max(r.Outcome, deferral.Unclear)
 		}
 	})
 }
 
-// hasExpired reports whether an interaction that takes no first answer any more is known to have had none.
+// hasExpired is called after Discord has refused a first answer. It reports whether the interaction is known to have
+// expired without any answer, which is so if Discord also refuses to fetch @original.
 func (l *Late) hasExpired(ctx context.Context) bool {
-	_, err := l.look(ctx, 0)
+	_, err := l.fetchMessage(ctx, 0)
 	status, _ := refusalOf(err)
 	return status/100 == 4
 }
 
-// Withdraw deletes the real @original if it is a deferral or a stub, or says that a form has got no answer. The record
-// is Withdrawn.
+// Withdraw deletes the real @original if it is still a deferral or a stub (see deferral.Stub). The user of a form that
+// the program has never answered is told so instead. The caller has already marked the record as Withdrawn.
 func (l *Late) Withdraw(ctx context.Context) error {
 	if l.Kind == origin.Modal && l.Record.ClaimedAt == 0 && l.Record.Stub == 0 {
 		return l.sayFormIsUnanswered(ctx)
@@ -107,17 +130,19 @@ func (l *Late) Withdraw(ctx context.Context) error {
 	return l.save(ctx, func(r *deferral.Record) { r.Deleted = true })
 }
 
-// sayFormIsUnanswered tells a user so. The deferral has closed the form as if the bot had accepted it.
+// sayFormIsUnanswered tells the user of a form that the bot hasn't answered it. The user can't know otherwise, because
+// the deferral has closed the form as if the bot had accepted it.
 func (l *Late) sayFormIsUnanswered(ctx context.Context) error {
 	notice := content{payload: fmt.Appendf(nil, `{"content":%q}`, deferral.FormUnanswered)}
-	m, err := l.look(ctx, 0)
-	if err == nil && m.is == loading {
+	m, err := l.fetchMessage(ctx, 0)
+	if err == nil && m.kind == loading {
 		_, err = l.webhook(ctx, http.MethodPatch, originalPath, notice)
 	}
 	if status, _ := refusalOf(err); err != nil && status/100 != 4 {
 		return err
 	}
-	// A follow-up would show twice, so only the node sends it whose change ends the record.
+	// Two follow-ups would both show. So the follow-up is sent only by the node whose change marks the record as
+	// Deleted.
 	var first bool
 	err = l.save(ctx, func(r *deferral.Record) {
 		first = !r.Deleted
@@ -129,10 +154,12 @@ func (l *Late) sayFormIsUnanswered(ctx context.Context) error {
 	return err
 }
 
+// deleteStub deletes the real @original, unless that is a message of the program or the message that the user has
+// clicked. A deferral is first turned into a stub, and the stub's id is committed before the deletion.
 func (l *Late) deleteStub(ctx context.Context) error {
 	if l.Record.Stub == 0 {
-		m, err := l.look(ctx, 0)
-		if err != nil || m.is != loading && m.is != stub {
+		m, err := l.fetchMessage(ctx, 0)
+		if err != nil || !m.isDeferralOrStub() {
 			return err
 		}
 		if err := l.endLoading(ctx, m); err != nil {
@@ -148,55 +175,60 @@ func (l *Late) deleteStub(ctx context.Context) error {
 
 // shown is a message of the interaction as Discord has it.
 type shown struct {
-	is  messageKind
-	raw []byte
+	kind messageKind
+	raw  []byte // the message's JSON
 }
 
 func (m shown) id() discord.Snowflake { return discord.Snowflake(gjson.GetBytes(m.raw, "id").Uint()) }
 
-// messageKind is what a message is to its interaction.
+func (m shown) isDeferralOrStub() bool { return m.kind == loading || m.kind == stub }
+
+// messageKind is the part that a message plays for its interaction.
 type messageKind uint8
 
 const (
-	missing     messageKind = iota
-	source                  // the message whose component was used
-	loading                 // a deferral
-	stub                    // a deferral that deferral.Stub has ended
-	placeholder             // a follow-up that stands for a deferral
-	answered                // a message of the program
+	missing     messageKind = iota // Discord has no such message
+	source                         // the message whose component the user has used
+	loading                        // a deferral, which users see as "thinking"
+	stub                           // a former deferral, edited to the text deferral.Stub
+	placeholder                    // a follow-up that stands in for a deferral which the program has sent late
+	answered                       // a message of the program
 )
 
-// look fetches a follow-up, or with 0 the real @original.
-func (l *Late) look(ctx context.Context, id discord.Snowflake) (m shown, err error) {
+// fetchMessage fetches the follow-up that has an id, or for the id 0 the real @original, and finds out its kind. The
+// request isn't shown in the event's story.
+func (l *Late) fetchMessage(ctx context.Context, id discord.Snowflake) (m shown, err error) {
 	m.raw, err = l.webhook(WithObserver(ctx, nil), http.MethodGet, messagePath(id), content{})
 	flags := int(gjson.GetBytes(m.raw, "flags").Int())
 	switch status, code := refusalOf(err); {
-	case code == codeUnknownWebhook: // it has expired without any answer
+	case code == codeUnknownWebhook: // the interaction has expired without any answer
 		return m, unknownInteraction()
 	case status == http.StatusNotFound:
+		m.kind = missing
 	case err != nil:
 		return m, err
 	case l.Source != 0 && m.id() == l.Source:
-		m.is = source
+		m.kind = source
 	case flags&deferral.FlagLoading != 0:
-		m.is = loading
+		m.kind = loading
 	case id == 0 && deferral.IsStub(gjson.GetBytes(m.raw, "content").Str, flags):
-		m.is = stub
+		m.kind = stub
 	case id != 0 && l.Record.Placeholder:
-		m.is = placeholder
+		m.kind = placeholder
 	default:
-		m.is = answered
+		m.kind = answered
 	}
 	return m, nil
 }
 
-// endLoading makes a stub of a deferral. Else the next follow-up would fill it, whatever its flags.
+// endLoading turns m into a stub if it is a deferral. Otherwise Discord would use the next follow-up to fill the
+// deferral, whatever visibility the follow-up asks for.
 func (l *Late) endLoading(ctx context.Context, m shown) error {
-	if m.is != loading {
+	if m.kind != loading {
 		return nil
 	}
 	_, err := l.webhook(WithObserver(ctx, nil), http.MethodPatch, originalPath, stubMessage())
-	if status, _ := refusalOf(err); status == http.StatusNotFound { // another node has withdrawn it
+	if status, _ := refusalOf(err); status == http.StatusNotFound { // another node has withdrawn the deferral
 		return nil
 	}
 	return err
@@ -206,18 +238,20 @@ func stubMessage() content {
 	return content{payload: fmt.Appendf(nil, `{"content":%q,"flags":%d}`, deferral.Stub, deferral.StubFlag)}
 }
 
-// placeholderMessage lacks the stub's flag, which would hide the embeds of the edit that fills it.
+// placeholderMessage has the stub's text, but not its flag, which would hide the embeds of the edit that fills the
+// placeholder.
 func placeholderMessage() content {
 	return content{payload: fmt.Appendf(nil, `{"content":%q}`, deferral.Stub)}
 }
 
-// webhook calls the interaction's webhook. Only a follow-up would act twice.
+// webhook sends a request to a path below the interaction's webhook. The request may be repeated after a failure unless
+// it is a POST, since only a follow-up would take effect twice.
 func (l *Late) webhook(ctx context.Context, method, path string, body content) ([]byte, error) {
 	ctx = context.WithValue(ctx, safeKey, method != http.MethodPost)
 	return l.request(ctx, method, fmt.Sprintf("/webhooks/%d/%s%s", l.Application, l.Token, path), body)
 }
 
-// request returns the body of a success. Any other response is a *refusedError.
+// request sends a request, and returns the body of a successful response. Any other response becomes a *refusedError.
 func (l *Late) request(ctx context.Context, method, path string, body content) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, method, l.API+path, bytes.NewReader(body.encode()))
 	if err != nil {
@@ -230,7 +264,7 @@ func (l *Late) request(ctx context.Context, method, path string, body content) (
 	case body.payload != nil:
 		req.Header.Set("Content-Type", "application/json")
 	}
-	res, err := l.Send(req)
+	res, err := l.Transport.RoundTrip(req)
 	if err != nil {
 		return nil, err
 	}
@@ -242,7 +276,8 @@ func (l *Late) request(ctx context.Context, method, path string, body content) (
 	return answer, err
 }
 
-// refusedError is a response that the program gets in place of the one to its own request.
+// refusedError is an unsuccessful response, from Discord or made up here. The program gets it as the response to its
+// own request.
 type refusedError struct {
 	status int
 	header http.Header // may be nil
@@ -252,7 +287,7 @@ type refusedError struct {
 // Error implements error.
 func (e *refusedError) Error() string { return "rest: status " + strconv.Itoa(e.status) }
 
-// refusalOf returns the status and Discord's code of a *refusedError, and zeros for anything else.
+// refusalOf returns the HTTP status and Discord's error code of a *refusedError, and zeros for any other error.
 func refusalOf(err error) (status int, code int64) {
 	if e, ok := errors.AsType[*refusedError](err); ok {
 		return e.status, gjson.GetBytes(e.body, "code").Int()
@@ -260,8 +295,9 @@ func refusalOf(err error) (status int, code int64) {
 	return 0, 0
 }
 
+// refusal makes up an error response in Discord's format.
 func refusal(status, code int, message string) error {
-	body, _ := json.Marshal(map[string]any{"code": code, "message": message}) // plain values
+	body, _ := json.Marshal(map[string]any{"code": code, "message": message}) // can't fail: these are plain values
 	return &refusedError{status: status, body: body}
 }
 
@@ -269,7 +305,8 @@ func unknownInteraction() error {
 	return refusal(http.StatusNotFound, CodeUnknownInteraction, "Unknown interaction")
 }
 
-// respond makes the program's response. A success without a body has the status 204.
+// respond makes the response for the program: the refusal if err is a *refusedError, and else a success with the body.
+// A success without a body has the status 204. Any other error is returned as it is.
 func respond(body []byte, err error) (*http.Response, error) {
 	res := &http.Response{StatusCode: http.StatusOK, Header: http.Header{}}
 	switch e, refused := errors.AsType[*refusedError](err); {

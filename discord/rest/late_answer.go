@@ -16,16 +16,19 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// FirstAnswer is a program's first answer to an interaction.
+// FirstAnswer is a program's first answer to an interaction: the request to Discord's callback route.
 type FirstAnswer struct {
-	Type    int
+	// Type is one of deferral.Message, deferral.Deferred and the constants beside them.
+	Type int
+	// Private means that only the interaction's user is to see the answer.
 	Private bool
-	// Interactive means that it has buttons, menus or inputs. CustomID is that of a modal.
+	// Interactive means that the answer has buttons, menus or inputs.
 	Interactive bool
-	CustomID    string
+	// CustomID is the id of the modal, if the answer opens one.
+	CustomID string
 
-	message      content
-	withResponse bool
+	message      content // the answer's field "data", with the request's files
+	withResponse bool    // the program asks for a response with a body
 }
 
 // ReadFirstAnswer reads a request to the callback route, and leaves its body in place.
@@ -38,21 +41,27 @@ func ReadFirstAnswer(req *http.Request) (*FirstAnswer, error) {
 	if data.IsObject() {
 		body.payload = []byte(data.Raw)
 	}
-	a.message, a.Private, a.Interactive = body, deferral.Private(body.payload), Interactive(body.payload)
+	a.message = body
+	a.Private = deferral.Private(body.payload)
+	a.Interactive = Interactive(body.payload)
 	return a, err
 }
 
-// Interactive reports whether a message, or a form with one, has components that cause interactions.
+// Interactive reports whether a body, in JSON or as a multipart form, has components that cause interactions.
 func Interactive(body []byte) bool { return bytes.Contains(body, []byte(`"custom_id"`)) }
 
-// RefusesLateAnswer reports whether a code is one with which Discord refuses a first answer that follows another.
+// RefusesLateAnswer reports whether an error code is one with which Discord refuses a first answer because the
+// interaction has one already.
 func RefusesLateAnswer(code int) bool {
 	return code == CodeAcknowledged || code == CodeUnknownInteraction
 }
 
-// Replayed is called when a repeated run has got an earlier run's response to its first answer.
-func (l *Late) Replayed(ctx context.Context, a *FirstAnswer) error {
-	if l.Record.Rev == 0 && (a.Type != deferral.Deferred || !a.Private) {
+// NoteReplay updates the record after a repeated run has got the remembered response to an earlier run's first answer.
+// An interaction without a record gets one only if the answer is a private deferral, which has to be filled privately.
+func (l *Late) NoteReplay(ctx context.Context, a *FirstAnswer) error {
+	hasRecord := l.Record.Rev != 0
+	isPrivateDeferral := a.Type == deferral.Deferred && a.Private
+	if !hasRecord && !isPrivateDeferral {
 		return nil
 	}
 	return l.save(ctx, (&delivery{FirstAnswer: a}).record)
@@ -62,31 +71,33 @@ func (l *Late) Replayed(ctx context.Context, a *FirstAnswer) error {
 func (l *Late) Pretend(ctx context.Context, a *FirstAnswer) (*http.Response, error) {
 	var m shown
 	if a.withResponse && a.resourceType() != 0 {
-		m, _ = l.look(ctx, l.Record.Original) // the response can do without
+		m, _ = l.fetchMessage(ctx, l.Record.Original) // if this fails, the response has no message
 	}
 	res, err := respond(l.callbackResponse(ctx, a, m), nil)
 	res.Header.Set(HeaderReplayed, "true")
 	return res, err
 }
 
-// Deliver turns the answer into an edit or a follow-up, unless users see it already. It responds as Discord would have.
+// Deliver shows users a first answer that Discord no longer takes as one. It turns the answer into an edit or a
+// follow-up, unless users see it already, and commits that. It returns the response that Discord would have given to an
+// answer in time.
 func (l *Late) Deliver(ctx context.Context, a *FirstAnswer, now time.Time) (*http.Response, error) {
 	if err := l.claim(ctx, now); err != nil {
 		return nil, err
 	}
 	before := l.Record
-	named := ctx.Value(nameKey) != nil
-	switch {
-	case !l.Shared, !before.Answered:
-	case named && before.Sum == a.message.hash():
-		return l.Pretend(ctx, a)
-	default:
+	if l.ForClients && before.Answered { // a client has answered already
+		hasIdempotencyKey := ctx.Value(nameKey) != nil
+		if hasIdempotencyKey && before.Sum == a.message.hash() { // this request is a repeat of that answer
+			return l.Pretend(ctx, a)
+		}
 		err := refusal(http.StatusBadRequest, CodeAcknowledged, "Interaction has already been acknowledged.")
 		return respond(nil, err)
 	}
 	d := &delivery{FirstAnswer: a, late: l}
 	if err := d.run(ctx); err != nil {
-		_ = l.save(ctx, func(r *deferral.Record) { // else the claim expires
+		// Give the claim up. If that fails, the claim expires by itself.
+		_ = l.save(ctx, func(r *deferral.Record) {
 			if r.ClaimedAt == before.ClaimedAt {
 				r.ClaimedAt = 0
 			}
@@ -103,17 +114,20 @@ func (l *Late) Deliver(ctx context.Context, a *FirstAnswer, now time.Time) (*htt
 }
 
 const (
-	// claimHolds is how long a client waits for another one's delivery, whose node may have died.
+	// claimHolds is how long a client waits for another client's delivery, whose node may have died.
 	claimHolds = 10 * time.Second
+	// claimAgain is the pause between its tries to claim the record meanwhile.
 	claimAgain = 500 * time.Millisecond
 )
 
-// claim keeps other nodes from withdrawing the deferral, and other clients from answering.
+// claim commits that this node is delivering an answer. That keeps other nodes from withdrawing the deferral, and other
+// clients from answering. If another client has the claim, claim waits until that client has answered, or its claim has
+// ended.
 func (l *Late) claim(ctx context.Context, now time.Time) error {
 	for ; ; now = now.Add(claimAgain) {
 		var taken bool
 		err := l.save(ctx, func(r *deferral.Record) {
-			taken = l.Shared && !r.Answered && now.UnixMilli()-r.ClaimedAt < claimHolds.Milliseconds()
+			taken = l.ForClients && !r.Answered && now.UnixMilli()-r.ClaimedAt < claimHolds.Milliseconds()
 			if !taken {
 				r.ClaimedAt = now.UnixMilli()
 			}
@@ -127,61 +141,124 @@ func (l *Late) claim(ctx context.Context, now time.Time) error {
 	}
 }
 
-// delivery is a first answer on its way to the user.
+// delivery is a late first answer on its way to the user.
 type delivery struct {
 	*FirstAnswer
 	late *Late
-	// shown is what the program takes for @original. original is its id if it is a follow-up.
-	shown          shown
-	original, stub discord.Snowflake
+	// shown is the message that the program takes for @original.
+	shown shown
+	// original is the id of that message if it is a follow-up, and 0 if it is the real @original.
+	original discord.Snowflake
+	// stub is the id of the real @original if the delivery leaves it as a stub, which has to be deleted later.
+	stub discord.Snowflake
 }
 
+// record writes the result of the delivery into the interaction's record.
 func (d *delivery) record(r *deferral.Record) {
-	r.Answered, r.Sum, r.Original, r.Stub = true, d.message.hash(), d.original, cmp.Or(r.Stub, d.stub)
-	r.Unfilled = d.Type == deferral.Deferred && (d.Private || d.original != 0)
-	r.UnfilledPrivate, r.Placeholder = d.Private, d.shown.is == placeholder
+	r.Answered = true
+	r.Sum = d.message.hash()
+	r.Original = d.original
+	r.Stub = cmp.Or(r.Stub, d.stub)
+	// Discord fills a public deferral in the real @original as the program expects. Any other needs FillOwnDeferral.
+	needsHelpToFill := d.Private || d.original != 0
+	r.Unfilled = d.Type == deferral.Deferred && needsHelpToFill
+	r.UnfilledPrivate = d.Private
+	r.Placeholder = d.shown.kind == placeholder
 }
 
+// run fetches the message that stands for @original, and sends what it takes for users to see the answer.
 func (d *delivery) run(ctx context.Context) (err error) {
 	l := d.late
-	if d.Type < deferral.Message || d.Type > deferral.Update { // only a first answer can have its effect
+	if d.Type < deferral.Message || d.Type > deferral.Update {
+		// No edit or follow-up has the effect of this answer, which may be a modal, for instance.
 		if l.Record.MayBeDeferred() {
 			return unknownInteraction()
 		}
 		return nil
 	}
-	if d.Type <= deferral.Deferred {
+	if d.Type == deferral.Message || d.Type == deferral.Deferred { // an update always concerns the real @original
 		d.original = l.Record.Original
 	}
-	if d.shown, err = l.look(ctx, d.original); err != nil {
+	if d.shown, err = l.fetchMessage(ctx, d.original); err != nil {
 		return err
 	}
-	is := d.shown.is
-	private := deferral.Private(d.shown.raw)
-	usable := is == loading && !l.Record.Withdrawn || is == placeholder && !d.message.hasPoll()
-	seen := is == answered && (private || !d.Private)
-	switch {
-	case d.Type == deferral.Message && seen && (l.ByOrder || l.Record.Sum == d.message.hash() || d.isShown()):
-		return nil
-	case d.Type == deferral.Message && usable && l.Fills(d.message.payload, private),
-		d.Type == deferral.Update && (is == source || is == missing):
-		edit := d.message.asEdit(is == placeholder)
-		d.shown.is = answered
-		d.shown.raw, err = l.webhook(ctx, http.MethodPatch, messagePath(d.original), edit)
-		return err
-	case d.Type == deferral.Message:
-		return d.followUp(ctx, d.message, answered)
-	case d.Type == deferral.Deferred && (seen || usable && l.Suits(d.Private, private)):
-		return nil
-	case d.Type == deferral.Deferred: // no follow-up can be a deferral
-		return d.followUp(ctx, placeholderMessage().withPrivacy(d.Private), placeholder)
+	switch d.Type {
+	case deferral.Message:
+		return d.deliverMessage(ctx)
+	case deferral.Deferred:
+		return d.deliverDeferral(ctx)
 	}
-	return d.withoutMessage(ctx)
+	return d.deliverUpdate(ctx)
 }
 
-// withoutMessage ends an update that has nothing to edit. A form may get one even if no message has opened it.
-func (d *delivery) withoutMessage(ctx context.Context) error {
-	if d.shown.is != loading && d.shown.is != stub {
+// deliverMessage delivers an answer that is a new message.
+func (d *delivery) deliverMessage(ctx context.Context) error {
+	l := d.late
+	if d.showsEarlierAnswer() {
+		isSameAnswer := l.ByOrder || l.Record.Sum == d.message.hash() || d.showsSameContent()
+		if isSameAnswer {
+			return nil
+		}
+	}
+	if d.showsOpenDeferral() && l.Fills(d.message.payload, deferral.Private(d.shown.raw)) {
+		return d.edit(ctx)
+	}
+	return d.followUp(ctx, d.message, answered)
+}
+
+// deliverDeferral delivers an answer that is the program's own deferral.
+func (d *delivery) deliverDeferral(ctx context.Context) error {
+	if d.showsEarlierAnswer() {
+		return nil
+	}
+	if d.showsOpenDeferral() && d.late.Suits(d.Private, deferral.Private(d.shown.raw)) {
+		return nil
+	}
+	// A follow-up can't be a deferral, so a placeholder stands in for one.
+	return d.followUp(ctx, placeholderMessage().withPrivacy(d.Private), placeholder)
+}
+
+// deliverUpdate delivers an answer that updates the clicked message, or defers such an update.
+func (d *delivery) deliverUpdate(ctx context.Context) error {
+	originalIsClickedMessage := d.shown.kind == source || d.shown.kind == missing
+	if d.Type == deferral.Update && originalIsClickedMessage {
+		return d.edit(ctx)
+	}
+	return d.endUpdateWithoutEdit(ctx)
+}
+
+// showsOpenDeferral reports whether the shown message is a deferral or a placeholder that an edit can still fill.
+func (d *delivery) showsOpenDeferral() bool {
+	switch d.shown.kind {
+	case loading:
+		return !d.late.Record.Withdrawn
+	case placeholder:
+		return !d.message.hasPoll()
+	}
+	return false
+}
+
+// showsEarlierAnswer reports whether the shown message is an earlier run's answer that can serve as this one. A public
+// message can't serve as a private answer.
+func (d *delivery) showsEarlierAnswer() bool {
+	if d.shown.kind != answered {
+		return false
+	}
+	return deferral.Private(d.shown.raw) || !d.Private
+}
+
+// edit puts the answer into the shown message.
+func (d *delivery) edit(ctx context.Context) (err error) {
+	edit := d.message.asEdit(d.shown.kind == placeholder)
+	d.shown.kind = answered
+	d.shown.raw, err = d.late.webhook(ctx, http.MethodPatch, messagePath(d.original), edit)
+	return err
+}
+
+// endUpdateWithoutEdit ends an update, or a deferred update, that has nothing to edit. A program may give such an
+// answer to a form even if no message has opened that form. A deferral that users still see becomes a stub.
+func (d *delivery) endUpdateWithoutEdit(ctx context.Context) error {
+	if !d.shown.isDeferralOrStub() {
 		return nil
 	}
 	if d.Type == deferral.Update && d.late.Source == 0 {
@@ -193,8 +270,8 @@ func (d *delivery) withoutMessage(ctx context.Context) error {
 	return err
 }
 
-// isShown reports whether the shown message has the answer's texts and files.
-func (d *delivery) isShown() bool {
+// showsSameContent reports whether the shown message has the answer's texts, and files of the same sizes.
+func (d *delivery) showsSameContent() bool {
 	sizes := gjson.GetBytes(d.shown.raw, "attachments.#.size").Array()
 	for i, part := range d.message.parts {
 		if i >= len(sizes) || sizes[i].Int() != int64(len(part.data)) {
@@ -204,19 +281,21 @@ func (d *delivery) isShown() bool {
 	return shows(d.shown.raw, d.message.payload)
 }
 
-// followUp sends a message that takes the place of @original. A stub is deleted later, so the program needn't wait.
-func (d *delivery) followUp(ctx context.Context, message content, is messageKind) error {
-	if d.shown.is == loading || d.shown.is == stub {
+// followUp sends a message that takes the place of @original. If the real @original is a deferral, it first becomes a
+// stub. The stub is deleted later, so that the program needn't wait for that.
+func (d *delivery) followUp(ctx context.Context, message content, kind messageKind) error {
+	if d.shown.isDeferralOrStub() {
 		d.stub = d.shown.id()
 	}
 	if err := d.late.endLoading(ctx, d.shown); err != nil {
 		return err
 	}
-	// It mustn't take the name of the program's next follow-up, nor that of the request which it replaces.
+	// The follow-up gets a name of its own, under which its answer is remembered. It must not take the name of the
+	// program's next follow-up, nor the name of the callback that it replaces.
 	key := fmt.Sprint("first answer ", d.late.ID, d.Type, message.hash())
 	ctx = WithName(WithNonceKey(ctx, key), Nonce(NonceParts{Key: key}))
 	sent, err := d.late.webhook(ctx, http.MethodPost, "?wait=true", message)
-	d.shown = shown{is, sent}
+	d.shown = shown{kind, sent}
 	d.original = d.shown.id()
 	return err
 }

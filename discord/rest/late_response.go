@@ -11,8 +11,9 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// resourceType returns the type of the resource in Discord's response, or 0 if that has no message. A deferral has the
-// type of the answer that it stands for (discord-api-spec, InteractionCallbackResponse).
+// resourceType returns the type of the resource in Discord's response to this answer, or 0 if that response has no
+// message. For a deferral it is the type of the answer that is being deferred (discord-api-spec,
+// InteractionCallbackResponse).
 func (a *FirstAnswer) resourceType() int {
 	switch a.Type {
 	case deferral.Message, deferral.Deferred:
@@ -23,18 +24,20 @@ func (a *FirstAnswer) resourceType() int {
 	return 0
 }
 
-// callbackResponse makes what Discord would have answered; nil if the program hasn't asked for a body. m is what the
-// program takes for @original.
+// callbackResponse makes the body that Discord would have responded with if the first answer had come in time. It
+// returns nil if the program hasn't asked for a body. m is the message that the program takes for @original.
 func (l *Late) callbackResponse(ctx context.Context, a *FirstAnswer, m shown) []byte {
 	if !a.withResponse {
 		return nil
 	}
 	switch {
-	case a.Type == deferral.Deferred && m.is == placeholder:
+	case a.Type == deferral.Deferred && m.kind == placeholder: // make the placeholder look like a deferral
 		flags := gjson.GetBytes(m.raw, "flags").Int() | deferral.FlagLoading
 		m.raw = jsonscan.Merge(nil, m.raw, fmt.Appendf(nil, `{"content":"","flags":%d}`, flags), nil)
-	case a.Type == deferral.DeferredUpdate && l.Source != 0 && m.is != source: // an earlier run answered otherwise
-		m, _ = l.look(ctx, l.Source) // the response can do without
+	case a.Type == deferral.DeferredUpdate && l.Source != 0 && m.kind != source:
+		// An earlier run has answered with a new message, but the program expects the clicked one. If the fetch fails,
+		// the response has no message.
+		m, _ = l.fetchMessage(ctx, l.Source)
 	}
 	interaction := map[string]any{
 		"id": l.ID, "type": l.Type, "response_message_loading": a.Type == deferral.Deferred,
@@ -50,6 +53,6 @@ func (l *Late) callbackResponse(ctx context.Context, a *FirstAnswer, m shown) []
 	if a.resourceType() != 0 && !nothingToUpdate {
 		response["resource"] = resource
 	}
-	body, _ := json.Marshal(response) // all are valid JSON
+	body, _ := json.Marshal(response) // can't fail: all values are valid JSON
 	return body
 }

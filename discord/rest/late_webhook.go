@@ -14,24 +14,52 @@ import (
 
 var errNoMessage = errors.New("rest: can't fill a deferral: the request's body has no JSON object")
 
-// Forward sends a program's request to the interaction's webhook, with the effect that it would have had after the
-// program's own first answer. It needs only the interaction's Application and Token.
-func (l *Late) Forward(req *http.Request) (*http.Response, error) {
-	r := l.Record
-	name := path.Base(req.URL.Path)
-	if r.MayBeDeferred() && !r.Answered { // it could fill a deferral that the wrong people see
-		closeBody(req)
-		return respond(nil, refusal(http.StatusNotFound, codeUnknownWebhook, "Unknown Webhook"))
+// After a late first answer, the program goes on with requests to the interaction's webhook: edits, follow-ups and
+// deletions. This file gives them the effect that they would have had after a first answer in time. Of the Late's
+// Interaction, it needs only Application and Token.
+
+// RefuseAsUnknownWebhook responds to a request as Discord does if the interaction has no first answer yet.
+func RefuseAsUnknownWebhook(req *http.Request) (*http.Response, error) {
+	closeBody(req)
+	return respond(nil, refusal(http.StatusNotFound, codeUnknownWebhook, "Unknown Webhook"))
+}
+
+// Redirect points a request for @original at the follow-up that stands in for @original. It returns any other request
+// as it is.
+func (l *Late) Redirect(req *http.Request) *http.Request {
+	if l.Record.Original == 0 || !l.isForOriginal(req) {
+		return req
 	}
-	original := name == "@original" || r.Original != 0 && name == r.Original.String()
-	if original && r.Original != 0 {
-		req = req.Clone(req.Context())
-		req.URL = req.URL.JoinPath("..", r.Original.String())
+	req = req.Clone(req.Context())
+	req.URL = req.URL.JoinPath("..", l.Record.Original.String())
+	return req
+}
+
+// isForOriginal reports whether a request is about the message that the program takes for @original.
+func (l *Late) isForOriginal(req *http.Request) bool {
+	message := path.Base(req.URL.Path)
+	namesStandIn := l.Record.Original != 0 && message == l.Record.Original.String()
+	return message == "@original" || namesStandIn
+}
+
+// EndsOwnDeferral reports whether the program has yet to fill a deferral that it has sent late, and this request ends
+// that deferral: it is a follow-up, or it edits or deletes @original. Such a request has to go to FillOwnDeferral.
+func (l *Late) EndsOwnDeferral(req *http.Request) bool {
+	if !l.Record.Unfilled {
+		return false
 	}
-	changes := original && (req.Method == http.MethodPatch || req.Method == http.MethodDelete)
-	if !r.Unfilled || !changes && req.Method != http.MethodPost {
-		return l.Send(req)
+	switch req.Method {
+	case http.MethodPost:
+		return true
+	case http.MethodPatch, http.MethodDelete:
+		return l.isForOriginal(req)
 	}
+	return false
+}
+
+// FillOwnDeferral sends what it takes to give a request its effect on the program's own deferral, commits that the
+// deferral is filled, and returns the response for the program.
+func (l *Late) FillOwnDeferral(req *http.Request) (*http.Response, error) {
 	body, err := readContent(req)
 	if err != nil {
 		return nil, err
@@ -42,27 +70,32 @@ func (l *Late) Forward(req *http.Request) (*http.Response, error) {
 	return respond(l.fill(req, body))
 }
 
-// fill sends the request that ends the program's own deferral.
+// fill does the work of FillOwnDeferral. It returns the message as Discord has it afterwards.
 func (l *Late) fill(req *http.Request, body content) (sent []byte, err error) {
+	// Whatever is sent below, its answer is remembered under the content of the program's request.
 	ctx := context.WithValue(req.Context(), unchangedKey, body)
 	method := req.Method
 	r := l.Record
 	sum := body.hash()
 	original := r.Original
-	repeats := original != 0 && (sum == r.FillSum || l.ByOrder && r.FillSum != 0)
+	// An earlier run may have filled the follow-up that stands in for @original, with the message that now comes again.
+	matchesByOrder := l.ByOrder && r.FillSum != 0
+	matchesEarlierFill := sum == r.FillSum || matchesByOrder
+	repeats := original != 0 && matchesEarlierFill
 	switch {
 	case method == http.MethodDelete:
 		_, err = l.webhook(ctx, method, messagePath(original), content{})
-	case r.Placeholder && body.hasPoll():
+	case r.Placeholder && body.hasPoll(): // an edit can't add the poll, so a new message replaces the placeholder
 		if sent, err = l.webhook(ctx, http.MethodPost, "?wait=true", body.withPrivacy(r.UnfilledPrivate)); err == nil {
 			l.dropPlaceholder(ctx)
 			original = shown{raw: sent}.id()
 		}
-	case repeats && body.hasPoll(): // it can't be edited
+	case repeats && body.hasPoll(): // a message with a poll can't be edited
 		sent, err = l.webhook(ctx, http.MethodGet, messagePath(original), content{})
 	case method == http.MethodPatch, r.Placeholder, repeats:
 		sent, err = l.webhook(ctx, http.MethodPatch, messagePath(original), body.asEdit(r.Placeholder))
-	default: // an earlier run may have used the deferral up
+	default:
+		// A follow-up. An earlier run may have filled the deferral already, so it has to state its visibility itself.
 		sent, err = l.webhook(ctx, http.MethodPost, "?"+req.URL.RawQuery, body.withPrivacy(r.UnfilledPrivate))
 		sum = r.FillSum
 	}
@@ -77,18 +110,19 @@ func (l *Late) fill(req *http.Request, body content) (sent []byte, err error) {
 	})
 }
 
-// dropPlaceholder deletes the record's placeholder. A failure doesn't count, since the user has the answer.
+// dropPlaceholder deletes the placeholder that the record names. It ignores a failure, since the user has the answer.
 func (l *Late) dropPlaceholder(ctx context.Context) {
 	_, _ = l.webhook(ctx, http.MethodDelete, messagePath(l.Record.Original), content{})
 }
 
-// hasPoll reports whether a message has a poll, which only a real deferral can gain by an edit.
+// hasPoll reports whether a message has a poll. An edit can add a poll only to a real deferral.
 func (c content) hasPoll() bool { return c.get("poll").IsObject() }
 
-// editFields are what an edit takes of a message (resources/webhook.mdx, "Edit Webhook Message").
+// editFields are the fields of a message that an edit may have (resources/webhook.mdx, "Edit Webhook Message").
 var editFields = []string{"content", "embeds", "flags", "allowed_mentions", "components", "attachments", "poll"}
 
-// asEdit returns a message as an edit. With clearText, the text that is there goes in any case.
+// asEdit turns a new message into the body of an edit. With clearText, the edit removes the old text even if the
+// message has no text of its own.
 func (c content) asEdit(clearText bool) content {
 	return c.changed(func(message map[string]any) {
 		maps.DeleteFunc(message, func(field string, _ any) bool { return !slices.Contains(editFields, field) })
@@ -101,7 +135,7 @@ func (c content) asEdit(clearText bool) content {
 	})
 }
 
-// withPrivacy returns a message that is private if that is asked for, and else as it is.
+// withPrivacy returns the message with the flag that makes it private if private is true, and else unchanged.
 func (c content) withPrivacy(private bool) content {
 	if !private {
 		return c
@@ -109,11 +143,12 @@ func (c content) withPrivacy(private bool) content {
 	return c.changed(func(message map[string]any) { message["flags"] = c.get("flags").Int() | deferral.FlagPrivate })
 }
 
-// changed leaves a payload that is no object for Discord to refuse.
+// changed returns the content after change has edited its decoded payload. A payload that is no JSON object stays as it
+// is, and Discord will refuse it.
 func (c content) changed(change func(message map[string]any)) content {
 	if message := decodeObject(c.payload); message != nil {
 		change(message)
-		c.payload, _ = json.Marshal(message) // it was JSON
+		c.payload, _ = json.Marshal(message) // can't fail: the message was decoded from JSON
 	}
 	return c
 }

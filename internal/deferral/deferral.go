@@ -1,5 +1,6 @@
-// Package deferral decides how an interaction is deferred, and how a message then reaches its user. Workers, the
-// proxy's clients and Go handlers share it. The facts are from interactions/receiving-and-responding.mdx.
+// Package deferral decides when and how a node defers an interaction in the place of a slow bot, and how the bot's
+// answer then reaches its user. Workers, the proxy's clients and Go handlers share it. The facts about Discord are from
+// interactions/receiving-and-responding.mdx.
 package deferral
 
 import (
@@ -28,41 +29,47 @@ const (
 	flagVoice  = 1 << 13
 )
 
-// Stub is the text that ends a deferral which the answer can't fill. A follow-up would fill it too, and has failed
-// after its deletion (api-docs#3087). So the order is: stub, follow-up, deletion of the stub.
+// Stub is the text to which a deferral is edited if the answer can't fill it, and has to be a follow-up. A follow-up
+// that is sent while the deferral is open would fill it all the same, and follow-ups have failed after the deferral was
+// deleted (api-docs#3087). So the order is: edit to the stub, send the follow-up, delete the stub.
 const Stub = "…"
 
-// StubFlag is SUPPRESS_EMBEDS, of which users see nothing. It tells a stub from a bot's own message with the same text.
+// StubFlag is SUPPRESS_EMBEDS, which users don't notice. It tells a stub from a bot's own message with the same text.
 const StubFlag = 1 << 2
 
 // IsStub reports whether a message is a deferral that was ended with Stub and StubFlag.
 func IsStub(content string, flags int) bool { return content == Stub && flags&StubFlag != 0 }
 
-// Private reports whether only the interaction's user sees a message, which is JSON.
+// Private reports whether a message, given as JSON, is ephemeral: only the interaction's user sees it.
 func Private(message []byte) bool { return gjson.GetBytes(message, "flags").Int()&FlagPrivate != 0 }
 
-// Fills reports whether a message has its full effect as an edit of a deferral. No edit changes who sees a message,
-// is spoken, silent or a voice message, or notifies anybody (api-docs#5497).
-// A user install does without the sound and the notification, since it has only five follow-ups.
+// Fills reports whether a message has its full effect if it is sent as an edit of a deferral. An edit can't change who
+// sees a message, can't be spoken, silent or a voice message, and notifies nobody (api-docs#5497).
+//
+// An application that only the user has installed has just five follow-ups. So its message counts as filling even if it
+// then isn't spoken or silent, or doesn't notify.
 func (in *Interaction) Fills(message []byte, privateDeferral bool) bool {
 	m := gjson.ParseBytes(message)
 	flags := m.Get("flags").Int()
 	if !in.Suits(Private(message), privateDeferral) || flags&flagVoice != 0 {
 		return false
 	}
-	special := m.Get("tts").Bool() || flags&flagSilent != 0
+	spokenOrSilent := m.Get("tts").Bool() || flags&flagSilent != 0
 	notifies := !privateDeferral && mayNotify(m)
-	return in.UserInstall || (!special && !notifies)
+	losesEffect := spokenOrSilent || notifies
+	return in.UserInstall || !losesEffect
 }
 
 // Suits reports whether the people who see a deferral are those who would see an answer.
 func (in *Interaction) Suits(privateAnswer, privateDeferral bool) bool {
-	return privateAnswer == privateDeferral || (in.OnlyPrivate && privateDeferral)
+	privateAnyway := in.OnlyPrivate && privateDeferral
+	return privateAnswer == privateDeferral || privateAnyway
 }
 
-// mention also matches in JSON that escapes "<".
+// mention matches the mention of a user, a role or everybody, also in JSON that escapes "<".
 var mention = regexp.MustCompile(`(<|\\u003[cC])@|@everyone|@here`)
 
+// mayNotify reports whether a message has a mention, and its allowed_mentions don't forbid all mentions.
 func mayNotify(message gjson.Result) bool {
 	allowed := message.Get("allowed_mentions")
 	listed := allowed.Get("parse.#").Int() + allowed.Get("users.#").Int() + allowed.Get("roles.#").Int()

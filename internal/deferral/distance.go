@@ -9,37 +9,43 @@ import (
 // AnswerWindow is how long Discord accepts the first answer, from the interaction's creation.
 const AnswerWindow = 3 * time.Second
 
-// The ages at which an interaction is deferred unasked, if Discord is near. They are late, since no modal can follow
-// a deferral.
+// The ages at which a node defers an interaction that has no answer yet. They are as late as is safe, because a modal
+// can't follow a deferral.
 const (
+	// After is the usual age, if Discord is near.
 	After = 2 * time.Second
-	// Latest takes the place of After while a program may be about to answer, even with a modal.
+	// Latest takes the place of After while a program may be about to answer, perhaps with a modal.
 	Latest = 2600 * time.Millisecond
 )
 
-// Earliest is that age however far Discord is, so that a few slow responses don't have every interaction deferred.
+// Earliest is the lowest age at which an interaction is deferred, however far away Discord is. Without this bound, a
+// few slow responses would get every interaction deferred.
 const Earliest = time.Second
 
-// margin is left for a commit, and for a request that is slower than the last ones.
+// margin is the time that is left for a commit, and for a request that is slower than the last ones.
 const margin = 300 * time.Millisecond
 
-// Distance is what a node's last requests have shown of the way to Discord.
+// Distance is what a node's last requests have shown about the time to Discord, and about Discord's clock.
 type Distance struct {
-	// Measured is false before the first response. Then the clock may be wrong, so an id tells no age.
+	// Measured is false before the first response. Until then the node's clock may be wrong, so the time in an
+	// interaction's id doesn't tell its age.
 	Measured bool
-	// RoundTrip is the time until a response. Nothing tells how much of it the request takes, so all of it counts.
+	// RoundTrip is the time from a request to its response. Nothing tells how much of that the request alone takes, so
+	// all of it counts.
 	RoundTrip time.Duration
-	// ClockLead is 0 unless a response has proved the node's clock to be ahead of Discord's. Then it is the most that
-	// the lead can be. An id shows an age that is too high by the lead.
+	// ClockLead is 0 unless a response has proved that the node's clock is ahead of Discord's. It is then the most that
+	// the clock can be ahead. An age that is computed from an id is too high by that much.
 	ClockLead time.Duration
 }
 
-// Wait returns how long after its reading an interaction is to be deferred: at an age of limit, or earlier if the
-// deferral would then arrive too late. It may be negative.
+// Wait returns how long to wait before deferring the interaction with this id, counted from read, the time at which the
+// node has read it. The deferral is due at the age limit, or earlier if it would otherwise reach Discord too late. The
+// result may be negative.
 func (d Distance) Wait(limit time.Duration, id discord.Snowflake, read time.Time) time.Duration {
 	inTime := max(AnswerWindow-margin-d.RoundTrip, Earliest)
 	ageWhenRead := max(read.Sub(id.Time())-d.ClockLead, 0)
-	// At such an age either no deferral can arrive in time, or the clock has jumped and the interaction is new.
+	// An age above twice the window isn't trusted: either no deferral can arrive in time anyway, or the node's clock
+	// has jumped and the interaction is really new.
 	if !d.Measured || ageWhenRead > 2*AnswerWindow {
 		ageWhenRead = 0
 	}

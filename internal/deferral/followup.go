@@ -6,14 +6,15 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// typeCommand is the type of a command's interaction. Only its first answer has the field "interaction".
+// typeCommand is the type of a command's interaction. Only the first answer to a command has the field "interaction".
 const typeCommand = 2
 
 // CompleteMessage gives a command's follow-up the field "interaction", which Discord gives only to a first answer
-// (discord.js#6467). A follow-up may stand in for that answer, and libraries find a message's buttons by the field.
-// Nothing in a message says whether it does, so every follow-up gets it.
+// (discord.js#6467). A follow-up may stand in for a first answer that came late, and libraries find a message's buttons
+// by that field. Nothing in a follow-up says whether it stands in, so every follow-up gets the field.
 //
-// The message is the object itself, or lies in it under a path of names. same reports that nothing was added.
+// Without a path, object is the message. Otherwise path has the names of the nested fields that lead to the message.
+// same reports that nothing was added.
 func CompleteMessage(object []byte, path ...string) (completed []byte, same bool) {
 	if len(path) > 0 {
 		inner, same := CompleteMessage(jsonscan.Get(object, path[0]), path[1:]...)
@@ -33,8 +34,9 @@ func CompleteMessage(object []byte, path ...string) (completed []byte, same bool
 	return withField(object, "interaction", field), false
 }
 
-// InteractionField derives a message's "interaction" from its "interaction_metadata", or returns nil if that lacks
-// the id or the user. Discord doesn't promise the command's name there (api-docs#6962), so that may be empty.
+// InteractionField derives a message's field "interaction" from its "interaction_metadata". It returns nil if the
+// metadata lacks the id or the user. Discord doesn't promise the command's name in the metadata (api-docs#6962), so the
+// name in the result may be empty.
 func InteractionField(message []byte) []byte {
 	metadata := jsonscan.Get(message, "interaction_metadata")
 	id := jsonscan.ID(jsonscan.Get(metadata, "id"))

@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/internal/origin"
 )
 
-// Interaction is what it takes to answer one.
+// Interaction has those parts of an INTERACTION_CREATE that are needed to defer and to answer it.
 type Interaction struct {
 	ID, Application, User discord.Snowflake
 	Token                 string
@@ -20,18 +20,20 @@ type Interaction struct {
 	Kind origin.Kind
 	// Name is a command's path, or a custom id.
 	Name string
-	// Source is the message whose component was used, and Parent the interaction that it answers; 0 for none.
+	// Source is the message whose component the user has used, and Parent is the interaction which that message
+	// answers. Each is 0 if there is none.
 	Source, Parent discord.Snowflake
-	// Command is the same for all uses of a command, a button or a form.
+	// Command is a hash that is the same for all uses of one command, button or form.
 	Command uint64
-	// UserInstall means that only the user has installed the application. OnlyPrivate means that Discord then makes
-	// each message private, since the user lacks Use External Apps (topics/permissions.mdx).
+	// UserInstall means that only the user has installed the application, and the guild hasn't. OnlyPrivate means that
+	// Discord also makes each of its messages private, because the user lacks the permission Use External Apps
+	// (topics/permissions.mdx).
 	UserInstall, OnlyPrivate bool
 }
 
 const useExternalApps = 1 << 50
 
-// variable matches the words of an id or a label that differ from use to use.
+// variable matches the words that have a digit. In a custom id or a label, those differ from use to use.
 var variable = regexp.MustCompile(`[[:alnum:]]*\d[[:alnum:]]*`)
 
 // Parse reads the payload of an INTERACTION_CREATE. The result shares no memory with it.
@@ -57,12 +59,13 @@ func Parse(raw []byte) Interaction {
 		name = variable.ReplaceAllLiteralString(name+" "+label(gjson.ParseBytes(message), name), "0")
 	}
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(string(in.Kind) + " " + name)) // a hash takes all
+	_, _ = h.Write([]byte(string(in.Kind) + " " + name)) // a hash's Write never fails
 	in.Command = h.Sum64()
 	return in
 }
 
-// label returns what users see of a component, or "" if parent has none with that id.
+// label returns the text that users see on the component with a custom id. It searches parent and all components
+// inside, and returns "" if none has that id.
 func label(parent gjson.Result, customID string) string {
 	if parent.Get("custom_id").Str == customID {
 		return parent.Get("label").Str + parent.Get("emoji.name").Str + parent.Get("placeholder").Str
@@ -75,7 +78,7 @@ func label(parent gjson.Result, customID string) string {
 	return ""
 }
 
-// History is the set of ways in which a command has answered.
+// History is the set of ways in which a bot has answered a command so far. Guess chooses a deferral by it.
 type History uint8
 
 // The members of a History.
@@ -86,7 +89,7 @@ const (
 	OpenedModal
 )
 
-// Learn returns what a first answer adds to the command's history.
+// Learn returns what a first answer of the type answer adds to the history of the interaction's command.
 func (in *Interaction) Learn(answer int, private bool) History {
 	switch {
 	case answer >= Modal:
@@ -99,8 +102,9 @@ func (in *Interaction) Learn(answer int, private bool) History {
 	return AnsweredPublicly
 }
 
-// Guess returns the type of the interaction's deferral, or 0 if it must not have one. A public deferral shows the
-// channel who has run which command, so it is private in doubt.
+// Guess returns the type and the visibility of the deferral that probably suits the bot's answer. The type is 0 if the
+// interaction must not be deferred. A public deferral shows the channel who has run which command, so a deferral is
+// private unless the command has always answered publicly.
 func (in *Interaction) Guess(h History) (answer uint8, private bool) {
 	switch {
 	case h&OpenedModal != 0, in.Kind == origin.Autocomplete, in.Kind == "":

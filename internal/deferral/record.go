@@ -6,33 +6,35 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Record is what the cluster keeps of an interaction whose first answer at Discord isn't the one that the program
-// believes in: a node has deferred it, or an earlier run has answered it.
+// Record is what the cluster keeps of an interaction whose first answer at Discord isn't the one that the program has
+// given: a node has deferred the interaction in the program's place, or an earlier run of the event has answered it.
 type Record struct {
-	// Rev counts the changes. It is 0 if there is no record.
+	// Rev counts the changes of the record. It is 0 if the cluster has no record.
 	Rev uint64
 
-	// Type and Private are those of the node's deferral. Type is 0 if there is none.
+	// Type, Private and Outcome describe the node's deferral. Type is 0 if no node has deferred the interaction.
 	Type    uint8
 	Private bool
 	Outcome Outcome
 
-	// ClaimedAt is when a node began to deliver the program's first answer, in Unix milliseconds. The deferral isn't
-	// withdrawn for DeliverWithin.
+	// ClaimedAt is when a node began to deliver the program's first answer, in Unix milliseconds. No node withdraws the
+	// deferral until DeliverWithin after that.
 	ClaimedAt int64
-	// Answered means that this answer is delivered. Sum is the hash of its content.
+	// Answered means that the program's first answer is delivered. Sum is the hash of that answer's content.
 	Answered bool
 	Sum      uint64
-	// Original is the follow-up that the program takes for @original, or 0.
+	// Original is the follow-up that stands in for the message @original in the program's requests, or 0.
 	Original discord.Snowflake
 
-	// Unfilled means that the program has yet to fill a deferral of its own, which is private if UnfilledPrivate.
+	// Unfilled means that the program's first answer was a deferral of its own, which it has yet to fill.
+	// UnfilledPrivate means that this deferral is private.
 	Unfilled, UnfilledPrivate bool
-	// Placeholder means that Original only stands for that deferral. FillSum is the hash of what has filled it.
+	// Placeholder means that the follow-up Original has no content yet, and only stands in for the program's deferral.
+	// FillSum is the hash of the content that has filled the deferral.
 	Placeholder bool
 	FillSum     uint64
 
-	// Stub is the real @original, once it shows the text Stub.
+	// Stub is the id of the real @original, once that has been edited to the text of the constant Stub.
 	Stub discord.Snowflake
 	// Withdrawn means that the real @original is to be deleted, and Deleted that this is done.
 	Withdrawn, Deleted bool
@@ -44,22 +46,24 @@ const FormUnanswered = "The bot didn't answer this form, perhaps because it was 
 // DeliverWithin bounds the requests that deliver one first answer.
 const DeliverWithin = 2 * time.Minute
 
-// Outcome is what has become of a deferral. If several nodes have sent it, the highest counts.
+// Outcome is what has become of a node's deferral. If several nodes have sent the deferral, the highest outcome counts.
 type Outcome uint8
 
 // The outcomes of a deferral.
 const (
-	Unsent   Outcome = iota
-	Preceded         // the interaction had an answer
-	Expired          // it came too late
-	Unclear          // a repeat was refused, perhaps because of the first try
-	Accepted
+	Unsent   Outcome = iota // no response of Discord is recorded yet
+	Preceded                // Discord has refused it, because the interaction had an answer already
+	Expired                 // Discord has refused it, because it came too late
+	Unclear                 // Discord has refused it, but perhaps because it had accepted an earlier try
+	Accepted                // Discord has accepted it
 )
 
-// AnsweredInTime reports whether Discord has taken the program's own first answer.
+// AnsweredInTime reports whether Discord has accepted the program's own first answer. Only the delivery of a late
+// answer sets Sum.
 func (r *Record) AnsweredInTime() bool { return r.Answered && r.Sum == 0 }
 
-// InDoubt reports whether Discord has the node's deferral or the program's answer, and it isn't known which.
+// InDoubt reports whether it is still unknown which of the two Discord has accepted: the node's deferral, or the
+// program's answer.
 func (r *Record) InDoubt() bool { return r.MayBeDeferred() && r.Outcome != Accepted && !r.Answered }
 
 // MayBeDeferred reports whether Discord has the node's deferral, or may yet get it.

@@ -219,7 +219,7 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	}
 	res, err := h.roundTrip(controller.Request{
 		Request: p.out.WithContext(ctx), Client: c.Client, Route: route, Event: r.Header.Get(link.HeaderEvent),
-		Named: name != "", Next: trip,
+		HasIdempotencyKey: name != "", Next: trip,
 	})
 	if err != nil {
 		return h.unanswered(r, p, err)

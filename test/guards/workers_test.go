@@ -163,7 +163,7 @@ func workerGuards() []guard {
 		},
 		{
 			name: "workers/nonce", protects: "A library's random nonce is replaced by the event's.",
-			file: "worker/controller/requests.go",
+			file: "worker/controller/admit.go",
 			cut:  "ReplaceNonces: true",
 			with: "ReplaceNonces: false",
 			pkg:  "proxy",
@@ -188,8 +188,8 @@ func workerGuards() []guard {
 		{
 			name: "workers/private", protects: "A rerun never shows a private answer publicly.",
 			file: "discord/rest/late_answer.go",
-			cut:  "r.Placeholder = d.Private,",
-			with: "r.Placeholder = false,",
+			cut:  "r.UnfilledPrivate = d.Private",
+			with: "r.UnfilledPrivate = false",
 			pkg:  "proxy",
 			test: "TestRerunAnswersDifferently",
 		},

@@ -19,103 +19,75 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
+// An event's story is the record of what became of the event, which operators can look up. This file has the steps of
+// Host.Send that find the event which has caused a worker's REST request, and add the request to that event's story.
+// An event is identified by its position in the journal, and the position 0 stands for no event.
+
 const (
-	// maxSubjects is half of what a copy knows at most, which is about the messages in a journal of the default size.
+	// maxSubjects bounds each of the two maps of a subjectIndex. Together they hold about as many messages as a
+	// journal of the default size.
 	maxSubjects = 1 << 14
-	// maxReply bounds what is read of a message to find the one that it replies to.
-	maxReply = 64 << 10
-	// lateFor is how long requests count for an event. A loop that a listener has started names its event for ever.
-	lateFor = fsm.InteractionLife * time.Millisecond
+	// maxReplyBody is the size of the largest request that is searched for the id of the message which it replies to.
+	maxReplyBody = 64 << 10
+	// maxCauseAge is the age up to which an event counts as the cause of requests. Without that bound, a loop that a
+	// listener has started would add to the story of its event for ever.
+	maxCauseAge = fsm.InteractionLife * time.Millisecond
 )
 
-// subjects finds the positions of the last events by what requests call them: a message by its id, and an interaction
-// by its token. Both are kept as hashes.
-type subjects struct {
-	newer, older map[uint64]uint64
-}
-
-var subjectSeed = maphash.MakeSeed()
-
-func (s *subjects) add(e *fsm.Entry, message discord.Snowflake) {
-	var name string
-	switch e.Type {
-	case discord.EventMessageCreate:
-		name = message.String()
-	case discord.EventInteractionCreate:
-		name = jsonscan.String(jsonscan.Get(e.Raw, "token"))
-	default:
+// observeForStory finds the event that has caused the request, and begins to collect all that is sent to Discord for
+// the request. eventHeader is the value of link.HeaderEvent.
+func (x *request) observeForStory(eventHeader string) {
+	if x.copy.runs == nil {
 		return
 	}
-	if s.newer == nil || len(s.newer) == maxSubjects {
-		s.newer, s.older = map[uint64]uint64{}, s.newer
-	}
-	s.newer[maphash.String(subjectSeed, name)] = e.Pos
+	cause := x.copy.runs.causeOf(eventHeader, subjectOf(x.out, x.route))
+	x.observer = &storyObserver{runs: x.copy.runs, cause: cause}
+	x.out = x.out.WithContext(rest.WithObserver(x.out.Context(), x.observer))
 }
 
-// find returns 0 for an unknown name.
-func (s *subjects) find(name string) (pos uint64) {
-	if name == "" {
-		return 0
+// addToStory records the requests that observeForStory has collected. res and err are what the program gets.
+func (x *request) addToStory(res *http.Response, err error) {
+	if x.observer == nil {
+		return
 	}
-	key := maphash.String(subjectSeed, name)
-	return max(s.newer[key], s.older[key])
-}
-
-// subjectOf returns the token of the interaction that a request answers, or the id of the message that it replies or
-// reacts to; "" for neither.
-func subjectOf(r Request) string {
-	_, segments := splitPath(r)
-	switch {
-	case r.Route.OwnToken() && len(segments) > 3:
-		return segments[3]
-	case strings.HasPrefix(r.Route.Template, "/channels/{id}/messages/{id}/reactions/") && len(segments) > 4:
-		return segments[4]
-	case r.Route.CreateMessage() && r.GetBody != nil && r.ContentLength <= maxReply:
-		body, _ := r.GetBody() // it is in memory
-		raw, _ := io.ReadAll(body)
-		return strings.Trim(string(jsonscan.Get(jsonscan.Get(raw, "message_reference"), "message_id")), `"`)
-	}
-	return ""
-}
-
-// causeOf returns the position of the event that has caused a request, or 0. The add-on names the event whose listener
-// makes it. But a listener may await a later message or a button, and answer that. So the later of the two counts.
-func (r *runs) causeOf(request Request) uint64 {
-	named, _ := strconv.ParseUint(strings.TrimSuffix(request.Event, link.Late), 10, 64) // 0 without an add-on
-	subject := subjectOf(request)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return max(named, r.subjects.find(subject))
-}
-
-// sendRecorded sends a request, and adds it to the story of its cause.
-func (c *Copy) sendRecorded(r Request) (*http.Response, error) {
-	if c.runs == nil {
-		return c.sendRequest(r)
-	}
-	o := &observer{copy: c, pos: c.runs.causeOf(r)}
-	r.Request = r.WithContext(rest.WithObserver(r.Context(), o))
-	res, err := c.sendRequest(r)
+	runs := x.copy.runs
+	cause := x.observer.cause
 	if errors.Is(err, protocol.ErrStopped) {
-		c.runs.refusing.Store(true)
+		runs.refusedRequest.Store(true)
 	}
-	o.finish(r.Method, res)
-	return res, err
+	for _, sent := range x.observer.endedRequests() {
+		discordRefused := sent.Method == x.out.Method && sent.Status >= http.StatusBadRequest
+		if discordRefused && isSuccess(res) {
+			// The request was a repeat, for which the program gets a success. The story shows what the program got.
+			sent.Status = res.StatusCode
+			sent.Code = 0
+			sent.Remembered = true
+		}
+		if runs.addRequest(cause, sent, "") {
+			continue
+		}
+		if e := x.host.recentEvent(x.copy.protocol.Ref.Bot, cause); e != nil {
+			runs.recordLateRequest(e, sent)
+		} else {
+			runs.addToErrorList(story.Event{}, story.Run{End: story.Late, Requests: []story.Request{sent}})
+		}
+	}
 }
 
-// observer follows what is sent to Discord for one request of a copy.
-type observer struct {
-	copy *Copy
-	pos  uint64 // 0 if no event has caused it
+// storyObserver follows all that is sent to Discord for one request of a worker.
+type storyObserver struct {
+	runs  *runs
+	cause uint64 // the position of the event that has caused the request, or 0
 
 	mu    sync.Mutex // guards ended
 	ended []story.Request
 }
 
-// Observe implements rest.Observer.
-func (o *observer) Observe(r story.Request, waits story.Wait) {
+// Observe implements rest.Observer. A request that still waits is shown in the story at once. A request that has ended
+// is kept for addToStory, which knows what the program gets.
+func (o *storyObserver) Observe(r story.Request, waits story.Wait) {
 	if waits != "" {
-		o.copy.runs.observe(o.pos, r, waits)
+		o.runs.addRequest(o.cause, r, waits)
 		return
 	}
 	o.mu.Lock()
@@ -123,35 +95,83 @@ func (o *observer) Observe(r story.Request, waits story.Wait) {
 	o.ended = append(o.ended, r)
 }
 
-// finish records the requests with the response that the copy gets, which is nil after an error.
-func (o *observer) finish(method string, res *http.Response) {
+func (o *storyObserver) endedRequests() []story.Request {
 	o.mu.Lock()
-	ended := o.ended
-	o.mu.Unlock()
-	for _, r := range ended {
-		if r.Method == method && r.Status >= http.StatusBadRequest && res != nil && res.StatusCode/100 == 2 {
-			r.Status, r.Code, r.Remembered = res.StatusCode, 0, true // a repeat, for which the copy gets a success
-		}
-		if o.copy.runs.observe(o.pos, r, "") {
-			continue
-		}
-		if e := o.copy.host.recent(o.copy.rules.Ref.Bot, o.pos); e != nil {
-			o.copy.runs.late(e, r)
-		} else {
-			o.copy.runs.list(story.Event{}, story.Run{End: story.Late, Requests: []story.Request{r}})
-		}
-	}
+	defer o.mu.Unlock()
+	return o.ended
 }
 
-// recent returns an event that the journal still has, unless it is older than lateFor.
-func (h *Host) recent(bot string, pos uint64) (entry *fsm.Entry) {
-	oldest := h.o.Backend.Wall().Add(-lateFor).UnixMilli()
+// causeOf returns the position of the event that has caused a request, or 0. The header names the event whose listener
+// makes the request. But that listener may have waited for a later message or click, which is then the request's
+// subject. So the later of the two events counts.
+func (r *runs) causeOf(eventHeader, subject string) uint64 {
+	named, _ := strconv.ParseUint(strings.TrimSuffix(eventHeader, link.Late), 10, 64) // 0 without the header
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return max(named, r.subjects.find(subject))
+}
+
+// subjectOf returns a request's subject: the token of the interaction that it answers, or the id of the message that
+// it replies or reacts to. It returns "" if the request does none of these.
+func subjectOf(req *http.Request, route rest.Route) string {
+	_, segments := splitPath(req, route)
+	switch {
+	case route.OwnToken() && len(segments) > 3:
+		return segments[3]
+	case strings.HasPrefix(route.Template, "/channels/{id}/messages/{id}/reactions/") && len(segments) > 4:
+		return segments[4]
+	case route.CreateMessage() && req.GetBody != nil && req.ContentLength <= maxReplyBody:
+		body, _ := req.GetBody() // can't fail: the body is in memory
+		raw, _ := io.ReadAll(body)
+		return strings.Trim(string(jsonscan.Get(jsonscan.Get(raw, "message_reference"), "message_id")), `"`)
+	}
+	return ""
+}
+
+// subjectIndex finds a recent event by its subject, which is a message's id or an interaction's token.
+type subjectIndex struct {
+	// Both map the hash of a subject to the event's position. When newer is full, it replaces older.
+	newer, older map[uint64]uint64
+}
+
+var subjectSeed = maphash.MakeSeed()
+
+// add indexes an event if it is an interaction, or the creation of the message with the given id.
+func (s *subjectIndex) add(e *fsm.Entry, message discord.Snowflake) {
+	var subject string
+	switch e.Type {
+	case discord.EventMessageCreate:
+		subject = message.String()
+	case discord.EventInteractionCreate:
+		subject = jsonscan.String(jsonscan.Get(e.Raw, "token"))
+	default:
+		return
+	}
+	if s.newer == nil || len(s.newer) == maxSubjects {
+		s.older = s.newer
+		s.newer = map[uint64]uint64{}
+	}
+	s.newer[maphash.String(subjectSeed, subject)] = e.Pos
+}
+
+// find returns the position of the event that has a subject, or 0 if the subject is unknown.
+func (s *subjectIndex) find(subject string) (pos uint64) {
+	if subject == "" {
+		return 0
+	}
+	key := maphash.String(subjectSeed, subject)
+	return max(s.newer[key], s.older[key])
+}
+
+// recentEvent returns the event at a position; nil if the journal has dropped it, or it is older than maxCauseAge.
+func (h *Host) recentEvent(bot string, pos uint64) (entry *fsm.Entry) {
+	oldest := h.o.Backend.Wall().Add(-maxCauseAge).UnixMilli()
 	h.o.Backend.View(func(s *fsm.State) {
 		b := s.Bot(bot)
 		if b == nil {
 			return
 		}
-		for e := range b.RetainedFrom(pos) {
+		for e := range b.RetainedFrom(pos) { // only the first event can have the position
 			if e.Pos == pos && e.At >= oldest {
 				entry = e
 			}

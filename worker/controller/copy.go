@@ -16,44 +16,53 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// requestsWait bounds the wait for a stopped copy's requests, whose answers the next run needs. Only those that are on
-// the wire take any time.
+// requestsWait bounds the wait for the requests of a stopped copy. The next run of their events needs Discord's answers
+// to them. Only requests that have been sent already take any time, since the others are canceled.
 const requestsWait = 30 * time.Second
 
-// Copy has what a protocol.Copy needs of the world: a key, guilds, requests and stories.
+// Copy is one running instance of a worker, or of a client of the proxy that catches up. A protocol.Copy makes the
+// decisions about it. Copy has what those decisions leave out: its key, its guilds, its requests and its stories.
 type Copy struct {
-	host        *Host
-	rules       *protocol.Copy
-	supervisor  *peer // nil for a client
-	keyHash     [32]byte
-	runs        *runs
+	host       *Host
+	protocol   *protocol.Copy
+	supervisor *peer    // the link to the supervisor that runs the copy's processes; nil for a client
+	keyHash    [32]byte // of the key that was made for the copy; zero for a client, which has a key of its own
+	runs       *runs    // records what the copy does with its events; nil if the node records no stories
+
 	serving     context.Context //nolint:containedctx // it ends when the copy begins to stop
 	stopServing context.CancelFunc
-	beginning   sync.Mutex // held while a shard identifies
+	identifying sync.Mutex // held while one of the copy's gateway connections identifies
 
-	// Guarded by Host.mu.
-	guilds   *cache.Cache // at from, until the copy has caught up
-	from     uint64
-	attempts map[uint64]*rest.Attempt // by position, of the running events that have made a request
+	// The fields below are guarded by Host.mu.
+
+	// startPos is the position in the journal after which the copy's events begin. startGuilds is the cache as it was
+	// at that position, and nil once the copy has caught up.
+	startPos    uint64
+	startGuilds *cache.Cache
+	// attempts has the rest.Attempt of each running event that has made a request, by the event's position.
+	attempts map[uint64]*rest.Attempt
+	// haltedAt is when the copy began to stop, and zero until then.
 	haltedAt time.Time
 }
 
-// Contacted records that the program has come to this node.
-func (c *Copy) Contacted() { c.host.input(c.rules.Contacted) }
+// Contacted records that the copy's program has connected to this node.
+func (c *Copy) Contacted() { c.host.input(c.protocol.Contacted) }
 
-// Fail stops the copy for a reason that its operator has to know.
-func (c *Copy) Fail(why string) { c.host.input(func() { c.rules.Fail(why) }) }
+// Fail stops the copy. why is the reason, which the operator gets to see.
+func (c *Copy) Fail(why string) { c.host.input(func() { c.protocol.Fail(why) }) }
 
-// start makes a copy known. A supervisor gets a key that is valid at this node alone, and only until the copy is gone.
-func (h *Host) start(a protocol.Start) {
+// startCopy adds a new copy to the host. If the copy is a worker's, its supervisor is told to start it, with a new key.
+// That key is valid only at this node, and only until the copy is gone. Host.mu is held.
+func (h *Host) startCopy(a protocol.Start) {
 	id := a.Copy.ID
 	ref := a.Copy.Ref
 	c := &Copy{
-		host: h, rules: a.Copy, runs: h.newRuns(ref, a.Copy.Release),
+		host: h, protocol: a.Copy, runs: h.newRuns(ref, a.Copy.Release),
 		attempts: map[uint64]*rest.Attempt{},
 	}
 	c.serving, c.stopServing = context.WithCancel(h.ctx)
 	h.copies[id] = c
+	// a client runs already, and has a key of its own
 	if a.Supervisor == nil {
 		return
 	}
@@ -68,15 +77,18 @@ func (h *Host) start(a protocol.Start) {
 	})
 }
 
-// loaded logs a slow load, which would otherwise be a pause without a visible cause.
-func (h *Host) loaded(a protocol.Loaded) {
+// logSlowLoad logs that events have waited long for a program to load its data. The operator would otherwise see a
+// pause without a cause.
+func (h *Host) logSlowLoad(a protocol.Loaded) {
 	if c := h.copies[a.Copy]; c != nil && a.Took >= slowAfter {
 		h.o.Logger.Info("events have waited for the work that the worker begins when it is ready; "+
-			"--worker-load-timeout bounds that", zap.String("bot", c.rules.Ref.Bot), zap.Duration("for", a.Took))
+			"--worker-load-timeout bounds that", zap.String("bot", c.protocol.Ref.Bot), zap.Duration("for", a.Took))
 	}
 }
 
-func (c *Copy) finished(a protocol.Finished) {
+// finishEvent releases what was kept for the requests of an event that the copy has finished, and records the end of
+// the event's run. Host.mu is held.
+func (c *Copy) finishEvent(a protocol.Finished) {
 	if attempt := c.attempts[a.Pos]; attempt != nil {
 		attempt.Discard()
 		delete(c.attempts, a.Pos)
@@ -84,39 +96,44 @@ func (c *Copy) finished(a protocol.Finished) {
 	c.runs.done(a.Pos, a.Timeout)
 }
 
-func (c *Copy) blocked(d time.Duration) {
+// logBlocked warns that the program hasn't read its gateway connection for the time d.
+func (c *Copy) logBlocked(d time.Duration) {
 	c.host.o.Logger.Warn("the worker's program is blocked, and events wait for it: "+
 		"move slow synchronous calls off its event loop", zap.String("code", "worker_blocked"),
-		zap.String("bot", c.rules.Ref.Bot), zap.Duration("for", d))
+		zap.String("bot", c.protocol.Ref.Bot), zap.Duration("for", d))
 }
 
-func (c *Copy) halted() {
+// beginToStop cancels the copy's requests and IDENTIFYs that are still waiting. Host.mu is held.
+func (c *Copy) beginToStop() {
 	c.haltedAt = time.Now()
 	c.stopServing()
 }
 
-// rememberAnswers stores what Discord has answered to the requests of unfinished events.
+// rememberAnswers commits what Discord has answered to the requests of a stopped copy's unfinished events, so that the
+// next run of those events doesn't repeat the requests.
 func rememberAnswers(ctx context.Context, attempts []*rest.Attempt) {
 	var wg sync.WaitGroup
 	for _, attempt := range attempts {
 		wg.Go(func() {
-			_ = attempt.Wait(ctx) // a later answer is stored when it comes
+			_ = attempt.Wait(ctx) // an answer that comes after the timeout is stored when it comes
 			attempt.Remember()
 		})
 	}
 	wg.Wait()
 }
 
-func (c *Copy) exited(a protocol.Exited) {
+// recordExit records the events that were unfinished when the copy's processes ended. Host.mu is held.
+func (c *Copy) recordExit(a protocol.Exited) {
 	c.runs.stop(c.haltedAt, a)
 }
 
-func (c *Copy) gone(why string) {
+// remove takes the copy and its key out of the host. why is empty if the copy's end was planned. Host.mu is held.
+func (c *Copy) remove(why string) {
 	h := c.host
 	if why != "" {
 		h.o.Logger.Warn("a worker exited unexpectedly", zap.String("code", "worker_ended"),
-			zap.String("bot", c.rules.Ref.Bot), zap.String("why", why))
+			zap.String("bot", c.protocol.Ref.Bot), zap.String("why", why))
 	}
 	h.o.Keys.Remove(c.keyHash)
-	delete(h.copies, c.rules.ID)
+	delete(h.copies, c.protocol.ID)
 }

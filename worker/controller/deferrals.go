@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"errors"
+	"net/http"
 
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
@@ -12,8 +13,52 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// record returns an interaction's record as this node has applied it.
-func (h *Host) record(bot, token string) (r deferral.Record) {
+// Discord wants a first answer to an interaction within three seconds. If a program is about to miss that, a node
+// defers the interaction in its place, and withdraws the deferral if the program never answers. Package protocol
+// decides when. This file sends those requests, and keeps the deferral.Record that the cluster has of each deferral.
+
+// sendDeferral starts to send a deferral to Discord. Host.mu is held.
+func (h *Host) sendDeferral(a protocol.Defer) {
+	h.startCall(a.Call, callbackTimeout, func(ctx context.Context) (fsm.Result, error) {
+		late, err := h.lateForNode(a.Interaction)
+		if err != nil {
+			return fsm.Result{}, err
+		}
+		ctx = rest.WithObserver(ctx, deferralObserver{h, a.Interaction})
+		return fsm.Result{}, late.Defer(ctx, a.First)
+	})
+}
+
+// withdrawDeferral starts to take back a deferral that no answer of the program has replaced. Host.mu is held.
+func (h *Host) withdrawDeferral(a protocol.Withdraw) {
+	h.startCall(a.Call, callbackTimeout, func(ctx context.Context) (fsm.Result, error) {
+		late, err := h.lateForNode(a.Interaction)
+		if err != nil {
+			return fsm.Result{}, err
+		}
+		return fsm.Result{}, late.Withdraw(ctx)
+	})
+}
+
+// lateForNode returns the rest.Late for the requests that the node itself makes for an interaction.
+func (h *Host) lateForNode(in *protocol.Interaction) (*rest.Late, error) {
+	transport, api, err := h.o.Backend.REST(in.Bot)
+	if err != nil {
+		return nil, err
+	}
+	late := h.newLate(in.Bot, api, in.Interaction, transport)
+	late.Record = h.deferralRecord(in.Bot, in.Token)
+	return late, nil
+}
+
+// newLate returns a rest.Late that commits its changes of the record to the cluster. The caller sets its Record.
+func (h *Host) newLate(bot, api string, in deferral.Interaction, transport http.RoundTripper) *rest.Late {
+	store := recordStore{host: h, bot: bot, token: in.Token}
+	return &rest.Late{Interaction: in, API: api, Transport: transport, Store: store}
+}
+
+// deferralRecord returns the record of the interaction that has a token, from the state that this node has applied.
+func (h *Host) deferralRecord(bot, token string) (r deferral.Record) {
 	h.o.Backend.View(func(s *fsm.State) {
 		if b := s.Bot(bot); b != nil {
 			r = b.Deferral(fsm.DeferralName(token))
@@ -22,72 +67,60 @@ func (h *Host) record(bot, token string) (r deferral.Record) {
 	return r
 }
 
-// newLate leaves it to the caller to read the record.
-func (h *Host) newLate(bot, api string, in deferral.Interaction, send sender) *rest.Late {
-	save := func(ctx context.Context, change func(*deferral.Record)) (deferral.Record, error) {
-		for {
-			r := h.record(bot, in.Token)
-			change(&r)
-			res, err := h.commit(ctx, &fsm.PutDeferral{
-				Bot: bot, Name: fsm.DeferralName(in.Token), Now: h.o.Backend.Wall().UnixMilli(), Record: r,
-			})
-			switch {
-			case err != nil, res.Code == fsm.OK:
-				return r, err
-			case res.Code != fsm.Old:
-				return r, errors.New(res.Msg)
-			}
+// recordStore keeps the record of one interaction in the replicated state.
+type recordStore struct {
+	host       *Host
+	bot, token string
+}
+
+// Update implements rest.RecordStore with a compare-and-swap, which it repeats if another node has changed the record.
+func (s recordStore) Update(ctx context.Context, change func(*deferral.Record)) (deferral.Record, error) {
+	h := s.host
+	for {
+		record := h.deferralRecord(s.bot, s.token)
+		change(&record)
+		res, err := h.commit(ctx, &fsm.PutDeferral{
+			Bot: s.bot, Name: fsm.DeferralName(s.token), Now: h.o.Backend.Wall().UnixMilli(), Record: record,
+		})
+		switch {
+		case err != nil, res.Code == fsm.OK:
+			return record, err
+		case res.Code != fsm.Old:
+			return record, errors.New(res.Msg)
 		}
 	}
-	return &rest.Late{Interaction: in, API: api, Send: send, Save: save}
 }
 
-// callLate makes the node's own requests for an interaction. The lock is held.
-func (h *Host) callLate(call *protocol.Call, in *protocol.Interaction, do func(context.Context, *rest.Late) error) {
-	h.call(call, callbackTimeout, func(ctx context.Context) (fsm.Result, error) {
-		trip, api, err := h.o.Backend.REST(in.Bot)
-		if err == nil {
-			late := h.newLate(in.Bot, api, in.Interaction, trip.RoundTrip)
-			late.Record = h.record(in.Bot, in.Token)
-			err = do(ctx, late)
-		}
-		return fsm.Result{}, err
-	})
-}
-
-// measure tells the rules the distance to Discord. An idle node has to make a request for that, which also opens the
-// connection that a deferral needs. The last figure serves meanwhile.
-func (h *Host) measure(bot string) {
+// measureDistance tells the protocol how long a request to Discord takes, which decides how early the node has to
+// defer. A node that has been idle has to make a request to find out, and that also opens the connection which a
+// deferral will need. So the last known figure is reported first, and the new one afterwards.
+func (h *Host) measureDistance(bot string) {
 	report := func() {
 		distance := h.o.Backend.Distance(bot)
-		h.input(func() { h.rules.SetDistance(bot, distance) })
+		h.input(func() { h.protocol.SetDistance(bot, distance) })
 	}
 	report()
 	h.o.Backend.Warm(h.ctx, bot)
 	report()
 }
 
-func (h *Host) sendDeferral(a protocol.Defer) {
-	h.callLate(a.Call, a.Interaction, func(ctx context.Context, l *rest.Late) error {
-		return l.Defer(rest.WithObserver(ctx, deferralObserver{h, a.Interaction}), a.First)
-	})
-}
-
-// deferralObserver adds a deferral that Discord has accepted to its interaction's story.
+// deferralObserver adds a deferral that Discord has accepted to the story of its interaction. A story is the record of
+// what became of an event, which operators can look up.
 type deferralObserver struct {
-	host *Host
-	in   *protocol.Interaction
+	host        *Host
+	interaction *protocol.Interaction
 }
 
 // Observe implements rest.Observer.
 func (o deferralObserver) Observe(r story.Request, waits story.Wait) {
 	h := o.host
-	if waits != "" || r.Status/100 != 2 || h.o.Stories == nil {
+	accepted := waits == "" && r.Status/100 == 2
+	if !accepted || h.o.Stories == nil {
 		return
 	}
 	var generation uint64
 	h.o.Backend.View(func(s *fsm.State) { generation = s.Generation })
-	if e := h.recent(o.in.Bot, o.in.Pos); e != nil {
+	if e := h.recentEvent(o.interaction.Bot, o.interaction.Pos); e != nil {
 		h.o.Stories.Record(&story.Record{Event: shard.StoryEvent(e, generation), Runs: []story.Run{{
 			Began: r.Began, Took: r.Took, End: story.Deferred, Requests: []story.Request{r},
 		}}})

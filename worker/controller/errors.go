@@ -12,56 +12,64 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// The list of errors reads the stories of finished events. This file reports what those don't tell: why a
-// process has crashed, and errors outside of a run or beside its first.
+// A node keeps a list of its bots' errors for operators. Most of them it takes from the stories of finished events.
+// This file notes a worker's errors and crashes in those stories, and gives the list the ones that no story has: a
+// crash that no event has caused, an error outside of any event, and an event's errors after its first.
 
-// maxStack bounds the bytes in which a stack is looked for.
+// maxStack bounds the bytes at the end of a text that are searched for a stack trace.
 const maxStack = 32 << 10
 
-// errorText shortens an error. The node doesn't know the program's secrets, only their shapes.
+// errorText returns an error's text as it is recorded: without secrets, and at most maxError bytes long. The node
+// doesn't know the program's secrets, so it hides whatever looks like one.
 func errorText(text string) string {
 	hidden := bundle.Redact([]byte(text), nil)
 	return string(hidden[:min(len(hidden), maxError)])
 }
 
-// list reports an error to the list alone. The event may be zero.
-func (r *runs) list(e story.Event, run story.Run) {
+// addToErrorList gives an error to the list of errors, and to no story. e is zero if the error belongs to no event.
+func (r *runs) addToErrorList(e story.Event, run story.Run) {
 	if r.errors == nil {
 		return
 	}
 	e.Bot = r.bot
 	run.Handler = r.handler
 	run.Release = r.release
-	run.Commit = r.commit
+	run.Commit = r.gitCommit
 	run.Began = time.Now()
 	run.Took = 0
 	r.errors.Record(&story.Record{Event: e, Runs: []story.Run{run}})
 }
 
-// hear takes a message of the copy's add-on or supervisor.
-func (r *runs) hear(m *link.Message) {
+// noteMessage takes any message of the copy's add-on or supervisor, and notes what it says about errors and exits.
+func (r *runs) noteMessage(m *link.Message) {
+	if r == nil {
+		return
+	}
 	switch {
-	case r == nil:
 	case m.Op == link.OpError:
 		frames, _ := parseStack(m.Stack)
-		r.fail(m.Event, errorText(m.Why), frames)
-	case m.Op == link.OpEnded, m.Op == link.OpFinal && m.Exits:
+		r.noteListenerError(m.Event, errorText(m.Why), frames)
+	case m.Op == link.OpEnded: // from the supervisor, with the process's last output
+		r.noteExit(m)
+	case m.Op == link.OpFinal && m.Exits: // from the add-on, with the error that is ending the process
 		r.noteExit(m)
 	}
 }
 
+// parseStack finds a stack trace near the end of a text. It returns the frames and the error's message.
 func parseStack(text string) (stack.Stack, string) {
 	return stack.Parse(text[max(len(text)-maxStack, 0):])
 }
 
-// exit is what is known of why a process has ended.
-type exit struct {
-	event   story.Event
+// exitCause is what is known of why a copy's process has ended.
+type exitCause struct {
+	event   story.Event // the event that has ended the process; zero if that is unknown
 	stack   stack.Stack
 	message string
 }
 
-// noteExit prefers the add-on's word to the output, which may be of an earlier error.
+// noteExit notes why the process ends. A stack trace from the add-on is preferred to one in the process's output,
+// because the output may be about an earlier error.
 func (r *runs) noteExit(m *link.Message) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -78,25 +86,30 @@ func (r *runs) noteExit(m *link.Message) {
 	}
 }
 
-// fail notes the error of a listener. The first of an event is part of its story.
-func (r *runs) fail(pos uint64, text string, frames stack.Stack) {
+// noteListenerError notes the error of a listener for the event at pos. An event's first error becomes part of its
+// story. Any other error goes to the list of errors.
+func (r *runs) noteListenerError(pos uint64, text string, frames stack.Stack) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	x := r.running[pos]
+	if x == nil && r.refusedRequest.Load() {
+		return // the error isn't the program's fault: the node has refused its request
+	}
 	failed := story.Run{End: story.Failed, Err: text, Stack: frames}
-	switch x := r.running[pos]; {
-	case x == nil && r.refusing.Load(): // the error is botnode's doing
+	switch {
 	case x == nil:
-		r.list(story.Event{}, failed)
+		r.addToErrorList(story.Event{}, failed)
 	case x.Err == "":
 		x.Err = text
 		x.Stack = frames
 		x.recorded = false
 	case x.Err != text:
-		r.list(x.event, failed)
+		r.addToErrorList(x.event, failed)
 	}
 }
 
-// noteCrash gives a crash to the run that has caused it, or lists it by itself. The lock is held.
+// noteCrash notes a crash in the run that has caused it: the run that the add-on has named, or else the only one that
+// is suspected. Without such a run, the crash goes to the list of errors. r.mu is held.
 func (r *runs) noteCrash(a protocol.Exited) {
 	why := a.Why
 	if r.exit.message != "" {
@@ -107,7 +120,7 @@ func (r *runs) noteCrash(a protocol.Exited) {
 		x = r.running[a.Suspects[0]]
 	}
 	if x == nil {
-		r.list(r.exit.event, story.Run{Crash: errorText(why), Stack: r.exit.stack})
+		r.addToErrorList(r.exit.event, story.Run{Crash: errorText(why), Stack: r.exit.stack})
 		return
 	}
 	x.Crash = errorText(why)

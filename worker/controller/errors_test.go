@@ -42,8 +42,8 @@ func TestWhoseCrash(t *testing.T) {
 		var got errorLines
 		r := &runs{recorder: &got, errors: &got, release: 7, running: map[uint64]*run{}}
 		r.begin(&fsm.Entry{Pos: 1}, 0)
-		r.hear(&c.heard)
-		r.hear(&link.Message{Op: link.OpEnded, Stack: calls})
+		r.noteMessage(&c.heard)
+		r.noteMessage(&link.Message{Op: link.OpEnded, Stack: calls})
 		r.stop(time.Now(), c.end)
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

@@ -7,17 +7,20 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Whatever tells others of a copy's work waits until the files that it has written are committed.
+// With --files, the files that a worker writes are replicated. Nobody may learn of a worker's work before those files
+// are committed: after a failover, a user would have seen a reply whose data is lost. So two things wait for the files:
+// a request that writes to Discord, and the report that events are finished.
 
-// commitFiles accepts nil, which has no files.
+// commitFiles returns when the files that the copy has written so far are committed. It returns at once if the copy has
+// no replicated files, or if c is nil.
 func (c *Copy) commitFiles(ctx context.Context) error {
-	if c == nil || !c.rules.HasFiles {
+	if c == nil || !c.protocol.HasFiles {
 		return nil
 	}
 	return c.host.o.CommitFiles(ctx)
 }
 
-// reporter returns the copy whose progress a command reports, or nil. The lock is held.
+// reporter returns the copy whose finished events a command reports, or nil for any other command. Host.mu is held.
 func (h *Host) reporter(cmd fsm.Command) *Copy {
 	if ack, ok := cmd.(*fsm.Ack); ok {
 		return h.copies[ack.ID]
@@ -25,7 +28,7 @@ func (h *Host) reporter(cmd fsm.Command) *Copy {
 	return nil
 }
 
-// commitFilesFor lets a request that only reads pass.
+// commitFilesFor commits the copy's files before a request that writes. A request that only reads needn't wait.
 func (c *Copy) commitFilesFor(r *http.Request) error {
 	if onlyReads(r) {
 		return nil

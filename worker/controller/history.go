@@ -11,15 +11,25 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// Which messages a new copy is told of. By default discord.py caches the newest 1,000, and discord.js the newest 200
-// of each channel.
+// A library calls the listeners for an edit, a deletion or a reaction only if it has the message in its cache, and a
+// new copy of a worker begins with an empty cache. So the copy first gets the journal's recent message events, with its
+// listeners muted. This file chooses and prepares those events.
+
+// These limits choose the messages that a new copy is told of.
 const (
-	newestMessages  = 1000
-	channelMessages = 200
-	mostMessages    = 10_000
+	// newestMessages is how many messages discord.py caches by default, of all channels together.
+	newestMessages = 1000
+	// messagesPerChannel is how many messages of each channel discord.js caches by default.
+	messagesPerChannel = 200
+	// maxMessages bounds the total.
+	maxMessages = 10_000
 )
 
-// history returns the retained events up to a position that put messages into a library's cache, or change them.
+// eventsPerView is how many events of the journal messageEvents reads in one view of the state.
+const eventsPerView = 16 * protocol.PageSize
+
+// history returns the journal's events up to the position upTo that put messages into a library's cache, or change them
+// there. guilds is the cache at that position.
 func (c *Copy) history(guilds *cache.Cache, upTo uint64) []*fsm.Entry {
 	entries := c.messageEvents(upTo)
 	cached := cachedMessages(entries)
@@ -36,24 +46,29 @@ func (c *Copy) history(guilds *cache.Cache, upTo uint64) []*fsm.Entry {
 	return entries
 }
 
-// messageEvents reads the journal in short views, so that the log isn't held up.
+// messageEvents returns the journal's events about messages, up to the position upTo. It reads the journal in several
+// short views, because the node can't apply the log during a view.
 func (c *Copy) messageEvents(upTo uint64) (entries []*fsm.Entry) {
-	for next, more := uint64(0), true; more; {
+	var next uint64 // the position at which the next view begins
+	for more := true; more; {
 		more = false
 		c.host.o.Backend.View(func(s *fsm.State) {
-			b := s.Bot(c.rules.Ref.Bot)
-			n := 0
+			b := s.Bot(c.protocol.Ref.Bot)
 			if b == nil {
 				return
 			}
+			read := 0
 			for e := range b.RetainedFrom(next) {
-				more = n == 16*protocol.PageSize
-				if more || e.Pos > upTo {
+				if read == eventsPerView {
+					more = true
 					return
 				}
-				n = n + 1
+				if e.Pos > upTo {
+					return
+				}
+				read++
 				next = e.Pos + 1
-				if strings.HasPrefix(e.Type, "MESSAGE_") && !e.Blanked() {
+				if strings.HasPrefix(e.Type, "MESSAGE_") && !e.Blanked() { // a blanked event's data was erased
 					entries = append(entries, e)
 				}
 			}
@@ -62,25 +77,26 @@ func (c *Copy) messageEvents(upTo uint64) (entries []*fsm.Entry) {
 	return entries
 }
 
-// cachedMessages returns the ids of the messages that a library would still have.
+// cachedMessages returns the ids of the messages that a library would still have in its cache after these events.
 func cachedMessages(entries []*fsm.Entry) map[uint64]bool {
 	cached := map[uint64]bool{}
 	inChannel := map[uint64]int{}
 	for _, e := range slices.Backward(entries) {
-		if e.Type != discord.EventMessageCreate || len(cached) == mostMessages {
+		if e.Type != discord.EventMessageCreate || len(cached) == maxMessages {
 			continue
 		}
 		channel := jsonscan.ID(jsonscan.Get(e.Raw, "channel_id"))
 		inChannel[channel]++
-		if inChannel[channel] <= channelMessages || len(cached) < newestMessages {
+		if inChannel[channel] <= messagesPerChannel || len(cached) < newestMessages {
 			cached[jsonscan.ID(jsonscan.Get(e.Raw, "id"))] = true
 		}
 	}
 	return cached
 }
 
-// refresh replaces the users and members in an old message or reaction by those of the cache. Libraries copy them
-// into their own caches, where they would undo later changes, or bring back a member who has left.
+// refresh returns the payload d of an old message or reaction, with its users and members as guilds has them, and
+// without its thread. Libraries copy these objects into their own caches, where old ones would undo later changes, or
+// bring back a member who has left.
 func refresh(guilds *cache.Cache, guild discord.Snowflake, d []byte) []byte {
 	user := discord.Snowflake(jsonscan.ID(jsonscan.Get(d, "user_id")))
 	if author := jsonscan.Get(d, "author"); author != nil {
@@ -108,6 +124,7 @@ func refresh(guilds *cache.Cache, guild discord.Snowflake, d []byte) []byte {
 	})
 }
 
+// refreshUser returns a user object with the fields that guilds has for that user. A mention also has a member inside.
 func refreshUser(guilds *cache.Cache, guild discord.Snowflake, user []byte) []byte {
 	id := discord.Snowflake(jsonscan.ID(jsonscan.Get(user, "id")))
 	if now, ok := guilds.User(id); ok {
@@ -121,7 +138,8 @@ func refreshUser(guilds *cache.Cache, guild discord.Snowflake, user []byte) []by
 	})
 }
 
-// refreshMember returns nil for a member who has left.
+// refreshMember returns the member object that guilds has for a user. It returns nil if the user is known to have left
+// the guild, and the old object, member, if the cache can't tell.
 func refreshMember(guilds *cache.Cache, guild, user discord.Snowflake, member []byte) []byte {
 	now, ok := guilds.MemberWithUser(guild, user)
 	switch {
@@ -133,15 +151,15 @@ func refreshMember(guilds *cache.Cache, guild, user discord.Snowflake, member []
 	return member
 }
 
-// rewrite returns an object with the values that f returns, and without those for which it returns nil. It leaves
-// what is no object alone.
+// rewrite returns a JSON object in which each field has the value that f returns for it. A field for which f returns
+// nil is left out. If object is any other JSON value, rewrite returns it unchanged.
 func rewrite(object []byte, f func(key string, val []byte) []byte) []byte {
 	if len(object) == 0 || object[0] != '{' {
 		return object
 	}
 	var dropped []string
 	patch := []byte{'{'}
-	_ = jsonscan.Fields(object, func(key, val []byte) bool { // the journal has valid JSON
+	_ = jsonscan.Fields(object, func(key, val []byte) bool { // can't fail: the journal has valid JSON
 		switch now := f(string(key), val); {
 		case now == nil:
 			dropped = append(dropped, string(key))

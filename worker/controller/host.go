@@ -1,6 +1,13 @@
-// Package controller (not public API) is a node's side of workers, and of clients that catch up. It carries out what
-// worker/protocol decides: it has the links, the proposals, the copies' keys, guilds and requests, and their stories.
-// docs/design/workers.md explains it.
+// Package controller (not public API) is a node's side of workers, which are bots in discord.js or discord.py that
+// botnode runs. It also serves those clients of the proxy that catch up on the events which they have missed.
+//
+// Package worker/protocol, "the protocol" in the comments here, makes all decisions and does no I/O. This package gives
+// the protocol its inputs and carries out its actions: it serves the links to supervisors and add-ons, proposes
+// commands, makes keys, sends REST requests (see Host.Send), and records what became of each event.
+//
+// A copy is one running instance of a worker or of such a client. A supervisor starts and stops the processes of
+// copies. The add-on is botnode's code inside a worker's process. docs/design/workers.md explains how they work
+// together.
 package controller
 
 import (
@@ -23,7 +30,7 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// Backend is the node. proxy.Backend describes the methods.
+// Backend is the node that the Host is part of. proxy.Backend describes the methods.
 type Backend interface {
 	clients.Replica
 	Changed() <-chan struct{}
@@ -40,37 +47,43 @@ type Backend interface {
 // Options configure a Host.
 type Options struct {
 	Backend Backend
-	Keys    *clients.Keys
+	// Keys has the client keys that this node accepts. The Host adds a key for each copy of a worker.
+	Keys *clients.Keys
 	// Contact returns nil while the node is in contact with its cluster, even if it is about to stop.
 	Contact func() error
-	// Secret is what the node's own supervisor shows; "" if there is none.
+	// Secret authenticates the supervisor that runs in the node's own process. It is "" if there is no such supervisor.
 	Secret string
-	// CommitFiles returns when what the node's own worker has written so far is committed. It is nil without --files.
+	// CommitFiles returns when the files that the node's own worker has written so far are committed. It is nil without
+	// --files.
 	CommitFiles func(context.Context) error
-	// Warmup is how long a library without an add-on gets to handle its guilds, before events follow.
+	// Warmup is how long a library without an add-on gets to handle its guilds, before it is sent events.
 	Warmup time.Duration
-	// Stories records what the copies do with their events. May be nil.
+	// Stories records what the copies do with their events. It may be nil.
 	Stories story.Recorder
-	// Errors takes their errors that belong in no story. May be nil.
+	// Errors records those errors of the copies that belong in no event's story. It may be nil.
 	Errors story.Recorder
 	Logger *zap.Logger
 }
 
-// Host has the copies of one node.
+// Host runs the protocol for all copies of one node. It is safe for concurrent use.
 type Host struct {
 	o      Options
 	ctx    context.Context //nolint:containedctx // it ends with the host
 	cancel context.CancelFunc
-	wg     sync.WaitGroup
-	wake   signal    // for the loop
-	epoch  time.Time // the zero of the rules' time
-	// answering has the tokens of the interactions whose record a request may change. Other requests wait for that.
-	answering rest.InProgress
+	wg     sync.WaitGroup // counts the loop, the calls and the links
+	wake   signal         // makes the loop take a step
+	// timeZero is the instant from which a protocol.Time counts.
+	timeZero time.Time
+	// tokenLocks has a lock for each interaction's token. A request holds it while it may change the interaction's
+	// record of a deferral.
+	tokenLocks rest.InProgress
 
-	mu     sync.Mutex // guards what follows. It is taken before a view of the state, and never held across I/O
-	rules  *protocol.Host
-	copies map[uint64]*Copy                      // by id
-	calls  map[*protocol.Call]context.CancelFunc // those that are under way
+	// mu guards the fields below. It is taken before a view of the state, and never held across I/O.
+	mu       sync.Mutex
+	protocol *protocol.Host
+	copies   map[uint64]*Copy // by id
+	// calls has the actions that are under way in goroutines, each with the function that cancels it.
+	calls map[*protocol.Call]context.CancelFunc
 }
 
 const (
@@ -82,39 +95,44 @@ const (
 
 // New starts a host. Close or Abort ends it.
 func New(o Options) *Host {
+	// The protocol's periodic work falls on multiples of its periods. Counting from a multiple of pause.Beat makes the
+	// host wake together with the process's other loops, which saves CPU time.
 	now := time.Now()
+	lastBeat := now.Add(-time.Duration(now.UnixNano()) % pause.Beat)
 	h := &Host{
-		o: o, wake: newSignal(), copies: map[uint64]*Copy{}, calls: map[*protocol.Call]context.CancelFunc{},
-		rules: &protocol.Host{Self: o.Backend.Self(), Warmup: o.Warmup, Rand: rand.Uint64},
-		epoch: now.Add(-time.Duration(now.UnixNano()) % pause.Beat), // so the host wakes with the process's other loops
+		o: o, wake: newSignal(), timeZero: lastBeat,
+		protocol: &protocol.Host{Self: o.Backend.Self(), Warmup: o.Warmup, Rand: rand.Uint64},
+		copies:   map[uint64]*Copy{},
+		calls:    map[*protocol.Call]context.CancelFunc{},
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.wg.Go(h.loop)
 	return h
 }
 
-// Close ends all links, and gives the copies a moment to report their ends.
+// Close ends all links, gives the copies a moment to report their ends to the cluster, and then ends the host.
 func (h *Host) Close() {
-	h.input(h.rules.Close)
+	h.input(h.protocol.Close)
 	ctx, cancel := context.WithTimeout(h.ctx, closeTimeout)
 	defer cancel()
-	h.poll(ctx, h.rules.Vacant) // what is left, the leader removes
+	h.poll(ctx, h.protocol.Vacant) // the leader removes the copies that are left after the timeout
 	h.Abort()
 }
 
-// Abort ends the host as the death of its process would.
+// Abort ends the host as the death of its process would: the cluster is told nothing.
 func (h *Host) Abort() {
 	h.locked(func() {
 		h.cancel()
-		h.rules.Abort()
+		h.protocol.Abort()
 	})
 	h.wg.Wait()
 }
 
-// HandOver has the copies of remote supervisors replaced at other nodes. It returns when they have ended, or ctx has.
-func (h *Host) HandOver(ctx context.Context) { h.poll(ctx, h.rules.HandOver) }
+// HandOver has the copies of supervisors in other processes replaced by copies at other nodes. It returns when the old
+// copies have ended, or when ctx has.
+func (h *Host) HandOver(ctx context.Context) { h.poll(ctx, h.protocol.HandOver) }
 
-// poll repeats an input until it returns true, or ctx ends.
+// poll gives the protocol an input again and again, until the input returns true or ctx ends.
 func (h *Host) poll(ctx context.Context, input func() bool) {
 	_ = pause.Poll(ctx, protocol.RetryAfter, func() (done bool) {
 		h.input(func() { done = input() })
@@ -122,14 +140,15 @@ func (h *Host) poll(ctx context.Context, input func() bool) {
 	})
 }
 
-// Copy returns the copy that a client's key was made for; nil if it has ended, or the key is another one.
+// Copy returns the copy that a client's key was made for. It returns nil if that copy has ended, or if the key isn't a
+// copy's.
 func (h *Host) Copy(client clients.Client) *Copy {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.copies[client.Copy]
 }
 
-// ready returns why the host can't take a copy now, or nil.
+// ready returns nil if the host can take a new copy now, and else the reason why it can't.
 func (h *Host) ready() error {
 	err := h.o.Contact()
 	h.o.Backend.View(func(s *fsm.State) {
@@ -141,11 +160,13 @@ func (h *Host) ready() error {
 	return err
 }
 
+// apply proposes a command once, and returns its result when this node has applied it.
 func (h *Host) apply(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
 	return h.o.Backend.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
 }
 
-// commit proposes a command until it has a result, or ctx ends. All commands of consumers may be repeated.
+// commit proposes a command again and again, until it has a result or ctx ends. That is safe, because all commands that
+// this package proposes may be applied twice.
 func (h *Host) commit(ctx context.Context, cmd fsm.Command) (res fsm.Result, err error) {
 	err = retry(ctx, func(ctx context.Context) (err error) {
 		res, err = h.apply(ctx, cmd)
@@ -154,7 +175,7 @@ func (h *Host) commit(ctx context.Context, cmd fsm.Command) (res fsm.Result, err
 	return res, err
 }
 
-// retry asks the cluster until that succeeds, or ctx ends.
+// retry calls ask until it succeeds or ctx ends. Each try gets applyTimeout.
 func retry(ctx context.Context, ask func(context.Context) error) error {
 	return pause.Try(ctx, protocol.RetryAfter, func() error {
 		ctx, cancel := context.WithTimeout(ctx, applyTimeout)
@@ -163,7 +184,7 @@ func retry(ctx context.Context, ask func(context.Context) error) error {
 	})
 }
 
-// signal wakes one goroutine. Several raises may count as one.
+// signal wakes one goroutine, which receives from it. Several calls of raise may wake it only once.
 type signal chan struct{}
 
 func newSignal() signal { return make(signal, 1) }

@@ -14,13 +14,17 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// Open returns a new copy for a client whose key has fsm.RightCatchUp. It replaces the shard's previous one.
+// This file takes a gateway connection from its IDENTIFY to the Stream that gives it events. The connection belongs to
+// a copy, which is one running instance of a worker, or of a client of the proxy that catches up on missed events.
+
+// Open returns a new copy for one shard of a client whose key has fsm.RightCatchUp. The new copy replaces the previous
+// copy of that shard. A worker doesn't need Open, since its copy exists before its process starts.
 func (h *Host) Open(ctx context.Context, client clients.Client, shard, shards int) (*Copy, error) {
 	if err := h.ready(); err != nil {
 		return nil, err
 	}
 	var id uint64
-	h.locked(func() { id = h.rules.NewID() })
+	h.locked(func() { id = h.protocol.NewID() })
 	ref := fsm.ConsumerRef{Bot: client.Bot, Consumer: fsm.KeyConsumer(client.Name, shard, shards)}
 	self := h.o.Backend.Self()
 	res, err := h.commit(ctx, &fsm.Offer{ConsumerRef: ref, Running: true, Copy: fsm.Copy{
@@ -30,30 +34,36 @@ func (h *Host) Open(ctx context.Context, client clients.Client, shard, shards in
 		err = errors.New(res.Msg)
 	}
 	if err != nil {
-		h.input(func() { h.rules.Forget(id) })
+		h.input(func() { h.protocol.Forget(id) })
 		return nil, err
 	}
-	h.input(func() { h.rules.StartClient(ref, id) })
+	h.input(func() { h.protocol.StartClient(ref, id) })
 	if c := h.Copy(clients.Client{Copy: id}); c != nil {
 		return c, nil
 	}
 	return nil, errors.New("this node is shutting down")
 }
 
-// Begin takes a gateway connection. guilds is the cache as it was before the first event that the stream will have.
+// Begin takes the IDENTIFY of one of the copy's gateway connections, and returns the stream of that connection's
+// events. guilds is the cache as it was before the stream's first event. If Begin fails for a client, which has no
+// supervisor, it also stops the client's copy.
 func (c *Copy) Begin(ctx context.Context, id protocol.Identify) (s *Stream, guilds *cache.Cache, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.serving, cancel)()
-	c.beginning.Lock()
-	defer c.beginning.Unlock()
-	var first, plain bool
-	c.host.input(func() { first, plain, err = c.rules.Identify() })
+	c.identifying.Lock()
+	defer c.identifying.Unlock()
+	var isFirst, lacksAddon bool
+	c.host.input(func() { isFirst, lacksAddon, err = c.protocol.Identify() })
 	if err == nil {
 		err = c.awaitTurn(ctx)
 	}
+	var startPos uint64
 	if err == nil {
-		err = c.beginCursor(ctx, id.Intents, first, plain)
+		startPos, err = c.commitIdentify(ctx, id.Intents)
+	}
+	if err == nil && isFirst {
+		err = c.setOrigin(startPos, id.Intents, lacksAddon)
 	}
 	if err == nil {
 		s, guilds, err = c.addStream(id)
@@ -64,13 +74,15 @@ func (c *Copy) Begin(ctx context.Context, id protocol.Identify) (s *Stream, guil
 	return s, guilds, err
 }
 
-// awaitTurn returns when the copy may begin.
+// awaitTurn returns when the protocol lets the copy begin. A copy without an add-on, for instance, has to wait until
+// the previous copy has stopped.
 func (c *Copy) awaitTurn(ctx context.Context) error {
 	backend := c.host.o.Backend
 	for {
-		changed, may := backend.Changed(), false // first, so that no change is missed
-		c.host.viewLocked(func(s *fsm.State) { may = c.rules.MayBegin(s) })
-		if may {
+		changed := backend.Changed() // taken before the check, so that no change is missed
+		var mayBegin bool
+		c.host.viewLocked(func(s *fsm.State) { mayBegin = c.protocol.MayBegin(s) })
+		if mayBegin {
 			return nil
 		}
 		select {
@@ -81,64 +93,75 @@ func (c *Copy) awaitTurn(ctx context.Context) error {
 	}
 }
 
-// beginCursor commits the IDENTIFY. After the first one it makes the guilds at the copy's position.
-func (c *Copy) beginCursor(ctx context.Context, intents discord.Intents, first, plain bool) error {
-	backend := c.host.o.Backend
-	ref := c.rules.Ref
+// commitIdentify commits that the copy has identified, and with which intents. It returns the position in the journal
+// after which the copy's events begin.
+func (c *Copy) commitIdentify(ctx context.Context, intents discord.Intents) (startPos uint64, err error) {
 	res, err := c.host.commit(ctx, &fsm.BeginCopy{
-		ConsumerRef: ref, ID: c.rules.ID, Intents: uint64(intents), Now: backend.Wall().UnixMilli(),
+		ConsumerRef: c.protocol.Ref, ID: c.protocol.ID, Intents: uint64(intents),
+		Now: c.host.o.Backend.Wall().UnixMilli(),
 	})
-	switch {
-	case err != nil:
-		return err
-	case res.Code != fsm.OK:
-		return protocol.ErrStopped
-	case !first:
-		return nil
+	if err != nil {
+		return 0, err
 	}
-	o := protocol.Origin{From: res.Version, Last: res.Version}
-	past, ok := c.cacheAt(o.From)
+	if res.Code != fsm.OK {
+		return 0, protocol.ErrStopped
+	}
+	return res.Version, nil
+}
+
+// setOrigin prepares what all connections of the copy begin with, and gives it to the protocol: the guilds as they
+// were at startPos, and the recent messages. It is called for the copy's first IDENTIFY.
+func (c *Copy) setOrigin(startPos uint64, intents discord.Intents, lacksAddon bool) error {
+	bot := c.protocol.Ref.Bot
+	past, ok := c.pastAt(startPos)
 	if !ok {
 		c.Fail("the worker's pending events were dropped while it was starting")
 		return protocol.ErrStopped
 	}
 	guilds := past.Cache()
-	cluster := ""
-	c.runs.identify(intents, guilds)
-	if !plain {
-		o.History = c.history(guilds, o.From)
+	c.runs.noteIdentify(intents, guilds)
+
+	origin := protocol.Origin{From: startPos, Last: startPos}
+	if !lacksAddon { // only an add-on can keep the listeners from running for old messages
+		origin.History = c.history(guilds, startPos)
 	}
-	backend.View(func(s *fsm.State) {
-		if b := s.Bot(ref.Bot); b != nil {
+	cluster := ""
+	c.host.o.Backend.View(func(s *fsm.State) {
+		if b := s.Bot(bot); b != nil {
 			cluster = fmt.Sprint(s.ClusterID, " ", s.Generation)
-			o.Last = b.LastPos
+			origin.Last = b.LastPos
 		}
 	})
-	sum := sha256.Sum256([]byte(cluster + " " + ref.Bot))
-	o.KeyPrefix = fmt.Sprintf("%x", sum[:4])
+	// The program gets a key with each event: this prefix and the event's position. The prefix keeps the keys of
+	// different clusters and bots apart, and those from before and after a restore.
+	sum := sha256.Sum256([]byte(cluster + " " + bot))
+	origin.KeyPrefix = fmt.Sprintf("%x", sum[:4])
+
 	c.host.input(func() {
-		c.guilds = guilds
-		c.from = o.From
-		c.rules.Begin(o)
+		c.startGuilds = guilds
+		c.startPos = startPos
+		c.protocol.Begin(origin)
 	})
 	return nil
 }
 
-// cacheAt returns what makes the cache at a position that the journal keeps for the copy.
-func (c *Copy) cacheAt(pos uint64) (past fsm.Past, ok bool) {
+// pastAt returns a value whose method Cache builds the cache as it was at a position of the journal. ok is false if the
+// state no longer keeps what that takes.
+func (c *Copy) pastAt(pos uint64) (past fsm.Past, ok bool) {
 	c.host.o.Backend.View(func(s *fsm.State) {
-		if b := s.Bot(c.rules.Ref.Bot); b != nil {
+		if b := s.Bot(c.protocol.Ref.Bot); b != nil {
 			past, ok = s.Past(b, pos)
 		}
 	})
 	return past, ok
 }
 
+// addStream gives the protocol a new gateway connection of the copy.
 func (c *Copy) addStream(id protocol.Identify) (s *Stream, guilds *cache.Cache, err error) {
 	c.host.input(func() {
-		guilds = c.guilds
-		s = &Stream{copy: c, wake: newSignal(), taken: c.from, past: guilds, pastPos: c.from}
-		s.rules, err = c.rules.AddStream(time.Since(c.host.epoch), s, id)
+		guilds = c.startGuilds
+		s = &Stream{copy: c, wake: newSignal(), takenPos: c.startPos, pastGuilds: guilds, pastPos: c.startPos}
+		s.protocol, err = c.protocol.AddStream(time.Since(c.host.timeZero), s, id)
 	})
 	if err != nil {
 		return nil, nil, err

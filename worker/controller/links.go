@@ -14,24 +14,31 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
+// A link is a connection with lines of JSON (see package link). This file serves the node's end of both kinds: the link
+// to a supervisor, which starts and stops a worker's processes, and the link to the add-on, which is botnode's code
+// inside each of those processes. It authenticates the other end, and passes its messages to the protocol.
+
 const (
 	// helloTimeout is the time allowed for a link's first message.
 	helloTimeout = 10 * time.Second
-	// silentAfter ends the link of a remote supervisor. The supervisor gives a node up sooner.
-	silentAfter = 3 * time.Second
-	// maxUnsent bounds the messages that wait for a link. Beats don't reach it before a write times out.
+	// supervisorTimeout is how long a supervisor in another process may be silent before the node closes its link. The
+	// supervisor's own timeout for a silent node is shorter.
+	supervisorTimeout = 3 * time.Second
+	// maxUnsent bounds the messages that wait to be written to a link. If only the periodic beats pile up, the write
+	// times out before this bound is reached.
 	maxUnsent = 1024
-	// maxFinding bounds the bytes of a finding, which may name a path.
+	// maxFinding bounds the bytes of a message that is sent as a POST. Such a message may contain a file's path.
 	maxFinding = 32 << 10
 )
 
-// ServeSupervisor serves a supervisor's link until it ends. wrongKey delays the answer to a key that is unknown.
+// ServeSupervisor serves a supervisor's link until it ends. It calls wrongKey before it refuses an unknown key, so that
+// the caller can delay the refusal.
 func (h *Host) ServeSupervisor(w http.ResponseWriter, r *http.Request, wrongKey func()) {
 	if err := h.ready(); err != nil {
 		http.Error(w, "this node can't run a worker now: "+err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	client, ok := h.admitSupervisor(w, r, wrongKey)
+	client, ok := h.authenticateSupervisor(w, r, wrongKey)
 	if !ok {
 		return
 	}
@@ -40,45 +47,55 @@ func (h *Host) ServeSupervisor(w http.ResponseWriter, r *http.Request, wrongKey 
 		return
 	}
 	defer p.close()
+	if hello.Settings == nil {
+		return
+	}
 	var s *protocol.Supervisor
-	if hello.Settings == nil || !h.enter(func() bool {
-		s = h.rules.Connect(p, protocol.Key{Bot: client.Bot, Hash: client.Hash}, *hello.Settings)
+	registered := h.registerLink(func() bool {
+		s = h.protocol.Connect(p, protocol.Key{Bot: client.Bot, Hash: client.Hash}, *hello.Settings)
 		return s != nil
-	}) {
+	})
+	if !registered {
 		return
 	}
 	defer h.wg.Done()
-	var within time.Duration
+	var silenceLimit time.Duration // none for the supervisor in the node's own process
 	if client.Bot != "" {
-		within = silentAfter
+		silenceLimit = supervisorTimeout
 	}
-	p.serve(within, func(m link.Message) {
-		if m.Op != link.OpBeat { // it only shows that the link lives
-			h.input(func() {
-				if c := h.copies[m.Copy]; c != nil && c.supervisor == p {
-					c.runs.hear(&m)
-				}
-				s.Handle(m)
-			})
+	p.serve(silenceLimit, func(m link.Message) {
+		if m.Op == link.OpBeat { // a beat only shows that the link is alive
+			return
 		}
+		h.input(func() {
+			if c := h.copies[m.Copy]; c != nil && c.supervisor == p {
+				c.runs.noteMessage(&m)
+			}
+			s.Handle(m)
+		})
 	})
 	h.input(s.Disconnected)
 }
 
-// admitSupervisor returns a supervisor's client, which is empty for the node's own. It answers a request that it
-// refuses.
-func (h *Host) admitSupervisor(w http.ResponseWriter, r *http.Request, wrongKey func()) (c clients.Client, ok bool) {
-	shown := strings.TrimPrefix(r.Header.Get("Authorization"), "Bot ")
-	if h.o.Secret != "" && subtle.ConstantTimeCompare([]byte(shown), []byte(h.o.Secret)) == 1 {
+// authenticateSupervisor returns the client whose key a supervisor has sent. For the supervisor in the node's own
+// process, which sends Options.Secret, the client is empty. If ok is false, the request has been answered with an
+// error.
+func (h *Host) authenticateSupervisor(
+	w http.ResponseWriter, r *http.Request, wrongKey func(),
+) (c clients.Client, ok bool) {
+	key := strings.TrimPrefix(r.Header.Get("Authorization"), "Bot ")
+	if h.o.Secret != "" && subtle.ConstantTimeCompare([]byte(key), []byte(h.o.Secret)) == 1 {
 		return c, true
 	}
 	known := false
 	ok, err := h.o.Keys.CheckSynced(r.Context(), func() bool {
-		c, known = h.o.Keys.Lookup(shown)
+		c, known = h.o.Keys.Lookup(key)
 		return known && c.Rights&protocol.SupervisorRights == protocol.SupervisorRights
 	})
+	if ok {
+		return c, true
+	}
 	switch {
-	case ok:
 	case err != nil:
 		http.Error(w, "can't verify the client key: no quorum", http.StatusServiceUnavailable)
 	case known:
@@ -88,10 +105,11 @@ func (h *Host) admitSupervisor(w http.ResponseWriter, r *http.Request, wrongKey 
 		wrongKey()
 		http.Error(w, "the key is not a client key of this cluster", http.StatusUnauthorized)
 	}
-	return c, ok
+	return c, false
 }
 
-// ServeAddon serves the link of one process of a copy until it ends.
+// ServeAddon serves the link to the add-on in one of a worker's processes, until the link ends. A POST opens no link,
+// and carries a single message.
 func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 	client, _ := h.o.Keys.Lookup(r.Header.Get("Authorization"))
 	c := h.Copy(client)
@@ -108,31 +126,34 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer p.close()
-	if !h.enter(func() bool { return c.rules.AddLink(p, hello) }) {
+	if !h.registerLink(func() bool { return c.protocol.AddLink(p, hello) }) {
 		return
 	}
 	defer h.wg.Done()
 	p.serve(0, func(m link.Message) {
-		c.runs.hear(&m)
-		h.input(func() { c.rules.Handle(p, m) })
+		c.runs.noteMessage(&m)
+		h.input(func() { c.protocol.Handle(p, m) })
 	})
-	h.input(func() { c.rules.DropLink(p) })
+	h.input(func() { c.protocol.DropLink(p) })
 }
 
-// serveFinding takes a link.OpFinding or a link.OpHazard from a process that may have no link.
+// serveFinding takes one message that reports what the program does: a link.OpFinding or a link.OpHazard. It comes as a
+// POST because the process may have no link.
 func (c *Copy) serveFinding(w http.ResponseWriter, r *http.Request) {
 	var m link.Message
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxFinding)).Decode(&m)
-	if err != nil || (m.Op != link.OpFinding && m.Op != link.OpHazard) {
+	isFinding := m.Op == link.OpFinding || m.Op == link.OpHazard
+	if err != nil || !isFinding {
 		http.Error(w, "this endpoint is internal: botnode uses it to control workers", http.StatusBadRequest)
 		return
 	}
-	c.host.input(func() { c.rules.Handle(nil, m) })
+	c.host.input(func() { c.protocol.Handle(nil, m) })
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// enter gives the rules a link. If they take it, which they don't once the host is closed, it counts in wg.
-func (h *Host) enter(add func() bool) (ok bool) {
+// registerLink calls add, which offers the protocol a new link and reports whether the protocol has taken it. A closed
+// host takes none. If the link is taken, it is counted in h.wg, and the caller has to call h.wg.Done.
+func (h *Host) registerLink(add func() bool) (ok bool) {
 	h.input(func() {
 		ok = add()
 		if ok {
@@ -142,7 +163,8 @@ func (h *Host) enter(add func() bool) (ok bool) {
 	return ok
 }
 
-// peer is the other end of a link. Neither send nor close waits for it.
+// peer is the node's end of a link. Neither send nor close waits for the other end, so both may be called under
+// Host.mu.
 type peer struct {
 	conn   *link.Conn
 	unsent chan link.Message
@@ -150,7 +172,7 @@ type peer struct {
 	close  context.CancelFunc
 }
 
-// accept upgrades a request, and reads the hello.
+// accept upgrades a request to a link, and reads its first message, which has to be a hello.
 func (h *Host) accept(w http.ResponseWriter, r *http.Request) (p *peer, hello link.Message, ok bool) {
 	conn, err := link.Accept(w, r)
 	if err != nil {
@@ -165,6 +187,7 @@ func (h *Host) accept(w http.ResponseWriter, r *http.Request) (p *peer, hello li
 	return &peer{conn: conn, unsent: make(chan link.Message, maxUnsent), closed: ctx.Done(), close: cancel}, hello, true
 }
 
+// send queues a message. If the queue is full, it closes the link instead.
 func (p *peer) send(m link.Message) {
 	select {
 	case p.unsent <- m:
@@ -173,14 +196,15 @@ func (p *peer) send(m link.Message) {
 	}
 }
 
-// serve reads and writes until the link ends, or has been silent for within, unless that is 0.
-func (p *peer) serve(within time.Duration, handle func(link.Message)) {
+// serve passes the link's messages to handle, and writes the queued ones, until the link ends. It also ends the link
+// when no message has come for silenceLimit, unless that is 0.
+func (p *peer) serve(silenceLimit time.Duration, handle func(link.Message)) {
 	var writer sync.WaitGroup
 	writer.Go(p.write)
 	defer writer.Wait()
 	defer p.close()
 	for {
-		m, err := p.conn.Receive(within)
+		m, err := p.conn.Receive(silenceLimit)
 		if err != nil {
 			return
 		}
@@ -188,6 +212,7 @@ func (p *peer) serve(within time.Duration, handle func(link.Message)) {
 	}
 }
 
+// write writes the queued messages until the link is closed.
 func (p *peer) write() {
 	for {
 		select {

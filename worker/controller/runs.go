@@ -18,44 +18,52 @@ import (
 )
 
 const (
-	// slowAfter is when a run is recorded though it hasn't ended, and how often again if it has changed.
+	// slowAfter is the age at which a run is recorded although it hasn't ended. If such a run changes, it is recorded
+	// again, at most this often.
 	slowAfter = time.Second
-	// maxError bounds the bytes of a listener's error. The add-ons send less.
+	// maxError bounds the bytes that are recorded of a listener's error. The add-ons send less than this.
 	maxError = 2000
 )
 
-// runs records the stories of the events that a copy runs. Its methods are safe for concurrent use, may be called under
-// Host.mu, and accept a nil receiver, which records nothing.
+// runs records what one copy (a running instance of a worker) does with its events. Each event that the copy handles
+// is a run in that event's story, which is the record that operators can look up.
+//
+// Its methods are safe for concurrent use, and may be called under Host.mu. A nil *runs records nothing, but the
+// methods for requests (causeOf, addRequest, recordLateRequest, addToErrorList) must not be called on it.
 type runs struct {
-	recorder   story.Recorder
-	errors     story.Recorder // may be nil
-	bot        string
-	handler    string
-	generation uint64
-	release    uint64
-	commit     string
-	refusing   atomic.Bool // the copy stops, and the node has refused one of its requests
+	recorder story.Recorder
+	errors   story.Recorder // takes the errors that belong in no story; may be nil
 
-	mu       sync.Mutex      // guards what follows, and the runs
-	running  map[uint64]*run // by position
-	subjects subjects
-	looked   time.Time // when recordSlow last did its work
-	// noContent says that the copy hasn't asked for the intent MESSAGE_CONTENT. self is the bot's user.
-	noContent bool
-	self      discord.Snowflake
-	exit      exit
+	// These fields are the same in all records of the copy.
+	bot        string
+	handler    string // the name under which the copy appears in stories
+	generation uint64 // of the cluster's state. It changes only with a restore, which ends all copies
+	release    uint64 // the number of the deployed version of the worker's code, or 0
+	gitCommit  string // of that release
+
+	// refusedRequest means that the node has refused one of the copy's requests because the copy is stopping.
+	refusedRequest atomic.Bool
+
+	mu            sync.Mutex      // guards the fields below, and each run
+	running       map[uint64]*run // by the event's position in the journal
+	subjects      subjectIndex
+	slowCheckedAt time.Time // when recordSlow last looked for slow runs
+	// lacksContentIntent means that the copy hasn't asked for the intent MESSAGE_CONTENT.
+	lacksContentIntent bool
+	botUser            discord.Snowflake
+	exit               exitCause
 }
 
-// run is an event from its delivery until the copy reports it as finished.
+// run is one event, from its delivery to the copy until the copy reports it as finished.
 type run struct {
 	story.Run
 	event    story.Event
 	requests story.Requests
-	recorded bool           // it is on record as it is now
-	arrival  *story.Arrival // set if the copy got a message without its text
+	recorded bool           // the run has been recorded as slow, and hasn't changed since
+	arrival  *story.Arrival // set if the event is a message that the copy got without its text
 }
 
-// newRuns returns nil if the host records no stories.
+// newRuns returns the runs of a new copy, or nil if the host records no stories.
 func (h *Host) newRuns(ref fsm.ConsumerRef, release uint64) *runs {
 	if h.o.Stories == nil {
 		return nil
@@ -65,27 +73,30 @@ func (h *Host) newRuns(ref fsm.ConsumerRef, release uint64) *runs {
 		running: map[uint64]*run{},
 	}
 	h.o.Backend.View(func(s *fsm.State) {
-		r.generation, r.release = s.Generation, release // a restore ends all copies
+		r.generation = s.Generation
+		r.release = release
 		if b := s.Bot(ref.Bot); b != nil {
 			deployed, _ := b.Releases.Get(release)
-			r.commit = deployed.Commit
+			r.gitCommit = deployed.Commit
 		}
 	})
 	return r
 }
 
-// identify notes what the copy has asked for.
-func (r *runs) identify(intents discord.Intents, guilds *cache.Cache) {
+// noteIdentify notes what begin needs to tell whether the copy gets a message's text: its intents, and the bot's user.
+func (r *runs) noteIdentify(intents discord.Intents, guilds *cache.Cache) {
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.noContent, r.self = !intents.Has(discord.IntentMessageContent), guilds.SelfID()
+	r.lacksContentIntent = !intents.Has(discord.IntentMessageContent)
+	r.botUser = guilds.SelfID()
 }
 
-// tooOld records that the copy doesn't get an interaction, which can't be answered any more.
-func (r *runs) tooOld(e *fsm.Entry, workerDown bool) {
+// recordTooOld records that the copy isn't given an interaction, because it is too old to be answered. workerDown means
+// that no copy was serving when the interaction arrived.
+func (r *runs) recordTooOld(e *fsm.Entry, workerDown bool) {
 	if r == nil {
 		return
 	}
@@ -97,28 +108,30 @@ func (r *runs) tooOld(e *fsm.Entry, workerDown bool) {
 	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Arrival: arrival})
 }
 
-// begin starts the run of an event that was running in so many crashes.
-func (r *runs) begin(e *fsm.Entry, deaths uint32) {
+// begin starts the run of an event. crashes is how often a copy has crashed while this event was running.
+func (r *runs) begin(e *fsm.Entry, crashes uint32) {
 	if r == nil {
 		return
 	}
 	x := &run{event: shard.StoryEvent(e, r.generation)}
 	x.Handler = r.handler
-	x.Attempt = int(deaths) + 1
+	x.Attempt = int(crashes) + 1
 	x.Began = time.Now()
 	x.Release = r.release
-	x.Commit = r.commit
+	x.Commit = r.gitCommit
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	hasText := e.Type == discord.EventMessageCreate || e.Type == discord.EventMessageUpdate
-	if r.noContent && hasText && e.Guild != 0 && !origin.ShowsContent(e.Raw, r.self) {
+	isMessage := e.Type == discord.EventMessageCreate || e.Type == discord.EventMessageUpdate
+	isGuildMessage := isMessage && e.Guild != 0
+	if r.lacksContentIntent && isGuildMessage && !origin.ShowsContent(e.Raw, r.botUser) {
 		x.arrival = &story.Arrival{NoContent: true}
 	}
 	r.running[e.Pos] = x
 	r.subjects.add(e, x.event.Message)
 }
 
-// done records a finished event. If timeout isn't 0, one that took as long has timed out.
+// done records that the copy has finished an event. If timeout isn't 0, the add-on may have given up on the event after
+// that time, so a run that has lasted as long is recorded as timed out.
 func (r *runs) done(pos uint64, timeout time.Duration) {
 	if r == nil {
 		return
@@ -136,11 +149,11 @@ func (r *runs) done(pos uint64, timeout time.Duration) {
 	case timeout > 0 && time.Since(x.Began) >= timeout:
 		end = story.TimedOut
 	}
-	x.Final = end != story.Done // a worker's events aren't retried
+	x.Final = end != story.Done // a worker's event isn't run again after a failure
 	r.record(x, end, time.Now())
 }
 
-// stop records the events that were unfinished when the copy stopped.
+// stop records the runs that were unfinished when the copy's processes ended. at is when the copy began to stop.
 func (r *runs) stop(at time.Time, a protocol.Exited) {
 	if r == nil {
 		return
@@ -152,11 +165,13 @@ func (r *runs) stop(at time.Time, a protocol.Exited) {
 	}
 	ended := "the worker's process ended: " + withoutOutput(cmp.Or(a.Why, "botnode stopped or replaced it"))
 	for pos, x := range r.running {
-		end := story.Stopped
+		crashedTooOften := x.Attempt > fsm.AloneAfter && slices.Contains(a.Suspects, pos)
+		hasFailed := x.Err != "" || x.Crash != ""
+		end := story.Stopped // the event runs again in the next copy
 		switch {
-		case x.Attempt > fsm.AloneAfter && slices.Contains(a.Suspects, pos):
+		case crashedTooOften:
 			end = story.DeadLetter
-		case (x.Err != "" || x.Crash != "") && slices.Contains(a.Last, pos):
+		case hasFailed && slices.Contains(a.Last, pos): // Last has the events that don't run again
 			end = story.Failed
 		}
 		x.Final = end != story.Stopped
@@ -169,12 +184,14 @@ func (r *runs) stop(at time.Time, a protocol.Exited) {
 	}
 }
 
-// withoutOutput keeps a process's last lines out of an event's story: they may be about other events and other users.
+// withoutOutput removes a process's last lines of output from the text that says why it has ended. Those lines may be
+// about other events and other users, so they don't belong in an event's story.
 func withoutOutput(why string) string {
 	return errpattern.WithoutOutput(why, "(for the worker's last output, see `botnode worker status` or the log)")
 }
 
-// recordSlow records the runs that take long. It is cheap to call often.
+// recordSlow records the runs that have lasted for slowAfter and are still going on. It is cheap to call often, since
+// it looks at the runs only once in that time.
 func (r *runs) recordSlow() {
 	if r == nil {
 		return
@@ -182,10 +199,10 @@ func (r *runs) recordSlow() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	if now.Sub(r.looked) < slowAfter {
+	if now.Sub(r.slowCheckedAt) < slowAfter {
 		return
 	}
-	r.looked = now
+	r.slowCheckedAt = now
 	for _, x := range r.running {
 		if !x.recorded && now.Sub(x.Began) >= slowAfter {
 			r.record(x, story.Running, now)
@@ -193,17 +210,19 @@ func (r *runs) recordSlow() {
 	}
 }
 
-// record records a run as it is at a time. The lock is held.
+// record adds a run to its event's story, as the run is at the time at. Unless end is story.Running, the run is over,
+// and is forgotten. r.mu is held.
 func (r *runs) record(x *run, end story.End, at time.Time) {
 	out := x.Run
-	out.End, out.Took = end, at.Sub(x.Began)
+	out.End = end
+	out.Took = at.Sub(x.Began)
 	waits := x.requests.CopyTo(&out)
 	if end == story.Running {
 		out.WaitsFor = waits
 		x.recorded = true
 	} else {
 		delete(r.running, x.event.Pos)
-		// A request that is still under way is recorded as late, when it ends.
+		// A request that is still under way is left out. It gets a record of its own when it ends.
 		out.Requests = slices.DeleteFunc(out.Requests, func(q story.Request) bool {
 			return q.Status == 0 && q.Err == ""
 		})
@@ -211,8 +230,9 @@ func (r *runs) record(x *run, end story.End, at time.Time) {
 	r.recorder.Record(&story.Record{Event: x.event, Arrival: x.arrival, Runs: []story.Run{out}})
 }
 
-// observe adds a request to an event's run. It reports false if the event isn't running.
-func (r *runs) observe(pos uint64, request story.Request, waits story.Wait) bool {
+// addRequest adds a REST request to the run of the event at pos, or updates it there. waits is what the request is
+// waiting for, and empty if it has ended. addRequest reports false if the event isn't running.
+func (r *runs) addRequest(pos uint64, request story.Request, waits story.Wait) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	x := r.running[pos]
@@ -223,10 +243,10 @@ func (r *runs) observe(pos uint64, request story.Request, waits story.Wait) bool
 	return x != nil
 }
 
-// late records a request for an event whose run has ended.
-func (r *runs) late(e *fsm.Entry, request story.Request) {
+// recordLateRequest adds a REST request to the story of an event whose run has already ended.
+func (r *runs) recordLateRequest(e *fsm.Entry, request story.Request) {
 	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Runs: []story.Run{{
 		Handler: r.handler, Began: request.Began, Took: request.Took, End: story.Late,
-		Requests: []story.Request{request}, Release: r.release, Commit: r.commit,
+		Requests: []story.Request{request}, Release: r.release, Commit: r.gitCommit,
 	}}})
 }

@@ -5,66 +5,79 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// Stream is a protocol.Stream that is safe for concurrent use, with the guilds at its position.
+// Stream is the source of events for one gateway connection of a copy, which is a running instance of a worker or of a
+// client that catches up. It makes a protocol.Stream safe for concurrent use. While the copy works through a backlog,
+// the Stream also provides the guilds as they were at the connection's position in the journal.
 type Stream struct {
 	copy *Copy
-	wake signal
+	wake signal // raised when there are items to take
 
-	// Guarded by Host.mu.
-	rules *protocol.Stream
-	taken uint64 // the position of the last event that the connection has got
-	// past is the cache at pastPos, while the copy catches up.
-	past    *cache.Cache
-	pastPos uint64
+	// The fields below are guarded by Host.mu.
+	protocol *protocol.Stream
+	// takenPos is the position of the last event that the connection has taken in the journal's order.
+	takenPos uint64
+	// pastGuilds is the cache as it was at the position pastPos. It is nil once the copy has caught up.
+	pastGuilds *cache.Cache
+	pastPos    uint64
 }
 
-// Take returns the items that wait, and a channel that tells of more. over means that the connection has to end.
+// Take returns the next items to write to the connection, and a channel that receives a value when there are more.
+// over means that the connection has to end.
 func (s *Stream) Take() (items []protocol.Item, wake <-chan struct{}, over bool) {
 	h := s.copy.host
 	h.locked(func() {
-		items, over = s.rules.Take()
+		items, over = s.protocol.Take()
 		for _, it := range items {
-			if it.Entry != nil && !it.Ahead {
-				s.taken = max(s.taken, it.Pos)
+			if it.Entry != nil && !it.Ahead { // neither a ping, nor an event that overtakes earlier ones
+				s.takenPos = max(s.takenPos, it.Pos)
 			}
 		}
-		if s.rules.CaughtUp() {
-			s.past = nil
-			s.copy.guilds = nil
+		if s.protocol.CaughtUp() {
+			s.pastGuilds = nil
+			s.copy.startGuilds = nil
 		}
 	})
-	if len(items) == protocol.PageSize {
+	if len(items) == protocol.PageSize { // after a full page, the protocol has to read on in the journal
 		h.wake.raise()
 	}
 	return items, s.wake, over
 }
 
-// Guilds returns the cache as of the last item taken, while the copy catches up; nil afterwards. Members from a later
-// cache would hide the changes that the library has yet to see.
+// Guilds returns the cache as it was at the last event that the connection has taken, and nil once the copy has caught
+// up. Requests for members are answered from it: members from a later cache would hide the changes that the library
+// has yet to see as events.
 func (s *Stream) Guilds() (guilds *cache.Cache) {
 	var stale bool
 	var pos uint64
-	s.copy.host.locked(func() { guilds, stale, pos = s.past, s.pastPos != s.taken, s.taken })
+	s.copy.host.locked(func() {
+		guilds = s.pastGuilds
+		pos = s.takenPos
+		stale = s.pastPos != pos
+	})
 	if guilds == nil || !stale {
 		return guilds
 	}
-	past, ok := s.copy.cacheAt(pos)
+	past, ok := s.copy.pastAt(pos)
 	if !ok {
 		return nil
 	}
 	guilds = past.Cache()
-	s.copy.host.locked(func() { s.past, s.pastPos = guilds, pos })
+	s.copy.host.locked(func() {
+		s.pastGuilds = guilds
+		s.pastPos = pos
+	})
 	return guilds
 }
 
-// Serves reports whether the copy has taken over, and else whether it waits as a standby.
+// Serves reports whether the copy has taken over the bot's events. If it hasn't, standby reports whether it is waiting
+// as a standby, to take over when the active copy fails.
 func (s *Stream) Serves() (serves, standby bool) {
-	s.copy.host.locked(func() { serves, standby = s.copy.rules.Serves() })
+	s.copy.host.locked(func() { serves, standby = s.copy.protocol.Serves() })
 	return serves, standby
 }
 
-// Pong records that the client has read everything before a ping.
-func (s *Stream) Pong(ping uint64) { s.copy.host.input(func() { s.rules.Pong(ping) }) }
+// Pong records that the program has answered the WebSocket ping with this number, and so has read everything before it.
+func (s *Stream) Pong(ping uint64) { s.copy.host.input(func() { s.protocol.Pong(ping) }) }
 
 // Close records that the connection has ended.
-func (s *Stream) Close() { s.copy.host.input(s.rules.Close) }
+func (s *Stream) Close() { s.copy.host.input(s.protocol.Close) }

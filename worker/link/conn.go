@@ -21,20 +21,22 @@ const (
 	writeTimeout = 10 * time.Second
 )
 
-// Conn is a link. Send is safe for concurrent use, and Receive isn't.
+// Conn is one end of a link: a connection on which each line is a Message in JSON. Send is safe for concurrent use, and
+// Receive isn't.
 type Conn struct {
 	conn  net.Conn
 	lines *bufio.Scanner
 	mu    sync.Mutex // held while a line is written
 }
 
+// newConn returns a link that reads from r, which may have buffered bytes of conn during the upgrade.
 func newConn(conn net.Conn, r io.Reader) *Conn {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, maxLine)
 	return &Conn{conn: conn, lines: lines}
 }
 
-// RefusedError is a node's answer to a request for a link that it doesn't take.
+// RefusedError is the HTTP response with which a node has refused to open a link.
 type RefusedError struct {
 	Status int
 	Text   string
@@ -43,7 +45,8 @@ type RefusedError struct {
 // Error implements error.
 func (e *RefusedError) Error() string { return fmt.Sprintf("%s (status %d)", e.Text, e.Status) }
 
-// Open asks for a link on a connection to a proxy. The caller closes conn after an error.
+// Open asks a node for a link, on a connection to the node's proxy port. path is PathSupervisor or PathAddon, and key
+// authenticates the caller. After an error, the caller has to close conn.
 func Open(conn net.Conn, host, path, key string) (*Conn, error) {
 	req := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: path}, Host: host, Header: http.Header{
 		"Authorization": {"Bot " + key}, "Connection": {"Upgrade"}, "Upgrade": {Protocol},
@@ -58,13 +61,13 @@ func Open(conn net.Conn, host, path, key string) (*Conn, error) {
 	}
 	defer func() { _ = res.Body.Close() }()
 	if res.StatusCode != http.StatusSwitchingProtocols {
-		text, _ := io.ReadAll(io.LimitReader(res.Body, 1024)) // the status alone will do
+		text, _ := io.ReadAll(io.LimitReader(res.Body, 1024)) // if this fails, the status alone will do
 		return nil, &RefusedError{Status: res.StatusCode, Text: strings.TrimSpace(string(text))}
 	}
 	return newConn(conn, r), conn.SetDeadline(time.Time{})
 }
 
-// Accept upgrades a request to a link. After an error the request has been answered.
+// Accept is the node's side of Open: it upgrades a request to a link. After an error, the caller must not write to w.
 func Accept(w http.ResponseWriter, r *http.Request) (*Conn, error) {
 	if !strings.EqualFold(r.Header.Get("Upgrade"), Protocol) {
 		w.Header().Set("Upgrade", Protocol)
@@ -77,7 +80,7 @@ func Accept(w http.ResponseWriter, r *http.Request) (*Conn, error) {
 		return nil, err
 	}
 	const answer = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + Protocol + "\r\n\r\n"
-	_ = conn.SetDeadline(time.Time{}) // if it fails, so does the write
+	_ = conn.SetDeadline(time.Time{}) // if this fails, so does the write
 	if _, err := io.WriteString(conn, answer); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
@@ -92,18 +95,19 @@ func (c *Conn) Send(m Message) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // if it fails, so does the write
+	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // if this fails, so does the write
 	_, err = c.conn.Write(append(line, '\n'))
 	return err
 }
 
-// Receive reads the next message. It waits without a limit if within is 0. After an error the link is unusable.
+// Receive reads the next message, and fails if none comes within the given time. If within is 0, it waits without a
+// limit. After an error the link is unusable.
 func (c *Conn) Receive(within time.Duration) (m Message, err error) {
 	var deadline time.Time
 	if within > 0 {
 		deadline = time.Now().Add(within)
 	}
-	_ = c.conn.SetReadDeadline(deadline) // if it fails, so does the read
+	_ = c.conn.SetReadDeadline(deadline) // if this fails, so does the read
 	if !c.lines.Scan() {
 		if err := c.lines.Err(); err != nil {
 			return m, err

@@ -1,60 +1,77 @@
-// Package link (not public API) has the messages between a node, a supervisor and an add-on, and the connection that
-// carries them: an HTTP request to the proxy's port, upgraded to lines of JSON. docs/design/workers.md says when each
-// is sent.
+// Package link (not public API) defines the messages with which a node controls a worker, which is a bot in discord.js
+// or discord.py that botnode runs. A link is the connection that carries them: an HTTP request to the node's proxy
+// port, upgraded to lines of JSON.
+//
+// A node has links to two kinds of peer. A supervisor starts and stops copies, and a copy is one running instance of
+// the worker, with all its processes. The add-on is botnode's code inside each of those processes: it tells the node
+// what the program does with its events. An event is named by its position in the journal. docs/design/workers.md says
+// when each message is sent.
 package link
 
 // The paths of the two kinds of link.
 const (
-	// PathSupervisor takes a supervisor. It shows a client key, or the node's own secret.
+	// PathSupervisor is where a supervisor opens its link. It authenticates with a client key, or with the node's
+	// secret if it runs in the node's own process.
 	PathSupervisor = "/botnode/supervisor"
-	// PathAddon takes the add-on of one process. It shows its copy's key. A POST there is one OpHazard or
-	// OpFinding.
+	// PathAddon is where the add-on of one process opens its link, with the key of its copy. A POST to this path opens
+	// no link, and carries a single OpHazard or OpFinding.
 	PathAddon = "/botnode/addon"
 )
 
 // Protocol is the value of the Upgrade header.
 const Protocol = "botnode"
 
-// HeaderEvent names the position of the event for which a request is made. Late follows it if the add-on has
-// reported the event as finished.
+// HeaderEvent is a header of a worker's REST requests. Its value is the position of the event whose listener makes the
+// request. Late is appended to that position if the add-on has already reported the event as finished.
 const (
 	HeaderEvent = "Botnode-Event"
 	Late        = ";late"
 )
 
-// The environment of a worker.
+// The environment variables that a supervisor sets for a worker's process.
 const (
-	EnvURL   = "BOTNODE_WORKER_URL" // http://127.0.0.1:PORT
-	EnvKey   = "BOTNODE_WORKER_KEY"
-	EnvToken = "DISCORD_TOKEN" // the key again, where most programs look for their token
+	EnvURL   = "BOTNODE_WORKER_URL" // the address of the node's proxy: http://127.0.0.1:PORT
+	EnvKey   = "BOTNODE_WORKER_KEY" // the copy's key
+	EnvToken = "DISCORD_TOKEN"      // the same key, in the variable where most programs look for their token
 )
 
-// What either kind of client sends, and the node's answers.
+// The values of Message.Op on both kinds of link. In the comments on all ops, capitalized words are fields of Message.
 const (
-	OpHello   = "hello"   // the first message
-	OpWelcome = "welcome" // its answer
-	OpLeave   = "leave"   // the client wants to stop
-	OpLeft    = "left"    // it may
+	OpHello   = "hello"   // to the node: the first message of a link
+	OpWelcome = "welcome" // from the node: the answer to OpHello
+	OpLeave   = "leave"   // to the node: the supervisor or the process wants to stop
+	OpLeft    = "left"    // from the node: the answer to OpLeave, when the sender may stop
 )
 
-// The messages of a supervisor's link.
+// The values of Message.Op on a supervisor's link.
 const (
-	OpStart = "start" // from the node: run a copy with Key
-	OpStop  = "stop"  // from the node: signal a copy, or with Kill end it at once
-	OpEnded = "ended" // to the node: no process of a copy is left
-	OpBeat  = "beat"  // both ways, every BeatMS. The node's says whether copies may run
+	OpStart = "start" // from the node: start the copy with the id Copy, and give it Key
+	OpStop  = "stop"  // from the node: signal the copy's processes to end, or with Kill end them at once
+	OpEnded = "ended" // to the node: no process of the copy is left
+	OpBeat  = "beat"  // both ways, every BeatMS: the sender is alive. The node's beat says whether copies may run
 )
 
-// The messages that an add-on sends.
+// The values of Message.Op that an add-on sends.
 const (
-	OpReady  = "ready"  // the library has all guilds of Shards
-	OpDone   = "done"   // Events are finished
-	OpError  = "error"  // a listener of Event has failed, and Why is its error
-	OpBegan  = "began"  // the listeners of Event are about to be called; only if the node has asked
-	OpFinal  = "final"  // Event must not run again: it waits for a user, or ends the process
-	OpQuit   = "quit"   // the program logs out on purpose, because of Event unless that is 0. Events are finished
-	OpHazard = "hazard" // the program does Why: it has a periodic job or a port, which OpPause ends
-	// OpIdle says that Events have no work left, awaited or not. It is sent at once, and only if the node has asked.
+	// OpReady says that the library has received all guilds of Shards.
+	OpReady = "ready"
+	// OpDone says that the listeners of Events have finished.
+	OpDone = "done"
+	// OpError says that a listener of Event has failed. Why is its error.
+	OpError = "error"
+	// OpBegan says that the listeners of Event are about to be called. It is sent only if the node has asked for it.
+	OpBegan = "began"
+	// OpFinal says that Event must not run again after a crash, because it has begun to wait for a user, or is ending
+	// the process.
+	OpFinal = "final"
+	// OpQuit says that the program logs out on purpose, and that Events are finished. Event has caused the logout,
+	// unless it is 0.
+	OpQuit = "quit"
+	// OpHazard says that the program has a periodic job or listens on a port, so that two copies would get in each
+	// other's way. Why describes the job or the port. OpPause suspends both.
+	OpHazard = "hazard"
+	// OpIdle says that Events have no work left, not even work that their listeners haven't awaited. It is sent without
+	// delay, and only if the node has asked for it.
 	OpIdle = "idle"
 	// OpUsed says that the program has begun to wait for a user, or has got a user's answer. It is sent at most once
 	// a second.
@@ -63,133 +80,162 @@ const (
 	OpFinding = "finding"
 )
 
-// The kinds of OpFinding, each with what its What names.
+// The values of Message.Kind in an OpFinding. Each comment says what Message.What then names.
 const (
 	FindingStateFile = "state_file" // the absolute path of a file that the program has read, and then written
 	FindingCache     = "cache"      // a package that keeps a database in memory, such as enmap
 	FindingDatabase  = "database"   // a database that the program has opened: its address, its file or its package
 )
 
-// The messages of a deploy, on the link of an add-on whose hello has a Process.
+// The values of Message.Op for a deploy in which the old copy and its successor overlap. They are used only on the link
+// of an add-on that has set Process in its hello.
 const (
-	OpPause  = "pause"  // from the node: a successor is about to start, so hold the periodic jobs and close the ports
-	OpPaused = "paused" // its answer, one for each
-	OpResume = "resume" // from the node: the successor has failed and ended, so undo the pause
-	OpLinger = "linger" // from the node: the successor serves, so the pause is for good
-	OpOpen   = "open"   // its answer, with Waits and Timers. It is repeated when they change, before any OpDone
+	// OpPause, from the node, says that a successor is about to start. The add-on suspends the program's periodic jobs
+	// and closes its ports.
+	OpPause = "pause"
+	// OpPaused is the add-on's answer to each OpPause.
+	OpPaused = "paused"
+	// OpResume, from the node, says that the successor has failed and ended. The add-on undoes the pause.
+	OpResume = "resume"
+	// OpLinger, from the node, says that the successor has taken over, so the pause is permanent. The old copy stays
+	// only to finish its conversations with users.
+	OpLinger = "linger"
+	// OpOpen is the add-on's answer to OpLinger: Waits and Timers count what is still open. It is sent again whenever
+	// they change, and then before any OpDone.
+	OpOpen = "open"
 )
 
 // BeatMS is the interval of OpBeat, in milliseconds.
 const BeatMS = 200
 
-// Message is one line of a link. Each Op uses some of the fields.
+// Message is one line of a link. Each Op uses only some of the fields, and the comment on a field names those ops.
 type Message struct {
 	Op string `json:"op"`
 
-	// Settings are in a supervisor's hello.
+	// Settings, in a supervisor's hello, say how its copies are to be run.
 	Settings *Settings `json:"settings,omitempty"`
 
-	Copy uint64 `json:"copy,omitempty"` // start, stop, ended
-	Key  string `json:"key,omitempty"`  // start
-	Kill bool   `json:"kill,omitempty"` // stop
-	// Release, in start, is the number of the release to run; 0 for the code in the supervisor's own folder.
+	Copy uint64 `json:"copy,omitempty"` // in start, stop and ended: the copy's id
+	Key  string `json:"key,omitempty"`  // in start: the key with which the copy authenticates at this node
+	Kill bool   `json:"kill,omitempty"` // in stop: end the processes at once
+	// Release, in start, is the number of the deployed version of the code to run. It is 0 for the code in the
+	// supervisor's own folder.
 	Release uint64 `json:"release,omitempty"`
 	// Exits, in final, means that the event ends the process with an error.
 	Exits bool `json:"exits,omitempty"`
-	// Why is the reason of a stop that wasn't planned, or how a copy has ended: "exit status 1".
+	// Why is a text for people. In stop it is the reason, if the stop wasn't planned. In ended it says how the copy has
+	// ended, such as "exit status 1". In error and final it is the error, and in hazard the job or the port.
 	Why string `json:"why,omitempty"`
-	// Stack, in error and with Exits, has the calls as the runtime prints them. In ended it is the last output.
+	// Stack, in error and in a final with Exits, is the stack trace as the runtime prints it. In ended it is the copy's
+	// last output, which may contain a stack trace.
 	Stack string `json:"stack,omitempty"`
-	// LastLines, in ended, are the last few that the copy had printed on either stream when it was told to stop.
+	// LastLines, in ended, are the last few lines that the copy had printed, to stdout or stderr, when it was told to
+	// stop.
 	LastLines string `json:"last_lines,omitempty"`
-	// Fresh, in the node's beat, means that the node is in contact with its cluster.
+	// Fresh, in the node's beat, means that the node is in contact with its cluster. Otherwise the supervisor pauses
+	// the copies.
 	Fresh bool `json:"fresh,omitempty"`
 
-	// Library is in an add-on's hello: "discord.js 14.28.1". If Lacks names a hook, the add-on only redirects.
+	// Library, in an add-on's hello, names the program's library, such as "discord.js 14.28.1".
 	Library string `json:"library,omitempty"`
-	Lacks   string `json:"lacks,omitempty"`
-	// Confirms, in the same hello, means that it knows OpBegan and OpQuit. An older `botnode run` doesn't.
+	// Lacks, in an add-on's hello, names a hook that the add-on needs and hasn't found in the library. The add-on then
+	// only points the library at the node, and reports nothing about events.
+	Lacks string `json:"lacks,omitempty"`
+	// Confirms, in an add-on's hello, means that the add-on can send OpBegan and OpQuit. The add-on of an older
+	// `botnode run` can't.
 	Confirms bool `json:"confirms,omitempty"`
-	// Standby, in start and in the welcome of an add-on, holds the program's start back until the copy is active. In
-	// ready it means that the add-on does so, and that another ready follows when the program has loaded.
+	// Standby, in start and in the welcome of an add-on, means that the copy is a standby: the add-on is to hold the
+	// program's start-up work back until the copy becomes active. In ready it means that the add-on is doing so, and
+	// that another ready follows when the program has loaded.
 	Standby bool `json:"standby,omitempty"`
-	// TimeoutMS, in the welcome of an add-on, is how long an event may stay open.
+	// TimeoutMS, in the welcome of an add-on, is how long an event may run before the add-on reports it as finished
+	// anyway.
 	TimeoutMS int64 `json:"timeout_ms,omitempty"`
-	// LoadTimeoutMS, in the same welcome, is that of Settings. For 0 the add-on watches the start for ten seconds.
+	// LoadTimeoutMS, in the welcome of an add-on, is Settings.LoadTimeoutMS. If it is 0, the add-on still watches the
+	// program's start for ten seconds.
 	LoadTimeoutMS int64 `json:"load_timeout_ms,omitempty"`
 
-	Shards []int `json:"shards,omitempty"` // ready
+	Shards []int `json:"shards,omitempty"` // in ready: the shards that are ready
 	// Busy, in ready, means that the program is still loading. Another ready follows.
 	Busy bool `json:"busy,omitempty"`
 
-	// Level is above 0 in the hazards with which an older add-on judges overlap. The node ignores those.
+	// Level is above 0 only in hazards from an older add-on, which used them to judge whether two copies may overlap.
+	// The node ignores those hazards.
 	Level uint8 `json:"level,omitempty"`
-	// Kind and What are in finding.
+	// Kind and What, in finding, say which state the program keeps: see FindingStateFile and the constants after it.
 	Kind string `json:"kind,omitempty"`
 	What string `json:"what,omitempty"`
-	// Process tells a copy's processes and threads apart, in an add-on's hello, its welcome, and a hazard.
+	// Process, in an add-on's hello, in its welcome and in hazard, tells a copy's processes and threads apart.
 	Process string `json:"process,omitempty"`
-	// Waits and Timers are in open. They count the waits for users, and the timers, that events have begun.
+	// Waits and Timers, in open, count what events have begun and is still pending: waits for a user, and timers.
 	Waits  int `json:"waits,omitempty"`
 	Timers int `json:"timers,omitempty"`
 
-	Event  uint64   `json:"event,omitempty"`  // error, began, final, quit
-	Events []uint64 `json:"events,omitempty"` // done, idle, quit
-	// Failed, Late and TimedOut are in done. They count, since the last one, listeners that have thrown, requests for
-	// an event that was done already, and events that were closed after TimeoutMS.
-	Failed   uint64 `json:"failed,omitempty"`
-	Late     uint64 `json:"late,omitempty"`
-	TimedOut uint64 `json:"timed_out,omitempty"`
+	Event  uint64   `json:"event,omitempty"`  // in error, began, final and quit: an event's position
+	Events []uint64 `json:"events,omitempty"` // in done, idle and quit: the positions of events
+
+	// These three are in done, and count what has happened since the previous done.
+	Failed   uint64 `json:"failed,omitempty"`    // listeners that have thrown an error
+	Late     uint64 `json:"late,omitempty"`      // requests for an event that was finished already
+	TimedOut uint64 `json:"timed_out,omitempty"` // events that were reported as finished because of TimeoutMS
 }
 
-// The values of Settings.Reruns.
+// The values of Settings.Reruns. They say which of a stopped copy's unfinished events run again in the next copy.
 const (
-	RerunsCrash  = "crash"  // those that a crash has interrupted, unless they are final
-	RerunsNever  = "never"  // none that has begun
-	RerunsAlways = "always" // also final ones, and those that outlast a drain
+	RerunsCrash  = "crash"  // events that a crash has interrupted, unless they are final (see OpFinal)
+	RerunsNever  = "never"  // only events whose listeners haven't been called yet
+	RerunsAlways = "always" // also final events, and events that are still running after DrainTimeoutMS
 )
 
 // Settings say how a supervisor's copies are run.
 type Settings struct {
-	// Bot is read only from the node's own supervisor. A client key names its bot itself.
+	// Bot names the worker's bot. The node reads it only from the supervisor in its own process. Any other supervisor
+	// has a client key, which determines the bot.
 	Bot string `json:"bot,omitempty"`
-	// Supervisor is a random number, the same on all links of one supervisor. Name tells people where it runs.
+	// Supervisor is a random id, which is the same on all links of one supervisor. Name tells people where the
+	// supervisor runs.
 	Supervisor uint64 `json:"supervisor"`
 	Name       string `json:"name"`
-	// Files and the next three are as in fsm.WorkerSetup. They are read only from the node's own supervisor.
+	// Files, HasFiles, AcceptsDeploys and NeedsRelease are explained at fsm.WorkerSetup, where Files is called Paths.
+	// The node reads them only from the supervisor in its own process.
 	Files          []string `json:"files,omitempty"`
 	HasFiles       bool     `json:"has_files,omitempty"`
 	AcceptsDeploys bool     `json:"accepts_deploys,omitempty"`
 	NeedsRelease   bool     `json:"needs_release,omitempty"`
-	// Standby asks for a second copy under another supervisor.
+	// Standby asks for a second copy, which waits under another supervisor and takes over when the active copy fails.
 	Standby bool `json:"standby,omitempty"`
-	// StandbyStateless is the owner's word that a standby keeps nothing of the database that it has opened.
+	// StandbyStateless is the owner's assurance that a standby keeps no data in memory from a database that it has
+	// opened. The status then doesn't warn of that database.
 	StandbyStateless bool `json:"standby_stateless,omitempty"`
-	// Exclusive is the opposite of Overlap, for older nodes. They then start no standby either.
+	// Exclusive is the opposite of Overlap. It is for older nodes, which start no standby either if it is set.
 	Exclusive bool `json:"exclusive,omitempty"`
-	// Overlap means that a successor starts and serves before the old copy has ended.
+	// Overlap means that at a restart or a deploy the new copy starts and serves before the old copy has ended.
 	Overlap bool `json:"overlap,omitempty"`
-	// Reruns says which unfinished events run again. Empty stands for RerunsCrash.
+	// Reruns says which unfinished events run again. If it is empty, RerunsCrash applies.
 	Reruns string `json:"reruns,omitempty"`
-	// MatchByOrder gives a repeated run the remembered answers in their order, whatever its requests contain.
+	// MatchByOrder applies when an event runs again: its requests get the answers that are remembered from the earlier
+	// run in their order, whatever they contain. Otherwise requests are matched by their content.
 	MatchByOrder bool `json:"match_by_order,omitempty"`
-	// KeepFinal reports a final event only when it ends, or its copy does. A prompt waits for that.
+	// KeepFinal makes the node report a final event (see OpFinal) as finished only when the event or its copy ends, and
+	// not at once. `botnode dev` sets it, because its prompt waits until the event is finished.
 	KeepFinal bool `json:"keep_final,omitempty"`
-	// Defer has the nodes defer the interactions that the program doesn't answer in time.
+	// Defer makes the nodes defer the interactions that the program doesn't answer in time.
 	Defer bool `json:"defer,omitempty"`
-	// LingerMS is how long a replaced copy may stay for its conversations, and VoiceLingerMS for its voice connections.
-	// If LingerMS is 0, it stays for neither.
+	// LingerMS is how long a replaced copy may stay to finish its conversations with users, and VoiceLingerMS how long
+	// it may stay for its voice connections. If LingerMS is 0, the copy stays for neither.
 	LingerMS      int64 `json:"linger_ms,omitempty"`
 	VoiceLingerMS int64 `json:"voice_linger_ms,omitempty"`
 	// StartTimeoutMS is how long a copy may take to get ready.
 	StartTimeoutMS int64 `json:"start_timeout_ms"`
-	// LoadTimeoutMS is how long events wait for a copy that has logged in and is still loading; 0 for not at all.
+	// LoadTimeoutMS is how long events wait for a copy that has logged in and is still loading its data. With 0 they
+	// don't wait.
 	LoadTimeoutMS int64 `json:"load_timeout_ms,omitempty"`
-	// Pace keeps the events of a backlog apart.
+	// Pace makes the node deliver the events of a backlog with pauses between them, and not all at once.
 	Pace bool `json:"pace,omitempty"`
-	// QuietTimeoutMS is how long a deploy waits for a quiet moment, unless it names another time; 0 for not at all.
+	// QuietTimeoutMS is how long a deploy waits for a moment in which nobody uses the bot, unless the deploy names
+	// another time. With 0 it doesn't wait.
 	QuietTimeoutMS int64 `json:"quiet_timeout_ms,omitempty"`
-	// EventTimeoutMS is how long an event may stay open.
+	// EventTimeoutMS is how long an event may run before it counts as finished anyway.
 	EventTimeoutMS int64 `json:"event_timeout_ms"`
 	// DrainTimeoutMS is how long a replaced copy may take to finish its events.
 	DrainTimeoutMS int64 `json:"drain_timeout_ms"`

@@ -1,0 +1,114 @@
+package controller
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/protocol"
+)
+
+// This file has the steps of Host.Send that tie a REST request to the copy (the running instance of a worker) that has
+// made it, and to the event that the copy is handling.
+
+// admit finds the running event that the request names, and gives the request a copyTransport. It fails with
+// protocol.ErrStopped if the request names such an event and the copy has begun to stop.
+func (x *request) admit(r Request) (err error) {
+	c := x.copy
+	// The position is 0, which is no event's, if the header is missing or says that the event is finished already.
+	pos, _ := strconv.ParseUint(r.Event, 10, 64)
+	t := &copyTransport{
+		copy: c, next: r.Next, route: r.Route,
+		onlyReads: onlyReads(x.out), hasIdempotencyKey: r.HasIdempotencyKey, namesEvent: r.Event != "",
+	}
+	c.host.locked(func() {
+		t.event, err = c.protocol.Admit(pos)
+		t.attempt = c.attemptFor(t.event, t.checkMayWrite)
+	})
+	if err != nil {
+		return err
+	}
+	x.event = t.event
+	x.transport = t
+	if x.event != nil {
+		// Cancel the request when the copy begins to stop, so that the next copy needn't wait for a request that is
+		// itself waiting for a rate limit. Otherwise the new context is released when the caller's context ends.
+		ctx, cancel := context.WithCancel(x.out.Context())
+		x.detach = context.AfterFunc(c.serving, cancel)
+		x.out = x.out.WithContext(ctx)
+	}
+	return nil
+}
+
+// detachFromCopy ends what admit has set up: a stop of the copy no longer cancels the request. The caller can then
+// read the response's body to its end.
+func (x *request) detachFromCopy() {
+	if x.detach != nil {
+		x.detach()
+		x.detach = nil
+	}
+}
+
+// attemptFor returns the rest.Attempt for a request of an event. All requests of a running event share one attempt,
+// which names them so that a later run of the event gets the same answers and sends nothing twice. If e is nil, the
+// request gets an attempt of its own. A new attempt calls gate before each write. Host.mu is held.
+func (c *Copy) attemptFor(e *protocol.Event, gate func() error) *rest.Attempt {
+	ref := c.protocol.Ref
+	if e == nil {
+		return rest.NewAttempt(rest.AttemptOptions{Bot: ref.Bot, Gate: gate, ByContent: c.matchesByContent()})
+	}
+	if c.attempts[e.Pos] == nil {
+		c.attempts[e.Pos] = rest.NewAttempt(rest.AttemptOptions{
+			Bot: ref.Bot, SID: e.Stream(), Seq: uint64(e.S), Handler: fsm.ConsumerHandler + ref.Consumer,
+			Event: e.Pos, Gate: gate, ReplaceNonces: true, ByContent: c.matchesByContent(), Data: e.Raw,
+		})
+	}
+	return c.attempts[e.Pos]
+}
+
+// matchesByContent reports whether the copy's requests are matched with those of an earlier run by their content, and
+// not by their order. That needs a cluster whose rules are new enough: otherwise the next run may be at an older node,
+// which can match only by order.
+func (c *Copy) matchesByContent() bool {
+	var rules uint64
+	c.host.o.Backend.View(func(s *fsm.State) { rules = s.Rules })
+	return c.supervisor != nil && !c.protocol.MatchByOrder && rules >= fsm.RulesMatchByContent
+}
+
+// noteRateLimit tells the protocol if a response will make the copy's library hold its next request back.
+func (c *Copy) noteRateLimit(res *http.Response) {
+	answer := rest.ParseAnswer(res.StatusCode, res.Header)
+	wait := answer.RetryAfter
+	if answer.Bucket != "" && answer.Remaining == 0 {
+		wait = max(wait, answer.ResetAfter)
+	}
+	if wait > 0 {
+		c.host.locked(func() { c.protocol.NoteRateLimit(wait) })
+	}
+}
+
+// adaptResult returns what the program gets for a request that belongs to a running event. Two results are changed:
+//
+//   - Any error while the copy stops becomes a refusal that the protocol knows of.
+//   - The 404 of a deletion becomes a success if the event may have run before, since that run may have deleted the
+//     object.
+func (x *request) adaptResult(res *http.Response, err error) (*http.Response, error) {
+	if x.event == nil {
+		return res, err
+	}
+	if err != nil {
+		if x.copy.serving.Err() != nil {
+			x.host.locked(func() { err = x.event.Refuse() })
+		}
+		return res, err
+	}
+	foundNothingToDelete := x.out.Method == http.MethodDelete && res.StatusCode == http.StatusNotFound
+	if foundNothingToDelete && x.event.Again {
+		_ = res.Body.Close()
+		header := http.Header{rest.HeaderReplayed: {"true"}}
+		return &http.Response{StatusCode: http.StatusNoContent, Header: header, Body: http.NoBody}, nil
+	}
+	return res, nil
+}

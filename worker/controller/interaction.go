@@ -1,0 +1,158 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/worker/protocol"
+)
+
+// This file has the steps of Host.Send for a request whose path has an interaction's token: a callback, or a request
+// to the interaction's webhook. If the program is slow, any node may defer the interaction in its place, and the
+// cluster then keeps a deferral.Record of that. These steps read the record, because it decides what the request needs.
+//
+// The interaction is found by the token, and not by the event that the request names: the listener of a command may
+// wait for a click, and then answer the click.
+
+// knownInteraction is what this node knows of the interaction whose token a request has, besides its record.
+type knownInteraction struct {
+	// idInPath is the id before the token: the interaction's in a callback, and the application's in a webhook's path.
+	idInPath discord.Snowflake
+	// found is nil if this node hasn't seen the interaction in the journal.
+	found *protocol.Interaction
+	// nodesDefer means that the bot's worker, or one of its client keys, asks the nodes to defer interactions.
+	nodesDefer bool
+}
+
+// lockInteraction waits until no other request with the same token may change the interaction's record. It then
+// reads the record into x.late.
+func (x *request) lockInteraction() (err error) {
+	api, segments := splitPath(x.out, x.route)
+	x.interaction.idInPath, _ = discord.ParseSnowflake(segments[2])
+	token := segments[3]
+	x.unlock, err = x.host.tokenLocks.Enter(x.out.Context(), token)
+	if err != nil {
+		return err
+	}
+	// These two fields are all that a request to the webhook needs. For a callback, beginFirstAnswer replaces them.
+	fromPath := deferral.Interaction{Application: x.interaction.idInPath, Token: token}
+	x.late = x.host.newLate(x.bot, api, fromPath, x.transport)
+	x.late.ForClients = x.copy == nil
+	x.late.ByOrder = x.copy != nil && !x.copy.matchesByContent()
+	x.readRecord()
+	return nil
+}
+
+// unlockInteraction lets the next request with the same token go on. It does nothing if the request holds no lock.
+func (x *request) unlockInteraction() {
+	if x.unlock != nil {
+		x.unlock()
+		x.unlock = nil
+	}
+}
+
+// ignoresRecord reports whether the request goes to Discord as it is, because no deferral can concern it.
+func (x *request) ignoresRecord() bool {
+	neverDeferred := x.copy == nil && !x.interaction.nodesDefer && x.late.Record.Type == 0
+	invalidCallback := x.route.Callback() && x.out.Method != http.MethodPost
+	return neverDeferred || invalidCallback
+}
+
+// prepareWebhookRequest decides what to do with a request to the interaction's webhook: an edit, a follow-up, a
+// deletion or a fetch. If a follow-up stands in for the message @original, it points the request at that follow-up.
+func (x *request) prepareWebhookRequest() (nextStep, error) {
+	if x.recordMayBeStale() {
+		if err := x.syncRecord(x.out.Context()); err != nil {
+			return respond, err
+		}
+		x.awaitRecord(x.out.Context(), func(r *deferral.Record) bool { return !r.InDoubt() })
+	}
+	record := x.late.Record
+	if !record.Unfilled { // only the filling of the program's own deferral changes the record
+		x.unlockInteraction()
+	}
+	if record.MayBeDeferred() && !record.Answered {
+		// The request would fill the node's deferral, which may be visible to the wrong people.
+		return refuseWebhook, nil
+	}
+	x.out = x.late.Redirect(x.out)
+	if x.late.EndsOwnDeferral(x.out) {
+		return fillOwnDeferral, nil
+	}
+	return sendRequest, nil
+}
+
+// recordMayBeStale reports whether another node may have changed the record in a way that this node hasn't applied yet.
+// A client may have sent its previous request to such a node. If this node then missed that a follow-up stands in for
+// @original, a private text could overwrite the message that the user has clicked.
+func (x *request) recordMayBeStale() bool {
+	if x.copy != nil { // a copy sends all its requests to its own node
+		return false
+	}
+	if x.late.Record.AnsweredInTime() {
+		return false
+	}
+	isOrdinaryWebhook := !x.route.Interaction && x.interaction.found == nil
+	return !isOrdinaryWebhook
+}
+
+// readRecord sets x.interaction and x.late.Record from the state that this node has applied.
+func (x *request) readRecord() {
+	var answeredHere, wasDeferred bool
+	x.host.viewLocked(func(s *fsm.State) {
+		found := x.host.protocol.Interaction(s, x.bot, x.late.Token)
+		x.interaction.found = found
+		answeredHere = found != nil && found.Answered()
+		wasDeferred = found != nil && found.WasDeferred()
+		if b := s.Bot(x.bot); b != nil {
+			worker, _ := b.Consumer(fsm.WorkerConsumer)
+			x.interaction.nodesDefer = worker.Defers || b.AnyClientKey(fsm.RightDefer)
+		}
+	})
+	record := x.host.deferralRecord(x.bot, x.late.Token)
+	record.Answered = record.Answered || answeredHere
+	if wasDeferred && record.Rev == 0 {
+		// The state has dropped the record to stay within its size limit. Nobody knows any more which message stands
+		// in for @original, so the interaction counts as deferred and unanswered, and its webhook is refused.
+		record = deferral.Record{Type: deferral.Deferred, Outcome: deferral.Unclear}
+	}
+	x.late.Record = record
+}
+
+// syncRecord waits until this node has applied all that the cluster has committed, and then reads the record again.
+func (x *request) syncRecord(ctx context.Context) error {
+	if err := retry(ctx, x.host.o.Backend.Sync); err != nil {
+		return fmt.Errorf("%w: %w", rest.ErrMemory, err)
+	}
+	x.readRecord()
+	return nil
+}
+
+// outcomeWait is how long the node that has sent a deferral gets to commit what Discord has responded.
+const outcomeWait = time.Second
+
+// awaitRecord reads the record again and again until settled returns true, for outcomeWait at most.
+func (x *request) awaitRecord(ctx context.Context, settled func(*deferral.Record) bool) {
+	ctx, cancel := context.WithTimeout(ctx, outcomeWait)
+	defer cancel()
+	for !settled(&x.late.Record) && pause.For(ctx, protocol.RetryAfter) == nil {
+		x.readRecord()
+	}
+}
+
+// splitPath splits a request's URL into the API's base URL and the segments of the route. The first segment is empty:
+// ".../api/v10/webhooks/1/token" has the segments "", "webhooks", "1" and "token".
+func splitPath(req *http.Request, route rest.Route) (api string, segments []string) {
+	all := strings.Split(req.URL.Path, "/")
+	routeBegins := max(len(all)-strings.Count(route.Template, "/"), 0)
+	api = req.URL.Scheme + "://" + req.URL.Host + strings.Join(all[:routeBegins], "/")
+	return api, append([]string{""}, all[routeBegins:]...)
+}

@@ -1,0 +1,37 @@
+package controller
+
+import (
+	"context"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/protocol"
+)
+
+// A bot joins or leaves a voice channel with a Voice State Update (op 4) on its gateway connection. While an old and a
+// new copy of a worker run side by side, a guild's events go to the copy that is in its voice channel. So package
+// protocol sees each such update, and may hold it back until the other copy has ended.
+
+// UpdateVoice takes the payload d of a Voice State Update that the program has sent. It reports whether the caller is
+// to pass the update on to Discord now. The updates of a standby are dropped.
+func (s *Stream) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) {
+	s.copy.host.input(func() {
+		_, standby := s.copy.protocol.Serves()
+		send = !standby && s.copy.protocol.UpdateVoice(guild, d)
+	})
+	return send
+}
+
+// sendVoiceUpdate starts to send a Voice State Update that the protocol asks for, on the gateway connection of the
+// guild's shard. Host.mu is held.
+func (h *Host) sendVoiceUpdate(a protocol.UpdateVoice) {
+	h.startCall(a.Call, applyTimeout, func(ctx context.Context) (fsm.Result, error) {
+		var shard int
+		h.o.Backend.View(func(s *fsm.State) {
+			if b := s.Bot(a.Bot); b != nil {
+				shard = discord.ShardOf(a.Guild, int(b.Layout))
+			}
+		})
+		return fsm.Result{}, h.o.Backend.Speak(ctx, a.Bot, shard, discord.OpVoiceStateUpdate, a.D)
+	})
+}
