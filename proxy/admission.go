@@ -2,28 +2,29 @@ package proxy
 
 import "sync"
 
-// Limits on connections: in total, without a session, and without a session per address.
+// Limits on gateway connections: in total, of those that have no session yet, and of those per address.
 const (
 	maxConns          = 20_000
 	maxUnknown        = 1024
 	maxUnknownPerAddr = 128
 )
 
-// admission bounds the connections. At maxConns it refuses new ones. When too many have no session, it closes
-// the oldest of these, since a real client sends its IDENTIFY at once. It picks from the address that is
-// over its limit, or else from the address with the most, so that no address can keep others out.
+// admission bounds the gateway connections. At maxConns it refuses new ones. When too many connections have no session,
+// it evicts (closes) the oldest of these, since a real client sends its IDENTIFY at once. It evicts from the address
+// that is over its own limit, or else from the address that has the most, so that no address can keep others out.
 type admission struct {
 	mu      sync.Mutex // guards what follows, and the slots
-	all     int
-	unknown int
-	byAddr  map[string]map[*slot]struct{}
-	count   uint64 // slots ever taken
+	all     int        // connections
+	unknown int        // connections without a session
+	// byAddr has the slots of the connections without a session, by their address.
+	byAddr map[string]map[*slot]struct{}
+	count  uint64 // slots ever taken
 }
 
-// slot is held by a connection. It counts as unknown until the connection gets a session, is evicted or ends.
+// slot is one admitted connection. It counts as unknown until the connection gets a session, is evicted or ends.
 type slot struct {
 	addr  string
-	order uint64 // the lowest has waited for longest
+	order uint64 // the slot with the lowest order is the oldest
 	known bool   // not counted in admission.unknown
 	busy  bool   // its IDENTIFY or RESUME is being handled, so it isn't evicted
 	end   func() // ends the connection; nil before the upgrade
@@ -56,7 +57,7 @@ func (a *admission) enter(addr string) *slot {
 	return s
 }
 
-// busiestAddress returns the address that has most slots. The lock is held.
+// busiestAddress returns the address that has the most connections without a session. The lock is held.
 func (a *admission) busiestAddress() (addr string) {
 	most := 0
 	for from, slots := range a.byAddr {
@@ -68,11 +69,15 @@ func (a *admission) busiestAddress() (addr string) {
 	return addr
 }
 
-// evict ends an address's oldest connection that has no session and isn't busy. The lock is held.
+// evict ends an address's oldest connection that has no session and isn't busy. It reports false if there is no such
+// connection. The lock is held.
 func (a *admission) evict(addr string) bool {
 	var oldest *slot
 	for s := range a.byAddr[addr] {
-		if !s.busy && s.end != nil && (oldest == nil || s.order < oldest.order) {
+		if s.busy || s.end == nil {
+			continue
+		}
+		if oldest == nil || s.order < oldest.order {
 			oldest = s
 		}
 	}
@@ -118,6 +123,7 @@ func (a *admission) forget(s *slot) {
 	}
 }
 
+// leave releases the slot of a connection that has ended.
 func (a *admission) leave(s *slot) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

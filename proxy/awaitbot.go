@@ -11,21 +11,23 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// Reasons why an IDENTIFY waits for the bot. READY lists the bot's guilds, and a library takes a GUILD_CREATE of any
-// other guild for an invitation. So READY waits until Discord has listed all of them to the cluster.
+// Reasons why a client's IDENTIFY has to wait for the bot's own connection to Discord. The client's READY lists the
+// bot's guilds, and a library takes a GUILD_CREATE of any other guild for an invitation. So READY waits until Discord
+// has listed all guilds to the cluster.
 var (
 	// errNoSelf means that the bot has had no READY of its own yet.
 	errNoSelf = errors.New("the bot has not connected to Discord yet; reconnect later")
-	// errNoSession means that a shard that may share guilds with the client has no session now. The guilds
-	// of its last session are known.
+	// errNoSession means that one of the bot's shards, which may have guilds of the client, has no session at Discord
+	// now. The guilds of that shard's last session are known.
 	errNoSession = errors.New("one of the bot's shards has no gateway session")
 )
 
 // awaitBot waits until the cache has the bot's own user, which READY carries, and the guilds of every
-// shard of the bot that may share guilds with the session.
+// shard of the bot that may share guilds with the session. It returns nil if the session may begin.
 //
-// It also waits for a shard that has lost its session, since that shard's next session ends the clients'
-// sessions; but a timeout there rejects no client. It doesn't wait for a parked shard.
+// It also waits for a shard that has lost its session at Discord, since that shard's next session would end the
+// client's. If only that wait times out, the session begins all the same. It doesn't wait for a parked shard, which is
+// one that an operator has disconnected.
 func (c *conn) awaitBot(ctx context.Context, sess *session) *ending {
 	err := poll(ctx, c.s.o.times.serve, func() (err error) {
 		err = errNoSelf
@@ -59,9 +61,10 @@ func whyNotReady(b *fsm.Bot, f *filter) (err error) {
 	return err
 }
 
-// awaitGuilds waits for guilds that Discord has listed but not sent yet, as long as they keep arriving, so that the
-// client gets them all right after READY. Guilds in an outage never arrive, and look no different. The client gets a
-// GUILD_DELETE that marks them unavailable, so it expects their later GUILD_CREATE.
+// awaitGuilds waits for guilds that Discord has listed but not sent yet, so that the client gets them all right after
+// READY. It stops waiting when no more of them arrive: a guild in an outage never arrives, and can't be told from a
+// late one. For each guild that is still missing, the client gets a GUILD_DELETE that marks it as unavailable, and so
+// expects its GUILD_CREATE later.
 func (c *conn) awaitGuilds(ctx context.Context, sess *session) {
 	ctx, cancel := context.WithTimeout(ctx, c.s.o.times.guilds)
 	defer cancel()

@@ -26,7 +26,7 @@ func TestClientsAreSentAway(t *testing.T) {
 		begun := time.Now()
 		b.nodes[0].setAway("it isn't fresh")
 		c.isSentAway()
-		if d := time.Since(begun); d < patience || d > patience+2*checkEvery {
+		if d := time.Since(begun); d < maxUnavailable || d > maxUnavailable+2*checkEvery {
 			t.Errorf("sent away after %v", d)
 		}
 		b.say(guildID(0), "missed")

@@ -9,24 +9,24 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// burst is the start of a session: READY, then each guild, all from one snapshot. Sequence numbers count
-// up from 1, except that the last event gets the number of the snapshot's journal position. So a client
-// that has that number has everything.
+// burst is what a client gets at the start of a new session: READY, and then an event for each guild, all from one
+// snapshot of the cache. Their sequence numbers count up from 1, except that the last event gets the number that stands
+// for the snapshot's position in the journal. So a client that has that number has everything up to that position.
 type burst struct {
-	sid         string
-	last        int64 // the number of its last event
-	frozen      *cache.Cache
-	application []byte // the bot's application, as in READY
+	sid         string       // the session's id
+	last        int64        // the sequence number of the burst's last event
+	frozen      *cache.Cache // the snapshot
+	application []byte       // the bot's application, as in READY
 	guilds      []discord.Snowflake
 	threshold   int       // large_threshold of IDENTIFY
-	named       bool      // IDENTIFY named a shard
+	namesShard  bool      // IDENTIFY named a shard
 	sent        int       // guilds sent so far
-	until       time.Time // deadline for the client to read the burst
-	ready       bool      // READY was sent
+	deadline    time.Time // by when the client has to have read the burst
+	readySent   bool      // READY was sent
 }
 
-// list finds the session's guilds.
-func (b *burst) list(s *session) {
+// findGuilds sets b.guilds to those guilds of the snapshot that belong to the session's shard.
+func (b *burst) findGuilds(s *session) {
 	b.frozen.HomeGuilds(func(guild discord.Snowflake, _ bool) bool {
 		if s.owns(guild) {
 			b.guilds = append(b.guilds, guild)
@@ -35,22 +35,23 @@ func (b *burst) list(s *session) {
 	})
 }
 
-// burstSize is how many bytes are sent before the loop checks for other work.
+// burstSize is how many bytes of events are sent before the connection's loop checks for other work.
 const burstSize = 256 << 10
 
 // sendGuilds sends the next part of the burst.
 func (c *conn) sendGuilds() {
-	b, s := c.burst, c.sess
+	b := c.burst
+	s := c.sess
 	c.batch(func() {
 		n := 0
-		if !b.ready {
-			b.ready = true
+		if !b.readySent {
+			b.readySent = true
 			d := c.readyData()
 			n += len(d)
 			c.dispatch(discord.EventReady, b.number(s), &body{d: d})
 		}
-		for n < burstSize && b.sent < len(b.guilds) && c.over == nil {
-			if time.Now().After(b.until) {
+		for n < burstSize && b.sent < len(b.guilds) && c.ending == nil {
+			if time.Now().After(b.deadline) {
 				c.end(dropped("timed out waiting for the client to read READY and the guilds; reconnect"))
 				return
 			}
@@ -61,7 +62,7 @@ func (c *conn) sendGuilds() {
 			c.dispatch(name, b.number(s), &body{d: d})
 		}
 	})
-	if c.over == nil && b.sent == len(b.guilds) {
+	if c.ending == nil && b.sent == len(b.guilds) {
 		c.burst = nil
 		c.phase = live
 	}
@@ -100,10 +101,11 @@ const (
 	maxThreshold = 250
 )
 
-// mostInBurst is the size above which a guild's members come only on request: some libraries refuse large messages.
-const mostInBurst = 5000
+// maxBurstMembers is the number of members above which a guild's members are sent only on request: some libraries
+// refuse large messages.
+const maxBurstMembers = 5000
 
-// view selects what a session sees of a guild.
+// view selects what a session gets of a guild in its GUILD_CREATE.
 func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 	v := cache.GuildView{
 		Members: cache.AllMembers, Presences: s.intents.Has(discord.IntentGuildPresences),
@@ -114,12 +116,15 @@ func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 		threshold = minThreshold
 	}
 	object, _ := b.frozen.Guild(guild)
-	n, _ := jsonscan.Int(jsonscan.Get(object, "member_count"))
+	members, _ := jsonscan.Int(jsonscan.Get(object, "member_count"))
+	isSmall := members <= int64(threshold)
 	// A library that gets all members needn't ask for them, guild by guild, at 110 requests a minute.
-	complete := n <= mostInBurst && b.frozen.MembersComplete(guild)
-	// A copy also needs those that its predecessor has met: discord.js calls no listener for a member that it lacks.
-	met := catchesUp(s.client) && fewMembers(b.frozen, guild)
-	if !s.intents.Has(discord.IntentGuildMembers) || n > int64(threshold) && !complete && !met {
+	allAreCached := members <= maxBurstMembers && b.frozen.MembersComplete(guild)
+	// A client that catches up also needs the members that its previous process has seen: discord.js calls no listener
+	// for a member that it lacks.
+	needsCachedMembers := catchesUp(s.client) && fewMembers(b.frozen, guild)
+	getsAllCached := isSmall || allAreCached || needsCachedMembers
+	if !s.intents.Has(discord.IntentGuildMembers) || !getsAllCached {
 		v.Members = cache.MembersInUse
 	}
 	return v
@@ -130,7 +135,7 @@ func fewMembers(ca *cache.Cache, guild discord.Snowflake) bool {
 	n := 0
 	for range ca.GuildMembers(guild) {
 		n++
-		if n > mostInBurst {
+		if n > maxBurstMembers {
 			return false
 		}
 	}
@@ -139,7 +144,8 @@ func fewMembers(ca *cache.Cache, guild discord.Snowflake) bool {
 
 // readyData returns the d of READY (events/gateway-events.mdx, "Ready"), plus the other fields that libraries expect.
 func (c *conn) readyData() []byte {
-	b, s := c.burst, c.sess
+	b := c.burst
+	s := c.sess
 	type unavailable struct {
 		ID          discord.Snowflake `json:"id"`
 		Unavailable bool              `json:"unavailable"`
@@ -161,14 +167,14 @@ func (c *conn) readyData() []byte {
 		Regions     []string        `json:"geo_ordered_rtc_regions"`
 		Trace       []string        `json:"_trace"`
 	}{
-		V: c.version, User: b.frozen.Self(), Guilds: []unavailable{}, SID: b.sid, Type: "normal", Resume: c.self,
+		V: c.version, User: b.frozen.Self(), Guilds: []unavailable{}, SID: b.sid, Type: "normal", Resume: c.resumeURL,
 		Application: b.application, Private: []struct{}{}, Relations: []struct{}{}, Presences: []struct{}{},
 		Requests: []struct{}{}, Regions: []string{}, Trace: []string{"botnode"},
 	}
 	if len(ready.Application) == 0 {
 		ready.Application = json.RawMessage(`{"id":` + quoted(s.self) + `,"flags":0}`)
 	}
-	if b.named {
+	if b.namesShard {
 		ready.Shard = []int{s.shard, s.shards}
 	}
 	for _, g := range b.guilds {

@@ -12,13 +12,14 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// command is work for a client that runs outside the connection's loop, in the order of the client's requests.
+// command is slow work that a client's payload asks for, such as setting the presence. Commands run outside the
+// connection's loop, one at a time, in the order of the payloads.
 type command func(ctx context.Context)
 
-// maxCommands bounds the queued commands; a client may not send more in a minute.
+// maxCommands bounds the queued commands. A client may not send more payloads than that in a minute.
 const maxCommands = maxSends
 
-// enqueue queues a command for the connection's worker, and starts the worker if needed.
+// enqueue queues a command. At the first call it starts the goroutine that runs the connection's commands.
 func (c *conn) enqueue(do command) {
 	if c.cmds == nil {
 		c.cmds = make(chan command, maxCommands)
@@ -27,8 +28,8 @@ func (c *conn) enqueue(do command) {
 			for {
 				select {
 				case do := <-cmds:
-					c.do(do)
-				case <-c.done:
+					c.runCommand(do)
+				case <-c.loopDone:
 					return
 				}
 			}
@@ -41,7 +42,8 @@ func (c *conn) enqueue(do command) {
 	}
 }
 
-func (c *conn) do(do command) {
+// runCommand runs a command with a timeout. A panic ends only this connection.
+func (c *conn) runCommand(do command) {
 	ctx, cancel := context.WithTimeout(c.ctx, actTimeout)
 	defer cancel()
 	defer func() {
@@ -54,8 +56,9 @@ func (c *conn) do(do command) {
 	do(ctx)
 }
 
-// command carries out what a client with a session asks for.
-func (c *conn) command(f frame) {
+// handleCommand carries out a payload that needs a session: a presence, a request for members, or a payload that goes
+// on to Discord.
+func (c *conn) handleCommand(f frame) {
 	if len(f.d) == 0 || f.d[0] != '{' {
 		c.end(closing(discord.CloseDecodeError, "invalid payload: field \"d\" must be an object for this opcode"))
 		return
@@ -82,9 +85,13 @@ func (c *conn) command(f frame) {
 		f.d = d
 		guilds := guildsOf(f.d)
 		guilds = slices.DeleteFunc(guilds, func(g discord.Snowflake) bool { return g == 0 || !c.sess.owns(g) })
-		if len(guilds) > 0 && (f.op != discord.OpVoiceStateUpdate || c.mayUpdateVoice(guilds[0], d)) {
-			c.enqueue(func(ctx context.Context) { c.sendByGuild(ctx, bot, f, guilds) })
+		if len(guilds) == 0 {
+			return
 		}
+		if f.op == discord.OpVoiceStateUpdate && !c.mayUpdateVoice(guilds[0], d) {
+			return
+		}
+		c.enqueue(func(ctx context.Context) { c.sendByGuild(ctx, bot, f, guilds) })
 	}
 }
 
@@ -121,7 +128,7 @@ func reencode(op discord.Opcode, d []byte) (out []byte, ok bool) {
 	return out, err == nil
 }
 
-// channelInfo is the d of an op 43. Discord ends the connection if it names no fields.
+// channelInfo is the d of Request Channel Info (op 43). Discord ends the connection if the request names no fields.
 type channelInfo struct {
 	Guild  discord.Snowflake `json:"guild_id"`
 	Fields []string          `json:"fields"`
@@ -155,7 +162,8 @@ func snowflakes(val []byte) []discord.Snowflake {
 	return ids
 }
 
-// sendByGuild sends a payload on the connections of the shards that have its guilds.
+// sendByGuild sends a payload to Discord, on the connection of each of the bot's shards that has one of the guilds. If
+// the payload has a list of guilds, each shard gets only its own.
 func (c *conn) sendByGuild(ctx context.Context, bot string, f frame, guilds []discord.Snowflake) {
 	layout := c.layout(bot)
 	parts := make(map[int][]discord.Snowflake)

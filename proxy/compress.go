@@ -8,8 +8,9 @@ import (
 	"github.com/klauspost/compress/flate"
 )
 
-// packer turns gateway messages into WebSocket messages. A message comes as a head and a body, since the
-// body may already have been compressed for another client.
+// packer turns gateway messages into WebSocket messages, with the connection's compression. A message comes in two
+// parts: a head, which has the client's own sequence number, and a body, which may already have been compressed for
+// another client.
 type packer interface {
 	// pack returns the WebSocket message; it is valid until the next call.
 	pack(head []byte, b *body) ([]byte, error)
@@ -23,9 +24,10 @@ type packer interface {
 type body struct {
 	d      []byte
 	closed bool       // d includes the closing brace
-	shared *deflation // nil if only one client gets the body
+	shared *deflation // caches the compressed body for all clients; nil if only one client gets the body
 }
 
+// append appends the body to dst, with its closing brace.
 func (b *body) append(dst []byte) []byte {
 	dst = append(dst, b.d...)
 	if !b.closed {
@@ -34,8 +36,8 @@ func (b *body) append(dst []byte) []byte {
 	return dst
 }
 
-// newPacker returns the packer of a transport compression
-// (events/gateway.mdx, "Transport Compression"); "" and "none" are none.
+// newPacker returns the packer for a transport compression (events/gateway.mdx, "Transport Compression"). The names ""
+// and "none" stand for no compression.
 func (s *Server) newPacker(name string) (packer, error) {
 	switch name {
 	case "", "none":
@@ -59,6 +61,7 @@ func recycle(b []byte) []byte {
 	return b[:0]
 }
 
+// plainPacker doesn't compress.
 type plainPacker struct{ buf []byte }
 
 func (p *plainPacker) pack(head []byte, b *body) ([]byte, error) {
@@ -87,7 +90,7 @@ func (p *zlibPacker) pack(head []byte, b *body) ([]byte, error) {
 		p.begun = true
 	}
 	if len(head) > 0 {
-		// RFC 1951, 3.2.4; a head is far below 65,535 bytes.
+		// The header of a stored block (RFC 1951, 3.2.4). A head is far below such a block's limit of 65,535 bytes.
 		p.buf = append(p.buf, 0)
 		p.buf = binary.LittleEndian.AppendUint16(p.buf, uint16(len(head)))
 		p.buf = binary.LittleEndian.AppendUint16(p.buf, ^uint16(len(head)))

@@ -25,7 +25,8 @@ const (
 	beatDeadline  = heartbeatInterval * 3 / 2
 	// writeTimeout bounds a write: a client that doesn't read for this long is dropped.
 	writeTimeout = 30 * time.Second
-	// workerTimeout replaces both for a worker, which can't resume. worker/protocol decides how long it may block.
+	// workerTimeout replaces beatDeadline and writeTimeout for a worker, which can't resume. Package worker/protocol
+	// decides how long a worker may be blocked.
 	workerTimeout = 25 * time.Hour
 	// closeTimeout is how long a client may take to answer a close frame.
 	closeTimeout = time.Second
@@ -33,54 +34,57 @@ const (
 	actTimeout = 15 * time.Second
 )
 
-// conn is one gateway connection. A reader goroutine parses payloads. The loop does everything else, and
+// conn is one client's gateway connection. A reader goroutine parses payloads. The loop does everything else, and
 // is the only writer. Slow work runs in other goroutines, which hand their results to the loop.
 type conn struct {
-	s       *Server
-	ws      *websocket.Conn
-	cork    *corkConn
-	pack    packer
-	version int
-	self    string // the address that the client used, for resume_gateway_url
-	direct  string // the same for a worker
-	addr    string // the client's address, for limits
-	slot    *slot
-	log     *zap.Logger
+	s               *Server
+	ws              *websocket.Conn
+	cork            *corkConn
+	pack            packer
+	version         int    // of the gateway's protocol
+	resumeURL       string // the address that READY names as resume_gateway_url
+	workerResumeURL string // replaces resumeURL if the client turns out to be a worker
+	addr            string // the client's address, for limits
+	slot            *slot
+	log             *zap.Logger
 
-	stream     atomic.Pointer[controller.Stream] // of a client that catches up
-	supervised atomic.Bool                       // it is a worker's, which can't go on at another node
+	// stream is the source of events if the client catches up (see catchesUp), and else nil.
+	stream atomic.Pointer[controller.Stream]
+	// supervised means that the client is a worker: botnode runs its process, and it can't go on at another node.
+	supervised atomic.Bool
 
-	inbox   chan input
-	results chan func()
-	ends    chan *ending  // from other goroutines; if it is full, an ending is dropped and repeated later
-	done    chan struct{} // closed when the loop has ended
-	gone    chan struct{} // closed when the reader has ended
-	ctx     context.Context
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup // the loop's helper goroutines
+	inbox   chan input  // from the reader
+	results chan func() // from runAsync
+	// ends takes endings from other goroutines. If it is full, an ending is dropped, and its sender repeats it later.
+	ends       chan *ending
+	loopDone   chan struct{} // closed when the loop has ended
+	readerDone chan struct{} // closed when the reader has ended
+	ctx        context.Context
+	cancel     context.CancelFunc
+	wg         sync.WaitGroup // the loop's helper goroutines
 
 	// Owned by the loop.
-	phase   phase
-	sess    *session
-	burst   *burst
-	asked   requests
-	held    []frame         // commands received while the session was opening
-	answers []*memberAnswer // requests for members that are being answered
-	cmds    chan command    // to the worker that speaks to Discord; nil until it is needed
-	over    *ending
-	status  command // sets the presence of a copy, once it has taken over
-	until   *time.Timer
-	head    []byte // scratch
+	phase           phase
+	sess            *session        // nil until IDENTIFY or RESUME has succeeded
+	burst           *burst          // nil unless READY and the guilds are being sent
+	asked           askedMembers    // requests for members that were passed on to Discord
+	heldCommands    []frame         // commands received while the session was opening
+	answers         []*memberAnswer // requests for members that are being answered from the cache
+	cmds            chan command    // the queue of enqueue; nil until it is needed
+	ending          *ending         // how the connection ends; nil while it goes on
+	pendingPresence command         // sets the presence of a client that catches up, once it has taken over
+	identifyTimer   *time.Timer     // ends a connection that has been without a session for too long
+	head            []byte          // a buffer for dispatch
 }
 
 // phase is the state of a connection.
 type phase uint8
 
 const (
-	waiting phase = iota // for IDENTIFY or RESUME
-	opening              // waiting for the cluster
-	sending              // READY and the guilds
-	live                 // events; after a RESUME the missed ones first
+	waiting phase = iota // waiting for IDENTIFY or RESUME
+	opening              // waiting for the cluster to open or resume the session
+	sending              // sending READY and the guilds
+	live                 // sending events; after a RESUME the missed ones first
 )
 
 // input is what the reader passes to the loop: a payload, or why reading ended.
@@ -98,39 +102,40 @@ var always = func() <-chan struct{} {
 
 // run serves the connection, and returns once it and all its goroutines have ended.
 func (c *conn) run() {
-	go c.read() // ends before hangUp does
+	go c.read() // hangUp waits for this goroutine
 	c.loop()
-	close(c.done)
+	close(c.loopDone)
 	c.cancel()
 	c.hangUp()
 	c.wg.Wait()
 	c.pack.close()
-	c.forget()
+	c.detachSession()
 }
 
+// loop sends HELLO, and then handles the client's payloads and sends its events, until the connection has to end.
 func (c *conn) loop() {
-	defer c.recovered()
-	c.until = time.NewTimer(c.s.o.times.identify)
-	defer c.until.Stop()
+	defer c.recoverPanic()
+	c.identifyTimer = time.NewTimer(c.s.o.times.identify)
+	defer c.identifyTimer.Stop()
 	first := c.beforeHello()
-	c.payload(discord.OpHello, fmt.Sprintf(`{"heartbeat_interval":%d,"_trace":["botnode"]}`,
+	c.sendPayload(discord.OpHello, fmt.Sprintf(`{"heartbeat_interval":%d,"_trace":["botnode"]}`,
 		heartbeatInterval.Milliseconds()))
-	if first != nil && c.over == nil {
-		c.take(*first)
+	if first != nil && c.ending == nil {
+		c.handleInput(*first)
 	}
-	for c.over == nil {
+	for c.ending == nil {
 		wake := c.advance()
-		if c.over != nil {
+		if c.ending != nil {
 			return
 		}
 		select {
 		case in := <-c.inbox:
-			c.take(in)
+			c.handleInput(in)
 		case f := <-c.results:
 			f()
 		case e := <-c.ends:
 			c.end(e)
-		case <-c.until.C:
+		case <-c.identifyTimer.C:
 			if c.phase == waiting {
 				c.end(closing(discord.CloseSessionTimedOut, "timed out waiting for IDENTIFY or RESUME"))
 			}
@@ -153,7 +158,7 @@ func (c *conn) beforeHello() (first *input) {
 	return nil
 }
 
-func (c *conn) take(in input) {
+func (c *conn) handleInput(in input) {
 	if in.end != nil {
 		c.end(in.end)
 		return
@@ -161,13 +166,13 @@ func (c *conn) take(in input) {
 	c.handle(in.frame)
 }
 
-// recovered confines a panic to this connection, which it ends.
-func (c *conn) recovered() {
+// recoverPanic confines a panic to this connection, which it ends.
+func (c *conn) recoverPanic() {
 	if p := recover(); p != nil {
 		c.log.Error("panic while serving a gateway client's connection", zap.String("code", "proxy_panic"),
 			zap.Any("panic", p), zap.ByteString("stack", debug.Stack()))
-		c.over = dropped("internal error; reconnect")
-		c.forget() // an event may be half counted
+		c.ending = dropped("internal error; reconnect")
+		c.detachSession() // the session's count of events may be half updated, so its position must not be reported
 	}
 }
 
@@ -179,36 +184,55 @@ func (c *conn) stop(e *ending) {
 	}
 }
 
-// end ends the connection, or only its session.
+// end ends the connection, or only its session. It does nothing if the connection is ending already, or if e doesn't
+// apply to it.
 func (c *conn) end(e *ending) {
-	switch s := c.stored(); {
-	case c.over != nil, e.of != nil && (s == nil || e.of != &s.follower), e.settled && !c.established():
-	case e.retract:
-		c.forget()
-		c.payload(discord.OpInvalidSession, "false")
-	default:
-		c.over = e
+	if c.ending != nil || !c.isSubjectTo(e) {
+		return
 	}
+	if e.keepsConnection {
+		c.detachSession()
+		c.sendPayload(discord.OpInvalidSession, "false")
+		return
+	}
+	c.ending = e
+}
+
+// isSubjectTo reports whether an ending applies to the connection as it is now.
+func (c *conn) isSubjectTo(e *ending) bool {
+	if e.onlyFor != nil {
+		if s := c.stored(); s == nil || e.onlyFor != &s.follower { // the connection no longer serves that session
+			return false
+		}
+	}
+	return !e.onlyIfEstablished || c.established()
 }
 
 // established reports whether the client has been sent READY or RESUMED.
 func (c *conn) established() bool {
-	s := c.stored()
-	return c.sess != nil && (c.phase == sending || c.phase == live && (s == nil || !s.replay))
+	if c.sess == nil {
+		return false
+	}
+	if c.phase == live {
+		s := c.stored()
+		awaitsResumed := s != nil && s.replaying
+		return !awaitsResumed
+	}
+	return c.phase == sending
 }
 
-// forget detaches the session from the connection. The state keeps the session until it expires.
-func (c *conn) forget() {
+// detachSession takes the session off the connection. The replicated state keeps the session until it expires.
+func (c *conn) detachSession() {
 	c.phase = waiting
 	c.burst = nil
 	c.asked = nil
-	c.held = nil
+	c.heldCommands = nil
 	c.answers = nil
 	if s := c.stored(); s != nil {
 		s.feed.remove(&s.follower)
 		c.s.leave(s.feed)
 		c.sess = nil
-		c.until.Reset(c.s.o.times.identify)
+		c.identifyTimer.Reset(c.s.o.times.identify)
 	}
 }
 
@@ -225,7 +249,7 @@ func (c *conn) runAsync(f func(ctx context.Context) func()) {
 			}
 			select {
 			case c.results <- then:
-			case <-c.done:
+			case <-c.loopDone:
 			}
 		}()
 		then = f(ctx)
@@ -236,7 +260,7 @@ func (c *conn) runAsync(f func(ctx context.Context) func()) {
 func (c *conn) handle(f frame) {
 	switch f.op {
 	case discord.OpHeartbeat:
-		c.beat(f.d)
+		c.answerHeartbeat(f.d)
 	case discord.OpIdentify, discord.OpResume:
 		switch {
 		case c.phase != waiting:
@@ -250,21 +274,21 @@ func (c *conn) handle(f frame) {
 		discord.OpRequestSoundboardSounds, discord.OpRequestChannelInfo:
 		switch {
 		case c.phase == opening:
-			c.held = append(c.held, f) // bounded by the client's rate limit (maxSends)
+			c.heldCommands = append(c.heldCommands, f) // bounded by the client's rate limit (maxSends)
 			return
 		case c.sess == nil:
 			c.end(closing(discord.CloseNotAuthenticated, "not authenticated: send IDENTIFY or RESUME first"))
 			return
 		}
-		c.command(f)
+		c.handleCommand(f)
 	default:
 		c.end(closing(discord.CloseUnknownOpcode, "clients may not send this opcode"))
 	}
 }
 
-// beat answers a heartbeat and keeps the session alive.
-func (c *conn) beat(d []byte) {
-	c.payload(discord.OpHeartbeatACK, "null")
+// answerHeartbeat answers a heartbeat, and keeps the session alive.
+func (c *conn) answerHeartbeat(d []byte) {
+	c.sendPayload(discord.OpHeartbeatACK, "null")
 	if c.sess != nil {
 		c.allowKeyless(c.sess.client)
 	}
@@ -290,8 +314,8 @@ func (c *conn) advance() <-chan struct{} {
 	return nil
 }
 
-// payload sends a payload other than a dispatch.
-func (c *conn) payload(op discord.Opcode, d string) {
+// sendPayload sends a payload other than a dispatch.
+func (c *conn) sendPayload(op discord.Opcode, d string) {
 	c.write(nil, &body{d: appendPayload(nil, op, d), closed: true})
 }
 
@@ -302,7 +326,7 @@ func (c *conn) dispatch(event string, s int64, b *body) {
 }
 
 func (c *conn) write(head []byte, b *body) {
-	if c.over != nil && c.over.quiet {
+	if c.ending != nil && c.ending.clientGone {
 		return
 	}
 	p, err := c.pack.pack(head, b)
@@ -316,12 +340,12 @@ func (c *conn) write(head []byte, b *body) {
 		kind = websocket.BinaryMessage
 	}
 	if err := c.ws.WriteMessage(kind, p); err != nil {
-		c.lost()
+		c.writeFailed()
 	}
 }
 
-// lost ends a connection after a failed write.
-func (c *conn) lost() { c.over = &ending{quiet: true} }
+// writeFailed ends the connection after a failed write.
+func (c *conn) writeFailed() { c.ending = &ending{clientGone: true} }
 
 // batch buffers f's writes and sends them in as few system calls as possible. It flushes and stops
 // buffering even if f panics.
@@ -329,7 +353,7 @@ func (c *conn) batch(f func()) {
 	c.cork.cork()
 	defer func() {
 		if c.cork.flush() != nil {
-			c.lost()
+			c.writeFailed()
 		}
 	}()
 	f()
@@ -337,21 +361,21 @@ func (c *conn) batch(f func()) {
 
 // hangUp sends the close frame, waits briefly for the client's reply, and closes the socket.
 func (c *conn) hangUp() {
-	e := c.over
-	if !e.quiet {
+	e := c.ending
+	if !e.clientGone {
 		c.cork.setTimeout(closeTimeout)
 		deadline := time.Now().Add(closeTimeout)
 		_ = c.ws.SetReadDeadline(deadline) // the reader waits for the client's answer
-		if e.first != nil {
-			c.write(nil, &body{d: e.first, closed: true})
+		if e.lastPayload != nil {
+			c.write(nil, &body{d: e.lastPayload, closed: true})
 		}
 		_ = c.ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(int(e.code), e.reason), deadline)
 		select {
-		case <-c.gone:
+		case <-c.readerDone:
 		case <-time.After(closeTimeout):
 		}
 	}
 	_ = c.ws.Close()
-	<-c.gone
+	<-c.readerDone
 	c.endSession(e)
 }

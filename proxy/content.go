@@ -14,7 +14,7 @@ var contentless = map[string][]byte{
 	"content": []byte(`""`), "embeds": []byte(`[]`), "attachments": []byte(`[]`), "components": []byte(`[]`),
 }
 
-// content returns an event's d as the session may see it, and whether it is unchanged.
+// content returns an event's d as the session may see it with its intents. same reports that d is unchanged.
 func (f *filter) content(e *fsm.Entry) (d []byte, same bool) {
 	switch e.Type {
 	case discord.EventMessageCreate, discord.EventMessageUpdate:
@@ -33,7 +33,8 @@ func (f *filter) content(e *fsm.Entry) (d []byte, same bool) {
 	return e.Raw, true
 }
 
-// guild empties those lists of a guild whose intent the session lacks.
+// guild returns the d of a GUILD_CREATE, with empty lists of presences and voice states if the session lacks their
+// intents.
 func (f *filter) guild(d []byte) (out []byte, same bool) {
 	var patch []byte
 	for _, list := range []struct {
@@ -51,8 +52,7 @@ func (f *filter) guild(d []byte) (out []byte, same bool) {
 	return jsonscan.Merge(nil, d, append(patch, '}'), nil), false
 }
 
-// blank takes the content out of a message that isn't the bot's own and doesn't
-// mention it.
+// blank takes the content out of a message, unless the message is the bot's own or mentions the bot.
 func (f *filter) blank(message []byte) (d []byte, same bool) {
 	if origin.ShowsContent(message, f.self) {
 		return message, true

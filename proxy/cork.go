@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// flushSize is how much is buffered before a write to the socket: a system call costs as much as all other
-// work for a small event.
+// flushSize is how much is buffered before a write to the socket. Buffering pays, because a system call costs as much
+// as all other work for a small event.
 const flushSize = 64 << 10
 
-// corkConn buffers writes between cork and flush. It sets write deadlines itself, so that the deadline of
-// a control frame, which the reader may write, doesn't cut short a message in flight.
+// corkConn is a connection that buffers the writes between a call of cork and a call of flush. It sets the write
+// deadlines itself, and ignores those of the WebSocket library. Otherwise the deadline of a control frame, which the
+// reader goroutine may write, would cut short a message that is being written.
 type corkConn struct {
 	net.Conn
 
@@ -70,6 +71,7 @@ func (c *corkConn) drain() error {
 	return err
 }
 
+// cork begins to buffer writes.
 func (c *corkConn) cork() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

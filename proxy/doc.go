@@ -2,6 +2,6 @@
 // and a gateway whose sessions survive the node that serves them; the REST API is in package api below it.
 // docs/design/proxy.md explains the design.
 //
-// Clients present a client key instead of the bot's token, which never leaves the node. The guarantees
-// cover an event until it is written to the client's connection.
+// Clients present a client key instead of the bot's token, which never leaves the node. botnode's guarantees for an
+// event end when the event is written to the client's connection.
 package proxy

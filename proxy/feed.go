@@ -11,10 +11,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// The sizes of a feed: the entries read in one View, and the entries and bytes buffered for all connections. A
-// connection that is further behind reads the journal itself, so a larger buffer would save little.
 const (
-	feedPage  = 256
+	// feedPage is how many entries of the journal are read in one view of the state.
+	feedPage = 256
+	// feedKeep and feedBytes bound the entries and the bytes that a feed buffers. A connection that is further behind
+	// reads the journal itself, so a larger buffer would save little.
 	feedKeep  = 4096
 	feedBytes = 4 << 20
 )
@@ -35,52 +36,53 @@ type item struct {
 	deflation deflation
 }
 
-// feed reads a bot's journal once for all connections of this node, and wakes them. A connection that lags
-// behind the feed's buffer reads the journal itself.
+// feed reads a bot's journal, which is its committed events, once for all connections of this node, and wakes them. It
+// buffers the newest entries, and a connection that lags behind that buffer reads the journal itself. The feed also
+// ends the connections whose session or key is no longer valid.
 type feed struct {
 	s      *Server
 	bot    string
 	cancel context.CancelFunc
-	users  int // guarded by Server.mu
+	users  int // calls of follow without a leave; guarded by Server.mu
 
-	judged sessionsRev // owned by run: the version at which all followers were last checked
-
-	scans uint64 // owned by run: the bot's ScansEnded at the last read
+	// Owned by run.
+	checkedRev sessionsRev // the version of the sessions at which all followers were last checked
+	scansEnded uint64      // the bot's ScansEnded at the last read; it changes when events have been erased
 
 	retain atomic.Int64 // how much the journal holds, in bytes
 
-	mu         sync.Mutex // guards what follows
-	items      []*item    // consecutive; the last one is before next
-	bytes      int        // total size of the items' payloads
-	next       uint64     // the position to read next
-	generation uint64     // the generation that the positions belong to
-	wake       chan struct{}
+	mu         sync.Mutex    // guards what follows
+	items      []*item       // the buffer: entries with consecutive positions, up to the one before next
+	bytes      int           // total size of the items' payloads
+	next       uint64        // the position to read next
+	generation uint64        // the state's generation that the positions belong to; a restore begins a new one
+	wake       chan struct{} // closed and replaced when the buffer changes
 	followers  map[*follower]struct{}
 }
 
 // sessionsRev is a version of all clients' sessions. Connections need another check only when it changes.
 type sessionsRev struct{ generation, rev uint64 }
 
-// follower is a connection that serves a session for as long as the state allows.
+// follower is a connection as its feed sees it. It serves its session for as long as the state allows.
 type follower struct {
 	sid        string
-	attach     uint64
-	key        [32]byte // the hash of its client key
-	generation uint64   // the generation that its positions belong to
-	end        func(*ending)
-	// ended is why the connection must stop. The feed sets it before it offers any later commit, and the
-	// connection checks it after each read from the feed.
+	attach     uint64        // the session's Attach when this connection got it; a later connection changes it
+	key        [32]byte      // the hash of its client key
+	generation uint64        // the generation that its positions belong to
+	end        func(*ending) // tells the connection to end
+	// ended is why the connection must stop. The feed sets it before it buffers any event that was committed later,
+	// and the connection checks it after each read from the feed. So the connection sends no such event.
 	ended atomic.Pointer[ending]
 }
 
 // finish ends the follower's session or connection.
 func (w *follower) finish(e *ending) {
-	e.of = w
+	e.onlyFor = w
 	w.ended.Store(e)
 	w.end(e)
 }
 
-// follow returns the bot's feed; leave releases it.
+// follow returns the bot's feed, and starts it if needed. The caller has to call leave when it is done with the feed.
 func (s *Server) follow(bot string) *feed {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,11 +91,11 @@ func (s *Server) follow(bot string) *feed {
 		ctx, cancel := context.WithCancel(s.ctx)
 		f = &feed{s: s, bot: bot, cancel: cancel, wake: make(chan struct{}), followers: make(map[*follower]struct{})}
 		s.o.Backend.View(func(st *fsm.State) {
-			f.judged = sessionsRev{st.Generation, st.ClientsRev()}
+			f.checkedRev = sessionsRev{st.Generation, st.ClientsRev()}
 			f.generation = st.Generation
 			if b := st.Bot(bot); b != nil {
 				f.next = b.LastPos + 1
-				f.scans = b.ScansEnded
+				f.scansEnded = b.ScansEnded
 				f.retain.Store(b.Config.RetainBytes)
 			}
 		})
@@ -104,6 +106,7 @@ func (s *Server) follow(bot string) *feed {
 	return f
 }
 
+// leave undoes follow. The feed stops when its last user has left.
 func (s *Server) leave(f *feed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -152,8 +155,8 @@ func (f *feed) read() bool {
 	var entries []*fsm.Entry
 	last := next - 1
 	replaced := false // the state was replaced, so old positions are meaningless
-	now := f.judged
-	scans := f.scans
+	now := f.checkedRev
+	scans := f.scansEnded
 	f.s.o.Backend.View(func(st *fsm.State) {
 		now = sessionsRev{st.Generation, st.ClientsRev()}
 		b := st.Bot(f.bot)
@@ -163,25 +166,26 @@ func (f *feed) read() bool {
 		last = b.LastPos
 		scans = b.ScansEnded
 		f.retain.Store(b.Config.RetainBytes)
-		replaced = now.generation != f.judged.generation || last+1 < next
+		replaced = now.generation != f.checkedRev.generation || last+1 < next
 		if last >= next && !replaced {
 			entries = page(b, next)
 		}
 	})
-	if replaced || last >= next && len(entries) == 0 {
+	nextWasDropped := last >= next && len(entries) == 0 // the journal no longer has the entries to read
+	if replaced || nextWasDropped {
 		f.restart(last+1, now.generation)
-	} else if scans != f.scans { // the buffer may have what the journal has erased
+	} else if scans != f.scansEnded { // the buffer may still have data that was erased from the journal
 		f.restart(next, now.generation)
 	}
-	f.scans = scans
-	if now != f.judged || replaced {
+	f.scansEnded = scans
+	if now != f.checkedRev || replaced {
 		f.endStale(replaced)
-		f.judged = now
+		f.checkedRev = now
 	}
-	return f.take(entries)
+	return f.appendEntries(entries)
 }
 
-// restart drops the buffer, whose positions or entries belong to another state.
+// restart empties the buffer, whose positions or entries are no longer valid, and goes on at the position next.
 func (f *feed) restart(next, generation uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -192,8 +196,9 @@ func (f *feed) restart(next, generation uint64) {
 	f.broadcast()
 }
 
-// endStale ends the connections that must stop; all of them if positions went back. It runs only when the
-// sessions have changed or the state was replaced, so a later connection checks itself (conn.start).
+// endStale ends the connections that must stop, or with rewound, which means that positions have gone back, all of
+// them. It runs only when the sessions have changed or the state was replaced. So a connection that is added later has
+// to check itself, which storedSession.start does.
 func (f *feed) endStale(rewound bool) {
 	f.mu.Lock()
 	watched := slices.Collect(maps.Keys(f.followers))
@@ -204,7 +209,7 @@ func (f *feed) endStale(rewound bool) {
 			if e := w.stopReason(st, f.bot); e != nil {
 				ends[w] = e
 			} else if rewound {
-				ends[w] = invalid()
+				ends[w] = invalidSession()
 			}
 		}
 	})
@@ -220,7 +225,7 @@ func (w *follower) stopReason(st *fsm.State, bot string) *ending {
 	}
 	b := st.Bot(bot)
 	if b == nil || st.Generation != w.generation {
-		return invalid()
+		return invalidSession()
 	}
 	if k, ok := b.ClientKeyOf(w.key); !ok || !k.Rights.Has(fsm.RightEvents) {
 		return closing(discord.CloseAuthenticationFailed,
@@ -228,7 +233,7 @@ func (w *follower) stopReason(st *fsm.State, bot string) *ending {
 	}
 	switch cs, ok := b.ClientSession(w.sid); {
 	case !ok:
-		return invalid()
+		return invalidSession()
 	case cs.Attach != w.attach:
 		return dropped("the session was resumed on another connection")
 	}
@@ -247,8 +252,8 @@ func page(b *fsm.Bot, from uint64) []*fsm.Entry {
 	return entries
 }
 
-// take appends entries to the buffer.
-func (f *feed) take(entries []*fsm.Entry) (more bool) {
+// appendEntries appends entries to the buffer, and wakes the connections. It reports whether the page was full.
+func (f *feed) appendEntries(entries []*fsm.Entry) (more bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(entries) == 0 {
@@ -256,7 +261,9 @@ func (f *feed) take(entries []*fsm.Entry) (more bool) {
 	}
 	for _, e := range entries {
 		if e.Pos != f.next {
-			f.items, f.bytes = nil, 0 // a hole: lagging detects it for connections that are behind
+			// Entries are missing, so the buffer begins anew. A connection that needs them finds out in readJournal.
+			f.items = nil
+			f.bytes = 0
 		}
 		f.items = append(f.items, &item{Entry: e})
 		f.bytes += len(e.Raw)
@@ -267,21 +274,27 @@ func (f *feed) take(entries []*fsm.Entry) (more bool) {
 	return len(entries) == feedPage
 }
 
-// trim cuts the buffer to half its bounds once it exceeds them, oldest first.
+// trim drops the oldest items once the buffer exceeds one of its bounds, until it is within half of both.
 func (f *feed) trim() {
 	if len(f.items) <= feedKeep && f.bytes <= feedBytes {
 		return
 	}
-	from, bytes := 0, f.bytes
-	for from < len(f.items) && (len(f.items)-from > feedKeep/2 || bytes > feedBytes/2) {
+	from := 0
+	bytes := f.bytes
+	for from < len(f.items) {
+		isSmallEnough := len(f.items)-from <= feedKeep/2 && bytes <= feedBytes/2
+		if isSmallEnough {
+			break
+		}
 		bytes -= len(f.items[from].Raw)
 		from++
 	}
-	// Into a new array: readers hold parts of the old one.
+	// The items are copied to a new array, because connections still read parts of the old one.
 	f.items = append([]*item(nil), f.items[from:]...)
 	f.bytes = bytes
 }
 
+// broadcast wakes the connections that wait for the buffer to change. The lock is held.
 func (f *feed) broadcast() {
 	close(f.wake)
 	f.wake = make(chan struct{})
@@ -291,10 +304,12 @@ func (f *feed) broadcast() {
 // lost means that the journal has dropped the position, or that the position is of an older generation.
 func (f *feed) after(w *follower, next uint64) (items []*item, wake <-chan struct{}, lost bool) {
 	f.mu.Lock()
-	items, wake, behind := f.items, f.wake, next < f.next
+	items = f.items
+	wake = f.wake
+	behind := next < f.next
 	if w.generation != f.generation {
 		f.mu.Unlock()
-		return nil, wake, w.generation < f.generation // if newer, the feed is about to catch up
+		return nil, wake, w.generation < f.generation // if the follower's is newer, the feed is about to catch up
 	}
 	if behind && len(items) > 0 && next >= items[0].Pos {
 		items = items[next-items[0].Pos:]
@@ -305,13 +320,13 @@ func (f *feed) after(w *follower, next uint64) (items []*item, wake <-chan struc
 	if !behind {
 		return nil, wake, false
 	}
-	items, lost = f.lagging(w, next)
+	items, lost = f.readJournal(w, next)
 	return items, wake, lost
 }
 
-// lagging reads the journal for one connection. It checks the connection first, since the state may be ahead of the
-// feed.
-func (f *feed) lagging(w *follower, next uint64) (items []*item, lost bool) {
+// readJournal reads the journal for one connection that lags behind the buffer. It first checks whether the connection
+// must stop, since the state may be ahead of the feed's last check.
+func (f *feed) readJournal(w *follower, next uint64) (items []*item, lost bool) {
 	var entries []*fsm.Entry
 	var over *ending
 	f.s.o.Backend.View(func(st *fsm.State) {

@@ -6,9 +6,9 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// filter decides which events a session gets. In a counted session each event that passes takes a sequence
-// number, the same on every node. So the filter's decisions may change only for sessions opened under new
-// rules (fsm.Counting).
+// filter decides which events a session gets. In a countedSession each event that passes takes a sequence number, which
+// has to be the same on every node, whatever its version. So a change of these decisions needs a new version of the
+// cluster's rules, and may apply only to sessions that are opened under it (see fsm.Counting).
 type filter struct {
 	shard, shards int
 	intents       discord.Intents
@@ -23,8 +23,8 @@ func (f *filter) owns(guild discord.Snowflake) bool {
 	return discord.ShardOf(guild, f.shards) == f.shard
 }
 
-// passes reports whether the session gets an event. Answers to requests never pass: they go only to the
-// connection that asked.
+// passes reports whether the session gets an event. Discord's answers to requests for members never pass: they go only
+// to the connection that asked.
 func (f *filter) passes(e *fsm.Entry) bool {
 	switch e.Type {
 	case discord.EventReady, discord.EventResumed:

@@ -47,7 +47,8 @@ func appendPayload(dst []byte, op discord.Opcode, d string) []byte {
 	return append(dst, '}')
 }
 
-// appendHead appends a dispatch up to its d; what follows is d and a brace.
+// appendHead appends the beginning of a dispatch, up to the value of its field d. That value and a closing brace have
+// to follow.
 func appendHead(dst []byte, event string, s int64) []byte {
 	dst = append(dst, `{"t":`...)
 	dst = strconv.AppendQuote(dst, event) // names of events are plain ASCII

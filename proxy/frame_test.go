@@ -57,7 +57,7 @@ func FuzzFrame(f *testing.F) {
 				t.Fatalf("%q is about guild 0", p)
 			}
 		}
-		if r, ok := parseMemberRequest(got.d); ok && (r.guild == 0 || len(r.users) > mostFound || len(r.nonce) > 32) {
+		if r, ok := parseMemberRequest(got.d); ok && (r.guild == 0 || len(r.users) > maxFound || len(r.nonce) > 32) {
 			t.Fatalf("%q: %+v", p, r)
 		}
 		if out := withNonce(got.d, "n"); got.d[0] == '{' && !json.Valid(out) {

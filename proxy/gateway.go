@@ -26,7 +26,7 @@ func (s *Server) serveGateway(w http.ResponseWriter, r *http.Request) {
 			http.StatusUpgradeRequired)
 		return
 	}
-	slot := s.admission.enter(peer(r.RemoteAddr))
+	slot := s.admission.enter(limitAddress(r.RemoteAddr))
 	if slot == nil {
 		w.Header().Set("Retry-After", "5")
 		http.Error(w, "too many connections that have not identified; try again later", http.StatusServiceUnavailable)
@@ -38,7 +38,7 @@ func (s *Server) serveGateway(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this node is unavailable: "+err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	version, packer, refusal := s.query(r)
+	version, packer, refusal := s.parseQuery(r)
 	cork := &corkWriter{ResponseWriter: w}
 	ws, err := upgrader.Upgrade(cork, r, nil)
 	if err != nil {
@@ -47,9 +47,9 @@ func (s *Server) serveGateway(w http.ResponseWriter, r *http.Request) {
 	}
 	c := &conn{
 		s: s, ws: ws, cork: cork.conn, pack: packer, version: version, addr: slot.addr, slot: slot, log: s.log,
-		self: s.gatewayURL(r), direct: s.workerURL(r),
+		resumeURL: s.gatewayURL(r), workerResumeURL: s.workerURL(r),
 		inbox: make(chan input, 8), results: make(chan func()), ends: make(chan *ending, 4),
-		done: make(chan struct{}), gone: make(chan struct{}), over: refusal,
+		loopDone: make(chan struct{}), readerDone: make(chan struct{}), ending: refusal,
 	}
 	ws.SetPongHandler(c.pong)
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
@@ -60,7 +60,7 @@ func (s *Server) serveGateway(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer s.untrack(c)
-	s.admission.onEvict(slot, func() { c.stop(&ending{quiet: true}) })
+	s.admission.onEvict(slot, func() { c.stop(&ending{clientGone: true}) })
 	c.run()
 }
 
@@ -84,9 +84,9 @@ func (s *Server) untrack(c *conn) {
 	s.serving.Done()
 }
 
-// query parses the connection's query parameters. Unsupported values are refused with a close frame, which libraries
-// display.
-func (s *Server) query(r *http.Request) (version int, p packer, refusal *ending) {
+// parseQuery parses the connection's query parameters. An unsupported value is refused with a close frame, and not with
+// an HTTP error, because libraries display a close frame's reason.
+func (s *Server) parseQuery(r *http.Request) (version int, p packer, refusal *ending) {
 	q := r.URL.Query()
 	version = 10
 	if v := q.Get("v"); v != "" {

@@ -138,7 +138,7 @@ func TestFeedKnowsGenerations(t *testing.T) {
 			}
 		}
 		w := &follower{end: func(*ending) {}}
-		if items, _ := f.lagging(w, first); len(items) != 0 || w.ended.Load() == nil {
+		if items, _ := f.readJournal(w, first); len(items) != 0 || w.ended.Load() == nil {
 			t.Errorf("read apart: %d items, %v", len(items), w.ended.Load())
 		}
 	})

@@ -18,10 +18,11 @@ import (
 	"github.com/botnode/botnode/proxy/clients"
 )
 
-// leavingWait is how long an IDENTIFY or RESUME waits at a node that is leaving. refusedWait delays the
-// cluster's refusal, since the client is likely to retry.
 const (
+	// leavingWait is how long an IDENTIFY or RESUME waits at a node that is drained or stopping.
 	leavingWait = time.Second
+	// refusedWait is how long a client waits to learn that the cluster has refused its session, since it is likely to
+	// try again at once.
 	refusedWait = 2 * time.Second
 )
 
@@ -35,7 +36,7 @@ type identifyData struct {
 	Presence       json.RawMessage `json:"presence"`
 }
 
-// identify answers op 2.
+// identify answers IDENTIFY (op 2). The steps that may wait run outside the connection's loop.
 func (c *conn) identify(d []byte) {
 	var p identifyData
 	if json.Unmarshal(d, &p) != nil {
@@ -54,10 +55,11 @@ func (c *conn) identify(d []byte) {
 		if refusal != nil {
 			return c.refused(refusal)
 		}
-		if client.Copy != 0 {
+		if client.Copy != 0 { // a worker
 			if refusal := c.followIntents(client, p.Intents); refusal != nil {
 				return c.refused(refusal)
 			}
+			// That may have taken longer than actTimeout, so the next steps get a new timeout.
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(c.ctx, actTimeout)
 			defer cancel()
@@ -78,15 +80,15 @@ func (c *conn) identify(d []byte) {
 func (c *conn) refused(e *ending) func() {
 	return func() {
 		c.phase = waiting
-		c.held = nil
+		c.heldCommands = nil
 		c.s.admission.busy(c.slot, false)
-		c.until.Reset(c.s.o.times.identify)
+		c.identifyTimer.Reset(c.s.o.times.identify)
 		c.end(e)
 	}
 }
 
-// authenticate looks up a token's client key. A key counts as wrong only after the cluster has confirmed
-// that. The more wrong keys an address has sent, the longer the answer is delayed.
+// authenticate looks up the client key that a client has sent as its token. A key counts as wrong only after the
+// cluster has confirmed that it is unknown. The more wrong keys an address has sent, the longer the refusal is delayed.
 func (c *conn) authenticate(ctx context.Context, token string) (clients.Client, *ending) {
 	if e := c.awaitServing(ctx); e != nil {
 		return clients.Client{}, e
@@ -113,8 +115,8 @@ func (c *conn) authenticate(ctx context.Context, token string) (clients.Client, 
 	return clients.Client{}, closing(discord.CloseAuthenticationFailed, "the token is not a client key of this cluster")
 }
 
-// allowKeyless allows the client's address to send the requests that libraries send without a key. A bot that has
-// just moved to this node may send nothing but answers to interactions.
+// allowKeyless lets the client's address send the REST requests that libraries send without a key, such as answers to
+// interactions. A bot that has just moved to this node may send no other request that would show its key.
 func (c *conn) allowKeyless(client clients.Client) {
 	c.s.api.AllowKeyless(authlimit.NetOf(c.ws.RemoteAddr().String()), client, time.Now())
 }
@@ -157,9 +159,9 @@ func poll(ctx context.Context, most time.Duration, cond func() error) error {
 	return pause.Try(ctx, pollEvery, cond)
 }
 
-// open begins a session, and returns what the loop runs then.
+// open begins a new session. It returns the function that the loop has to run next.
 func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() {
-	b := &burst{threshold: p.LargeThreshold, named: len(p.Shard) > 0}
+	b := &burst{threshold: p.LargeThreshold, namesShard: len(p.Shard) > 0}
 	open := c.openSession
 	if catchesUp(sess.client) {
 		open = c.openCopy
@@ -167,7 +169,7 @@ func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() 
 	if refusal := open(ctx, sess, b); refusal != nil {
 		return c.refused(refusal)
 	}
-	b.until = time.Now().Add(c.s.o.times.begin)
+	b.deadline = time.Now().Add(c.s.o.times.begin)
 	return func() {
 		c.start(sess, b, sending)
 		if len(p.Presence) > 0 && !jsonscan.IsNull(p.Presence) {
@@ -177,8 +179,8 @@ func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() 
 	}
 }
 
-// openSession commits a new session, and then takes its snapshot. In that order, because the journal keeps the
-// events that the session wants only from the commit on.
+// openSession commits a new session, and then takes the snapshot for its burst. The order matters: the journal keeps
+// the events that the session wants only from the commit on, so an earlier snapshot would miss some.
 func (c *conn) openSession(ctx context.Context, sess *session, b *burst) *ending {
 	cs := fsm.ClientSession{
 		SID: newSID(), Key: sess.client.Name, Shard: uint32(sess.shard),
@@ -191,30 +193,33 @@ func (c *conn) openSession(ctx context.Context, sess *session, b *burst) *ending
 		res, err = c.s.o.Backend.Apply(ctx, func(st *fsm.State) fsm.Command {
 			cmd := &fsm.OpenClient{Bot: sess.client.Bot, Session: cs}
 			if b := st.Bot(sess.client.Bot); b != nil {
-				cmd.Room, cmd.Gaps = burstReserve(b.Cache(), &sess.filter), b.OpenMark()
+				cmd.Room = burstReserve(b.Cache(), &sess.filter)
+				cmd.Gaps = b.OpenMark()
 			}
 			return cmd
 		})
 		if err != nil || res.Code != fsm.Conflict {
 			break
 		}
-		cs.SID, cs.Conn = newSID(), rand.Uint64() // the bot had a gap meanwhile, or a session has ended
+		// The bot has had a gap meanwhile, or a session has ended. So the next try proposes another session.
+		cs.SID = newSID()
+		cs.Conn = rand.Uint64()
 	}
 	if e := c.refusal(ctx, res, err); e != nil {
 		return e
 	}
-	stored := c.begin(sess, cs.SID, res.Version, b)
+	stored := c.takeSnapshot(sess, cs.SID, res.Version, b)
 	if stored == nil {
 		return notStarted()
 	}
-	b.list(sess)
+	b.findGuilds(sess)
 	return stored.numbers.begin(ctx, c, b)
 }
 
 func notStarted() *ending { return dropped("failed to start the session; reconnect") }
 
-// openTries bounds the proposals of a session. A proposal conflicts if the bot has a gap, or another
-// session ends, before it is applied.
+// openTries bounds the proposals of a session. A proposal conflicts if, before it is applied, another session ends or
+// the bot has a gap, which means that it may have lost events.
 const openTries = 20
 
 // refusal turns a command's failure into an ending. It returns nil for success.
@@ -244,30 +249,32 @@ func burstReserve(c *cache.Cache, f *filter) uint32 {
 	return 2*n + spareRoom
 }
 
-// spareRoom is the least that room reserves.
+// spareRoom is the least that burstReserve reserves.
 const spareRoom = 64
 
-// begin takes the snapshot for a session's burst. It returns nil if the session is gone already.
-func (c *conn) begin(sess *session, sid string, attach uint64, burst *burst) (stored *storedSession) {
+// takeSnapshot takes the snapshot for a new session's burst. It returns nil if the session is gone already.
+func (c *conn) takeSnapshot(sess *session, sid string, attach uint64, burst *burst) (stored *storedSession) {
 	c.viewState(sess.client.Bot, func(st *fsm.State, b *fsm.Bot) {
 		if cs, found := b.ClientSession(sid); found {
 			stored = sess.store(&cs, attach, b, st.Generation)
 			stored.next = b.LastPos + 1
-			burst.sid, burst.frozen, burst.application = sid, b.Cache().Freeze(), b.Application
+			burst.sid = sid
+			burst.frozen = b.Cache().Freeze()
+			burst.application = b.Application
 		}
 	})
 	return stored
 }
 
-// start installs a session on the connection.
+// start installs a session on the connection, and handles the commands that came while it was opening.
 func (c *conn) start(sess *session, b *burst, p phase) {
 	sess.mode.start(c)
 	c.sess = sess
 	c.burst = b
 	c.phase = p
 	c.s.admission.markIdentified(c.slot)
-	held := c.held
-	c.held = nil
+	held := c.heldCommands
+	c.heldCommands = nil
 	for _, f := range held {
 		c.handle(f)
 	}

@@ -14,23 +14,22 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// The sizes of answers to op 8 (events/gateway-events.mdx, "Request Guild
-// Members").
+// The sizes of answers to Request Guild Members, which is op 8 (events/gateway-events.mdx, "Request Guild Members").
 const (
-	chunkSize = 1000
-	mostFound = 100 // most results for a prefix or a list of users
+	chunkSize = 1000 // members in one chunk
+	maxFound  = 100  // results for a prefix or for a list of users
 )
 
-// requests are the member requests that Discord has yet to answer. It maps the nonce sent to Discord to
-// the client's own nonce.
-type requests map[string]string
+// askedMembers are a connection's requests for members that Discord has yet to answer. It maps the nonce that was sent
+// to Discord to the client's own nonce.
+type askedMembers map[string]string
 
-// mostAsked bounds requests, since Discord may never answer some.
-const mostAsked = 256
+// maxAsked bounds askedMembers, since Discord may never answer some requests.
+const maxAsked = 256
 
-// answer rewrites Discord's answer to a request for the client that asked. mine is false if the request
-// wasn't this connection's.
-func (r requests) answer(event string, d []byte) (out []byte, mine bool) {
+// answer gives Discord's answer to a request for members the nonce that the client had chosen, and forgets the request
+// after its last answer. mine is false if the request wasn't this connection's.
+func (r askedMembers) answer(event string, d []byte) (out []byte, mine bool) {
 	at := d
 	if event == discord.EventRateLimited {
 		at = jsonscan.Get(d, "meta")
@@ -62,7 +61,7 @@ func withNonce(obj []byte, nonce string) []byte {
 	return jsonscan.Merge(nil, obj, append(append([]byte(`{"nonce":`), n...), '}'), nil)
 }
 
-// memberRequest is an op 8.
+// memberRequest is a parsed Request Guild Members.
 type memberRequest struct {
 	guild     discord.Snowflake
 	users     []discord.Snowflake // nil unless users are asked for
@@ -81,14 +80,16 @@ func parseMemberRequest(d []byte) (r memberRequest, ok bool) {
 	if jsonscan.IsNull(users) {
 		users = nil
 	}
-	if len(guilds) != 1 || users == nil && (len(query) == 0 || query[0] != '"') {
+	hasQuery := len(query) > 0 && query[0] == '"'
+	selectsMembers := users != nil || hasQuery
+	if len(guilds) != 1 || !selectsMembers {
 		return r, false
 	}
 	r = memberRequest{
 		guild: guilds[0], byID: users != nil, query: jsonscan.String(query), nonce: nonceOf(jsonscan.Get(d, "nonce")),
 	}
 	r.users = snowflakes(users)
-	r.users = r.users[:min(len(r.users), mostFound)]
+	r.users = r.users[:min(len(r.users), maxFound)]
 	r.limit, _ = jsonscan.Int(jsonscan.Get(d, "limit"))
 	r.presences, _ = jsonscan.Bool(jsonscan.Get(d, "presences"))
 	return r, true
@@ -116,7 +117,7 @@ func (r *memberRequest) payload(nonce string) []byte {
 		d = append(append(d, `,"query":`...), query...)
 	}
 	d = append(d, `,"limit":`...)
-	d = strconv.AppendInt(d, min(max(0, r.limit), mostFound), 10)
+	d = strconv.AppendInt(d, min(max(0, r.limit), maxFound), 10)
 	d = append(d, `,"presences":`...)
 	d = strconv.AppendBool(d, r.presences)
 	return append(append(append(d, `,"nonce":"`...), nonce...), '"', '}')
@@ -135,21 +136,23 @@ func (c *conn) requestMembers(d []byte) {
 			"op 8 (Request Guild Members) requires guild_id, and either query or user_ids"))
 		return
 	case !s.owns(r.guild), r.wantsAll() && !s.intents.Has(discord.IntentGuildMembers):
-		return // Discord doesn't answer either
+		return // Discord wouldn't answer such a request either
 	}
 	r.presences = r.presences && s.intents.Has(discord.IntentGuildPresences)
-	frozen, layout := c.frozen(s.client.Bot)
+	frozen, layout := c.frozenCache(s.client.Bot)
 	if frozen == nil {
 		return
 	}
-	told, in := false, false
+	var hearsOfMembers, inGuild bool
 	c.viewBot(s, func(b *fsm.Bot) {
-		told = b.HearsOfMembers(r.guild)
-		_, in = b.Cache().Home(r.guild)
+		hearsOfMembers = b.HearsOfMembers(r.guild)
+		_, inGuild = b.Cache().Home(r.guild)
 	})
-	// A client that catches up may ask about a guild that the bot has left since. Discord wouldn't answer.
-	if told && canAnswer(frozen, &r) || !in && catchesUp(s.client) {
-		found, missing := find(frozen, &r)
+	cacheHasAnswer := hearsOfMembers && canAnswer(frozen, &r)
+	// A client that catches up may ask about a guild that the bot has left since. Discord wouldn't answer that.
+	onlyCacheCanAnswer := !inGuild && catchesUp(s.client)
+	if cacheHasAnswer || onlyCacheCanAnswer {
+		found, missing := findMembers(frozen, &r)
 		c.answers = append(c.answers, &memberAnswer{
 			memberRequest: r, found: found, missing: missing,
 			chunks: max(1, (len(found)+chunkSize-1)/chunkSize),
@@ -157,10 +160,10 @@ func (c *conn) requestMembers(d []byte) {
 		return
 	}
 	if c.asked == nil {
-		c.asked = make(requests)
+		c.asked = make(askedMembers)
 	}
 	for nonce := range c.asked {
-		if len(c.asked) < mostAsked {
+		if len(c.asked) < maxAsked {
 			break
 		}
 		delete(c.asked, nonce)
@@ -173,10 +176,13 @@ func (c *conn) requestMembers(d []byte) {
 	})
 }
 
-// frozen returns a bot's cache, nil if there is no such bot, and its shard count. A client that has yet to catch up
-// gets the cache of its position.
-func (c *conn) frozen(bot string) (frozen *cache.Cache, layout int) {
-	c.viewState(bot, func(_ *fsm.State, b *fsm.Bot) { frozen, layout = b.Cache().Freeze(), int(b.Layout) })
+// frozenCache returns a snapshot of a bot's cache, or nil if there is no such bot, and the bot's number of shards. A
+// client that is still catching up gets the cache as it was at the last event that the client was sent.
+func (c *conn) frozenCache(bot string) (frozen *cache.Cache, layout int) {
+	c.viewState(bot, func(_ *fsm.State, b *fsm.Bot) {
+		frozen = b.Cache().Freeze()
+		layout = int(b.Layout)
+	})
 	if stream := c.stream.Load(); stream != nil {
 		frozen = cmp.Or(stream.Guilds(), frozen)
 	}
@@ -221,16 +227,17 @@ func (c *conn) sendMembers() (more bool) {
 		return false
 	}
 	a := c.answers[0]
-	// Read the current cache, so that a member whose removal was already sent doesn't come back, and a
-	// slow client pins no old copy.
-	frozen, _ := c.frozen(c.sess.client.Bot)
+	// Read the current cache for each chunk. Then a member whose removal was already sent doesn't come back, and a slow
+	// client keeps no old snapshot in memory.
+	frozen, _ := c.frozenCache(c.sess.client.Bot)
 	if frozen == nil {
 		c.answers = nil // without the bot the session ends
 		return false
 	}
 	part := a.found[min(len(a.found), a.sent*chunkSize):min(len(a.found), (a.sent+1)*chunkSize)]
 	d := a.chunk(frozen, part, a.missing, a.sent, a.chunks)
-	if catchesUp(c.sess.client) { // discord.js lets an event whose number isn't higher overtake others
+	if catchesUp(c.sess.client) {
+		// Here the chunk gets a number of its own: discord.js lets an event whose number isn't higher overtake others.
 		c.sess.lastS++
 	}
 	c.dispatch(discord.EventGuildMembersChunk, c.sess.lastS, &body{d: d})
@@ -241,8 +248,8 @@ func (c *conn) sendMembers() (more bool) {
 	return len(c.answers) > 0
 }
 
-// find returns the members that a request asks for, and the requested users that aren't members.
-func find(ca *cache.Cache, r *memberRequest) (found, missing []discord.Snowflake) {
+// findMembers returns the members that a request asks for, and the requested users that aren't members.
+func findMembers(ca *cache.Cache, r *memberRequest) (found, missing []discord.Snowflake) {
 	if r.byID {
 		for _, id := range r.users {
 			if _, ok := ca.Member(r.guild, id); ok {
@@ -254,12 +261,13 @@ func find(ca *cache.Cache, r *memberRequest) (found, missing []discord.Snowflake
 		return found, missing
 	}
 	most := int(r.limit)
-	if !r.wantsAll() && (r.limit <= 0 || r.limit > mostFound) {
-		most = mostFound
+	hasValidLimit := r.limit > 0 && r.limit <= maxFound
+	if !r.wantsAll() && !hasValidLimit {
+		most = maxFound
 	}
 	query := strings.ToLower(r.query)
 	for id, member := range ca.GuildMembers(r.guild) {
-		if query != "" && !named(ca, id, member, query) {
+		if query != "" && !hasNamePrefix(ca, id, member, query) {
 			continue
 		}
 		found = append(found, id)
@@ -270,8 +278,8 @@ func find(ca *cache.Cache, r *memberRequest) (found, missing []discord.Snowflake
 	return found, nil
 }
 
-// named reports whether one of a member's names begins with prefix, which is in lower case.
-func named(ca *cache.Cache, id discord.Snowflake, member []byte, prefix string) bool {
+// hasNamePrefix reports whether one of a member's names begins with prefix, which is in lower case.
+func hasNamePrefix(ca *cache.Cache, id discord.Snowflake, member []byte, prefix string) bool {
 	user, _ := ca.User(id)
 	names := [][]byte{jsonscan.Get(user, "username"), jsonscan.Get(user, "global_name"), jsonscan.Get(member, "nick")}
 	for _, name := range names {
@@ -282,7 +290,7 @@ func named(ca *cache.Cache, id discord.Snowflake, member []byte, prefix string) 
 	return false
 }
 
-// chunk is the d of one GUILD_MEMBERS_CHUNK.
+// chunk returns the d of a GUILD_MEMBERS_CHUNK with the members in part. It is chunk i of n.
 func (r *memberRequest) chunk(ca *cache.Cache, part, missing []discord.Snowflake, i, n int) []byte {
 	d := append([]byte(`{"guild_id":`), quoted(r.guild)...)
 	d = append(d, `,"chunk_index":`...)

@@ -22,7 +22,7 @@ func activitiesOf(raw []byte) []byte {
 	return jsonscan.Merge(nil, raw, slices.Concat([]byte(`{"activities":[`), game, []byte("]}")), nil)
 }
 
-// firstPresence is activitiesOf for an IDENTIFY, where a missing status means online.
+// firstPresence is activitiesOf for the presence in an IDENTIFY, where a missing status means online.
 func firstPresence(raw []byte) []byte {
 	if status := jsonscan.Get(raw, "status"); status == nil || jsonscan.IsNull(status) {
 		raw = jsonscan.Merge(nil, raw, []byte(`{"status":"online"}`), nil)
@@ -33,8 +33,8 @@ func firstPresence(raw []byte) []byte {
 // presenceTries bounds the tries of setPresence when concurrent changes conflict.
 const presenceTries = 20
 
-// setPresence sets the presence of the bot's shard with the client's index if both have the same shard
-// count, and else of all shards.
+// setPresence commits a client's presence. pair is the client's [shard, number of shards]. If the bot has the same
+// number of shards, the presence is set for the bot's shard with that index, and otherwise for all its shards.
 func (c *conn) setPresence(ctx context.Context, bot string, pair []int64, raw []byte) {
 	raw, err := discord.CompletePresence(raw)
 	if err != nil {
@@ -56,17 +56,21 @@ func (c *conn) setPresence(ctx context.Context, bot string, pair []int64, raw []
 			same = bytes.Equal(shown, raw)
 			return cmd
 		})
-		if same || err == nil && res.Code != fsm.Conflict {
+		if same {
 			return
 		}
 		if err != nil {
 			c.log.Warn("failed to set a client's presence", zap.String("code", "proxy_not_sent"), zap.Error(err))
 			return
 		}
+		if res.Code != fsm.Conflict {
+			return
+		}
 	}
 }
 
-// proposeUnless builds a command and proposes it, unless build has set *same.
+// proposeUnless calls build on the applied state. Unless build has then set *same, which means that the command would
+// change nothing, it proposes the command that build returns.
 func (c *conn) proposeUnless(ctx context.Context, same *bool, build func(*fsm.State) fsm.Command) (fsm.Result, error) {
 	c.s.o.Backend.View(func(st *fsm.State) { build(st) })
 	if *same {

@@ -48,8 +48,8 @@ func (s *Server) gatewayURL(r *http.Request) string {
 	return scheme + s.Addr().String()
 }
 
-// workerURL returns the gateway's address for a worker. It speaks to a loopback port, of this node or of a supervisor
-// that forwards to it.
+// workerURL returns the gateway's address for a worker. A worker always connects without TLS to a loopback port: that
+// of this node, or that of a supervisor which forwards to this node.
 func (s *Server) workerURL(r *http.Request) string {
 	if plainHost(r.Host) {
 		return "ws://" + r.Host

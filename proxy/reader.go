@@ -18,13 +18,13 @@ const (
 	sendWindow = 60 * time.Second
 )
 
-// sends counts what a client has sent.
+// sends counts the payloads that a client has sent in the current sendWindow.
 type sends struct {
 	since time.Time
 	n     int
 }
 
-// allow reports whether the client may send one more.
+// allow counts a payload, and reports whether the client is still within its limit.
 func (s *sends) allow(now time.Time) bool {
 	if now.Sub(s.since) >= sendWindow {
 		s.since = now
@@ -34,9 +34,9 @@ func (s *sends) allow(now time.Time) bool {
 	return s.n <= maxSends
 }
 
-// read reads payloads until the socket ends. It blocks while the loop is behind.
+// read passes the client's payloads to the loop until the socket ends. It blocks while the loop is behind.
 func (c *conn) read() {
-	defer close(c.gone)
+	defer close(c.readerDone)
 	_ = c.ws.SetReadDeadline(time.Now().Add(firstDeadline)) // never fails
 	var count sends
 	buf := make([]byte, 0, 512)
@@ -62,11 +62,11 @@ func (c *conn) read() {
 		}
 		select {
 		case c.inbox <- in:
-		case <-c.done:
+		case <-c.loopDone:
 			if err != nil {
 				return
 			}
-			continue // until the client's close frame, or the deadline that the loop has set
+			continue // read on until the client's close frame, or the deadline that hangUp has set
 		}
 		if in.end != nil {
 			c.drain(err)
@@ -78,14 +78,16 @@ func (c *conn) read() {
 // awaitHeartbeat sets the deadline for the next heartbeat.
 func (c *conn) awaitHeartbeat() {
 	_ = c.ws.SetReadDeadline(time.Now().Add(beatDeadline))
-	if c.supervised.Load() { // checked afterwards, since the loop may set it at any moment
+	// checked after the first deadline is set, since the loop may set supervised at any moment
+	if c.supervised.Load() {
 		_ = c.ws.SetReadDeadline(time.Now().Add(workerTimeout))
 	}
 }
 
-// drain waits for the end of the socket.
+// drain waits for the loop's end, and then discards what the client sends until the socket ends. err is the error of
+// the last read.
 func (c *conn) drain(err error) {
-	<-c.done
+	<-c.loopDone
 	for err == nil {
 		_, err = c.readFrame(nil)
 	}
@@ -122,9 +124,9 @@ func readEnding(err error) *ending {
 	var timeout net.Error
 	switch {
 	case errors.As(err, &frame):
-		return &ending{quiet: true, code: discord.CloseCode(frame.Code)}
+		return &ending{clientGone: true, code: discord.CloseCode(frame.Code)}
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return dropped("timed out waiting for a heartbeat")
 	}
-	return &ending{quiet: true}
+	return &ending{clientGone: true}
 }

@@ -17,7 +17,7 @@ type resumeData struct {
 	Seq   *int64 `json:"seq"`
 }
 
-// resume answers op 6.
+// resume answers RESUME (op 6). The steps that may wait run outside the connection's loop.
 func (c *conn) resume(d []byte) {
 	var p resumeData
 	if json.Unmarshal(d, &p) != nil {
@@ -32,10 +32,11 @@ func (c *conn) resume(d []byte) {
 			return c.refused(refusal)
 		}
 		if p.Seq == nil {
-			return c.refused(invalid()) // the client has received no event yet
+			return c.refused(invalidSession()) // the client has received no event yet
 		}
+		// Such a client has no stored session. It identifies again, and then gets what it has missed.
 		if catchesUp(client) {
-			return c.refused(invalid())
+			return c.refused(invalidSession())
 		}
 		sess, refusal := c.attach(ctx, client, &p)
 		if refusal != nil {
@@ -56,27 +57,29 @@ func (c *conn) attach(ctx context.Context, client clients.Client, p *resumeData)
 		Until: c.s.o.Backend.Wall().Add(sessionLife).UnixMilli(),
 	}
 	for range attachTries {
-		strange := false
+		ofOtherKey := false
 		res, err := c.s.o.Backend.Apply(ctx, func(st *fsm.State) fsm.Command {
-			// Stays 0 if this node doesn't know the session (yet). No session has Attach 0, so the command
-			// then only tells whether the session exists.
+			// Attach stays 0 if this node doesn't know the session (yet). No session has the Attach 0, so the command
+			// then changes nothing, and its result only tells whether the session exists.
 			cmd.Attach = 0
 			if b := st.Bot(client.Bot); b != nil {
 				if cs, ok := b.ClientSession(p.SID); ok {
 					cmd.Attach = cs.Attach
-					strange = cs.Key != client.Name
+					ofOtherKey = cs.Key != client.Name
 				}
 			}
-			if strange {
+			if ofOtherKey { // the session has to stay with its own client
 				cmd.Attach = 0
 			}
 			return cmd
 		})
-		switch {
-		case err == nil && (res.Code == fsm.Old || strange):
-			return nil, invalid()
-		case err == nil && res.Code == fsm.Conflict:
-			continue
+		if err == nil {
+			if res.Code == fsm.Old || ofOtherKey {
+				return nil, invalidSession()
+			}
+			if res.Code == fsm.Conflict {
+				continue
+			}
 		}
 		if e := c.refusal(ctx, res, err); e != nil {
 			return nil, e
@@ -86,7 +89,8 @@ func (c *conn) attach(ctx context.Context, client clients.Client, p *resumeData)
 	return nil, reconnectElsewhere("the session is being resumed on other connections; reconnect")
 }
 
-// resumed returns an attached session, positioned where its client continues.
+// resumed returns a session that has been attached to this connection, set to go on after the last event that its
+// client has.
 func (c *conn) resumed(client clients.Client, p *resumeData, attach uint64) (*session, *ending) {
 	sess := &session{client: client, lastS: *p.Seq}
 	var stored *storedSession
@@ -98,15 +102,15 @@ func (c *conn) resumed(client clients.Client, p *resumeData, attach uint64) (*se
 		}
 		sess.filter = filter{shard: int(cs.Shard), shards: int(cs.Shards), intents: discord.Intents(cs.Intents)}
 		stored = sess.store(&cs, attach, b, st.Generation)
-		stored.replay = true
-		stored.upTo = b.LastPos
+		stored.replaying = true
+		stored.replayUpTo = b.LastPos
 		outcome = stored.numbers.resume(b, &cs)
 	})
 	switch {
 	case outcome == fsm.ResumeBadSeq:
 		return nil, badSeq()
 	case outcome == fsm.ResumeLost, !stored.numbers.rewind(c):
-		return nil, invalid()
+		return nil, invalidSession()
 	}
 	return sess, nil
 }

@@ -26,11 +26,12 @@ import (
 type Options struct {
 	// Listener accepts the clients; the server closes it. For TLS the caller passes a TLS listener.
 	Listener net.Listener
-	// Local accepts the node's own worker, on loopback and without TLS. One of the two listeners may be nil.
+	// Local accepts the worker that this node runs itself, on loopback and without TLS. Either Listener or Local may be
+	// nil.
 	Local net.Listener
-	// LocalSecret is the key of the node's own supervisor.
+	// LocalSecret is the key of the supervisor that runs that worker.
 	LocalSecret string
-	// CommitFiles is that of controller.Options.
+	// CommitFiles is passed on as controller.Options.CommitFiles.
 	CommitFiles func(context.Context) error
 	Backend     Backend
 	// PublicURL is the address advertised to clients in resume_gateway_url and by Get Gateway, such as
@@ -70,8 +71,8 @@ const (
 	breakTimeout = time.Second
 )
 
-// Server serves clients on one address: WebSocket upgrades are gateway
-// connections, /api is REST.
+// Server is the proxy of one node. It serves REST requests below /api, the links of workers at their two paths, and
+// gateway connections at any other path.
 type Server struct {
 	o      Options
 	log    *zap.Logger
@@ -100,7 +101,8 @@ type Server struct {
 
 // New starts a server.
 func New(o Options) (*Server, error) {
-	if o.Listener == nil && o.Local == nil || o.Backend == nil {
+	hasListener := o.Listener != nil || o.Local != nil
+	if !hasListener || o.Backend == nil {
 		return nil, errors.New("proxy: Options needs a Backend, and a Listener or Local")
 	}
 	if o.Logger == nil {
@@ -140,7 +142,8 @@ func (s *Server) serveOn(ln net.Listener) {
 		Handler: s, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes, ConnContext: connlimit.Conn,
 		ErrorLog: zap.NewStdLog(s.log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))),
 	}
-	// A worker may be busy or paused between connecting and sending, and discord.js throws on a closed socket.
+	// The local listener has no timeout for the header. A worker may be busy or paused between connecting and sending,
+	// and discord.js throws an error if its socket is closed.
 	if ln == s.o.Local {
 		server.ConnState = s.local.State
 	} else {
@@ -212,7 +215,7 @@ func (s *Server) Abort() {
 	s.wg.Wait()
 }
 
-// shutdown lets requests finish for a while.
+// shutdown stops the HTTP servers, and gives the requests in progress the time d to finish.
 func (s *Server) shutdown(d time.Duration) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
@@ -243,7 +246,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.api.ServeHTTP(w, r)
 	case r.URL.Path == link.PathSupervisor:
 		s.host.ServeSupervisor(w, r, func() {
-			_ = pause.For(r.Context(), s.attempts.wrong(peer(r.RemoteAddr), time.Now()))
+			_ = pause.For(r.Context(), s.attempts.wrong(limitAddress(r.RemoteAddr), time.Now()))
 		})
 	case r.URL.Path == link.PathAddon:
 		s.host.ServeAddon(w, r)

@@ -9,11 +9,11 @@ import (
 	"github.com/botnode/botnode/proxy/clients"
 )
 
-// session is what a connection knows of the session that it serves, in any mode.
+// session is what a connection knows of the gateway session that it serves, whatever the session's mode.
 type session struct {
 	filter
 	client clients.Client
-	lastS  int64 // the number that was sent last
+	lastS  int64 // the sequence number that was sent last
 	mode   mode  // nil until the session is opened or resumed
 }
 
@@ -25,7 +25,7 @@ type mode interface {
 	send(c *conn) <-chan struct{}
 }
 
-// stored returns the connection's session if the state stores it, or else nil.
+// stored returns the connection's session if it is a storedSession, and else nil.
 func (c *conn) stored() (s *storedSession) {
 	if c.sess != nil {
 		s, _ = c.sess.mode.(*storedSession)
@@ -40,19 +40,19 @@ func newSID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// checkShard returns the shard of an IDENTIFY: [0, 1] if it names none.
+// checkShard returns the shard that an IDENTIFY names, and the number of shards. Without a pair, that is shard 0 of 1.
 func checkShard(pair []int64) (shard, shards uint32, refusal *ending) {
 	if len(pair) == 0 {
 		return 0, 1, nil
 	}
-	const most = 1 << 20 // no bot has as many guilds
+	const most = 1 << 20 // no bot has that many guilds
 	if len(pair) != 2 || pair[0] < 0 || pair[0] >= pair[1] || pair[1] > most {
 		return 0, 0, closing(discord.CloseInvalidShard, "shard must be [id, count] with 0 <= id < count")
 	}
 	return uint32(pair[0]), uint32(pair[1]), nil
 }
 
-// checkIntents compares what a client wants with what the bot itself is sent.
+// checkIntents returns the intents that a client wants, or a refusal if the bot's own sessions lack any of them.
 func checkIntents(want *int64, has discord.Intents) (discord.Intents, *ending) {
 	if want == nil || *want < 0 {
 		return 0, closing(discord.CloseInvalidIntents, "intents must be a non-negative number")

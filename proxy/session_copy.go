@@ -16,17 +16,20 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// copySession is the session of a client that catches up. Its numbers count what is sent, from the burst on.
+// copySession is the session of a client that catches up: see catchesUp. Its events come from package
+// worker/controller, where the client is called a copy. Its sequence numbers simply count the events that are sent.
 type copySession struct {
 	*session
 	stream *controller.Stream
 }
 
-// catchesUp reports whether a client is a copy of a consumer. It has no session in the state, and can't resume.
+// catchesUp reports whether a client gets the events that it has missed while it wasn't running. That is so for a
+// worker, which is a bot that botnode runs, and for a key with the right "catchup". Such a client has no session in the
+// replicated state, and can't resume.
 func catchesUp(c clients.Client) bool { return c.Copy != 0 || c.Rights.Has(fsm.RightCatchUp) }
 
-// followIntents waits until the bot's sessions have what a worker's IDENTIFY asks for. That may take ten seconds for
-// each shard, so only the end of the connection bounds it.
+// followIntents waits until the bot's own sessions at Discord have the intents that a worker's IDENTIFY asks for. That
+// may take ten seconds for each shard, so the wait has no timeout, and ends only with the connection.
 func (c *conn) followIntents(client clients.Client, want *int64) *ending {
 	cp := c.s.host.Copy(client)
 	if cp == nil {
@@ -73,27 +76,29 @@ func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
 	c.supervised.Store(sess.client.Copy != 0)
 	sess.mode = &copySession{session: sess, stream: stream}
 	b.frozen = guilds
-	b.list(sess)
+	b.findGuilds(sess)
 	b.sid, b.last = newSID(), b.size(sess)
 	return nil
 }
 
+// start implements mode. A worker gets its own resume address, and much longer timeouts.
 func (s *copySession) start(c *conn) {
 	if s.client.Copy != 0 {
-		c.self = c.direct
+		c.resumeURL = c.workerResumeURL
 		c.cork.setTimeout(workerTimeout)
 		c.awaitHeartbeat()
 	}
 }
 
+// send implements mode.
 func (s *copySession) send(c *conn) <-chan struct{} {
 	items, wake, over := s.stream.Take()
 	if over {
 		c.end(dropped("this client was stopped, or another client has taken over its events"))
 		return always
 	}
-	if c.status != nil {
-		c.updatePresence(c.status)
+	if c.pendingPresence != nil {
+		c.updatePresence(c.pendingPresence)
 	}
 	if len(items) > 0 {
 		c.batch(func() {
@@ -105,11 +110,12 @@ func (s *copySession) send(c *conn) <-chan struct{} {
 	return wake
 }
 
+// sendItem sends an event, or the WebSocket ping by which the controller learns how far the client has read.
 func (s *copySession) sendItem(c *conn, it protocol.Item) {
 	if it.Entry == nil {
 		ping := strconv.AppendUint(nil, it.Ping, 10)
 		if c.ws.WriteControl(websocket.PingMessage, ping, time.Now().Add(writeTimeout)) != nil {
-			c.lost()
+			c.writeFailed()
 		}
 		return
 	}
@@ -128,26 +134,27 @@ func (s *copySession) sendItem(c *conn, it protocol.Item) {
 	c.dispatch(it.Type, s.lastS, &body{d: d})
 }
 
-// updatePresence sets the presence. That of a copy waits until the copy has taken over: libraries identify with an
-// empty one.
+// updatePresence queues the command that sets the presence. For a client that catches up, the command waits until the
+// client has taken over from its predecessor, because libraries identify with an empty presence.
 func (c *conn) updatePresence(set command) {
-	c.status = nil
+	c.pendingPresence = nil
 	if stream := c.stream.Load(); stream != nil {
 		if serves, _ := stream.Serves(); !serves {
-			c.status = set
+			c.pendingPresence = set
 			return
 		}
 	}
 	c.enqueue(set)
 }
 
-// mayUpdateVoice is false for a standby, and for a copy while another one is in a voice channel of the guild.
+// mayUpdateVoice reports whether a Voice State Update goes on to Discord now. It doesn't for a standby, nor while
+// another process of the same worker is in a voice channel of the guild.
 func (c *conn) mayUpdateVoice(guild discord.Snowflake, d []byte) bool {
 	stream := c.stream.Load()
 	return stream == nil || stream.UpdateVoice(guild, d)
 }
 
-// pong passes the answer to a ping on to the copy. It runs in the reader.
+// pong passes the client's answer to a WebSocket ping on to the controller. It runs in the reader goroutine.
 func (c *conn) pong(text string) error {
 	if n, err := strconv.ParseUint(text, 10, 64); err == nil && c.stream.Load() != nil {
 		c.stream.Load().Pong(n)
@@ -155,11 +162,12 @@ func (c *conn) pong(text string) error {
 	return nil
 }
 
-// HandOver has the workers that `botnode run` runs through this node replaced at other nodes, and waits for that.
+// HandOver moves the workers that `botnode run` runs through this node to other nodes, and waits until that is done.
 // Call it while the node is still in its cluster.
 func (s *Server) HandOver(ctx context.Context) { s.host.HandOver(ctx) }
 
-// contact returns nil while the node is in contact with its cluster. Workers go on while their node prepares to stop.
+// contact returns nil while the node is in contact with its cluster. Unlike Backend.Serving, it also does so for a node
+// that is preparing to stop, because workers go on there.
 func (s *Server) contact() error {
 	if err := s.o.Backend.Serving(); !errors.Is(err, ErrLeaving) {
 		return err

@@ -6,15 +6,17 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// countedSession numbers the events that pass its filter. The same events pass on every node, so they get the same
-// numbers.
+// countedSession is the numbering that gives each event which passes the session's filter the next sequence number. The
+// same events pass on every node, so they get the same numbers wherever the session is resumed. Its methods implement
+// the interface numbering.
 type countedSession struct {
 	*storedSession
-	count int64 // the number of the last event before next, whether it was sent or not
+	// count is the number of the last event before the position next, whether this connection has sent it or not.
+	count int64
 }
 
-// begin commits the session's first position before the client is sent anything. A node that resumes the session
-// counts from there.
+// begin commits which number belongs to the session's first position, before the client is sent anything. A node that
+// resumes the session counts from there.
 func (s *countedSession) begin(ctx context.Context, c *conn, b *burst) *ending {
 	s.count = b.size(s.session)
 	b.last = s.count
@@ -30,7 +32,8 @@ func (s *countedSession) resume(b *fsm.Bot, cs *fsm.ClientSession) fsm.ResumeRes
 	return outcome
 }
 
-// rewind goes back from the newest position in the state to the client's number, if that is lower.
+// rewind handles a client whose last number is below the one that the state has for the session. It walks back through
+// the journal to the position of the client's number.
 func (s *countedSession) rewind(c *conn) bool {
 	at := fsm.ClientCursor{Number: s.count, Pos: s.next - 1}
 	lost := false
@@ -58,7 +61,8 @@ func (s *countedSession) number(uint64) bool {
 	return true
 }
 
-// answered repeats the last number, since other nodes can't count such an answer.
+// answered leaves the last number as it is. Other nodes don't know of this connection's request, so they couldn't count
+// its answer.
 func (*countedSession) answered(uint64) {}
 
 func (s *countedSession) confirmed([]byte) *touch { return s.position() }

@@ -14,46 +14,51 @@ const (
 	sessionLife = 10 * time.Minute
 	// touchEvery is the least time between two heartbeats of a session that are reported to the cluster.
 	touchEvery = 15 * time.Second
-	// positionShare makes a session report its position after each 1/positionShare of the journal. After a node's
-	// death, the node that resumes the session counts from the last position.
+	// positionShare makes a session report its position whenever it has read 1/positionShare of the journal's size.
+	// After a node's death, the node that resumes the session counts from the last reported position.
 	positionShare = 8
 )
 
-// storedSession is a session that the state stores, so that any node can resume it. It reads its bot's feed.
+// storedSession is a session that the replicated state stores, so that any node can resume it. It reads its events
+// from the bot's feed. A position is that of an event in the journal, and a number is a gateway's sequence number.
 type storedSession struct {
 	*session
 	follower
 	numbers numbering
 	feed    *feed
 
-	next   uint64 // the position to look at next
-	replay bool   // RESUMED is due once next is above upTo
-	upTo   uint64
-	touch  time.Time // time of the last heartbeat reported to the cluster
-	passed int64     // bytes of the journal read since the last reported position
+	next uint64 // the position to look at next
+	// replaying means that the client has resumed, and is being sent what it has missed. RESUMED follows the event at
+	// the position replayUpTo.
+	replaying  bool
+	replayUpTo uint64
+	touchedAt  time.Time // time of the last heartbeat that was reported to the cluster
+	bytesRead  int64     // bytes of the journal that were read since the position was last reported
 }
 
 // numbering is how a stored session's events get their numbers: a countedSession or a positionalSession.
 type numbering interface {
-	// begin numbers the burst of a new session.
+	// begin numbers the burst of a new session, which is READY and the guilds.
 	begin(ctx context.Context, c *conn, b *burst) *ending
-	// resume finds where the client continues after lastS, as far as one view can, and rewind does the rest. That
-	// reports false if the journal has dropped events that the client lacks.
+	// resume finds the position at which a client continues whose last number is lastS, as far as that can be done in
+	// one view of the state.
 	resume(b *fsm.Bot, cs *fsm.ClientSession) fsm.ResumeResult
+	// rewind does the rest of resume's work. It reports false if the journal has dropped events that the client lacks.
 	rewind(c *conn) bool
-	// replayed numbers RESUMED. It reports false if the client has named a number that the session hasn't reached.
+	// replayed sets lastS for RESUMED. It reports false if the client has named a number that the session hasn't
+	// reached.
 	replayed() bool
-	// number numbers the event at pos. It reports false if the client already has the event.
+	// number sets lastS for the event at pos. It reports false if the client already has the event.
 	number(pos uint64) bool
-	// answered numbers an answer to the client's own request.
+	// answered sets lastS for Discord's answer to the client's own request for members.
 	answered(pos uint64)
-	// confirmed returns the touch for a heartbeat with payload d.
+	// confirmed returns what to report to the cluster for a heartbeat with the payload d.
 	confirmed(d []byte) *touch
-	// position returns the touch that needs no heartbeat, or nil if there is none.
+	// position returns what can be reported to the cluster without a heartbeat, or nil if there is nothing.
 	position() *touch
 }
 
-// store makes the session the one that the state has.
+// store gives the session its mode: a storedSession for cs, which is the session's record in the replicated state.
 func (s *session) store(cs *fsm.ClientSession, attach uint64, b *fsm.Bot, generation uint64) *storedSession {
 	stored := &storedSession{session: s, follower: follower{sid: cs.SID, attach: attach, generation: generation}}
 	s.mode = stored
@@ -81,33 +86,34 @@ func (s *storedSession) start(c *conn) {
 			s.finish(e)
 		}
 	})
-	s.touch = c.s.o.Backend.Wall()
+	s.touchedAt = c.s.o.Backend.Wall()
 }
 
 // touched returns the touch for a heartbeat with payload d, or nil if one was reported recently.
 func (s *storedSession) touched(d []byte, now time.Time) *touch {
-	if now.Sub(s.touch) < touchEvery {
+	if now.Sub(s.touchedAt) < touchEvery {
 		return nil
 	}
-	s.touch = now
+	s.touchedAt = now
 	return s.numbers.confirmed(d)
 }
 
 // touchAt returns a touch whose expiry counts from the last reported heartbeat.
 func (s *storedSession) touchAt(seq, through int64) *touch {
 	return &touch{
-		bot: s.client.Bot, sid: s.sid, attach: s.attach, until: s.touch.Add(sessionLife).UnixMilli(),
+		bot: s.client.Bot, sid: s.sid, attach: s.attach, until: s.touchedAt.Add(sessionLife).UnixMilli(),
 		seq: seq, through: through,
 	}
 }
 
+// send implements mode. It also sends RESUMED when a client that has resumed has got all that it had missed.
 func (s *storedSession) send(c *conn) <-chan struct{} {
-	if s.replay && s.next > s.upTo {
+	if s.replaying && s.next > s.replayUpTo {
 		if !s.numbers.replayed() {
 			c.end(badSeq())
 			return always
 		}
-		s.replay = false
+		s.replaying = false
 		c.dispatch(discord.EventResumed, s.lastS, &body{d: []byte(`{"_trace":["botnode"]}`)})
 	}
 	items, wake, lost := s.feed.after(&s.follower, s.next)
@@ -116,32 +122,33 @@ func (s *storedSession) send(c *conn) <-chan struct{} {
 		return always
 	}
 	if lost {
-		c.end(invalid())
+		c.end(invalidSession())
 		return always
 	}
 	if len(items) == 0 {
 		return wake
 	}
 	c.batch(func() {
-		n := 0 // heartbeats are answered between two batches
+		sent := 0 // bytes; the batch is bounded, because heartbeats are answered only between two batches
 		for _, it := range items {
-			if c.over != nil || s.replay && it.Pos > s.upTo || n >= burstSize {
+			resumedIsDue := s.replaying && it.Pos > s.replayUpTo
+			if c.ending != nil || resumedIsDue || sent >= burstSize {
 				return
 			}
 			s.next = it.Pos + 1
-			s.passed += it.Weight()
+			s.bytesRead += it.Weight()
 			s.sendEvent(c, it)
-			n += len(it.Raw)
+			sent += len(it.Raw)
 		}
 	})
-	if s.passed >= s.feed.retain.Load()/positionShare && c.s.touches.add(s.numbers.position()) {
-		s.passed = 0
+	if s.bytesRead >= s.feed.retain.Load()/positionShare && c.s.touches.add(s.numbers.position()) {
+		s.bytesRead = 0
 	}
 	return always
 }
 
-// eventForgotten is sent in place of a blanked event, so that the session's numbers have no gap. Libraries ignore a
-// type that they don't know, and would fail at a known one without its fields.
+// eventForgotten is sent in place of an event whose data was erased, so that the session's numbers have no gap.
+// Libraries ignore a type that they don't know, but would fail at a known type without its fields.
 const eventForgotten = "BOTNODE_FORGOTTEN"
 
 // sendEvent sends an event, if the session gets it.

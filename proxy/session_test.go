@@ -98,7 +98,7 @@ func TestAttempts(t *testing.T) {
 	now := time.Unix(1000, 0)
 	for i := range 100 {
 		d := a.wrong("a", now)
-		if i < freeAttempts && d != 0 || i == freeAttempts && d != attemptStep || i > 50 && d != mostDelay {
+		if i < freeAttempts && d != 0 || i == freeAttempts && d != attemptStep || i > 50 && d != maxDelay {
 			t.Errorf("attempt %d waits %v", i, d)
 		}
 	}
@@ -121,7 +121,7 @@ func TestPeer(t *testing.T) {
 	for remote, want := range map[string]string{
 		"10.0.0.1:5": "10.0.0.1", "[::ffff:10.0.0.1]:5": "10.0.0.1", "[2001:db8:1:2:3::4]:5": "2001:db8:1:2::/64", "pipe": "pipe",
 	} {
-		if got := peer(remote); got != want {
+		if got := limitAddress(remote); got != want {
 			t.Errorf("%s: %s", remote, got)
 		}
 	}

@@ -8,17 +8,18 @@ type times struct {
 	// the time allowed for the first heartbeat. Libraries may delay a shard's IDENTIFY until its turn, but
 	// our Get Gateway Bot tells them not to.
 	identify time.Duration
-	// serve is how long an IDENTIFY or RESUME waits for this node to be fresh and to know the bot.
-	// Libraries give up on READY after 15 seconds.
+	// serve is how long an IDENTIFY or RESUME waits for this node to be in contact with its cluster, and to know the
+	// bot. Libraries give up on READY after 15 seconds.
 	serve time.Duration
-	// guilds is how much longer an IDENTIFY waits for guilds that are listed but haven't arrived, and
-	// pause how long it waits for each next one.
+	// guilds is how much longer an IDENTIFY waits in all for guilds that Discord has listed but not sent yet. pause is
+	// how long it waits for the next of these guilds.
 	guilds, pause time.Duration
 	// begin is how long a client may take to read READY and the guilds.
 	begin time.Duration
 	// finish is how long requests in flight may take when the server closes.
 	finish time.Duration
-	// warmup is how long a library that catches up without an add-on gets for its guilds. discord.py takes 2 seconds.
+	// warmup is how long a client that catches up, and has no add-on to say when it is ready, gets to handle its guilds
+	// before it is sent events. discord.py takes 2 seconds.
 	warmup time.Duration
 }
 

@@ -7,7 +7,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// touch reports to the cluster that a session is alive, and how far it has got.
+// touch reports to the cluster that a client's session is alive, and how far it has got. Its fields are those of
+// fsm.TouchClient.
 type touch struct {
 	bot, sid string
 	attach   uint64
@@ -16,18 +17,19 @@ type touch struct {
 	until    int64
 }
 
-// The bounds of toucher: touches queued, and touches in flight. Those in flight share one entry of the log.
 const (
-	touchQueue   = 4096
+	// touchQueue bounds the touches that wait to be proposed.
+	touchQueue = 4096
+	// touchWorkers bounds the touches that are being proposed. Those share one entry of the log.
 	touchWorkers = 64
 	touchTimeout = 5 * time.Second
 )
 
-// toucher reports heartbeats to the cluster. If the queue is full, a touch is left to a later heartbeat: a
-// session lives for many heartbeats.
+// toucher queues touches for the cluster. If the queue is full, a touch is dropped. A later heartbeat makes up for
+// that, since a session outlives many heartbeats.
 type toucher struct{ queue chan *touch }
 
-// add reports whether there was room.
+// add queues a touch, and reports whether it has. It does nothing if x is nil or the queue is full.
 func (t *toucher) add(x *touch) bool {
 	if x == nil {
 		return false
@@ -40,7 +42,7 @@ func (t *toucher) add(x *touch) bool {
 	}
 }
 
-// startTouches starts the workers; they end with the server.
+// startTouches starts the goroutines that propose the queued touches. They end with the server.
 func (s *Server) startTouches() {
 	s.touches.queue = make(chan *touch, touchQueue)
 	for range touchWorkers {
@@ -68,14 +70,14 @@ func (s *Server) reportTouch(t *touch) {
 	})
 }
 
-// endSession tells the cluster that the client has closed its session for good, or else reports the
-// session's position, so that a RESUME needs only the journal after it.
+// endSession is called when the connection has ended. If the client has closed its session for good, it tells the
+// cluster so. Otherwise it reports the session's position, so that a RESUME needs only the journal after that position.
 func (c *conn) endSession(e *ending) {
 	s := c.stored()
 	switch {
 	case s == nil:
 		return
-	case !e.quiet || !e.code.EndsSession():
+	case !e.clientGone || !e.code.EndsSession():
 		c.s.touches.add(s.numbers.position())
 		return
 	}

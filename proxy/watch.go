@@ -8,14 +8,14 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// checkEvery is how often the server checks whether this node may serve. patience is how long the node may
-// be unable to before its clients are sent away.
 const (
+	// checkEvery is how often the server checks whether this node may serve clients.
 	checkEvery = pause.Beat
-	patience   = 1500 * time.Millisecond
+	// maxUnavailable is how long the node may be unable to serve before its clients are sent away.
+	maxUnavailable = 1500 * time.Millisecond
 )
 
-// watch sends the clients away while this node may not serve them.
+// watch tells the clients to reconnect elsewhere while this node may not serve them.
 func (s *Server) watch() {
 	var since time.Time // when the node became unable to serve; zero while it can
 	pause.Every(s.ctx, checkEvery, func(now time.Time) {
@@ -24,30 +24,30 @@ func (s *Server) watch() {
 			since = time.Time{}
 		case since.IsZero() && !errors.Is(err, ErrLeaving):
 			since = now
-		case now.Sub(since) >= patience: // true at once with ErrLeaving, where since stays zero
+		case now.Sub(since) >= maxUnavailable: // true at once with ErrLeaving, where since stays zero
 			s.askToReconnect("this node is unavailable: "+err.Error(), true)
 		}
 	})
 }
 
-// admits returns nil if this node may take a connection. It waits briefly, to ride out an election and to
-// slow down a client that knows no other node. A client refused before the upgrade keeps its session,
-// whereas libraries give theirs up if a connection ends before READY or RESUMED.
+// admits returns nil if this node may take a connection. It waits briefly before it refuses, to outlast an election and
+// to slow down a client that knows no other node. The check comes before the upgrade, because a client that is refused
+// there keeps its session, whereas libraries give theirs up if a connection ends before READY or RESUMED.
 func (s *Server) admits(ctx context.Context) error {
-	return poll(ctx, patience, s.o.Backend.Serving)
+	return poll(ctx, maxUnavailable, s.o.Backend.Serving)
 }
 
-// askToReconnect tells clients to reconnect elsewhere: all of them or, if settled, those that have been sent READY or
-// RESUMED.
-func (s *Server) askToReconnect(reason string, settled bool) {
+// askToReconnect tells clients to reconnect elsewhere. With onlyEstablished, it leaves out those that haven't been sent
+// READY or RESUMED, and workers.
+func (s *Server) askToReconnect(reason string, onlyEstablished bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.conns {
-		if settled && c.supervised.Load() { // its supervisor pauses it, and the cluster decides about its end
-			continue
+		if onlyEstablished && c.supervised.Load() {
+			continue // the worker's supervisor pauses it, and the cluster decides whether it has to end
 		}
 		e := reconnectElsewhere(reason)
-		e.settled = settled
+		e.onlyIfEstablished = onlyEstablished
 		c.stop(e)
 	}
 }

@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// Throttling of wrong keys: the first few are answered at once, and each further one later than the last.
-// An address is forgotten after attemptMemory without a wrong key.
+// Throttling of wrong keys. An address's first freeAttempts wrong keys are refused at once. Each further refusal is
+// delayed by attemptStep more than the previous one, up to maxDelay. An address is forgotten after attemptMemory
+// without a wrong key.
 const (
 	freeAttempts  = 5
 	attemptStep   = 250 * time.Millisecond
-	mostDelay     = 5 * time.Second
+	maxDelay      = 5 * time.Second
 	attemptMemory = 10 * time.Minute
 	maxAddrs      = 10_000
 )
@@ -23,6 +24,7 @@ type attempts struct {
 	byAddr map[string]attempt
 }
 
+// attempt is how many wrong keys one address has sent, and when it sent the last one.
 type attempt struct {
 	n    int
 	last time.Time
@@ -42,10 +44,10 @@ func (a *attempts) wrong(addr string, now time.Time) time.Duration {
 	if len(a.byAddr) >= maxAddrs {
 		a.forget(now)
 	}
-	at.n = at.n + 1
+	at.n++
 	at.last = now
 	a.byAddr[addr] = at
-	return min(max(0, time.Duration(at.n-freeAttempts)*attemptStep), mostDelay)
+	return min(max(0, time.Duration(at.n-freeAttempts)*attemptStep), maxDelay)
 }
 
 // forget drops expired addresses, then arbitrary ones until a quarter of the table is free.
@@ -63,9 +65,9 @@ func (a *attempts) forget(now time.Time) {
 	}
 }
 
-// peer returns the address that limits are counted by. For IPv6 that is the /64 network, since one host
-// usually controls all of it.
-func peer(remote string) string {
+// limitAddress returns the address that limits are counted by. For IPv6 that is the /64 network, since one host usually
+// controls all of it.
+func limitAddress(remote string) string {
 	host, _, err := net.SplitHostPort(remote)
 	if err != nil {
 		return remote

@@ -17,11 +17,11 @@ const zstdWindow = 32 << 10
 // takes half a megabyte.
 const maxZstdHistories = 32
 
-// zstdStreams makes the zstd streams of a server's connections: the first ones
-// with a history, which compresses best, the others without one.
+// zstdStreams makes the zstd streams of a server's connections. The first maxZstdHistories streams have a history: they
+// refer to earlier messages, which compresses best. The others have none, and need no memory for it.
 type zstdStreams struct {
-	most      int64 // most streams with a history
-	histories atomic.Int64
+	most      int64         // how many streams may have a history
+	histories atomic.Int64  // how many have one now
 	enc       *zstd.Encoder // compresses single bodies; safe for concurrent use
 }
 
@@ -97,7 +97,7 @@ func (*zstdHistoryPacker) binary() bool { return true }
 func (p *zstdHistoryPacker) close() {
 	p.streams.histories.Add(-1)
 	if p.enc != nil {
-		p.enc.Reset(nil) // or Close would write the frame's end
+		p.enc.Reset(nil) // without this, Close would write the frame's end
 		_ = p.enc.Close()
 	}
 }
@@ -150,7 +150,7 @@ func (p *zstdBlockPacker) pack(head []byte, b *body) ([]byte, error) {
 func (*zstdBlockPacker) binary() bool { return true }
 func (*zstdBlockPacker) close()       {}
 
-// appendRaw appends raw blocks.
+// appendRaw appends p as raw blocks, which aren't compressed.
 func appendRaw(dst, p []byte) []byte {
 	for len(p) > 0 {
 		n := min(len(p), zstdWindow)
@@ -161,7 +161,7 @@ func appendRaw(dst, p []byte) []byte {
 	return dst
 }
 
-// blocks returns the body in blocks that need nothing before them but zstdSeam.
+// blocks returns the body as compressed blocks, which need nothing before them in the stream but zstdSeam.
 func (z *zstdStreams) blocks(b *body) ([]byte, error) {
 	if b.shared == nil {
 		return blocksOf(z.enc.EncodeAll(b.append(nil), nil))
@@ -180,11 +180,11 @@ func (z *zstdStreams) blocks(b *body) ([]byte, error) {
 // errZstd means that the encoder's output isn't the expected kind of frame.
 var errZstd = errors.New("not a zstd frame")
 
-// blocksOf returns the blocks of a frame, none of them marked as the last
-// (RFC 8878, 3.1.1). It writes to the frame.
+// blocksOf returns the blocks of a zstd frame, with none of them marked as the last (RFC 8878, 3.1.1). It changes the
+// frame in place.
 func blocksOf(frame []byte) ([]byte, error) {
 	if len(frame) < 6 || !bytes.HasPrefix(frame, zstdHeader[:4]) || frame[4]&0b111 != 0 {
-		return nil, errZstd // with a checksum, or a dictionary
+		return nil, errZstd // no frame, or one with a checksum or a dictionary
 	}
 	size := []int{0, 2, 4, 8}[frame[4]>>6] // length of the field Frame_Content_Size
 	single := frame[4]&0b10_0000 != 0

@@ -20,11 +20,14 @@ const (
 )
 
 // addresses is what the server remembers about remote addresses. It reads no clock.
+//
+// Failures are limited as in a leaky bucket: one failure is forgiven every strangerEvery, and the tables have the time
+// at which all of an address's failures will be forgiven.
 type addresses struct {
-	mu      sync.Mutex // guards what follows
-	keys    *recent[addressKey]
-	wrong   *recent[time.Time] // when all of an address's wrong keys are forgiven
-	refused *recent[time.Time] // the same for tokens that Discord refused
+	mu      sync.Mutex          // guards what follows
+	keys    *recent[addressKey] // the last valid key that each address has presented
+	wrong   *recent[time.Time]  // for wrong keys
+	refused *recent[time.Time]  // for tokens of interactions and webhooks that Discord has refused
 }
 
 // addressKey is a key that an address has shown.
@@ -87,8 +90,8 @@ func count(of *recent[time.Time], addr netip.Prefix, now time.Time) time.Duratio
 	return wait
 }
 
-// due returns when an address's next failure would be forgiven, and how long the address must wait until
-// its rate allows that failure.
+// due returns what one more failure of an address would mean: when all its failures would be forgiven, and how long the
+// address has to wait until its rate allows that failure.
 func due(of *recent[time.Time], addr netip.Prefix, now time.Time) (forgiven time.Time, wait time.Duration) {
 	forgiven, _ = of.get(addr)
 	if forgiven.Before(now) {

@@ -58,9 +58,13 @@ func (h *Handler) authenticate(r *http.Request, path apiPath, route rest.Route) 
 	return h.newClient(r.Context(), shown, addr)
 }
 
-// newClient authenticates a key that this node doesn't know, but that may be newer than its applied state.
+// newClient authenticates a key that this node doesn't know, but that may have been created after the state which this
+// node has applied.
 func (h *Handler) newClient(ctx context.Context, shown string, addr netip.Prefix) (c client, e *apiError) {
-	known, err := h.o.Keys.CheckSynced(ctx, func() (ok bool) { c, ok = h.lookupKey(shown); return ok })
+	known, err := h.o.Keys.CheckSynced(ctx, func() (ok bool) {
+		c, ok = h.lookupKey(shown)
+		return ok
+	})
 	switch {
 	case err != nil:
 		return client{}, errNotFresh
@@ -74,14 +78,15 @@ func (h *Handler) newClient(ctx context.Context, shown string, addr netip.Prefix
 // AllowKeyless records that an address has presented a key, here or at the gateway. The address may then send the
 // requests that libraries send without a key.
 func (h *Handler) AllowKeyless(addr netip.Prefix, c clients.Client, now time.Time) {
-	if c.Rights.Has(fsm.RightREST) && c.Copy == 0 { // a worker shows its key each time, or it couldn't be fenced
+	// A worker has to present its key with each request. Otherwise its requests couldn't be refused once it is stopped.
+	if c.Rights.Has(fsm.RightREST) && c.Copy == 0 {
 		h.addresses.setKey(addr, c.Hash, now)
 	}
 }
 
-// refuses returns why a client may not use a method, or nil. It asks the cluster before it refuses, since
+// checkRights returns why a client may not use a method, or nil. It asks the cluster before it refuses, since
 // the key may have gained rights that this node hasn't applied yet.
-func (h *Handler) refuses(ctx context.Context, c client, method string) *apiError {
+func (h *Handler) checkRights(ctx context.Context, c client, method string) *apiError {
 	if allowed(c.Rights, method) {
 		return nil
 	}
@@ -98,13 +103,15 @@ func (h *Handler) refuses(ctx context.Context, c client, method string) *apiErro
 	return nil
 }
 
-// keyless is authenticate for a request whose path carries a token of its own.
+// keyless authenticates a request that has no key, and whose path carries a token of its own. It tries three things in
+// order: the token is that of a known interaction; the address has presented a key recently; the interaction arrives at
+// this node within a short wait.
 func (h *Handler) keyless(
 	r *http.Request, path apiPath, route rest.Route, addr netip.Prefix, now time.Time,
 ) (c client, ok bool, e *apiError) {
 	in, readable := parseInteraction(path.rest)
 	if readable {
-		if c, ok = h.answering(in, now); ok {
+		if c, ok = h.clientOfInteraction(in, now); ok {
 			return c, true, nil
 		}
 	}
@@ -126,16 +133,21 @@ func (h *Handler) keyless(
 // fromBrowser reports whether a web page sent a request. A page on a client's machine shares the client's address.
 func fromBrowser(h http.Header) bool { return h.Get("Origin") != "" || h.Get("Sec-Fetch-Site") != "" }
 
-// noteKeyless counts Discord's refusals of keyless requests against their address. After some thousands of
-// them Discord would ban the node's address (topics/rate-limits.mdx, "Invalid Request Limit").
+// noteKeyless counts it against an address if Discord refuses a request that was let through only because of that
+// address. After some thousands of refusals Discord would ban the node's address (topics/rate-limits.mdx, "Invalid
+// Request Limit").
 func (h *Handler) noteKeyless(r *http.Request, c client, status int) {
-	if c.vouched && (status == http.StatusUnauthorized || status == http.StatusForbidden) {
+	refused := status == http.StatusUnauthorized || status == http.StatusForbidden
+	if c.vouched && refused {
 		h.addresses.refuse(authlimit.NetOf(r.RemoteAddr), time.Now())
 	}
 }
 
 // allowed says whether rights are enough for a method.
 func allowed(rights fsm.Rights, method string) bool {
-	reading := method == http.MethodGet || method == http.MethodHead
-	return rights.Has(fsm.RightREST) || reading && rights.Has(fsm.RightRead)
+	if rights.Has(fsm.RightREST) {
+		return true
+	}
+	onlyReads := method == http.MethodGet || method == http.MethodHead
+	return onlyReads && rights.Has(fsm.RightRead)
 }

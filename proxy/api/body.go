@@ -21,8 +21,8 @@ const (
 	maxHeld    = 1 << 20   // largest other body buffered for a retry after a 429
 )
 
-// pace bounds how slowly a client may send and read, and Discord may answer. For a body, only the time
-// spent waiting for its bytes counts.
+// pace bounds how slowly a client may send and read, and how slowly Discord may answer. For a body, only the time that
+// is spent waiting for its bytes counts.
 type pace struct {
 	pause  time.Duration // between two pieces of a body
 	grace  time.Duration // total for a body, plus a second for every rate bytes received
@@ -42,11 +42,11 @@ type source struct {
 	rc   *http.ResponseController
 	pace pace
 
-	mu     sync.Mutex // guards what follows; the transport reads in a goroutine of its own
-	n      int64
-	waited time.Duration
-	err    error // the first read error other than EOF
-	ended  bool  // a read has returned EOF or an error
+	mu     sync.Mutex    // guards what follows; the transport reads in a goroutine of its own
+	n      int64         // bytes read so far
+	waited time.Duration // time spent in reads so far
+	err    error         // the first read error other than EOF
+	ended  bool          // a read has returned EOF or an error
 	closed bool
 }
 
@@ -100,7 +100,7 @@ func (s *source) interrupt() {
 	}
 }
 
-// failure returns the client's error in sending the body, or nil.
+// failure returns the error to answer with if the client has failed to send its body, and else nil.
 func (s *source) failure() *apiError {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,16 +119,17 @@ func (s *source) failure() *apiError {
 	}
 }
 
-// payload puts a client's body into the request for Discord.
+// payload puts a client's body into the request for Discord. A small body is buffered, so that the request can be
+// retried, and a large one is streamed. A new message also gets a nonce.
 type payload struct {
 	h     *Handler
 	src   *source
-	out   *http.Request
+	out   *http.Request // for Discord
 	route rest.Route
-	name  string // see nameOf
+	name  string // derived from the request's idempotency key, or ""; see nameOf
 
-	safe      bool // it may be sent twice
-	held      int64
+	safe      bool  // the request takes effect once even if it is sent twice
+	held      int64 // bytes taken from the handler's budget for buffers
 	streaming bool
 	form      *formPipe // set if a form gets its nonce while streaming
 }
@@ -173,7 +174,8 @@ func (p *payload) load(r *http.Request) *apiError {
 	set := rest.SetNonce
 	nonce := p.name
 	if nonce == "" {
-		set, nonce = rest.AddNonce, rest.RandomNonce()
+		set = rest.AddNonce
+		nonce = rest.RandomNonce()
 	}
 	var err error
 	if p.safe, err = set(p.out, nonce); err != nil {
@@ -182,7 +184,8 @@ func (p *payload) load(r *http.Request) *apiError {
 	return nil
 }
 
-// buffer buffers up to most bytes, charged to the memory budget. It returns them, and whether they are the whole body.
+// buffer reads the body into memory, up to most bytes, and charges that to the memory budget. length is the body's
+// length, or negative if that is unknown. buffer returns the bytes, and whether they are the whole body.
 func (p *payload) buffer(most, length int64) (head []byte, whole bool, e *apiError) {
 	size := length + 1 // one more, to detect the end
 	if length < 0 {
@@ -206,7 +209,8 @@ func (p *payload) buffer(most, length int64) (head []byte, whole bool, e *apiErr
 	return buf.Bytes(), n < size, nil
 }
 
-// stream forwards the body as it arrives. Such a request can't be retried.
+// stream forwards the body as it arrives, after head, which is the part that was already read. Such a request can't be
+// retried.
 func (p *payload) stream(head []byte, length int64) *apiError {
 	p.streaming = true
 	body := io.MultiReader(bytes.NewReader(head), p.src)
@@ -254,7 +258,7 @@ func (p *payload) close() {
 	}
 }
 
-// formPipe is a form that gets a nonce while it is read.
+// formPipe is a multipart form that gets a nonce while it is read.
 type formPipe struct {
 	*io.PipeReader
 	src  *source
@@ -267,7 +271,8 @@ func newFormPipe(body io.Reader, src *source, boundary, name string) *formPipe {
 	set := rest.SetNonceForm
 	nonce := name
 	if nonce == "" {
-		set, nonce = rest.AddNonceForm, rest.RandomNonce()
+		set = rest.AddNonceForm
+		nonce = rest.RandomNonce()
 	}
 	pr, pw := io.Pipe()
 	f := &formPipe{PipeReader: pr, src: src, done: make(chan struct{})}

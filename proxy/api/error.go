@@ -22,7 +22,7 @@ type apiError struct {
 	message string
 	code    int    // Discord's error code; 0 for general errors
 	own     string // botnode's error code; see docs/errors.md
-	retry   bool   // the same request may succeed later, and does no harm
+	retry   bool   // the same request may succeed later, and repeating it does no harm
 
 	after  time.Duration // of a 429
 	scope  rest.Scope    // of a 429
@@ -169,8 +169,8 @@ func (e *apiError) write(w http.ResponseWriter) {
 	_, _ = w.Write(text) // the client is gone if this fails
 }
 
-// limited sets the headers of a 429 and returns its body (topics/rate-limits.mdx,
-// "Exceeding A Rate Limit"). Retry-After has whole seconds, the body more digits.
+// limited sets the headers of a 429 and returns its body (topics/rate-limits.mdx, "Exceeding A Rate Limit"). The header
+// Retry-After has whole seconds, and the body has milliseconds too.
 func (e *apiError) limited(h http.Header) map[string]any {
 	after := max(e.after, time.Millisecond)
 	h.Set("Retry-After", strconv.FormatInt(int64(math.Ceil(after.Seconds())), 10))

@@ -12,12 +12,12 @@ import (
 // start when fewer are left than they have shards.
 const starts = 1000
 
-// The advertised max_concurrency is at least concurrency, and high enough to start all shards in turns
-// periods of five seconds. Some libraries connect all shards at once and let each wait for its turn, and
+// The advertised max_concurrency is at least minConcurrency. It is also high enough for all shards to start within
+// maxStartRounds rounds of five seconds. Some libraries connect all shards at once and let each wait for its turn, and
 // the gateway allows only 45 seconds for that.
 const (
-	concurrency = 64
-	turns       = 4
+	minConcurrency = 64
+	maxStartRounds = 4
 )
 
 // gatewayRoute reports whether the proxy itself answers a path.
@@ -42,7 +42,7 @@ func (h *Handler) serveGatewayRoute(w http.ResponseWriter, r *http.Request, path
 		answer["shards"] = shards
 		answer["session_start_limit"] = map[string]int{
 			"total": max(starts, shards), "remaining": max(starts, shards), "reset_after": 0,
-			"max_concurrency": max(concurrency, (shards+turns-1)/turns),
+			"max_concurrency": max(minConcurrency, (shards+maxStartRounds-1)/maxStartRounds),
 		}
 	}
 	text, _ := json.Marshal(answer) // plain values

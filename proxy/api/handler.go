@@ -108,16 +108,16 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer func() {
 		p := recover()
 		h.o.Metrics.ProxyRequest(a.class(), time.Since(begun))
-		switch {
-		case p == nil:
-		case p == any(http.ErrAbortHandler) || a.status != 0: // the only way to signal a truncated response
-			panic(http.ErrAbortHandler)
-		default:
-			h.o.Logger.Error("panic while proxying a request",
-				zap.String("code", "proxy_panic"), zap.String("panic", faultText(p)),
-				zap.ByteString("stack", debug.Stack()))
-			errPanic.write(a)
+		if p == nil {
+			return
 		}
+		if p == any(http.ErrAbortHandler) || a.status != 0 {
+			panic(http.ErrAbortHandler) // the only way to tell the client that its response is cut off
+		}
+		h.o.Logger.Error("panic while proxying a request",
+			zap.String("code", "proxy_panic"), zap.String("panic", faultText(p)),
+			zap.ByteString("stack", debug.Stack()))
+		errPanic.write(a)
 	}()
 	if e := h.forward(a, r); e != nil {
 		a.deadline()
@@ -133,7 +133,8 @@ func faultText(p any) string {
 	return fmt.Sprintf("%T", p)
 }
 
-// forward sends a request to Discord and copies the answer back. The caller answers with the error, if there is one.
+// forward authenticates and checks a request, sends it to Discord, and copies the answer back. If it returns an error,
+// the caller has to answer with that error.
 func (h *Handler) forward(a *answer, r *http.Request) *apiError {
 	path, e := parsePath(r.URL.EscapedPath())
 	if e != nil && e != errNotFound {
@@ -153,10 +154,10 @@ func (h *Handler) forward(a *answer, r *http.Request) *apiError {
 	case gatewayRoute(path.rest):
 		h.serveGatewayRoute(a, r, path.rest, c)
 		return nil
-	case !method(r.Method):
+	case !isAPIMethod(r.Method):
 		return errMethod
 	}
-	if e := h.refuses(r.Context(), c, r.Method); e != nil {
+	if e := h.checkRights(r.Context(), c, r.Method); e != nil {
 		return e
 	}
 	free := h.requests.take(c.Hash)
@@ -167,8 +168,8 @@ func (h *Handler) forward(a *answer, r *http.Request) *apiError {
 	return h.send(a, r, path, c)
 }
 
-// method reports whether Discord's API has a method.
-func method(m string) bool {
+// isAPIMethod reports whether Discord's API uses an HTTP method.
+func isAPIMethod(m string) bool {
 	switch m {
 	case http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete:
 		return true
@@ -176,7 +177,7 @@ func method(m string) bool {
 	return false
 }
 
-// send sends a request on, and copies the answer.
+// send builds the request for Discord, sends it, and copies the answer to the client.
 func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiError {
 	trip, base, err := h.o.Backend.REST(c.Bot)
 	if err != nil {
@@ -204,7 +205,7 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	if e := p.load(r); e != nil {
 		return e
 	}
-	// The wait begins when the request is whole.
+	// The time that the request may wait for rate limits begins now, after a small body has been read.
 	ctx = rest.WithWaitUntil(ctx, time.Now().Add(wait))
 	if !p.streaming {
 		bounded, end := context.WithTimeout(ctx, wait+h.pace.api)
@@ -243,7 +244,8 @@ func tokenRefused(trip http.RoundTripper) bool {
 
 // unanswered returns the client's error for a request that got no answer from Discord.
 func (h *Handler) unanswered(r *http.Request, p *payload, err error) *apiError {
-	repeatable := p.safe || r.Method != http.MethodPost && r.Method != http.MethodPatch
+	isIdempotent := r.Method != http.MethodPost && r.Method != http.MethodPatch
+	repeatable := p.safe || isIdempotent
 	switch e := p.failure(); {
 	case e != nil:
 		return e
@@ -264,7 +266,7 @@ func (h *Handler) unanswered(r *http.Request, p *payload, err error) *apiError {
 // maxWait returns how long the client allows the request to wait for rate limits.
 func maxWait(h http.Header, c client) (time.Duration, *apiError) {
 	text := h.Get(headerMaxWait)
-	if text == "" && c.Copy != 0 { // its library would wait as long by itself
+	if text == "" && c.Copy != 0 { // a worker's library would wait that long by itself
 		return longestMaxWait, nil
 	}
 	if text == "" {
@@ -277,7 +279,8 @@ func maxWait(h http.Header, c client) (time.Duration, *apiError) {
 	return d, nil
 }
 
-// nameOf returns the name of a request that has an idempotency key, else "". It is the same on every node.
+// nameOf returns the name under which the answer to a request with an idempotency key is remembered, and "" for a
+// request without such a key. The name is the same on every node.
 func nameOf(r *http.Request, path apiPath, c client) (string, *apiError) {
 	values, ok := r.Header[headerIdempotency]
 	if !ok {
@@ -290,7 +293,8 @@ func nameOf(r *http.Request, path apiPath, c client) (string, *apiError) {
 	if thread := r.URL.Query().Get("thread_id"); thread != "" {
 		parts.Route += "?" + thread
 	}
-	if r.Header.Get("Authorization") != "" { // without one, two nodes may pick different clients
+	// Without a client key, two nodes may attribute the request to different clients, so the name must not have one.
+	if r.Header.Get("Authorization") != "" {
 		parts.Handler = "client key " + c.Name
 	}
 	return rest.Nonce(parts), nil

@@ -13,7 +13,8 @@ import (
 )
 
 // interactionWait is how long an answer to an interaction waits for this node to apply the interaction: the client may
-// have got it from a node that is ahead. A node that lags longer isn't fresh, and reports that.
+// have got it from a node that is ahead. A node that lags for longer counts as out of contact with its cluster, and
+// says so to the client.
 const interactionWait = time.Second
 
 // Limits on such waiting requests: in total, and per address.
@@ -47,9 +48,9 @@ func parseInteraction(path string) (p interactionPath, ok bool) {
 	return interactionPath{callback: segs[1] == "interactions", id: id, token: token}, true
 }
 
-// answering authenticates a request by its interaction's token. Discord itself requires no more, and only
-// a receiver of the interaction has the token.
-func (h *Handler) answering(p interactionPath, now time.Time) (c client, ok bool) {
+// clientOfInteraction authenticates a request by its interaction's token. Discord itself requires no more, and only a
+// receiver of the interaction has the token.
+func (h *Handler) clientOfInteraction(p interactionPath, now time.Time) (c client, ok bool) {
 	h.o.Backend.View(func(st *fsm.State) {
 		for _, name := range st.BotNames() {
 			b := st.Bot(name)
@@ -61,7 +62,9 @@ func (h *Handler) answering(p interactionPath, now time.Time) (c client, ok bool
 			if p.callback {
 				want = in.ID
 			}
-			if ok = p.id == want && now.UnixMilli() < in.At+fsm.InteractionLife && b.AnyClientKey(fsm.RightREST); ok {
+			isLive := now.UnixMilli() < in.At+fsm.InteractionLife
+			ok = p.id == want && isLive && b.AnyClientKey(fsm.RightREST)
+			if ok {
 				c.Client = clients.Client{
 					Bot: name, Rights: fsm.RightREST, Hash: clients.HashKey("interactions of " + name),
 				}
@@ -72,7 +75,7 @@ func (h *Handler) answering(p interactionPath, now time.Time) (c client, ok bool
 	return c, ok
 }
 
-// awaitInteraction is like answering, but waits for this node to apply the interaction.
+// awaitInteraction is like clientOfInteraction, but waits for this node to apply the interaction.
 func (h *Handler) awaitInteraction(ctx context.Context, addr netip.Prefix, p interactionPath) (c client, ok bool) {
 	free := h.waits.take(clients.HashKey(addr.String()))
 	if free == nil {
@@ -84,7 +87,7 @@ func (h *Handler) awaitInteraction(ctx context.Context, addr netip.Prefix, p int
 	defer context.AfterFunc(h.ctx, cancel)()
 	for {
 		changed := h.o.Backend.Changed() // before the lookup, so that no change is missed
-		if c, ok = h.answering(p, time.Now()); ok {
+		if c, ok = h.clientOfInteraction(p, time.Now()); ok {
 			return c, true
 		}
 		select {

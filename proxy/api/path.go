@@ -17,7 +17,8 @@ type apiPath struct {
 // it rejects any segment that a server could read as ".." or as containing a slash.
 func parsePath(escaped string) (p apiPath, problem *apiError) {
 	tail, ok := strings.CutPrefix(escaped, "/api")
-	if !ok || tail != "" && tail[0] != '/' {
+	atSegmentEnd := tail == "" || tail[0] == '/'
+	if !ok || !atSegmentEnd {
 		return p, errNotFound
 	}
 	segs := strings.Split(strings.TrimPrefix(tail, "/"), "/")
@@ -60,8 +61,12 @@ func (p apiPath) target(base string, rawQuery string) *url.URL {
 		return nil
 	}
 	u, err := url.Parse(prefix + p.rest)
-	if err != nil || u.Host != b.Host || u.Scheme != b.Scheme || u.User != nil ||
-		!strings.HasPrefix(u.EscapedPath(), b.EscapedPath()+"/") || u.Fragment != "" {
+	if err != nil {
+		return nil
+	}
+	sameServer := u.Host == b.Host && u.Scheme == b.Scheme && u.User == nil
+	belowBase := strings.HasPrefix(u.EscapedPath(), b.EscapedPath()+"/")
+	if !sameServer || !belowBase || u.Fragment != "" {
 		return nil
 	}
 	u.RawQuery = rawQuery

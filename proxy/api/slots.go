@@ -11,7 +11,7 @@ const (
 
 // slots bounds the requests in progress, in total and per key.
 type slots struct {
-	most, each int
+	most, each int // the bound in total, and the bound per key
 
 	mu  sync.Mutex // guards what follows
 	all int
@@ -48,7 +48,7 @@ type budget struct {
 	left int64
 }
 
-// take reserves n bytes, or none.
+// take reserves n bytes. If fewer are left, it reserves nothing and reports false.
 func (b *budget) take(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

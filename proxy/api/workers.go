@@ -6,12 +6,13 @@ import (
 	"github.com/botnode/botnode/worker/controller"
 )
 
-// Workers sends the requests of workers, and answers to deferred interactions; see package worker/controller.
+// Workers takes each request through the steps that workers and deferred interactions need, and sends it to Discord.
+// controller.Host implements it.
 type Workers interface {
 	Send(r controller.Request) (*http.Response, error)
 }
 
-// roundTrip sends any client's request.
+// roundTrip sends a request through Options.Workers, or straight to Discord if that is nil.
 func (h *Handler) roundTrip(r controller.Request) (*http.Response, error) {
 	if h.o.Workers == nil {
 		return r.Next.RoundTrip(r.Request)

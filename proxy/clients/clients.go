@@ -1,5 +1,5 @@
-// Package clients (not public API) looks up client keys. Before a client is refused for something that this node
-// doesn't know, it asks the cluster.
+// Package clients (not public API) looks up client keys, with which programs authenticate at the proxy. Before a client
+// is refused for a key or a right that this node doesn't know, the node catches up with the cluster.
 package clients
 
 import (
@@ -24,7 +24,8 @@ type Client struct {
 	Name   string // the key's name
 	Rights fsm.Rights
 	Hash   [32]byte // the key's hash, to check later that the key is still valid
-	// Copy is the id of the worker's copy that the key was made for; 0 for a key in the state.
+	// Copy is 0 for a key in the replicated state. A node also makes a key for each copy, or running instance, of a
+	// worker that it serves. Copy is then the id of that copy.
 	Copy uint64
 }
 
@@ -37,11 +38,11 @@ type Replica interface {
 	Sync(ctx context.Context) error
 }
 
-// Keys are the client keys of all bots.
+// Keys finds the client keys of all bots: those in the replicated state, and those that only this node knows.
 type Keys struct {
 	replica Replica
 	syncer  *syncer
-	local   sync.Map // the Clients of this node's copies, by hash
+	local   sync.Map // the Clients that were added with Add, by hash
 }
 
 // New returns the keys in a replica. The caller must call Run. When ctx ends, Run returns and waiting calls fail.
@@ -59,9 +60,10 @@ func (k *Keys) Lookup(shown string) (c Client, ok bool) {
 	if len(shown) > maxKey {
 		return Client{}, false
 	}
-	scheme, key, found := strings.Cut(shown, " ")
-	if found && (strings.EqualFold(scheme, "Bot") || strings.EqualFold(scheme, "Bearer")) {
-		shown = key
+	if scheme, key, found := strings.Cut(shown, " "); found {
+		if strings.EqualFold(scheme, "Bot") || strings.EqualFold(scheme, "Bearer") {
+			shown = key
+		}
 	}
 	return k.ByHash(HashKey(strings.TrimSpace(shown)))
 }

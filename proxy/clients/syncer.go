@@ -21,8 +21,8 @@ var errStopping = errors.New("the proxy is shutting down")
 // syncer catches this node up with the cluster before a client is refused: its key may have been created at
 // another node a moment ago, and libraries treat a refusal as final.
 //
-// Anyone can send unknown keys. So all waiting callers share one call, only one is in flight at a time, and
-// calls are at least SyncEvery apart. A flood of wrong keys costs the leader no more than a few do.
+// Anyone can send unknown keys. So all waiting callers share one call of Replica.Sync, only one call is in flight at a
+// time, and calls are at least SyncEvery apart. A flood of wrong keys costs the leader no more than a few do.
 type syncer struct {
 	ctx  context.Context // waiting callers fail when it ends
 	wake chan struct{}   // holds a token if there is a next call
@@ -41,7 +41,8 @@ func newSyncer(ctx context.Context) *syncer {
 	return &syncer{ctx: ctx, wake: make(chan struct{}, 1)}
 }
 
-// join returns the next call. The one in flight won't do: it misses what was committed after it was sent.
+// join returns the next call of Sync, and asks for one if none is pending. A call that is already in flight won't do,
+// because it misses what was committed after it was sent.
 func (s *syncer) join() *syncCall {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -52,6 +53,7 @@ func (s *syncer) join() *syncCall {
 	return s.next
 }
 
+// take returns the pending call. Later callers of join get a new one.
 func (s *syncer) take() *syncCall {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -34,8 +34,8 @@ func proxyGuards() []guard {
 		{
 			name: "proxy/place", protects: "A busy journal leaves behind no session whose client is there.",
 			file: "proxy/session_stored.go",
-			cut:  "if s.passed >=",
-			with: "if s.replay && s.passed >=",
+			cut:  "if s.bytesRead >=",
+			with: "if s.replaying && s.bytesRead >=",
 			test: "TestBusyJournalLosesNoSession/a_quiet_one",
 		},
 		{

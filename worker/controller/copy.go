@@ -62,7 +62,7 @@ func (h *Host) startCopy(a protocol.Start) {
 	}
 	c.serving, c.stopServing = context.WithCancel(h.ctx)
 	h.copies[id] = c
-	// a client runs already, and has a key of its own
+	// A client has no supervisor: it runs already, and has a key of its own.
 	if a.Supervisor == nil {
 		return
 	}
