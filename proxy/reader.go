@@ -78,7 +78,7 @@ func (c *conn) read() {
 // awaitHeartbeat sets the deadline for the next heartbeat.
 func (c *conn) awaitHeartbeat() {
 	_ = c.ws.SetReadDeadline(time.Now().Add(beatDeadline))
-	// checked after the first deadline is set, since the loop may set supervised at any moment
+	// This check comes second, because the loop may set supervised, and the longer deadline, at any moment.
 	if c.supervised.Load() {
 		_ = c.ws.SetReadDeadline(time.Now().Add(workerTimeout))
 	}

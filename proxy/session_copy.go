@@ -77,7 +77,8 @@ func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
 	sess.mode = &copySession{session: sess, stream: stream}
 	b.frozen = guilds
 	b.findGuilds(sess)
-	b.sid, b.last = newSID(), b.size(sess)
+	b.sid = newSID()
+	b.last = b.size(sess)
 	return nil
 }
 

@@ -27,8 +27,11 @@ type Request struct {
 // Send takes a request through all its steps, and returns the response for the program. It may refuse the request of a
 // copy with protocol.ErrStopped or protocol.ErrStandby.
 //
-// The order of the steps is a guarantee: see docs/design/workers.md and docs/design/deferring.md. After an error, the
-// steps up to 8 are skipped, and the rest still run.
+// The order of the steps is a guarantee: see docs/design/workers.md and docs/design/deferring.md. If one of the steps 3
+// to 8 fails, the request goes on at step 9.
+//
+// An event's story is the record of what became of it, which operators can look up. "The protocol" is package
+// worker/protocol, which makes the node's decisions about workers.
 func (h *Host) Send(r Request) (res *http.Response, err error) {
 	x := &request{host: h, bot: r.Client.Bot, route: r.Route, out: r.Request, transport: r.Next}
 	defer x.cleanUpAfterPanic()
@@ -52,8 +55,8 @@ func (h *Host) Send(r Request) (res *http.Response, err error) {
 		}
 	}
 
-	// 5. If the path has an interaction's token, wait for earlier requests with that token. Then read the interaction's
-	// record, which says whether a node has deferred the interaction in the program's place.
+	// 5. If the path has the token of an interaction or a webhook, wait for earlier requests with that token. Then read
+	// the interaction's record, which says whether a node has deferred the interaction in the program's place.
 	if err == nil && x.route.OwnToken() {
 		err = x.lockInteraction()
 	}
