@@ -5,18 +5,19 @@ import (
 	"sync"
 )
 
-// Attempt is one run of one handler for one event. Its requests carry it in their context. The RoundTripper gives
-// them names and nonces that a later attempt repeats, and checks the attempt's gate before each write.
+// Attempt is one run of one handler for one event. The handler's requests carry it in their context. The RoundTripper
+// then gives them names and nonces that a later attempt for the same event repeats, so that nothing is created twice.
+// It also calls the attempt's gate before each write.
 type Attempt struct {
 	bot, sid, handler string
 	seq, event        uint64
 	gate              func() error
 	waits             Waits
-	held              held
+	held              heldAnswers
 	replaceNonces     bool
 	byContent         bool
 	data              []byte
-	requests          Sequence // those outside of steps
+	requests          Sequence // numbers the requests that are made outside of steps
 
 	mu      sync.Mutex    // guards all below
 	pending int           // calls without an answer yet
@@ -25,23 +26,26 @@ type Attempt struct {
 
 // AttemptOptions says which handler runs for which event.
 type AttemptOptions struct {
-	Bot, SID string
-	Seq      uint64
+	Bot, SID string // the bot's name, and the gateway session that the event came from
+	Seq      uint64 // the event's sequence number in that session
 	Handler  string
 	// Event is the event's position in the journal. If it isn't 0, Options.Memory keeps the answers to requests that
 	// create something, and a later attempt gets them.
 	Event uint64
-	// Gate, if set, is asked before each write. Its error fails the request: the
-	// entry has another runner by now.
+	// Gate, if set, is called before each write, and its error fails the request. It is meant to fail once another
+	// process has taken over the event.
 	Gate func() error
 	// Waits, if set, is told when requests wait for limits.
 	Waits Waits
-	// ReplaceNonces names also the messages that have a nonce. Some libraries give each message a random one.
+	// ReplaceNonces gives the attempt's nonces also to messages that already have a nonce. Some libraries give each
+	// message a random one.
 	ReplaceNonces bool
-	// ByContent names requests by what they contain, so that an answer serves no other request. A nonce that the
-	// program itself enforces then keeps its effect, and any other is replaced.
+	// ByContent names requests by what they contain, and not only by their order, so that a remembered answer never
+	// serves a different request. A nonce that the program itself enforces then keeps its effect, and any other nonce
+	// is replaced.
 	ByContent bool
-	// Data is the event's JSON. A nonce that occurs in it isn't random.
+	// Data is the event's JSON. A nonce that occurs in it is taken for the program's own choice, and not for a random
+	// one.
 	Data []byte
 }
 
@@ -54,8 +58,8 @@ func NewAttempt(o AttemptOptions) *Attempt {
 	}
 }
 
-// Wait returns when every request of the attempt has its answer, or the context is done. An entry's Done
-// is proposed only afterwards, since the outcome of a request in flight is unknown.
+// Wait returns when every request of the attempt has its answer, or the context is done. An event is reported as done
+// only afterwards, since the outcome of a request in flight is unknown.
 func (a *Attempt) Wait(ctx context.Context) error {
 	a.mu.Lock()
 	if a.pending == 0 {
@@ -110,7 +114,7 @@ const (
 	safeKey
 	waitKey
 	observerKey
-	unchangedKey // the content that names a request, if Late has changed it
+	unchangedKey // the program's own content, which names a request whose body Late has changed
 )
 
 // WithAttempt returns a context whose requests belong to the attempt.

@@ -7,49 +7,51 @@ import (
 	"time"
 )
 
-// knowledge is what is known of a bucket.
+// knowledge is what the limiter knows of a bucket's limit.
 type knowledge uint8
 
 const (
-	learning knowledge = iota // nothing yet: one request at a time until an answer tells
-	free                      // an answer came without limits, so none are enforced
-	known                     // an answer told the counts
+	learning knowledge = iota // nothing yet, so one request is sent at a time until an answer tells the limit
+	free                      // an answer came without rate-limit headers, so no limit is enforced
+	known                     // an answer has told the counts
 )
 
 // flightTime is how long a sent request may take until Discord counts it. The requests of a process that
 // is gone may arrive for this long.
 const flightTime = 500 * time.Millisecond
 
-// bucket enforces one limit: a Discord bucket for one top-level resource, or a route for one resource
-// while the route's bucket is unknown. It reads no clock.
+// bucket enforces one of Discord's rate limits, for one top-level resource such as a channel. Until Discord has named
+// a route's bucket, that route has a provisional bucket of its own. A slot is room for one request, and a bucket is
+// whole when it has all its slots. A bucket reads no clock.
 //
-// It is counted both as a window and as a refilling bucket. Its kind selects the count that applies; while
-// the kind is unknown, both do.
+// Discord gives the slots back either all at once (see window), or one by one (see refill). A bucket keeps both counts.
+// Its kind selects the count that applies; while the kind is unknown, the stricter one does.
 type bucket struct {
 	key      bucketKey
 	state    knowledge
 	kind     *kind // shared with the other buckets of this name
 	window   window
 	refill   refill
-	inflight int
+	inflight int             // requests that have a slot and no answer yet
 	stops    map[string]stop // 429s in force, by route; "" for the whole bucket
 	used     time.Time       // last use, for the sweep
 	mode     *mode           // shared with the limiter
-	seen     time.Time       // earliest time at which the newest answered request was sent
+	// newestAnswered is when the newest request that has its answer got its slot. It wasn't sent before that time.
+	newestAnswered time.Time
 
-	queue     []*waiter
-	overtakes overtakes
-	timer     *time.Timer
-	into      *bucket // the bucket that absorbed this one, or nil
+	queue      []*waiter // the requests that wait for a slot
+	overtakes  overtakes
+	timer      *time.Timer // fires when the queue may move on
+	absorbedBy *bucket     // the bucket that absorbed this one, or nil
 }
 
 // mode holds temporary restrictions on all buckets of a limiter.
 type mode struct {
-	held  bool // nothing is sent until the other nodes have reported
-	alone bool // other nodes count separately, so send one request at a time
-	// A bucket sends one request at a time until a request sent after sure is answered, since a process
-	// that is gone may have used more than is known.
-	sure time.Time
+	held  bool // nothing is sent, because this node is a new leader and waits for the other nodes' reports
+	alone bool // each node counts for itself, so a bucket sends one request at a time
+	// A process that is gone may have used more slots than is known. So a bucket sends one request at a time, until a
+	// request that was sent after trustAfter has its answer.
+	trustAfter time.Time
 }
 
 // stop is a wait imposed by a 429.
@@ -62,8 +64,8 @@ type stop struct {
 type bucketKey struct {
 	name, major string
 	identity    Identity
-	provisional bool
-	exempt      bool // see Request
+	provisional bool // name is the route
+	exempt      bool // see Request.Exempt
 }
 
 // available is how many requests may be sent now.
@@ -71,7 +73,7 @@ func (b *bucket) available(now time.Time) int {
 	switch {
 	case b.mode.held, now.Before(b.stops[""].until):
 		return 0
-	case b.state == known && (b.mode.alone || b.seen.Before(b.mode.sure)):
+	case b.state == known && b.countsMayBeIncomplete():
 		return min(b.room(now), 1-b.inflight)
 	case b.state == learning:
 		return 1 - b.inflight
@@ -79,6 +81,11 @@ func (b *bucket) available(now time.Time) int {
 		return 1
 	}
 	return b.room(now)
+}
+
+// countsMayBeIncomplete reports whether another process may be using slots that this bucket doesn't know of.
+func (b *bucket) countsMayBeIncomplete() bool {
+	return b.mode.alone || b.newestAnswered.Before(b.mode.trustAfter)
 }
 
 // room is how many requests Discord would accept for certain.
@@ -97,7 +104,7 @@ func (b *bucket) next(now time.Time) int {
 	return slices.IndexFunc(b.queue, func(w *waiter) bool { return !now.Before(b.stops[w.req.Route].until) })
 }
 
-// wakeAt is when a waiting request may next be sent if no answer arrives; zero if unknown.
+// wakeAt is when a waiting request may next be sent if no answer arrives. It is zero if only an answer can tell.
 func (b *bucket) wakeAt(now time.Time) time.Time {
 	var at time.Time
 	later := func(t time.Time) {
@@ -108,7 +115,7 @@ func (b *bucket) wakeAt(now time.Time) time.Time {
 	switch {
 	case now.Before(b.stops[""].until):
 		return b.stops[""].until
-	case b.next(now) < 0:
+	case b.next(now) < 0: // every waiter's route is stopped, so wake when the first stop ends
 		for _, w := range b.queue {
 			if until := b.stops[w.req.Route].until; at.IsZero() || until.Before(at) {
 				at = until
@@ -133,7 +140,7 @@ func (b *bucket) wakeAt(now time.Time) time.Time {
 	return at
 }
 
-// earliest is a lower bound of when a request with n others before it may be sent.
+// earliest is a lower bound of when the waiter w may be sent, if n others are before it in the queue.
 func (b *bucket) earliest(now time.Time, n int, w *waiter) time.Time {
 	maps.DeleteFunc(b.stops, func(_ string, s stop) bool { return !now.Before(s.until) })
 	at := now
@@ -147,7 +154,8 @@ func (b *bucket) earliest(now time.Time, n int, w *waiter) time.Time {
 		n = 0 // the waiters ahead may be stopped while this one isn't
 	}
 	var next time.Time
-	if *b.kind == refilling || *b.kind == unsure && b.inflight > 0 { // an answer may tell that it refills
+	mayTurnOutToRefill := *b.kind == unsure && b.inflight > 0 // the answer to a request in flight may show that
+	if *b.kind == refilling || mayTurnOutToRefill {
 		next = b.refill.wakeAt(n + 1)
 	} else {
 		next = b.window.earliest(now, n-max(b.window.slots(now)-b.inflight, 0))
@@ -166,7 +174,7 @@ func (b *bucket) why(now time.Time, w *waiter) Scope {
 	return ScopeUser
 }
 
-// stopOf returns the longest stop that applies to a request.
+// stopOf returns the stop that applies to a request for longest: that of its route, or that of the whole bucket.
 func (b *bucket) stopOf(r Request) stop {
 	all := b.stops[""]
 	own := b.stops[r.Route]
@@ -184,16 +192,17 @@ func (b *bucket) observe(now time.Time, w *waiter, a Answer) {
 		return
 	case a.Fate == Lost || a.Bucket == "":
 		b.uncounted(now, a)
-	case a.isSublimit(): // the counts stay as they were
-	default:
-		b.state, *b.kind = known, b.kind.infer(b.window, a)
+	case !a.isSublimit(): // a 429 about another limit leaves the counts as they were
+		b.state = known
+		*b.kind = b.kind.infer(b.window, a)
 		b.window.count(now, a)
 		b.refill.count(now, w.slotAt, a)
-		if w.slotAt.After(b.seen) {
-			b.seen = w.slotAt
+		if w.slotAt.After(b.newestAnswered) {
+			b.newestAnswered = w.slotAt
 		}
 	}
-	if a.Status == http.StatusTooManyRequests && (a.Scope == ScopeUser || a.Scope == ScopeShared) {
+	isAboutBucket := a.Scope == ScopeUser || a.Scope == ScopeShared
+	if a.Status == http.StatusTooManyRequests && isAboutBucket {
 		b.block(now, w.req, a)
 	}
 }
@@ -225,13 +234,13 @@ func (a Answer) isSublimit() bool {
 	return a.Status == http.StatusTooManyRequests && a.Bucket != "" && a.Remaining > 0
 }
 
-// block obeys a 429.
+// block obeys a 429: it stops the bucket, or only the request's route, for the time that the answer names.
 func (b *bucket) block(now time.Time, r Request, a Answer) {
 	route := ""
 	if a.isSublimit() {
 		route = r.Route
 	}
-	b.stop(route, stop{now.Add(a.RetryAfter + pad), a.Scope})
+	b.stop(route, stop{now.Add(a.RetryAfter + resetMargin), a.Scope})
 }
 
 // stop makes a route wait, or the whole bucket if route is "".
@@ -273,9 +282,9 @@ func (b *bucket) remove(w *waiter) {
 	b.queue = slices.DeleteFunc(b.queue, func(o *waiter) bool { return o == w })
 }
 
-// absorb takes over another bucket that turned out to be this one.
+// absorb takes over the requests and stops of another bucket, which has turned out to be the same at Discord.
 func (b *bucket) absorb(o *bucket) {
-	o.into = b
+	o.absorbedBy = b
 	b.inflight += o.inflight
 	for route, s := range o.stops {
 		b.stop(route, s)
@@ -290,10 +299,10 @@ func (b *bucket) absorb(o *bucket) {
 	}
 }
 
-// self returns the bucket that has absorbed b, or else b.
-func (b *bucket) self() *bucket {
-	for b.into != nil {
-		b = b.into
+// current returns the bucket that has absorbed b, or else b.
+func (b *bucket) current() *bucket {
+	for b.absorbedBy != nil {
+		b = b.absorbedBy
 	}
 	return b
 }

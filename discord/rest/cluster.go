@@ -28,11 +28,11 @@ type Member struct {
 	Inc uint64 // tells the processes of one node apart; rises
 }
 
-// Leader is a node's view of the leader, which counts for all nodes.
+// Leader is a node's view of the cluster's leader, which counts the requests of all nodes.
 type Leader struct {
 	Term uint64 // rises with each leader
 	ID   string // "" while none is known
-	// None says that no node counts for the others, and not just briefly as in an election.
+	// None says that no node counts for the others, and that this will last longer than an election.
 	None bool
 	// Nodes are the cluster's nodes that are up.
 	Nodes []string
@@ -51,54 +51,60 @@ type ClusterOptions struct {
 	Self Member
 	// Peers reaches the others.
 	Peers Peers
-	// GlobalPerSecond is the global limit of the whole cluster; Unlimited or more turns it off. It may be
-	// a result of OnDemand.
+	// GlobalPerSecond is the global limit of the whole cluster. Unlimited, or more, turns it off. It may be a result of
+	// OnDemand.
 	GlobalPerSecond int
 	// Logger is told when a limit on demand is switched on; it may be nil.
 	Logger *zap.Logger
 }
 
-// Cluster is the Limiter of a cluster of nodes: the leader counts for all, and the
-// others ask it before each request. docs/design/rest.md says why.
+// Cluster is the Limiter of a cluster of nodes. The leader counts the requests of all nodes. Each other node asks the
+// leader for a slot before a request, sends the request itself, and reports the answer in an update.
+// docs/design/rest.md says why.
 //
-// SetLeader, SetReachable and Handle feed it; Close ends it. It is safe for concurrent use.
+// Its owner calls SetLeader, SetReachable and Handle, and at the end Close. It is safe for concurrent use.
 type Cluster struct {
 	o      ClusterOptions
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	// here counts this node's requests and, on the leader, those of the whole cluster. Its lock also
+	// local counts this node's requests and, on the leader, those of the whole cluster. Its lock also
 	// guards the fields below, and is never held while waiting or calling a peer.
-	here    *localLimiter
+	local   *localLimiter
 	limit   int // the cluster's global limit in force
 	leader  Leader
 	role    role
-	changed chan struct{}   // closed and replaced when the leader or its reachability changes
-	reach   context.Context // canceled at such a change, and while the leader is unreachable
-	cut     context.CancelFunc
-	without time.Time            // when the node lost its leader; zero while it has one
-	lost    map[string]time.Time // unreachable nodes, and since when
+	changed chan struct{} // closed and replaced when the leader or its reachability changes
+	// reach is the context for calls to the leader. It is canceled at each such change, and stays canceled while the
+	// leader is unreachable.
+	reach           context.Context
+	cancelReach     context.CancelFunc
+	leaderlessSince time.Time            // when the node lost its leader; zero while it has one
+	unreachable     map[string]time.Time // since when each unreachable node has been so
 
-	setting   int  // of the global limit; below 0 for one on demand
-	sawGlobal bool // some node has got a global 429
+	limitSetting int  // the global limit as it was set; below 0 for a result of OnDemand
+	sawGlobal    bool // some node has got a global 429
 
-	ids  uint64             // id of the newest request
-	out  map[uint64]*permit // requests that wait or are on the wire
-	ends []endedRequest     // ended requests not yet reported to the leader
-	full bool               // the leader needs a full report
-	wake chan struct{}      // capacity 1
+	// This node's own requests.
+	lastID          uint64             // id of the newest request
+	openRequests    map[uint64]*permit // requests that wait or are in flight, by id
+	unreportedEnds  []endedRequest     // ended requests that aren't reported to the leader yet
+	needsFullReport bool               // the next update has to have a report of all that this node knows
+	wake            chan struct{}      // wakes updateLoop; capacity 1
 
-	followers map[string]*follower // the other nodes, if this one leads
-	missing   map[string]bool      // nodes that haven't reported to this leader yet
-	before    uint64               // the newest known term of a previous leader
-	led       uint64               // the newest known term whose leader's counts were handed on
-	barrier   *time.Timer
+	// These fields matter when this node leads.
+	followers    map[string]*follower // the other nodes
+	missing      map[string]bool      // nodes that haven't reported to this leader yet
+	previousTerm uint64               // the newest known term of a previous leader
+	handedOnTerm uint64               // the newest known term whose leader has handed its counts on
+	barrier      *time.Timer          // ends a new leader's wait for the reports
 
-	invalid func(time.Time) int // invalid requests of this node; nil until bound
-	others  int                 // invalid requests of the other nodes
+	// Discord counts 401, 403 and 429 as invalid requests.
+	ownInvalid      func(time.Time) int // counts those of this node; nil until bind is called
+	invalidOfOthers int                 // those of the other nodes, as the leader has last told
 
-	old map[string]time.Time // last grant to a limiter of the first release, by resource
+	oldGrants map[string]time.Time // when a limiter of the first release last got a grant, by resource
 }
 
 // role says which node counts this node's requests.
@@ -116,12 +122,12 @@ var _ Limiter = (*Cluster)(nil)
 // leader; after that the node counts for itself.
 func NewCluster(o ClusterOptions) *Cluster {
 	c := &Cluster{
-		o: o, here: newLocalLimiter(0), changed: make(chan struct{}), lost: map[string]time.Time{},
-		out: map[uint64]*permit{}, wake: make(chan struct{}, 1), followers: map[string]*follower{},
+		o: o, local: newLocalLimiter(0), changed: make(chan struct{}), unreachable: map[string]time.Time{},
+		openRequests: map[uint64]*permit{}, wake: make(chan struct{}, 1), followers: map[string]*follower{},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.reach, c.cut = context.WithCancel(c.ctx)
-	c.cut()
+	c.reach, c.cancelReach = context.WithCancel(c.ctx)
+	c.cancelReach()
 	c.SetGlobalPerSecond(o.GlobalPerSecond)
 	c.wg.Go(c.updateLoop)
 	return c
@@ -130,54 +136,54 @@ func NewCluster(o ClusterOptions) *Cluster {
 // Close fails all waiting requests, this node's with ErrClosed, and waits for the limiter's goroutines.
 func (c *Cluster) Close() {
 	c.cancel()
-	c.here.close()
-	c.here.mu.Lock()
+	c.local.close()
+	c.local.mu.Lock()
 	if c.barrier != nil {
 		c.barrier.Stop()
 	}
-	c.here.mu.Unlock()
+	c.local.mu.Unlock()
 	c.wg.Wait()
 }
 
 // count returns how many buckets this node knows.
-func (c *Cluster) count() int { return c.here.count() }
+func (c *Cluster) count() int { return c.local.count() }
 
 // bind sets the function that returns this node's count of invalid requests.
 func (c *Cluster) bind(count func(time.Time) int) {
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
-	c.invalid = count
+	c.local.mu.Lock()
+	defer c.local.mu.Unlock()
+	c.ownInvalid = count
 }
 
 // othersInvalid is how many invalid requests the other nodes have sent in the last ten minutes. The limit is per
 // address (topics/rate-limits.mdx). The nodes may share an address, and overcounting is the safe error.
 func (c *Cluster) othersInvalid() int {
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
+	c.local.mu.Lock()
+	defer c.local.mu.Unlock()
 	if c.role == leading {
 		return c.invalidExcept("")
 	}
-	return c.others
+	return c.invalidOfOthers
 }
 
-// permit is a request of this node that waits or is on the wire.
+// permit is a request of this node that waits or is in flight.
 type permit struct {
 	c   *Cluster
 	id  uint64
 	req Request
-	w   *waiter // its waiter in c.here; nil until the leader has answered
+	w   *waiter // its waiter in c.local; on a follower, nil until the leader has granted it
 }
 
 var _ Permit = (*permit)(nil)
 
-// inFlight is true if the request has been granted, so that it may be in flight.
+// inFlight is true if the request has been granted, and so may have been sent.
 func (p *permit) inFlight() bool { return p.w != nil && p.w.stage == settled && p.w.err == nil }
 
 // Acquire implements Limiter. Interactions are counted locally: they have no global limit, and each has
 // buckets of its own.
 func (c *Cluster) Acquire(ctx context.Context, r Request) (Permit, error) {
 	if r.Exempt {
-		return c.here.Acquire(ctx, r)
+		return c.local.Acquire(ctx, r)
 	}
 	for {
 		if err := ctx.Err(); err != nil {
@@ -198,42 +204,45 @@ func (c *Cluster) Acquire(ctx context.Context, r Request) (Permit, error) {
 	}
 }
 
-// try asks the node that currently counts for a permit, once.
+// try asks once for a permit, at the node that currently counts. errMoved means that the caller has to try again.
 func (c *Cluster) try(ctx context.Context, r Request) (*permit, error) {
-	c.here.mu.Lock()
-	if c.here.closed {
-		c.here.mu.Unlock()
+	c.local.mu.Lock()
+	if c.local.closed {
+		c.local.mu.Unlock()
 		return nil, ErrClosed
 	}
 	now := time.Now()
 	c.updateRole(now)
-	c.ids++
-	p := &permit{c: c, id: c.ids, req: r}
-	c.out[p.id] = p
+	c.lastID++
+	p := &permit{c: c, id: c.lastID, req: r}
+	c.openRequests[p.id] = p
 	if c.role != following {
-		p.w = c.here.waiter(ctx, r)
-		c.here.enter(p.w, now)
-		c.here.mu.Unlock()
-		_, err := c.here.wait(ctx, p.w)
+		p.w = c.local.waiter(ctx, r)
+		c.local.enter(p.w, now)
+		c.local.mu.Unlock()
+		_, err := c.local.wait(ctx, p.w)
 		return p, c.forgetOnError(err, p)
 	}
-	if until, scope := c.here.stopped(r); until.After(now) {
-		// Wait out this node's own 429 here: the ask could reach the leader before the report of the 429.
-		w := c.here.waiter(ctx, r)
+	if until, scope := c.local.stopped(r); until.After(now) {
+		// This node has got a 429 for the request's bucket, and waits it out here. The leader may not know of it yet,
+		// and would grant the request too early.
+		w := c.local.waiter(ctx, r)
 		w.entered = now
 		late := w.tooLate(now, until, scope)
-		c.here.mu.Unlock()
+		c.local.mu.Unlock()
 		if late {
 			return p, c.forgetOnError(w.err, p)
 		}
 		c.await(ctx, until.Sub(now))
 		return p, c.forgetOnError(errMoved, p)
 	}
-	leader, term, reach := c.leader.ID, c.leader.Term, c.reach
-	if reach.Err() != nil && c.without.IsZero() {
-		c.without = now
+	leader := c.leader.ID
+	term := c.leader.Term
+	reach := c.reach
+	if reach.Err() != nil && c.leaderlessSince.IsZero() {
+		c.leaderlessSince = now
 	}
-	c.here.mu.Unlock()
+	c.local.mu.Unlock()
 	if reach.Err() != nil {
 		return p, c.forgetOnError(errMoved, p)
 	}
@@ -243,14 +252,14 @@ func (c *Cluster) try(ctx context.Context, r Request) (*permit, error) {
 // forgetOnError forgets the request if err is set, and returns err.
 func (c *Cluster) forgetOnError(err error, p *permit) error {
 	if err != nil {
-		c.here.mu.Lock()
-		defer c.here.mu.Unlock()
-		delete(c.out, p.id)
+		c.local.mu.Lock()
+		defer c.local.mu.Unlock()
+		delete(c.openRequests, p.id)
 	}
 	return err
 }
 
-// askLeader asks the leader for a slot.
+// askLeader asks the leader for a slot, and waits for the answer. The wait ends early if reach is canceled.
 func (c *Cluster) askLeader(ctx, reach context.Context, leader string, term uint64, p *permit) error {
 	q := acquireRequest{Term: term, ID: p.id, Age: time.Since(p.req.Since), Request: p.req}
 	if deadline, ok := ctx.Deadline(); ok {
@@ -261,39 +270,39 @@ func (c *Cluster) askLeader(ctx, reach context.Context, leader string, term uint
 	defer context.AfterFunc(reach, cancel)()
 	var a acquireResponse
 	err := c.call(call, leader, message{Ask: &q}, &a)
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
+	c.local.mu.Lock()
+	defer c.local.mu.Unlock()
 	switch {
-	case c.here.closed:
+	case c.local.closed:
 		return ErrClosed
 	case err == nil && a.Moved:
 		return errMoved
 	case err == nil && a.Wait > 0:
 		return &RateLimitError{RetryAfter: a.Wait, Route: p.req.Template, Scope: a.Scope}
 	case err == nil && reach.Err() == nil && ctx.Err() == nil:
-		c.without = time.Time{}
-		p.w = c.here.countRemote(p.req, time.Now())
+		c.leaderlessSince = time.Time{}
+		p.w = c.local.countRemote(p.req, time.Now())
 		return nil
 	}
-	c.end(p, Answer{Fate: Unsent}) // it may have been granted
+	c.end(p, Answer{Fate: Unsent}) // the leader may have granted the slot, and has to get it back
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if reach.Err() == nil && c.without.IsZero() {
-		c.without = time.Now()
+	if reach.Err() == nil && c.leaderlessSince.IsZero() {
+		c.leaderlessSince = time.Now()
 	}
 	return errMoved
 }
 
 // end queues the report of a request's end for the leader.
 func (c *Cluster) end(p *permit, a Answer) {
-	if len(c.ends) < maxEnds {
-		c.ends = append(c.ends, endedRequest{p.id, p.req, a})
+	if len(c.unreportedEnds) < maxEnds {
+		c.unreportedEnds = append(c.unreportedEnds, endedRequest{p.id, p.req, a})
 	}
 	c.wakeUpdateLoop()
 }
 
-// wakeUpdateLoop wakes the update loop.
+// wakeUpdateLoop makes updateLoop send an update to the leader soon.
 func (c *Cluster) wakeUpdateLoop() {
 	select {
 	case c.wake <- struct{}{}:
@@ -304,11 +313,11 @@ func (c *Cluster) wakeUpdateLoop() {
 // Done implements Permit.
 func (p *permit) Done(a Answer) {
 	c := p.c
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
-	delete(c.out, p.id)
+	c.local.mu.Lock()
+	defer c.local.mu.Unlock()
+	delete(c.openRequests, p.id)
 	now := time.Now()
-	c.here.done(p.w, a, now)
+	c.local.done(p.w, a, now)
 	c.noteGlobal(a.Status == http.StatusTooManyRequests && a.Scope == ScopeGlobal, now)
 	if c.role != leading {
 		c.end(p, a)
@@ -317,9 +326,9 @@ func (p *permit) Done(a Answer) {
 
 // await waits for d, or until the leader or its reachability changes.
 func (c *Cluster) await(ctx context.Context, d time.Duration) {
-	c.here.mu.Lock()
+	c.local.mu.Lock()
 	changed := c.changed
-	c.here.mu.Unlock()
+	c.local.mu.Unlock()
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

@@ -8,11 +8,11 @@ import (
 
 // follower is another node, as the leader sees it.
 type follower struct {
-	inc      uint64             // incarnation of its process
-	heard    time.Time          // time of its last message
-	taught   time.Time          // when it was last sent the changed buckets
-	requests map[uint64]*waiter // its requests that wait here or are in flight
-	invalid  int                // its invalid requests of the last ten minutes
+	inc           uint64             // its Member.Inc, which tells the processes of one node apart
+	heardAt       time.Time          // time of its last message
+	bucketsSentAt time.Time          // when it was last sent the changed buckets
+	requests      map[uint64]*waiter // its requests that wait here or are in flight
+	invalid       int                // how many invalid requests (401, 403, 429) it has sent in the last ten minutes
 }
 
 // granted returns the follower's requests that may be in flight.
@@ -26,63 +26,66 @@ func (f *follower) granted() []*waiter {
 	return out
 }
 
-// Handle handles a message from another process's limiter. reply is called once, at once or later, and must not block.
+// Handle handles a message from the limiter of another process. Only the leader can serve such messages. reply is
+// called once, either before Handle returns or later, and must not block.
 func (c *Cluster) Handle(from Member, msg []byte, reply func([]byte, error)) {
 	var m message
 	if err := json.Unmarshal(msg, &m); err != nil || !m.valid() {
 		reply(nil, errMessage)
 		return
 	}
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
+	c.local.mu.Lock()
+	defer c.local.mu.Unlock()
 	now := time.Now()
 	f := c.follower(from, now)
+	isForThisLeader := func(term uint64) bool { return f != nil && term == c.leader.Term }
 	switch {
-	case c.here.closed:
+	case c.local.closed:
 		reply(nil, ErrClosed)
-	case m.Ask != nil && (f == nil || m.Ask.Term != c.leader.Term):
+	case m.Ask != nil && !isForThisLeader(m.Ask.Term):
 		reply(json.Marshal(acquireResponse{Moved: true}))
 	case m.Ask != nil:
 		c.admit(f, m.Ask, now, reply)
-	case f == nil || m.Tell.Term != c.leader.Term:
+	case !isForThisLeader(m.Tell.Term):
 		reply(nil, errMoved)
 	default:
 		c.applyUpdate(from.ID, f, m.Tell, now)
 		a := updateResponse{Global: c.sawGlobal, Others: c.invalidExcept(from.ID)}
-		if c.here.named() > m.Tell.Names {
-			n := c.here.names()
+		if c.local.countNames() > m.Tell.Names {
+			n := c.local.names()
 			a.Names = &n
 		}
-		if now.Sub(f.taught) >= shareBucketsEvery {
-			a.Buckets = c.here.changed(f.taught, now)
-			f.taught = now
+		if now.Sub(f.bucketsSentAt) >= shareBucketsEvery {
+			a.Buckets = c.local.changed(f.bucketsSentAt, now)
+			f.bucketsSentAt = now
 		}
 		reply(json.Marshal(a))
 	}
 }
 
 // follower returns the record of another process, and creates it if needed. It returns nil if this node
-// doesn't lead, or if the node has a newer process.
+// doesn't lead, or if a newer process of m's node is known. A record of an older process is dropped.
 func (c *Cluster) follower(m Member, now time.Time) *follower {
 	f := c.followers[m.ID]
+	knowsNewerProcess := f != nil && f.inc > m.Inc
 	switch {
-	case c.role != leading || f != nil && f.inc > m.Inc:
+	case c.role != leading || knowsNewerProcess:
 		return nil
 	case f != nil && f.inc == m.Inc:
-		f.heard = now
+		f.heardAt = now
 		return f
 	}
-	c.followers[m.ID] = &follower{inc: m.Inc, heard: now, requests: map[uint64]*waiter{}}
+	c.followers[m.ID] = &follower{inc: m.Inc, heardAt: now, requests: map[uint64]*waiter{}}
 	if f != nil {
 		c.drop(f, now)
 	}
 	return c.followers[m.ID]
 }
 
-// admit puts a follower's request into the queue.
+// admit puts a follower's request into its bucket's queue. reply is called when the request is granted or fails.
 func (c *Cluster) admit(f *follower, q *acquireRequest, now time.Time, reply func([]byte, error)) {
 	q.Since = now.Add(-q.Age)
-	w := &waiter{limiter: c.here, req: q.Request, lane: c.here.lanes[q.Identity]}
+	w := &waiter{limiter: c.local, req: q.Request, lane: c.local.lanes[q.Identity]}
 	if q.Patience > 0 {
 		w.deadline = now.Add(q.Patience)
 	}
@@ -100,29 +103,30 @@ func (c *Cluster) admit(f *follower, q *acquireRequest, now time.Time, reply fun
 		}
 		delete(f.requests, q.ID)
 	}
-	c.here.enter(w, now)
+	c.local.enter(w, now)
 }
 
-// applyUpdate applies a follower's update.
+// applyUpdate takes in what the follower with this id has reported: its ended requests, its open requests, and after a
+// change of the leader all that it knows.
 func (c *Cluster) applyUpdate(id string, f *follower, t *updateRequest, now time.Time) {
 	f.invalid = t.Invalid
 	c.noteGlobal(t.Global, now)
 	if t.Known != nil {
-		c.here.mergeReport(t.Known, now)
-		c.before = max(c.before, t.Known.Before)
-		c.led = max(c.led, t.Known.Led)
+		c.local.mergeReport(t.Known, now)
+		c.previousTerm = max(c.previousTerm, t.Known.Before)
+		c.handedOnTerm = max(c.handedOnTerm, t.Known.Led)
 		for _, flight := range t.Known.Flights {
 			if f.requests[flight.ID] == nil {
-				f.requests[flight.ID] = c.here.countRemote(flight.Request, time.Time{})
+				f.requests[flight.ID] = c.local.countRemote(flight.Request, time.Time{})
 			}
 		}
 	}
 	for _, e := range t.Ends {
 		if w := f.requests[e.ID]; w != nil {
 			c.forget(f, e.ID, w, e.Answer, now)
-		} else if e.Answer.Bucket != "" { // granted by another leader; its headers still count
-			w := c.here.countRemote(e.Request, time.Time{})
-			c.here.done(w, e.Answer, now)
+		} else if e.Answer.Bucket != "" { // another leader has granted the request, but its headers still count
+			w := c.local.countRemote(e.Request, time.Time{})
+			c.local.done(w, e.Answer, now)
 		}
 	}
 	if t.Newest > 0 {
@@ -142,19 +146,19 @@ func (c *Cluster) applyUpdate(id string, f *follower, t *updateRequest, now time
 	}
 }
 
-// forget ends a follower's request.
+// forget ends a follower's request: one in flight with the answer a, and one that still waits with errMoved.
 func (c *Cluster) forget(f *follower, id uint64, w *waiter, a Answer, now time.Time) {
 	delete(f.requests, id)
 	if w.stage == settled {
-		c.here.done(w, a, now)
+		c.local.done(w, a, now)
 		return
 	}
-	c.here.withdraw(w, now)
+	c.local.withdraw(w, now)
 	w.settle(errMoved)
 }
 
-// dropFollowers drops the followers that gone selects, with their requests. A follower that was only silent counts for
-// itself or asks again.
+// dropFollowers drops the followers for which gone returns true, with their requests. If such a follower was only
+// silent, it counts for itself, or asks again.
 func (c *Cluster) dropFollowers(gone func(string, *follower) bool, now time.Time) {
 	for id, f := range c.followers {
 		if gone(id, f) {
@@ -164,7 +168,8 @@ func (c *Cluster) dropFollowers(gone func(string, *follower) bool, now time.Time
 	}
 }
 
-// drop ends all requests of a process that is gone. Those that it has sent may still reach Discord.
+// drop ends all requests of a process that is gone. The waiting ones go first, so that none of them is granted a slot
+// that another one frees. The requests in flight count as lost, since they may still reach Discord.
 func (c *Cluster) drop(f *follower, now time.Time) {
 	for id, w := range f.requests {
 		if w.stage != settled {
@@ -176,11 +181,12 @@ func (c *Cluster) drop(f *follower, now time.Time) {
 	}
 }
 
-// invalidExcept returns the invalid requests of all nodes but one.
+// invalidExcept returns how many invalid requests all nodes except the one with this id have sent. The id "" stands for
+// this node.
 func (c *Cluster) invalidExcept(id string) int {
 	sum := 0
-	if c.invalid != nil && id != "" {
-		sum = c.invalid(time.Now())
+	if c.ownInvalid != nil && id != "" {
+		sum = c.ownInvalid(time.Now())
 	}
 	for other, f := range c.followers {
 		if other != id {

@@ -8,19 +8,19 @@ import (
 )
 
 const (
-	// barrierTime bounds how long a new leader waits for the other nodes' reports. They report at once,
-	// but a lost packet or a slow disk delays a report, and a missed one can cost a 429. Unreachable nodes
-	// are not waited for.
+	// barrierTime bounds how long a new leader holds all requests back while it waits for the other nodes' reports.
+	// That wait is called the barrier. The nodes report at once, but a lost packet or a slow disk delays a report, and
+	// a missed one can cost a 429. Unreachable nodes are not waited for.
 	barrierTime = 250 * time.Millisecond
 	// laneRest is how long the requests of a process that is gone may still count against the global limit.
-	laneRest = flightTime + laneWindow + pad
+	laneRest = flightTime + laneWindow + resetMargin
 )
 
 // SetLeader tells the limiter who leads, and which nodes are up.
 func (c *Cluster) SetLeader(l Leader) {
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
-	if c.here.closed || l.Term < c.leader.Term {
+	c.local.mu.Lock()
+	defer c.local.mu.Unlock()
+	if c.local.closed || l.Term < c.leader.Term {
 		return
 	}
 	now := time.Now()
@@ -32,9 +32,9 @@ func (c *Cluster) SetLeader(l Leader) {
 		return
 	}
 	if before.ID != "" {
-		c.before = before.Term
+		c.previousTerm = before.Term
 	}
-	c.renew(now)
+	c.leaderChanged(now)
 	if l.ID == c.o.Self.ID {
 		c.takeOver(now)
 	}
@@ -43,27 +43,28 @@ func (c *Cluster) SetLeader(l Leader) {
 // SetReachable says whether a node answers. Requests don't wait for a node that doesn't. Nodes are
 // reachable by default.
 func (c *Cluster) SetReachable(id string, ok bool) {
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
-	since, was := c.lost[id]
-	if was == !ok || c.here.closed {
+	c.local.mu.Lock()
+	defer c.local.mu.Unlock()
+	since, wasUnreachable := c.unreachable[id]
+	unchanged := wasUnreachable == !ok
+	if unchanged || c.local.closed {
 		return
 	}
 	now := time.Now()
 	if ok {
-		delete(c.lost, id)
+		delete(c.unreachable, id)
 	} else {
-		c.lost[id] = now
+		c.unreachable[id] = now
 	}
 	if id == c.leader.ID {
-		c.renew(now)
+		c.leaderChanged(now)
 		return
 	}
 	if c.role != leading {
 		return
 	}
-	if ok && now.Sub(since) >= aloneTime { // the node has been counting for itself
-		for _, l := range c.here.lanes[:identities] {
+	if ok && now.Sub(since) >= aloneTime { // the node has been counting for itself, and has used its share
+		for _, l := range c.local.lanes[:identities] {
 			l.holdUntil(c.share(), now.Add(laneRest))
 		}
 	}
@@ -73,32 +74,35 @@ func (c *Cluster) SetReachable(id string, ok bool) {
 	c.setLanes(now)
 }
 
-// renew handles a change of the leader, or of the leader's reachability.
-func (c *Cluster) renew(now time.Time) {
-	c.cut()
-	c.reach, c.cut = context.WithCancel(c.ctx)
-	if _, lost := c.lost[c.leader.ID]; !lost && c.leader.ID != "" {
-		c.without = time.Time{}
+// leaderChanged handles a change of the leader, or of the leader's reachability. It cancels the calls to the old
+// leader, and wakes the requests that wait for a new one.
+func (c *Cluster) leaderChanged(now time.Time) {
+	c.cancelReach()
+	c.reach, c.cancelReach = context.WithCancel(c.ctx)
+	if _, unreachable := c.unreachable[c.leader.ID]; !unreachable && c.leader.ID != "" {
+		c.leaderlessSince = time.Time{}
 	} else {
-		c.cut()
-		if c.without.IsZero() {
-			c.without = now
+		c.cancelReach()
+		if c.leaderlessSince.IsZero() {
+			c.leaderlessSince = now
 		}
 	}
-	c.full = true
+	c.needsFullReport = true
 	c.updateRole(now)
 	close(c.changed)
 	c.changed = make(chan struct{})
 	c.wakeUpdateLoop()
 }
 
-// updateRole updates this node's role.
+// updateRole finds out who counts this node's requests now. If that has changed, the waiting requests have to ask
+// again.
 func (c *Cluster) updateRole(now time.Time) {
+	longWithoutLeader := !c.leaderlessSince.IsZero() && now.Sub(c.leaderlessSince) >= aloneTime
 	next := following
 	switch {
 	case c.leader.ID == c.o.Self.ID:
 		next = leading
-	case c.leader.None, !c.without.IsZero() && now.Sub(c.without) >= aloneTime:
+	case c.leader.None, longWithoutLeader:
 		next = alone
 	}
 	if next == c.role {
@@ -106,8 +110,8 @@ func (c *Cluster) updateRole(now time.Time) {
 	}
 	was := c.role
 	c.role = next
-	c.here.mode.alone = next == alone
-	c.here.evict()
+	c.local.mode.alone = next == alone
+	c.local.evict()
 	if was == leading {
 		c.stepDown(now)
 	}
@@ -116,13 +120,13 @@ func (c *Cluster) updateRole(now time.Time) {
 
 // stepDown ends a leadership. It forgets the followers' requests in flight, which they report to the next leader.
 func (c *Cluster) stepDown(now time.Time) {
-	c.here.mode.held = false
+	c.local.mode.held = false
 	c.dropFollowers(func(id string, _ *follower) bool {
-		return !slices.Contains(c.leader.Nodes, id) || !c.lost[id].IsZero()
+		return !slices.Contains(c.leader.Nodes, id) || !c.unreachable[id].IsZero()
 	}, now)
 	for _, f := range c.followers {
 		for _, w := range f.granted() {
-			c.here.done(w, Answer{Fate: Unsent}, now)
+			c.local.done(w, Answer{Fate: Unsent}, now)
 		}
 	}
 	clear(c.followers)
@@ -136,15 +140,16 @@ func (c *Cluster) takeOver(now time.Time) {
 		c.missing[id] = true
 	}
 	delete(c.missing, c.o.Self.ID)
-	c.here.mode.held = true
+	c.local.mode.held = true
 	if c.barrier != nil {
 		c.barrier.Stop() // of this node's previous term
 	}
 	term := c.leader.Term
 	c.barrier = time.AfterFunc(barrierTime, func() {
-		c.here.mu.Lock()
-		defer c.here.mu.Unlock()
-		if c.role == leading && c.leader.Term == term { // Stop comes too late for a timer that waits for the lock
+		c.local.mu.Lock()
+		defer c.local.mu.Unlock()
+		// Stop comes too late for a timer that is already waiting for the lock, so check that the term is the same.
+		if c.role == leading && c.leader.Term == term {
 			c.liftBarrier(time.Now())
 		}
 	})
@@ -154,7 +159,7 @@ func (c *Cluster) takeOver(now time.Time) {
 // maybeLiftBarrier lifts the barrier if every reachable node has reported.
 func (c *Cluster) maybeLiftBarrier(now time.Time) {
 	for id := range c.missing {
-		if _, lost := c.lost[id]; !lost {
+		if _, lost := c.unreachable[id]; !lost {
 			return
 		}
 	}
@@ -163,28 +168,30 @@ func (c *Cluster) maybeLiftBarrier(now time.Time) {
 
 // liftBarrier lifts the barrier and releases the held requests.
 func (c *Cluster) liftBarrier(now time.Time) {
-	if !c.here.mode.held || c.here.closed {
+	if !c.local.mode.held || c.local.closed {
 		return
 	}
 	c.barrier.Stop()
-	c.here.mode.held = false
-	if len(c.missing) > 0 || c.led < c.before {
+	c.local.mode.held = false
+	if len(c.missing) > 0 || c.handedOnTerm < c.previousTerm {
 		c.handleMissingReport(now)
 	}
-	c.led = c.leader.Term
-	for _, b := range maps.Clone(c.here.buckets) {
-		c.here.pump(b.self(), now)
+	c.handedOnTerm = c.leader.Term
+	for _, b := range maps.Clone(c.local.buckets) {
+		c.local.pump(b.current(), now)
 	}
 }
 
-// handleMissingReport handles a missing report, from a node or from the last leader. That node may be dead: its
-// requests may still reach Discord, and have used an unknown part of the limits.
+// handleMissingReport makes a new leader cautious if a report is missing, from a node or from the previous leader. That
+// node may be dead: its requests may still reach Discord, and may have used an unknown part of the limits. So each
+// bucket sends one request at a time for now, and the global limit's free slots are held, except for the spare ones.
 func (c *Cluster) handleMissingReport(now time.Time) {
-	again := c.here.mode.sure.Add(laneRest).After(now) // the previous leader may have used the spare slots, too
-	c.here.mode.sure = now.Add(flightTime)
-	for _, l := range c.here.lanes[:identities] {
+	// If the previous leader has just begun in the same way, it may have used the spare slots too.
+	spareMayBeUsed := c.local.mode.trustAfter.Add(laneRest).After(now)
+	c.local.mode.trustAfter = now.Add(flightTime)
+	for _, l := range c.local.lanes[:identities] {
 		n := c.limit - l.used(now)
-		if !again {
+		if !spareMayBeUsed {
 			n -= l.spare
 			l.spareUntil = now.Add(laneRest)
 		}
@@ -192,13 +199,15 @@ func (c *Cluster) handleMissingReport(now time.Time) {
 	}
 }
 
-// share is how many slots of a lane a node takes when it can't ask the leader. It is less than an equal
-// part, since the other nodes keep sending.
+// share is how many slots of the global limit a node takes when it can't ask the leader. It is less than an equal part,
+// since the other nodes keep sending.
 func (c *Cluster) share() int { return max(c.limit/(len(c.leader.Nodes)+1), 1) }
 
-// setLanes sets how much of the global limit this node hands out.
+// setLanes sets how much of the global limit this node hands out. A node without a leader hands out its share. A leader
+// leaves a share to each unreachable node, and keeps a tenth spare for its successor.
 func (c *Cluster) setLanes(now time.Time) {
-	n, spare := c.limit, 0
+	n := c.limit
+	spare := 0
 	switch c.role {
 	case alone:
 		n = c.share()
@@ -207,14 +216,14 @@ func (c *Cluster) setLanes(now time.Time) {
 			spare = c.limit / 10
 		}
 		for _, id := range c.leader.Nodes {
-			if _, lost := c.lost[id]; lost {
+			if _, lost := c.unreachable[id]; lost {
 				n -= c.share()
 			}
 		}
 	}
 	n = max(n, 1)
-	for _, l := range c.here.lanes[:identities] {
+	for _, l := range c.local.lanes[:identities] {
 		l.spare = min(spare, n-1)
 	}
-	c.here.setLimit(n, now)
+	c.local.setLimit(n, now)
 }

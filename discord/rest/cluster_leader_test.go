@@ -12,9 +12,9 @@ func TestBarrierOfASecondTerm(t *testing.T) {
 		c := newMesh(t, atOnce).start("joe", 1, Options{}, nil).c
 		held := func() bool {
 			synctest.Wait()
-			c.here.mu.Lock()
-			defer c.here.mu.Unlock()
-			return c.here.mode.held
+			c.local.mu.Lock()
+			defer c.local.mu.Unlock()
+			return c.local.mode.held
 		}
 		for term := range uint64(2) {
 			c.SetLeader(Leader{ID: "joe", Term: term + 1, Nodes: []string{"joe", "mike"}})

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// This file answers limiters of the first release, in which each node kept some of the buckets. It does
-// just enough that none of their requests waits forever. It can go once no such node can be in a cluster.
+// This file answers the limiters of nodes that still run botnode's first release. In that release no leader counted for
+// all: each node kept some of the buckets. The code here does just enough that none of their requests waits forever. It
+// can be removed once no such node can be in a cluster.
 
 const (
 	// oldPatience delays the answer that a bucket isn't here. The old limiter retries for a second, and
@@ -46,8 +47,8 @@ func (c *Cluster) AnswerOld(msg []byte, reply func([]byte, error)) []byte {
 	return nil
 }
 
-// parseOldRequest returns the asker's view of the cluster and the resource that it asks for. The resource is
-// "" if the question can't be read.
+// parseOldRequest parses an old limiter's request for a slot. It returns the sender's view of the cluster, which a
+// grant has to repeat, and the resource that it asks for. The resource is "" if the request can't be read.
 func parseOldRequest(b []byte) (view []byte, resource string) {
 	_, n := binary.Uvarint(b)
 	if n <= 0 || len(b) < n+8 {
@@ -55,7 +56,7 @@ func parseOldRequest(b []byte) (view []byte, resource string) {
 	}
 	view = b[:n+8]
 	b = b[n+8:]
-	for range 3 { // number, age, patience
+	for range 3 { // skip the request's number, age and patience
 		_, n := binary.Uvarint(b)
 		b = b[max(n, 0):]
 	}
@@ -64,24 +65,25 @@ func parseOldRequest(b []byte) (view []byte, resource string) {
 
 // allowOld grants a request, unless one for the same resource was granted within oldPace.
 func (c *Cluster) allowOld(resource string) bool {
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
+	c.local.mu.Lock()
+	defer c.local.mu.Unlock()
 	now := time.Now()
-	if resource == "" || now.Sub(c.old[resource]) < oldPace {
+	if resource == "" || now.Sub(c.oldGrants[resource]) < oldPace {
 		return false
 	}
-	if c.old == nil || len(c.old) >= maxRoutes {
-		c.old = map[string]time.Time{}
+	if c.oldGrants == nil || len(c.oldGrants) >= maxRoutes {
+		c.oldGrants = map[string]time.Time{}
 	}
-	c.old[resource] = now
+	c.oldGrants[resource] = now
 	return true
 }
 
-// informOld is a message that says how many slots of each identity this node has.
+// informOld returns a message in the old format that says how many slots of the global limit this node takes, for each
+// identity.
 func (c *Cluster) informOld() []byte {
-	c.here.mu.Lock()
+	c.local.mu.Lock()
 	share := uint64(c.share())
-	c.here.mu.Unlock()
+	c.local.mu.Unlock()
 	b := binary.AppendUvarint([]byte{2}, uint64(time.Now().UnixNano())) // rises across processes
 	b = append(b, 3, 0)                                                 // an inform with an empty view
 	b = append(b, make([]byte, 8)...)

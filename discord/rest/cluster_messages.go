@@ -14,7 +14,7 @@ const (
 	updateEvery = time.Second
 	// goneAfter is how long a node may be silent before the leader frees its slots.
 	goneAfter = 2*updateEvery + updateEvery/2
-	// shareBucketsEvery is the least time between two updates on changed buckets to a node.
+	// shareBucketsEvery is the least time between two responses in which the leader tells a node of changed buckets.
 	shareBucketsEvery = 100 * time.Millisecond
 	// updateTimeout is the timeout of an update.
 	updateTimeout = 2 * time.Second
@@ -22,7 +22,7 @@ const (
 	maxEnds = 4096
 )
 
-// errMessage is a message that can't be read.
+// errMessage is the error for a message that can't be read.
 var errMessage = errors.New(
 	"rest: can't decode a rate limiter message from another node, which may run a different version")
 
@@ -52,22 +52,22 @@ type acquireResponse struct {
 // updateRequest is a node's update to the leader. It may arrive twice, or late.
 type updateRequest struct {
 	Term    uint64
-	Invalid int            `json:",omitempty"`
-	Ends    []endedRequest `json:",omitempty"`
-	// Open lists the requests up to Newest that wait or are in flight.
+	Invalid int            `json:",omitempty"` // the node's invalid requests of the last ten minutes
+	Ends    []endedRequest `json:",omitempty"` // the requests that have ended since the last update
+	// Open lists the ids up to Newest of the requests that wait or are in flight.
 	Open   []uint64 `json:",omitempty"`
 	Newest uint64   `json:",omitempty"` // 0 if Open isn't reported
-	Known  *report  `json:",omitempty"` // told to a new leader
-	Names  int      // how many routes and kinds the node knows; see named
-	Global bool     `json:",omitempty"` // see noteGlobal
+	Known  *report  `json:",omitempty"` // all that the node knows; sent to a new leader
+	Names  int      // how many routes and kinds the node knows; see countNames
+	Global bool     `json:",omitempty"` // some node has got a global 429; see noteGlobal
 }
 
 // updateResponse is the answer to an update.
 type updateResponse struct {
-	Others int    // invalid requests of the others
-	Names  *names `json:",omitempty"` // if the leader knows more
-	Global bool   `json:",omitempty"` // see noteGlobal
-	// Buckets are the changed buckets, so that other nodes know what was used if the leader dies.
+	Others int    // invalid requests of all other nodes
+	Names  *names `json:",omitempty"` // set if the leader knows more routes and kinds than the node
+	Global bool   `json:",omitempty"` // some node has got a global 429; see noteGlobal
+	// Buckets are the buckets that have changed, so that the other nodes know what was used if the leader dies.
 	Buckets []bucketReport `json:",omitempty"`
 }
 
@@ -116,28 +116,28 @@ func (c *Cluster) call(ctx context.Context, to string, m message, into any) erro
 	return json.Unmarshal(b, into)
 }
 
-// updateLoop sends updates to the leader, one at a time; what accumulates meanwhile forms the next.
+// updateLoop sends updates to the leader, one at a time. What accumulates while one is on its way goes into the next.
 func (c *Cluster) updateLoop() {
 	tick := pause.NewTicker(updateEvery)
 	defer tick.Stop()
 	for {
-		open := false
+		listOpen := false
 		select {
 		case <-c.ctx.Done():
 			return
 		case <-tick.C:
-			open = true
+			listOpen = true
 		case <-c.wake:
 		}
-		for c.sendUpdate(open) {
-			_ = pause.For(c.ctx, retryTime) // tell returns false once the context has ended
+		for c.sendUpdate(listOpen) {
+			_ = pause.For(c.ctx, retryTime) // sendUpdate returns false once the context has ended
 		}
 	}
 }
 
-// sendUpdate sends one update. It returns true if it has to be retried.
-func (c *Cluster) sendUpdate(open bool) bool {
-	t, leader, reach := c.nextUpdate(open)
+// sendUpdate sends one update, which with listOpen lists the open requests. It returns true if it has to be retried.
+func (c *Cluster) sendUpdate(listOpen bool) bool {
+	t, leader, reach := c.nextUpdate(listOpen)
 	if t == nil {
 		return false
 	}
@@ -145,62 +145,67 @@ func (c *Cluster) sendUpdate(open bool) bool {
 	defer cancel()
 	var a updateResponse
 	err := c.call(ctx, leader, message{Tell: t}, &a)
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
+	c.local.mu.Lock()
+	defer c.local.mu.Unlock()
 	now := time.Now()
 	if err != nil {
-		c.ends = append(t.Ends, c.ends...)
-		c.full = c.full || t.Known != nil
-		if reach.Err() == nil && c.without.IsZero() {
-			c.without = now
+		c.unreportedEnds = append(t.Ends, c.unreportedEnds...)
+		c.needsFullReport = c.needsFullReport || t.Known != nil
+		if reach.Err() == nil && c.leaderlessSince.IsZero() {
+			c.leaderlessSince = now
 		}
 		c.updateRole(now)
 		return reach.Err() == nil && c.role == following
 	}
-	c.others = a.Others
+	c.invalidOfOthers = a.Others
 	c.noteGlobal(a.Global, now)
 	if a.Names != nil {
-		c.here.mergeNames(*a.Names, now)
+		c.local.mergeNames(*a.Names, now)
 	}
-	c.here.mergeBuckets(a.Buckets, now)
+	c.local.mergeBuckets(a.Buckets, now)
 	if reach.Err() == nil {
-		c.without = time.Time{}
+		c.leaderlessSince = time.Time{}
 		if c.role == alone {
-			c.renew(now)
+			c.leaderChanged(now)
 		}
 	}
 	return false
 }
 
-// nextUpdate returns the next update for the leader, or nil.
-func (c *Cluster) nextUpdate(open bool) (*updateRequest, string, context.Context) {
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
+// nextUpdate returns the next update, the leader to send it to, and the context for that call. The update is nil if
+// there is nothing to send. On the leader itself, nextUpdate drops the followers that have been silent for too long.
+func (c *Cluster) nextUpdate(listOpen bool) (*updateRequest, string, context.Context) {
+	c.local.mu.Lock()
+	defer c.local.mu.Unlock()
 	now := time.Now()
-	if c.role == leading && !c.here.closed {
-		c.ends = nil
-		c.dropFollowers(func(_ string, g *follower) bool { return now.Sub(g.heard) > goneAfter }, now)
+	if c.role == leading && !c.local.closed {
+		c.unreportedEnds = nil
+		c.dropFollowers(func(_ string, g *follower) bool { return now.Sub(g.heardAt) > goneAfter }, now)
 	}
-	if c.here.closed || c.role == leading || c.reach.Err() != nil || !open && !c.full && len(c.ends) == 0 {
+	if c.local.closed || c.role == leading || c.reach.Err() != nil {
 		return nil, "", nil
 	}
-	t := &updateRequest{Term: c.leader.Term, Ends: c.ends, Names: c.here.named(), Global: c.sawGlobal}
-	c.ends = nil
-	if c.invalid != nil {
-		t.Invalid = c.invalid(now)
+	hasNews := listOpen || c.needsFullReport || len(c.unreportedEnds) > 0
+	if !hasNews {
+		return nil, "", nil
 	}
-	if open || c.full {
-		t.Newest = c.ids
-		for id := range c.out {
+	t := &updateRequest{Term: c.leader.Term, Ends: c.unreportedEnds, Names: c.local.countNames(), Global: c.sawGlobal}
+	c.unreportedEnds = nil
+	if c.ownInvalid != nil {
+		t.Invalid = c.ownInvalid(now)
+	}
+	if listOpen || c.needsFullReport {
+		t.Newest = c.lastID
+		for id := range c.openRequests {
 			t.Open = append(t.Open, id)
 		}
 	}
-	if c.full {
-		c.full = false
-		t.Known = c.here.report(now)
-		t.Known.Before = c.before
-		t.Known.Led = c.led
-		for id, p := range c.out {
+	if c.needsFullReport {
+		c.needsFullReport = false
+		t.Known = c.local.report(now)
+		t.Known.Before = c.previousTerm
+		t.Known.Led = c.handedOnTerm
+		for id, p := range c.openRequests {
 			if p.inFlight() {
 				t.Known.Flights = append(t.Known.Flights, flight{id, p.req})
 			}

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// names is what the limiter has learned that holds for all resources.
+// names is the part of what a limiter has learned that is the same for all channels, guilds and webhooks.
 type names struct {
 	Routes map[string]string // Discord's bucket name, by route
 	Kinds  map[string]kind   // kind by bucket name, where known
 }
 
-// named returns how many routes and kinds this node knows.
-func (l *localLimiter) named() int {
+// countNames returns how many routes and kinds this node knows.
+func (l *localLimiter) countNames() int {
 	n := len(l.routes)
 	for _, of := range l.kinds {
 		if *of != unsure {
@@ -48,29 +48,36 @@ func (l *localLimiter) mergeNames(n names, now time.Time) {
 	}
 }
 
-// report is what a node tells a new leader. Times are relative to the moment of sending.
+// report is what a node tells a new leader: all that it knows of the limits. Nodes share no clock, so times are
+// relative to the moment of sending.
 type report struct {
 	Names   names
 	Buckets []bucketReport
 	Flights []flight
 	Before  uint64          // the newest term of a previous leader that the node knew
-	Led     uint64          // the newest term in which it led, or that it got a full report on
+	Led     uint64          // the newest term in which the node has led, or of which it has got a full report
 	Resting [identities]int // slots of the global limit that ended requests still hold
-	Sure    time.Duration   `json:",omitempty"` // age of mode.sure; 0 if unset
+	Sure    time.Duration   `json:",omitempty"` // age of mode.trustAfter; 0 if unset
 }
 
 // bucketReport is what a node knows of a bucket, both as a window and as a refilling bucket.
 type bucketReport struct {
-	Name, Major          string
-	Identity             Identity
-	Stops                map[string]stopReport `json:",omitempty"`
-	Limit, Remaining     int
-	Reset                int64
-	ResetIn, Length      time.Duration
-	Lost                 []time.Duration `json:",omitempty"`
+	Name, Major string
+	Identity    Identity
+	Stops       map[string]stopReport `json:",omitempty"`
+
+	// The bucket as a window.
+	Limit, Remaining int
+	Reset            int64
+	ResetIn, Length  time.Duration
+	Lost             []time.Duration `json:",omitempty"`
+
+	// The bucket as a refill. Least and Most bound the time until one slot is back, and Unseen counts the lost
+	// requests.
 	WholeIn, Least, Most time.Duration
-	Unseen               int           `json:",omitempty"`
-	Seen                 time.Duration `json:",omitempty"` // age of bucket.seen; 0 if unset
+	Unseen               int `json:",omitempty"`
+
+	Seen time.Duration `json:",omitempty"` // age of bucket.newestAnswered; 0 if unset
 }
 
 // stopReport is a stop in a report.
@@ -79,22 +86,26 @@ type stopReport struct {
 	Scope Scope
 }
 
-// report reports this node's buckets and lanes. It omits whole buckets, which the next request learns again.
+// report returns what this node knows of its buckets and of the global limit. It omits the buckets that have all their
+// slots, since the next request learns their counts again.
 func (l *localLimiter) report(now time.Time) *report {
 	k := &report{Names: l.names()}
 	for _, b := range l.buckets {
-		if b.state == known && !b.key.provisional && !b.key.exempt && !b.whole(now) {
+		if b.isReportable() && !b.whole(now) {
 			k.Buckets = append(k.Buckets, b.report(now))
 		}
 	}
-	k.Sure = ago(now, l.mode.sure)
+	k.Sure = ago(now, l.mode.trustAfter)
 	for i := range k.Resting {
 		k.Resting[i] = l.lanes[i].used(now) - l.lanes[i].inflight
 	}
 	return k
 }
 
-// ago turns a time into an age, since nodes share no clock. Only the zero time gives 0.
+// isReportable reports whether the bucket's counts are of use to another node.
+func (b *bucket) isReportable() bool { return b.state == known && !b.key.provisional && !b.key.exempt }
+
+// ago turns a time into an age, since nodes share no clock. Only the zero time gives 0: any other age is made odd.
 func ago(now, at time.Time) time.Duration {
 	if at.IsZero() {
 		return 0
@@ -103,14 +114,16 @@ func ago(now, at time.Time) time.Duration {
 }
 
 func (b *bucket) report(now time.Time) bucketReport {
-	w, r := &b.window, &b.refill
+	w := &b.window
+	r := &b.refill
 	w.roll(now)
 	k := bucketReport{
 		Name: b.key.name, Major: b.key.major, Identity: b.key.identity, Stops: map[string]stopReport{},
 		Limit: w.limit, Remaining: w.remaining, Reset: w.reset, ResetIn: w.resetAt.Sub(now), Length: w.length,
-		WholeIn: r.wholeAt.Sub(now), Least: r.least, Most: r.most, Unseen: len(r.lost), Seen: ago(now, b.seen),
+		WholeIn: r.wholeAt.Sub(now), Least: r.minPerSlot, Most: r.maxPerSlot, Unseen: len(r.lost),
+		Seen: ago(now, b.newestAnswered),
 	}
-	if w.ours {
+	if w.byLocalClock {
 		k.Reset = 0 // the local clock means nothing to another node
 	}
 	for _, at := range w.lost {
@@ -131,8 +144,8 @@ func (l *localLimiter) mergeReport(k *report, now time.Time) {
 	for i, n := range k.Resting {
 		l.lanes[i].holdUntil(n, now.Add(laneRest))
 	}
-	if at := now.Add(-k.Sure); k.Sure != 0 && at.After(l.mode.sure) {
-		l.mode.sure = at
+	if at := now.Add(-k.Sure); k.Sure != 0 && at.After(l.mode.trustAfter) {
+		l.mode.trustAfter = at
 	}
 }
 
@@ -150,7 +163,7 @@ func (l *localLimiter) mergeBuckets(known []bucketReport, now time.Time) {
 func (l *localLimiter) changed(since, now time.Time) []bucketReport {
 	var out []bucketReport
 	for _, b := range l.buckets {
-		if b.state == known && !b.key.provisional && !b.key.exempt && !b.used.Before(since) {
+		if b.isReportable() && !b.used.Before(since) {
 			k := b.report(now)
 			k.Lost = nil
 			k.Unseen = 0
@@ -167,32 +180,33 @@ func (b *bucket) mergeReport(now time.Time, k bucketReport) {
 	}
 	b.state = known
 	b.used = now
-	if at := now.Add(-k.Seen); k.Seen != 0 && at.After(b.seen) {
-		b.seen = at
+	if at := now.Add(-k.Seen); k.Seen != 0 && at.After(b.newestAnswered) {
+		b.newestAnswered = at
 	}
 	b.window.mergeReport(now, k)
 	b.refill.bound(k.Limit, k.Least, k.Most)
-	b.refill.whole(now.Add(k.WholeIn))
+	b.refill.noteWholeAt(now.Add(k.WholeIn))
 	for range min(k.Unseen, k.Limit) {
 		b.refill.lost = append(b.refill.lost, now)
 	}
 }
 
+// mergeReport merges another node's report into the window, as count does with an answer.
 func (w *window) mergeReport(now time.Time, k bucketReport) {
 	resetAt := now.Add(k.ResetIn)
 	if k.Reset == 0 {
 		k.Reset = resetAt.UnixMilli()
-		w.ours = true
+		w.byLocalClock = true
 	}
+	isOfPastWindow := w.rolled || k.Reset < w.reset-sameWindow // such a report says nothing of the current window
 	switch {
-	case k.Reset > w.reset+sameWindow:
+	case k.Reset > w.reset+sameWindow: // a new window
 		w.limit = k.Limit
 		w.remaining = k.Remaining
 		w.reset = k.Reset
 		w.resetAt = resetAt
 		w.rolled = false
-	case w.rolled || k.Reset < w.reset-sameWindow: // a past window; ignored, as in count
-	default:
+	case !isOfPastWindow:
 		w.remaining = min(w.remaining, k.Remaining)
 	}
 	w.length = max(w.length, k.Length)

@@ -42,8 +42,8 @@ func burst(t *testing.T, count int, on ...*meshNode) time.Duration {
 
 // open returns how many requests of others a leader has in its books.
 func (n *meshNode) open() int {
-	n.c.here.mu.Lock()
-	defer n.c.here.mu.Unlock()
+	n.c.local.mu.Lock()
+	defer n.c.local.mu.Unlock()
 	sum := 0
 	for _, g := range n.c.followers {
 		sum += len(g.requests)

@@ -214,18 +214,18 @@ func (w clusterWorld) forgiven(key string, cuts int) int {
 // leftOver says what the nodes still hold though all is done.
 func (w clusterWorld) leftOver(nodes []*meshNode) string {
 	for _, n := range nodes {
-		n.c.here.mu.Lock()
-		inflight, out := 0, len(n.c.out)
-		for _, b := range n.c.here.buckets {
+		n.c.local.mu.Lock()
+		inflight, out := 0, len(n.c.openRequests)
+		for _, b := range n.c.local.buckets {
 			inflight += b.inflight
 		}
 		for _, g := range n.c.followers {
 			out += len(g.requests)
 		}
-		for _, l := range n.c.here.lanes {
+		for _, l := range n.c.local.lanes {
 			inflight += l.inflight
 		}
-		n.c.here.mu.Unlock()
+		n.c.local.mu.Unlock()
 		if out+inflight != 0 {
 			return fmt.Sprintf("%s has left over: %d requests, %d in flight", n.member.ID, out, inflight)
 		}
@@ -237,17 +237,17 @@ func (w clusterWorld) leftOver(nodes []*meshNode) string {
 func (w clusterWorld) dump(nodes []*meshNode) string {
 	var out strings.Builder
 	for _, n := range nodes {
-		n.c.here.mu.Lock()
+		n.c.local.mu.Lock()
 		now := time.Now()
-		fmt.Fprintf(&out, "\n%s: role %d, leader %+v, %d out, %d followers, mode %+v", n.member.ID, n.c.role, n.c.leader, len(n.c.out), len(n.c.followers), n.c.here.mode)
-		for key, b := range n.c.here.buckets {
+		fmt.Fprintf(&out, "\n%s: role %d, leader %+v, %d out, %d followers, mode %+v", n.member.ID, n.c.role, n.c.leader, len(n.c.openRequests), len(n.c.followers), n.c.local.mode)
+		for key, b := range n.c.local.buckets {
 			if len(b.queue) > 0 || b.inflight > 0 {
 				fmt.Fprintf(&out, "\n  bucket %+v: queue %d inflight %d state %d room %d window %+v refill %+v", key, len(b.queue), b.inflight, b.state, b.room(now), b.window, b.refill)
 			}
 		}
-		l := n.c.here.lanes[IdentityNone]
+		l := n.c.local.lanes[IdentityNone]
 		fmt.Fprintf(&out, "\n  lane limit %d used %d queue %d", l.limit, l.used(now), len(l.queue))
-		n.c.here.mu.Unlock()
+		n.c.local.mu.Unlock()
 	}
 	return out.String()
 }

@@ -18,10 +18,12 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// maxCompared bounds the JSON that is decoded. Only an inline image makes it longer, and then its bytes are compared.
+// maxCompared bounds the JSON that is decoded. Only an inline image makes a body longer than this, and such a body is
+// compared byte by byte.
 const maxCompared = 1 << 20
 
-// content is a request's body, taken apart.
+// content is a request's body, taken apart. An event may run twice, and the content tells whether a request of the
+// second run repeats one of the first: see hash.
 type content struct {
 	payload  []byte     // a form's payload_json, or else the whole body
 	boundary string     // "" if it is no form
@@ -34,7 +36,8 @@ type formPart struct {
 	data       []byte
 }
 
-// readContent reads a request's body, and leaves it in place. One that is longer than maxBody equals no other.
+// readContent reads a request's body, and leaves it in place. A body that is longer than maxBody gets a random content,
+// so that it equals no other.
 func readContent(req *http.Request) (content, error) {
 	raw, whole, err := bufferBody(req)
 	if !whole {
@@ -44,7 +47,7 @@ func readContent(req *http.Request) (content, error) {
 	return parseContent(raw, params["boundary"]), nil
 }
 
-// parseContent takes a malformed form for plain bytes.
+// parseContent takes a body apart. A malformed form is treated as plain bytes.
 func parseContent(raw []byte, boundary string) content {
 	if boundary == "" {
 		return content{payload: raw}
@@ -90,8 +93,8 @@ func (c content) encode() []byte {
 	return out.Bytes()
 }
 
-// hash is equal for two bodies that differ only in what each run generates anew. It is part of names that nodes of
-// different versions must agree on.
+// hash is equal for two bodies that differ only in what each run generates anew, such as nonces, timestamps and random
+// ids. It must not change between versions: it is part of the names of requests, on which all nodes have to agree.
 func (c content) hash() uint64 {
 	h := sha256.New()
 	add := func(name, file string, data []byte) {
@@ -103,12 +106,12 @@ func (c content) hash() uint64 {
 		delete(object, "nonce")
 		delete(object, "enforce_nonce")
 		dropColors(object)
-		payload, _ = json.Marshal(mapStrings("", object, stable)) // it was JSON. This sorts the keys
+		payload, _ = json.Marshal(mapStrings("", object, maskGenerated)) // can't fail; Marshal also sorts the keys
 	}
 	add("", "", payload)
 	for _, part := range c.parts {
 		if part.name != "nonce" && part.name != "enforce_nonce" {
-			add(part.name, stable("filename", part.file), part.data)
+			add(part.name, maskGenerated("filename", part.file), part.data)
 		}
 	}
 	return binary.BigEndian.Uint64(h.Sum(nil))
@@ -123,14 +126,15 @@ func dropColors(message map[string]any) {
 			delete(object, color)
 		}
 	}
-	for _, field := range []string{"data", "message"} { // of a first answer, and of a forum's thread
+	// A first answer, and a forum's post, have their message in such a field.
+	for _, field := range []string{"data", "message"} {
 		if inner, ok := message[field].(map[string]any); ok {
 			dropColors(inner)
 		}
 	}
 }
 
-// decodeObject returns nil for anything but a JSON object within maxCompared.
+// decodeObject decodes a JSON object. It returns nil for any other value, and for more than maxCompared bytes.
 func decodeObject(raw []byte) (object map[string]any) {
 	if len(raw) > maxCompared {
 		return nil
@@ -165,20 +169,21 @@ var (
 	generated = regexp.MustCompile(
 		`\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)?|<t:\d{1,13}(:[a-zA-Z])?>`)
 	uuid = regexp.MustCompile(`[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}`)
-	// generatedWord is 16 random bytes as discord.py writes them, or Unix milliseconds. A snowflake is neither.
+	// generatedWord matches 16 random bytes as discord.py writes them, or a time in Unix milliseconds. It matches no id
+	// of Discord.
 	generatedWord = regexp.MustCompile(`^([0-9a-f]{32}|[12]\d{12})$`)
 	word          = regexp.MustCompile(`[[:alnum:]]+`)
 )
 
-// stable returns a field's text without timestamps and generated ids.
-func stable(field, text string) string {
+// maskGenerated returns a field's text with its timestamps and generated ids masked.
+func maskGenerated(field, text string) string {
 	const mask = "\x00"
-	if strings.HasPrefix(field, "scheduled_") { // the events of a series differ in nothing else
+	if strings.HasPrefix(field, "scheduled_") { // the scheduled events of a series differ only in their times
 		return text
 	}
 	text = generated.ReplaceAllLiteralString(text, mask)
 	if field != "custom_id" && field != "filename" && !strings.HasPrefix(text, "attachment://") {
-		return text // here such a word may be an amount, a licence key, or an avatar's hash
+		return text // in other fields, what looks like an id may be an amount, a licence key, or an avatar's hash
 	}
 	return word.ReplaceAllStringFunc(uuid.ReplaceAllLiteralString(text, mask), func(w string) string {
 		return generatedWord.ReplaceAllLiteralString(w, mask)

@@ -14,8 +14,9 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// A route is paused once Discord has refused it so often in a row. Then one request may ask after each pause, and
-// the pauses double. The others get Discord's last answer without being sent.
+// A route is paused once Discord has refused it PauseAfter times in a row. After each pause one request is sent, to
+// find out whether Discord still refuses. The pauses double, from FirstPause up to LongestPause. During a pause,
+// requests get Discord's last answer without being sent.
 const (
 	PauseAfter   = 5
 	FirstPause   = time.Second
@@ -30,31 +31,34 @@ const (
 	maxDenial  = 512
 )
 
-// lasting lists Discord's codes for refusals that the next request on the route would get, too: unknown channel,
-// missing access, closed DMs, missing permissions, archived thread, no mutual guild, locked thread, long slow mode.
-var lasting = []int{10003, 50001, 50007, 50013, 50083, 50278, 160005, CodeSlowMode}
+// lastingRefusals lists Discord's codes for refusals that the next request on the route would get, too: unknown
+// channel, missing access, closed DMs, missing permissions, archived thread, no mutual guild, locked thread, long slow
+// mode.
+var lastingRefusals = []int{10003, 50001, 50007, 50013, 50083, 50278, 160005, CodeSlowMode}
 
-// denial is a route that Discord has refused since its last success.
+// denial describes a route that Discord has refused since its last success.
 type denial struct {
-	permissions uint64 // Options.Permissions at the first refusal
-	times       int
-	last        time.Time // of the latest refusal
-	pause       time.Duration
-	next        time.Time // nothing is sent before
-	status      int
-	body        []byte
+	permissions uint64        // the result of Options.Permissions at the first refusal
+	times       int           // refusals in a row
+	last        time.Time     // of the latest refusal
+	pause       time.Duration // the length of the current pause
+	next        time.Time     // the end of that pause
+	status      int           // of Discord's last answer
+	body        []byte        // of that answer
 }
 
-// denials keeps one guild from using up the invalid requests of all.
+// denials pauses the routes that Discord keeps refusing. Discord bans an address for too many invalid requests, so one
+// misconfigured guild could otherwise stop the bot in all guilds.
 type denials struct {
 	permissions func(path string) uint64
 
-	mu sync.Mutex // guards of
-	of map[string]denial
+	mu    sync.Mutex        // guards byKey
+	byKey map[string]denial // by denialKey
 }
 
-// denialKey returns what a refusal of the call is remembered under, "" if it isn't. In a channel the permissions
-// are the same for each message. In a guild they depend on the member and the role that the path names.
+// denialKey returns the key under which a refusal of the call is remembered, or "" if none is. In a channel the
+// permissions are the same for each message, so the key has only the route. In a guild they depend on the member and
+// the role that the path names, so the key has the whole path.
 func (c *call) denialKey() string {
 	switch {
 	case c.token == "", c.t.opts.NoPauses:
@@ -69,7 +73,8 @@ func (c *call) denialKey() string {
 	return ""
 }
 
-// extras names the parts of a message that take a permission of their own. Their refusal says nothing of a plain one.
+// extras names the parts of a message that need a permission of their own. The refusal of a message with such parts
+// says nothing about a plain message.
 func extras(req *http.Request) (parts string) {
 	if strings.HasPrefix(req.Header.Get("Content-Type"), "multipart/") {
 		return " files"
@@ -82,7 +87,7 @@ func extras(req *http.Request) (parts string) {
 		return ""
 	}
 	defer func() { _ = body.Close() }()
-	raw, _ := io.ReadAll(io.LimitReader(body, maxBody)) // a part of it only makes the key coarser
+	raw, _ := io.ReadAll(io.LimitReader(body, maxBody)) // if only a part is read, the key is just less specific
 	for _, field := range []string{"embeds.0", "poll", "message_reference", "sticker_ids.0", "tts"} {
 		if kind := gjson.GetBytes(raw, field).Type; kind != gjson.Null && kind != gjson.False {
 			parts += " " + field
@@ -95,33 +100,36 @@ func extras(req *http.Request) (parts string) {
 func (ds *denials) get(key string, now time.Time) (denial, bool) {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
-	d, ok := ds.of[key]
+	d, ok := ds.byKey[key]
 	return d, ok && now.Sub(d.last) < forgetAfter
 }
 
 func (ds *denials) forget(key string) {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
-	delete(ds.of, key)
+	delete(ds.byKey, key)
 }
 
-// answer returns Discord's last answer if the call's route is paused, else nil. With sending, a nil begins the next
-// pause, so that one request asks and not all that have waited.
+// answer returns Discord's last answer if the call's route is paused, and nil if the call may be sent. It is called
+// before the call waits for the limits, and again with sending right before the call is sent. If a pause is over, that
+// second call begins the next pause, so that only one of the requests which have waited gets through.
 func (ds *denials) answer(c *call, sending bool) *http.Response {
 	now := time.Now()
 	d, ok := ds.get(c.denial, now)
 	if !ok || d.times < PauseAfter {
 		return nil
 	}
-	if d.status == http.StatusTooManyRequests && c.attempt == nil { // see refusedBySlowMode
+	if d.status == http.StatusTooManyRequests && c.attempt == nil { // only handlers are refused for a slow mode
 		return nil
 	}
 	if ds.permissions(c.path) != d.permissions {
 		ds.forget(c.denial)
 		return nil
 	}
-	if !now.Before(d.next) && (!sending || ds.beginProbe(c.denial, now)) {
-		return nil
+	if pauseIsOver := !now.Before(d.next); pauseIsOver {
+		if !sending || ds.beginProbe(c.denial, now) {
+			return nil
+		}
 	}
 	return &http.Response{
 		StatusCode: d.status, Status: strconv.Itoa(d.status) + " " + http.StatusText(d.status),
@@ -130,11 +138,12 @@ func (ds *denials) answer(c *call, sending bool) *http.Response {
 	}
 }
 
-// beginProbe begins the next pause, and reports false if another request has just done so.
+// beginProbe lets one request through after a pause, and begins the next pause. It reports false if another request has
+// just done so.
 func (ds *denials) beginProbe(key string, now time.Time) bool {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
-	d, ok := ds.of[key]
+	d, ok := ds.byKey[key]
 	if !ok {
 		return true
 	}
@@ -143,7 +152,7 @@ func (ds *denials) beginProbe(key string, now time.Time) bool {
 	}
 	d.pause = min(2*d.pause, LongestPause)
 	d.next = now.Add(d.pause)
-	ds.of[key] = d
+	ds.byKey[key] = d
 	return true
 }
 
@@ -154,12 +163,12 @@ func (ds *denials) note(c *call, a Answer, res *http.Response, now time.Time) {
 	}
 	if a.Status == http.StatusTooManyRequests {
 		if code, _ := errorCode(res); code == CodeSlowMode && a.RetryAfter <= LongestSlowMode {
-			ds.forget(c.denial) // it is nearly over, and the request waits for that
+			ds.forget(c.denial) // the slow mode is nearly over, and the request waits for its end
 		}
 		return
 	}
 	if res.StatusCode >= 400 {
-		if code, body := errorCode(res); slices.Contains(lasting, code) && len(body) <= maxDenial {
+		if code, body := errorCode(res); slices.Contains(lastingRefusals, code) && len(body) <= maxDenial {
 			ds.refused(c.denial, denial{permissions: ds.permissions(c.path), status: res.StatusCode, body: body}, now)
 			return
 		}
@@ -167,11 +176,11 @@ func (ds *denials) note(c *call, a Answer, res *http.Response, now time.Time) {
 	ds.forget(c.denial)
 }
 
-// refused counts a refusal. latest has its answer and the present permissions.
+// refused counts a refusal. latest has Discord's answer and the present permissions.
 func (ds *denials) refused(key string, latest denial, now time.Time) {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
-	d, ok := ds.of[key]
+	d, ok := ds.byKey[key]
 	if !ok || now.Sub(d.last) >= forgetAfter || d.permissions != latest.permissions {
 		d = latest
 		ds.makeRoom(now)
@@ -181,20 +190,22 @@ func (ds *denials) refused(key string, latest denial, now time.Time) {
 	d.last = now
 	d.times++
 	if d.times == PauseAfter {
-		d.pause, d.next = FirstPause, now.Add(FirstPause)
+		d.pause = FirstPause
+		d.next = now.Add(FirstPause)
 	}
-	ds.of[key] = d
+	ds.byKey[key] = d
 }
 
-// makeRoom keeps the paused routes if it can. The caller holds the lock.
+// makeRoom drops routes if the table is full. It keeps the paused routes, unless they fill more than half of it. The
+// caller holds the lock.
 func (ds *denials) makeRoom(now time.Time) {
-	if len(ds.of) < maxDenials {
+	if len(ds.byKey) < maxDenials {
 		return
 	}
-	maps.DeleteFunc(ds.of, func(_ string, d denial) bool {
+	maps.DeleteFunc(ds.byKey, func(_ string, d denial) bool {
 		return d.times < PauseAfter || now.Sub(d.last) >= forgetAfter
 	})
-	if len(ds.of) > maxDenials/2 {
-		clear(ds.of)
+	if len(ds.byKey) > maxDenials/2 {
+		clear(ds.byKey)
 	}
 }

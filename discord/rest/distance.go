@@ -10,19 +10,20 @@ import (
 )
 
 const (
-	// distanceSamples is how many responses count for the distance.
+	// distanceSamples is how many of the last responses Distance goes by.
 	distanceSamples = 8
-	// maxMeasuredBody is the largest request that counts. The time of an upload says nothing about a deferral's.
+	// maxMeasuredBody is the size of the largest request that is measured. The time of an upload says nothing about the
+	// time that a deferral will take.
 	maxMeasuredBody = 16 << 10
 )
 
-// distanceMeter keeps what the last responses have shown.
+// distanceMeter keeps a sample for each of the last responses.
 type distanceMeter struct {
 	mu      sync.Mutex // guards samples
 	samples []sample   // oldest first
 }
 
-// sample is what one response has shown.
+// sample is what one response has shown about the time to Discord, and about Discord's clock.
 type sample struct {
 	roundTrip time.Duration
 	// The node's clock is ahead of Discord's by between leastLead and mostLead, if the response had a date.
@@ -30,8 +31,8 @@ type sample struct {
 	leastLead, mostLead time.Duration
 }
 
-// Distance returns what the last responses have shown of the way to Discord. The round trip is their median, since some
-// routes take Discord itself seconds.
+// Distance returns what the last responses have shown about the time to Discord, and about its clock. A node needs that
+// to defer an interaction in time. The round trip is the median, since Discord itself takes seconds for some routes.
 func (t *RoundTripper) Distance() (d deferral.Distance) {
 	m := &t.distance
 	m.mu.Lock()
@@ -57,7 +58,7 @@ func (t *RoundTripper) Distance() (d deferral.Distance) {
 	return d
 }
 
-// measure takes a response that has just come.
+// measure adds a sample for a response that has just come.
 func (t *RoundTripper) measure(req *http.Request, res *http.Response, took time.Duration) {
 	isLarge := req.ContentLength < 0 || req.ContentLength > maxMeasuredBody
 	if isLarge || res.StatusCode >= http.StatusInternalServerError {

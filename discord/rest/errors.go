@@ -52,7 +52,10 @@ func (e *RateLimitError) Error() string {
 
 // Is makes [errors.Is] match ErrRateLimited, and ErrInvalidLimit where it applies.
 func (e *RateLimitError) Is(target error) bool {
-	return target == ErrRateLimited || e.Invalid && target == ErrInvalidLimit
+	if target == ErrInvalidLimit {
+		return e.Invalid
+	}
+	return target == ErrRateLimited
 }
 
 // Redact takes the tokens of webhooks and interactions out of the URL that

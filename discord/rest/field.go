@@ -9,7 +9,8 @@ import (
 // maxFieldPath bounds the bytes of the path of a field.
 const maxFieldPath = 100
 
-// invalidField returns the first field that an error's body complains of, such as "embeds.0.title", or "".
+// invalidField returns the path of the first field that Discord complains of in an error's body, such as
+// "embeds.0.title", or "" if it names none. Discord nests one object for each part of the path below "errors".
 func invalidField(body []byte) string {
 	var path strings.Builder
 	for at := gjson.GetBytes(body, "errors"); at.IsObject() && path.Len() < maxFieldPath; {
@@ -17,7 +18,7 @@ func invalidField(body []byte) string {
 		at.ForEach(func(key, value gjson.Result) bool {
 			name = key
 			inner = value
-			return !value.IsObject() // such as the list "_errors"
+			return !value.IsObject() // go on to the first value that is an object, past lists such as "_errors"
 		})
 		if inner.IsObject() {
 			path.WriteString("." + name.Str)

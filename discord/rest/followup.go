@@ -10,7 +10,8 @@ import (
 	"github.com/botnode/botnode/internal/deferral"
 )
 
-// runCompleting is runOnce, and applies deferral.CompleteMessage to a response that may have a follow-up.
+// runCompleting calls runOnce. If the response may have an interaction's follow-up, it then adds the field
+// "interaction" to that message: deferral.CompleteMessage says why.
 func (c *call) runCompleting() (*http.Response, error) {
 	path, mayHave := c.followUpInResponse()
 	res, err := c.runOnce()
@@ -18,7 +19,8 @@ func (c *call) runCompleting() (*http.Response, error) {
 		return res, err
 	}
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxCompared))
-	if err == nil && len(body) < maxCompared { // else the caller gets the error or the rest
+	// A body that is broken or too long stays as it is: the caller gets its error, or its unread rest.
+	if err == nil && len(body) < maxCompared {
 		var same bool
 		if body, same = deferral.CompleteMessage(body, path...); !same {
 			res.ContentLength = int64(len(body))
@@ -29,7 +31,8 @@ func (c *call) runCompleting() (*http.Response, error) {
 	return res, nil
 }
 
-// followUpInResponse reports whether the response may have an interaction's follow-up, and under which names.
+// followUpInResponse reports whether the response may have an interaction's follow-up. path has the names of the nested
+// fields that lead to that message, and is empty if the response is the message itself.
 func (c *call) followUpInResponse() (path []string, mayHave bool) {
 	r := c.route
 	if r.Callback() {

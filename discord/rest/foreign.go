@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// This file serves the proxy, which forwards requests that its clients have made.
+// This file has what only the proxy needs, which forwards requests that its clients have made.
 
 // WithWaitUntil returns a context whose requests wait for limits no later than until; the answer may take
 // longer. A request that would have to wait longer fails at once with a [RateLimitError].
@@ -35,16 +35,16 @@ func AddNonceForm(dst io.Writer, src io.Reader, boundary, nonce string) (safe bo
 	return copyForm(dst, src, boundary, fixed(nonce, false))
 }
 
-// SetNonce is AddNonce, but replaces what the body says of its nonce.
+// SetNonce is like AddNonce, but replaces the body's own nonce and enforce_nonce.
 func SetNonce(req *http.Request, nonce string) (safe bool, err error) {
 	return addNonce(req, fixed(nonce, true))
 }
 
-// SetNonceForm is AddNonceForm, but replaces what the form says of its nonce.
+// SetNonceForm is like AddNonceForm, but replaces the form's own nonce and enforce_nonce.
 func SetNonceForm(dst io.Writer, src io.Reader, boundary, nonce string) (safe bool, err error) {
 	return copyForm(dst, src, boundary, fixed(nonce, true))
 }
 
-func fixed(nonce string, replace bool) nonces {
-	return nonces{next: func() string { return nonce }, replace: replace}
+func fixed(nonce string, replace bool) nonceSource {
+	return nonceSource{next: func() string { return nonce }, replace: replace}
 }

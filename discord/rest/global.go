@@ -14,40 +14,41 @@ const (
 	Unlimited = 1 << 20
 )
 
-// OnDemand returns the value for no global limit until any node gets a global 429, and for perSecond from then on. It
-// is for an address that may or may not be a relay to Discord.
+// OnDemand returns a value for the global limit that means: no limit until any node gets a global 429, and perSecond
+// from then on. It is for an API address that may be a simulator without limits, or a relay to Discord.
 func OnDemand(perSecond int) int { return -perSecond }
 
-// SetGlobalPerSecond changes the global limit of the whole cluster. All nodes
-// must be told; while they differ, the leader decides.
+// SetGlobalPerSecond changes the global limit of the whole cluster. It has to be called on all nodes. While their
+// values differ, the leader's applies.
 func (c *Cluster) SetGlobalPerSecond(n int) {
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
-	c.setting = n
+	c.local.mu.Lock()
+	defer c.local.mu.Unlock()
+	c.limitSetting = n
 	c.applyLimit(time.Now())
 }
 
-// noteGlobal records that this node or another has got a global 429, if seen is true. Tells and their answers
-// pass that on, so it outlives a leader.
+// noteGlobal records that this node or another has got a global 429, if seen is true. That switches a limit on demand
+// on. The nodes pass the fact on in their updates and in the responses to them, so it outlives a leader.
 func (c *Cluster) noteGlobal(seen bool, now time.Time) {
 	if !seen || c.sawGlobal {
 		return
 	}
 	c.sawGlobal = true
 	c.applyLimit(now)
-	if c.setting < 0 && c.o.Logger != nil {
+	if c.limitSetting < 0 && c.o.Logger != nil {
 		c.o.Logger.Warn(
 			"hit Discord's global rate limit; the cluster now limits itself to Discord's default request rate. "+
 				"If Discord has granted the bot a higher limit, set rest_per_second", zap.Int("per_second", c.limit))
 	}
 }
 
+// applyLimit puts the global limit into force that follows from the setting.
 func (c *Cluster) applyLimit(now time.Time) {
 	switch {
-	case c.setting >= 0:
-		c.limit = c.setting
+	case c.limitSetting >= 0:
+		c.limit = c.limitSetting
 	case c.sawGlobal:
-		c.limit = -c.setting
+		c.limit = -c.limitSetting
 	default:
 		c.limit = Unlimited
 	}

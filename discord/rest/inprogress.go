@@ -12,13 +12,15 @@ import (
 	"github.com/botnode/botnode/internal/logthrottle"
 )
 
-// InProgress lets one request of a name be in progress at a time, so that a repeat waits for the first one's answer.
+// InProgress is a set of locks, one for each name. It lets only one request of a name be in progress at a time, so that
+// a repeat waits for the first one's answer. Its zero value is ready for use.
 type InProgress struct {
 	mu    sync.Mutex               // guards ended
 	ended map[string]chan struct{} // closed when the request of that name has ended
 }
 
-// Enter waits until no request of that name is in progress. The caller's is, until it calls release.
+// Enter waits until no request of that name is in progress. From then on the caller's request is in progress, until the
+// caller calls release.
 func (u *InProgress) Enter(ctx context.Context, name string) (release func(), err error) {
 	own := make(chan struct{})
 	for {
@@ -37,7 +39,8 @@ func (u *InProgress) Enter(ctx context.Context, name string) (release func(), er
 // reportWaitAfter is how long a repeat waits for the call before it until that is logged.
 const reportWaitAfter = 10 * time.Second
 
-// enter is u.Enter, with a warning if that takes long. what names the call, and event is its position or 0.
+// enter calls u.Enter, and logs a warning if that takes long. what names the call in the log, and event is the position
+// of its event, or 0.
 func (t *RoundTripper) enter(
 	ctx context.Context, u *InProgress, name, what string, event uint64,
 ) (release func(), err error) {
@@ -53,7 +56,7 @@ func (t *RoundTripper) enter(
 	return u.Enter(ctx, name)
 }
 
-// claim takes a free name and returns nil, or returns the channel of the request that has it.
+// claim takes a name and returns nil if the name is free. Otherwise it returns the channel of the request that has it.
 func (u *InProgress) claim(name string, own chan struct{}) (other chan struct{}) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -6,18 +6,22 @@ import (
 	"time"
 )
 
+// Discord counts each 401, 403 and 429 as an invalid request, and bans an address for too many in ten minutes. They are
+// counted here in a ring of time slots.
 const (
-	// invalidSlot is the granularity at which the invalid limit's ten minutes are counted.
+	// invalidSlot is the length of one slot.
 	invalidSlot = 10 * time.Second
-	// invalidSlots is one more than ten minutes need: a request leaves the count late, never early.
+	// invalidSlots is one more than ten minutes need, so that a request leaves the count late, and never early.
 	invalidSlots = 61
 )
 
-// DefaultInvalidLimit leaves a tenth of what Discord forgives to interactions, and to others who share the address.
+// DefaultInvalidLimit is nine tenths of Discord's limit. The rest is left for answers to interactions, and for others
+// who share the address.
 const DefaultInvalidLimit = invalidPerWindow - 1_000
 
-// reserve returns by how many invalid requests the limit is higher for a route. A user waits for the answer to an
-// interaction, which can't be sent later; and without the gateway's address no interaction arrives.
+// reserve returns by how many invalid requests the limit is higher for a route. Two kinds of route have such a reserve:
+// the answer to an interaction, for which a user waits and which can't be sent later; and the gateway's address,
+// without which no interaction arrives.
 func (r *refusals) reserve(route Route) int {
 	if route.Interaction || route.Template == "/gateway" || route.Template == "/gateway/bot" {
 		return (invalidPerWindow - r.limit) * 3 / 4
@@ -28,16 +32,16 @@ func (r *refusals) reserve(route Route) int {
 // refusals holds the reasons for sending nothing at all: too many invalid
 // requests, a token that was refused, a webhook that is gone.
 type refusals struct {
-	limit int
+	limit int // the count of invalid requests at which sending stops
 
-	mu     sync.Mutex // guards all below
-	slots  [invalidSlots]int
-	alarm  alarm // the level last reached
-	newest int64 // number of the newest slot, counted from start
-	start  time.Time
-	dead   [sha256.Size]byte // hash of the token that was refused
-	asked  time.Time         // when the token was last checked
-	gone   map[string]time.Time
+	mu             sync.Mutex        // guards all below
+	slots          [invalidSlots]int // invalid requests in each slot of the ring
+	alarm          alarm             // the level last reached
+	newest         int64             // number of the newest slot, counted from start
+	start          time.Time
+	refusedToken   [sha256.Size]byte    // hash of the token that was refused
+	tokenCheckedAt time.Time            // when the token was last checked
+	gone           map[string]time.Time // when Discord has called each webhook unknown, by Route.Major
 }
 
 func newRefusals(limit int) *refusals {
@@ -108,8 +112,9 @@ func (r *refusals) rise(n int) alarm {
 	return level
 }
 
-// wait returns how long no request may be sent: until this node's count plus others is below the limit.
-// When others will fall is unknown, so if the local count alone can't get there, wait returns one slot.
+// wait returns how long no request may be sent. That is until this node's count plus others, the count of the other
+// nodes, is below the limit. It is unknown when their count will fall. So if the sum stays too high even after all of
+// this node's requests have left the count, wait returns the length of one slot.
 func (r *refusals) wait(now time.Time, others int) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -135,7 +140,7 @@ func (r *refusals) wait(now time.Time, others int) time.Duration {
 func (r *refusals) refuseToken(token string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.dead = sha256.Sum256([]byte(token))
+	r.refusedToken = sha256.Sum256([]byte(token))
 }
 
 // tokenRefused is true for a token that Discord has refused on selfPath.
@@ -143,13 +148,13 @@ func (r *refusals) tokenRefused(token string) bool {
 	sum := sha256.Sum256([]byte(token))
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.dead == sum
+	return r.refusedToken == sum
 }
 
 const (
 	// goneFor is how long an unknown webhook is refused; after that one request may ask again.
 	goneFor = time.Hour
-	// maxGone bounds how many are remembered.
+	// maxGone bounds how many unknown webhooks are remembered.
 	maxGone = 4096
 )
 

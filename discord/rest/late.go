@@ -103,7 +103,8 @@ func (l *Late) Defer(ctx context.Context, first bool) error {
 	}
 	return l.save(ctx, func(r *deferral.Record) {
 		r.Outcome = max(r.Outcome, outcome)
-		if outcome == deferral.Preceded && r.Rev > 1 { // the earlier answer may be another node's repeat of the deferral
+		// If the record has changed since it was made, the earlier answer may be another try of this same deferral.
+		if outcome == deferral.Preceded && r.Rev > 1 {
 			r.Outcome = max(r.Outcome, deferral.Unclear)
 		}
 	})

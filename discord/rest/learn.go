@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// find returns a request's bucket: Discord's if it is known for the route, or else a provisional one for
-// the route alone. The caller holds the lock.
+// find returns a request's bucket. If Discord has named the bucket of the request's route, it is that bucket. Otherwise
+// it is a provisional one for the route alone. The caller holds the lock.
 func (l *localLimiter) find(r Request) *bucket {
 	key := bucketKey{name: r.Route, major: r.Major, identity: r.Identity, exempt: r.Exempt, provisional: true}
 	if hash, ok := l.routes[r.Route]; ok {
@@ -16,12 +16,13 @@ func (l *localLimiter) find(r Request) *bucket {
 	return l.get(key)
 }
 
-// get returns the bucket with a key, a new one if need be.
+// get returns the bucket with a key, and creates it if needed.
 func (l *localLimiter) get(key bucketKey) *bucket {
 	b, ok := l.buckets[key]
 	if !ok {
 		b = &bucket{key: key, kind: l.kindOf(key), mode: &l.mode}
 		if key.exempt {
+			// The cluster's restrictions don't apply, because each node counts exempt requests for itself.
 			b.mode = new(mode)
 		}
 		l.buckets[key] = b
@@ -45,8 +46,8 @@ func (l *localLimiter) kindOf(key bucketKey) *kind {
 	return k
 }
 
-// learn records that Discord counted a request of b in the bucket named hash, and returns that bucket.
-// Routes that share a bucket share its queue from then on.
+// learn records that a request which had its slot in b was counted by Discord in the bucket named hash. It returns that
+// bucket. Routes that share a bucket share its queue from then on.
 func (l *localLimiter) learn(b *bucket, r Request, hash string, now time.Time) *bucket {
 	key := bucketKey{name: hash, major: r.Major, identity: r.Identity, exempt: r.Exempt}
 	if b.key == key {
@@ -56,15 +57,14 @@ func (l *localLimiter) learn(b *bucket, r Request, hash string, now time.Time) *
 		return b // the route keeps a bucket of its own: correct, only less shared
 	}
 	target := l.get(key)
-	b = b.self()
+	b = b.current()
 	if b != target {
 		l.moveRoute(b, target, r.Route)
 	}
 	return target
 }
 
-// nameRoute notes what Discord calls a route's bucket. It returns false if there
-// are too many routes.
+// nameRoute notes that Discord calls a route's bucket hash. It returns false if too many routes are known already.
 func (l *localLimiter) nameRoute(route, hash string, now time.Time) bool {
 	known, ok := l.routes[route]
 	switch {
@@ -78,7 +78,8 @@ func (l *localLimiter) nameRoute(route, hash string, now time.Time) bool {
 	return true
 }
 
-// settleRoute gives a route's provisional buckets their real name.
+// settleRoute gives a route's provisional buckets their real name. Where a bucket of that name exists already, it
+// absorbs the provisional one.
 func (l *localLimiter) settleRoute(route, hash string, now time.Time) {
 	for key, b := range l.buckets {
 		if !key.provisional || key.name != route {
@@ -91,13 +92,13 @@ func (l *localLimiter) settleRoute(route, hash string, now time.Time) {
 			l.pump(other, now) // its timer now serves both queues
 			continue
 		}
-		b.key, b.kind = learnt, l.kindOf(learnt)
+		b.key = learnt
+		b.kind = l.kindOf(learnt)
 		l.buckets[learnt] = b
 	}
 }
 
-// moveRoute moves the waiters of one route to another bucket, after Discord has
-// changed which one it counts them in.
+// moveRoute moves the waiters of one route to another bucket, after Discord has begun to count that route there.
 func (l *localLimiter) moveRoute(from, to *bucket, route string) {
 	from.queue = slices.DeleteFunc(from.queue, func(w *waiter) bool {
 		if w.req.Route != route {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Limiter decides when a request may go on the wire. The default one counts for a single node; [Cluster] asks the
-// leader.
+// Limiter decides when a request may be sent. The default Limiter counts for a single node; [Cluster] asks the
+// cluster's leader.
 type Limiter interface {
 	// Acquire returns once the request may be sent. Within a bucket the oldest request goes first, background
 	// requests last, and no bucket waits for another. If the wait would outlast the context's deadline it returns a
@@ -44,8 +44,9 @@ type Request struct {
 	Exempt bool `json:"-"`
 	// Background is true if no person waits for the request. Other requests go first.
 	Background bool `json:",omitempty"`
-	// Patient is true if the context's deadline moves while the request waits. Then the request fails only if a wait
-	// that is known in advance is longer than the time that was left at first.
+	// Patient is true if the context's deadline is put off by the time that the request waits. Such a request fails
+	// only for a wait that is known in advance, and that is longer than the time which was left when the request began
+	// to wait.
 	Patient bool `json:",omitempty"`
 	// Since is when the request began to wait; the oldest goes first. A retry keeps it, and so keeps its
 	// position. It is unique within a RoundTripper. Other nodes are sent the age, never the time.

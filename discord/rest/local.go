@@ -17,16 +17,16 @@ const (
 	exemptLane = identities
 )
 
-// localLimiter is the Limiter of one node. A request waits first in its
-// bucket's queue, then in the lane of its identity: the first wait is for its own
-// bucket only, the second is the same for all, so no bucket waits for another.
+// localLimiter is the Limiter of one node. A request waits twice: first in the queue of its bucket, and then in the
+// lane of its identity, which enforces the global limit. The first wait depends only on its own bucket, and the second
+// is the same for all buckets, so no bucket waits for another.
 type localLimiter struct {
 	mu      sync.Mutex // guards all below, and is never held while anything waits
 	buckets map[bucketKey]*bucket
 	routes  map[string]string // what Discord calls the bucket of a route
 	kinds   map[string]*kind  // how the buckets of a name refill
 	lanes   [identities + 1]*lane
-	sweepAt int
+	sweepAt int // the number of buckets at which the next sweep is due
 	closed  bool
 	mode    mode
 }
@@ -44,7 +44,7 @@ func newLocalLimiter(globalPerSecond int) *localLimiter {
 	for i := range l.lanes {
 		l.lanes[i] = &lane{limit: globalPerSecond}
 	}
-	l.lanes[exemptLane].none = true
+	l.lanes[exemptLane].unlimited = true
 	return l
 }
 
@@ -58,7 +58,7 @@ func (l *localLimiter) setGlobal(perSecond int) {
 func (l *localLimiter) setLimit(perSecond int, now time.Time) {
 	for _, lane := range l.lanes[:identities] {
 		lane.limit = perSecond
-		lane.none = perSecond >= Unlimited
+		lane.unlimited = perSecond >= Unlimited
 		l.pumpLane(lane, now)
 	}
 }
@@ -110,15 +110,16 @@ func (l *localLimiter) enter(w *waiter, now time.Time) {
 	b.used = now
 	w.entered = now
 	position := b.push(w)
-	if w.tooLate(now, b.earliest(now, position, w), b.why(now, w)) || w.tooLate(now, w.lane.blocked, w.lane.scope) {
+	if w.tooLate(now, b.earliest(now, position, w), b.why(now, w)) ||
+		w.tooLate(now, w.lane.blockedUntil, w.lane.scope) {
 		b.remove(w)
 		return
 	}
 	l.pump(b, now)
 }
 
-// leave takes a waiter whose context is done out of its queue. It returns false
-// if the waiter was settled before: then its permit or error stands.
+// leave takes a waiter whose context is done out of its queue. It returns false if the waiter has already got its
+// permit or its error, which then counts.
 func (l *localLimiter) leave(w *waiter) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -129,9 +130,9 @@ func (l *localLimiter) leave(w *waiter) bool {
 	return true
 }
 
-// withdraw removes an unsettled waiter from its queue.
+// withdraw removes a waiter that is still waiting from its queue. If it had a slot in its bucket, that is free again.
 func (l *localLimiter) withdraw(w *waiter, now time.Time) {
-	b := w.bucket.self()
+	b := w.bucket.current()
 	if w.stage == inLane {
 		w.lane.remove(w)
 		b.inflight--
@@ -142,16 +143,17 @@ func (l *localLimiter) withdraw(w *waiter, now time.Time) {
 	l.pump(b, now)
 }
 
-// stopped returns until when a 429 forbids a request.
+// stopped returns until when a 429 forbids a request, and the scope of that 429.
 func (l *localLimiter) stopped(r Request) (time.Time, Scope) {
 	lane := l.lanes[r.Identity]
-	if s := l.find(r).stopOf(r); s.until.After(lane.blocked) {
+	if s := l.find(r).stopOf(r); s.until.After(lane.blockedUntil) {
 		return s.until, s.scope
 	}
-	return lane.blocked, lane.scope
+	return lane.blockedUntil, lane.scope
 }
 
-// countRemote counts a request that another node has allowed.
+// countRemote counts a request as in flight that another node has allowed. placed is when it got its slot, or zero if
+// that is unknown.
 func (l *localLimiter) countRemote(r Request, placed time.Time) *waiter {
 	w := &waiter{limiter: l, req: r, bucket: l.find(r), slotAt: placed, lane: l.lanes[r.Identity], stage: settled}
 	w.bucket.inflight++
@@ -170,7 +172,7 @@ func (l *localLimiter) evict() {
 	}
 	for _, lane := range l.lanes[:identities] {
 		for _, w := range lane.queue {
-			w.bucket.self().inflight--
+			w.bucket.current().inflight--
 		}
 		out = append(out, lane.queue...)
 		lane.queue = nil
@@ -190,14 +192,14 @@ func (w *waiter) Done(a Answer) {
 
 // done records the end of a request.
 func (l *localLimiter) done(w *waiter, a Answer, now time.Time) {
-	l.counted(w, a, now)
+	l.leaveBucket(w, a, now)
 	l.leaveLane(w.lane, a, now)
 	l.sweep(now)
 }
 
-// counted records the end of a request in its bucket.
-func (l *localLimiter) counted(w *waiter, a Answer, now time.Time) {
-	b := w.bucket.self()
+// leaveBucket records the end of a request in its bucket.
+func (l *localLimiter) leaveBucket(w *waiter, a Answer, now time.Time) {
+	b := w.bucket.current()
 	b.inflight--
 	target := b
 	if a.Fate == Answered && a.Bucket != "" {
@@ -205,10 +207,10 @@ func (l *localLimiter) counted(w *waiter, a Answer, now time.Time) {
 	}
 	target.observe(now, w, a)
 	if a.Status == http.StatusTooManyRequests {
-		target.queue = keep(target.queue, now, target.why, target.earliest)
+		target.queue = failLateWaiters(target.queue, now, target.why, target.earliest)
 	}
 	l.pump(target, now)
-	l.pump(b.self(), now)
+	l.pump(b.current(), now)
 }
 
 // leaveLane records the end of a request in its lane.
@@ -234,11 +236,12 @@ func (l *localLimiter) limited(own *lane, a Answer, now time.Time) {
 		return
 	}
 	for _, lane := range l.lanes {
-		lane.queue = keep(lane.queue, now, lane.why, lane.earliest)
+		lane.queue = failLateWaiters(lane.queue, now, lane.why, lane.earliest)
 	}
 }
 
-// pump moves waiters of a bucket on to their lanes while the bucket has room.
+// pump moves the waiters of a bucket on to their lanes while the bucket has room, and sets the bucket's timer for the
+// rest.
 func (l *localLimiter) pump(b *bucket, now time.Time) {
 	for i := b.next(now); i >= 0 && !l.closed; i = b.next(now) {
 		w := b.queue[i]
@@ -254,7 +257,8 @@ func (l *localLimiter) pump(b *bucket, now time.Time) {
 		w.slotAt = now
 		l.enterLane(w, now)
 	}
-	l.arm(&b.timer, len(b.queue) > 0 && !b.mode.held, b.wakeAt(now), now, func(now time.Time) { l.pump(b.self(), now) })
+	needsTimer := len(b.queue) > 0 && !b.mode.held
+	l.arm(&b.timer, needsTimer, b.wakeAt(now), now, func(now time.Time) { l.pump(b.current(), now) })
 }
 
 // enterLane moves a waiter that has its slot in a bucket to its lane, or fails it if it would miss its deadline.
@@ -276,7 +280,8 @@ func (l *localLimiter) pumpLane(lane *lane, now time.Time) {
 	l.arm(&lane.timer, len(lane.queue) > 0, lane.wakeAt(now), now, func(now time.Time) { l.pumpLane(lane, now) })
 }
 
-// arm sets a queue's timer to at, or stops it if there is nothing to wait for.
+// arm sets a queue's timer to call pump at the time at. It stops the timer instead if nothing is waiting, or at is
+// zero.
 func (l *localLimiter) arm(t **time.Timer, waiting bool, at, now time.Time, pump func(time.Time)) {
 	if !waiting || at.IsZero() || l.closed {
 		if *t != nil {

@@ -10,15 +10,19 @@ import (
 	"github.com/tidwall/gjson"
 )
 
+// A worker, which is a bot in discord.js or discord.py, wasn't written to run an event twice: its second run may skip
+// or reorder requests. So its requests are named by their content, and not only by their order. The name finds the
+// answer that an earlier run has got, and is also a message's nonce. docs/design/answers.md explains the scheme.
+
 const (
-	// maxNonce is Discord's limit, in characters.
+	// maxNonce is Discord's limit on the length of a nonce, in characters.
 	maxNonce = 25
-	// minRandomNonce is below discord.js's nonces, which are snowflakes, and below all but five in a million of
-	// discord.py's, which are 64 random bits.
+	// minRandomNonce is the lowest number that is taken for a library's random nonce. discord.js's nonces are
+	// snowflakes, and all higher. discord.py's are 64 random bits, of which only five in a million are lower.
 	minRandomNonce = 1e14
 )
 
-// identifyByContent is identify for an attempt with ByContent.
+// identifyByContent gives the call its name, and a message its nonce, for an attempt with AttemptOptions.ByContent.
 func (c *call) identifyByContent() error {
 	inEvent := c.attempt.event != 0
 	if !inEvent && !c.route.CreateMessage() {
@@ -31,7 +35,7 @@ func (c *call) identifyByContent() error {
 	if inEvent {
 		c.nameByContent(body)
 	}
-	c.covered = c.route.Callback()
+	c.discordDedupes = c.route.Callback()
 	if c.route.CreateMessage() {
 		err = c.enforceNonce(body)
 	}
@@ -41,7 +45,7 @@ func (c *call) identifyByContent() error {
 	return err
 }
 
-// nameByContent counts the call among those with the same content.
+// nameByContent names the call by the hash of its content, and by how many calls with that content came before it.
 func (c *call) nameByContent(body content) {
 	series := c.path
 	if !c.route.CreateMessage() {
@@ -54,24 +58,25 @@ func (c *call) nameByContent(body content) {
 		body = unchanged
 	}
 	c.sum = body.hash()
-	c.count(series + "#" + strconv.FormatUint(c.sum, 16))
+	c.nameInSeries(series + "#" + strconv.FormatUint(c.sum, 16))
 }
 
-// answeredByOrder names the call by its order, and reports whether that name has the answer to it. It has if the
-// earlier run was before an upgrade.
+// answeredByOrder names the call by its order, and reports whether the answer to this very call is remembered under
+// that name. That is so if the event's earlier run was before an upgrade, when all calls were named by order.
 func (c *call) answeredByOrder(series string, body content) bool {
 	if c.t.opts.Memory == nil {
 		return false
 	}
-	c.count(series)
+	c.nameInSeries(series)
 	answer, ok := c.recall()
-	if c.route.CreateMessage() { // its hash includes a random nonce
+	if c.route.CreateMessage() { // the hash of a message's body includes a random nonce, so compare the texts
 		return ok && shows(answer.Body, body.payload)
 	}
 	return ok && answer.Request == bodyHash(c.out)
 }
 
-// shows reports whether a message has all the texts of a request. Discord adds to the rest, and rewrites it.
+// shows reports whether a message has all the texts of a request. Only texts are compared, because Discord adds to the
+// other fields, and rewrites them.
 func shows(message, request []byte) bool {
 	shown := texts(message)
 	for text := range texts(request) {
@@ -92,7 +97,7 @@ func texts(message []byte) map[string]bool {
 		case "content", "title", "description", "name", "value", "text", "label", "url":
 			text = strings.TrimSpace(text)
 			if text != "" && !strings.HasPrefix(text, "attachment://") {
-				found[field+" "+stable(field, text)] = true
+				found[field+" "+maskGenerated(field, text)] = true
 			}
 		}
 		return text
@@ -100,15 +105,16 @@ func texts(message []byte) map[string]bool {
 	return found
 }
 
-// enforceNonce gives a message its name as its nonce, unless the program enforces one of its own.
+// enforceNonce gives a message the call's name as its nonce, unless the program enforces a nonce of its own.
 func (c *call) enforceNonce(body content) error {
 	nonce := c.name
 	own := enforcedNonce(body)
-	if own != "" && c.name == c.first { // else the message is deleted, and Discord would refuse its nonce
+	wasDeleted := c.name != c.firstName // then Discord would refuse the program's nonce, which the deleted message had
+	if own != "" && !wasDeleted {
 		if c.name == "" || !c.mayBeRandom(own) {
 			nonce = own
 		}
-		// One that only looks random comes again, and must then be replaced in the same way.
+		// A nonce that only looks random may come again, and must then be replaced by the same value as the first time.
 		nonce = c.t.sentAs.update(own, func(first *string) { *first = cmp.Or(*first, nonce) })
 	}
 	if nonce == own {
@@ -117,7 +123,7 @@ func (c *call) enforceNonce(body content) error {
 	}
 	safe, err := SetNonce(c.out, nonce)
 	c.safe = c.safe || safe
-	c.covered = safe && nonce == c.name
+	c.discordDedupes = safe && nonce == c.name
 	return err
 }
 
@@ -131,7 +137,8 @@ func enforcedNonce(body content) string {
 	return nonce
 }
 
-// mayBeRandom reports whether a library may have made a nonce.
+// mayBeRandom reports whether a nonce looks like the random ones that libraries make: a large number that doesn't occur
+// in the event.
 func (c *call) mayBeRandom(nonce string) bool {
 	n, err := strconv.ParseUint(nonce, 10, 64)
 	return err == nil && n >= minRandomNonce && !bytes.Contains(c.attempt.data, []byte(nonce))

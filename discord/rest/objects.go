@@ -12,8 +12,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// creates reports whether a second request would create a second thing, or be refused because of the first. Any POST
-// is taken for one, so that routes which Discord adds are covered, except those that create nothing.
+// creates reports whether a repeat of a request would create a second object, or be refused because of the first. Every
+// POST counts as such, except those that are known to create nothing. So routes that Discord adds are covered.
 func (r Route) creates() bool {
 	if r.Method != http.MethodPost || strings.HasPrefix(r.Template, "/oauth2/") {
 		return false
@@ -37,7 +37,8 @@ const (
 // createsWebhook is true for the route whose answer has a token that doesn't expire.
 func (r Route) createsWebhook() bool { return r.Template == "/channels/{id}/webhooks" }
 
-// created returns the Object of the answer to a POST.
+// created returns the name of the object that a POST has created, as in Remembered.Object. answer is the body of
+// Discord's response.
 func created(r Route, path string, answer []byte) string {
 	field := func(name string) string { return gjson.GetBytes(answer, name).String() }
 	id := cmp.Or(field("code"), field("id"), field("sound_id"))
@@ -56,7 +57,7 @@ func created(r Route, path string, answer []byte) string {
 	return path + "/" + id
 }
 
-// deleted returns the Object that a DELETE removes.
+// deleted returns the name of the object that a DELETE removes, as in Remembered.Object.
 func deleted(r Route, path string) string {
 	switch {
 	case strings.HasSuffix(r.Template, "/messages/{id}"):

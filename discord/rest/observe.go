@@ -17,8 +17,9 @@ import (
 
 // Observer is told what becomes of requests to the API, also of those that aren't sent.
 type Observer interface {
-	// Observe is called whenever a request begins to wait, for a limit or for its response, and last with no wait, when
-	// it has ended. Began is the same in all calls for one request, and differs from any other's. It must not block.
+	// Observe is called whenever a request begins to wait, for a limit or for its response. When the request has ended,
+	// it is called a last time, with an empty waits. r.Began is the same in all calls for one request, and differs from
+	// that of any other request. Observe must not block.
 	Observe(r story.Request, waits story.Wait)
 }
 
@@ -37,14 +38,14 @@ type observation struct {
 	ended   bool
 }
 
-// observe returns nil if nobody observes the request, or if it is for another host.
+// observe begins to follow a request. It returns nil if the request has no Observer, or is for another host.
 func (t *RoundTripper) observe(req *http.Request) *observation {
 	observer, _ := req.Context().Value(observerKey).(Observer)
-	if observer == nil || req.URL.Host != "" && !t.isAPI(req.URL) {
+	if observer == nil || t.isForOtherHost(req.URL) {
 		return nil
 	}
 	route := ParseRoute(req.Method, t.apiPath(req.URL))
-	r := story.Request{Method: route.Method, Route: route.Template, Began: t.since()}
+	r := story.Request{Method: route.Method, Route: route.Template, Began: t.uniqueNow()}
 	if id, ok := strings.CutPrefix(route.Major, "channels/"); ok {
 		r.Channel, _ = discord.ParseSnowflake(id) // 0 if it is too large for an id
 	}
@@ -78,7 +79,9 @@ func (o *observation) end(res *http.Response, err error) {
 	if err != nil {
 		o.request.Err = Redact(err).Error()
 	} else {
-		o.request.Status, o.request.Code, o.request.Field = res.StatusCode, code, invalidField(body)
+		o.request.Status = res.StatusCode
+		o.request.Code = code
+		o.request.Field = invalidField(body)
 		o.request.Remembered = o.waits != story.ForResponse || res.Header.Get(HeaderReplayed) != ""
 	}
 	o.report("")
@@ -113,7 +116,7 @@ func (r Route) userVisible() bool {
 	return false
 }
 
-// maxDeferral is more than the body of a deferral has.
+// maxDeferral is more bytes than the body of any deferral has.
 const maxDeferral = 512
 
 // defers reports whether an interaction's response is a deferral.

@@ -26,8 +26,8 @@ type Options struct {
 	// BaseURL is the API's address. Requests to any other host pass through
 	// without token and limits; a request without a host goes to this one.
 	BaseURL string
-	// Token returns the bot's token, without "Bot " before it. It is asked for
-	// each request, so a rotated token is used at once. Nil: no token is added.
+	// Token returns the bot's token, without "Bot " before it. It is called for each request, so a rotated token is
+	// used at once. If it is nil, no token is added.
 	Token func() string
 	// Transport sends the requests; by default an [outbound.Transport].
 	Transport http.RoundTripper
@@ -49,16 +49,18 @@ type Options struct {
 	// requests stop; by default DefaultInvalidLimit. Answers to interactions stop later.
 	InvalidLimit int
 	// Permissions returns a number that changes when the bot's permissions for a path do. The path begins with
-	// "/channels/" or "/guilds/". A route that is paused after refusals is then asked again at once. May be nil.
+	// "/channels/" or "/guilds/". After such a change, a route that is paused because of refusals is tried again at
+	// once. It may be nil.
 	Permissions func(path string) uint64
 	// Memory keeps the answers to requests that create something, so that their repeats aren't sent. May be nil.
 	Memory Memory
-	// NoPauses sends each request, however often Discord has refused its route, and waits for any slow mode.
+	// NoPauses sends each request, however often Discord has refused its route, and waits for a slow mode of any
+	// length.
 	NoPauses bool
 	// Off is called before any request, of any method, goes on the wire. Its error fails the request. May be nil.
 	Off func() error
-	// Gate is called right before each write (anything but GET and HEAD) goes on the wire. Its error fails
-	// the request unsent, which keeps a node that isn't fresh from writing.
+	// Gate is called right before each write (anything but GET and HEAD) is sent. If it returns an error, the request
+	// fails without being sent. That keeps a node which has lost contact with its cluster from writing.
 	Gate func(context.Context) error
 	// OnAnswer, if set, is called for each request that went on the wire, retries included. It gets the
 	// answer's status (0 if none came), the time from sending to the answer's headers, and the time spent
@@ -107,7 +109,7 @@ func (o Options) validate() (*url.URL, error) {
 	switch {
 	case err != nil:
 		errs = append(errs, errors.New("invalid base URL"))
-	case base.Scheme != "http" && base.Scheme != "https" || base.Host == "":
+	case !isHTTP(base) || base.Host == "":
 		errs = append(errs, errors.New("base URL must have an http or https scheme and a host"))
 	case base.User != nil:
 		errs = append(errs, errors.New("base URL must not contain credentials"))
@@ -126,3 +128,5 @@ func (o Options) validate() (*url.URL, error) {
 	}
 	return base, nil
 }
+
+func isHTTP(u *url.URL) bool { return u.Scheme == "http" || u.Scheme == "https" }

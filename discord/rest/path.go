@@ -11,27 +11,34 @@ import (
 // route: an emoji, code or token that is empty or has a slash or a question mark.
 var ErrPath = errors.New("rest: invalid path parameter")
 
-// CheckPath checks a path, which may have a query, against the route that it was built from, such as
-// "/invites/{code}", and returns the path to send. Its error names the placeholder whose value isn't one
-// segment, but not the value, which may be a token.
+// CheckPath checks a path, which may have a query, against the route that it was built from, such as "/invites/{code}",
+// and returns the path to send. If a value in the path isn't exactly one segment, the error names the value's
+// placeholder. It doesn't show the value, which may be a token.
 func CheckPath(route, path string) (string, error) {
 	path = strings.ReplaceAll(path, "#", "%23") // some emojis begin with #
 	route, _, _ = strings.Cut(route, "?")
 	whole := path
-	path, query, asks := strings.Cut(path, "?")
+	path, query, hasQuery := strings.Cut(path, "?")
 	want := strings.Split(route, "/")
 	have := strings.Split(path, "/")
 	for i, seg := range want {
-		value := strings.HasPrefix(seg, "{")
-		switch {
-		case i >= len(have), value && !PlainSegment(have[i]), !value && seg != have[i]:
+		if i >= len(have) || !fitsSegment(have[i], seg) {
 			return "", fmt.Errorf("%w: %s in route %s", ErrPath, valueAt(want, i), route)
 		}
 	}
-	if len(have) > len(want) || asks && !isQuery(query) {
+	badQuery := hasQuery && !isQuery(query)
+	if len(have) > len(want) || badQuery {
 		return "", fmt.Errorf("%w: %s in route %s", ErrPath, valueAt(want, len(want)-1), route)
 	}
 	return whole, nil
+}
+
+// fitsSegment reports whether a segment of a path fits that of its route, which is a placeholder or a fixed word.
+func fitsSegment(ofPath, ofRoute string) bool {
+	if strings.HasPrefix(ofRoute, "{") {
+		return PlainSegment(ofPath)
+	}
+	return ofPath == ofRoute
 }
 
 // valueAt returns the placeholder at a segment, or the nearest one before it.

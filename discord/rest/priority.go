@@ -5,12 +5,14 @@ import (
 	"time"
 )
 
-// This file puts the requests that people wait for before those of background work.
+// This file lets the requests that people wait for go before background requests, for which nobody waits.
 
 const (
-	// maxOvertakes is how many requests may overtake background requests before one of those goes.
+	// maxOvertakes is how many requests may overtake the background requests of a queue before one of those gets its
+	// turn.
 	maxOvertakes = 9
-	// paceSlack is how much of a late wake-up background requests may make up for.
+	// paceSlack is how far background requests may fall behind their even pace, after a timer has fired late, and still
+	// make up for it.
 	paceSlack = 50 * time.Millisecond
 )
 
@@ -31,7 +33,7 @@ func (w *waiter) position(queue []*waiter) int {
 	return i
 }
 
-// overtakes counts the requests that have left a queue before its background requests.
+// overtakes counts the ordinary requests that have left a queue while background requests were waiting in it.
 type overtakes int
 
 // count records that w has left the queue. After maxOvertakes the oldest background request becomes an ordinary
@@ -53,11 +55,14 @@ func (n *overtakes) count(w *waiter, queue []*waiter) {
 	queue[to] = oldest
 }
 
-// paced reports whether the first waiter is a background request that must wait for its time. Once half of the
-// slots are taken, such requests are spread over the second. Then the slots also become free one by one, and
-// another request waits for the next of them, not for up to a second.
+// paced reports whether the first waiter is a background request that isn't due yet. Once half of the slots are taken,
+// background requests are spread evenly over the second. The slots then also become free one by one, so that an
+// ordinary request waits only for the next of them, and not for up to a second.
 func (l *lane) paced(now time.Time) bool {
-	return !l.none && len(l.queue) > 0 && l.queue[0].req.Background && now.Before(l.pace) && 2*l.used(now) >= l.limit
+	if l.unlimited || len(l.queue) == 0 || !l.queue[0].req.Background {
+		return false
+	}
+	return now.Before(l.nextBackgroundAt) && 2*l.used(now) >= l.limit
 }
 
 // grant takes the first waiter out of the queue, and gives it a slot.
@@ -66,23 +71,24 @@ func (l *lane) grant(now time.Time) *waiter {
 	l.queue = l.queue[1:]
 	l.inflight++
 	l.overtakes.count(w, l.queue)
-	if w.req.Background && !l.none {
-		if earliest := now.Add(-paceSlack); l.pace.Before(earliest) {
-			l.pace = earliest
+	if w.req.Background && !l.unlimited {
+		if earliest := now.Add(-paceSlack); l.nextBackgroundAt.Before(earliest) {
+			l.nextBackgroundAt = earliest
 		}
-		l.pace = l.pace.Add(laneWindow / time.Duration(l.limit))
+		l.nextBackgroundAt = l.nextBackgroundAt.Add(laneWindow / time.Duration(l.limit))
 	}
 	return w
 }
 
-// takeBack frees a slot of the bucket that a background request holds while it waits in the lane, which may be for
-// minutes. The request waits in the bucket again. takeBack reports whether there was one.
+// takeBack frees a slot of the bucket for an ordinary request. It takes the slot from a background request that holds
+// it while waiting in the lane for the global limit, which may last minutes. That request then waits in the bucket
+// again. takeBack reports whether it has found such a request.
 func (b *bucket) takeBack(l *lane) bool {
 	for i, w := range slices.Backward(l.queue) {
 		if b.inflight == 0 || !w.req.Background {
 			break
 		}
-		if w.bucket.self() == b {
+		if w.bucket.current() == b {
 			l.queue = slices.Delete(l.queue, i, i+1)
 			b.inflight--
 			w.stage = inBucket

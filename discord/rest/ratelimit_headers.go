@@ -16,7 +16,7 @@ const (
 	ScopeUser   Scope = "user"   // the bot's own limit in one bucket
 	ScopeGlobal Scope = "global" // the bot's limit over all buckets
 	ScopeShared Scope = "shared" // the resource's limit, shared with other users; not an invalid request
-	ScopeEdge   Scope = "edge"   // no scope: the answer comes from in front of the API, for the IP address
+	ScopeEdge   Scope = "edge"   // no scope: a server in front of the API limits the IP address
 )
 
 // Fate says what became of a request.
@@ -33,7 +33,8 @@ const (
 type Answer struct {
 	Fate   Fate
 	Status int
-	// Bucket is Discord's name of the bucket, without the top-level resource; "" if the headers are missing.
+	// Bucket is Discord's name of the bucket, which is the same for all channels, guilds and webhooks. It is "" if the
+	// headers are missing.
 	Bucket string
 	// Limit and Remaining are the bucket's counts after this request.
 	Limit, Remaining int
@@ -57,11 +58,14 @@ const edgePause = time.Minute
 // ParseAnswer reads the limits out of an answer's headers (topics/rate-limits.mdx, "Header Format").
 func ParseAnswer(status int, h http.Header) Answer {
 	a := Answer{Status: status}
-	limit, lok := number(h.Get("X-RateLimit-Limit"))
-	remaining, rok := number(h.Get("X-RateLimit-Remaining"))
-	after, aok := number(h.Get("X-RateLimit-Reset-After"))
-	if bucket := h.Get("X-RateLimit-Bucket"); bucket != "" && lok && rok && aok {
-		a.Bucket, a.Limit, a.Remaining, a.ResetAfter = bucket, int(limit), int(remaining), seconds(after)
+	limit, hasLimit := number(h.Get("X-RateLimit-Limit"))
+	remaining, hasRemaining := number(h.Get("X-RateLimit-Remaining"))
+	after, hasAfter := number(h.Get("X-RateLimit-Reset-After"))
+	if bucket := h.Get("X-RateLimit-Bucket"); bucket != "" && hasLimit && hasRemaining && hasAfter {
+		a.Bucket = bucket
+		a.Limit = int(limit)
+		a.Remaining = int(remaining)
+		a.ResetAfter = seconds(after)
 		if reset, ok := number(h.Get("X-RateLimit-Reset")); ok {
 			a.Reset = int64(math.Round(reset * 1000))
 		}
@@ -111,7 +115,7 @@ func (a *Answer) readLimitBody(body []byte) {
 	}
 }
 
-// Invalid is true if Discord counts the answer against the address.
+// Invalid is true if Discord counts the request as invalid. Too many of those get the IP address banned.
 func (a Answer) Invalid() bool {
 	switch a.Status {
 	case http.StatusUnauthorized, http.StatusForbidden:

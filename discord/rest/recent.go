@@ -2,13 +2,13 @@ package rest
 
 import "sync"
 
-// minRecent is how many keys a recent has room for at least: over five minutes of requests at the global limit.
+// minRecent is how many keys a recent map keeps at least. That is over five minutes of requests at the global limit.
 const minRecent = 1 << 14
 
 // recent is a map that forgets the keys which were written longest ago. Its zero value is empty.
 type recent[V any] struct {
-	mu           sync.Mutex // guards both
-	newer, older map[string]V
+	mu           sync.Mutex   // guards both maps
+	newer, older map[string]V // when newer is full, it replaces older
 }
 
 // get returns the zero value for an unknown key.
@@ -32,7 +32,8 @@ func (r *recent[V]) update(key string, change func(*V)) V {
 	v := r.find(key)
 	change(&v)
 	if r.newer == nil || len(r.newer) == minRecent {
-		r.newer, r.older = map[string]V{}, r.newer
+		r.older = r.newer
+		r.newer = map[string]V{}
 	}
 	r.newer[key] = v
 	return v

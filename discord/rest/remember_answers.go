@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// Remembered is Discord's answer to a request that created something.
+// Remembered is Discord's answer to a request that has created something. The cluster keeps it, so that a repeat of the
+// request, after a crash for instance, gets the same answer and isn't sent.
 type Remembered struct {
 	// Name identifies the request, and is the same for each repeat. A message's name is its nonce.
 	Name string
 	// Status is the HTTP status; 0 while it isn't known whether a message was created.
 	Status int
 	Body   []byte
-	// Object names what was created, like a path that deletes it; "" if nothing can.
+	// Object names what was created, in the form of a path that would delete it. It is "" if that can't be deleted.
 	Object string
 	// Request is a hash of the request's body; 0 if it isn't known.
 	Request uint64
@@ -27,25 +28,26 @@ type Memory interface {
 	Recall(name string) (Remembered, bool)
 	// Has reports whether an answer has this Object.
 	Has(object string) bool
-	// Remember stores answers until an event is done, or for a while if event is 0. Then it marks the answers whose
-	// Object is deleted. It returns once Recall shows all that, or ctx has ended.
+	// Remember stores answers. They are kept until the event at the position event is done, or for a while if event is
+	// 0. If deleted isn't "", it then marks all answers with that Object as Deleted. It returns once Recall shows all
+	// that, or ctx has ended.
 	Remember(ctx context.Context, event uint64, answers []Remembered, deleted string)
 	// Sync returns once Recall shows what any node had stored before the call.
 	Sync(ctx context.Context) error
 }
 
-// WithName returns a context whose requests have a name that the caller repeats with them: a result of [Nonce]. A
-// request that creates something then gets the answer that Options.Memory has for the name. A message needs the name
-// as its nonce, and [Safe].
+// WithName returns a context whose requests have a name, which has to be a result of [Nonce]. The caller gives a repeat
+// of a request the same name. A request that creates something then gets the answer that Options.Memory has for that
+// name, if it has one. For a message, the caller also has to set the name as its nonce, and use [Safe].
 func WithName(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, nameKey, name)
 }
 
-// storeWait is how long a caller waits for its answer to be stored. Without a leader that may take much longer, and
-// goes on without the caller.
+// storeWait is how long a caller waits for its answer to be stored. Without a leader the storing may take much longer,
+// and then goes on without the caller.
 const storeWait = 2 * time.Second
 
-// remember begins to store answers. The channel is closed when that has ended.
+// remember begins to store answers with Memory.Remember. The channel is closed when that has ended.
 func (t *RoundTripper) remember(event uint64, answers []Remembered, deleted string) <-chan struct{} {
 	stored := make(chan struct{})
 	go func() { // Close ends it
@@ -55,7 +57,7 @@ func (t *RoundTripper) remember(event uint64, answers []Remembered, deleted stri
 	return stored
 }
 
-// awaitStored waits for a result of remember, for storeWait at most.
+// awaitStored waits for a channel that remember has returned, for storeWait at most.
 func awaitStored(stored <-chan struct{}) {
 	limit := time.NewTimer(storeWait)
 	defer limit.Stop()
@@ -72,9 +74,10 @@ const (
 	maxHeld = 100
 )
 
-// held are an attempt's answers to requests whose repeats Discord itself recognizes for a while. Most events are done
-// long before that ends, so these answers are stored only if the attempt fails or takes long.
-type held struct {
+// heldAnswers are answers that an attempt has got and not stored yet. They belong to requests whose repeats Discord
+// itself recognizes for some minutes, such as messages with a nonce. Most events are done long before that time ends,
+// so these answers are stored only if the attempt fails or takes long.
+type heldAnswers struct {
 	mu      sync.Mutex // guards what follows
 	t       *RoundTripper
 	answers []Remembered
@@ -96,7 +99,7 @@ func (a *Attempt) hold(t *RoundTripper, answer Remembered) {
 	}
 }
 
-// take returns the held answers and holds none from then on. It accepts a nil receiver.
+// take returns the held answers, and removes them from the attempt. It accepts a nil receiver.
 func (a *Attempt) take() (*RoundTripper, []Remembered) {
 	if a == nil {
 		return nil, nil

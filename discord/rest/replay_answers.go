@@ -16,6 +16,10 @@ import (
 	"github.com/botnode/botnode/internal/logthrottle"
 )
 
+// An event may run again after a crash, and a client may repeat a request. This file keeps such a repeat from creating
+// something twice. A request that creates something gets a name that its repeats have too, and Discord's answer is
+// remembered under that name. docs/design/answers.md explains the scheme.
+
 // HeaderReplayed is set in an answer that comes from Options.Memory.
 const HeaderReplayed = "Botnode-Replayed"
 
@@ -23,78 +27,89 @@ const HeaderReplayed = "Botnode-Replayed"
 var ErrMemory = errors.New("rest: can't check with the cluster whether this request was already sent")
 
 const (
-	// finishWithin is how long a request stays on the wire after its caller has given up.
+	// finishWithin is how long a request that has been sent may still wait for its answer after its caller has given
+	// up.
 	finishWithin = 30 * time.Second
-	// maxRemembered bounds an answer's body. Of a longer one only the id is remembered.
+	// maxRemembered bounds the body of a remembered answer. Of a longer body only the id is remembered.
 	maxRemembered = 256 << 10
 )
 
-// once is what a call needs to be sent only once.
+// once is the part of a call that keeps it from taking effect twice.
 type once struct {
-	name  string // "" if the call is sent each time
-	first string // the name before any deletion
-	sum   uint64 // see bodyHash and content.hash
-	// covered means that Discord itself recognizes a repeat for a while.
-	covered bool
-	// series is what the attempt has counted the call in; "" if it hasn't.
+	// name is what the call's answer is remembered under. It is "" if the call is sent each time.
+	name string
+	// firstName is the name that the call had at first. name differs if the created object was deleted: see recall.
+	firstName string
+	// sum is a hash of the body: see bodyHash and content.hash.
+	sum uint64
+	// discordDedupes means that Discord itself recognizes a repeat for a while.
+	discordDedupes bool
+	// series is the series of calls in which the attempt has numbered this one; "" if it hasn't.
 	series string
-	sent   bool // it has been on the wire
-	// onWire holds a value while a call that outlasts its caller waits for Discord. It is nil for others.
+	// sent means that the call has been sent at least once.
+	sent bool
+	// onWire is nil unless the call may outlast its caller. It holds a value while the call waits for Discord.
 	onWire chan struct{}
 }
 
 // identify gives a message its nonce, and a request that creates something its name.
 func (c *call) identify() (err error) {
 	given, _ := c.original.Context().Value(nameKey).(string)
-	if !c.route.creates() || c.attempt == nil && given == "" {
+	canBeNamed := c.attempt != nil || given != ""
+	if !c.route.creates() || !canBeNamed {
 		return nil
 	}
 	if c.attempt != nil && c.attempt.byContent {
 		return c.identifyByContent()
 	}
-	remembers := c.t.opts.Memory != nil && (c.attempt == nil || c.attempt.event != 0)
+	attemptLacksEvent := c.attempt != nil && c.attempt.event == 0
+	remembers := c.t.opts.Memory != nil && !attemptLacksEvent
 	if remembers {
 		c.sum = bodyHash(c.out)
 	}
 	switch {
 	case c.attempt == nil:
-		c.name, c.covered = given, c.route.CreateMessage() && c.safe
+		c.name = given
+		c.discordDedupes = c.route.CreateMessage() && c.safe
 	case c.route.CreateMessage():
-		next := func() string { return c.count(c.path) }
-		c.covered, err = addNonce(c.out, nonces{next: next, replace: c.attempt.replaceNonces})
-		c.safe = c.safe || c.covered
+		next := func() string { return c.nameInSeries(c.path) }
+		c.discordDedupes, err = addNonce(c.out, nonceSource{next: next, replace: c.attempt.replaceNonces})
+		c.safe = c.safe || c.discordDedupes
 	default:
-		c.covered = c.route.Callback()
+		c.discordDedupes = c.route.Callback()
 	}
 	if !remembers {
 		c.name = ""
 		return err
 	}
-	if c.name == "" { // in another series than botnode's nonces, whose ordinals must not shift
-		c.count(c.path + "?" + c.out.URL.Query().Encode())
+	if c.name == "" {
+		// The "?" makes this another series than that of the messages which got a nonce, whose ordinals must not shift.
+		c.nameInSeries(c.path + "?" + c.out.URL.Query().Encode())
 	}
 	return err
 }
 
-// count names the call as the attempt's next one in a series.
-func (c *call) count(series string) string {
+// nameInSeries names the call as the attempt's next one in a series of calls, and returns the name. A key from
+// WithNonceKey takes the place of the call's ordinal.
+func (c *call) nameInSeries(series string) string {
 	a := c.attempt
 	p := NonceParts{Bot: a.bot, SID: a.sid, Seq: a.seq, Handler: a.handler, Method: c.route.Method, Route: series}
 	if p.Key, _ = c.original.Context().Value(nonceKey).(string); p.Key != "" {
-		c.first = Nonce(p)
+		c.firstName = Nonce(p)
 	} else {
 		c.series = series
-		c.first = c.sequence().next(p, c.sum)
+		c.firstName = c.sequence().next(p, c.sum)
 	}
-	c.name = c.first
+	c.name = c.firstName
 	if c.t.opts.Memory != nil && c.attempt.event != 0 {
 		c.recall()
 	}
 	return c.name
 }
 
-// recall returns the answer that the call has had before. If its object is deleted, the call gets a new name, which
-// every repeat derives too: Discord refuses the nonce of a deleted message.
+// recall returns the answer that is remembered under the call's name. If the object of that answer was deleted, the
+// call gets a new name, because Discord refuses the nonce of a deleted message. The new name is derived from the old
+// one, so every repeat arrives at the same.
 func (c *call) recall() (Remembered, bool) {
 	for {
 		answer, _ := c.t.opts.Memory.Recall(c.name)
@@ -113,56 +128,66 @@ func (c *call) event() uint64 {
 	return c.attempt.event
 }
 
-// runOnce is run for a call that may have been answered before.
+// runOnce sends a call, unless an earlier run has sent it and its answer is remembered.
 func (c *call) runOnce() (res *http.Response, err error) {
 	switch {
 	case c.route.Method == http.MethodDelete && c.t.opts.Memory != nil:
 		return c.runDelete()
 	case c.name == "":
 		return c.run()
-	case c.covered:
-		res, err = c.runCovered()
+	case c.discordDedupes:
+		res, err = c.runDeduped()
 	default:
 		res, err = c.runDetached()
 	}
 	if c.series != "" && !succeeded(res, err) {
-		c.sequence().failed(c.route.Method, c.series, c.sum, c.first)
+		c.sequence().failed(c.route.Method, c.series, c.sum, c.firstName)
 	}
 	return res, err
 }
 
 func succeeded(res *http.Response, err error) bool { return err == nil && res.StatusCode/100 == 2 }
 
-// runDelete marks the answers that tell of the deleted object.
+// runDelete sends a DELETE. If a remembered answer says that the object was created, it is then marked as deleted.
 func (c *call) runDelete() (*http.Response, error) {
 	res, err := c.run()
 	object := deleted(c.route, c.path)
-	if succeeded(res, err) && (c.attempt.holds(object) || c.t.opts.Memory.Has(object)) {
+	if !succeeded(res, err) {
+		return res, err
+	}
+	if c.attempt.holds(object) || c.t.opts.Memory.Has(object) {
 		_, answers := c.attempt.take()
 		awaitStored(c.t.remember(c.event(), answers, object))
 	}
 	return res, err
 }
 
-// runCovered sends a request whose repeat Discord recognizes, and holds the answer back.
-func (c *call) runCovered() (*http.Response, error) {
+// runDeduped sends a request whose repeat Discord itself recognizes. The attempt holds the answer, which is stored only
+// if that turns out to be needed: see heldAnswers.
+func (c *call) runDeduped() (*http.Response, error) {
 	if answer, ok := c.recall(); ok {
 		closeBody(c.out)
 		return c.replay(answer)
 	}
 	res, err := c.run()
+	wasReplayed := err == nil && res.Header.Get(HeaderReplayed) != ""
+	if c.attempt == nil || wasReplayed {
+		return res, err
+	}
+	outcomeUnknown := err != nil || res.StatusCode >= 500
 	switch {
-	case c.attempt == nil, err == nil && res.Header.Get(HeaderReplayed) != "":
 	case succeeded(res, err):
-		c.attempt.hold(c.t, c.read(res))
-	case c.sent && c.route.CreateMessage() && (err != nil || res.StatusCode >= 500):
-		// The outcome is unknown. This keeps the message for the event, if the gateway tells of one.
+		c.attempt.hold(c.t, c.toRemembered(res))
+	case c.sent && c.route.CreateMessage() && outcomeUnknown:
+		// Hold an empty answer. If the gateway reports that the message was created, the message fills that answer in,
+		// and is then kept for as long as the event.
 		c.attempt.hold(c.t, Remembered{Name: c.name, Request: c.sum})
 	}
 	return res, err
 }
 
-// runDetached sends a request that would act twice, and stores its answer. Once on the wire it outlasts its caller.
+// runDetached sends a request whose repeat would take effect again, and stores its answer before the caller gets it.
+// Once the request is sent, it goes on even if the caller gives up, so that its answer isn't lost.
 func (c *call) runDetached() (*http.Response, error) {
 	ctx := c.original.Context()
 	release, err := c.t.enter(ctx, &c.t.underway, c.name, c.route.Key, c.event())
@@ -170,7 +195,7 @@ func (c *call) runDetached() (*http.Response, error) {
 		closeBody(c.out)
 		return nil, err
 	}
-	if c.attempt == nil { // the caller may come from another node, which is ahead of this one
+	if c.attempt == nil { // the caller may have sent the request before to another node, which is ahead of this one
 		if err := c.t.opts.Memory.Sync(ctx); err != nil {
 			release()
 			closeBody(c.out)
@@ -184,31 +209,34 @@ func (c *call) runDetached() (*http.Response, error) {
 			closeBody(c.out)
 			return res, err
 		}
-		drain(res) // the webhook is gone, of which no event tells
+		// The replay has fetched a remembered webhook, and that is gone. No event reports such a deletion, so note it
+		// now.
+		drain(res)
 		awaitStored(c.t.remember(c.event(), nil, answer.Object))
 		c.recall()
 	}
 	done := make(chan outcome, 1)
 	c.onWire = make(chan struct{}, 1)
 	c.attempt.begin()
-	go func() { // it ends finishWithin after ctx, or else with Close
+	go func() { // ends finishWithin after ctx, or else with Close
 		defer release()
-		c.finish(done)
+		c.sendAndStore(done)
 	}()
 	select {
 	case o := <-done:
 		return o.res, o.err
 	case <-ctx.Done():
 	}
+	// The caller has given up.
 	select {
-	case o := <-done: // it wasn't on the wire, so it has ended too. Its error tells whether it waited for a limit
+	case o := <-done: // the request wasn't sent, so it has ended too, and its error says whether it waited for a limit
 		return o.res, o.err
-	case <-c.onWire:
+	case <-c.onWire: // the request goes on without the caller
 		return nil, ctx.Err()
 	}
 }
 
-// sending records that the call is on the wire, until it calls the result.
+// sending records that the call is waiting for Discord, until the returned function is called.
 func (c *call) sending() (end func()) {
 	c.sent = true
 	select {
@@ -229,29 +257,30 @@ type outcome struct {
 	err error
 }
 
-// finish sends the request, reports its outcome to done, and returns when its answer is stored.
-func (c *call) finish(done chan<- outcome) {
+// sendAndStore sends the request, reports its outcome to done, and returns when its answer is stored.
+func (c *call) sendAndStore(done chan<- outcome) {
 	wire, cancel := context.WithCancel(context.WithoutCancel(c.original.Context()))
 	defer cancel()
 	defer context.AfterFunc(c.original.Context(), func() { time.AfterFunc(finishWithin, cancel) })()
 	c.out = c.out.WithContext(wire)
 	res, err := c.runProtected()
 	if err == nil {
-		c.sending() // its body may take any time
+		c.sending() // the body may take any time to arrive, and the caller needn't wait for it
 	}
 	switch {
 	case succeeded(res, err):
-		stored := c.t.remember(c.event(), []Remembered{c.read(res)}, "")
+		stored := c.t.remember(c.event(), []Remembered{c.toRemembered(res)}, "")
 		awaitStored(stored)
 		defer func() { <-stored }()
 	case err == nil:
-		drain(res) // it can't be read after cancel
+		drain(res) // the body can't be read any more after cancel
 	}
 	c.attempt.end()
 	done <- outcome{res, err}
 }
 
-// runProtected is run outside of the caller's goroutine, where nothing else would recover from a panic of its Sender.
+// runProtected is run for another goroutine than the caller's. It turns a panic of the request's Sender into an error,
+// since nothing else would recover from it there.
 func (c *call) runProtected() (res *http.Response, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -261,8 +290,8 @@ func (c *call) runProtected() (res *http.Response, err error) {
 	return c.run()
 }
 
-// read returns what is remembered of a successful answer. The answer can still be read, from memory.
-func (c *call) read(res *http.Response) Remembered {
+// toRemembered returns what is remembered of a successful response. The response's body can still be read, from memory.
+func (c *call) toRemembered(res *http.Response) Remembered {
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxBody))
 	_ = res.Body.Close()
 	res.Body = io.NopCloser(bytes.NewReader(body))
@@ -288,12 +317,13 @@ func (c *call) replay(answer Remembered) (*http.Response, error) {
 	if answer.Request != 0 && c.sum != 0 && answer.Request != c.sum {
 		c.warnDiffers()
 	}
-	if c.covered && c.attempt != nil && answer.Object == "" && c.route.CreateMessage() {
-		// The gateway has told it. Such an answer expires unless the attempt stores it.
+	if c.discordDedupes && c.attempt != nil && answer.Object == "" && c.route.CreateMessage() {
+		// This answer was made from the gateway's MESSAGE_CREATE, and expires unless the attempt stores it for its
+		// event.
 		answer.Object = created(c.route, c.path, answer.Body)
 		c.attempt.hold(c.t, answer)
 	}
-	if c.route.createsWebhook() {
+	if c.route.createsWebhook() { // only the webhook's id is remembered, so fetch the rest
 		req, err := http.NewRequestWithContext(c.original.Context(), http.MethodGet, answer.Object, nil)
 		if err != nil {
 			return nil, err

@@ -11,16 +11,17 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// notForTransport are the headers of a caller that would change what net/http does.
+// notForTransport are those headers of a caller that are removed, because they would change what net/http does.
 var notForTransport = []string{
-	// Answers are read here and by the callers. net/http unpacks only those that it has asked to be compressed itself.
+	// This package and its callers read the answers. net/http decompresses an answer only if it has itself asked for
+	// the compression.
 	"Accept-Encoding",
-	// With these it would repeat a POST whose connection broke. Discord doesn't know them, and would act twice.
+	// With these, net/http would repeat a POST whose connection broke. Discord doesn't know them, and would act twice.
 	"Idempotency-Key", "X-Idempotency-Key",
 }
 
-// prepare turns a caller's request into the one that is sent. It leaves the
-// caller's alone, as a RoundTripper must.
+// prepare turns a caller's request into the call that is sent. It leaves the caller's request unchanged, as a
+// RoundTripper must.
 func (t *RoundTripper) prepare(req *http.Request, attempt *Attempt) (*call, error) {
 	c := &call{t: t, original: req, out: req.Clone(req.Context()), attempt: attempt}
 	if c.out.Method == "" {
@@ -48,7 +49,7 @@ func (t *RoundTripper) prepare(req *http.Request, attempt *Attempt) (*call, erro
 	c.path = "/" + strings.Join(segments(path), "/")
 	c.limit = Request{
 		Route: c.route.Key + ageClass(c.route, path, time.Now()), Major: c.route.Major,
-		Identity: who, Exempt: c.route.Interaction, Since: t.since(), Template: c.route.Template,
+		Identity: who, Exempt: c.route.Interaction, Since: t.uniqueNow(), Template: c.route.Template,
 	}
 	c.safe = idempotent(c.route.Method) || isSafe(req.Context())
 	if err := c.identify(); err != nil {
@@ -111,9 +112,8 @@ func isBotAuth(h http.Header) bool {
 	return strings.EqualFold(scheme, "Bot")
 }
 
-// ageClass tells apart the buckets that Discord has for deleting a message, by the
-// message's age (api-docs#1295): one route, three buckets. The limits' edges
-// needn't be met exactly; a wrong guess is corrected by the answer.
+// ageClass returns a suffix for the route that deletes a message. Discord has three buckets for that one route, by the
+// message's age (api-docs#1295). The ages needn't match Discord's exactly, since its answer corrects a wrong guess.
 func ageClass(r Route, path string, now time.Time) string {
 	if r.Method != http.MethodDelete || r.Template != "/channels/{id}/messages/{id}" {
 		return ""

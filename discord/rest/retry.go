@@ -37,8 +37,8 @@ func isUnsent(err error) bool {
 	return errors.As(err, &op) && op.Op == "dial"
 }
 
-// lostUnless is the fate of a request without an answer.
-func lostUnless(unsent bool) Fate {
+// fateWithoutAnswer returns the fate of a request that got no answer.
+func fateWithoutAnswer(unsent bool) Fate {
 	if unsent {
 		return Unsent
 	}
@@ -64,16 +64,17 @@ func (c *call) rewind() error {
 	return nil
 }
 
-// afterError says whether to repeat a request that got no answer: only if a
-// second one can't act twice, or the first can't have acted.
+// afterError says whether to repeat a request that got no answer. It does so only if a
+// second request can't act twice, or if the first can't have acted.
 func (c *call) afterError(unsent bool) again {
-	if c.original.Context().Err() == nil && (c.safe || unsent) && c.replayable() {
+	repeatIsHarmless := c.safe || unsent
+	if c.original.Context().Err() == nil && repeatIsHarmless && c.replayable() {
 		return againFailed
 	}
 	return againNo
 }
 
-// answered says whether to repeat a request that got an answer.
+// answered says whether to repeat a request that got an answer. limited is how many 429s the request has got before.
 func (c *call) answered(a Answer, res *http.Response, limited int) (*http.Response, again, error) {
 	switch {
 	case a.Status == http.StatusTooManyRequests && c.replayable():
@@ -90,7 +91,7 @@ func (c *call) answered(a Answer, res *http.Response, limited int) (*http.Respon
 // drain reads an answer to its end, so that its connection can be used again, and
 // returns what it read. The answer can still be read by the caller.
 func drain(res *http.Response) []byte {
-	body, _ := io.ReadAll(io.LimitReader(res.Body, maxDrain)) // a cut body only lacks its retry_after
+	body, _ := io.ReadAll(io.LimitReader(res.Body, maxDrain)) // a truncated body only loses its retry_after
 	_ = res.Body.Close()
 	res.Body = io.NopCloser(bytes.NewReader(body))
 	return body

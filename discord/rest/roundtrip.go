@@ -25,26 +25,29 @@ type RoundTripper struct {
 	opts      Options
 	base      *url.URL
 	transport http.RoundTripper
-	own       *outbound.Transport // the transport, if it is ours to close
+	own       *outbound.Transport // the same as transport if New has made it, so that Close has to close it
 	limiter   Limiter
-	local     *localLimiter // the limiter, if it is ours to close
-	cluster   *Cluster      // the limiter, if it is a cluster's
-	refusals  *refusals
-	denials   denials
+	local     *localLimiter // the same as limiter if New has made it, so that Close has to close it
+	cluster   *Cluster      // the same as limiter if that is a Cluster
+	refusals  *refusals     // reasons to send nothing at all
+	denials   denials       // routes that are paused because Discord keeps refusing them
 	start     time.Time
 	newest    atomic.Int64 // the Since of the newest request, in nanoseconds from start
 	used      atomic.Int64 // when a connection to the API was last used, in nanoseconds from start; 0 for never
 	closed    atomic.Bool
 	stats     counters
 	distance  distanceMeter
-	limited   logthrottle.Log[Scope]  // 429s, for the log
+
+	// These keep repeated warnings from flooding the log.
+	limited   logthrottle.Log[Scope]  // 429s
 	differing logthrottle.Log[string] // repeats with another body, by route
-	waiting   logthrottle.Log[string] // see enter
-	underway  InProgress
-	steps     InProgress
-	sentAs    recent[string]  // the nonce that Discord got, by the one that a worker has enforced
-	open      context.Context //nolint:containedctx // it ends with Close
-	cancel    context.CancelFunc
+	waiting   logthrottle.Log[string] // long waits for the same call of an earlier run
+
+	underway InProgress      // requests that create something, by name
+	steps    InProgress      // calls of Step, by name
+	sentAs   recent[string]  // for each nonce that a worker has enforced, the nonce that Discord got in its place
+	open     context.Context //nolint:containedctx // it ends with Close
+	cancel   context.CancelFunc
 }
 
 var _ http.RoundTripper = (*RoundTripper)(nil)
@@ -59,7 +62,7 @@ func New(o Options) (*RoundTripper, error) {
 	t := &RoundTripper{
 		opts: o, base: base, transport: o.Transport, limiter: o.Limiter,
 		refusals: newRefusals(o.InvalidLimit), start: time.Now(),
-		denials: denials{permissions: o.Permissions, of: map[string]denial{}},
+		denials: denials{permissions: o.Permissions, byKey: map[string]denial{}},
 	}
 	t.open, t.cancel = context.WithCancel(context.Background())
 	if t.transport == nil {
@@ -123,7 +126,7 @@ func (t *RoundTripper) roundTrip(req *http.Request, observed *observation) (*htt
 		closeBody(req)
 		return nil, err
 	}
-	if req.URL.Host != "" && !t.isAPI(req.URL) {
+	if t.isForOtherHost(req.URL) {
 		return t.passThrough(req)
 	}
 	attempt := AttemptFrom(req.Context())
@@ -150,13 +153,15 @@ func (t *RoundTripper) off() error {
 	return t.opts.Off()
 }
 
-// isAPI is true for the API's own host, the only one that gets the bot's token.
-func (t *RoundTripper) isAPI(u *url.URL) bool {
-	return u.Scheme == t.base.Scheme && u.Host == t.base.Host
+// isForOtherHost is true unless a URL is for the API's own host, the only one that gets the bot's token. A URL without
+// a host is for the API.
+func (t *RoundTripper) isForOtherHost(u *url.URL) bool {
+	isAPI := u.Scheme == t.base.Scheme && u.Host == t.base.Host
+	return u.Host != "" && !isAPI
 }
 
-// passThrough sends a request to another host, an attachment's for instance,
-// without any token of the bot's: a redirect must not carry it away.
+// passThrough sends a request to another host, an attachment's for instance. It removes the bot's token, which a
+// redirect must not carry to that host.
 func (t *RoundTripper) passThrough(req *http.Request) (*http.Response, error) {
 	if isBotAuth(req.Header) {
 		req = req.Clone(req.Context())
@@ -165,8 +170,8 @@ func (t *RoundTripper) passThrough(req *http.Request) (*http.Response, error) {
 	return t.transport.RoundTrip(req)
 }
 
-// since returns the current time, made strictly later than its last result, so that requests keep their order.
-func (t *RoundTripper) since() time.Time {
+// uniqueNow returns the current time, made strictly later than its last result, so that requests keep their order.
+func (t *RoundTripper) uniqueNow() time.Time {
 	for {
 		newest := t.newest.Load()
 		now := max(int64(time.Since(t.start)), newest+1)
@@ -179,22 +184,24 @@ func (t *RoundTripper) since() time.Time {
 // call is one request on its way, over all its tries.
 type call struct {
 	t        *RoundTripper
-	original *http.Request
-	out      *http.Request // with token, nonce, address
+	original *http.Request // the caller's
+	out      *http.Request // the one that is sent: with the token, the nonce and the API's address
 	route    Route
-	path     string // without the API's prefix
-	denial   string // see denialKey
-	limit    Request
-	token    string // the bot's token, if it is used
+	path     string  // without the API's prefix
+	denial   string  // see denialKey
+	limit    Request // what the limiter is asked
+	token    string  // the bot's token, if it is used
 	attempt  *Attempt
 	observed *observation
-	safe     bool // may be repeated after an unknown outcome
+	safe     bool // the request may be repeated after an unknown outcome
 	once
 }
 
 // run sends the request, and retries where that is safe and useful.
 func (c *call) run() (*http.Response, error) {
-	for limited, failed := 0, 0; ; {
+	limited := 0 // tries that got a 429
+	failed := 0  // tries that got a 5xx, or no answer
+	for {
 		res, again, err := c.try(limited)
 		switch {
 		case again == againLimited:
@@ -214,7 +221,7 @@ func (c *call) run() (*http.Response, error) {
 		default:
 			return res, err
 		}
-		if c.covered && c.name != "" { // the gateway may have told meanwhile that the message was created
+		if c.discordDedupes && c.name != "" { // the gateway may have reported meanwhile that the message was created
 			if answer, ok := c.recall(); ok {
 				return c.replay(answer)
 			}
@@ -231,11 +238,11 @@ type again uint8
 
 const (
 	againNo      again = iota
-	againLimited       // a 429, drained
-	againFailed        // a 5xx or a broken connection
+	againLimited       // after a 429, whose body has been read
+	againFailed        // after a 5xx or a broken connection
 )
 
-// try sends the request once.
+// try waits for the limits, and sends the request once. limited is how many 429s the request has got before.
 func (c *call) try(limited int) (*http.Response, again, error) {
 	if res := c.t.denials.answer(c, false); res != nil {
 		closeBody(c.out)
@@ -260,16 +267,17 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 	res, err := c.send(time.Since(begun))
 	if err != nil {
 		unsent := isUnsent(err)
-		permit.Done(Answer{Fate: lostUnless(unsent)})
+		permit.Done(Answer{Fate: fateWithoutAnswer(unsent)})
 		return nil, c.afterError(unsent), fmt.Errorf("rest: %s: %w", c.route.Key, Redact(err))
 	}
-	res.Request = c.original // ours holds the token
+	res.Request = c.original // c.out has the token, which the caller must not see
 	a := ParseAnswer(res.StatusCode, res.Header)
 	if res.StatusCode == http.StatusTooManyRequests {
 		a.readLimitBody(drain(res))
 	}
 	if c.refusedBySlowMode(a, res) {
-		// Neither the limiter nor the dispatcher is to wait for it.
+		// Make it look like a refusal, so that neither the limiter nor whatever retries the handler waits for the slow
+		// mode.
 		a.Status = http.StatusForbidden
 		a.RetryAfter = 0
 		res.Header.Del("Retry-After")
@@ -301,7 +309,7 @@ func (c *call) send(waited time.Duration) (*http.Response, error) {
 	return res, err
 }
 
-// acquire waits for the limits.
+// acquire waits until the rate limits let the request go.
 func (c *call) acquire() (Permit, error) {
 	t := c.t
 	ctx := c.original.Context()
@@ -323,7 +331,8 @@ func (c *call) acquire() (Permit, error) {
 	defer t.stats.waiting.Add(-1)
 	c.observed.await(story.ForLimit)
 	permit, err := c.requestPermit(ctx)
-	if err != nil && ctx.Err() != nil && c.original.Context().Err() == nil {
+	waitTimedOut := ctx.Err() != nil && c.original.Context().Err() == nil // the caller's own context goes on
+	if err != nil && waitTimedOut {
 		return nil, &RateLimitError{RetryAfter: max(wait, time.Second), Route: c.route.Template, Scope: ScopeUser}
 	}
 	return permit, err
@@ -396,7 +405,8 @@ func (t *RoundTripper) warnInvalid(own int) {
 
 // note records what an answer means for later requests: invalid requests, 429s, a bad token, a deleted webhook.
 func (c *call) note(a Answer, res *http.Response) {
-	t, now := c.t, time.Now()
+	t := c.t
+	now := time.Now()
 	t.denials.note(c, a, res, now)
 	if a.Invalid() {
 		t.warnInvalid(t.refusals.add(now))

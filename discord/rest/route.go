@@ -7,7 +7,8 @@ import (
 )
 
 // Route is what the limiter knows of a request: enough to find its bucket, and never a token. Requests with the same
-// Key are in the same bucket. Requests with different keys may be, which only the answers' headers tell.
+// Key are in the same bucket. Requests with different keys may share a bucket too, which only the answers' headers
+// tell.
 type Route struct {
 	// Method is the HTTP method.
 	Method string
@@ -56,7 +57,7 @@ func ParseRoute(method, path string) Route {
 	return r
 }
 
-// segment returns the template's form of one segment and notes what it says of the route.
+// segment returns the template's form of segment i, and sets those fields of r that the segment determines.
 func (r *Route) segment(segs []string, i int, seg string) string {
 	switch {
 	case i == 1 && isID(seg) && isMajor(segs[0]):
@@ -75,7 +76,7 @@ func (r *Route) segment(segs []string, i int, seg string) string {
 	return seg
 }
 
-// token notes a path that carries its own token.
+// token sets the fields of r for a path that carries its own token.
 func (r *Route) token(segs []string, token string) {
 	sum := sha256.Sum256([]byte(token))
 	r.Major = segs[0] + "/" + segs[1] + "/" + hex.EncodeToString(sum[:8])
@@ -100,12 +101,13 @@ func segments(path string) []string {
 	return segs
 }
 
-// isMajor names the top-level resources that limits are counted for.
+// isMajor is true for the top-level resources, for each of which Discord counts its limits separately.
 func isMajor(s string) bool { return s == "channels" || s == "guilds" || s == "webhooks" }
 
 // ownToken is true if the third segment is a token.
 func ownToken(segs []string) bool {
-	return (segs[0] == "webhooks" || segs[0] == "interactions") && isID(segs[1])
+	hasTokens := segs[0] == "webhooks" || segs[0] == "interactions"
+	return hasTokens && isID(segs[1])
 }
 
 // isCode is true for the segments that are codes of invites and of guild templates.

@@ -5,7 +5,8 @@ import (
 	"net/http"
 )
 
-// Sender sends a request that has passed the limits. connections is the transport that would have sent it.
+// Sender sends a request that has passed the limits, in place of the RoundTripper's own transport. connections is that
+// transport, which the Sender may use.
 type Sender func(req *http.Request, connections http.RoundTripper) (*http.Response, error)
 
 type senderKey struct{}

@@ -5,8 +5,11 @@ import (
 	"sync"
 )
 
-// Sequence numbers the requests of a handler's run, or those of one call of a step's function. A later run skips a
-// step that has its result. If the step's requests were counted with the handler's, the next ones would get their
+// Sequence numbers the requests of one run of a handler. A request's number is part of its name, under which a later
+// run finds the remembered answer.
+//
+// Each call of a step's function (see Step) has a Sequence of its own, because a later run skips a step that has its
+// result. If the step's requests were numbered with the handler's, the requests after the step would then get their
 // names, and so their answers.
 type Sequence struct {
 	// Step is the step's name; "" for the handler's own requests.
@@ -14,7 +17,7 @@ type Sequence struct {
 
 	mu       sync.Mutex        // guards all below
 	ordinals map[string]uint64 // calls so far, by method and path
-	unused   map[retry]string  // the names of calls that have failed
+	unused   map[retry]string  // the names of calls that have failed, for their retries
 }
 
 // WithSequence returns a context whose requests are numbered in s, and not in their attempt's own sequence.
@@ -22,7 +25,8 @@ func WithSequence(ctx context.Context, s *Sequence) context.Context {
 	return context.WithValue(ctx, sequenceKey, s)
 }
 
-// sequence returns what numbers the call. An interaction has one first answer, whichever step gives it.
+// sequence returns the Sequence that numbers the call. An interaction's first answer is always numbered with the
+// handler's own requests, since there is only one, whichever step gives it.
 func (c *call) sequence() *Sequence {
 	if s, ok := c.original.Context().Value(sequenceKey).(*Sequence); ok && !c.route.Callback() {
 		return s
@@ -56,8 +60,8 @@ func (s *Sequence) next(p NonceParts, body uint64) string {
 	return Nonce(p)
 }
 
-// failed lets the handler's own retry of a call have that call's name. With the next ordinal, a later attempt whose
-// first try succeeds wouldn't find the answer.
+// failed keeps the name of a call that has failed, so that the handler's own retry gets the same name. If the retry got
+// the next ordinal, a later run whose first try succeeds wouldn't find the retry's answer.
 func (s *Sequence) failed(method, route string, body uint64, name string) {
 	if body == 0 {
 		return

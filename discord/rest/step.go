@@ -10,8 +10,9 @@ import (
 
 // The statuses under which steps are remembered. No HTTP answer has them.
 const (
-	// StatusStep marks a result. Erasures know it as fsm.StatusStep.
-	StatusStep  = 1
+	// StatusStep marks a step's result. Package fsm has the same value as fsm.StatusStep, for erasing data.
+	StatusStep = 1
+	// statusClaim marks the claim of a step with AtMostOnce.
 	statusClaim = 2
 )
 
@@ -20,27 +21,30 @@ const MaxStepResult = maxRemembered
 
 // Errors of steps.
 var (
+	// ErrInterrupted means that an earlier run has begun a step with AtMostOnce, and has stored no result.
 	ErrInterrupted = errors.New("the call has left no result, and isn't repeated")
-	// ErrResult is from a call that has succeeded.
+	// ErrResult means that the call has succeeded, but its result can't be stored.
 	ErrResult      = errors.New("can't store the result")
 	ErrLargeResult = fmt.Errorf("%w: it is over %d KiB; keep it elsewhere, and return its key",
 		ErrResult, MaxStepResult>>10)
 	errNotKept = errors.New("the cluster didn't keep the step: its event is over")
 )
 
-// Step is a call to another service than Discord, whose result is remembered like an answer of Discord.
+// Step is a handler's call to another service than Discord. Its result is remembered like an answer of Discord, so that
+// a later run of the handler for the same event gets the result without making the call again.
 type Step struct {
-	Event uint64 // its position
-	Name  string // a result of Nonce
-	Title string // names it in the log
-	// AtMostOnce stores a claim before the call. A run that finds another's claim gets ErrInterrupted.
+	Event uint64 // the event's position in the journal
+	Name  string // what the result is remembered under: a result of Nonce
+	Title string // names the step in the log
+	// AtMostOnce stores a claim before the call. A run that finds another run's claim, and no result, gets
+	// ErrInterrupted.
 	AtMostOnce bool
-	// Gate, if set, may refuse the call.
+	// Gate, if set, is called before the call, and its error prevents the call.
 	Gate func() error
 	Call func() ([]byte, error)
-	// Note, if set, is asked after a call that has succeeded. What it returns is stored together with the result.
+	// Note, if set, is called after a call that has succeeded. What it returns is stored together with the result.
 	Note func() []byte
-	// OnSkip, if set, gets that note, or nil, when the result is an earlier call's.
+	// OnSkip, if set, is called when the call is skipped because its result is stored. It gets the stored note, or nil.
 	OnSkip func(note []byte)
 }
 
@@ -59,12 +63,12 @@ func (t *RoundTripper) Step(ctx context.Context, s Step) ([]byte, error) {
 		return nil, err
 	}
 	r := stepRun{Step: s, t: t}
-	defer func() { go r.end(release) }() // Close ends it
+	defer func() { go r.end(release) }() // Close ends that goroutine
 	if result, ok := r.recall(); ok {
 		return result, nil
 	}
 	if err := r.begin(ctx); err != nil {
-		if result, ok := r.recall(); ok { // by a node that had fallen silent
+		if result, ok := r.recall(); ok { // a node that had fallen silent may have stored it meanwhile
 			return result, nil
 		}
 		return nil, err
@@ -86,13 +90,13 @@ func (t *RoundTripper) Step(ctx context.Context, s Step) ([]byte, error) {
 	return r.store(ctx, records...)
 }
 
-// stepRun is one run's try at a step.
+// stepRun is the state of one call of RoundTripper.Step.
 type stepRun struct {
 	Step
 	t      *RoundTripper
-	stored <-chan struct{} // of the last store, or nil
+	stored <-chan struct{} // closed when the last call of store has committed; nil before the first
 	claim  Remembered      // zero until it is proposed
-	called bool
+	called bool            // Call has been called
 }
 
 // recall returns the result of an earlier call.
@@ -105,7 +109,7 @@ func (r *stepRun) recall() (result []byte, ok bool) {
 	return stored.Body, ok
 }
 
-// begin returns nil if the call may be made.
+// begin returns nil if the call may be made. For a step with AtMostOnce, it first has to store a claim.
 func (r *stepRun) begin(ctx context.Context) error {
 	if r.Gate != nil {
 		if err := r.Gate(); err != nil {
@@ -115,6 +119,7 @@ func (r *stepRun) begin(ctx context.Context) error {
 	if err := ctx.Err(); err != nil || !r.AtMostOnce {
 		return err
 	}
+	// The claim's name is derived from the step's. After each claim that was withdrawn, another name is derived.
 	name := r.Name
 	for withdrawn := true; withdrawn; {
 		name = Nonce(NonceParts{Key: name})
@@ -129,14 +134,14 @@ func (r *stepRun) begin(ctx context.Context) error {
 	return err
 }
 
-// store stores records in one commit, and returns the body that counts for records[0]. That is the earlier one, if a
-// node that fell silent has stored one too.
+// store stores records in one commit, and returns the body that the cluster keeps under the name of records[0]. If a
+// node that fell silent has stored a record under that name too, the earlier of the two counts.
 func (r *stepRun) store(ctx context.Context, records ...Remembered) ([]byte, error) {
 	r.stored = r.t.remember(r.Event, records, "")
 	select {
 	case <-r.stored:
 	case <-ctx.Done():
-		awaitStored(r.stored) // the next run may be on another node
+		awaitStored(r.stored) // wait all the same: the next run may be on another node, and needs the records
 		return nil, ctx.Err()
 	}
 	first, ok := r.t.opts.Memory.Recall(records[0].Name)
@@ -146,7 +151,8 @@ func (r *stepRun) store(ctx context.Context, records ...Remembered) ([]byte, err
 	return first.Body, nil
 }
 
-// end lets this node's next run in once everything is stored, and a claim that no call has followed is withdrawn.
+// end waits until everything is stored, and withdraws this run's claim if the call was never made. Then it calls
+// release, which lets the next run of the step on this node begin.
 func (r *stepRun) end(release func()) {
 	defer release()
 	if r.stored == nil {

@@ -16,8 +16,8 @@ const selfPath = "/users/@me"
 // calling a route that refuses bots.
 const askAgain = 10 * time.Second
 
-// unauthorized handles a 401: the token is given up only if selfPath refuses it too. The caller gets its
-// answer after that check.
+// unauthorized handles a 401. The token is given up only if Discord refuses it on selfPath too, so unauthorized may
+// send that request. The caller gets its answer after this check.
 func (c *call) unauthorized(now time.Time) {
 	t := c.t
 	if c.route.Method == http.MethodGet && c.route.Template == selfPath {
@@ -44,10 +44,10 @@ func (c *call) unauthorized(now time.Time) {
 func (r *refusals) askNow(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.asked.IsZero() && now.Sub(r.asked) < askAgain {
+	if !r.tokenCheckedAt.IsZero() && now.Sub(r.tokenCheckedAt) < askAgain {
 		return false
 	}
-	r.asked = now
+	r.tokenCheckedAt = now
 	return true
 }
 

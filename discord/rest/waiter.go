@@ -2,13 +2,13 @@ package rest
 
 import "time"
 
-// waiter is a request that waits, or has its permit.
+// waiter is a request in a localLimiter: it waits for its bucket or for the global limit, or has its permit.
 type waiter struct {
 	limiter  *localLimiter
 	req      Request
 	deadline time.Time // zero: none
 	entered  time.Time // when it began to wait here
-	bucket   *bucket   // use bucket.self(): it may have been absorbed
+	bucket   *bucket   // use bucket.current(): another bucket may have absorbed this one
 	slotAt   time.Time // when it got its slot in the bucket; zero if that isn't known
 	// onSettled, if set, is called instead of closing ready, under the limiter's lock.
 	onSettled func(error)
@@ -38,24 +38,25 @@ func (w *waiter) settle(err error) {
 	close(w.ready)
 }
 
-// tooLate fails a waiter whose turn comes after its deadline.
+// tooLate fails the waiter, and returns true, if its turn comes at the time at, and that is after its deadline.
 func (w *waiter) tooLate(now, at time.Time, scope Scope) bool {
 	deadline := w.deadline
-	if w.req.Patient {
+	if w.req.Patient { // the time that it has waited doesn't count
 		deadline = deadline.Add(now.Sub(w.entered))
 	}
-	if w.deadline.IsZero() || !at.After(deadline) || !at.After(now) {
+	missesDeadline := !w.deadline.IsZero() && at.After(deadline)
+	if !missesDeadline || !at.After(now) {
 		return false
 	}
 	if w.stage == inLane {
-		w.bucket.self().inflight--
+		w.bucket.current().inflight--
 	}
 	w.settle(&RateLimitError{RetryAfter: at.Sub(now), Route: w.req.Template, Scope: scope})
 	return true
 }
 
-// keep fails the waiters of a queue that would miss their deadlines, and returns the others.
-func keep(
+// failLateWaiters fails the waiters of a queue that would miss their deadlines, and returns the others.
+func failLateWaiters(
 	queue []*waiter, now time.Time, why func(time.Time, *waiter) Scope,
 	earliest func(time.Time, int, *waiter) time.Time,
 ) []*waiter {

@@ -14,11 +14,13 @@ type Waits interface {
 	// BeginWait is called before a request waits, and end after that. The time in between must not count against the
 	// attempt's deadline.
 	//
-	// urgent says that a person waits for the attempt. If one begins to before end is called, hurry is called.
+	// urgent says that a person waits for the attempt. If a person begins to wait before end is called, the
+	// implementation has to call hurry.
 	BeginWait(hurry func()) (urgent bool, end func())
 }
 
-// requestPermit asks the limiter for a permit. A request of an attempt that isn't urgent is a background request.
+// requestPermit asks the limiter for a permit. The request of an attempt that no person waits for is a background
+// request. If a person begins to wait, it leaves the queue, and asks again as an ordinary request.
 func (c *call) requestPermit(ctx context.Context) (permit Permit, err error) {
 	if c.attempt == nil || c.attempt.waits == nil || ctx.Err() != nil {
 		return c.t.limiter.Acquire(ctx, c.limit)
@@ -40,7 +42,7 @@ func (c *call) requestPermit(ctx context.Context) (permit Permit, err error) {
 		permit, err = c.t.limiter.Acquire(ctx, r)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		// The handler has set a deadline of its own. That it has passed is the limit's doing.
+		// The handler has set a deadline of its own. It has passed because of the rate limit, so the error says that.
 		limited := &RateLimitError{RetryAfter: max(time.Since(begun), time.Second), Route: r.Template, Scope: ScopeUser}
 		return nil, fmt.Errorf("%w: %w", limited, err)
 	}

@@ -9,7 +9,7 @@ import (
 const (
 	// warmFor is how long a connection is assumed to stay open after a request. Transports keep idle ones for 90 s.
 	warmFor = time.Minute
-	// warmWait bounds the attempt; if it fails, the next request opens its own connection.
+	// warmWait bounds the request of Warm. If that fails, the next request opens its own connection.
 	warmWait = 5 * time.Second
 )
 
@@ -19,7 +19,14 @@ const (
 func (t *RoundTripper) Warm(ctx context.Context) {
 	now := int64(time.Since(t.start))
 	used := t.used.Load()
-	if t.closed.Load() || t.off() != nil || used > 0 && now-used < int64(warmFor) || !t.used.CompareAndSwap(used, now) {
+	if t.closed.Load() || t.off() != nil {
+		return
+	}
+	usedRecently := used > 0 && now-used < int64(warmFor)
+	if usedRecently {
+		return
+	}
+	if !t.used.CompareAndSwap(used, now) { // another request has just used a connection, or is opening one
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, warmWait)

@@ -6,13 +6,14 @@ import (
 )
 
 const (
-	// sameWindow is how far two values of Discord's reset may differ within one window.
+	// sameWindow is how far two reset times from Discord may differ and still belong to the same window.
 	sameWindow = 50 // milliseconds
-	// pad is added to each reset, which has a precision of a millisecond.
-	pad = 10 * time.Millisecond
+	// resetMargin is added to each time until a reset, since Discord tells that time only to the millisecond.
+	resetMargin = 10 * time.Millisecond
 )
 
-// window counts a bucket that is replenished all at once, when its window ends.
+// window counts the slots of a rate-limit bucket that gets all of them back at once, when its window ends. A slot is
+// room for one request. A lost request is one that was sent but never answered.
 //
 // Invariant: in its current window Discord would still accept at least remaining - len(lost) requests,
 // less those in flight. A request in flight is treated as not yet counted, whichever window it lands in,
@@ -20,16 +21,16 @@ const (
 // doesn't matter: the estimate is late by the answer's travel time, never early.
 type window struct {
 	limit int
-	// remaining is the least that Discord reported in this window, or limit after it.
+	// remaining is the lowest count that Discord has reported in this window. Once the window is over, it is limit.
 	remaining int
 	// lost has, for each lost request, the time by which its window is certainly over; ascending.
 	lost []time.Time
 	// reset is the window's end in Discord's own milliseconds; it only rises.
-	reset   int64
-	ours    bool          // reset is by the local clock, since the answers lack Discord's
-	resetAt time.Time     // when the window is over for certain
-	length  time.Duration // the longest reset that was seen
-	rolled  bool          // the window is over, and no answer from the next has arrived
+	reset        int64
+	byLocalClock bool          // reset is by the local clock, since the answers lack Discord's
+	resetAt      time.Time     // when the window is over for certain
+	length       time.Duration // the longest time until a reset that an answer has named
+	rolled       bool          // the window is over, and no answer from the next has arrived
 }
 
 // roll starts the next window if the current one is over, and forgets expired lost requests.
@@ -49,14 +50,17 @@ func (w *window) slots(now time.Time) int {
 	return w.remaining - len(w.lost)
 }
 
-// wakeAt is when there will be more slots if no answer arrives; zero if unknown.
+// wakeAt is when there will be more slots if no answer arrives. It is zero if only an answer can tell.
 func (w *window) wakeAt() time.Time {
 	var at time.Time
 	if !w.rolled {
 		at = w.resetAt
 	}
-	if len(w.lost) > 0 && (at.IsZero() || w.lost[0].Before(at)) {
-		at = w.lost[0]
+	if len(w.lost) == 0 {
+		return at
+	}
+	if at.IsZero() || w.lost[0].Before(at) {
+		return w.lost[0]
 	}
 	return at
 }
@@ -71,30 +75,29 @@ func (w *window) earliest(now time.Time, n int) time.Time {
 
 // countLost records a request that Discord may have counted, no later than by.
 func (w *window) countLost(by time.Time) {
-	until := by.Add(w.length + pad)
+	until := by.Add(w.length + resetMargin)
 	i, _ := slices.BinarySearchFunc(w.lost, until, time.Time.Compare)
 	w.lost = slices.Insert(w.lost, i, until)
 }
 
 // count records an answer that has the bucket's headers.
 func (w *window) count(now time.Time, a Answer) {
-	resetAt := now.Add(a.ResetAfter + pad)
+	resetAt := now.Add(a.ResetAfter + resetMargin)
 	reset := a.Reset
-	w.ours = reset == 0
-	if w.ours { // without Discord's clock, ours stands in for it, and sameWindow hides the jitter
+	w.byLocalClock = reset == 0
+	if w.byLocalClock { // without Discord's clock, the local one stands in, and sameWindow hides the jitter
 		reset = resetAt.UnixMilli()
 	}
 	w.length = max(w.length, a.ResetAfter)
 	w.limit = max(a.Limit, 1)
+	isOfPastWindow := w.rolled || reset < w.reset-sameWindow // such an answer says nothing of the current window
 	switch {
-	case reset > w.reset+sameWindow:
+	case reset > w.reset+sameWindow: // a new window
 		w.remaining = a.Remaining
 		w.reset = reset
 		w.resetAt = resetAt
 		w.rolled = false
-	case w.rolled || reset < w.reset-sameWindow:
-		// An answer of a window that is over says nothing of this one.
-	default:
+	case !isOfPastWindow:
 		w.remaining = min(w.remaining, a.Remaining)
 		if resetAt.Before(w.resetAt) {
 			w.resetAt = resetAt

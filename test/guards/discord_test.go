@@ -49,8 +49,8 @@ func discordGuards() []guard {
 		{
 			name: "dedupe/unknown-outcome", protects: "A request that may have acted isn't sent again if a second one would act twice.",
 			file: "discord/rest/retry.go",
-			cut:  "(c.safe || unsent) && c.replayable()",
-			with: "(c.safe || !unsent) && c.replayable()",
+			cut:  "repeatIsHarmless := c.safe || unsent",
+			with: "repeatIsHarmless := c.safe || !unsent",
 			test: "TestRetries",
 		},
 		{
@@ -91,8 +91,8 @@ func discordGuards() []guard {
 		{
 			name: "limiter/death", protects: "What a dead leader may have sent is unknown: its successor has one request of a bucket go first.",
 			file: "discord/rest/cluster_leader.go",
-			cut:  "if len(c.missing) > 0 || c.led < c.before {",
-			with: "if c.led > c.leader.Term {",
+			cut:  "if len(c.missing) > 0 || c.handedOnTerm < c.previousTerm {",
+			with: "if c.handedOnTerm > c.leader.Term {",
 			test: "TestANewLeaderAsksWithOneRequest",
 		},
 		{
