@@ -10,6 +10,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/testkit/memlog"
+	"github.com/botnode/botnode/node/status"
 )
 
 var (
@@ -115,4 +116,4 @@ func TestBotIsRemovedDuringAnOperation(t *testing.T) {
 
 type withoutReports struct{ unbounded }
 
-func (withoutReports) Reports(context.Context) map[string]api.Report { return nil }
+func (withoutReports) Reports(context.Context) map[string]status.Report { return nil }
