@@ -89,9 +89,9 @@ func (c *connections) sendPing() uint64 {
 	return c.lastPing
 }
 
-// allHaveAnswered reports whether each connection has answered a ping, and so has read everything before it.
+// allHaveAnswered reports whether each open connection has answered a ping, and so has read everything before it.
 func (c *connections) allHaveAnswered(ping uint64) bool {
-	return !slices.ContainsFunc(c.streams, func(s *Stream) bool { return s.lastPong < ping })
+	return !slices.ContainsFunc(c.streams, func(s *Stream) bool { return !s.over && s.lastPong < ping })
 }
 
 // sendAhead queues events for all connections, ahead of the events that wait in the journal.

@@ -151,8 +151,8 @@ func (c *copyBase) noteCaughtUp(v *view) {
 	}
 }
 
-// noteDrainLimit stops the reading of a draining copy that has a successor, and reports whether this call has stopped
-// it. The successor waits for the copy's report, which says up to where it has read.
+// noteDrainLimit stops the reading of a draining copy that has a drain limit, and reports whether this call has stopped
+// it. The next copy waits for this one's report, which says up to where it has read.
 func (c *copyBase) noteDrainLimit(v *view) bool {
 	hasLimit := v.me.State == fsm.CopyDraining && v.me.DrainLimit != fsm.NoDrainLimit
 	if !hasLimit || c.cursor.takesNoMore {

@@ -10,8 +10,8 @@
 //
 // A copy is one run of a program. There are two kinds. A WorkerCopy is started and stopped by a Supervisor, and usually
 // has botnode's add-on in its library. A ClientCopy is a client that has connected with a key of its own. Each copy is
-// made of parts. A part owns its fields, and knows nothing of the other parts; a decision that needs several parts is
-// a method of the copy.
+// made of parts. A part has its own fields and methods, and a decision that needs several parts is a method of the
+// copy.
 //
 // Both kinds have these parts:
 //
@@ -26,6 +26,7 @@
 //
 //	processes    started -> in contact -> ended
 //	addons       the links to the add-ons, and whether they report on events
+//	startup      the time until the copy takes over
 //	login        logged in <-> logged out
 //	probe        whether the program's event loop is blocked
 //	pace         how far apart the events of a backlog begin
@@ -35,6 +36,8 @@
 //	menus        the messages with components that the copy has written
 //	voice        the voice channels that the copy has joined
 //	findings     what the add-ons have seen that the status should warn of
+//	trial        whether the copy's release may still be rolled back
+//	verdict      what the cluster is told about the copy's end
 //
 // Two more, drain and rerunPolicy, keep no state. They are made from the others when a decision needs them.
 //

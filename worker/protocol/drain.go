@@ -59,7 +59,7 @@ type drain struct {
 	// beganAt is when the drain began, and timeout how long it may take.
 	beganAt Time
 	timeout time.Duration
-	// takesNoMore is cursor.takesNoMore: the copy has a successor, which gets the new events.
+	// takesNoMore is cursor.takesNoMore: new events wait for, or go to, the next copy.
 	takesNoMore bool
 	// hurried is quietWait.hurried: the copy is not to wait for users.
 	hurried bool

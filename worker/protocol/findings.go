@@ -8,7 +8,8 @@ import (
 )
 
 // findings are things that a copy's add-ons have seen the program do, and that would go wrong if two copies ran at
-// once: a state file, a database in memory, a periodic job. They decide nothing. `botnode status` warns of them.
+// once: a state file, a database in memory, a periodic job. `botnode status` warns of them. With an
+// overlap, a job or a port also makes a successor wait until the copy has paused it.
 type findings struct {
 	// found has the first finding of each kind, and proposed is what the last proposal, call, has told the cluster.
 	found    fsm.Findings

@@ -99,14 +99,19 @@ func (c *WorkerCopy) awaitNextLogin() {
 // drainOtherProcesses ends the connections of the process that has logged out. All processes of a copy share one
 // cursor, so the others can't go on without it: they finish their events, and then the copy stops.
 func (c *WorkerCopy) drainOtherProcesses(loggedOut *addonLink) {
+	c.endConnectionsOf(loggedOut)
+	c.askedToDrain = true
+	c.cursor.takesNoMore = true
+}
+
+// endConnectionsOf ends the connections of one process, and leaves its unfinished events to the next copy.
+func (c *WorkerCopy) endConnectionsOf(process *addonLink) {
 	for _, s := range c.connections.streams {
-		if s.link == loggedOut {
+		if s.link == process {
 			s.end()
 		}
 	}
 	c.events.holdThoseOfEndedStreams()
-	c.askedToDrain = true
-	c.cursor.takesNoMore = true
 }
 
 func (c *WorkerCopy) mayEndAfterLogout() bool {

@@ -22,14 +22,20 @@ func (c *WorkerCopy) AddLink(conn Conn, hello link.Message) bool {
 	return true
 }
 
-// DropLink records that an add-on's link has ended, which means that its process has. Unless the program has logged
-// out first, that stops the whole copy.
+// DropLink records that an add-on's link has ended, which means that its process has. If the copy has begun to get
+// events, and the program has not logged out, that stops the whole copy.
 func (c *WorkerCopy) DropLink(conn Conn) {
-	expected := c.addons.link(conn).loggedOut || c.login.isLoggedOut()
+	dropped := c.addons.link(conn)
 	c.addons.remove(conn)
-	if c.cursor.isFollowing() && !expected {
-		c.halt(causeDisconnected, "one of the worker's processes exited")
+	if !c.cursor.isFollowing() || dropped.loggedOut {
+		return
 	}
+	if c.login.isLoggedOut() {
+		// Another process has logged out, so the copy is ending anyway. This one will finish no more events.
+		c.endConnectionsOf(dropped)
+		return
+	}
+	c.halt(causeDisconnected, "one of the worker's processes exited")
 }
 
 // Handle takes a message from an add-on. worker/link says what each message means.

@@ -31,9 +31,9 @@ const (
 type stopCause uint8
 
 const (
-	// causePlanned is a restart, a deploy, or a program that has ended on purpose.
+	// causePlanned is a restart or a deploy.
 	causePlanned stopCause = iota
-	// causeFault is a crash or another error of the program.
+	// causeFault is an exit of the program that botnode has not asked for, or another error of the program.
 	causeFault
 	// causeDisconnected is a link or a gateway connection that has closed. The exit status, which the supervisor
 	// reports later, will be a better explanation.

@@ -48,7 +48,7 @@ func (c *WorkerCopy) checkStartup(v *view) {
 	}
 	loaded := loggedIn && !c.isLoading()
 	mayTakeOver := !v.hasActiveCopy() || c.hasCaughtUp()
-	if loaded && mayTakeOver {
+	if c.status.state == fsm.CopyStarting && loaded && mayTakeOver {
 		c.proposeState(fsm.CopyReady)
 		return
 	}
