@@ -20,7 +20,7 @@ const (
 // ParseAdminRight parses "read", "operator", "admin" or "deploy".
 func ParseAdminRight(name string) (AdminRight, bool) { return access.ParseAdminRight(name) }
 
-// AdminToken authenticates operators and their tools at the admin API. The state has only its hash.
+// AdminToken authenticates operators and their tools at the admin API. The state has only the hash of its secret.
 type AdminToken struct {
 	Name    string
 	Hash    [32]byte // SHA-256 of its secret
@@ -38,7 +38,7 @@ const (
 // AdminTokens are the cluster's admin tokens. While one exists, even an expired one, every request
 // to the admin API needs a token.
 type AdminTokens struct {
-	// Rev counts their changes.
+	// Rev counts the changes of the tokens.
 	Rev    uint64
 	byName map[string]AdminToken
 }
@@ -46,7 +46,7 @@ type AdminTokens struct {
 // AdminTokens returns the cluster's admin tokens.
 func (s *State) AdminTokens() *AdminTokens { return &s.adminTokens }
 
-// Any reports whether there are any.
+// Any reports whether there are any admin tokens.
 func (t *AdminTokens) Any() bool { return len(t.byName) > 0 }
 
 // Token returns the admin token of a name.
@@ -66,7 +66,8 @@ func (t *AdminTokens) manageableWithout(without string) bool {
 			return true
 		}
 	}
-	return len(t.byName) == 0 || len(t.byName) == 1 && without != ""
+	isLast := len(t.byName) == 1 && without != ""
+	return len(t.byName) == 0 || isLast
 }
 
 func (t *AdminTokens) clone() AdminTokens {
@@ -101,14 +102,15 @@ func (k *AdminToken) encode(w *writer) {
 func (k *AdminToken) decode(r *reader) {
 	k.Name = r.string()
 	r.hash(&k.Hash)
-	k.Right, k.At, k.Expires = AdminRight(r.byte()), r.int(), r.int()
+	k.Right = AdminRight(r.byte())
+	k.At = r.int()
+	k.Expires = r.int()
 }
 
-// PutAdminToken makes an admin token known.
+// PutAdminToken adds an admin token.
 //
-// Guard: Rev is the admin tokens' revision, so that a late repeat can't bring back a revoked token,
-// and the name is unused. The first token has all rights and doesn't expire, or nobody could make
-// another.
+// Guard: the name is unused, and Rev equals AdminTokens.Rev, so that a late repeat can't bring back a revoked token.
+// The first token must have all rights and no expiry, or else nobody could make another token.
 type PutAdminToken struct {
 	Rev   uint64
 	Token AdminToken
@@ -117,13 +119,21 @@ type PutAdminToken struct {
 // Kind implements Command.
 func (*PutAdminToken) Kind() Kind { return KindPutAdminToken }
 
-func (c *PutAdminToken) encode(w *writer) { w.uint(c.Rev); c.Token.encode(w) }
-func (c *PutAdminToken) decode(r *reader) { c.Rev = r.uint(); c.Token.decode(r) }
+func (c *PutAdminToken) encode(w *writer) {
+	w.uint(c.Rev)
+	c.Token.encode(w)
+}
+
+func (c *PutAdminToken) decode(r *reader) {
+	c.Rev = r.uint()
+	c.Token.decode(r)
+}
 
 func (c *PutAdminToken) apply(s *State) Result {
 	t := &s.adminTokens
 	k := c.Token
 	had, known := t.byName[k.Name]
+	canAlwaysManage := k.Right == AdminAll && k.Expires == 0
 	switch {
 	case k.Name == "" || len(k.Name) > MaxAdminTokenName:
 		return refused("admin token name must be 1 to 64 bytes long")
@@ -138,7 +148,7 @@ func (c *PutAdminToken) apply(s *State) Result {
 		}
 	case c.Rev != t.Rev:
 		return Result{Code: Conflict, Version: t.Rev, Msg: "the admin tokens were modified concurrently; try again"}
-	case !t.Any() && (k.Right != AdminAll || k.Expires != 0):
+	case !t.Any() && !canAlwaysManage:
 		return refused(
 			"the first admin token must have the admin right and no expiry, so that you can always manage tokens")
 	case len(t.byName) >= MaxAdminTokens:
@@ -161,8 +171,15 @@ type DropAdminToken struct {
 // Kind implements Command.
 func (*DropAdminToken) Kind() Kind { return KindDropAdminToken }
 
-func (c *DropAdminToken) encode(w *writer) { w.string(c.Name); w.bytes(c.Hash[:]) }
-func (c *DropAdminToken) decode(r *reader) { c.Name = r.string(); r.hash(&c.Hash) }
+func (c *DropAdminToken) encode(w *writer) {
+	w.string(c.Name)
+	w.bytes(c.Hash[:])
+}
+
+func (c *DropAdminToken) decode(r *reader) {
+	c.Name = r.string()
+	r.hash(&c.Hash)
+}
 
 func (c *DropAdminToken) apply(s *State) Result {
 	t := &s.adminTokens

@@ -7,8 +7,8 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// arrivals queues a bot's guilds that are being cached in steps, oldest first. A second large guild
-// waits for the first, as it would if each were cached in one step.
+// arrivals is the queue of a bot's guilds that are so large that they are cached in steps (see arrival), the oldest
+// first. A second large guild waits for the first, as it would if each guild were cached in one step.
 type arrivals struct {
 	queue []*arrival
 	of    map[discord.Snowflake]*arrival // the queue's items by guild
@@ -21,21 +21,21 @@ func (q *arrivals) add(a *arrival) {
 	q.of[a.guild] = a
 }
 
-// next removes the first arrival.
-func (q *arrivals) next() {
+// removeFirst removes the first arrival from the queue.
+func (q *arrivals) removeFirst() {
 	delete(q.of, q.queue[0].guild)
 	q.queue = slices.Delete(q.queue, 0, 1) // Delete clears the stale pointer
 }
 
-// now returns a copy of the queue.
-func (q *arrivals) now() (all []arrival) {
+// capture returns a copy of the queue, for a snapshot.
+func (q *arrivals) capture() (all []arrival) {
 	for _, a := range q.queue {
 		all = append(all, *a)
 	}
 	return all
 }
 
-// digestArrivals sums up the arrivals. sum returns an entry's digest.
+// digestArrivals returns the digest of the bot's arrivals. The function sum returns the digest of one entry.
 func (b *Bot) digestArrivals(sum func(*Entry) Digest) (all Digest) {
 	for i, a := range b.arrivals.queue {
 		var w writer
@@ -53,7 +53,7 @@ func (b *Bot) digestArrivals(sum func(*Entry) Digest) (all Digest) {
 	return all
 }
 
-// write writes an arrival's events, each with the progress of the first.
+// write writes an arrival's events to a snapshot. Each item repeats how far the arrival's first event has been cached.
 func (a *arrival) write(w *sectionWriter) {
 	for _, h := range a.events {
 		w.item(func(e *writer) {

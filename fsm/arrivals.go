@@ -8,17 +8,18 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// arrival is a guild with so many members that it is cached in steps, one per Sweep. In one step it
-// would block the events of all other guilds for tenths of a second. Its own events wait here
-// meanwhile, the GUILD_CREATE first, so that nobody sees half a guild. After a GUILD_DELETE such a
-// guild is removed in the same way.
+// arrival is a guild with so many members that it is cached in steps, one step for each Sweep command. Caching it in
+// one step would block the events of all other guilds for tenths of a second. Meanwhile the guild's own events wait in
+// the arrival, the GUILD_CREATE first, so that nobody sees half a guild. After a GUILD_DELETE, such a guild is removed
+// from the cache in steps too.
 type arrival struct {
 	guild         discord.Snowflake
 	cache.Arrival // progress of the first event
 	events        []*queuedEvent
 }
 
-// queuedEvent is an event that waits for its guild. It is immutable, and so is its entry, which has no position yet.
+// queuedEvent is an event that waits until its guild is cached. It is immutable, and so is its entry, which has no
+// journal position yet.
 type queuedEvent struct {
 	*Entry
 	slices []byte // Event.Slices; only for a GUILD_CREATE
@@ -28,9 +29,9 @@ type queuedEvent struct {
 // releaseBytes bounds the queued events that one step applies once their guild is complete.
 const releaseBytes = 1 << 20
 
-// queueIfArriving queues an event if its guild is being cached in steps, or has to be, and reports whether the
-// event waits. An interaction doesn't: Discord wants its answer within three seconds. It is queued
-// only to cache its member again, which the older GUILD_CREATE would overwrite.
+// queueIfArriving queues an event if its guild is being cached in steps, or has to be, and reports whether the event
+// waits. An interaction doesn't wait, because Discord wants its answer within three seconds. It is queued all the same,
+// but only to cache its member a second time, after the older GUILD_CREATE has overwritten that member.
 func (b *Bot) queueIfArriving(s *State, sh *Shard, in *intake, e *Event) bool {
 	a := b.arrivals.of[e.Guild]
 	if a == nil {
@@ -82,7 +83,7 @@ func (b *Bot) queueEvent(a *arrival, h *queuedEvent) {
 	b.waiting += h.memory()
 }
 
-// beginArrival reports whether an event has to be taken in steps.
+// beginArrival reports whether an event is too large to be applied in one step. If so, a is set up for the first step.
 func (b *Bot) beginArrival(s *State, a *arrival, sh *Shard, e *Event) bool {
 	if e.Type == discord.EventGuildDelete {
 		return !e.Deep && s.hasRules(rulesDepartures) && a.BeginRemoval(b.cache, e.Guild, e.Raw)
@@ -90,35 +91,39 @@ func (b *Bot) beginArrival(s *State, a *arrival, sh *Shard, e *Event) bool {
 	return !e.Deep && a.Begin(b.cache, int(sh.Key.Index), int(sh.Key.Layout), e.Type, e.Raw, e.Slices)
 }
 
-// stepArrival does the next step for the first queued guild. Once the guild is complete, its queued events are applied.
-// While any are left the bot must stay in the guild, since READY checks only guilds that the bot is in.
+// stepArrival does the next step for the first queued guild. Once the guild is complete, its queued events are applied,
+// up to releaseBytes in a step. A step never ends with events left while the bot isn't in the guild, because READY
+// checks only the guilds that the bot is in.
 func (b *Bot) stepArrival(s *State, most int) {
 	a := b.arrivals.queue[0]
-	_, in := b.cache.Home(a.guild)
-	for room := releaseBytes; len(a.events) > 0 && (room > 0 || !in); a.events = a.events[1:] {
+	_, inGuild := b.cache.Home(a.guild)
+	for room := releaseBytes; len(a.events) > 0; a.events = a.events[1:] {
+		if room <= 0 && inGuild {
+			break
+		}
 		h := a.events[0]
-		if !b.applyQueued(s, a, h, in, most) {
+		if !b.applyQueued(s, a, h, inGuild, most) {
 			return
 		}
 		b.waiting -= h.memory()
 		room -= len(h.Raw)
-		_, in = b.cache.Home(a.guild)
+		_, inGuild = b.cache.Home(a.guild)
 	}
 	if len(a.events) == 0 {
-		b.arrivals.next()
+		b.arrivals.removeFirst()
 	}
 }
 
-// applyQueued applies a queued event, or returns false if that takes more steps. there says that the bot
-// is in the guild.
-func (b *Bot) applyQueued(s *State, a *arrival, h *queuedEvent, there bool, most int) bool {
+// applyQueued applies a queued event, or returns false if that takes more steps. inGuild says whether the bot is in the
+// event's guild.
+func (b *Bot) applyQueued(s *State, a *arrival, h *queuedEvent, inGuild bool, most int) bool {
 	sh := b.currentShard(h)
 	e := h.event()
 	in := &intake{at: h.At, sid: h.SID, handlers: handlerTable{h.Type: h.Handlers}}
 	if s.node(h.Runner) != nil {
-		in.runner = h.Runner // the handlers are those of its program
+		in.runner = h.Runner // the event's handlers belong to the program of this runner
 	}
-	if !there { // an earlier queued event has removed the guild
+	if !inGuild { // an earlier queued event has removed the guild
 		b.noteInvitations(s, sh, e)
 	}
 	switch {
@@ -136,18 +141,23 @@ func (b *Bot) applyQueued(s *State, a *arrival, h *queuedEvent, there bool, most
 		return false
 	case h.Type == discord.EventInteractionCreate, h.Type == discord.EventReady:
 		b.cacheEvent(s, sh, e)
-	case h.Type == discord.EventGuildDelete && !there && jsonscan.Get(h.Raw, "unavailable") == nil:
-		// The bot had left already when READY found the guild missing.
+	case h.Type == discord.EventGuildDelete && !inGuild && jsonscan.Get(h.Raw, "unavailable") == nil:
+		return true // the bot had left already when READY found the guild missing, so the event is dropped
 	default:
 		b.applyEvent(s, sh, in, e)
 	}
 	return true
 }
 
-// currentShard returns the event's current shard: the bot may have got more shards since.
+// currentShard returns the shard to which a queued event belongs now. The bot may have got more shards since the event
+// was queued.
 func (b *Bot) currentShard(h *queuedEvent) *Shard {
 	sh := b.shards[h.Shard]
-	if now := b.shards[b.ShardOf(h.Guild)]; now != nil && (!b.inUse(sh) || b.guildMoved(sh, h.Guild)) {
+	now := b.shards[b.ShardOf(h.Guild)]
+	if now == nil {
+		return sh
+	}
+	if !b.inUse(sh) || b.guildMoved(sh, h.Guild) {
 		return now
 	}
 	return sh

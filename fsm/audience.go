@@ -9,14 +9,15 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// The milliseconds that an event may wait for others, so that they share an entry of the log.
+// The default and the maximum of how many milliseconds an event may wait for other events, so that they share an entry
+// of the log.
 const (
 	DefaultEventDelayMS = 100
 	MaxEventDelayMS     = 1000
 )
 
-// EventDelayMS returns how long a bot's events may wait for others. Under older rules none waits, since the
-// configuration couldn't switch it off.
+// EventDelayMS returns how long a bot's events may wait for other events. Under older rules no event waits, because the
+// configuration couldn't switch the wait off.
 func (s *State) EventDelayMS(b *Bot) int64 {
 	switch ms := b.Config.EventDelayMS; {
 	case !s.hasRules(RulesEventDelay):
@@ -27,12 +28,13 @@ func (s *State) EventDelayMS(b *Bot) int64 {
 	return DefaultEventDelayMS
 }
 
-// Audience tells a shard's owner which events anybody wants. It needs no lock. The zero value wants all.
+// Audience tells a shard's owner which events anybody wants, so that the owner can treat the others as less urgent. It
+// may be used without the state's lock. The zero value wants all events.
 type Audience struct {
 	known               bool
 	handlers, interests handlerTable // never changed in place
 	clients             discord.Intents
-	presences           bool // the cache keeps them
+	presences           bool // the cache keeps presences
 }
 
 // Audience returns who wants the events of a shard.
@@ -59,13 +61,14 @@ func (a *Audience) Ignores(e *Event) bool {
 	return !slices.ContainsFunc(a.handlers[e.Type], func(name string) bool { return !slices.Contains(e.Skips, name) })
 }
 
-// Blank returns what the log needs of an event. Of a presence that would change nothing, that is its number, and its
-// guild for package silence.
+// Blank returns the part of an event that has to go into the log. That is the whole event, except for a PRESENCE_UPDATE
+// that would change nothing. Such an event keeps only its number, its type, and its guild, which package silence needs.
 func (a *Audience) Blank(e *Event) Event {
 	if e.Type != discord.EventPresenceUpdate || a.presences || e.Deep || !a.Ignores(e) {
 		return *e
 	}
-	if user := jsonscan.Get(e.Raw, "user"); slices.Contains(user, ',') { // more than its id: the user has changed
+	// a user with more fields than an id has changed
+	if user := jsonscan.Get(e.Raw, "user"); slices.Contains(user, ',') {
 		return *e
 	}
 	return Event{S: e.S, Type: e.Type, Guild: e.Guild}

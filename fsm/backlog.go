@@ -8,8 +8,8 @@ type Backlog struct {
 	Bytes int64
 	// DeadBytes is the dead letters' part of Bytes.
 	DeadBytes int64
-	// Handler is the handler with the most events, or "". Pending counts its unfinished events, and
-	// Dead those that it gave up.
+	// Handler is the handler with the most events, or "". Pending counts the handler's unfinished events, and Dead
+	// counts the events that it has given up.
 	Handler       string
 	Pending, Dead int
 }
@@ -28,7 +28,7 @@ type handlerBacklog struct{ pending, dead int }
 type backlogCounts struct {
 	bytes, deadBytes int64 // memory of pending entries, and of dead letters
 	handlers         map[string]handlerBacklog
-	// The refused letters are in none of the above.
+	// The dead letters that Discord has refused (see DeadLetter.Refused) are counted only here.
 	refused      int
 	refusedBytes int64
 }
@@ -36,11 +36,13 @@ type backlogCounts struct {
 // letters returns the memory of the dead letters that count towards the backlog.
 func (t *backlogCounts) letters() int64 { return t.deadBytes + max(0, t.refusedBytes-2*RefusedBytes) }
 
+// pending adds a pending entry to the counts if sign is 1, and takes it out if sign is -1.
 func (t *backlogCounts) pending(e *Entry, sign int) {
 	t.bytes += int64(sign) * e.memory()
 	t.count(e.Handlers, handlerBacklog{pending: sign})
 }
 
+// dead adds a dead letter to the counts if sign is 1, and takes it out if sign is -1.
 func (t *backlogCounts) dead(d *DeadLetter, sign int) {
 	if d.Refused() {
 		t.refused += sign
@@ -64,7 +66,8 @@ func (t *backlogCounts) count(handlers []string, by handlerBacklog) {
 	}
 }
 
-// replaced updates the counts when e replaces old. Handlers that both lists end with stay as they are.
+// replaced updates the counts when the entry e replaces old. To save work, it skips the handlers with which both lists
+// end.
 func (t *backlogCounts) replaced(old, e *Entry) {
 	was := old.Handlers
 	is := e.Handlers
@@ -81,9 +84,10 @@ func (j *journal) Backlog() Backlog {
 	t := &j.counts
 	out := Backlog{Bytes: t.bytes + t.letters(), DeadBytes: t.letters()}
 	for name, l := range t.handlers {
-		had := out.Pending + out.Dead
-		has := l.pending + l.dead
-		if has > had || has == had && name < out.Handler {
+		most := out.Pending + out.Dead
+		events := l.pending + l.dead
+		winsTie := events == most && name < out.Handler
+		if events > most || winsTie {
 			out.Handler = name
 			out.Pending = l.pending
 			out.Dead = l.dead

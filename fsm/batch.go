@@ -95,16 +95,16 @@ func SplitBatch(entry []byte) ([][]byte, error) {
 	return cmds, err
 }
 
-// splitBatch is SplitBatch with a buffer to reuse. It doesn't use scratch if that is too small, or
-// so large that the state would waste memory by keeping a small entry. It returns the buffer that
-// the commands refer to, or nil if they refer to the entry.
+// splitBatch is SplitBatch with a buffer to reuse. It doesn't use scratch if scratch is too small, or so large that the
+// state would waste memory by keeping a small entry in it. buf is the buffer that the commands refer to, or nil if they
+// refer to the entry itself.
 func splitBatch(scratch, entry []byte) (cmds [][]byte, buf []byte, err error) {
 	if len(entry) == 0 {
 		return nil, nil, fmt.Errorf("%w: empty Raft log entry", ErrMalformed)
 	}
 	body := entry[1:]
 	switch entry[0] {
-	case packRaw:
+	case packRaw: // nothing to unpack
 	case packS2:
 		n, err := s2.DecodedLen(body)
 		if err != nil || n > maxEntry {

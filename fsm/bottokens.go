@@ -2,7 +2,8 @@ package fsm
 
 import "maps"
 
-// BotToken is a bot's Discord token, sealed. The secret that opens it is on the nodes' own disks.
+// BotToken is a bot's Discord token, sealed (encrypted) with the cluster's secret. That secret isn't in the state, but
+// on the nodes' own disks.
 type BotToken struct {
 	// Rev counts the changes of the bot's token.
 	Rev   uint64
@@ -53,10 +54,10 @@ func (t *botTokens) decode(r *reader) {
 
 func (t *botTokens) clone() botTokens { return botTokens{maps.Clone(t.byBot)} }
 
-// SetBotToken sets a bot's sealed token: a new token, or the same one sealed again. An empty box
-// drops it. A removed bot may get one, so that it has a token when it comes back.
+// SetBotToken sets a bot's sealed token: a new token, or the same token sealed again. An empty Box drops the token. A
+// removed bot may get a token too, so that it has one when it is added again.
 //
-// Guard: Rev is the token's revision, and every member holds the secret of Epoch or is about to.
+// Guard: Rev is the token's revision, and Epoch is the epoch in use, whose secret every member holds or is about to.
 type SetBotToken struct {
 	Bot   string
 	Rev   uint64
@@ -75,7 +76,10 @@ func (c *SetBotToken) encode(w *writer) {
 }
 
 func (c *SetBotToken) decode(r *reader) {
-	c.Bot, c.Rev, c.Epoch, c.Box = r.string(), r.uint(), r.uint(), r.bytes()
+	c.Bot = r.string()
+	c.Rev = r.uint()
+	c.Epoch = r.uint()
+	c.Box = r.bytes()
 }
 
 func (c *SetBotToken) apply(s *State) Result {

@@ -10,13 +10,12 @@ import (
 // only in sealed form; the secret that opens them is on the nodes' own disks. It is empty in a
 // cluster without TLS.
 type Trust struct {
-	// Rev counts its changes.
+	// Rev counts the changes of the other fields.
 	Rev uint64
-	// Epoch is that of the secret and of the authority in use; 0 without TLS.
+	// Epoch numbers the secret and the authority that are in use. It is 0 without TLS.
 	Epoch uint64
-	// Next is the epoch that a rotation brings, or 0. It comes into use once every member holds its
-	// secret. The previous epoch is dropped once every member has a certificate from the new
-	// authority.
+	// Next is the epoch that a rotation of the keys brings, or 0. Next comes into use once every member holds its
+	// secret. The previous epoch is dropped once every member has a certificate from the new authority.
 	Next uint64
 	// Authorities are the trusted authorities, by epoch.
 	Authorities []Authority
@@ -137,15 +136,16 @@ func (t *Trust) changed() {
 	if t.Next == 0 {
 		return
 	}
-	holds, certs := t.Next, t.Next
+	allHoldSecret := true
+	allHaveCert := true
 	for _, m := range t.members {
-		holds = min(holds, m.Holds)
-		certs = min(certs, m.Cert)
+		allHoldSecret = allHoldSecret && m.Holds >= t.Next
+		allHaveCert = allHaveCert && m.Cert >= t.Next
 	}
-	if holds == t.Next {
+	if allHoldSecret {
 		t.Epoch = t.Next
 	}
-	if t.Epoch == t.Next && certs == t.Next {
+	if t.Epoch == t.Next && allHaveCert {
 		t.Authorities = slices.DeleteFunc(slices.Clone(t.Authorities), func(a Authority) bool {
 			return a.Epoch < t.Next
 		})
@@ -154,10 +154,10 @@ func (t *Trust) changed() {
 	}
 }
 
-// Transplant adapts s, a backup's state, to the cluster whose current state is now. It takes the
-// certificates, secrets and tokens from now, and so drops what another cluster's secret has sealed.
-// Positions, versions and the fences of locks continue above those of both states, so that no number
-// that a client holds is reused.
+// Transplant adapts s, the state of a backup, to the cluster into which it is restored. The parameter now is that
+// cluster's current state. Transplant takes the certificates, secrets and tokens from the current state, and so drops
+// what another cluster's secret has sealed. Positions, versions and the fences of locks continue above those of both
+// states, so that no number that a client holds is reused.
 func (s *State) Transplant(now *State) {
 	for _, b := range s.botsAndRemoved() {
 		if had := cmp.Or(now.bots[b.Name], now.removed[b.Name]); had != nil {
@@ -168,10 +168,11 @@ func (s *State) Transplant(now *State) {
 	}
 	s.trust = now.trust
 	s.agreed = now.agreed
-	s.raiseRules(now.Rules) // all nodes know those
+	s.raiseRules(now.Rules) // all nodes know these rules
 	s.trust.members = maps.Clone(now.trust.members)
 	s.trust.tokens = maps.Clone(now.trust.tokens)
-	s.adminTokens, s.botTokens = now.adminTokens.clone(), now.botTokens.clone()
+	s.adminTokens = now.adminTokens.clone()
+	s.botTokens = now.botTokens.clone()
 }
 
 // Standing holds the revisions of what Transplant takes from the current state. It shows whether a
@@ -215,7 +216,9 @@ func (t *Trust) encode(w *writer) {
 }
 
 func (t *Trust) decode(r *reader) {
-	t.Rev, t.Epoch, t.Next = r.uint(), r.uint(), r.uint()
+	t.Rev = r.uint()
+	t.Epoch = r.uint()
+	t.Next = r.uint()
 	for range r.count(3) {
 		var a Authority
 		a.decode(r)
@@ -235,11 +238,29 @@ func (t *Trust) decode(r *reader) {
 	}
 }
 
-func (a *Authority) encode(w *writer) { w.uint(a.Epoch); w.bytes(a.Cert); w.bytes(a.Key) }
-func (a *Authority) decode(r *reader) { a.Epoch, a.Cert, a.Key = r.uint(), r.bytes(), r.bytes() }
+func (a *Authority) encode(w *writer) {
+	w.uint(a.Epoch)
+	w.bytes(a.Cert)
+	w.bytes(a.Key)
+}
 
-func (s *SealedSecret) encode(w *writer) { w.uint(s.Epoch); w.uint(s.Under); w.bytes(s.Box) }
-func (s *SealedSecret) decode(r *reader) { s.Epoch, s.Under, s.Box = r.uint(), r.uint(), r.bytes() }
+func (a *Authority) decode(r *reader) {
+	a.Epoch = r.uint()
+	a.Cert = r.bytes()
+	a.Key = r.bytes()
+}
+
+func (s *SealedSecret) encode(w *writer) {
+	w.uint(s.Epoch)
+	w.uint(s.Under)
+	w.bytes(s.Box)
+}
+
+func (s *SealedSecret) decode(r *reader) {
+	s.Epoch = r.uint()
+	s.Under = r.uint()
+	s.Box = r.bytes()
+}
 
 // encode leaves Used out, since a command can't set it.
 func (k *JoinToken) encode(w *writer) {

@@ -8,7 +8,7 @@ import (
 // noTLS refuses what needs certificates in a cluster that has none.
 var noTLS = refused("TLS between nodes is not enabled in this cluster")
 
-// InitCA records a new cluster's authority and its founder.
+// InitCA records a new cluster's certificate authority, and the node that has founded the cluster.
 //
 // Guard: the cluster has no authority yet.
 type InitCA struct {
@@ -20,7 +20,12 @@ type InitCA struct {
 // Kind implements Command.
 func (*InitCA) Kind() Kind { return KindInitCA }
 
-func (c *InitCA) encode(w *writer) { w.string(c.Node); c.Authority.encode(w); w.int(c.NotAfter) }
+func (c *InitCA) encode(w *writer) {
+	w.string(c.Node)
+	c.Authority.encode(w)
+	w.int(c.NotAfter)
+}
+
 func (c *InitCA) decode(r *reader) {
 	c.Node = r.string()
 	c.Authority.decode(r)
@@ -43,7 +48,7 @@ func (c *InitCA) apply(s *State) Result {
 	return Result{}
 }
 
-// PutJoinToken makes a join token known, and forgets those that have expired.
+// PutJoinToken adds a join token, and forgets the tokens that have expired.
 //
 // Guard: Rev is Trust.Rev, so that a late repeat can't bring back a revoked token.
 type PutJoinToken struct {
@@ -55,7 +60,12 @@ type PutJoinToken struct {
 // Kind implements Command.
 func (*PutJoinToken) Kind() Kind { return KindPutJoinToken }
 
-func (c *PutJoinToken) encode(w *writer) { w.uint(c.Rev); c.Token.encode(w); w.int(c.Now) }
+func (c *PutJoinToken) encode(w *writer) {
+	w.uint(c.Rev)
+	c.Token.encode(w)
+	w.int(c.Now)
+}
+
 func (c *PutJoinToken) decode(r *reader) {
 	c.Rev = r.uint()
 	c.Token.decode(r)
@@ -106,12 +116,11 @@ func (c *DropJoinToken) apply(s *State) Result {
 	return Result{}
 }
 
-// Enrol admits a node, which makes its certificate valid. The signing node proposes it, and hands
-// out the certificate once it has taken effect.
+// Enrol admits a node, which makes the node's certificate valid. The node that has signed the certificate proposes the
+// command, and hands out the certificate once the command has taken effect.
 //
-// Guard: the join token is known and hasn't expired by the signer's clock; no process of that id is
-// up; the authority is in force; and the enrolment is the next one. Certificates of an earlier node
-// with that id are revoked.
+// Guard: the join token is known and hasn't expired by the signer's clock; no process with the node's id is up; the
+// authority is in force; and the enrolment is the next one. Certificates of an earlier node with that id are revoked.
 type Enrol struct {
 	Token     string // the id of the join token
 	Node      string
@@ -136,8 +145,13 @@ func (c *Enrol) encode(w *writer) {
 }
 
 func (c *Enrol) decode(r *reader) {
-	c.Token, c.Node, c.Enrolment, c.Holds, c.Cert = r.string(), r.string(), r.uint(), r.uint(), r.uint()
-	c.NotAfter, c.Now = r.int(), r.int()
+	c.Token = r.string()
+	c.Node = r.string()
+	c.Enrolment = r.uint()
+	c.Holds = r.uint()
+	c.Cert = r.uint()
+	c.NotAfter = r.int()
+	c.Now = r.int()
 }
 
 func (c *Enrol) apply(s *State) Result {
@@ -170,10 +184,9 @@ func (c *Enrol) apply(s *State) Result {
 	return Result{}
 }
 
-// ReportKeys reports what a node has on its disk: the secrets and authorities up to an
-// epoch, and a certificate.
+// ReportKeys reports what a node has on its disk: the secrets and authorities up to an epoch, and a certificate.
 //
-// Guard: the node is a member by that enrolment. Epochs don't fall.
+// Guard: the node is a member with this enrolment. The recorded epochs never fall.
 type ReportKeys struct {
 	Node      string
 	Enrolment uint64
@@ -194,7 +207,11 @@ func (c *ReportKeys) encode(w *writer) {
 }
 
 func (c *ReportKeys) decode(r *reader) {
-	c.Node, c.Enrolment, c.Holds, c.Cert, c.NotAfter = r.string(), r.uint(), r.uint(), r.uint(), r.int()
+	c.Node = r.string()
+	c.Enrolment = r.uint()
+	c.Holds = r.uint()
+	c.Cert = r.uint()
+	c.NotAfter = r.int()
 }
 
 func (c *ReportKeys) apply(s *State) Result {
@@ -230,7 +247,12 @@ type Rotate struct {
 // Kind implements Command.
 func (*Rotate) Kind() Kind { return KindRotate }
 
-func (c *Rotate) encode(w *writer) { w.uint(c.Rev); c.Authority.encode(w); c.Secret.encode(w) }
+func (c *Rotate) encode(w *writer) {
+	w.uint(c.Rev)
+	c.Authority.encode(w)
+	c.Secret.encode(w)
+}
+
 func (c *Rotate) decode(r *reader) {
 	c.Rev = r.uint()
 	c.Authority.decode(r)

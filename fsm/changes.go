@@ -34,12 +34,12 @@ type Changes struct {
 	Sweep bool
 }
 
-// Intake is an event from Discord at the moment in which it enters the journal, or doesn't.
+// Intake is an event from Discord at the moment when it is offered to the journal, which may take it or not.
 type Intake struct {
 	Event
 	Bot   *Bot
 	Shard *Shard
-	SID   string // as an entry's
+	SID   string // the session's name, as in Entry.SID
 	At    int64
 	// Entry is nil if the journal didn't take the event.
 	Entry      *Entry
@@ -58,8 +58,8 @@ func (c *Changes) reset() {
 	}
 }
 
-// readd records that a dead letter is pending again. If the same log entry dead-lettered it, observers
-// never saw it go, and it counts as altered.
+// readd records that a dead letter is pending again. If the same log entry made it a dead letter, observers never saw
+// it removed, and so it counts as altered.
 func (c *Changes) readd(e *Entry) {
 	i := slices.IndexFunc(c.Removed, func(r *Entry) bool { return r.Bot == e.Bot && r.Pos == e.Pos })
 	if i < 0 {

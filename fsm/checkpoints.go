@@ -8,32 +8,36 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-// What may wait for a consumer, unless the configuration says otherwise. Apply depends on them.
+// The default bounds on the events that may wait for a consumer: their size, and their age. The effects of commands
+// depend on these values, so all nodes must have the same.
 const (
 	DefaultCatchUpBytes = 128 << 20
 	DefaultCatchUpMS    = 24 * 60 * 60 * 1000
 )
 
-// checkpointShare is into how many stretches checkpoints cut what may wait. A gap drops one of them.
+// checkpointShare is the number of stretches into which checkpoints divide the events that may wait. When a bound is
+// exceeded, the oldest stretch is dropped, which leaves a gap.
 const checkpointShare = 8
 
-// GapConsumer is the kind of a gap in which events have waited too long for a consumer. From and To are positions.
+// GapConsumer is the kind of a gap whose events have waited too long for a consumer. The gap's From and To are journal
+// positions.
 const GapConsumer = "worker"
 
-// consumerGap has the shard 0 of 1, which stands for all guilds.
+// consumerGap returns the record of such a gap. The record names shard 0 of 1, which stands for all guilds.
 func consumerGap(from, to uint64, at int64) GapRecord {
 	return GapRecord{Shard: ShardKey{Layout: 1}, Kind: GapConsumer, From: int64(from), To: int64(to), At: at}
 }
 
-// checkpoint is the cache as it was after the event at pos, without its messages.
+// checkpoint is the bot's cache as it was after the event at pos, without its messages. A consumer that lags behind
+// gets the guilds as they were at its own position, and they are rebuilt from a checkpoint and the journal.
 type checkpoint struct {
 	pos    uint64
-	at     int64 // when the first event after it was read, Unix milliseconds
-	bytes  int64 // the weight of the events after it, up to the next checkpoint
+	at     int64 // when the first event after pos was read, in Unix milliseconds
+	bytes  int64 // the weight of the events after pos, up to the next checkpoint
 	frozen *cache.Cache
 }
 
-// checkpoint returns one at the journal's end.
+// checkpoint returns a new checkpoint at the journal's end.
 func (b *Bot) checkpoint(at int64) checkpoint {
 	return checkpoint{pos: b.LastPos, at: at, frozen: b.cache.FreezeWithoutMessages()}
 }
@@ -43,7 +47,8 @@ func (c *Config) CatchUpBounds() (bytes, ms int64) {
 	return cmp.Or(c.CatchUpBytes, DefaultCatchUpBytes), cmp.Or(c.CatchUpMS, DefaultCatchUpMS)
 }
 
-// append gives an entry the next position, and adds it to the journal. The cache has had its event.
+// append gives an entry the next position, and adds it to the journal. The entry's event has already been applied to
+// the cache.
 func (b *Bot) append(s *State, sh *Shard, e *Entry) {
 	b.LastPos++
 	e.Pos = b.LastPos
@@ -57,7 +62,8 @@ func (b *Bot) append(s *State, sh *Shard, e *Entry) {
 	b.journal.add(s, sh, e, b.Config.RetainBytes, keep)
 }
 
-// countForConsumers takes a checkpoint if one is due, and keeps what waits within its bounds.
+// countForConsumers counts a new entry among the events that wait for consumers. It takes a checkpoint if one is due,
+// and drops the oldest events if too many wait.
 func (b *Bot) countForConsumers(e *Entry) {
 	cs := &b.consumers
 	bytes, ms := b.Config.CatchUpBounds()
@@ -71,8 +77,12 @@ func (b *Bot) countForConsumers(e *Entry) {
 	}
 	cs.checkpoints = append(cs.checkpoints, b.checkpoint(e.At))
 	cs.trimCheckpoints()
-	// A stretch goes when those after it fill the bound, so that nothing within the bound is lost.
-	for len(cs.checkpoints) > 1 && (cs.waiting(1) >= bytes || e.At-cs.checkpoints[1].at >= ms) {
+	// The oldest stretch is dropped only when the later stretches alone fill a bound. So no event within the bounds is
+	// lost.
+	for len(cs.checkpoints) > 1 {
+		if cs.waiting(1) < bytes && e.At-cs.checkpoints[1].at < ms {
+			break
+		}
 		b.skipTo(cs.checkpoints[1].pos, e.At)
 	}
 }
@@ -85,8 +95,8 @@ func (cs *consumers) waiting(i int) (bytes int64) {
 	return bytes
 }
 
-// skipTo gives up the events up to a position, for all consumers. A client's consumer that nobody uses is removed:
-// its key may have another number of shards by now.
+// skipTo gives up the events up to a position, for all consumers. If a client's consumer loses events and has no copy,
+// the consumer is removed, because its key may use another number of shards by now.
 func (b *Bot) skipTo(pos uint64, at int64) {
 	for _, c := range sortedValues(b.consumers.byName) {
 		for i := range c.Copies {
@@ -132,14 +142,16 @@ func (cs *consumers) trimCheckpoints() {
 	}
 }
 
-// Past makes the cache as it was at an earlier position. It needs no lock.
+// Past holds what is needed to rebuild the cache as it was at an earlier position. It may be used without the state's
+// lock.
 type Past struct {
 	frozen  *cache.Cache
 	entries []*Entry
 	effects cache.Effects
 }
 
-// Past returns what makes the cache at a position that a consumer needs. ok is false for any other position.
+// Past returns what is needed to rebuild the cache at a position. ok is false if the position is before the oldest
+// checkpoint, or beyond the journal's end.
 func (s *State) Past(b *Bot, pos uint64) (p Past, ok bool) {
 	if pos == b.LastPos {
 		return Past{frozen: b.cache.Freeze()}, true
@@ -163,7 +175,8 @@ func (s *State) Past(b *Bot, pos uint64) (p Past, ok bool) {
 	return Past{}, false
 }
 
-// Cache returns the cache, frozen. It lacks the members that the cluster has fetched for itself since the checkpoint.
+// Cache rebuilds the cache, and returns it frozen. The result lacks the members that the cluster has fetched for itself
+// since the checkpoint.
 func (p Past) Cache() *cache.Cache {
 	if len(p.entries) == 0 {
 		return p.frozen
@@ -176,7 +189,8 @@ func (p Past) Cache() *cache.Cache {
 	return c.Freeze()
 }
 
-// renewConsumers gives up what waits for the consumers, since a new generation has other positions.
+// renewConsumers gives up the events that wait for the consumers when a new generation begins, because that generation
+// has other positions.
 func (b *Bot) renewConsumers() {
 	for _, c := range sortedValues(b.consumers.byName) {
 		if from := c.Watermark(); c.Begun && from < b.LastPos {
@@ -189,7 +203,7 @@ func (b *Bot) renewConsumers() {
 	b.moveConsumersToEnd()
 }
 
-// moveConsumersToEnd has the consumers wait for the events that follow the journal's last position.
+// moveConsumersToEnd counts all events in the journal as finished, so that the consumers go on with the next event.
 func (b *Bot) moveConsumersToEnd() {
 	cs := &b.consumers
 	if len(cs.checkpoints) == 0 {

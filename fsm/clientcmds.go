@@ -4,22 +4,23 @@ import "github.com/botnode/botnode/discord"
 
 // OpenClient opens a session of a client of the proxy.
 //
-// Apply sets First and Base, since only from then on does the journal take the session's events. In
-// a session that isn't counted, Room reserves numbers for the initial events.
+// The session's First and Base are set when the command is applied, because only from then on does the journal take the
+// session's events. In a session that isn't counted (see Counting), Room reserves sequence numbers for the initial
+// events.
 //
-// A key has at most MaxKeySessions sessions. At the limit, one without a connected client is ended;
-// if there is none, the new session is refused. So a client that keeps identifying can't push out
-// another.
+// A key has at most MaxKeySessions sessions. At that limit, a session without a connected client is ended to make room.
+// If all clients are connected, the new session is refused. So a client that keeps identifying can't push out another
+// client.
 //
-// Guard: the key has RightEvents, the process is up, the id is unused, and Gaps is still the bot's
-// OpenMark. Otherwise a late repeat could reopen a session that a gap has ended, and its client
-// would resume past the gap unaware. Before rules 3, a repeat after any other end reopens a session
-// that nobody knows, until it expires.
+// Guard: the key has RightEvents, the node's process is up, the session id is unused, and Gaps still equals
+// Bot.OpenMark. Without the last check, a late repeat could reopen a session that a gap has ended, and the client would
+// resume past the gap without knowing of it. Before rules 3, a late repeat does reopen a session that has ended for
+// another reason than a gap. No client knows that session, and it expires.
 type OpenClient struct {
 	Bot     string
 	Session ClientSession // Attach, Seq and Through aren't sent and start at 1, 0, 0; First and Base are ignored
 	Room    uint32
-	Gaps    uint64 // Bot.OpenMark as its proposer saw it
+	Gaps    uint64 // Bot.OpenMark as the proposer saw it
 }
 
 // Kind implements Command.
@@ -35,7 +36,8 @@ func (c *OpenClient) encode(w *writer) {
 func (c *OpenClient) decode(r *reader) {
 	c.Bot = r.string()
 	c.Session.decode(r)
-	c.Room, c.Gaps = r.uint32(), r.uint()
+	c.Room = r.uint32()
+	c.Gaps = r.uint()
 }
 
 func (c *OpenClient) apply(s *State) Result {
@@ -82,10 +84,10 @@ func (c *OpenClient) apply(s *State) Result {
 	return Result{Version: cs.Attach}
 }
 
-// AttachClient gives a session to a new connection of its client, perhaps on another node. The
-// previous connection is served no more.
+// AttachClient gives a session to a new connection of its client, perhaps on another node. The previous connection is
+// no longer served.
 //
-// Guard: the session has had exactly Attach connections, and the process is up.
+// Guard: the session has had exactly Attach connections, and the node's process is up.
 type AttachClient struct {
 	Bot    string
 	SID    string
@@ -110,8 +112,13 @@ func (c *AttachClient) encode(w *writer) {
 }
 
 func (c *AttachClient) decode(r *reader) {
-	c.Bot, c.SID, c.Attach, c.Conn = r.string(), r.string(), r.uint(), r.uint()
-	c.Seq, c.Node, c.Until = r.int(), r.ref(), r.int()
+	c.Bot = r.string()
+	c.SID = r.string()
+	c.Attach = r.uint()
+	c.Conn = r.uint()
+	c.Seq = r.int()
+	c.Node = r.ref()
+	c.Until = r.int()
 }
 
 func (c *AttachClient) apply(s *State) Result {
@@ -138,8 +145,8 @@ func (c *AttachClient) apply(s *State) Result {
 	return Result{Version: next.Attach}
 }
 
-// TouchClient reports that a session's client is alive, with what it has confirmed or, for a
-// counted session, a newer cursor.
+// TouchClient reports that a session's client is alive. Seq and Through say what the client has confirmed or, for a
+// counted session, are a newer cursor.
 //
 // Guard: the connection is the session's newest.
 type TouchClient struct {
@@ -165,8 +172,12 @@ func (c *TouchClient) encode(w *writer) {
 }
 
 func (c *TouchClient) decode(r *reader) {
-	c.Bot, c.SID, c.Attach = r.string(), r.string(), r.uint()
-	c.Seq, c.Through, c.Until = r.int(), r.int(), r.int()
+	c.Bot = r.string()
+	c.SID = r.string()
+	c.Attach = r.uint()
+	c.Seq = r.int()
+	c.Through = r.int()
+	c.Until = r.int()
 }
 
 func (c *TouchClient) apply(s *State) Result {
@@ -203,8 +214,17 @@ type CloseClient struct {
 // Kind implements Command.
 func (*CloseClient) Kind() Kind { return KindCloseClient }
 
-func (c *CloseClient) encode(w *writer) { w.string(c.Bot); w.string(c.SID); w.uint(c.Attach) }
-func (c *CloseClient) decode(r *reader) { c.Bot, c.SID, c.Attach = r.string(), r.string(), r.uint() }
+func (c *CloseClient) encode(w *writer) {
+	w.string(c.Bot)
+	w.string(c.SID)
+	w.uint(c.Attach)
+}
+
+func (c *CloseClient) decode(r *reader) {
+	c.Bot = r.string()
+	c.SID = r.string()
+	c.Attach = r.uint()
+}
 
 func (c *CloseClient) apply(s *State) Result {
 	b, cs, res := s.clientSession(c.Bot, c.SID)
@@ -218,10 +238,10 @@ func (c *CloseClient) apply(s *State) Result {
 	return Result{}
 }
 
-// ExpireClients ends the expired sessions.
+// ExpireClients ends the client sessions that have expired.
 //
-// Guard: none. Now is the leader's clock, so a session may last longer by the clock skew between
-// its node and the leader.
+// Guard: none. Now is read from the leader's clock, so a session may last longer by the clock skew between its node and
+// the leader.
 type ExpireClients struct {
 	Bot string
 	Now int64 // Unix milliseconds
@@ -230,8 +250,15 @@ type ExpireClients struct {
 // Kind implements Command.
 func (*ExpireClients) Kind() Kind { return KindExpireClients }
 
-func (c *ExpireClients) encode(w *writer) { w.string(c.Bot); w.int(c.Now) }
-func (c *ExpireClients) decode(r *reader) { c.Bot, c.Now = r.string(), r.int() }
+func (c *ExpireClients) encode(w *writer) {
+	w.string(c.Bot)
+	w.int(c.Now)
+}
+
+func (c *ExpireClients) decode(r *reader) {
+	c.Bot = r.string()
+	c.Now = r.int()
+}
 
 func (c *ExpireClients) apply(s *State) Result {
 	b := s.bots[c.Bot]

@@ -6,11 +6,12 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Counting is fixed when a client's session is opened, so that each node counts the
-// same events for it. Whether an event passes the session's filter depends only on
-// this, on the session's shard and intents, and on the event.
+// Counting holds what is needed to number the events of a counted session. In such a session of a proxy client, the
+// sequence number rises by one with each event that passes the session's filter. Counting is fixed when the session is
+// opened, so that every node counts the same events: whether an event passes depends only on the Counting, on the
+// session's shard and intents, and on the event.
 type Counting struct {
-	// Rules are those in force when the session was opened, or 0 if it isn't counted. A later
+	// Rules are the rules that were in force when the session was opened, or 0 if the session isn't counted. A later
 	// version with a different filter has to keep filtering this session by these rules.
 	Rules  uint64
 	Self   discord.Snowflake // the bot's own user
@@ -29,8 +30,8 @@ func (b *Bot) counting(s *State) Counting {
 	return Counting{Rules: s.Rules, Self: self, Teller: b.Teller()}
 }
 
-// Teller returns the bot's first shard that is connected here. Shard 0 may belong to another
-// cluster, or be parked.
+// Teller returns the index of the bot's first shard that this cluster has connected. That isn't always shard 0, which
+// may belong to another cluster, or be parked.
 func (b *Bot) Teller() uint32 {
 	if sh := b.firstShard(); sh != nil {
 		return sh.Key.Index
@@ -38,8 +39,8 @@ func (b *Bot) Teller() uint32 {
 	return 0
 }
 
-// BeginClient records a counted session's initial events: Number events, made from the caches as of
-// the position Pos. The client is sent nothing before it commits.
+// BeginClient records a counted session's initial events: Number events, made from the caches as of the position Pos.
+// The client is sent nothing until this command has committed.
 //
 // Guard: Attach is the session's newest connection. A session that has begun is left unchanged.
 type BeginClient struct {
@@ -62,7 +63,11 @@ func (c *BeginClient) encode(w *writer) {
 }
 
 func (c *BeginClient) decode(r *reader) {
-	c.Bot, c.SID, c.Attach, c.Number, c.Pos = r.string(), r.string(), r.uint(), r.int(), r.uint()
+	c.Bot = r.string()
+	c.SID = r.string()
+	c.Attach = r.uint()
+	c.Number = r.int()
+	c.Pos = r.uint()
 }
 
 func (c *BeginClient) apply(s *State) Result {
@@ -93,22 +98,25 @@ type ClientCursor struct {
 	Pos    uint64
 }
 
-// ResumeCounted says whether a counted session can resume after the number s, and returns the
-// newest cursor that the cluster knows. From there StepBack finds a lower number. Counting forward
-// finds a higher one, unless the client has made it up.
+// ResumeCounted says whether a counted session can resume after the sequence number s, and returns the newest cursor
+// that the cluster knows. If s is below that cursor, the caller finds its position with StepBack. If s is above, the
+// caller counts forward, which fails if the client has made s up.
 func (b *Bot) ResumeCounted(cs *ClientSession, s int64) (ClientCursor, ResumeResult) {
 	at := ClientCursor{Number: cs.Seq, Pos: uint64(cs.Through)}
 	switch {
 	case s < 0 || s > at.Number+int64(b.LastPos-at.Pos):
 		return at, ResumeBadSeq
-	case at.Number == 0 || s < int64(cs.First)-cs.Base || s >= at.Number && !b.HasFrom(at.Pos+1):
+	case at.Number == 0 || s < int64(cs.First)-cs.Base: // the client hasn't got all initial events
+		return at, ResumeLost
+	case s >= at.Number && !b.HasFrom(at.Pos+1): // the journal has dropped events after the cursor
 		return at, ResumeLost
 	}
 	return at, ResumeOK
 }
 
-// StepBack walks back from a cursor toward the number s, and looks at no more than most entries.
-// lost means that the journal has dropped what follows s.
+// StepBack walks back through the journal from a cursor toward the sequence number s. The parameter most limits how
+// many entries it looks at, and passes is the session's filter. lost means that the journal has dropped events that
+// follow s.
 func (b *Bot) StepBack(at ClientCursor, s int64, most int, passes func(*Entry) bool) (to ClientCursor, lost bool) {
 	for ; at.Number > s && most > 0; most-- {
 		e, ok := b.journal.retained.Get(at.Pos)

@@ -13,7 +13,8 @@ const (
 	RightREST
 	// RightRead lets a client send requests that change nothing: GET and HEAD.
 	RightRead
-	// RightCatchUp gives a client's new session what its last one missed, and lets `botnode run` use the key.
+	// RightCatchUp gives a client's new session the events that its last session missed, and lets `botnode run` use the
+	// key.
 	RightCatchUp
 	// RightDefer has the nodes defer the bot's interactions that no client answers in time.
 	RightDefer
@@ -71,12 +72,11 @@ const (
 	MaxClientKeyName = 64   // bytes
 )
 
-// PutClientKey makes a client key known. Without RightEvents it ends the sessions
-// that were opened with the key.
+// PutClientKey adds a client key, or changes its rights. If the key lacks RightEvents, the sessions that were opened
+// with it end.
 //
-// Guard: the bot exists, and no other key has the name or the hash; putting the same key again
-// changes its rights. A new key's At is above that of the last dropped key of its name, so that a
-// late repeat can't bring that one back.
+// Guard: the bot exists, and no other key has the name or the hash. A new key's At must be above the At of the last
+// dropped key with the same name, so that a late repeat can't bring the dropped key back.
 type PutClientKey struct {
 	Bot string
 	Key ClientKey
@@ -85,8 +85,15 @@ type PutClientKey struct {
 // Kind implements Command.
 func (*PutClientKey) Kind() Kind { return KindPutClientKey }
 
-func (c *PutClientKey) encode(w *writer) { w.string(c.Bot); c.Key.encode(w) }
-func (c *PutClientKey) decode(r *reader) { c.Bot = r.string(); c.Key.decode(r) }
+func (c *PutClientKey) encode(w *writer) {
+	w.string(c.Bot)
+	c.Key.encode(w)
+}
+
+func (c *PutClientKey) decode(r *reader) {
+	c.Bot = r.string()
+	c.Key.decode(r)
+}
 
 func (k *ClientKey) encode(w *writer) {
 	w.string(k.Name)
@@ -98,7 +105,8 @@ func (k *ClientKey) encode(w *writer) {
 func (k *ClientKey) decode(r *reader) {
 	k.Name = r.string()
 	r.hash(&k.Hash)
-	k.Rights, k.At = Rights(r.byte()), r.int()
+	k.Rights = Rights(r.byte())
+	k.At = r.int()
 }
 
 func (c *PutClientKey) apply(s *State) Result {
@@ -110,8 +118,7 @@ func (c *PutClientKey) apply(s *State) Result {
 	switch had, ok := b.clients.keys[k.Name]; {
 	case len(k.Name) == 0 || len(k.Name) > MaxClientKeyName:
 		return refused("client key name must be 1 to 64 bytes long")
-	case k.Rights == 0 || k.Rights&^allRights != 0 || k.Rights.Has(RightCatchUp) && !s.hasRules(rulesConsumers),
-		k.Rights.Has(RightDefer) && !s.hasRules(rulesDefer):
+	case !s.allowsRights(k.Rights):
 		return refused("a client key needs one or more of these rights: events, rest, read, catchup")
 	case ok && had.Hash != k.Hash:
 		return Result{Code: Conflict, Msg: "a client key with that name already exists; revoke it first"}
@@ -134,6 +141,20 @@ func (c *PutClientKey) apply(s *State) Result {
 	return Result{}
 }
 
+// allowsRights reports whether a client key may have these rights: at least one, and only such as the rules in force
+// know.
+func (s *State) allowsRights(r Rights) bool {
+	switch {
+	case r == 0 || r&^allRights != 0:
+		return false
+	case r.Has(RightCatchUp) && !s.hasRules(rulesConsumers):
+		return false
+	case r.Has(RightDefer) && !s.hasRules(rulesDefer):
+		return false
+	}
+	return true
+}
+
 // putKey stores a key and indexes it by hash.
 func (c *clients) putKey(k ClientKey) {
 	c.keys[k.Name] = k
@@ -153,10 +174,15 @@ type DropClientKey struct {
 // Kind implements Command.
 func (*DropClientKey) Kind() Kind { return KindDropClientKey }
 
-func (c *DropClientKey) encode(w *writer) { w.string(c.Bot); w.string(c.Name); w.bytes(c.Hash[:]) }
+func (c *DropClientKey) encode(w *writer) {
+	w.string(c.Bot)
+	w.string(c.Name)
+	w.bytes(c.Hash[:])
+}
 
 func (c *DropClientKey) decode(r *reader) {
-	c.Bot, c.Name = r.string(), r.string()
+	c.Bot = r.string()
+	c.Name = r.string()
 	r.hash(&c.Hash)
 }
 
@@ -176,7 +202,7 @@ func (c *DropClientKey) apply(s *State) Result {
 	b.clients.drop(s, func(cs *ClientSession) bool { return cs.Key == c.Name })
 	b.dropKeyConsumers(c.Name)
 	if len(b.clients.keys) == 0 {
-		b.interactions = newInteractions() // nobody is left to answer them
+		b.interactions = newInteractions() // no client is left to answer the interactions
 	}
 	return Result{}
 }
@@ -207,7 +233,7 @@ func (c *clients) ClientKeyOf(hash [32]byte) (ClientKey, bool) {
 	return c.keys[name], true
 }
 
-// AnyClientKey reports whether one of the bot's client keys has rights.
+// AnyClientKey reports whether any of the bot's client keys has all rights in want.
 func (c *clients) AnyClientKey(want Rights) bool {
 	for _, k := range c.keys {
 		if k.Rights.Has(want) {
@@ -223,6 +249,6 @@ func (c *clients) ClientKeyNamed(name string) (ClientKey, bool) {
 	return k, ok
 }
 
-// NextClientKeyAt returns the lowest At that a new key of a name may have: above that of the last
-// revoked one, whatever the clocks say.
+// NextClientKeyAt returns the lowest At that a new key with this name may have. That is above the At of the last
+// revoked key with the name, whatever the clocks say.
 func (c *clients) NextClientKeyAt(name string) int64 { return c.dropped[name] + 1 }

@@ -7,7 +7,7 @@ type ResumeResult uint8
 const (
 	ResumeOK     ResumeResult = iota
 	ResumeLost                // op 9 false: events to replay are gone
-	ResumeBadSeq              // 4007: there is no such number
+	ResumeBadSeq              // close code 4007: the session never had this sequence number
 )
 
 // HasFrom reports whether the journal retains every entry from pos on, so that a reader can
@@ -20,12 +20,13 @@ func (b *Bot) HasFrom(pos uint64) bool {
 	return first != 0 && first <= pos
 }
 
-// ResumeClient returns where a client's session continues after the number s. It is lost if the
-// journal has dropped what follows, or if s lies within the session's initial events.
+// ResumeClient returns the journal position at which a proxy client's session continues after the sequence number s.
+// The session is lost if the journal has dropped events that follow s, or if s lies within the session's initial
+// events.
 //
-// Heartbeats count, too: a client that still has cs.Seq lacks nothing up to cs.Through, so a quiet
-// session isn't lost just because the journal has moved on. A client that resumes below cs.Seq may
-// lack entries that the journal has dropped.
+// A client that has received cs.Seq lacks nothing up to cs.Through, because no event in between passed its filter. So a
+// quiet session isn't lost just because the journal has moved on. A client that resumes below cs.Seq may lack entries
+// that the journal has dropped.
 func (b *Bot) ResumeClient(cs *ClientSession, s int64) (next uint64, result ResumeResult) {
 	first := int64(cs.First) - cs.Base
 	last := int64(b.LastPos) - cs.Base

@@ -9,16 +9,16 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// ClientSession is the gateway session of a client of the proxy: a position in the
-// journal, and a filter. Any node can serve it.
+// ClientSession is the gateway session of a client of the proxy: a position in the journal, and a filter. Any node can
+// serve the session.
 //
-// Its initial events, READY and a GUILD_CREATE for each guild, are made from the caches as of a
-// position P; the events after P follow. The last initial event has the number First-Base or
-// higher, the others have lower numbers.
+// The session's initial events, READY and a GUILD_CREATE for each guild, are made from the caches as of a position P.
+// The events after P follow. The last initial event has the sequence number First minus Base, or a higher one. The
+// other initial events have lower numbers.
 //
-// The numbers of a counted session go up by one with each event that passes its filter (see
-// Counting). Its First is the position at which it was opened, and P after BeginClient. In a
-// session of older rules an event's number is its position minus Base, and First never changes.
+// In a counted session, the numbers go up by one with each event that passes the filter (see Counting). First is the
+// position at which the session was opened, and becomes P with BeginClient. In a session of older rules, an event's
+// number is its position minus Base, and First never changes.
 type ClientSession struct {
 	SID     string
 	Key     string // name of the client key that it was opened with
@@ -31,15 +31,14 @@ type ClientSession struct {
 	// the session has had: only the newest one is served.
 	Node   NodeRef
 	Attach uint64
-	// Conn is the newest connection's random number. It distinguishes a repeated AttachClient from
-	// that of another connection.
+	// Conn is the newest connection's random number. It tells a repeated AttachClient from the AttachClient of another
+	// connection.
 	Conn uint64
 	// Seq is the highest number that the client has confirmed, by a heartbeat or a RESUME. In a
 	// counted session it is the number of the last event up to Through, confirmed or not.
 	Seq int64
-	// Through is the number up to which a client that has Seq lacks nothing: no event in
-	// between passed its filter. 0 if that isn't known. In a counted session it is a
-	// position.
+	// Through is the number up to which a client that has received Seq lacks nothing, because no event in between
+	// passed the filter. Through is 0 if that isn't known. In a counted session, Through is a journal position instead.
 	Through int64
 	// Until is when the session expires unless its client is heard from, Unix milliseconds by the
 	// clock of the node that last heard from it.
@@ -79,42 +78,58 @@ func newClients() clients {
 // connected client is heard from every minute.
 const clientSilence = 120_000
 
-// makeRoom makes room for the session next. If its key is at the limit, it ends the unused
-// session that would expire first. It reports whether there is room.
+// makeRoom makes room for the session next, and reports whether there is room. If the key of next is at its limit,
+// makeRoom ends one of the key's sessions: of those whose client is gone, the one that would expire first. Before
+// rulesKeyFull, it doesn't matter whether the client is gone.
 func (c *clients) makeRoom(s *State, next *ClientSession) bool {
-	own := 0
-	var first *ClientSession
-	alone := false // first's client is gone
+	count := 0
+	var victim *ClientSession
+	victimIsGone := false
 	for _, cs := range c.sessions {
 		if cs.Key != next.Key {
 			continue
 		}
-		own++
-		gone := s.hasRules(rulesKeyFull) && (s.node(cs.Node) == nil || cs.Until <= next.Until-clientSilence)
-		if first == nil || gone && !alone ||
-			gone == alone && (cs.Until < first.Until || cs.Until == first.Until && cs.SID < first.SID) {
-			first = cs
-			alone = gone
+		count++
+		gone := s.hasRules(rulesKeyFull) && s.clientIsGone(cs, next)
+		if victimIsGone && !gone {
+			continue
+		}
+		if victim == nil || gone != victimIsGone || cs.expiresBefore(victim) {
+			victim = cs
+			victimIsGone = gone
 		}
 	}
-	if own < MaxKeySessions {
+	if count < MaxKeySessions {
 		return true
 	}
-	if s.hasRules(rulesKeyFull) && !alone {
+	if s.hasRules(rulesKeyFull) && !victimIsGone {
 		return false
 	}
-	c.drop(s, func(cs *ClientSession) bool { return cs == first })
+	c.drop(s, func(cs *ClientSession) bool { return cs == victim })
 	return true
 }
 
-// wants reports whether a session may be sent events of a type.
+// clientIsGone reports whether a session has no connected client: its node is down, or its client is silent. The state
+// has no clock, so the silence is measured against a session that is just being opened.
+func (s *State) clientIsGone(cs, opening *ClientSession) bool {
+	return s.node(cs.Node) == nil || cs.Until <= opening.Until-clientSilence
+}
+
+// expiresBefore orders sessions by their expiry. The id breaks ties, so that all nodes choose the same session.
+func (cs *ClientSession) expiresBefore(other *ClientSession) bool {
+	if cs.Until != other.Until {
+		return cs.Until < other.Until
+	}
+	return cs.SID < other.SID
+}
+
+// wants reports whether any client session may be sent events of a type.
 func (c *clients) wants(event string) bool {
 	return len(c.sessions) > 0 && event != discord.EventReady &&
 		event != discord.EventResumed && c.intents.BringsAny(event)
 }
 
-// ClientNonce begins the nonces under which clients' requests for members reach
-// Discord.
+// ClientNonce is the prefix of the nonces under which clients' requests for members reach Discord.
 const ClientNonce = "bnp-"
 
 // unrequestedChunk reports whether an event answers a member request that no client made, and the bot has no
@@ -150,19 +165,19 @@ func (c *clients) drop(s *State, gone func(*ClientSession) bool) {
 	}
 }
 
-// shares reports whether the client's session and one of the bot's shards may have a guild in
-// common. If so, events that the shard has lost are lost to the client, too, and its session
-// is ended to tell it.
+// shares reports whether the client's session and one of the bot's shards may have a guild in common. If so, events
+// that the shard has lost are lost to the client too, and the session is ended so that the client learns of the loss.
 func (cs *ClientSession) shares(k ShardKey) bool { return k.Shares(cs.Shard, cs.Shards) }
 
-// endSharing ends the sessions that may share guilds with a shard that has a gap. Their clients
-// have no other way to learn of it.
+// endSharing ends the sessions that may share guilds with a shard that has a gap. Their clients have no other way to
+// learn of the gap.
 func (b *Bot) endSharing(s *State, k ShardKey) {
 	b.clients.drop(s, func(cs *ClientSession) bool { return cs.shares(k) })
 }
 
 // Shares reports whether a guild can belong both to k and to shard i of n.
 func (k ShardKey) Shares(i, n uint32) bool {
+	// Euclid's algorithm leaves the greatest common divisor of the two shard counts in a.
 	a, b := n, max(1, k.Layout)
 	for b != 0 {
 		a, b = b, a%b
@@ -170,7 +185,7 @@ func (k ShardKey) Shares(i, n uint32) bool {
 	return a == 0 || i%a == k.Index%a
 }
 
-// noClient answers for a session that is over, or never was.
+// noClient is the result of a command whose client session has ended, or never existed.
 var noClient = Result{Code: Old, Msg: "session not found"}
 
 func (s *State) clientSession(bot, sid string) (*Bot, *ClientSession, Result) {
@@ -268,9 +283,15 @@ func (cs *ClientSession) encode(w *writer) {
 }
 
 func (cs *ClientSession) decode(r *reader) {
-	cs.SID, cs.Key = r.string(), r.string()
-	cs.Shard, cs.Shards, cs.Intents = r.uint32(), r.uint32(), r.uint()
-	cs.Base, cs.First, cs.Node, cs.Until = r.int(), r.uint(), r.ref(), r.int()
+	cs.SID = r.string()
+	cs.Key = r.string()
+	cs.Shard = r.uint32()
+	cs.Shards = r.uint32()
+	cs.Intents = r.uint()
+	cs.Base = r.int()
+	cs.First = r.uint()
+	cs.Node = r.ref()
+	cs.Until = r.int()
 	cs.Conn = r.uint()
 }
 
@@ -320,7 +341,9 @@ func (b *Bot) decodeClients(r *reader) {
 	for range r.count(13) {
 		cs := new(ClientSession)
 		cs.decode(r)
-		cs.Attach, cs.Seq, cs.Through = r.uint(), r.int(), r.int()
+		cs.Attach = r.uint()
+		cs.Seq = r.int()
+		cs.Through = r.int()
 		b.clients.sessions[cs.SID] = cs
 		b.clients.intents |= discord.Intents(cs.Intents)
 	}

@@ -11,9 +11,8 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-// Config is what all nodes agree on about a bot. It acts inside Apply, so
-// nodes must not differ in it: flags and files only seed it, at the bot's
-// first start.
+// Config is a bot's configuration, on which all nodes agree. The effects of commands depend on it, so it must not
+// differ between nodes. Flags and files only give it its first value, at the bot's first start.
 type Config struct {
 	// API is the base URL of Discord's REST API, with its version.
 	API string `json:"api"`
@@ -87,8 +86,8 @@ func (p CachePolicy) policy() (out cache.Policy, err error) {
 	return out, err
 }
 
-// DefaultConfig returns the configuration of a bot that sets nothing. Configure
-// fills in from it what its JSON leaves out, so a change here is a new rule.
+// DefaultConfig returns the configuration of a bot that sets nothing. Configure takes from these defaults whatever its
+// JSON leaves out. So a change here changes the effect of a command, and needs new rules.
 func DefaultConfig() Config {
 	return Config{
 		API:             "https://discord.com/api/v10",
@@ -154,8 +153,17 @@ type Configure struct {
 // Kind implements Command.
 func (*Configure) Kind() Kind { return KindConfigure }
 
-func (c *Configure) encode(w *writer) { w.string(c.Bot); w.uint(c.Rev); w.bytes(c.Config) }
-func (c *Configure) decode(r *reader) { c.Bot, c.Rev, c.Config = r.string(), r.uint(), r.bytes() }
+func (c *Configure) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.Rev)
+	w.bytes(c.Config)
+}
+
+func (c *Configure) decode(r *reader) {
+	c.Bot = r.string()
+	c.Rev = r.uint()
+	c.Config = r.bytes()
+}
 
 func (c *Configure) apply(s *State) Result {
 	if c.Bot == "" {
@@ -165,7 +173,7 @@ func (c *Configure) apply(s *State) Result {
 	if err := json.Unmarshal(c.Config, &cfg); err != nil {
 		return refused("the configuration is not valid JSON")
 	}
-	if !s.hasRules(rulesConsumers) { // as an older node reads it
+	if !s.hasRules(rulesConsumers) { // drop the fields that an older node wouldn't read
 		cfg.CatchUpBytes = 0
 		cfg.CatchUpMS = 0
 	}
@@ -238,7 +246,9 @@ func (c *Layout) encode(w *writer) {
 
 func (c *Layout) decode(r *reader) {
 	c.Bot = r.string()
-	c.Total, c.From, c.To = r.uint32(), r.uint32(), r.uint32()
+	c.Total = r.uint32()
+	c.From = r.uint32()
+	c.To = r.uint32()
 }
 
 // MaxShards bounds a layout.
@@ -256,8 +266,7 @@ func (c *Layout) apply(s *State) Result {
 	if b.Layout != 0 && b.Layout != c.Total {
 		return refused("the given shard count doesn't match the bot's current shard count")
 	}
-	if set, err := ParseShards(b.Config.Shards); s.hasRules(rulesOtherShards) && err == nil && b.Layout == 0 &&
-		set.Total != 0 && set != (ShardSet{Total: c.Total, From: c.From, To: c.To}) {
+	if s.hasRules(rulesOtherShards) && b.Layout == 0 && c.contradicts(b.Config.Shards) {
 		return refused("the given shard count doesn't match the bot's `shards` setting")
 	}
 	anew := b.Layout == 0
@@ -270,10 +279,16 @@ func (c *Layout) apply(s *State) Result {
 			b.shards[key] = sh
 		}
 		if anew {
-			sh.Parked = false // left parked if the count changed and changed back
+			sh.Parked = false // the shard was left parked if the shard count was changed, and is now changed back
 		}
 	}
 	return Result{}
+}
+
+// contradicts reports whether a bot's `shards` setting names a shard count or a range that differs from the command's.
+func (c *Layout) contradicts(setting string) bool {
+	set, err := ParseShards(setting)
+	return err == nil && set.Total != 0 && set != ShardSet{Total: c.Total, From: c.From, To: c.To}
 }
 
 // Interest is an event type and the handlers that want it. Without handlers, the journal takes the
@@ -305,7 +320,9 @@ func (c *Interests) encode(w *writer) {
 }
 
 func (c *Interests) decode(r *reader) {
-	c.Bot, c.Rev, c.List = r.string(), r.uint(), decodeInterests(r)
+	c.Bot = r.string()
+	c.Rev = r.uint()
+	c.List = decodeInterests(r)
 }
 
 func (c *Interests) apply(s *State) Result {

@@ -17,38 +17,42 @@ func KeyConsumer(key string, shard, shards int) string {
 	return fmt.Sprintf("%s%d/%d", keyConsumers(key), shard, shards)
 }
 
-// keyConsumers is how the names of a key's consumers begin.
+// keyConsumers returns the prefix that the names of all consumers of a client key share.
 func keyConsumers(key string) string { return fmt.Sprintf("key %q shard ", key) }
 
-// The limits of consumers. Apply depends on them.
+// The limits of consumers. The effects of commands depend on these values, so all nodes must have the same.
 const (
 	MaxConsumers = 256 // per bot
 	MaxCopies    = 64  // per consumer, offers included
-	// AloneAfter is the number of crashes after which an event runs alone. One more makes it a dead letter.
+	// AloneAfter is the number of crashes after which an event runs alone. One more crash makes the event a dead
+	// letter.
 	AloneAfter = 2
 )
 
-// Consumer is a program outside of the nodes whose progress through the journal the cluster keeps.
-// docs/design/workers.md explains it.
+// Consumer records how far a program outside of the nodes has finished the journal, which is the list of a bot's
+// committed events. The program is a worker (a bot in another language that botnode runs), or a client of the proxy
+// that catches up on missed events. Each run of the program is a Copy. docs/design/workers.md explains consumers.
 type Consumer struct {
 	Name string
-	// Begun is false until a copy has identified. Until then no event waits.
-	Begun   bool
-	Intents uint64 // of all copies that have begun and haven't stopped, or else of the last one
+	// Begun is false until a copy has sent IDENTIFY. Until then the journal keeps no event for the consumer.
+	Begun bool
+	// Intents is the union of the intents of all copies that have begun and haven't stopped. While there is no such
+	// copy, Intents keeps its last value.
+	Intents uint64
 	Progress
 	Copies []Copy // the oldest first
 
-	// Version counts the restarts that were asked for. Started is the version of the last copy that became active,
-	// and Failed that of the last one that ended before.
+	// Version counts the restarts that were asked for. Started is the version of the last copy that became active.
+	// Failed is the version of the last copy that crashed before it became active.
 	Version, Started, Failed uint64
-	// Supervisor is that of the last active copy.
+	// Supervisor is the supervisor of the last active copy. A supervisor starts and stops the processes of copies.
 	Supervisor uint64
-	// Why says where and how the last copy has ended that wasn't meant to.
+	// Why says where and how the last crashed copy has ended.
 	Why string
-	// Defers means that the nodes defer the interactions which it doesn't answer in time.
+	// Defers means that the nodes defer the interactions which the program doesn't answer in time.
 	Defers bool
-	// Quiet is the restart that waits for a quiet moment. deployWait is the limit for the release that is being
-	// installed.
+	// Quiet is the restart that waits for a quiet moment. deployWait is how long the switch to the release that is
+	// being installed may wait for such a moment.
 	Quiet      QuietWait
 	deployWait WaitLimit
 
@@ -103,7 +107,8 @@ func (p *Progress) Finished(pos uint64) bool {
 	return pos <= p.Read && !open
 }
 
-// merge counts as finished what either has finished. So reports may come twice, and in any order.
+// merge adds the progress o to p: an event is finished afterwards if p or o has finished it. So reports of progress may
+// come twice, and in any order.
 func (p *Progress) merge(o Progress) {
 	var open []OpenEvent
 	for _, e := range p.Open {
@@ -122,18 +127,18 @@ func (p *Progress) merge(o Progress) {
 	p.Open = open
 }
 
-// CopyState is the stage of a copy's life. It only rises.
+// CopyState is the stage of a copy's life. A copy never goes back to a lower state.
 type CopyState uint8
 
 // The states of a copy.
 const (
-	CopyOffered  CopyState = iota // a supervisor would start it
-	CopyStarting                  // its program isn't ready yet
-	CopyReady                     // it follows the journal with its listeners muted
-	CopyActive                    // it runs the new events
-	CopyDraining                  // it finishes the events up to its drain limit
-	CopyStopping                  // its processes are being ended
-	CopyGone                      // it is in the state no more
+	CopyOffered  CopyState = iota // a supervisor is willing to start the copy
+	CopyStarting                  // the copy's program isn't ready yet
+	CopyReady                     // the copy follows the journal with its listeners muted
+	CopyActive                    // the copy runs the new events
+	CopyDraining                  // the copy finishes the events up to its drain limit
+	CopyStopping                  // the copy's processes are being ended
+	CopyGone                      // the copy is removed from the state
 )
 
 // String returns the state's name.
@@ -147,18 +152,20 @@ type Copy struct {
 	Node       NodeRef
 	Supervisor uint64
 	Where      string // names the supervisor for people
-	// WantsStandby asks for a standby while this copy is active. Exclusive means that it runs beside no other.
+	// WantsStandby asks for a standby while this copy is active: a second copy that is kept ready to take over.
+	// Exclusive means that this copy runs beside no other copy.
 	WantsStandby, Exclusive bool
 
 	State   CopyState
-	Standby bool   // it was started as a standby
-	Leaving bool   // its supervisor or its node is about to stop
-	Crashed bool   // it is stopping, and wasn't meant to
-	Version uint64 // the consumer's at its start
-	Release uint64 // the bot's current one at its start
-	// Placement is the bot's at its start.
+	Standby bool   // the copy was started as a standby
+	Leaving bool   // the copy's supervisor or node is about to stop
+	Crashed bool   // the copy is stopping, and its end wasn't planned
+	Version uint64 // the consumer's Version when the copy was started
+	Release uint64 // the bot's current release when the copy was started
+	// Placement is the bot's placement setting when the copy was started.
 	Placement string
-	// Intents are those of its IDENTIFY. While Pinned, the journal keeps the events after From for it.
+	// Intents are the intents in the copy's IDENTIFY. From is the journal position as of which the copy gets its
+	// guilds. While Pinned is set, the journal keeps the events after From, so that the copy can catch up.
 	Intents uint64
 	Pinned  bool
 	From    uint64
@@ -173,6 +180,17 @@ type Copy struct {
 // Serves reports whether the copy may run events.
 func (c *Copy) Serves() bool { return c.State == CopyActive || c.State == CopyDraining }
 
+// isRunning reports whether the copy has been started, and isn't stopping yet.
+func (c *Copy) isRunning() bool { return c.State > CopyOffered && c.State < CopyStopping }
+
+// mayRun reports whether the copy may run the event at a position.
+func (c *Copy) mayRun(pos uint64) bool {
+	if c.State == CopyActive {
+		return true
+	}
+	return c.State == CopyDraining && pos <= c.DrainLimit
+}
+
 // Copy returns a copy by its id.
 func (c *Consumer) Copy(id uint64) (Copy, bool) {
 	if cp := c.find(func(cp *Copy) bool { return cp.ID == id }); cp != nil {
@@ -183,7 +201,7 @@ func (c *Consumer) Copy(id uint64) (Copy, bool) {
 
 // Active returns the active copy.
 func (c *Consumer) Active() (Copy, bool) {
-	if cp := c.in(CopyActive); cp != nil {
+	if cp := c.inState(CopyActive); cp != nil {
 		return *cp, true
 	}
 	return Copy{}, false
@@ -191,14 +209,15 @@ func (c *Consumer) Active() (Copy, bool) {
 
 // Owner returns the id of the copy that is to run an unfinished event, or 0 if there is none.
 func (c *Consumer) Owner(pos uint64) (id uint64) {
-	for i := range c.Copies { // they are in the order of their promotions
-		if cp := &c.Copies[i]; cp.State == CopyActive || cp.State == CopyDraining && pos <= cp.DrainLimit {
+	for i := range c.Copies { // the copies that serve are in the order of their promotions
+		if cp := &c.Copies[i]; cp.mayRun(pos) {
 			return cp.ID
 		}
 	}
 	return 0
 }
 
+// find returns the first copy that matches, or nil.
 func (c *Consumer) find(match func(*Copy) bool) *Copy {
 	for i := range c.Copies {
 		if match(&c.Copies[i]) {
@@ -208,7 +227,8 @@ func (c *Consumer) find(match func(*Copy) bool) *Copy {
 	return nil
 }
 
-func (c *Consumer) in(state CopyState) *Copy {
+// inState returns the first copy that is in a state, or nil.
+func (c *Consumer) inState(state CopyState) *Copy {
 	return c.find(func(cp *Copy) bool { return cp.State == state })
 }
 
@@ -222,7 +242,7 @@ type consumers struct {
 	checkpoints []checkpoint // the oldest first; empty while no consumer has begun
 }
 
-// Consumer returns a consumer, which shares no memory that a later command changes.
+// Consumer returns a consumer by its name. Later commands don't change the returned value.
 func (cs *consumers) Consumer(name string) (Consumer, bool) {
 	c := cs.byName[name]
 	if c == nil {
@@ -236,8 +256,8 @@ func (cs *consumers) Consumer(name string) (Consumer, bool) {
 // ConsumerNames returns the names of the bot's consumers, sorted.
 func (cs *consumers) ConsumerNames() []string { return sortedNames(cs.byName) }
 
-// wants reports whether the journal takes events of a type for the consumers. It takes all, since the guilds at a
-// watermark are made from it, and the next copy may have other intents.
+// wants reports whether the journal takes events of a type for the consumers. The journal takes every type but RESUMED,
+// because the cache as of a watermark is rebuilt from the journal, and the next copy may have other intents.
 func (cs *consumers) wants(event string) bool {
 	return len(cs.checkpoints) > 0 && event != discord.EventResumed
 }
@@ -262,11 +282,12 @@ func (b *Bot) dropKeyConsumers(key string) {
 	b.trimConsumers()
 }
 
-// trimConsumers drops what the consumers need no more.
+// trimConsumers drops the checkpoints and the remembered answers that no consumer needs any more.
 func (b *Bot) trimConsumers() {
 	cs := &b.consumers
 	cs.trimCheckpoints()
-	// While all keep up, two checkpoints follow them, so that few events lie between a checkpoint and a watermark.
+	// While all consumers keep up, two checkpoints follow them closely. So few events have to be applied to get from a
+	// checkpoint to a watermark.
 	if len(cs.checkpoints) == 1 && cs.checkpoints[0].pos < b.LastPos {
 		cs.checkpoints = append(cs.checkpoints, b.checkpoint(cs.checkpoints[0].at))
 		cs.trimCheckpoints()
@@ -276,8 +297,9 @@ func (b *Bot) trimConsumers() {
 	}
 }
 
-// answersClock returns the time by which answers expire. It stands still while an event waits for a consumer: a run
-// of that event may have sent messages that only the gateway has told of.
+// answersClock returns the time by which remembered answers expire. This time doesn't advance past the oldest event
+// that waits for a consumer. An earlier run of that event may have sent messages which the cluster knows only from the
+// gateway, and the next run needs these answers.
 func (b *Bot) answersClock(now int64) int64 {
 	for _, c := range b.consumers.byName {
 		if e, waits := b.journal.retained.Get(c.Watermark() + 1); waits && c.Begun {

@@ -1,17 +1,17 @@
 package fsm
 
-// Ack reports a copy's progress.
+// Ack reports which events a copy of a consumer has finished.
 //
-// Guard: the copy isn't stopping. Its progress counts only if it is active or draining.
+// Guard: the copy isn't stopping. The progress counts only if the copy is active or draining.
 type Ack struct {
 	ConsumerRef
 	ID uint64
 	Progress
-	// Counters are the copy's totals.
+	// Counters are the copy's totals since its start.
 	Counters Counters
-	// CaughtUp releases the events that the journal keeps for the copy's start.
+	// CaughtUp means that the copy has caught up, so the journal needn't keep the events after Copy.From any more.
 	CaughtUp bool
-	// Last means that a draining copy runs nothing after Read. Its drain limit is lowered to that.
+	// Last means that a draining copy runs no event after Read. The copy's drain limit is lowered to Read.
 	Last bool
 }
 
@@ -32,7 +32,8 @@ func (c *Ack) decode(r *reader) {
 	c.ID = r.uint()
 	c.Progress.decode(r)
 	c.Counters.decode(r)
-	c.CaughtUp, c.Last = r.bool(), r.bool()
+	c.CaughtUp = r.bool()
+	c.Last = r.bool()
 }
 
 func (c *Ack) apply(s *State) Result {
@@ -44,19 +45,22 @@ func (c *Ack) apply(s *State) Result {
 		case c.Read > b.LastPos:
 			return refused("can't acknowledge an event that doesn't exist yet")
 		}
-		cp.Pinned = cp.Pinned && !c.CaughtUp
+		if c.CaughtUp {
+			cp.Pinned = false
+		}
 		if cp.Serves() {
 			consumer.merge(c.Progress)
 		}
 		if c.Last && cp.State == CopyDraining {
 			cp.DrainLimit = min(cp.DrainLimit, c.Read)
 		}
-		had := cp.fields()
-		sums := consumer.fields()
-		for i, now := range c.Counters.fields() {
-			if *now > *had[i] {
-				*sums[i] += *now - *had[i]
-				*had[i] = *now
+		// The consumer's counters rise by as much as the copy's have risen since its last report.
+		ofCopy := cp.fields()
+		ofConsumer := consumer.fields()
+		for i, reported := range c.Counters.fields() {
+			if *reported > *ofCopy[i] {
+				*ofConsumer[i] += *reported - *ofCopy[i]
+				*ofCopy[i] = *reported
 			}
 		}
 		return Result{}

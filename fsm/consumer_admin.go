@@ -1,13 +1,13 @@
 package fsm
 
-// RestartConsumer asks for new copies of a consumer. The result's Version is the one to wait for: it has succeeded
-// when the consumer's Started reaches it, and failed when Failed does.
+// RestartConsumer asks that a consumer's copies be replaced by new ones. The result's Version identifies the restart:
+// it has succeeded when Consumer.Started reaches that version, and has failed when Consumer.Failed does.
 //
-// Guard: Version is one above the consumer's; a repeat has no effect.
+// Guard: Version is one above Consumer.Version. So a repeat has no effect.
 type RestartConsumer struct {
 	ConsumerRef
 	Version uint64
-	// Wait is NoWait under rules before RulesQuietWait.
+	// Wait is how long the restart may wait for a quiet moment. It is NoWait under rules before RulesQuietWait.
 	Wait WaitLimit
 }
 
@@ -36,9 +36,10 @@ func (c *RestartConsumer) apply(s *State) Result {
 	})
 }
 
-// DropConsumer removes a consumer, and with it the events that wait for it.
+// DropConsumer removes a consumer, so that the journal no longer keeps events for it.
 //
-// Guard: it has no copy and no offer. So a late repeat doesn't remove one that is in use again.
+// Guard: the consumer has no copy, not even an offered one. So a late repeat doesn't remove a consumer that is in use
+// again.
 type DropConsumer struct{ ConsumerRef }
 
 // Kind implements Command.

@@ -10,12 +10,16 @@ func (c *ConsumerRef) encode(w *writer) {
 	w.string(c.Consumer)
 }
 
-func (c *ConsumerRef) decode(r *reader) { c.Bot, c.Consumer = r.string(), r.string() }
+func (c *ConsumerRef) decode(r *reader) {
+	c.Bot = r.string()
+	c.Consumer = r.string()
+}
 
-// noCopy answers for a copy that is gone, or whose consumer is.
+// noCopy is the result of a command whose copy or consumer is gone.
 var noCopy = Result{Code: Old, Msg: "worker process not found"}
 
-// change calls f with the consumer, if it exists, and settles it afterwards.
+// change calls f with the consumer, if the consumer exists. Afterwards change starts, promotes and stops copies as
+// needed, and drops what no consumer needs any more.
 func (c *ConsumerRef) change(s *State, f func(*Bot, *Consumer) Result) Result {
 	b := s.bots[c.Bot]
 	if b == nil {
@@ -31,15 +35,16 @@ func (c *ConsumerRef) change(s *State, f func(*Bot, *Consumer) Result) Result {
 	return res
 }
 
-// Offer says that a supervisor would start a copy, and creates the consumer if it is new.
+// Offer says that a supervisor is willing to start a copy. The command creates the consumer if the consumer is new.
 //
-// Guard: the node's process is up, and the id is unused. A late repeat may bring back a copy that has ended; a node
-// removes those of its copies that it doesn't know.
+// Guard: the node's process is up, and the copy's id is unused. A late repeat may bring back a copy that has ended.
+// That does no harm, because a node removes the copies in its name that it doesn't know.
 type Offer struct {
 	ConsumerRef
-	// Of Copy only the fields up to Exclusive are read.
+	// Copy is the offered copy. Only its fields up to Exclusive are encoded.
 	Copy Copy
-	// Running is for a client that no supervisor has started. It replaces the active copy at once.
+	// Running is set for a client that is running already, without a supervisor. Such a copy replaces the active copy
+	// at once.
 	Running bool
 }
 
@@ -68,10 +73,11 @@ func (c *Offer) apply(s *State) Result {
 	case c.Copy.ID == 0 || c.Consumer == "" || len(c.Consumer) > MaxKey || len(c.Copy.Where) > MaxKey:
 		return refused("can't register the worker process: " +
 			"an id and a name are required, and the name and the host's name must each be at most 512 bytes")
-	case b.consumers.byName[c.Consumer] != nil:
-	case len(b.consumers.byName) >= MaxConsumers:
-		return refused("all \"catchup\" keys together are limited to 256 shards; revoke a key, or use fewer shards")
-	default:
+	}
+	if b.consumers.byName[c.Consumer] == nil {
+		if len(b.consumers.byName) >= MaxConsumers {
+			return refused("all \"catchup\" keys together are limited to 256 shards; revoke a key, or use fewer shards")
+		}
 		b.consumers.byName[c.Consumer] = &Consumer{Name: c.Consumer}
 	}
 	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
@@ -93,8 +99,9 @@ func (c *Offer) apply(s *State) Result {
 	})
 }
 
-// BeginCopy records a copy's IDENTIFY. The result's Version is the position at which the copy gets the guilds; the
-// journal keeps what follows until the copy reports that it has caught up. The first one begins the consumer.
+// BeginCopy records that a copy has sent IDENTIFY. The result's Version is the journal position as of which the copy
+// gets its guilds. The journal keeps the events after that position until the copy reports that it has caught up. The
+// first BeginCopy of a consumer sets Consumer.Begun.
 //
 // Guard: the copy has been started, and isn't stopping.
 type BeginCopy struct {
@@ -116,13 +123,15 @@ func (c *BeginCopy) encode(w *writer) {
 
 func (c *BeginCopy) decode(r *reader) {
 	c.ConsumerRef.decode(r)
-	c.ID, c.Intents, c.Now = r.uint(), r.uint(), r.int()
+	c.ID = r.uint()
+	c.Intents = r.uint()
+	c.Now = r.int()
 }
 
 func (c *BeginCopy) apply(s *State) Result {
 	return c.change(s, func(b *Bot, consumer *Consumer) Result {
 		cp := consumer.find(func(cp *Copy) bool { return cp.ID == c.ID })
-		if cp == nil || cp.State == CopyOffered || cp.State >= CopyStopping {
+		if cp == nil || !cp.isRunning() {
 			return noCopy
 		}
 		if !consumer.Begun {
@@ -132,8 +141,10 @@ func (c *BeginCopy) apply(s *State) Result {
 		if cs := &b.consumers; len(cs.checkpoints) == 0 {
 			cs.checkpoints = []checkpoint{b.checkpoint(c.Now)}
 		}
-		if !cp.Pinned && (cp.From == 0 || s.hasRules(rulesNewLogin)) {
-			cp.Pinned, cp.From = true, consumer.Watermark()
+		mayBegin := cp.From == 0 || s.hasRules(rulesNewLogin) // under older rules a copy begins only once
+		if !cp.Pinned && mayBegin {
+			cp.Pinned = true
+			cp.From = consumer.Watermark()
 		}
 		cp.Intents |= c.Intents
 		return Result{Version: cp.From}
@@ -142,14 +153,15 @@ func (c *BeginCopy) apply(s *State) Result {
 
 // UpdateCopy raises a copy's state to CopyReady, CopyDraining, CopyStopping or CopyGone.
 //
-// Guard: the state is higher than the copy's. Only an active copy drains.
+// Guard: State is higher than the copy's present state. Only an active copy can begin to drain.
 type UpdateCopy struct {
 	ConsumerRef
 	ID    uint64
 	State CopyState
-	// Why is empty for a planned end. With CopyGone it may tell better how a copy has crashed.
+	// Why says how the copy has crashed, and is empty for a planned end. With CopyGone, Why may replace the reason that
+	// was given with CopyStopping.
 	Why string
-	// Failed takes the offers of the copy's supervisor away.
+	// Failed removes the offers of the copy's supervisor, so that another supervisor is tried.
 	Failed bool
 	// Suspects are the open events that a crash counts against.
 	Suspects []uint64
@@ -172,7 +184,10 @@ func (c *UpdateCopy) encode(w *writer) {
 
 func (c *UpdateCopy) decode(r *reader) {
 	c.ConsumerRef.decode(r)
-	c.ID, c.State, c.Why, c.Failed = r.uint(), CopyState(r.byte()), r.string(), r.bool()
+	c.ID = r.uint()
+	c.State = CopyState(r.byte())
+	c.Why = r.string()
+	c.Failed = r.bool()
 	for range r.count(1) {
 		c.Suspects = append(c.Suspects, r.uint())
 	}
@@ -198,38 +213,40 @@ func (c *UpdateCopy) apply(s *State) Result {
 	})
 }
 
+// stop moves a copy to CopyStopping or CopyGone, and records the crash if the command reports one.
 func (c *UpdateCopy) stop(b *Bot, consumer *Consumer, cp *Copy) {
-	why := c.Why[:min(len(c.Why), MaxKey)]
+	why := shorten(c.Why)
 	supervisor := cp.Supervisor
-	running := cp.State > CopyOffered && cp.State < CopyStopping
-	failed := c.Failed && running
+	running := cp.isRunning()
+	dropOffers := c.Failed && running
 	switch {
-	case why == "":
-	case running:
+	case why != "" && running:
 		consumer.crash(cp, why)
 		if b.blameRelease(consumer, cp, c.Failed) {
-			failed = false
+			dropOffers = false // the release was at fault, not the supervisor
 		} else if consumer.Name != WorkerConsumer || cp.Release == b.Releases.Current {
 			b.countCrash(consumer, c.Suspects)
 		}
-	case cp.Crashed:
+	case why != "" && cp.Crashed: // a better reason for a crash that is recorded already
 		consumer.Why = cp.Where + ": " + why
 		b.Releases.explainFailure(cp.Release, consumer.Why)
 	}
 	cp.State = c.State
 	cp.Pinned = false
 	consumer.remove(func(o *Copy) bool {
-		return o.State == CopyGone || failed && o.State == CopyOffered && o.Supervisor == supervisor
+		droppedOffer := dropOffers && o.State == CopyOffered && o.Supervisor == supervisor
+		return o.State == CopyGone || droppedOffer
 	})
 }
 
-// ConsumerHandler begins the handler's name in a dead letter of a consumer.
+// ConsumerHandler is the prefix of the handler name in a consumer's dead letters. The consumer's name follows it.
 const ConsumerHandler = "botnode: "
 
-// countCrash counts a crash against open events, and makes dead letters of those that have had too many.
+// countCrash counts a crash against the open events at the positions in suspects. An event that has seen too many
+// crashes becomes a dead letter.
 func (b *Bot) countCrash(c *Consumer, suspects []uint64) {
 	var open []OpenEvent
-	found := false
+	foundCulprit := false
 	for _, e := range c.Open {
 		if slices.Contains(suspects, e.Pos) {
 			e.Deaths++
@@ -240,11 +257,13 @@ func (b *Bot) countCrash(c *Consumer, suspects []uint64) {
 			continue
 		}
 		letter := *entry
-		letter.Handlers, letter.Deaths, letter.Attempts = []string{ConsumerHandler + c.Name}, e.Deaths, e.Deaths
+		letter.Handlers = []string{ConsumerHandler + c.Name}
+		letter.Deaths = e.Deaths
+		letter.Attempts = e.Deaths
 		b.journal.mergeDeadLetter(&letter, reasonWorkerCrashed)
-		found = true
+		foundCulprit = true
 	}
-	if found { // the others were only running beside it
+	if foundCulprit { // the other events were only running beside the one that caused the crashes
 		for i := range open {
 			open[i].Deaths = 0
 		}
@@ -252,13 +271,13 @@ func (b *Bot) countCrash(c *Consumer, suspects []uint64) {
 	c.Open = open
 }
 
-// Leave takes a supervisor's offers away, and has its copies replaced.
+// Leave says that a supervisor is about to stop. Its offers are removed, and its other copies will be replaced.
 //
-// Guard: none. A supervisor's id isn't used again after it has left, nor is a node's process.
+// Guard: none is needed. After a supervisor has left, its id isn't used again. The same holds for a node's process.
 type Leave struct {
 	ConsumerRef
 	Supervisor uint64
-	// Node, unless it is none, limits the effect to the copies at that node.
+	// Node limits the effect to the copies at that node. The zero value means all nodes.
 	Node NodeRef
 }
 
@@ -273,14 +292,18 @@ func (c *Leave) encode(w *writer) {
 
 func (c *Leave) decode(r *reader) {
 	c.ConsumerRef.decode(r)
-	c.Supervisor, c.Node = r.uint(), r.ref()
+	c.Supervisor = r.uint()
+	c.Node = r.ref()
 }
 
 func (c *Leave) apply(s *State) Result {
 	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
 		for i := range consumer.Copies {
 			cp := &consumer.Copies[i]
-			cp.Leaving = cp.Leaving || cp.Supervisor == c.Supervisor && (c.Node.None() || cp.Node == c.Node)
+			atNode := c.Node.None() || cp.Node == c.Node
+			if cp.Supervisor == c.Supervisor && atNode {
+				cp.Leaving = true
+			}
 		}
 		consumer.remove(func(cp *Copy) bool { return cp.Leaving && cp.State == CopyOffered })
 		return Result{}

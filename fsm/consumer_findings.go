@@ -2,17 +2,18 @@ package fsm
 
 import "slices"
 
-// Findings are what a copy's add-on has seen that a second process wouldn't share, or would repeat. They decide
-// nothing: the status warns of them. Each names the first of its kind, or is "".
+// Findings are signs that it is unsafe to run two copies of a worker at once: data that a second process wouldn't
+// share, or work that it would repeat. The add-on, which botnode loads into the worker's library, reports them.
+// Findings decide nothing: they only make the status warn. Each field names the first finding of its kind, or is "".
 type Findings struct {
 	StateFile string // the path of a file that the program has read, and then written
 	Cache     string // a package that keeps a database in memory
-	Database  string // one that the program has opened while it was a standby
+	Database  string // a database that the program has opened while it was a standby
 	Job       string // a periodic job or a port, in words that continue "the program ..."
 }
 
-// OwnState says what the program keeps that a second process would overwrite, in words that continue "the program ...";
-// "" for nothing.
+// OwnState describes the state of the program that a second process would overwrite, in words that continue "the
+// program ...". It returns "" if no such state was found.
 func (f *Findings) OwnState() string {
 	switch {
 	case f.StateFile != "":
@@ -23,7 +24,7 @@ func (f *Findings) OwnState() string {
 	return ""
 }
 
-// Overlaps reports whether the copy's successor starts beside it.
+// Overlaps reports whether the copy's successor starts while the copy still runs.
 func (c *Copy) Overlaps() bool { return !c.Exclusive && c.Hazard.Level == HazardNone }
 
 // UnsafeOverlap returns the OwnState of a copy that overlaps with its successor, or "".
@@ -50,7 +51,7 @@ func (f *Findings) decode(r *reader) {
 
 // ReportFindings adds to a copy's findings.
 //
-// Guard: none. A finding is never replaced.
+// Guard: none is needed, because a finding is never replaced.
 type ReportFindings struct {
 	ConsumerRef
 	ID       uint64
@@ -88,7 +89,7 @@ func (c *ReportFindings) apply(s *State) Result {
 	})
 }
 
-// allCopies returns those of all consumers, in the order of a snapshot.
+// allCopies returns the copies of all consumers, in the order in which a snapshot stores them.
 func (s *State) allCopies() (all []*Copy) {
 	for _, c := range s.allConsumers() {
 		for i := range c.Copies {

@@ -8,20 +8,22 @@ import (
 // HazardLevel says how far a copy may overlap with its successor.
 type HazardLevel uint8
 
-// The levels of a hazard. Only older nodes and their logs have HazardReads.
+// The levels of a hazard. Only nodes of older versions report HazardReads, so it occurs only beside them or in their
+// logs.
 const (
 	HazardNone      HazardLevel = iota // the successor serves while the copy drains
-	HazardReads                        // the successor starts beside the copy, and serves when that is gone
+	HazardReads                        // the successor starts beside the copy, and serves when the copy is gone
 	HazardExclusive                    // the successor starts when the copy is gone
 )
 
-// Hazard is what keeps a copy from serving beside another one.
+// Hazard is a reason why a copy of a worker must not serve beside another copy.
 type Hazard struct {
 	Level HazardLevel
 	Why   string // for people
 }
 
-// NoDrainLimit is the drain limit of a draining copy that has no successor yet. It may run new events until it stops.
+// NoDrainLimit is the drain limit of a draining copy that has no successor yet. Such a copy may run new events until it
+// stops.
 const NoDrainLimit = math.MaxUint64
 
 func (h *Hazard) encode(w *writer) {
@@ -29,11 +31,14 @@ func (h *Hazard) encode(w *writer) {
 	w.string(h.Why)
 }
 
-func (h *Hazard) decode(r *reader) { h.Level, h.Why = HazardLevel(r.byte()), r.string() }
+func (h *Hazard) decode(r *reader) {
+	h.Level = HazardLevel(r.byte())
+	h.Why = r.string()
+}
 
 // ReportHazard records a copy's hazard.
 //
-// Guard: it is the copy's first, or has a higher level.
+// Guard: the copy has no hazard yet, or the new hazard has a higher level.
 type ReportHazard struct {
 	ConsumerRef
 	ID     uint64

@@ -2,30 +2,34 @@ package fsm
 
 import "slices"
 
-// Lingering is what the state knows of a draining copy that stays for its conversations. Its node decides all else.
+// Lingering is what the state knows of a copy that lingers. A draining copy lingers when it keeps running beside its
+// successor to finish its conversations, such as a menu that waits for a click. The copy's node makes all decisions
+// about lingering.
 type Lingering struct {
-	// Handover says for people which job or port the copy gives up when a successor starts at its node. Any other
-	// successor has to wait for its end. It is "" once a successor serves. Only older nodes report it.
+	// Handover describes, for people, a periodic job or a port that the copy gives up when a successor starts at the
+	// same node. A successor at any other node has to wait until the copy has ended. Handover becomes "" once a
+	// successor serves. Only nodes of older versions report it.
 	Handover string
-	// Lingers says for people what the copy stays for; "" if it doesn't.
+	// Lingers describes, for people, why the copy lingers. It is "" if the copy doesn't linger.
 	Lingers string
-	// Dismissed means that an operator has ended that.
+	// Dismissed means that an operator has ended the lingering.
 	Dismissed bool
 }
 
-// keepsJobsFrom reports whether the copy has jobs or ports that it can't hand over to another one.
+// keepsJobsFrom reports whether the copy has jobs or ports that it can't hand over to the copy next.
 func (c *Copy) keepsJobsFrom(next *Copy) bool {
-	return c.Handover != "" && (next.Node != c.Node || next.Standby)
+	canHandOver := next.Node == c.Node && !next.Standby
+	return c.Handover != "" && !canHandOver
 }
 
-// DescribeCopy records what a copy's node knows of it.
+// DescribeCopy records what a copy's node knows about the copy.
 //
-// Guard: none. The node corrects what a late repeat has changed.
+// Guard: none. If a late repeat brings back an old description, the node sends the right one again.
 type DescribeCopy struct {
 	ConsumerRef
 	ID                uint64
 	Handover, Lingers string
-	// Defers is the consumer's, if the copy is active.
+	// Defers becomes Consumer.Defers if the copy is active.
 	Defers bool
 }
 
@@ -42,7 +46,10 @@ func (c *DescribeCopy) encode(w *writer) {
 
 func (c *DescribeCopy) decode(r *reader) {
 	c.ConsumerRef.decode(r)
-	c.ID, c.Handover, c.Lingers, c.Defers = r.uint(), r.string(), r.string(), r.bool()
+	c.ID = r.uint()
+	c.Handover = r.string()
+	c.Lingers = r.string()
+	c.Defers = r.bool()
 }
 
 // Changes reports whether the command would have an effect on a consumer's copy.
@@ -51,6 +58,7 @@ func (c *DescribeCopy) Changes(consumer *Consumer, cp *Copy) bool {
 	return lingering != cp.Lingering || defers != consumer.Defers
 }
 
+// effect returns the values that cp.Lingering and consumer.Defers have after the command.
 func (c *DescribeCopy) effect(consumer *Consumer, cp *Copy) (l Lingering, defers bool) {
 	l = cp.Lingering
 	defers = consumer.Defers
@@ -75,7 +83,7 @@ func (c *DescribeCopy) apply(s *State) Result {
 	})
 }
 
-// EndLingering has a copy end though it has open conversations.
+// EndLingering tells a lingering copy to end although it has open conversations.
 //
 // Guard: the copy is draining.
 type EndLingering struct {
@@ -107,7 +115,7 @@ func (c *EndLingering) apply(s *State) Result {
 	})
 }
 
-// allConsumers returns them in the order of a snapshot.
+// allConsumers returns the consumers of all bots, in the order in which a snapshot stores them.
 func (s *State) allConsumers() (all []*Consumer) {
 	for _, b := range s.botsWithConsumers() {
 		all = append(all, sortedValues(b.consumers.byName)...)

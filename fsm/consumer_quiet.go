@@ -2,18 +2,20 @@ package fsm
 
 import "slices"
 
-// A restart may wait for a quiet moment. The active copy's node sees what users do, and says when the wait is over.
+// The restart of a worker may wait for a quiet moment, in which no user is in the middle of using the bot. The node of
+// the active copy sees what users do, and reports when the wait is over.
 
 // WaitLimit is how long a restart may wait for a quiet moment: a number of milliseconds, or one of the constants.
 type WaitLimit int64
 
-// The limits that are no time.
+// The values of WaitLimit that aren't a number of milliseconds.
 const (
 	NoWait      WaitLimit = 0
-	DefaultWait WaitLimit = -1 // as long as the active copy's supervisor has set
+	DefaultWait WaitLimit = -1 // the limit that the active copy's supervisor has set
 )
 
-// encodeLast appends the limit to a command. Without one, the command has the bytes that older rules know.
+// encodeLast writes the limit as the last field of a command. NoWait is left out, so that a command without a limit has
+// the bytes that nodes of older rules can read.
 func (l WaitLimit) encodeLast(w *writer) {
 	if l != NoWait {
 		w.int(int64(l))
@@ -30,13 +32,15 @@ func (l *WaitLimit) decodeLast(r *reader) {
 	}
 }
 
-// QuietWait is a restart that waits. Meanwhile the active copy serves as if it were the newest. The zero value is none.
+// QuietWait is a restart that waits for a quiet moment. Meanwhile the active copy serves as if it were up to date. The
+// zero value means that no restart waits.
 type QuietWait struct {
-	// Copy is the active copy, and Version that of the restart. The wait ends when either is no longer so.
+	// Copy is the id of the active copy, and Version is the version of the restart. The wait ends when that copy is no
+	// longer active, or when the consumer's version has changed.
 	Copy, Version uint64
 	Limit         WaitLimit
-	// For says for people what is in use, and Until is the latest end of the wait, in Unix milliseconds. Both are
-	// empty until the copy's node has reported.
+	// For describes, for people, what is still in use. Until is the latest end of the wait, in Unix milliseconds. Both
+	// are empty until the copy's node has reported.
 	For   string
 	Until int64
 }
@@ -44,25 +48,27 @@ type QuietWait struct {
 // WaitsForQuiet reports whether a restart waits for a quiet moment.
 func (c *Consumer) WaitsForQuiet() bool { return c.Quiet.Copy != 0 }
 
-// beginQuietWait has the restart wait that has just raised the consumer's version.
+// beginQuietWait makes a restart wait for a quiet moment. The restart has just raised the consumer's version.
 func (c *Consumer) beginQuietWait(limit WaitLimit) {
-	if active := c.in(CopyActive); active != nil && limit != NoWait {
+	if active := c.inState(CopyActive); active != nil && limit != NoWait {
 		c.Quiet = QuietWait{Copy: active.ID, Version: c.Version, Limit: limit}
 	}
 }
 
-// dropNeedlessWait ends a wait whose copy has to go anyway or may stay, or whose restart another one has followed.
+// dropNeedlessWait ends the wait for a quiet moment if the wait has lost its purpose: the copy is no longer active, a
+// later restart has followed, the copy has to leave anyway, or the copy needs no replacement any more.
 func (x reconciler) dropNeedlessWait() {
-	active := x.in(CopyActive)
+	active := x.inState(CopyActive)
 	sameCopy := active != nil && active.ID == x.Quiet.Copy
-	if !sameCopy || x.Quiet.Version != x.Version || x.leaves(active) || !x.isOld(active) {
+	if !sameCopy || x.Quiet.Version != x.Version || x.mustLeave(active) || !x.isOld(active) {
 		x.Quiet = QuietWait{}
 	}
 }
 
-// ReportUse says what a restart still waits for, or with an empty For ends the wait.
+// ReportUse says what a restart is still waiting for. If For is empty, the command ends the wait.
 //
-// Guard: the restart of Version waits for the copy. The node corrects what a late repeat has changed.
+// Guard: the restart with this Version is waiting for the copy with this ID. If a late repeat brings back an old
+// report, the node sends the right one again.
 type ReportUse struct {
 	ConsumerRef
 	ID, Version uint64

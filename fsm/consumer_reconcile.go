@@ -15,7 +15,9 @@ func (s *State) reconcileConsumers() {
 	}
 }
 
-// reconciler decides about the copies of one consumer.
+// reconciler decides which copies of one consumer start, become active and stop. A copy is one run of the consumer's
+// program. These decisions are part of the state machine, so all nodes make them alike, and in the same log entry as
+// their cause: a standby is active in the entry that records the death of its predecessor.
 type reconciler struct {
 	*Consumer
 	s         *State
@@ -23,26 +25,29 @@ type reconciler struct {
 	placement Placement
 }
 
-// reconcile starts, promotes and stops copies until one is active that needs no replacement.
+// reconcile takes the next steps towards the goal that one copy is active and needs no replacement.
 func (c *Consumer) reconcile(s *State, b *Bot) {
-	placement, _ := ParsePlacement(b.Config.Placement) // one that can't be read spreads
+	placement, _ := ParsePlacement(b.Config.Placement) // a placement that can't be parsed prefers no node
 	x := reconciler{c, s, b, placement}
 	if x.isWorker() {
 		b.followInstalls(c)
 	}
 	x.dropNeedlessWait()
 	x.stopNeedless()
-	if active := c.in(CopyActive); x.settlePut() {
+	if active := c.inState(CopyActive); x.settlePut() {
 		x.endAll(active)
-	} else if active == nil || x.leaves(active) || x.outdated(active) {
+	} else if active == nil || x.mustLeave(active) || x.outdated(active) {
 		x.replace(active)
 		x.stopNeedless()
 	}
 	x.dropNeedlessWait() // the active copy may have begun to drain
 	// While a successor waits for the end of jobs or for a quiet moment, a new standby would only be stopped again.
-	pending := func(cp *Copy) bool { return x.waits(cp) || cp.State == CopyStopping && cp.Handover != "" }
+	pending := func(cp *Copy) bool {
+		stillHasJobs := cp.State == CopyStopping && cp.Handover != ""
+		return x.awaitsPromotion(cp) || stillHasJobs
+	}
 	replacing := c.find(pending) != nil || c.WaitsForQuiet()
-	if active := c.in(CopyActive); active != nil && active.WantsStandby && !replacing {
+	if active := c.inState(CopyActive); active != nil && active.WantsStandby && !replacing {
 		x.start(x.bestOffer(active, true), true)
 	}
 	var intents uint64
@@ -56,15 +61,19 @@ func (c *Consumer) reconcile(s *State, b *Bot) {
 
 func (x reconciler) isWorker() bool { return x.Name == WorkerConsumer }
 
-// isOld reports whether a copy was started before a restart, or runs another release than the current one.
+// isOld reports whether a copy was started before the last restart, or runs another release than the current one.
 func (x reconciler) isOld(cp *Copy) bool {
-	return cp.Version < x.Version || x.isWorker() && cp.Release != x.b.Releases.Current
+	if cp.Version < x.Version {
+		return true
+	}
+	return x.isWorker() && cp.Release != x.b.Releases.Current
 }
 
-// mayStart reports whether a copy's node has what the program needs.
+// mayStart reports whether a copy may stay at its node, and the node has the files and the code that the program needs.
 func (x reconciler) mayStart(cp *Copy) bool {
 	obstacle, _ := x.b.ObstacleOf(cp)
-	return !x.leaves(cp) && (!x.isWorker() || obstacle == NoObstacle)
+	nodeIsPrepared := !x.isWorker() || obstacle == NoObstacle
+	return !x.mustLeave(cp) && nodeIsPrepared
 }
 
 // endAll ends all copies that have been started. active may be nil.
@@ -72,28 +81,35 @@ func (x reconciler) endAll(active *Copy) {
 	x.endFirst(active)
 	for i := range x.Copies {
 		cp := &x.Copies[i]
-		cp.Dismissed = cp.Dismissed || cp.State == CopyDraining
-		if x.waits(cp) {
+		if cp.State == CopyDraining {
+			cp.Dismissed = true
+		}
+		if x.awaitsPromotion(cp) {
 			cp.State = CopyStopping
 		}
 	}
 }
 
-// waits reports whether a copy has been started and not promoted.
-func (reconciler) waits(cp *Copy) bool { return cp.State == CopyStarting || cp.State == CopyReady }
+// awaitsPromotion reports whether a copy has been started, and hasn't become active yet.
+func (reconciler) awaitsPromotion(cp *Copy) bool {
+	return cp.State == CopyStarting || cp.State == CopyReady
+}
 
-// leaves reports whether a copy can't stay where it is.
-func (x reconciler) leaves(cp *Copy) bool {
+// mustLeave reports whether a copy can't stay where it is, because its supervisor or its node stops, is gone or drains.
+func (x reconciler) mustLeave(cp *Copy) bool {
 	n := x.s.node(cp.Node)
 	return cp.Leaving || n == nil || n.Draining
 }
 
-// outdated reports whether the active copy is to be replaced, by a newer version or on a node that is preferred.
+// outdated reports whether the active copy is to be replaced, either by a newer version or by a copy on a node that the
+// placement prefers.
 func (x reconciler) outdated(active *Copy) bool {
 	if x.isOld(active) {
 		return !x.WaitsForQuiet()
 	}
-	// A fail-back that ends the copy first would do so again and again if the preferred node can't start the program.
+	// A fail-back is a move back to a preferred node. There is none if the active copy would have to end before its
+	// successor starts: should the preferred node be unable to start the program, the copy would be ended again and
+	// again.
 	failback := x.b.Config.Failback && active.Hazard.Level < HazardExclusive && active.Handover == "" &&
 		!x.hasFiles(active)
 	if !failback && active.Placement == x.b.Config.Placement {
@@ -104,35 +120,51 @@ func (x reconciler) outdated(active *Copy) bool {
 	})
 }
 
+// group returns the rank of a copy's node in the bot's placement. Lower groups are preferred.
 func (x reconciler) group(cp *Copy) int { return x.placement.Group(cp.Node.ID) }
 
-// stopNeedless stops the waiting copies that will never be promoted.
+// stopNeedless stops the copies that await a promotion which will never come.
 func (x reconciler) stopNeedless() {
-	active := x.in(CopyActive)
-	settled := active != nil && !x.leaves(active) && !x.outdated(active)
+	active := x.inState(CopyActive)
+	activeStays := active != nil && !x.mustLeave(active) && !x.outdated(active)
 	for i := range x.Copies {
-		cp := &x.Copies[i]
-		old := x.isOld(cp)
-		standsByDuringWait := cp.Standby && x.WaitsForQuiet()
-		if standsByDuringWait {
-			old = false
-		}
-		switch {
-		case !x.waits(cp):
-		case x.leaves(cp), x.b.Releases.hasFailed(cp.Release),
-			!settled && x.hindered(cp, HazardExclusive),
-			!cp.Standby && (old || settled),
-			cp.Standby && settled && (old || !active.WantsStandby || cp.Supervisor == active.Supervisor):
+		if cp := &x.Copies[i]; x.awaitsPromotion(cp) && x.isNeedless(cp, active, activeStays) {
 			cp.State = CopyStopping
 		}
 	}
 }
 
+// isNeedless reports whether a copy that awaits its promotion will never be promoted. activeStays means that there is
+// an active copy, and that it needs no replacement.
+func (x reconciler) isNeedless(cp, active *Copy, activeStays bool) bool {
+	if x.mustLeave(cp) || x.b.Releases.hasFailed(cp.Release) {
+		return true
+	}
+	if !activeStays && x.hindered(cp, HazardExclusive) {
+		return true
+	}
+	if !cp.Standby {
+		return x.isOld(cp) || activeStays
+	}
+	if !activeStays {
+		return false // the standby may have to take over
+	}
+	// While a restart waits for a quiet moment, the active copy is old too, and keeps its standby.
+	old := x.isOld(cp) && !x.WaitsForQuiet()
+	return old || !active.WantsStandby || cp.Supervisor == active.Supervisor
+}
+
 // replace takes the next step towards a new active copy. active may be nil.
 func (x reconciler) replace(active *Copy) {
-	urgent := active == nil || x.leaves(active)
-	// A standby has run for a while, so it isn't the new version, and its node was chosen by other rules.
-	fits := func(cp *Copy) bool { return x.waits(cp) && (urgent || !cp.Standby) }
+	urgent := active == nil || x.mustLeave(active)
+	// A standby is promoted only in an urgent case. It has run for a while, so it isn't the new version, and its node
+	// was chosen by other rules than a successor's.
+	fits := func(cp *Copy) bool {
+		if cp.Standby && !urgent {
+			return false
+		}
+		return x.awaitsPromotion(cp)
+	}
 	switch next := x.nextReady(fits); {
 	case next != nil && x.hindered(next, HazardReads):
 		x.endFirst(active)
@@ -143,7 +175,7 @@ func (x reconciler) replace(active *Copy) {
 		x.drain(active)
 		x.promote(next)
 		return
-	case x.find(fits) != nil:
+	case x.find(fits) != nil: // a successor is starting
 		return
 	}
 	offer := x.bestOffer(active, false)
@@ -153,44 +185,60 @@ func (x reconciler) replace(active *Copy) {
 			x.drain(active)
 		}
 	case nil != x.find(func(cp *Copy) bool { return x.writesElsewhere(cp, offer) }):
-		// After a start the active copy's supervisor offers the next in a moment, and then the files needn't move.
+		// The files are in use under another supervisor. If the active copy's own supervisor can start the successor,
+		// wait for its offer: that follows a moment after each start, and then the files needn't move.
 		if urgent || x.group(offer) < x.group(active) || !x.mayStart(active) || !x.hasFiles(active) {
 			x.endAll(active)
 		}
-	case x.hindered(offer, HazardExclusive),
-		nil != x.find(func(cp *Copy) bool { return cp.State >= CopyActive && (cp.Exclusive || offer.Exclusive) }):
+	case x.hindered(offer, HazardExclusive), x.mustNotOverlap(offer):
 		x.endFirst(active)
 	case !x.jobsRemain(offer):
 		x.start(offer, false)
 	}
 }
 
-// nextReady returns the ready copy to promote, or nil. A new version that has waited for its predecessor's end goes
-// before a standby.
+// mustNotOverlap reports whether an offer can't start yet because a copy serves or stops, and one of the two is
+// exclusive.
+func (x reconciler) mustNotOverlap(offer *Copy) bool {
+	return nil != x.find(func(cp *Copy) bool {
+		eitherIsExclusive := cp.Exclusive || offer.Exclusive
+		return cp.State >= CopyActive && eitherIsExclusive
+	})
+}
+
+// nextReady returns the ready copy to promote, or nil. A copy of a new version, which has waited for the end of its
+// predecessor, is preferred to a standby.
 func (x reconciler) nextReady(fits func(*Copy) bool) *Copy {
 	ready := func(cp *Copy) bool { return fits(cp) && cp.State == CopyReady }
 	newer := x.find(func(cp *Copy) bool { return ready(cp) && !cp.Standby && x.s.hasRules(rulesHazards) })
 	return cmp.Or(newer, x.find(ready))
 }
 
-// hindered reports whether a copy that serves or stops has a hazard of at least a level. After a crash a standby takes
-// over in any case: that is what it was asked for.
+// hindered reports whether the copy next has to wait for a copy that serves or stops. That is so if the other copy has
+// a hazard of at least the given level, or serves with jobs that it can't hand over to next.
 func (x reconciler) hindered(next *Copy, level HazardLevel) bool {
 	return nil != x.find(func(cp *Copy) bool {
-		noHandover := cp.Serves() && cp.keepsJobsFrom(next)
-		return cp.State >= CopyActive && (cp.Hazard.Level >= level || noHandover) && (!cp.Crashed || !next.Standby)
+		if cp.State < CopyActive || next.standsInFor(cp) {
+			return false
+		}
+		keepsJobs := cp.Serves() && cp.keepsJobsFrom(next)
+		return cp.Hazard.Level >= level || keepsJobs
 	})
 }
 
-// jobsRemain reports whether the next copy has to wait for the jobs of one that stops. That may be a failed successor,
-// so it is no reason for the active copy to end.
+// jobsRemain reports whether the copy next has to wait for the jobs of a stopping copy. The stopping copy may be a
+// successor that has failed, so this wait is no reason to end the active copy.
 func (x reconciler) jobsRemain(next *Copy) bool {
 	return nil != x.find(func(cp *Copy) bool {
-		return cp.State == CopyStopping && cp.keepsJobsFrom(next) && (!cp.Crashed || !next.Standby)
+		return cp.State == CopyStopping && cp.keepsJobsFrom(next) && !next.standsInFor(cp)
 	})
 }
 
-// endFirst has the active copy, if there is one, end before its successor serves.
+// standsInFor reports whether the copy is a standby and the other copy has crashed. Then the standby takes over
+// whatever the other's hazards and jobs are, because a standby exists for this case.
+func (c *Copy) standsInFor(other *Copy) bool { return c.Standby && other.Crashed }
+
+// endFirst makes the active copy, if there is one, end before its successor serves.
 func (x reconciler) endFirst(active *Copy) {
 	x.drain(active)
 	if active != nil && x.s.hasRules(rulesHazards) {
@@ -198,7 +246,7 @@ func (x reconciler) endFirst(active *Copy) {
 	}
 }
 
-// drain gives the active copy, if there is one, its drain limit.
+// drain makes the active copy, if there is one, drain: the copy finishes the events that the journal has by now.
 func (x reconciler) drain(active *Copy) {
 	if active != nil {
 		active.State = CopyDraining
@@ -206,7 +254,8 @@ func (x reconciler) drain(active *Copy) {
 	}
 }
 
-// promote makes a copy the active one, and moves it to the end of the list, where Owner expects it.
+// promote makes a copy the active one. The copy moves to the end of the list, because Consumer.Owner expects the copies
+// in the order of their promotions.
 func (x reconciler) promote(cp *Copy) {
 	for i := range x.Copies {
 		old := &x.Copies[i]
@@ -227,7 +276,7 @@ func (x reconciler) promote(cp *Copy) {
 	x.noteFolder(&next)
 }
 
-// start accepts an offer, which may be nil.
+// start accepts an offer, so that its supervisor starts the copy. If offer is nil, start does nothing.
 func (x reconciler) start(offer *Copy, standby bool) {
 	if offer != nil {
 		offer.State = CopyStarting
@@ -240,42 +289,55 @@ func (x reconciler) start(offer *Copy, standby bool) {
 	}
 }
 
-// bestOffer returns the offer to start beside the active copy, or nil. active may be nil, except for a standby.
+// bestOffer returns the best offer for a successor of the active copy or, if standby is set, for its standby. It
+// returns nil if no offer fits. active may be nil only if standby is false.
 func (x reconciler) bestOffer(active *Copy, standby bool) *Copy {
 	var offers []*Copy
 	for i := range x.Copies {
 		cp := &x.Copies[i]
-		fits := !standby || cp.Supervisor != active.Supervisor && !cp.Exclusive && !x.writesElsewhere(active, cp)
-		if fits && cp.State == CopyOffered && x.mayStart(cp) {
+		if standby && !x.mayStandBy(cp, active) {
+			continue
+		}
+		if cp.State == CopyOffered && x.mayStart(cp) {
 			offers = append(offers, cp)
 		}
 	}
 	if len(offers) == 0 {
 		return nil
 	}
-	last := func(is bool) int {
-		if is {
+	// lastIf compares two offers by one drawback. An offer that has the drawback sorts last.
+	lastIf := func(a, b bool) int {
+		switch {
+		case a == b:
+			return 0
+		case a:
 			return 1
 		}
-		return 0
+		return -1
 	}
 	return slices.MinFunc(offers, func(a, b *Copy) int {
 		return cmp.Or(
-			last(standby && a.Node == active.Node)-last(standby && b.Node == active.Node),
-			last(!x.bringsFiles(a))-last(!x.bringsFiles(b)),
+			lastIf(standby && a.Node == active.Node, standby && b.Node == active.Node),
+			lastIf(!x.bringsFiles(a), !x.bringsFiles(b)),
 			x.group(a)-x.group(b),
-			last(a.Supervisor != x.Supervisor)-last(b.Supervisor != x.Supervisor), // its files are there
+			// The program's own files are where the last active copy ran.
+			lastIf(a.Supervisor != x.Supervisor, b.Supervisor != x.Supervisor),
 			cmp.Compare(a.Node.ID, b.Node.ID),
 		)
 	})
 }
 
-// dropCopies removes the copies of a process that is gone. The caller settles the consumers.
+// mayStandBy reports whether a copy may run as the standby of the active copy.
+func (x reconciler) mayStandBy(cp, active *Copy) bool {
+	return cp.Supervisor != active.Supervisor && !cp.Exclusive && !x.writesElsewhere(active, cp)
+}
+
+// dropCopies removes the copies at node processes that are gone. The caller has to reconcile the consumers afterwards.
 func (b *Bot) dropCopies(gone func(NodeRef) bool, why string) {
 	maps.DeleteFunc(b.workerNodes, func(_ string, n WorkerNode) bool { return gone(n.Node) })
 	for _, c := range b.consumers.byName {
 		for i := range c.Copies {
-			if cp := &c.Copies[i]; gone(cp.Node) && cp.State > CopyOffered && cp.State < CopyStopping {
+			if cp := &c.Copies[i]; gone(cp.Node) && cp.isRunning() {
 				c.crash(cp, why)
 			}
 		}
@@ -283,7 +345,8 @@ func (b *Bot) dropCopies(gone func(NodeRef) bool, why string) {
 	}
 }
 
-// crash records that a copy ends unplanned. If it was a new version, the restart is called off.
+// crash records that a copy ends unplanned. If the copy was starting as a new version, the restart is called off: the
+// other copies get that version, so that they are no longer old.
 func (c *Consumer) crash(cp *Copy, why string) {
 	cp.Crashed = true
 	c.Crashes++

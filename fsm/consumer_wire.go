@@ -57,8 +57,12 @@ func (c *Copy) encodeOffer(w *writer) {
 }
 
 func (c *Copy) decodeOffer(r *reader) {
-	c.ID, c.Node, c.Supervisor, c.Where = r.uint(), r.ref(), r.uint(), r.string()
-	c.WantsStandby, c.Exclusive = r.bool(), r.bool()
+	c.ID = r.uint()
+	c.Node = r.ref()
+	c.Supervisor = r.uint()
+	c.Where = r.string()
+	c.WantsStandby = r.bool()
+	c.Exclusive = r.bool()
 }
 
 func (c *Copy) encode(w *writer) {
@@ -77,8 +81,14 @@ func (c *Copy) encode(w *writer) {
 func (c *Copy) decode(r *reader) {
 	c.decodeOffer(r)
 	c.State = CopyState(r.byte())
-	c.Standby, c.Leaving, c.Crashed, c.Pinned = r.bool(), r.bool(), r.bool(), r.bool()
-	c.Version, c.Intents, c.From, c.DrainLimit = r.uint(), r.uint(), r.uint(), r.uint()
+	c.Standby = r.bool()
+	c.Leaving = r.bool()
+	c.Crashed = r.bool()
+	c.Pinned = r.bool()
+	c.Version = r.uint()
+	c.Intents = r.uint()
+	c.From = r.uint()
+	c.DrainLimit = r.uint()
 	c.Placement = r.string()
 	c.Counters.decode(r)
 }
@@ -103,7 +113,9 @@ func (c *Consumer) encode(w *writer) {
 }
 
 func (c *Consumer) decode(r *reader) {
-	c.Name, c.Begun, c.Why = r.string(), r.bool(), r.string()
+	c.Name = r.string()
+	c.Begun = r.bool()
+	c.Why = r.string()
 	for _, n := range c.numbers() {
 		*n = r.uint()
 	}
@@ -152,7 +164,7 @@ func (s *State) decodeConsumers(r *reader) {
 			begun = begun || c.Begun
 		}
 		for range r.count(3) {
-			// An empty cache stands in until the snapshot's section is read.
+			// The bot's cache, which is still empty, is a placeholder until loader.checkpoints reads the real one.
 			cp := checkpoint{pos: r.uint(), at: r.int(), bytes: r.int(), frozen: b.cache.FreezeWithoutMessages()}
 			cs.checkpoints = append(cs.checkpoints, cp)
 		}
@@ -162,7 +174,8 @@ func (s *State) decodeConsumers(r *reader) {
 	}
 }
 
-// frozenCaches returns the bot's cache and then those of its checkpoints, the newest first; nil without checkpoints.
+// frozenCaches returns the bot's present cache, followed by the caches of its checkpoints from the newest to the
+// oldest. It returns nil if the bot has no checkpoints.
 func (b *Bot) frozenCaches() []*cache.Cache {
 	if len(b.consumers.checkpoints) == 0 {
 		return nil
@@ -174,7 +187,7 @@ func (b *Bot) frozenCaches() []*cache.Cache {
 	return caches
 }
 
-// writeCheckpoints writes the difference of each checkpoint from the cache after it.
+// writeCheckpoints writes the bot's checkpoints to a snapshot, each as its difference from the next newer cache.
 func (b *botCapture) writeCheckpoints(w *sectionWriter) {
 	if len(b.frozen) == 0 {
 		return
@@ -189,7 +202,7 @@ func (b *botCapture) writeCheckpoints(w *sectionWriter) {
 	w.end()
 }
 
-// checkpoints reads the checkpoints of one bot, whose caches have been read.
+// checkpoints reads the checkpoints of one bot from a snapshot. The bot's present cache must have been read before.
 func (l *loader) checkpoints() {
 	b := l.s.bots[string(l.chunk())]
 	if b == nil || l.err != nil {

@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// ResolveDeadLetter drops a dead letter or, with Retry, puts it back into the journal at its old position. A
-// letter from an earlier layout goes to the bot's first connected shard.
+// ResolveDeadLetter drops a dead letter, which is an event that its handlers have given up. With Retry, the command
+// instead puts the event back into the journal at its old position. A letter from the time of an earlier shard count
+// goes to the bot's first connected shard.
 //
-// Guard: the letter is there. A repeat finds nothing left to do.
+// Guard: the dead letter exists. A repeat finds nothing left to do.
 type ResolveDeadLetter struct {
 	Bot   string
 	Pos   uint64
@@ -18,14 +19,20 @@ type ResolveDeadLetter struct {
 // Kind implements Command.
 func (*ResolveDeadLetter) Kind() Kind { return KindResolveDeadLetter }
 
-func (c *ResolveDeadLetter) encode(w *writer) { w.string(c.Bot); w.uint(c.Pos); w.bool(c.Retry) }
+func (c *ResolveDeadLetter) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.Pos)
+	w.bool(c.Retry)
+}
+
 func (c *ResolveDeadLetter) decode(r *reader) {
 	c.Bot = r.string()
 	c.Pos = r.uint()
 	c.Retry = r.bool()
 }
 
-// isPending reports whether an entry is still pending at the shard. A retried letter's handlers then join it.
+// isPending reports whether the entry at a position is still pending at the shard. If so, the handlers of a retried
+// dead letter are added to that entry.
 func (sh *Shard) isPending(pos uint64) bool {
 	if sh == nil {
 		return false
@@ -68,7 +75,7 @@ func (c *ResolveDeadLetter) apply(s *State) Result {
 		e.Why = sh.Why
 		e.Retries++ // so that a late Fail from before the retry has no effect
 		if p, ok := sh.pending.Get(e.Pos); ok {
-			// Other handlers want the entry still, and may be running.
+			// Other handlers still want the entry, and may be running.
 			e = *p
 			e.Handlers = union(p.Handlers, d.Entry.Handlers)
 			e.Retries++

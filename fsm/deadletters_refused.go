@@ -2,18 +2,18 @@ package fsm
 
 import "strings"
 
-// RefusedMark begins the error of a handler whose request Discord has refused because of a guild or
-// a user. It is part of the error's text so that it needs no new format: to an older version the
-// event is a dead letter like any other.
+// RefusedMark is the prefix of the error of a handler whose request Discord has refused because of a guild or a user.
+// The mark is part of the error's text so that it needs no new format: to an older version the event is a dead letter
+// (a failed event) like any other.
 const RefusedMark = "[refused] "
 
-// RefusedBytes is the memory that a bot's refused letters may take. The leader drops the oldest
-// ones above it. Only what exceeds twice as much counts towards the backlog, which bounds the memory
-// if nobody drops them.
+// RefusedBytes is the memory that a bot's refused dead letters may take. Above that, the leader drops the oldest ones.
+// Refused letters count towards the backlog only as far as they exceed twice this size, which bounds the memory if
+// nobody drops them.
 const RefusedBytes = 16 << 20
 
-// Refused reports whether all of the letter's handlers were refused. Such a letter is no problem of
-// the cluster's.
+// Refused reports whether Discord has refused all of the letter's handlers. Such a letter doesn't indicate a problem of
+// the cluster.
 func (d *DeadLetter) Refused() bool {
 	return strings.HasPrefix(d.Err, RefusedMark) && 1+strings.Count(d.Err, "; "+RefusedMark) >= len(d.Entry.Handlers)
 }

@@ -10,7 +10,9 @@ import (
 	"github.com/botnode/botnode/internal/deferral"
 )
 
-// The records of deferrals are stored among the remembered answers, which expire and are bounded.
+// If a worker or a client doesn't answer an interaction in time, a node defers the interaction for it. A
+// deferral.Record says what has been sent for such an interaction. The records are stored among the remembered answers,
+// so they expire and are bounded like those.
 
 const (
 	// deferralLife is longer than AnswerLife, so that the bound drops all other answers first.
@@ -29,7 +31,7 @@ func DeferralName(token string) string {
 
 func stubName(message discord.Snowflake) string { return "stub " + message.String() }
 
-// Deferral returns a record by its name; an empty one if there is none.
+// Deferral returns a record by its name, or an empty record if there is none.
 func (b *Bot) Deferral(name string) deferral.Record {
 	if a, ok := b.answers.byName.Get(name); ok {
 		return decodeDeferral(&reader{b: a.Body})
@@ -43,7 +45,7 @@ func (b *Bot) IsStub(message discord.Snowflake) bool {
 	return ok
 }
 
-// History returns how a deferral.Interaction's Command has answered.
+// History returns how a command has answered interactions in the past. command is a deferral.Interaction's Command.
 func (b *Bot) History(command uint64) deferral.History { return b.histories[command] }
 
 func deferralFields(d *deferral.Record) ([]*uint64, []*bool) {
@@ -76,9 +78,9 @@ func decodeDeferral(r *reader) deferral.Record {
 	return d
 }
 
-// PutDeferral replaces the record of an interaction, and raises its Rev.
+// PutDeferral replaces the record of an interaction, and raises the record's Rev.
 //
-// Guard: the record's Rev is the stored one.
+// Guard: Record.Rev equals the Rev of the stored record.
 type PutDeferral struct {
 	Bot    string
 	Name   string // a result of DeferralName
@@ -97,7 +99,10 @@ func (c *PutDeferral) encode(w *writer) {
 }
 
 func (c *PutDeferral) decode(r *reader) {
-	c.Bot, c.Name, c.Now, c.Record = r.string(), r.string(), r.int(), decodeDeferral(r)
+	c.Bot = r.string()
+	c.Name = r.string()
+	c.Now = r.int()
+	c.Record = decodeDeferral(r)
 }
 
 func (c *PutDeferral) apply(s *State) Result {
@@ -127,7 +132,7 @@ func (c *PutDeferral) apply(s *State) Result {
 	return Result{}
 }
 
-// AddHistory records how a command has answered.
+// AddHistory records how one of the bot's commands has answered an interaction.
 //
 // Guard: none, since a history only grows.
 type AddHistory struct {
@@ -146,7 +151,9 @@ func (c *AddHistory) encode(w *writer) {
 }
 
 func (c *AddHistory) decode(r *reader) {
-	c.Bot, c.Command, c.History = r.string(), r.uint(), deferral.History(r.byte())
+	c.Bot = r.string()
+	c.Command = r.uint()
+	c.History = deferral.History(r.byte())
 }
 
 func (c *AddHistory) apply(s *State) Result {

@@ -8,8 +8,9 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Digest is a 128-bit sum over parts of the state. The sum doesn't depend on
-// the order of its terms, so each write changes it by the difference.
+// Digest is a checksum of the state, by which nodes find out whether their states differ. It is the 128-bit sum of the
+// hashes of the state's parts. A sum doesn't depend on the order of its terms, so a write only has to subtract a part's
+// old hash and add its new hash.
 type Digest struct{ Hi, Lo uint64 }
 
 func (d *Digest) add(o Digest) {
@@ -98,8 +99,7 @@ func (s *State) Digest() Digest {
 	return sum
 }
 
-// Recompute returns the digest as Digest does, from scratch. Strict mode
-// compares both.
+// Recompute returns the same digest as Digest, but computes it from scratch. Machine.Strict compares the two.
 func (s *State) Recompute() Digest {
 	var w writer
 	s.encodeMetadata(&w)

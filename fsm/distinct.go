@@ -13,14 +13,15 @@ import (
 // maxDistinct is the number up to which a Distinct is exact.
 const maxDistinct = 256
 
-// Distinct counts different ids in bounded space, by adaptive sampling: whenever it is full, it goes on with half of
-// all hashes. Unlike HyperLogLog it is exact for a few, and an id can be taken out. It is immutable.
+// Distinct counts different ids in bounded space, by adaptive sampling. It stores the ids' hashes, and whenever it is
+// full, it halves the share of hashes that it stores. Unlike HyperLogLog, it is exact for small counts, and an id can
+// be taken out again. A Distinct is immutable.
 type Distinct struct {
-	level  uint8    // it keeps the hashes that end in as many zero bits
+	level  uint8    // only hashes that end in this many zero bits are stored
 	hashes []uint32 // sorted
 }
 
-// DistinctOf counts one id, unless that is 0.
+// DistinctOf returns a Distinct that counts one id, or none if id is 0.
 func DistinctOf(id discord.Snowflake) Distinct {
 	if id == 0 {
 		return Distinct{}
@@ -35,7 +36,8 @@ func hashID(id discord.Snowflake) uint32 {
 // Count returns the number of ids.
 func (d Distinct) Count() int { return len(d.hashes) << d.level }
 
-// with adds the ids of another. It copies nothing for those that are known or left out, as most are in a flood.
+// with returns d with the ids of more added. It allocates nothing for ids that are known already or aren't sampled, as
+// most ids are in a flood of errors.
 func (d Distinct) with(more Distinct) Distinct {
 	for d.level < more.level {
 		d = d.halved()

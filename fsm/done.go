@@ -27,13 +27,11 @@ type KVChange struct {
 	Key    string
 	Value  []byte
 	Delete bool
-	// Expires is when the key expires or the timer fires, Unix milliseconds by the writer's clock;
-	// 0 for never. A timer with a negative value fires at once; the absolute value is the time when
-	// it was set.
+	// Expires is when the key expires or the timer fires, in Unix milliseconds by the writer's clock; 0 for never. A
+	// timer with a negative Expires fires at once. The absolute value is then the time when the timer was set.
 	Expires int64
-	// Add is added to the decimal number that the key holds, absent meaning 0,
-	// instead of replacing the value; 0 for a plain write. It needs no read, so
-	// that two of them never conflict.
+	// Add is a number to add to the decimal number that the key holds, instead of replacing the value. An absent key
+	// counts as 0. Add is 0 for a plain write. An addition needs no read, so two additions never conflict.
 	Add int64
 	// DeletePrefix deletes all keys that begin with Key. It needs RulesRanges.
 	DeletePrefix bool
@@ -61,8 +59,8 @@ type Done struct {
 	Reads   []KVRead
 	Ranges  []KVRange
 	Writes  []KVChange
-	// Also names further handlers that have finished the entry. It stands for a Done of each, and only a Done without
-	// reads and writes may have it. See RulesDoneTogether.
+	// Also names further handlers that have finished the entry. That has the effect of a separate Done for each of
+	// them. Only a Done without reads and writes may have Also. See RulesDoneTogether.
 	Also []string
 }
 
@@ -99,7 +97,11 @@ func (c *Done) encode(w *writer) {
 }
 
 func (c *Done) decode(r *reader) {
-	c.Bot, c.Shard, c.Pos, c.Handler, c.Runner = r.string(), r.shard(), r.uint(), r.string(), r.ref()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Pos = r.uint()
+	c.Handler = r.string()
+	c.Runner = r.ref()
 	for range r.count(2) {
 		c.Reads = append(c.Reads, KVRead{Key: r.string(), Version: r.uint()})
 	}
@@ -114,7 +116,10 @@ func (c *Done) decode(r *reader) {
 	for i := range c.Ranges {
 		c.Ranges[i].From = r.string()
 	}
-	if len(c.Also) == 0 && !anyFrom(c.Ranges) || len(c.Also) > 0 && len(c.Reads)+len(c.Ranges)+len(c.Writes) > 0 {
+	// The optional end of the command is written only if there is an Also or a From.
+	needless := len(c.Also) == 0 && !anyFrom(c.Ranges)
+	alsoWithStore := len(c.Also) > 0 && len(c.Reads)+len(c.Ranges)+len(c.Writes) > 0
+	if needless || alsoWithStore {
 		r.fail("a record that marks several handlers as finished must name at least one handler, " +
 			"and must have no key-value reads or writes")
 	}
@@ -151,8 +156,8 @@ func (c *Done) acknowledges(handler string) bool {
 	return handler == c.Handler || slices.Contains(c.Also, handler)
 }
 
-// remaining returns the handlers that the command doesn't acknowledge. Handlers usually finish in their order, and then
-// that needs no new list.
+// remaining returns the handlers that the command doesn't acknowledge. Handlers usually finish in the order of the
+// list, and then the result is a part of the list, which needs no allocation.
 func (c *Done) remaining(handlers []string) []string {
 	for len(handlers) > 0 && c.acknowledges(handlers[0]) {
 		handlers = handlers[1:]
@@ -163,7 +168,7 @@ func (c *Done) remaining(handlers []string) []string {
 	return handlers
 }
 
-// keepHandlers takes all handlers out of an entry but those that are left.
+// keepHandlers reduces an entry's handlers to those in left, and removes the entry if none is left.
 func (b *Bot) keepHandlers(s *State, sh *Shard, e *Entry, left []string) {
 	if len(left) == 0 {
 		b.journal.remove(s, sh, e)

@@ -2,15 +2,17 @@ package fsm
 
 import "sync/atomic"
 
-// What applying takes on a small machine, roughly, in nanoseconds. A log's size alone doesn't tell: a byte of new
-// guilds takes several times as long as a byte of messages.
+// The time that applying takes on a small machine, roughly, in nanoseconds. The size of a log alone doesn't tell how
+// long it takes to replay: a byte of new guilds takes several times as long as a byte of messages.
+// for each byte of an unpacked entry
 const (
-	effortOfByte  = 8    // of an unpacked entry
+	effortOfByte  = 8    // for each object that is written to a cache
 	effortOfWrite = 4000 // of an object to a cache
 )
 
-// effort estimates the time that the applied entries take. A clock would also count waits, and the cold caches of a
-// processor that wakes for each entry, neither of which a replay has.
+// effort estimates how long it would take to replay the applied entries. Measuring with a clock would overestimate
+// that. A clock would also count waits, and the cold caches of a processor that wakes for each entry, and a replay has
+// neither.
 type effort struct {
 	total  atomic.Int64
 	writes uint64 // the caches' count after the last entry
@@ -31,5 +33,6 @@ func (s *State) cacheWrites() (sum uint64) {
 	return sum
 }
 
-// Effort estimates the nanoseconds that all entries which this machine has applied would take again. It never falls.
+// Effort estimates how many nanoseconds it would take to apply again all entries that this machine has applied. The
+// value never falls.
 func (m *Machine) Effort() int64 { return m.effort.total.Load() }

@@ -19,16 +19,16 @@ func (c *Config) RetainTime() (ms int64, bounded bool) {
 const (
 	// maxErasures bounds the erasures that wait for a node.
 	maxErasures = 10_000
-	// keptErasures is how many settled erasures stay, for those who wait for their counts.
+	// keptErasures is how many completed erasures stay on record, for the clients that wait to read their counts.
 	keptErasures = 32
 )
 
 // Erasure is an operator's order to forget a user or a guild.
 type Erasure struct {
-	N uint64 // its number
-	// Subject is zero once all nodes have erased their own data. A node that is down needs it until then.
+	N uint64 // the erasure's number
+	// Subject becomes zero once all nodes have erased their own data. Until then it stays, for the nodes that are down.
 	Subject
-	// Events counts the events that were blanked or lost a quote, DeadLetters and Messages likewise.
+	// Events, DeadLetters and Messages count the objects of each kind that were erased, or lost a quote of the subject.
 	Events, DeadLetters, Messages uint64
 }
 
@@ -36,13 +36,14 @@ type Erasure struct {
 type erasures struct {
 	last    uint64 // the newest number
 	list    []Erasure
-	through map[string]uint64 // by node: it has carried out those up to this number
+	through map[string]uint64 // for each node, the number up to which it has carried out the erasures
 }
 
 // Erase removes a subject's data from the finished events, dead letters, answers and cached messages of all bots.
 //
-// Guard: N is the next number, so a late repeat doesn't erase what came afterwards. Effect: each bot gets a scan,
-// which Sweep carries out in steps. Then each node erases its own data, and says so with Erased.
+// Guard: N is the next number, so a late repeat doesn't erase what came afterwards. Effect: a scan of each bot's state
+// begins, which Sweep commands carry out in steps. Then each node erases the data on its own disk, and reports that
+// with Erased.
 type Erase struct {
 	N uint64
 	Subject
@@ -56,7 +57,10 @@ func (c *Erase) encode(w *writer) {
 	c.Subject.encode(w)
 }
 
-func (c *Erase) decode(r *reader) { c.N, c.Subject = r.uint(), decodeSubject(r) }
+func (c *Erase) decode(r *reader) {
+	c.N = r.uint()
+	c.Subject = decodeSubject(r)
+}
 
 func (c *Erase) apply(s *State) Result {
 	x := &s.erasures
@@ -77,10 +81,10 @@ func (c *Erase) apply(s *State) Result {
 	return Result{Version: c.N}
 }
 
-// Erased says that a node has carried out the erasures up to N on its own data. Without a node it says that all
-// members have, and the state forgets whom they were about.
+// Erased says that a node has carried out the erasures up to N on its own data. If Node is "", the command says that
+// all members have done so, and the state forgets whom those erasures were about.
 //
-// Guard: the scans of those erasures have ended. A node's number only rises.
+// Guard: the scans of those erasures have ended, and N is above the number that is recorded for the node.
 type Erased struct {
 	Node string
 	N    uint64
@@ -94,7 +98,10 @@ func (c *Erased) encode(w *writer) {
 	w.uint(c.N)
 }
 
-func (c *Erased) decode(r *reader) { c.Node, c.N = r.string(), r.uint() }
+func (c *Erased) decode(r *reader) {
+	c.Node = r.string()
+	c.N = r.uint()
+}
 
 func (c *Erased) apply(s *State) Result {
 	x := &s.erasures
@@ -117,10 +124,11 @@ func (c *Erased) apply(s *State) Result {
 	return Result{}
 }
 
-// ExpireEvents removes a bot's events, dead letters, answers and cached messages that are older than Before.
-// Consumers lose the events that have waited as long. Handlers don't.
+// ExpireEvents removes a bot's events, dead letters, answers and cached messages that are older than Before. Consumers
+// lose such events even if they haven't finished them. Handlers keep their unfinished events.
 //
-// Guard: no earlier one is under way. A late repeat removes only what is older still. Effect: the bot gets a scan.
+// Guard: no earlier ExpireEvents is under way. A late repeat is harmless, because it removes only what is even older.
+// Effect: a scan of the bot's state begins.
 type ExpireEvents struct {
 	Bot    string
 	Before int64 // Unix milliseconds
@@ -134,7 +142,10 @@ func (c *ExpireEvents) encode(w *writer) {
 	w.int(c.Before)
 }
 
-func (c *ExpireEvents) decode(r *reader) { c.Bot, c.Before = r.string(), r.int() }
+func (c *ExpireEvents) decode(r *reader) {
+	c.Bot = r.string()
+	c.Before = r.int()
+}
 
 func (c *ExpireEvents) apply(s *State) Result {
 	b := s.bots[c.Bot]
@@ -149,8 +160,8 @@ func (c *ExpireEvents) apply(s *State) Result {
 	return Result{}
 }
 
-// skipOlder gives up the events that have waited for a consumer since before a time. The bounds of catching up do so
-// only when a new event comes.
+// skipOlder gives up the events that have waited for a consumer since before a time. The bounds of catching up don't
+// suffice for that, because they are checked only when a new event comes.
 func (b *Bot) skipOlder(before int64) {
 	if len(b.consumers.checkpoints) == 0 {
 		return
@@ -187,7 +198,8 @@ func (s *State) Scanned() uint64 {
 	return n
 }
 
-// ErasedBy returns the number up to which a node has carried out the erasures; for "", up to which all have.
+// ErasedBy returns the number up to which a node has carried out the erasures. For the node "", it returns the number
+// up to which all nodes have.
 func (s *State) ErasedBy(node string) uint64 {
 	return max(s.erasures.through[node], s.erasures.through[""])
 }
@@ -195,7 +207,8 @@ func (s *State) ErasedBy(node string) uint64 {
 // Erasures returns a copy of the erasures that are on record, the oldest first.
 func (s *State) Erasures() []Erasure { return slices.Clone(s.erasures.list) }
 
-// erasure returns the record to count in. That of an expiry is a throwaway.
+// erasure returns the record in which a scan counts what it erases. An expiry has no record, so it gets a temporary
+// one.
 func (s *State) erasure(n uint64) *Erasure {
 	list := s.erasures.list
 	if i := slices.IndexFunc(list, func(e Erasure) bool { return e.N == n }); i >= 0 {

@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/internal/origin"
 )
 
-// withoutNames returns an object without names and pictures, if it is the user, the user's member, or a map of ids to
-// members. The id stays, so that lists and references still fit together.
+// withoutNames removes the names and pictures of the erased user from a JSON object, if the object is that user, the
+// user's member, or a map of ids to members. The user's id stays, so that lists and references still fit together.
 func (m *matcher) withoutNames(obj []byte) []byte {
 	switch {
 	case idIn(obj, "id") == m.User && jsonscan.Get(obj, "username") != nil:
@@ -30,8 +30,9 @@ func namelessMember(member []byte) []byte {
 	})
 }
 
-// sentDirectly reports whether an object is a direct message of the bot, while a user is erased. Discord doesn't name
-// the recipient in it, so all of them go. They aren't counted, since most are others'.
+// sentDirectly reports whether a user is being erased and an object is a direct message that the bot has sent. Discord
+// doesn't name the recipient in such a message, so all of them are erased. They aren't counted, since most were sent to
+// other users.
 func (m *matcher) sentDirectly(message []byte) bool {
 	if !m.names || !origin.ByBot(message) || idIn(message, "guild_id") != 0 {
 		return false
@@ -40,9 +41,13 @@ func (m *matcher) sentDirectly(message []byte) bool {
 	return !inGuild
 }
 
-// withoutSent returns a copy of an entry without a message that the bot has sent directly, or nil if it has none.
+// withoutSent returns a copy of an entry without the direct message of the bot that the entry holds. It returns nil if
+// the entry holds no such message.
 func (m *matcher) withoutSent(e *Entry) *Entry {
-	if e.Guild != 0 || !m.sentDirectly(e.Raw) && !m.sentDirectly(e.Before) {
+	if e.Guild != 0 {
+		return nil
+	}
+	if !m.sentDirectly(e.Raw) && !m.sentDirectly(e.Before) {
 		return nil
 	}
 	next := *e
@@ -53,8 +58,8 @@ func (m *matcher) withoutSent(e *Entry) *Entry {
 	return &next
 }
 
-// members drops the user from the guilds whose departures the bot isn't told of: nothing else ever would. The user's
-// next event caches the member again.
+// members drops the user's cached member from the guilds in which the bot isn't told when members leave. Nothing else
+// would ever remove the member there. The user's next event caches the member again.
 func (x *scanStep) members() (more bool) {
 	if !x.match.names {
 		return false

@@ -6,13 +6,14 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-// Holdings is what a bot's state has of events at one moment. Searching it needs no lock.
+// Holdings is what a bot's state has of events at one moment. It answers what an erasure or an expiry would find, and
+// may be searched without the state's lock.
 type Holdings struct {
 	pending, retained []*Entry
 	letters           []*DeadLetter
 	errors            ErrorList
 	cache             *cache.Cache
-	firstAnswer       due // of those that expire; zero if there is none
+	firstAnswer       due // the first answer to expire; zero if there is none
 }
 
 // Holdings returns what the bot holds now. It copies pointers only.
@@ -25,7 +26,8 @@ func (b *Bot) Holdings() *Holdings {
 	return h
 }
 
-// EventsOf counts the events that are a subject's, or quote it. After an Erase those are unfinished or newer.
+// EventsOf counts the events that belong to a subject, or quote it. After an Erase, only unfinished and newer events
+// are left to count.
 func (h *Holdings) EventsOf(subject Subject) int {
 	entries := slices.Concat(h.pending, h.retained)
 	for _, d := range h.letters {
@@ -52,12 +54,14 @@ func (h *Holdings) count(entries []*Entry, subject Subject) int {
 func (h *Holdings) HasBefore(before int64) bool {
 	m := matcher{before: before, cache: h.cache}
 	oldest := h.cache.OldestMessage()
-	return oldest != 0 && oldest.Time().UnixMilli() < before || h.errors.hasBefore(before) ||
-		h.firstAnswer != due{} && h.firstAnswer.at-AnswerLife < before ||
-		slices.ContainsFunc(h.letters, func(d *DeadLetter) bool {
-			return m.matchesEntry(d.Entry) || m.erase(d.Entry) != nil
-		}) ||
-		slices.ContainsFunc(h.retained, func(e *Entry) bool { return m.erase(e) != nil })
+	hasOldMessage := oldest != 0 && oldest.Time().UnixMilli() < before
+	hasOldAnswer := h.firstAnswer != due{} && h.firstAnswer.at-AnswerLife < before
+	if hasOldMessage || hasOldAnswer || h.errors.hasBefore(before) {
+		return true
+	}
+	erasesEntry := func(e *Entry) bool { return m.erase(e) != nil }
+	erasesLetter := func(d *DeadLetter) bool { return m.matchesEntry(d.Entry) || erasesEntry(d.Entry) }
+	return slices.ContainsFunc(h.letters, erasesLetter) || slices.ContainsFunc(h.retained, erasesEntry)
 }
 
 // LettersBefore returns the dead letters that an ExpireEvents with that time drops.

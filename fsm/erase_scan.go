@@ -11,7 +11,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// scan is the progress of an Erase or an ExpireEvents through one bot's state.
+// scan is the progress of an erasure (Erase) or an expiry (ExpireEvents) through one bot's state. Each Sweep command
+// advances the scan by a bounded step, so that the scan doesn't hold up other commands.
 type scan struct {
 	n uint64 // the erasure's number; 0 for an expiry
 	Subject
@@ -20,18 +21,18 @@ type scan struct {
 	stage   uint8     // an index of scanStages
 	message cache.Ref // the next cached message
 	pos     uint64    // the next entry or dead letter
-	end     uint64    // the last entry to look at, or a busy bot's scan would never end
+	end     uint64    // the last entry to look at; without it, a busy bot's scan would never end
 	key     string    // the next answer or key
 }
 
-// scanStages each do a part of their work, and report whether more is left. Cached messages come first, since a new
-// entry may copy one.
+// scanStages are the stages of a scan, in order. A call does a part of the stage's work, and reports whether more is
+// left. Cached messages come first, because a new entry may copy a cached message.
 var scanStages = [...]func(*scanStep) (more bool){
 	(*scanStep).messages, (*scanStep).events, (*scanStep).letters, (*scanStep).answers, (*scanStep).errors,
 	(*scanStep).members,
 }
 
-// scanBytes is how many bytes one step looks at, or else one object.
+// scanBytes is how many bytes one step looks at. A step looks at one object at least, however large that is.
 const scanBytes = 1 << 20
 
 // erasedError replaces an error that may quote what is erased.
@@ -43,7 +44,7 @@ type scanStep struct {
 	match          matcher
 	b              *Bot
 	counts         *Erasure
-	knowsSteps     bool // by the rules in force
+	knowsSteps     bool // the rules in force know the results of handlers' steps
 	objects, bytes int  // what the step may still look at
 }
 
@@ -77,7 +78,8 @@ func (x *scanStep) take(size int) bool {
 	return true
 }
 
-// nextObjects returns the values of a tree from *at on that the step has room for, and moves *at behind them.
+// nextObjects returns as many values of a tree as the step has room for, beginning at the key *at. If more is true, *at
+// is afterwards the first key that the step had no room for.
 func nextObjects[K uint64 | string, V any](x *scanStep, t tree[K, V], at *K, size func(V) int) (vs []V, more bool) {
 	t.Ascend(*at, func(k K, v V) bool {
 		*at = k
@@ -142,11 +144,15 @@ func (cs *consumers) replays(pos uint64) bool {
 
 // needs reports whether a consumer has yet to finish an entry, or needs it for the guilds that a new copy is shown.
 func (cs *consumers) needs(e *Entry) bool {
-	chatter := strings.HasPrefix(e.Type, "MESSAGE_") || e.Type == discord.EventInteractionCreate
-	return cs.replays(e.Pos) && (!chatter || cs.Awaited(e.Pos))
+	changesGuilds := !strings.HasPrefix(e.Type, "MESSAGE_") && e.Type != discord.EventInteractionCreate
+	if !cs.replays(e.Pos) {
+		return false
+	}
+	return changesGuilds || cs.Awaited(e.Pos)
 }
 
-// letters drops the subject's dead letters, since a blanked one couldn't be retried.
+// letters drops the subject's dead letters, since a blanked letter couldn't be retried. Letters that only quote the
+// subject lose the quote.
 func (x *scanStep) letters() bool {
 	j := &x.b.journal
 	letters, more := nextObjects(x, j.dead, &x.pos, func(d *DeadLetter) int { return int(d.Memory()) })
@@ -165,7 +171,8 @@ func (x *scanStep) letters() bool {
 	return more
 }
 
-// dropSteps removes the results of a dead letter's steps. They have no known form, so no part of one can be kept.
+// dropSteps removes the results of a dead letter's steps. The form of such a result is unknown, so it can't be erased
+// in part.
 func (x *scanStep) dropSteps(pos uint64) {
 	for name := range x.b.answers.byEvent[pos] {
 		if a, _ := x.b.answers.byName.Get(name); x.knowsSteps && a.Status == StatusStep {
@@ -179,7 +186,8 @@ func (m *matcher) isNamedIn(text []byte) bool {
 	return bytes.Contains(text, []byte(max(m.User, m.Guild).String()))
 }
 
-// erasedErr returns an error without text for which Refused says the same.
+// erasedErr returns a replacement for the letter's error. The replacement has none of the error's text, but leaves the
+// result of DeadLetter.Refused unchanged.
 func (d *DeadLetter) erasedErr() string {
 	if !d.Refused() {
 		return erasedError
@@ -187,7 +195,8 @@ func (d *DeadLetter) erasedErr() string {
 	return strings.Join(slices.Repeat([]string{RefusedMark + erasedError}, len(d.Entry.Handlers)), "; ")
 }
 
-// answers keeps an answer that loses a quote, so that its request still isn't sent twice.
+// answers erases the remembered answers. An answer that quotes the subject loses the quote but stays, so that its
+// request still isn't sent twice.
 func (x *scanStep) answers() bool {
 	all := &x.b.answers
 	list, more := nextObjects(x, all.byName, &x.key, func(a storedAnswer) int { return len(a.Body) })
@@ -200,7 +209,8 @@ func (x *scanStep) answers() bool {
 			if _, dead := x.b.journal.dead.Get(a.pos); dead && x.match.isNamedIn(a.Body) {
 				x.dropSteps(a.pos)
 			}
-		} else if a.pos == 0 && x.match.sentDirectly(a.Body) { // another user's unfinished event keeps its own
+			// the answers of another user's unfinished event stay
+		} else if a.pos == 0 && x.match.sentDirectly(a.Body) {
 			a.Body = emptyMessage(a.Body)
 			all.put(a)
 		} else if body := x.match.blankMessages(a.Body, 0); !bytes.Equal(body, a.Body) {
@@ -211,8 +221,8 @@ func (x *scanStep) answers() bool {
 	return more
 }
 
-// errors removes the workers' last errors, and the errors, stacks and ids in the cluster's timeline. Nothing tells
-// whom an error quotes.
+// errors removes the workers' last errors, and the errors, stacks and ids in the cluster's timeline. All of them are
+// removed, because there is no way to tell whom an error quotes.
 func (x *scanStep) errors() (more bool) {
 	if x.n == 0 {
 		return false // the timeline's keys expire

@@ -11,21 +11,22 @@ import (
 	"github.com/botnode/botnode/internal/origin"
 )
 
-// Subject is whose data is erased: a user's or a guild's. The other field is 0.
+// Subject says whose data is erased: either a user's or a guild's. The other field is 0.
 type Subject struct{ User, Guild discord.Snowflake }
 
 // blankPayload is the Raw of a blanked entry.
 const blankPayload = `{"forgotten":true}`
 
-// Blanked reports whether the event's data was erased. Its position, type and guild are as they were, so that the
-// proxy's sessions count it as before.
+// Blanked reports whether the event's data was erased. The position, type and guild of a blanked event are unchanged,
+// so that the proxy's sessions count the event as before.
 func (e *Entry) Blanked() bool { return string(e.Raw) == blankPayload }
 
 // maxQuoteDepth bounds the search for messages inside a payload. Discord's deepest is the message to which a resolved
 // message of an interaction replies, at depth 5.
 const maxQuoteDepth = 8
 
-// matcher finds what is to be erased. It matches a Subject, or else what is older than before.
+// matcher finds what is to be erased: the data of its Subject or, if the Subject is zero, whatever is older than the
+// time in before.
 type matcher struct {
 	Subject
 	before int64        // Unix milliseconds
@@ -33,7 +34,7 @@ type matcher struct {
 	names  bool         // the subject is a user, and RulesEraseNames hold
 }
 
-// matchesEntry reports whether a whole event is to go.
+// matchesEntry reports whether a whole event is to be erased.
 func (m *matcher) matchesEntry(e *Entry) bool {
 	switch {
 	case m.Guild != 0:
@@ -43,20 +44,25 @@ func (m *matcher) matchesEntry(e *Entry) bool {
 	case e.Type == discord.EventMessageUpdate && m.matchesMessage(e.Before): // the update may lack the author
 		return true
 	}
-	return m.mayHave(e.Raw) &&
-		(origin.Of(e.Type, e.Raw).User == m.User || m.names && origin.Concerns(e.Type, e.Raw, m.User))
+	if !m.mayHave(e.Raw) {
+		return false
+	}
+	if origin.Of(e.Type, e.Raw).User == m.User {
+		return true
+	}
+	return m.names && origin.Concerns(e.Type, e.Raw, m.User)
 }
 
 func idIn(obj []byte, key string) discord.Snowflake {
 	return discord.Snowflake(jsonscan.ID(jsonscan.Get(obj, key)))
 }
 
-// mayHave is a quick test that rules out most payloads.
+// mayHave is a quick test whether a payload may concern the user. It rules out most payloads.
 func (m *matcher) mayHave(d []byte) bool {
 	return m.User == 0 || bytes.Contains(d, []byte(m.User.String()))
 }
 
-// matchesMessage reports whether an object is a message that is to go.
+// matchesMessage reports whether an object is a message that is to be erased.
 func (m *matcher) matchesMessage(obj []byte) bool {
 	author := jsonscan.Get(obj, "author")
 	switch {
@@ -71,9 +77,12 @@ func (m *matcher) matchesMessage(obj []byte) bool {
 	return idIn(obj, "id").Time().UnixMilli() < m.before
 }
 
-// blankMessages returns a JSON value in which the messages that are to go are emptied, and the user has no names.
+// blankMessages returns a JSON value in which the messages to be erased are emptied, and the erased user has no names.
 func (m *matcher) blankMessages(val []byte, depth int) []byte {
-	if depth > maxQuoteDepth || !m.mayHave(val) || !m.names && !bytes.Contains(val, []byte(`"author"`)) {
+	if depth > maxQuoteDepth || !m.mayHave(val) {
+		return val
+	}
+	if !m.names && !bytes.Contains(val, []byte(`"author"`)) { // the value holds no message
 		return val
 	}
 	if m.matchesMessage(val) {
@@ -119,16 +128,16 @@ func emptyMessage(message []byte) []byte {
 // keepsPayload reports whether an event's data stays although it is the subject's.
 func (m *matcher) keepsPayload(e *Entry) bool {
 	switch e.Type {
-	case discord.EventGuildDelete: // it has only the id, and a client that resumes must learn of it
+	case discord.EventGuildDelete: // the event has only the id, and a client that resumes must learn of it
 		return true
 	case discord.EventGuildMemberUpdate, discord.EventThreadMembersUpdate:
-		// Whether a session counts these depends on their naming the bot itself.
+		// Whether a client's session counts these events depends on whether they name the bot itself.
 		return bytes.Contains(e.Raw, []byte(m.cache.SelfID().String()))
 	}
 	return false
 }
 
-// erase returns a copy of an entry without what is to go, or nil if it has nothing of that.
+// erase returns a copy of an entry without the data that is to be erased, or nil if the entry has no such data.
 func (m *matcher) erase(e *Entry) *Entry {
 	next := *e
 	switch {
@@ -138,9 +147,11 @@ func (m *matcher) erase(e *Entry) *Entry {
 			next.Raw = []byte(blankPayload)
 		}
 	case m.User != 0:
-		next.Raw, next.Before = m.blankMessages(e.Raw, 0), m.blankMessages(e.Before, 0)
+		next.Raw = m.blankMessages(e.Raw, 0)
+		next.Before = m.blankMessages(e.Before, 0)
 	case m.Guild == 0:
-		// The cache had the old message for some time already. What Discord quotes is as new as the event.
+		// In an expiry only Before can be older than the event, because it comes from the cache. What Discord quotes in
+		// Raw is as new as the event.
 		next.Before = m.blankMessages(e.Before, 0)
 	}
 	if bytes.Equal(next.Raw, e.Raw) && bytes.Equal(next.Before, e.Before) {

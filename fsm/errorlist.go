@@ -6,10 +6,12 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Bounds of a bot's list of errors. Apply depends on them.
+// The bounds of a bot's list of errors. The effects of commands depend on these values, so all nodes must have the
+// same.
 const (
 	MaxErrorGroups = 100
-	// maxCauses is how many causes at one site get a group each. Users may choose them, and must not fill the list.
+	// maxCauses is how many causes at one site get a group of their own. A bot's users may be able to provoke any
+	// number of causes, and must not be able to fill the list.
 	maxCauses = 5
 	// maxFailedBytes bounds the records of a group's events.
 	maxFailedBytes = 16 << 10
@@ -17,21 +19,23 @@ const (
 	maxErrorNodes = 16
 )
 
-// ErrorGroup is the errors that have one cause and one site. One that is in a list is immutable.
+// ErrorGroup stands for all errors that have the same cause and the same site, which is the place in the program. A
+// group is immutable once it is in a list.
 type ErrorGroup struct {
-	// ID is a hash of cause and site, and Site one of the site alone. They are equal in the group that takes a site's
-	// causes beyond maxCauses.
+	// ID is a hash of the cause and the site. Site is a hash of the site alone. The two are equal in the group that
+	// collects a site's causes beyond maxCauses.
 	ID, Site string
 	// These describe the latest error. Only Text may quote a user.
 	Kind, Title, Handler, Place, Stack, Text string
 
 	Count       uint64
 	First, Last int64 // Unix milliseconds
-	// Version is that of the Go program that had the first error. Release and Commit are the same for a worker.
+	// Version is the version of the Go program that had the first error. For a worker, Release and Commit name that
+	// code.
 	Version, Commit string
 	Release         uint64
 
-	Nodes         []string // that of the latest error comes last
+	Nodes         []string // the node of the latest error comes last
 	Guilds, Users Distinct
 	Events        []FailedEvent // the newest comes last
 	Alerted       bool
@@ -44,18 +48,20 @@ type FailedEvent struct {
 	Record      []byte
 }
 
-// ErrorList is an immutable list of groups. The one that recurred last comes last.
+// ErrorList is an immutable list of groups. The group with the most recently added error comes last.
 type ErrorList []*ErrorGroup
 
-// With returns the list with more errors. If it is full, the group that has been quiet for longest goes.
+// With returns the list with the errors of more added. If the list is full, the group that has been quiet for longest
+// is dropped.
 func (l ErrorList) With(more ErrorGroup) ErrorList {
 	i := l.index(more.ID)
 	if i < 0 && l.causesAt(more.Site) >= maxCauses {
-		more.ID, i = more.Site, l.index(more.Site)
+		more.ID = more.Site
+		i = l.index(more.Site)
 	}
 	rest := l[max(len(l)+1-MaxErrorGroups, 0):]
 	if i >= 0 {
-		more.continues(l[i])
+		more.addEarlier(l[i])
 		rest = slices.Concat(l[:i], l[i+1:])
 	}
 	more.Events = newestEvents(more.Events)
@@ -85,9 +91,9 @@ func (l ErrorList) edited(edit func(*ErrorGroup) (keep bool)) (out ErrorList) {
 	return out
 }
 
-// continues adds the earlier errors of the group.
-func (g *ErrorGroup) continues(old *ErrorGroup) {
-	if g.Last < old.Last { // the text expires by Last, so it must be that of the latest error
+// addEarlier adds to g the earlier errors of the same group.
+func (g *ErrorGroup) addEarlier(old *ErrorGroup) {
+	if g.Last < old.Last { // Last decides when Text expires, so Text must be that of the latest error
 		g.Text = old.Text
 	}
 	g.Count += old.Count
@@ -97,7 +103,8 @@ func (g *ErrorGroup) continues(old *ErrorGroup) {
 	g.Release = old.Release
 	g.Commit = old.Commit
 	g.Alerted = old.Alerted
-	g.Guilds, g.Users = old.Guilds.with(g.Guilds), old.Users.with(g.Users)
+	g.Guilds = old.Guilds.with(g.Guilds)
+	g.Users = old.Users.with(g.Users)
 	g.Events = slices.Concat(old.Events, g.Events)
 	nodes := slices.DeleteFunc(slices.Clone(old.Nodes), func(id string) bool { return slices.Contains(g.Nodes, id) })
 	nodes = append(nodes, g.Nodes...)
@@ -115,13 +122,17 @@ func newestEvents(events []FailedEvent) []FailedEvent {
 	return events
 }
 
-// without returns the list without a subject's data, and without any error's text: nothing tells whom that quotes.
+// without returns the list without a subject's data. The texts of all errors are removed too, because there is no way
+// to tell whom a text quotes.
 func (l ErrorList) without(s Subject) ErrorList {
 	return l.edited(func(g *ErrorGroup) bool {
 		g.Text = ""
-		g.Guilds, g.Users = g.Guilds.without(s.Guild), g.Users.without(s.User)
+		g.Guilds = g.Guilds.without(s.Guild)
+		g.Users = g.Users.without(s.User)
 		g.Events = slices.DeleteFunc(slices.Clone(g.Events), func(e FailedEvent) bool {
-			return s.User != 0 && e.User == s.User || s.Guild != 0 && e.Guild == s.Guild
+			ofUser := s.User != 0 && e.User == s.User
+			ofGuild := s.Guild != 0 && e.Guild == s.Guild
+			return ofUser || ofGuild
 		})
 		return true
 	})

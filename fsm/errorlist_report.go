@@ -2,7 +2,7 @@ package fsm
 
 import "slices"
 
-// maxErrorReports is within how many other reports a repeat is recognized.
+// maxErrorReports is how many IDs of reports are remembered, in order to recognize a repeat.
 const maxErrorReports = 256
 
 // botErrors is a bot's list of errors in the state. Its slices are never changed in place.
@@ -20,14 +20,15 @@ func (e *botErrors) set(list ErrorList) {
 	e.sum = e.digest()
 }
 
-// ReportErrors adds what a node has seen to a bot's list of errors, and notes the groups that its owner was told of.
+// ReportErrors adds the errors that a node has seen to a bot's list of errors. It also marks the groups of which the
+// bot's owner was alerted.
 //
-// Guard: ID, a random number, isn't that of a recent report.
+// Guard: ID, a random number, isn't the ID of a recent report.
 type ReportErrors struct {
 	Bot string
 	ID  uint64
-	// Erased is the last erasure that the node had carried out before it saw these errors. If there is a later one,
-	// they are only counted.
+	// Erased is the number of the last erasure that the node had carried out before it saw these errors. If there has
+	// been a later erasure, the errors are counted, but their data about users and guilds is dropped.
 	Erased  uint64
 	Groups  ErrorList
 	Alerted []string
@@ -45,8 +46,11 @@ func (c *ReportErrors) encode(w *writer) {
 }
 
 func (c *ReportErrors) decode(r *reader) {
-	c.Bot, c.ID, c.Erased = r.string(), r.uint(), r.uint()
-	c.Groups, c.Alerted = decodeErrorList(r), r.strings()
+	c.Bot = r.string()
+	c.ID = r.uint()
+	c.Erased = r.uint()
+	c.Groups = decodeErrorList(r)
+	c.Alerted = r.strings()
 }
 
 func (c *ReportErrors) apply(s *State) Result {
@@ -59,7 +63,8 @@ func (c *ReportErrors) apply(s *State) Result {
 		return Result{Code: Old}
 	}
 	e.reports = append(slices.Clip(e.reports[max(len(e.reports)+1-maxErrorReports, 0):]), c.ID)
-	list, more := e.list, c.Groups
+	list := e.list
+	more := c.Groups
 	if c.Erased < s.LastErasure() {
 		more = more.Anonymous()
 	}

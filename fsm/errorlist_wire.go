@@ -37,9 +37,14 @@ func decodeErrorGroup(r *reader) *ErrorGroup {
 	for _, text := range g.texts() {
 		*text = r.string()
 	}
-	g.Count, g.First, g.Last, g.Release = r.uint(), r.int(), r.int(), r.uint()
-	g.Nodes, g.Alerted = r.strings(), r.bool()
-	g.Guilds, g.Users = decodeDistinct(r), decodeDistinct(r)
+	g.Count = r.uint()
+	g.First = r.int()
+	g.Last = r.int()
+	g.Release = r.uint()
+	g.Nodes = r.strings()
+	g.Alerted = r.bool()
+	g.Guilds = decodeDistinct(r)
+	g.Users = decodeDistinct(r)
 	for range r.count(4) {
 		g.Events = append(g.Events, FailedEvent{
 			At: r.int(), Guild: discord.Snowflake(r.uint()), User: discord.Snowflake(r.uint()),
@@ -70,7 +75,8 @@ func (e *botErrors) encodeReports(w *writer) {
 	}
 }
 
-// digest is zero before the first report, as in versions that have no list.
+// digest returns the digest of the list. It is zero before the first report, so that it agrees with versions of botnode
+// that have no list.
 func (e *botErrors) digest() (sum Digest) {
 	if len(e.reports) == 0 {
 		return sum

@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Event is one dispatch event as its owner read it.
+// Event is one dispatch event of Discord's gateway, as the owner of its shard has read it.
 type Event struct {
 	S     int64
 	Type  string
@@ -27,19 +27,18 @@ type Event struct {
 
 // Events carries consecutive events of a session.
 //
-// Guard: the epoch is in force, the session is the shard's, and
-// Prev <= C < the last event's S. Effect: each event above C changes the
-// caches, enters the journal if the bot is interested, and then C is the last S.
+// Guard: the epoch is in force, the session is the shard's, and Prev <= C < the last event's S. C is the shard's
+// committed sequence number. Effect: each event above C changes the caches, and enters the journal if the bot is
+// interested in it. Afterwards C is the last event's S.
 //
-// The owner scans the payload once, so that no other node has to: Guild, Lane and Slices travel
-// with the event.
+// The owner scans the payload once, so that no other node has to: Guild, Lane and Slices travel with the event.
 type Events struct {
 	Bot   string
 	Shard ShardKey
 	Epoch uint64
 	SID   string
 	Prev  int64 // the sequence read before the first event, or the one sent in RESUME
-	At    int64 // when the most urgent was read, Unix milliseconds
+	At    int64 // when the most urgent event was read, Unix milliseconds
 	// Jump says that the first event follows a RESUME and skips a number: Discord may have withheld
 	// something. It is recorded as a gap, unless the number turns out to be the one after C.
 	Jump bool
@@ -94,8 +93,13 @@ func eventTypes(evs []Event) ([]string, map[string]int) {
 }
 
 func (c *Events) decode(r *reader) {
-	c.Bot, c.Shard, c.Epoch, c.SID = r.string(), r.shard(), r.uint(), r.string()
-	c.Prev, c.At, c.Jump = r.int(), r.int(), r.bool()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Epoch = r.uint()
+	c.SID = r.string()
+	c.Prev = r.int()
+	c.At = r.int()
+	c.Jump = r.bool()
 	types := r.strings()
 	n := r.count(7)
 	c.Evs = make([]Event, n)
@@ -110,8 +114,10 @@ func (c *Events) decode(r *reader) {
 		e.Type = types[t]
 		prev += r.int()
 		e.S = prev
-		e.Guild, e.Lane = discord.Snowflake(r.uint()), discord.Snowflake(r.uint())
-		e.Deep, e.Slices = r.bool(), r.bytes()
+		e.Guild = discord.Snowflake(r.uint())
+		e.Lane = discord.Snowflake(r.uint())
+		e.Deep = r.bool()
+		e.Slices = r.bytes()
 		if len(e.Slices) == 0 {
 			e.Slices = nil
 		}
@@ -191,14 +197,17 @@ func (s *State) SessionNumber(sh *Shard) uint64 {
 	return sh.Sessions
 }
 
-// hasSession reports whether a session is the shard's; number is 0 where a command names none.
+// hasSession reports whether a session is the shard's present one. number is 0 if the command names no session number.
 func (sh *Shard) hasSession(s *State, sid string, number uint64) bool {
-	return sid != "" && sh.SID == sid && (number == 0 || number == s.SessionNumber(sh))
+	if sid == "" || sh.SID != sid {
+		return false
+	}
+	return number == 0 || number == s.SessionNumber(sh)
 }
 
-// payload returns an event's data for an entry to keep. It copies: a slice of the batch would keep
-// hundreds of other events in memory while a handler hangs. Data that is most of its batch isn't
-// copied, since copying 25 MB takes 10 ms.
+// payload returns an event's data for an entry to keep. The data is copied, because a slice of the batch would keep
+// hundreds of other events in memory while a handler hangs. Data that makes up most of its batch isn't copied, since
+// copying 25 MB takes 10 ms.
 func (s *State) payload(raw []byte) []byte {
 	if len(raw) < MaxBatch {
 		return bytes.Clone(raw)
@@ -242,7 +251,8 @@ func (b *Bot) dispatch(s *State, sh *Shard, in *intake, e *Event) {
 func (b *Bot) applyEvent(s *State, sh *Shard, in *intake, e *Event) {
 	handlers := in.handlersFor(e)
 	var before []byte
-	if len(handlers) > 0 && !e.Deep && (e.Type != discord.EventMessageDeleteBulk || s.hasRules(rulesBulkBefore)) {
+	rulesKeepBefore := e.Type != discord.EventMessageDeleteBulk || s.hasRules(rulesBulkBefore)
+	if len(handlers) > 0 && !e.Deep && rulesKeepBefore {
 		before = b.cache.Before(e.Type, e.Raw)
 	}
 	if e.Type == discord.EventInteractionCreate && !e.Deep && s.hasRules(rulesInteractions) {
@@ -266,7 +276,10 @@ func (b *Bot) journalEvent(s *State, sh *Shard, in *intake, e *Event, handlers [
 	s.changes.Intakes = append(s.changes.Intakes,
 		Intake{Event: *e, Bot: b, Shard: sh, SID: in.sid, At: in.at, Generation: s.Generation})
 	taken := &s.changes.Intakes[len(s.changes.Intakes)-1]
-	if !b.wants(in.handlers, e.Type) || len(in.handlers[e.Type]) == 0 && b.unrequestedChunk(e) {
+	if !b.wants(in.handlers, e.Type) {
+		return
+	}
+	if len(in.handlers[e.Type]) == 0 && b.unrequestedChunk(e) {
 		return
 	}
 	runner := in.runner

@@ -6,16 +6,22 @@ type due struct {
 	key string
 }
 
-func (d due) before(o due) bool { return d.at < o.at || d.at == o.at && d.key < o.key }
+// before orders by time, and then by key.
+func (d due) before(o due) bool {
+	if d.at != o.at {
+		return d.at < o.at
+	}
+	return d.key < o.key
+}
 
 // MaxExpire bounds the keys that one Expire removes, so that a mass expiry doesn't block the
 // commands behind it.
 const MaxExpire = 1000
 
-// Expire removes expired keys.
+// Expire removes the expired keys of a bot's key-value store.
 //
-// Guard: none. Now is the leader's clock, so a key may outlive its time by the interval between two
-// sweeps, plus the clock skew between its writer and the leader.
+// Guard: none. Now is read from the leader's clock. So a key may outlive its time by the interval between two Expire
+// commands, plus the clock skew between the key's writer and the leader.
 type Expire struct {
 	Bot string
 	Now int64 // Unix milliseconds
@@ -24,8 +30,15 @@ type Expire struct {
 // Kind implements Command.
 func (*Expire) Kind() Kind { return KindExpire }
 
-func (c *Expire) encode(w *writer) { w.string(c.Bot); w.int(c.Now) }
-func (c *Expire) decode(r *reader) { c.Bot, c.Now = r.string(), r.int() }
+func (c *Expire) encode(w *writer) {
+	w.string(c.Bot)
+	w.int(c.Now)
+}
+
+func (c *Expire) decode(r *reader) {
+	c.Bot = r.string()
+	c.Now = r.int()
+}
 
 func (c *Expire) apply(s *State) Result {
 	b := s.bots[c.Bot]

@@ -11,12 +11,11 @@ type HandlerError struct {
 	Limit uint32
 }
 
-// Fail records that an attempt at an entry failed, or (Alone) that it is
-// about to run alone because it outlived runners.
+// Fail records that an attempt to handle an entry has failed. With Alone, the command records instead that the entry is
+// about to run alone, because several processes have died while they ran it.
 //
-// Guard: the entry is pending, and its runner, attempts and retries match. Effect: the attempts
-// rise by one. Each failed handler that has reached its limit leaves a dead letter; the others keep
-// the entry.
+// Guard: the entry is pending, and its runner, attempts and retries match. Effect: the attempts rise by one. Each
+// failed handler that has reached its limit leaves a dead letter. The other handlers keep the entry.
 type Fail struct {
 	Bot      string
 	Shard    ShardKey
@@ -50,8 +49,12 @@ func (c *Fail) encode(w *writer) {
 }
 
 func (c *Fail) decode(r *reader) {
-	c.Bot, c.Shard, c.Pos, c.Runner = r.string(), r.shard(), r.uint(), r.ref()
-	c.Attempts, c.Alone = r.uint32(), r.bool()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Pos = r.uint()
+	c.Runner = r.ref()
+	c.Attempts = r.uint32()
+	c.Alone = r.bool()
 	for range r.count(3) {
 		c.Failed = append(c.Failed, HandlerError{Handler: r.string(), Err: r.string(), Limit: r.uint32()})
 	}
@@ -66,7 +69,8 @@ func (c *Fail) apply(s *State) Result {
 	if e.Runner != c.Runner {
 		return Result{Code: Fenced, Epoch: sh.Epoch, Msg: "another node has taken over this event"}
 	}
-	if e.Attempts != c.Attempts || e.Retries != c.Retries || (c.Alone && e.Alone) {
+	markedAlready := c.Alone && e.Alone
+	if e.Attempts != c.Attempts || e.Retries != c.Retries || markedAlready {
 		return Result{Code: Old, Epoch: sh.Epoch}
 	}
 	next := *e

@@ -6,61 +6,72 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// Files are the replicated files of a bot's worker. docs/design/files.md explains them. A copy of the value shares
-// nothing that a later command changes.
+// Files are the replicated files of a bot's worker. One node's folder at a time commits its files to the state, and
+// each committed state of the files is called a cut. docs/design/files.md explains this. Later commands don't change a
+// copy of a Files value.
 type Files struct {
 	Set fileset.Set
-	// Paths are those for which Set is complete: the --files of the last node that has committed.
+	// Paths are the paths for which Set is complete: the --files of the last node that has committed.
 	Paths []string
-	// Rev rises with each change of the other fields, Put and Node aside.
+	// Rev rises with each change of the other fields, except for changes of Put and Node.
 	Rev uint64
-	// Claim is a random number, which the folder has too whose files are Set or ahead of it; 0 if no folder's are.
-	// Node is the id of the node that has made the last claim or, before the first, has run the worker last.
+	// Claim is a random number that marks the one folder whose files are equal to Set or newer. The folder stores the
+	// same number. Claim is 0 if there is no such folder.
+	//
+	// Node is the id of the node that has made the last claim. Before the first claim, it is the node that has run the
+	// worker last.
 	Claim uint64
 	Node  string
-	// Unreplicated says why that folder's writes aren't committed, or is "".
+	// Unreplicated says why the writes in the claimed folder aren't being committed, or is "".
 	Unreplicated string
-	// Put are an operator's files. They enter Set when the worker has ended. PutRev counts the puts.
+	// Put are the files that an operator has put. They enter Set when the worker has ended. PutRev counts the puts.
 	Put    fileset.Set
 	PutRev uint64
 	// PutDropped is the PutRev of the last put that couldn't enter Set.
 	PutDropped uint64
 }
 
+// obstacle says why the worker's files keep a copy from starting at a node, or returns NoObstacle.
 func (f *Files) obstacle(n *WorkerNode) (ObstacleKind, string) {
 	for _, path := range f.Paths {
 		if !fileset.Covers(n.Paths, path) {
 			return LacksPath, "it lacks --files " + path
 		}
 	}
-	// Its folder would become the cluster's files, and push the real ones aside.
-	usurps := f.awaitsFirstCut() && (f.Claim != 0 || len(n.Paths) > 0 && !n.HasFiles)
-	if (f.Unreplicated != "" || usurps) && n.Node.ID != f.Node {
+	// Before the first cut, the folder of this node would become the cluster's files, and replace the real ones.
+	lacksFiles := len(n.Paths) > 0 && !n.HasFiles
+	wouldReplaceFiles := f.awaitsFirstCut() && (f.Claim != 0 || lacksFiles)
+	needsNewestFolder := f.Unreplicated != "" || wouldReplaceFiles
+	if needsNewestFolder && n.Node.ID != f.Node {
 		return LacksWrites, "only node " + f.Node + " has the newest files"
 	}
 	return NoObstacle, ""
 }
 
-// awaitsFirstCut reports whether the worker's files, if it has any, are only at Node.
+// awaitsFirstCut reports whether no files were committed yet, so that the worker's files, if it has any, are only at
+// f.Node.
 func (f *Files) awaitsFirstCut() bool { return len(f.Paths) == 0 && f.Node != "" }
 
-// noteFolder records where a worker serves whose files the cluster doesn't have.
+// noteFolder records at which node the worker serves, as long as the cluster doesn't have the worker's files.
 func (x reconciler) noteFolder(cp *Copy) {
 	if f := &x.b.Files; x.isWorker() && len(f.Paths) == 0 && f.Claim == 0 {
 		f.Node = x.b.nodeOf(cp).Node.ID
 	}
 }
 
-// takePut moves an operator's files into the set. SQLite would apply an old journal to a new database.
+// takePut moves an operator's files into the set.
 func (f *Files) takePut() {
-	f.Set, f.Put = f.withPut(f.Put), fileset.Set{}
+	f.Set = f.withPut(f.Put)
+	f.Put = fileset.Set{}
 	f.Claim = 0
 	f.Rev++
 }
 
+// withPut returns Set with the files of put added. The journal files of each added file are removed, because SQLite
+// would apply an old journal to a new database.
 func (f *Files) withPut(put fileset.Set) fileset.Set {
 	changes := fileset.Changes{}
-	for file := range put.All() { // a journal follows its database
+	for file := range put.All() { // a journal in put comes after its database, so it is kept
 		for _, path := range fileset.Journals(file.Path) {
 			changes[path] = nil
 		}
@@ -69,43 +80,58 @@ func (f *Files) withPut(put fileset.Set) fileset.Set {
 	return f.Set.With(changes)
 }
 
-// settlePut reports whether a put waits for the worker's end. It is dropped if it no longer fits.
+// settlePut moves an operator's files into the set once no copy of the worker is left, and reports whether they still
+// wait for that. The files are dropped instead if they no longer fit, or if the newest files aren't replicated.
 func (x reconciler) settlePut() (waits bool) {
 	f := &x.b.Files
-	switch {
-	case !x.isWorker() || f.Put.Len() == 0:
-	case nil != x.find(func(cp *Copy) bool { return cp.State > CopyOffered }):
+	if !x.isWorker() || f.Put.Len() == 0 {
+		return false
+	}
+	if nil != x.find(func(cp *Copy) bool { return cp.State > CopyOffered }) {
 		return true
-	case f.Unreplicated != "" || f.withPut(f.Put).Check() != nil:
+	}
+	if f.Unreplicated != "" || f.withPut(f.Put).Check() != nil {
 		f.Put = fileset.Set{}
 		f.PutDropped = f.PutRev
-	default:
-		f.takePut()
-		if rs := &x.b.Releases; rs.OnTrial(rs.Current) { // from now on the files are the likelier cause of a crash
-			rs.setState(rs.Current, ReleaseLive, "")
-		}
+		return false
+	}
+	f.takePut()
+	// A trial ends here, because from now on the new files are a likelier cause of a crash than the release.
+	if rs := &x.b.Releases; rs.OnTrial(rs.Current) {
+		rs.setState(rs.Current, ReleaseLive, "")
 	}
 	return false
 }
 
-// writesElsewhere reports whether a copy that has been started keeps another one from the files.
+// writesElsewhere reports whether the copy cp keeps the copy next from starting because of replicated files: cp has
+// been started under another supervisor, and at least one of the two has such files.
 func (x reconciler) writesElsewhere(cp, next *Copy) bool {
-	return cp.State > CopyOffered && cp.Supervisor != next.Supervisor && (x.hasFiles(cp) || x.hasFiles(next))
+	startedElsewhere := cp.State > CopyOffered && cp.Supervisor != next.Supervisor
+	return startedElsewhere && (x.hasFiles(cp) || x.hasFiles(next))
 }
 
+// hasFiles reports whether a copy's node runs the worker with --files.
 func (x reconciler) hasFiles(cp *Copy) bool { return x.isWorker() && len(x.b.nodeOf(cp).Paths) > 0 }
 
 // bringsFiles reports whether a copy's node has files that the cluster has yet to get.
 func (x reconciler) bringsFiles(cp *Copy) bool {
 	f := &x.b.Files
-	return len(f.Paths) == 0 && x.hasFiles(cp) && (f.Node == cp.Node.ID || f.Node == "" && x.b.nodeOf(cp).HasFiles)
+	if len(f.Paths) > 0 || !x.hasFiles(cp) {
+		return false
+	}
+	if f.Node == cp.Node.ID {
+		return true
+	}
+	return f.Node == "" && x.b.nodeOf(cp).HasFiles
 }
 
 var errFilesChanged = Result{Code: Conflict, Msg: "the worker's files or releases were changed meanwhile; try again"}
 
-// ClaimFiles makes a folder the one whose writes are committed, or records that they no longer are.
+// ClaimFiles makes a node's folder the one whose writes are committed. With Unreplicated, the command records that the
+// folder's writes are no longer committed.
 //
-// Guard: Rev is that of the files. A new claim needs a started copy at the node, and files that are replicated.
+// Guard: Rev equals Files.Rev, and a copy has been started at the node. A new claim also requires that the newest files
+// are replicated.
 type ClaimFiles struct {
 	Bot          string
 	Node         NodeRef
@@ -125,7 +151,11 @@ func (c *ClaimFiles) encode(w *writer) {
 }
 
 func (c *ClaimFiles) decode(r *reader) {
-	c.Bot, c.Node, c.Rev, c.Claim, c.Unreplicated = r.string(), r.ref(), r.uint(), r.uint(), r.string()
+	c.Bot = r.string()
+	c.Node = r.ref()
+	c.Rev = r.uint()
+	c.Claim = r.uint()
+	c.Unreplicated = r.string()
 }
 
 func (c *ClaimFiles) apply(s *State) Result {
@@ -146,7 +176,7 @@ func (c *ClaimFiles) apply(s *State) Result {
 		}
 		f.Claim = c.Claim
 		f.Node = c.Node.ID
-		if c.Unreplicated != "" { // only a cut ends that
+		if c.Unreplicated != "" { // only a new cut clears Files.Unreplicated
 			f.Unreplicated = shorten(c.Unreplicated)
 		}
 		f.Rev++
@@ -155,10 +185,10 @@ func (c *ClaimFiles) apply(s *State) Result {
 	})
 }
 
-// ResetFiles accepts the loss of writes that weren't replicated. With Forget the cluster drops its files instead, and
-// takes those of the next node that runs the worker.
+// ResetFiles accepts the loss of writes that weren't replicated. With Forget, the cluster drops its files instead, and
+// takes the files of the next node that runs the worker.
 //
-// Guard: Rev is that of the files, and no copy with files has been started.
+// Guard: Rev equals Files.Rev, and no copy with files has been started.
 type ResetFiles struct {
 	Bot    string
 	Rev    uint64
@@ -174,7 +204,11 @@ func (c *ResetFiles) encode(w *writer) {
 	w.bool(c.Forget)
 }
 
-func (c *ResetFiles) decode(r *reader) { c.Bot, c.Rev, c.Forget = r.string(), r.uint(), r.bool() }
+func (c *ResetFiles) decode(r *reader) {
+	c.Bot = r.string()
+	c.Rev = r.uint()
+	c.Forget = r.bool()
+}
 
 func (c *ResetFiles) apply(s *State) Result {
 	return s.changeWorker(c.Bot, func(b *Bot) Result {
@@ -205,7 +239,8 @@ func (c *ResetFiles) apply(s *State) Result {
 	})
 }
 
-// renewFiles has the next node write out the files of a restored state.
+// renewFiles prepares the files for a new generation: the next node that runs the worker writes the restored files to
+// its folder.
 func (b *Bot) renewFiles() {
 	clear(b.workerNodes)
 	b.uploads = [targets]upload{}

@@ -17,8 +17,12 @@ func (n *WorkerSetup) encode(w *writer) {
 }
 
 func (n *WorkerSetup) decode(r *reader) {
-	n.Node, n.Supervisor, n.Paths = r.ref(), r.uint(), r.strings()
-	n.HasFiles, n.AcceptsDeploys, n.NeedsRelease = r.bool(), r.bool(), r.bool()
+	n.Node = r.ref()
+	n.Supervisor = r.uint()
+	n.Paths = r.strings()
+	n.HasFiles = r.bool()
+	n.AcceptsDeploys = r.bool()
+	n.NeedsRelease = r.bool()
 }
 
 func (f *Folder) encode(w *writer) {
@@ -26,7 +30,10 @@ func (f *Folder) encode(w *writer) {
 	w.strings(f.StateFiles)
 }
 
-func (f *Folder) decode(r *reader) { f.Code, f.StateFiles = r.string(), r.strings() }
+func (f *Folder) decode(r *reader) {
+	f.Code = r.string()
+	f.StateFiles = r.strings()
+}
 
 func (in *Install) encode(w *writer) {
 	w.byte(byte(in.State))
@@ -37,7 +44,11 @@ func (in *Install) encode(w *writer) {
 }
 
 func (in *Install) decode(r *reader) {
-	in.State, in.Why, in.Output, in.Printed, in.Seq = InstallState(r.byte()), r.string(), r.string(), r.uint(), r.uint()
+	in.State = InstallState(r.byte())
+	in.Why = r.string()
+	in.Output = r.string()
+	in.Printed = r.uint()
+	in.Seq = r.uint()
 }
 
 func (n *WorkerNode) encode(w *writer) {
@@ -71,13 +82,18 @@ func (info *ReleaseInfo) encode(w *writer) {
 }
 
 func (info *ReleaseInfo) decode(r *reader) {
-	info.Commit, info.By, info.Install, info.Build = r.string(), r.string(), r.string(), r.string()
-	info.At, info.LeavesFiles = r.int(), r.bool()
+	info.Commit = r.string()
+	info.By = r.string()
+	info.Install = r.string()
+	info.Build = r.string()
+	info.At = r.int()
+	info.LeavesFiles = r.bool()
 }
 
-// fileNumbers lists the numbers of the bot's files and releases, in the order of a snapshot.
+// fileNumbers lists the numeric fields of the bot's files and releases, in the order in which a snapshot stores them.
 func (b *Bot) fileNumbers() []*uint64 {
-	f, rs := &b.Files, &b.Releases
+	f := &b.Files
+	rs := &b.Releases
 	all := []*uint64{
 		&f.Rev, &f.Claim, &f.PutRev, &f.PutDropped, &rs.Rev, &rs.Current, &rs.Next, &rs.Previous, &rs.RolledBack,
 	}
@@ -96,8 +112,8 @@ func (b *Bot) fileNumbers() []*uint64 {
 	return all
 }
 
-// fileSets lists the bot's sets. A snapshot has each as its difference from the one before, so similar ones are
-// neighbours.
+// fileSets lists the bot's sets of files. A snapshot stores each set as its difference from the set before it, so the
+// list puts similar sets side by side.
 func (b *Bot) fileSets() []*fileset.Set {
 	all := []*fileset.Set{&b.Files.Set, &b.uploads[ToFiles].partial, &b.Files.Put, &b.uploads[ToPut].partial}
 	for i := range b.Releases.all {
@@ -150,7 +166,9 @@ func (s *State) decodeFiles(r *reader) {
 			r.fail("a worker's saved files refer to an unknown bot")
 			return
 		}
-		b.Files.Paths, b.Files.Node, b.Files.Unreplicated = r.strings(), r.string(), r.string()
+		b.Files.Paths = r.strings()
+		b.Files.Node = r.string()
+		b.Files.Unreplicated = r.string()
 		for range r.count(10) {
 			var n WorkerNode
 			n.decode(r)
@@ -159,7 +177,8 @@ func (s *State) decodeFiles(r *reader) {
 		for range r.count(40) {
 			var release Release
 			release.decode(r)
-			release.State, release.Why = ReleaseState(r.byte()), r.string()
+			release.State = ReleaseState(r.byte())
+			release.Why = r.string()
 			b.Releases.all = append(b.Releases.all, release)
 		}
 		for i := range b.uploads {
@@ -181,7 +200,8 @@ func (b *Bot) captureFiles() (sets []fileset.Set) {
 	return sets
 }
 
-// writeFiles writes a section for each set that isn't empty: the bot, the set's place in fileSets, and its patches.
+// writeFiles writes a snapshot section for each set that isn't empty. The section has the bot's name, the set's index
+// in fileSets, and the set's patches.
 func (b *botCapture) writeFiles(w *sectionWriter) {
 	var base fileset.Set
 	for i, set := range b.files {
@@ -200,7 +220,7 @@ func (b *botCapture) writeFiles(w *sectionWriter) {
 	}
 }
 
-// files reads one set.
+// files reads one set of files from a snapshot.
 func (l *loader) files() {
 	head := reader{b: l.chunk()}
 	b := l.s.bots[head.string()]

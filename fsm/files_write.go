@@ -11,18 +11,18 @@ type Target uint8
 
 // The targets of WriteFiles.
 const (
-	ToFiles   Target = iota // a cut: it replaces Files.Set
-	ToPut                   // it becomes Files.Put
-	ToRelease               // it becomes a new release, which is deployed
+	ToFiles   Target = iota // the set is a cut (a state of the worker's files), and replaces Files.Set
+	ToPut                   // the set becomes Files.Put
+	ToRelease               // the set becomes a new release, which is deployed
 	targets
 )
 
-// upload is a set whose patches are arriving.
+// upload is a set of files whose patches are still arriving.
 type upload struct {
 	id, patches uint64
 	partial     fileset.Set
 	sender      NodeRef
-	// finished is the id of the last upload that was completed, and version that of its result.
+	// finished is the id of the last upload that was completed, and version is the Version of its result.
 	finished, version uint64
 }
 
@@ -49,33 +49,37 @@ func (b *Bot) Base(to Target) (base fileset.Set, rev uint64) {
 	return base, b.Releases.Rev
 }
 
-// WriteFiles carries one patch of a set of files. The set takes effect as a whole, with the last one. The result's
-// Version is then the new revision, or the new release's number.
+// WriteFiles carries one patch of a set of files. The set takes effect as a whole, with the last patch. The result's
+// Version is then the new revision, or the number of the new release.
 //
-// Guard: Rev is the target's, a cut has the claim, and the patch is the first or follows the stored ones. A repeat is
-// answered with OK. After Conflict the writer begins again, with a new ID.
+// Guard: Rev is the revision that Bot.Base returns for the target, a cut carries the current claim, and the patch is
+// the first or follows the stored patches. A repeat is answered with OK. After Conflict the writer begins again, with a
+// new ID.
 type WriteFiles struct {
 	Bot string
 	To  Target
 	Rev uint64
 	ID  uint64 // random, and the same in all parts
-	// Sender is the process with whose end the patches are dropped. A cut needs none: the next claim drops its patches.
+	// Sender is the process that sends the patches. They are dropped if it ends before the last patch. A cut needs no
+	// Sender, because the next claim drops its patches.
 	Sender NodeRef
 
-	Claim   uint64   // of a cut
-	Paths   []string // of a cut
+	Claim   uint64   // only for ToFiles
+	Paths   []string // only for ToFiles
 	Release ReleaseInfo
-	// Wait is for the switch to a release. It is NoWait under rules before RulesQuietWait.
+	// Wait is how long the switch to a new release may wait for a quiet moment. It is NoWait under rules before
+	// RulesQuietWait.
 	Wait WaitLimit
 
-	// Parts sets the rest.
+	// The method Parts sets the following fields.
 	Seq   uint64
 	Patch []byte
 	Last  bool
 	Sum   string // of the whole set
 }
 
-// Parts yields the commands that turn a target's base into next. Each is proposed when the one before has succeeded.
+// Parts yields the commands that turn a target's base into next. The caller proposes each command when the one before
+// it has succeeded.
 func (c *WriteFiles) Parts(base, next fileset.Set) iter.Seq[*WriteFiles] {
 	return func(yield func(*WriteFiles) bool) {
 		part := *c
@@ -108,11 +112,18 @@ func (c *WriteFiles) encode(w *writer) {
 }
 
 func (c *WriteFiles) decode(r *reader) {
-	c.Bot, c.To = r.string(), Target(r.byte())
-	c.Rev, c.ID, c.Claim, c.Seq, c.Paths = r.uint(), r.uint(), r.uint(), r.uint(), r.strings()
+	c.Bot = r.string()
+	c.To = Target(r.byte())
+	c.Rev = r.uint()
+	c.ID = r.uint()
+	c.Claim = r.uint()
+	c.Seq = r.uint()
+	c.Paths = r.strings()
 	c.Sender = r.ref()
 	c.Release.decode(r)
-	c.Last, c.Sum, c.Patch = r.bool(), r.string(), r.bytes()
+	c.Last = r.bool()
+	c.Sum = r.string()
+	c.Patch = r.bytes()
 	c.Wait.decodeLast(r)
 	if c.To >= targets || c.ID == 0 {
 		r.fail("a patch of files has an unknown target, or no id")
@@ -129,14 +140,15 @@ func (c *WriteFiles) write(b *Bot) Result {
 		u.patches = 0
 		u.partial = base
 	}
+	lacksClaim := c.Claim != b.Files.Claim || c.Claim == 0
 	switch {
 	case c.ID == u.finished:
 		return Result{Version: u.version}
-	case c.To == ToFiles && (c.Claim != b.Files.Claim || c.Claim == 0):
+	case c.To == ToFiles && lacksClaim:
 		return Result{Code: Fenced, Msg: "another node has taken over the worker's files"}
 	case c.Rev != rev, c.Seq > u.patches:
 		return errFilesChanged
-	case c.Seq < u.patches: // the client may have turned to another node
+	case c.Seq < u.patches: // a repeat, which the client may have sent through another node
 		b.uploads[c.To].sender = c.Sender
 		return Result{}
 	}
@@ -157,6 +169,7 @@ func (c *WriteFiles) write(b *Bot) Result {
 	return res
 }
 
+// finish makes a complete set take effect.
 func (c *WriteFiles) finish(b *Bot, set fileset.Set) Result {
 	f := &b.Files
 	switch {

@@ -16,8 +16,8 @@ var fingerprintFields = map[string][]string{
 	discord.EventGuildCreate:       {"id"},
 }
 
-// Fingerprint returns a fingerprint that is equal for two sessions' copies of an event, in whatever order
-// Discord writes an object's members. Apply depends on it, so changing it needs new rules.
+// Fingerprint returns a hash that is equal when two sessions deliver the same event, in whatever order Discord writes
+// an object's members. The effects of commands depend on the hash, so changing it needs new rules.
 func (e *Event) Fingerprint() uint64 {
 	kind := xxh3.HashString(e.Type)
 	if e.Deep {

@@ -7,9 +7,9 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// A growing bot has shards of two layouts: the present ones, and the new ones that have taken over
-// their guilds. The new count is a multiple of the present one. So all guilds of a new shard belong
-// to one present shard, whose owner starts the new shard's session.
+// A bot grows when it gets more shards. A layout is a number of shards, and a growing bot has shards of two layouts:
+// the present shards, and the new shards that have already taken over their guilds. The new count is a multiple of the
+// present count. So all guilds of a new shard belong to one present shard, whose owner starts the new shard's session.
 
 // grow announces that a bot is to get more shards, or cancels that before the first new shard has taken over.
 func (c *Succession) grow(b *Bot) Result {
@@ -43,6 +43,7 @@ func (c *Succession) grow(b *Bot) Result {
 // checkGrow says why a bot can't grow to total shards, "" if it can.
 func (b *Bot) checkGrow(total uint32) string {
 	set, err := ParseShards(b.Config.Shards)
+	runsOnlyPart := set.Total != 0 && set.To-set.From+1 != set.Total
 	switch {
 	case b.Layout == 0:
 		return "the bot's shard count is not known yet"
@@ -50,7 +51,7 @@ func (b *Bot) checkGrow(total uint32) string {
 		return "the bot is already resharding to " + strconv.Itoa(int(b.Next)) + " shards"
 	case total > MaxShards || total < b.Layout || total%b.Layout != 0:
 		return "the new shard count must be a multiple of the current count, " + strconv.Itoa(int(b.Layout))
-	case err != nil || set.Manual || set.Total != 0 && set.To-set.From+1 != set.Total:
+	case err != nil || set.Manual || runsOnlyPart:
 		return "can't reshard: the `shards` setting is \"manual\" or covers only some of the bot's shards"
 	}
 	for k := range b.Layout {
@@ -85,8 +86,14 @@ func (b *Bot) Grown() (n int) {
 // inUse reports whether a shard is of the layout in force, or is a new shard that has taken over
 // its guilds.
 func (b *Bot) inUse(sh *Shard) bool {
-	return sh != nil && (sh.Key.Layout == b.Layout ||
-		b.Next != 0 && sh.Key.Layout == b.Next && sh.Sessions > 0 && !sh.Parked)
+	if sh == nil {
+		return false
+	}
+	if sh.Key.Layout == b.Layout {
+		return true
+	}
+	isNew := b.Next != 0 && sh.Key.Layout == b.Next
+	return isNew && sh.Sessions > 0 && !sh.Parked
 }
 
 // Successor returns the shard for which k's owner is to start a second session: k itself, a shard
@@ -95,6 +102,7 @@ func (b *Bot) Successor(k ShardKey) ShardKey {
 	sh := b.shards[k]
 	switch {
 	case sh == nil || sh.Parked:
+		return ShardKey{}
 	case sh.Succession:
 		return k
 	case b.Next != 0 && k.Layout == b.Layout:
@@ -127,7 +135,7 @@ func (b *Bot) guildMoved(sh *Shard, guild discord.Snowflake) bool {
 	return b.Next != 0 && sh.Key.Layout == b.Layout && b.ShardOf(guild) != sh.Key && b.ShardOf(guild).Layout == b.Next
 }
 
-// superseded reports whether a new shard brings an event that an old one has read.
+// superseded reports whether an event that an old shard has read is to be ignored, because a new shard delivers it too.
 func (b *Bot) superseded(s *State, sh *Shard, e *Event) bool {
 	if b.Next != 0 && s.hasRules(rulesShardZero) {
 		return b.guildMoved(sh, e.RoutedBy(sh.Key))
@@ -135,16 +143,20 @@ func (b *Bot) superseded(s *State, sh *Shard, e *Event) bool {
 	return b.guildMoved(sh, e.Guild)
 }
 
-// RoutedBy returns the guild that decides which shard gets an event that came on shard k. It is 0 for one that goes to
-// shard 0 whatever guild it names, as entitlements do (events/gateway.mdx, "Sharding").
+// RoutedBy returns the guild that decides which shard gets an event that came on shard k. It returns 0 for an event
+// that Discord sends to shard 0 whatever guild the event names, as it does with entitlements (events/gateway.mdx,
+// "Sharding").
 func (e *Event) RoutedBy(k ShardKey) discord.Snowflake {
-	if k.Index == 0 && (strings.HasPrefix(e.Type, "ENTITLEMENT_") || discord.ShardOf(e.Guild, int(k.Layout)) != 0) {
+	if k.Index != 0 {
+		return e.Guild
+	}
+	if strings.HasPrefix(e.Type, "ENTITLEMENT_") || discord.ShardOf(e.Guild, int(k.Layout)) != 0 {
 		return 0
 	}
 	return e.Guild
 }
 
-// splitShard creates the new shard to, and moves its guilds there from the present shard.
+// splitShard creates the new shard that has the key to, and moves its guilds there from the present shard.
 func (b *Bot) splitShard(from *Shard, to ShardKey) *Shard {
 	sh := b.shards[to]
 	if sh == nil {
@@ -152,7 +164,10 @@ func (b *Bot) splitShard(from *Shard, to ShardKey) *Shard {
 		b.shards[to] = sh
 	}
 	sh.Epoch++
-	sh.Owner, sh.From, sh.Why, sh.Parked = from.Owner, from.Owner, WhyHandoff, false
+	sh.Owner = from.Owner
+	sh.From = from.Owner
+	sh.Why = WhyHandoff
+	sh.Parked = false
 	sh.listed = from.listed
 	b.cache.Rehome(int(to.Index), int(to.Layout))
 	return sh
@@ -167,7 +182,9 @@ func (b *Bot) finishGrowth() {
 	for _, sh := range b.shards {
 		if sh.Key.Layout == b.Layout {
 			sh.Epoch++
-			sh.Owner, sh.From, sh.Parked = NodeRef{}, sh.Owner, true
+			sh.From = sh.Owner
+			sh.Owner = NodeRef{}
+			sh.Parked = true
 			sh.SID = ""
 			sh.URL = ""
 			sh.Pin = ""

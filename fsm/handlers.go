@@ -33,7 +33,10 @@ func (c *RegisterHandlers) encode(w *writer) {
 	encodeBotHandlers(w, c.Bots)
 }
 
-func (c *RegisterHandlers) decode(r *reader) { c.Node, c.Bots = r.ref(), decodeBotHandlers(r) }
+func (c *RegisterHandlers) decode(r *reader) {
+	c.Node = r.ref()
+	c.Bots = decodeBotHandlers(r)
+}
 
 func encodeBotHandlers(w *writer, bots []BotHandlers) {
 	w.uint(uint64(len(bots)))
@@ -82,8 +85,8 @@ func (c *RegisterHandlers) apply(s *State) Result {
 	return Result{}
 }
 
-// dropOldHandlers drops the handlers of a node's processes that are older than before. It keeps those
-// of the node's current process, whose events may still be in flight.
+// dropOldHandlers drops the handlers of the node's processes that are older than the process before. It keeps the
+// handlers of the node's current process, whose events may still be in flight.
 func (s *State) dropOldHandlers(before NodeRef) {
 	var inForce uint64
 	if n := s.nodes[before.ID]; n != nil {

@@ -1,11 +1,11 @@
 package fsm
 
-// HoldBots holds all bots of the cluster, or releases them. It holds only a new cluster, since it
-// takes no shard from its owner; a restore sets State.BotsHeld itself.
+// HoldBots puts all bots of the cluster on hold, so that none runs, or ends that hold. The command can hold only a new
+// cluster, because it takes no shard from its owner. A restore sets State.BotsHeld itself.
 //
-// Guard: a hold is refused once there is a bot, so a late repeat doesn't undo a release.
+// Guard: a hold is refused once there is a bot, so a late repeat doesn't undo `botnode unhold`.
 type HoldBots struct {
-	Why string // "" releases them
+	Why string // the reason for the hold; "" ends the hold
 }
 
 // Kind implements Command.

@@ -55,8 +55,8 @@ func newInteractions() interactions {
 	return interactions{order: newTree[uint64, storedInteraction](), byToken: make(map[tokenHash]uint64)}
 }
 
-// noteInteraction remembers the interaction of an INTERACTION_CREATE, and
-// forgets those that were read InteractionLife before it.
+// noteInteraction remembers the interaction of an INTERACTION_CREATE. It forgets the interactions that are older by
+// InteractionLife or more, and the oldest ones beyond MaxInteractions.
 func (b *Bot) noteInteraction(d []byte, at int64) {
 	token := jsonscan.String(jsonscan.Get(d, "token"))
 	if len(b.clients.keys) == 0 || token == "" {
@@ -65,7 +65,11 @@ func (b *Bot) noteInteraction(d []byte, at int64) {
 	in := &b.interactions
 	for {
 		_, oldest, ok := in.order.Min()
-		if !ok || oldest.At > at-InteractionLife && in.order.Len() < MaxInteractions {
+		if !ok {
+			break
+		}
+		stillValid := oldest.At > at-InteractionLife
+		if stillValid && in.order.Len() < MaxInteractions {
 			break
 		}
 		in.forgetOldest()
@@ -112,7 +116,9 @@ func (n *storedInteraction) decode(r *reader) {
 	if copy(n.token[:], r.bytes()) != len(n.token) {
 		r.fail("interaction token hash has the wrong length")
 	}
-	n.ID, n.Application, n.At = discord.Snowflake(r.uint()), discord.Snowflake(r.uint()), r.int()
+	n.ID = discord.Snowflake(r.uint())
+	n.Application = discord.Snowflake(r.uint())
+	n.At = r.int()
 }
 
 // loadInteraction restores an interaction from a snapshot.

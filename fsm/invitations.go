@@ -8,9 +8,10 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Discord sends GUILD_CREATE for an invitation, after an outage, and in each new session. It is an invitation if the
-// bot wasn't in the guild as far as the cache knew. But READY, or a GUILD_CREATE during an outage, makes a guild known
-// before it arrives, so Bot.invited remembers such guilds until then.
+// Discord sends GUILD_CREATE when the bot is invited to a guild, after an outage, and in each new session. The event
+// means an invitation if the bot wasn't in the guild as far as the cache knew. But READY, or a GUILD_CREATE during an
+// outage, enters a guild into the cache before the guild's data arrives. So Bot.invited remembers such guilds until
+// their data has arrived.
 
 // Join says why a GUILD_CREATE was sent.
 type Join uint8
@@ -33,7 +34,8 @@ func (b *Bot) noteInvitations(s *State, sh *Shard, e *Event) {
 	}
 	switch {
 	case e.Type == discord.EventGuildCreate && unknown(e.Guild):
-		// Without the shard's list only Discord's convention is left: an invitation has no such field.
+		// If the cache doesn't know all guilds of the shard, only Discord's convention is left: the event of an
+		// invitation has no field "unavailable".
 		if sh.listed || jsonscan.Get(e.Raw, "unavailable") == nil {
 			b.invited[e.Guild] = true
 		}
@@ -51,7 +53,9 @@ func (b *Bot) noteInvitations(s *State, sh *Shard, e *Event) {
 // after the event has changed the cache.
 func (b *Bot) settleInvitation(s *State, e *Event) Join {
 	created := e.Type == discord.EventGuildCreate
-	if !created && e.Type != discord.EventGuildDelete || !s.hasRules(rulesInvitations) {
+	deleted := e.Type == discord.EventGuildDelete
+	concernsGuild := created || deleted
+	if !concernsGuild || !s.hasRules(rulesInvitations) {
 		return JoinUnknown
 	}
 	unavailable, in := b.cache.Home(e.Guild)

@@ -74,18 +74,19 @@ type DeadLetter struct {
 	Err   string
 }
 
-// journal holds a bot's entries: the pending ones, without bound, and the most recent ones, bounded
-// in bytes, for followers.
+// journal holds a bot's committed events as entries. It keeps the pending entries, which handlers have yet to finish,
+// without a bound. It also retains the most recent entries, up to a bound in bytes, for followers such as the proxy's
+// clients.
 type journal struct {
-	retained tree[uint64, *Entry] // by position
-	bytes    int64                // sum of the retained entries' weights
-	pending  int                  // entries in the shards' pending trees
-	pbytes   int64                // sum of their weights
-	dead     tree[uint64, *DeadLetter]
-	digest   Digest        // sum over the pending entries and the dead letters
-	scratch  writer        // for digests
-	counts   backlogCounts // their memory and counts, for the backlog's bound
-	fired    fired
+	retained     tree[uint64, *Entry] // by position
+	bytes        int64                // sum of the retained entries' weights
+	pending      int                  // entries in the shards' pending trees
+	pendingBytes int64                // sum of their weights
+	dead         tree[uint64, *DeadLetter]
+	digest       Digest        // sum over the pending entries and the dead letters
+	scratch      writer        // for digests
+	counts       backlogCounts // memory and numbers of the pending entries and the dead letters
+	fired        fired
 }
 
 func newJournal() journal {
@@ -95,7 +96,8 @@ func newJournal() journal {
 	}
 }
 
-// add appends an entry. The entries after the position keep stay, whatever they weigh.
+// add appends an entry, and drops the oldest retained entries while they weigh more than retain. Entries after the
+// position keep are never dropped, whatever they weigh.
 func (j *journal) add(s *State, sh *Shard, e *Entry, retain int64, keep uint64) {
 	j.retained.Load(e.Pos, e)
 	j.bytes += e.Weight()
@@ -117,7 +119,7 @@ func (j *journal) addPending(sh *Shard, e *Entry) {
 	sh.pending.Load(e.Pos, e) // like Set, but fast for appends, the usual case
 	sh.countRunner(e.Runner, 1)
 	j.pending++
-	j.pbytes += e.Weight()
+	j.pendingBytes += e.Weight()
 	j.digest.add(e.sum)
 	j.counts.pending(e, 1)
 	j.fired.add(e)
@@ -143,14 +145,14 @@ func (j *journal) remove(s *State, sh *Shard, e *Entry) {
 	sh.pending.Delete(e.Pos)
 	sh.countRunner(e.Runner, -1)
 	j.pending--
-	j.pbytes -= e.Weight()
+	j.pendingBytes -= e.Weight()
 	j.digest.sub(e.sum)
 	j.counts.pending(e, -1)
 	j.fired.remove(e)
 	s.changes.Removed = append(s.changes.Removed, e)
 }
 
-// moveToDeadLetters turns the pending entry e into a dead letter that holds last.
+// moveToDeadLetters removes the pending entry e, and makes a dead letter of last, which is the entry's final state.
 func (j *journal) moveToDeadLetters(s *State, sh *Shard, e, last *Entry, err string) {
 	j.remove(s, sh, e)
 	j.mergeDeadLetter(last, err)
@@ -205,9 +207,9 @@ func (sh *Shard) laneHeads() map[uint64]bool {
 	return heads
 }
 
-// reassign gives each pending entry that pick selects the runner that pick returns. Moving to no
-// runner doesn't count as an attempt. A runner's death counts only against the entries in blamed:
-// the others were waiting, and can't have caused it.
+// reassign gives the shard's pending entries to other runners. pick says whether an entry moves, and to which runner. A
+// move counts as an attempt, unless it is to no runner. The move counts as a death only for the entries in blamed: the
+// other entries were waiting, and can't have killed their runner.
 func (b *Bot) reassign(s *State, sh *Shard, blamed map[uint64]bool, pick func(*Entry) (to NodeRef, ok bool)) {
 	var picked []*Entry
 	sh.pending.Scan(func(_ uint64, e *Entry) bool {
@@ -230,10 +232,12 @@ func (b *Bot) reassign(s *State, sh *Shard, blamed map[uint64]bool, pick func(*E
 	}
 }
 
-// adopt gives the new owner the shard's entries whose runner satisfies taken. An entry that was
-// running alone has now outlived another runner, and becomes a dead letter.
+// adopt gives the shard's new owner the entries for whose runner taken returns true. An entry that was running alone
+// has now outlived yet another runner, and becomes a dead letter instead.
 func (b *Bot) adopt(s *State, sh *Shard, to NodeRef, taken func(runner NodeRef) bool) {
-	heads := sh.laneHeads() // before any dead letter is made: entries that waited behind it aren't to blame
+	// The heads are found before any dead letter is made, because the entries that waited behind such a letter aren't
+	// to blame.
+	heads := sh.laneHeads()
 	var killers []*Entry
 	sh.pending.Scan(func(_ uint64, e *Entry) bool {
 		if e.Alone && taken(e.Runner) && e.Runner != to {

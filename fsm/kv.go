@@ -34,8 +34,8 @@ type kv struct {
 	deletions []deletion
 }
 
-// kvRequest remembers the answer to a request, so that a repeat gets the same one: a write isn't
-// applied twice, and one that conflicted isn't applied later.
+// kvRequest remembers the answer to a request, so that a repeat gets the same answer. So a write isn't applied twice,
+// and a write that was answered with a conflict isn't applied later.
 type kvRequest struct {
 	id       uint64
 	version  uint64
@@ -82,7 +82,7 @@ func (kv *kv) allowed(changes []KVChange) Result {
 	return Result{}
 }
 
-// sum returns what a key holds after an addition.
+// sum returns what a key holds after an addition. ok is false if the key holds no integer, or the sum would overflow.
 func (kv *kv) sum(ch KVChange) (sum int64, ok bool) {
 	item, there := kv.KVGet(ch.Key)
 	if there {
@@ -91,7 +91,9 @@ func (kv *kv) sum(ch KVChange) (sum int64, ok bool) {
 			return 0, false
 		}
 	}
-	if ch.Add > 0 && sum > math.MaxInt64-ch.Add || ch.Add < 0 && sum < math.MinInt64-ch.Add {
+	overflows := ch.Add > 0 && sum > math.MaxInt64-ch.Add
+	underflows := ch.Add < 0 && sum < math.MinInt64-ch.Add
+	if overflows || underflows {
 		return 0, false
 	}
 	return sum + ch.Add, true
@@ -115,7 +117,7 @@ func (b *Bot) readsCurrent(reads []KVRead) (key string, ok bool) {
 	return "", true
 }
 
-// write applies changes that have passed allowed.
+// write applies changes that kv.allowed has accepted.
 func (kv *kv) write(changes []KVChange) {
 	for _, ch := range changes {
 		kv.rev++
@@ -169,10 +171,10 @@ func (kv *kv) drop(key string) {
 	}
 }
 
-// KVWrite is a write from outside of a handler.
+// KVWrite is a write to the key-value store from outside of a handler.
 //
-// Guard: if Conditional, the key has version IfVersion; if Lock is set, it is held with Fence. ID
-// is the request's random number, not 0: a repeat gets the same answer as the first.
+// Guard: if Conditional is set, the key has the version IfVersion. If Lock is set, that lock is held with Fence. ID is
+// the request's random number, and not 0. A repeat with the same ID gets the same answer as the first request.
 type KVWrite struct {
 	Bot         string
 	ID          uint64
@@ -201,7 +203,10 @@ func (c *KVWrite) encode(w *writer) {
 }
 
 func (c *KVWrite) decode(r *reader) {
-	c.Bot, c.ID, c.Conditional, c.IfVersion = r.string(), r.uint(), r.bool(), r.uint()
+	c.Bot = r.string()
+	c.ID = r.uint()
+	c.Conditional = r.bool()
+	c.IfVersion = r.uint()
 	changes := decodeChanges(r)
 	if len(changes) == 0 {
 		r.fail("a key-value write must have a key")
@@ -209,7 +214,8 @@ func (c *KVWrite) decode(r *reader) {
 	}
 	c.Change = changes[0]
 	c.Also = append([]KVChange(nil), changes[1:]...)
-	c.Lock, c.Fence = r.string(), r.uint()
+	c.Lock = r.string()
+	c.Fence = r.uint()
 }
 
 func (c *KVWrite) apply(s *State) Result {
@@ -224,7 +230,9 @@ func (c *KVWrite) apply(s *State) Result {
 	if res, settled := b.kv.admit(c.ID, changes); settled {
 		return res
 	}
-	if l, ok := b.locks[c.Lock]; c.Lock != "" && (!ok || l.Fence != c.Fence) {
+	lock, held := b.locks[c.Lock]
+	holdsLock := held && lock.Fence == c.Fence
+	if c.Lock != "" && !holdsLock {
 		return Result{Code: Fenced, Msg: "the writer no longer holds the lock " + c.Lock}
 	}
 	req := kvRequest{id: c.ID}
@@ -244,7 +252,8 @@ func (c *KVWrite) apply(s *State) Result {
 	return req.result()
 }
 
-// admit checks a request from outside of a handler. If it is a repeat, or refused, settled is true and res its answer.
+// admit checks a request from outside of a handler. If the request is a repeat or is refused, settled is true, and res
+// is the answer.
 func (kv *kv) admit(id uint64, changes []KVChange) (res Result, settled bool) {
 	if id == 0 {
 		return refused("a key-value write requires a request id"), true
@@ -255,7 +264,7 @@ func (kv *kv) admit(id uint64, changes []KVChange) (res Result, settled bool) {
 		}
 	}
 	res = kv.allowed(changes)
-	if res == notAddable { // the key may hold a number later
+	if res == notAddable { // a late repeat must not succeed when the key holds a number by then
 		kv.remember(kvRequest{id: id, refused: true})
 	}
 	return res, res.Code != OK

@@ -1,9 +1,11 @@
 package fsm
 
-// KVBatch writes many keys from outside of a handler, all or none. It takes one slot among the remembered requests:
-// as many KVWrites would push out those of other writers, whose repeats would then be applied twice.
+// KVBatch writes many keys from outside of a handler, all or none. The store remembers a limited number of requests in
+// order to recognize repeats, and a batch counts as one request. A KVWrite for each key would push out the requests of
+// other writers, whose repeats would then be applied twice.
 //
-// Guard: ID is the request's random number, not 0: a repeat gets the same answer as the first.
+// Guard: ID is the request's random number, and not 0. A repeat with the same ID gets the same answer as the first
+// request.
 type KVBatch struct {
 	Bot     string
 	ID      uint64
@@ -19,7 +21,11 @@ func (c *KVBatch) encode(w *writer) {
 	encodeChanges(w, c.Changes)
 }
 
-func (c *KVBatch) decode(r *reader) { c.Bot, c.ID, c.Changes = r.string(), r.uint(), decodeChanges(r) }
+func (c *KVBatch) decode(r *reader) {
+	c.Bot = r.string()
+	c.ID = r.uint()
+	c.Changes = decodeChanges(r)
+}
 
 func (c *KVBatch) apply(s *State) Result {
 	b := s.bots[c.Bot]

@@ -5,18 +5,19 @@ import (
 	"strings"
 )
 
-// ReservedPrefix begins the keys that botnode keeps in a bot's store. No deletion of a prefix removes them.
+// ReservedPrefix is the prefix of the keys that botnode itself keeps in a bot's store. No deletion of a prefix removes
+// them.
 const ReservedPrefix = "botnode/"
 
 // deletionStep is how many keys the deletion of a prefix visits at once. Sweeps remove the rest.
 const deletionStep = 200
 
-// deletion is a deleted prefix whose items still take memory. Every read skips them, so the deletion is atomic however
-// many keys it has.
+// deletion is a deleted prefix whose items are still in memory, until Sweep commands have removed them. Every read
+// skips these items, so the deletion is atomic however many keys it has.
 type deletion struct {
 	prefix string
 	rev    uint64 // items up to this version are deleted
-	next   string // those before this key are removed
+	next   string // the items before this key are removed already
 }
 
 // PrefixDeletes reports whether the deletion of a prefix includes a key.
@@ -24,7 +25,8 @@ func PrefixDeletes(prefix, key string) bool {
 	return strings.HasPrefix(key, prefix) && !strings.HasPrefix(key, ReservedPrefix)
 }
 
-// DeletablePrefix reports whether a prefix may be deleted. Part of a ranking may not: its index is dropped as a whole.
+// DeletablePrefix reports whether a prefix may be deleted. A prefix that covers only part of a ranking may not, because
+// a ranking's index can only be dropped as a whole.
 func DeletablePrefix(prefix string) bool {
 	_, _, member := splitRankingKey(prefix)
 	return prefix != "" && !strings.HasPrefix(prefix, ReservedPrefix) && !member
@@ -46,7 +48,8 @@ func (kv *kv) deletePrefix(prefix string) {
 	kv.sweep(len(kv.deletions)-1, deletionStep)
 }
 
-// sweep visits up to most keys of the i-th deletion, and removes those that are deleted.
+// sweep visits the next keys of the i-th deletion, and removes those that are deleted. The parameter most limits how
+// many keys it visits.
 func (kv *kv) sweep(i, most int) {
 	d := &kv.deletions[i]
 	done := true

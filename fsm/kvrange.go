@@ -21,7 +21,8 @@ type KVRange struct {
 
 // Covers reports whether a key is in the range.
 func (r KVRange) Covers(key string) bool {
-	return strings.HasPrefix(key, r.Prefix) && key >= r.From && (r.To == "" || key <= r.To)
+	withinTo := r.To == "" || key <= r.To
+	return strings.HasPrefix(key, r.Prefix) && key >= r.From && withinTo
 }
 
 // Start returns where a walk through the range begins. The range ends at the first key that it doesn't cover.
@@ -29,17 +30,24 @@ func (r KVRange) Start(reverse bool) string {
 	if !reverse {
 		return max(r.Prefix, r.From)
 	}
-	if r.To != "" && (r.To < r.Prefix || strings.HasPrefix(r.To, r.Prefix)) {
-		return r.To
+	toIsAfterPrefix := r.To >= r.Prefix && !strings.HasPrefix(r.To, r.Prefix)
+	if r.To == "" || toIsAfterPrefix {
+		return r.Prefix + strings.Repeat("\xff", MaxKey)
 	}
-	return r.Prefix + strings.Repeat("\xff", MaxKey)
+	return r.To
 }
 
 // KVWalk returns the items of a range, in order of keys or in reverse.
 func (kv *kv) KVWalk(r KVRange, reverse bool) iter.Seq2[string, KVItem] {
 	return func(yield func(string, KVItem) bool) {
 		visit := func(key string, item KVItem) bool {
-			return r.Covers(key) && (kv.deleted(key, item.Version) || yield(key, item))
+			if !r.Covers(key) {
+				return false
+			}
+			if kv.deleted(key, item.Version) {
+				return true
+			}
+			return yield(key, item)
 		}
 		if reverse {
 			kv.items.Descend(r.Start(true), visit)

@@ -3,9 +3,8 @@ package fsm
 // LockState is who holds a named lock.
 type LockState struct {
 	Holder NodeRef
-	// Fence rises with every acquisition of any lock of the bot. If two processes think that they
-	// hold a lock, the one with the higher fence does. A later generation has higher fences: see
-	// fenceFrom.
+	// Fence rises with every acquisition of any lock of the bot. If two processes both think that they hold a lock, the
+	// one with the higher fence is right. A later generation has higher fences: see fenceFrom.
 	Fence uint64
 }
 
@@ -26,8 +25,17 @@ type Lock struct {
 // Kind implements Command.
 func (*Lock) Kind() Kind { return KindLock }
 
-func (c *Lock) encode(w *writer) { w.string(c.Bot); w.string(c.Name); w.ref(c.Node) }
-func (c *Lock) decode(r *reader) { c.Bot, c.Name, c.Node = r.string(), r.string(), r.ref() }
+func (c *Lock) encode(w *writer) {
+	w.string(c.Bot)
+	w.string(c.Name)
+	w.ref(c.Node)
+}
+
+func (c *Lock) decode(r *reader) {
+	c.Bot = r.string()
+	c.Name = r.string()
+	c.Node = r.ref()
+}
 
 func (c *Lock) apply(s *State) Result {
 	b := s.bots[c.Bot]
@@ -54,7 +62,7 @@ func (c *Lock) apply(s *State) Result {
 
 // Unlock releases a named lock.
 //
-// Guard: it is held with this fence.
+// Guard: the lock is held with this fence.
 type Unlock struct {
 	Bot   string
 	Name  string
@@ -64,8 +72,17 @@ type Unlock struct {
 // Kind implements Command.
 func (*Unlock) Kind() Kind { return KindUnlock }
 
-func (c *Unlock) encode(w *writer) { w.string(c.Bot); w.string(c.Name); w.uint(c.Fence) }
-func (c *Unlock) decode(r *reader) { c.Bot, c.Name, c.Fence = r.string(), r.string(), r.uint() }
+func (c *Unlock) encode(w *writer) {
+	w.string(c.Bot)
+	w.string(c.Name)
+	w.uint(c.Fence)
+}
+
+func (c *Unlock) decode(r *reader) {
+	c.Bot = r.string()
+	c.Name = r.string()
+	c.Fence = r.uint()
+}
 
 func (c *Unlock) apply(s *State) Result {
 	b := s.bots[c.Bot]

@@ -98,8 +98,8 @@ func (m *Machine) Apply(index uint64, entry []byte) any {
 	return results
 }
 
-// reuse saves an entry's buffer for a later entry, unless the state refers to it or one huge event
-// made it large.
+// reuse saves an entry's buffer for a later entry, unless the state refers to the buffer, or one huge event has made
+// the buffer large.
 func (m *Machine) reuse(buf []byte) {
 	switch {
 	case buf == nil: // an uncompressed entry needs no buffer
@@ -142,13 +142,13 @@ type parsed struct {
 	cmd        Command
 }
 
-// parse decodes the commands of an entry, into scratch if they fit, and fills in the results of
-// malformed or skipped ones. It returns the buffer that they refer to, unless that is the entry. An
-// error means that this version can't know what the entry does.
+// parse decodes the commands of an entry, and fills in the results of malformed or skipped commands. It unpacks the
+// entry into scratch if the entry fits. parse returns the buffer that the commands refer to, or nil if they refer to
+// the entry itself. An error means that this version can't know what the entry does.
 func parse(scratch, entry []byte) ([]parsed, []Result, []byte, error) {
 	raws, buf, err := splitBatch(scratch, entry)
 	if err != nil {
-		// Equal on all nodes, since the bytes are.
+		// This result is equal on all nodes, because they all have the same bytes.
 		return nil, []Result{{Code: Malformed, Msg: err.Error()}}, nil, nil
 	}
 	cmds := make([]parsed, len(raws))
@@ -273,7 +273,7 @@ func (m *Machine) View(f func(index uint64, s *State)) {
 
 // Capture captures the state for a snapshot. It fails only once the machine has stopped.
 func (m *Machine) Capture() (*Capture, error) {
-	// The write lock, since a capture marks shared memory as shared.
+	// Capturing needs the write lock, because it marks the memory that the capture shares with the state.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.stopped != nil {

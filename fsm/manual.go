@@ -2,11 +2,11 @@ package fsm
 
 import "github.com/botnode/botnode/discord"
 
-// Disconnect takes a shard from its owner and parks it: it gets no owner until a Connect.
+// Disconnect takes a shard from its owner and parks it. A parked shard gets no owner until a Connect.
 //
-// Guard: the epoch is in force. Effect: the epoch rises by one, so the owner's later proposals are
-// fenced and C is final. The session stays on record, to be resumed here or elsewhere. Entries stay
-// with their runners, which may be in the middle of a handler.
+// Guard: the epoch is in force. Effect: the epoch rises by one, so the owner's later proposals are fenced (refused),
+// and the shard's committed sequence C is final. The session stays on record, to be resumed here or elsewhere. Entries
+// stay with their runners, which may be in the middle of a handler.
 type Disconnect struct {
 	Bot   string
 	Shard ShardKey
@@ -23,15 +23,19 @@ func (c *Disconnect) encode(w *writer) {
 }
 
 func (c *Disconnect) decode(r *reader) {
-	c.Bot, c.Shard, c.Epoch = r.string(), r.shard(), r.uint()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Epoch = r.uint()
 }
 
 func (c *Disconnect) apply(s *State) Result {
 	b, sh, res := s.shard(c.Bot, c.Shard)
-	switch {
-	case sh == nil:
+	if sh == nil {
 		return res
-	case sh.Parked && (sh.Epoch == c.Epoch || sh.Epoch == c.Epoch+1):
+	}
+	atOrJustAfterEpoch := sh.Epoch == c.Epoch || sh.Epoch == c.Epoch+1
+	switch {
+	case sh.Parked && atOrJustAfterEpoch: // parked before the command, or by it
 		return Result{Code: Old, C: sh.C, Epoch: sh.Epoch}
 	case sh.Epoch != c.Epoch:
 		return sh.fenced()
@@ -39,21 +43,25 @@ func (c *Disconnect) apply(s *State) Result {
 		return refused("the bot is being resharded")
 	}
 	sh.Epoch++
-	sh.Owner, sh.From, sh.Parked, sh.Planned = NodeRef{}, sh.Owner, true, false
+	sh.From = sh.Owner
+	sh.Owner = NodeRef{}
+	sh.Parked = true
+	sh.Planned = false
 	sh.Succession = false
 	return sh.ok()
 }
 
-// Connect undoes Disconnect. It may bring another cluster's session, and it creates the shard if
-// this cluster has never had it: a bot whose shards are connected by hand starts with none.
+// Connect undoes Disconnect. It may bring the session of another cluster. It creates the shard if this cluster has
+// never had it, because a bot whose shards are connected by hand starts without shards.
 //
-// Guard: the shard is parked and the epoch is in force, or it is unknown and the epoch is FirstEpoch;
-// the shard count is the one in force; if the session is the one on record, C doesn't go back. Effect:
-// the epoch rises by one and To owns the shard, which is pinned there unless To is draining. If To
-// is zero, the leader picks an owner.
+// Guard: either the shard is parked and the epoch is in force, or the shard is unknown and the epoch is Bot.FirstEpoch.
+// The shard count is the one in force. If the session is the one on record, C doesn't go back.
 //
-// What this cluster has missed is recorded as a gap: "elsewhere" for the events between its own
-// last session and the imported one, "state" for guilds that aren't cached, since a resumed session
+// Effect: the epoch rises by one and To owns the shard, which is pinned there unless To is draining. If To is zero, the
+// leader picks an owner.
+//
+// What this cluster has missed is recorded as a gap. The gap's kind is "elsewhere" for the events between this
+// cluster's last session and the imported one. It is "state" for guilds that aren't cached, since a resumed session
 // gets no GUILD_CREATE.
 type Connect struct {
 	Bot   string
@@ -85,8 +93,15 @@ func (c *Connect) encode(w *writer) {
 }
 
 func (c *Connect) decode(r *reader) {
-	c.Bot, c.Shard, c.Epoch, c.To = r.string(), r.shard(), r.uint(), r.ref()
-	c.SID, c.URL, c.C, c.Guilds, c.At = r.string(), r.string(), r.int(), r.int(), r.int()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Epoch = r.uint()
+	c.To = r.ref()
+	c.SID = r.string()
+	c.URL = r.string()
+	c.C = r.int()
+	c.Guilds = r.int()
+	c.At = r.int()
 }
 
 func (c *Connect) apply(s *State) Result {
@@ -96,7 +111,7 @@ func (c *Connect) apply(s *State) Result {
 	}
 	sh, res := b.connectableShard(c.Shard, c.Epoch)
 	switch {
-	case sh != nil && !sh.Parked && sh.Epoch == c.Epoch+1 && sh.Owner == c.To && (c.SID == "" || sh.SID == c.SID):
+	case sh != nil && c.hasTakenEffect(sh):
 		return sh.ok() // a repeat
 	case sh == nil || res.Code != OK:
 		return res
@@ -125,11 +140,18 @@ func (c *Connect) apply(s *State) Result {
 	return sh.ok()
 }
 
+// hasTakenEffect reports whether a shard is exactly as this command leaves it.
+func (c *Connect) hasTakenEffect(sh *Shard) bool {
+	sameSession := c.SID == "" || sh.SID == c.SID
+	return !sh.Parked && sh.Epoch == c.Epoch+1 && sh.Owner == c.To && sameSession
+}
+
 // takeSession installs a session from another cluster. Events that were handled there are a gap for
 // this cluster's clients.
 func (b *Bot) takeSession(s *State, sh *Shard, c *Connect) {
 	gaps := b.GapCount
-	if sh.Sessions > 0 && (sh.SID != c.SID || sh.C != c.C) {
+	sessionMovedOn := sh.SID != c.SID || sh.C != c.C
+	if sh.Sessions > 0 && sessionMovedOn {
 		b.recordGap(GapRecord{Shard: sh.Key, Kind: "elsewhere", From: sh.C, To: c.C, At: c.At})
 	}
 	if int64(b.cache.GuildCount(int(sh.Key.Index), int(sh.Key.Layout))) < c.Guilds {
@@ -151,11 +173,11 @@ func (b *Bot) takeSession(s *State, sh *Shard, c *Connect) {
 	sh.Intents = b.Config.Intents
 }
 
-// Import caches a parked shard's guilds as another cluster had them, from events like those that
-// begin a session. Nothing enters the journal.
+// Import caches a parked shard's guilds as another cluster had them, from events like those that begin a session.
+// Nothing enters the journal.
 //
-// Guard: that of Connect. A repeat writes the same once more; one that comes
-// after the Connect is fenced.
+// Guard: the same as for Connect. A repeat writes the same data once more. A repeat that comes after the Connect is
+// fenced.
 type Import struct {
 	Bot   string
 	Shard ShardKey
@@ -163,8 +185,8 @@ type Import struct {
 	Evs   []Imported
 }
 
-// Imported is an event of an Import: READY, for the bot's own user that it
-// brings, GUILD_CREATE or GUILD_MEMBERS_CHUNK.
+// Imported is one event of an Import: a GUILD_CREATE, a GUILD_MEMBERS_CHUNK, or a READY, which brings the bot's own
+// user.
 type Imported struct {
 	Type string
 	Raw  []byte
@@ -185,7 +207,9 @@ func (c *Import) encode(w *writer) {
 }
 
 func (c *Import) decode(r *reader) {
-	c.Bot, c.Shard, c.Epoch = r.string(), r.shard(), r.uint()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Epoch = r.uint()
 	for range r.count(2) {
 		c.Evs = append(c.Evs, Imported{Type: r.string(), Raw: r.bytes()})
 	}
@@ -207,7 +231,7 @@ func (c *Import) apply(s *State) Result {
 			return refused("only users, guilds and members can be imported")
 		}
 	}
-	if b.Arriving(c.Shard) { // these events are older, and would undo what is imported
+	if b.Arriving(c.Shard) { // the shard's queued events are older, and would undo what is imported
 		return refused("the shard's guilds are still being cached; try again in a moment")
 	}
 	b.addShard(sh)

@@ -49,8 +49,8 @@ func (b *Bot) encodeMetadata(w *writer) {
 	w.int(int64(b.Budget.MaxConcurrency))
 	w.uint(b.GapCount)
 	w.uint(b.kv.rev)
-	// What follows from the retained entries is here for the digest: they
-	// aren't hashed one by one.
+	// The retained entries aren't hashed one by one. Their first position and their weight are written here so that the
+	// digest covers them.
 	w.uint(b.RetainedFirst())
 	w.int(b.journal.bytes)
 	w.uint(b.InterestsRev)
@@ -147,7 +147,9 @@ func (sh *Shard) encode(w *writer) {
 }
 
 func (s *State) decodeMetadata(r *reader) {
-	s.ClusterID, s.Generation, s.Rules = r.string(), r.uint(), r.uint()
+	s.ClusterID = r.string()
+	s.Generation = r.uint()
+	s.Rules = r.uint()
 	for range r.count(7) {
 		id := r.string()
 		s.nodes[id] = &Node{
@@ -171,10 +173,15 @@ func (b *Bot) decodeMetadata(r *reader) {
 	if err := json.Unmarshal(r.bytes(), &b.Config); err != nil && r.err == nil {
 		r.fail("configuration is not valid JSON")
 	}
-	b.ConfigRev, b.Layout, b.LastPos = r.uint(), r.uint32(), r.uint()
+	b.ConfigRev = r.uint()
+	b.Layout = r.uint32()
+	b.LastPos = r.uint()
 	b.Budget = IdentifyBudget{Remaining: int(r.int()), Limit: int(r.int()), MaxConcurrency: int(r.int())}
-	b.GapCount, b.kv.rev = r.uint(), r.uint()
-	_, _, b.InterestsRev = r.uint(), r.int(), r.uint()
+	b.GapCount = r.uint()
+	b.kv.rev = r.uint()
+	_ = r.uint() // the first retained position, and
+	_ = r.int()  // the weight of the retained entries: both are written only for the digest
+	b.InterestsRev = r.uint()
 	b.interests = newHandlerTable(decodeInterests(r))
 	for range r.count(6) {
 		key := r.uint32()
@@ -206,9 +213,18 @@ func (b *Bot) decodeMetadata(r *reader) {
 }
 
 func (sh *Shard) decode(r *reader) {
-	sh.Key, sh.Epoch, sh.Owner, sh.From = r.shard(), r.uint(), r.ref(), r.ref()
-	sh.Why, sh.SID, sh.URL, sh.C, sh.Sessions = Why(r.byte()), r.string(), r.string(), r.int(), r.uint()
+	sh.Key = r.shard()
+	sh.Epoch = r.uint()
+	sh.Owner = r.ref()
+	sh.From = r.ref()
+	sh.Why = Why(r.byte())
+	sh.SID = r.string()
+	sh.URL = r.string()
+	sh.C = r.int()
+	sh.Sessions = r.uint()
 	sh.Parked = r.bool()
-	sh.Intents, sh.Planned = r.uint(), r.bool()
-	sh.Pin, sh.PinWhy = r.string(), Why(r.byte())
+	sh.Intents = r.uint()
+	sh.Planned = r.bool()
+	sh.Pin = r.string()
+	sh.PinWhy = Why(r.byte())
 }

@@ -19,9 +19,9 @@ func (c *Init) apply(s *State) Result {
 
 // Up registers a new process of a node.
 //
-// Guard: the incarnation is newer than the node's last in this generation; the first is 1. Effect:
-// the node is up. Shards and entries of its older incarnations are unassigned, and its pins are
-// removed.
+// Guard: the process's incarnation is higher than the node's last incarnation in this generation. The first incarnation
+// is 1. Effect: the node is up. The shards and entries of its older processes are unassigned, and the pins to the node
+// are removed.
 type Up struct {
 	Node NodeRef
 	// Weight is the node's relative share of the shards. A node of weight 0 gets a shard only if no
@@ -40,7 +40,11 @@ func (c *Up) encode(w *writer) {
 	w.uint(uint64(c.MaxShards))
 }
 
-func (c *Up) decode(r *reader) { c.Node, c.Weight, c.MaxShards = r.ref(), r.uint32(), r.uint32() }
+func (c *Up) decode(r *reader) {
+	c.Node = r.ref()
+	c.Weight = r.uint32()
+	c.MaxShards = r.uint32()
+}
 
 func (c *Up) apply(s *State) Result {
 	if c.Node.None() {
@@ -70,8 +74,8 @@ func (c *Up) apply(s *State) Result {
 
 // Down records that a node's process is dead.
 //
-// Guard: it is the node's newest incarnation. Effect: the node is not up, its shards and entries
-// are unassigned, and its pins are removed.
+// Guard: the process is the node's newest. Effect: the node is not up, its shards and entries are unassigned, and the
+// pins to it are removed.
 type Down struct{ Node NodeRef }
 
 // Kind implements Command.
@@ -111,11 +115,11 @@ func (s *State) release(ref NodeRef) {
 	s.reconcileConsumers()
 }
 
-// Enlist records that a process belongs to the cluster's current run. A run lasts from the bots'
-// first start until its last process ends. If an enlisted process is alive, only some nodes have
-// died. If none is, the whole cluster has just started.
+// Enlist records that a process belongs to the cluster's current run. A run lasts from the bots' first start until the
+// run's last process ends. If an enlisted process is alive, only some nodes have died. If none is, the whole cluster
+// has just started.
 //
-// Guard: it is the node's newest process, and up.
+// Guard: the process is the node's newest, and is up.
 type Enlist struct{ Node NodeRef }
 
 // Kind implements Command.
@@ -170,8 +174,15 @@ type Drain struct {
 // Kind implements Command.
 func (*Drain) Kind() Kind { return KindDrain }
 
-func (c *Drain) encode(w *writer) { w.string(c.ID); w.bool(c.On) }
-func (c *Drain) decode(r *reader) { c.ID = r.string(); c.On = r.bool() }
+func (c *Drain) encode(w *writer) {
+	w.string(c.ID)
+	w.bool(c.On)
+}
+
+func (c *Drain) decode(r *reader) {
+	c.ID = r.string()
+	c.On = r.bool()
+}
 
 func (c *Drain) apply(s *State) Result {
 	n := s.nodes[c.ID]
@@ -199,8 +210,15 @@ type Renew struct {
 // Kind implements Command.
 func (*Renew) Kind() Kind { return KindRenew }
 
-func (c *Renew) encode(w *writer) { w.uint(c.Generation); w.bool(c.KeepSessions) }
-func (c *Renew) decode(r *reader) { c.Generation = r.uint(); c.KeepSessions = r.bool() }
+func (c *Renew) encode(w *writer) {
+	w.uint(c.Generation)
+	w.bool(c.KeepSessions)
+}
+
+func (c *Renew) decode(r *reader) {
+	c.Generation = r.uint()
+	c.KeepSessions = r.bool()
+}
 
 func (c *Renew) apply(s *State) Result {
 	if c.Generation == s.Generation {
@@ -211,10 +229,13 @@ func (c *Renew) apply(s *State) Result {
 			"this restore or recovery is outdated: the cluster has been restored or recovered again since")
 	}
 	s.Generation = c.Generation
+	// A process that is still alive registers again under its old incarnation, and with its handlers.
 	for _, n := range s.nodes {
-		n.Up, n.Inc, n.Enlisted = false, 0, false // a live process registers again under its old incarnation
+		n.Up = false
+		n.Inc = 0
+		n.Enlisted = false
 	}
-	clear(s.handlers) // and so do its handlers
+	clear(s.handlers)
 	for _, name := range s.BotNames() {
 		b := s.bots[name]
 		for key, p := range b.permits {

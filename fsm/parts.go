@@ -17,13 +17,12 @@ const (
 	partBytes = 2*MaxBatch - 4096
 )
 
-// Part carries a piece of a large Events command. As one entry of the log, 25 MB would hold up all
-// other shards while each node stores and unpacks it.
+// Part carries a piece of a large Events command. A command of 25 MB in one entry of the log would hold up all other
+// shards while each node stores and unpacks it.
 //
-// Guard: the epoch is in force, the session is the shard's, C < Last, and the part begins a command
-// or follows the stored ones. Effect: the part is stored; a first part replaces the parts of
-// another command. The last part applies the whole command, under that command's guard, and returns
-// its result.
+// Guard: the epoch is in force, the session is the shard's, the shard's C is below Last, and the part begins a command
+// or follows the stored parts. Effect: the part is stored. A first part replaces the stored parts of another command.
+// The last part applies the whole command, under that command's guard, and returns its result.
 type Part struct {
 	Bot     string
 	Shard   ShardKey
@@ -33,7 +32,7 @@ type Part struct {
 	Last    int64  // the last event's S
 	Sum     Digest // hash that identifies the whole command
 	Size    uint64 // length of the whole command
-	At      uint64
+	At      uint64 // offset of Data in the whole command
 	Data    []byte
 }
 
@@ -68,8 +67,17 @@ func (c *Part) encode(w *writer) {
 }
 
 func (c *Part) decode(r *reader) {
-	c.Bot, c.Shard, c.SID, c.Last, c.Epoch, c.Session = r.string(), r.shard(), r.string(), r.int(), r.uint(), r.uint()
-	c.Sum.Hi, c.Sum.Lo, c.Size, c.At, c.Data = r.uint(), r.uint(), r.uint(), r.uint(), r.bytes()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.SID = r.string()
+	c.Last = r.int()
+	c.Epoch = r.uint()
+	c.Session = r.uint()
+	c.Sum.Hi = r.uint()
+	c.Sum.Lo = r.uint()
+	c.Size = r.uint()
+	c.At = r.uint()
+	c.Data = r.bytes()
 }
 
 func (c *Part) end() uint64 { return c.At + uint64(len(c.Data)) }
@@ -117,8 +125,8 @@ func (c *Part) applyWhole(s *State) Result {
 // capture can share them.
 type parts map[ShardKey]Part
 
-// drop forgets commands that will never be completed: that of a shard that has moved on without it,
-// and those of replaced owners.
+// drop forgets the incomplete commands that will never be completed: that of the shard of, which has moved on without
+// it, and those whose owner has been replaced.
 func (all parts) drop(of ShardKey, shards map[ShardKey]*Shard) {
 	maps.DeleteFunc(all, func(k ShardKey, p Part) bool {
 		sh := shards[k]
@@ -126,7 +134,7 @@ func (all parts) drop(of ShardKey, shards map[ShardKey]*Shard) {
 	})
 }
 
-// digest leaves the bytes out: Sum stands for them.
+// digest returns the digest of the incomplete commands. It leaves their bytes out, because Part.Sum stands for them.
 func (all parts) digest() (sum Digest) {
 	for _, p := range all {
 		var w writer

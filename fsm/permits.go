@@ -31,10 +31,11 @@ func (c *Budget) apply(s *State) Result {
 	return Result{}
 }
 
-// Permit allows the owner of a shard one IDENTIFY under a concurrency key.
+// Permit allows the owner of a shard to send one IDENTIFY under a concurrency key. Discord limits the rate of IDENTIFY
+// for each such key, so only one shard at a time may hold it.
 //
-// Guard: the epoch is in force, the shard has no session or is to get a successor, the key is free,
-// and more identifies remain than the reserve.
+// Guard: the epoch is in force, the shard has no session or is to get a second one, the key is free, and more
+// identifies remain than the reserve.
 type Permit struct {
 	Bot   string
 	Shard ShardKey
@@ -55,8 +56,11 @@ func (c *Permit) encode(w *writer) {
 }
 
 func (c *Permit) decode(r *reader) {
-	c.Bot, c.Shard, c.Epoch = r.string(), r.shard(), r.uint()
-	c.Key, c.Ask = r.uint32(), r.uint()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Epoch = r.uint()
+	c.Key = r.uint32()
+	c.Ask = r.uint()
 }
 
 func (c *Permit) apply(s *State) Result {
@@ -73,7 +77,7 @@ func (c *Permit) apply(s *State) Result {
 	case last.Held && last.PermitHolder == holder:
 		return sh.ok() // a repeat
 	case last.PermitHolder == holder:
-		return Result{Code: Old, Epoch: sh.Epoch} // a repeat of one that was spent
+		return Result{Code: Old, Epoch: sh.Epoch} // a repeat of a permit that was used and released
 	case last.Held:
 		return refused("the shard can't log in (IDENTIFY) yet: it must wait its turn under Discord's login rate limit")
 	case sh.SID != "" && b.Successor(sh.Key) == ShardKey{}:
@@ -110,8 +114,11 @@ func (c *ReleasePermit) encode(w *writer) {
 }
 
 func (c *ReleasePermit) decode(r *reader) {
-	c.Bot, c.Shard, c.Epoch = r.string(), r.shard(), r.uint()
-	c.Key, c.Ask = r.uint32(), r.uint()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Epoch = r.uint()
+	c.Key = r.uint32()
+	c.Ask = r.uint()
 }
 
 func (c *ReleasePermit) apply(s *State) Result {

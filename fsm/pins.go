@@ -1,13 +1,11 @@
 package fsm
 
-// Pin binds shards to a node, or removes their pins. The leader moves a pinned shard to its node
-// and leaves it there: neither load balancing nor fail-back moves it. A pin ends when the node's
-// process ends, when the node is drained or removed, and when the shard has to be granted
-// elsewhere.
+// Pin binds shards to a node, or removes their pins. The leader moves a pinned shard to its node and leaves it there:
+// neither load balancing nor fail-back moves it. A pin ends when the node's process ends, when the node is drained or
+// removed, and when the shard has to be granted elsewhere.
 //
-// Guard: Rev is the number of changes so far, or a late repeat would bring an
-// older pin back; the shards are of the layout in force, and To is up and not
-// draining. A repeat that carries what is already in force is answered OK.
+// Guard: Rev equals Bot.PinRev, or else a late repeat would bring an older pin back. The shards are of the layout in
+// force, and To is up and not draining. A repeat that carries what is already in force is answered OK.
 type Pin struct {
 	Bot    string
 	Rev    uint64
@@ -33,7 +31,11 @@ func (c *Pin) encode(w *writer) {
 }
 
 func (c *Pin) decode(r *reader) {
-	c.Bot, c.Rev, c.To, c.Why, c.Layout = r.string(), r.uint(), r.string(), Why(r.byte()), r.uint32()
+	c.Bot = r.string()
+	c.Rev = r.uint()
+	c.To = r.string()
+	c.Why = Why(r.byte())
+	c.Layout = r.uint32()
 	for range r.count(1) {
 		c.Shards = append(c.Shards, r.uint32())
 	}
@@ -55,7 +57,8 @@ func (c *Pin) apply(s *State) Result {
 			return noShard
 		}
 		shards = append(shards, sh)
-		same = same && sh.Pin == c.To && (c.To == "" || sh.PinWhy == c.Why)
+		sameWhy := c.To == "" || sh.PinWhy == c.Why
+		same = same && sh.Pin == c.To && sameWhy
 	}
 	if c.Rev != b.PinRev {
 		if c.Rev+1 == b.PinRev && same {
@@ -78,7 +81,8 @@ func (c *Pin) apply(s *State) Result {
 	return Result{Version: b.PinRev}
 }
 
-// PinsSeen returns Grant.PinsSeen for a move that was decided at a bot's PinRev; 0 while a node may not know the field.
+// PinsSeen returns the value of Grant.PinsSeen for a move that was decided when Bot.PinRev was rev. It returns 0 while
+// some node may not know that field.
 func (s *State) PinsSeen(rev uint64) uint64 {
 	if !s.hasRules(rulesNewerPin) {
 		return 0
@@ -86,7 +90,8 @@ func (s *State) PinsSeen(rev uint64) uint64 {
 	return rev + 1
 }
 
-// PinnedSince reports whether the pins have changed since rev, and want a shard elsewhere than on a node.
+// PinnedSince reports whether the pins have changed since rev, and the shard is now pinned to another node than the
+// given one.
 func (b *Bot) PinnedSince(rev uint64, sh *Shard, node string) bool {
 	return b.PinRev != rev && sh.Pin != "" && sh.Pin != node
 }

@@ -19,11 +19,10 @@ type presence struct {
 	rev uint64
 }
 
-// Presence sets the presence of one shard, or of all.
+// Presence sets the bot's presence (its status at Discord) on one shard, or on all. Raw is the d of an op 3
+// (events/gateway-events.mdx, "Update Presence"). An empty Raw goes back to the configured presence.
 //
-// Guard: Rev is the number of changes so far, or a late repeat would bring an old presence back.
-// Raw is the d of an op 3 (events/gateway-events.mdx, "Update Presence"); empty goes back to the
-// configured presence.
+// Guard: Rev is the number of changes so far, or else a late repeat would bring an old presence back.
 type Presence struct {
 	Bot   string
 	Rev   uint64
@@ -42,7 +41,10 @@ func (c *Presence) encode(w *writer) {
 }
 
 func (c *Presence) decode(r *reader) {
-	c.Bot, c.Rev, c.Shard, c.Raw = r.string(), r.uint(), r.uint32(), r.bytes()
+	c.Bot = r.string()
+	c.Rev = r.uint()
+	c.Shard = r.uint32()
+	c.Raw = r.bytes()
 }
 
 func (c *Presence) apply(s *State) Result {
@@ -71,8 +73,8 @@ func (c *Presence) apply(s *State) Result {
 	return Result{Version: b.presenceRev}
 }
 
-// PresenceOf returns the presence that a shard is to show, the d of an op 3, and
-// the number of the change that set it; nil and 0 for the configuration's.
+// PresenceOf returns the presence that a shard is to show, as the d of an op 3, and the number of the change that set
+// it. If no change has set one, raw is the configured presence.
 func (b *Bot) PresenceOf(shard uint32) (raw []byte, rev uint64) {
 	p, ok := b.presences[shard]
 	if !ok {

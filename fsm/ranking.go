@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// rankingMark stands between a ranking's name and a member in a key. Such a key is like any other, and holds the
-// member's score. The order of the members is derived from the keys, so it is neither in the log nor in snapshots.
+// rankingMark separates the name of a ranking (a leaderboard) from a member in a key. Such a key is stored like any
+// other, and holds the member's score. The order of the members is derived from the keys, so it is neither in the log
+// nor in snapshots.
 const rankingMark = "#score/"
 
 // RankingPrefix returns what the keys of a ranking begin with.
@@ -27,7 +28,11 @@ func splitRankingKey(key string) (name string, member uint64, ok bool) {
 		return "", 0, false
 	}
 	member, err := strconv.ParseUint(key[digits:], 10, 64)
-	return name, member, err == nil && (key[digits] != '0' || digits == len(key)-1)
+	if err != nil {
+		return name, member, false
+	}
+	leadingZero := key[digits] == '0' && digits != len(key)-1
+	return name, member, !leadingZero
 }
 
 // Score is a member of a ranking with its points.
@@ -54,7 +59,8 @@ func ScoreOf(key string, value []byte) (name string, s Score, ok bool) {
 // Ranking is the order of a ranking's members. It is valid only while the state is locked. The zero value is empty.
 type Ranking struct {
 	scores scoreIndex
-	// version is that of the key that began the index. A prefix deletes all members or none, so this one tells for all.
+	// version is the version of the key with which the index began. A deleted prefix covers all members or none, so
+	// this one version tells whether the ranking is deleted.
 	version uint64
 }
 

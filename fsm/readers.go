@@ -9,8 +9,9 @@ import (
 // ProxyClients stands for the sessions of the proxy's clients among the readers of an event.
 const ProxyClients = "proxy clients"
 
-// Readers returns who is to read an event from the journal besides the handlers, sorted: the consumers whose intents
-// bring its type, each as ConsumerHandler and its name, and ProxyClients.
+// Readers returns the sorted names of those who will read an event of a type from the journal, besides the handlers.
+// Each consumer whose intents include the type is named by ConsumerHandler followed by its name. The proxy's clients
+// together are named ProxyClients.
 func (b *Bot) Readers(event string) (names []string) {
 	for name, c := range b.consumers.byName {
 		if c.Begun && discord.Intents(c.Intents).BringsAny(event) {

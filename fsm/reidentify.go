@@ -25,7 +25,10 @@ func (c *Reidentify) encode(w *writer) {
 }
 
 func (c *Reidentify) decode(r *reader) {
-	c.Bot, c.Shard, c.Epoch, c.SID = r.string(), r.shard(), r.uint(), r.string()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Epoch = r.uint()
+	c.SID = r.string()
 }
 
 func (c *Reidentify) apply(s *State) Result {

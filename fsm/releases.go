@@ -7,11 +7,11 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// The limits of releases. Apply depends on them.
+// The limits of releases. The effects of commands depend on these values, so all nodes must have the same.
 const (
 	MaxReleases     = 10
 	MaxReleaseBytes = 256 << 20
-	// keptReleaseBytes bounds the sum of the releases' sizes. Those in use stay even so.
+	// keptReleaseBytes bounds the sum of the releases' sizes. Releases that are in use are kept even above this bound.
 	keptReleaseBytes = 3 * MaxReleaseBytes
 	// TrialCrashes is the number of crashes that ends a release on trial.
 	TrialCrashes = AloneAfter + 1
@@ -20,18 +20,18 @@ const (
 // ReleaseState is what has become of a release's last deploy.
 type ReleaseState uint8
 
-// The states of a release. From ReleaseCancelled on, its deploy has failed.
+// The states of a release. ReleaseCancelled and all later states mean that the release's deploy has failed.
 const (
-	ReleaseInstalling    ReleaseState = iota
-	ReleaseStarting                   // it is the current one, and no copy of it has been active
-	ReleaseTrial                      // it serves, and is rolled back if it keeps crashing
-	ReleaseLive                       // it serves
-	ReleaseReplaced                   // it has served
-	ReleaseCancelled                  // another deploy came before it served
-	ReleaseRefused                    // see InstallRefused
-	ReleaseInstallFailed              // on one of the nodes
-	ReleaseStartFailed                // it didn't get ready
-	ReleaseCrashed                    // on trial
+	ReleaseInstalling    ReleaseState = iota // the nodes are installing the release
+	ReleaseStarting                          // the release is current, but no copy of it has been active yet
+	ReleaseTrial                             // the release serves, and is rolled back if it keeps crashing
+	ReleaseLive                              // the release serves
+	ReleaseReplaced                          // the release has served, and another has followed
+	ReleaseCancelled                         // another deploy came before the release served
+	ReleaseRefused                           // see InstallRefused
+	ReleaseInstallFailed                     // the install has failed on one of the nodes
+	ReleaseStartFailed                       // the release's first copy didn't get ready
+	ReleaseCrashed                           // the release has crashed too often on trial
 )
 
 // String returns the state's name.
@@ -44,10 +44,11 @@ func (s ReleaseState) String() string {
 
 // ReleaseInfo is what a deploy says of its release.
 type ReleaseInfo struct {
-	Commit string // git's, or ""
+	Commit string // the git commit, or ""
 	By     string // the name of the admin token
 	At     int64  // Unix milliseconds
-	// Install is a shell command in place of the one that the lock file implies. Build is one that follows it.
+	// Install is a shell command that replaces the install command which the lock file implies. Build is a shell
+	// command that runs after the install.
 	Install, Build string
 	// LeavesFiles allows the deploy to leave state files behind.
 	LeavesFiles bool
@@ -60,9 +61,10 @@ type Release struct {
 	ReleaseInfo
 	Set     fileset.Set
 	State   ReleaseState
-	Why     string // where and how it has failed
-	Crashes uint64 // on trial
-	// unproven means that it was replaced on trial. That goes on if it comes back, with before as the previous one.
+	Why     string // where and how the release has failed
+	Crashes uint64 // crashes during the release's trial
+	// unproven means that the release was replaced while it was on trial. If a rollback brings it back, the trial goes
+	// on, and the release with the number before is again the one to go back to.
 	unproven bool
 	before   uint64
 }
@@ -75,7 +77,8 @@ func (r *Release) encode(w *writer) {
 
 func (r *Release) decode(from *reader) {
 	r.ReleaseInfo.decode(from)
-	r.unproven, r.before = from.bool(), from.uint()
+	r.unproven = from.bool()
+	r.before = from.uint()
 }
 
 // Releases are the versions of a worker's code. The number 0 stands for the code in the nodes' own folders.
@@ -83,9 +86,10 @@ type Releases struct {
 	all []Release // by number
 	// Rev rises with each deploy and each rollback that an operator asks for.
 	Rev uint64
-	// New copies run Current. Next is being installed, or is 0. Previous served before Current.
+	// Current is the release that new copies run. Next is the release that is being installed, or 0. Previous is the
+	// release that served before Current.
 	Current, Next, Previous uint64
-	// RolledBack is the release of the last deploy if that was rolled back by itself, or 0.
+	// RolledBack is the release of the last deploy if that deploy was rolled back automatically, and otherwise 0.
 	RolledBack uint64
 }
 
@@ -101,12 +105,15 @@ func (rs *Releases) Get(number uint64) (Release, bool) {
 }
 
 // OnTrial reports whether a release is rolled back if it keeps crashing.
-func (rs *Releases) OnTrial(number uint64) bool { return rs.in(number, ReleaseTrial) != nil }
+func (rs *Releases) OnTrial(number uint64) bool { return rs.inState(number, ReleaseTrial) != nil }
 
-// InDoubt reports whether a release is on trial, or has ended without passing it.
+// InDoubt reports whether a release hasn't passed its trial: the trial is yet to come, goes on, or has ended early.
 func (rs *Releases) InDoubt(number uint64) bool {
 	r := rs.find(number)
-	return r != nil && r.State != ReleaseLive && (r.State != ReleaseReplaced || r.unproven)
+	if r == nil || r.State == ReleaseLive {
+		return false
+	}
+	return r.State != ReleaseReplaced || r.unproven
 }
 
 func (rs *Releases) hasFailed(number uint64) bool {
@@ -121,8 +128,8 @@ func (rs *Releases) find(number uint64) *Release {
 	return nil
 }
 
-// in returns a release if it is in a state, or nil.
-func (rs *Releases) in(number uint64, state ReleaseState) *Release {
+// inState returns a release if it is in a state, or nil.
+func (rs *Releases) inState(number uint64, state ReleaseState) *Release {
 	if r := rs.find(number); r != nil && r.State == state {
 		return r
 	}
@@ -131,10 +138,13 @@ func (rs *Releases) in(number uint64, state ReleaseState) *Release {
 
 func (rs *Releases) setState(number uint64, state ReleaseState, why string) {
 	if r := rs.find(number); r != nil {
-		r.State, r.Why, r.Crashes = state, shorten(why), 0
+		r.State = state
+		r.Why = shorten(why)
+		r.Crashes = 0
 	}
 }
 
+// obstacle says why a node can't run the current release, or returns NoObstacle.
 func (rs *Releases) obstacle(n *WorkerNode) (ObstacleKind, string) {
 	switch in := n.Installs[rs.Current]; {
 	case rs.Current == 0 && n.NeedsRelease:
@@ -170,7 +180,8 @@ func (b *Bot) addRelease(r Release, wait WaitLimit) Result {
 	return Result{Version: r.Number}
 }
 
-// dropOldReleases drops failed releases first, since nobody goes back to those.
+// dropOldReleases drops the oldest unused releases until the rest are within the limits. Failed releases are dropped
+// first, since nobody goes back to them.
 func (b *Bot) dropOldReleases() {
 	rs := &b.Releases
 	count := len(rs.all)
@@ -182,18 +193,21 @@ func (b *Bot) dropOldReleases() {
 	for _, from := range []ReleaseState{ReleaseCancelled, ReleaseReplaced} {
 		rs.all = slices.DeleteFunc(rs.all, func(r Release) bool {
 			used := r.Number == rs.Previous || nil != worker.find(func(cp *Copy) bool { return cp.Release == r.Number })
-			if r.State < from || used || count <= MaxReleases && size <= keptReleaseBytes {
+			withinLimits := count <= MaxReleases && size <= keptReleaseBytes
+			if r.State < from || used || withinLimits {
 				return false
 			}
-			count, size = count-1, size-r.Set.Size()
+			count--
+			size -= r.Set.Size()
 			return true
 		})
 	}
 }
 
-// Rollback deploys a release again. For 0 the worker goes back to the code in the nodes' own folders.
+// Rollback deploys an earlier release again. If Release is 0, the worker goes back to the code in the nodes' own
+// folders.
 //
-// Guard: Rev is that of the releases.
+// Guard: Rev equals Releases.Rev.
 type Rollback struct {
 	Bot          string
 	Rev, Release uint64
@@ -208,12 +222,21 @@ func (c *Rollback) encode(w *writer) {
 	w.uint(c.Release)
 }
 
-func (c *Rollback) decode(r *reader) { c.Bot, c.Rev, c.Release = r.string(), r.uint(), r.uint() }
+func (c *Rollback) decode(r *reader) {
+	c.Bot = r.string()
+	c.Rev = r.uint()
+	c.Release = r.uint()
+}
 
 func (c *Rollback) apply(s *State) Result {
 	return s.changeWorker(c.Bot, func(b *Bot) Result {
-		switch rs := &b.Releases; {
-		case c.Rev+1 == rs.Rev && (c.Release == rs.Current && rs.Next == 0 || c.Release == rs.Next && rs.Next != 0):
+		rs := &b.Releases
+		lastDeployed := rs.Current
+		if rs.Next != 0 {
+			lastDeployed = rs.Next
+		}
+		switch {
+		case c.Rev+1 == rs.Rev && c.Release == lastDeployed:
 			return Result{} // a repeat
 		case c.Rev != rs.Rev:
 			return errFilesChanged
@@ -227,7 +250,7 @@ func (c *Rollback) apply(s *State) Result {
 	})
 }
 
-// EndTrial records that a release has served for long enough.
+// EndTrial records that a release has served long enough to pass its trial.
 //
 // Guard: the copy is active, and its release is on trial.
 type EndTrial struct {

@@ -5,9 +5,12 @@ import (
 	"slices"
 )
 
-// The state itself takes a deploy from step to step, so that it needs no node or client to survive.
+// A deploy installs a release on the nodes, switches the worker to it, and keeps it on trial: a release that keeps
+// crashing is rolled back. The state machine itself takes a deploy from step to step, so the deploy goes on even if the
+// node or the client that began it dies.
 
-// deploy cancels a deploy that is under way, and has a release installed. wait is for the switch to it.
+// deploy begins to deploy a release, and cancels any deploy that is under way. wait is how long the switch to the
+// release may wait for a quiet moment.
 func (b *Bot) deploy(number uint64, wait WaitLimit) {
 	const why = "another deploy or a rollback took its place"
 	if worker := b.consumers.byName[WorkerConsumer]; worker != nil {
@@ -20,49 +23,55 @@ func (b *Bot) deploy(number uint64, wait WaitLimit) {
 	rs.Rev++
 	rs.setState(rs.Next, ReleaseCancelled, why)
 	rs.Next = 0
-	if number != rs.Current && rs.in(rs.Current, ReleaseStarting) != nil {
+	if number != rs.Current && rs.inState(rs.Current, ReleaseStarting) != nil {
 		b.rollBack(ReleaseCancelled, why)
 	}
 	rs.RolledBack = 0
 	switch number {
-	case rs.Current:
-	case 0:
+	case rs.Current: // nothing is left to do
+	case 0: // the code in the nodes' own folders needs no install
 		b.switchTo(0)
 	default:
 		rs.Next = number
 		rs.setState(number, ReleaseInstalling, "")
-		for _, n := range b.WorkerNodes() { // each looks at its folders again
+		for _, n := range b.WorkerNodes() { // resetting its install makes each node check its folders again
 			b.setInstall(n, number, Install{Seq: n.Installs[number].Seq})
 		}
 	}
 }
 
-// followInstalls switches to the next release once the nodes that accept it have installed it. It doesn't wait for one
-// without a copy or an offer, which may be cut off. The way back to an older release is urgent: it waits only for the
-// active copy's node, and fails only if all nodes do.
+// followInstalls switches to the next release once the nodes that accept deploys have installed it, or fails the deploy
+// if an install has failed. It doesn't wait for a node that has neither a copy nor an offer, because such a node may be
+// cut off.
+//
+// Going back to an older release is urgent. Then followInstalls waits only for the active copy's node, and fails the
+// deploy only if the install has failed on all nodes.
 func (b *Bot) followInstalls(worker *Consumer) {
 	rs := &b.Releases
 	if rs.Next == 0 {
 		return
 	}
-	back := rs.Next < rs.Current
+	goesBack := rs.Next < rs.Current
 	active, _ := worker.Active()
-	var done, busy, waits bool
+	var anyDone, anyBusy, mustWait bool
 	var failed *WorkerNode
 	for _, n := range b.WorkerNodes() {
 		switch state := n.Installs[rs.Next].State; {
 		case state > InstallDone:
 			failed = cmp.Or(failed, &n)
 		case state == InstallDone:
-			done = true
+			anyDone = true
 		case n.AcceptsDeploys && nil != worker.find(func(cp *Copy) bool { return cp.Node == n.Node }):
-			busy = true
-			waits = waits || !back || n.Node == active.Node
+			anyBusy = true
+			if !goesBack || n.Node == active.Node {
+				mustWait = true
+			}
 		}
 	}
-	if failed != nil && (!back || !done && !busy) {
+	otherNodesSuffice := goesBack && (anyDone || anyBusy)
+	if failed != nil && !otherNodesSuffice {
 		rs.failInstall(failed)
-	} else if done && !waits {
+	} else if anyDone && !mustWait {
 		b.switchTo(rs.Next)
 		worker.beginQuietWait(worker.deployWait)
 		worker.deployWait = NoWait
@@ -79,6 +88,7 @@ func (rs *Releases) failInstall(n *WorkerNode) {
 	rs.Next = 0
 }
 
+// switchTo makes a release the current one, and restarts the worker.
 func (b *Bot) switchTo(number uint64) {
 	rs := &b.Releases
 	if r := rs.find(rs.Current); r != nil {
@@ -112,8 +122,9 @@ func (b *Bot) rollBack(state ReleaseState, why string) {
 	b.restartWorker()
 }
 
-// restartWorker follows a change of the current release. Copies that run it already stay. The crashes of other code
-// say nothing about an event.
+// restartWorker restarts the worker after the current release has changed. Copies that already run the current release
+// stay. The crashes that were counted against open events are forgotten, because crashes of other code say nothing
+// about an event.
 func (b *Bot) restartWorker() {
 	c := b.consumers.byName[WorkerConsumer]
 	if c == nil {
@@ -136,19 +147,24 @@ func (b *Bot) restartWorker() {
 	}
 }
 
-// releaseServes begins a trial, if there is an older release to go back to.
+// releaseServes records that a copy of a release has become active. A release that was starting goes on trial if there
+// is an older release to go back to, and is live otherwise.
 func (b *Bot) releaseServes(number uint64) {
 	rs := &b.Releases
-	switch r := rs.in(number, ReleaseStarting); {
-	case r == nil:
-	case rs.Previous < number && (rs.Previous != 0 || b.canRun(0)):
+	r := rs.inState(number, ReleaseStarting)
+	if r == nil {
+		return
+	}
+	hasFallback := rs.Previous != 0 || b.canRun(0)
+	if rs.Previous < number && hasFallback {
 		r.State = ReleaseTrial
-	default:
+	} else {
 		r.State = ReleaseLive
 	}
 }
 
-// HasOwnCode reports whether a supervisor can run the worker without a release, as each on another host does.
+// HasOwnCode reports whether any supervisor can run the worker without a release. A supervisor on another host than a
+// node's always can.
 func (b *Bot) HasOwnCode() bool {
 	worker, _ := b.Consumer(WorkerConsumer)
 	return slices.ContainsFunc(b.WorkerNodes(), func(n WorkerNode) bool { return !n.NeedsRelease }) ||
@@ -165,12 +181,20 @@ func (b *Bot) canRun(number uint64) bool {
 	return rs.find(number) != nil && !rs.hasFailed(number) && slices.ContainsFunc(b.WorkerNodes(), installs)
 }
 
-// blameRelease counts a copy's crash against its release, and reports whether that is rolled back now.
+// blameRelease counts a copy's crash against the copy's release, and reports whether the release is rolled back now.
 func (b *Bot) blameRelease(c *Consumer, cp *Copy, failed bool) bool {
-	active, _ := c.Active()
-	switch r := b.Releases.find(cp.Release); {
-	case r == nil, cp.Standby && !cp.Serves():
-	case !cp.Serves() && active.Release == cp.Release: // it serves elsewhere, so the node is the likelier cause
+	r := b.Releases.find(cp.Release)
+	if r == nil {
+		return false
+	}
+	if !cp.Serves() {
+		// The crash of a standby doesn't count. Nor does that of a copy whose release serves elsewhere, because then
+		// the copy's node is the likelier cause.
+		if active, _ := c.Active(); cp.Standby || active.Release == cp.Release {
+			return false
+		}
+	}
+	switch {
 	case r.State == ReleaseStarting && failed:
 		b.rollBack(ReleaseStartFailed, c.Why)
 		return true
@@ -184,7 +208,7 @@ func (b *Bot) blameRelease(c *Consumer, cp *Copy, failed bool) bool {
 	return false
 }
 
-// explainFailure takes a better reason for the crash that has ended a release.
+// explainFailure replaces the reason why a release has failed with a better one that came later.
 func (rs *Releases) explainFailure(number uint64, why string) {
 	if rs.hasFailed(number) {
 		rs.find(number).Why = shorten(why)

@@ -17,10 +17,10 @@ func trialBench(t *testing.T) *bench {
 // crashActive crashes so many copies in turn, each of which has become active.
 func (b *bench) crashActive(times int, suspects ...uint64) {
 	for range times {
-		if cp := new(b.worker()).in(CopyStarting); cp != nil {
+		if cp := new(b.worker()).inState(CopyStarting); cp != nil {
 			b.must(raise(cp.ID, CopyReady))
 		}
-		cp := new(b.worker()).in(CopyActive)
+		cp := new(b.worker()).inState(CopyActive)
 		b.must(offer(1000+b.next, cp.Node), crash(cp.ID, false, suspects...))
 	}
 }
@@ -156,7 +156,7 @@ func TestDeploysEndOnOneRelease(t *testing.T) {
 		for step := range 500 {
 			b.churn(r, []NodeRef{joe, mike}[r.IntN(2)], step > 300)
 		}
-		rs, active := &b.bot().Releases, new(b.worker()).in(CopyActive)
+		rs, active := &b.bot().Releases, new(b.worker()).inState(CopyActive)
 		if active == nil || active.Release != rs.Current || rs.Next != 0 {
 			t.Fatalf("seed %d: current %d, next %d, %+v", seed, rs.Current, rs.Next, b.worker().Copies)
 		}

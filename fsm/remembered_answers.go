@@ -2,14 +2,15 @@ package fsm
 
 import "slices"
 
-// Answer is Discord's answer to a request that created something. A repeat of the request gets it, and isn't sent.
+// Answer is Discord's answer to a request that created something. The cluster remembers it, so that a repeat of the
+// request, as after a crash, gets this answer and isn't sent to Discord again.
 type Answer struct {
 	// Name identifies the request, and is the same for each repeat. A message's name is its nonce.
 	Name string
 	// Status is the HTTP status; 0 while it isn't known whether a message was created.
 	Status int
 	Body   []byte
-	// Object names what was created, like a path that deletes it; "" if nothing can.
+	// Object names what was created, in the form of the path that deletes it. It is "" if the thing can't be deleted.
 	Object string
 	// Request is a hash of the request's body; 0 if it isn't known.
 	Request uint64
@@ -17,11 +18,11 @@ type Answer struct {
 	Deleted bool
 }
 
-// storedAnswer is an Answer that stays until its event is done, or else until it expires.
+// storedAnswer is an Answer that stays until its event is done. An answer without an event stays until it expires.
 type storedAnswer struct {
 	Answer
 	pos     uint64 // the event's position; 0 for none
-	expires int64  // Unix milliseconds; 0 if it has an event
+	expires int64  // Unix milliseconds; 0 if the answer has an event
 }
 
 const (
@@ -29,13 +30,14 @@ const (
 	StatusStep = 1
 	// AnswerLife is how long an answer without an event is kept, in milliseconds.
 	AnswerLife = 15 * 60 * 1000
-	// MaxExpiringAnswers bounds the bytes of those answers. Above it the first to expire are dropped early.
+	// MaxExpiringAnswers bounds the bytes of the answers without an event. Above the bound, the answers that would
+	// expire first are dropped early.
 	MaxExpiringAnswers = 16 << 20
 	// answerOverhead is what an answer counts besides its body.
 	answerOverhead = 300
 )
 
-// answerStore holds the answers that a bot remembers. All fields but byName are derived from it.
+// answerStore holds the answers that a bot remembers. All other fields are derived from byName.
 type answerStore struct {
 	byName   tree[string, storedAnswer]
 	byEvent  map[uint64]names
@@ -45,7 +47,7 @@ type answerStore struct {
 	digest   Digest
 }
 
-// names is a set of answers.
+// names is a set of the names of answers.
 type names map[string]struct{}
 
 func newAnswerStore() answerStore {
@@ -69,7 +71,7 @@ func dropName[K comparable](index map[K]names, key K, name string) {
 	}
 }
 
-// put adds an answer, or replaces that of its name.
+// put adds an answer, or replaces the answer with the same name.
 func (m *answerStore) put(a storedAnswer) {
 	m.drop(a.Name)
 	m.byName.Set(a.Name, a)
@@ -101,11 +103,12 @@ func (m *answerStore) drop(name string) {
 	m.expiring -= a.weight()
 }
 
-// merge adds what is new in a to the answer of its name. An answer goes from unknown to known to deleted, and from
-// expiring to having an event, but never back. So repeats do no harm, in any order.
+// merge adds what is new in a to the stored answer with the same name. An answer goes from unknown to known to deleted,
+// and from expiring to having an event, but never back. So repeats do no harm, in any order.
 func (m *answerStore) merge(a storedAnswer) {
 	had, there := m.byName.Get(a.Name)
-	if there && (had.pos != 0 || a.pos == 0) {
+	getsEvent := had.pos == 0 && a.pos != 0
+	if there && !getsEvent {
 		a.pos = had.pos
 		a.expires = had.expires
 	}
@@ -136,12 +139,15 @@ func (m *answerStore) markDeleted(object string) {
 	}
 }
 
-// expire drops the answers whose time is over, and those above the bound. It runs as part of other commands, so it
-// costs no entry of the log.
+// expire drops the answers whose time is over, and the answers above MaxExpiringAnswers. It runs as part of other
+// commands, so it costs no entry of the log.
 func (m *answerStore) expire(now int64) {
 	for range MaxExpire {
 		first, ok := m.expiry.Min()
-		if !ok || first.at > now && m.expiring <= MaxExpiringAnswers {
+		if !ok {
+			return
+		}
+		if first.at > now && m.expiring <= MaxExpiringAnswers {
 			return
 		}
 		m.drop(first.key)
@@ -173,7 +179,10 @@ func (b *Bot) Unfinished(pos uint64) bool {
 // body is immutable.
 func (b *Bot) Answer(name string, now int64) (Answer, bool) {
 	a, ok := b.answers.byName.Get(name)
-	if !ok || a.pos == 0 && a.expires <= b.answersClock(now) {
+	if !ok {
+		return Answer{}, false
+	}
+	if a.pos == 0 && a.expires <= b.answersClock(now) {
 		return Answer{}, false
 	}
 	return a.Answer, true
@@ -213,8 +222,9 @@ func decodeAnswer(r *reader) Answer {
 	}
 }
 
-// encodeItem writes the answer for a snapshot, as an item of the store that has no key. An older version then reads on
-// until it meets the rules, and says that it is too old. A section of its own would look like damage there.
+// encodeItem writes the answer for a snapshot, as an item of the key-value store with an empty key. An older version
+// can read such a snapshot to its end, and then reports that it is too old for the snapshot's rules. If answers had a
+// section of their own, the older version would report damage instead.
 func (a *storedAnswer) encodeItem(w *writer, bot string) {
 	var value writer
 	a.encode(&value)

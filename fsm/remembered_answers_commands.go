@@ -5,7 +5,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// RememberAnswers records Discord's answers, and then that an object was deleted.
+// RememberAnswers records Discord's answers to requests that created something. It can also record that an object was
+// deleted, which takes effect after the answers.
 //
 // Guard: none, since an answer is true whichever node got it. The answers of an event that is done are ignored.
 type RememberAnswers struct {
@@ -33,7 +34,9 @@ func (c *RememberAnswers) encode(w *writer) {
 }
 
 func (c *RememberAnswers) decode(r *reader) {
-	c.Bot, c.Pos, c.Now = r.string(), r.uint(), r.int()
+	c.Bot = r.string()
+	c.Pos = r.uint()
+	c.Now = r.int()
 	for range r.count(6) {
 		c.Answers = append(c.Answers, decodeAnswer(r))
 	}
@@ -63,9 +66,9 @@ func (c *RememberAnswers) apply(s *State) Result {
 }
 
 const (
-	// statusOK is that of Discord's answer to Create Message.
+	// statusOK is the HTTP status of Discord's answer to Create Message.
 	statusOK = 200
-	// nonceLength is that of the nonces that botnode makes. Those of users are shorter.
+	// nonceLength is the length of the nonces that botnode makes. The nonces of users' messages are shorter.
 	nonceLength = 24
 	// ownMessageLife is how long the bot's own messages are kept, in milliseconds. It is longer than Discord keeps a
 	// nonce, and shorter than AnswerLife: when many messages fill the bound, they are dropped before other answers.

@@ -1,9 +1,9 @@
 package fsm
 
-// RemoveBot removes a bot with all that it has: sessions, caches, store, timers, journal, dead
-// letters, locks, its sealed token, and the keys and sessions of its clients. Only counters stay.
-// They keep a leader that has the bot in its settings from creating it again, and make the bot's late
-// commands harmless if an operator adds a bot of that name: see Configure.
+// RemoveBot removes a bot with all that it has: sessions, caches, store, timers, journal, dead letters, locks, its
+// sealed token, and the keys and sessions of its clients. Only the bot's counters stay. They keep a leader that has the
+// bot in its settings from creating it again. They also make late commands for the removed bot harmless if an operator
+// adds a bot with the same name: see Configure.
 //
 // Guard: Rev is the revision of the bot's configuration, so a late repeat doesn't remove a newer bot.
 type RemoveBot struct {
@@ -19,7 +19,10 @@ func (c *RemoveBot) encode(w *writer) {
 	w.uint(c.Rev)
 }
 
-func (c *RemoveBot) decode(r *reader) { c.Bot, c.Rev = r.string(), r.uint() }
+func (c *RemoveBot) decode(r *reader) {
+	c.Bot = r.string()
+	c.Rev = r.uint()
+}
 
 func (c *RemoveBot) apply(s *State) Result {
 	b := s.bots[c.Bot]
@@ -74,10 +77,10 @@ func (b *Bot) tombstone() *Bot {
 // Removed reports whether a bot was removed, and hasn't been added since.
 func (s *State) Removed(bot string) bool { return s.removed[bot] != nil }
 
-// RemovedBots returns the names of those bots, sorted.
+// RemovedBots returns the names of the bots for which Removed is true, sorted.
 func (s *State) RemovedBots() []string { return sortedNames(s.removed) }
 
-// botsAndRemoved returns all that have counters: the bots, and what is left of the removed ones.
+// botsAndRemoved returns the bots, and the tombstones of the removed bots. Both have counters.
 func (s *State) botsAndRemoved() []*Bot {
 	return append(sortedValues(s.bots), sortedValues(s.removed)...)
 }
@@ -98,7 +101,7 @@ func (b *Bot) newShard(k ShardKey) *Shard {
 	return &Shard{Key: k, Epoch: b.firstEpoch, pending: newTree[uint64, *Entry]()}
 }
 
-// readded returns the bots that have the name of a removed one, by name.
+// readded returns the bots that were added under the name of a removed bot, sorted by name.
 func (s *State) readded() (out []*Bot) {
 	for _, b := range sortedValues(s.bots) {
 		if b.firstEpoch > 0 {
@@ -130,7 +133,9 @@ func (s *State) decodeRemovals(r *reader) {
 	for range r.count(24) {
 		b := newBot(r.string())
 		b.decodeMetadata(r)
-		b.firstEpoch, b.SuccessionRev, b.clients.ended = r.uint(), r.uint(), r.uint()
+		b.firstEpoch = r.uint()
+		b.SuccessionRev = r.uint()
+		b.clients.ended = r.uint()
 		if s.bots[b.Name] != nil {
 			r.fail("bot is listed as both active and removed")
 			return

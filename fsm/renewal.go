@@ -6,7 +6,7 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-// Renewal says how a cluster continues from a state that was read from a file.
+// Renewal says how a cluster continues from a state that was read from a file, after a restore or a recovery.
 type Renewal struct {
 	// ClusterID is the id of the cluster that takes the state.
 	ClusterID string
@@ -17,7 +17,7 @@ type Renewal struct {
 	Index uint64
 	// Members are the nodes of the cluster; what is known of others is forgotten.
 	Members []string
-	// Alone revokes the certificates of all other nodes, since their cluster is gone.
+	// Alone revokes the certificates of all nodes but Members, since the cluster of those nodes is gone.
 	Alone bool
 	// KeepSessions lets the shards resume the sessions on record.
 	KeepSessions bool
@@ -51,7 +51,9 @@ func (s *State) renew(r Renewal) Result {
 	s.ClusterID = r.ClusterID
 	if r.Alone {
 		s.trust.keep(r.Members)
-		for b, was := range files { // a recovery undoes nothing, and the folder may have writes that this log lacks
+		// A recovery undoes nothing, and the worker's folder may have writes that this log lacks. So the files keep
+		// their claim and their revisions.
+		for b, was := range files {
 			b.Files = was
 		}
 	}

@@ -2,13 +2,13 @@ package fsm
 
 import "fmt"
 
-// KnownRules is the newest version of the rules that this code implements. A node that meets a
-// newer one in a log or a snapshot stops: see NewerRulesError.
+// KnownRules is the newest version of the rules that this code implements. The rules are a number in the state that
+// selects the effects of commands, so that nodes of two versions apply the log alike during an upgrade. A node that
+// meets newer rules in a log or a snapshot stops: see NewerRulesError.
 const KnownRules = 9
 
-// rulesOf maps the later kinds of command to the rules that added them. An older node would stop at
-// a kind that it doesn't know. So such a command has no effect, and must not be proposed, until
-// every node knows it.
+// rulesOf maps the later kinds of command to the rules that added them. An older node would stop at a kind that it
+// doesn't know. So such a command has no effect, and must not be proposed, until every node knows its kind.
 var rulesOf = map[Kind]uint64{
 	KindInitCA: 2, KindPutJoinToken: 2, KindDropJoinToken: 2, KindEnrol: 2, KindReportKeys: 2, KindRotate: 2,
 	KindPutAdminToken: 2, KindDropAdminToken: 2, KindSetBotToken: 2, KindStateHash: 2,
@@ -123,8 +123,8 @@ const (
 	rulesStepNames = 9 // the requests inside a step are named by it
 )
 
-// OldestHeldRules are the oldest rules under which this code writes nothing that their version
-// can't read.
+// OldestHeldRules are the oldest rules at which a cluster can be held. Under these rules and later ones, this code
+// writes nothing that the version of botnode which introduced the rules can't read.
 const OldestHeldRules = 6
 
 // hasRules reports whether the given rules, or later ones, are in force.

@@ -4,16 +4,17 @@ import "github.com/botnode/botnode/discord"
 
 // Grant makes a node the owner of a shard.
 //
-// Guard: the shard's epoch is Epoch, and To is up. Effect: the epoch rises by one and To owns the
-// shard. Entries without a runner go to To. With Adopt, so do the entries of the previous owner and
-// of From, which are dead, silent, or out of time to drain. A third node keeps the entries that it
-// has from an earlier move: it may be alive, and in the middle of a handler.
+// Guard: the shard's epoch is Epoch, and To is up. Effect: the epoch rises by one and To owns the shard. Entries
+// without a runner go to To. With Adopt, so do the entries of the previous owner and of From, which are dead, silent,
+// or out of time to drain. A third node keeps the entries that it has from an earlier move: it may be alive, and in the
+// middle of a handler.
 //
-// A parked shard gets no owner. To gets only its entries, so that those of a dead runner don't wait
-// until the shard is connected.
+// A parked shard gets no owner. To only gets the shard's entries, so that the entries of a dead runner don't wait until
+// the shard is connected.
 //
-// A shard that moves to a node other than its pin's loses the pin: the pinned node can't have it,
-// and must not pull it back later. But a planned move yields to a pin that its leader hadn't seen.
+// A shard that moves to another node than the one it is pinned to loses the pin: the pinned node can't have the shard
+// now, and must not pull it back later. But a planned move is refused if the shard has a pin that the leader hadn't
+// seen when it decided the move.
 type Grant struct {
 	Bot   string
 	Shard ShardKey
@@ -23,7 +24,7 @@ type Grant struct {
 	Why   Why
 	// From is the previous owner as the leader saw it, or the runner that is out of time to drain.
 	From NodeRef
-	// PinsSeen is for a planned move: see State.PinsSeen. It is encoded only if it is set.
+	// PinsSeen is set for a planned move: see State.PinsSeen. It is encoded only if it is set.
 	PinsSeen uint64
 }
 
@@ -44,8 +45,13 @@ func (c *Grant) encode(w *writer) {
 }
 
 func (c *Grant) decode(r *reader) {
-	c.Bot, c.Shard, c.Epoch, c.To = r.string(), r.shard(), r.uint(), r.ref()
-	c.Adopt, c.Why, c.From = r.bool(), Why(r.byte()), r.ref()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Epoch = r.uint()
+	c.To = r.ref()
+	c.Adopt = r.bool()
+	c.Why = Why(r.byte())
+	c.From = r.ref()
 	if len(r.b) > 0 {
 		c.PinsSeen = r.uint()
 	}
@@ -71,30 +77,31 @@ func (c *Grant) apply(s *State) Result {
 	if c.PinsSeen > 0 && b.PinnedSince(c.PinsSeen-1, sh, c.To.ID) {
 		return Result{Code: Conflict, C: sh.C, Epoch: sh.Epoch, Msg: "the shard was pinned to another node meanwhile"}
 	}
-	adopt, before := c.Adopt, sh.Owner
+	previous := sh.Owner
 	sh.Epoch++
 	sh.Why = c.Why
 	sh.From = c.From
 	if !sh.Parked {
 		sh.Owner = c.To
-		if sh.Pin != c.To.ID && before.ID != c.To.ID {
+		if sh.Pin != c.To.ID && previous.ID != c.To.ID {
 			sh.Pin = ""
 			sh.PinWhy = WhyNormal
 		}
 	}
 	b.adopt(s, sh, c.To, func(runner NodeRef) bool {
-		return runner.None() || adopt && (runner == before || runner == c.From)
+		isReplaced := runner == previous || runner == c.From
+		adopted := c.Adopt && isReplaced
+		return runner.None() || adopted
 	})
 	return sh.ok()
 }
 
-// Ready records a new session.
+// Ready records that a shard has a new session, from Discord's READY event.
 //
-// Guard: the epoch is in force, and the shard has had no other session since the IDENTIFY.
-// Otherwise a late READY would bring back a session whose connection broke at once, and with it
-// events that a newer session has already delivered. Effect: the committed sequence is READY's. A
-// shard that had a session before gets a gap record. Cached guilds that READY doesn't name are
-// deleted, by journal entries like any GUILD_DELETE.
+// Guard: the epoch is in force, and the shard has had no other session since the IDENTIFY. Otherwise a late READY would
+// bring back a session whose connection broke at once, and with it events that a newer session has already delivered.
+// Effect: the committed sequence is READY's. A shard that had a session before gets a gap record. Cached guilds that
+// READY doesn't name are deleted, by journal entries like any GUILD_DELETE.
 type Ready struct {
 	Bot   string
 	Shard ShardKey
@@ -128,8 +135,15 @@ func (c *Ready) encode(w *writer) {
 }
 
 func (c *Ready) decode(r *reader) {
-	c.Bot, c.Shard, c.Epoch = r.string(), r.shard(), r.uint()
-	c.SID, c.URL, c.S, c.At, c.Raw, c.After = r.string(), r.string(), r.int(), r.int(), r.bytes(), r.uint()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Epoch = r.uint()
+	c.SID = r.string()
+	c.URL = r.string()
+	c.S = r.int()
+	c.At = r.int()
+	c.Raw = r.bytes()
+	c.After = r.uint()
 	c.Intents = r.uint()
 }
 
@@ -221,9 +235,13 @@ func (c *Lost) encode(w *writer) {
 }
 
 func (c *Lost) decode(r *reader) {
-	c.Bot, c.Shard, c.Epoch, c.SID = r.string(), r.shard(), r.uint(), r.string()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Epoch = r.uint()
+	c.SID = r.string()
 	if len(r.b) > 0 {
-		c.Session, c.Planned = r.uint(), r.bool()
+		c.Session = r.uint()
+		c.Planned = r.bool()
 	}
 }
 

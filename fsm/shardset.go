@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// ShardSet says which shards of how many a cluster runs. The zero ShardSet is
-// what Discord recommends.
+// ShardSet says which shards of how many a cluster runs. The zero ShardSet means all shards, in the number that Discord
+// recommends.
 type ShardSet struct {
 	Total    uint32
 	From, To uint32 // the first and the last
-	// Manual: an operator connects them.
+	// Manual means that an operator connects the shards by hand.
 	Manual bool
 }
 
@@ -55,12 +55,16 @@ func ParseShards(setting string) (ShardSet, error) {
 
 // contains reports whether the setting includes an existing shard.
 func (set ShardSet) contains(index uint32) bool {
-	return !set.Manual && (set.Total == 0 || set.From <= index && index <= set.To)
+	if set.Manual {
+		return false
+	}
+	inRange := set.From <= index && index <= set.To
+	return set.Total == 0 || inRange
 }
 
-// changeShards puts a shard setting in force, or says why it can't. A count that Discord refuses
-// can be corrected while the bot has no session: its shards are parked under a new epoch, and the
-// next Layout creates others.
+// changeShards puts a shard setting in force, or says why it can't. A shard count that Discord refuses can be corrected
+// while the bot has no session. The bot's shards are then parked under a new epoch, and the next Layout command creates
+// other shards.
 func (b *Bot) changeShards(s *State, setting string) (why string) {
 	if b.Next != 0 && setting != b.Config.Shards {
 		return "shards: this setting can't be changed while the bot is resharding to " +
@@ -70,10 +74,9 @@ func (b *Bot) changeShards(s *State, setting string) (why string) {
 	if !s.hasRules(rulesOtherShards) || setting == b.Config.Shards || setting == "manual" {
 		return why
 	}
-	if set, err := ParseShards(setting); err != nil || why == "" && set.Total != 0 {
-		return why
-	}
-	if b.connected() {
+	set, err := ParseShards(setting)
+	namesPresentShards := why == "" && set.Total != 0
+	if err != nil || namesPresentShards || b.connected() {
 		return why
 	}
 	for _, sh := range b.shards {
@@ -100,21 +103,22 @@ func (b *Bot) changeShards(s *State, setting string) (why string) {
 	return ""
 }
 
-// connected reports whether one of the bot's shards has a session, or the bot has had sessions and
-// all its shards are parked: then it may be running elsewhere.
+// connected reports whether the bot is connected to Discord, or may be. That is so if one of its shards has a session.
+// It may be so if the bot has had sessions and all its shards are parked, because then it may be running elsewhere.
 func (b *Bot) connected() bool {
-	begun, waits := false, false
+	hadSession := false
+	allParked := true
 	for _, sh := range b.shards {
-		begun = begun || sh.Sessions > 0
+		hadSession = hadSession || sh.Sessions > 0
 		if sh.Key.Layout != b.Layout || sh.Parked {
 			continue
 		}
 		if sh.SID != "" {
 			return true
 		}
-		waits = true
+		allParked = false
 	}
-	return begun && !waits
+	return hadSession && allParked
 }
 
 // renumbered reports whether shards of a layout other than k's have had sessions.
@@ -127,8 +131,8 @@ func (b *Bot) renumbered(k ShardKey) bool {
 	return false
 }
 
-// shardsDiffer says why a setting can't be put in force, "" if it can: the
-// shards of a layout stay as they are, since only Succession gives a bot more.
+// shardsDiffer says why a setting can't be put in force, or returns "" if it can. A setting must not change the shards
+// of the layout, because only a Succession gives a bot more shards.
 func (b *Bot) shardsDiffer(s *State, setting string) string {
 	want, err := ParseShards(setting)
 	if err != nil {
@@ -140,15 +144,16 @@ func (b *Bot) shardsDiffer(s *State, setting string) string {
 	now, _ := ParseShards(b.Config.Shards) // valid, or Configure would have refused it
 	have := ShardSet{Total: b.Layout, From: b.Layout}
 	for _, sh := range b.sortedShards() {
-		// Leftovers of a corrected count are parked, like shards that an operator has disconnected.
-		left := s.hasRules(rulesOtherShards) && sh.Parked &&
-			!now.contains(sh.Key.Index) && (sh.Sessions == 0 || !now.Manual)
-		if sh.Key.Layout == b.Layout && !left {
+		// The shards that a corrected count has left over are parked, and don't count. But shards that an operator has
+		// disconnected are parked too, and do count.
+		disconnectedByHand := now.Manual && sh.Sessions > 0
+		leftOver := s.hasRules(rulesOtherShards) && sh.Parked && !now.contains(sh.Key.Index) && !disconnectedByHand
+		if sh.Key.Layout == b.Layout && !leftOver {
 			have.From = min(have.From, sh.Key.Index)
 			have.To = max(have.To, sh.Key.Index)
 		}
 	}
-	if want.Total == 0 { // whatever Discord recommends, but not a part of it
+	if want.Total == 0 { // "auto" accepts any count, but only if the cluster runs all shards
 		want = ShardSet{Total: b.Layout, To: b.Layout - 1}
 	}
 	if want == have {

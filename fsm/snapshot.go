@@ -7,12 +7,11 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// A snapshot is the magic and the format's version, then a compressed stream of sections. A section
-// is an id, length-prefixed chunks, and a length of 0. The last section holds the checksum of all
-// before it.
+// A snapshot is the magic and the format's version, then a compressed stream of sections. A section is an id,
+// length-prefixed chunks, and a length of 0. The last section holds the checksum of all sections before it.
 const snapshotMagic = "BNSNAP\x00"
 
-// The formats of a snapshot. They differ in the caches' objects alone.
+// The formats of a snapshot. They differ only in how the caches' objects are stored.
 const (
 	formatJSON   byte = 1
 	formatPacked byte = 2
@@ -77,7 +76,8 @@ type botCapture struct {
 	errors       botErrors
 }
 
-// capture costs little time: trees and caches are captured by reference.
+// capture returns the state as it is now, for a snapshot. That costs little time, because trees and caches are captured
+// by reference.
 func (s *State) capture(index uint64) *Capture {
 	var w writer
 	s.encodeMetadata(&w)
@@ -95,7 +95,7 @@ func (s *State) capture(index uint64) *Capture {
 
 			interactions: b.interactions.order.Copy(),
 			answers:      b.answers.byName.Copy(),
-			arrivals:     b.arrivals.now(),
+			arrivals:     b.arrivals.capture(),
 			parts:        maps.Clone(b.parts),
 			frozen:       b.frozenCaches(),
 			files:        b.captureFiles(),
@@ -109,8 +109,9 @@ func (s *State) capture(index uint64) *Capture {
 	return c
 }
 
-// Pack has WriteTo use the packed format if the captured rules allow it. It is for a node's own snapshots. Backups do
-// without: an older version must read them to their end before it says that their rules are too new.
+// Pack makes WriteTo use the packed format if the captured rules allow it. It is meant for a node's own snapshots.
+// Backups aren't packed, because an older version must be able to read a backup to its end before it can report that
+// the backup's rules are too new.
 func (c *Capture) Pack() {
 	if c.rules >= rulesPackedSnapshots {
 		c.format = formatPacked

@@ -44,7 +44,8 @@ func (l *entryLoader) load(s *State, section byte, r *reader) error {
 	return nil
 }
 
-// own makes e share the payload of an equal entry, or else copies the payload.
+// own gives e a payload that outlives the reader's buffer. e shares the payload of the entry same, or of the node's own
+// entry at that position, if the payloads are equal. Otherwise the payload is copied.
 func (l *entryLoader) own(e, same *Entry) {
 	if same == nil && l.had != nil {
 		same = l.had(e)
@@ -81,18 +82,31 @@ func (e *Entry) encode(w *writer) {
 
 func decodeEntry(r *reader) *Entry {
 	e := new(Entry)
-	e.Bot, e.Pos, e.Shard, e.SID, e.S, e.Type = r.string(), r.uint(), r.shard(), r.string(), r.int(), r.string()
-	e.Guild, e.Lane, e.At = snowflake(r), snowflake(r), r.int()
-	e.Raw, e.Before = r.bytes(), r.bytes()
+	e.Bot = r.string()
+	e.Pos = r.uint()
+	e.Shard = r.shard()
+	e.SID = r.string()
+	e.S = r.int()
+	e.Type = r.string()
+	e.Guild = snowflake(r)
+	e.Lane = snowflake(r)
+	e.At = r.int()
+	e.Raw = r.bytes()
+	e.Before = r.bytes()
 	if len(e.Before) == 0 {
 		e.Before = nil
 	}
-	e.Handlers, e.Runner, e.Attempts, e.Deaths = r.strings(), r.ref(), r.uint32(), r.uint32()
+	e.Handlers = r.strings()
+	e.Runner = r.ref()
+	e.Attempts = r.uint32()
+	e.Deaths = r.uint32()
 	flags := r.byte()
-	e.Alone, e.Join = flags&1 != 0, Join(flags>>1)
+	e.Alone = flags&1 != 0
+	e.Join = Join(flags >> 1)
 	if e.Join > JoinNew {
 		r.fail("a saved event has unknown flags")
 	}
-	e.Why, e.Retries = Why(r.byte()), r.uint32()
+	e.Why = Why(r.byte())
+	e.Retries = r.uint32()
 	return e
 }

@@ -62,7 +62,8 @@ func readSnapshot(from io.Reader, room func(unpacked int64) error, had func(*Ent
 // roomEvery is how many bytes are unpacked between two calls of room.
 const roomEvery = 4 << 20
 
-// meter counts what is unpacked and asks for room. The first refusal sticks.
+// meter counts the bytes that are unpacked, and regularly asks the function room whether there may be more. After the
+// first refusal every read fails.
 type meter struct {
 	from        io.Reader
 	room        func(int64) error // nil for no limit
@@ -76,11 +77,11 @@ func (m *meter) Read(b []byte) (int, error) {
 		return 0, m.err
 	}
 	n, err := m.from.Read(b)
-	_ = m.count(int64(n)) // the next Read returns it
+	_ = m.count(int64(n)) // the next Read returns the error
 	return n, err
 }
 
-// count is also for what a few bytes of the stream make.
+// count adds n bytes to the total. Besides Read, the loader calls it for the files that a small patch expands to.
 func (m *meter) count(n int64) error {
 	m.read += n
 	if m.room != nil && m.err == nil && m.read-m.asked >= roomEvery {
@@ -117,7 +118,7 @@ type loader struct {
 	over    bool // the end was read
 }
 
-// section reads one section; sum is the checksum of all before it.
+// section reads one section. sum is the checksum of all sections before it.
 func (l *loader) section(id byte, sum []byte) {
 	if (id == sectionHead) == l.begun {
 		l.fail("snapshot header is missing or repeated")
@@ -155,7 +156,9 @@ func (l *loader) section(id byte, sum []byte) {
 func (l *loader) head() {
 	head := &reader{b: l.chunk()}
 	body := &reader{b: l.chunk()}
-	l.index, l.digest.Hi, l.digest.Lo = head.uint(), head.uint(), head.uint()
+	l.index = head.uint()
+	l.digest.Hi = head.uint()
+	l.digest.Lo = head.uint()
 	if head.end() != nil || l.chunk() != nil {
 		l.fail("invalid snapshot header")
 		return

@@ -10,7 +10,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// sectionReader is the inverse of sectionWriter. Its first error sticks.
+// sectionReader reads the sections of a snapshot that a sectionWriter has written. After its first error it reads
+// nothing more, and keeps that error.
 type sectionReader struct {
 	r    *bufio.Reader
 	hash *xxh3.Hasher
@@ -24,8 +25,8 @@ func (r *sectionReader) fail(what string) {
 	}
 }
 
-// cut fails with the cause of a read that ended early.
-func (r *sectionReader) cut(err error) {
+// failTruncated records the error of a read that ended early.
+func (r *sectionReader) failTruncated(err error) {
 	if r.err == nil {
 		r.err = fmt.Errorf("%w: the snapshot is truncated or damaged: %w", ErrMalformed, err)
 	}
@@ -34,7 +35,7 @@ func (r *sectionReader) cut(err error) {
 func (r *sectionReader) byte() byte {
 	b, err := r.r.ReadByte()
 	if err != nil {
-		r.cut(err)
+		r.failTruncated(err)
 		return 0
 	}
 	_, _ = r.hash.Write([]byte{b})
@@ -66,14 +67,14 @@ func (r *sectionReader) borrow() []byte {
 	// Grow the buffer only as bytes arrive: the length isn't trusted.
 	r.buf.Reset()
 	if _, err := io.CopyN(&r.buf, r.r, int64(n)); err != nil {
-		r.cut(err)
+		r.failTruncated(err)
 		return nil
 	}
 	_, _ = r.hash.Write(r.buf.Bytes())
 	return r.buf.Bytes()
 }
 
-// each calls load for every chunk of a section, which next returns.
+// each calls load for every chunk of a section. next returns the chunks, and is either chunk or borrow.
 func (r *sectionReader) each(next func() []byte, load func(*reader) error) {
 	for b := next(); b != nil; b = next() {
 		rd := &reader{b: b}

@@ -55,7 +55,10 @@ func (b *botCapture) write(w *sectionWriter, format byte) {
 	w.entries(sectionRetained, b.retained)
 	w.section(sectionDead)
 	b.dead.Scan(func(_ uint64, d *DeadLetter) bool {
-		return w.item(func(e *writer) { d.Entry.encode(e); e.string(d.Err) })
+		return w.item(func(e *writer) {
+			d.Entry.encode(e)
+			e.string(d.Err)
+		})
 	})
 	w.end()
 	w.section(sectionKV)
@@ -75,7 +78,10 @@ func (b *botCapture) write(w *sectionWriter, format byte) {
 	if b.interactions.Len() > 0 {
 		w.section(sectionInteractions)
 		b.interactions.Scan(func(_ uint64, n storedInteraction) bool {
-			return w.item(func(e *writer) { e.string(b.name); n.encode(e) })
+			return w.item(func(e *writer) {
+				e.string(b.name)
+				n.encode(e)
+			})
 		})
 		w.end()
 	}
@@ -102,8 +108,8 @@ func (b *botCapture) write(w *sectionWriter, format byte) {
 	b.errors.write(w, b.name)
 }
 
-// sectionWriter frames sections and hashes what it writes. Its first error
-// sticks.
+// sectionWriter frames the sections of a snapshot, and hashes what it writes. After its first error it writes nothing
+// more, and keeps that error.
 type sectionWriter struct {
 	w    *bufio.Writer
 	hash *xxh3.Hasher
@@ -121,7 +127,7 @@ func (w *sectionWriter) write(b []byte) {
 func (w *sectionWriter) section(id byte) { w.write([]byte{id}) }
 func (w *sectionWriter) end()            { w.write([]byte{0}) }
 
-// chunk reports whether writing can go on.
+// chunk writes one chunk, and reports whether writing can go on.
 func (w *sectionWriter) chunk(b []byte) bool {
 	if len(b) > maxChunk && w.err == nil {
 		// Better no snapshot than one that can't be read.

@@ -46,8 +46,8 @@ type Node struct {
 	Inc      uint64 // incarnation of its newest process; 0 until one registers in this generation
 	Up       bool   // false once that process is known to be dead
 	Draining bool   // gets no shards
-	Enlisted bool   // its process belongs to the cluster's present run; see Enlist
-	// Weight and MaxShards are as Up carries them.
+	Enlisted bool   // the node's process belongs to the cluster's present run; see Enlist
+	// Weight and MaxShards are copied from the node's Up command.
 	Weight, MaxShards uint32
 }
 
@@ -65,26 +65,28 @@ type Shard struct {
 	// Sessions counts the sessions that the shard has had. A Ready carries the count as of its
 	// IDENTIFY.
 	Sessions uint64
-	// Parked: an operator has disconnected the shard. It has no owner until it is connected again.
+	// Parked means that an operator has disconnected the shard. The shard has no owner until it is connected again.
 	Parked bool
-	// Intents are those with which SID, or the last session, was begun.
+	// Intents are the intents with which the session SID, or else the last session, was begun.
 	Intents uint64
-	// Planned: the last session was ended on purpose, and READY hasn't come yet.
+	// Planned means that the last session was ended on purpose, and the next READY hasn't come yet.
 	Planned bool
 	// Pin is the node that an operator wants the shard on, or "". PinWhy is the reason to record
 	// for a move there.
 	Pin    string
 	PinWhy Why
-	// Succession: a new session is to succeed SID. The owner may start it beside the present one.
+	// Succession means that a new session is to replace the session SID. The owner may start the new session while the
+	// present one still runs.
 	Succession bool
 	// Owes counts the events that SID has yet to deliver and that an earlier session has already delivered.
 	Owes uint64
 
-	// listed: the cache knows all of the shard's guilds, from a READY. So any other guild is an invitation.
+	// listed means that the cache knows all of the shard's guilds, from a READY. So any other guild that arrives has
+	// just invited the bot.
 	listed  bool
-	owed    map[uint64]uint32 // counts of those events, by Event.Fingerprint
+	owed    map[uint64]uint32 // counts the events of Owes, by Event.Fingerprint
 	pending pendingTree       // entries with handlers left, by position
-	runners map[NodeRef]int   // counts them by their runner
+	runners map[NodeRef]int   // counts the pending entries by their runner
 }
 
 // Why says for what reason a shard changed its owner.
@@ -120,8 +122,8 @@ type PermitHolder struct {
 	Ask   uint64 // the owner's number of the request that this permit answers
 }
 
-// permit is the newest permit of a key. Its holder is remembered after ReleasePermit, so that a late repeat
-// of the Permit does nothing, and a leader notices that a key was used between two checks.
+// permit is the newest permit of a concurrency key. The holder is remembered after ReleasePermit, so that a late repeat
+// of the Permit command does nothing, and a leader notices that the key was used between two of its checks.
 type permit struct {
 	PermitHolder
 	Held bool
@@ -155,15 +157,16 @@ type Bot struct {
 	ConfigRev uint64
 	// Sweeps counts the Sweep commands that took effect.
 	Sweeps uint64
-	// ScansEnded counts the erasures and expiries that are through. Whoever keeps entries drops them when it changes.
+	// ScansEnded counts the erasures and expiries that have been completed. Code that keeps journal entries must drop
+	// them when this number changes.
 	ScansEnded uint64
-	scans      []scan // those that aren't, the oldest first
+	scans      []scan // the erasures and expiries under way, the oldest first
 	// Layout is the shard count in force, 0 until it is known.
 	Layout uint32
-	// parts are the large commands that have arrived in part.
+	// parts holds the large commands of which only some parts have arrived.
 	parts parts
-	// interests says which event types the journal takes, and the handlers of
-	// owners that registered none.
+	// interests says which event types the journal takes. It also lists the handlers to use for shard owners that have
+	// registered none.
 	interests handlerTable
 	// InterestsRev counts the lists of interests that were in force.
 	InterestsRev uint64
@@ -196,7 +199,7 @@ type Bot struct {
 	presences   map[uint32]presence
 	presenceRev uint64
 	clients     clients // the proxy's clients
-	// interactions are those that clients may answer without a key.
+	// interactions are the recent interactions, which clients may answer without a key.
 	interactions interactions
 	answers      answerStore
 	errors       botErrors
@@ -205,7 +208,7 @@ type Bot struct {
 	// Deferred counts the interactions that the nodes have deferred for workers and clients.
 	Deferred uint64
 
-	// Files and Releases are those of the bot's worker.
+	// Files and Releases are the files and the code of the bot's worker.
 	Files       Files
 	Releases    Releases
 	uploads     [targets]upload
@@ -237,8 +240,9 @@ type State struct {
 	removed    map[string]*Bot           // the counters of removed bots; no name is in both maps
 	handlers   map[NodeRef]handlersByBot // handlers of current processes, and of those about to register
 	trust      Trust
-	agreed     HashPoint
-	erasures   erasures
+	// agreed is the last digest that a StateHash command has committed.
+	agreed   HashPoint
+	erasures erasures
 
 	// clientsRev counts the changes that may have ended a client's session or moved it to another
 	// connection. It is local to this node: neither replicated nor saved.
@@ -248,7 +252,7 @@ type State struct {
 	botTokens   botTokens
 
 	changes *Changes // what the entry being applied does to journals; never nil
-	kept    bool     // something refers to the bytes of the entry being applied
+	kept    bool     // the state refers to the bytes of the entry being applied
 }
 
 // NewState returns the state before the first entry.
@@ -336,9 +340,9 @@ func (b *Bot) sortedShards() []*Shard {
 	return out
 }
 
-// inForce reports whether the shard accepts its owner's commands under an epoch. A parked shard
-// accepts none, since no node was given its epoch. Nor does a shard whose owner is gone: no program
-// says which handlers the events would have. The next owner receives the uncommitted events again.
+// inForce reports whether the shard accepts its owner's commands under an epoch. A parked shard accepts no commands,
+// since no node was given its epoch. Nor does a shard whose owner is gone, because only the owner's program says which
+// handlers the events would have. The next owner receives the uncommitted events again.
 func (sh *Shard) inForce(epoch uint64) bool {
 	return sh.Epoch == epoch && !sh.Parked && !sh.Owner.None()
 }

@@ -2,7 +2,8 @@ package fsm
 
 import "fmt"
 
-// HashPoint is the digest of the state after one entry.
+// HashPoint is the digest of the state after the log entry at Index. Nodes compare their hash points to find out
+// whether their states have diverged.
 type HashPoint struct {
 	Index  uint64
 	Digest Digest
@@ -15,10 +16,10 @@ const (
 	keptHashes = 16
 )
 
-// StateHash records the digest that a majority of the voters has at a hash point. Each node
-// compares it with its own when it applies the command, and stops if they differ.
+// StateHash records the digest that a majority of the voters has at a hash point. Each node compares that digest with
+// its own when it applies the command, and stops if they differ.
 //
-// Guard: the hash point is newer than the one before.
+// Guard: the hash point is newer than the last recorded one.
 type StateHash struct{ HashPoint }
 
 // Kind implements Command.
@@ -27,9 +28,16 @@ func (*StateHash) Kind() Kind { return KindStateHash }
 func (c *StateHash) encode(w *writer) { c.HashPoint.encode(w) }
 func (c *StateHash) decode(r *reader) { c.HashPoint.decode(r) }
 
-func (h *HashPoint) encode(w *writer) { w.uint(h.Index); w.uint(h.Digest.Hi); w.uint(h.Digest.Lo) }
+func (h *HashPoint) encode(w *writer) {
+	w.uint(h.Index)
+	w.uint(h.Digest.Hi)
+	w.uint(h.Digest.Lo)
+}
+
 func (h *HashPoint) decode(r *reader) {
-	h.Index, h.Digest.Hi, h.Digest.Lo = r.uint(), r.uint(), r.uint()
+	h.Index = r.uint()
+	h.Digest.Hi = r.uint()
+	h.Digest.Lo = r.uint()
 }
 
 func (c *StateHash) apply(s *State) Result {
@@ -64,8 +72,8 @@ type hashes struct {
 	points []HashPoint
 }
 
-// passed records the digest if the entry is the first at or after a multiple of every. That depends
-// only on the log, so all nodes pick the same entry.
+// passed is called after the entry at index, which follows the entry at before. It records a hash point if the entry is
+// the first at or after a multiple of h.every. That depends only on the log, so all nodes pick the same entry.
 func (h *hashes) passed(before, index uint64, digest func() Digest) {
 	if h.every == 0 || before/h.every == index/h.every {
 		return
@@ -85,8 +93,8 @@ func (h *hashes) at(index uint64) (HashPoint, bool) {
 	return HashPoint{}, false
 }
 
-// HashAt returns this machine's own hash point at an index, if it is one and is
-// remembered.
+// HashAt returns this machine's own hash point at an index, if there is one at that index and the machine still
+// remembers it.
 func (m *Machine) HashAt(index uint64) (HashPoint, bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -5,7 +5,8 @@ import (
 )
 
 // StripEvents leaves each bot only its configuration and what its program has stored: keys, timers, files and releases.
-// The bots are held for a reason, if the rules allow that. It is for a machine that applies no more entries.
+// If the rules allow it, the bots are put on hold, with held as the reason. StripEvents is for a machine that applies
+// no more entries.
 func (m *Machine) StripEvents(held string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -18,7 +19,8 @@ func (m *Machine) StripEvents(held string) {
 	}
 }
 
-// stripped copies what is to stay, so that a field that is added to Bot later goes. It uses b up.
+// stripped returns a new bot with only the parts of b that StripEvents keeps. It lists what stays rather than what
+// goes, so that a field which is added to Bot later is dropped by default. b must not be used afterwards.
 func (b *Bot) stripped() *Bot {
 	next := b.tombstone()
 	next.Config = b.Config

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// Succession announces that new sessions are to succeed those of some shards, or cancels that. The
+// Succession announces that new sessions are to replace the sessions of some shards without a gap, or cancels that. The
 // present sessions live on until the new ones have taken over, guild by guild: see Succeed.
 //
-// Guard: Rev is the number of announcements so far. The shards are of the layout in force,
-// connected, and have sessions. Effect: their owners may start second sessions.
+// Guard: Rev is the number of announcements so far. The shards are of the layout in force, are connected, and have
+// sessions. Effect: the shards' owners may start second sessions.
 type Succession struct {
 	Bot    string
 	Rev    uint64
@@ -33,7 +33,9 @@ func (c *Succession) encode(w *writer) {
 }
 
 func (c *Succession) decode(r *reader) {
-	c.Bot, c.Rev, c.Total = r.string(), r.uint(), r.uint32()
+	c.Bot = r.string()
+	c.Rev = r.uint()
+	c.Total = r.uint32()
 	for range r.count(1) {
 		c.Shards = append(c.Shards, r.uint32())
 	}
@@ -82,16 +84,15 @@ func (c *Succession) apply(s *State) Result {
 	return Result{Version: b.SuccessionRev}
 }
 
-// Succeed makes a new session take over from a shard's present one. The owner was connected to both
-// and has compared their events.
+// Succeed makes a new session take over from a shard's present session. The owner was connected to both, and has
+// compared their events.
 //
-// Guard: the epoch is in force, a succession is announced, and the shard has had exactly After
-// sessions and is at C. Effect: the new session is the shard's. Its events after S are applied,
-// except for those in Owed, which the old session has delivered. Nobody is told of a new session,
-// since nothing is missing.
+// Guard: the epoch is in force, a succession is announced, the shard has had exactly After sessions, and its committed
+// sequence is C. Effect: the new session is the shard's. Its events after S will be applied, except for those in Owed,
+// which the old session has already delivered. Nobody is told of a new session, since no event is missing.
 //
-// If To is a shard of the next layout, the present shard keeps its session and loses To's guilds.
-// Both shards have the same owner.
+// If To is a shard of the next layout, the present shard keeps its session and loses To's guilds. Both shards have the
+// same owner.
 type Succeed struct {
 	Bot   string
 	Shard ShardKey
@@ -136,9 +137,19 @@ func (c *Succeed) encode(w *writer) {
 }
 
 func (c *Succeed) decode(r *reader) {
-	c.Bot, c.Shard, c.To, c.Epoch, c.After, c.C = r.string(), r.shard(), r.shard(), r.uint(), r.uint(), r.int()
-	c.SID, c.URL, c.S, c.Intents, c.At = r.string(), r.string(), r.int(), r.uint(), r.int()
-	c.Unsure, c.Owed = r.bool(), decodeOwed(r)
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.To = r.shard()
+	c.Epoch = r.uint()
+	c.After = r.uint()
+	c.C = r.int()
+	c.SID = r.string()
+	c.URL = r.string()
+	c.S = r.int()
+	c.Intents = r.uint()
+	c.At = r.int()
+	c.Unsure = r.bool()
+	c.Owed = decodeOwed(r)
 }
 
 func (c *Succeed) apply(s *State) Result {
@@ -184,7 +195,7 @@ func (sh *Shard) begin(c *Succeed) {
 	sh.setOwed(c.Owed)
 }
 
-// Settle forgets the events that a session still owes: Discord never sent them to it.
+// Settle forgets the events that a session still owes (see Owed), because Discord has never sent them to that session.
 //
 // Guard: the epoch is in force, and the session is the shard's.
 type Settle struct {
@@ -205,7 +216,10 @@ func (c *Settle) encode(w *writer) {
 }
 
 func (c *Settle) decode(r *reader) {
-	c.Bot, c.Shard, c.Epoch, c.SID = r.string(), r.shard(), r.uint(), r.string()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Epoch = r.uint()
+	c.SID = r.string()
 }
 
 func (c *Settle) apply(s *State) Result {
@@ -325,7 +339,8 @@ func (s *State) decodeSuccessions(r *reader) {
 			r.fail("a saved shard session renewal refers to an unknown bot")
 			return
 		}
-		b.SuccessionRev, b.Next = r.uint(), r.uint32()
+		b.SuccessionRev = r.uint()
+		b.Next = r.uint32()
 		for range r.count(4) {
 			sh := b.shards[r.shard()]
 			if sh == nil {

@@ -1,11 +1,10 @@
 package fsm
 
-// Sweep does the next step of stepwise work: caching or removing a very large guild, removing the
-// keys of a deleted prefix, erasing, or applying changed cache policies.
+// Sweep does the next step of work that is too large for one command: caching or removing a very large guild, removing
+// the keys of a deleted prefix, erasing, or applying changed cache policies.
 //
-// Guard: Step is the number of sweeps that the bot has had, and work is left. Effect: up to Most
-// objects are processed, of the first queued guild if there is one, else of the first deleted
-// prefix, else of the first scan. Otherwise those that the policies reject are dropped.
+// Guard: Step is the number of sweeps that the bot has had, and work is left. Effect: the command processes as many
+// objects as Most allows. It takes the first kind of work, in the order above, of which any is left.
 type Sweep struct {
 	Bot  string
 	Step uint64
@@ -19,8 +18,17 @@ const maxSweep = 10_000
 // Kind implements Command.
 func (*Sweep) Kind() Kind { return KindSweep }
 
-func (c *Sweep) encode(w *writer) { w.string(c.Bot); w.uint(c.Step); w.uint(uint64(c.Most)) }
-func (c *Sweep) decode(r *reader) { c.Bot, c.Step, c.Most = r.string(), r.uint(), r.uint32() }
+func (c *Sweep) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.Step)
+	w.uint(uint64(c.Most))
+}
+
+func (c *Sweep) decode(r *reader) {
+	c.Bot = r.string()
+	c.Step = r.uint()
+	c.Most = r.uint32()
+}
 
 func (c *Sweep) apply(s *State) Result {
 	b := s.bots[c.Bot]

@@ -13,16 +13,16 @@ import (
 // EventTick is the type of the journal entries that schedules make.
 const EventTick = "BOTNODE_TICK"
 
-// tickSID stands in for the session in a tick's entry. With the time and the schedule's name it
-// identifies the tick, which nonces need.
+// tickSID takes the place of the session in a tick's entry. Together with the time and the schedule's name it
+// identifies the tick, which the nonces of the tick's messages need.
 const tickSID = "tick"
 
-// Tick makes the journal entry for one occurrence of a schedule.
+// Tick makes the journal entry for one occurrence of a schedule. A schedule's first Tick only records the time, and so
+// does a Tick with Quiet.
 //
-// Guard: the owner of the bot's first shard has the schedule in its program, or the entry would
-// become a dead letter during a rollout. Due is after the schedule's last tick, so each occurrence
-// has at most one entry, whoever proposes it. A schedule's first Tick only records the time, and so
-// does a Quiet one.
+// Guard: the owner of the bot's first shard has the schedule in its program, or else the entry would become a dead
+// letter during a rollout. Due is after the schedule's last tick, so each occurrence has at most one entry, whoever
+// proposes it.
 type Tick struct {
 	Bot   string
 	Name  string // name of the schedule, and of the handler that gets the entry
@@ -43,7 +43,11 @@ func (c *Tick) encode(w *writer) {
 }
 
 func (c *Tick) decode(r *reader) {
-	c.Bot, c.Name, c.Due, c.At, c.Quiet = r.string(), r.string(), r.int(), r.int(), r.bool()
+	c.Bot = r.string()
+	c.Name = r.string()
+	c.Due = r.int()
+	c.At = r.int()
+	c.Quiet = r.bool()
 }
 
 func (c *Tick) apply(s *State) Result {
@@ -102,8 +106,9 @@ func (b *Bot) LastTick(name string) (due int64, known bool) {
 	return due, known
 }
 
-// timesKey is where Bot.ticks keeps which times a schedule has. The value has the number of changes in its upper half
-// and a hash of the times in its lower half. So it rises as a Tick requires, and any rules can record it.
+// timesKey returns the key under which Bot.ticks records at which times a schedule runs. The value has the number of
+// changes in its upper half, and a hash of the times in its lower half. So the value rises with each change, as the
+// guard of Tick requires, and a plain Tick can record it under any rules.
 func timesKey(name string) string {
 	return "\x00times " + strconv.FormatUint(xxh3.HashString(name), 16)
 }

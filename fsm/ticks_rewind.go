@@ -1,7 +1,8 @@
 package fsm
 
-// Rewind sets back the last tick of a schedule, which a wrong clock has put into the future. The occurrence at From
-// has had its run, and doesn't get a second one: perhaps that clock was right, and today's is wrong.
+// Rewind sets back the last tick of a schedule, which a wrong clock has put into the future. The occurrence at From has
+// run already, and won't run a second time, because it is also possible that the earlier clock was right and the
+// present one is wrong.
 //
 // Guard: the schedule's last tick is From, and To is earlier.
 type Rewind struct {
@@ -21,7 +22,10 @@ func (c *Rewind) encode(w *writer) {
 }
 
 func (c *Rewind) decode(r *reader) {
-	c.Bot, c.Name, c.From, c.To = r.string(), r.string(), r.int(), r.int()
+	c.Bot = r.string()
+	c.Name = r.string()
+	c.From = r.int()
+	c.To = r.int()
 }
 
 func (c *Rewind) apply(s *State) Result {
@@ -32,7 +36,8 @@ func (c *Rewind) apply(s *State) Result {
 	if last, known := b.ticks[c.Name]; !known || last != c.From || c.To >= c.From {
 		return Result{Code: Old}
 	}
-	b.ticks[c.Name], b.ticks[rewoundKey(c.Name)] = c.To, c.From
+	b.ticks[c.Name] = c.To
+	b.ticks[rewoundKey(c.Name)] = c.From
 	return Result{}
 }
 

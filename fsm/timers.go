@@ -16,8 +16,8 @@ import (
 // EventTimer is the type of the journal entries that timers make.
 const EventTimer = "BOTNODE_TIMER"
 
-// timerPrefix begins the keys of timers. A timer is an item of the store, so it commits with a
-// handler's other writes. At the item's Expires it fires instead of expiring.
+// timerPrefix is the prefix of the keys of timers. A timer is an item of the key-value store, so it commits with a
+// handler's other writes. At the item's Expires the timer fires instead of expiring.
 const timerPrefix = "botnode/timer/"
 
 // TimerKey returns the store's key of a timer. The function's name has no slash, and id
@@ -78,9 +78,9 @@ func (t *timerIndexes) unset(function, key string, at int64) {
 	}
 }
 
-// fired maps a timer's key to the entry that it became, pending or dead, until that is done or
-// dropped. It is derived from the entries. A key has at most one entry, since setting the timer
-// again withdraws it.
+// fired maps the key of a timer that has fired to the journal entry that the timer became. The key stays while the
+// entry is pending or a dead letter. The map is derived from the entries. A key has at most one entry, because setting
+// the timer again withdraws the earlier entry.
 type fired map[string]*Entry
 
 // add records a new or changed entry.
@@ -160,8 +160,9 @@ func (b *Bot) cancelFired(s *State, e *Entry) {
 	b.releaseAnswers(e.Pos)
 }
 
-// shardForTimer returns the shard that gets a timer's entry: its guild's shard if the owner's program has
-// the function, else another shard whose owner has it, else nil.
+// shardForTimer returns the shard that gets a timer's entry. That is the shard of the timer's guild if its owner's
+// program has the function, and otherwise another shard whose owner has the function. If no owner has it, the result is
+// nil.
 func (b *Bot) shardForTimer(s *State, function, key string, body []byte) *Shard {
 	if b.Layout == 0 {
 		return nil
@@ -246,8 +247,8 @@ func (kv *kv) Timers(function string, from Timer) iter.Seq[Timer] {
 	}
 }
 
-// KVWithoutTimers is KVScan without the timers, which may be very many, and without the cluster's
-// timeline. A prefix that begins with ownPrefix does list them.
+// KVWithoutTimers is KVScan without the timers, which may be very many, and without the cluster's timeline. Both are
+// listed only if prefix begins with ownPrefix.
 func (kv *kv) KVWithoutTimers(prefix, from string) iter.Seq2[string, KVItem] {
 	if strings.HasPrefix(prefix, ownPrefix) {
 		return kv.KVScan(prefix, from)

@@ -16,8 +16,17 @@ type Fire struct {
 // Kind implements Command.
 func (*Fire) Kind() Kind { return KindFire }
 
-func (c *Fire) encode(w *writer) { w.string(c.Bot); w.string(c.Function); w.int(c.Now) }
-func (c *Fire) decode(r *reader) { c.Bot, c.Function, c.Now = r.string(), r.string(), r.int() }
+func (c *Fire) encode(w *writer) {
+	w.string(c.Bot)
+	w.string(c.Function)
+	w.int(c.Now)
+}
+
+func (c *Fire) decode(r *reader) {
+	c.Bot = r.string()
+	c.Function = r.string()
+	c.Now = r.int()
+}
 
 func (c *Fire) apply(s *State) Result {
 	b := s.bots[c.Bot]

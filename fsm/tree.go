@@ -6,11 +6,10 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// tree is an ordered map that is copied in one step.
+// tree is an ordered map that can be copied in constant time, because copies share their memory until one is written.
 //
-// It is an interface to save compile time. Go compiles a generic type's methods again in each
-// package that can reach it through fields or inlined functions. For these trees that takes a
-// second in every package of every bot.
+// It is an interface to save compile time. Go compiles a generic type's methods again in each package that can reach
+// the type through fields or inlined functions. For these trees that takes a second in every package of every bot.
 type tree[K cmp.Ordered, V any] interface {
 	Len() int
 	Get(key K) (V, bool)

@@ -9,8 +9,9 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// The methods in this file read the state. Call those of State, Bot and Shard only inside
-// Machine.View. Callers may keep the fields of results returned by value, and entries and values.
+// The methods in this file read the state. Call the methods of State, Bot and Shard only inside Machine.View. After
+// View has returned, callers may keep entries, the values of keys, and the fields of results that were returned by
+// value.
 
 // Node returns what is known of a node.
 func (s *State) Node(id string) (Node, bool) {
@@ -75,7 +76,7 @@ func (b *Bot) InterestList() []Interest { return b.interests.list() }
 
 // Pending returns the number of entries that handlers still want, and the sum
 // of their sizes in bytes.
-func (j *journal) Pending() (count int, bytes int64) { return j.pending, j.pbytes }
+func (j *journal) Pending() (count int, bytes int64) { return j.pending, j.pendingBytes }
 
 // Entry returns a pending entry.
 func (b *Bot) Entry(k ShardKey, pos uint64) (*Entry, bool) {
@@ -111,7 +112,7 @@ func (sh *Shard) Oldest() *Entry {
 	return e
 }
 
-// OldestBut is Oldest among the entries of which skip is false.
+// OldestBut is like Oldest, but ignores the entries for which skip returns true.
 func (sh *Shard) OldestBut(skip func(*Entry) bool) (oldest *Entry) {
 	sh.pending.Scan(func(_ uint64, e *Entry) bool {
 		if !skip(e) {

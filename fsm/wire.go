@@ -21,12 +21,25 @@ const maxItems = 1 << 20
 // writer appends primitives to a buffer.
 type writer struct{ b []byte }
 
-func (w *writer) byte(v byte)      { w.b = append(w.b, v) }
-func (w *writer) uint(v uint64)    { w.b = binary.AppendUvarint(w.b, v) }
-func (w *writer) int(v int64)      { w.b = binary.AppendVarint(w.b, v) }
-func (w *writer) string(v string)  { w.uint(uint64(len(v))); w.b = append(w.b, v...) }
-func (w *writer) ref(v NodeRef)    { w.string(v.ID); w.uint(v.Inc) }
-func (w *writer) shard(v ShardKey) { w.uint(uint64(v.Layout)); w.uint(uint64(v.Index)) }
+func (w *writer) byte(v byte)   { w.b = append(w.b, v) }
+func (w *writer) uint(v uint64) { w.b = binary.AppendUvarint(w.b, v) }
+func (w *writer) int(v int64)   { w.b = binary.AppendVarint(w.b, v) }
+
+func (w *writer) string(v string) {
+	w.uint(uint64(len(v)))
+	w.b = append(w.b, v...)
+}
+
+func (w *writer) ref(v NodeRef) {
+	w.string(v.ID)
+	w.uint(v.Inc)
+}
+
+func (w *writer) shard(v ShardKey) {
+	w.uint(uint64(v.Layout))
+	w.uint(uint64(v.Index))
+}
+
 func (w *writer) strings(v []string) {
 	w.uint(uint64(len(v)))
 	for _, s := range v {

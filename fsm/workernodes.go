@@ -5,39 +5,40 @@ import (
 	"slices"
 )
 
-// Limits of what a node reports. Apply depends on them.
+// The limits of what a node reports. The effects of commands depend on these values, so all nodes must have the same.
 const (
 	MaxInstallOutput = 8 << 10
 	MaxStateFiles    = 20
 )
 
-// WorkerSetup says how a node runs a bot's worker. It is the same for the whole life of its process.
+// WorkerSetup says how a node runs a bot's worker. The setup doesn't change while the node's process lives.
 type WorkerSetup struct {
 	Node       NodeRef
 	Supervisor uint64
-	// Paths are those of --files. HasFiles means that any of them had a file at the node's start.
+	// Paths are the paths given with --files. HasFiles means that any of them held a file when the node started.
 	Paths    []string
 	HasFiles bool
 	// AcceptsDeploys is --accept-deploys. NeedsRelease means that the node's folder has no program.
 	AcceptsDeploys, NeedsRelease bool
 }
 
-// WorkerNode is a living node that has the worker's command. Its slices and maps are never changed in place.
+// WorkerNode is a living node that was started with the worker's command. Its slices and maps are never changed in
+// place.
 type WorkerNode struct {
 	WorkerSetup
 	Folder
 	Installs map[uint64]Install // by the release's number
 }
 
-// Folder is what a node has found where its worker runs.
+// Folder is what a node has found in the folder where its worker runs.
 type Folder struct {
-	// Code is a hash of code that was copied there by hand, or "".
+	// Code is a hash of the code that was copied into the folder by hand, or "".
 	Code string
 	// StateFiles are files that the program writes, and that aren't replicated.
 	StateFiles []string
 }
 
-// InstallState is how far a node is with a release.
+// InstallState says how far a node is with installing a release.
 type InstallState uint8
 
 // The states of an Install.
@@ -54,11 +55,11 @@ func (s InstallState) String() string {
 	return [...]string{"waiting", "running", "done", "failed", "refused"}[min(s, InstallRefused)]
 }
 
-// Install is one node's work on a release.
+// Install is the progress of one node in installing one release.
 type Install struct {
 	State InstallState
-	Why   string // what it does, or why it has failed
-	// Output is the end of what its commands have printed, and Printed counts all those bytes.
+	Why   string // what the node is doing, or why the install has failed
+	// Output is the end of what the install's commands have printed. Printed counts all bytes that they have printed.
 	Output  string
 	Printed uint64
 	// Seq rises with each report of the node's process.
@@ -76,7 +77,8 @@ func (b *Bot) WorkerNode(node NodeRef) (WorkerNode, bool) {
 	return WorkerNode{}, false
 }
 
-// nodeOf returns an empty record for a copy that isn't run by a node's own supervisor.
+// nodeOf returns the record of the node that runs a copy. The record is empty if the copy's supervisor isn't the node's
+// own, as with `botnode run`.
 func (b *Bot) nodeOf(cp *Copy) WorkerNode {
 	if n, _ := b.WorkerNode(cp.Node); n.Supervisor == cp.Supervisor {
 		return n
@@ -107,7 +109,8 @@ func (b *Bot) ObstacleOf(cp *Copy) (ObstacleKind, string) {
 	return b.Releases.obstacle(&n)
 }
 
-// changeWorker calls f with a bot, and settles its worker afterwards.
+// changeWorker calls f with a bot. If f succeeds, changeWorker starts, promotes and stops the worker's copies as
+// needed.
 func (s *State) changeWorker(bot string, f func(*Bot) Result) Result {
 	b := s.bots[bot]
 	if b == nil {
@@ -120,9 +123,9 @@ func (s *State) changeWorker(bot string, f func(*Bot) Result) Result {
 	return res
 }
 
-// SetUpWorker records how a node runs the worker. It comes before the node's first Offer.
+// SetUpWorker records how a node runs the worker. A node proposes it before its first Offer.
 //
-// Guard: the node's process is up, and has no record.
+// Guard: the node's process is up, and has no WorkerNode record yet.
 type SetUpWorker struct {
 	Bot string
 	WorkerSetup
@@ -153,9 +156,10 @@ func (c *SetUpWorker) apply(s *State) Result {
 	})
 }
 
-// ReportFolder records what a node has found where its worker runs.
+// ReportFolder records what a node has found in the folder where its worker runs.
 //
-// Guard: the node has a record. It corrects what a late repeat has changed.
+// Guard: the node has a WorkerNode record. If a late repeat brings back an old report, the node sends the right one
+// again.
 type ReportFolder struct {
 	Bot  string
 	Node NodeRef
@@ -172,7 +176,8 @@ func (c *ReportFolder) encode(w *writer) {
 }
 
 func (c *ReportFolder) decode(r *reader) {
-	c.Bot, c.Node = r.string(), r.ref()
+	c.Bot = r.string()
+	c.Node = r.ref()
 	c.Folder.decode(r)
 }
 
@@ -188,9 +193,9 @@ func (c *ReportFolder) apply(s *State) Result {
 	})
 }
 
-// ReportInstall records how far a node is with a release.
+// ReportInstall records how far a node is with installing a release.
 //
-// Guard: the node accepts deploys, the release has that ID, and Seq is above the recorded one.
+// Guard: the node accepts deploys, the release with this number has this ID, and Seq is above the recorded Seq.
 type ReportInstall struct {
 	Bot         string
 	Node        NodeRef
@@ -210,7 +215,10 @@ func (c *ReportInstall) encode(w *writer) {
 }
 
 func (c *ReportInstall) decode(r *reader) {
-	c.Bot, c.Node, c.Release, c.ID = r.string(), r.ref(), r.uint(), r.uint()
+	c.Bot = r.string()
+	c.Node = r.ref()
+	c.Release = r.uint()
+	c.ID = r.uint()
 	c.Install.decode(r)
 }
 
@@ -229,7 +237,7 @@ func (c *ReportInstall) apply(s *State) Result {
 	})
 }
 
-// setInstall also drops the node's installs of releases that are gone.
+// setInstall records a node's install of a release, and drops the node's installs of releases that are gone.
 func (b *Bot) setInstall(n WorkerNode, number uint64, in Install) {
 	installs := make(map[uint64]Install)
 	maps.Copy(installs, n.Installs)
@@ -239,4 +247,5 @@ func (b *Bot) setInstall(n WorkerNode, number uint64, in Install) {
 	b.workerNodes[n.Node.ID] = n
 }
 
+// shorten cuts a text to at most MaxKey bytes.
 func shorten(text string) string { return text[:min(len(text), MaxKey)] }

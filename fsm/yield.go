@@ -2,11 +2,13 @@ package fsm
 
 import "slices"
 
-// Yield passes an entry from an earlier owner of its shard to the present one. The runner proposes it while none of the
-// entry's handlers runs, so a planned move has to wait only for those that do.
+// Yield passes an entry from an earlier owner of its shard to the present owner. The entry's runner proposes it while
+// none of the entry's handlers is running. So a planned move of a shard has to wait only for the handlers that are
+// running.
 //
-// Guard: as Fail. Effect: the owner is the runner. It counts as an attempt if a handler has begun, or if the shard has
-// no other owner any more: the runner starts nothing until the entry has changed.
+// Guard: the same as for Fail. Effect: the shard's owner becomes the entry's runner. That counts as an attempt if a
+// handler has begun. It also counts as an attempt if there is no other owner to take the entry any more, because the
+// runner starts nothing until it sees the entry change.
 type Yield struct {
 	Bot               string
 	Shard             ShardKey
@@ -30,8 +32,13 @@ func (c *Yield) encode(w *writer) {
 }
 
 func (c *Yield) decode(r *reader) {
-	c.Bot, c.Shard, c.Pos, c.Runner = r.string(), r.shard(), r.uint(), r.ref()
-	c.Attempts, c.Retries, c.Begun = r.uint32(), r.uint32(), r.bool()
+	c.Bot = r.string()
+	c.Shard = r.shard()
+	c.Pos = r.uint()
+	c.Runner = r.ref()
+	c.Attempts = r.uint32()
+	c.Retries = r.uint32()
+	c.Begun = r.bool()
 }
 
 func (c *Yield) apply(s *State) Result {
@@ -54,7 +61,8 @@ func (c *Yield) apply(s *State) Result {
 	return sh.ok()
 }
 
-// MayYield reports whether an entry's shard has another owner than its runner, which can run the entry.
+// MayYield reports whether the owner of an entry's shard is another process than the entry's runner, and can run the
+// entry.
 func (s *State) MayYield(e *Entry) bool {
 	_, sh, _ := s.shard(e.Bot, e.Shard)
 	return sh != nil && !sh.Owner.None() && sh.Owner != e.Runner && s.Allows(KindYield) && !s.OwnerLacksHandler(e)
@@ -73,7 +81,7 @@ func (s *State) OwnerLacksHandler(e *Entry) bool {
 	})
 }
 
-// countRunner keeps Shard.runners.
+// countRunner changes the number of a runner's pending entries in Shard.runners.
 func (sh *Shard) countRunner(ref NodeRef, by int) {
 	if sh.runners == nil {
 		sh.runners = make(map[NodeRef]int)
@@ -87,8 +95,8 @@ func (sh *Shard) countRunner(ref NodeRef, by int) {
 // RunBy returns how many pending entries of a shard ref may run.
 func (sh *Shard) RunBy(ref NodeRef) int { return sh.runners[ref] }
 
-// OtherRunners returns the runners of a shard's entries but its living owner, in order. The zero value stands for
-// processes that are down.
+// OtherRunners returns the runners of a shard's pending entries, in order, except for the shard's living owner. The
+// zero NodeRef among them stands for processes that are down.
 func (sh *Shard) OtherRunners() (others []NodeRef) {
 	for ref := range sh.runners {
 		if ref != sh.Owner || ref.None() {

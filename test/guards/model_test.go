@@ -24,8 +24,8 @@ func modelGuards() []guard {
 		{
 			name: "model/runner", protects: "At a planned move the old owner ends what it is running.",
 			file: "fsm/shards.go",
-			cut:  "adopt, before := c.Adopt, sh.Owner",
-			with: "adopt, before := true, sh.Owner",
+			cut:  "adopted := c.Adopt && isReplaced",
+			with: "adopted := isReplaced",
 		},
 		{
 			name: "model/parked", protects: "A shard that an operator has disconnected gets no owner.",
@@ -72,8 +72,8 @@ func modelGuards() []guard {
 		{
 			name: "model/lock-fence", protects: "Who has lost a lock writes nothing under it.",
 			file: "fsm/kv.go",
-			cut:  "c.Lock != \"\" && (!ok || l.Fence != c.Fence) {",
-			with: "!ok && l.Fence > 0 {",
+			cut:  "c.Lock != \"\" && !holdsLock {",
+			with: "false && !holdsLock {",
 		},
 		{
 			name: "model/fences", protects: "A fence isn't given again after a restore.",

@@ -41,8 +41,8 @@ func proxyGuards() []guard {
 		{
 			name: "fencing/session-number", protects: "What is said of a session has no effect on the next one of the same id.",
 			file: "fsm/events.go",
-			cut:  "(number == 0 || number == s.SessionNumber(sh))",
-			with: "(number == 0 || s != nil)",
+			cut:  "return number == 0 || number == s.SessionNumber(sh)",
+			with: "return number == 0 || s != nil",
 			test: "TestLateCommandsMeetNoOtherSession",
 		},
 		{

@@ -107,8 +107,8 @@ func workerGuards() []guard {
 		{
 			name: "workers/cut", protects: "The old copy keeps its events at a deploy.",
 			file: "fsm/consumer.go",
-			cut:  "cp.State == CopyDraining && pos <= cp.DrainLimit",
-			with: "cp.State == CopyDraining && pos > cp.DrainLimit",
+			cut:  "c.State == CopyDraining && pos <= c.DrainLimit",
+			with: "c.State == CopyDraining && pos > c.DrainLimit",
 			test: "TestEventsHaveOneOwner",
 		},
 		{
