@@ -2,16 +2,20 @@ package cache
 
 import "github.com/botnode/botnode/internal/jsonscan"
 
-// effect is what an event does. Guild events apply only to guilds that the bot is in: an event that
-// arrives after a guild's removal must not leave behind something that nothing would ever delete.
+// effect is what one type of event does to the cache. An event of a guild applies only if the bot is in that guild,
+// because an event that arrives after the guild's removal must not leave behind something that nothing would ever
+// delete.
 type effect struct {
 	guild bool // d.guild_id must name a guild that the bot is in
 	apply func(c *applier, e *event)
 }
 
-// effects is the read-only table of docs/design/cache.md. Other events don't change the cache.
-// Adding or changing an effect needs new rules, so that all nodes switch at the same log entry: see
-// rules.go.
+// appliesTo reports whether the effect applies to an event.
+func (eff effect) appliesTo(c *Cache, e *event) bool { return !eff.guild || c.inGuild(e.guild) }
+
+// effects maps each type of event to its effect, as the table in docs/design/cache.md does. The map is read-only. Other
+// events don't change the cache. Adding or changing an effect needs new rules, so that all nodes switch at the same log
+// entry: see rules.go.
 var effects = map[string]effect{
 	"READY":       {apply: (*applier).ready},
 	"USER_UPDATE": {apply: (*applier).userUpdate},
@@ -85,15 +89,15 @@ var effects = map[string]effect{
 	"MESSAGE_REACTION_REMOVE_EMOJI": {apply: (*applier).reactionRemoveEmoji},
 }
 
-// applier applies events, and holds the state of the current one.
+// applier applies events to a cache, and holds the event that is being applied.
 type applier struct {
 	writer
 	ev      event
 	effects Effects // set by Follow; not part of the state
 }
 
-// Apply applies a dispatch event: name and d are its payload's t and d, seen by one of total
-// shards. The caller may reuse d afterwards.
+// Apply applies a dispatch event. name and d are the fields t and d of its payload. shard is the index of the shard
+// that has received the event, and total is the number of shards. The caller may reuse d afterwards.
 func (c *Cache) Apply(shard, total int, name string, d []byte) {
 	c.ApplySliced(shard, total, name, d, nil)
 }
@@ -108,7 +112,11 @@ func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
 	e := &c.by.ev
 	e.shard = shard
 	e.total = total
-	if (len(slices) > 0 && e.take(d, slices) || e.scan(d)) && (!eff.guild || c.inGuild(e.guild)) {
+	readable := len(slices) > 0 && e.take(d, slices)
+	if !readable {
+		readable = e.scan(d)
+	}
+	if readable && eff.appliesTo(c, e) {
 		eff.apply(c.by, e)
 	}
 	c.by.reset()
@@ -130,15 +138,16 @@ func (c *Cache) inGuild(guild uint64) bool {
 	return guild != 0 && c.stores.guildShards.has(key{guild, 0})
 }
 
-// ownID writes an event that is an object with an id of its own.
+// ownID writes the object of an event whose d is the object itself, with its id in the field "id".
 func (c *applier) ownID(kind Kind, e *event, m writeMode) {
 	if e.id != 0 {
 		c.store(kind, key{e.guild, e.id}, e.d, m, skipGuildID)
 	}
 }
 
-// Fields that aren't stored: the guild is in the key, users are stored once, lists are kinds of
-// their own, and the rest describes the event, not the object.
+// The following functions name the fields that aren't stored with an object. The guild's id is in the key, users are
+// stored once for all guilds, and lists are cached as kinds of their own. The remaining fields describe the event, not
+// the object.
 
 func skipGuildID(name []byte) bool { return string(name) == "guild_id" }
 

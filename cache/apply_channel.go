@@ -24,7 +24,8 @@ func (c *applier) threadDelete(e *event) {
 	c.dropChannel(Threads, e.guild, e.id)
 }
 
-// dropThread removes a thread. One that was cached before Effects.Threads may be stored as a channel.
+// dropThread removes a thread. A thread that was cached before Effects.Threads came into force may be stored as a
+// channel.
 func (c *applier) dropThread(k key) {
 	c.drop(Threads, k)
 	if c.effects.Threads {
@@ -81,8 +82,8 @@ func (c *applier) channelInfo(e *event) {
 	})
 }
 
-// threadWrite creates or changes a thread. Archived ones aren't kept: a new
-// session would not name them either, and their number has no bound.
+// threadWrite creates or changes a thread. Archived threads aren't kept, because a new session wouldn't name them
+// either, and their number has no bound.
 func (c *applier) threadWrite(e *event) {
 	if archived, _ := jsonscan.Bool(jsonscan.Get(e.threadMetadata, "archived")); archived {
 		c.dropThread(key{e.guild, e.id})

@@ -7,9 +7,9 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// ready stores the bot's own user and the guilds that the shard will serve. They start unavailable,
-// and their cached objects stay until their GUILD_CREATE. The caller deletes guilds that READY
-// doesn't name: see MissingGuilds.
+// ready stores the bot's own user, and the guilds that the shard will serve. The guilds start unavailable, and their
+// cached objects stay until their GUILD_CREATE. The caller deletes the guilds that READY doesn't name: see
+// MissingGuilds.
 func (c *applier) ready(e *event) {
 	c.setSelf(e.user, replace)
 	_ = jsonscan.Elements(e.guilds, func(guild []byte) bool {
@@ -62,7 +62,7 @@ func (c *writer) setGuildShard(guild uint64, h guildShard) {
 	c.hash(tagGuildShard, k, h.encode())
 }
 
-// encode returns the bytes of a home in digests and snapshots.
+// encode returns the bytes that stand for h in digests and snapshots.
 func (h guildShard) encode() string {
 	var b [9]byte
 	binary.LittleEndian.PutUint32(b[:], h.shard)
@@ -78,9 +78,9 @@ func decodeGuildShard(b []byte) guildShard {
 	return guildShard{binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:]), b[8] == 1}
 }
 
-// guildCreate stores a whole guild. Each list replaces the cached one, except for the members. That
-// list is partial (developers/events/gateway-events.mdx, "Guild Create"), so members that it
-// doesn't name become unverified.
+// guildCreate stores a whole guild. Each of the event's lists replaces the cached list, except for the members. The
+// list of members is partial (developers/events/gateway-events.mdx, "Guild Create"). So the cached members that it
+// doesn't name stay, but become unverified: they may have left.
 func (c *applier) guildCreate(e *event) {
 	if e.id == 0 {
 		return
@@ -126,19 +126,23 @@ func (c *applier) guildUpdate(e *event) {
 // guildDelete handles both an outage, which keeps everything, and the bot's removal, which leaves
 // nothing behind.
 func (c *applier) guildDelete(e *event) {
-	switch {
-	case e.id == 0:
-	case e.removed():
+	if e.id == 0 {
+		return
+	}
+	if e.removed() {
 		c.removeGuild(e.id)
-	default:
+	} else {
 		c.setGuildShard(e.id, guildShard{uint32(e.shard), uint32(e.total), true})
 	}
 }
 
 // removed reports whether a GUILD_DELETE says that the bot has left.
 func (e *event) removed() bool {
+	if e.unavailable == nil || jsonscan.IsNull(e.unavailable) {
+		return true
+	}
 	outage, isBool := jsonscan.Bool(e.unavailable)
-	return e.unavailable == nil || jsonscan.IsNull(e.unavailable) || isBool && !outage
+	return isBool && !outage
 }
 
 // removeGuild forgets a guild and everything in it.
@@ -219,7 +223,7 @@ func (c *applier) soundWrite(e *event, m writeMode) {
 	}
 }
 
-// subscribers counts the users of a scheduled event, if it has a count.
+// subscribers changes the number of a scheduled event's users, if the cached event has that number.
 func (c *applier) subscribers(e *event, by int64) {
 	c.count(ScheduledEvents, key{e.guild, jsonscan.ID(e.guildEventID)}, "user_count", by)
 }

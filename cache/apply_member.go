@@ -9,24 +9,24 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// VerifyNonce is the nonce prefix of requests that verify a guild's whole member list (op 8 with an
-// empty query and no limit). Once all chunks of such a request have arrived, members that none of
-// them named are dropped: they left while no session was watching.
+// VerifyNonce is the nonce prefix of requests that verify a guild's whole member list (op 8 with an empty query and no
+// limit). Once all chunks of such a request have arrived, the cached members that no chunk has named are dropped: they
+// left while no session was watching.
 const VerifyNonce = "botnode-verify"
 
-// member writes a member and its user. All events that carry a member share it; to change the
-// effect of just one, such as GUILD_MEMBER_UPDATE, use the table in apply.go.
+// member writes a member and its user. All events that carry a member use this method. To change the effect of just one
+// event, such as GUILD_MEMBER_UPDATE, use the table in apply.go.
 func (c *applier) member(guild uint64, user, member []byte, m writeMode) {
 	c.memberOf(guild, idOf(user), user, member, m)
 }
 
-// memberOf is member for callers that have the user's id. It does nothing for 0.
+// memberOf is member for callers that already have the user's id. It does nothing if the id is 0.
 func (c *applier) memberOf(guild, id uint64, user, member []byte, m writeMode) {
 	if id == 0 {
 		return
 	}
 	k := key{guild, id}
-	c.verified(k)
+	c.markVerified(k)
 	c.seen = user
 	c.store(Members, k, member, m, skipMember)
 	c.seen = nil
@@ -40,15 +40,15 @@ func (c *applier) memberOf(guild, id uint64, user, member []byte, m writeMode) {
 // user changes a user that is cached.
 func (c *applier) user(user []byte, m writeMode) { c.userOf(idOf(user), user, m) }
 
-// userOf is user for callers that have the id. It does nothing for 0.
+// userOf is user for callers that already have the id. It does nothing if the id is 0.
 func (c *applier) userOf(id uint64, user []byte, m writeMode) {
 	if id != 0 {
 		c.store(Users, key{id, 0}, user, m, skipUser)
 	}
 }
 
-// memberAdd adds a member and counts it, unless it is known: Discord repeats the
-// event for known members.
+// memberAdd adds a member. It raises the guild's member_count only if the member isn't cached yet, because Discord
+// repeats the event for known members.
 func (c *applier) memberAdd(e *event) {
 	id := idOf(e.user)
 	if id == 0 {
@@ -77,7 +77,7 @@ func (c *applier) dropMember(k key) {
 	c.drop(Members, k)
 	c.drop(Presences, k)
 	c.drop(VoiceStates, k)
-	c.verified(k)
+	c.markVerified(k)
 }
 
 // memberSeen stores the member that an interaction or another event carries.
@@ -88,7 +88,7 @@ func (c *applier) memberSeen(e *event) {
 // memberList writes a list of whole members.
 func (c *applier) memberList(guild uint64, list []byte) {
 	if !c.keeps(Members) {
-		return // and so no user
+		return // without members no user is cached either
 	}
 	_ = jsonscan.Elements(list, func(val []byte) bool {
 		c.listedMember(guild, val)
@@ -113,9 +113,9 @@ func (c *applier) membersChunk(e *event) {
 	if !strings.HasPrefix(nonce, VerifyNonce) {
 		return
 	}
-	index, ok := jsonscan.Int(e.chunkIndex)
-	total, ok2 := jsonscan.Int(e.chunkCount)
-	if !ok || !ok2 || index < 0 || index >= maxChunks-1 {
+	index, hasIndex := jsonscan.Int(e.chunkIndex)
+	total, hasTotal := jsonscan.Int(e.chunkCount)
+	if !hasIndex || !hasTotal || index < 0 || index >= maxChunks-1 {
 		return
 	}
 	// A request's chunks come in order, but two requests may be in flight (from two owners of the
@@ -146,8 +146,8 @@ func (c *applier) listedPresence(guild uint64, val []byte) {
 // maxChunks is more than any guild's number of chunks, at 1,000 members each.
 const maxChunks = 1 << 20
 
-// setChunks stores the progress of a guild's verifying request: hash(nonce) * maxChunks plus the
-// number of chunks received. 0 deletes it.
+// setChunks stores the progress of a guild's verifying request. seen is hash(nonce) * maxChunks plus the number of
+// chunks received. A value of 0 deletes the record.
 func (c *writer) setChunks(guild, seen uint64) {
 	k := key{guild, 0}
 	if old, had := c.stores.chunks.remove(k); had {
@@ -164,7 +164,7 @@ func encodeCount(n uint64) string {
 	return string(binary.LittleEndian.AppendUint64(nil, n))
 }
 
-// unverify marks all cached members of a guild as unverified.
+// unverify marks all cached members of a guild as unverified, which means that they may have left unseen.
 func (c *writer) unverify(guild uint64) {
 	c.setChunks(guild, 0)
 	for _, id := range c.tables[Members].recs.ids(guild) {
@@ -178,7 +178,7 @@ func (c *writer) unverify(guild uint64) {
 // clearUnverified forgets which members of a guild are unverified.
 func (c *writer) clearUnverified(guild uint64) {
 	for _, id := range c.stores.unverified.ids(guild) {
-		c.verified(key{guild, id})
+		c.markVerified(key{guild, id})
 	}
 	c.setChunks(guild, 0)
 }

@@ -5,7 +5,10 @@ import "github.com/botnode/botnode/internal/jsonscan"
 // messageCreate stores a message, its author and the members that it mentions. Messages outside
 // guilds are cached, too.
 func (c *applier) messageCreate(e *event) {
-	if e.guild != 0 && !c.inGuild(e.guild) || e.guild == 0 && ephemeral(e.d) {
+	if e.guild != 0 && !c.inGuild(e.guild) {
+		return
+	}
+	if e.guild == 0 && ephemeral(e.d) {
 		return
 	}
 	c.messageUsers(e)
@@ -24,7 +27,7 @@ func ephemeral(message []byte) bool {
 	return flags&flag != 0
 }
 
-// messageUpdate changes a cached message. The event may be partial, so it never inserts one.
+// messageUpdate changes a cached message. The event may be partial, so it never inserts a message.
 func (c *applier) messageUpdate(e *event) {
 	if e.guild != 0 && !c.inGuild(e.guild) {
 		return
@@ -49,7 +52,7 @@ func (c *applier) messageUsers(e *event) {
 	})
 }
 
-// userSeen stores a user, and its member if the event has one (webhooks have none).
+// userSeen stores a user, and the user's member if the event has one. Messages of webhooks have no member.
 func (c *applier) userSeen(guild, id uint64, user, member []byte) {
 	if guild == 0 || member == nil {
 		c.userOf(id, user, amend)
@@ -66,13 +69,16 @@ func (c *applier) messageDeleteBulk(e *event) {
 	})
 }
 
-// setLastMessage records the last message of a cached channel or thread. Discord announces it in no other way
-// (developers/events/gateway-events.mdx, "Channel Update"). It is kept apart, or every message
-// would rewrite the channel's object; readers splice it in.
+// setLastMessage records the last message of a cached channel or thread. Discord announces a channel's last message
+// only by the message's own event (developers/events/gateway-events.mdx, "Channel Update"). The id is stored apart from
+// the channel, or else every message would rewrite the channel's object. Readers splice it in.
 func (c *writer) setLastMessage(channel, message uint64) {
 	k := key{channel, 0}
 	old, had := c.stores.lastMessages.get(k)
-	if message == 0 || had && old >= message || !had && !c.index.channels.has(k) {
+	if message <= old { // old is 0 if there is none
+		return
+	}
+	if !had && !c.index.channels.has(k) {
 		return
 	}
 	if had {

@@ -51,24 +51,25 @@ func counted(reaction []byte, by int64, burst, me bool) []byte {
 	if count <= 0 {
 		return nil
 	}
-	which, mine := "normal", "me"
+	countField := "normal"
+	meField := "me"
 	if burst {
-		which = "burst"
-		mine = "me_burst"
+		countField = "burst"
+		meField = "me_burst"
 	}
 	details := jsonscan.Get(reaction, "count_details")
-	part, _ := jsonscan.Int(jsonscan.Get(details, which))
-	details = jsonscan.Merge(nil, details, number(which, max(0, part+by)), nil)
+	part, _ := jsonscan.Int(jsonscan.Get(details, countField))
+	details = jsonscan.Merge(nil, details, number(countField, max(0, part+by)), nil)
 	out := jsonscan.Merge(nil, reaction, number("count", count), nil)
 	out = jsonscan.Merge(nil, out, object("count_details", details), nil)
 	if me {
-		out = jsonscan.Merge(nil, out, object(mine, strconv.AppendBool(nil, by > 0)), nil)
+		out = jsonscan.Merge(nil, out, object(meField, strconv.AppendBool(nil, by > 0)), nil)
 	}
 	return out
 }
 
-// editReactions applies change to the reaction with the event's emoji; a nil result removes it. If
-// the message has no such reaction and blank isn't nil, it adds change(blank).
+// editReactions applies change to the message's reaction with the event's emoji. If change returns nil, the reaction is
+// removed. If the message has no such reaction and blank isn't nil, change(blank) is added.
 func (c *applier) editReactions(e *event, change func([]byte) []byte, blank []byte) {
 	k := key{e.channel, e.message}
 	r, ok := c.tables[Messages].recs.get(k)
@@ -89,7 +90,8 @@ func (c *applier) editReactions(e *event, change func([]byte) []byte, blank []by
 	found := false
 	_ = jsonscan.Elements(jsonscan.Get(r.json(), "reactions"), func(reaction []byte) bool {
 		if !found && emojiName(jsonscan.Get(reaction, "emoji")) == name {
-			found, reaction = true, change(reaction)
+			found = true
+			reaction = change(reaction)
 		}
 		add(reaction)
 		return true
@@ -110,10 +112,10 @@ func emojiName(emoji []byte) string {
 	return jsonscan.String(jsonscan.Get(emoji, "name"))
 }
 
-// object returns an object of one member.
+// object returns a JSON object with one field.
 func object(name string, val []byte) []byte {
 	return slices.Concat([]byte(`{"`+name+`":`), val, []byte("}"))
 }
 
-// number returns an object of one number.
+// number returns a JSON object with one field, which holds a number.
 func number(name string, n int64) []byte { return object(name, strconv.AppendInt(nil, n, 10)) }

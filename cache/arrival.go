@@ -7,8 +7,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Arrival is the progress of a GUILD_CREATE or GUILD_DELETE that is applied in steps, or zero. Its
-// numbers are part of the replicated state.
+// Arrival is the progress of a GUILD_CREATE or GUILD_DELETE that is so large that it is applied in steps. The zero
+// value means that no such event is under way. Its numbers are part of the replicated state.
 type Arrival struct {
 	Stage uint8 // an arrivalStage
 	At    int   // offset at which the stage's list continues
@@ -18,12 +18,12 @@ type Arrival struct {
 type arrivalStage = uint8
 
 const (
-	arrivalMarks  arrivalStage = iota + 1 // members that are cached already become unverified
-	arrivalClears                         // old presences are dropped
-	arrivalMembers
-	arrivalPresences
-	arrivalRest
-	arrivalRemoval // the only stage of a GUILD_DELETE
+	arrivalMarks     arrivalStage = iota + 1 // members that are cached already become unverified
+	arrivalClears                            // old presences are dropped
+	arrivalMembers                           // the event's members are written
+	arrivalPresences                         // the event's presences are written
+	arrivalRest                              // the guild itself and its other lists are written
+	arrivalRemoval                           // the only stage of a GUILD_DELETE
 )
 
 // longArrival is the size, in bytes, of members and presences from which a guild is applied in
@@ -57,8 +57,8 @@ func (a *Arrival) Begin(of *Cache, shard, total int, name string, d, slices []by
 	return true
 }
 
-// Step does the next step of the event given to Begin, on up to most members or presences. It returns
-// true once the whole event is applied.
+// Step does the next step of the event that was given to Begin. The parameter most limits the members or presences that
+// the step processes. Step returns true once the whole event is applied.
 func (a *Arrival) Step(of *Cache, d, slices []byte, most int) (done bool) {
 	c := of.by
 	defer c.reset()
@@ -76,7 +76,9 @@ func (a *Arrival) Step(of *Cache, d, slices []byte, most int) (done bool) {
 		more = a.list(e.presences, most, func(val []byte) { c.listedPresence(e.id, val) })
 	default:
 		h, _ := c.stores.guildShards.get(key{e.id, 0}) // the shard count may have changed since
-		e.shard, e.total, e.d = int(h.shard), int(h.total), e.withoutPeople()
+		e.shard = int(h.shard)
+		e.total = int(h.total)
+		e.d = e.withoutPeople()
 		c.guildItself(e)
 		c.replaceAll(VoiceStates, e.id, e.voiceStates)
 		*a = Arrival{}
@@ -114,8 +116,8 @@ func (a *Arrival) BeginRemoval(of *Cache, guild discord.Snowflake, d []byte) boo
 	return true
 }
 
-// Remove drops some of a guild's presences or members. Once it returns true none is left, and the
-// caller applies the GUILD_DELETE.
+// Remove drops some of a guild's presences or members. Once it returns true, none is left, and the caller applies the
+// GUILD_DELETE.
 func (a *Arrival) Remove(of *Cache, guild discord.Snowflake, most int) (done bool) {
 	defer of.by.reset()
 	if of.by.dropSome(Presences, uint64(guild), most) || of.by.dropSome(Members, uint64(guild), most) {
@@ -129,7 +131,8 @@ func (a *Arrival) Remove(of *Cache, guild discord.Snowflake, most int) (done boo
 // aren't scanned again.
 func (e *event) withoutPeople() (d []byte) {
 	lists := [][]byte{e.members, e.presences}
-	slices.SortFunc(lists, func(a, b []byte) int { return cap(b) - cap(a) }) // by offset in d, of which they are slices
+	// Both lists are slices of e.d, so the list with the larger capacity comes first in e.d.
+	slices.SortFunc(lists, func(a, b []byte) int { return cap(b) - cap(a) })
 	end := 0
 	for _, list := range lists {
 		if list != nil {
@@ -154,7 +157,7 @@ func (a *Arrival) list(list []byte, most int, take func(val []byte)) (more bool)
 	return a.At > 0
 }
 
-// dropSome removes up to most of a guild's objects of a kind, and reports whether some may be left.
+// dropSome removes a guild's objects of a kind, no more than the number in most, and reports whether some may be left.
 func (c *writer) dropSome(kind Kind, guild uint64, most int) (more bool) {
 	var ids []uint64
 	c.tables[kind].recs.group(guild, func(id uint64, _ rec) bool {

@@ -8,13 +8,13 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// change says which kind of object an update or delete event is about, and finds it.
+// change says which kind of object an update or delete event is about, and how to find that object in the cache.
 type change struct {
 	kind Kind
 	find func(c *Cache, e *event) ([]byte, bool)
 }
 
-// changed is the read-only table of the events that have an old value.
+// changed lists the events that change or delete a cached object, whose old value Before returns. The map is read-only.
 var changed = map[string]change{
 	"USER_UPDATE":                   {kindCount, func(c *Cache, _ *event) ([]byte, bool) { return c.Self(), true }},
 	"GUILD_UPDATE":                  {Guilds, guildBefore},
@@ -40,21 +40,22 @@ var changed = map[string]change{
 	"MESSAGE_DELETE_BULK":           {Messages, messagesBefore},
 }
 
-// KindBefore returns the kind that must be cached for Before to find anything at an event, if there is one.
+// KindBefore returns the kind of object that must be cached for Before to find anything at a type of event. The second
+// result is false if there is no such kind.
 func KindBefore(name string) (Kind, bool) {
 	ch, ok := changed[name]
 	return ch.kind, ok && ch.kind < kindCount
 }
 
-// Before returns the cached object that an update or delete event is about to
-// change, in Discord's form, or nil. It is called before Apply; a handler is
-// shown both. For a bulk deletion it returns a list of the cached messages.
+// Before returns the cached object that an update or delete event is about to change, in Discord's form, or nil. It is
+// called before Apply, so that a handler can be shown both the old object and the event. For a bulk deletion it returns
+// a list of the cached messages.
 func (c *Cache) Before(name string, d []byte) []byte {
 	ch, ok := changed[name]
 	if !ok {
 		return nil
 	}
-	e := new(event) // not the applier's: Before is a read, and reads may run concurrently
+	e := new(event) // Before doesn't use the applier's event, because it is a read, and reads may run concurrently.
 	if !e.scan(d) {
 		return nil
 	}

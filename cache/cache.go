@@ -10,18 +10,18 @@ const (
 	tagSweep                    // kind -> progress of the sweep after a policy change
 )
 
-// Cache holds the caches and stores of one bot. See the package comment for which calls may run
-// concurrently.
+// Cache holds what one bot's gateway sessions have shown it: a table for each kind of Discord's objects, and the
+// stores, which hold botnode's own records about them. See the package comment for which calls may run concurrently.
 type Cache struct {
 	tables [kindCount]table
 	stores stores
 	index  index
 	seq    uint64 // writes so far
 	sum    Digest
-	by     *applier // nil in a frozen cache
+	by     *applier // applies events and makes all writes; nil in a frozen cache
 }
 
-// stores holds what isn't an object of Discord's.
+// stores holds the saved data that isn't an object of Discord's.
 type stores struct {
 	guildShards  tree[guildShard] // {guild, 0}: the guilds that the bot is in
 	unverified   tree[struct{}]   // {guild, user}
@@ -49,7 +49,8 @@ func New(p Policies) *Cache {
 	c := &Cache{}
 	c.by = &applier{writer: writer{Cache: c}}
 	for i := range c.tables {
-		c.tables[i].kind, c.tables[i].policy = Kind(i), p[i]
+		c.tables[i].kind = Kind(i)
+		c.tables[i].policy = p[i]
 	}
 	return c
 }
@@ -73,7 +74,7 @@ type KindStats struct {
 	Bytes   int64 // len of the raw JSON plus a constant for each object
 	Policy  Policy
 	Evicted uint64 // objects that a policy dropped, since the cache was made
-	// Sweeping: the policy has changed, and not all objects follow it yet.
+	// Sweeping means that the policy has changed, and not all cached objects follow it yet.
 	Sweeping bool
 }
 

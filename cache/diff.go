@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/cache/internal/pages"
 )
 
-// A difference is a list of entries as in a snapshot, and tagEnd. An entry's tag is a Kind, or tagPlain plus an index
-// of plainTrees. Its write number is 0 for a key that is to be removed.
+// A difference between two caches is a list of entries as in a snapshot, followed by tagEnd. An entry's tag is a Kind,
+// or tagPlain plus an index into plainTrees. An entry's write number is 0 if its key is to be removed.
 const tagPlain = 0x80
 
 // plainTree is a tree whose values are the same bytes in every process, all of one size.
@@ -21,7 +21,8 @@ type plainTree struct {
 
 // plainTrees lists the stores and the index. The order is part of a difference's format.
 func (c *Cache) plainTrees() []plainTree {
-	s, x := &c.stores, &c.index
+	s := &c.stores
+	x := &c.index
 	return []plainTree{
 		{&s.guildShards.pages, len(guildShard{}.encode())}, {&s.unverified.pages, 0},
 		{&s.chunks.pages, 8}, {&s.lastMessages.pages, 8},
@@ -29,7 +30,8 @@ func (c *Cache) plainTrees() []plainTree {
 	}
 }
 
-// WriteDiff writes how a frozen cache differs from a later one, which is frozen too. Equal pairs write equal bytes.
+// WriteDiff writes how the frozen cache c differs from a later cache, which is frozen too. Equal pairs of caches give
+// equal bytes.
 func (c *Cache) WriteDiff(w io.Writer, later *Cache) error {
 	out := &counter{w: bufio.NewWriterSize(w, 64<<10)}
 	for kind := range c.tables {
@@ -72,7 +74,8 @@ func (c *counter) removals(tag uint8, own, later *pages.Tree) {
 	})
 }
 
-// ReadDiff is the inverse of WriteDiff. The result is frozen, and shares what is equal with the later cache.
+// ReadDiff is the inverse of WriteDiff. The result is frozen, and shares with the later cache whatever is equal in
+// both.
 func ReadDiff(in *bufio.Reader, later *Cache) (*Cache, error) {
 	c := later.Thaw()
 	r := &reader{in: in}
@@ -102,10 +105,12 @@ func ReadDiff(in *bufio.Reader, later *Cache) (*Cache, error) {
 	}
 }
 
-// patch applies one entry of a difference. It returns false for an invalid one.
+// patch applies one entry of a difference. It returns false if the entry is invalid.
 func (c *Cache) patch(plain []plainTree, tag uint8, k key, val string, seq uint64) bool {
 	i := int(tag) - tagPlain
-	switch isKind, isPlain := tag < uint8(kindCount), i >= 0 && i < len(plain); {
+	isKind := tag < uint8(kindCount)
+	isPlain := i >= 0 && i < len(plain)
+	switch {
 	case tag == tagSelf:
 		c.stores.self = val
 		c.sum = Digest{Hi: k.a, Lo: k.b}

@@ -8,9 +8,9 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Digest is the sum, modulo 2^128, of a hash of every entry. A sum doesn't
-// depend on order, so it is kept current by subtracting what a write replaces
-// and adding what it stores. It finds divergence, not forgery.
+// Digest is the sum, modulo 2^128, of the hashes of all entries. A sum doesn't depend on order, so each write keeps it
+// current by subtracting the hash of what it replaces and adding the hash of what it stores. The digest shows whether
+// the caches of two nodes have diverged. It is no defence against forgery.
 type Digest struct{ Hi, Lo uint64 }
 
 // String returns 32 hexadecimal digits.

@@ -6,8 +6,9 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// EditMessages replaces up to most cached messages, from a cursor on, by what edit returns for each. It drops those
-// for which that is nil. It returns where to go on, and whether there is more.
+// EditMessages replaces cached messages by what edit returns for each, and drops a message if edit returns nil. It
+// begins at from, and the parameter most limits how many messages it edits. It returns where to go on, and whether
+// there are more.
 func (c *Cache) EditMessages(from Ref, most int, edit func(message []byte) []byte) (next Ref, more bool) {
 	type object struct {
 		k    key
@@ -36,19 +37,24 @@ func (c *Cache) EditMessages(from Ref, most int, edit func(message []byte) []byt
 
 // OldestMessage returns the lowest id of a cached message, or 0. It looks at each channel that has messages.
 func (c *Cache) OldestMessage() (oldest discord.Snowflake) {
-	for from, more := (key{}), true; more; {
+	var from key
+	for {
 		k, _, found := c.tables[Messages].recs.first(from)
-		if found && (oldest == 0 || discord.Snowflake(k.b) < oldest) {
-			oldest = discord.Snowflake(k.b)
+		if !found {
+			return oldest
 		}
-		from = key{k.a + 1, 0}
-		more = found && from.a != 0
+		if id := discord.Snowflake(k.b); oldest == 0 || id < oldest {
+			oldest = id
+		}
+		from = key{k.a + 1, 0} // the next channel
+		if from.a == 0 {
+			return oldest // the channel had the highest possible id
+		}
 	}
-	return oldest
 }
 
-// FreezeWithoutMessages is Freeze for a copy that is kept for long: messages that must go can't be taken out of it
-// later. Its digest is still that of the whole cache.
+// FreezeWithoutMessages is Freeze for a copy that is kept for long. The copy has no messages, because messages that
+// have to be erased later couldn't be taken out of it. Its digest is still that of the whole cache.
 func (c *Cache) FreezeWithoutMessages() *Cache {
 	f := c.Freeze()
 	f.tables[Messages] = table{kind: Messages, policy: c.tables[Messages].policy}
@@ -56,8 +62,9 @@ func (c *Cache) FreezeWithoutMessages() *Cache {
 	return f
 }
 
-// EraseMember drops a user's members and presences, and with the last member the user. It spares the bot itself, and a
-// member that is known to be in its guild: current tells the guilds from which Discord reports departures.
+// EraseMember drops a user's members and presences, and with the last member the user. It spares the bot itself. It
+// also spares a member who is known to be in the guild still: the member is verified, and current returns true for the
+// guild, which means that Discord reports when members leave it.
 func (c *Cache) EraseMember(user discord.Snowflake, current func(guild discord.Snowflake) bool) {
 	if user == c.SelfID() {
 		return

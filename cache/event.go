@@ -2,8 +2,8 @@ package cache
 
 import "github.com/botnode/botnode/internal/jsonscan"
 
-// event is one dispatch event, scanned once: the JSON members of d that any effect reads, as raw
-// values, nil if absent.
+// event is one dispatch event after it has been scanned. It holds the JSON members of d that any effect reads, as raw
+// values. A member that is absent is nil.
 type event struct {
 	shard, total int
 	d            []byte
@@ -19,7 +19,7 @@ type event struct {
 	channelIDs, addedMembers, removedIDs                                   []byte
 }
 
-// field says where a JSON member of d is stored in an event: as a snowflake, or raw.
+// field says where a JSON member of d is stored in an event: either parsed as an id, or as its raw value.
 type field struct {
 	name string
 	id   func(*event) *uint64
@@ -29,8 +29,8 @@ type field struct {
 // authorIDField is the one field that is nested in d's author.
 const authorIDField = 1
 
-// fields are the JSON members that effects read. Their indexes appear in slices, and so in the log:
-// never reorder them, and append new ones.
+// fields are the JSON members that effects read. Their indexes appear in the results of Slice, and so in the replicated
+// log. Never reorder them, and append new ones at the end.
 var fields = [...]field{
 	{},
 	authorIDField: {name: "author.id", id: func(e *event) *uint64 { return &e.authorID }},
@@ -88,7 +88,7 @@ var fieldOf = func() map[string]uint8 {
 	return m
 }()
 
-// set stores a member.
+// set stores the value of the JSON member that has the index f in fields.
 func (e *event) set(f uint8, val []byte) {
 	if at := &fields[f]; at.id != nil {
 		*at.id(e) = jsonscan.ID(val)
@@ -97,7 +97,7 @@ func (e *event) set(f uint8, val []byte) {
 	}
 }
 
-// scan slices d. It returns false if d isn't an object.
+// scan fills the event from the JSON members of d. It returns false if d isn't an object.
 func (e *event) scan(d []byte) bool {
 	e.d = d
 	return jsonscan.Fields(d, func(name, val []byte) bool {

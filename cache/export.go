@@ -9,12 +9,11 @@ import (
 // exportPage is the number of members in a chunk of an Export, as in Discord's chunks.
 const exportPage = 1000
 
-// Export makes the events that copy a cached guild into another cache, like those that begin a
-// session. Messages are left out. The guild must not change between calls of Next, but the cache's
-// lock may be released.
+// Export makes the events that copy a cached guild into another cache, like the events that begin a session. Messages
+// are left out. The guild must not change between calls of Next, but the cache's lock may be released.
 //
-// The events replace the other cache's copy of the guild: the members come as the answer to a
-// verifying request, whose last chunk drops all others.
+// The events replace the other cache's copy of the guild. The members come as the answer to a verifying request (see
+// VerifyNonce), whose last chunk drops all other members.
 type Export struct {
 	guild  uint64
 	stage  exportStage
@@ -41,7 +40,7 @@ const (
 // NewExport begins to export a guild.
 func NewExport(guild discord.Snowflake) *Export { return &Export{guild: uint64(guild)} }
 
-// Next returns the next event's type and d, which the caller owns. It returns false after the last.
+// Next returns the next event's type and d, which the caller owns. more is false when no event is left.
 func (x *Export) Next(c *Cache) (name string, d []byte, more bool) {
 	switch x.stage {
 	case exportGuild:
@@ -89,7 +88,11 @@ func (x *Export) Next(c *Cache) (name string, d []byte, more bool) {
 	return "", nil, false
 }
 
-func (x *Export) next(s exportStage) { x.stage, x.from = s, 0 }
+// next moves on to the start of a stage.
+func (x *Export) next(s exportStage) {
+	x.stage = s
+	x.from = 0
+}
 
 // begin starts the members' stage and counts its chunks.
 func (x *Export) begin(c *Cache) {
@@ -99,8 +102,8 @@ func (x *Export) begin(c *Cache) {
 	x.marked = c.stores.unverified.hasGroup(x.guild)
 }
 
-// page makes the next chunk of members or presences, and reports whether it is the last. The second
-// pass leaves out unverified members.
+// page makes the next chunk of members or presences, and reports whether it is the last. In the stage exportVerified it
+// leaves out unverified members.
 func (x *Export) page(c *Cache, kind Kind) (d []byte, last bool) {
 	d = append(d, `{"guild_id":"`+strconv.FormatUint(x.guild, 10)+`"`...)
 	if x.nonce != "" {
@@ -112,7 +115,8 @@ func (x *Export) page(c *Cache, kind Kind) (d []byte, last bool) {
 		d = append(d, `,"members":[]`...)
 	}
 	d = append(d, `,"`+kind.String()+`":[`...)
-	n, last := 0, true
+	n := 0
+	last = true
 	c.tables[kind].recs.ascend(key{x.guild, x.from}, func(k key, r rec) bool {
 		if k.a != x.guild {
 			return false
@@ -134,7 +138,7 @@ func (x *Export) page(c *Cache, kind Kind) (d []byte, last bool) {
 	return append(d, "]}"...), last
 }
 
-// appendElement appends an element to a list that is open.
+// appendElement appends an element to a JSON array whose closing bracket is still missing.
 func appendElement(list, element []byte) []byte {
 	if list[len(list)-1] != '[' {
 		list = append(list, ',')

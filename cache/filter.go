@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Bounds of a filter. It is evaluated inside Apply for every object of its kind.
+// The bounds of a filter. They are needed because the state machine evaluates the filter for every object of its kind.
 const (
 	maxFilter = 512 // bytes of its text
 	maxTerms  = 16
@@ -20,7 +20,7 @@ const (
 // ErrFilter is returned for a text that is no filter.
 var ErrFilter = errors.New("cache: invalid filter")
 
-// Filter says by its fields whether an object is kept. It is a text, such as
+// Filter says by an object's fields whether the object is kept. It is a text, such as
 //
 //	user.bot == false and guild_id in [81384788765712384, 41771983423143937]
 //
@@ -28,7 +28,7 @@ var ErrFilter = errors.New("cache: invalid filter")
 // docs/design/cache.md has the grammar.
 type Filter struct {
 	text string
-	any  [][]term // all terms of one of the lists must hold
+	any  [][]term // the alternatives between "or": all terms of one of them must hold
 }
 
 // term compares a field with values.
@@ -90,7 +90,7 @@ func ParseFilter(text string) (*Filter, error) {
 		switch w := p.take(); w {
 		case "":
 			return f, nil
-		case "and":
+		case "and": // the next term joins the same alternative
 		case "or":
 			f.any = append(f.any, nil)
 		default:
@@ -104,7 +104,7 @@ func ParseFilter(text string) (*Filter, error) {
 func filterWords(text string) ([]string, error) {
 	var words []string
 	for i := 0; i < len(text); {
-		n := 1
+		var n int // the length of the word
 		switch c := text[i]; {
 		case c == ' ' || c == '\t' || c == '\n' || c == '\r':
 			i++
@@ -113,6 +113,7 @@ func filterWords(text string) ([]string, error) {
 			strings.HasPrefix(text[i:], "<=") || strings.HasPrefix(text[i:], ">="):
 			n = 2
 		case strings.IndexByte("<>[],", c) >= 0:
+			n = 1
 		case c == '"':
 			q, err := strconv.QuotedPrefix(text[i:])
 			if err != nil {
@@ -120,6 +121,7 @@ func filterWords(text string) ([]string, error) {
 			}
 			n = len(q)
 		case wordByte(c):
+			n = 1
 			for i+n < len(text) && wordByte(text[i+n]) {
 				n++
 			}
@@ -132,8 +134,12 @@ func filterWords(text string) ([]string, error) {
 	return words, nil
 }
 
+// wordByte reports whether a byte may be part of a name or a number.
 func wordByte(c byte) bool {
-	return c == '_' || c == '.' || c == '-' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+	isDigit := c >= '0' && c <= '9'
+	isLower := c >= 'a' && c <= 'z'
+	isUpper := c >= 'A' && c <= 'Z'
+	return isDigit || isLower || isUpper || c == '_' || c == '.' || c == '-'
 }
 
 // filterParser reads the words of a filter.
@@ -166,7 +172,7 @@ func (p *filterParser) term() (t term, err error) {
 			return t, fmt.Errorf("%w: unexpected %q, expected \"in\" after \"not\"", ErrFilter, next)
 		}
 		t.op = "not in"
-	case "in":
+	case "in": // the list follows
 	default:
 		return t, fmt.Errorf("%w: unknown operator %q: use ==, !=, <, <=, >, >=, in, not in or contains",
 			ErrFilter, t.op)
@@ -188,7 +194,7 @@ func (p *filterParser) list() (values []value, err error) {
 		switch w := p.take(); w {
 		case "]":
 			return values, nil
-		case ",":
+		case ",": // another value follows
 		default:
 			return nil, fmt.Errorf("%w: unexpected %q, expected \",\" or \"]\"", ErrFilter, w)
 		}
@@ -257,16 +263,19 @@ func (t *term) holds(field []byte) bool {
 	return n >= t.values[0].number
 }
 
-// equals compares a literal with a field. Discord leaves out what is false, so
-// an absent field and null are false, too.
+// equals compares a literal with a field. Discord leaves out fields that are false, so an absent field and null both
+// equal false.
 func (v value) equals(field []byte) bool {
 	absent := field == nil || jsonscan.IsNull(field)
 	switch v.kind {
 	case nullValue:
 		return absent
 	case boolValue:
+		if absent {
+			return !v.yes
+		}
 		yes, ok := jsonscan.Bool(field)
-		return yes == v.yes && (ok || absent)
+		return ok && yes == v.yes
 	case numberValue:
 		n, ok := parseInteger(field)
 		return ok && n == v.number

@@ -1,9 +1,8 @@
 package cache
 
-// Freeze returns a read-only copy of the cache, which never changes and needs no lock. Like
-// Capture, it takes microseconds whatever the size. Readers of the live cache may call it
-// concurrently; only writes must be excluded. The copy keeps shared pages from being collected, so
-// holding it for long costs memory.
+// Freeze returns a read-only copy of the cache, which never changes and needs no lock. Like Capture, it takes
+// microseconds whatever the size. Readers of the live cache may call it concurrently. Only writes must be excluded. The
+// copy keeps the pages that it shares from being garbage collected, so holding it for long costs memory.
 func (c *Cache) Freeze() *Cache {
 	f := &Cache{seq: c.seq, sum: c.sum, stores: c.stores.freeze(), index: c.index.freeze()}
 	for i := range c.tables {
@@ -29,8 +28,8 @@ func (x *index) freeze() index {
 	}
 }
 
-// Thaw returns a copy of a frozen cache that takes events. It shares what it doesn't write, and evicts nothing: a
-// frozen cache has no order of writes.
+// Thaw returns a copy of a frozen cache to which events can be applied. The copy shares whatever it doesn't write. It
+// evicts nothing, because a frozen cache doesn't know the order of its writes.
 func (c *Cache) Thaw() *Cache {
 	t := &Cache{seq: c.seq, sum: c.sum, stores: stores{self: c.stores.self}}
 	t.by = &applier{writer: writer{Cache: t}}

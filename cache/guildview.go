@@ -7,22 +7,23 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// MemberChoice says which of the cached members of a guild are in a GuildCreate.
+// MemberChoice says which of the cached members of a guild AppendGuildCreate lists.
 type MemberChoice uint8
 
 // The choices. What Discord sends to whom is in events/gateway-events.mdx,
 // "Request Guild Members".
 const (
-	NoMembers    MemberChoice = iota // an empty list
-	MembersInUse                     // the bot's own, those in voice, those with a presence if presences are wanted
-	AllMembers                       // all that are cached
+	NoMembers MemberChoice = iota // an empty list
+	// the bot, those in voice, and those with a presence if GuildView.Presences is set
+	MembersInUse
+	AllMembers // all that are cached
 )
 
-// GuildView says what a GuildCreate shows of a guild besides the guild itself.
+// GuildView says what AppendGuildCreate shows of a guild besides the guild itself.
 type GuildView struct {
 	Members   MemberChoice
 	Presences bool
-	// VoiceStates: without it the list is empty.
+	// VoiceStates includes the voice states. Without it, their list is empty.
 	VoiceStates bool
 }
 
@@ -30,8 +31,8 @@ type GuildView struct {
 // off is empty, since libraries expect every list.
 func (c *Cache) AppendGuildCreate(dst []byte, guild discord.Snowflake, view GuildView) []byte {
 	dst = c.openGuild(dst, uint64(guild), func(kind Kind) show {
-		switch {
-		case kind == VoiceStates && !view.VoiceStates, c.tables[kind].policy.Mode == Off:
+		notWanted := kind == VoiceStates && !view.VoiceStates
+		if notWanted || c.tables[kind].policy.Mode == Off {
 			return showEmpty
 		}
 		return showAll
@@ -56,7 +57,7 @@ func (c *Cache) AppendGuildCreate(dst []byte, guild discord.Snowflake, view Guil
 	return append(dst, "]}"...)
 }
 
-// appendInUse appends the members of MembersInUse to a list that is open.
+// appendInUse appends the members that MembersInUse stands for to a JSON array whose closing bracket is still missing.
 func (c *Cache) appendInUse(dst []byte, guild discord.Snowflake, presences bool) []byte {
 	seen := make(map[discord.Snowflake]bool)
 	add := func(user discord.Snowflake) {
@@ -89,8 +90,7 @@ const (
 	showAll
 )
 
-// openGuild appends a guild's object with the lists of exported, and leaves the
-// object open.
+// openGuild appends a guild's JSON object with the lists in the table exported, but without the closing brace.
 func (c *Cache) openGuild(dst []byte, guild uint64, shows func(Kind) show) []byte {
 	object, ok := c.Guild(discord.Snowflake(guild))
 	if !ok || len(object) <= len("{}") {

@@ -9,7 +9,7 @@ import (
 // kinds are added at the end.
 type Kind uint8
 
-// The kinds. The comment says what an object's key is, besides its own id.
+// The kinds. "By guild" and "by channel" say what an object's key consists of, besides the object's own id.
 const (
 	Guilds           Kind = iota // without the lists that other kinds hold
 	Channels                     // by guild

@@ -23,8 +23,8 @@ func (m Mode) String() string {
 	return "unknown"
 }
 
-// Policy says how much of a kind is kept. It is replicated configuration: it
-// acts inside Apply, so nodes must not differ.
+// Policy says how much of a kind is kept. It is part of the replicated configuration: the effects of events depend on
+// it, so it must not differ between nodes.
 type Policy struct {
 	Mode     Mode
 	MaxCount int   // with Bounded: the most objects; 0 is no bound
@@ -36,8 +36,8 @@ type Policy struct {
 // Policies holds the policy of each kind.
 type Policies [kindCount]Policy
 
-// DefaultMembers is the default bound of Members: about a gigabyte. A bot that needs more has to
-// configure it, so its operator knows.
+// DefaultMembers is the default bound on the number of cached members, which take about a gigabyte. A bot that needs
+// more has to be configured for that, so its operator knows about the memory.
 const DefaultMembers = 2_000_000
 
 // DefaultPolicies returns the policies of a bot that configured none. Members are bounded.
@@ -56,10 +56,15 @@ func DefaultPolicies() Policies {
 
 // exceeded reports whether count or bytes is over the policy's bounds.
 func (p Policy) exceeded(count int, bytes int64) bool {
-	return p.Mode == Bounded && (p.MaxCount > 0 && count > p.MaxCount || p.MaxBytes > 0 && bytes > p.MaxBytes)
+	if p.Mode != Bounded {
+		return false
+	}
+	tooMany := p.MaxCount > 0 && count > p.MaxCount
+	tooLarge := p.MaxBytes > 0 && bytes > p.MaxBytes
+	return tooMany || tooLarge
 }
 
-// equal reports whether two policies keep the same.
+// equal reports whether two policies keep the same objects.
 func (p Policy) equal(o Policy) bool {
 	return p.Mode == o.Mode && p.MaxCount == o.MaxCount && p.MaxBytes == o.MaxBytes &&
 		p.Filter.String() == o.Filter.String()

@@ -55,7 +55,7 @@ func (c *Cache) withUser(member []byte, id uint64) []byte {
 	if r, ok := c.tables[Users].recs.get(key{id, 0}); ok {
 		user = r.text.String()
 	}
-	// The stored form is what Merge writes: it begins with the brace.
+	// A stored object was written by jsonscan.Merge, so its first byte is the opening brace.
 	out := make([]byte, 0, len(member)+len(user)+len(`"user":,`))
 	out = append(out, `{"user":`...)
 	out = append(out, user...)
@@ -121,7 +121,7 @@ func (c *Cache) Self() []byte {
 	return raw(c.stores.self)
 }
 
-// GuildShard returns the shard that sees a guild, and that shard's layout.
+// GuildShard returns the index of the shard that sees a guild, and the number of shards at that time.
 func (c *Cache) GuildShard(guild discord.Snowflake) (shard, total int, ok bool) {
 	h, ok := c.stores.guildShards.get(key{uint64(guild), 0})
 	return int(h.shard), int(h.total), ok
@@ -140,8 +140,8 @@ func (c *Cache) GuildCount(shard, total int) int {
 	return n
 }
 
-// ShardGuilds walks the guilds of a shard. Those that were last seen under
-// another shard count go where Discord's formula puts them.
+// ShardGuilds walks the guilds of a shard. A guild that was last seen under another shard count belongs to the shard
+// that Discord's formula gives it.
 func (c *Cache) ShardGuilds(shard, total int) iter.Seq[discord.Snowflake] {
 	return func(yield func(discord.Snowflake) bool) {
 		c.stores.guildShards.ascend(key{}, func(k key, h guildShard) bool {
@@ -202,9 +202,9 @@ func (c *Cache) Unverified(guild, user discord.Snowflake) bool {
 	return c.stores.unverified.has(key{uint64(guild), uint64(user)})
 }
 
-// MissingGuilds returns, sorted, the guilds of a shard that the READY event doesn't name: the bot
-// was removed from them unseen. For a READY without a list of guilds it returns none, since a
-// mistake here deletes everything.
+// MissingGuilds returns, sorted, the guilds of a shard that the READY event doesn't name. The bot was removed from
+// these guilds while it had no session. For a READY without a list of guilds the result is empty, since a mistake here
+// would delete everything.
 func (c *Cache) MissingGuilds(shard, total int, ready []byte) []discord.Snowflake {
 	var named []discord.Snowflake
 	err := jsonscan.Elements(jsonscan.Get(ready, "guilds"), func(guild []byte) bool {

@@ -6,21 +6,21 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Objects is a list of cached objects in ascending order of ids. It must be drained under the
-// query's lock; the bytes stay valid afterwards.
+// Objects is a list of cached objects in ascending order of ids. The caller must hold the cache's lock until the
+// iteration ends. The bytes stay valid afterwards.
 type Objects = iter.Seq2[discord.Snowflake, []byte]
 
-// list walks the objects of a kind in a group, from an id on. dress, if not nil,
-// turns what is stored into what Discord would send.
-func (c *Cache) list(kind Kind, group, from discord.Snowflake, dress func([]byte, uint64) []byte) Objects {
+// list walks the objects of a kind in a group (a guild or a channel), from an id on. complete, if not nil, turns what
+// is stored into what Discord would send.
+func (c *Cache) list(kind Kind, group, from discord.Snowflake, complete func([]byte, uint64) []byte) Objects {
 	return func(yield func(discord.Snowflake, []byte) bool) {
 		c.tables[kind].recs.ascend(key{uint64(group), uint64(from)}, func(k key, r rec) bool {
 			if k.a != uint64(group) {
 				return false
 			}
 			obj := r.json()
-			if dress != nil {
-				obj = dress(obj, k.b)
+			if complete != nil {
+				obj = complete(obj, k.b)
 			}
 			return yield(discord.Snowflake(k.b), obj)
 		})
@@ -125,8 +125,8 @@ func (c *Cache) UserGuilds(user discord.Snowflake) iter.Seq[discord.Snowflake] {
 // Messages, by id alone (as Group) for Guilds and Users.
 type Ref struct{ Group, ID discord.Snowflake }
 
-// All walks the objects of a kind as they are stored, starting at from, in the order of groups and
-// ids. Like Objects it must be drained under the query's lock.
+// All walks the objects of a kind as they are stored, starting at from, in the order of groups and ids. As with
+// Objects, the caller must hold the cache's lock until the iteration ends.
 func (c *Cache) All(kind Kind, from Ref) iter.Seq2[Ref, []byte] {
 	return func(yield func(Ref, []byte) bool) {
 		if kind >= kindCount {

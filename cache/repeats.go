@@ -8,12 +8,12 @@ const (
 	maxRepeatBytes = 2 << 10 // a longer object isn't remembered
 )
 
-// repeats remembers, for members and users, the event bytes that the cached object was last found
-// to cover. Every message carries its author, usually in the same bytes as last time. Comparing
-// those is many times cheaper than parsing two objects to find that nothing is new.
+// repeats saves work on events that repeat a cached member or user. Every message carries its author, usually in the
+// same bytes as last time. repeats remembers the last bytes that were found to hold nothing new for the cached object.
+// Comparing an event with those bytes is many times cheaper than parsing two objects.
 //
-// It only caches answers of jsonscan.Covers, so it changes no effect. It is not part of the state,
-// is never saved, and may differ between nodes.
+// repeats only caches answers of jsonscan.Covers, so it changes no effect. It is not part of the state, is never saved,
+// and may differ between nodes.
 type repeats struct {
 	slots []repeat // by a hash of the key; a later object takes an earlier one's slot
 }
@@ -39,16 +39,17 @@ func (r *repeats) find(kind Kind, k key) *repeat {
 	return nil
 }
 
-// covered reports whether an object is cached, and known to cover obj.
+// covered reports whether the object with the key k is cached, and obj is known to hold nothing new for it.
 func (r *repeats) covered(kind Kind, k key, obj []byte) bool {
 	s := r.find(kind, k)
 	return s != nil && bytes.Equal(s.obj, obj)
 }
 
-// remember records that a cached object covers obj. It does so only for members and users, where
-// every event skips the same fields.
+// remember records that obj holds nothing new for the cached object. It does so only for members and users, because for
+// these kinds every event skips the same fields.
 func (r *repeats) remember(kind Kind, k key, obj []byte) {
-	if kind != Members && kind != Users || len(obj) > maxRepeatBytes {
+	isPerson := kind == Members || kind == Users
+	if !isPerson || len(obj) > maxRepeatBytes {
 		return
 	}
 	if r.slots == nil {

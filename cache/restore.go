@@ -18,10 +18,10 @@ var ErrCorrupt = errors.New("cache: corrupt snapshot")
 // errEntry is returned for an entry that contradicts itself or an earlier one.
 var errEntry = fmt.Errorf("%w: invalid cached object", ErrCorrupt)
 
-// Read reads a snapshot and then puts the policies in force. They should be those under which it
-// was written; if not, Sweep drops the excess. Read stops at the snapshot's end if r is an
-// io.ByteScanner (a *bufio.Reader, say), and never allocates much more than it has read. The result
-// has the digest of the cache that was written, unless a sweep begins.
+// Read reads a snapshot of a cache, and then puts the policies in force. The policies should be those under which the
+// snapshot was written. If they aren't, Sweep drops the excess. Read stops at the snapshot's end if r is an
+// io.ByteScanner (a *bufio.Reader, say), and never allocates much more than it has read. The result has the digest of
+// the cache that was written, unless a sweep begins.
 func Read(r io.Reader, p Policies) (*Cache, error) {
 	in, ok := r.(source)
 	if !ok {
@@ -39,7 +39,9 @@ func Read(r io.Reader, p Policies) (*Cache, error) {
 		t := &rd.c.tables[i]
 		t.policy = p[i]
 		t.reorder()
-		if !t.sweep.active && (t.policy.Mode == Off && t.recs.len() > 0 || t.exceeds()) {
+		mustEmpty := t.policy.Mode == Off && t.recs.len() > 0
+		needsSweep := mustEmpty || t.exceeds()
+		if needsSweep && !t.sweep.active {
 			rd.c.by.setSweep(t, sweep{active: true})
 		}
 	}
@@ -55,8 +57,8 @@ type source interface {
 // reader reads one snapshot.
 type reader struct {
 	in     source
-	tag    uint8
-	last   key
+	tag    uint8  // the tag of the last entry
+	last   key    // the key of the last entry
 	any    bool   // an entry with this tag came before
 	newest uint64 // the highest write number
 	buf    []byte
@@ -112,8 +114,8 @@ func (r *reader) numbers(dst ...*uint64) error {
 	return nil
 }
 
-// bufferedNumbers is numbers without a call for each byte. It reads nothing and reports false unless all are valid and
-// in the buffer.
+// bufferedNumbers is a faster form of reader.numbers, without a call for each byte. Unless all numbers are valid and in
+// the buffer, it reads nothing and reports false.
 func bufferedNumbers(in *bufio.Reader, dst []*uint64) bool {
 	b, _ := in.Peek(in.Buffered())
 	used := 0
@@ -139,7 +141,8 @@ func (r *reader) entry(tag uint8) error {
 	if tag != r.tag {
 		r.any = false
 	}
-	if tag < r.tag || r.any && !r.last.less(k) || size > maxEntry {
+	keyFalls := r.any && !r.last.less(k)
+	if tag < r.tag || keyFalls || size > maxEntry {
 		return fmt.Errorf("%w: cached objects are out of order or too large", ErrCorrupt)
 	}
 	r.tag = tag
@@ -189,7 +192,7 @@ func (r *reader) value(buf []byte, size int) ([]byte, error) {
 	return buf, nil
 }
 
-// restore stores an entry that isn't a Discord object. It returns false for an invalid one.
+// restore stores an entry that isn't a Discord object. It returns false if the entry is invalid.
 func (c *writer) restore(tag uint8, k key, val string) bool {
 	switch {
 	case tag == tagGuildShard && len(val) == 9 && val[8] <= 1:

@@ -28,7 +28,7 @@ type restoreBatch struct {
 	invalid bool
 }
 
-// text returns the i-th object as it was read. It is good until the batch is used again.
+// text returns the i-th object as it was read. The result is valid until the batch is used again.
 func (l *restoreBatch) text(i int) []byte {
 	from := 0
 	if i > 0 {
@@ -66,7 +66,7 @@ func (l *restoreBatch) pack() {
 // appending.
 type objectLoader struct {
 	c       *Cache
-	packed  bool // the snapshot has the second format
+	packed  bool // the snapshot has the packed format
 	stream  packed.Decoder
 	batch   *restoreBatch   // the batch being read; nil at first
 	packing []*restoreBatch // in order
@@ -88,11 +88,14 @@ func (o *objectLoader) batchFor(kind Kind) (*restoreBatch, error) {
 		o.batch = o.idle[n-1]
 		o.idle = o.idle[:n-1]
 	}
-	o.batch.kind, o.batch.packed, o.batch.ready = kind, o.packed && dense[kind], make(chan struct{})
+	o.batch.kind = kind
+	o.batch.packed = o.packed && dense[kind]
+	o.batch.ready = make(chan struct{})
 	return o.batch, err
 }
 
-// flush starts packing the current batch, and inserts the oldest batches until no more than most are in flight.
+// flush starts packing the current batch. Then it inserts the oldest batches, until the number of batches in flight is
+// no higher than the parameter most.
 func (o *objectLoader) flush(most int) error {
 	if o.batch != nil {
 		o.batch.stream = o.stream
@@ -150,11 +153,11 @@ func (o *objectLoader) member(user uint64) bool {
 	return len(o.members) > 0 && o.members[0].a == user
 }
 
-// indexBefore builds the indexes of the kinds before kind, which are complete.
+// indexBefore builds the indexes of the kinds that come before kind. All objects of those kinds have been inserted.
 func (o *objectLoader) indexBefore(kind Kind) error {
 	for ; o.kind < kind; o.kind++ {
 		switch o.kind {
-		case Threads: // which come after the channels
+		case Threads: // threads come after channels, so both kinds are complete
 			o.channels = sortStable(o.channels, groupOf)
 			for i, k := range o.channels {
 				if i > 0 && o.channels[i-1].a == k.a {

@@ -2,31 +2,36 @@ package cache
 
 import "github.com/botnode/botnode/internal/jsonscan"
 
-// Effects are the optional changes to the caches that newer rules have introduced. The caller sets them with
-// Follow before each event; a new cache has none. A new effect gets a field here and the next number in fsm/rules.go
-// (raise KnownRules), and is switched on in fsm/events.go.
+// Effects are the optional changes to the caches that newer rules have introduced. The rules are the version of the
+// state machine's behaviour, which all nodes raise at the same log entry. The caller sets the effects with Follow
+// before each event. A new cache has none.
+//
+// A new effect gets a field here and the next number in fsm/rules.go (raise KnownRules), and is switched on in
+// fsm/events.go.
 type Effects struct {
-	// Threads: a channel event about a thread changes the thread. Without it the
-	// thread becomes a channel.
+	// Threads means that a channel event about a thread changes the thread. Without this effect the thread becomes a
+	// channel.
 	Threads bool
-	// Bans: GUILD_BAN_ADD drops the member, since no GUILD_MEMBER_REMOVE follows.
+	// Bans means that GUILD_BAN_ADD drops the member, since no GUILD_MEMBER_REMOVE follows.
 	Bans bool
-	// Obfuscation: a channel that becomes obfuscated, or ceases to be, keeps nothing of what it was.
+	// Obfuscation means that a channel that becomes obfuscated, or ceases to be, keeps nothing of what was cached.
 	Obfuscation bool
 }
 
 // Follow sets the effects of the events to come.
 func (c *Cache) Follow(e Effects) { c.by.effects = e }
 
-// ofThread reports whether a channel event is about a thread: by its type or, if it has none, by
+// ofThread reports whether a channel event is about a thread. The event's type field decides that or, if there is none,
 // what is cached.
 func (c *applier) ofThread(e *event) bool {
-	const first, last = 10, 12
+	const firstThreadType, lastThreadType = 10, 12
 	if !c.effects.Threads {
 		return false
 	}
-	typ, ok := jsonscan.Int(jsonscan.Get(e.d, "type"))
-	return first <= typ && typ <= last || !ok && c.tables[Threads].recs.has(key{e.guild, e.id})
+	if typ, ok := jsonscan.Int(jsonscan.Get(e.d, "type")); ok {
+		return firstThreadType <= typ && typ <= lastThreadType
+	}
+	return c.tables[Threads].recs.has(key{e.guild, e.id})
 }
 
 // channelWrite creates or changes a channel, or the thread that the event is about.
@@ -52,8 +57,8 @@ func obfuscated(channel []byte) bool {
 	return flags&(1<<17) != 0
 }
 
-// banAdd updates the banned user. If a GUILD_MEMBER_REMOVE follows, the member stays until then, so
-// that its handlers can see who it was.
+// banAdd updates the banned user. If a GUILD_MEMBER_REMOVE will follow, the member stays until then, so that the
+// handlers of that event can see who has left.
 func (c *applier) banAdd(e *event) {
 	c.user(e.user, amend)
 	if id := idOf(e.user); id != 0 && c.effects.Bans {

@@ -1,7 +1,7 @@
 package cache
 
-// GuildsSeenBy returns how many guilds were last seen by a shard. Unlike GuildCount it never walks
-// the guilds, and leaves out those last seen under another layout.
+// GuildsSeenBy returns how many guilds were last seen by a shard. Unlike GuildCount it never walks the guilds, and
+// leaves out the guilds that were last seen under another shard count.
 func (c *Cache) GuildsSeenBy(shard, total int) int {
 	n, _ := c.index.shards.get(key{uint64(total), uint64(shard)})
 	return int(n)

@@ -16,11 +16,10 @@ type Sliced struct {
 	Slices []byte
 }
 
-// Slice scans an event's data once, on the node that reads it from Discord, so that no other node
-// has to.
+// Slice scans an event's data once, on the node that reads the event from Discord, so that no other node has to.
 //
-// The slices have, for each known member in order: its index in fields (a byte), its distance from
-// the end of the previous member, and its length (both uvarints).
+// For each JSON member that is listed in fields, in the order of d, the slices have three numbers: the member's index
+// in fields (a byte), its distance from the end of the previous member, and its length (both uvarints).
 //
 // A caller that already has d's members passes them, which saves most of the work.
 func Slice(d []byte, members ...jsonscan.Field) Sliced {
@@ -53,7 +52,7 @@ func Slice(d []byte, members ...jsonscan.Field) Sliced {
 			}
 			was := end
 			add(authorIDField, id)
-			end = was // it lies within the author, which follows
+			end = was // the id lies within the author, whose slice follows
 		}
 		add(f, val)
 		return true

@@ -9,8 +9,9 @@ import (
 	"github.com/botnode/botnode/cache/internal/packed"
 )
 
-// A snapshot begins with one of these; the last byte is the format's version. In the first format objects are JSON. In
-// the second, those of the dense kinds are the records of a stream of package packed.
+// A snapshot of a cache begins with one of these strings, whose last byte is the format's version. In the first format
+// all objects are JSON. In the second format, the objects of the kinds listed in dense are records of a stream of
+// package packed.
 const (
 	magic       = "bncache\x01"
 	magicPacked = "bncache\x02"
@@ -29,7 +30,7 @@ type view struct {
 	sum     Digest
 }
 
-// view returns a view that is good until the next write.
+// view returns a view that is valid until the next write.
 func (c *Cache) view() view {
 	s := &c.stores
 	v := view{seq: c.seq, sum: c.sum, stores: stores{
@@ -37,13 +38,16 @@ func (c *Cache) view() view {
 		lastMessages: s.lastMessages.view(), self: s.self,
 	}}
 	for i := range c.tables {
-		v.recs[i], v.evicted[i], v.sweeps[i] = c.tables[i].recs.view(), c.tables[i].evicted, c.tables[i].sweep
+		t := &c.tables[i]
+		v.recs[i] = t.recs.view()
+		v.evicted[i] = t.evicted
+		v.sweeps[i] = t.sweep
 	}
 	return v
 }
 
-// entries calls yield for every entry: tags rise, and keys within a tag. val is good until yield
-// returns. Objects of the dense kinds are encoded by stream, unless that is nil.
+// entries calls yield for every entry, in ascending order of tags, and of keys within a tag. val is valid until yield
+// returns. Objects of the dense kinds are encoded by stream, unless stream is nil.
 func (v *view) entries(stream *packed.Encoder, yield func(tag uint8, k key, val string, seq uint64) bool) {
 	var buf []byte // reused, to avoid garbage for each of a million texts
 	for kind := range v.recs {
@@ -77,9 +81,9 @@ type Capture struct {
 	v  *view
 }
 
-// Capture captures the cache. It takes microseconds whatever the size; later writes copy the nodes
-// that they touch, once each. Any number of captures may be alive. Each keeps its shared pages from
-// being collected.
+// Capture captures the cache. That takes microseconds whatever the size. Later writes copy the tree nodes that they
+// touch, once each. Any number of captures may be alive. Each keeps the pages that it shares from being garbage
+// collected.
 func (c *Cache) Capture() *Capture {
 	v := c.view()
 	for i := range c.tables {

@@ -1,7 +1,8 @@
 package cache
 
-// sortStable sorts by a number, and keeps the order of equal ones. It may use the memory of s for the result. It is a
-// radix sort, which is quicker than comparisons for the millions of keys of a snapshot.
+// sortStable sorts elements by the number that by returns, and keeps the order of elements with equal numbers. It may
+// use the memory of s for the result. It is a radix sort, which is quicker than comparisons for the millions of keys of
+// a snapshot.
 func sortStable[T any](s []T, by func(T) uint64) []T {
 	const (
 		digitBits = 11
@@ -20,7 +21,7 @@ func sortStable[T any](s []T, by func(T) uint64) []T {
 		sum := 0
 		for digit, count := range next {
 			next[digit] = sum
-			sum = sum + count
+			sum += count
 		}
 		for _, v := range s {
 			digit := by(v) >> shift & mask

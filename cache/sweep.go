@@ -5,9 +5,9 @@ import (
 	"math"
 )
 
-// sweep applies a changed policy to a kind's objects, in steps of bounded work. First a walk over
-// all objects drops those that the policy rejects and adds the rest to the write order. Then the
-// oldest are evicted. Writes evict nothing of the kind until the sweep ends.
+// sweep is the progress in applying a changed policy to the objects of a kind, which happens in steps of bounded work.
+// First a walk over all objects drops those that the policy rejects, and adds the rest to the write order. Then the
+// oldest objects are evicted. Writes evict nothing of the kind until the sweep ends.
 type sweep struct {
 	active bool
 	walked bool // the walk is over, only eviction is left
@@ -18,8 +18,8 @@ type sweep struct {
 // caches of a small bot follow a change at once.
 const firstSteps = 1000
 
-// SetPolicies changes the policies. New writes follow them at once. Cached objects follow in steps
-// (see Sweep), and this call does the first.
+// SetPolicies changes the policies. New writes follow them at once. Cached objects follow in steps (see Sweep), and
+// this call does the first step.
 func (c *Cache) SetPolicies(p Policies) { c.by.setPolicies(p, firstSteps) }
 
 // setPolicies is SetPolicies with another size of its first step.
@@ -40,14 +40,15 @@ func (c *writer) setPolicy(t *table, p Policy) {
 		t.order = tree[uint64]{}
 	}
 	s := t.sweep
+	becomesBounded := p.Mode == Bounded && old.Mode != Bounded
+	hasNewFilter := p.Filter != nil && p.Filter.String() != old.Filter.String()
+	// A walk builds the write order and applies the filter. If an unfinished walk is still needed, it begins again.
+	usesWalk := p.Mode == Bounded || p.Filter != nil
+	walkUnfinished := s.active && !s.walked && usesWalk
 	switch {
 	case t.recs.len() == 0:
 		s = sweep{}
-	case p.Mode == Off, p.Mode == Bounded && old.Mode != Bounded,
-		p.Filter != nil && p.Filter.String() != old.Filter.String(),
-		s.active && !s.walked && (p.Mode == Bounded || p.Filter != nil):
-		// Last condition: a walk that builds the order or applies a filter is unfinished, and is
-		// still needed.
+	case p.Mode == Off, becomesBounded, hasNewFilter, walkUnfinished:
 		s = sweep{active: true}
 	case p.exceeded(t.recs.len(), t.bytes):
 		s = sweep{active: true, walked: true}
@@ -67,8 +68,8 @@ func (c *Cache) Sweeping() bool {
 	return false
 }
 
-// Sweep continues applying changed policies: it looks at no more than most objects, and drops those
-// that the policies reject.
+// Sweep continues applying changed policies: it looks at the next objects, and drops those that the policies reject.
+// The parameter most limits how many objects it looks at.
 func (c *Cache) Sweep(most int) {
 	for i := range c.tables {
 		if t := &c.tables[i]; t.sweep.active && most > 0 {
@@ -77,7 +78,8 @@ func (c *Cache) Sweep(most int) {
 	}
 }
 
-// sweepStep advances one kind's sweep by up to most objects, and returns how many it looked at.
+// sweepStep advances one kind's sweep, and returns how many objects it looked at. The parameter most limits that
+// number.
 func (c *writer) sweepStep(t *table, most int) int {
 	s := t.sweep
 	done := 0
@@ -95,7 +97,7 @@ func (c *writer) sweepStep(t *table, most int) int {
 	return done
 }
 
-// walk is the first half of a sweep.
+// walk does a step of a sweep's first half, the walk over all objects. It returns how many objects it looked at.
 func (c *writer) walk(t *table, s *sweep, most int) int {
 	type object struct {
 		k    key

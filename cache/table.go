@@ -2,9 +2,8 @@ package cache
 
 import "github.com/botnode/botnode/cache/internal/packed"
 
-// overhead is what an entry counts beside its bytes. It stands for the tree and
-// the allocator; it is a constant, since real memory differs between nodes and
-// bounds must not.
+// overhead is what an object counts besides its own bytes. It stands for the memory that the tree and the allocator
+// use. It is a constant, because real memory differs between nodes, and the effect of a bound must not.
 const overhead = 64
 
 // rec is a stored object. Its text points into its tree, and is valid only until the next write to
@@ -17,7 +16,8 @@ type rec struct {
 // json returns the object, in memory of its own.
 func (r rec) json() []byte { return raw(r.text.String()) }
 
-// dense are the kinds of which a bot has many, in few shapes. They are kept packed.
+// dense marks the kinds of which a bot has many objects with the same fields. These kinds are stored packed: see
+// package packed.
 var dense = [kindCount]bool{
 	Guilds: true, Members: true, Users: true, Channels: true, Threads: true, Roles: true, Emojis: true,
 }
@@ -30,8 +30,9 @@ func pack(dst []byte, kind Kind, text string) []byte {
 	return append(dst, text...)
 }
 
-// table holds the objects of a kind. bytes is the sum of len(raw)+overhead. order has an entry for
-// every object if the policy is Bounded, except during a sweep's walk.
+// table holds the objects of a kind. bytes is the sum of their lengths, plus overhead for each. order lists the objects
+// by their last write, for eviction. It has an entry for every object if the policy is Bounded, except during a sweep's
+// walk.
 type table struct {
 	kind    Kind
 	policy  Policy
@@ -96,7 +97,7 @@ func (t *table) reorder() {
 	})
 	writes = sortStable(writes, func(w write) uint64 { return w.at.a })
 	for i, w := range writes {
-		if i+1 == len(writes) || writes[i+1].at != w.at { // a damaged snapshot may repeat one
+		if i+1 == len(writes) || writes[i+1].at != w.at { // a damaged snapshot may repeat a write number
 			t.order.add(w.at, w.id)
 		}
 	}

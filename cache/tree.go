@@ -8,7 +8,8 @@ import (
 	"github.com/botnode/botnode/cache/internal/pages"
 )
 
-// key orders everything: by group (a guild, a channel, a user), then by id.
+// key is the key of every tree. Keys are ordered by a, which is the group (a guild, a channel or a user), and then by
+// b, which is the id within the group.
 type key struct{ a, b uint64 }
 
 func (k key) paged() pages.Key { return pages.Key{A: k.a, B: k.b} }
@@ -24,7 +25,7 @@ type stored interface {
 	rec | uint64 | guildShard | struct{}
 }
 
-// tree is an ordered map that keeps its values as bytes, and is copied in one step.
+// tree is an ordered map that keeps its values as bytes, and can be copied in constant time.
 type tree[V stored] struct {
 	pages pages.Tree
 	buf   []byte // for the value that is being written
@@ -33,7 +34,7 @@ type tree[V stored] struct {
 // maxKeptBuffer is the size above which a buffer isn't kept for the next object.
 const maxKeptBuffer = 64 << 10
 
-// encode returns the bytes of a value, good until the next call.
+// encode returns the bytes of a value. They are valid until the next call.
 func (t *tree[V]) encode(val V) string {
 	b := t.buf[:0]
 	switch v := any(&val).(type) {
@@ -142,8 +143,8 @@ func (t *tree[V]) first(from key) (k key, val V, ok bool) {
 	return k, val, ok
 }
 
-// capture returns a copy that no later write to t changes. Several may be taken at once.
+// capture returns a copy that no later write to t changes. Several goroutines may capture t at once.
 func (t *tree[V]) capture() tree[V] { return tree[V]{pages: t.pages.Capture()} }
 
-// view returns a copy that is good until the next write to t.
+// view returns a copy that is valid until the next write to t.
 func (t *tree[V]) view() tree[V] { return tree[V]{pages: t.pages.View()} }

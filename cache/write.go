@@ -15,8 +15,8 @@ type writeMode uint8
 
 const (
 	replace writeMode = iota // the event has the whole object
-	overlay                  // it has some fields; the others stay; inserted if absent
-	amend                    // it has some fields; nothing happens if absent
+	overlay                  // the event has some fields, and the others stay; an absent object is inserted
+	amend                    // like overlay, but an absent object is not inserted
 )
 
 // writer changes objects one at a time, and keeps the index, the digest, the write order and the
@@ -31,11 +31,10 @@ type writer struct {
 	repeats repeats
 }
 
-// store writes an object of an event, without the fields that skip names. The
-// stored form is always what Merge writes, so equal contents are equal bytes. A
-// write that would change nothing is skipped: it costs no copy and doesn't
-// count in the order of writes. What the policy doesn't keep is dropped, since
-// it would go stale. It returns whether the object was cached before.
+// store writes an object of an event, without the fields that skip names, and returns whether the object was cached
+// before. The stored form is always what jsonscan.Merge writes, so equal contents are equal bytes. A write that would
+// change nothing is skipped: it costs no copy and doesn't count in the order of writes. A cached object that the policy
+// no longer keeps is dropped, since it would go stale.
 func (c *writer) store(kind Kind, k key, obj []byte, m writeMode, skip func([]byte) bool) (had bool) {
 	t := &c.tables[kind]
 	if obj == nil {
@@ -43,7 +42,7 @@ func (c *writer) store(kind Kind, k key, obj []byte, m writeMode, skip func([]by
 	}
 	if t.policy.Mode == Off {
 		if t.recs.len() > 0 {
-			c.discard(t, k) // the sweep hasn't come to it yet
+			c.discard(t, k) // the sweep hasn't come to this object yet
 		}
 		return false
 	}
@@ -55,7 +54,7 @@ func (c *writer) store(kind Kind, k key, obj []byte, m writeMode, skip func([]by
 		return false
 	}
 	c.old = old.text.Append(c.old[:0])
-	if had && (bytes.Equal(c.old, obj) || m != replace && jsonscan.Covers(c.old, obj, skip)) {
+	if had && changesNothing(c.old, obj, m, skip) {
 		if m != replace {
 			c.repeats.remember(kind, k, obj)
 		}
@@ -66,14 +65,24 @@ func (c *writer) store(kind Kind, k key, obj []byte, m writeMode, skip func([]by
 		base = c.old
 	}
 	c.buf = jsonscan.Merge(c.buf[:0], base, obj, skip)
+	if len(c.buf) == 0 {
+		return had
+	}
 	switch {
-	case len(c.buf) == 0:
 	case !c.admits(t, k, c.buf):
 		c.discard(t, k)
 	case !had || !bytes.Equal(c.old, c.buf):
 		c.put(t, k, borrow(c.buf))
 	}
 	return had
+}
+
+// changesNothing reports whether writing obj would leave the cached object old as it is.
+func changesNothing(old, obj []byte, m writeMode, skip func([]byte) bool) bool {
+	if bytes.Equal(old, obj) {
+		return true
+	}
+	return m != replace && jsonscan.Covers(old, obj, skip)
 }
 
 // put writes an object, keeps digest and index current, and evicts. It keeps no part of val.
@@ -118,9 +127,9 @@ func (c *writer) evict(t *table) {
 	}
 }
 
-// link adds a new object to the index. The index must follow from the tables alone, since a
-// restored node rebuilds it from them. So a channel id is in one guild and of one kind, and the
-// last write wins.
+// link adds a new object to the index. The index must follow from the tables alone, since a restored node rebuilds it
+// from them. So a channel's id may occur in only one guild, and as only one kind. If it occurs elsewhere, the older
+// object is dropped.
 func (c *writer) link(kind Kind, k key) {
 	switch kind {
 	case Channels, Threads:
@@ -146,7 +155,7 @@ func (c *writer) unlink(kind Kind, k key, val string) {
 		c.dropLastMessage(k.b)
 	case Members:
 		c.index.userGuilds.remove(key{k.b, k.a})
-		c.verified(k)
+		c.markVerified(k)
 		if !c.isMemberAnywhere(k.b) {
 			c.drop(Users, key{k.b, 0})
 		}
@@ -155,12 +164,13 @@ func (c *writer) unlink(kind Kind, k key, val string) {
 	}
 }
 
-// linkMessage counts a message for its guild, so that a removed guild finds it.
+// linkMessage counts a message for its guild and channel, so that the guild's messages can be found when the guild is
+// removed.
 func (c *writer) linkMessage(kind Kind, k key, val string) {
 	if kind == Messages {
-		talk := key{jsonscan.ID(jsonscan.Get(raw(val), "guild_id")), k.a}
-		n, _ := c.index.messageCounts.get(talk)
-		c.index.messageCounts.set(talk, n+1)
+		channel := key{jsonscan.ID(jsonscan.Get(raw(val), "guild_id")), k.a}
+		n, _ := c.index.messageCounts.get(channel)
+		c.index.messageCounts.set(channel, n+1)
 	}
 }
 
@@ -169,19 +179,19 @@ func (c *writer) unlinkMessage(kind Kind, k key, val string) {
 	if kind != Messages {
 		return
 	}
-	talk := key{jsonscan.ID(jsonscan.Get(raw(val), "guild_id")), k.a}
-	if n, _ := c.index.messageCounts.get(talk); n > 1 {
-		c.index.messageCounts.set(talk, n-1)
+	channel := key{jsonscan.ID(jsonscan.Get(raw(val), "guild_id")), k.a}
+	if n, _ := c.index.messageCounts.get(channel); n > 1 {
+		c.index.messageCounts.set(channel, n-1)
 	} else {
-		c.index.messageCounts.remove(talk)
+		c.index.messageCounts.remove(channel)
 	}
 }
 
 // isMemberAnywhere reports whether a user is a cached member anywhere.
 func (c *Cache) isMemberAnywhere(user uint64) bool { return c.index.userGuilds.hasGroup(user) }
 
-// verified clears a member's unverified mark: the member was seen, or has left.
-func (c *writer) verified(k key) {
+// markVerified clears a member's unverified mark: the member was seen, or has left.
+func (c *writer) markVerified(k key) {
 	if c.stores.unverified.len() == 0 {
 		return
 	}

@@ -24,7 +24,7 @@ func (r *Replica) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, err
 	return r.propose(ctx, func(*fsm.State) (fsm.Command, error) { return cmd, nil })
 }
 
-// propose proposes a command that is made from the applied state.
+// propose proposes the command that build makes from the applied state.
 func (r *Replica) propose(ctx context.Context, build func(*fsm.State) (fsm.Command, error)) (fsm.Result, error) {
 	var raw []byte
 	var err error
@@ -49,8 +49,8 @@ func (r *Replica) send(ctx context.Context, raw []byte) (fsm.Result, error) {
 	return fsm.DecodeResult(b)
 }
 
-// Apply proposes a command that is made from the applied state, and returns once this
-// node has applied it. After any error its outcome is unknown.
+// Apply proposes the command that build makes from the applied state, and returns once this node has applied the
+// command. After any error the command's outcome is unknown.
 func (r *Replica) Apply(ctx context.Context, build func(*fsm.State) fsm.Command) (fsm.Result, error) {
 	if !r.o.Log.Member() {
 		return fsm.Result{}, ErrNotInCluster
@@ -73,8 +73,8 @@ func (r *Replica) AwaitLeader(ctx context.Context) error {
 	return nil
 }
 
-// Command proposes a command for a waiting caller. It returns nil if the command took effect, now or in an earlier
-// attempt, and otherwise an error of this package.
+// Command proposes a command for a caller that waits for the answer, so it gives up after Timeout. It returns nil if
+// the command took effect, now or in an earlier attempt, and otherwise an error of this package.
 func (r *Replica) Command(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
 	return r.command(ctx, func(*fsm.State) (fsm.Command, error) { return cmd, nil })
 }

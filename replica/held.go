@@ -6,20 +6,20 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// BotsHeld returns why the cluster's bots are held, or "" if they may run.
+// BotsHeld returns why the cluster's bots are held, or "" if they may run. Held bots don't run until `botnode unhold`.
 func (r *Replica) BotsHeld() (why string) {
 	r.View(func(s *fsm.State) { why = s.BotsHeld })
 	return why
 }
 
-// Released reports whether the bots are known not to be held. Before the log's first entry, which may hold them, they
-// aren't.
+// Released reports whether the bots are known not to be held. It is false until the log's first entry is applied,
+// because that entry may hold them.
 func (r *Replica) Released() (released bool) {
 	r.View(func(s *fsm.State) { released = s.ClusterID != "" && s.BotsHeld == "" })
 	return released
 }
 
-// WhileReleased calls f whenever the bots may run, with a context that ends when they are held. It
+// WhileReleased calls f each time the bots may run, with a context that ends when they are held again. WhileReleased
 // returns when ctx has ended.
 func (r *Replica) WhileReleased(ctx context.Context, f func(context.Context)) {
 	for r.AwaitTopology(ctx, func(s *fsm.State) bool { return s.BotsHeld == "" }) == nil && ctx.Err() == nil {
@@ -29,7 +29,8 @@ func (r *Replica) WhileReleased(ctx context.Context, f func(context.Context)) {
 			defer close(done)
 			f(released)
 		}()
-		_ = r.AwaitTopology(ctx, func(s *fsm.State) bool { return s.BotsHeld != "" }) // or ctx has ended
+		// an error means that ctx has ended
+		_ = r.AwaitTopology(ctx, func(s *fsm.State) bool { return s.BotsHeld != "" })
 		cancel()
 		<-done
 	}

@@ -22,7 +22,7 @@ func (r *Replica) WriteKV(ctx context.Context, cmd *fsm.KVWrite) (version uint64
 }
 
 func (r *Replica) checkKV(change fsm.KVChange) error {
-	if k, v := len(change.Key), len(change.Value); k == 0 || k > fsm.MaxKey || v > fsm.MaxValue {
+	if len(change.Key) == 0 || len(change.Key) > fsm.MaxKey || len(change.Value) > fsm.MaxValue {
 		return fmt.Errorf("%w: key must be 1 to %d bytes long, and value at most %d bytes",
 			ErrBadRequest, fsm.MaxKey, fsm.MaxValue)
 	}

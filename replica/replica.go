@@ -1,9 +1,8 @@
-// Package replica (not public API) reads this node's copy of the cluster's state, and proposes changes to it.
-// It shows what this node has applied, proposes commands to the cluster's log, and
-// waits until this node has what was committed. The admin API, the proxy and the node
-// itself work on the state through it.
+// Package replica (not public API) reads this node's copy of the cluster's state, and proposes changes to the state. It
+// shows what this node has applied, proposes commands to the cluster's log, and waits until this node has applied what
+// was committed. The admin API, the proxy and the node itself work on the state through this package.
 //
-// It decides nothing: package fsm defines what a command does.
+// The package decides nothing: package fsm defines what a command does.
 package replica
 
 import (
@@ -65,7 +64,7 @@ func (r *Replica) View(f func(s *fsm.State)) (index uint64) {
 	return index
 }
 
-// Bot is View for one bot; ErrUnknownBot if there is none of that name.
+// Bot is View for one bot. It returns ErrUnknownBot if there is no bot with the name.
 func (r *Replica) Bot(name string, f func(b *fsm.Bot)) (index uint64, err error) {
 	err = ErrUnknownBot
 	index = r.View(func(s *fsm.State) {
@@ -92,7 +91,8 @@ func (r *Replica) Await(ctx context.Context, ok func(s *fsm.State) bool) error {
 
 func (r *Replica) await(ctx context.Context, next func() <-chan struct{}, ok func(s *fsm.State) bool) error {
 	for {
-		changed, done := next(), false
+		changed := next() // before the state is read, so that no change is missed
+		done := false
 		r.View(func(s *fsm.State) { done = ok(s) })
 		if done {
 			return nil

@@ -7,11 +7,12 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// TopologyChanged is Changed without the entries of a busy bot: events, acknowledgements, keys, locks and client
-// sessions. See fsm.Changes.Topology.
+// TopologyChanged is like Changed, but ignores the frequent changes of a busy bot: events, acknowledgements, keys,
+// locks and client sessions. See fsm.Changes.Topology.
 func (r *Replica) TopologyChanged() <-chan struct{} { return r.topology.next() }
 
-// AwaitTopology is Await for a condition that only such changes affect, and that may be waited for all the time.
+// AwaitTopology is Await for a condition that only the changes of TopologyChanged affect. It wakes rarely, so it suits
+// a wait that goes on all the time.
 func (r *Replica) AwaitTopology(ctx context.Context, ok func(s *fsm.State) bool) error {
 	return r.await(ctx, r.TopologyChanged, ok)
 }

@@ -1,6 +1,6 @@
-// Package packed stores JSON objects in a third of their bytes. Objects of a kind have the same
-// keys in the same order, so a text is stored as the number of its shape plus its values, with ids,
-// hashes and times in binary. Unpacking restores the text byte for byte.
+// Package packed stores JSON objects in a third of their bytes. Objects of one kind have the same keys in the same
+// order. What remains of a text without its values is its shape, which many texts share. So a text is stored as the
+// number of its shape plus its values, with ids, hashes and times in binary. Unpacking restores the text byte for byte.
 //
 // Shape numbers are local to the process. Never write a Text to disk or send it elsewhere: use an Encoder.
 package packed
@@ -67,7 +67,8 @@ func assemble(dst []byte, n uint64, values, text []byte) []byte {
 	return out
 }
 
-// split takes the values out of a text, and returns the name of its shape. Both are good until the next call.
+// split takes the values out of a text into p.values, and returns the name of the text's shape. The name and the values
+// are valid until the next call.
 func (p *packer) split(text []byte) (name []byte, ok bool) {
 	p.literal = p.literal[:0]
 	p.offsets = p.offsets[:0]
@@ -156,7 +157,8 @@ func (p *packer) take(s []byte) {
 	p.values = append(binary.AppendUvarint(p.values, uint64(len(s))), s...)
 }
 
-// plain appends a text unpacked. A text that starts with mark is wrapped as the only value of shape 0.
+// plain appends a text unpacked. A text that starts with the byte mark would be mistaken for a packed one, so it is
+// wrapped as the only value of shape 0.
 func plain(dst, text []byte) []byte {
 	if len(text) == 0 || text[0] != mark {
 		return append(dst, text...)
@@ -199,7 +201,7 @@ func (t Text) Append(out []byte) []byte {
 	return shapeOf(n).fill(out, values)
 }
 
-// fill appends the text that has this shape and these values. They must fit it.
+// fill appends the text that has this shape and these values. The values must fit the shape.
 func (s *shape) fill(out []byte, values string) []byte {
 	for _, p := range s.parts {
 		out = append(out, p.text...)

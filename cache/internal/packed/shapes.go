@@ -8,14 +8,15 @@ import (
 
 const (
 	maxShapes = 1 << 15
-	// maxShape bounds a shape: longer ones are rarely seen again.
+	// maxShape bounds the length of a shape, because longer shapes are rarely seen again.
 	maxShape = 4 << 10
 )
 
-// shape is a text without its values.
+// shape is a JSON text without its values.
 type shape struct {
-	// name is the literal, the offsets of the values (two bytes of offset and one of kind), and the length of the
-	// offsets in two bytes. Snapshots contain names.
+	// name is the shape's encoded form, which snapshots contain. It consists of the literal (the text without its
+	// values), then three bytes for each value (two for its offset and one for its kind), then the length of that list
+	// in two bytes.
 	name  string
 	parts []part
 }
@@ -29,9 +30,9 @@ type part struct {
 // whole is shape 0: the entire text is one value.
 var whole = shape{parts: []part{{value: other}}}
 
-// shapes holds the shapes that were seen twice. list only grows, and is read without the lock.
+// shapes holds the shapes that this process has seen at least twice. list only grows, and is read without the lock.
 var shapes struct {
-	sync.Mutex // guards all, but for reads of list
+	sync.Mutex // guards all fields, except for reads of list
 	of         map[string]uint64
 	list       atomic.Pointer[[]shape]
 	once       [1 << 13]uint64 // hashes of shape names seen once; a collision overwrites
@@ -47,7 +48,8 @@ func shapeOf(n uint64) *shape {
 	return &(*shapes.list.Load())[n-1]
 }
 
-// numberOf returns the number of the shape that has a valid name, or 0 if it gets none.
+// numberOf returns the number of the shape with a name, which must be valid. It returns 0 if the shape gets no number,
+// because it is seen for the first time or the list is full.
 func numberOf(name []byte) uint64 {
 	s := &shapes
 	s.Lock()
@@ -71,8 +73,8 @@ func numberOf(name []byte) uint64 {
 	return uint64(len(list))
 }
 
-// seenAgain records the name of a new shape, and reports whether it was recorded before. A shape
-// used by only one text costs more than it saves. The lock is held.
+// seenAgain records the name of a new shape, and reports whether the name was recorded before. That matters because a
+// shape that only one text uses costs more than it saves. The caller holds the lock of shapes.
 func seenAgain(name []byte) bool {
 	sum := maphash.Bytes(seed, name)
 	slot := &shapes.once[sum%uint64(len(shapes.once))]

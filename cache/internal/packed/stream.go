@@ -6,8 +6,8 @@ import (
 	"unsafe"
 )
 
-// A stream is a sequence of records, each of one text, that any process can read. It numbers its shapes from 1, in the
-// order of their first use. A record is one of
+// A stream is a sequence of records that any process can read. Each record holds one text. The stream numbers its
+// shapes from 1, in the order of their first use. A record is one of
 //
 //	0, the text
 //	2 * number, the values
@@ -15,16 +15,17 @@ import (
 //
 // with numbers as uvarints. The last form is a shape's first use.
 
-// maxGrowth bounds how many times longer a text is than its values, so that a small stream can't fill the memory.
+// maxGrowth bounds how many times longer a text may be than its values, so that a small stream can't fill the memory.
 const maxGrowth = 32
 
+// tooShort reports whether values of a length are too short for a text of a length, by maxGrowth.
 func tooShort(values, text int) bool { return text > (values+1)*maxGrowth }
 
 // Encoder makes the records of a stream. Equal sequences of texts give equal records, however this process has packed
 // them. The zero Encoder is ready for use.
 type Encoder struct {
 	byName map[string]uint64
-	byOwn  []uint64 // the stream's number of a shape by this process's; 0 until it is known
+	byOwn  []uint64 // maps this process's number of a shape to the stream's; 0 until that is known
 	packer packer
 	text   []byte
 }
@@ -40,7 +41,8 @@ func (e *Encoder) Append(dst []byte, t Text) []byte {
 	e.text = t.Append(e.text[:0])
 	name, ok := e.packer.split(e.text)
 	n, known := e.byName[string(name)]
-	if !ok || tooShort(len(e.packer.values), len(e.text)) || !known && len(e.byName) == maxShapes {
+	noNumberLeft := !known && len(e.byName) == maxShapes
+	if !ok || tooShort(len(e.packer.values), len(e.text)) || noNumberLeft {
 		return append(append(dst, 0), e.text...)
 	}
 	if known {
@@ -64,7 +66,8 @@ func (e *Encoder) add(name string) uint64 {
 	return n
 }
 
-// remember notes the stream's number for the shape in which t is packed, if that is the named one.
+// remember notes that the shape in which t is packed has the number n in the stream, provided that the shape has this
+// name.
 func (e *Encoder) remember(t Text, name []byte, n uint64) {
 	if !t.packed() {
 		return
@@ -77,8 +80,8 @@ func (e *Encoder) remember(t Text, name []byte, n uint64) {
 	}
 }
 
-// Decoder reads the records of a stream. The zero Decoder is ready for use. A copy can decode the records that were
-// noted before it was made, on another goroutine.
+// Decoder reads the records of a stream. The zero Decoder is ready for use. A copy of a Decoder can decode, on another
+// goroutine, the records that Note had seen when the copy was made.
 type Decoder struct{ shapes []*streamShape }
 
 // streamShape is a shape of a stream.
@@ -105,7 +108,7 @@ func cutRecord(record []byte) (n uint64, name, rest []byte, ok bool) {
 	return n / 2, rest[:size], rest[size:], true
 }
 
-// Note must see every record, in order, before it is decoded. It reports false for an invalid one.
+// Note must see every record, in order, before the record is decoded. It reports false for an invalid record.
 func (d *Decoder) Note(record []byte) bool {
 	n, name, _, ok := cutRecord(record)
 	if !ok || name == nil {
@@ -119,8 +122,8 @@ func (d *Decoder) Note(record []byte) bool {
 	return true
 }
 
-// Decode appends the original text of a record to text, and the bytes of its Text to dst. It reports false for an
-// invalid record.
+// Decode appends a record's packed form (the bytes of a Text) to dst, and its original text to text. It returns both in
+// that order, and false for an invalid record.
 func (d *Decoder) Decode(dst, text, record []byte) (_, _ []byte, ok bool) {
 	n, _, rest, _ := cutRecord(record)
 	if n == 0 {

@@ -4,7 +4,8 @@ import "encoding/binary"
 
 // decimal parses a number that has no sign and no leading zero.
 func decimal(s []byte) (n uint64, ok bool) {
-	if len(s) == 0 || len(s) > 19 || s[0] == '0' && len(s) > 1 {
+	leadingZero := len(s) > 1 && s[0] == '0'
+	if len(s) == 0 || len(s) > 19 || leadingZero {
 		return 0, false
 	}
 	for _, c := range s {
@@ -78,13 +79,18 @@ func timeOf(s []byte) (n uint64, ok bool) {
 	return n, true
 }
 
+// appendTime is the inverse of timeOf. The first eight bytes of at hold the number.
 func appendTime(to []byte, at string) []byte {
 	n := binary.LittleEndian.Uint64([]byte(at[:8]))
 	const second = 1e6 // in microseconds
-	micros, n := n%second, n/second
+	micros := n % second
+	n /= second
 	from := len(to)
 	to = append(to, timeLayout...)
-	pair := func(at int, n uint64) { to[from+at], to[from+at+1] = byte('0'+n/10), byte('0'+n%10) }
+	pair := func(at int, n uint64) { // writes two digits at an offset of the layout
+		to[from+at] = byte('0' + n/10)
+		to[from+at+1] = byte('0' + n%10)
+	}
 	pair(20, micros/10000)
 	pair(22, micros/100%100)
 	pair(24, micros%100)

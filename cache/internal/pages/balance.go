@@ -9,7 +9,8 @@ const (
 	// siblings is how many pages redistribute their entries when one is full. Splitting only the
 	// full page would leave pages up to half empty.
 	siblings = 3
-	// maxFill is how far redistribution fills a page: if it were full, the next write would redistribute again.
+	// maxFill is how far redistribution fills a page. If a page were left full, the next write would redistribute
+	// again.
 	maxFill = capacity * 15 / 16
 )
 
@@ -26,12 +27,13 @@ type scratch struct {
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
-// unload returns copies of the entries of some leaves. The caller releases them.
+// unload returns copies of the entries of some leaves. The caller releases the result.
 func unload(leaves ...*node) *scratch {
 	s := scratches.Get().(*scratch)
 	for i, n := range leaves {
 		p := n.page
-		s.data[i], p.data = *p.data, &s.data[i]
+		s.data[i] = *p.data
+		p.data = &s.data[i] // p is a copy of the page, whose values now point into the scratch
 		for row := range p.len() {
 			s.entries = append(s.entries, entry{p.key(row), p.value(row)})
 		}
@@ -93,11 +95,12 @@ func (t *Tree) balance(n *node, i int, added ...entry) {
 		keys = append(keys, rest[0].key)
 		rest = rest[rows:]
 	}
-	n.kids, n.keys = slices.Replace(n.kids, from, to, leaves...), slices.Replace(n.keys, from, to-1, keys[1:]...)
+	n.kids = slices.Replace(n.kids, from, to, leaves...)
+	n.keys = slices.Replace(n.keys, from, to-1, keys[1:]...)
 }
 
-// share picks the entries for the next of count pages, which together hold size bytes. A page
-// before an added entry is filled to the brim, because ids mostly arrive in ascending order.
+// share picks the entries for the next of count pages, which together hold size bytes. A page that lies before an added
+// entry is filled up to maxFill, because ids mostly arrive in ascending order.
 func share(entries []entry, size, count int, added []entry) (rows, bytes int, l layout) {
 	if count <= 1 {
 		return fit(entries, capacity)
@@ -111,13 +114,14 @@ func share(entries []entry, size, count int, added []entry) (rows, bytes int, l 
 	return fit(entries, max(1, size/count))
 }
 
-// needs returns how many pages the entries fill to the brim, and their total size in those pages.
+// needs returns how many pages the entries take if each page is filled up to maxFill, and their total size in those
+// pages.
 func needs(entries []entry) (count, size int) {
 	for len(entries) > 0 {
 		rows, bytes, _ := fit(entries, maxFill)
 		entries = entries[rows:]
-		count = count + 1
-		size = size + bytes
+		count++
+		size += bytes
 	}
 	return count, size
 }
@@ -133,7 +137,7 @@ func fit(entries []entry, enough int) (rows, size int, l layout) {
 		if size >= enough || next > capacity {
 			break
 		}
-		rows = rows + 1
+		rows++
 		size = next
 		l = wider
 	}

@@ -1,6 +1,6 @@
 package pages
 
-// Fork returns a copy of a capture that may be written. The two share the pages that it doesn't write.
+// Fork returns a writable copy of a captured tree. The two trees share the pages that the copy doesn't write.
 func (t *Tree) Fork() Tree {
 	fork := t.View()
 	if t.root != nil {
@@ -9,8 +9,9 @@ func (t *Tree) Fork() Tree {
 	return fork
 }
 
-// Unshared calls yield, in order, for the entries of t's pages that other doesn't share. Among them are all entries
-// that other lacks or has with another value. Its time grows with the number of pages, not of entries.
+// Unshared calls yield, in order, for the entries in those pages of t that the other tree doesn't share. These include
+// all entries that the other tree lacks, or has with another value. The time that Unshared takes grows with the number
+// of pages, not of entries.
 func (t *Tree) Unshared(other *Tree, yield func(Key, string)) {
 	shared := make(map[*node]struct{})
 	other.root.leaves(func(leaf *node) { shared[leaf] = struct{}{} })
@@ -26,13 +27,14 @@ func (t *Tree) Unshared(other *Tree, yield func(Key, string)) {
 
 // leaves calls yield for the pages below n, in order. n may be nil.
 func (n *node) leaves(yield func(*node)) {
-	switch {
-	case n == nil:
-	case n.leaf():
+	if n == nil {
+		return
+	}
+	if n.leaf() {
 		yield(n)
-	default:
-		for _, kid := range n.kids {
-			kid.leaves(yield)
-		}
+		return
+	}
+	for _, kid := range n.kids {
+		kid.leaves(yield)
 	}
 }

@@ -19,8 +19,9 @@ const (
 
 var order = binary.LittleEndian
 
-// page holds entries in key order. Rows grow from the front of the page, and values from the back. A row has
-// the low bytes of A and B, and the distance from the page's end to the start of its value.
+// page holds entries in the order of their keys. Each entry has a row and a value. Rows grow from the front of the
+// page, and values from the back. A row has the low bytes of the key's A and B, and the distance from the page's end to
+// the start of the entry's value.
 type page struct {
 	data *[pageSize]byte
 	layout
@@ -43,10 +44,10 @@ func (l layout) with(k Key) layout {
 
 func (l layout) rowSize() int { return int(l.widthA+l.widthB) + endSize }
 
-// splice returns the low bytes of one number under the high bytes of another.
+// splice returns the number high, with as many of its low bytes as width says taken from the number low.
 func splice(high, low uint64, width uint8) uint64 { return high ^ (high^low)&(1<<(8*width)-1) }
 
-// inline returns what a page holds of a value.
+// inline returns the part of a value that is stored in the page: all of it, or nothing if it is longer than maxInline.
 func inline(val string) string {
 	if len(val) > maxInline {
 		return ""
@@ -104,7 +105,7 @@ func (p *page) takes(k Key, val string) bool {
 	return p.with(k) == p.layout && p.used()+p.rowSize()+len(inline(val)) <= capacity
 }
 
-// push appends an entry. The page must take it.
+// push appends an entry. The entry must fit: see takes.
 func (p *page) push(k Key, val string) {
 	i := p.len()
 	short := inline(val)
@@ -125,7 +126,7 @@ func (l layout) writeRow(to []byte, k Key, end int) {
 	order.PutUint16(to[l.widthA+l.widthB:], uint16(end))
 }
 
-// insert adds an entry at row i. The page must take it.
+// insert adds an entry at row i. The entry must fit: see takes.
 func (p *page) insert(i int, k Key, val string) {
 	size := p.rowSize()
 	var row [16 + endSize]byte
@@ -160,7 +161,7 @@ func (p *page) replace(i int, val string) bool {
 	return true
 }
 
-// setLong keeps the i-th value beside the page if it is too long for it.
+// setLong stores the i-th value in p.long if the value is too long for the page.
 func (p *page) setLong(i int, val string) {
 	switch {
 	case len(val) > maxInline:

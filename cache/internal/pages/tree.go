@@ -1,6 +1,6 @@
-// Package pages is an ordered map for millions of small values: a B+tree whose leaves are pages of
-// bytes. An entry takes about a dozen bytes besides its value, and the garbage collector has no
-// pointer to follow for it. A copy of the whole tree takes one step.
+// Package pages is an ordered map for millions of small values: a B+tree whose leaves are pages of bytes. An entry
+// takes about a dozen bytes besides its value, and the garbage collector has no pointer to follow for it. A copy of the
+// whole tree takes constant time.
 //
 // A returned value points into its page, so it is valid only until the next write.
 package pages
@@ -13,7 +13,12 @@ import (
 // Key orders entries: by A, then by B.
 type Key struct{ A, B uint64 }
 
-func (k Key) less(o Key) bool { return k.A < o.A || k.A == o.A && k.B < o.B }
+func (k Key) less(o Key) bool {
+	if k.A != o.A {
+		return k.A < o.A
+	}
+	return k.B < o.B
+}
 
 // Compare orders keys for sorting.
 func (k Key) Compare(o Key) int {
@@ -31,8 +36,8 @@ type Tree struct {
 	old   []byte // the value that the last write has replaced
 }
 
-// node is a page, or an inner node: kids[i] has the keys below keys[i] and not below keys[i-1].
-// No node is empty.
+// node is either a leaf, which is a page, or an inner node. In an inner node, kids[i] has the keys from keys[i-1] up
+// to, but not including, keys[i]. No node is empty.
 type node struct {
 	page
 	epoch uint64

@@ -56,7 +56,7 @@ func (t *Tree) setBelow(n *node, e entry, last bool) (old string, had bool) {
 	switch {
 	case kid.takes(e.key, e.val) || kid.widen(e):
 		kid.insert(at, e.key, e.val)
-	case last && at == kid.len(): // keys that keep rising leave full pages behind
+	case last && at == kid.len(): // a new last page, so that keys that keep rising leave full pages behind
 		leaf := t.newLeaf(e.key)
 		leaf.push(e.key, e.val)
 		n.keys = append(n.keys, e.key)
@@ -115,6 +115,7 @@ func (t *Tree) deleteBelow(n *node, k Key) {
 	case kid.len() == 0 && len(kid.kids) == 0:
 		n.removeChild(i)
 	case len(n.kids) == 1:
+		return // the child has no neighbour to share with
 	case !kid.leaf():
 		t.merge(n, max(i-1, 0))
 	case kid.used() < minFill:
@@ -142,7 +143,8 @@ func (t *Tree) own(n *node) *node {
 	}
 	c := &node{epoch: t.epoch, page: n.page, keys: slices.Clone(n.keys), kids: slices.Clone(n.kids)}
 	if n.leaf() {
-		c.data, c.long = new(*n.data), slices.Clone(n.long)
+		c.data = new(*n.data)
+		c.long = slices.Clone(n.long)
 	}
 	return c
 }
@@ -157,8 +159,10 @@ func (t *Tree) split(n *node, i int) {
 	left := n.kids[i]
 	mid := len(left.kids) / 2
 	right := &node{epoch: t.epoch, keys: slices.Clone(left.keys[mid:]), kids: slices.Clone(left.kids[mid:])}
-	n.keys, n.kids = slices.Insert(n.keys, i, left.keys[mid-1]), slices.Insert(n.kids, i+1, right)
-	left.keys, left.kids = slices.Clone(left.keys[:mid-1]), slices.Clone(left.kids[:mid])
+	n.keys = slices.Insert(n.keys, i, left.keys[mid-1])
+	n.kids = slices.Insert(n.kids, i+1, right)
+	left.keys = slices.Clone(left.keys[:mid-1])
+	left.kids = slices.Clone(left.kids[:mid])
 }
 
 // merge joins the inner nodes n.kids[i] and n.kids[i+1] if both are small.
@@ -168,7 +172,8 @@ func (t *Tree) merge(n *node, i int) {
 		return
 	}
 	left := t.ownChild(n, i)
-	left.keys, left.kids = slices.Concat(left.keys, n.keys[i:i+1], right.keys), slices.Concat(left.kids, right.kids)
+	left.keys = slices.Concat(left.keys, n.keys[i:i+1], right.keys)
+	left.kids = slices.Concat(left.kids, right.kids)
 	n.removeChild(i + 1)
 }
 
