@@ -7,10 +7,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// acks records, for each follower, the send time of the newest request that it accepted.
+// acks records, for each follower, the send time of the newest request that the follower has accepted.
 //
-// When raft verifies the leadership, it counts every heartbeat answered after the check began, even one sent before.
-// Such an answer may have waited in a socket while another leader was elected.
+// A check of the leadership needs these times. Raft's own check counts every heartbeat that is answered after the check
+// began, even a heartbeat that was sent before. Such an answer may have waited in a socket while another leader was
+// elected.
 type acks struct {
 	mu     sync.Mutex
 	newest map[raft.ServerID]ack
@@ -29,12 +30,15 @@ func newAcks() *acks { return &acks{newest: make(map[raft.ServerID]ack)} }
 func (a *acks) note(id raft.ServerID, term uint64, sent time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if old := a.newest[id]; term > old.term || term == old.term && sent.After(old.sent) {
+	old := a.newest[id]
+	laterInSameTerm := term == old.term && sent.After(old.sent)
+	if term > old.term || laterInSameTerm {
 		a.newest[id] = ack{term, sent}
 	}
 }
 
-// beginCheck returns the present time, as the beginning of a check that needs a new request to every follower.
+// beginCheck records that a check of the leadership begins, which needs a new request to every follower. It returns the
+// present time.
 func (a *acks) beginCheck() time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -42,8 +46,8 @@ func (a *acks) beginCheck() time.Time {
 	return a.asked
 }
 
-// current reports whether a heartbeat to a follower would tell nothing new: it has accepted a request of term that was
-// sent within the given time, and after the newest check began.
+// current reports whether a heartbeat to a follower would tell nothing new. That is so if the follower has accepted a
+// request of this term that was sent within the given time, and after the newest check began.
 func (a *acks) current(id raft.ServerID, term uint64, within time.Duration) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -56,15 +60,18 @@ func (a *acks) current(id raft.ServerID, term uint64, within time.Duration) bool
 func (a *acks) quorum(servers []Server, self string, term uint64, since time.Time) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	voters, yes := 0, 0
+	voters := 0
+	confirmed := 0
 	for _, s := range servers {
 		if !s.Voter {
 			continue
 		}
 		voters++
-		if got := a.newest[raft.ServerID(s.ID)]; s.ID == self || got.term == term && !got.sent.Before(since) {
-			yes++
+		got := a.newest[raft.ServerID(s.ID)]
+		accepted := got.term == term && !got.sent.Before(since)
+		if s.ID == self || accepted {
+			confirmed++
 		}
 	}
-	return 2*yes > voters
+	return 2*confirmed > voters
 }

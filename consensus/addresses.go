@@ -7,7 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// addresses resolves a node id: through membership first, else from the configuration.
+// addresses finds the address of a node by its id. It asks package membership first, through resolve, and falls back on
+// Raft's configuration.
 type addresses struct {
 	self    string
 	addr    string

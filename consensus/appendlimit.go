@@ -11,19 +11,22 @@ const (
 	// maxEntries is the most entries that raft puts into one message. A follower syncs once per message, so large
 	// messages shorten its catch-up, during which the cluster waits if the majority needs that follower.
 	maxEntries = 256
-	// maxPortion and minPortion are the range of a follower's bound, in bytes.
+	// maxPortion and minPortion are the highest and the lowest bound on the bytes of one message to a follower.
 	maxPortion = 1 << 20
 	minPortion = 64 << 10
-	// catchUpTime is how long further portions of one request are begun.
+	// catchUpTime is how long after the start of a request further portions of it may be begun.
 	catchUpTime = 500 * time.Millisecond
 )
 
-// AppendEntries sends portions of a request, and shortens it to those. Raft reads maxEntries from the disk for each
-// request, so with one portion each it would read large entries dozens of times. A portion is followed by another
-// only if no commit waits for its response: it is committed already, or of an earlier term.
+// AppendEntries sends one of raft's requests to a follower in portions, each within the follower's bound in bytes. It
+// shortens req to the entries that it has sent.
 //
-// If a later portion fails, raft learns of those that have arrived. It would else send them again, and never get
-// further on a line that fails at the same point each time.
+// Raft reads up to maxEntries from the disk for each request. If only one portion of each request were sent, raft would
+// read large entries dozens of times. But a portion is followed by another only if no commit waits for its response,
+// that is, if its entries are committed already or are of an earlier term.
+//
+// If a later portion fails, raft is told of the portions that have arrived. Otherwise it would send them again, and
+// never get further on a network path that fails at the same point each time.
 func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
@@ -35,7 +38,8 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	for resp.Success && len(req.Entries) < len(all) && time.Since(began) < catchUpTime {
 		sent := len(req.Entries)
 		last := all[sent-1]
-		if last.Index > req.LeaderCommitIndex && last.Term == req.Term || !w.wanted(req.Term, id) {
+		commitWaits := last.Index > req.LeaderCommitIndex && last.Term == req.Term
+		if commitWaits || !w.wanted(req.Term, id) {
 			break
 		}
 		next := *req
@@ -46,13 +50,15 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 		if w.appendPortion(id, target, &next, &answer) != nil {
 			break
 		}
-		req.Entries, *resp = all[:sent+len(next.Entries)], answer
+		req.Entries = all[:sent+len(next.Entries)]
+		*resp = answer
 	}
 	return nil
 }
 
-// appendLimits bounds the bytes of one message to a follower, since it must arrive within a timeout; raft bounds only
-// the number of entries. A failed message sets the bound to half its size; each delivered message doubles the bound.
+// appendLimits bounds the bytes of one message to a follower, since the message must arrive within a timeout. Raft
+// itself bounds only the number of entries. A failed message sets the bound to half of the message's size. Each
+// delivered message doubles the bound.
 type appendLimits struct {
 	mu sync.Mutex
 	// bytes is the bound of each follower; a follower that isn't listed has maxPortion.
@@ -86,14 +92,20 @@ func (p *appendLimits) sent(id raft.ServerID, req *raft.AppendEntriesRequest, er
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now, known := p.bytes[id]
+	bound, known := p.bytes[id]
+	if len(req.Entries) < 2 {
+		if err != nil {
+			return // a lower bound wouldn't have split this message
+		}
+		if 2*size <= bound {
+			return // the message was too small to show that the network can carry more
+		}
+	}
 	switch {
-	case len(req.Entries) < 2 && (err != nil || 2*size <= now):
-		// A lower bound wouldn't have split this message, or it was too small to try the line.
 	case err != nil:
 		p.bytes[id] = max(size/2, minPortion)
-	case known && 2*now < maxPortion:
-		p.bytes[id] = 2 * now
+	case known && 2*bound < maxPortion:
+		p.bytes[id] = 2 * bound
 	case known:
 		delete(p.bytes, id)
 	}

@@ -72,8 +72,8 @@ func (c *logCache) add(e *raft.Log) {
 	c.bytes += logCost(e)
 }
 
-// evict drops an entry once the newer ones fill the cache. An entry larger than the cache thus stays until it
-// was sent and applied.
+// evict drops an entry once the newer entries alone fill the cache. So an entry that is larger than the whole cache
+// stays until it has been sent and applied.
 func (c *logCache) evict() {
 	drop := 0
 	for drop < len(c.logs)-1 && c.bytes-logCost(c.logs[drop]) >= c.max {
@@ -94,8 +94,9 @@ func (c *logCache) DeleteRange(lo, hi uint64) error {
 		}
 		return gone
 	})
-	if n := len(c.logs); n > 0 && c.logs[n-1].Index-c.logs[0].Index != uint64(n-1) {
-		c.logs, c.bytes = nil, 0 // a hole in the middle
+	if n := len(c.logs); n > 0 && c.logs[n-1].Index-c.logs[0].Index != uint64(n-1) { // a hole in the middle
+		c.logs = nil
+		c.bytes = 0
 	}
 	c.mu.Unlock()
 	return c.LogStore.DeleteRange(lo, hi)

@@ -11,14 +11,18 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// Raft expects much log behind a snapshot, and Purge leaves none. This file makes up for that.
+// The raft library expects a long stretch of the log to remain below a snapshot, but Raft.Purge deletes all entries
+// that the snapshot covers. The code in this file checks and adapts incoming requests, so that the library works
+// without those entries.
 
-// receive hands a request to raft, or answers it. It gets one at a time, and none before raft runs.
+// receive hands a request from another node to raft, or answers the request itself. It is called for one request at a
+// time, and not before raft runs.
 func (r *Raft) receive(rpc raft.RPC) {
 	var err error
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
-		// Raft would commit up to the end of this node's log, which may go on with a deposed leader's entries.
+		// Without this bound raft would commit up to the end of this node's log, which may continue with the entries of
+		// a deposed leader.
 		req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))
 		if err = r.skipCovered(req); err == nil {
 			r.wire.deliver(rpc)
@@ -39,8 +43,9 @@ func (r *Raft) receive(rpc raft.RPC) {
 	}
 }
 
-// candidateTerm returns the term of a candidate's last entry, or 0, which raft refuses, if the entry is below this
-// node's snapshot. Raft prefers a later term to a longer log, since entries can be replaced; a restore can't.
+// candidateTerm returns the term to show raft as that of a candidate's last entry. If the entry is below this node's
+// snapshot, the result is 0, so that raft refuses the vote. Raft by itself prefers a later term to a longer log,
+// because entries can be replaced. But the snapshot may hold a restored backup, which can't be replaced.
 func (r *Raft) candidateTerm(index, term uint64) uint64 {
 	if index < r.store.Snapshots.Reach() {
 		return 0
@@ -48,28 +53,32 @@ func (r *Raft) candidateTerm(index, term uint64) uint64 {
 	return term
 }
 
-// skipCovered removes from a leader's request the part that this node's snapshot covers. Raft would look for those
-// entries in the log, and refuse the request for ever. It fails if the leader lacks the snapshot's last entry.
+// skipCovered removes from a leader's request the entries that this node's snapshot covers. Raft would look for those
+// entries in the log, and refuse the request for ever. skipCovered fails if the leader lacks the snapshot's last entry.
 func (r *Raft) skipCovered(req *raft.AppendEntriesRequest) error {
 	index, term := r.store.Snapshots.LastEntry()
 	covered := min(index-min(req.PrevLogEntry, index), uint64(len(req.Entries)))
-	theirs := req.PrevLogTerm
+	leaderIndex := req.PrevLogEntry + covered
+	leaderTerm := req.PrevLogTerm // the term of the leader's entry at leaderIndex
 	if covered > 0 {
-		theirs = req.Entries[covered-1].Term
+		leaderTerm = req.Entries[covered-1].Term
 	}
-	// Terms never fall within a log.
-	if at := req.PrevLogEntry + covered; at <= index && theirs > term || at >= index && theirs < term {
+	// Terms never fall within a log. So in both cases the leader's log can't hold the snapshot's last entry.
+	termRisesTooEarly := leaderIndex <= index && leaderTerm > term
+	termRisesTooLate := leaderIndex >= index && leaderTerm < term
+	if termRisesTooEarly || termRisesTooLate {
 		return r.endUncommitted(index, req.Term)
 	}
 	if req.PrevLogEntry <= index && index <= r.fsm.applied.load() { // a damaged snapshot isn't applied
-		req.PrevLogEntry, req.Entries = 0, req.Entries[covered:] // raft compares nothing with entry 0
+		req.PrevLogEntry = 0 // raft compares nothing with entry 0
+		req.Entries = req.Entries[covered:]
 	}
 	return nil
 }
 
-// receiveSnapshot installs a snapshot only if this node lacks its last entry. A leader also sends one when it has
-// missed an answer. Raft would then go back to the snapshot's state and members, and wouldn't look for later members
-// in the entries that it has already.
+// receiveSnapshot installs a leader's snapshot only if this node lacks the snapshot's last entry. A leader also sends a
+// snapshot when it has merely missed an answer. If that were installed, raft would go back to the snapshot's state and
+// members, and wouldn't look for later changes of members in the entries that it has already.
 func (r *Raft) receiveSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) error {
 	probe := &raft.AppendEntriesRequest{
 		RPCHeader: req.RPCHeader, Term: req.Term, PrevLogEntry: req.LastLogIndex, PrevLogTerm: req.LastLogTerm,
@@ -86,18 +95,19 @@ func (r *Raft) receiveSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) e
 		r.install(rpc)
 		return nil
 	}
-	r.wire.wg.Go(func() { // votes don't wait for a large body
+	r.wire.wg.Go(func() { // in the background, so that requests for votes needn't wait for a large body
 		_, err := io.Copy(io.Discard, rpc.Reader)
 		rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: has.RPCHeader, Term: has.Term, Success: has.Success}, err)
 	})
 	return nil
 }
 
-// install has raft install a snapshot, and waits for that, so that the next request is compared with it. A snapshot of
-// this node's own ends first: raft takes whichever ends last for the newest.
+// install makes raft install a snapshot, and waits until that is done, so that the next request is compared with the
+// new snapshot. If this node is writing a snapshot of its own, the leader's is refused, because raft would take
+// whichever is finished last for the newest.
 func (r *Raft) install(rpc raft.RPC) {
 	if !r.snapshots.one.TryLock() {
-		r.wire.wg.Go(func() { r.refuseSnapshot(rpc) }) // votes don't wait for that end
+		r.wire.wg.Go(func() { r.refuseSnapshot(rpc) }) // in the background, so that votes needn't wait
 		return
 	}
 	defer r.snapshots.one.Unlock()
@@ -107,8 +117,8 @@ func (r *Raft) install(rpc raft.RPC) {
 
 var errSnapshotBusy = errors.New("the follower was busy with its own snapshot, and needs this one again")
 
-// refuseSnapshot discards a leader's snapshot. It answers only when this node's own has ended: the leader would else
-// send the whole state many times, and back off for up to 10 s.
+// refuseSnapshot discards a leader's snapshot. It answers only when this node's own snapshot is finished. Otherwise the
+// leader would send the whole state many times, and back off for up to 10 s.
 func (r *Raft) refuseSnapshot(rpc raft.RPC) {
 	_, err := io.Copy(io.Discard, rpc.Reader)
 	if err == nil && pause.Until(r.ctx, r.snapshots.one.TryLock) == nil {
@@ -137,15 +147,17 @@ func (r *Raft) dropContradicted() error {
 	return nil
 }
 
-// tailLog keeps the entries above a snapshot that raft has installed. Raft deletes the whole log then, but remembers
-// its end, and would refuse all later entries. They are a deposed leader's, and the next entry replaces them.
+// tailLog is a log store that keeps the entries above a snapshot which raft has installed. Raft deletes the whole log
+// at that point, but still remembers where the log ended, and would then refuse all later entries. The entries that
+// tailLog keeps are those of a deposed leader, and the next entry replaces them.
 type tailLog struct {
 	raft.LogStore
 	// snapshot returns the index of the newest snapshot.
 	snapshot func() uint64
 }
 
-// DeleteRange deletes entries, both ends included. No other deletion has entries on both sides of the snapshot.
+// DeleteRange deletes entries, both ends included, but stops at the snapshot if the range begins at or below it. Only
+// the deletion after an installed snapshot has entries on both sides of the snapshot.
 func (l tailLog) DeleteRange(lo, hi uint64) error {
 	if index := l.snapshot(); lo <= index {
 		hi = min(hi, index)

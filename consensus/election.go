@@ -26,7 +26,7 @@ const (
 )
 
 // LeaderLinkDead reports that a node's process has ended: its connection closed and a redial was refused, or a newer
-// process answered. It may be called for a node that doesn't lead. It doesn't block.
+// process answered. The method may also be called for a node that doesn't lead. It doesn't block.
 func (r *Raft) LeaderLinkDead(id string) {
 	r.elector.send(electorEvent{dead: id, term: r.Term()})
 }
@@ -54,7 +54,9 @@ func (r *Raft) HandleElection(from string, req []byte) ([]byte, error) {
 	return nil, nil
 }
 
-// elector runs the fast election: it collects reports, calls decide, and starts the election.
+// elector runs the fast election, which replaces a dead leader within milliseconds instead of after raft's timeout.
+// Each voter that has lost the leader reports to the others how far its log goes. The elector collects these reports,
+// asks decide whether this node is certain to win, and if so starts the election.
 type elector struct {
 	r *Raft
 	// nudge holds one token if there may be something to do.
@@ -62,24 +64,24 @@ type elector struct {
 
 	mu    sync.Mutex
 	inbox []electorEvent
-	// mine is this node's report, used to answer other voters; empty until the end of the log is final.
+	// mine is this node's report, with which it answers other voters. It is empty until the end of the log is final.
 	mine report
 
 	// The fields below belong to run.
 
-	// down holds the nodes that have died and aren't back. died holds the term of each node's last death: even after a
-	// restart, the node no longer leads that term.
+	// down holds the nodes that have died and aren't back. died holds, for each node, the term in which it last died.
+	// Even after a restart, the node no longer leads that term.
 	down    map[string]bool
 	died    map[string]uint64
 	reports map[string]report
-	lost    loss // the current loss, or zero
-	losses  uint64
-	fired   uint64
-	grace   <-chan time.Time
+	lost    loss             // the current loss, or zero
+	losses  uint64           // counts the losses
+	fired   uint64           // the highest term in which this node has started a fast election
+	grace   <-chan time.Time // ends the wait for missing reports; nil while there is no such wait
 }
 
-// electorEvent is one of four: a node died (term is this node's term), a node is back, a report arrived, or the lost
-// leader's connections are drained.
+// electorEvent tells of one of four things: a node has died (term is then this node's term), a node is back, a report
+// has arrived, or the lost leader's connections are drained.
 type electorEvent struct {
 	dead, alive string
 	term        uint64
@@ -87,8 +89,8 @@ type electorEvent struct {
 	drained     loss
 }
 
-// loss is one occasion on which this node lost its leader. number distinguishes two losses in one term: the first may
-// have been a false alarm.
+// loss is one occasion on which this node lost its leader. number distinguishes two losses in one term, of which the
+// first may have been a false alarm.
 type loss struct {
 	leader string
 	term   uint64
@@ -141,8 +143,8 @@ func (e *elector) ownReport(leader string, term uint64) (report, bool) {
 	return mine, true
 }
 
-// logChanged reports whether the log has changed since r was made: the leader is in fact alive, or its last request
-// was read after the wait for the drain.
+// logChanged reports whether the log has changed since the report r was made. That happens if the leader is in fact
+// alive, or if its last request was read after the wait for the drain.
 func (e *elector) logChanged(r report) bool {
 	term, index := e.r.lastEntry()
 	return term != r.LastTerm || index != r.LastIndex
@@ -193,17 +195,20 @@ func (e *elector) handle(ev electorEvent) {
 }
 
 // leaderGone reports whether the leader is known to have died in its term, or has been silent for too long. A silent
-// leader's connections stay open, so the wait for their drain runs out. If the silence was a pause of this process,
-// the heartbeats that were waiting end it meanwhile.
+// leader's connections stay open, so the wait for their drain lasts the whole of drainMost. If the leader only seemed
+// silent because this process was paused, its waiting heartbeats are read during that time, and end the silence.
 func (e *elector) leaderGone(l Leader) bool {
+	if e.leaderDied(l) {
+		return true
+	}
 	limit := e.r.opts.Timeouts.Silence
-	return e.leaderDied(l) || limit > 0 && time.Since(e.r.raft.LastContact()) >= limit
+	return limit > 0 && time.Since(e.r.raft.LastContact()) >= limit
 }
 
 func (e *elector) leaderDied(l Leader) bool { return e.down[l.ID] || l.Term <= e.died[l.ID] }
 
-// nextCheck returns the wait until the leader's silence is checked again: to the next beat, or to the moment at which
-// it will have lasted too long.
+// nextCheck returns how long to wait until the leader's silence is checked again: until the next pause.Beat, or until
+// the silence will have lasted too long, whichever comes first.
 func (e *elector) nextCheck() time.Duration {
 	wait := pause.Next(pause.Beat)
 	if left := e.r.opts.Timeouts.Silence - time.Since(e.r.raft.LastContact()); left > 0 {
@@ -216,8 +221,8 @@ func (e *elector) nextCheck() time.Duration {
 func (e *elector) step(graceOver bool) {
 	leader := e.r.Leader()
 	if !leader.Known || leader.ID == e.r.opts.ID || !e.leaderGone(leader) {
-		// While this node has a leader, drop the reports of others: by the time of a real loss they may be stale, and
-		// two nodes would expect to win. The others answer this node's own report with fresh ones.
+		// While this node has a leader, it drops the reports of others. By the time of a real loss those reports may be
+		// stale, and two nodes would expect to win. The others will answer this node's own report with fresh ones.
 		e.grace = nil
 		e.lost = loss{}
 		clear(e.reports)
@@ -259,8 +264,9 @@ func (e *elector) noteLeaderLost(leader Leader) {
 		select {
 		case <-drained:
 		case <-time.After(drainMost):
-			// An append may be waiting for the disk. Until it ends, this node can neither vote nor stand. Don't wait
-			// if the leader is only silent: raft counts the append's end as contact, which would restart the silence.
+			// An append may be waiting for the disk. Until the append ends, this node can neither vote nor stand for
+			// election, so wait for it. But don't wait if the leader is only silent: raft counts the append's end as
+			// contact with the leader, so the silence would begin anew.
 			if died && !e.r.wire.flush() {
 				return
 			}
@@ -272,7 +278,7 @@ func (e *elector) noteLeaderLost(leader Leader) {
 }
 
 // broadcastReport builds this node's report and sends it to the other voters. From then on the node compares the
-// position that it reported, not its current log.
+// others' reports with the position that it has reported, not with its current log.
 func (e *elector) broadcastReport() {
 	own := report{Leader: e.lost.leader, Term: e.lost.term, Voter: e.r.opts.ID}
 	own.LastTerm, own.LastIndex = e.r.lastEntry()
@@ -325,7 +331,8 @@ func (e *elector) view(leader Leader) view {
 	}
 }
 
-// campaign starts an election, once per term of a dead leader. If the election fails, raft's timeouts take over.
+// campaign starts an election, at most once for each term of a dead leader. If the election fails, raft's timeouts take
+// over.
 func (e *elector) campaign(leader Leader) {
 	e.fired = leader.Term
 	e.grace = nil

@@ -26,7 +26,7 @@ var (
 	ErrHasState = errors.New("the data directory already belongs to a cluster")
 	// ErrLogGap says that entries are missing between the snapshot that was restored and the log.
 	ErrLogGap = errors.New("entries are missing between the snapshot and the Raft log")
-	// ErrStore wraps every error of the guard: an access to the log or the vote failed, and no write may follow.
+	// ErrStore wraps every failed access to the log or the vote. No write may follow such a failure: see guard.
 	ErrStore = errors.New("the Raft log store failed")
 	// ErrRestore says that the state machine couldn't be restored from a snapshot.
 	ErrRestore = errors.New("can't restore the state from a snapshot")

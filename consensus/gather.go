@@ -2,12 +2,12 @@ package consensus
 
 import "time"
 
-// gatherFor is how long the leader holds a shared entry. Nodes send theirs at the same moments by their clocks, so
-// this covers what those and their timers differ by.
+// gatherFor is how long the leader holds a shared entry back. Nodes send their shared entries at the same moments by
+// their own clocks, so this time covers the differences between their clocks and timers.
 const gatherFor = 3 * time.Millisecond
 
-// ProposeShared is Propose for an entry that others are about to follow. It waits for them until gatherFor has passed,
-// or Propose is called, so that one write and one message to each follower serve all.
+// ProposeShared is Propose for an entry that entries of other nodes are about to follow. The entry waits for them until
+// gatherFor has passed or Propose is called, so that one write to the disk and one message to each follower serve all.
 func (r *Raft) ProposeShared(entry []byte) *Future {
 	if err := r.Fits(entry); err != nil {
 		return failed(err)

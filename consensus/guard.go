@@ -10,11 +10,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// guard stands between raft and the disk.
+// guard watches raft's writes to the disk.
 //
 // Raft's heartbeats don't need the disk, so a leader whose disk hangs would keep leading and commit nothing. The guard
-// calls fatal, which ends the process, if a write fails, takes longer than limit, or reports success but is missing. No
-// write follows: after a failed fsync, a successful one doesn't prove that the data is on disk.
+// calls fatal, which ends the process, if a write fails, takes longer than limit, or reports success but is missing
+// afterwards. No further write is allowed then, because after a failed fsync a successful one doesn't prove that the
+// data is on disk.
 type guard struct {
 	limit time.Duration
 	fatal func(error)
@@ -51,7 +52,7 @@ func (g *guard) write(op string, f func() error) error {
 		return g.fail(op, err)
 	}
 	if err := g.failed.Load(); err != nil {
-		return *err // it came back after all, but too late: the decision was made
+		return *err // the write has returned after all, but the guard had already failed it
 	}
 	return nil
 }
@@ -59,9 +60,9 @@ func (g *guard) write(op string, f func() error) error {
 // watchSteps is the number of steps into which a watch divides its limit.
 const watchSteps = 10
 
-// watch calls late once the process has been running for the limit. A stopped process (SIGSTOP, a suspended machine)
-// resumes with its clock far ahead, although its write had no chance to finish. So the limit is counted in consecutive
-// steps, and a pause costs only one step.
+// watch calls late once the process has been running for the time limit. A stopped process (SIGSTOP, a suspended
+// machine) resumes with its clock far ahead, although its write had no chance to finish. So the limit is counted in
+// consecutive steps, and a pause of the process costs only one step.
 type watch struct {
 	step time.Duration
 	late func()
@@ -167,6 +168,7 @@ func (l *guardedLog) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
+// landed checks that the log ends with the entry that was just written.
 func (l *guardedLog) landed(want uint64) error {
 	last, err := l.inner.LastIndex()
 	if err != nil {

@@ -23,8 +23,8 @@ type hcLogger struct {
 	throttle *logthrottle.Log[string]
 }
 
-// demoted lists messages that repeat while a peer or the majority is down. Other code warns about that once: the
-// detector of the death, and the node that finds no leader.
+// demoted lists the messages that are logged at debug level, because they repeat while a peer or the majority is down.
+// Other code warns about that once: the code that detects a node's death, and the node that finds no leader.
 var demoted = map[string]bool{
 	"heartbeat timeout reached, starting election":             true,
 	"Election timeout reached, restarting election":            true,

@@ -6,9 +6,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// joinerStable keeps a joining node from electing itself. A founder that has lost its disk gets the log from its
-// beginning, where it is the only voter. If it lost the leader just then, it would lead a second cluster. Raft has no
-// switch for elections, but it counts no vote that it can't store.
+// joinerStable is a store for raft's votes that keeps a joining node from electing itself. If the cluster's founder has
+// lost its disk and joins again, it gets the log from the beginning, where it is the only voter. If it lost the leader
+// just then, it would lead a second cluster. Raft has no switch to turn elections off, but it counts no vote that it
+// can't store. So this store refuses the vote.
 type joinerStable struct {
 	raft.StableStore
 	r *Raft
@@ -16,7 +17,8 @@ type joinerStable struct {
 
 var errStillJoining = errors.New("this node is still joining its cluster")
 
-// SetUint64 stores a number.
+// SetUint64 stores a number. It refuses the term of a vote while the node is joining and is the only voter that it
+// knows.
 func (s *joinerStable) SetUint64(key []byte, val uint64) error {
 	joining := s.r.opts.Joining
 	if string(key) == "LastVoteTerm" && joining != nil && joining() && s.r.soleVoter() {

@@ -19,10 +19,10 @@ type dialError struct{ cause error }
 func (e dialError) Error() string   { return e.cause.Error() }
 func (e dialError) Unwrap() []error { return []error{errDial, e.cause} }
 
-// layer adapts a StreamLayer to raft. Its Close closes all connections: raft leaves accepted ones open and waits for
-// requests in flight, which would make a shutdown take seconds.
+// layer adapts a StreamLayer to raft. Its Close closes all connections. Raft itself leaves accepted connections open
+// and waits for requests in flight, which would make a shutdown take seconds.
 //
-// It also knows when everything that a peer has sent has been read: see drained.
+// The layer also knows when all that a peer has sent has been read: see drained.
 type layer struct {
 	StreamLayer
 	// peer returns the node that opened a connection, or "" if unknown.
@@ -148,7 +148,7 @@ func (l *layer) drained(peer string) <-chan struct{} {
 	return ch
 }
 
-// open reports whether a connection from peer is open. The lock is held.
+// open reports whether a connection from peer is open. The caller holds l.mu.
 func (l *layer) open(peer string) bool {
 	for c := range l.conns {
 		if c.left != nil && c.peer == peer {
@@ -158,7 +158,7 @@ func (l *layer) open(peer string) bool {
 	return false
 }
 
-// release ends the waits for a peer. The lock is held.
+// release ends the waits for a peer's connections to drain. The caller holds l.mu.
 func (l *layer) release(peer string) {
 	for _, ch := range l.waiting[peer] {
 		close(ch)
@@ -198,7 +198,7 @@ type acceptedConn struct {
 	hasDeadline bool
 }
 
-// Read waits without a limit for a request's first bytes, and for one timeout for any further ones.
+// Read waits without a limit for the first bytes of a request. For any further bytes it waits no longer than c.timeout.
 func (c *acceptedConn) Read(b []byte) (int, error) {
 	if c.inRequest || c.hasDeadline {
 		var deadline time.Time
@@ -212,7 +212,7 @@ func (c *acceptedConn) Read(b []byte) (int, error) {
 	}
 	n, err := c.Conn.Read(b)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		_ = c.Close() // or raft would wait once more for the rest, and then for the next request
+		_ = c.Close() // or else raft would wait once more for the rest, and then for the next request
 	}
 	c.inRequest = c.inRequest || n > 0
 	return n, err
@@ -224,12 +224,12 @@ func (c *acceptedConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// writeStep is how many bytes a request must get onto its line in each timeout.
+// writeStep is how many bytes of a request must be written within each timeout.
 const writeStep = 64 << 10
 
 // requestConn is a dialled connection whose deadline moves on while a large request is being written. Raft sets one
-// deadline for a whole request, and an entry can't be split: one that needs longer on its line would never arrive.
-// Raft uses a connection from one goroutine at a time.
+// deadline for a whole request, and an entry can't be split. So without this, an entry that takes longer than the
+// timeout to send would never arrive. Raft uses a connection from one goroutine at a time.
 type requestConn struct {
 	net.Conn
 	timeout  time.Duration
@@ -242,7 +242,7 @@ func (c *requestConn) SetDeadline(t time.Time) error {
 	return c.Conn.SetDeadline(t)
 }
 
-// Write leaves a whole timeout after each writeStep of b.
+// Write writes b in pieces of writeStep bytes, and moves the deadline to a whole timeout after each full piece.
 func (c *requestConn) Write(b []byte) (written int, err error) {
 	for step := range slices.Chunk(b, writeStep) {
 		n, err := c.Conn.Write(step)

@@ -24,8 +24,8 @@ type LeadershipChange struct {
 	Leader Leader
 	// IsLeader is true if the leader is this node.
 	IsLeader bool
-	// Established is true if this node leads and its barrier has succeeded in this term. Before that its state may lack
-	// committed entries, so it must not act as the leader.
+	// Established is true if this node leads and its barrier (see Raft.Barrier) has succeeded in this term. Before
+	// that, the node's state may lack committed entries, so it must not act as the leader.
 	Established bool
 }
 
@@ -44,7 +44,7 @@ func (r *Raft) Leader() Leader {
 	}
 }
 
-// addrOf returns the node's address according to membership, else known.
+// addrOf returns a node's address according to package membership, or else the address in known.
 func (r *Raft) addrOf(id, known string) string {
 	if r.opts.Resolve == nil || id == "" || id == r.opts.ID {
 		return known
@@ -68,7 +68,7 @@ func (r *Raft) Established() (term uint64, ok bool) {
 // intermediate states, never the newest. Each call returns a new channel; Close closes it.
 func (r *Raft) Leadership() <-chan LeadershipChange { return r.lead.subscribe() }
 
-// leadership watches raft and tells subscribers.
+// leadership watches who leads, runs the barrier when this node begins to lead, and tells subscribers of each change.
 type leadership struct {
 	r *Raft
 	// nudge holds one token if something may have changed.
@@ -78,7 +78,7 @@ type leadership struct {
 	last LeadershipChange
 	// established is the term whose barrier succeeded, 0 for none.
 	established uint64
-	// voters are those with which that term began.
+	// voters are the voters with which the established term began.
 	voters []Server
 	subs   []chan LeadershipChange
 	closed bool
@@ -91,8 +91,8 @@ func newLeadership(r *Raft) *leadership {
 	return &leadership{r: r, nudge: make(chan struct{}, 1)}
 }
 
-// start registers an observer that never blocks raft and never misses a change: its filter only wakes run, and look
-// then reads the current state.
+// start registers an observer that never blocks raft and never misses a change. The observer's filter only wakes run,
+// which then reads the current state.
 func (l *leadership) start() {
 	observer := raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
@@ -148,7 +148,8 @@ func (l *leadership) refresh() {
 	}
 }
 
-// replace puts the newest state in a channel of capacity one. There is one sender, which holds the lock.
+// replace puts the newest state into a channel of capacity one, in place of any unread state. The caller holds
+// leadership.mu, so there is only one sender.
 func replace(sub chan LeadershipChange, now LeadershipChange) {
 	select {
 	case <-sub:
@@ -157,10 +158,11 @@ func replace(sub chan LeadershipChange, now LeadershipChange) {
 	sub <- now
 }
 
-// establish waits until all earlier entries are applied here. If they are committed, and only this node is slow to
-// apply them, it offers the leadership to the others. If no majority has them yet, no other leader could do better.
+// establish runs when this node begins to lead, and waits until all earlier entries are applied here. If the entries
+// are committed, and only this node is slow to apply them, it offers the leadership to the others. If no majority has
+// the entries yet, it goes on waiting, because no other leader could do better.
 func (l *leadership) establish(term uint64) {
-	first := l.r.LastIndex() + 1 // no later than the first barrier
+	first := l.r.LastIndex() + 1 // the first barrier gets this index or a later one
 	voters := slices.DeleteFunc(slices.Clone(l.r.Servers()), func(s Server) bool { return !s.Voter })
 	for l.leads(term) {
 		committed := l.r.CommitIndex() >= first
@@ -195,7 +197,8 @@ func (l *leadership) establish(term uint64) {
 	}
 }
 
-// electorate returns the voters with which a term began, or nil unless it is the last one that this node established.
+// electorate returns the voters with which a term began. It returns nil unless the term is the last one that this node
+// has established.
 func (l *leadership) electorate(term uint64) []Server {
 	l.mu.Lock()
 	defer l.mu.Unlock()

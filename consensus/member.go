@@ -61,10 +61,11 @@ func (r *Raft) AddNonvoter(ctx context.Context, id, addr string) error {
 	})
 }
 
-// AddVoter makes a node a voter, or updates a voter's address. The caller must have checked that the node has the log,
-// and should then wait until every voter has applied the change: raft's voters reject a candidate that they don't know
-// as a voter yet. If the leader died earlier, and only the new voter had the entry, no node could be elected until the
-// leader is back.
+// AddVoter makes a node a voter, or updates a voter's address. The caller must have checked that the node has the log.
+//
+// Afterwards the caller should wait until every voter has applied the change, because raft's voters reject a candidate
+// that they don't know as a voter yet. If the leader died before that, and only the new voter had the entry, no node
+// could be elected until the leader is back.
 func (r *Raft) AddVoter(ctx context.Context, id, addr string) error {
 	return r.change(ctx, "add voter", id, func() raft.IndexFuture {
 		return r.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(addr), 0, 0)
@@ -85,8 +86,9 @@ func (r *Raft) Remove(ctx context.Context, id string) error {
 	})
 }
 
-// change runs one configuration change. Raft runs one at a time, and none before the leader has committed an entry of
-// its term. A request can't be canceled, so it waits on its own goroutine.
+// change runs one change of Raft's configuration. Raft runs one change at a time, and none before the leader has
+// committed an entry of its term. A request can't be canceled, so it runs on a goroutine of its own, which may outlive
+// the call.
 func (r *Raft) change(ctx context.Context, what, id string, request func() raft.IndexFuture) error {
 	if !r.IsLeader() {
 		return fmt.Errorf("%s %s: %w", what, id, ErrNotLeader)

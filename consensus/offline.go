@@ -12,7 +12,8 @@ import (
 	"github.com/botnode/botnode/consensus/store"
 )
 
-// Offline is the directory of a stopped node. It can seed a new cluster when a majority is lost for good.
+// Offline is the data directory of a stopped node. When a majority is lost for good, a new cluster can be founded from
+// it.
 type Offline struct {
 	opts  Options
 	store *store.Store
@@ -147,8 +148,8 @@ func (f *Offline) apply(m Machine, s *Survey) error {
 	return nil
 }
 
-// Found turns the directory into a new single-node cluster with the state snap; Discard must follow. After a crash it
-// may be called again with the same index, and keeps the work already done.
+// Found turns the directory into a new cluster of this one node, with snap as its state. The caller must call Discard
+// next. After a crash Found may be called again with the same index, and keeps the work already done.
 func (f *Offline) Found(snap Snapshot, addr string, index, term uint64) error {
 	conf := raft.Configuration{
 		Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(f.opts.ID), Address: raft.ServerAddress(addr)}},
@@ -158,7 +159,8 @@ func (f *Offline) Found(snap Snapshot, addr string, index, term uint64) error {
 		return fmt.Errorf("can't list snapshots: %w", err)
 	}
 	if !done {
-		_, trans := raft.NewInmemTransport(raft.ServerAddress(addr)) // for the spelling of addresses
+		// Create needs a transport only to encode addresses
+		_, trans := raft.NewInmemTransport(raft.ServerAddress(addr))
 		sink, err := f.store.Snapshots.Create(raft.SnapshotVersionMax, index, term, conf, 1, trans)
 		if err != nil {
 			return fmt.Errorf("can't create a snapshot: %w", err)
@@ -170,7 +172,8 @@ func (f *Offline) Found(snap Snapshot, addr string, index, term uint64) error {
 	return nil
 }
 
-// Discard removes the log, which the snapshot of Found covers: the log's entries name the old cluster's members.
+// Discard removes the log, which the snapshot of Found covers. The log must go because its entries name the old
+// cluster's members.
 func (f *Offline) Discard() error {
 	first, err := f.store.Log.FirstIndex()
 	if err != nil {
@@ -183,7 +186,8 @@ func (f *Offline) Discard() error {
 	return f.store.Log.DeleteRange(first, last)
 }
 
-// Purge removes from the disk the snapshots before that of Found, and what is left of the log after Discard.
+// Purge removes from the disk the snapshots that are older than the one of Found, and what is left of the log after
+// Discard.
 func (f *Offline) Purge() error { return f.store.Purge() }
 
 // Founded reports whether Found has written the state of the new cluster.

@@ -79,8 +79,8 @@ type Timeouts struct {
 	// Commit is how soon an idle leader sends a new commit index (up to twice as long) if the immediate notification
 	// was lost. A short timeout costs CPU time constantly.
 	Commit time.Duration
-	// Pace is how long after a request that a follower has accepted it needs no heartbeat. With 0 it gets all of
-	// raft's, about seven in a Heartbeat.
+	// Pace is how long a follower needs no heartbeat after it has accepted a request. With 0 it gets all of raft's
+	// heartbeats, about seven within the time of Heartbeat.
 	Pace time.Duration
 	// Silence is how long a follower hears nothing of its leader before it begins a fast election; 0 means never. It
 	// should be well below Heartbeat: raft's own timer, which is checked at random times, then remains the fallback.
@@ -148,8 +148,9 @@ type Options struct {
 	Paced func() bool
 	// Joining reports whether the node has been admitted, and has no vote yet. Nil means never.
 	Joining func() bool
-	// Effort estimates the nanoseconds that all entries which Machine has applied would take again. A snapshot is also
-	// due when it has grown by two seconds. It is called on any goroutine, and must not block. It may be nil.
+	// Effort estimates how many nanoseconds it would take to apply again all entries that Machine has applied. A
+	// snapshot is also due when that estimate has grown by two seconds. Effort is called on any goroutine, and must not
+	// block. It may be nil.
 	Effort func() int64
 	// TrailingBytes is how much log is kept behind a snapshot (default 128 MiB). A node that receives a snapshot
 	// continues from this log, so the log must reach back to the start of the transfer.

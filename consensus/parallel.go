@@ -8,13 +8,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// parallelLog lets the leader sync entries while its followers do (Ongaro's thesis, section 10.2.1). Raft by itself
-// sends an entry only after its own sync, so that a commit takes two syncs in a row.
+// parallelLog lets the leader sync entries to its disk while its followers sync theirs (Ongaro's thesis, section
+// 10.2.1). Raft by itself sends an entry only after its own sync, so that a commit takes two syncs in a row.
 //
-// Raft counts the leader's copy as durable once StoreLogs returns. That is harmless while a commit also needs a
-// follower's response, and the wire holds that response back until the copy is durable.
+// StoreLogs returns before the sync, although raft counts the leader's copy as durable from then on. That is harmless
+// as long as a commit also needs a follower's response, because wire.appendPortion holds that response back until the
+// leader's copy is durable.
 //
-// Invariant: at most one append is under way, and every other write begins after it has ended.
+// Invariant: at most one append is under way, and every other write begins after that append has ended.
 type parallelLog struct {
 	raft.LogStore
 	// needsFollower reports whether this node leads, and is no majority by itself.
@@ -47,7 +48,7 @@ func (l *parallelLog) wait() error { return l.durable(math.MaxUint64) }
 // StoreLog appends one entry.
 func (l *parallelLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs appends entries. A leader's error comes with the next call.
+// StoreLogs appends entries. On a leader the append runs in the background, and the next call returns its error.
 func (l *parallelLog) StoreLogs(logs []*raft.Log) error {
 	if err := l.wait(); err != nil {
 		return err

@@ -12,40 +12,47 @@ import (
 type Progress struct {
 	// Match is the last entry that the follower has acknowledged, or 0 if it has acknowledged none yet.
 	Match uint64
-	// Answered is when it last answered any request, heartbeats included. It is zero if it never did.
+	// Answered is when the follower last answered any request, heartbeats included. It is zero if the follower never
+	// did.
 	Answered time.Time
-	// Installing is true while a snapshot is being sent to it.
+	// Installing is true while a snapshot is being sent to the follower.
 	Installing bool
 
 	term uint64
-	// goal is the commit index at goalSet. Once the follower has it, took is how long that lasted, and it gets
-	// a new goal.
+	// goal, goalSet and took measure the follower's lag. goal is the commit index at the time goalSet. Once the
+	// follower has reached the goal, took is how long it needed, and it gets a new goal.
 	goal    uint64
 	goalSet time.Time
 	took    time.Duration
-	// confirmed is the send time of the newest request that confirmed Match. Heartbeats don't: a follower answers them
-	// even if it can't write.
+	// confirmed is the send time of the newest request that confirmed Match. Heartbeats confirm nothing, because a
+	// follower answers them even if it can't write.
 	confirmed time.Time
-	// from is the index before the last entries that it answered. It falls while raft looks for the point where the
-	// logs agree, and rises while the follower catches up.
+	// from is the index before the entries of the last request that the follower answered. It falls while raft looks
+	// for the point where the logs agree, and rises while the follower catches up.
 	from uint64
 	// sending is when the request with entries that is in flight began, or zero.
 	sending time.Time
-	// wasted is true after a request that outlasted its timeout and then failed, until one succeeds.
+	// wasted is true after a request has outlasted its timeout and then failed, until a request succeeds.
 	wasted bool
 }
 
 // sent records the end of the request that was in flight.
 func (p *Progress) sent(err error, timeout time.Duration) {
-	p.wasted = err != nil && (p.wasted || !errors.Is(err, errDial) && time.Since(p.sending) > timeout)
+	if err == nil {
+		p.wasted = false
+	} else if !errors.Is(err, errDial) && time.Since(p.sending) > timeout {
+		p.wasted = true
+	}
 	p.sending = time.Time{}
 }
 
-// receivesMuch reports whether a snapshot or a large request is on its way to the follower. A request outlasts its
-// timeout only while its bytes keep moving. One that has failed before doesn't count: it may fail for ever.
+// receivesMuch reports whether a snapshot or a large request is on its way to the follower. A request counts as large
+// once it has outlasted its timeout, which it can do only while its bytes keep moving. A request that has failed before
+// doesn't count, because it may go on failing for ever.
 func (p Progress) receivesMuch(timeout time.Duration) bool {
 	large := !p.wasted && !p.sending.IsZero() && time.Since(p.sending) > timeout
-	return (p.Installing || large) && time.Since(p.Answered) < timeout
+	receives := p.Installing || large
+	return receives && time.Since(p.Answered) < timeout
 }
 
 // Lag is how long the follower takes to get an entry that is committed.
@@ -89,7 +96,7 @@ func (r *Raft) Progress() map[string]Progress {
 	return out
 }
 
-// followers records Progress, which raft keeps to itself.
+// followers records the Progress of each follower, because raft doesn't expose its own record.
 type followers struct {
 	commit func() uint64 // returns this node's commit index
 
@@ -110,7 +117,7 @@ func (f *followers) get(id raft.ServerID, term uint64) Progress {
 	return Progress{}
 }
 
-// update changes a follower's record, unless that is of a later term.
+// update changes a follower's record, unless the record is of a later term.
 func (f *followers) update(id raft.ServerID, term uint64, change func(*Progress)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -136,7 +143,7 @@ func (f *followers) answered(id raft.ServerID, req *raft.AppendEntriesRequest, a
 			p.from = req.PrevLogEntry
 		}
 		if !accepted {
-			p.Match = 0 // it may have come back with an empty directory
+			p.Match = 0 // the follower may have come back with an empty directory
 			return
 		}
 		p.Match = req.PrevLogEntry + uint64(len(req.Entries))

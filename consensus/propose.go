@@ -82,7 +82,7 @@ type proposals struct {
 
 	// order is held while an entry is handed to raft, so that entries are appended in the order of calls.
 	order sync.Mutex
-	// gathered waits for the timer gather; order guards it.
+	// gathered holds the shared entries that wait for the timer gather. The mutex order guards it.
 	gathered []proposal
 	gather   *time.Timer
 	// inRaft queues the proposals handed to raft, in that order.
@@ -146,7 +146,7 @@ func (p *proposals) add(entry []byte, shared bool) *Future {
 	return f
 }
 
-// handOver gives raft the gathered entries. order is held.
+// handOver gives raft the gathered entries. The caller holds p.order.
 func (p *proposals) handOver() {
 	p.gather.Stop()
 	for _, next := range p.gathered {
@@ -191,11 +191,12 @@ func (p *proposals) wait() {
 	}
 }
 
-// endWith has a future's Error return when stop is closed. Raft never answers for an entry that is still in one of its
-// queues when it stops. Its futures have an exported field for this, but their type isn't exported.
+// endWith makes a future's Error method return when stop is closed. That is needed because raft never answers for an
+// entry that is still in one of its queues when it stops. Raft's futures have an exported field for such a channel, but
+// their type isn't exported, so the field is set by reflection.
 func endWith(f raft.ApplyFuture, stop chan struct{}) {
 	v := reflect.ValueOf(f)
-	if v.Kind() != reflect.Pointer { // it has failed already
+	if v.Kind() != reflect.Pointer { // the future has failed already
 		return
 	}
 	if field := v.Elem().FieldByName("ShutdownCh"); field.CanSet() {

@@ -8,12 +8,13 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// Encrypt has all entries and snapshots encrypted under Options.Key from now on. Purge removes the earlier ones.
+// Encrypt turns encryption on: from now on all entries and snapshots are encrypted under Options.Key. Purge removes the
+// earlier, unencrypted ones.
 func (r *Raft) Encrypt() { r.store.Encrypt() }
 
-// Purge takes a snapshot of at least what is applied now, and removes from the disk every older snapshot and every
-// entry that the new one covers. A node that has applied nothing since its start waits for an entry first. After an
-// error or a crash it may be called again. It fails without deleting anything if the disk lacks room.
+// Purge takes a snapshot of at least what is applied now. Then it removes from the disk every older snapshot, and every
+// entry that the new snapshot covers. A node that has applied nothing since its start waits for an entry first. After
+// an error or a crash Purge may be called again. It fails without deleting anything if the disk lacks room.
 func (r *Raft) Purge(ctx context.Context) error {
 	if err := r.store.CheckRoom(r.lastSnapshot()); err != nil {
 		return err
@@ -34,7 +35,7 @@ func (r *Raft) Purge(ctx context.Context) error {
 	})
 }
 
-// forceSnapshot takes a snapshot, after the next entry if raft refuses one now.
+// forceSnapshot takes a snapshot. If raft refuses one now, forceSnapshot tries again after the next entry.
 func (r *Raft) forceSnapshot(ctx context.Context) error {
 	for {
 		_, raised := r.fsm.applied.next()
@@ -55,11 +56,12 @@ func (r *Raft) forceSnapshot(ctx context.Context) error {
 // followerPatience is how long a leader keeps entries for followers that still lack them.
 const followerPatience = 5 * time.Second
 
-// awaitFollowers gives the followers that answer time to get the log up to index. The others will need the snapshot.
+// awaitFollowers gives the responsive followers time to get the log up to index. The other followers will need the
+// snapshot.
 func (r *Raft) awaitFollowers(ctx context.Context, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, followerPatience)
 	defer cancel()
-	_ = pause.Poll(ctx, progressPoll, func() bool { // the log is cut either way
+	_ = pause.Poll(ctx, progressPoll, func() bool { // the entries are deleted even if this times out
 		for _, p := range r.Progress() {
 			if p.Match < index && time.Since(p.Answered) < r.opts.Timeouts.Election {
 				return false

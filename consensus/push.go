@@ -8,10 +8,10 @@ import (
 
 // pusher tells followers of a new commit index at once.
 //
-// Raft sends the index with the next AppendEntries, which on an idle cluster takes one or two commit timeouts, and
-// short timeouts cost CPU time constantly. A push is an empty AppendEntries after a commit, and costs one message. Raft
-// itself could have sent it: it has the leader's term, follows an entry that the follower has acknowledged in that
-// term, and its commit index isn't above that entry.
+// Raft sends the commit index with the next AppendEntries. On an idle cluster that takes one or two commit timeouts,
+// and short timeouts would cost CPU time constantly. A push is an empty AppendEntries right after a commit, and costs
+// one message. It is safe because raft itself could have sent it: a push has the leader's term, follows an entry that
+// the follower has acknowledged in that term, and its commit index isn't above that entry.
 type pusher struct {
 	w *wire
 	// commit returns the commit index of this node.
@@ -26,12 +26,13 @@ type pusher struct {
 // pushPeer is what is known of a follower.
 type pushPeer struct {
 	target raft.ServerAddress
-	// acked is the template of a push, without the commit index. Its previous entry is the newest that the follower has
-	// acknowledged. Its term is 0 if there is no such entry.
+	// acked is the template of a push, without the commit index. Its PrevLogEntry is the newest entry that the follower
+	// has acknowledged. Its Term is 0 if there is no such entry.
 	acked raft.AppendEntriesRequest
 	// told is the highest commit index that was sent in acked.Term.
 	told uint64
-	// busy counts the requests in flight. No push starts while there are any; answered checks again.
+	// busy counts the requests in flight. No push starts while there are any. When a request ends, answered checks
+	// whether a push is due.
 	busy int
 }
 
@@ -123,8 +124,8 @@ func (p *pusher) due() map[raft.ServerID]push {
 		if peer.acked.Term == 0 || peer.busy > 0 || upTo <= peer.told {
 			continue
 		}
-		// Check this after reading the commit index. A node that leads in this term now also led then, so the index was
-		// committed in a log that agrees with the follower's.
+		// The leadership must be checked after the commit index was read. A node that leads in this term now also led
+		// in it then, so the index was committed in a log that agrees with the follower's.
 		if !p.w.wanted(peer.acked.Term, id) {
 			delete(p.peers, id)
 			continue

@@ -27,7 +27,7 @@ type Raft struct {
 	logs  raft.LogStore
 	sizes *logSizes
 	store *store.Store
-	// parallel is the part of logs that may still be writing.
+	// parallel is the layer of logs that may still be writing in the background.
 	parallel *parallelLog
 
 	proposals *proposals
@@ -54,8 +54,9 @@ type Raft struct {
 	live atomic.Pointer[raft.Raft]
 }
 
-// Open opens the stores, restores the newest snapshot, and starts the node. It takes part in its cluster at once; one
-// that belongs to none waits to be bootstrapped or added. Open starts goroutines; Close stops them and waits.
+// Open opens the stores, restores the newest snapshot, and starts the node. The node takes part in its cluster at once.
+// A node that belongs to no cluster waits to be bootstrapped or added. Open starts goroutines, and Close stops them and
+// waits for them.
 func Open(o Options) (*Raft, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -87,7 +88,8 @@ func Open(o Options) (*Raft, error) {
 	return r, nil
 }
 
-// start puts the cache, the sizes and the guard between raft and its log, and starts raft.
+// start wraps raft's log store in this package's layers, and starts raft. From raft down to the disk the layers are
+// logCache, tailLog, parallelLog, logSizes and guardedLog.
 func (r *Raft) start() error {
 	g := newGuard(r.opts.StoreTimeout, r.fatal)
 	inner := r.store.Log
@@ -117,18 +119,18 @@ func (r *Raft) start() error {
 }
 
 // newRaft creates raft, which restores the newest readable snapshot and then reads all entries above it. If a newer
-// snapshot is damaged, the entries that it covers have not been verified, and raft panics on a damaged one. None of
-// raft's goroutines runs at that point.
+// snapshot is damaged, the store hasn't verified the entries that this snapshot covers, and raft panics on a damaged
+// entry. newRaft turns that panic into an error, which is safe because none of raft's goroutines runs yet.
 func (r *Raft) newRaft(stable raft.StableStore) (_ *raft.Raft, err error) {
 	defer func() {
 		p := recover()
-		switch cause, ok := p.(error); {
-		case p == nil:
-		case ok && errors.Is(cause, raft.ErrLogNotFound):
-			err = store.Damaged(store.PartLog, errors.Join(store.ErrBelowDamagedSnapshot, r.fsm.failed))
-		default:
+		if p == nil {
+			return
+		}
+		if cause, ok := p.(error); !ok || !errors.Is(cause, raft.ErrLogNotFound) {
 			panic(p)
 		}
+		err = store.Damaged(store.PartLog, errors.Join(store.ErrBelowDamagedSnapshot, r.fsm.failed))
 	}()
 	rf, err := raft.NewRaft(r.config(), r.fsm, r.logs, stable, r.store.Snapshots, r.wire)
 	switch {
@@ -171,7 +173,8 @@ func (r *Raft) config() *raft.Config {
 	c.LeaderLeaseTimeout = r.opts.Timeouts.Lease
 	c.CommitTimeout = r.opts.Timeouts.Commit
 	c.MaxAppendEntries = maxEntries
-	// One goroutine feeds raft in order; without a buffer it would find one entry at a time and sync each alone.
+	// One goroutine feeds raft, in order. Without a buffer raft would find one entry at a time, and sync each entry
+	// alone.
 	c.BatchApplyCh = true
 	c.ShutdownOnRemove = false
 	// Raft's own trigger counts entries and is never reached; the snapshotter counts bytes.

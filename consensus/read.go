@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Barrier waits, on the leader, until every earlier entry is committed and applied here. It proposes an empty command,
-// because raft's own barrier entries don't reach the followers' state machines, which then couldn't tell that they have
-// passed one.
+// Barrier waits, on the leader, until every earlier entry is committed and applied here. It proposes an empty command.
+// Raft's own barrier entries wouldn't do, because they don't reach the followers' state machines, which then couldn't
+// tell that they have applied the barrier's index.
 func (r *Raft) Barrier(ctx context.Context) error {
 	_, _, err := r.proposals.propose(nil).Wait(ctx)
 	return err
@@ -61,7 +61,8 @@ const waitPoll = 2 * time.Millisecond
 func (r *Raft) WaitApplied(ctx context.Context, index uint64) error {
 	for {
 		applied, raised := r.fsm.applied.next()
-		if (applied >= index || r.coversTail(index, applied)) && r.snapshotCommitted() {
+		reached := applied >= index || r.coversTail(index, applied)
+		if reached && r.snapshotCommitted() {
 			return nil
 		}
 		select {
@@ -76,7 +77,8 @@ func (r *Raft) WaitApplied(ctx context.Context, index uint64) error {
 	}
 }
 
-// coversTail reports whether all entries above applied, up to index, are internal ones that bypass the state machine.
+// coversTail reports whether all entries above applied, up to index, are committed entries of raft's own, which never
+// reach the state machine.
 func (r *Raft) coversTail(index, applied uint64) bool {
 	if r.raft.CommitIndex() < index {
 		return false
@@ -93,14 +95,16 @@ func (r *Raft) coversTail(index, applied uint64) bool {
 	return true
 }
 
-// verifyTimeout bounds one round. Raft itself answers at the latest when the leader's lease ends.
+// verifyTimeout bounds one round of the verifier. Raft itself answers at the latest when the leader's lease ends.
 const verifyTimeout = 3 * time.Second
 
-// verifyPause is the time between the tries of a round, from the second on: a sleep may take a millisecond.
+// verifyPause is the pause between the tries of a round. There is no pause before the second try, because even a short
+// sleep may take a millisecond.
 const verifyPause = 100 * time.Microsecond
 
-// verifier batches calls of VerifyLeader. Callers that arrive while a round is in flight share the next round, since a
-// round that began before a call proves nothing about the time after it.
+// verifier checks that this node still leads, in rounds that several callers share. Callers that arrive while a round
+// is in flight wait for the next round, since a round that began before a call proves nothing about the time after the
+// call.
 type verifier struct {
 	r *Raft
 
@@ -145,7 +149,7 @@ func (v *verifier) recent(within time.Duration) bool {
 	return time.Since(v.passed) < within
 }
 
-// launch starts the next round. The lock is held.
+// launch starts the next round. The caller holds v.mu.
 func (v *verifier) launch() {
 	cur := v.next
 	v.next = nil
@@ -168,7 +172,8 @@ func (v *verifier) launch() {
 	}
 }
 
-// confirmQuorum repeats VerifyLeader until a majority has accepted a request sent after ask began: see acks.
+// confirmQuorum repeats VerifyLeader until a majority has accepted a request that was sent after this call began: see
+// acks.
 func (v *verifier) confirmQuorum() error {
 	begun := v.r.wire.acks.beginCheck()
 	limit := time.NewTimer(verifyTimeout)
@@ -189,7 +194,8 @@ func (v *verifier) confirmQuorum() error {
 		case <-limit.C:
 			return Unknown(context.DeadlineExceeded)
 		}
-		// Raft also counts a non-voter, whose heartbeat may take no time. Without a pause this loop would spin then.
+		// Raft also counts the answer of a non-voter, whose heartbeat may take no time. Without a pause this loop would
+		// then spin.
 		if retry {
 			time.Sleep(verifyPause)
 		}

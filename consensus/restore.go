@@ -45,11 +45,11 @@ const checkPatience = 5 * time.Second
 
 // RestoreSnapshot replaces the whole cluster's state with a saved one, on the leader. Proposals in flight are lost.
 //
-// A restore is the only state change that no majority agrees to first: the leader loads the snapshot, and then the
-// followers install it. A leader deposed in between holds a state that was never committed, and would apply its
-// successor's entries to it. So the leader first writes a mark to its disk. If it can't finish, the process ends, and
-// Open refuses to start if the mark shows an unfinished restore. Leadership transfers and member changes are rejected
-// meanwhile.
+// A restore is the only change of the state that no majority agrees to first: the leader loads the snapshot, and then
+// the followers install it. A leader that is deposed in between holds a state that was never committed, and would apply
+// its successor's entries to that state. So the leader first writes a mark to its disk. If the leader can't finish the
+// restore, its process ends, and Open refuses to start if the mark shows an unfinished restore. Leadership transfers
+// and member changes are rejected during a restore.
 func (r *Raft) RestoreSnapshot(ctx context.Context, to Restoration) error {
 	if !r.IsLeader() {
 		return fmt.Errorf("%w: %w", ErrNotRestored, ErrNotLeader)
@@ -108,8 +108,9 @@ func (r *Raft) restore(to Restoration, b *restoreBody) error {
 	return r.unmarkRestore()
 }
 
-// endUncommitted ends a follower whose snapshot, at index, the leader of a term lacks: it is a restore that reached
-// only a minority (see candidateTerm). The follower can't go back: it has deleted entries that it had acknowledged.
+// endUncommitted ends the process of a follower whose snapshot ends with an entry, at index, that the leader of term
+// lacks. Such a snapshot is a restore that reached only a minority (see candidateTerm). The follower can't go back to
+// its earlier state, because it has deleted entries that it had acknowledged.
 func (r *Raft) endUncommitted(index, term uint64) error {
 	if term < r.Term() {
 		return nil // a deposed leader may lack what is committed, and raft refuses its request
@@ -123,18 +124,18 @@ func (r *Raft) endUncommitted(index, term uint64) error {
 	return err
 }
 
-// snapshotCommitted reports whether a leader has confirmed the newest snapshot. Until then it may be a restore that
-// will fail, whose high index says nothing about the entries below it.
+// snapshotCommitted reports whether a leader has confirmed the newest snapshot. Until then the snapshot may be a
+// restore that will fail, whose high index says nothing about the entries below it.
 func (r *Raft) snapshotCommitted() bool { return r.store.Snapshots.Reach() <= r.CommitIndex() }
 
 // applyPending proposes an empty entry after a failed restore, so that pending entries are applied. Raft has reported
 // them as aborted, and applies them only together with an entry that a caller waits for.
 func (r *Raft) applyPending() { r.proposals.propose(nil) }
 
-// restoreGap is how far above the leader's log a restored state is put. An absent node may have a longer log, with
-// uncommitted entries. If it installed a snapshot below the end of that log, raft would delete the log but remember its
-// end, and the node would reject all later entries until restarted. A partitioned leader can append far fewer entries
-// than this before its lease ends.
+// restoreGap is how far above the leader's log a restored state is put. An absent node may have a longer log than the
+// leader, with uncommitted entries. If that node installed a snapshot below the end of its log, raft would delete the
+// log but remember its end, and the node would reject all later entries until it is restarted. A leader in a partition
+// can append far fewer entries than restoreGap before its lease ends.
 const restoreGap = 1 << 16
 
 // finalCheck calls check once all committed entries are applied. It runs on raft's main loop, so nothing commits
@@ -278,12 +279,15 @@ func (r *Raft) wasCommitted(index uint64) bool {
 	return r.store.Committed() >= index
 }
 
-// othersHaveQuorum reports whether the other voters could have elected a leader without this node. If they couldn't,
-// because it is the only voter or one of two, its restored snapshot is valid: either this node leads again and the
-// others install the snapshot, or the new leader already has it, since this node votes for no other. c is the
+// othersHaveQuorum reports whether the other voters could have elected a leader without this node. c is the
 // configuration at the restore, during which members don't change.
+//
+// The others can't elect a leader if this node is the only voter, or one of two. Its restored snapshot is valid then.
+// Either this node leads again, and the others install the snapshot. Or the new leader already has the snapshot, since
+// this node votes for no candidate without it.
 func (r *Raft) othersHaveQuorum(c raft.Configuration) bool {
-	voters, others := 0, 0
+	voters := 0
+	others := 0
 	for _, s := range c.Servers {
 		if s.Suffrage != raft.Voter {
 			continue

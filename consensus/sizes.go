@@ -10,16 +10,16 @@ import (
 	"github.com/botnode/botnode/consensus/store"
 )
 
-// logSizes tracks the size of each log entry, since raft only counts entries. It knows how many bytes were appended
-// since the last snapshot, and how many entries make up the bytes to keep behind a snapshot.
+// logSizes is a log store that tracks the size of each entry, since raft only counts entries. It knows how many bytes
+// were appended since the last snapshot, and how many entries make up the bytes that are to be kept behind a snapshot.
 //
-// Entries from before the start are counted when raft reads them, which it does for those above the snapshot. For those
-// below it, only the sizes of whole log pieces are known. Without these, a node that restarts often would never compact
-// its log.
+// Entries from before the process's start are counted when raft reads them, which raft does for the entries above the
+// snapshot. For the entries below the snapshot, only the sizes of whole pieces of the log are known. Without these
+// sizes, a node that restarts often would never compact its log.
 //
-// Sizes stand for disk space. When the log is truncated after a leader change, the WAL starts a new file and the rest
-// of the old one stays empty. The next entry is charged for that space. Otherwise frequent leader changes could leave
-// thousands of such files behind a snapshot.
+// Sizes stand for disk space. When the log is truncated after a change of leader, the WAL starts a new file, and the
+// rest of the old file stays empty. The next entry is charged for that space. Otherwise frequent changes of leader
+// could leave thousands of such files behind a snapshot.
 type logSizes struct {
 	raft.LogStore
 	// waste is the extra charge for the first entry after a truncation.
@@ -38,8 +38,8 @@ type logSizes struct {
 	full  func()
 	// opening is true until raft runs.
 	opening bool
-	// taken is true from a truncation until the next entry.
-	taken bool
+	// truncated is true from a truncation until the next entry.
+	truncated bool
 }
 
 func newLogSizes(inner raft.LogStore, limit, waste int64, full func()) *logSizes {
@@ -91,8 +91,8 @@ func (s *logSizes) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// note appends the size of e, and starts over if e doesn't follow the last entry: raft reads the last entry first when
-// it opens, and an installed snapshot leaves a gap.
+// note appends the size of e, and starts over if e doesn't follow the last entry. That happens because raft reads the
+// last entry first when it opens, and because an installed snapshot leaves a gap.
 func (s *logSizes) note(e *raft.Log) {
 	size := uint32(min(int64(len(e.Data)+logOverhead)+s.overhead(), 1<<31))
 	if next := s.first + uint64(len(s.sizes)); len(s.sizes) == 0 || e.Index != next {
@@ -107,10 +107,10 @@ func (s *logSizes) note(e *raft.Log) {
 
 // overhead returns what the next entry is charged beside its own size.
 func (s *logSizes) overhead() int64 {
-	if !s.taken {
+	if !s.truncated {
 		return 0
 	}
-	s.taken = false
+	s.truncated = false
 	return s.waste
 }
 
@@ -130,12 +130,13 @@ func (s *logSizes) DeleteRange(lo, hi uint64) error {
 		s.first += cut
 	case lo > s.first && lo < end: // a suffix
 		s.sizes = s.sizes[:lo-s.first]
-		s.taken = true
+		s.truncated = true
 	}
 	return nil
 }
 
-// keepAll is more entries than any log has, and small enough for raft to add to.
+// keepAll is a number of entries that is higher than any log has, and low enough for raft to add to without an
+// overflow.
 const keepAll = math.MaxUint64 / 4
 
 // trailing returns how many of the newest entries hold at least want bytes. Entries from before the start are counted

@@ -16,7 +16,8 @@ import (
 // snapshotter takes a snapshot when the log above the last one has grown large, or would take long to apply.
 type snapshotter struct {
 	r *Raft
-	// due holds one token if the log's size may call for a snapshot, and slow if its effort may.
+	// due holds one token if the log's size may call for a snapshot. slow holds one if the time to replay the log may
+	// call for a snapshot.
 	due, slow chan struct{}
 	// effort is Options.Effort when the last snapshot began.
 	effort atomic.Int64
@@ -46,14 +47,15 @@ func notify(in chan<- struct{}) {
 }
 
 const (
-	// mostEffort is how long a starting node should need for the log above its snapshot.
+	// mostEffort is the longest that a starting node should need to apply the log above its snapshot.
 	mostEffort = 2 * time.Second
-	// pauseTimes is how many times as long as a snapshot has taken no other is due by effort. While all guilds arrive,
-	// one would else follow the other.
+	// pauseTimes sets the pause after a snapshot, during which the time to replay the log calls for no further
+	// snapshot. The pause lasts this many times as long as the snapshot took. Without it, one snapshot would follow the
+	// other while all of a bot's guilds arrive.
 	pauseTimes = 4
 	// snapshotRetry keeps a failing snapshot from being tried again with every append.
 	snapshotRetry = 10 * time.Second
-	// behindRetry is the same for a snapshot that came too early: see behindMembers.
+	// behindRetry is the pause after a snapshot that raft has refused because it came too early: see behindMembers.
 	behindRetry = time.Second
 )
 
@@ -90,8 +92,9 @@ func (s *snapshotter) run() {
 	}
 }
 
-// await waits until a snapshot is due: by size at any time, by effort after the pause. A token may be older than the
-// last snapshot. It reports false when the node closes.
+// await waits until a snapshot is due. The log's size can make one due at any time, but the time to replay the log can
+// do so only after the pause. Each condition is checked again, because its token may be older than the last snapshot.
+// await reports false when the node closes.
 func (s *snapshotter) await(pause time.Duration) bool {
 	var slow <-chan struct{}
 	paused := time.After(pause)
@@ -139,8 +142,8 @@ func (r *Raft) Snapshot(ctx context.Context) error {
 	return err
 }
 
-// leastRest is how much log a clean shutdown may leave above the snapshot: the next start applies that much in less
-// than a second.
+// leastRest is how many bytes of log a clean shutdown may always leave above the snapshot. The next start applies that
+// much in less than a second.
 const leastRest = 8 << 20
 
 // Rest takes a snapshot before a shutdown if that is quicker than replaying the log at the next start.

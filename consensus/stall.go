@@ -19,20 +19,21 @@ const (
 	stallSteps = 35
 	// fatalStalls is how many StallTimeouts a leader may stay stalled in one term before its process ends.
 	fatalStalls = 5
-	// mutedHeartbeats is how many heartbeat timeouts a stalled leader sends nothing: enough for the others to elect
-	// one of themselves.
+	// mutedHeartbeats is for how many heartbeat timeouts a stalled leader sends nothing. That is long enough for the
+	// others to elect a new leader.
 	mutedHeartbeats = 3
 )
 
-// advance is everything that changes while a leader's proposals get closer to their commit.
+// advance holds everything that changes while a leader's proposals get closer to their commit. If two checks find equal
+// values, the leader has made no progress in between.
 type advance struct {
 	term, applied uint64
 	// catchUp is the sum of the voters' positions, each capped at the entry that the leader waits for.
 	catchUp uint64
 }
 
-// watchStalls ends the leadership of a node whose proposals make no progress. Raft keeps a leader as long as a
-// majority answers heartbeats, and those depend neither on replication, nor on raft's main loop, nor on the state
+// watchStalls ends the leadership of a node whose proposals make no progress. Raft itself keeps a leader as long as a
+// majority answers heartbeats, and heartbeats depend neither on replication, nor on raft's main loop, nor on the state
 // machine.
 func (r *Raft) watchStalls() {
 	var (
@@ -84,8 +85,8 @@ func (r *Raft) applied() bool {
 	return applied >= commit || r.coversTail(commit, applied)
 }
 
-// stalled acts on a number of checks without progress. Raft has no call to step down, so the leader stops sending:
-// its lease ends, and the others elect.
+// stalled acts on a number of checks in a row without progress. Raft has no call to step down, so the leader stops
+// sending. Its lease then ends, and the others elect a new leader.
 func (r *Raft) stalled(steps int) {
 	if steps < stallSteps {
 		return

@@ -11,14 +11,16 @@ import (
 	"github.com/botnode/botnode/internal/varint"
 )
 
-// support records when this node last did something that a leader may count toward a majority: it received the
-// leader's request, vouched for it, or verified its own leadership. Each is recorded before it takes effect.
+// support records when this node last supported a leader, which means that it did something that the leader may count
+// toward a majority: it received the leader's request, vouched for the leader (see Raft.Vouch), or verified its own
+// leadership. Each act is recorded before it takes effect. A new leader uses these records to learn when its
+// predecessors stopped leading: see Raft.EarlierTermsEnded.
 type support struct {
 	mu   sync.Mutex
 	term uint64    // the highest term that was supported
-	at   time.Time // when it last was
-	// earlier is the same for all lower terms. It begins at the start of the process, which doesn't know what its
-	// predecessor did.
+	at   time.Time // when that term was last supported
+	// earlier is when any lower term was last supported. It begins as the time of the process's start, because the
+	// process doesn't know what the node's previous process did.
 	earlier time.Time
 }
 
@@ -53,45 +55,55 @@ func (s *support) before(term uint64) time.Time {
 	return s.earlier
 }
 
-// Vouch reports whether this node is still in a term. A node that has sent its term to the leader calls it before it
-// relies on the answer, so that a later leader learns of that: see Vouched and EarlierTermsEnded.
+// Vouch reports whether this node is still in a term, and records that it supports the term's leader. A node that has
+// sent its term to the leader calls Vouch before it relies on the answer, so that a later leader learns of that: see
+// Vouched and EarlierTermsEnded.
 //
-// It reports false while the node's state may be an earlier leader's failed restore.
+// Vouch reports false while the node's state may come from an earlier leader's failed restore.
 func (r *Raft) Vouch(term uint64) bool {
 	r.wire.support.note(term)
 	_, snapshotTerm := r.store.Snapshots.LastEntry()
-	return r.Term() == term && (snapshotTerm == term || r.snapshotCommitted())
+	if r.Term() != term {
+		return false
+	}
+	return snapshotTerm == term || r.snapshotCommitted()
 }
 
-// Vouched reports whether this node led in term when the voter id sent that term as its own. It needs no request if the
-// two are a majority: neither had voted in a later term by then. If it reports false, ask VerifyTerm.
+// Vouched reports whether this node certainly led in term at the moment when the voter id sent that term as its own.
+// That is known without asking anybody if the two nodes are a majority, because neither had voted in a later term by
+// then. If Vouched reports false, the caller asks VerifyTerm.
 func (r *Raft) Vouched(id string, term uint64) bool {
 	if id == r.opts.ID || !r.verify.recent(2*r.opts.Timeouts.Pace) {
 		return false // a leader whose main loop hangs must still stop answering
 	}
-	voters, yes := 0, 0
+	voters := 0
+	inTerm := 0
 	for _, s := range r.Servers() {
 		if !s.Voter {
 			continue
 		}
 		voters++
 		if s.ID == id || s.ID == r.opts.ID {
-			yes++
+			inTerm++
 		}
 	}
 	r.wire.support.note(term)
-	return 2*yes > voters && r.lead.leads(term)
+	return 2*inTerm > voters && r.lead.leads(term)
 }
 
-// supportQuery is the first byte of a new leader's question when a voter last supported an earlier one. The term
-// follows as a uvarint, and the answer is the nanoseconds since then. Older versions refuse it as a malformed report.
+// supportQuery is the first byte of a request in which a new leader asks a voter when it last supported an earlier
+// leader. The new term follows as a uvarint. The answer is the number of nanoseconds since that support. Older versions
+// refuse the request as a malformed report.
 const supportQuery = 2
 
 var errEarlierTerm = errors.New("this node hasn't seen the latest leader election yet")
 
-// EarlierTermsEnded returns, on the established leader of term, a time after which no earlier leader has begun a check
-// of its leadership that succeeded. Such a check needs a majority, so one of any majority of the voters has supported
-// it, and a voter that has reached term supports no more of them.
+// EarlierTermsEnded returns, on the established leader of term, a time after which no earlier leader has begun a
+// successful check of its leadership.
+//
+// It asks a majority of the voters when they last supported an earlier leader, and returns the latest answer. That
+// suffices because a successful check needs a majority too, so at least one of the voters that answer has supported it.
+// And a voter that has reached term supports no earlier leader any more.
 func (r *Raft) EarlierTermsEnded(ctx context.Context, term uint64) (time.Time, error) {
 	voters := r.lead.electorate(term)
 	if len(voters) == 0 || r.opts.Caller == nil {
@@ -135,8 +147,8 @@ func (r *Raft) EarlierTermsEnded(ctx context.Context, term uint64) (time.Time, e
 		"can't find out when the previous leader was last active, because too few voters answered: %w", failed)
 }
 
-// askSupport returns when a voter last supported a leader before term, by this node's clock. The answer's time in
-// transit makes it later, which is the safe side.
+// askSupport returns when a voter last supported the leader of a term below the given one, by this node's clock. The
+// answer's time in transit makes the result later than the truth, which is the safe side.
 func (r *Raft) askSupport(ctx context.Context, s Server, term uint64) (time.Time, error) {
 	if s.ID == r.opts.ID {
 		return r.wire.support.before(term), nil

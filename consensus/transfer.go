@@ -28,11 +28,12 @@ const (
 	catchUpHeartbeats = 5
 )
 
-// TransferLeadership gives the leadership to the voter to or, if to is empty, to any voter that is up to date. If
-// there is none, it fails with ErrUnreachable or ErrBehind, and proposals were never interrupted.
+// TransferLeadership gives the leadership to the voter with the id in to or, if that is empty, to any voter that is up
+// to date. If there is no such voter, it fails with ErrUnreachable or ErrBehind, without having interrupted any
+// proposal.
 //
-// It doesn't use raft's own transfer. That one may pick a dead voter, rejects all proposals while it waits, and can
-// wait for ever (hashicorp/raft issue 696).
+// It doesn't use raft's own transfer, which may pick a dead voter, rejects all proposals while it waits, and can wait
+// for ever (hashicorp/raft issue 696).
 func (r *Raft) TransferLeadership(ctx context.Context, to string) error {
 	if err := r.transfer(ctx, to); err != nil {
 		return fmt.Errorf("can't transfer leadership: %w", err)
@@ -51,7 +52,8 @@ func (r *Raft) transfer(ctx context.Context, to string) error {
 	defer r.tenure.RUnlock()
 	var candidates []string
 	for _, s := range r.Servers() {
-		if s.Voter && s.ID != r.opts.ID && (to == "" || s.ID == to) {
+		wanted := to == "" || s.ID == to
+		if s.Voter && s.ID != r.opts.ID && wanted {
 			candidates = append(candidates, s.ID)
 		}
 	}
@@ -68,14 +70,15 @@ func (r *Raft) transfer(ctx context.Context, to string) error {
 	return r.transferTo(ctx, self.Term, successor)
 }
 
-// AwaitCurrent returns, on the leader, the first of some followers to confirm that it has the whole log as it was at
-// the call. It fails with ErrUnreachable or ErrBehind for each: after a heartbeat timeout if none answers, and else
-// after catchUpHeartbeats of them.
+// AwaitCurrent waits, on the leader, until one of the given followers confirms that it has the whole log as it was at
+// the call, and returns that follower. It gives up after one heartbeat timeout if no follower answers, and otherwise
+// after catchUpHeartbeats such timeouts. The error then has ErrUnreachable or ErrBehind for each follower.
 func (r *Raft) AwaitCurrent(ctx context.Context, ids ...string) (string, error) {
 	begun := time.Now()
 	last := r.LastIndex()
 	limit := r.opts.Timeouts.Heartbeat
-	// An idle leader would send nothing to confirm before its commit timeout. The proposal may wait for room.
+	// Propose an empty entry, because an idle leader would send nothing to confirm before its commit timeout. That
+	// needs a goroutine, since the proposal may have to wait for room.
 	r.spawn(&r.wg, func() { r.proposals.propose(nil) })
 	for {
 		all := r.Progress()
@@ -88,7 +91,8 @@ func (r *Raft) AwaitCurrent(ctx context.Context, ids ...string) (string, error) 
 		}
 		answers := func(id string) bool { return time.Since(all[id].Answered) < limit }
 		waited := time.Since(begun)
-		if waited > catchUpHeartbeats*limit || waited > limit && !slices.ContainsFunc(ids, answers) {
+		noneAnswers := waited > limit && !slices.ContainsFunc(ids, answers)
+		if noneAnswers || waited > catchUpHeartbeats*limit {
 			return "", notCurrent(ids, all, last, limit)
 		}
 		if err := pause.For(ctx, progressPoll); err != nil {
@@ -117,18 +121,21 @@ func notCurrent(ids []string, all map[string]Progress, last uint64, limit time.D
 	return err
 }
 
-// transferTo has a follower stand for election once it has the last entry. Proposals are rejected meanwhile, for two
-// election timeouts at most: a candidate that lacks an entry would lose.
+// transferTo makes a follower stand for election once it has the last entry. Proposals are rejected meanwhile, for two
+// election timeouts at most, because a candidate that lacks an entry would lose.
 func (r *Raft) transferTo(ctx context.Context, term uint64, id string) error {
 	if !r.proposals.suspended.CompareAndSwap(false, true) {
 		return fmt.Errorf("%w: %w", ErrNotLeader, raft.ErrLeadershipTransferInProgress)
 	}
 	defer r.proposals.suspended.Store(false)
 	complete := func() bool { return r.wire.followers.get(raft.ServerID(id), term).Match >= r.LastIndex() }
-	// Proposals may still wait in raft's queue. One that is open for longer waits for the state machine.
-	appended := time.Now().Add(r.opts.Timeouts.Election / 2)
+	// Open proposals may still wait in raft's queue, so the log may yet grow. A proposal that is still open after half
+	// an election timeout has been appended, and only waits for the state machine.
+	appendedBy := time.Now().Add(r.opts.Timeouts.Election / 2)
 	r.awaitElectionTimeout(ctx, func() bool {
-		return (r.proposals.idle() || time.Now().After(appended)) && complete() || !r.lead.leads(term)
+		allAppended := r.proposals.idle() || time.Now().After(appendedBy)
+		followerHasAll := allAppended && complete()
+		return followerHasAll || !r.lead.leads(term)
 	})
 	switch {
 	case !r.lead.leads(term):

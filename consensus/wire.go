@@ -13,11 +13,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// wire extends raft's network transport. Its methods and docs/design/consensus.md, "Between the nodes", describe the
+// wire extends raft's network transport. Its methods and docs/design/consensus.md, "Replication traffic", describe the
 // changes.
 //
-// Embedding the transport keeps RequestPreVote visible. Without that method raft disables pre-votes, with only a log
-// line, and a node that returns from a partition disrupts a healthy cluster.
+// Embedding the transport keeps its method RequestPreVote visible. Without that method raft would disable pre-votes,
+// with only a log line, and a node that returns from a partition would disrupt a healthy cluster.
 type wire struct {
 	*raft.NetworkTransport
 	layer *layer
@@ -54,7 +54,7 @@ var (
 	_ raft.WithClose   = (*wire)(nil)
 )
 
-// connsPerPeer is how many idle connections raft keeps: replication, heartbeat, one for votes.
+// connsPerPeer is how many idle connections raft keeps to each peer: one each for replication, heartbeats and votes.
 const connsPerPeer = 3
 
 // newWire starts the transport's listener, as raft's own constructor does.
@@ -68,8 +68,8 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 		timeout: o.RPCTimeout, pace: o.Timeouts.Pace, paced: o.Paced, support: newSupport(),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider: addrs, Logger: hl, Stream: l, MaxPool: connsPerPeer,
-			// 1 turns pipelining off. With it a follower can stay stuck while its heartbeats look healthy, and it is
-			// slower with large batches.
+			// A value of 1 turns pipelining off. With pipelining a follower can stay stuck while its heartbeats look
+			// healthy, and large batches are slower.
 			MaxRPCsInFlight:         1,
 			Timeout:                 o.RPCTimeout,
 			MsgpackUseNewTimeFormat: true,
@@ -130,9 +130,9 @@ func (w *wire) received(rpc raft.RPC) {
 }
 
 // SetHeartbeatHandler sets raft's handler that answers heartbeats outside the main loop, which may be waiting for the
-// disk. The handler gets only heartbeats of the term in which this node follows; all others go through the main loop.
-// They change the term, and a main loop that is about to lead wouldn't notice: it would continue under its successor's
-// term, and logs would diverge (hashicorp/raft issue 695).
+// disk. The handler gets only heartbeats of the term in which this node follows. All other heartbeats go through the
+// main loop, because they change the term. If the handler did that, a main loop that is about to lead wouldn't notice.
+// It would continue under its successor's term, and logs would diverge (hashicorp/raft issue 695).
 func (w *wire) SetHeartbeatHandler(f func(raft.RPC)) {
 	w.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		w.received(rpc)
@@ -167,12 +167,13 @@ const unreachableWait = 50 * time.Millisecond
 
 // appendPortion sends a heartbeat or entries to a follower. It shortens req to what it has sent.
 //
-// It blocks and retries while the follower can't be dialed. Raft would back off for up to 10 s between attempts, even
-// once the follower is back. A late request does no harm: it is idempotent, and rejected if its term is over.
-// Heartbeats fail at once, since the leader's lease depends on them.
+// It blocks and retries while the follower can't be dialed. Raft itself would back off for up to 10 s between attempts,
+// even once the follower is back. A late request does no harm: it is idempotent, and is rejected if its term is over.
+// Heartbeats aren't retried but fail at once, since the leader's lease depends on them.
 //
 // A heartbeat that would tell nothing new isn't sent, and counts as accepted. That can prolong the lease by
-// Timeouts.Pace. It can't pass a check of the leadership, which counts only requests that were sent: see acks.
+// Timeouts.Pace. But such a heartbeat can't pass a check of the leadership, which counts only requests that were sent:
+// see acks.
 func (w *wire) appendPortion(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
@@ -225,8 +226,9 @@ func (w *wire) keepTrying(term uint64, id raft.ServerID) bool {
 	}
 }
 
-// InstallSnapshot sends a snapshot to a follower. If the follower can't be dialed, it fails only once the follower
-// answers a heartbeat, so that raft's backoff stays short. Raft then opens the newest snapshot.
+// InstallSnapshot sends a snapshot to a follower. If the follower can't be dialed, InstallSnapshot returns its error
+// only once the follower answers a heartbeat again. So raft sees few failures, and its backoff stays short. Raft then
+// tries again with the newest snapshot.
 func (w *wire) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
@@ -292,8 +294,9 @@ const endedWithin = 500 * time.Millisecond
 // retryDeadConn sends a request, and retries if the pooled connection turns out to be dead.
 //
 // Raft pools idle connections to each node. After a node's restart all of them are dead, and each fails one request.
-// Raft counts that as a refused vote, so a candidate could needlessly lose up to three elections. Hence one more
-// attempt than the pool has connections. A failed dial isn't retried. Duplicates of raft's requests are harmless.
+// Raft counts such a failure as a refused vote, so a candidate could needlessly lose up to three elections. That is why
+// there is one more attempt than the pool has connections. A failed dial isn't retried. Duplicates of raft's requests
+// are harmless.
 func retryDeadConn(send func() error) error {
 	for range connsPerPeer {
 		begun := time.Now()

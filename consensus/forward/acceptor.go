@@ -30,9 +30,10 @@ const heldMax = 64
 // acceptTimeout bounds the leader's work on one request for an index. The sender's deadline is usually shorter.
 const acceptTimeout = 30 * time.Second
 
-// sender is what is known of one node's stream.
+// sender is what the acceptor knows of the entries that one node sends: see position. next is the sequence number of
+// the entry to propose next, and held has the entries that have arrived too early.
 //
-// Invariant: held has entries of this stream alone, all above next.
+// Invariant: held has only entries of the current stream, and all are above next.
 type sender struct {
 	mu      sync.Mutex
 	session uint64
@@ -50,8 +51,8 @@ type heldEntry struct {
 	shared bool
 }
 
-// Handle answers a request of the node from, whose id is authenticated. It doesn't block; reply is called exactly once,
-// at any time, on any goroutine. It keeps a part of req.
+// Handle answers a request of the node from, whose id is authenticated. It doesn't block. reply is called exactly once,
+// at any time, on any goroutine. Handle keeps a part of req, so the caller must not reuse it.
 func (a *Acceptor) Handle(from string, req []byte, reply func([]byte, error)) {
 	if len(req) == 0 {
 		reply(nil, errForward)
@@ -87,7 +88,8 @@ func newSender() *sender {
 	return &sender{held: make(map[uint64]heldEntry), former: make(map[uint64]bool)}
 }
 
-// accept proposes e if it is next, followed by the held entries that waited for it. Otherwise it holds e.
+// accept proposes e if it is the next entry of its stream, followed by the held entries that waited for e. If e has
+// come too early, accept holds it.
 func (s *sender) accept(p position, e heldEntry, propose func(heldEntry)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -48,7 +48,7 @@ func (p *Proposer) Propose(ctx context.Context, cmd []byte) ([]byte, error) {
 }
 
 // LinearizableIndex asks the leader for an index that covers every entry committed before the call. Once this node has
-// applied it, its state is up to date. It works on every node.
+// applied that index, its state is up to date. The method works on every node.
 func (p *Proposer) LinearizableIndex(ctx context.Context) (uint64, error) {
 	leader := p.o.Raft.Leader()
 	switch {

@@ -34,7 +34,8 @@ type Options struct {
 	MaxInFlight int
 	// QueueBytes bounds the commands that wait to be sent (default 8 MiB).
 	QueueBytes int
-	// Linger is how long a rider (see SubmitRider) waits for a batch to join (default 50 ms).
+	// Linger is how long a rider, which is a command that isn't urgent, waits for a batch to join (default 50 ms). See
+	// SubmitRider.
 	Linger time.Duration
 	// BatchComes, if set, reports whether a batch is about to be submitted. Riders then wait three times as long.
 	BatchComes func() bool
@@ -142,8 +143,9 @@ func (p *Proposer) Submit(cmd []byte, done func(res []byte, err error)) {
 	}
 }
 
-// SubmitShared is Submit for a command that other nodes send theirs with: see consensus.Raft.ProposeShared. An older
-// leader refuses it.
+// SubmitShared is Submit for a command that is sent at the same moment as commands of other nodes. The leader waits
+// briefly for those, and writes all together: see consensus.Raft.ProposeShared. A leader of an older version refuses
+// the command.
 func (p *Proposer) SubmitShared(cmd []byte, done func(res []byte, err error)) {
 	if err := p.submit(context.Background(), command{bytes: cmd, done: done, urgency: shares}); err != nil {
 		done(nil, err)
@@ -200,22 +202,45 @@ func (p *Proposer) fits(cmd []byte) error {
 	return nil
 }
 
-// takeBatch removes the commands of the next batch from the queue; none if it is empty.
+// takeBatch removes the commands of the next batch from the queue, and adds riders to them. It returns none if there is
+// nothing to send.
 func (p *Proposer) takeBatch() []command {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.overdue && len(p.riders) > 0 {
 		return p.addRiders(nil, 0)
 	}
-	n, size := 0, 0
-	for n < len(p.queue) && (n == 0 || size+len(p.queue[n].bytes) <= p.o.MaxBatchBytes) {
-		size += len(p.queue[n].bytes)
-		n++
-	}
+	n, size := p.countFitting(p.queue, 0, true)
 	return p.addRiders(p.remove(n), size)
 }
 
-// remove takes the first n commands off the queue and wakes the callers that wait for space. The lock is held.
+// countFitting returns how many of the first commands fit a batch that already has size bytes, and the batch's size
+// with them. An empty batch takes one command however large it is.
+func (p *Proposer) countFitting(cmds []command, size int, empty bool) (n, newSize int) {
+	for _, c := range cmds {
+		if !empty && size+len(c.bytes) > p.o.MaxBatchBytes {
+			break
+		}
+		size += len(c.bytes)
+		empty = false
+		n++
+	}
+	return n, size
+}
+
+// countQueuedBefore returns how many of the first commands were queued before a time. The zero time stands for all
+// commands.
+func countQueuedBefore(cmds []command, before time.Time) (n int) {
+	if before.IsZero() {
+		return len(cmds)
+	}
+	for n < len(cmds) && cmds[n].at.Before(before) {
+		n++
+	}
+	return n
+}
+
+// remove takes the first n commands off the queue and wakes the callers that wait for space. The caller holds p.mu.
 func (p *Proposer) remove(n int) []command {
 	if n == 0 {
 		return nil
@@ -235,16 +260,15 @@ func (p *Proposer) remove(n int) []command {
 // oldest remaining command was queued.
 func (p *Proposer) failQueue(err error, before time.Time) (oldest time.Time) {
 	p.mu.Lock()
-	n := 0
-	for n < len(p.queue) && (before.IsZero() || p.queue[n].at.Before(before)) {
-		n++
-	}
+	n := countQueuedBefore(p.queue, before)
 	out := append(p.remove(n), p.failRiders(before)...)
 	if len(p.queue) > 0 {
 		oldest = p.queue[0].at
 	}
-	if len(p.riders) > 0 && (oldest.IsZero() || p.riders[0].at.Before(oldest)) {
-		oldest = p.riders[0].at
+	if len(p.riders) > 0 {
+		if at := p.riders[0].at; oldest.IsZero() || at.Before(oldest) {
+			oldest = at
+		}
 	}
 	p.mu.Unlock()
 	for _, c := range out {

@@ -14,12 +14,13 @@ import (
 type urgency uint8
 
 const (
-	atOnce urgency = iota
-	shares         // at the leader, for the commands of other nodes
-	rides          // here, for the next batch
+	atOnce urgency = iota // the command doesn't wait
+	shares                // the command waits at the leader, for the commands of other nodes
+	rides                 // the command waits here, for the next batch
 )
 
-// isShared reports whether a batch may wait at the leader. Riders come last in it, and alone they have waited enough.
+// isShared reports whether a batch may wait at the leader for the batches of other nodes. Riders come last in a batch.
+// So a batch that begins with a rider has only riders, and those have waited long enough.
 func isShared(batch []command) bool {
 	return batch[0].urgency == shares &&
 		!slices.ContainsFunc(batch, func(c command) bool { return c.urgency == atOnce })
@@ -81,17 +82,17 @@ func (p *Proposer) poke() {
 	}
 }
 
-// addRiders adds riders to a batch of size bytes. An empty batch gets riders only once they are due. The lock is held.
+// addRiders adds riders to a batch of size bytes. An empty batch gets riders only once they are due. The caller holds
+// p.mu.
 func (p *Proposer) addRiders(batch []command, size int) []command {
 	p.overdue = false
-	if len(p.riders) == 0 || (len(batch) == 0 && !p.due) {
+	if len(p.riders) == 0 {
 		return batch
 	}
-	n := 0
-	for n < len(p.riders) && (len(batch)+n == 0 || size+len(p.riders[n].bytes) <= p.o.MaxBatchBytes) {
-		size += len(p.riders[n].bytes)
-		n++
+	if len(batch) == 0 && !p.due {
+		return batch
 	}
+	n, _ := p.countFitting(p.riders, size, len(batch) == 0)
 	p.overdue = p.due && n == 0
 	batch = append(batch, p.riders[:n]...)
 	clear(p.riders[:n])
@@ -103,12 +104,10 @@ func (p *Proposer) addRiders(batch []command, size int) []command {
 	return batch
 }
 
-// failRiders removes and returns the riders queued earlier than before, or all if before is zero. The lock is held.
+// failRiders removes and returns the riders that were queued earlier than before, or all if before is zero. The caller
+// holds p.mu.
 func (p *Proposer) failRiders(before time.Time) []command {
-	n := 0
-	for n < len(p.riders) && (before.IsZero() || p.riders[n].at.Before(before)) {
-		n++
-	}
+	n := countQueuedBefore(p.riders, before)
 	out := append([]command(nil), p.riders[:n]...)
 	p.riders = p.riders[n:]
 	return out

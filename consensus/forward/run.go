@@ -20,8 +20,8 @@ type batch struct {
 	err  error
 }
 
-// flight tracks the batches in flight, which all go to one leader in one term. After an error or a leader change,
-// nothing is sent until all of them have returned, and then a new stream begins.
+// flight tracks the batches in flight, which all go to one leader in one term, as one stream (see position). After an
+// error or a change of leader, nothing is sent until all of them have returned. Then a new stream begins.
 type flight struct {
 	leader   consensus.Leader
 	position position
@@ -34,7 +34,7 @@ type flight struct {
 	wg       sync.WaitGroup
 }
 
-// run sends all batches and receives all outcomes. Only run uses the flight.
+// run sends all batches and receives all outcomes. Only the goroutine of run uses the flight.
 func (p *Proposer) run() {
 	defer close(p.stopped)
 	states := p.o.Raft.Leadership()
@@ -102,8 +102,9 @@ func (f *flight) begin(leader consensus.Leader) {
 	f.position.seq = 0
 }
 
-// slowestLine is the rate, in bytes a second, at which a batch is given time for itself and for those before it. If a
-// large entry timed out while it is being replicated, its sender would queue one copy after another behind it.
+// slowestLine is the lowest network speed that is allowed for, in bytes a second. A batch's timeout grows by the time
+// that it and the batches before it take at this speed. If a large entry timed out while it is being replicated, its
+// sender would queue one copy after another behind it.
 const slowestLine = 256 << 10
 
 // send sends one batch. If this node leads, the call of Propose fixes the order; otherwise the leader's Acceptor orders
@@ -128,7 +129,8 @@ func (p *Proposer) send(f *flight, cmds []command) {
 	f.count++
 	f.bytes += b.size
 	limit := p.o.CallTimeout + time.Duration(f.bytes)*time.Second/slowestLine
-	at, ctx := f.position, f.ctx
+	at := f.position
+	ctx := f.ctx
 	f.position.seq++
 	shared := isShared(cmds)
 	if f.leader.ID == p.o.Raft.ID() {
@@ -181,9 +183,10 @@ func (p *Proposer) completeBatch(f *flight, b *batch) {
 		parts, b.err = p.split(b)
 	} else {
 		f.broken = true
-		// A small batch may time out behind another node's large entry. Cancelling a large one of this node would only
-		// have it sent again.
-		if large := f.bytes > p.o.MaxInFlight*p.o.MaxBatchBytes; !large || !errors.Is(b.err, context.DeadlineExceeded) {
+		// A small batch may time out behind another node's large entry. If this node has a large batch in flight, that
+		// isn't cancelled then, because it would only be sent again.
+		largeInFlight := f.bytes > p.o.MaxInFlight*p.o.MaxBatchBytes
+		if !largeInFlight || !errors.Is(b.err, context.DeadlineExceeded) {
 			f.leave()
 		}
 		p.o.Logger.Debug("a batch of Raft writes failed", zap.String("leader", f.leader.ID),

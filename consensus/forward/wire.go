@@ -11,9 +11,10 @@ import (
 
 // The first byte of a request says what is asked of the leader.
 const (
-	// askEntry: session (8 bytes), stream, sequence number (uvarints), then the entry.
+	// askEntry proposes an entry. The session (8 bytes), the stream and the sequence number (uvarints) follow, and then
+	// the entry.
 	askEntry = 1
-	// askIndex: nothing more. The answer is a linearizable index.
+	// askIndex asks for a linearizable index. Nothing follows.
 	askIndex = 2
 	// askShared is askEntry for an entry that may wait for those of other nodes.
 	askShared = 3
@@ -22,19 +23,19 @@ const (
 // The first byte of an answer is the outcome. It travels in the answer, not as an error of the call, so that the kind
 // of error is preserved.
 const (
-	// gotOK: index (uvarint), then the encoded result.
+	// gotOK is followed by the index (a uvarint) and the encoded result.
 	gotOK = 0
-	// gotNotLeader: surely not appended.
+	// gotNotLeader means that the entry was certainly not appended.
 	gotNotLeader = 1
-	// gotUnknown: it may or may not commit; then a text.
+	// gotUnknown means that the entry may or may not commit. The error's text follows.
 	gotUnknown = 2
-	// gotTooLarge: the leader will never take it; then a text.
+	// gotTooLarge means that the leader will never take the entry. The error's text follows.
 	gotTooLarge = 3
 )
 
 // position is an entry's position among its sender's entries. The entries of a stream are appended in the order of seq,
-// which starts at 0 and has no gaps. A sender starts a new stream when the outcome of the last one is unknown, and a
-// new session at each start.
+// which starts at 0 and has no gaps. A sender starts a new stream after an error or a change of leader, and a new
+// session each time its process starts.
 type position struct {
 	session     uint64
 	stream, seq uint64

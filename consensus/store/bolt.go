@@ -64,7 +64,7 @@ func (l *boltLog) try(f func() error) (err error) {
 	return f()
 }
 
-// GetLog reads one entry. It clears out first, since the decoder leaves fields unchanged that the data lacks.
+// GetLog reads one entry. It resets *out first, because the decoder doesn't overwrite the fields that the data lacks.
 func (l *boltLog) GetLog(index uint64, out *raft.Log) error {
 	*out = raft.Log{}
 	return l.try(func() error { return l.BoltStore.GetLog(index, out) })

@@ -12,9 +12,10 @@ import (
 
 var errBoltPage = errors.New("damaged database page")
 
-// The format of bbolt (internal/common in its source), in native byte order. A page header has: id (8 bytes), type,
-// element count (2 each), overflow page count (4). The elements follow. In a branch: key offset from the element's
-// start, key length, child page (4, 4, 8). In a leaf: flags, key offset, key length, value length (4 each).
+// The file format of bbolt (internal/common in its source), in native byte order. A page's header has its id (8 bytes),
+// type (2), number of elements (2) and number of overflow pages (4). The elements follow. An element of a branch has
+// the key's offset from the element's start (4), the key's length (4) and the child page (8). An element of a leaf has
+// flags, the key's offset, the key's length and the value's length (4 each).
 const (
 	pageHeader  = 16
 	pageElement = 16
@@ -28,8 +29,8 @@ const (
 
 var native = binary.NativeEndian
 
-// boltPages validates a database page by page. The library trusts a damaged page, and then panics on one of its own
-// goroutines or loops forever.
+// boltPages validates a bbolt database page by page, before the library opens it. The library would trust a damaged
+// page, and then panic on one of its own goroutines or loop forever.
 type boltPages struct {
 	file *os.File
 	size int64  // page size
@@ -70,13 +71,17 @@ func (p *boltPages) meta() (root uint64, err error) {
 		txid := native.Uint64(b[48:])
 		sum := fnv.New64a()
 		_, _ = sum.Write(b[:metaSize-8])
-		if native.Uint32(b) != metaMagic || native.Uint64(b[metaSize-8:]) != sum.Sum64() ||
-			at > 0 && at != size || found && txid < newest {
+		intact := native.Uint32(b) == metaMagic && native.Uint64(b[metaSize-8:]) == sum.Sum64()
+		isMetaPage := at == 0 || at == size // the first page, or the second
+		isNewest := !found || txid >= newest
+		if !intact || !isMetaPage || !isNewest {
 			continue
 		}
 		found = true
 		newest = txid
-		p.size, root, p.top = size, native.Uint64(b[16:]), native.Uint64(b[40:])
+		p.size = size
+		root = native.Uint64(b[16:])
+		p.top = native.Uint64(b[40:])
 	}
 	stat, err := p.file.Stat()
 	if err != nil {
@@ -90,7 +95,7 @@ func (p *boltPages) meta() (root uint64, err error) {
 	return root, nil
 }
 
-// bucket walks through a tree.
+// bucket validates the tree of pages of one bucket.
 func (p *boltPages) bucket(root uint64) error {
 	p.last = nil
 	return p.page(root, nil)
@@ -136,7 +141,9 @@ func (p *boltPages) read(id uint64) ([]byte, error) {
 func (p *boltPages) elements(b, least []byte) error {
 	kind := native.Uint16(b[8:])
 	n := int(native.Uint16(b[10:]))
-	if kind != branchPage && kind != leafPage || pageHeader+n*pageElement > len(b) || kind == branchPage && n == 0 {
+	knownKind := kind == branchPage || kind == leafPage
+	emptyBranch := kind == branchPage && n == 0
+	if !knownKind || emptyBranch || pageHeader+n*pageElement > len(b) {
 		return errBoltPage
 	}
 	for i := range n {
@@ -147,15 +154,18 @@ func (p *boltPages) elements(b, least []byte) error {
 		keyLen := native.Uint32(e[4:])
 		valueLen := uint32(0)
 		if kind == leafPage {
-			flags, pos = native.Uint32(e), native.Uint32(e[4:])
-			keyLen, valueLen = native.Uint32(e[8:]), native.Uint32(e[12:])
+			flags = native.Uint32(e)
+			pos = native.Uint32(e[4:])
+			keyLen = native.Uint32(e[8:])
+			valueLen = native.Uint32(e[12:])
 		}
 		if uint64(pos)+uint64(keyLen)+uint64(valueLen) > uint64(len(e)) || flags > bucketFlag {
 			return errBoltPage
 		}
 		key := e[pos : pos+keyLen]
 		value := e[pos+keyLen:][:valueLen]
-		if bytes.Compare(key, least) < 0 || p.last != nil && bytes.Compare(key, p.last) <= 0 {
+		outOfOrder := p.last != nil && bytes.Compare(key, p.last) <= 0
+		if outOfOrder || bytes.Compare(key, least) < 0 {
 			return errBoltPage
 		}
 		var err error
@@ -202,6 +212,6 @@ func (p *boltPages) entry(key []byte, size int64) error {
 	}
 	newest := &p.pieces[len(p.pieces)-1]
 	newest.Max = index
-	newest.Bytes = newest.Bytes + size
+	newest.Bytes += size
 	return nil
 }

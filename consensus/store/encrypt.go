@@ -14,7 +14,8 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// errOtherKey is damage, too: whoever opens a store has checked that the key is the directory's.
+// errOtherKey counts as damage, because whoever opens a store has already checked that the key belongs to the
+// directory.
 var errOtherKey = errors.New("the data was not encrypted with this data directory's key")
 
 const (
@@ -22,12 +23,13 @@ const (
 	encryptedType raft.LogType = 0x80
 	// entriesPerKey keeps the random nonces of one key far below the 2^32 that are safe.
 	entriesPerKey = 1 << 24
-	// snapshotEpoch marks a stream as the store's own. A cluster's secrets, which may have encrypted the snapshot that
-	// is inside, begin with epoch 1.
+	// snapshotEpoch is the epoch that marks an encrypted stream as the store's own. The snapshot inside may itself be
+	// encrypted with one of the cluster's secrets, but their epochs begin with 1.
 	snapshotEpoch = 0
 )
 
-// encryption encrypts entries and snapshots once it is on. It reads both kinds, since a directory has both for a while.
+// encryption encrypts entries and snapshots once it is turned on. It reads both encrypted and unencrypted data, since a
+// directory has both for a while.
 type encryption struct {
 	key *datakey.Key // nil if there is none
 	on  atomic.Bool
@@ -51,7 +53,8 @@ func (c *encryption) cipherOf(index uint64) cipher.AEAD {
 	return e.AEAD
 }
 
-// position binds encrypted data to its entry.
+// position returns an entry's index and term as the cipher's additional data, which binds the encrypted data to its
+// entry.
 func position(l *raft.Log) []byte {
 	return order.AppendUint64(order.AppendUint64(make([]byte, 0, 16), l.Index), l.Term)
 }
@@ -96,7 +99,7 @@ func (c *encryption) encryptSnapshot(sink raft.SnapshotSink) (raft.SnapshotSink,
 	if !c.on.Load() {
 		return sink, nil
 	}
-	key, _ := c.snapshotKey(snapshotEpoch) // it is on only with a key
+	key, _ := c.snapshotKey(snapshotEpoch) // encryption is on only if there is a key
 	stream, err := trust.NewWriter(sink, key, nil)
 	if err != nil {
 		return nil, errors.Join(err, sink.Cancel())
@@ -121,13 +124,13 @@ func (s *encryptedSink) Close() error {
 	return s.SnapshotSink.Close()
 }
 
-// isEncrypted reports whether the store has encrypted a snapshot. It consumes nothing.
+// isEncrypted reports whether the store has encrypted a snapshot. It consumes nothing from the reader.
 func isEncrypted(snapshot *bufio.Reader) bool {
 	epoch, stream := trust.StreamEpoch(snapshot)
 	return stream && epoch == snapshotEpoch
 }
 
-// decryptSnapshot returns what was written to a snapshot of size bytes, and the size of that.
+// decryptSnapshot returns the decrypted content of a snapshot file of size bytes, and the size of that content.
 func (c *encryption) decryptSnapshot(file io.Reader, size int64) (io.Reader, int64, error) {
 	in := bufio.NewReader(file)
 	if !isEncrypted(in) {

@@ -16,7 +16,7 @@ import (
 // order is the byte order of the extent and of entry checksums.
 var order = binary.LittleEndian
 
-// extent says how much a directory must hold, because the node has acknowledged it.
+// extent says how much of the log a directory must hold, because the node has acknowledged that much.
 type extent struct {
 	// Base is the highest index deleted by compaction. A snapshot must cover it.
 	Base uint64
@@ -34,12 +34,12 @@ const (
 	extentLen = 6 * 8 // sequence number, the extent's three fields, a zero, checksum
 )
 
-// extentRecord is the extent on disk. In the log, an append torn by a crash and one damaged later look alike: both
-// leave a wrong checksum at the end. The record tells them apart.
+// extentRecord is the extent on disk. In the log itself, an append that a crash has torn and an append that was damaged
+// later look alike: both leave a wrong checksum at the end. The record tells them apart.
 //
-// It is written after each append, so it is never ahead of the log. It isn't synced: the 48 bytes stay in the page
-// cache, which survives the process. After a power cut it may be a few seconds old. It is lowered and synced before
-// entries are deleted, so that it isn't ahead then either.
+// The record is written after each append, so it is never ahead of the log. It isn't synced: its 48 bytes stay in the
+// page cache, which survives the process. After a power cut the record may be a few seconds old. Before entries are
+// deleted, the record is lowered and synced, so that it isn't ahead of the log then either.
 type extentRecord struct {
 	file *os.File
 	seq  uint64
@@ -70,10 +70,13 @@ func openExtent(dir string, known bool) (*extentRecord, error) {
 // read loads the newer slot that has a valid checksum. In a new directory both slots are zero.
 func (r *extentRecord) read() error {
 	b := make([]byte, 2*slotSize)
-	if n, err := r.file.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) || n < len(b) {
+	n, err := r.file.ReadAt(b, 0)
+	failed := err != nil && !errors.Is(err, io.EOF)
+	if failed || n < len(b) {
 		return fmt.Errorf("could read only %d bytes: %w", n, errors.Join(err, durable.ErrDamaged))
 	}
-	empty, good := true, false
+	empty := true
+	good := false
 	for slot := range 2 {
 		s := b[slot*slotSize:][:slotSize]
 		for _, c := range s {
@@ -120,15 +123,18 @@ func (r *extentRecord) stored(last, commit uint64) error {
 	return r.write(e, false)
 }
 
-// deleting records a deletion before it happens. Entries deleted at the front are covered by the snapshot, whose index
-// is snapshot; other deleted entries were never committed.
+// deleting records the deletion of the entries lo to hi before it happens. first is the log's first index, and snapshot
+// is the last index that a snapshot covers. Entries that are deleted at the front are covered by the snapshot. Other
+// deleted entries were never committed.
 func (r *extentRecord) deleting(first, lo, hi, snapshot uint64) error {
 	e := r.now
 	covered := min(hi, snapshot)
 	if lo <= first {
 		e.Base = max(e.Base, covered)
 	}
-	if hi >= e.Last && hi > covered || lo > first {
+	cutsEnd := lo > first
+	dropsAllBeyondSnapshot := hi >= e.Last && hi > covered
+	if cutsEnd || dropsAllBeyondSnapshot {
 		e.Last = max(lo-1, covered)
 	}
 	return r.write(e, true)

@@ -26,11 +26,11 @@ const (
 // Kinds lists all log stores, the default first.
 var Kinds = []Kind{WAL, Bolt}
 
-// engine is a library's log.
+// engine is the log as one of the two libraries stores it.
 type engine interface {
 	raft.LogStore
 	io.Closer
-	// pieces is Store.Pieces, waste is Store.Waste.
+	// pieces implements Store.Pieces, and waste implements Store.Waste.
 	pieces() ([]Piece, error)
 	waste() int64
 }
@@ -48,7 +48,8 @@ type checkedLog struct {
 
 	// mu serializes appends and deletions: raft compacts the log while it appends.
 	mu sync.Mutex
-	// moving is locked, after mu, while engine is replaced. Those who don't hold mu take its read lock.
+	// moving is locked, after mu, while engine is replaced. Code that uses engine without holding mu takes the read
+	// lock.
 	moving sync.RWMutex
 }
 
@@ -211,9 +212,9 @@ func (l *checkedLog) encode(logs []*raft.Log) []*raft.Log {
 	return out
 }
 
-// dropSuperseded deletes a log that ends below the snapshot preceding the entry next. Raft deletes such a log when it
-// installs the snapshot, but not after a crash between the two steps, and the WAL rejects an entry that doesn't follow
-// its last one.
+// dropSuperseded deletes the whole log if it ends before the entry next could follow it, and a snapshot covers the
+// entries in between. Raft deletes such a log when it installs the snapshot, but not after a crash between the two
+// steps. The log must go, because the WAL rejects an entry that doesn't follow its last one.
 func (l *checkedLog) dropSuperseded(next uint64) error {
 	last, err := l.LastIndex()
 	if err != nil || last == 0 || next <= last+1 || l.snapshot() < next-1 {

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Memory replaces a node's directory. It outlives the node that was opened on it, so that the node can be restarted.
-// Only one node at a time may use it.
+// Memory takes the place of a node's directory, in tests and demonstrations. It outlives the node that was opened on
+// it, so that the node can be restarted. Only one node at a time may use it.
 type Memory struct {
 	mu          sync.Mutex // guards what follows
 	first, last uint64     // both 0 while the log is empty
@@ -94,7 +94,7 @@ func (m *Memory) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange implements raft.LogStore: from one of the log's ends, or all of it.
+// DeleteRange implements raft.LogStore. The range must include at least one of the log's ends.
 func (m *Memory) DeleteRange(from, to uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -18,9 +18,9 @@ const (
 	leftSuffix = ".old"
 )
 
-// moveTo moves the log into new files of a store. It first writes a complete, durable copy. It then renames the old
-// log, which puts the copy in force. The next start undoes a move interrupted before the rename, and finishes one
-// interrupted after it (finishMove).
+// moveTo moves the log into new files of the store k. It first writes a complete, durable copy. It then renames the old
+// log, which puts the copy in force. The next start undoes a move that was interrupted before the rename, and finishes
+// a move that was interrupted after it (finishMove).
 //
 // The log may be in use. Appends wait only while the uncommitted entries are copied and the files are exchanged.
 func (l *checkedLog) moveTo(k Kind) error {
@@ -121,7 +121,7 @@ type logCopy struct {
 	first, next uint64
 }
 
-// extend copies the entries up to an index, encrypted as new ones are.
+// extend copies the entries up to an index. They are encrypted if new entries would be.
 func (c *logCopy) extend(upTo uint64) error {
 	first, err := c.from.FirstIndex()
 	if err != nil {
@@ -139,7 +139,8 @@ func (c *logCopy) extend(upTo uint64) error {
 		return nil
 	}
 	if c.next == 0 {
-		c.first, c.next = first, c.from.firstUseful(first)
+		c.first = first
+		c.next = c.from.firstUseful(first)
 	}
 	var batch []*raft.Log
 	for bytes := 0; c.next <= last; c.next++ {
@@ -148,7 +149,7 @@ func (c *logCopy) extend(upTo uint64) error {
 			return err
 		}
 		batch = append(batch, e)
-		bytes = bytes + len(e.Data)
+		bytes += len(e.Data)
 		if c.next == last || bytes >= copyBytes {
 			if err := c.to.StoreLogs(c.from.encode(batch)); err != nil {
 				return err

@@ -14,12 +14,12 @@ import (
 // errOvertaken says that the leader's snapshot arrived during a purge.
 var errOvertaken = errors.New("erasing old data from disk was interrupted by a new snapshot: try again")
 
-// purgeFiles is how many new files of the log may exist during a purge: the copy's first, the one that replaces it when
-// it gets an entry, and the next one of the log in use.
+// purgeFiles is how many new files of the log may exist during a purge: the copy's first file, the file that replaces
+// it when the copy gets an entry, and the next file of the log in use.
 const purgeFiles = 3
 
-// CheckRoom fails unless the disk has room for a purge that writes some bytes. Even deleting entries makes a new file,
-// and a write to the log that fails ends the process.
+// CheckRoom fails unless the disk has room for a purge that writes the given number of bytes. The check matters because
+// even deleting entries makes a new file, and a failed write to the log ends the process.
 func (s *Store) CheckRoom(bytes int64) error {
 	if s.log == nil {
 		return nil
@@ -69,8 +69,9 @@ func (s *Snapshots) removeOlder() error {
 	return errors.Join(err, durable.Sync(dir))
 }
 
-// own returns the id of the newest snapshot, if this process has written it as it would now. One from before the start
-// may be damaged, and one whose transfer began before encryption is in clear.
+// own returns the id of the newest snapshot, provided that this process has written it, and has encrypted it if
+// encryption is on. Other snapshots can't be the only one to stay: a snapshot from before the start may be damaged, and
+// one whose transfer began before encryption was turned on is unencrypted.
 func (s *Snapshots) own() (string, error) {
 	list, err := s.List()
 	if err != nil {
@@ -98,10 +99,10 @@ func removeSnapshot(path string) error {
 	return os.RemoveAll(path + unfinishedSuffix)
 }
 
-// rewrite moves the log into new files of the same store. Both libraries keep the bytes of deleted entries: the WAL in
-// a file that also has later ones, and bbolt in its free pages.
+// rewrite moves the log into new files of the same store, to get rid of the bytes of deleted entries. Both libraries
+// keep those bytes: the WAL in a file that also has later entries, and bbolt in its free pages.
 func (l *checkedLog) rewrite() error {
-	if err := finishMove(l.o.Dir); err != nil { // of an attempt that has failed
+	if err := finishMove(l.o.Dir); err != nil { // cleans up after an attempt that has failed
 		return err
 	}
 	if err := l.moveTo(l.kind); err != nil {

@@ -20,18 +20,20 @@ import (
 const (
 	// snapshotDir is where the library keeps snapshots, each in a folder.
 	snapshotDir = "snapshots"
-	// stateFile is the state in a snapshot's folder, and unfinishedSuffix ends the name of a folder that isn't in
-	// force.
+	// stateFile is the file in a snapshot's folder that holds the state. unfinishedSuffix ends the name of a folder
+	// whose snapshot isn't in force.
 	stateFile        = "state.bin"
 	unfinishedSuffix = ".tmp"
-	// snapshotsRetained is how many snapshots stay on disk: the newest may turn out to be unreadable.
+	// snapshotsRetained is how many snapshots stay on disk. It is more than one because the newest may turn out to be
+	// unreadable.
 	snapshotsRetained = 2
 	// sumFile holds the checksum of a snapshot's meta.json. The library checksums only the state, but a flipped bit in
 	// the index would skip entries, and one in the configuration could remove a voter.
 	sumFile = "meta.sum"
 )
 
-// Snapshots is a node's snapshot store. It tracks the highest index covered, and skips damaged meta.json files.
+// Snapshots is a node's snapshot store. It tracks the highest index that a snapshot covers, and skips snapshots whose
+// meta.json is damaged.
 type Snapshots struct {
 	raft.SnapshotStore
 	dir    string // "" in memory
@@ -60,8 +62,8 @@ func openSnapshots(o Options, enc *encryption) (*Snapshots, error) {
 	return s, nil
 }
 
-// noteExisting notes how far the snapshots of earlier processes reach. It seals one whose process ended between the
-// snapshot and its checksum.
+// noteExisting notes how far the snapshots of earlier processes reach. It writes the missing checksum of a snapshot
+// whose process ended between the snapshot and its checksum.
 func (s *Snapshots) noteExisting() error {
 	list, err := s.List()
 	if err != nil {
@@ -78,11 +80,14 @@ func (s *Snapshots) noteExisting() error {
 	return err
 }
 
-// reached notes a finished snapshot.
+// reached records a finished snapshot in s.reach, unless another snapshot reaches as far.
 func (s *Snapshots) reached(m *raft.SnapshotMeta) {
 	for {
 		old := s.reach.Load()
-		if old != nil && m.Index <= old.Index || s.reach.CompareAndSwap(old, m) {
+		if old != nil && m.Index <= old.Index {
+			return
+		}
+		if s.reach.CompareAndSwap(old, m) {
 			return
 		}
 	}
@@ -118,7 +123,7 @@ func (s *Snapshots) LastEntry() (index, term uint64) {
 	return 0, 0
 }
 
-// Open opens a snapshot. Content and size are those that it was given, whether or not it is encrypted.
+// Open opens a snapshot. The content and the size are those before encryption.
 func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, file, err := s.SnapshotStore.Open(id)
 	if err != nil {
@@ -170,7 +175,7 @@ func (s *snapshotSink) Close() error {
 	return nil
 }
 
-// raise makes to at least v.
+// raise sets *to to v, unless it is at least v already.
 func raise(to *atomic.Uint64, v uint64) {
 	for {
 		old := to.Load()
@@ -206,7 +211,7 @@ func (s *Snapshots) seal(id string) error {
 	}
 	sum, err := s.metaSum(id)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil // it was cancelled
+		return nil // the snapshot was cancelled
 	}
 	if err != nil {
 		return err

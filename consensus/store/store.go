@@ -89,7 +89,8 @@ func (s *Store) Kind() Kind {
 	return s.log.kind
 }
 
-// Encrypt has all that is written from now on encrypted under Options.Key. It does nothing in a Memory.
+// Encrypt turns encryption on: all that is written from now on is encrypted under Options.Key. It does nothing in a
+// Memory.
 func (s *Store) Encrypt() {
 	if s.log != nil {
 		s.log.encryption.on.Store(true)

@@ -8,16 +8,16 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// raft-wal verifies only the checksum of the last append, when it opens its newest file, and none on reads; bbolt
-// verifies no entry at all. So each entry is stored with a checksum appended to its extensions, which are otherwise
-// unused, and the checksum is stripped on read.
+// The libraries don't verify entries well enough. raft-wal verifies only the checksum of the last append, when it opens
+// its newest file, and none on reads. bbolt verifies no entry at all. So each entry is stored with a checksum appended
+// to its extensions, which are otherwise unused, and the checksum is stripped on read.
 
 // sumLen is the length of a checksum.
 const sumLen = 8
 
 var errEntrySum = errors.New("log entry checksum mismatch")
 
-// entrySum covers all of an entry but the time at which it was proposed.
+// entrySum returns the checksum of an entry. It covers all of the entry but the time at which it was proposed.
 func entrySum(l *raft.Log, extensions []byte) uint64 {
 	head := make([]byte, 0, 32)
 	for _, v := range [...]uint64{l.Index, l.Term, uint64(l.Type), xxh3.Hash(extensions)} {

@@ -16,7 +16,8 @@ import (
 // walDir is the folder of the WAL.
 const walDir = "wal"
 
-// walLog is the log of raft-wal, with what v0.4.1 lacks (docs/design/consensus.md, "Two stores for the log").
+// walLog is the log of raft-wal, with workarounds for the faults of v0.4.1 (docs/design/consensus.md, "Two stores for
+// the log").
 type walLog struct {
 	*wal.WAL
 	list *walList
@@ -79,9 +80,10 @@ type walFiles struct {
 	list *walList
 }
 
-// Open opens a full file for reading. raft-wal v0.4.0, which the first release uses, leaves a truncated file without an
-// index and can't reopen it. Such a file is read like the newest one, which has no index either. It still holds the
-// truncated entries, but the log reads none above the file's highest index in the list.
+// Open opens a full file for reading. raft-wal v0.4.0, which botnode's first version uses, leaves a truncated file
+// without an index and can't reopen it. Such a file is read like the newest file, which has no index either. The file
+// still holds the truncated entries, but the log reads none above the highest index that the list of files gives for
+// it.
 func (f *walFiles) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 	if info.IndexStart == 0 {
 		return f.RecoverTail(info)

@@ -63,7 +63,7 @@ func (m *walList) note(err error) error {
 	return err
 }
 
-// errNotStable: the term and the vote are elsewhere.
+// errNotStable is returned by GetStable and SetStable. The term and the vote are stored in voteFile instead.
 var errNotStable = errors.New("internal error: the WAL's metadata store doesn't support key-value operations")
 
 // GetStable implements types.MetaStore.

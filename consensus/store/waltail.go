@@ -75,7 +75,7 @@ func (t *tail) walk(entries uint64) error {
 	}
 }
 
-// clear erases a torn append: later appends would overwrite only a part of it, and the rest could be mistaken for
+// clear erases a torn append. Later appends would overwrite only a part of it, and the rest could be mistaken for
 // entries. The file keeps its size.
 func (t *tail) clear() error {
 	stat, err := t.file.Stat()
@@ -95,9 +95,9 @@ func (t *tail) clear() error {
 	return errors.Join(t.file.Truncate(t.end), t.file.Truncate(stat.Size()), t.file.Sync())
 }
 
-// followed searches past the end for a later append: a commit frame followed by an intact entry. A crash tears only the
-// last append, so a later one proves that the data before it was damaged afterwards. It returns the entry's offset, or
-// 0 if there is none.
+// followed searches past t.end for a later append: a commit frame followed by an intact entry. A crash tears only the
+// last append, so a later append proves that the data before it was damaged afterwards. followed returns the entry's
+// offset, or 0 if there is none.
 func (t *tail) followed(size int) (at int64, err error) {
 	b := make([]byte, size)
 	n, err := t.file.ReadAt(b, t.end)

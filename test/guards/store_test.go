@@ -28,7 +28,7 @@ func storeGuards() []guard {
 		{
 			name: "store/late", protects: "A write that comes back after its time isn't acknowledged: the node has been given up for it.",
 			file: "consensus/guard.go",
-			cut:  "return *err // it came back after all, but too late: the decision was made",
+			cut:  "return *err // the write has returned after all, but the guard had already failed it",
 			with: "return nil",
 			test: "TestGuardEndsAHungWrite",
 		},
@@ -78,8 +78,8 @@ func storeGuards() []guard {
 		{
 			name: "store/large-no-stall", protects: "A large entry on its way is not taken for a stall.",
 			file: "consensus/progress.go",
-			cut:  "(p.Installing || large) &&",
-			with: "(p.Installing || large && false) &&",
+			cut:  "receives := p.Installing || large",
+			with: "receives := p.Installing || large && false",
 			test: "TestLargeEntryOverAThinLine",
 		},
 		{
