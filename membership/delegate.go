@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 )
 
-// delegate is Membership as memberlist sees it. memberlist holds its own lock
-// while it calls most of these: none may call memberlist back.
+// delegate is Membership with the callbacks that the gossip library, memberlist, calls. memberlist holds its own lock
+// while it calls most of them, so none of them may call memberlist back.
 type delegate Membership
 
 var (
@@ -85,8 +85,9 @@ func (d *delegate) probed(name string, failed bool) {
 	}
 }
 
-// NotifyConflict can only mean a copied data directory that was started twice
-// within the same microsecond; it is reported like any other conflict.
+// NotifyConflict is called when two processes have the same id and the same incarnation. That can only mean that a data
+// directory was copied, and both copies were started within the same microsecond. It is reported like any other
+// conflict.
 func (d *delegate) NotifyConflict(existing, other *memberlist.Node) {
 	a, errA := decodeMeta(existing.Meta)
 	b, errB := decodeMeta(other.Meta)
@@ -113,7 +114,8 @@ func (d *delegate) LocalState(bool) []byte { return nil }
 // MergeRemoteState is unused.
 func (d *delegate) MergeRemoteState([]byte, bool) {}
 
-// checkLocked starts a check of whether both incarnations are alive, unless one is running or has reported them.
+// checkLocked starts a check of whether both processes of a conflict are alive, unless such a check is running or has
+// already reported them. The caller holds d.mu.
 func (d *delegate) checkLocked(c Conflict) {
 	key := pair{id: c.ID, older: c.Older.Incarnation, newer: c.Newer.Incarnation}
 	if d.o.Probe == nil || d.closed || d.ctx.Err() != nil || d.checked[key] {
@@ -123,8 +125,8 @@ func (d *delegate) checkLocked(c Conflict) {
 	d.wg.Go(func() { (*Membership)(d).check(key, c) })
 }
 
-// check probes both incarnations. If the older one doesn't answer as itself, it is marked as gone without waiting for
-// gossip to notice.
+// check probes both processes of a conflict, and reports the conflict if both answer. If the older process doesn't
+// answer as itself, it is marked as gone without waiting for gossip to notice.
 func (m *Membership) check(key pair, c Conflict) {
 	if !m.answers(c.Older) {
 		m.gone(c.ID, c.Older.Incarnation)
@@ -155,7 +157,8 @@ func (m *Membership) answers(x Meta) bool {
 	}
 	ctx, cancel := context.WithTimeout(m.ctx, time.Second)
 	defer cancel()
-	id, incarnation, _ := m.o.Probe(ctx, x.ClusterAddr) // one that is refused lives, too
+	// the error is ignored: a process that is refused is alive, too
+	id, incarnation, _ := m.o.Probe(ctx, x.ClusterAddr)
 	return id == x.ID && incarnation == x.Incarnation
 }
 

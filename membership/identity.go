@@ -73,7 +73,7 @@ type record struct {
 	Incarnation uint64 `json:"incarnation"`               // the highest ever given out
 	Diverged    string `json:"diverged,omitempty"`        // why the node must not start any more
 	DataKey     string `json:"encrypted_under,omitempty"` // id of the key that log and snapshots need
-	ClearLeft   bool   `json:"clear_left,omitempty"`      // some of them are from before DataKey was set
+	ClearLeft   bool   `json:"clear_left,omitempty"`      // some entries or snapshots are still unencrypted
 	Sum         string `json:"sum,omitempty"`             // checksum of the other fields
 }
 
@@ -165,9 +165,11 @@ func OpenMemory(m *Memory, id string) (*Identity, error) {
 // ValidID accepts node ids: names that are safe in addresses, paths, labels and URLs.
 func ValidID(id string) bool {
 	for _, r := range id {
-		switch {
-		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9', r == '.', r == '-', r == '_':
-		default:
+		isLower := r >= 'a' && r <= 'z'
+		isUpper := r >= 'A' && r <= 'Z'
+		isDigit := r >= '0' && r <= '9'
+		allowed := isLower || isUpper || isDigit || r == '.' || r == '-' || r == '_'
+		if !allowed {
 			return false
 		}
 	}
@@ -235,7 +237,7 @@ func (rec record) sum() string {
 	return hex.EncodeToString(s[:])
 }
 
-// store makes rec durable, then current.
+// store writes rec to the storage, and makes it the current record once it is durable.
 func (i *Identity) store(rec record) error {
 	rec.Sum = rec.sum()
 	b, err := json.MarshalIndent(rec, "", "  ")
@@ -280,8 +282,8 @@ func (i *Identity) Pristine() bool {
 	return i.rec.ClusterID == "" && i.rec.Joining == "" && i.rec.Bootstrap == ""
 }
 
-// NextIncarnation returns the number for this start of the node. It is higher than any before and, being based on the
-// clock, also higher than those of a lost directory.
+// NextIncarnation returns the number for this start of the node. The number is higher than any before. It is based on
+// the clock, so it is also higher than the numbers that the node had with a directory that was lost.
 func (i *Identity) NextIncarnation() (uint64, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -290,8 +292,9 @@ func (i *Identity) NextIncarnation() (uint64, error) {
 	return rec.Incarnation, i.store(rec)
 }
 
-// MarkJoining records, before peer is contacted, that this node may be about to join peer's cluster. Until ClearJoining
-// or Adopt the node can't be bootstrapped; otherwise two nodes that join each other would each found a cluster.
+// MarkJoining records, before peer is contacted, that this node may be about to join the cluster of peer. Until
+// ClearJoining or Adopt, the node can't be bootstrapped. Otherwise two nodes that join each other would each found a
+// cluster.
 func (i *Identity) MarkJoining(peer string) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -306,8 +309,8 @@ func (i *Identity) MarkJoining(peer string) error {
 	return i.store(rec)
 }
 
-// ClearJoining removes the mark. Call it only after a definite refusal: if the outcome is unknown, the peer's cluster
-// may have admitted this node.
+// ClearJoining removes the mark of MarkJoining. Call it only after a definite refusal: if the outcome is unknown, the
+// peer's cluster may have admitted this node.
 func (i *Identity) ClearJoining() error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -338,7 +341,7 @@ func (i *Identity) Bootstrap() (clusterID string, done bool, err error) {
 	return rec.Bootstrap, false, i.store(rec)
 }
 
-// Adopt makes the node a member of the cluster, for good, and clears the marks.
+// Adopt makes the node a member of the cluster, for good, and clears the marks of Bootstrap and MarkJoining.
 func (i *Identity) Adopt(clusterID string) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -7,8 +7,9 @@ func (i *Identity) DataKey() string {
 	return i.rec.DataKey
 }
 
-// MarkEncrypted records that the directory needs a key from now on, unless that is known. Versions that can't decrypt
-// then refuse it. clearLeft says that it has entries or snapshots from before.
+// MarkEncrypted records that the directory needs a key from now on, unless that is recorded already. Versions of
+// botnode that can't decrypt then refuse the directory. clearLeft says that the directory still has unencrypted entries
+// or snapshots.
 func (i *Identity) MarkEncrypted(keyID string, clearLeft bool) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -21,14 +22,14 @@ func (i *Identity) MarkEncrypted(keyID string, clearLeft bool) error {
 	return i.store(rec)
 }
 
-// PlaintextLeft reports whether an encrypted directory may still have entries or snapshots in clear.
+// PlaintextLeft reports whether an encrypted directory may still have unencrypted entries or snapshots.
 func (i *Identity) PlaintextLeft() bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.rec.ClearLeft
 }
 
-// MarkPlaintextRemoved records that no entry and no snapshot is in clear any more.
+// MarkPlaintextRemoved records that all entries and snapshots are encrypted now.
 func (i *Identity) MarkPlaintextRemoved() error {
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -17,7 +17,7 @@ type Memory struct {
 func (m *Memory) Clone() *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return &Memory{rec: m.rec} // written whole, never in place
+	return &Memory{rec: m.rec} // the bytes can be shared, because write replaces them as a whole
 }
 
 func (m *Memory) read() ([]byte, error) {

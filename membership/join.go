@@ -6,7 +6,7 @@ import (
 	"net"
 )
 
-// Reasons to refuse a join. They are stable; the hint beside them says what to do.
+// The reasons to refuse a join. They don't change between versions. Decision.Hint says what to do about each.
 var (
 	// ErrJoinSelf refuses a node that joins itself.
 	ErrJoinSelf = errors.New("a node can't join itself")
@@ -25,7 +25,7 @@ type JoinState struct {
 	// The asked node.
 	SelfID, SelfAddr string
 	ClusterID        string // "" while it belongs to none
-	Joining          string // the address under its "joining" mark, or ""
+	Joining          string // the address through which it is itself joining a cluster, or ""
 	Leads            bool   // it is the established leader
 	LeaderAddr       string // the leader's address, "" while unknown
 
@@ -34,10 +34,19 @@ type JoinState struct {
 	JoinerIncarnation    uint64
 	JoinerClusterID      string // "" unless it was admitted before
 
-	// The live member that has the joiner's id, if the asked node knows one.
+	// The twin is the live member that has the joiner's id. Twin is false if the asked node knows none.
 	Twin            bool
 	TwinAddr        string
 	TwinIncarnation uint64
+}
+
+// twinIsAnotherNode reports whether the joiner's id is in use by a live process that is neither the joiner itself nor
+// the joiner's own earlier start.
+func (s JoinState) twinIsAnotherNode() bool {
+	if !s.Twin || s.TwinIncarnation == s.JoinerIncarnation {
+		return false
+	}
+	return s.TwinIncarnation > s.JoinerIncarnation || !SameAddr(s.TwinAddr, s.JoinerAddr)
 }
 
 // Action is what to do about a request to join.
@@ -70,8 +79,7 @@ func DecideJoinRequest(s JoinState) Decision {
 		return refuse(ErrIDInUse, fmt.Sprintf(
 			"the id %s belongs to the node at %s: start the joining node with another --id and an empty --data-dir",
 			s.SelfID, s.SelfAddr))
-	case s.Twin && s.TwinIncarnation > s.JoinerIncarnation,
-		s.Twin && s.TwinIncarnation != s.JoinerIncarnation && !SameAddr(s.TwinAddr, s.JoinerAddr):
+	case s.twinIsAnotherNode():
 		return refuse(ErrIDInUse, fmt.Sprintf(
 			"a node with the id %s is already running at %s: "+
 				"start the joining node with another --id and an empty --data-dir",
@@ -133,7 +141,7 @@ func SameAddr(a, b string) bool {
 	return normalHost(hostA) == normalHost(hostB)
 }
 
-// normalHost maps spellings of one address to one.
+// normalHost returns the same text for different spellings of one address.
 func normalHost(h string) string {
 	if h == "localhost" {
 		return "127.0.0.1"

@@ -11,8 +11,10 @@ import (
 var errNoKeys = errors.New("no gossip encryption key is set yet")
 
 // SetKeys sets the gossip keys, each of 16, 24 or 32 bytes. Messages are encrypted with the first key and decrypted
-// with any. To rotate without interruption, give all nodes the new key after the old one, then before it, then alone.
-// Options.Encrypt must be set.
+// with any. Options.Encrypt must be set.
+//
+// To rotate without an interruption, call SetKeys on all nodes three times: with the old key and then the new, with the
+// new key and then the old, and with the new key alone.
 func (m *Membership) SetKeys(keys [][]byte) error {
 	if !m.o.Encrypt || len(keys) == 0 {
 		return errors.New("membership: SetKeys requires Options.Encrypt and at least one key")
@@ -29,8 +31,9 @@ func (m *Membership) SetKeys(keys [][]byte) error {
 	return m.putFirst(keys, keys)
 }
 
-// putFirst moves the keys of first to the front of the ring, and then removes the unwanted keys at its end. Memberlist
-// removes any other key by shifting the ring in place, which races with concurrent decryption.
+// putFirst moves the keys in first to the front of the key ring. Then it removes from the ring's end the keys that
+// aren't in keys. It removes only from the end, because memberlist removes any other key by shifting the ring in place,
+// which races with concurrent decryption.
 func (m *Membership) putFirst(keys, first [][]byte) error {
 	for _, k := range slices.Backward(first) {
 		if err := m.keys.UseKey(k); err != nil {

@@ -12,10 +12,11 @@ import (
 	"github.com/botnode/botnode/internal/logthrottle"
 )
 
-// logWriter passes memberlist's log lines to zap: one constant message, with the text in a field. Lines are logged at
-// debug level, since memberlist warns about transient things such as a dead peer or a late ping. Two kinds matter:
-// persistent UDP failures become a warning for the operator, and suspicions, which memberlist reports only in its log,
-// are passed to suspect.
+// logWriter passes memberlist's log lines to zap, as one constant message with the line's text in a field. Lines are
+// logged at debug level, since memberlist warns about transient things such as a dead peer or a late ping.
+//
+// Two kinds of line matter. Persistent UDP failures become a warning for the operator. Suspicions that a peer has
+// failed, which memberlist reports only in its log, are passed to the function suspect.
 type logWriter struct {
 	log      *zap.Logger
 	suspect  func(name string)

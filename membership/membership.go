@@ -16,9 +16,9 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// Options configure a Membership. Meta, the options Packets, Streams and Dial are required.
+// Options configure a Membership. Meta, Packets, Streams and Dial are required.
 type Options struct {
-	// Meta is this node. Its ID, Incarnation and ClusterAddr never change.
+	// Meta describes this node. Its ID, Incarnation and ClusterAddr never change.
 	Meta Meta
 	// Packets, Streams and Dial are the gossip's share of the cluster port.
 	// Streams is closed by Close, Packets isn't.
@@ -27,8 +27,8 @@ type Options struct {
 	Dial    func(addr string, timeout time.Duration) (net.Conn, error)
 	// Lookup resolves a host name; nil uses the system's resolver.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
-	// Probe returns the process that answers at addr, if any, also beside an error. It distinguishes a restart from
-	// two processes with one id; without it, conflicts aren't detected.
+	// Probe returns the process that answers at addr, if any. It may return a process together with an error. Probe
+	// tells a restart from two processes with one id. Without Probe, such conflicts aren't detected.
 	Probe func(ctx context.Context, addr string) (id string, incarnation uint64, err error)
 	// OnConflict is called once for each pair of live processes with one id, on
 	// a goroutine that Close waits for.
@@ -155,8 +155,8 @@ func (m *Membership) Start() error {
 	return nil
 }
 
-// config is memberlist's LAN configuration, tighter: a node is suspected after
-// about a probe interval and called dead two intervals later.
+// config returns memberlist's configuration for a LAN with shorter timers: a node is suspected after about one probe
+// interval, and is called dead two intervals later.
 func (m *Membership) config() *memberlist.Config {
 	c := memberlist.DefaultLANConfig()
 	interval := m.o.ProbeInterval
@@ -260,8 +260,8 @@ func (m *Membership) Leave(timeout time.Duration) error {
 	if ml == nil {
 		return ErrNotStarted
 	}
-	// memberlist distinguishes leaving from dying but doesn't report which happened. The flag does, so it must be sent
-	// first.
+	// memberlist knows whether a node has left or died, but doesn't report which. The flag Leaving tells the other
+	// nodes, so it must be sent first.
 	meta := m.Self()
 	meta.Flags |= Leaving
 	err := m.update(meta, timeout/2)
@@ -323,7 +323,7 @@ func (m *Membership) Forget(id string) bool {
 	return ok
 }
 
-// Changed is ready after a change since the last receive. It is for a single
+// Changed returns a channel that is ready when the members have changed since the last receive. It is for a single
 // receiver, which then reads Members.
 func (m *Membership) Changed() <-chan struct{} { return m.changed }
 

@@ -21,7 +21,7 @@ type Meta struct {
 	ClusterAddr string // host:port of the cluster port
 	HTTPAddr    string // host:port of the admin API
 	Version     string // version of the program
-	Rules       uint32 // highest `rules` number that the node can apply
+	Rules       uint32 // the highest version of the state machine's rules that the node can apply
 	Weight      uint32 // share of shards relative to others; 0 stands for the default
 	Flags       Flags
 	Tags        map[string]string

@@ -101,7 +101,8 @@ func (p *port) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	if err != nil {
 		return nil, 0, fmt.Errorf("advertised address: %w", err)
 	}
-	// Peers resolve the name themselves, so a placeholder will do if it doesn't resolve yet while this node starts.
+	// If the host name doesn't resolve yet while this node starts, a placeholder will do, because peers resolve the
+	// name themselves.
 	addrs, err := p.names.all(p.o.Meta.ClusterAddr)
 	if err != nil {
 		return net.IPv4(127, 0, 0, 1).To4(), int(number), nil

@@ -20,9 +20,9 @@ const (
 	maxNames = 1000
 )
 
-// resolver resolves nodes' host names for datagrams. memberlist keeps the address that a name had when its node
-// started. If the DNS lagged then, a container would be gossiped at its predecessor's address, and be considered dead
-// from then on.
+// resolver resolves the host names of nodes for datagrams. memberlist by itself keeps the address that a name had when
+// its node started. If the DNS was out of date at that moment, gossip for a new container would go to its predecessor's
+// address, and the node would be considered dead from then on.
 type resolver struct {
 	lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 	ctx    context.Context

@@ -36,9 +36,9 @@ type Conflict struct {
 	Older, Newer Meta
 }
 
-// table is the view by id. Of each node only the newest incarnation is shown;
-// older ones are kept as long as gossip calls them alive, since two living ones
-// are a conflict. It is pure, and guarded by its owner.
+// table is this node's view of the members, by id. It shows only the newest incarnation (process) of each node. Older
+// incarnations are kept as long as gossip calls them alive, since two living processes with one id are a conflict. The
+// table has no clock and no lock: Membership.mu guards it.
 type table struct {
 	members map[string]*Member            // newest incarnation by id
 	older   map[string]map[uint64]*Member // living older incarnations
@@ -104,12 +104,12 @@ func (t *table) gone(id string, incarnation uint64, now time.Time) {
 	}
 }
 
-// suspect records an unanswered probe (yes) or an answered one (no). It reports
-// whether anything changed.
-func (t *table) suspect(id string, incarnation uint64, yes bool, now time.Time) bool {
+// suspect records the outcome of a probe of a member, and reports whether the member's status has changed.
+func (t *table) suspect(id string, incarnation uint64, probeFailed bool, now time.Time) bool {
 	cur := t.members[id]
-	from, to := Suspect, Alive
-	if yes {
+	from := Suspect
+	to := Alive
+	if probeFailed {
 		from = Alive
 		to = Suspect
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// acceptLoop accepts until Close.
+// acceptLoop accepts connections until Close.
 func (t *Transport) acceptLoop() {
 	for {
 		c, err := t.tcp.Accept()
@@ -21,7 +21,7 @@ func (t *Transport) acceptLoop() {
 			if t.ctx.Err() != nil {
 				return
 			}
-			// Out of descriptors, most likely: wait for some to be closed.
+			// The process is most likely out of file descriptors, so wait for some to be closed.
 			t.log.Warn("failed to accept a connection on the cluster port",
 				zap.String("code", "cluster-accept"), zap.Error(err))
 			if pause.For(t.ctx, 50*time.Millisecond) != nil {
@@ -74,8 +74,9 @@ func (t *Transport) serveAccepted(raw net.Conn) {
 	}
 }
 
-// logRefused warns about refusals, and logs connections that merely ended (a peer's death, a port check) at debug
-// level. A refused peer retries at once, so each refusal is logged once a minute.
+// logRefused logs a failed handshake. A refusal is a warning. A connection that merely ended, as after a peer's death
+// or a port check, is logged at debug level. A refused peer retries at once, so each refusal is logged only once a
+// minute.
 func (t *Transport) logRefused(c net.Conn, err error) {
 	fields := []zap.Field{zap.Stringer("remote", c.RemoteAddr()), zap.Error(err)}
 	cause, refused := errors.AsType[*RefusedError](err)
@@ -86,7 +87,7 @@ func (t *Transport) logRefused(c net.Conn, err error) {
 	t.log.Debug("cluster connection closed during the handshake", fields...)
 }
 
-// handshake reads the hello, checks it, and answers.
+// handshake reads the hello, which is the dialling side's header, checks it, and answers.
 func (t *Transport) handshake(raw net.Conn) (*Conn, kind, error) {
 	if err := raw.SetDeadline(time.Now().Add(acceptTimeout)); err != nil {
 		return nil, 0, err
@@ -159,7 +160,8 @@ func (t *Transport) refuseOtherProtocol(raw net.Conn, err error) error {
 	return err
 }
 
-// answerHello answers a hello. It checks the certificate before the cluster and the id. release is never nil.
+// answerHello decides how a hello is answered. It checks the certificate before the cluster and the id. release
+// unregisters the peer, and is never nil.
 func (t *Transport) answerHello(c net.Conn, h header) (release func(), answer kind, note string) {
 	release = func() {}
 	if h.version == protocolVersion {
@@ -183,8 +185,8 @@ func (t *Transport) answerHello(c net.Conn, h header) (release func(), answer ki
 // joinWait bounds awaitCluster.
 const joinWait = time.Second
 
-// awaitCluster lets a joining node learn its cluster before it answers a member: the leader dials before its answer to
-// the join has arrived.
+// awaitCluster gives a joining node time to learn its cluster's id before it answers a member of that cluster. That is
+// needed because the leader dials the joining node before its answer to the join has arrived.
 func (t *Transport) awaitCluster(h header) {
 	known := func() bool { return t.opts.ClusterID() != "" }
 	if known() || sameCluster(h.kind, h.cluster, "") || t.opts.Joining == nil || !t.opts.Joining() {
@@ -192,7 +194,7 @@ func (t *Transport) awaitCluster(h header) {
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, joinWait)
 	defer cancel()
-	_ = pause.Until(ctx, known) // if it isn't, the hello is refused
+	_ = pause.Until(ctx, known) // if the cluster is still unknown afterwards, the hello is refused
 }
 
 // checkHello checks a hello without looking at other connections.
@@ -224,11 +226,13 @@ func (t *Transport) checkHello(h header) (kind, string) {
 	return answerOK, ""
 }
 
-// sameCluster reports whether nodes of clusters a and b may connect. A node without a cluster may call and be called,
-// or it could never join. Raft and gossip are for members only, so that a node whose directory was wiped isn't sent the
-// log at its old address.
+// sameCluster reports whether nodes of the clusters a and b may have a connection of a kind. A node without a cluster
+// may send and receive requests, or else it could never join. Raft and gossip are for members only, so that a node
+// whose directory was wiped isn't sent the log at its old address.
 func sameCluster(k kind, a, b string) bool {
-	if (k == kindRPC || k == kindStranger) && (a == "" || b == "") {
+	forRequests := k == kindRPC || k == kindStranger
+	eitherHasNoCluster := a == "" || b == ""
+	if forRequests && eitherHasNoCluster {
 		return true
 	}
 	return a == b || k == kindForeign
@@ -241,8 +245,9 @@ func clusterName(id string) string {
 	return "cluster " + id
 }
 
-// register checks a hello against the open connections. If an older incarnation is connected from another address,
-// register probes it: if it is still alive, two processes share the id.
+// register checks a hello against the open connections, and records the peer. If an older incarnation (an earlier
+// process) of the node is connected from another address, register probes that process. If it is still alive, two
+// processes share the id, and the hello is refused.
 func (t *Transport) register(h header) (func(), kind, string) {
 	p := Peer{ID: h.id, Incarnation: h.incarnation, Addr: h.addr}
 	release, known, v := t.peers.admit(p, false)

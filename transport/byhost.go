@@ -5,13 +5,13 @@ import (
 	"sync"
 )
 
-// maxGreetings bounds one host's connections that are still in their handshake. Without it a single stranger could use
-// up maxInbound.
+// maxGreetings bounds the connections of one host that are still in their handshake. Without this bound a single
+// stranger could use up maxInbound.
 const maxGreetings = 128
 
 var errTooManyGreetings = errors.New("too many concurrent handshakes from this host")
 
-// byHost counts by host. The zero value is ready.
+// byHost counts connections by their remote host. The zero value is ready for use.
 type byHost struct {
 	mu sync.Mutex
 	n  map[string]int

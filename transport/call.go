@@ -18,7 +18,7 @@ type Pending struct {
 	done chan result // capacity 1
 
 	// Guarded by the connection's mutex.
-	queued  bool   // at is set
+	queued  bool   // the request was queued, so the field at is set
 	at      uint64 // offset of the request in the connection's stream
 	settled bool   // the result was sent on done
 }
@@ -36,11 +36,11 @@ type result struct {
 	err  error
 }
 
-// Call sends req to the node at addr and waits for the answer. All calls to an
-// address share one connection; requests leave in the order of the calls. req
-// may be reused when Call returns. Errors wrap ErrUnreachable when nothing was
-// sent, ErrUnknownOutcome when no answer came; a *RemoteError is the answer of
-// the peer's handler.
+// Call sends req to the node at addr and waits for the answer. All calls to an address share one connection, and
+// requests leave in the order of the calls. req may be reused when Call returns.
+//
+// The error wraps ErrUnreachable if nothing was sent, and ErrUnknownOutcome if no answer came. A *RemoteError is an
+// error that the peer's handler has returned.
 func (t *Transport) Call(ctx context.Context, addr string, m Method, req []byte) ([]byte, error) {
 	p, err := t.Begin(ctx, addr, m, req)
 	if err != nil {
@@ -131,7 +131,7 @@ func (c *clientConn) begin(ctx context.Context, m Method, req []byte) (*Pending,
 	p.at = at
 	p.queued = true
 	if c.err != nil {
-		p.settle(c.lost(p)) // end skipped this call, since it wasn't marked as queued yet
+		p.settle(c.lost(p)) // clientConn.end skipped this call, since it wasn't marked as queued yet
 	}
 	return p, nil
 }
@@ -166,7 +166,7 @@ func (c *clientConn) readLoop() error {
 		}
 		hear()
 		switch f.typ {
-		case framePong:
+		case framePong: // hear has counted it, which is all that a pong is for
 		case frameResponse:
 			c.finish(f.id, result{data: payload})
 		case frameError:

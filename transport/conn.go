@@ -14,7 +14,7 @@ type Peer struct {
 	Addr        string // the address that it advertises
 }
 
-// Conn is a connection after its handshake. Raft and gossip get these.
+// Conn is a connection after its handshake. Raft and gossip get connections of this type.
 type Conn struct {
 	net.Conn
 	peer    Peer
@@ -24,7 +24,7 @@ type Conn struct {
 	asked atomic.Int64
 }
 
-// began is the origin of Conn.asked.
+// began is the time from which Conn.asked is measured.
 var began = time.Now()
 
 // Write writes, and notes that an answer is awaited.
@@ -57,8 +57,9 @@ func (c *Conn) Close() error {
 	return c.Conn.Close()
 }
 
-// registry tracks which incarnation of each node is connected. It admits a newer incarnation, rejects an older one, and
-// detects two processes that share an id. Entries live as long as their connections.
+// registry tracks which incarnation of each node is connected. An incarnation is one process of a node, and its number
+// rises with each start. The registry admits a newer incarnation, rejects an older one, and detects two processes that
+// share an id. Entries live as long as their connections.
 type registry struct {
 	mu      sync.Mutex
 	entries map[string]*registered
@@ -75,27 +76,27 @@ type verdict int
 const (
 	admitted verdict = iota
 	stale            // a newer incarnation is connected
-	doubtful         // an older incarnation is connected from another address: is it alive?
+	doubtful         // an older incarnation is connected from another address, and may still be alive
 )
 
-// admit registers a connection of p. With force an older incarnation is
-// replaced in any case. The returned peer is the one on record.
+// admit registers a connection of p. With force, an older incarnation is replaced even if it has another address. known
+// is the peer that is on record afterwards.
 func (r *registry) admit(p Peer, force bool) (release func(), known Peer, v verdict) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	e := r.entries[p.ID]
-	switch {
-	case e == nil:
-	case p.Incarnation < e.peer.Incarnation:
-		return nil, e.peer, stale
-	case p.Incarnation == e.peer.Incarnation:
-		e.refs++
-		return r.releaser(e), p, admitted
-	case p.Addr != e.peer.Addr && !force:
-		// On the same address the port itself proves that the older one is gone.
-		return nil, e.peer, doubtful
+	if e := r.entries[p.ID]; e != nil {
+		switch {
+		case p.Incarnation < e.peer.Incarnation:
+			return nil, e.peer, stale
+		case p.Incarnation == e.peer.Incarnation:
+			e.refs++
+			return r.releaser(e), p, admitted
+		case p.Addr != e.peer.Addr && !force:
+			// At the same address there is no doubt: that p holds the port proves that the older process is gone.
+			return nil, e.peer, doubtful
+		}
 	}
-	e = &registered{peer: p, refs: 1}
+	e := &registered{peer: p, refs: 1}
 	r.entries[p.ID] = e
 	return r.releaser(e), p, admitted
 }

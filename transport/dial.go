@@ -37,8 +37,9 @@ func (t *Transport) dial(ctx context.Context, addr string, k kind) (*Conn, error
 // hedgeEvery is the interval between parallel dials while none is answered.
 const hedgeEvery = 250 * time.Millisecond
 
-// dialHedged connects to addr. While nothing answers, it starts another dial every hedgeEvery: the kernel retries
-// only after one second, then two, which would delay reconnecting to a node. The first dial to finish decides.
+// dialHedged connects to addr. While nothing answers, it starts another dial every hedgeEvery, because the kernel
+// retries only after one second and then after two, which would delay reconnecting to a node. The result is that of the
+// first dial to finish.
 func (t *Transport) dialHedged(ctx context.Context, addr string) (net.Conn, error) {
 	type answer struct {
 		conn net.Conn
@@ -49,7 +50,7 @@ func (t *Transport) dialHedged(ctx context.Context, addr string) (net.Conn, erro
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
-	knock := func() {
+	attempt := func() {
 		c, err := t.opts.Network.DialContext(ctx, "tcp", addr)
 		select {
 		case answers <- answer{c, err}:
@@ -59,7 +60,7 @@ func (t *Transport) dialHedged(ctx context.Context, addr string) (net.Conn, erro
 			}
 		}
 	}
-	wg.Go(knock)
+	wg.Go(attempt)
 	again := time.NewTicker(hedgeEvery)
 	defer again.Stop()
 	for {
@@ -67,7 +68,7 @@ func (t *Transport) dialHedged(ctx context.Context, addr string) (net.Conn, erro
 		case a := <-answers:
 			return a.conn, a.err
 		case <-again.C:
-			wg.Go(knock)
+			wg.Go(attempt)
 		case <-ctx.Done():
 			return nil, fmt.Errorf("dial tcp %s: %w", addr, ctx.Err())
 		}
@@ -118,10 +119,11 @@ func asRefusal(addr string, err error) error {
 	return err
 }
 
-// checkAnswer turns a refusal into an error and registers the peer.
+// checkAnswer checks the answer to this node's hello. It turns a refusal into an error, and otherwise registers the
+// peer. proven is the node id in the peer's certificate.
 func (t *Transport) checkAnswer(h header, addr, proven string) (func(), error) {
 	switch {
-	case h.kind != answerOK && h.kind >= answerOK:
+	case h.kind > answerOK: // a refusal
 		if h.version != protocolVersion {
 			h.note = fmt.Sprintf("the peer uses protocol version %d, this node uses %d: upgrade the older one",
 				h.version, protocolVersion)
@@ -147,8 +149,9 @@ func (t *Transport) checkAnswer(h header, addr, proven string) (func(), error) {
 	return release, nil
 }
 
-// Probe connects to addr, learns who answers, and hangs up. A process whose successor is connected is returned
-// along with ErrStaleIncarnation: it lives all the same.
+// Probe connects to addr, learns who answers, and hangs up. If an outdated process answers, whose successor is already
+// connected, Probe returns that process together with ErrStaleIncarnation, because the caller needs to know that it is
+// alive.
 func (t *Transport) Probe(ctx context.Context, addr string) (Peer, error) {
 	c, err := t.dial(ctx, addr, kindRPC)
 	if refused, ok := errors.AsType[*RefusedError](err); ok {
@@ -161,9 +164,9 @@ func (t *Transport) Probe(ctx context.Context, addr string) (Peer, error) {
 	return p, c.Close()
 }
 
-// To combines a node's id and address for Call and for streams, which then send nothing if another node answers there.
-// Nodes move, so a remembered address may now belong to another peer, or to this node, and a vote or an entry must not
-// be attributed to the wrong node.
+// To combines a node's id and address into a target for Call and for streams. Nothing is sent to such a target if
+// another node answers at the address. Nodes move, so a remembered address may now belong to another peer or to this
+// node, and a vote or an entry must not be attributed to the wrong node.
 func To(id, addr string) string { return id + "@" + addr }
 
 // target is the inverse of To. id is "" for a plain address.

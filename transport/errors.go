@@ -51,7 +51,8 @@ type RefusedError struct {
 	Reason  error  // one of the sentinels above
 	Addr    string // the address that was dialled, or that dialled us
 	Message string // the refusing side's explanation
-	// stale is the process that answered a dial, if this node refused it for being connected to a newer one.
+	// stale is set if this node has dialled a process and refused it, because a newer process of the same node is
+	// connected. It names the refused process.
 	stale Peer
 }
 

@@ -71,10 +71,11 @@ func decodeFrameHeader(b []byte) (frameHeader, error) {
 	return f, nil
 }
 
-// readFrame reads one frame. The payload is freshly allocated and belongs to
-// the caller: handlers keep it (a proposal lives on in the log's cache).
+// readFrame reads one frame. The payload is freshly allocated and belongs to the caller, because handlers keep it: a
+// proposal lives on in the log's cache.
 //
-// Pings and their answers wait behind a large frame, so it calls progress after each readBuffer of one.
+// Pings and their answers have to wait behind a large frame. So that the peer doesn't seem silent meanwhile, readFrame
+// calls progress after each readBuffer bytes of the frame.
 func readFrame(r *bufio.Reader, progress func()) (frameHeader, []byte, error) {
 	b, err := r.Peek(frameHeaderLen)
 	if err != nil {

@@ -15,14 +15,14 @@ import (
 // versions.
 type Method uint8
 
-// maxConcurrent bounds the running concurrent handlers of one connection. When
-// it is reached the connection isn't read, which holds the caller back.
+// maxConcurrent bounds the concurrent handlers that run for one connection. While the bound is reached, the connection
+// isn't read, which holds the caller back.
 const maxConcurrent = 4096
 
 // readBuffer is large enough for dozens of small requests in one read.
 const readBuffer = 64 << 10
 
-// handler is what serves a method: exactly one of the two is set.
+// handler is the function that serves a method. Exactly one of the two fields is set.
 type handler struct {
 	concurrent func(ctx context.Context, from Peer, req []byte) ([]byte, error)
 	ordered    func(from Peer, req []byte, reply func([]byte, error))
@@ -139,7 +139,8 @@ type response struct {
 	done atomic.Bool
 }
 
-// reply sends the answer once. It never blocks; if the peer doesn't read its answers, it closes the connection.
+// reply sends the answer. Only its first call has an effect. It never blocks: if the peer doesn't read its answers,
+// reply closes the connection.
 func (r *response) reply(data []byte, err error) {
 	if r.done.Swap(true) {
 		return

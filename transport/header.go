@@ -11,8 +11,8 @@ import (
 // changes in a way that old nodes can't read.
 const protocolVersion = 1
 
-// magic begins every connection. Its first byte is neither a letter (an HTTP
-// request) nor 0x16 or 0x15 (TLS), so that those can be told apart in errors.
+// magic begins every connection. Its first byte is neither a letter, with which an HTTP request begins, nor 0x16 or
+// 0x15, with which TLS begins. So an error can say which of those protocols the other end speaks.
 var magic = [4]byte{0xB0, 'b', 'n', 'd'}
 
 // kind says what a connection is for. Values from 0x80 are answers, so that a hello reflected to its sender is never
@@ -140,7 +140,8 @@ func readHeader(r io.Reader) (header, error) {
 // decodePrefix reads the part that all versions share and the body's length.
 func decodePrefix(p [headerPrefix]byte) (header, int, error) {
 	if [4]byte(p[:4]) != magic {
-		if (p[0] == 0x16 || p[0] == 0x15) && p[1] == 0x03 {
+		isHandshakeOrAlert := p[0] == 0x16 || p[0] == 0x15
+		if isHandshakeOrAlert && p[1] == 0x03 { // a TLS record, whose major version is 3
 			return header{}, 0, errTLS
 		}
 		return header{}, 0, errMagic
@@ -164,7 +165,8 @@ func (h *header) decodeBody(b []byte) error {
 			return errTruncated
 		}
 		n := 1 + int(b[0])
-		*f, b = string(b[1:n]), b[n:]
+		*f = string(b[1:n])
+		b = b[n:]
 	}
 	return nil
 }

@@ -18,11 +18,12 @@ type LinkState int
 const (
 	// Up means that the peer's process answers.
 	Up LinkState = iota + 1
-	// Dead means that the process which was Up is certainly gone. Its link ended, and either a newer incarnation
-	// answered the redial, or the redial was refused although the process listens for as long as it lives.
+	// Dead means that the process which was Up is certainly gone. Its link has ended, and either a newer incarnation
+	// has answered the redial, or the redial was refused. A refusal is proof, because the process listens for as long
+	// as it lives.
 	Dead
-	// Lost means that the peer is silent for an unknown reason: a hung process, a cut cable, a firewall. Up of the same
-	// incarnation may follow.
+	// Lost means that the peer is silent for an unknown reason: a hung process, a cut cable, a firewall. The same
+	// incarnation may be Up again later.
 	Lost
 )
 
@@ -31,8 +32,8 @@ func (s LinkState) String() string {
 	return [...]string{"unknown", "up", "dead", "lost"}[s]
 }
 
-// LinkEvent reports a change of a watched peer. Peer.Incarnation is 0 in a Lost
-// of a peer that was never Up. Every Dead names an incarnation that was Up.
+// LinkEvent reports a change of a watched peer. If the state is Lost and the peer was never Up, Peer.Incarnation is 0.
+// If the state is Dead, the event names an incarnation that was Up.
 type LinkEvent struct {
 	Peer  Peer
 	State LinkState
@@ -57,31 +58,33 @@ var defaultTiming = linkTiming{
 	backoffMin: 10 * time.Millisecond, backoffMax: 250 * time.Millisecond,
 }
 
-// link watches one address.
+// link watches the peer at one address. It keeps a connection to the peer, pings it, and reports each change of the
+// peer's LinkState.
 type link struct {
 	t      *Transport
 	addr   string
 	id     string
 	cancel context.CancelFunc
-	called chan struct{} // capacity 1: the peer has called us
+	called chan struct{} // capacity 1; holds a token if the peer has connected to this node
 
 	// The fields below belong to the link's goroutine.
-	peer   Peer      // last seen Up
-	state  LinkState // last reported, 0 at first
+	peer   Peer      // the peer as it was last seen Up
+	state  LinkState // the state that was last reported, 0 at first
 	remote string    // socket address of the last connection
 	ended  time.Time // when the last connection ended
 	since  time.Time // when the peer stopped answering; zero while it is Up
 }
 
-// Watch keeps a link to the node id at addr, across its restarts, until
-// Unwatch. Watching an address again under another id replaces the first.
+// Watch keeps a link to the node id at addr, across the node's restarts, until Unwatch. Watching an address again under
+// another id replaces the earlier watch.
 func (t *Transport) Watch(addr, id string) {
 	ctx, cancel := context.WithCancel(t.ctx)
 	l := &link{t: t, addr: addr, id: id, cancel: cancel, called: make(chan struct{}, 1), peer: Peer{ID: id, Addr: addr}}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	old := t.links[addr]
-	if t.closing || (old != nil && old.id == id) {
+	watchedAlready := old != nil && old.id == id
+	if t.closing || watchedAlready {
 		cancel()
 		return
 	}
@@ -126,8 +129,8 @@ func (l *link) run(ctx context.Context) {
 			return
 		}
 		if l.state == Up && isReset(err) && resets < maxResets {
-			// A dying process closes its descriptors one after another: a dial
-			// may still slip into its listener's queue. Ask again.
+			// A dying process closes its descriptors one after another, so a dial may still get into its listener's
+			// queue and then be reset. Dial again to get a clear answer.
 			resets++
 			_ = pause.For(ctx, time.Duration(resets)*100*time.Microsecond)
 			continue
@@ -198,10 +201,12 @@ func (l *link) up(p Peer) {
 
 var errNewIncarnation = errors.New("the peer has restarted")
 
-// down reports a failed dial: a death if the address refuses, else a loss.
+// down reports a failed dial. The peer is Dead if it was Up and its address refuses connections, and Lost otherwise.
 func (l *link) down(err error) {
+	if l.state == Dead {
+		return
+	}
 	switch {
-	case l.state == Dead:
 	case l.peer.Incarnation != 0 && isRefused(err) && l.confirmed():
 		l.report(Dead, l.ended, err)
 	case l.state != Lost:
@@ -250,10 +255,12 @@ func isReset(err error) bool {
 // errSilent ends a connection on which nothing was heard for too long.
 var errSilent = errors.New("timed out waiting for the peer's heartbeat")
 
-// monitor pings until the connection ends. It reports Lost while no frame arrives, and Up when one does. A silent
-// connection is kept for a while, so that a paused peer can simply continue. But if the peer answers a probe on another
-// connection and not on this one, the network was down and this connection waits for the kernel to retransmit, so
-// monitor closes it.
+// monitor pings the peer until the connection ends. It reports Lost while no frame arrives, and Up when a frame arrives
+// again.
+//
+// A silent connection is kept for a while, so that a paused peer can simply continue. But the peer may answer a probe
+// on another connection while it stays silent on this one. Then the network was down, and this connection is waiting
+// for the kernel to retransmit, so monitor closes it.
 func (l *link) monitor(ctx context.Context, c *clientConn) error {
 	tick := time.NewTimer(pause.Next(l.t.timing.ping))
 	defer tick.Stop()
@@ -262,8 +269,8 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 	var heard uint64
 	silent := time.Duration(0)
 	heardAt := time.Now() // the last tick that found new frames
-	var probe <-chan bool // while the link is Lost
-	answers := false
+	var probe <-chan bool // the result of the probe in flight, while the link is Lost
+	probeAnswered := false
 	for {
 		select {
 		case <-c.closed:
@@ -273,7 +280,7 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 		case answer := <-probe:
 			// Decide at the next tick, which sees any frames that arrived together with the probe's answer.
 			probe = nil
-			answers = answer && l.state == Lost
+			probeAnswered = answer && l.state == Lost
 			continue
 		case <-tick.C:
 			tick.Reset(pause.Next(l.t.timing.ping))
@@ -282,7 +289,7 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 			heard = n
 			heardAt = time.Now()
 			silent = 0
-			answers = false
+			probeAnswered = false
 			if l.state == Lost {
 				l.report(Up, time.Now(), nil)
 			}
@@ -292,7 +299,7 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 			l.since = heardAt.Add(-l.t.timing.ping / 2)
 			l.report(Lost, time.Now(), errSilent)
 		}
-		if silent > l.t.timing.cut || answers {
+		if silent > l.t.timing.cut || probeAnswered {
 			_ = c.conn.Close()
 			<-c.closed
 			return errSilent

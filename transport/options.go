@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 )
 
-// Network creates sockets, with the signatures of package net. They must fail with the kernel's errors, because a
-// refused dial is how a death is detected.
+// Network creates sockets, with the signatures of package net. Its methods must fail with the kernel's errors, because
+// a refused dial is how a death is detected.
 type Network interface {
 	Listen(network, addr string) (net.Listener, error)
 	ListenPacket(network, addr string) (net.PacketConn, error)
@@ -44,7 +44,8 @@ type Options struct {
 	ClusterID func() string
 	// Joining, if set, reports whether a node without a cluster may get one at any moment.
 	Joining func() bool
-	// Former, if set, may return what became of another cluster, to tell a caller that still belongs to it.
+	// Former, if set, is called with the id of another cluster from which a node connects. It may return a text that
+	// says what became of that cluster, and the refused node is told that text.
 	Former func(cluster string) string
 	// Credentials, when set, put TLS over every TCP connection, in both
 	// directions: each end proves which node it is.

@@ -10,10 +10,11 @@ import (
 )
 
 const (
-	// refusalAgain is the interval between logs of the same refusal: a refused peer retries several times a second.
+	// refusalAgain is the interval between two log lines about the same refusal. A refused peer retries several times a
+	// second.
 	refusalAgain = time.Minute
-	// refusalLasts is how long an address must refuse this node before that is logged: others may briefly not know a
-	// node that has just joined.
+	// refusalLasts is how long an address must refuse this node before that is logged. A short refusal is normal,
+	// because the others may not yet know a node that has just joined.
 	refusalLasts = 3 * time.Second
 	// refusalsTold bounds the refusals logged per minute, since a stranger controls part of a refusal's text.
 	refusalsTold = 256
@@ -34,7 +35,8 @@ type refusing struct {
 	since, last time.Time
 }
 
-// shouldLog reports whether what should be logged now, and if so records it as logged.
+// shouldLog reports whether the refusal that the text in what describes should be logged now, and if so records it as
+// logged.
 func (r *refusals) shouldLog(what string, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

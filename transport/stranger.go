@@ -21,7 +21,7 @@ const (
 	strangerTimeout    = 15 * time.Second
 )
 
-// outside reports whether a connection's other end is of no cluster, or of another.
+// outside reports whether this kind of connection comes from outside of the cluster: from a stranger or a foreign node.
 func (k kind) outside() bool { return k == kindStranger || k == kindForeign }
 
 // AskAsStranger sends one request to the node at addr, over TLS and without a client certificate. verify checks the

@@ -15,7 +15,7 @@ type StreamLayer struct {
 	kind kind
 	ch   chan *Conn
 	once sync.Once
-	done chan struct{} // closed when the layer is
+	done chan struct{} // closed when the layer is closed
 }
 
 var _ net.Listener = (*StreamLayer)(nil)
@@ -74,7 +74,7 @@ func (t *Transport) dialStream(addr string, k kind, timeout time.Duration) (net.
 	id, addr := target(addr)
 	c, err := t.dial(ctx, addr, k)
 	if err != nil {
-		return nil, err // not c: a nil *Conn in a net.Conn isn't nil
+		return nil, err // returning c would give a net.Conn that isn't nil but holds a nil *Conn
 	}
 	if err := expect(id, c.peer, addr); err != nil {
 		_ = c.Close()
@@ -99,8 +99,8 @@ func (t *Transport) trackStream(c *Conn, addr string) {
 }
 
 // endStuck closes the streams to addr that have waited at least d for an answer. It is called once the network works
-// again after an outage. The kernel retransmits at doubling intervals, so such a stream could block its user for as
-// long again as the outage lasted. Requests on it have an unknown outcome, as on any closed connection.
+// again after an outage. The kernel retransmits at doubling intervals, so such a stream could stay blocked for as long
+// again as the outage lasted. Requests on a closed stream have an unknown outcome, as on any closed connection.
 func (t *Transport) endStuck(addr string, d time.Duration) {
 	t.mu.Lock()
 	var stuck []*Conn
@@ -148,8 +148,8 @@ func (l *StreamLayer) isClosed() bool {
 	}
 }
 
-// deliver hands c to the layer, or closes it if there is none: an idle node has
-// no raft, and its callers should learn that at once rather than hang.
+// deliver hands c to the layer, or closes c if there is no layer. An idle node has no raft, and its callers should
+// learn that at once rather than hang.
 func (s *streams) deliver(ctx context.Context, c *Conn) {
 	s.mu.Lock()
 	l := s.current

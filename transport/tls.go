@@ -20,7 +20,7 @@ type Credentials interface {
 }
 
 // secure is a TLS connection. Certificates are verified after the TLS handshake, not during it, so that a refused node
-// gets an explanation rather than an alert.
+// gets an explanation rather than a TLS alert.
 type secure struct {
 	*tls.Conn
 	raw net.Conn
@@ -81,8 +81,8 @@ func (t *Transport) verifyPeer(raw net.Conn, chain []*x509.Certificate) (id stri
 	return t.opts.Credentials.Verify(chain)
 }
 
-// CloseRefused closes the connections, accepted or dialed, whose peer certificate refused rejects. The certificate was
-// valid when the connection was opened.
+// CloseRefused closes the connections, accepted or dialed, for whose peer certificate the function refused returns
+// true. It is for certificates that were valid when their connection was opened, and have been revoked since.
 func (t *Transport) CloseRefused(refused func(leaf *x509.Certificate) bool) {
 	t.closeEnds(func(e end) bool { return len(e.chain) > 0 && refused(e.chain[0]) })
 }

@@ -93,8 +93,8 @@ func Listen(o Options) (*Transport, error) {
 	return t, nil
 }
 
-// listenPair binds TCP and UDP on one port number. For port 0 the kernel picks
-// the TCP port, and another is tried while its UDP twin is taken.
+// listenPair binds TCP and UDP on one port number. For port 0 the kernel picks the TCP port. If that number is taken
+// for UDP, another is tried.
 func listenPair(on Network, bind string) (net.Listener, net.PacketConn, error) {
 	host, port, err := net.SplitHostPort(bind)
 	if err != nil {
@@ -119,7 +119,7 @@ func listenPair(on Network, bind string) (net.Listener, net.PacketConn, error) {
 	return nil, nil, bindError(bind, "udp", err)
 }
 
-// bindError says which flag to change.
+// bindError wraps the error of a failed bind in a message that says which flag to change.
 func bindError(bind, network string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("--cluster-addr %s: %s %w: stop the other process or choose another --cluster-addr: %w",

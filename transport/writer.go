@@ -9,8 +9,8 @@ import (
 const (
 	// softPending is the amount of unwritten bytes above which requests wait.
 	softPending = 4 << 20
-	// hardPending is the amount above which the connection is closed. Answers never wait, since a peer that doesn't
-	// read must not block the answering goroutine (raft's apply loop, say).
+	// hardPending is the amount of unwritten bytes above which the connection is closed. Answers never wait, since a
+	// peer that doesn't read must not block the answering goroutine (raft's apply loop, say).
 	hardPending = 4 * MaxMessage
 	// keepBuffer is the largest capacity kept for reuse. A buffer above smallBuffer is kept only if at least
 	// 1/keepShare of it was used.
@@ -99,7 +99,7 @@ func (fw *frameWriter) sent(at uint64) bool {
 	return at < fw.started
 }
 
-// fail stops the writer; the first error stands.
+// fail stops the writer. Only the first error is kept.
 func (fw *frameWriter) fail(err error) {
 	fw.mu.Lock()
 	defer fw.mu.Unlock()
@@ -143,9 +143,12 @@ func (fw *frameWriter) take() []byte {
 	return buf
 }
 
+// recycle keeps a written buffer for reuse, unless it is too large. So an idle connection doesn't keep the buffer of a
+// burst.
 func (fw *frameWriter) recycle(buf []byte) {
-	if c := cap(buf); c > keepBuffer || (c > smallBuffer && len(buf) < c/keepShare) {
-		return // so that an idle connection doesn't keep the buffer of a burst
+	mostlyUnused := cap(buf) > smallBuffer && len(buf) < cap(buf)/keepShare
+	if cap(buf) > keepBuffer || mostlyUnused {
+		return
 	}
 	fw.mu.Lock()
 	fw.spare = buf[:0]

@@ -30,7 +30,7 @@ const (
 	skew = time.Hour
 )
 
-// Authority signs the certificates of a cluster's nodes.
+// Authority is a cluster's certificate authority, which signs the certificates of the cluster's nodes.
 type Authority struct {
 	Epoch uint64 // epoch of the secret that seals the key
 	Cert  *x509.Certificate
@@ -111,8 +111,8 @@ func serial() *big.Int {
 type Holder struct {
 	ClusterID string
 	ID        string
-	// Enrolment is the number of the admission that the certificate stems from. It distinguishes a node from a removed
-	// one with the same id.
+	// Enrolment is the number of the admission to the cluster for which the certificate was issued. It distinguishes a
+	// node from a removed node with the same id.
 	Enrolment uint64
 }
 

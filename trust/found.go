@@ -12,7 +12,7 @@ import (
 )
 
 // Found creates the secret and the authority of a new cluster, and this node's certificate. A second call for the same
-// cluster does nothing, since a crash may occur between Found and the cluster's first entry.
+// cluster does nothing. Such a call happens if the node has crashed between Found and the cluster's first log entry.
 func (k *Keychain) Found(clusterID string, hosts []string, now time.Time) error {
 	if s := k.live.Load(); s.rec.ClusterID == clusterID {
 		return nil
@@ -71,7 +71,7 @@ func (rec *record) setCertificate(key *ecdsa.PrivateKey, cert []byte) error {
 	return errors.New("the certificate isn't signed by a CA that this node trusts")
 }
 
-// Founded records that the founder's charter is in the replicated state.
+// Founded records that the founder's Charter has reached the replicated state.
 func (k *Keychain) Founded() error {
 	return k.change(func(rec *record) error {
 		rec.Founding = nil
@@ -133,6 +133,7 @@ func (rec *record) addRoot(root []byte) {
 	}
 }
 
+// keep adds a secret unless its epoch is known, and drops the oldest secrets beyond keptSecrets.
 func (rec *record) keep(s Secret) {
 	if _, ok := rec.secret(s.Epoch); ok {
 		return
@@ -144,8 +145,8 @@ func (rec *record) keep(s Secret) {
 	}
 }
 
-// Rename reissues the node's certificate for another cluster id, with the same authority and secrets. A cluster that
-// lost its majority continues under a new id.
+// Rename reissues the node's certificate for another cluster id, with the same authority and secrets. That is needed
+// when a cluster has lost its majority, and continues under a new id.
 func (k *Keychain) Rename(clusterID string, a *Authority, now time.Time) error {
 	own := k.live.Load().own.Leaf
 	if own == nil {
@@ -183,8 +184,8 @@ func SealNext(under, next Secret) []byte {
 // (each sealed under its predecessor), and the epoch in use. The authority that signed the node's current certificate
 // always stays trusted.
 //
-// rev is the revision of that state. A node that starts from an old snapshot replays old states, which Learn ignores.
-// Otherwise the node would stop trusting the peers that must send it the rest of the log.
+// rev is the revision of that state. A node that starts from an old snapshot goes through old states again, and Learn
+// ignores those. Otherwise the node would stop trusting the peers that must send it the rest of the log.
 func (k *Keychain) Learn(roots [][]byte, sealed []SealedSecret, inUse, rev uint64) error {
 	return k.change(func(rec *record) error {
 		if rev < rec.Rev {

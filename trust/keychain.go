@@ -39,7 +39,8 @@ type record struct {
 	Founding *Charter `json:"founding,omitempty"`
 }
 
-// Charter is what a founder brings into the replicated state.
+// Charter is what the node that has founded a cluster has to bring into the replicated state: the cluster's first
+// authority.
 type Charter struct {
 	Cert      []byte `json:"cert"`       // DER
 	SealedKey []byte `json:"sealed_key"` // under the secret of epoch 1
@@ -152,7 +153,9 @@ func (k *Keychain) change(f func(*record) error) error {
 	rec := k.live.Load().rec
 	rec.Format = keychainFormat
 	rec.NodeID = k.id
-	rec.Secrets, rec.Roots, rec.Chain = slices.Clone(rec.Secrets), slices.Clone(rec.Roots), slices.Clone(rec.Chain)
+	rec.Secrets = slices.Clone(rec.Secrets)
+	rec.Roots = slices.Clone(rec.Roots)
+	rec.Chain = slices.Clone(rec.Chain)
 	if err := f(&rec); errors.Is(err, errUnchanged) {
 		return nil
 	} else if err != nil {
@@ -229,7 +232,10 @@ func (k *Keychain) Verify(chain []*x509.Certificate) (string, error) {
 // certificates that were verified before.
 func (k *Keychain) Refuses(leaf *x509.Certificate) bool {
 	h, err := holderOf(leaf)
-	return err != nil || k.Refuse != nil && k.Refuse(h) != nil
+	if err != nil {
+		return true
+	}
+	return k.Refuse != nil && k.Refuse(h) != nil
 }
 
 // verify checks a leaf against roots. It ignores host names: a node's identity counts, not its address.
@@ -272,7 +278,7 @@ func (rec *record) secret(epoch uint64) (Secret, bool) {
 // Current returns the secret to seal with; false without one.
 func (k *Keychain) Current() (Secret, bool) { return k.Secret(k.live.Load().rec.InUse) }
 
-// BackupKey returns the backup key of an epoch. It fits the key parameter of NewReader.
+// BackupKey returns the backup key of an epoch. The method can be passed to NewReader as its parameter key.
 func (k *Keychain) BackupKey(epoch uint64) (BackupKey, bool) {
 	s, ok := k.Secret(epoch)
 	return s.BackupKey(), ok

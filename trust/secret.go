@@ -42,7 +42,7 @@ func (s Secret) derive(purpose string) [KeySize]byte {
 func derive(secret, salt []byte, purpose string) (key [KeySize]byte) {
 	b, err := hkdf.Key(sha256.New, secret, salt, purpose, KeySize)
 	if err != nil {
-		panic(err) // only for a key of more than 255 hashes
+		panic(err) // hkdf fails only for a key longer than 255 hashes
 	}
 	copy(key[:], b)
 	return key

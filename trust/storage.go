@@ -31,7 +31,7 @@ type Memory struct {
 func (m *Memory) Clone() *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return &Memory{b: m.b} // written whole, never in storage
+	return &Memory{b: m.b} // the bytes can be shared, because Write replaces them as a whole
 }
 
 // Read implements Storage.

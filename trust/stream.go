@@ -67,12 +67,12 @@ const (
 	lastChunk     = 1 << 31
 )
 
-// purposeStream keys one stream.
+// purposeStream is the purpose with which the key of one stream is derived from the backup key.
 const purposeStream = "botnode stream"
 
-// NewWriter returns a writer that encrypts to w. about is extra data that is authenticated but stored elsewhere, such
-// as a file's header; it may be nil. Close ends the stream; without it a reader reports a missing end. It doesn't close
-// w.
+// NewWriter returns a writer that encrypts to w. The parameter about is extra data that is authenticated but stored
+// elsewhere, such as a file's header, and may be nil. The writer's Close ends the stream, and doesn't close w. Without
+// that Close, a reader reports that the end is missing.
 func NewWriter(w io.Writer, k BackupKey, about []byte) (io.WriteCloser, error) {
 	head := make([]byte, 0, streamHead)
 	head = append(head, streamMagic...)

@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// JoinToken lets a machine become a node. The machine sends the secret only to the cluster that matches the
-// fingerprint.
+// JoinToken lets a machine become a node. The machine sends the token's secret only to a cluster whose authority
+// matches the fingerprint.
 type JoinToken struct {
 	ID          string // identifies the token; not secret
 	Fingerprint string // fingerprint of the cluster's authority
@@ -22,7 +22,8 @@ type JoinToken struct {
 
 const joinTokenPrefix = "bnjoin"
 
-// NewJoinToken creates a token for the cluster whose authority in epoch has the given certificate.
+// NewJoinToken creates a token for a cluster. authority is the certificate of the cluster's authority, and epoch is
+// that authority's epoch.
 func NewJoinToken(epoch uint64, authority []byte) JoinToken {
 	id := make([]byte, 4)
 	secret := make([]byte, 32)
