@@ -112,7 +112,7 @@ func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
 	e := &c.by.ev
 	e.shard = shard
 	e.total = total
-	readable := len(slices) > 0 && e.take(d, slices)
+	readable := len(slices) > 0 && e.fillFromSlices(d, slices)
 	if !readable {
 		readable = e.scan(d)
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
+// This file keeps the reactions of cached messages current, by editing the messages' raw JSON.
+
 // reactionAdd counts a reaction of a cached message.
 func (c *applier) reactionAdd(e *event) {
 	if c.inGuild(e.guild) {

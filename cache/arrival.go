@@ -39,7 +39,7 @@ func (a *Arrival) Begin(of *Cache, shard, total int, name string, d, slices []by
 	c := of.by
 	defer c.reset()
 	e := &c.ev
-	if !e.take(d, slices) || e.id == 0 {
+	if !e.fillFromSlices(d, slices) || e.id == 0 {
 		return false
 	}
 	size := 0
@@ -63,7 +63,7 @@ func (a *Arrival) Step(of *Cache, d, slices []byte, most int) (done bool) {
 	c := of.by
 	defer c.reset()
 	e := &c.ev
-	e.take(d, slices)
+	e.fillFromSlices(d, slices)
 	more := false
 	switch a.Stage {
 	case arrivalMarks:

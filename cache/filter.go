@@ -155,6 +155,7 @@ func (p *filterParser) take() string {
 	return w
 }
 
+// term reads one comparison: a field, an operator, and a value or a list of values.
 func (p *filterParser) term() (t term, err error) {
 	name := p.take()
 	t.path = strings.Split(name, ".")
@@ -181,6 +182,7 @@ func (p *filterParser) term() (t term, err error) {
 	return t, err
 }
 
+// list reads a list of values in brackets.
 func (p *filterParser) list() (values []value, err error) {
 	if w := p.take(); w != "[" {
 		return nil, fmt.Errorf("%w: unexpected %q, expected a list in brackets", ErrFilter, w)
@@ -201,6 +203,7 @@ func (p *filterParser) list() (values []value, err error) {
 	}
 }
 
+// value reads one literal.
 func (p *filterParser) value() (value, error) {
 	w := p.take()
 	switch {

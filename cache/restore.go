@@ -65,6 +65,7 @@ type reader struct {
 	objectLoader
 }
 
+// read reads the whole snapshot into r.c.
 func (r *reader) read() error {
 	var head [len(magic)]byte
 	if _, err := io.ReadFull(r.in, head[:]); err != nil {
@@ -141,8 +142,8 @@ func (r *reader) entry(tag uint8) error {
 	if tag != r.tag {
 		r.any = false
 	}
-	keyFalls := r.any && !r.last.less(k)
-	if tag < r.tag || keyFalls || size > maxEntry {
+	outOfOrder := r.any && !r.last.less(k)
+	if tag < r.tag || outOfOrder || size > maxEntry {
 		return fmt.Errorf("%w: cached objects are out of order or too large", ErrCorrupt)
 	}
 	r.tag = tag

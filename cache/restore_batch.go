@@ -118,6 +118,8 @@ func (o *objectLoader) flush(most int) error {
 	return nil
 }
 
+// insert adds the objects of a packed batch to their table, and collects the keys from which indexBefore builds the
+// indexes.
 func (o *objectLoader) insert(l *restoreBatch) error {
 	if err := o.indexBefore(l.kind); err != nil {
 		return err

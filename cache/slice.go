@@ -66,10 +66,10 @@ func Slice(d []byte, members ...jsonscan.Field) Sliced {
 	return s
 }
 
-// take fills the event from the result of Slice. If the slices don't fit d, it returns false and
+// fillFromSlices fills the event from the result of Slice. If the slices don't fit d, it returns false and
 // leaves the event empty.
-func (e *event) take(d, slices []byte) bool {
-	if !e.slices(d, slices) {
+func (e *event) fillFromSlices(d, slices []byte) bool {
+	if !e.setSlices(d, slices) {
 		shard := e.shard
 		total := e.total
 		e.clear()
@@ -81,7 +81,8 @@ func (e *event) take(d, slices []byte) bool {
 	return true
 }
 
-func (e *event) slices(d, slices []byte) bool {
+// setSlices sets the event's fields from the slices of d, and reports whether all slices were valid.
+func (e *event) setSlices(d, slices []byte) bool {
 	end := uint64(0)
 	for len(slices) > 0 {
 		f := slices[0]

@@ -26,7 +26,7 @@ func TestSliceFindsWhatScanFinds(t *testing.T) {
 		if !ok {
 			continue
 		}
-		if !got.take(data, found.Slices) {
+		if !got.fillFromSlices(data, found.Slices) {
 			t.Errorf("%s: its own slices are refused", d)
 		}
 		if want.author != nil {

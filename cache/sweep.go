@@ -30,6 +30,7 @@ func (c *writer) setPolicies(p Policies, first int) {
 	c.Sweep(first)
 }
 
+// setPolicy changes the policy of one kind, and begins the sweep that the change needs, if any.
 func (c *writer) setPolicy(t *table, p Policy) {
 	old := t.policy
 	t.policy = p

@@ -106,11 +106,11 @@ func (r *Raft) receiveSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) e
 // new snapshot. If this node is writing a snapshot of its own, the leader's is refused, because raft would take
 // whichever is finished last for the newest.
 func (r *Raft) install(rpc raft.RPC) {
-	if !r.snapshots.one.TryLock() {
+	if !r.snapshots.exclusive.TryLock() {
 		r.wire.wg.Go(func() { r.refuseSnapshot(rpc) }) // in the background, so that votes needn't wait
 		return
 	}
-	defer r.snapshots.one.Unlock()
+	defer r.snapshots.exclusive.Unlock()
 	r.wire.deliver(rpc)
 	r.wire.flush()
 }
@@ -121,8 +121,8 @@ var errSnapshotBusy = errors.New("the follower was busy with its own snapshot, a
 // leader would send the whole state many times, and back off for up to 10 s.
 func (r *Raft) refuseSnapshot(rpc raft.RPC) {
 	_, err := io.Copy(io.Discard, rpc.Reader)
-	if err == nil && pause.Until(r.ctx, r.snapshots.one.TryLock) == nil {
-		r.snapshots.one.Unlock()
+	if err == nil && pause.Until(r.ctx, r.snapshots.exclusive.TryLock) == nil {
+		r.snapshots.exclusive.Unlock()
 	}
 	rpc.Respond(nil, cmp.Or(err, errSnapshotBusy))
 }

@@ -110,6 +110,7 @@ func (e *elector) start() {
 	}
 }
 
+// send queues an event for run. It doesn't block.
 func (e *elector) send(ev electorEvent) {
 	if e.r.opts.Caller == nil {
 		return
@@ -150,6 +151,8 @@ func (e *elector) logChanged(r report) bool {
 	return term != r.LastTerm || index != r.LastIndex
 }
 
+// run is the elector's goroutine. It takes a step after each event, and regularly checks whether the leader has fallen
+// silent.
 func (e *elector) run() {
 	look := time.NewTimer(0)
 	defer look.Stop()
@@ -177,6 +180,7 @@ func (e *elector) run() {
 	}
 }
 
+// handle records what an event says.
 func (e *elector) handle(ev electorEvent) {
 	switch {
 	case ev.dead != "":
@@ -317,6 +321,7 @@ func (e *elector) sendReport(s Server, own report) {
 	}
 }
 
+// view collects the facts that decide needs.
 func (e *elector) view(leader Leader) view {
 	var voters []string
 	for _, s := range e.r.Servers() {

@@ -28,6 +28,7 @@ func newGuard(limit time.Duration, fatal func(error)) *guard {
 	return &guard{limit: limit, fatal: fatal}
 }
 
+// fail returns the error of a failed operation. At the first failure it also blocks all later writes, and calls fatal.
 func (g *guard) fail(op string, cause error) error {
 	err := fmt.Errorf("%w: %s: %w", ErrStore, op, cause)
 	g.once.Do(func() {

@@ -77,6 +77,7 @@ func (l *layer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, 
 	return l.track(&requestConn{Conn: c, timeout: timeout}, false)
 }
 
+// track registers a connection, so that Close can close it and drained can wait for it.
 func (l *layer) track(c net.Conn, accepted bool) (net.Conn, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,6 +167,7 @@ func (l *layer) release(peer string) {
 	delete(l.waiting, peer)
 }
 
+// layerConn is a connection that its layer tracks until it is closed.
 type layerConn struct {
 	net.Conn
 	layer *layer

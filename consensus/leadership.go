@@ -220,6 +220,7 @@ func (l *leadership) barrier() error {
 	return l.r.Barrier(ctx)
 }
 
+// now returns who leads at this moment.
 func (l *leadership) now() LeadershipChange {
 	l.mu.Lock()
 	defer l.mu.Unlock()

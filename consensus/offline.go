@@ -73,6 +73,7 @@ func (f *Offline) Replay(m Machine) (Survey, error) {
 	return s, nil
 }
 
+// restore loads the newest readable snapshot into m, and records its position and members in s.
 func (f *Offline) restore(m Machine, s *Survey) error {
 	list, err := f.store.Snapshots.List()
 	if err != nil {

@@ -121,6 +121,8 @@ func newProposals(rf *raft.Raft, o Options) *proposals {
 
 func (p *proposals) propose(entry []byte) *Future { return p.add(entry, false) }
 
+// add accepts an entry and returns its future. A shared entry waits for others: see Raft.ProposeShared. Any other entry
+// is handed to raft at once, together with the shared entries that wait.
 func (p *proposals) add(entry []byte, shared bool) *Future {
 	f := &Future{done: make(chan struct{})}
 	p.mu.Lock()
@@ -204,6 +206,7 @@ func endWith(f raft.ApplyFuture, stop chan struct{}) {
 	}
 }
 
+// finish gives a proposal its outcome.
 func (p *proposals) finish(f *Future, index uint64, res any, err error) {
 	f.complete(index, res, err)
 	p.mu.Lock()

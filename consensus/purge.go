@@ -25,8 +25,8 @@ func (r *Raft) Purge(ctx context.Context) error {
 	index := r.store.Snapshots.Newest()
 	r.awaitFollowers(ctx, index)
 	return r.await(ctx, func() error {
-		r.snapshots.one.Lock()
-		defer r.snapshots.one.Unlock()
+		r.snapshots.exclusive.Lock()
+		defer r.snapshots.exclusive.Unlock()
 		done := make(chan error, 1)
 		if !r.Go(func(context.Context) { done <- r.purgeTo(index) }) { // Close must not close the files meanwhile
 			return ErrShutdown
@@ -71,6 +71,8 @@ func (r *Raft) awaitFollowers(ctx context.Context, index uint64) {
 	})
 }
 
+// purgeTo deletes the entries up to an index, and then removes from the disk what is left of them and of older
+// snapshots.
 func (r *Raft) purgeTo(index uint64) error {
 	if err := r.store.CheckRoom(r.sizes.above()); err != nil {
 		return err

@@ -124,6 +124,7 @@ type round struct {
 
 func newVerifier(r *Raft) *verifier { return &verifier{r: r} }
 
+// verify joins the next round, and waits for its result.
 func (v *verifier) verify(ctx context.Context) error {
 	v.mu.Lock()
 	if v.next == nil {

@@ -63,8 +63,8 @@ func (r *Raft) RestoreSnapshot(ctx context.Context, to Restoration) error {
 			return err
 		}
 		defer r.tenure.Unlock()
-		r.snapshots.one.Lock()
-		defer r.snapshots.one.Unlock()
+		r.snapshots.exclusive.Lock()
+		defer r.snapshots.exclusive.Unlock()
 		return r.restore(to, b)
 	})
 	if err != nil && !b.giveUp() {
@@ -170,6 +170,7 @@ func (b *restoreBody) Read(p []byte) (int, error) {
 	return b.from.Read(p)
 }
 
+// start calls b.begin the first time. It fails if the restore was given up.
 func (b *restoreBody) start() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -221,6 +222,7 @@ func (r *Raft) newRestoreMark() (mark restoreMark, err error) {
 	return mark, err
 }
 
+// markRestore writes restoreFile.
 func (r *Raft) markRestore(mark restoreMark) error {
 	if r.opts.Memory != nil {
 		return nil // the state in memory ends with the process
@@ -238,6 +240,7 @@ func (r *Raft) restoreLeft(mark restoreMark) (bool, error) {
 	return len(list) > 0 && !slices.Contains(mark.Snapshots, list[0].ID), err
 }
 
+// unmarkRestore removes restoreFile.
 func (r *Raft) unmarkRestore() error {
 	if r.opts.Memory != nil {
 		return nil

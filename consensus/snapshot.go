@@ -21,8 +21,9 @@ type snapshotter struct {
 	due, slow chan struct{}
 	// effort is Options.Effort when the last snapshot began.
 	effort atomic.Int64
-	// one serializes snapshots, installations, purges and restores, so that each knows which snapshot is the newest.
-	one pause.Mutex
+	// exclusive serializes snapshots, installations, purges and restores, so that each knows which snapshot is the
+	// newest.
+	exclusive pause.Mutex
 }
 
 func newSnapshotter(r *Raft) *snapshotter {
@@ -39,6 +40,7 @@ func (s *snapshotter) noteApplied() {
 	}
 }
 
+// notify puts a token into a channel of capacity one, unless a token is there already.
 func notify(in chan<- struct{}) {
 	select {
 	case in <- struct{}{}:
@@ -71,6 +73,7 @@ func (s *snapshotter) isSlow() bool {
 
 func (s *snapshotter) start() { s.r.wg.Go(s.run) }
 
+// run takes each snapshot that becomes due, until the node closes.
 func (s *snapshotter) run() {
 	for pause := time.Duration(0); s.await(pause); {
 		start := time.Now()
@@ -120,8 +123,8 @@ func (s *snapshotter) await(pause time.Duration) bool {
 func (r *Raft) Snapshot(ctx context.Context) error {
 	start := time.Now()
 	err := r.await(ctx, func() error {
-		r.snapshots.one.Lock()
-		defer r.snapshots.one.Unlock()
+		r.snapshots.exclusive.Lock()
+		defer r.snapshots.exclusive.Unlock()
 		if err := r.setTrailing(); err != nil {
 			return err
 		}

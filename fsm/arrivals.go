@@ -80,7 +80,7 @@ func (b *Bot) queueReadyGuilds(sh *Shard, ready []byte) {
 func (b *Bot) queueEvent(a *arrival, h *queuedEvent) {
 	h.sum = h.digest(new(writer))
 	a.events = append(a.events, h)
-	b.waiting += h.memory()
+	b.arrivingBytes += h.memory()
 }
 
 // beginArrival reports whether an event is too large to be applied in one step. If so, a is set up for the first step.
@@ -105,7 +105,7 @@ func (b *Bot) stepArrival(s *State, most int) {
 		if !b.applyQueued(s, a, h, inGuild, most) {
 			return
 		}
-		b.waiting -= h.memory()
+		b.arrivingBytes -= h.memory()
 		room -= len(h.Raw)
 		_, inGuild = b.cache.Home(a.guild)
 	}
@@ -174,7 +174,7 @@ func (b *Bot) Sweeping() bool {
 
 // ArrivingBytes estimates the memory used by events that wait for their guilds. It is not part of
 // the replicated state.
-func (b *Bot) ArrivingBytes() int64 { return b.waiting }
+func (b *Bot) ArrivingBytes() int64 { return b.arrivingBytes }
 
 // Arriving reports whether events of a shard wait for their guild to be cached.
 func (b *Bot) Arriving(k ShardKey) bool {

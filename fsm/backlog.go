@@ -53,6 +53,7 @@ func (t *backlogCounts) dead(d *DeadLetter, sign int) {
 	t.count(d.Entry.Handlers, handlerBacklog{dead: sign})
 }
 
+// count adds the numbers in by, which may be negative, to the share of each handler.
 func (t *backlogCounts) count(handlers []string, by handlerBacklog) {
 	for _, h := range handlers {
 		l := t.handlers[h]

@@ -5,6 +5,9 @@ import (
 	"slices"
 )
 
+// This file holds the commands that change Trust, the replicated record of the nodes' certificates and of the cluster's
+// secret.
+
 // noTLS refuses what needs certificates in a cluster that has none.
 var noTLS = refused("TLS between nodes is not enabled in this cluster")
 

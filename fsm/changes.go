@@ -49,6 +49,7 @@ type Intake struct {
 // maxIntakes bounds the memory that is kept for the next log entry's Intakes.
 const maxIntakes = 1024
 
+// reset empties c for the next log entry, and keeps the memory of Intakes for reuse.
 func (c *Changes) reset() {
 	intakes := c.Intakes
 	*c = (Changes{})

@@ -188,6 +188,7 @@ func (k ShardKey) Shares(i, n uint32) bool {
 // noClient is the result of a command whose client session has ended, or never existed.
 var noClient = Result{Code: Old, Msg: "session not found"}
 
+// clientSession finds a bot and one of its client sessions. If the session is nil, the Result says why.
 func (s *State) clientSession(bot, sid string) (*Bot, *ClientSession, Result) {
 	b := s.bots[bot]
 	if b == nil {

@@ -2,6 +2,10 @@ package fsm
 
 import "slices"
 
+// This file holds the commands that take a copy through its life. A consumer is a program outside of the nodes that
+// reads a bot's events, such as a worker, and a copy is one run of that program. A supervisor starts and stops the
+// processes of copies.
+
 // ConsumerRef names a consumer in a command.
 type ConsumerRef struct{ Bot, Consumer string }
 

@@ -9,6 +9,9 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
+// This file encodes consumers and their copies for commands, snapshots and the digest. Each decode method reads exactly
+// the fields that its encode method writes, in the same order: that order is the stored format.
+
 func (p *Progress) encode(w *writer) {
 	w.uint(p.Read)
 	w.uint(uint64(len(p.Open)))

@@ -9,6 +9,9 @@ import (
 	"github.com/botnode/botnode/internal/origin"
 )
 
+// This file holds the parts of a user's erasure that RulesEraseNames has added: the user's names and pictures, the
+// bot's direct messages, and cached members that would otherwise stay for ever.
+
 // withoutNames removes the names and pictures of the erased user from a JSON object, if the object is that user, the
 // user's member, or a map of ids to members. The user's id stays, so that lists and references still fit together.
 func (m *matcher) withoutNames(obj []byte) []byte {

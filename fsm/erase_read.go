@@ -39,6 +39,7 @@ func (h *Holdings) EventsOf(subject Subject) int {
 // PendingOf is EventsOf for the events that handlers haven't finished.
 func (h *Holdings) PendingOf(subject Subject) int { return h.count(h.pending, subject) }
 
+// count returns how many different events among the entries would be changed by erasing the subject.
 func (h *Holdings) count(entries []*Entry, subject Subject) int {
 	m := matcher{Subject: subject, cache: h.cache, names: subject.User != 0}
 	found := make(map[uint64]bool)

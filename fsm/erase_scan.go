@@ -92,6 +92,7 @@ func nextObjects[K uint64 | string, V any](x *scanStep, t tree[K, V], at *K, siz
 	return vs, more
 }
 
+// messages drops the cached messages that are to be erased, and removes the erased user from the other messages.
 func (x *scanStep) messages() (more bool) {
 	x.message, more = x.b.cache.EditMessages(x.message, x.objects, func(message []byte) []byte {
 		x.take(len(message))
@@ -113,6 +114,8 @@ func (x *scanStep) messages() (more bool) {
 	return more
 }
 
+// events erases the journal's retained entries, except for those that a consumer still needs. An expired entry is
+// dropped if it is the journal's first. Any other entry keeps its position, and loses only the data.
 func (x *scanStep) events() bool {
 	j := &x.b.journal
 	entries, more := nextObjects(x, j.retained, &x.pos, func(e *Entry) int { return int(e.Weight()) })

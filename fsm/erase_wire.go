@@ -2,6 +2,9 @@ package fsm
 
 import "github.com/botnode/botnode/cache"
 
+// This file encodes erasures, which are orders to forget a user or a guild, and the progress of the scans that carry
+// them out. The order of the fields is the stored format.
+
 func (s Subject) encode(w *writer) {
 	w.uint(uint64(s.User))
 	w.uint(uint64(s.Guild))

@@ -111,6 +111,7 @@ func (g *ErrorGroup) addEarlier(old *ErrorGroup) {
 	g.Nodes = nodes[max(len(nodes)-maxErrorNodes, 0):]
 }
 
+// newestEvents returns as many of the last events as fit into maxFailedBytes.
 func newestEvents(events []FailedEvent) []FailedEvent {
 	size := 0
 	for i, e := range slices.Backward(events) {

@@ -6,6 +6,9 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
+// This file encodes a bot's list of errors for commands, snapshots and the digest. The order of the fields is the
+// stored format.
+
 // texts lists a group's texts in the order of their encoding.
 func (g *ErrorGroup) texts() []*string {
 	return []*string{&g.ID, &g.Site, &g.Kind, &g.Title, &g.Handler, &g.Place, &g.Stack, &g.Text, &g.Version, &g.Commit}
@@ -92,6 +95,7 @@ func (e *botErrors) digest() (sum Digest) {
 	return sum
 }
 
+// write writes the bot's errors to a snapshot, if any were ever reported.
 func (e *botErrors) write(to *sectionWriter, bot string) {
 	if len(e.reports) == 0 {
 		return
@@ -105,6 +109,7 @@ func (e *botErrors) write(to *sectionWriter, bot string) {
 	to.end()
 }
 
+// loadErrors restores a bot's errors from a snapshot.
 func (s *State) loadErrors(r *reader) error {
 	b := s.bots[r.string()]
 	if b == nil {

@@ -212,7 +212,7 @@ func (s *State) payload(raw []byte) []byte {
 	if len(raw) < MaxBatch {
 		return bytes.Clone(raw)
 	}
-	s.kept = true
+	s.refersToEntry = true
 	return raw
 }
 

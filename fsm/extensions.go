@@ -52,6 +52,7 @@ func (s *State) extensions() []extension {
 	}
 }
 
+// extension is one addition to the format of the state. It is written only if used is true.
 type extension struct {
 	number uint64
 	used   bool

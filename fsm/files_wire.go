@@ -7,6 +7,9 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
+// This file encodes a worker's files, releases and nodes for commands, snapshots and the digest. Each decode method
+// reads exactly the fields that its encode method writes, in the same order: that order is the stored format.
+
 func (n *WorkerSetup) encode(w *writer) {
 	w.ref(n.Node)
 	w.uint(n.Supervisor)

@@ -132,6 +132,7 @@ func (c *WriteFiles) decode(r *reader) {
 
 func (c *WriteFiles) apply(s *State) Result { return s.changeWorker(c.Bot, c.write) }
 
+// write checks the command's guard, and applies its patch to the upload. The last patch completes the upload.
 func (c *WriteFiles) write(b *Bot) Result {
 	u := b.uploads[c.To]
 	base, rev := b.Base(c.To)
@@ -189,6 +190,7 @@ func (c *WriteFiles) finish(b *Bot, set fileset.Set) Result {
 	return Result{Version: f.Rev}
 }
 
+// addPut stores an operator's files in f.Put, where they wait until the worker has ended.
 func (f *Files) addPut(put fileset.Set) Result {
 	switch err := f.withPut(put).Check(); {
 	case err != nil:

@@ -65,6 +65,7 @@ const maxRelease = 1000
 // Weight is what the entry counts toward the retained bytes.
 func (e *Entry) Weight() int64 { return int64(len(e.Raw) + len(e.Before) + entryOverhead) }
 
+// pendingTree holds entries by their position.
 type pendingTree = tree[uint64, *Entry]
 
 // DeadLetter is an entry that was given up, with what an operator needs to

@@ -270,6 +270,7 @@ func (kv *kv) admit(id uint64, changes []KVChange) (res Result, settled bool) {
 	return res, res.Code != OK
 }
 
+// remember records the answer to a request. When the list is full, its older half is dropped.
 func (kv *kv) remember(r kvRequest) {
 	if len(kv.recent) >= maxRecent {
 		kv.recent = append(kv.recent[:0:0], kv.recent[maxRecent/2:]...)

@@ -71,7 +71,7 @@ func (m *Machine) Apply(index uint64, entry []byte) any {
 		return []Result{refused("this node has stopped: " + m.stopped.Error())}
 	}
 	m.state.changes.reset()
-	m.state.kept = false
+	m.state.refersToEntry = false
 	agreed := m.state.agreed.Index
 	for i, c := range cmds {
 		if c.cmd != nil {
@@ -104,7 +104,7 @@ func (m *Machine) reuse(buf []byte) {
 	switch {
 	case buf == nil: // an uncompressed entry needs no buffer
 		return
-	case m.state.kept:
+	case m.state.refersToEntry:
 		if len(buf) > 0 && cap(m.scratch) > 0 && &buf[0] == &m.scratch[:1][0] {
 			m.scratch = nil // the state owns it now
 		}
@@ -161,6 +161,8 @@ func parse(scratch, entry []byte) ([]parsed, []Result, []byte, error) {
 	return cmds, results, buf, nil
 }
 
+// parseCommand decodes one command. A malformed or skipped command gets a Result instead. An error means that this node
+// must stop.
 func parseCommand(raw []byte) (parsed, Result, error) {
 	generation, cmd, err := Decode(raw)
 	var unknown *UnknownKindError
@@ -207,7 +209,7 @@ func (s *State) applyParsed(c parsed) Result {
 		return botsHeld
 	}
 	r := c.cmd.apply(s)
-	s.kept = s.kept || retainsBytes(c.cmd)
+	s.refersToEntry = s.refersToEntry || retainsBytes(c.cmd)
 	if r.Code == OK {
 		s.changes.note(c.cmd)
 		if endsClients(c.cmd) {

@@ -2,6 +2,9 @@ package fsm
 
 import "github.com/botnode/botnode/discord"
 
+// This file holds the commands with which an operator disconnects and connects shards by hand, for example to move a
+// gateway session from one cluster to another.
+
 // Disconnect takes a shard from its owner and parks it. A parked shard gets no owner until a Connect.
 //
 // Guard: the epoch is in force. Effect: the epoch rises by one, so the owner's later proposals are fenced (refused),

@@ -159,6 +159,7 @@ func (rs *Releases) obstacle(n *WorkerNode) (ObstacleKind, string) {
 	return StillInstalls, fmt.Sprintf("it is installing release %d", rs.Current)
 }
 
+// addRelease checks a new release, gives it the next number, and begins to deploy it.
 func (b *Bot) addRelease(r Release, wait WaitLimit) Result {
 	rs := &b.Releases
 	if err := r.Set.Check(); err != nil {

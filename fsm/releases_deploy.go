@@ -78,6 +78,7 @@ func (b *Bot) followInstalls(worker *Consumer) {
 	}
 }
 
+// failInstall ends the deploy of the next release, because its install has failed on the node n.
 func (rs *Releases) failInstall(n *WorkerNode) {
 	in := n.Installs[rs.Next]
 	state := ReleaseInstallFailed

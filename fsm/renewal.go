@@ -39,6 +39,7 @@ func (s *State) Renew(index uint64, r Renewal) (*Capture, Result) {
 	return s.capture(max(index, r.Index)), res
 }
 
+// renew starts the new generation in s.
 func (s *State) renew(r Renewal) Result {
 	files := make(map[*Bot]Files)
 	for _, b := range s.bots {

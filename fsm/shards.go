@@ -197,6 +197,7 @@ func (c *Ready) apply(s *State) Result {
 	return sh.ok()
 }
 
+// recordGap records that events may have been lost. Only the last maxGaps records are kept.
 func (b *Bot) recordGap(g GapRecord) {
 	b.GapCount++
 	if len(b.Gaps) >= maxGaps {

@@ -59,6 +59,7 @@ type Capture struct {
 	bots       []botCapture
 }
 
+// botCapture is one bot's part of a Capture.
 type botCapture struct {
 	name     string
 	pending  []pendingTree // by shard

@@ -153,6 +153,7 @@ func (l *loader) section(id byte, sum []byte) {
 	}
 }
 
+// head reads the first section: the index, the digest and the metadata.
 func (l *loader) head() {
 	head := &reader{b: l.chunk()}
 	body := &reader{b: l.chunk()}
@@ -189,6 +190,7 @@ func (l *loader) caches() {
 	b.cache = read
 }
 
+// end reads the last section, compares its checksum with sum, and checks that nothing follows.
 func (l *loader) end(sum []byte) {
 	if got := l.chunk(); l.err == nil && !bytes.Equal(got, sum) {
 		l.fail("snapshot checksum mismatch")
@@ -202,6 +204,8 @@ func (l *loader) end(sum []byte) {
 	l.over = true
 }
 
+// loadItem restores an item of a bot's key-value store from a snapshot. An item with an empty key holds a remembered
+// answer.
 func (s *State) loadItem(r *reader) error {
 	b := s.bots[r.string()]
 	if b == nil {

@@ -48,6 +48,7 @@ func (c *Capture) writeHead(w *sectionWriter) {
 	w.end()
 }
 
+// write writes all sections of one bot.
 func (b *botCapture) write(w *sectionWriter, format byte) {
 	for _, tree := range b.pending {
 		w.entries(sectionPending, tree)

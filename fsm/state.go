@@ -187,18 +187,18 @@ type Bot struct {
 	firstEpoch uint64
 
 	botReaders
-	journal     journal
-	kv          kv
-	cache       *cache.Cache
-	arrivals    arrivals
-	invited     map[discord.Snowflake]bool // guilds that have invited the bot and haven't arrived yet
-	waiting     int64                      // see ArrivingBytes
-	ticks       map[string]int64           // the newest time of each schedule
-	locks       map[string]LockState
-	fence       uint64 // fence of the newest lock acquisition
-	presences   map[uint32]presence
-	presenceRev uint64
-	clients     clients // the proxy's clients
+	journal       journal
+	kv            kv
+	cache         *cache.Cache
+	arrivals      arrivals
+	invited       map[discord.Snowflake]bool // guilds that have invited the bot and haven't arrived yet
+	arrivingBytes int64                      // see ArrivingBytes
+	ticks         map[string]int64           // the newest time of each schedule
+	locks         map[string]LockState
+	fence         uint64 // fence of the newest lock acquisition
+	presences     map[uint32]presence
+	presenceRev   uint64
+	clients       clients // the proxy's clients
 	// interactions are the recent interactions, which clients may answer without a key.
 	interactions interactions
 	answers      answerStore
@@ -251,8 +251,8 @@ type State struct {
 	adminTokens AdminTokens
 	botTokens   botTokens
 
-	changes *Changes // what the entry being applied does to journals; never nil
-	kept    bool     // the state refers to the bytes of the entry being applied
+	changes       *Changes // what the entry being applied does to journals; never nil
+	refersToEntry bool     // the state refers to the bytes of the entry being applied
 }
 
 // NewState returns the state before the first entry.

@@ -73,6 +73,7 @@ func (d *delegate) NotifyPingComplete(n *memberlist.Node, _ time.Duration, _ []b
 	d.probed(n.Name, false)
 }
 
+// probed records the outcome of a probe of the member with a memberlist name.
 func (d *delegate) probed(name string, failed bool) {
 	id, incarnation, ok := splitName(name)
 	if !ok {

@@ -176,6 +176,7 @@ func ValidID(id string) bool {
 	return id != "" && len(id) <= maxIDLen
 }
 
+// load reads the stored record and checks that it belongs to the node id. If there is no record, load writes a new one.
 func (i *Identity) load(id string) error {
 	b, err := i.storage.read()
 	if errors.Is(err, os.ErrNotExist) {

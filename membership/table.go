@@ -74,6 +74,7 @@ func (t *table) alive(m Meta, now time.Time) []Conflict {
 	return pairs
 }
 
+// put records m as the newest incarnation of its node, and as alive.
 func (t *table) put(m Meta, now time.Time) {
 	cur := t.members[m.ID]
 	if cur != nil && cur.Incarnation == m.Incarnation && cur.Status == Alive {

@@ -93,10 +93,10 @@ func (t *Transport) handshake(raw net.Conn) (*Conn, kind, error) {
 		return nil, 0, err
 	}
 	host := remoteHost(raw)
-	if !t.greeting.enter(host, maxGreetings) {
-		return nil, 0, errTooManyGreetings
+	if !t.handshakes.enter(host, maxHandshakes) {
+		return nil, 0, errTooManyHandshakes
 	}
-	defer t.greeting.leave(host)
+	defer t.handshakes.leave(host)
 	wrapped := t.wrapServer(raw)
 	h, err := readHeader(wrapped)
 	if err != nil {

@@ -5,11 +5,11 @@ import (
 	"sync"
 )
 
-// maxGreetings bounds the connections of one host that are still in their handshake. Without this bound a single
+// maxHandshakes bounds the connections of one host that are still in their handshake. Without this bound a single
 // stranger could use up maxInbound.
-const maxGreetings = 128
+const maxHandshakes = 128
 
-var errTooManyGreetings = errors.New("too many concurrent handshakes from this host")
+var errTooManyHandshakes = errors.New("too many concurrent handshakes from this host")
 
 // byHost counts connections by their remote host. The zero value is ready for use.
 type byHost struct {

@@ -101,6 +101,7 @@ func (r *registry) admit(p Peer, force bool) (release func(), known Peer, v verd
 	return r.releaser(e), p, admitted
 }
 
+// releaser returns the function that unregisters one connection of e. The entry is removed with its last connection.
 func (r *registry) releaser(e *registered) func() {
 	return func() {
 		r.mu.Lock()

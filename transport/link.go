@@ -207,7 +207,7 @@ func (l *link) down(err error) {
 		return
 	}
 	switch {
-	case l.peer.Incarnation != 0 && isRefused(err) && l.confirmed():
+	case l.peer.Incarnation != 0 && isRefused(err) && l.socketRefuses():
 		l.report(Dead, l.ended, err)
 	case l.state != Lost:
 		l.report(Lost, time.Now(), err)
@@ -216,9 +216,9 @@ func (l *link) down(err error) {
 
 func isRefused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
 
-// confirmed reports whether the exact socket address of the last connection refuses. A name may resolve to several
+// socketRefuses reports whether the exact socket address of the last connection refuses. A name may resolve to several
 // addresses, and the refusal may have come from one that isn't the peer's.
-func (l *link) confirmed() bool {
+func (l *link) socketRefuses() bool {
 	if l.remote == l.addr {
 		return true
 	}
@@ -231,6 +231,7 @@ func (l *link) confirmed() bool {
 	return isRefused(err)
 }
 
+// report records the link's new state, and passes it to Options.OnLink.
 func (l *link) report(s LinkState, at time.Time, err error) {
 	if l.state == Lost && s == Up {
 		l.t.endStuck(l.addr, l.t.timing.ping)

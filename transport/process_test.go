@@ -117,7 +117,7 @@ func TestDeathBehindAName(t *testing.T) {
 	reaches(t, events, Up, 1)
 	// A refusal by another of the name's addresses proves nothing.
 	living := &link{t: w, addr: "name:" + port, remote: p.Addr()}
-	if living.confirmed() {
+	if living.socketRefuses() {
 		t.Error("a living socket address confirmed a death")
 	}
 	_ = p.Close()

@@ -93,10 +93,10 @@ func (t *Transport) askOnce(
 func (t *Transport) serveOnce(c *Conn, serve func(context.Context, Peer, string, []byte) []byte) {
 	defer func() { _ = c.Close() }()
 	host := remoteHost(c)
-	if !t.strange.enter(host, maxStrangersOfHost) {
+	if !t.outsiders.enter(host, maxStrangersOfHost) {
 		return
 	}
-	defer t.strange.leave(host)
+	defer t.outsiders.leave(host)
 	defer t.strangers.Add(-1)
 	if t.strangers.Add(1) > maxStrangers {
 		return

@@ -277,16 +277,16 @@ func TestDeathIsSeenUnderTLS(t *testing.T) {
 
 func TestOneHostCannotHoldAllHandshakes(t *testing.T) {
 	var b byHost
-	for range maxGreetings {
-		if !b.enter("x", maxGreetings) {
+	for range maxHandshakes {
+		if !b.enter("x", maxHandshakes) {
 			t.Fatal("refused too early")
 		}
 	}
-	if b.enter("x", maxGreetings) || !b.enter("y", maxGreetings) {
+	if b.enter("x", maxHandshakes) || !b.enter("y", maxHandshakes) {
 		t.Error("the bound is not a host's")
 	}
 	b.leave("x")
-	if !b.enter("x", maxGreetings) {
+	if !b.enter("x", maxHandshakes) {
 		t.Error("a place that was left isn't free")
 	}
 }

@@ -42,15 +42,15 @@ type Transport struct {
 	once   sync.Once
 	wg     sync.WaitGroup // every goroutine of the package
 
-	inbound   atomic.Int32
-	strangers atomic.Int32
-	greeting  byHost // accepted connections still in their handshake
-	strange   byHost // connections of strangers and foreign nodes
-	refusals  refusals
-	handlers  [256]atomic.Pointer[handler]
-	peers     registry
-	raft      streams
-	gossip    streams
+	inbound    atomic.Int32
+	strangers  atomic.Int32
+	handshakes byHost // accepted connections still in their handshake
+	outsiders  byHost // connections of strangers and foreign nodes
+	refusals   refusals
+	handlers   [256]atomic.Pointer[handler]
+	peers      registry
+	raft       streams
+	gossip     streams
 
 	mu      sync.Mutex // guards the maps
 	closing bool       // once set, no goroutine or connection is added

@@ -220,6 +220,7 @@ type SealedSecret struct {
 	Box          []byte
 }
 
+// unseal decrypts a secret with its predecessor and keeps it, unless its epoch is known already.
 func (rec *record) unseal(s SealedSecret) error {
 	if _, ok := rec.secret(s.Epoch); ok {
 		return nil

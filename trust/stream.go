@@ -120,6 +120,7 @@ func (b *streamBox) next(last bool) (nonce, data []byte) {
 	return nonce, data
 }
 
+// streamWriter encrypts a stream chunk by chunk.
 type streamWriter struct {
 	w    io.Writer
 	box  streamBox
@@ -144,6 +145,7 @@ func (s *streamWriter) Write(b []byte) (int, error) {
 	return written, s.err
 }
 
+// flush seals the buffered bytes as one chunk, and writes the chunk.
 func (s *streamWriter) flush(last bool) {
 	if s.err != nil {
 		return
@@ -206,6 +208,7 @@ func NewReader(r io.Reader, key func(epoch uint64) (BackupKey, bool), about []by
 	return &streamReader{r: r, box: newStreamBox(k, head, about)}, nil
 }
 
+// streamReader decrypts a stream chunk by chunk.
 type streamReader struct {
 	r    io.Reader
 	box  streamBox
@@ -228,6 +231,7 @@ func (s *streamReader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
+// fill reads and decrypts the next chunk. It returns io.EOF after the last chunk.
 func (s *streamReader) fill() error {
 	if s.last {
 		return io.EOF

@@ -141,6 +141,7 @@ func (s *sender) begin(p position) {
 // refuse answers that the entry was not appended. Call it only for an entry that wasn't proposed.
 func refuse(e heldEntry) { e.reply([]byte{gotNotLeader}, nil) }
 
+// propose hands an entry to raft, and replies to the entry's sender once the outcome is known.
 func (a *Acceptor) propose(e heldEntry) {
 	f := propose(a.raft, e.entry, e.shared)
 	answer := func(context.Context) {
@@ -163,6 +164,7 @@ func propose(r *consensus.Raft, entry []byte, shared bool) *consensus.Future {
 	return r.Propose(entry)
 }
 
+// readIndex answers a request for a linearizable index.
 func (a *Acceptor) readIndex(reply func([]byte, error)) {
 	ok := a.raft.Go(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, acceptTimeout)

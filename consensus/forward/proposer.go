@@ -158,6 +158,7 @@ func (p *Proposer) SubmitContext(ctx context.Context, cmd []byte, done func(res 
 	return p.submit(ctx, command{bytes: cmd, done: done})
 }
 
+// submit queues a command, and waits for room while the queue is full.
 func (p *Proposer) submit(ctx context.Context, c command) error {
 	for {
 		space, err := p.enqueue(c)

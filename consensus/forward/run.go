@@ -93,6 +93,7 @@ func (f *flight) leave() {
 	f.cancel()
 }
 
+// begin starts a new stream to a leader. No batch may be in flight.
 func (f *flight) begin(leader consensus.Leader) {
 	f.cancel()
 	f.ctx, f.cancel = context.WithCancel(context.Background())
@@ -152,6 +153,7 @@ func (p *Proposer) send(f *flight, cmds []command) {
 	})
 }
 
+// waitLocal waits for the outcome of a batch that was proposed on this node, and stores the outcome in b.
 func (b *batch) waitLocal(ctx context.Context, f *consensus.Future, limit time.Duration, encode func(any) []byte) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -163,6 +165,7 @@ func (b *batch) waitLocal(ctx context.Context, f *consensus.Future, limit time.D
 	b.res = encode(res)
 }
 
+// callRemote sends a batch to the leader at addr, and stores the outcome in b.
 func (b *batch) callRemote(ctx context.Context, c consensus.Caller, addr string, req []byte, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

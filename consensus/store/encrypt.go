@@ -43,6 +43,7 @@ type entryCipher struct {
 	n uint64
 }
 
+// cipherOf returns the cipher for the entry at an index.
 func (c *encryption) cipherOf(index uint64) cipher.AEAD {
 	n := index / entriesPerKey
 	e := c.last.Load()

@@ -219,6 +219,7 @@ func (s *Snapshots) seal(id string) error {
 	return durable.WriteFile(filepath.Join(s.dir, snapshotDir, id), sumFile, []byte(sum))
 }
 
+// checkMeta compares a snapshot's meta.json with its stored checksum.
 func (s *Snapshots) checkMeta(id string) error {
 	want, err := os.ReadFile(filepath.Join(s.dir, snapshotDir, id, sumFile))
 	if err != nil {

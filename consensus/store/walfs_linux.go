@@ -25,6 +25,7 @@ func (d dataFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	return syncingData(d.FS.OpenWriter(dir, name))
 }
 
+// syncingData wraps a newly opened file in a dataFile, if the file gives access to its descriptor.
 func syncingData(f types.WritableFile, err error) (types.WritableFile, error) {
 	if raw, ok := f.(syscall.Conn); ok && err == nil {
 		return &dataFile{WritableFile: f, raw: raw}, nil

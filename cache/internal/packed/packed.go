@@ -225,6 +225,7 @@ func (s *shape) fill(out []byte, values string) []byte {
 	return out
 }
 
+// uvarint reads a number from the start of s. It is binary.Uvarint for a string.
 func uvarint(s string) (n uint64, rest string) {
 	for i := range len(s) {
 		c := s[i]

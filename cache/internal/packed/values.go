@@ -2,6 +2,8 @@ package packed
 
 import "encoding/binary"
 
+// This file converts the values that occur in Discord's JSON (ids, hashes and times) to their binary forms, and back.
+
 // decimal parses a number that has no sign and no leading zero.
 func decimal(s []byte) (n uint64, ok bool) {
 	leadingZero := len(s) > 1 && s[0] == '0'
@@ -38,6 +40,7 @@ func digits(s []byte) (h [hashBytes]byte, ok bool) {
 	return h, true
 }
 
+// appendDigits is the inverse of digits.
 func appendDigits(to []byte, h string) []byte {
 	const hex = "0123456789abcdef"
 	for i := range len(h) {

@@ -5,6 +5,9 @@ import (
 	"sync"
 )
 
+// This file redistributes entries among neighbouring pages of the tree, when a page is too full for a write or has
+// become too empty.
+
 const (
 	// siblings is how many pages redistribute their entries when one is full. Splitting only the
 	// full page would leave pages up to half empty.
