@@ -6,6 +6,9 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
+// This file encodes a bot's list of errors for commands, snapshots and the digest. The order of the fields is the
+// stored format.
+
 // texts lists a group's texts in the order of their encoding.
 func (g *ErrorGroup) texts() []*string {
 	return []*string{&g.ID, &g.Site, &g.Kind, &g.Title, &g.Handler, &g.Place, &g.Stack, &g.Text, &g.Version, &g.Commit}
@@ -37,9 +40,14 @@ func decodeErrorGroup(r *reader) *ErrorGroup {
 	for _, text := range g.texts() {
 		*text = r.string()
 	}
-	g.Count, g.First, g.Last, g.Release = r.uint(), r.int(), r.int(), r.uint()
-	g.Nodes, g.Alerted = r.strings(), r.bool()
-	g.Guilds, g.Users = decodeDistinct(r), decodeDistinct(r)
+	g.Count = r.uint()
+	g.First = r.int()
+	g.Last = r.int()
+	g.Release = r.uint()
+	g.Nodes = r.strings()
+	g.Alerted = r.bool()
+	g.Guilds = decodeDistinct(r)
+	g.Users = decodeDistinct(r)
 	for range r.count(4) {
 		g.Events = append(g.Events, FailedEvent{
 			At: r.int(), Guild: discord.Snowflake(r.uint()), User: discord.Snowflake(r.uint()),
@@ -70,7 +78,8 @@ func (e *botErrors) encodeReports(w *writer) {
 	}
 }
 
-// digest is zero before the first report, as in versions that have no list.
+// digest returns the digest of the list. It is zero before the first report, so that it agrees with versions of botnode
+// that have no list.
 func (e *botErrors) digest() (sum Digest) {
 	if len(e.reports) == 0 {
 		return sum
@@ -86,6 +95,7 @@ func (e *botErrors) digest() (sum Digest) {
 	return sum
 }
 
+// write writes the bot's errors to a snapshot, if any were ever reported.
 func (e *botErrors) write(to *sectionWriter, bot string) {
 	if len(e.reports) == 0 {
 		return
@@ -99,6 +109,7 @@ func (e *botErrors) write(to *sectionWriter, bot string) {
 	to.end()
 }
 
+// loadErrors restores a bot's errors from a snapshot.
 func (s *State) loadErrors(r *reader) error {
 	b := s.bots[r.string()]
 	if b == nil {

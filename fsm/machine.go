@@ -71,7 +71,7 @@ func (m *Machine) Apply(index uint64, entry []byte) any {
 		return []Result{refused("this node has stopped: " + m.stopped.Error())}
 	}
 	m.state.changes.reset()
-	m.state.kept = false
+	m.state.refersToEntry = false
 	agreed := m.state.agreed.Index
 	for i, c := range cmds {
 		if c.cmd != nil {
@@ -98,13 +98,13 @@ func (m *Machine) Apply(index uint64, entry []byte) any {
 	return results
 }
 
-// reuse saves an entry's buffer for a later entry, unless the state refers to it or one huge event
-// made it large.
+// reuse saves an entry's buffer for a later entry, unless the state refers to the buffer, or one huge event has made
+// the buffer large.
 func (m *Machine) reuse(buf []byte) {
 	switch {
 	case buf == nil: // an uncompressed entry needs no buffer
 		return
-	case m.state.kept:
+	case m.state.refersToEntry:
 		if len(buf) > 0 && cap(m.scratch) > 0 && &buf[0] == &m.scratch[:1][0] {
 			m.scratch = nil // the state owns it now
 		}
@@ -142,13 +142,13 @@ type parsed struct {
 	cmd        Command
 }
 
-// parse decodes the commands of an entry, into scratch if they fit, and fills in the results of
-// malformed or skipped ones. It returns the buffer that they refer to, unless that is the entry. An
-// error means that this version can't know what the entry does.
+// parse decodes the commands of an entry, and fills in the results of malformed or skipped commands. It unpacks the
+// entry into scratch if the entry fits. parse returns the buffer that the commands refer to, or nil if they refer to
+// the entry itself. An error means that this version can't know what the entry does.
 func parse(scratch, entry []byte) ([]parsed, []Result, []byte, error) {
 	raws, buf, err := splitBatch(scratch, entry)
 	if err != nil {
-		// Equal on all nodes, since the bytes are.
+		// This result is equal on all nodes, because they all have the same bytes.
 		return nil, []Result{{Code: Malformed, Msg: err.Error()}}, nil, nil
 	}
 	cmds := make([]parsed, len(raws))
@@ -161,6 +161,8 @@ func parse(scratch, entry []byte) ([]parsed, []Result, []byte, error) {
 	return cmds, results, buf, nil
 }
 
+// parseCommand decodes one command. A malformed or skipped command gets a Result instead. An error means that this node
+// must stop.
 func parseCommand(raw []byte) (parsed, Result, error) {
 	generation, cmd, err := Decode(raw)
 	var unknown *UnknownKindError
@@ -207,7 +209,7 @@ func (s *State) applyParsed(c parsed) Result {
 		return botsHeld
 	}
 	r := c.cmd.apply(s)
-	s.kept = s.kept || retainsBytes(c.cmd)
+	s.refersToEntry = s.refersToEntry || retainsBytes(c.cmd)
 	if r.Code == OK {
 		s.changes.note(c.cmd)
 		if endsClients(c.cmd) {
@@ -273,7 +275,7 @@ func (m *Machine) View(f func(index uint64, s *State)) {
 
 // Capture captures the state for a snapshot. It fails only once the machine has stopped.
 func (m *Machine) Capture() (*Capture, error) {
-	// The write lock, since a capture marks shared memory as shared.
+	// Capturing needs the write lock, because it marks the memory that the capture shares with the state.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.stopped != nil {

@@ -67,12 +67,12 @@ const (
 	lastChunk     = 1 << 31
 )
 
-// purposeStream keys one stream.
+// purposeStream is the purpose with which the key of one stream is derived from the backup key.
 const purposeStream = "botnode stream"
 
-// NewWriter returns a writer that encrypts to w. about is extra data that is authenticated but stored elsewhere, such
-// as a file's header; it may be nil. Close ends the stream; without it a reader reports a missing end. It doesn't close
-// w.
+// NewWriter returns a writer that encrypts to w. The parameter about is extra data that is authenticated but stored
+// elsewhere, such as a file's header, and may be nil. The writer's Close ends the stream, and doesn't close w. Without
+// that Close, a reader reports that the end is missing.
 func NewWriter(w io.Writer, k BackupKey, about []byte) (io.WriteCloser, error) {
 	head := make([]byte, 0, streamHead)
 	head = append(head, streamMagic...)
@@ -120,6 +120,7 @@ func (b *streamBox) next(last bool) (nonce, data []byte) {
 	return nonce, data
 }
 
+// streamWriter encrypts a stream chunk by chunk.
 type streamWriter struct {
 	w    io.Writer
 	box  streamBox
@@ -144,6 +145,7 @@ func (s *streamWriter) Write(b []byte) (int, error) {
 	return written, s.err
 }
 
+// flush seals the buffered bytes as one chunk, and writes the chunk.
 func (s *streamWriter) flush(last bool) {
 	if s.err != nil {
 		return
@@ -206,6 +208,7 @@ func NewReader(r io.Reader, key func(epoch uint64) (BackupKey, bool), about []by
 	return &streamReader{r: r, box: newStreamBox(k, head, about)}, nil
 }
 
+// streamReader decrypts a stream chunk by chunk.
 type streamReader struct {
 	r    io.Reader
 	box  streamBox
@@ -228,6 +231,7 @@ func (s *streamReader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
+// fill reads and decrypts the next chunk. It returns io.EOF after the last chunk.
 func (s *streamReader) fill() error {
 	if s.last {
 		return io.EOF
