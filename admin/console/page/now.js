@@ -1,25 +1,14 @@
 // @ts-nocheck: older than the checks of tools/lint-js
 // The view for the cluster's operator: what is wrong, who does what, what happened.
 import { ask, h, say } from './dom.js'
-import { may, path, request } from './api.js'
+import { act } from './act.js'
+import { may, path } from './api.js'
 import { backups } from './backups.js'
 import { href } from './route.js'
 import { bytes, number, plural, rate, since } from './text.js'
 import { cells, legend } from './shards.js'
 import { timeline } from './timeline.js'
 import { worker } from './worker.js'
-
-// act sends a command and shows its outcome.
-export async function act(method, to, body, done) {
-  try {
-    await request(method, to, body)
-    say(done)
-    return true
-  } catch (e) {
-    say(e.message + (e.hint ? `: ${e.hint}` : ''), true)
-    return false
-  }
-}
 
 export async function copy(text) {
   try {

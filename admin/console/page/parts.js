@@ -4,9 +4,7 @@ import { address, here, href } from './route.js'
 import { clock, full } from './text.js'
 /** @import { Loaded } from './read.js' */
 /** @import { Params } from './route.js' */
-/** @import { Names, Origin } from './types.js' */
-
-/** @typedef {Node | string | number | false | null | undefined | unknown[]} Content What `h` takes as a child. */
+/** @import { Content, Names, Origin } from './types.js' */
 
 /** @param {...Content} text */
 export const empty = (...text) => h('p', { class: 'empty' }, text)

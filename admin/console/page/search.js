@@ -4,9 +4,8 @@ import { channelLink, commandLink, empty, guildLink, heading, loaded, userLink }
 import { reader } from './read.js'
 import { address } from './route.js'
 import { oneStory, stories } from './story.js'
-/** @import { Content } from './parts.js' */
 /** @import { Reader } from './read.js' */
-/** @import { Found, Match, Page, Series } from './types.js' */
+/** @import { Content, Found, Match, Page, Series } from './types.js' */
 
 /** @type {Reader<Found>} */
 const find = reader(15)

@@ -2,7 +2,7 @@
 // Shards as cells: large and numbered if there are few, small if there are hundreds.
 import { ask, dialog, h } from './dom.js'
 import { may, path } from './api.js'
-import { act } from './now.js'
+import { act } from './act.js'
 import { row } from './parts.js'
 import { full, ms, number } from './text.js'
 

@@ -1,5 +1,6 @@
 // The fields of the admin API's answers that the pages use, named as in package admin. Only the type checker reads it.
-/** @import { Content } from './parts.js' */
+
+/** @typedef {Node | string | number | false | null | undefined | unknown[]} Content What `h` takes as a child. */
 
 /**
  * @typedef {object} Overview

@@ -13,7 +13,7 @@ const MAX_EARLY = 1000;
 
 /**
  * The timeouts of the program's start. They are a hazard only if they outlast it.
- * @type {Map<import('./timers.cjs').Timer, string> | undefined}
+ * @type {Map<import('./types.cjs').Timer, string> | undefined}
  */
 let early = new Map();
 /** @type {Map<object, () => void>} one tick of each timer that has been due during the pause */
@@ -23,7 +23,7 @@ let streamsMarked = false;
 
 /**
  * @param {string} file
- * @param {import('./timers.cjs').Timer} [timeout] is given unless the timer repeats
+ * @param {import('./types.cjs').Timer} [timeout] is given unless the timer repeats
  */
 function reportJob(file, timeout) {
   if (timeout && early && early.size < MAX_EARLY) early.set(timeout, file);

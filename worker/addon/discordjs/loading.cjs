@@ -161,7 +161,7 @@ function joinStart(code) {
 
 /**
  * Sets a timer of the program's own files or of a package for sleeping, and notes it if the program is starting.
- * @param {() => import('./timers.cjs').Timer} set
+ * @param {() => import('./types.cjs').Timer} set
  * @param {unknown} ms
  * @param {Function} [callback] the timer of a promise has none
  */

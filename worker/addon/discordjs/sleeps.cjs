@@ -14,7 +14,7 @@ const LONG_MS = 5000;
  * @typedef {object} Sleep
  * @property {number} dueAt
  * @property {boolean} inBackground neither it nor what follows it is a part of the start
- * @property {import('./timers.cjs').Timer} [timer]
+ * @property {import('./types.cjs').Timer} [timer]
  */
 /** @typedef {import('./stacks.cjs').Stack} Stack */
 

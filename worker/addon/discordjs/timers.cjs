@@ -9,7 +9,7 @@ const { reportJob, runJob } = require('./jobs.cjs');
 const { setSleep } = require('./loading.cjs');
 const { currentWork, outsideWork } = require('./work.cjs');
 
-/** @typedef {{ _destroyed: boolean }} Timer a Timeout, or what stands for that of a promise */
+/** @typedef {import('./types.cjs').Timer} Timer */
 /** @typedef {{ file: string, job: boolean, repeats: boolean }} Origin if it is no job, an event began it */
 
 /** Packages whose timers run the program's jobs. Those of other packages keep connections and caches. */

@@ -5,9 +5,8 @@ Until asyncio, a library or an HTTP client is imported, nothing is loaded but th
 
 from . import audit, databases, environment
 from .imports import after_import
+from .program import LIBRARIES
 
-# py-cord's package is called discord, too.
-LIBRARIES = ("discord", "nextcord", "disnake")
 HTTP_CLIENTS = ("aiohttp", "http.client", "httpx", "urllib3")
 
 

@@ -5,6 +5,9 @@ from __future__ import annotations
 import os
 import sys
 
+# The packages of discord.py and its forks. The package of py-cord is called discord, too.
+LIBRARIES = ("discord", "nextcord", "disnake")
+
 STDLIB = os.path.dirname(os.__file__) + "/"
 
 _own_packages: tuple[str, ...] = ()

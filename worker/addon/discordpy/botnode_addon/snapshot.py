@@ -10,7 +10,7 @@ import functools
 from types import MemberDescriptorType
 from typing import Any
 
-from . import LIBRARIES
+from .program import LIBRARIES
 
 # The attributes whose objects are kept too. Any other leads to the cache as it is now: a guild is too large to copy.
 NESTED = frozenset(("_user", "author", "member", "message", "cached_message", "channel"))

@@ -6,9 +6,8 @@ import gc
 from types import FrameType
 from typing import Any
 
-from . import LIBRARIES
 from .patch import find
-from .program import is_program
+from .program import LIBRARIES, is_program
 
 # The attributes for the frame, and for what is awaited, of a coroutine, a generator and an asynchronous generator.
 _ATTRIBUTES = (("cr_frame", "cr_await"), ("gi_frame", "gi_yieldfrom"), ("ag_frame", "ag_await"))
