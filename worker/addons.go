@@ -10,30 +10,38 @@ import (
 	"sync"
 )
 
-// addonFiles are the add-ons' sources. The patterns name files, since a folder would leave out __init__.py, and with
-// all: would bring tests and __pycache__ along.
+// addonFiles are the sources of the add-ons: the code that botnode has Node.js, Bun or Python load into a worker, to
+// connect its Discord library to the node. The patterns name files and not folders, since embedding a folder would
+// leave out __init__.py, and the prefix all: would bring tests and __pycache__ along.
 //
-//go:embed addon/discordjs/*.cjs addon/discordpy/sitecustomize.py addon/discordpy/botnode_addon/*.py
+//go:embed addon/notstate.txt addon/discordjs/*.cjs addon/discordpy/sitecustomize.py addon/discordpy/botnode_addon/*.py
 var addonFiles embed.FS
 
-// What the runtimes are pointed at, in the add-ons' folder.
+// NotStateRules returns the text of addon/notstate.txt, which lists the names of files that are never a bot's state.
+func NotStateRules() string {
+	text, _ := addonFiles.ReadFile("addon/notstate.txt") // it is embedded
+	return string(text)
+}
+
+// The paths, within the add-ons' folder, that go into the environment of Node.js or Bun, and of Python.
 const (
 	nodeEntry  = "addon/discordjs/addon.cjs"
 	pythonPath = "addon/discordpy"
 )
 
-// addons is the folder from which copies load their add-on. Only the supervisor's user has access.
+// addons is the folder on disk from which each copy (one run of the worker's program) loads its add-on. Only the
+// supervisor's user has access.
 type addons struct {
 	dir string
 	mu  sync.Mutex // held while files are written
 }
 
-// newAddons writes the add-ons to dir, in place of what it has, or to a temporary folder if dir is "".
+// newAddons empties dir, and writes the add-ons into it. If dir is "", it uses a temporary folder.
 func newAddons(dir string) (_ *addons, err error) {
-	if dir == "" || strings.ContainsRune(dir, filepath.ListSeparator) { // which PYTHONPATH can't quote
+	if dir == "" || strings.ContainsRune(dir, filepath.ListSeparator) { // PYTHONPATH can't quote the separator
 		dir, err = os.MkdirTemp("", "botnode-worker-")
 	} else {
-		err = os.RemoveAll(dir) // another version's, after a crash
+		err = os.RemoveAll(dir) // a crash may have left the add-ons of another version there
 	}
 	if err == nil {
 		dir, err = filepath.Abs(dir)
@@ -50,8 +58,8 @@ func newAddons(dir string) (_ *addons, err error) {
 	return a, nil
 }
 
-// write writes the files that are missing. It is called before each start: systems delete old temporary files, and
-// a Python without its add-on would go to Discord directly.
+// write writes the add-ons' files that are missing or incomplete. It is called before each start of a copy, because
+// systems delete old temporary files, and a Python program without its add-on would connect to Discord directly.
 func (a *addons) write() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -66,8 +74,11 @@ func (a *addons) write() error {
 			return os.MkdirAll(path, 0o700)
 		}
 		text, err := addonFiles.ReadFile(name)
-		if have, missing := os.Stat(path); err != nil || missing == nil && have.Size() == int64(len(text)) {
+		if err != nil {
 			return err
+		}
+		if onDisk, err := os.Stat(path); err == nil && onDisk.Size() == int64(len(text)) {
+			return nil
 		}
 		return os.WriteFile(path, text, 0o600)
 	})
@@ -77,8 +88,8 @@ func (a *addons) write() error {
 	return nil
 }
 
-// makePrivate makes a folder, unless it is there and no other user can write to it. If a temporary folder was
-// deleted, another user may have taken its name.
+// makePrivate creates a folder to which only this user has access. If the folder exists, it has to belong to this user:
+// after a temporary folder was deleted, another user may have taken its name.
 func makePrivate(dir string) error {
 	info, err := os.Lstat(dir)
 	switch {

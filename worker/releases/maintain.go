@@ -103,7 +103,7 @@ func writtenSince(dir string, since time.Time) (files []string, err error) {
 		switch {
 		case dependency.MatchString(name):
 			return skip(d)
-		case !d.Type().IsRegular(), survey.NeverState(name):
+		case !d.Type().IsRegular(), survey.IsDisposable(name):
 		case newer(name), slices.ContainsFunc(fileset.Journals(name), newer):
 			files = append(files, name)
 		}

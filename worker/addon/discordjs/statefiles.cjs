@@ -1,34 +1,40 @@
-// Finds state files: those that the program has read or looked for, and later writes. A second process would
-// overwrite them with what it read at its start.
+// Watches the program's calls of node:fs to find a state file: a file that the program has read or looked for, and
+// later writes. If a second process of the bot ran at the same time, it would overwrite such a file with what it read
+// at its own start. The first state file is reported to the node, which warns the operator.
 'use strict';
 
 const fs = require('node:fs');
 const path = require('node:path');
 const { fileURLToPath } = require('node:url');
 const { isFound, reportFinding } = require('./findings.cjs');
+const { mayBeState } = require('./notstate.cjs');
 
-/** Code, logs, locks, and the files of tools and of the system. */
-const NO_STATE = new RegExp([
-  String.raw`\.(?:[cm]?[jt]sx?|node|wasm|map|log|lock|pid|pem|crt)$`,
-  String.raw`/(?:package\.json|tsconfig[^/]*\.json|\.env[^/]*)$`,
-  String.raw`/(?:node_modules|\.yarn|tsx-\d+)(?:/|$)`,
-  '^/(?:proc|sys|dev(?!/shm)|usr/(?:bin|lib|share))/',
-].join('|'));
-/** Past this many files, every file counts as read. */
+/** Once this many paths are remembered, no more are added, and every file counts as read. */
 const MAX_FILES = 10_000;
 
-/** @type {Map<string, 'read' | 'checked' | 'listed'>} */
+/**
+ * How the program has looked at a path: it has read a file, checked whether a file exists, or listed a folder.
+ * @typedef {'read' | 'checked' | 'listed'} Access
+ */
+
+/** @type {Map<string, Access>} by absolute path */
 const seen = new Map();
 
-/** @param {unknown} given returns its absolute path, unless it can't be a state file */
+/**
+ * Returns the absolute path that an argument of fs names, or undefined if the argument is no path.
+ * @param {unknown} given
+ */
 function resolve(given) {
   const name = given instanceof URL ? fileURLToPath(given) : given;
   if (typeof name !== 'string' && !Buffer.isBuffer(name)) return undefined;
-  const file = path.resolve(String(name));
-  return NO_STATE.test(file) ? undefined : file;
+  return path.resolve(String(name));
 }
 
-/** @param {string} file returns it without links. A release has links to its files, which atomic writers follow. */
+/**
+ * Returns a file's path with its symbolic links resolved. A release has links to the replicated files, and packages
+ * that write a file atomically follow those links.
+ * @param {string} file
+ */
 function withoutLinks(file) {
   try {
     return fs.realpathSync.native(file);
@@ -38,30 +44,38 @@ function withoutLinks(file) {
 }
 
 /**
+ * Remembers that the program has looked at a path.
  * @param {unknown} given
- * @param {'read' | 'checked' | 'listed'} how
+ * @param {Access} how
  */
 function read(given, how) {
   const file = resolve(given);
-  if (!file) return;
-  if (seen.size < MAX_FILES && seen.get(file) !== how && (how !== 'checked' || !seen.has(file))) {
-    seen.set(file, how).set(withoutLinks(file), how);
-  }
+  if (!file || seen.size >= MAX_FILES) return;
+  // A check tells less than a read or a listing, so it replaces neither.
+  const isKnown = how === 'checked' ? seen.has(file) : seen.get(file) === how;
+  if (isKnown) return;
+  // A folder matters if a file in it may be state.
+  if (!mayBeState(how === 'listed' ? path.join(file, 'any') : file)) return;
+  seen.set(file, how);
+  seen.set(withoutLinks(file), how);
 }
 
 /**
+ * Reports a file that the program changes as a state file, if the program has read it before or may have.
  * @param {unknown} given
  * @param {boolean} [appends]
  */
 function write(given, appends) {
   const file = resolve(given);
-  if (!file) return;
-  // require and import read JSON by its real path, and look for it without fs.
+  if (!file || !mayBeState(file)) return;
+  // Any JSON file may have been read: require and import read it by its real path, and look for it without fs.
   const mayBeRead = file.endsWith('.json') || seen.get(path.dirname(file)) === 'listed' || seen.size >= MAX_FILES;
-  if (seen.has(file) || (mayBeRead && !appends)) reportFinding('state_file', file);
+  const mayOverwriteWhatWasRead = mayBeRead && !appends;
+  if (seen.has(file) || mayOverwriteWhatWasRead) reportFinding('state_file', file);
 }
 
 /**
+ * Notes the opening of a file as a read, a write or both, as its flags say.
  * @param {unknown} file
  * @param {unknown} flags
  */
@@ -76,7 +90,10 @@ function open(file, flags) {
   if (/[wa+]/.test(mode)) write(file, mode.includes('a'));
 }
 
-/** @type {Record<string, (file: unknown, second: any, third: any) => void>} */
+/**
+ * What to note for each function of fs, given its first three arguments.
+ * @type {Record<string, (file: unknown, second: any, third: any) => void>}
+ */
 const CALLS = {
   open,
   readFile: (file) => read(file, 'read'),
@@ -93,6 +110,7 @@ const CALLS = {
 };
 
 /**
+ * Replaces the function owner[name] with one that first calls note with the same arguments.
  * @param {any} owner
  * @param {string} name
  * @param {(typeof CALLS)[string]} note
@@ -105,7 +123,7 @@ function watch(owner, name, note) {
       try {
         if (!isFound('state_file')) note(args[0], args[1], args[2]);
       } catch {
-        // The original reports a bad argument, or a working directory that is gone.
+        // The original function reports a bad argument itself, and also a working directory that is gone.
       }
       return Reflect.apply(original, self, args);
     },

@@ -1,4 +1,8 @@
-"""Finds a state file: one that the program has read or looked for, and later writes."""
+"""Finds a state file: a file that the program has read or looked for, and later writes.
+
+If a second process of the bot ran at the same time, it would overwrite such a file with what it read at its own start.
+The first state file is reported to the node, which warns the operator.
+"""
 
 from __future__ import annotations
 
@@ -13,18 +17,78 @@ TYPE_CHECKING = False  # importing typing would slow the start of every Python p
 if TYPE_CHECKING:
     from typing import Any, Callable
 
-# Past this many files, every file counts as read.
+# Once this many paths are remembered, no more are added, and every file counts as read.
 MAX_FILES = 10_000
 
-_SYSTEM = (STDLIB, "/proc/", "/sys/", "/dev/null", "/dev/urandom", "/usr/bin/", "/usr/lib/", "/usr/share/")
-_TOOLS = ("/site-packages/", "/dist-packages/", "/__pycache__/", "/.env", ".egg-info", "/.netrc", "/Modules/Setup")
-_NO_STATE = (".py", ".pyc", ".pkg", ".so", ".zip", ".log", ".lock", ".pid", ".pem", ".crt", "mime.types", ">")
+# By absolute path: whether the program has "read" a file, "checked" whether it exists, or "listed" a folder.
+_seen: dict[str, str] = {}
 
-_seen: dict[str, str] = {}  # by path: "read", "checked" or "listed"
+_DIGITS_TO_ZERO = str.maketrans("123456789", "0" * 9)
+
+
+def _read_rules() -> dict[str, list[list[str]]]:
+    """Reads notstate.txt, which lists the files that are never state. The node and the other add-on read it too.
+
+    The result has the patterns of each kind of rule. Each pattern is split at its asterisks.
+    """
+    addons = os.path.dirname(os.path.dirname(os.path.dirname(__file__)))
+    rules: dict[str, list[list[str]]] = {}
+    with open(os.path.join(addons, "notstate.txt"), "rb") as file:
+        for line in file.read().decode().splitlines():
+            if line and not line.startswith("#"):
+                kind, *patterns = line.split()
+                rules.setdefault(kind, []).extend(pattern.split("*") for pattern in patterns)
+    return rules
+
+
+def _working_directory() -> str:
+    try:
+        return os.getcwd()
+    except OSError:
+        return "/"  # the directory has been deleted
+
+
+_RULES = _read_rules()
+# The bot's folder is the working directory at the start of the process.
+_BOT_FOLDER = _working_directory() + "/"
+
+
+def _matches_rule(kind: str, name: str) -> bool:
+    """Reports whether a name matches any pattern of one kind of rule. In a pattern, 0 stands for any digit."""
+    name = name.lower().translate(_DIGITS_TO_ZERO)
+    for parts in _RULES[kind]:
+        if len(parts) == 1:  # such as package.json
+            matches = name == parts[0]
+        elif len(parts) == 2:  # such as *.log or requirements*.txt
+            matches = name.startswith(parts[0]) and name.endswith(parts[1])
+        else:  # such as *.tmp.*
+            matches = parts[1] in name
+        if matches:
+            return True
+    return False
+
+
+def _is_folder_without_state(name: str) -> bool:
+    """Reports whether a folder with this name has no state, if it is inside the bot's folder."""
+    is_foreign = _matches_rule("foreign", name) and not _matches_rule("not-foreign", name)
+    return is_foreign or _matches_rule("scratch", name)
+
+
+def may_be_state(file: str) -> bool:
+    """Reports whether a file may hold the bot's state, judging only by its absolute path."""
+    if file.startswith(STDLIB) or _matches_rule("file", os.path.basename(file)) or _matches_rule("system", file):
+        return False
+    if any(_matches_rule("dependencies", name) for name in file.split("/")):
+        return False
+    # The other rules don't apply above the bot's folder, which may itself be in /tmp or in a hidden folder.
+    if not file.startswith(_BOT_FOLDER):
+        return True
+    folders = file[len(_BOT_FOLDER):].split("/")[:-1]
+    return not any(map(_is_folder_without_state, folders))
 
 
 def watch_checks() -> None:
-    """Covers the checks for a file, which raise no audit event."""
+    """Hooks the functions that check whether a file exists. Unlike open, they raise no audit event."""
     _watch_checks(os.path, "exists", "isfile")
     after_import("pathlib", lambda pathlib: _watch_checks(pathlib.Path, "exists", "is_file"))
 
@@ -48,30 +112,37 @@ def _watch_checks(owner: Any, *names: str) -> None:
 
 
 def _resolve(path: Any) -> str:
-    """Returns an absolute path, or nothing for what can't be the first state file."""
+    """Returns an absolute path. Returns "" for a file descriptor, and once a state file has been reported."""
     if isinstance(path, int) or (reports.STATE_FILE in reports.closed_kinds):
         return ""
-    file = os.path.abspath(os.fsdecode(path))
-    ignored = file.endswith(_NO_STATE) or file.startswith(_SYSTEM) or any(part in file for part in _TOOLS)
-    return "" if ignored else file
+    return str(os.path.abspath(os.fsdecode(path)))
 
 
 def _read(path: Any, how: str) -> None:
+    """Remembers that the program has looked at a path."""
     file = _resolve(path)
     if (not file) or (len(_seen) >= MAX_FILES):
         return
-    is_known = (_seen.get(file) == how) or (how == "checked" and file in _seen)
-    if not is_known:
+    # A check tells less than a read or a listing, so it replaces neither.
+    is_known = (file in _seen) if how == "checked" else (_seen.get(file) == how)
+    if is_known:
+        return
+    # A folder matters if a file in it may be state.
+    if may_be_state(os.path.join(file, "any") if how == "listed" else file):
         _seen[file] = how
-        _seen[os.path.realpath(file)] = how  # a release has links to its files, which atomic writers follow
+        # A release has links to the replicated files, and packages that write a file atomically follow those links.
+        _seen[os.path.realpath(file)] = how
 
 
 def _write(path: Any, appends: bool = False) -> None:
+    """Reports a file that the program changes as a state file, if the program has read it before or may have."""
     file = _resolve(path)
     if not file:
         return
     may_be_read = (_seen.get(os.path.dirname(file)) == "listed") or (len(_seen) >= MAX_FILES)
-    if (file in _seen) or (may_be_read and not appends):
+    may_overwrite_what_was_read = may_be_read and not appends
+    is_read_and_written = (file in _seen) or may_overwrite_what_was_read
+    if is_read_and_written and may_be_state(file):
         reports.finding(reports.STATE_FILE, file)
 
 
@@ -83,10 +154,12 @@ def _open(path: Any, mode: object, flags: int) -> None:
 
 
 def _list(path: Any) -> None:
+    """Remembers a folder that the program lists, but not the folders in which Python looks for modules."""
     if "importlib" not in sys._getframe(2).f_code.co_filename:
         _read(path or ".", "listed")
 
 
+# The handlers of Python's audit events, by the event's name. audit.py calls them.
 AUDIT_EVENTS: dict[str, Callable[..., None]] = {
     "open": _open,
     "os.listdir": _list,
