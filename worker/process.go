@@ -13,35 +13,41 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// process is a running copy.
+// process is one copy: a single run of the worker's program, from the node's order to start it until none of its
+// operating-system processes is left.
 type process struct {
 	s       *Supervisor
-	program Program // nil until it is started
+	program Program // nil until the program is started
 
-	stopping, killed context.Context // end with stop and kill
-	stop, kill       context.CancelFunc
-	byItself         bool   // its first process has exited with 0
-	lastOutput       string // what it printed just before it failed
-	lastLines        string // see link.Message
+	stopping context.Context // ends with stop or kill
+	stop     context.CancelFunc
+	killed   context.Context // ends with kill
+	kill     context.CancelFunc
+
+	// These are known when wait has returned.
+	exitCode   int    // of the copy's first process; -1 if it has none, as after a signal or a failed start
+	lastOutput string // what the copy printed just before it failed
+	lastLines  string // what the copy printed last before it was told to stop
 
 	mu         sync.Mutex // guards what follows
-	pauses     int
+	pauses     int        // the calls of Pause that haven't had their Resume
 	running    bool
-	terminated time.Time
+	terminated time.Time // see Processes.Terminated
 }
 
 func (s *Supervisor) newProcess() *process {
-	p := &process{s: s}
+	p := &process{s: s, exitCode: -1}
 	p.killed, p.kill = context.WithCancel(context.Background())
 	p.stopping, p.stop = context.WithCancel(p.killed)
 	return p
 }
 
-// run prepares the copy's place, and runs it there. It returns how it has ended. ctx ends with the link.
+// run prepares the folder in which the copy runs, starts the program there, and waits for its end. It returns how the
+// copy has ended, in words. url is the node's address, and ctx ends with the link to that node.
 func (p *process) run(ctx context.Context, url string, order link.Message, log *zap.Logger) (why string) {
 	defer func() { log.Info("worker ended", zap.String("why", why)) }()
 	at, err := p.s.prepare(p.stopping, order.Release)
-	defer func() { at.close(ctx, !p.byItself) }()
+	defer func() { at.close(ctx, p.exitCode != 0) }()
 	if err = cmp.Or(err, p.stopping.Err()); err == nil {
 		p.program, err = p.s.o.System.Launch(&at.Place, url, order.Key)
 	}
@@ -57,7 +63,7 @@ func (p *process) run(ctx context.Context, url string, order link.Message, log *
 	return p.wait()
 }
 
-// Group implements Processes. It is 0 while none runs.
+// Group implements Processes. It returns 0 before the program has started, and once it is ending.
 func (p *process) Group() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -96,13 +102,14 @@ func (p *process) setRunning(running bool) {
 	}
 }
 
-// wait carries out stop and kill, and returns how the copy has ended once none of its processes is left.
+// wait waits until the program exits, or until stop or kill is called. Then it ends the processes that are left, and
+// returns how the copy has ended, in words.
 func (p *process) wait() string {
 	began := time.Now()
 	select {
 	case <-p.program.Exited():
 	case <-p.stopping.Done():
-		p.lastLines = p.program.LastLines() // before what it prints as it is stopped
+		p.lastLines = p.program.LastLines() // taken now, before the program prints its reaction to the signal
 		if p.killed.Err() == nil {
 			p.terminate()
 		}
@@ -114,7 +121,7 @@ func (p *process) wait() string {
 	if err != nil {
 		return "a process is still running after SIGKILL: it may be blocked on disk I/O"
 	}
-	p.byItself = exit.Code == 0
+	p.exitCode = exit.Code
 	if exit.LastErrors == "" || p.endedCleanly(began) {
 		return exit.Status
 	}
@@ -122,15 +129,20 @@ func (p *process) wait() string {
 	return exit.Status + ": " + exit.LastErrors
 }
 
-// earlyExit is the age below which even the status 0 needs a reason: many bots catch a failed login, and print it.
+// earlyExit is the age below which a copy's last errors are reported even after an exit with status 0. Many bots catch
+// a failed login, print the error, and exit normally.
 const earlyExit = time.Minute
 
-// endedCleanly reports whether the copy has exited with 0 when it was asked to, or long after it began.
+// endedCleanly reports whether the copy has exited with 0, either because it was told to stop or long after it began.
 func (p *process) endedCleanly(began time.Time) bool {
-	return p.byItself && (p.stopping.Err() != nil || time.Since(began) >= earlyExit)
+	if p.exitCode != 0 {
+		return false
+	}
+	wasToldToStop := p.stopping.Err() != nil
+	return wasToldToStop || time.Since(began) >= earlyExit
 }
 
-// terminate signals the processes, and gives them time to end.
+// terminate sends SIGTERM to the copy's processes, and waits for their end until the grace time is over.
 func (p *process) terminate() {
 	signalled := time.Now()
 	grace, cancel := context.WithTimeout(p.killed, p.s.o.times.grace)

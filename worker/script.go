@@ -2,12 +2,24 @@ package worker
 
 import (
 	"context"
-	"errors"
 	"os/exec"
 )
 
-// RunScript runs a shell command, such as an install. It has a copy's environment without a key or an add-on, and its
-// processes end as a copy's do, or with ctx. Of the options, Environment, Output and Hide are read.
+// ScriptError is the error of RunScript for a script that has ended without success.
+type ScriptError struct {
+	// Code is the script's exit code, or -1 if it has none, as after a signal.
+	Code int
+	// Why says in words how the script has ended, with the last lines of its standard error.
+	Why string
+}
+
+// Error implements error.
+func (e *ScriptError) Error() string { return e.Why }
+
+// RunScript runs a shell command, such as the install of a release, and waits for its end. The command gets the same
+// environment as the worker's program, but without a key for the node and without an add-on. Its processes are killed
+// when ctx ends, and none of them outlives the command or this process. Of the options, only Environment, Output and
+// Hide are read.
 func RunScript(ctx context.Context, o Options, at *Place, script string) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -24,11 +36,11 @@ func RunScript(ctx context.Context, o Options, at *Place, script string) error {
 	}
 	defer context.AfterFunc(ctx, p.kill)()
 	switch why := p.wait(); {
-	case p.byItself:
+	case p.exitCode == 0:
 		return nil
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	default:
-		return errors.New(why)
+		return &ScriptError{Code: p.exitCode, Why: why}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -14,18 +13,18 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-// install is one attempt to make a release's folder. It works in the folder's final place, since installers write
-// that path into their files.
+// install is one attempt to make a release's folder: it unpacks the release's files, installs the dependencies, and
+// runs the build. It works in the folder's final location, since package managers write that path into their files.
 type install struct {
 	release  *fsm.Release
 	plan     plan
 	store    *store
-	dir      string         // of the release's files
-	worker   worker.Options // Hide knows the release's secrets
+	dir      string         // the folder that gets the release's files
+	worker   worker.Options // its Hide also removes the release's own secrets
 	progress *progress
 }
 
-// install makes a release's folder, unless it is there. Its error has no secrets.
+// install makes a release's folder, unless a complete one is there. The error's text has no secrets.
 func (in *Installer) install(j *job) error {
 	folder := folderOf(&j.release)
 	began := time.Now()
@@ -52,6 +51,7 @@ func (in *Installer) install(j *job) error {
 	return nil
 }
 
+// fill takes all steps of the install, and then marks the folder as complete.
 func (x *install) fill(ctx context.Context, folder string) error {
 	if err := x.unpack(ctx); err != nil {
 		return err
@@ -74,7 +74,7 @@ func (x *install) fill(ctx context.Context, folder string) error {
 	return x.store.finish(folder, record{Dir: x.dir, Deps: deps})
 }
 
-// unpack begins the folder anew.
+// unpack discards what the release's folder has, and writes the release's files into a new one.
 func (x *install) unpack(ctx context.Context) error {
 	x.progress.set(fsm.InstallRunning, "unpacking")
 	if err := x.store.discard(folderOf(x.release)); err != nil {
@@ -90,7 +90,7 @@ func (x *install) unpack(ctx context.Context) error {
 	return errors.Join(unpack(ctx, root, x.release.Set, x.worker.Settings.Files), root.Close())
 }
 
-// run runs shell commands in the release, and shows them with their output.
+// run runs shell commands in the release's folder, and adds each command and its output to the progress.
 func (x *install) run(ctx context.Context, scripts ...string) error {
 	for _, script := range scripts {
 		shown := fmt.Sprintf("%.100s", x.worker.Hide(script))
@@ -103,14 +103,18 @@ func (x *install) run(ctx context.Context, scripts ...string) error {
 	return nil
 }
 
-// cureOf explains the status with which a shell reports an unknown program.
+// commandNotFound is the exit code with which a shell reports an unknown program.
+const commandNotFound = 127
+
+// cureOf returns advice to append to the error of a script, or "" if there is none.
 func cureOf(err error) string {
-	if strings.HasPrefix(err.Error(), "exit status 127") {
+	if failure, ok := errors.AsType[*worker.ScriptError](err); ok && failure.Code == commandNotFound {
 		return "; put that program in the node's PATH, or deploy with another --install or --build"
 	}
 	return ""
 }
 
+// shell runs one script in the release's folder, and prints the script's output to out.
 func (x *install) shell(ctx context.Context, script string, out *progress) error {
 	var at worker.Place
 	enter(&at, x.dir)
