@@ -10,10 +10,11 @@ import (
 	"strings"
 )
 
-// ErrNotRunnable is the error of Check for a program that is missing. A release may bring it.
+// ErrNotRunnable is the error of Check for a program that is missing or not executable. A node that accepts deploys may
+// start all the same, since a release (a deployed version of the bot's code) may bring the program.
 var ErrNotRunnable = errors.New("can't run")
 
-// Check returns why a command can't be run here, with the cure.
+// Check returns why the worker's command can't be run on this machine, with advice on what to change.
 func Check(command []string) error {
 	if err := supported(); err != nil {
 		return err
@@ -22,7 +23,8 @@ func Check(command []string) error {
 		return errors.New("no command given: put it after --, as in -- node bot.js")
 	}
 	name := command[0]
-	if variable, _, ok := strings.Cut(name, "="); ok && !strings.Contains(variable, "/") { // its value may be a secret
+	if variable, _, ok := strings.Cut(name, "="); ok && !strings.Contains(variable, "/") {
+		// The message leaves out the variable's value, which may be a secret.
 		return fmt.Errorf("%s=... is an environment variable, not a command: "+
 			"put it before `botnode` on the command line, and the worker inherits it",
 			variable)
@@ -36,9 +38,10 @@ func Check(command []string) error {
 
 // lookPathHint says what to do about a program that exec.LookPath has refused.
 func lookPathHint(name string, err error) string {
-	info, missing := os.Stat(name)
+	info, statErr := os.Stat(name)
+	isFile := statErr == nil && !info.IsDir()
 	switch {
-	case missing == nil && !info.IsDir(), errors.Is(err, fs.ErrPermission):
+	case isFile, errors.Is(err, fs.ErrPermission):
 		return "put an interpreter before the file, as in `-- node bot.js`, " +
 			"or make the file executable and use its path"
 	case strings.Contains(name, " "):
@@ -47,8 +50,9 @@ func lookPathHint(name string, err error) string {
 	return "install it, or use its full path"
 }
 
-// WorkingDir returns the working directory with the links through which it was entered. Only PWD tells those, and only
-// until one of them changes. It returns "" if this user can't enter the directory by its path, as after sudo.
+// WorkingDir returns the working directory by the path through which it was entered, with its symbolic links
+// unresolved. Only the variable PWD has that path, and it is valid only until one of the links is pointed elsewhere.
+// WorkingDir returns "" if this user can't enter the directory by its path, as after sudo.
 func WorkingDir() string {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -60,7 +64,8 @@ func WorkingDir() string {
 	return dir
 }
 
-// command returns the command of a copy.
+// command returns the command that starts one copy of the worker's program in a place. The copy reaches its node at
+// url, and authenticates there with key.
 func (s *Supervisor) command(at *Place, url, key string) *exec.Cmd {
 	cmd := exec.Command(at.find(s.o.Command[0]), s.o.Command[1:]...)
 	cmd.Env = s.o.Environment.of(s.addons.dir, url, key)
@@ -68,7 +73,7 @@ func (s *Supervisor) command(at *Place, url, key string) *exec.Cmd {
 	return cmd
 }
 
-// enter has a command run in the place.
+// enter gives a command the place's working directory, variables and PATH.
 func (at *Place) enter(cmd *exec.Cmd, e *Environment) {
 	cmd.Dir = at.Dir
 	cmd.Env = append(cmd.Env, at.Env...)
@@ -80,7 +85,7 @@ func (at *Place) enter(cmd *exec.Cmd, e *Environment) {
 	}
 }
 
-// find returns the path of a program in Bin, or else its name.
+// find returns the path of a program if one of the place's Bin folders has it. Otherwise it returns the name unchanged.
 func (at *Place) find(name string) string {
 	for _, dir := range at.Bin {
 		if path, err := exec.LookPath(filepath.Join(dir, name)); err == nil && !strings.Contains(name, "/") {

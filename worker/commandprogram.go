@@ -11,19 +11,22 @@ import (
 	"github.com/botnode/botnode/internal/stack"
 )
 
-// outputTimeout bounds the wait for the last output of a copy. A process that has left the group may hold it open.
+// outputTimeout bounds the wait for a program's last output after its end. A process that has left the program's
+// process group may hold the pipes open for ever.
 const outputTimeout = time.Second
 
-// commandProgram is a Program that consists of a command's process, and of those that it starts.
+// commandProgram is the Program of the real operating system: the process of a command, and all processes that descend
+// from it.
 type commandProgram struct {
 	cmd    *exec.Cmd
 	tree   *tree
 	output *output
-	temp   string        // a folder that is removed at the end, or ""
+	temp   string        // a temporary folder for pm2, which Kill removes; or ""
 	exited chan struct{} // closed when the first process has ended
 }
 
-// launchCommand starts cmd. The key is hidden in its output. Of the options, Output and Hide are read.
+// launchCommand starts cmd, and begins to read its output. key is the secret with which the program authenticates at
+// its node, and is hidden in that output. Of the options, only Output and Hide are read.
 func launchCommand(cmd *exec.Cmd, o *Options, at *Place, key string) (_ Program, err error) {
 	p := &commandProgram{cmd: cmd, exited: make(chan struct{})}
 	if p.output, err = newOutput(cmd, key, o.Hide); err != nil {
@@ -35,13 +38,15 @@ func launchCommand(cmd *exec.Cmd, o *Options, at *Place, key string) (_ Program,
 	}
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // Linux kills the child when the thread ends that has started it
+		// Linux kills the child when the thread that has started it ends. So this goroutine keeps its thread until the
+		// child has exited.
+		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		var err error
 		p.tree, err = startTree(cmd)
 		started <- err
 		if err == nil {
-			_ = cmd.Wait() // ProcessState tells the same
+			_ = cmd.Wait() // Kill reads the result from ProcessState
 			close(p.exited)
 		}
 	}()
@@ -58,19 +63,21 @@ func (p *commandProgram) Pause()                  { p.tree.pause() }
 func (p *commandProgram) Resume()                 { p.tree.resume() }
 func (p *commandProgram) LastLines() string       { return p.output.lastLines() }
 
-// Terminate waits for all processes: a shell or npm ends at once, while the program below it is still closing its
-// files.
+// Terminate sends SIGTERM, and waits for all processes, not only for the first: a shell or npm ends at once, while the
+// program below it is still closing its files.
 func (p *commandProgram) Terminate(ctx context.Context) error {
 	p.tree.terminate()
 	return p.awaitExit(ctx, p.tree.waitTerminated)
 }
 
+// Kill kills the processes that are left, frees the pipes and the temporary folder, and returns how the first process
+// has ended.
 func (p *commandProgram) Kill(ctx context.Context) (Exit, error) {
 	p.tree.kill()
 	err := p.awaitExit(ctx, p.tree.waitKilled)
 	p.output.finish(outputTimeout)
 	p.tree.release()
-	_ = os.RemoveAll(p.temp) // at worst it stays
+	_ = os.RemoveAll(p.temp) // at worst the folder stays
 	if err != nil {
 		return Exit{}, err
 	}

@@ -9,29 +9,35 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// Environment says what a copy inherits.
+// Environment says which environment variables the worker's program inherits from the supervisor. The program never
+// gets the bot's real token. It gets a key in the token's place, which is valid only at its node.
 type Environment struct {
-	// Variables are the supervisor's own, as NAME=value.
+	// Variables are the supervisor's own variables, as NAME=value.
 	Variables []string
-	// Token is the bot's real token, besides that in DISCORD_TOKEN. A variable that holds it gets the copy's key.
+	// Token is the bot's real token. The value of DISCORD_TOKEN counts as a real token too. In a variable whose value
+	// is such a token, the key replaces it.
 	Token string
-	// Secrets are values, and Withheld are names, of variables that a copy doesn't get.
-	Secrets, Withheld []string
-	// Simulated says that the node's Discord isn't the real one. The program's own token then stands for the node's
-	// bot, whoever it belongs to, and the add-ons send no bot's token to Discord.
+	// Secrets are texts that the program must not see: a variable whose value contains one is left out.
+	Secrets []string
+	// Withheld are the names of further variables that are left out.
+	Withheld []string
+	// Simulated says that the node talks to a simulated Discord. Whichever token the program has then stands for the
+	// node's bot, and the add-ons send no bot's token to the real Discord.
 	Simulated bool
 }
 
 // envSimulated is set for the add-ons if [Environment.Simulated] is.
 const envSimulated = "BOTNODE_WORKER_SIMULATED"
 
-// serviceVariables are what systemd tells the node's own process.
+// serviceVariables are what systemd tells the node's own process. They aren't meant for its children.
 var serviceVariables = []string{
 	"CREDENTIALS_DIRECTORY", "NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC",
 	"LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES",
 }
 
-// of returns the environment of a copy. Of two values of a variable, package exec takes the last.
+// of returns the environment for one run of the program: the inherited variables, the node's url, the key, and the
+// options that make Node.js, Bun and Python load botnode's add-on from the folder addons. If a variable appears twice,
+// package exec takes the last value.
 func (e *Environment) of(addons, url, key string) []string {
 	variables := e.inherited(key)
 	if e.Simulated {
@@ -40,24 +46,27 @@ func (e *Environment) of(addons, url, key string) []string {
 	return append(variables,
 		link.EnvURL+"="+url, link.EnvKey+"="+key, link.EnvToken+"="+key,
 		e.prepend("NODE_OPTIONS", "--require "+quoteOption(filepath.Join(addons, nodeEntry)), " "),
-		// As one word: Bun would take a second for its subcommand.
+		// The option and its value are one word, since Bun would take a second word for its subcommand.
 		e.prepend("BUN_OPTIONS", quoteOption("--preload="+filepath.Join(addons, nodeEntry)), " "),
 		e.prepend("PYTHONPATH", filepath.Join(addons, pythonPath), string(filepath.ListSeparator)),
 		"PYTHONUNBUFFERED=1",
 	)
 }
 
-// inherited returns the variables without the supervisor's secrets.
+// inherited returns the supervisor's variables without its secrets, and with key in place of the bot's token.
 func (e *Environment) inherited(key string) (out []string) {
 	tokens := []string{e.Token, strings.TrimSpace(e.lookup(link.EnvToken))}
 	secrets := slices.Concat(e.Secrets, tokens)
 	for _, pair := range e.Variables {
 		name, value, _ := strings.Cut(pair, "=")
+		if e.isWithheld(name) {
+			continue
+		}
 		holds := func(secret string) bool { return len(secret) >= redact.Shortest && strings.Contains(value, secret) }
-		switch i := slices.IndexFunc(tokens, holds); {
-		case strings.HasPrefix(strings.ToUpper(name), "BOTNODE_"):
-		case slices.Contains(serviceVariables, name), slices.Contains(e.Withheld, name):
-		case i >= 0 && strings.TrimPrefix(strings.TrimSpace(value), "Bot ") == tokens[i]:
+		i := slices.IndexFunc(tokens, holds)
+		isToken := i >= 0 && strings.TrimPrefix(strings.TrimSpace(value), "Bot ") == tokens[i]
+		switch {
+		case isToken:
 			out = append(out, name+"="+strings.Replace(value, tokens[i], key, 1))
 		case !slices.ContainsFunc(secrets, holds):
 			out = append(out, pair)
@@ -66,6 +75,13 @@ func (e *Environment) inherited(key string) (out []string) {
 	return out
 }
 
+// isWithheld reports whether the program doesn't inherit a variable, whatever its value.
+func (e *Environment) isWithheld(name string) bool {
+	isOfBotnode := strings.HasPrefix(strings.ToUpper(name), "BOTNODE_")
+	return isOfBotnode || slices.Contains(serviceVariables, name) || slices.Contains(e.Withheld, name)
+}
+
+// lookup returns the last value that the supervisor has for a variable, or "".
 func (e *Environment) lookup(name string) string {
 	for _, pair := range slices.Backward(e.Variables) {
 		if value, ok := strings.CutPrefix(pair, name+"="); ok {
@@ -75,7 +91,8 @@ func (e *Environment) lookup(name string) string {
 	return ""
 }
 
-// prepend puts an entry first in a variable: the add-on has to be loaded before the program's own preloads.
+// prepend returns NAME=value for a variable that is a list, with entry before the supervisor's own entries. The add-on
+// has to come first, so that it is loaded before the program's own preloads.
 func (e *Environment) prepend(name, entry, separator string) string {
 	if own := e.lookup(name); own != "" {
 		entry += separator + own

@@ -11,10 +11,13 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// lingerTime is how long a node may take to read what a copy has sent last.
+// lingerTime is how long a connection stays open after one side has ended, so that the node can still read what the
+// worker has sent last.
 const lingerTime = time.Second
 
-// forwarder is a loopback port that leads to a node elsewhere. It adds no key: the node checks each request.
+// forwarder is a TCP proxy from a loopback port to a node in another process. A worker's add-on only speaks plain HTTP
+// to 127.0.0.1, and so reaches such a node through a forwarder. The forwarder adds no credentials: the node checks the
+// key of each request itself.
 type forwarder struct {
 	ln   net.Listener
 	dial func(context.Context) (net.Conn, error)
@@ -36,7 +39,7 @@ func (f *forwarder) serve(ctx context.Context) {
 		conn, err := f.ln.Accept()
 		if err == nil {
 			wg.Go(func() { f.forward(ctx, conn) })
-		} else if pause.For(ctx, firstRetry) != nil { // descriptors may be free again by then
+		} else if pause.For(ctx, firstRetry) != nil { // the failure may pass, as a lack of descriptors does
 			return
 		}
 	}
@@ -44,14 +47,14 @@ func (f *forwarder) serve(ctx context.Context) {
 
 func (f *forwarder) close() { _ = f.ln.Close() }
 
-// forward copies both ways until one side ends.
+// forward connects a client to the node, and passes the bytes on in both directions until one side ends.
 func (f *forwarder) forward(ctx context.Context, client net.Conn) {
 	defer func() { _ = client.Close() }()
 	dialing, cancel := context.WithTimeout(ctx, connectTimeout)
 	node, err := f.dial(dialing)
 	cancel()
 	if err != nil {
-		return // the copy sees a closed connection, as if it had dialled itself
+		return // the worker sees a closed connection, as if it had dialled the node itself
 	}
 	closeBoth := func() {
 		_ = client.Close()
@@ -61,7 +64,8 @@ func (f *forwarder) forward(ctx context.Context, client net.Conn) {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		_, _ = io.Copy(node, client)
-		// Closing at once, with unread input, would reset the connection and discard the copy's last report.
+		// Only the sending half is closed. A full close with unread input would reset the connection, and so discard
+		// the worker's last report.
 		if half, ok := node.(interface{ CloseWrite() error }); ok {
 			_ = half.CloseWrite()
 		}

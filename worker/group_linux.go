@@ -9,14 +9,17 @@ import (
 	"github.com/botnode/botnode/internal/proctable"
 )
 
-// processAttributes has the first process killed if this one ends before killAtExit is in force.
+// processAttributes starts a worker's first process in a session and a process group of its own. Pdeathsig has that
+// process killed if the supervisor dies before killAtExit is in force.
 func processAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// killAtExit has the kernel kill a process group when this process ends, or when disarm is called. This process holds
-// both ends of a pipe. When either is closed, the other signals its owner: the group, with SIGKILL (fcntl(2)). That
-// needs no second process, which could be killed too, and it reaches processes that are paused.
+// killAtExit has the kernel kill a process group when the supervisor's process ends, or when disarm is called.
+//
+// The supervisor holds both ends of a pipe. Each end has the group as its owner, and SIGKILL as the signal that tells
+// the owner of input or output (fcntl(2)). When either end is closed, the other end therefore kills the group. This
+// needs no second process as a watchdog, which could be killed too, and it also reaches processes that are paused.
 func killAtExit(group int) (disarm func(), err error) {
 	var ends [2]int
 	if err := unix.Pipe2(ends[:], unix.O_CLOEXEC); err != nil {
@@ -41,8 +44,8 @@ func killAtExit(group int) (disarm func(), err error) {
 	return disarm, nil
 }
 
-// onlyZombies reports whether all processes of a group have ended. They stay in it until an init collects them, which
-// in some containers is never.
+// onlyZombies reports whether all processes of a group have ended. An ended process stays in its group until an init
+// process collects it, which in some containers never happens.
 func onlyZombies(group int) bool {
 	table := proctable.Read()
 	for _, p := range table {

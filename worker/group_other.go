@@ -8,13 +8,16 @@ import (
 	"syscall"
 )
 
+// processAttributes starts a process in a session and a process group of its own.
 func processAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
-// killAtExit has a shell kill a process group when its input ends: when this process does, or when disarm is called.
-// The shell is in a session of its own, so that it is neither paused with the group nor killed with this process.
+// killAtExit has a process group killed when the supervisor's process ends, or when disarm is called. It starts a shell
+// that waits for the end of its input, which comes in both cases, and then kills the group. The shell is in a session
+// of its own, so that it is neither paused with the group nor killed with the supervisor.
 func killAtExit(group int) (disarm func(), err error) {
 	shell := exec.Command("/bin/sh", "-c", `read -r _; kill -s KILL -- "-$0"`, strconv.Itoa(group))
-	shell.Env, shell.SysProcAttr = []string{}, processAttributes()
+	shell.Env = []string{}
+	shell.SysProcAttr = processAttributes()
 	input, err := shell.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -24,9 +27,10 @@ func killAtExit(group int) (disarm func(), err error) {
 	}
 	return func() {
 		_ = input.Close()
-		_ = shell.Wait() // it fails if the group is gone already
+		_ = shell.Wait() // the shell fails if the group is gone already
 	}, nil
 }
 
-// onlyZombies needn't look: the init of these systems collects zombies at once.
+// onlyZombies reports whether all processes of a group have ended, but haven't been collected. That doesn't last on
+// these systems, whose init collects ended processes at once.
 func onlyZombies(int) bool { return false }

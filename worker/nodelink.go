@@ -16,22 +16,24 @@ import (
 )
 
 const (
-	// The wait between two attempts to link doubles between these.
-	firstRetry, lastRetry = 50 * time.Millisecond, 500 * time.Millisecond
-	// connectTimeout bounds an attempt, up to the node's welcome.
+	// The wait between two attempts to connect doubles from firstRetry up to lastRetry.
+	firstRetry = 50 * time.Millisecond
+	lastRetry  = 500 * time.Millisecond
+	// connectTimeout bounds one attempt to connect, up to the node's welcome message.
 	connectTimeout = 5 * time.Second
 	// startupTime is how long a node may be unavailable before that is worth a warning.
 	startupTime = 10 * time.Second
 )
 
-// nodeLink keeps a link to one node.
+// nodeLink keeps the supervisor connected to one node. The connection is called a link: the node sends its orders to
+// start and stop copies of the worker's program over it. When a link ends, nodeLink opens the next one.
 type nodeLink struct {
 	s         *Supervisor
 	node      Node
 	log       *zap.Logger
 	url       string      // where copies reach the node
 	forwarder *forwarder  // nil for the supervisor's own node
-	refuses   atomic.Bool // the node's last answer has refused the key
+	refuses   atomic.Bool // the node's last answer has refused the supervisor's key
 }
 
 func newNodeLink(s *Supervisor, n Node) (*nodeLink, error) {
@@ -43,11 +45,12 @@ func newNodeLink(s *Supervisor, n Node) (*nodeLink, error) {
 	if l.forwarder, err = newForwarder(n.Dial); err != nil {
 		return nil, err
 	}
-	l.log, l.url = s.log.With(zap.String("proxy", n.Addr)), "http://"+l.forwarder.ln.Addr().String()
+	l.log = s.log.With(zap.String("proxy", n.Addr))
+	l.url = "http://" + l.forwarder.ln.Addr().String()
 	return l, nil
 }
 
-// run serves one link after the other, until the supervisor leaves.
+// run opens a link, obeys the node until that link ends, and opens the next. It returns when the supervisor leaves.
 func (l *nodeLink) run() {
 	for {
 		conn := l.await(l.s.leaving)
@@ -62,9 +65,11 @@ func (l *nodeLink) run() {
 	}
 }
 
-// await connects until it succeeds. It returns nil if ctx ends first.
+// await tries to connect until it succeeds, and logs each new reason for a failure once. It returns nil if ctx ends
+// first.
 func (l *nodeLink) await(ctx context.Context) *link.Conn {
-	begun, told := time.Now(), ""
+	begun := time.Now()
+	loggedCause := ""
 	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
 		conn, err := l.connect(ctx)
 		status := 0
@@ -76,9 +81,9 @@ func (l *nodeLink) await(ctx context.Context) *link.Conn {
 			return conn
 		}
 		l.s.noteRefusal(err)
-		starts := status == http.StatusServiceUnavailable && time.Since(begun) < startupTime
-		if why := cause(err); why != told && !starts && ctx.Err() == nil {
-			told = why
+		nodeIsStarting := status == http.StatusServiceUnavailable && time.Since(begun) < startupTime
+		if why := cause(err); why != loggedCause && !nodeIsStarting && ctx.Err() == nil {
+			loggedCause = why
 			l.log.Warn("can't start a worker without a connection to the node; retrying",
 				zap.String("code", "worker_link"), zap.Error(err))
 		}
@@ -88,7 +93,7 @@ func (l *nodeLink) await(ctx context.Context) *link.Conn {
 	}
 }
 
-// cause is an error's text without the local port, which differs at each attempt.
+// cause returns an error's text without the local port, which differs at each attempt.
 func cause(err error) string {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Err.Error()
@@ -96,7 +101,7 @@ func cause(err error) string {
 	return err.Error()
 }
 
-// noteRefusal delivers err if all nodes refuse the key.
+// noteRefusal delivers err on the channel of Refused if all nodes refuse the supervisor's key.
 func (s *Supervisor) noteRefusal(err error) {
 	for _, l := range s.nodes {
 		if !l.refuses.Load() {
@@ -117,9 +122,9 @@ func (l *nodeLink) connect(ctx context.Context) (*link.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	keep := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	stopWatching := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	conn, err := l.sendHello(raw)
-	if !keep() {
+	if closedByContext := !stopWatching(); closedByContext {
 		err = fmt.Errorf("the node didn't respond: %w", ctx.Err())
 	}
 	if err != nil {
@@ -136,6 +141,7 @@ func (l *nodeLink) dial(ctx context.Context) (net.Conn, error) {
 	return l.s.o.System.DialContext(ctx, "tcp", l.node.Addr)
 }
 
+// sendHello upgrades a connection to a link, sends the supervisor's settings, and reads the node's welcome.
 func (l *nodeLink) sendHello(raw net.Conn) (*link.Conn, error) {
 	conn, err := link.Open(raw, l.node.Addr, link.PathSupervisor, l.s.o.Key)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode/internal/redact"
 )
 
-// Line is a line that a copy has printed. It has no control characters but tabs.
+// Line is a line that a copy (one run of the worker's program) has printed. It has no control characters but tabs.
 type Line struct {
 	PID    int    // of the copy's first process
 	Stream string // stdout or stderr
@@ -26,48 +26,53 @@ type Line struct {
 const (
 	// maxLine bounds a line, in bytes. The rest is dropped.
 	maxLine = 16 << 10
-	// maxSecret is how much is dropped before a cut, where a part of a secret would not be recognised.
+	// maxSecret is how many more bytes are dropped from the end of a line that was too long. A secret may have been
+	// split there, and its first part would not be recognised.
 	maxSecret = 512
-	// errorLines lines of at most errorBytes say why a copy has ended.
-	errorLines, errorBytes = 2, 180
-	// printedLines lines of at most printedBytes say where a start has got stuck. They are part of a crash's reason,
-	// which the state cuts at 512 bytes.
-	printedLines, printedBytes = 3, 80
+	// The reason for a copy's end has its last errorLines lines of stderr, each of at most errorBytes bytes.
+	errorLines = 2
+	errorBytes = 180
+	// To show where a start has got stuck, the last printedLines lines of both streams are kept, each of at most
+	// printedBytes bytes. They become a part of a crash's reason, which the replicated state shortens to 512 bytes.
+	printedLines = 3
+	printedBytes = 80
 )
 
 var (
 	// colour matches a terminal's escape sequences.
 	colour = regexp.MustCompile(`\x1b\[[0-9;?]*[A-Za-z]`)
-	// noCause matches what runtimes print around an error's message: frames, which are indented, and trailers.
+	// noCause matches the lines that Node.js, npm and Python print around an error's message, and that don't name the
+	// error's cause: the frames of a stack, which are indented, and headings and trailers.
 	noCause = regexp.MustCompile(`^(\s|\W*$|(/|node:|file:)\S*:\d+$|Node\.js v\d|Emitted '|Require stack:|- /|` +
 		`Traceback \(|The above exception |During handling of |npm (ERR!|error) )`)
-	// location matches the file and the line that Node.js or Python prints above a syntax error.
+	// location matches the file and the line number that Node.js or Python prints above a syntax error.
 	location    = regexp.MustCompile(`^(?:file:)?(/.*):(\d+)$|^\s+File "(.*)", line (\d+)$`)
 	syntaxError = regexp.MustCompile(`^(Syntax|Indentation|Tab)Error\b`)
 )
 
-// output reads what a copy prints. A copy that prints faster than the lines are taken has to wait.
+// output reads what a copy prints, removes secrets from it, and passes it on line by line. It also keeps the last
+// lines, to say why the copy has ended. A copy that prints faster than the lines are taken has to wait.
 type output struct {
-	reads, writes [2]*os.File // the pipes of stdout and stderr
-	hide          func(string) string
-	hideCause     func(string) string // see Place.Hide
+	reads, writes [2]*os.File         // the ends of the pipes of stdout and stderr
+	hide          func(string) string // removes botnode's secrets from every line
+	hideCause     func(string) string // removes the program's own secrets from the kept lines; may be nil
 	closed        chan struct{}       // closed when both pipes were read to their ends
-	at            string              // the last location; only for the reader of stderr
+	lastLocation  string              // file:line of the error that is being printed; the reader of stderr owns it
 	tail          tail
 
 	mu      sync.Mutex // guards what follows
 	printed []string   // the newest lines of both streams
-	last    []string   // the newest lines of stderr that may name a cause
+	causes  []string   // the newest lines of stderr that may name the cause of a crash
 }
 
-// newOutput gives cmd its pipes.
+// newOutput makes the pipes for the stdout and stderr of cmd. key is the copy's secret, which is hidden in each line.
 func newOutput(cmd *exec.Cmd, key string, hide func(string) string) (*output, error) {
 	hideKey := redact.New([]string{key})
 	o := &output{closed: make(chan struct{}), hide: func(text string) string { return hide(hideKey(text)) }}
 	for i := range o.reads {
 		var err error
 		if o.reads[i], o.writes[i], err = os.Pipe(); err != nil {
-			_ = o.discard() // it complains of the pipes that weren't made
+			_ = o.discard() // discard also fails for the pipes that weren't made
 			return nil, err
 		}
 	}
@@ -81,15 +86,15 @@ func (o *output) discard() error {
 	return errors.Join(o.reads[0].Close(), o.writes[0].Close(), o.reads[1].Close(), o.writes[1].Close())
 }
 
-// read passes on the lines of a copy that has started.
+// read starts the goroutines that read both pipes of a copy that has started, and that call to with each line.
 func (o *output) read(pid int, to func(Line)) {
 	var wg sync.WaitGroup
 	for i, stream := range []string{"stdout", "stderr"} {
-		_ = o.writes[i].Close() // the copy has its own
+		_ = o.writes[i].Close() // the copy has its own descriptor for this end
 		wg.Go(func() {
 			o.scan(o.reads[i], func(text string) {
 				if stream == "stderr" {
-					o.remember(text)
+					o.keepIfCause(text)
 					o.tail.add(text)
 				}
 				o.keepPrinted(text)
@@ -103,27 +108,28 @@ func (o *output) read(pid int, to func(Line)) {
 	}()
 }
 
-// scan calls f with each line that isn't blank.
+// scan calls f with each line that isn't blank. Of a line that is longer than maxLine, f gets only the beginning.
 func (o *output) scan(r io.Reader, f func(string)) {
 	lines := bufio.NewReaderSize(r, maxLine)
-	for rest := false; ; {
-		raw, cut, err := lines.ReadLine()
+	inRestOfLine := false
+	for {
+		raw, truncated, err := lines.ReadLine()
 		if err != nil {
 			return
 		}
-		if !rest {
-			if text := o.clean(string(raw), cut); strings.TrimSpace(text) != "" {
+		if !inRestOfLine {
+			if text := o.clean(string(raw), truncated); strings.TrimSpace(text) != "" {
 				f(text)
 			}
 		}
-		rest = cut
+		inRestOfLine = truncated
 	}
 }
 
-// clean removes secrets from a line, and what a terminal would interpret.
-func (o *output) clean(text string, cut bool) string {
+// clean removes secrets from a line, and the characters that a terminal would interpret.
+func (o *output) clean(text string, truncated bool) string {
 	text = o.hide(colour.ReplaceAllString(text, ""))
-	if cut {
+	if truncated {
 		text = text[:max(0, len(text)-maxSecret)] + "..."
 	}
 	return strings.Map(func(r rune) rune {
@@ -134,28 +140,38 @@ func (o *output) clean(text string, cut bool) string {
 	}, text)
 }
 
-func (o *output) remember(text string) {
+// keepIfCause keeps a line of stderr if it may name the cause of a crash. A syntax error gets its file and line number
+// in front, which the runtimes print on an earlier line.
+func (o *output) keepIfCause(text string) {
 	if m := location.FindStringSubmatch(text); m != nil {
-		o.at = m[1] + m[3] + ":" + m[2] + m[4]
+		// Either the two groups for Node.js have matched, or the two for Python. The others are empty.
+		o.lastLocation = m[1] + m[3] + ":" + m[2] + m[4]
 		return
 	}
-	if strings.HasPrefix(text, "    at ") { // the location's error is over
-		o.at = ""
+	if strings.HasPrefix(text, "    at ") { // a stack follows the message, so the location belongs to no later line
+		o.lastLocation = ""
 	}
 	if noCause.MatchString(text) {
 		return
 	}
-	if o.at != "" && syntaxError.MatchString(text) {
-		text = path.Base(o.at) + ": " + text
-		o.at = ""
+	if o.lastLocation != "" && syntaxError.MatchString(text) {
+		text = path.Base(o.lastLocation) + ": " + text
+		o.lastLocation = ""
 	}
 	text = o.asCause(text, errorBytes)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.last = append(o.last[max(0, len(o.last)+1-errorLines):], text)
+	o.causes = appendKeepingLast(o.causes, text, errorLines)
 }
 
-// asCause returns a line without secrets, and cut after so many bytes.
+// appendKeepingLast appends an item to a list, and drops the oldest items so that at most limit are left.
+func appendKeepingLast[T any](list []T, item T, limit int) []T {
+	dropped := max(0, len(list)+1-limit)
+	return append(list[dropped:], item)
+}
+
+// asCause makes a line fit for the reason of a copy's end: it removes the program's own secrets, and shortens the line
+// to most bytes.
 func (o *output) asCause(text string, most int) string {
 	if o.hideCause != nil {
 		text = o.hideCause(text)
@@ -169,10 +185,10 @@ func (o *output) asCause(text string, most int) string {
 func (o *output) keepPrinted(text string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.printed = append(o.printed[max(0, len(o.printed)+1-printedLines):], text)
+	o.printed = appendKeepingLast(o.printed, text, printedLines)
 }
 
-// lastLines returns the last lines of both streams, as one.
+// lastLines returns the last lines of both streams, joined into one line.
 func (o *output) lastLines() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -183,14 +199,14 @@ func (o *output) lastLines() string {
 	return strings.Join(lines, " | ")
 }
 
-// lastErrors returns the last lines of stderr, as one.
+// lastErrors returns the last lines of stderr that may name the cause of a crash, joined into one line.
 func (o *output) lastErrors() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return strings.Join(o.last, " | ")
+	return strings.Join(o.causes, " | ")
 }
 
-// finish waits for the rest of the output, and closes the pipes.
+// finish waits up to a time for the rest of the output, and closes the pipes.
 func (o *output) finish(within time.Duration) {
 	select {
 	case <-o.closed:

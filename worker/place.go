@@ -10,7 +10,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Cluster is the node, as the keepers of a worker's files and releases use it. proxy.Backend describes the methods.
+// Cluster is a node's access to the replicated state, as the packages below worker/ use it. proxy.Backend describes the
+// methods.
 type Cluster interface {
 	View(f func(*fsm.State)) (index uint64)
 	Changed() <-chan struct{}
@@ -19,41 +20,48 @@ type Cluster interface {
 	Self() fsm.NodeRef
 }
 
-// Place is where a copy runs.
+// Place is the folder and the environment in which a copy (one run of the worker's program) is started.
 type Place struct {
-	// Release is the number of its release; 0 for the code in Options.Dir.
+	// Release is the number of the deployed version of the code that the copy runs; 0 for the code in Options.Dir.
 	Release uint64
-	// Dir is its working directory, without links; "" for that of this process.
+	// Dir is the copy's working directory, without symbolic links; "" for the supervisor's own.
 	Dir string
-	// Bin are folders that come first in its PATH, and Env are further variables.
-	Bin, Env []string
-	// Hide removes the program's own secrets from the lines that say why it has ended. May be nil.
+	// Bin are folders that come first in the copy's PATH.
+	Bin []string
+	// Env are further variables for the copy, as NAME=value.
+	Env []string
+	// Hide removes the program's own secrets from the lines that say why the copy has ended. May be nil.
 	Hide func(string) string
 }
 
-// Keeper has a part in the start and the end of each copy.
+// Keeper is a hook that the supervisor calls before each copy starts, and whose Run it calls after that copy has ended.
+// There are three: worker/releases chooses the folder with the code, worker/files brings the bot's files there and
+// replicates them, and worker/survey looks for files that nothing replicates.
 type Keeper interface {
-	// Open prepares the place, which it may change. ctx ends if the start is called off. An error is the copy's end.
+	// Open prepares the place for one copy, and may change its fields. ctx ends if the start is called off. After an
+	// error the copy isn't started, and the error is reported as the reason for its end.
 	Open(ctx context.Context, at *Place) (Run, error)
 }
 
-// Run is a keeper's side of one copy.
+// Run is what a Keeper holds for one copy, from Open to Close.
 type Run interface {
-	// Started follows Open, unless the start fails or is called off.
+	// Started is called when the copy's program has started. It isn't called if the start fails or is called off.
 	Started(Processes)
-	// Close is called once, when no process is left. The node learns of the copy's end when it has returned. ctx ends
-	// with the link to the node. killed is false only after an exit with status 0.
+	// Close is called once, when none of the copy's processes is left. The node learns of the copy's end only when
+	// Close has returned. ctx ends with the link to the node. killed is false only after an exit with status 0.
 	Close(ctx context.Context, killed bool)
 }
 
-// Processes are those of a running copy. The methods are safe for concurrent use.
+// Processes are the processes of a running copy. The methods are safe for concurrent use.
 type Processes interface {
-	// Group is the id of their process group, and of the first of them; 0 once they are ending.
+	// Group returns the id of their process group, which is also the id of the first process. It returns 0 once they
+	// are ending.
 	Group() int
-	// Pause sends SIGSTOP. They go on when each Pause has had its Resume.
+	// Pause sends SIGSTOP. The processes go on when each call of Pause has had its Resume.
 	Pause()
 	Resume()
-	// Terminated is when they got SIGTERM, once all have ended after it without being killed; else zero.
+	// Terminated returns when the processes got SIGTERM, if all of them have then ended without being killed. Otherwise
+	// it returns the zero time.
 	Terminated() time.Time
 }
 
@@ -63,10 +71,11 @@ type prepared struct {
 	runs []Run
 }
 
-// prepare opens the place of a copy. The caller closes the result, even after an error.
+// prepare has each keeper open the place of a copy. The caller closes the result, even after an error.
 func (s *Supervisor) prepare(ctx context.Context, release uint64) (p prepared, err error) {
 	p.Release = release
-	if s.o.Dir != "" { // without links, so that a copy stays in its folder when a deploy by hand repoints one
+	if s.o.Dir != "" {
+		// The links are resolved now, so that a copy stays in its folder if somebody points a link at newer code.
 		if p.Dir, err = filepath.EvalSymlinks(s.o.Dir); err != nil {
 			return p, fmt.Errorf("working directory: %w; if deploys repoint a link, set botnode's PWD to it", err)
 		}
@@ -81,6 +90,7 @@ func (s *Supervisor) prepare(ctx context.Context, release uint64) (p prepared, e
 	return p, nil
 }
 
+// close closes the keepers' runs, in the reverse order of their opening.
 func (p *prepared) close(ctx context.Context, killed bool) {
 	for _, run := range slices.Backward(p.runs) {
 		run.Close(ctx, killed)

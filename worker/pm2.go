@@ -15,9 +15,12 @@ const maxScript = 64 << 10
 // foregroundPM2 matches the commands that run pm2 in the foreground.
 var foregroundPM2 = regexp.MustCompile(`\bpm2(-runtime|-docker|-dev| .*--no-daemon)\b`)
 
-// isolatePM2 gives a copy that runs pm2 sockets of its own, and returns their temporary folder, or "". Otherwise its
-// pm2 would have the previous copy's start the program, and each would stop the other's. Other copies keep the user's
-// pm2, which they may use to control something else.
+// isolatePM2 gives a command that runs the process manager pm2 sockets of its own. It returns the temporary folder with
+// those sockets, or "" if the command doesn't run pm2.
+//
+// Two copies of the worker's program may run at once during a deploy. With shared sockets, the new copy's pm2 would ask
+// the old copy's pm2 to start the program, and each would stop the other's program. A command that doesn't run pm2
+// keeps the user's usual pm2, which the bot may use to control something else.
 func isolatePM2(cmd *exec.Cmd) (string, error) {
 	if !runsPM2(cmd) {
 		return "", nil
@@ -34,7 +37,8 @@ func isolatePM2(cmd *exec.Cmd) (string, error) {
 	return dir, nil
 }
 
-// runsPM2 looks at the command, at the scripts that it names, and at those of package.json.
+// runsPM2 reports whether a command runs pm2 in the foreground. It looks at the command line, into the small files that
+// the command line names, and into package.json.
 func runsPM2(cmd *exec.Cmd) bool {
 	for _, path := range append([]string{"package.json", cmd.Path}, cmd.Args[1:]...) {
 		if !filepath.IsAbs(path) {

@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// Why the supervisor ends a link.
+// The reasons for which the supervisor ends a link.
 var (
 	errLeft     = errors.New("worker handover is complete")
 	errSilent   = errors.New("the node stopped responding")
@@ -20,26 +20,28 @@ var (
 	errLeaveEnd = errors.New("timed out handing over to a replacement worker")
 )
 
-// session is one link with its copies. The goroutine in run owns it.
+// session is one link (a connection from the supervisor to a node), together with the copies of the worker's program
+// that the node has had started over it. It carries out the node's orders, and exchanges heartbeats with the node. The
+// goroutine in run owns all fields.
 type session struct {
 	*nodeLink
 	conn   *link.Conn
-	copies map[uint64]*process
-	ended  chan link.Message // each copy sends one
+	copies map[uint64]*process // by the ID that the node has given them
+	ended  chan link.Message   // each copy sends one message, when it has ended
 
-	heard  time.Time // the node's last message
-	stale  bool      // the node's last beat wasn't fresh
-	paused time.Time // since when the copies are; zero while they run
+	heardAt     time.Time // when the node's last message came
+	stale       bool      // the node's last heartbeat said that the node is out of contact with its cluster
+	pausedSince time.Time // when the copies were paused; zero while they run
 }
 
 func newSession(l *nodeLink, conn *link.Conn) *session {
 	return &session{
-		nodeLink: l, conn: conn, heard: time.Now(),
+		nodeLink: l, conn: conn, heardAt: time.Now(),
 		copies: make(map[uint64]*process), ended: make(chan link.Message),
 	}
 }
 
-// run obeys the node until the link ends. No copy is left when it returns.
+// run obeys the node until the link ends. Then it kills the link's copies, and waits for their end.
 func (x *session) run() {
 	orders := make(chan link.Message)
 	var broken error // set before orders is closed
@@ -65,8 +67,11 @@ func (x *session) run() {
 		<-x.ended
 	}
 	err = cmp.Or(err, broken)
+	endedAsPlanned := errors.Is(err, errLeft) || x.s.ctx.Err() != nil
+	if endedAsPlanned {
+		return
+	}
 	switch {
-	case errors.Is(err, errLeft), x.s.ctx.Err() != nil:
 	case len(x.copies) == 0:
 		x.log.Info("connection to the node closed", zap.Error(err))
 	default:
@@ -75,7 +80,8 @@ func (x *session) run() {
 	}
 }
 
-// serve returns why the link is to end, or nil if orders was closed or the supervisor is.
+// serve is the session's event loop. It returns why the link is to end. It returns nil if orders was closed, or if the
+// supervisor was.
 func (x *session) serve(orders <-chan link.Message) (err error) {
 	ctx, cancel := context.WithCancel(x.s.ctx)
 	defer cancel()
@@ -100,13 +106,15 @@ func (x *session) serve(orders <-chan link.Message) (err error) {
 		case <-beat.C:
 			err = x.beat()
 		case <-silence.C:
-			if x.forwarder != nil { // the supervisor's own node can only be slow
+			if x.forwarder != nil { // only a remote node can be gone; the node in this process is merely slow
 				err = errSilent
 			}
 		case <-leaving:
-			leaving, err = nil, x.leave()
+			leaving = nil // a closed channel would be chosen again and again
+			err = x.leave()
 		case <-hurrying:
-			hurrying, err = nil, x.leave()
+			hurrying = nil
+			err = x.leave()
 			drain := time.Duration(x.s.o.Settings.DrainTimeoutMS) * time.Millisecond
 			overdue = time.After(drain + x.s.o.times.grace + x.s.o.times.margin)
 		case <-overdue:
@@ -117,16 +125,18 @@ func (x *session) serve(orders <-chan link.Message) (err error) {
 	return err
 }
 
+// leave asks the node to replace this supervisor's copies and stop them. The second request tells the node not to wait
+// for a successor.
 func (x *session) leave() error {
-	if err := x.s.ctx.Err(); err != nil { // Close isn't an order to leave
+	if err := x.s.ctx.Err(); err != nil { // Close also ends leaving and hurrying, but is no order to leave
 		return err
 	}
 	return x.conn.Send(link.Message{Op: link.OpLeave})
 }
 
-// handle carries out a message of the node. One that it doesn't know is from a newer version, and is ignored.
+// handle carries out a message of the node. An unknown message is from a newer version of botnode, and is ignored.
 func (x *session) handle(ctx context.Context, m link.Message) error {
-	x.heard = time.Now()
+	x.heardAt = time.Now()
 	switch m.Op {
 	case link.OpBeat:
 		x.stale = !m.Fresh
@@ -141,13 +151,14 @@ func (x *session) handle(ctx context.Context, m link.Message) error {
 	return nil
 }
 
+// start starts the copy that the node asks for, unless it runs already.
 func (x *session) start(ctx context.Context, m link.Message) {
 	if x.copies[m.Copy] != nil {
 		return
 	}
 	p := x.s.newProcess()
 	x.copies[m.Copy] = p
-	if !x.paused.IsZero() {
+	if !x.pausedSince.IsZero() {
 		p.Pause()
 	}
 	go func() {
@@ -157,33 +168,47 @@ func (x *session) start(ctx context.Context, m link.Message) {
 }
 
 func (x *session) stop(m link.Message) {
-	switch p := x.copies[m.Copy]; {
-	case p == nil: // its end has crossed the order
-	case m.Kill:
+	p := x.copies[m.Copy]
+	if p == nil { // the copy has ended while the order was on its way
+		return
+	}
+	if m.Kill {
 		p.kill()
-	default:
+	} else {
 		p.stop()
 	}
 }
 
+// beat sends a heartbeat to the node, unless the link is to be given up.
 func (x *session) beat() error {
 	x.pauseOrResume()
-	stuck := x.s.leaving.Err() != nil && !x.paused.IsZero()
-	if stuck && (len(x.copies) == 0 || time.Since(x.paused) >= x.s.o.times.stale) {
+	if x.waitsInVainToLeave() {
 		return errStale
 	}
 	return x.conn.Send(link.Message{Op: link.OpBeat})
 }
 
-// pauseOrResume lets the copies run only while the node says that it is fresh.
+// waitsInVainToLeave reports whether a supervisor that is leaving should stop waiting for its node. A node that is out
+// of contact with its cluster can't have the copies replaced.
+func (x *session) waitsInVainToLeave() bool {
+	isLeaving := x.s.leaving.Err() != nil
+	if !isLeaving || x.pausedSince.IsZero() {
+		return false
+	}
+	return len(x.copies) == 0 || time.Since(x.pausedSince) >= x.s.o.times.stale
+}
+
+// pauseOrResume lets the copies run only while the node keeps saying that it is in contact with its cluster. Otherwise
+// the cluster may start the bot on another node, and both would run at once.
 func (x *session) pauseOrResume() {
-	pause := x.stale || time.Since(x.heard) >= x.s.o.times.pause
-	if pause == !x.paused.IsZero() {
+	pause := x.stale || time.Since(x.heardAt) >= x.s.o.times.pause
+	isPaused := !x.pausedSince.IsZero()
+	if pause == isPaused {
 		return
 	}
-	x.paused = time.Time{}
+	x.pausedSince = time.Time{}
 	if pause {
-		x.paused = time.Now()
+		x.pausedSince = time.Now()
 	}
 	for _, p := range x.copies {
 		if pause {

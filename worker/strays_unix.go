@@ -10,21 +10,26 @@ import (
 	"github.com/botnode/botnode/internal/proctable"
 )
 
-// markVariable has another value in each copy. It tells whose an orphan is.
+// markVariable is an environment variable that has a different value in each copy. It tells to which copy a process
+// belongs whose parent has ended.
 const markVariable = "BOTNODE_WORKER_MARK"
 
-// strays are the processes of a copy that have left its group, as pm2's programs do, and those that are spawned with
-// `detached: true`. They are found only on Linux.
+// strays finds and signals the processes of a copy (one run of the worker's program) that have left the copy's process
+// group, so that a signal to the group misses them. The programs of pm2 do that, and so do children that Node.js spawns
+// with `detached: true`. They are found only on Linux.
 type strays struct {
-	first int    // the copy's first process, which leads its group and its session
+	first int    // the PID of the copy's first process, which leads its group and its session
 	mark  string // markVariable=value
 
-	mu    sync.Mutex     // guards what follows
-	known map[int]uint64 // the start times, by PID, of those found last. Their parents may have ended since
-	armed map[int]func() // the results of killAtExit, by group; nil after release
+	mu sync.Mutex // guards what follows
+	// known has the start times, by PID, of the strays that find returned last. Their parents may have ended since.
+	known map[int]uint64
+	// armed has the disarm functions of killAtExit, by process group. It is nil after release.
+	armed map[int]func()
 }
 
-// find returns those that run.
+// find returns the strays that are running. It begins with the processes that surely belong to the copy, and adds all
+// their descendants.
 func (s *strays) find() (found []proctable.Process) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -33,10 +38,7 @@ func (s *strays) find() (found []proctable.Process) {
 	children := make(map[int][]proctable.Process)
 	var own []proctable.Process
 	for _, p := range table {
-		started, known := s.known[p.PID]
-		// The mark counts only for an orphan: a daemon may start a process of its own with its client's variables.
-		orphan := adopters[p.Parent] && p.Started >= table[os.Getpid()].Started
-		if p.Session == s.first || known && started == p.Started || orphan && p.HasVariable(s.mark) {
+		if s.belongsToCopy(p, table, adopters) {
 			own = append(own, p)
 		} else {
 			children[p.Parent] = append(children[p.Parent], p)
@@ -54,7 +56,21 @@ func (s *strays) find() (found []proctable.Process) {
 	return found
 }
 
-// ancestors returns this process and those above it. One of them inherits a copy's orphans.
+// belongsToCopy reports whether a process belongs to the copy by evidence of its own, whatever its parent is.
+func (s *strays) belongsToCopy(p proctable.Process, table map[int]proctable.Process, adopters map[int]bool) bool {
+	if p.Session == s.first {
+		return true
+	}
+	if started, known := s.known[p.PID]; known && started == p.Started { // the time rules out a reused PID
+		return true
+	}
+	// The mark counts only for an orphan: a daemon may start a process of its own with its client's variables.
+	isOrphan := adopters[p.Parent] && p.Started >= table[os.Getpid()].Started
+	return isOrphan && p.HasVariable(s.mark)
+}
+
+// ancestors returns the PIDs of the supervisor's process and of all processes above it. One of them becomes the parent
+// of a copy's orphans.
 func ancestors(table map[int]proctable.Process) map[int]bool {
 	all := map[int]bool{1: true}
 	for pid := os.Getpid(); pid != 0 && !all[pid]; pid = table[pid].Parent {
@@ -63,7 +79,8 @@ func ancestors(table map[int]proctable.Process) map[int]bool {
 	return all
 }
 
-// signal reports whether it has reached any. One that runs as another user is out of reach.
+// signal sends a signal to all strays, and reports whether it has reached any. A stray that runs as another user is out
+// of reach.
 func (s *strays) signal(signal syscall.Signal) (reached bool) {
 	for _, p := range s.find() {
 		if signal == syscall.SIGSTOP && !s.arm(p.Group) {
@@ -76,8 +93,9 @@ func (s *strays) signal(signal syscall.Signal) (reached bool) {
 	return reached
 }
 
-// arm has a group killed when this process ends, and reports whether it will be. A paused process needs that: its
-// add-on can't end it.
+// arm has a process group killed when the supervisor's process ends, and reports whether that is in force. A stray may
+// only be paused after that. A running stray is ended by its add-on when the node is gone, but a paused one would stay
+// for ever.
 func (s *strays) arm(group int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,6 +107,7 @@ func (s *strays) arm(group int) bool {
 	return s.armed[group] != nil
 }
 
+// release kills the groups that were armed, and frees their descriptors.
 func (s *strays) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -27,20 +27,22 @@ const (
 
 // Options configure a Supervisor. Command, Nodes and Key are required.
 type Options struct {
-	// Command is the program and its arguments.
+	// Command is the worker's program and its arguments.
 	Command []string
-	// Dir is where copies start; "" for WorkingDir. Its links are followed anew at each start.
+	// Dir is the folder in which copies start; "" for WorkingDir. Its symbolic links are followed anew at each start.
 	Dir string
-	// Keepers are opened in their order.
+	// Keepers are opened in this order before each copy starts.
 	Keepers []Keeper
-	// Settings are sent to each node. New sets their Supervisor, and the timeouts for which 0 has no meaning.
+	// Settings are sent to each node. New sets their field Supervisor, and the defaults of the timeouts for which 0 has
+	// no meaning.
 	Settings link.Settings
-	Nodes    []Node
-	// Key is shown to the nodes: a client key, or the secret of the supervisor's own node.
+	// Nodes are the nodes that may have copies started here.
+	Nodes []Node
+	// Key authenticates the supervisor at the nodes. It is a client key, or the secret of the supervisor's own node.
 	Key string
 	// Environment is what copies inherit.
 	Environment Environment
-	// AddonDir is a folder that the supervisor makes for the add-ons, and removes; "" for a temporary one.
+	// AddonDir is a folder that New makes for the add-ons' files, and that Close removes; "" for a temporary one.
 	AddonDir string
 	// Output receives each line that a copy prints, on any goroutine. If it is nil, the lines are logged.
 	Output func(Line)
@@ -53,21 +55,21 @@ type Options struct {
 	times times // the zero value stands for usualTimes
 }
 
-// Node is the proxy of one node.
+// Node says how to reach the proxy port of one node.
 type Node struct {
 	Addr string // host:port
-	// Dial connects to a node in another process, which copies then reach through a loopback port of the
-	// supervisor. It is nil for the supervisor's own node, whose Addr is a loopback one.
+	// Dial connects to a node in another process, which copies then reach through a loopback port of the supervisor.
+	// Dial is nil for the node in the supervisor's own process, whose Addr is a loopback address.
 	Dial func(context.Context) (net.Conn, error)
 }
 
 // times are the supervisor's waits, which tests change.
 type times struct {
-	pause  time.Duration // without a beat, until copies are paused
-	silent time.Duration // without a beat, until the link to another process is given up
-	stale  time.Duration // paused, until a supervisor that leaves stops waiting for the node
+	pause  time.Duration // how long a node may be silent before its copies are paused
+	silent time.Duration // how long a node in another process may be silent before its link is given up
+	stale  time.Duration // how long a supervisor that leaves still waits for a node whose copies are paused
 	grace  time.Duration // between SIGTERM and SIGKILL
-	margin time.Duration // for the node, beyond its own timeouts
+	margin time.Duration // how long a supervisor that leaves waits for a node beyond the node's own timeouts
 }
 
 var usualTimes = times{
@@ -75,7 +77,8 @@ var usualTimes = times{
 	grace: 10 * time.Second, margin: 5 * time.Second,
 }
 
-// Supervisor runs the copies of one program.
+// Supervisor runs the copies of one program, where a copy is one run of it. The supervisor connects to its nodes, and
+// starts and stops copies when they tell it to.
 type Supervisor struct {
 	o      Options
 	log    *zap.Logger
@@ -84,19 +87,24 @@ type Supervisor struct {
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // the forwarders
-	linked sync.WaitGroup // the links
+	wg     sync.WaitGroup // the goroutines of the forwarders
+	linked sync.WaitGroup // the goroutines that keep the links to the nodes
 
-	leaving, hurrying context.Context // end with the first and the second order to leave
-	leave, hurry      context.CancelFunc
+	leaving  context.Context // ends with Leave or Hurry
+	leave    context.CancelFunc
+	hurrying context.Context // ends with Hurry, or when Leave has waited long enough for a successor
+	hurry    context.CancelFunc
 
 	refused chan error // capacity 1
 }
 
-// New checks the command, and writes the add-ons. Nothing runs until Start.
+// New checks the command, and writes the add-ons' files to disk. Nothing runs until Start.
 func New(o Options) (*Supervisor, error) {
-	if err := Check(o.Command); err != nil && (!o.Settings.AcceptsDeploys || !errors.Is(err, ErrNotRunnable)) {
-		return nil, err
+	if err := Check(o.Command); err != nil {
+		deployMayBringProgram := o.Settings.AcceptsDeploys && errors.Is(err, ErrNotRunnable)
+		if !deployMayBringProgram {
+			return nil, err
+		}
 	}
 	o.fill()
 	s := &Supervisor{o: o, log: o.Logger, refused: make(chan error, 1)}
@@ -124,7 +132,7 @@ func New(o Options) (*Supervisor, error) {
 // fill sets the defaults.
 func (o *Options) fill() {
 	set := &o.Settings
-	set.Supervisor = rand.Uint64() | 1 // 0 means none
+	set.Supervisor = rand.Uint64() | 1 // a random ID, but never 0, which means no supervisor
 	set.Exclusive = !set.Overlap
 	set.StartTimeoutMS = cmp.Or(set.StartTimeoutMS, DefaultStartTimeout.Milliseconds())
 	set.EventTimeoutMS = cmp.Or(set.EventTimeoutMS, DefaultEventTimeout.Milliseconds())
@@ -155,8 +163,9 @@ func (s *Supervisor) Start() {
 // Refused delivers an error when every node has refused the key.
 func (s *Supervisor) Refused() <-chan error { return s.refused }
 
-// Leave has the nodes replace the copies and stop them, and returns when no copy is left. It waits for a successor
-// for the start timeout, or until Hurry. Copies that haven't stopped in time after that are killed.
+// Leave asks the nodes to replace this supervisor's copies with copies elsewhere, and returns when no copy is left
+// here. The nodes wait for a successor until the start timeout is over, or until Hurry is called. Then they stop the
+// copies all the same, and the supervisor kills those that don't stop in time.
 func (s *Supervisor) Leave() {
 	s.leave()
 	start := time.Duration(s.o.Settings.StartTimeoutMS) * time.Millisecond

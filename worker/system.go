@@ -5,40 +5,45 @@ import (
 	"net"
 )
 
-// System is what a supervisor needs from its machine. A test on a virtual clock has one of its own, with scripted
-// programs in place of processes.
+// System is what a supervisor needs from its machine. A test on a virtual clock implements it with scripted programs in
+// place of processes.
 type System interface {
-	// Listen opens the port at which its own node serves the copies, and DialContext connects to it.
+	// Listen opens the port at which the supervisor's own node serves the worker, and DialContext connects to that
+	// port.
 	Listen(network, addr string) (net.Listener, error)
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
-	// Launch starts a copy, which reaches its node at url and shows key there. The caller has to call Kill.
+	// Launch starts a copy, which is one run of the worker's program. The copy reaches its node at url, and
+	// authenticates there with key. The caller has to call Kill in the end.
 	Launch(at *Place, url, key string) (Program, error)
 }
 
-// Program is a copy that a System has started. Pause and Resume are never called at the same time, nor during Kill.
+// Program is a copy that a System has started: a first process, and all processes that descend from it. Pause and
+// Resume are never called at the same time, nor during Kill.
 type Program interface {
-	// PID is the id of its first process, and of the group of its processes.
+	// PID returns the id of the first process, which is also the id of the process group.
 	PID() int
-	// Exited is closed when its first process has ended.
+	// Exited returns a channel that is closed when the first process has ended.
 	Exited() <-chan struct{}
 	Pause()
 	Resume()
-	// LastLines returns the last few lines that it has printed, as one.
+	// LastLines returns the last few lines that the program has printed, joined into one line.
 	LastLines() string
-	// Terminate sends SIGTERM, and waits for the end of all its processes. It fails if ctx ends before.
+	// Terminate sends SIGTERM, and waits for the end of all processes. It fails if ctx ends first.
 	Terminate(ctx context.Context) error
-	// Kill ends the processes that are left, and frees what the program holds. It fails if ctx ends before they do.
+	// Kill ends the processes that are left, and frees what the program holds. It fails if ctx ends first.
 	Kill(ctx context.Context) (Exit, error)
 }
 
 // Exit says how the first process of a Program has ended.
 type Exit struct {
-	// Code is its exit code, or -1 if a signal has ended it.
+	// Code is the exit code, or -1 if a signal has ended the process.
 	Code int
 	// Status is the same in words, such as "exit status 1".
 	Status string
-	// LastErrors are the last lines of its standard error, if they may explain its end. Stack has more of that output.
-	LastErrors, Stack string
+	// LastErrors are the last lines of the program's standard error, if they may explain its end.
+	LastErrors string
+	// Stack is a longer part of that output, from which the stack of the error is taken.
+	Stack string
 }
 
 // ListenOnLoopback opens a port that the copies can reach.
@@ -50,7 +55,7 @@ func (o *Options) ListenOnLoopback() (net.Listener, error) {
 	return system.Listen("tcp", "127.0.0.1:0")
 }
 
-// operatingSystem is the System that runs the supervisor's command.
+// operatingSystem is the real System: it runs the supervisor's command as a process.
 type operatingSystem struct {
 	net.Dialer
 	s *Supervisor

@@ -7,13 +7,16 @@ import (
 )
 
 const (
-	// A tail has tailLines lines of up to tailBytes: enough for a stack.
-	tailLines, tailBytes = 150, 1 << 10
-	// tailTime is how long before a crash a line may tell of it. A program also prints the errors that it survives.
+	// A tail keeps tailLines lines, and returns up to tailBytes bytes of each. That is enough for a stack trace.
+	tailLines = 150
+	tailBytes = 1 << 10
+	// tailTime is how long before a crash a line may have been printed to count as a part of it. Older lines are left
+	// out, because a program also prints the errors that it survives.
 	tailTime = 2 * time.Second
 )
 
-// tail keeps the last lines of a copy's stderr. It is safe for concurrent use.
+// tail keeps the last lines that the worker's program has printed to stderr, so that the stack trace of a crash can be
+// reported. It is safe for concurrent use.
 type tail struct {
 	mu    sync.Mutex // guards lines
 	lines []tailLine
@@ -27,10 +30,11 @@ type tailLine struct {
 func (t *tail) add(text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.lines = append(t.lines[max(0, len(t.lines)+1-tailLines):], tailLine{time.Now(), text})
+	t.lines = appendKeepingLast(t.lines, tailLine{time.Now(), text}, tailLines)
 }
 
-// recent returns what was printed within tailTime. hide may be nil.
+// recent returns the lines that were printed within the last tailTime. hide removes secrets from a line, and may be
+// nil.
 func (t *tail) recent(hide func(string) string) string {
 	t.mu.Lock()
 	lines := t.lines

@@ -10,7 +10,8 @@ import (
 	"os/exec"
 )
 
-// supported refuses workers here. Nothing below is reached.
+// supported returns why workers can't run on this system. The rest of this file is never reached: it only lets the
+// package compile. tree_unix.go has the real code.
 func supported() error {
 	return errors.New("workers require Linux or macOS, since they are paused and stopped with signals: " +
 		"use WSL or a container")

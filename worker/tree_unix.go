@@ -15,15 +15,16 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// pollEvery is how often a tree that is ending is looked at.
+// pollEvery is how often the processes of a tree are checked while they are ending.
 const pollEvery = 20 * time.Millisecond
 
 func supported() error { return nil }
 
-// tree is a process group that is killed when this process ends, however it ends.
+// tree is all processes of one run of the worker's program: a process group, and the strays, which are the processes
+// that have left that group. The group is killed when the supervisor's process ends, however it ends.
 type tree struct {
 	group  int
-	disarm func()
+	disarm func() // see killAtExit
 	strays *strays
 }
 
@@ -40,20 +41,23 @@ func startTree(cmd *exec.Cmd) (*tree, error) {
 	var err error
 	if t.disarm, err = killAtExit(t.group); err != nil {
 		t.kill()
-		_ = cmd.Wait() // it was killed
+		_ = cmd.Wait() // the process was just killed, so its status tells nothing
 		return nil, fmt.Errorf("can't start the watchdog that stops the worker if botnode is killed: %w", err)
 	}
 	return t, nil
 }
 
-// terminate signals only the group. A launcher such as pm2 stops its programs in its own way, which they rely on.
+// terminate sends SIGTERM to the group, but not yet to the strays. A launcher such as pm2 stops its programs in its own
+// way, which those programs rely on.
 func (t *tree) terminate() {
-	t.strays.find() // while their parents still tell whose they are
+	t.strays.find() // remembers the strays now, while their parents still show that they belong to this tree
 	t.signalGroup(syscall.SIGTERM)
 }
 
+// kill sends SIGKILL to all processes.
 func (t *tree) kill() {
-	t.signalGroup(syscall.SIGSTOP) // it does no more, but still tells whose the strays are
+	// The group is only stopped at first: it does no more work, but as their parents it still leads to the strays.
+	t.signalGroup(syscall.SIGSTOP)
 	t.strays.signal(syscall.SIGKILL)
 	t.signalGroup(syscall.SIGKILL)
 }
@@ -70,7 +74,8 @@ func (t *tree) resume() {
 
 func (t *tree) signalGroup(s syscall.Signal) { _ = syscall.Kill(-t.group, s) } // fails if no process is left
 
-// waitTerminated waits for the group. Then it terminates the strays that are left, and waits for them.
+// waitTerminated waits until the group has ended. Then it sends SIGTERM to the strays that are left, and waits for
+// them.
 func (t *tree) waitTerminated(ctx context.Context) error {
 	if err := t.waitGroup(ctx); err != nil || !t.strays.signal(syscall.SIGTERM) {
 		return err
@@ -78,7 +83,7 @@ func (t *tree) waitTerminated(ctx context.Context) error {
 	return pause.Poll(ctx, pollEvery, func() bool { return !t.strays.signal(0) })
 }
 
-// waitKilled waits until no process runs. It keeps killing strays, since one may have just started another.
+// waitKilled waits until no process runs. It keeps killing strays, since a stray may have just started another.
 func (t *tree) waitKilled(ctx context.Context) error {
 	if err := t.waitGroup(ctx); err != nil {
 		return err
@@ -86,7 +91,8 @@ func (t *tree) waitKilled(ctx context.Context) error {
 	return pause.Poll(ctx, pollEvery, func() bool { return !t.strays.signal(syscall.SIGKILL) })
 }
 
-// waitGroup waits until none of the group runs, once its first process was waited for. It fails if ctx ends before.
+// waitGroup waits until no process of the group runs, and fails if ctx ends first. The caller must have waited for the
+// first process already, or reap would collect that process and its exit status.
 func (t *tree) waitGroup(ctx context.Context) error {
 	return pause.Poll(ctx, pollEvery, func() bool {
 		t.reap()
@@ -94,7 +100,8 @@ func (t *tree) waitGroup(ctx context.Context) error {
 	})
 }
 
-// reap collects the processes that this one has inherited, as the init of a container does.
+// reap collects the ended processes of the group whose parent the supervisor has become. That happens when the
+// supervisor is the init process of a container.
 func (t *tree) reap() {
 	for pid := 1; pid > 0; {
 		pid, _ = syscall.Wait4(-t.group, nil, syscall.WNOHANG, nil)
@@ -108,20 +115,22 @@ func (t *tree) release() {
 	t.strays.release()
 }
 
-// endedItself reports whether a process's last words may explain its end.
+// endedItself reports whether a process has ended without SIGTERM or SIGKILL, so that its last output may explain its
+// end.
 func endedItself(state *os.ProcessState) bool {
-	if state == nil { // it was collected as an orphan
+	if state == nil { // the process was collected as an orphan, so its status is unknown
 		return true
 	}
 	status, _ := state.Sys().(syscall.WaitStatus)
-	signal := syscall.Signal(status.ExitStatus() - 128) // how a shell or npm reports the signal of its child
+	// A shell or npm reports its child's signal as 128 plus the number.
+	signal := syscall.Signal(status.ExitStatus() - 128)
 	if status.Signaled() {
 		signal = status.Signal()
 	}
 	return signal != syscall.SIGKILL && signal != syscall.SIGTERM
 }
 
-// owned reports whether a file is this user's.
+// owned reports whether a file belongs to the user who runs this process.
 func owned(info fs.FileInfo) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	return ok && int(stat.Uid) == os.Geteuid()

@@ -5,16 +5,18 @@ import (
 	"unique"
 )
 
-// builder makes Contents from their beginning to their end.
+// builder makes Contents by appending bytes. Contents consist of groups, and groups of blocks, so the builder has
+// finished groups, the blocks of an unfinished group, and the bytes of an unfinished block.
 type builder struct {
-	earlier Contents
+	earlier Contents // an earlier version of the file, whose blocks are reused where they are equal
 	groups  []*group
-	blocks  []*block // less than a group
-	tail    []byte   // less than a block
+	blocks  []*block // fewer than a group has
+	tail    []byte   // fewer bytes than a block has
 	size    int64
-	copied  int64 // the bytes that copy couldn't share
+	copied  int64 // how many bytes the method copy had to copy, because it couldn't share their blocks
 }
 
+// write appends bytes.
 func (b *builder) write(p []byte) {
 	b.size += int64(len(p))
 	for len(b.tail)+len(p) >= BlockSize {
@@ -31,7 +33,8 @@ func (b *builder) write(p []byte) {
 	b.tail = append(b.tail, p...)
 }
 
-// blockOf compares first, which is faster than hashing.
+// blockOf returns a block with the given bytes. It first compares them with the earlier version's block at the same
+// position, since comparing is faster than hashing.
 func (b *builder) blockOf(data []byte) *block {
 	old := b.earlier.block(len(b.groups)*groupBlocks + len(b.blocks))
 	if old != nil && old.data.Value() == string(data) {
@@ -56,7 +59,9 @@ func (b *builder) endGroup() {
 }
 
 // copy appends a range that c has.
+// copy appends a range of the bytes of c. Where a whole group or block keeps its alignment, it is shared with c.
 func (b *builder) copy(c Contents, from, to int64) {
+	// fits reports whether the source and the destination are both at the beginning of a unit that is copied whole.
 	fits := func(unit int64) bool { return from%unit == 0 && b.size%unit == 0 && to-from >= unit }
 	var buf []byte
 	for from < to {
@@ -79,6 +84,7 @@ func (b *builder) copy(c Contents, from, to int64) {
 	}
 }
 
+// contents finishes the last block and the last group, and returns the result.
 func (b *builder) contents() Contents {
 	if len(b.tail) > 0 {
 		b.addBlock(b.blockOf(b.tail))
@@ -95,6 +101,7 @@ func (b *builder) contents() Contents {
 	return Contents{b.groups, b.size, sumOfParts(b.size, b.groups, func(each *group) Sum { return each.sum })}
 }
 
+// sumOfParts returns the sum of a group from those of its blocks, or the sum of a file from those of its groups.
 func sumOfParts[T any](size int64, parts []T, sumOfPart func(T) Sum) Sum {
 	sums := binary.AppendVarint(make([]byte, 0, len(Sum{})*(len(parts)+1)), size)
 	for _, part := range parts {

@@ -7,23 +7,27 @@ import (
 )
 
 const (
-	// patchSize is the size from which a patch ends. Other entries of the log pass between two.
+	// patchSize is the size at which a patch is ended and the next one begun. Each patch is one entry of the Raft log,
+	// so other entries can pass between two patches.
 	patchSize = 224 << 10
-	// runBlocks bounds the changed blocks in which moved bytes are looked for at once.
+	// runBlocks bounds how many consecutive changed blocks are searched for moved bytes at once.
 	runBlocks = 256
 )
 
-// Diff yields the patches that turn base into next, and whether each is the last. There is at least one, and none is
-// over 256 KiB. They depend only on the contents of both sets.
+// Diff yields the patches that turn base into next, and whether each is the last. There is at least one patch, and none
+// is over 256 KiB. The patches depend only on the contents of both sets. patch.go has their format.
 func Diff(base, next Set) iter.Seq2[[]byte, bool] {
 	return func(yield func([]byte, bool) bool) {
 		d := differ{yield: yield}
-		for old, now := base.files, next.files; len(old)+len(now) > 0 && !d.stopped; {
+		// Both lists are sorted by path, and are merged.
+		old := base.files
+		now := next.files
+		for len(old)+len(now) > 0 && !d.stopped {
 			switch {
-			case len(now) == 0, len(old) > 0 && old[0].Path < now[0].Path:
+			case len(now) == 0, len(old) > 0 && old[0].Path < now[0].Path: // the file was deleted
 				d.beginFile(opDelete, old[0].Path)
 				old = old[1:]
-			case len(old) == 0, old[0].Path > now[0].Path:
+			case len(old) == 0, old[0].Path > now[0].Path: // the file is new
 				d.file(Contents{}, now[0])
 				now = now[1:]
 			default:
@@ -40,16 +44,17 @@ func Diff(base, next Set) iter.Seq2[[]byte, bool] {
 	}
 }
 
+// differ writes the operations of patches, and yields each patch when it is full.
 type differ struct {
 	yield    func([]byte, bool) bool
-	stopped  bool
-	patch    []byte
-	path     string
-	from, to int64 // a copy that the next one may extend
-	unshared int64 // the bytes that Apply has to copy for this patch
+	stopped  bool   // yield has returned false
+	patch    []byte // the patch that is being written
+	path     string // of the file that is being written
+	from, to int64  // a range to copy from the old file. It isn't written yet, since the next range may extend it
+	unshared int64  // how many bytes Apply has to copy for this patch, because it can't share their blocks
 }
 
-// split ends a patch that is full, and reports whether it has.
+// split yields the current patch if it is full, and reports whether it has done so.
 func (d *differ) split() bool {
 	if len(d.patch) < patchSize && d.unshared <= runBlocks*BlockSize {
 		return false
@@ -60,11 +65,16 @@ func (d *differ) split() bool {
 	return true
 }
 
+// beginFile writes an operation that names a file.
 func (d *differ) beginFile(op byte, path string) {
 	d.split()
-	d.path, d.patch = path, append(binary.AppendUvarint(append(d.patch, op), uint64(len(path))), path...)
+	d.path = path
+	d.patch = append(d.patch, op)
+	d.patch = binary.AppendUvarint(d.patch, uint64(len(path)))
+	d.patch = append(d.patch, path...)
 }
 
+// operation writes an operation that appends to the current file. If a new patch begins here, it names the file again.
 func (d *differ) operation(op byte, numbers ...int64) {
 	if d.split() {
 		d.beginFile(opResume, d.path)
@@ -75,6 +85,7 @@ func (d *differ) operation(op byte, numbers ...int64) {
 	}
 }
 
+// copy appends a range of the old file. Adjacent ranges are merged into one operation.
 func (d *differ) copy(from, to int64) {
 	if from != d.to {
 		d.endCopy()
@@ -83,6 +94,7 @@ func (d *differ) copy(from, to int64) {
 	d.to = to
 }
 
+// endCopy writes the range that copy has collected.
 func (d *differ) endCopy() {
 	if d.to > d.from {
 		d.operation(opCopy, d.from, d.to-d.from)
@@ -90,6 +102,7 @@ func (d *differ) endCopy() {
 	d.from = d.to
 }
 
+// literal appends bytes that the old file doesn't have.
 func (d *differ) literal(b []byte) {
 	for piece := range slices.Chunk(b, BlockSize) {
 		d.endCopy()
@@ -98,11 +111,13 @@ func (d *differ) literal(b []byte) {
 	}
 }
 
+// file writes the operations that make f from its old contents. Each turn of the loop handles the blocks from i to end.
 func (d *differ) file(old Contents, f *File) {
 	d.beginFile(opCreate, f.Path)
 	d.patch = append(d.patch, byte(f.Kind))
 	same := func(i int) bool { return i < old.blocks() && old.block(i).sum == f.block(i).sum }
-	for i, end := 0, 0; i < f.blocks() && !d.stopped; i = end {
+	var end int
+	for i := 0; i < f.blocks() && !d.stopped; i = end {
 		end = i + 1
 		from := int64(i) * BlockSize
 		switch g := i / groupBlocks; {
@@ -123,8 +138,11 @@ func (d *differ) file(old Contents, f *File) {
 	d.endCopy()
 }
 
-// changed writes a range whose blocks all differ. Most of its bytes are often still there, or only moved.
+// changed writes a range of the new contents whose blocks all differ from the old ones. Most of its bytes are often
+// still in the old contents, or have only moved.
 func (d *differ) changed(old, now Contents, from, to int64) {
+	// If the file has shrunk, the bytes were further back in the old contents, and if it has grown, further in front.
+	// So the old range that is searched is widened by the change in size.
 	shrunk := min(max(old.size-now.size, 0), runBlocks*BlockSize)
 	begin := from - min(max(now.size-old.size, 0), runBlocks*BlockSize, from)
 	rest := now.slice(from, to)

@@ -10,16 +10,16 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// BlockSize is the unit in which versions of a file share memory. Sums depend on it.
+// BlockSize is the unit in which versions of a file share memory. Changing it would change every Sum.
 const BlockSize = 16 << 10
 
-// Sums depend on these, too.
+// A group is a run of blocks that versions share as a whole. Changing its size would change every Sum, too.
 const (
 	groupBlocks = 64
 	groupSize   = groupBlocks * BlockSize
 )
 
-// Sum identifies contents. It shows differences, and is no defence against forgery.
+// Sum is a hash that identifies contents. It shows accidental differences, and is no defence against forgery.
 type Sum [16]byte
 
 // String returns the sum in hexadecimal.
@@ -34,7 +34,7 @@ type Kind uint8
 const (
 	Regular    Kind = iota
 	Executable      // a regular file that its owner may execute
-	Folder          // it has no contents, and is needed only for a folder without files
+	Folder          // has no contents; a set needs such an entry only for a folder without files
 	Link            // its contents are the target of a symbolic link
 )
 
@@ -45,28 +45,30 @@ type File struct {
 	Contents
 }
 
-// Contents are immutable bytes. The zero value is empty.
+// Contents are the immutable bytes of a file. They are kept in blocks, which versions of the file share where they are
+// equal. The zero value is empty.
 type Contents struct {
 	groups []*group // all but the last have groupSize bytes
 	size   int64
 	sum    Sum
 }
 
-// group lets a new version share many blocks and their sum at once.
+// group is a run of blocks. It lets a new version share many blocks, and their sum, in one step.
 type group struct {
 	blocks []*block // all but a file's last have BlockSize bytes
 	sum    Sum
 }
 
 type block struct {
-	// data is interned, since a node gets the same bytes twice: from a disk or an upload, and then from the log.
+	// data is interned, since a node gets the same bytes twice: first from its disk or an upload, and then from the
+	// Raft log.
 	data unique.Handle[string]
 	sum  Sum
 }
 
 func (c Contents) blocks() int { return int((c.size + BlockSize - 1) / BlockSize) }
 
-// block returns nil past the end.
+// block returns the block with a number, or nil past the end.
 func (c Contents) block(i int) *block {
 	if i >= c.blocks() {
 		return nil
@@ -77,7 +79,7 @@ func (c Contents) block(i int) *block {
 // Size returns the number of bytes.
 func (c Contents) Size() int64 { return c.size }
 
-// Sum is equal for equal bytes.
+// Sum returns a hash of the bytes.
 func (c Contents) Sum() Sum { return c.sum }
 
 // ReadAt implements io.ReaderAt.
@@ -98,10 +100,10 @@ func (c Contents) Reader() *io.SectionReader { return io.NewSectionReader(c, 0, 
 // Bytes returns a copy of the bytes.
 func (c Contents) Bytes() []byte { return c.slice(0, c.size) }
 
-// slice returns a copy of those bytes of a range that exist.
+// slice returns a copy of a range of the bytes. The range may reach past the end.
 func (c Contents) slice(from, to int64) []byte {
 	b := make([]byte, max(min(to, c.size)-from, 0))
-	_, _ = c.ReadAt(b, from) // b ends with the contents
+	_, _ = c.ReadAt(b, from) // b is no longer than what is there, so the read can't fail
 	return b
 }
 
@@ -111,7 +113,9 @@ func (c Contents) HasPrefix(other Contents) bool {
 		return false
 	}
 	for i := range other.blocks() {
-		if a, b := c.block(i), other.block(i); a.sum != b.sum && !strings.HasPrefix(a.data.Value(), b.data.Value()) {
+		own := c.block(i)
+		prefix := other.block(i)
+		if own.sum != prefix.sum && !strings.HasPrefix(own.data.Value(), prefix.data.Value()) {
 			return false
 		}
 	}
@@ -125,14 +129,16 @@ func Of(b []byte) Contents {
 	return out.contents()
 }
 
-// Read reads to the end of r. That is faster where the bytes are those of an earlier version.
+// Read reads to the end of r. earlier is an earlier version of the file, or empty. Where the bytes are unchanged, the
+// result shares its blocks, which saves time and memory.
 func Read(r io.Reader, earlier Contents) (Contents, error) {
 	out := builder{earlier: earlier}
 	return out.finishWith(r)
 }
 
-// Reread is Read for a file that differs from its earlier version only in some blocks, whose numbers ascend, and from
-// an offset on. The file must reach that offset.
+// Reread is Read for a file whose changes are known. It reads only the blocks with the given numbers, which ascend, and
+// everything after the offset from. The rest is taken from the earlier version. The file must be at least from bytes
+// long.
 func Reread(r io.ReaderAt, earlier Contents, blocks []int64, from int64) (Contents, error) {
 	out := builder{earlier: earlier}
 	buf := make([]byte, BlockSize)
@@ -151,6 +157,7 @@ func Reread(r io.ReaderAt, earlier Contents, blocks []int64, from int64) (Conten
 	return out.finishWith(io.NewSectionReader(r, out.size, MaxBytes+1))
 }
 
+// finishWith appends the rest of r, and returns the contents.
 func (b *builder) finishWith(r io.Reader) (Contents, error) {
 	buf := make([]byte, min((b.earlier.size-b.size)/BlockSize+1, 8)*BlockSize)
 	for {

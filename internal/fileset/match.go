@@ -7,24 +7,36 @@ import (
 	"math/bits"
 )
 
-// window is the shortest match, and the distance between the positions of the old bytes that are indexed.
+// window is the length of the shortest match, in bytes. The old bytes are indexed at every window-th position.
 const window = 32
 
-// match is a range of the old bytes that the new ones have too, after so many that are skipped.
-type match struct{ skipped, from, length int }
+// match is a range of the old bytes that the new bytes have too.
+type match struct {
+	skipped int // how many new bytes lie between the previous match and this one
+	from    int // where the range begins in the old bytes
+	length  int
+}
 
-// matches yields what now has of old, in the order of now. Its time is linear in their lengths. likely is a
-// distance to try before the index, which finds only short matches among similar records.
+// matches finds the ranges of old that now has too, so that a patch can copy them. It yields them in the order of now,
+// and its time is linear in the two lengths.
+//
+// For each position in now it tries three positions in old: the one at the distance of the previous match, the one at
+// the distance likely, and the one that a hash index gives. The index comes last, since among many similar records it
+// finds only short matches.
 func matches(old, now []byte, likely int) iter.Seq[match] {
 	return func(yield func(match) bool) {
 		index := make([]int32, 1<<bits.Len(uint(2*len(old)/window)))
 		for i := len(old)/window*window - window; i >= 0; i -= window {
 			index[slot(old[i:], len(index))] = int32(i)
 		}
+		// has reports whether old has, at from, the window of bytes that now has at at.
 		has := func(from, at int) bool {
 			return from >= 0 && from <= len(old) && bytes.HasPrefix(old[from:], now[at:at+window])
 		}
-		for at, done, shift := 0, 0, 0; at+window <= len(now); {
+		at := 0    // the position in now
+		done := 0  // where in now the previous match has ended
+		shift := 0 // the previous match's position in old, minus its position in now
+		for at+window <= len(now) {
 			from := at + shift
 			if !has(from, at) {
 				from = at + likely
@@ -33,23 +45,27 @@ func matches(old, now []byte, likely int) iter.Seq[match] {
 				from = int(index[slot(now[at:], len(index))])
 			}
 			if !has(from, at) {
-				at += 1 + 2*min((at-done)>>10, 8) // an odd step still meets an indexed position
+				// The step grows while nothing matches. It stays odd, so that it still meets an indexed position.
+				at += 1 + 2*min((at-done)>>10, 8)
 				continue
 			}
+			// The match may begin before the position at which it was found.
 			for at > done && from > 0 && old[from-1] == now[at-1] {
-				at = at - 1
-				from = from - 1
+				at--
+				from--
 			}
 			m := match{at - done, from, commonPrefix(old[from:], now[at:])}
 			if !yield(m) {
 				return
 			}
-			shift, at, done = from-at, at+m.length, at+m.length
+			shift = from - at
+			at += m.length
+			done = at
 		}
 	}
 }
 
-// slot hashes a window. slots is a power of two.
+// slot hashes the first window bytes of b to a position in the index. slots is a power of two.
 func slot(b []byte, slots int) int {
 	var h uint64
 	for i := 0; i < window; i += 8 {
@@ -58,6 +74,7 @@ func slot(b []byte, slots int) int {
 	return int(h & uint64(slots-1))
 }
 
+// commonPrefix returns how many bytes at the beginning of a and b are equal.
 func commonPrefix(a, b []byte) (n int) {
 	const stride = 256
 	most := min(len(a), len(b))

@@ -7,17 +7,17 @@ import (
 	"math"
 )
 
-// A patch is a list of operations. Each is one of these bytes, followed by its arguments: numbers as varints, and
-// bytes after their length. Patches are part of the formats of the log and of snapshots.
+// A patch is a list of operations. Each is one of these bytes, followed by its arguments: a number is a varint, and
+// bytes follow their length. Patches are part of the formats of the Raft log and of snapshots.
 const (
 	opDelete  byte = 1 // path
 	opCreate  byte = 2 // path, kind: the operations that follow append to an empty file
-	opResume  byte = 3 // path: they append to the file with which the patch before has ended
+	opResume  byte = 3 // path: they append to the file with which the previous patch has ended
 	opLiteral byte = 4 // bytes
 	opCopy    byte = 5 // offset and length in the base's file of the same path
 )
 
-// What is told to the room of ApplyWithin.
+// The estimates, in bytes, with which ApplyWithin accounts for the memory of a pointer and of a File.
 const (
 	pointerSize = 8
 	fileSize    = 384
@@ -25,17 +25,17 @@ const (
 
 var errPatch = errors.New("invalid patch of files")
 
-// Apply applies one result of Diff(base, ...). partial is base for the first, and else the result of the one before.
-// It keeps none of the patch's memory.
+// Apply applies one of the patches that Diff(base, ...) has yielded. For the first patch, partial is base. For each
+// later patch, it is the result of the previous call. The result keeps none of the patch's memory.
 func Apply(base, partial Set, patch []byte) (Set, error) {
 	return ApplyWithin(base, partial, patch, func(int64) error { return nil })
 }
 
-// ApplyWithin is Apply for an untrusted patch, of which a few bytes may make a large file. It tells room of the memory
-// that it takes beyond the patch's size, a little at a time, and stops at an error.
+// ApplyWithin is Apply for an untrusted patch, in which a few bytes may describe a large file. As it takes memory
+// beyond the patch's own size, it calls room with the amount, a little at a time. It stops if room returns an error.
 func ApplyWithin(base, partial Set, patch []byte, room func(bytes int64) error) (Set, error) {
 	p := patcher{base: base, partial: partial, rest: patch, changes: Changes{}, room: room}
-	if partial.sum == base.sum { // later patches only replace this list
+	if partial.sum == base.sum { // the list of files counts only for the first patch; later ones replace it
 		p.err = room(pointerSize * int64(base.Len()))
 	}
 	for len(p.rest) > 0 && p.err == nil {
@@ -46,23 +46,26 @@ func ApplyWithin(base, partial Set, patch []byte, room func(bytes int64) error) 
 	}
 	p.endFile()
 	next := partial.With(p.changes)
-	if next.size > 2*MaxBytes || next.Len() > 2*MaxFiles { // a later patch may delete as much as this one has added
+	// The limits are doubled here, since a later patch may delete as much as this one has added.
+	if next.size > 2*MaxBytes || next.Len() > 2*MaxFiles {
 		return Set{}, ErrTooLarge
 	}
 	return next, nil
 }
 
+// patcher reads the operations of one patch, and collects the changed files.
 type patcher struct {
 	base, partial Set
 	room          func(int64) error
-	rest          []byte
+	rest          []byte // the part of the patch that is still to be read
 	err           error
 	changes       Changes
-	file          *File // the one that is being appended to
-	out           builder
-	made          int64 // the bytes of the files before it
+	file          *File   // the file that is being appended to, or nil
+	out           builder // its contents so far
+	made          int64   // the size of the files that this patch has finished
 }
 
+// step reads and applies one operation.
 func (p *patcher) step() {
 	switch op := byte(p.number(math.MaxUint8)); {
 	case op == opDelete, op == opCreate, op == opResume:
@@ -92,6 +95,7 @@ func (p *patcher) copy(from, to int64) {
 	}
 }
 
+// beginFile applies opDelete, opCreate or opResume.
 func (p *patcher) beginFile(op byte) {
 	p.endFile()
 	p.err = cmp.Or(p.err, p.room(fileSize))
@@ -118,10 +122,11 @@ func (p *patcher) endFile() {
 		f.Contents = p.out.contents()
 		p.changes[f.Path] = f
 		p.file = nil
-		p.made = p.made + f.size
+		p.made += f.size
 	}
 }
 
+// number reads a varint, which may be at most most.
 func (p *patcher) number(most int64) int64 {
 	v, n := binary.Uvarint(p.rest)
 	if n <= 0 || v > uint64(most) {
@@ -132,6 +137,7 @@ func (p *patcher) number(most int64) int64 {
 	return int64(v)
 }
 
+// bytes reads a length, and so many bytes.
 func (p *patcher) bytes() (b []byte) {
 	n := int(p.number(MaxBytes))
 	if n > len(p.rest) {

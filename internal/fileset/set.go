@@ -24,15 +24,15 @@ var ErrTooLarge = errors.New("the files exceed the limit of 512 MiB or 100,000 f
 
 // Set has files by their paths. It is immutable, and the zero value is empty.
 type Set struct {
-	files []*File // by path
+	files []*File // sorted by path
 	size  int64
 	sum   Sum
 }
 
-// Len returns the number of files.
+// Len returns the number of entries, including folders.
 func (s Set) Len() int { return len(s.files) }
 
-// Files is Len without the folders.
+// Files returns the number of entries that aren't folders.
 func (s Set) Files() (n int) {
 	for _, f := range s.files {
 		if f.Kind != Folder {
@@ -45,7 +45,7 @@ func (s Set) Files() (n int) {
 // Size returns the bytes of all files.
 func (s Set) Size() int64 { return s.size }
 
-// Sum is equal for equal sets.
+// Sum returns a hash of the paths, kinds and contents of all files.
 func (s Set) Sum() Sum { return s.sum }
 
 // All yields the files in the order of their paths. They must not be changed.
@@ -59,7 +59,7 @@ func (s Set) Get(path string) *File {
 	return nil
 }
 
-// Contents returns those of a file, or empty ones.
+// Contents returns the contents of a file, or empty contents if the set has no such file.
 func (s Set) Contents(path string) Contents {
 	if f := s.Get(path); f != nil {
 		return f.Contents
@@ -71,10 +71,10 @@ func search(files []*File, path string) (int, bool) {
 	return slices.BinarySearchFunc(files, path, func(f *File, path string) int { return strings.Compare(f.Path, path) })
 }
 
-// Changes are new files by their paths. nil deletes one.
+// Changes are new versions of files, by their paths. A nil value deletes the file.
 type Changes map[string]*File
 
-// With returns the set with changes. Check tells whether that is valid.
+// With returns a new set that has the changes. It doesn't check them: Check tells whether the result is valid.
 func (s Set) With(changes Changes) Set {
 	if len(changes) == 0 {
 		return s
@@ -98,6 +98,8 @@ func (s Set) With(changes Changes) Set {
 	return s
 }
 
+// count adds a file to the set's size and sum if sign is 1, and takes it out if sign is -1. The sum is the XOR of the
+// files' hashes, so the same operation does both.
 func (s *Set) count(f *File, sign int64) {
 	sum := sumOf(slices.Concat(f.sum[:], []byte{byte(f.Kind)}, []byte(f.Path)))
 	subtle.XORBytes(s.sum[:], s.sum[:], sum[:])
@@ -126,7 +128,7 @@ func (s Set) Check() error {
 	return s.CheckSize()
 }
 
-// CheckPath refuses all but a relative path with slashes, in its shortest form, that stays below its folder.
+// CheckPath accepts only a relative path with slashes, in its shortest form, that stays below its folder.
 func CheckPath(path string) error {
 	if len(path) > maxPath {
 		return fmt.Errorf("the path %.60q... is longer than %d bytes", path, maxPath)
@@ -142,15 +144,22 @@ func CheckPath(path string) error {
 // Within reports whether a path is root, or below it.
 func Within(path, root string) bool {
 	rest, ok := strings.CutPrefix(path, root)
-	return ok && (rest == "" || rest[0] == '/')
+	if !ok {
+		return false
+	}
+	return rest == "" || rest[0] == '/'
 }
 
-// Journals returns the paths of the files that SQLite keeps beside a database. They belong to one version of it.
+// Journals returns the paths of the files that SQLite keeps beside a database. They are valid only together with one
+// version of that database.
 func Journals(path string) []string { return []string{path + "-journal", path + "-wal", path + "-shm"} }
 
-// Covers reports whether a path is within one of the roots, or among the Journals of one.
+// Covers reports whether a path is within one of the roots, or is among the Journals of a root.
 func Covers(roots []string, path string) bool {
 	return slices.ContainsFunc(roots, func(root string) bool {
-		return Within(path, root) || strings.HasPrefix(path, root) && slices.Contains(Journals(root), path)
+		if Within(path, root) {
+			return true
+		}
+		return strings.HasPrefix(path, root) && slices.Contains(Journals(root), path)
 	})
 }

@@ -15,13 +15,14 @@ import (
 
 const (
 	dotEnv = ".env"
-	// whyLocal is the reason that nobody needs to be told.
+	// whyLocal is the reason for leaving out a path such as node_modules. The user isn't told of these paths, since
+	// nobody expects them in a release.
 	whyLocal = "it belongs to this machine, and each node makes what it needs"
-	// maxKeyFile bounds the files that are looked into.
+	// maxKeyFile is the size, in bytes, up to which a file is searched for botnode's tokens and keys.
 	maxKeyFile = 4 << 10
 )
 
-// localNames are left out at any depth.
+// localNames are the names of files and folders that belong to one machine. They are left out at any depth.
 var localNames = []string{
 	".git", "node_modules", ".venv", "__pycache__", "botnode-data", "botnode-releases", "botnode-aside",
 }
@@ -29,11 +30,11 @@ var localNames = []string{
 // credential matches what --out writes for an admin token, a join token or a backup key.
 var credential = regexp.MustCompile(`^bn(admin|join|backup)\.\S+\.[\w-]{32,}(\s|$)`)
 
-// excluded returns why a path is left out, whatever .gitignore says, or "".
+// excluded returns why a path is left out of a release, whatever .gitignore says. It returns "" if the path may be
+// packed.
 func (p *packer) excluded(name string, info fs.FileInfo) string {
 	switch local := p.local(name); {
-	case slices.Contains(localNames, info.Name()), strings.HasPrefix(info.Name(), ".botnode-"),
-		!info.Mode().IsRegular() && exists(filepath.Join(local, "pyvenv.cfg")):
+	case belongsToMachine(local, info):
 		return whyLocal
 	case slices.Contains(p.Absent, name):
 		return whyAbsent(name)
@@ -56,23 +57,35 @@ func (p *packer) excluded(name string, info fs.FileInfo) string {
 	return ""
 }
 
+// belongsToMachine reports whether a path is one of localNames, one of botnode's hidden files, or a virtual environment
+// of Python under any name.
+func belongsToMachine(local string, info fs.FileInfo) bool {
+	if slices.Contains(localNames, info.Name()) || strings.HasPrefix(info.Name(), ".botnode-") {
+		return true
+	}
+	return !info.Mode().IsRegular() && exists(filepath.Join(local, "pyvenv.cfg"))
+}
+
 func whyAbsent(name string) string {
 	return "it is in --files, but the cluster doesn't have it yet; `botnode files put " + name + "` sends it"
 }
 
+// isEnvVariant is true for a name such as .env.production, and false for a template such as .env.example.
 func isEnvVariant(base string) bool {
 	return strings.HasPrefix(base, dotEnv+".") &&
 		!slices.Contains([]string{".example", ".sample", ".template"}, filepath.Ext(base))
 }
 
-// isDataDir doesn't go by the name node.json alone, which a bot may have for its Lavalink node.
+// isDataDir reports whether a folder is a node's data directory. The name node.json alone doesn't show that, since a
+// bot may have such a file for its Lavalink node.
 func isDataDir(dir string) bool {
 	return exists(filepath.Join(dir, "node.lock")) ||
 		bytes.Contains(smallText(filepath.Join(dir, "node.json")), []byte(`"incarnation"`))
 }
 
+// smallText returns the contents of a small text file, and nothing for any other file.
 func smallText(file string) []byte {
-	text, _ := textfile.Read(file, maxKeyFile) // what isn't a small text is none of botnode's
+	text, _ := textfile.Read(file, maxKeyFile) // a file that can't be read so isn't one of botnode's
 	return text
 }
 

@@ -21,11 +21,12 @@ import (
 // ignores are the rules of the .gitignore files that have been read.
 type ignores struct {
 	rules *gitignore.Matcher
-	// prefix is the path of the bot's folder, from the highest folder whose rules count.
+	// prefix is the path of the bot's folder, as seen from the highest folder whose rules count.
 	prefix string
 }
 
-// parentIgnores reads the rules above a folder, up to the root of its repository if it has one.
+// parentIgnores reads the .gitignore files in the folders above dir, up to the root of its repository. Without a
+// repository it goes up to the root of the file system.
 func parentIgnores(dir string) (*ignores, error) {
 	top := dir
 	var names []string
@@ -45,7 +46,8 @@ func parentIgnores(dir string) (*ignores, error) {
 	return g, nil
 }
 
-// withoutRulesFor drops the lines that ignore a whole folder, if the text does. Whoever deploys dist wants its files.
+// withoutRulesFor returns the text of a .gitignore without the lines that ignore the whole folder dir. A user who
+// deploys an ignored folder, such as dist, wants its files.
 func withoutRulesFor(dir string, text []byte) []byte {
 	hides := func(lines []byte) bool {
 		rules := gitignore.New("")
@@ -58,7 +60,7 @@ func withoutRulesFor(dir string, text []byte) []byte {
 	return bytes.Join(slices.DeleteFunc(slices.Collect(bytes.Lines(text)), hides), nil)
 }
 
-// enter reads the rules of a folder, which has a name in the release.
+// enter reads the .gitignore of a folder. local is the folder's path on the disk, and name its path in the release.
 func (g *ignores) enter(local, name string) error {
 	text, err := readIgnore(local)
 	if name == "." {
@@ -72,7 +74,8 @@ func (g *ignores) match(name string, isDir bool) bool {
 	return g.rules.MatchPath(path.Join(g.prefix, name), isDir)
 }
 
-// readIgnore also takes UTF-16, which PowerShell's > writes.
+// readIgnore returns the text of a folder's .gitignore, or nil if it has none. It also accepts UTF-16, which the > of
+// PowerShell writes.
 func readIgnore(dir string) ([]byte, error) {
 	raw, err := os.ReadFile(filepath.Join(dir, ".gitignore"))
 	if errors.Is(err, fs.ErrNotExist) {

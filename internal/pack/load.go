@@ -11,7 +11,8 @@ import (
 	"github.com/botnode/botnode/internal/filetar"
 )
 
-// Load reads a folder, or a file with its journals, and gives it a name in the set.
+// Load reads a folder from the disk, or a single file together with its SQLite journals. local is the path on the disk,
+// and name is the path that the folder or the file gets in the set.
 func Load(local, name string) (fileset.Set, error) {
 	local, err := filepath.EvalSymlinks(local)
 	if err != nil {
@@ -21,7 +22,7 @@ func Load(local, name string) (fileset.Set, error) {
 	if err != nil {
 		return first, err
 	}
-	// A database that is read while it is written may be torn.
+	// Everything is read twice, because a database that is read while it is written may be inconsistent.
 	second, err := load(local, name, first)
 	if err == nil && second.Sum() != first.Sum() {
 		err = fmt.Errorf("%s changed while it was read; first stop the program that writes it", local)
@@ -45,18 +46,20 @@ func load(local, name string, earlier fileset.Set) (fileset.Set, error) {
 	return set, set.Check()
 }
 
+// loader collects the files of one call of load.
 type loader struct {
-	earlier fileset.Set
+	earlier fileset.Set // the result of the first read, whose memory the second read shares
 	budget  filetar.Budget
 	files   fileset.Changes
 }
 
+// add reads a file, or a folder with all that is in it. A folder gets an entry of its own only if it is empty.
 func (l *loader) add(local, name string) error {
 	info, err := os.Lstat(local)
 	switch db, isIndex := strings.CutSuffix(name, "-shm"); {
 	case err != nil:
 		return err
-	case isIndex && l.files[db] != nil: // SQLite makes it again
+	case isIndex && l.files[db] != nil: // the index of a WAL, which SQLite rebuilds
 		return nil
 	case info.IsDir() && isDataDir(local):
 		return fmt.Errorf("%s is a node's data directory; put the bot's files one by one", local)
@@ -94,7 +97,8 @@ func readFile(local, name string, info fs.FileInfo, earlier fileset.Contents) (*
 		return f, nil
 	case info.Mode()&fs.ModeSymlink != 0:
 		target, err := os.Readlink(local)
-		f.Kind, f.Contents = fileset.Link, fileset.Of([]byte(filepath.ToSlash(target)))
+		f.Kind = fileset.Link
+		f.Contents = fileset.Of([]byte(filepath.ToSlash(target)))
 		return f, err
 	case info.Mode()&0o100 != 0:
 		f.Kind = fileset.Executable

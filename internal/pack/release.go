@@ -1,5 +1,6 @@
-// Package pack moves sets of files between an operator's disk and memory: it packs a bot's folder as a release, reads
-// what `files put` sends, and saves what `files get` has fetched.
+// Package pack moves sets of files between an operator's disk and memory. It packs a bot's folder as a release, which
+// is the version of the code that `botnode deploy` uploads. It also reads what `botnode files put` sends, and saves
+// what `botnode files get` has fetched.
 package pack
 
 import (
@@ -21,8 +22,10 @@ type Options struct {
 	Dir string
 	// Include are paths in Dir that are packed although a .gitignore names them.
 	Include []string
-	// Replicated are the paths of --files, and Absent those of them in which the cluster has no file.
-	Replicated, Absent []string
+	// Replicated are the paths of --files: the bot's data, which the cluster replicates apart from its code.
+	Replicated []string
+	// Absent are those of the Replicated paths in which the cluster has no file yet.
+	Absent []string
 	// TokenFile is the file with the admin token in use, or "".
 	TokenFile string
 	MaxBytes  int64
@@ -31,7 +34,8 @@ type Options struct {
 // Omission is a path that was left out, and that the user may expect in the release.
 type Omission struct{ Path, Why string }
 
-// Release reads a bot's code. The set is in memory, so that a repeated upload sends the same.
+// Release reads a bot's code, without what .gitignore names and what is never deployed, such as secrets. The set is in
+// memory, so that a repeated upload sends the same bytes.
 func Release(o Options) (fileset.Set, []Omission, error) {
 	p := packer{Options: o, budget: filetar.Budget{MaxBytes: o.MaxBytes}, files: fileset.Changes{}}
 	if err := p.open(); err != nil {
@@ -47,6 +51,7 @@ func Release(o Options) (fileset.Set, []Omission, error) {
 	return set, p.omitted, errors.Join(set.Check(), set.CheckLinks())
 }
 
+// packer walks a bot's folder, and collects the files of a release.
 type packer struct {
 	Options
 	token   fs.FileInfo // of TokenFile, or nil
@@ -56,6 +61,7 @@ type packer struct {
 	omitted []Omission
 }
 
+// open checks the options, and reads the .gitignore files above the bot's folder.
 func (p *packer) open() (err error) {
 	if p.Dir, err = filepath.Abs(p.Dir); err != nil {
 		return err
@@ -78,20 +84,22 @@ func (p *packer) open() (err error) {
 			return fmt.Errorf("--include: %w", err)
 		}
 	}
-	p.token, _ = os.Stat(p.TokenFile) // there may be none
+	p.token, _ = os.Stat(p.TokenFile) // there may be no token file
 	p.ignores, err = parentIgnores(p.Dir)
 	return err
 }
 
-// CleanPath turns a path that a user has typed into one of a set.
+// CleanPath turns a path that a user has typed into the form that a fileset.Set has, and checks it.
 func CleanPath(given string) (string, error) {
 	clean := filepath.ToSlash(filepath.Clean(given))
 	return clean, fileset.CheckPath(clean)
 }
 
+// local returns where a path of the release is on the disk.
 func (p *packer) local(name string) string { return filepath.Join(p.Dir, filepath.FromSlash(name)) }
 
-// addFolder adds what is in a folder. One that is ignored is entered only for the sake of Include.
+// addFolder adds what is in a folder. ignored says that a .gitignore names the folder. Such a folder is entered only to
+// find the paths of Include.
 func (p *packer) addFolder(dir string, ignored bool) error {
 	entries, err := os.ReadDir(p.local(dir))
 	if err != nil {
@@ -109,10 +117,13 @@ func (p *packer) addFolder(dir string, ignored bool) error {
 	return nil
 }
 
+// visit adds one entry of a folder, or notes why the entry is left out.
 func (p *packer) visit(name string, e fs.DirEntry, ignored bool) error {
+	// asked means that Include names this path, or a path below it.
 	asked := slices.ContainsFunc(p.Include, func(in string) bool { return fileset.Within(in, name) })
-	missed := name == dotEnv || slices.Contains(p.Absent, name) // told even if ignored
-	if ignored && !asked && !fileset.Covers(p.Include, name) && !missed {
+	// The user is told that these are left out even if .gitignore names them, since the bot will miss them.
+	willBeMissed := name == dotEnv || slices.Contains(p.Absent, name)
+	if ignored && !asked && !fileset.Covers(p.Include, name) && !willBeMissed {
 		p.noteAbsentBelow(name)
 		return nil
 	}
@@ -131,7 +142,7 @@ func (p *packer) visit(name string, e fs.DirEntry, ignored bool) error {
 	return nil
 }
 
-// noteAbsentBelow tells of the data that the cluster lacks in a folder that isn't entered.
+// noteAbsentBelow notes an omission for each Absent path that exists in a folder which the walk doesn't enter.
 func (p *packer) noteAbsentBelow(dir string) {
 	for _, name := range p.Absent {
 		if fileset.Within(name, dir) && exists(p.local(name)) {
@@ -140,6 +151,7 @@ func (p *packer) noteAbsentBelow(dir string) {
 	}
 }
 
+// add adds a file, or a folder with what is in it. A folder gets an entry of its own only if nothing in it was added.
 func (p *packer) add(name string, info fs.FileInfo, ignored bool) (err error) {
 	if before := len(p.files); info.IsDir() {
 		if err := p.addFolder(name, ignored); err != nil || len(p.files) > before {

@@ -13,8 +13,9 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// Save writes the folder of a name, or the file with its journals, to local. Only the user can read it, and it
-// appears when it is complete. force allows it to replace a file, whose journals go with it.
+// Save writes a part of a set to the path local on the disk. That part is the folder called name, or the file called
+// name together with its SQLite journals. Only the user can read the result, and it appears only when it is complete.
+// force allows Save to replace an existing file, whose journals are then removed too.
 func Save(set fileset.Set, name, local string, force bool) error {
 	local = filepath.Clean(local)
 	stage, err := os.MkdirTemp(filepath.Dir(local), ".botnode-out-*")
@@ -28,7 +29,8 @@ func Save(set fileset.Set, name, local string, force bool) error {
 	if err := CheckFree(local, force); err != nil {
 		return err
 	}
-	// The database goes first and comes last, so that it is never beside the journals of another version.
+	// The old database is removed first, and the new one is moved into place last. So a database is never beside the
+	// journals of another version.
 	for _, old := range append([]string{local}, fileset.Journals(local)...) {
 		if err := os.Remove(old); err != nil && exists(old) {
 			return err
@@ -54,11 +56,14 @@ func Print(to io.Writer, set fileset.Set, name string) error {
 	return err
 }
 
-// CheckFree returns why Save would refuse to write to local.
+// CheckFree returns why Save would refuse to write to local, or nil if it wouldn't.
 func CheckFree(local string, force bool) error {
 	for _, old := range append([]string{local}, fileset.Journals(local)...) {
 		info, err := os.Lstat(old)
-		if err != nil || force && info.Mode().IsRegular() {
+		if err != nil { // nothing is in the way
+			continue
+		}
+		if force && info.Mode().IsRegular() {
 			continue
 		}
 		hint := "choose another name with --out"

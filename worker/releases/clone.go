@@ -14,19 +14,23 @@ import (
 	"time"
 )
 
-// maxRelocated bounds the files in which a path is replaced, in bytes.
+// maxRelocated is the size, in bytes, up to which the release's path is replaced in a file.
 const maxRelocated = 8 << 20
 
-// cloner repeats a tree of dependencies in another folder. A link to the tree wouldn't do: Node.js resolves it, and
-// would find workspaces and the project's root in the wrong place.
+// cloner reproduces a tree of installed dependencies, such as node_modules, in another folder. That spares a new
+// release (a deployed version of the bot's code) its install. A symbolic link to the tree wouldn't do: Node.js resolves
+// the link, and would then find workspaces and the project's root in the wrong place.
 type cloner struct {
-	from, to       string
-	oldDir, newDir string // the release's path, as the files have it and as they should
-	// share allows hard links. A command that follows might write through those into a running release.
+	from, to string
+	// Some files name the folder in which they were installed. In those, oldDir is replaced by newDir.
+	oldDir, newDir string
+	// share allows hard links in place of copies. It must be false if a command follows, which could write through a
+	// hard link into the files of a running release.
 	share bool
 }
 
-// clone repeats a file or a folder, which is named relative to both trees. Files that are there stay.
+// clone reproduces a file or a folder, whose path top is relative to both trees. Files that the destination has already
+// are left as they are.
 func (c *cloner) clone(ctx context.Context, top string) error {
 	if err := os.MkdirAll(filepath.Dir(filepath.Join(c.to, top)), 0o755); err != nil {
 		return err
@@ -42,7 +46,7 @@ func (c *cloner) clone(ctx context.Context, top string) error {
 	})
 }
 
-// entry takes a name that begins with a slash.
+// entry reproduces one file, link or empty folder. name is its path within both trees, and begins with a slash.
 func (c *cloner) entry(name string, d fs.DirEntry) error {
 	from := c.from + name
 	to := c.to + name
@@ -63,8 +67,9 @@ func (c *cloner) entry(name string, d fs.DirEntry) error {
 	return c.copy(from, to, isGenerated(name))
 }
 
-// isGenerated reports whether a file was made for its release. It may have that release's path, and be rewritten at a
-// start, as by `prisma generate`.
+// isGenerated reports whether a package manager has generated a file for its release, and not merely unpacked it. Such
+// a file may contain the release's path, and may be rewritten at a start, as by `prisma generate`. So it is never
+// shared through a hard link.
 func isGenerated(name string) bool {
 	dir, base := path.Split(name)
 	switch path.Base(dir) {
@@ -75,6 +80,7 @@ func isGenerated(name string) bool {
 		strings.Contains(dir, "/.cache/") || strings.Contains(dir, "/site-packages/prisma/")
 }
 
+// copy copies a file. If relocate is set and the file is text, it replaces the old release's path in it.
 func (c *cloner) copy(from, to string, relocate bool) error {
 	f, err := os.Open(from)
 	if err != nil {
@@ -101,7 +107,7 @@ func (c *cloner) copy(from, to string, relocate bool) error {
 		return err
 	}
 	_, err = io.Copy(out, contents)
-	// Python's compiled files are valid only for their source's time.
+	// The modification time is kept, since a compiled file of Python is valid only while its source has the same time.
 	return errors.Join(err, out.Close(), os.Chtimes(to, time.Time{}, info.ModTime()))
 }
 
@@ -115,7 +121,7 @@ func walk(dir string, f func(name string, d fs.DirEntry) error) error {
 	})
 }
 
-// skip has a walk pass over an entry, and not over its siblings.
+// skip returns the value that makes a walk pass over an entry and what is in it, but not over its siblings.
 func skip(d fs.DirEntry) error {
 	if d.IsDir() {
 		return fs.SkipDir

@@ -19,11 +19,13 @@ import (
 var (
 	// dependency matches the folders and files into which package managers install.
 	dependency = regexp.MustCompile(`(^|/)(node_modules|\.?venv|[^/]+\.egg-info|\.yarn|\.pnp\.[\w.]+)$`)
-	// byproduct matches what an install may write elsewhere, and no program needs.
+	// byproduct matches the files that an install may write outside those folders, and that no program needs.
 	byproduct = regexp.MustCompile(`(\.(lock|log|pyc)|-lock\.(json|yaml))$`)
 )
 
-// dependencies installs the release's, or takes those of an earlier install. It returns the folder that keeps them.
+// dependencies gives a release its dependencies. If an earlier install had the same inputs, its result is reused.
+// Otherwise the install's commands run, and their result is kept for later releases. dependencies returns the store's
+// folder with that result, or "" if the result can't be reused.
 func (x *install) dependencies(ctx context.Context) (folder string, err error) {
 	if len(x.plan.commands) == 0 || x.plan.always {
 		return "", x.run(ctx, x.plan.commands...)
@@ -52,6 +54,7 @@ func (x *install) dependencies(ctx context.Context) (folder string, err error) {
 	return folder, nil
 }
 
+// hasAll reports whether all these files exist in the release's folder.
 func (x *install) hasAll(names []string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return !exists(filepath.Join(x.dir, name)) })
 }
@@ -63,6 +66,7 @@ func (x *install) hasInterpreter(folder string) bool {
 	return err == nil || !exists(python)
 }
 
+// reuse clones the kept dependencies into the release, and runs the project's own install scripts.
 func (x *install) reuse(ctx context.Context, folder string, rec record) error {
 	x.progress.set(fsm.InstallRunning, "reusing dependencies")
 	x.progress.print("the dependencies are unchanged")
@@ -76,14 +80,15 @@ func (x *install) reuse(ctx context.Context, folder string, rec record) error {
 	return x.run(ctx, x.plan.hooks...)
 }
 
-// keep stores the dependencies before a build or the program can change them, as `npm prune` does.
+// keep stores the freshly installed dependencies in folder, for later releases. It has to come before a build or the
+// program can change them, as `npm prune` does.
 func (x *install) keep(ctx context.Context, folder string) error {
 	rec, err := x.describe()
 	if err != nil || len(rec.Paths) == 0 {
 		return err
 	}
 	x.progress.set(fsm.InstallRunning, "keeping the dependencies for the next deploy")
-	draft := fmt.Sprintf("%s%016x", depsPrefix, rand.Uint64()) // tidy discards it, if it is left
+	draft := fmt.Sprintf("%s%016x", depsPrefix, rand.Uint64()) // if the draft is left over, tidy discards it
 	c := cloner{from: x.dir, to: x.store.files(draft), oldDir: x.dir, newDir: x.dir, share: x.release.Build == ""}
 	for _, name := range rec.Paths {
 		if err := c.clone(ctx, name); err != nil {
@@ -96,29 +101,31 @@ func (x *install) keep(ctx context.Context, folder string) error {
 	return os.Rename(x.store.path(draft), x.store.path(folder))
 }
 
-// describe returns what the install has made. It fails if the dependencies and the hooks can't stand in for it.
+// describe lists what the install has made. It fails if the result can't be reused, because cloning the dependencies
+// and running the project's own install scripts wouldn't give the same files.
 func (x *install) describe() (record, error) {
 	rec := record{Dir: x.dir}
 	err := walk(x.dir, func(name string, d fs.DirEntry) error {
-		switch {
-		case dependency.MatchString(name):
+		if dependency.MatchString(name) {
 			rec.Paths = append(rec.Paths, name)
 			if hasOwnPackage(filepath.Join(x.dir, name)) {
 				return fmt.Errorf("%q has a copy of local code; install that with -e", name)
 			}
 			return skip(d)
-		case d.IsDir(), byproduct.MatchString(name), x.unchanged(name, d):
-		case len(x.plan.hooks) == 0:
-			return fmt.Errorf("the install has written %q, which is no dependency; use --build for that", name)
-		default:
-			rec.Wrote = append(rec.Wrote, name)
 		}
+		if d.IsDir() || byproduct.MatchString(name) || x.unchanged(name, d) {
+			return nil
+		}
+		if len(x.plan.hooks) == 0 {
+			return fmt.Errorf("the install has written %q, which is no dependency; use --build for that", name)
+		}
+		rec.Wrote = append(rec.Wrote, name)
 		return nil
 	})
 	return rec, err
 }
 
-// unchanged reports whether a file is as the release has it.
+// unchanged reports whether a file on the disk is still as it was deployed.
 func (x *install) unchanged(name string, d fs.DirEntry) bool {
 	sent := x.release.Set.Get(name)
 	if sent == nil || !d.Type().IsRegular() {
@@ -133,7 +140,8 @@ func (x *install) unchanged(name string, d fs.DirEntry) bool {
 	return err == nil && now.Sum() == sent.Sum()
 }
 
-// hasOwnPackage reports whether a virtual environment has a package that was copied from a folder (PEP 610).
+// hasOwnPackage reports whether a virtual environment has a package that was copied from a local folder, as `pip
+// install .` does (PEP 610). That copy would be out of date in the next release.
 func hasOwnPackage(dir string) bool {
 	origins, _ := fs.Glob(os.DirFS(dir), "lib/*/site-packages/*.dist-info/direct_url.json")
 	for _, name := range origins {

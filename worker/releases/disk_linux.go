@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncDisk writes out a folder's file system. Syncing thousands of files one by one takes far longer.
+// syncDisk flushes the whole file system that a folder is on. Syncing thousands of files one by one takes far longer.
 func syncDisk(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {

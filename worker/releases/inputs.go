@@ -21,13 +21,16 @@ var (
 		`(requirements|constraints).*\.txt$|\.(lockb?|prisma|patch|whl|tgz|tar\.gz)$|(^|/)(\.yarn|node_modules)/`)
 	// localPackage matches a package that pnpm and Yarn copy into node_modules.
 	localPackage = regexp.MustCompile(`"file:([^"]+)"`)
-	word         = regexp.MustCompile(`[\w./@+-]+`)
+	// word matches what may be a file's name in a command or in a list of requirements.
+	word = regexp.MustCompile(`[\w./@+-]+`)
 )
 
-// depsFolder names the dependencies by all that they are made from.
+// depsFolder returns the name of the folder that keeps a release's installed dependencies. The name is a hash of all
+// that they are made from: the commands, the runtimes' versions, NODE_ENV, the architecture, and the files that package
+// managers read. Releases with the same hash can reuse one install.
 func (x *install) depsFolder(ctx context.Context) (string, error) {
 	var versions progress
-	// A runtime that is missing may not be needed. If it is, the install says so.
+	// A missing runtime is no error here, since it may not be needed. If it is needed, the install fails and says so.
 	script := "exec 2>/dev/null; " + strings.Join(x.plan.versions, "; ") + `; echo "$NODE_ENV"`
 	if err := x.shell(ctx, script, &versions); err != nil {
 		return "", err
@@ -37,12 +40,13 @@ func (x *install) depsFolder(ctx context.Context) (string, error) {
 	return fmt.Sprintf("%s%.12x", depsPrefix, sha256.Sum256(made)), nil
 }
 
-// inputs collects the files of a set that its dependencies are made from.
+// inputs collects the files of a release that its dependencies are made from.
 type inputs struct {
 	set   fileset.Set
 	found fileset.Changes
 }
 
+// inputsOf returns the files of a release that its install reads. command is the user's own install command, or "".
 func inputsOf(set fileset.Set, command string) fileset.Set {
 	in := inputs{set, fileset.Changes{}}
 	in.addNamed(".", command)
@@ -54,7 +58,7 @@ func inputsOf(set fileset.Set, command string) fileset.Set {
 	return fileset.Set{}.With(in.found)
 }
 
-// add takes a file, if there is one, and those that it refers to.
+// add adds a file, unless it is nil, and also the files that it refers to.
 func (in inputs) add(f *fileset.File) {
 	if f == nil || in.found[f.Path] != nil {
 		return
@@ -68,13 +72,14 @@ func (in inputs) add(f *fileset.File) {
 	}
 }
 
+// addNamed adds the files that the words of a text name, relative to dir.
 func (in inputs) addNamed(dir, text string) {
 	for _, name := range word.FindAllString(text, -1) {
 		in.add(in.set.Get(path.Join(dir, name)))
 	}
 }
 
-// addPackages takes the local packages of a package.json.
+// addPackages adds all files of the local packages that a package.json depends on.
 func (in inputs) addPackages(dir string, manifest []byte) {
 	var folders []string
 	for _, m := range localPackage.FindAllSubmatch(manifest, -1) {

@@ -1,6 +1,9 @@
-// Package releases (not public API) installs a worker's releases on a node, and has each copy start in the folder of
-// its own. It installs when the state names a release, and never when a copy starts. The state decides which release
-// runs (docs/design/releases.md).
+// Package releases (not public API) installs a worker's releases on a node. A release is a version of the bot's code
+// that `botnode deploy` has put into the replicated state. The package unpacks each release into a folder of its own,
+// installs its dependencies, and has the worker's program start in that folder.
+//
+// A release is installed as soon as the state names it, and never while the program is waiting to start. The state
+// decides which release runs (docs/design/releases.md).
 package releases
 
 import (
@@ -18,9 +21,10 @@ import (
 // Options configure an Installer. All are required.
 type Options struct {
 	Cluster worker.Cluster
-	// Worker are the supervisor's options, with a Logger. Their Dir is the node's home.
+	// Worker are the supervisor's options, which must have a Logger. Their Dir is the node's working directory.
 	Worker worker.Options
-	// StateFiles looks for the files that a new release would leave behind.
+	// StateFiles returns the files that the bot has written and that nothing replicates. A new release wouldn't have
+	// them.
 	StateFiles func(context.Context) []string
 
 	times times // the zero value stands for usualTimes
@@ -28,10 +32,11 @@ type Options struct {
 
 // times are the installer's waits, which tests change.
 type times struct {
-	install               time.Duration // for all commands of a release
-	report                time.Duration // between two reports of progress
-	firstRetry, lastRetry time.Duration
-	sweep                 time.Duration // until folders are deleted, which shouldn't slow a deploy
+	install    time.Duration // for all commands of a release
+	report     time.Duration // between two reports of progress
+	firstRetry time.Duration // after the first failed attempt; the wait then doubles
+	lastRetry  time.Duration // the longest wait between two attempts
+	sweep      time.Duration // before discarded folders are deleted, so that deleting doesn't slow a deploy
 }
 
 var usualTimes = times{
@@ -51,14 +56,14 @@ type Installer struct {
 
 	// These belong to Run.
 	jobs    map[uint64]*job // by the release's ID
-	seq     uint64          // of the last report
-	tidyRev uint64          // the releases' revision at the last tidy
+	seq     uint64          // the sequence number of the last report
+	tidyRev uint64          // the revision of the state's releases at the last call of tidy
 	running sync.WaitGroup
 
 	mu     sync.Mutex      // guards what follows
-	used   map[string]int  // the number of copies, by folder
-	lost   map[uint64]bool // the IDs of releases whose folders a start has missed
-	untidy bool            // a folder may be unused now
+	used   map[string]int  // how many copies of the program run in each folder
+	lost   map[uint64]bool // the IDs of the releases whose folders were gone when the program was to start there
+	untidy bool            // a folder may have become unused since the last call of tidy
 }
 
 // New returns an installer, which does nothing until Run.
@@ -71,7 +76,7 @@ func New(o Options) *Installer {
 	}
 }
 
-// Run follows the state until ctx ends. It returns when no process of an install is left.
+// Run installs what the replicated state asks for, until ctx ends. It returns when no process of an install is left.
 func (in *Installer) Run(ctx context.Context) {
 	defer in.store.close()
 	defer in.running.Wait()
@@ -98,13 +103,14 @@ func wake(c chan<- struct{}) {
 	}
 }
 
-// view is what a step needs of the state.
+// view is what step needs to know of the replicated state.
 type view struct {
-	// known means that the state has this process's record. So it isn't an old one that the node is replaying.
+	// known means that the state has a record of this node's current process. So it is up to date, and not an old state
+	// that the node is still replaying from its log.
 	known                   bool
-	rev                     uint64
-	current, next, previous fsm.Release // their IDs are 0 if there are none
-	installs                map[uint64]fsm.Install
+	rev                     uint64                 // changes whenever the state's releases do
+	current, next, previous fsm.Release            // their IDs are 0 if there are none
+	installs                map[uint64]fsm.Install // this node's last reports, by the release's number
 }
 
 func (in *Installer) view() (v view) {
@@ -131,7 +137,8 @@ func (in *Installer) withBot(f func(*fsm.Bot)) {
 	})
 }
 
-// step starts, ends and reports jobs. It returns whether time alone may bring more to do.
+// step cancels the jobs that the state no longer wants, starts those that are missing, and reports their progress. It
+// returns whether it should be called again soon, even if nothing changes.
 func (in *Installer) step(ctx context.Context, v *view) (pending bool) {
 	for id, j := range in.jobs {
 		if id != v.current.ID && id != v.next.ID && id != v.previous.ID {
@@ -146,7 +153,8 @@ func (in *Installer) step(ctx context.Context, v *view) (pending bool) {
 	}
 	in.want(ctx, v, &v.current)
 	in.want(ctx, v, &v.next)
-	if j := in.jobs[v.current.ID]; j == nil || !j.running.Load() { // it is less urgent, and may reuse dependencies
+	// The previous release waits for the current one: it is less urgent, and may then reuse the dependencies.
+	if j := in.jobs[v.current.ID]; j == nil || !j.running.Load() {
 		in.want(ctx, v, &v.previous)
 	}
 	installing := false
@@ -161,7 +169,8 @@ func (in *Installer) step(ctx context.Context, v *view) (pending bool) {
 	return pending
 }
 
-// report proposes a job's progress if the state has another. It returns whether the state knows that it is done.
+// report proposes a job's progress if it differs from what the state has recorded. It returns true once the state knows
+// that the install is done.
 func (in *Installer) report(j *job, recorded fsm.Install) (settled bool) {
 	now := j.progress.get()
 	now.Seq = recorded.Seq
@@ -182,7 +191,8 @@ func (in *Installer) report(j *job, recorded fsm.Install) (settled bool) {
 	}
 	ctx, cancel := context.WithTimeout(j.ctx, reportTimeout)
 	defer cancel()
-	_, _ = in.o.Cluster.Apply(ctx, func(*fsm.State) fsm.Command { return cmd }) // the next step sees if it has failed
+	// after a failure, the next step tries again.
+	_, _ = in.o.Cluster.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
 	j.reported = now.State
 	j.reportedAt = time.Now()
 	return false

@@ -13,23 +13,25 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// job is the work on one release, for as long as the state wants it.
+// job is the installing of one release (a deployed version of the bot's code) on this node. It lasts for as long as the
+// replicated state wants that release, and may take several attempts.
 type job struct {
 	release  fsm.Release
 	ctx      context.Context
 	cancel   context.CancelFunc
 	progress progress
 
-	running atomic.Bool // an attempt is under way, and owns the next two
-	backoff time.Duration
-	retryAt time.Time // zero unless the last attempt has failed
+	running atomic.Bool   // an attempt is under way; its goroutine then owns backoff and retryAt
+	backoff time.Duration // the wait after the last failed attempt
+	retryAt time.Time     // zero unless the last attempt has failed
 
-	rev        uint64 // the releases' revision during the last attempt
-	reported   fsm.InstallState
+	rev        uint64           // the revision of the state's releases during the last attempt
+	reported   fsm.InstallState // in the last report to the cluster
 	reportedAt time.Time
 }
 
-// outdated reports whether the last attempt's result no longer answers what the state asks.
+// outdated reports whether the result of the job's last attempt no longer counts, so that the job is to be dropped. A
+// job for the next release is outdated by any change of the state's releases, such as a repeated deploy.
 func (j *job) outdated(v *view) bool {
 	if j.ctx.Err() != nil {
 		return true
@@ -37,10 +39,17 @@ func (j *job) outdated(v *view) bool {
 	if j.release.ID == v.next.ID {
 		return j.rev != v.rev
 	}
-	return j.progress.get().State == fsm.InstallRefused // the deploy hasn't waited for this node
+	// This node has refused the release, but the deploy has gone ahead without waiting for it.
+	return j.progress.get().State == fsm.InstallRefused
 }
 
-// want starts an attempt at a release, if one is due.
+// isRetryDue reports whether the job's last attempt has failed, and the wait after that failure is over.
+func (j *job) isRetryDue() bool {
+	return !j.running.Load() && !j.retryAt.IsZero() && !time.Now().Before(j.retryAt)
+}
+
+// want starts an attempt to install a release, if it has no job yet or a retry is due. The next release gets no retry:
+// its failure is reported to the deploy that waits for it.
 func (in *Installer) want(ctx context.Context, v *view, r *fsm.Release) {
 	j := in.jobs[r.ID]
 	switch {
@@ -50,7 +59,7 @@ func (in *Installer) want(ctx context.Context, v *view, r *fsm.Release) {
 		j = &job{release: *r, rev: v.rev}
 		j.ctx, j.cancel = context.WithCancel(ctx)
 		in.jobs[r.ID] = j
-	case j.running.Load(), j.retryAt.IsZero(), time.Now().Before(j.retryAt), r.ID == v.next.ID:
+	case !j.isRetryDue(), r.ID == v.next.ID:
 		return
 	}
 	j.running.Store(true)
@@ -61,13 +70,18 @@ func (in *Installer) want(ctx context.Context, v *view, r *fsm.Release) {
 	})
 }
 
+// attempt installs the job's release once, and records the result in the job's progress. It looks for state files both
+// before the install, so that the operator learns of a refusal at once, and after it, since the bot runs meanwhile.
 func (in *Installer) attempt(j *job) {
 	j.retryAt = time.Time{}
-	if in.refuses(j) { // the operator needn't wait for the install to learn it
+	if in.refuses(j) {
 		return
 	}
-	switch err := in.install(j); {
-	case j.ctx.Err() != nil:
+	err := in.install(j)
+	if j.ctx.Err() != nil {
+		return
+	}
+	switch {
 	case err != nil:
 		j.backoff = min(max(2*j.backoff, in.o.times.firstRetry), in.o.times.lastRetry)
 		j.retryAt = time.Now().Add(j.backoff)
@@ -79,7 +93,9 @@ func (in *Installer) attempt(j *job) {
 	}
 }
 
-// refuses ends a deploy that would leave state files behind. Nothing holds up the way back to an older release.
+// refuses reports whether a deploy has to be refused because it would leave state files behind: files that the bot has
+// written and that nothing replicates. If so, it records the refusal in the job's progress. A rollback to an older
+// release is never refused, and neither is a deploy with --leave-files.
 func (in *Installer) refuses(j *job) bool {
 	r := &j.release
 	if v := in.view(); r.ID != v.next.ID || r.Number < v.current.Number || r.LeavesFiles {
@@ -96,7 +112,7 @@ func (in *Installer) refuses(j *job) bool {
 	return true
 }
 
-// someOf lists as many files as leave room for the cure in a report.
+// someOf lists the first few files. It keeps the list short, so that the advice after it still fits into a report.
 func someOf(files []string) string {
 	text := fmt.Sprintf("%.100q", files[0])
 	for i, name := range files[1:] {
@@ -109,7 +125,8 @@ func someOf(files []string) string {
 	return text
 }
 
-// progress is what a job has to report, within the state's limits.
+// progress is what a job has to report: its state, and the end of its commands' output. Both are kept within the sizes
+// that the replicated state accepts.
 type progress struct {
 	mu  sync.Mutex // guards now
 	now fsm.Install
@@ -128,6 +145,7 @@ func (p *progress) set(state fsm.InstallState, why string) {
 	p.now.Why = strings.ToValidUTF8(why[:min(len(why), fsm.MaxKey)], "")
 }
 
+// print appends a line to the output, and drops the oldest lines if there is no room for it.
 func (p *progress) print(line string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

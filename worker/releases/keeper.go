@@ -13,7 +13,8 @@ import (
 
 var _ worker.Keeper = (*Installer)(nil)
 
-// Open implements worker.Keeper: it points a copy at its release's folder.
+// Open implements worker.Keeper. It is called before a copy (one run of the worker's program) starts, and points the
+// copy at the folder in which its release is installed.
 func (in *Installer) Open(_ context.Context, at *worker.Place) (worker.Run, error) {
 	if at.Release == 0 {
 		return in.use(""), nil
@@ -32,28 +33,33 @@ func (in *Installer) Open(_ context.Context, at *worker.Place) (worker.Run, erro
 	enter(at, rec.Dir)
 	at.Env = append(at.Env, "UV_NO_SYNC=1") // or `uv run` would install at a start
 
-	hider := sync.OnceValue(func() func(string) string { return in.hider(r.Set) }) // a start shouldn't wait for it
+	// Collecting the secrets takes time, which a start shouldn't wait for. So it is put off until they are needed.
+	hider := sync.OnceValue(func() func(string) string { return in.hider(r.Set) })
 	at.Hide = func(text string) string { return hider()(text) }
 	return in.use(name), nil
 }
 
-// Served returns the folders of the current release, and of those that have served since the last one with
-// --leave-files. Some may not exist.
+// Served returns the folders in which the bot may have written files that still matter: that of the current release,
+// and those of all releases that have run since the last deploy with --leave-files. Some of the folders may not exist.
 func (in *Installer) Served() (dirs []string) {
 	in.withBot(func(b *fsm.Bot) {
-		left := false
+		givenUp := false // a newer release has run with --leave-files, which gives up the files of all before it
 		for _, r := range slices.Backward(b.Releases.List()) {
 			served := r.State >= fsm.ReleaseTrial && r.State <= fsm.ReleaseReplaced
-			if r.Number == b.Releases.Current || !left && (served || r.State == fsm.ReleaseCrashed) {
+			hasRun := served || r.State == fsm.ReleaseCrashed
+			mayHaveFiles := hasRun && !givenUp
+			if r.Number == b.Releases.Current || mayHaveFiles {
 				dirs = append(dirs, in.store.files(folderOf(&r)))
 			}
-			left = left || served && r.LeavesFiles
+			if served && r.LeavesFiles {
+				givenUp = true
+			}
 		}
 	})
 	return dirs
 }
 
-// enter moves a place to a release's files.
+// enter makes a release's folder the working directory of a place, and puts the release's own programs first in PATH.
 func enter(at *worker.Place, dir string) {
 	at.Dir = dir
 	at.Bin = []string{filepath.Join(dir, venv, "bin"), filepath.Join(dir, "node_modules", ".bin")}
@@ -63,7 +69,8 @@ func enter(at *worker.Place, dir string) {
 	}
 }
 
-// use keeps a folder until the copy has ended, which may be after the state has forgotten it.
+// use keeps a release's folder from being deleted until a copy that runs there has ended. That may be after the
+// replicated state has dropped the release.
 type use struct {
 	in     *Installer
 	folder string
@@ -90,6 +97,7 @@ func (u use) Close(context.Context, bool) {
 	}
 }
 
+// takeLost reports whether Open has found a release's folder gone since the last call.
 func (in *Installer) takeLost(id uint64) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -97,6 +105,7 @@ func (in *Installer) takeLost(id uint64) bool {
 	return in.lost[id]
 }
 
+// askForTidy has Run look for folders that have become unused.
 func (in *Installer) askForTidy() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -104,7 +113,8 @@ func (in *Installer) askForTidy() {
 	wake(in.woken)
 }
 
-// tidy discards the folders that neither the state nor a copy needs. No install is under way.
+// tidy discards the folders that neither the replicated state nor a running copy needs. It must not be called while an
+// install is under way.
 func (in *Installer) tidy(rev uint64) {
 	in.mu.Lock()
 	if !in.untidy && rev == in.tidyRev {

@@ -18,10 +18,12 @@ import (
 	"github.com/botnode/botnode/worker/survey"
 )
 
-// syncAfter is when Linux has written most of a folder by itself. A sync before that would hold up the node's log.
+// syncAfter is how long after an install its folder is synced to the disk. By then Linux has written most of the folder
+// by itself. An earlier sync would hold up the writes of the node's Raft log.
 const syncAfter = 40 * time.Second
 
-// maintain does the slow work on the disk, a while after each change, until ctx ends.
+// maintain does the store's slow work on the disk until ctx ends: it deletes discarded folders, and syncs newly
+// installed ones. It waits for delay after each change of the store, so that it doesn't slow a deploy.
 func (s *store) maintain(ctx context.Context, delay time.Duration) {
 	for {
 		select {
@@ -32,8 +34,10 @@ func (s *store) maintain(ctx context.Context, delay time.Duration) {
 			return
 		}
 		for _, folder := range s.list() {
+			if ctx.Err() != nil {
+				return
+			}
 			switch {
-			case ctx.Err() != nil:
 			case strings.HasPrefix(folder, trashPrefix):
 				s.warnIfKept(s.remove(folder))
 			case liveFolder.MatchString(folder):
@@ -43,28 +47,33 @@ func (s *store) maintain(ctx context.Context, delay time.Duration) {
 	}
 }
 
-// sync makes a complete folder valid beyond a reboot. If it fails, the folder is installed again after one.
+// sync flushes a complete folder to the disk, and marks it as synced, so that it stays valid after a reboot. If that
+// fails, the folder is installed again after the next reboot.
 func (s *store) sync(folder string) {
-	root, err := os.OpenRoot(s.path(folder)) // the mark must not go to a successor of the same name
+	// The folder is opened first, so that the mark can't land in a newer folder that has got the same name meanwhile.
+	root, err := os.OpenRoot(s.path(folder))
 	if err != nil {
 		return
 	}
 	defer func() { _ = root.Close() }()
-	switch rec, ok := s.complete(folder); {
-	case !ok, exists(filepath.Join(s.path(folder), syncedFile)):
+	rec, ok := s.complete(folder)
+	if !ok || exists(filepath.Join(s.path(folder), syncedFile)) {
+		return
+	}
+	switch {
 	case time.Since(rec.At) < syncAfter:
-		wake(s.changed)
+		wake(s.changed) // to look again later
 	case syncDisk(s.dir) == nil:
 		_ = root.WriteFile(syncedFile, nil, 0o600)
 	}
 }
 
-// remove deletes a discarded folder. What the program has written there is moved aside first.
+// remove deletes a discarded folder. The files that the bot has written there are first moved to botnode-aside.
 func (s *store) remove(folder string) error {
 	rec, err := readRecord(s.path(folder))
 	if err == nil && exists(s.files(folder)) {
 		err = s.rescue(folder, rec.At)
-	} else if errors.Is(err, fs.ErrNotExist) { // no program has run there
+	} else if errors.Is(err, fs.ErrNotExist) { // the install was never complete, so no program has run there
 		err = nil
 	}
 	if err != nil {
@@ -73,6 +82,7 @@ func (s *store) remove(folder string) error {
 	return os.RemoveAll(s.path(folder))
 }
 
+// rescue moves the files that were written after a release's install to botnode-aside, and logs that.
 func (s *store) rescue(folder string, installed time.Time) error {
 	files, err := writtenSince(s.files(folder), installed)
 	if err != nil || len(files) == 0 {
@@ -93,18 +103,21 @@ func (s *store) rescue(folder string, installed time.Time) error {
 	return nil
 }
 
-// writtenSince returns the newer files that may be state. A database counts if its journal does.
+// writtenSince returns the files in a release that were written after a time, and that are worth keeping. A database
+// also counts if only its journal is newer.
 func writtenSince(dir string, since time.Time) (files []string, err error) {
 	newer := func(name string) bool {
 		info, err := os.Lstat(filepath.Join(dir, name))
 		return err == nil && info.Mode().IsRegular() && info.ModTime().After(since)
 	}
 	err = walk(dir, func(name string, d fs.DirEntry) error {
-		switch {
-		case dependency.MatchString(name):
+		if dependency.MatchString(name) {
 			return skip(d)
-		case !d.Type().IsRegular(), survey.IsDisposable(name):
-		case newer(name), slices.ContainsFunc(fileset.Journals(name), newer):
+		}
+		if !d.Type().IsRegular() || survey.IsDisposable(name) {
+			return nil
+		}
+		if newer(name) || slices.ContainsFunc(fileset.Journals(name), newer) {
 			files = append(files, name)
 		}
 		return nil
@@ -112,6 +125,7 @@ func writtenSince(dir string, since time.Time) (files []string, err error) {
 	return files, err
 }
 
+// warnIfKept logs the error of a failed attempt to discard or delete a folder.
 func (s *store) warnIfKept(err error) {
 	if err != nil {
 		s.log.Warn("can't delete an old release", zap.String("code", "release_not_deleted"), zap.Error(err))

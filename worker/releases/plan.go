@@ -13,7 +13,7 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// venv is a release's virtual environment.
+// venv is the folder of a release's virtual environment for Python.
 const venv = ".venv"
 
 var (
@@ -22,25 +22,32 @@ var (
 	noScripts  = regexp.MustCompile(`(?m)^\s*ignore-scripts\s*=\s*true`)
 )
 
-// plan says how a release gets its dependencies. Its commands are a shell's.
+// plan says how a release (a deployed version of the bot's code) gets its dependencies. All its commands are for a
+// shell.
 type plan struct {
+	// commands install the dependencies.
 	commands []string
-	// versions print those of the runtimes.
+	// versions are commands that print the versions of the runtimes. Dependencies are reused only while those stay.
 	versions []string
-	// hooks are the project's own scripts, which the commands run. They run by themselves if dependencies are reused.
+	// hooks run the project's own install scripts, such as postinstall. The commands run those scripts too, so the
+	// hooks are needed only when the dependencies are reused and the commands are skipped.
 	hooks []string
-	// always means that the commands run scripts of the project that can't be run by themselves.
+	// always means that the dependencies are never reused, because the commands run scripts of the project that no hook
+	// could run separately.
 	always bool
-	note   string // for the operator
+	note   string // is shown to the operator
 }
 
-// planFor chooses by the release's files. command is the worker's. pnpm and uv are told to copy from their caches:
-// through their hard links, a build could write into a running release.
+// planFor chooses the package manager and its commands by the release's files. command is the worker's command line.
+//
+// pnpm and uv are told to copy from their caches. Through the hard links that they make otherwise, a build could write
+// into a running release.
 func planFor(r *fsm.Release, command []string) (p plan) {
 	p.addPython(r, command[0])
 	manifest := gjson.ParseBytes(r.Set.Contents("package.json").Bytes())
 	hooks := hooksOf(manifest)
-	onlyTools := len(p.commands) > 0 && !declares(manifest, "dependencies") // such as a Python project's formatter
+	// A Python project may have a package.json only for tools, such as a formatter.
+	onlyTools := len(p.commands) > 0 && !declares(manifest, "dependencies")
 	needed := len(hooks) > 0 || has(r.Set, "pnpm-workspace.yaml") ||
 		declares(manifest, "dependencies", "devDependencies", "optionalDependencies", "peerDependencies", "workspaces")
 	switch {
@@ -61,6 +68,7 @@ func planFor(r *fsm.Release, command []string) (p plan) {
 	return p
 }
 
+// addNode adds the install command for Node.js, and the hooks for the project's install scripts.
 func (p *plan) addNode(set fileset.Set, hooks []string) {
 	tool := "npm"
 	args := "install --no-package-lock --no-audit --no-fund"
@@ -84,6 +92,8 @@ func (p *plan) addNode(set fileset.Set, hooks []string) {
 	}
 }
 
+// addPython adds the commands for Python, if the release is a Python project. program is the first word of the worker's
+// command line.
 func (p *plan) addPython(r *fsm.Release, program string) {
 	if !has(r.Set, "uv.lock", "requirements.txt", "pyproject.toml", "Pipfile") && !usesPip.MatchString(r.Install) {
 		return
@@ -97,10 +107,13 @@ func (p *plan) addPython(r *fsm.Release, program string) {
 	}
 	p.versions = []string{python + " -VV"}
 	create := python + " -m venv " + venv
+	makesOwnVenv := strings.Contains(r.Install, "uv sync") || strings.Contains(r.Install, "venv ")
+	if makesOwnVenv {
+		return
+	}
 	switch {
 	case has(r.Set, "uv.lock") && r.Install == "":
 		p.commands = []string{"uv sync --frozen --compile-bytecode --link-mode=copy"}
-	case strings.Contains(r.Install, "uv sync"), strings.Contains(r.Install, "venv "): // it makes its own
 	case r.Install != "":
 		p.commands = []string{create}
 	case has(r.Set, "requirements.txt"):
@@ -110,6 +123,7 @@ func (p *plan) addPython(r *fsm.Release, program string) {
 	}
 }
 
+// has reports whether a set has any of the files.
 func has(set fileset.Set, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return set.Get(name) != nil })
 }
@@ -129,8 +143,11 @@ func hooksOf(manifest gjson.Result) []string {
 // hasInnerHooks reports whether an install may build workspaces or native code of the project.
 func hasInnerHooks(set fileset.Set) bool {
 	for f := range set.All() {
-		inner := strings.HasSuffix(f.Path, "/package.json")
-		if path.Base(f.Path) == "binding.gyp" || inner && len(hooksOf(gjson.ParseBytes(f.Bytes()))) > 0 {
+		if path.Base(f.Path) == "binding.gyp" {
+			return true
+		}
+		isOfWorkspace := strings.HasSuffix(f.Path, "/package.json")
+		if isOfWorkspace && len(hooksOf(gjson.ParseBytes(f.Bytes()))) > 0 {
 			return true
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode/internal/redact"
 )
 
+// secretWords are the parts of a name which suggest that its value is a secret.
 const secretWords = `(?:token|secret|passw(?:or)?d|_pass|_key|apikey|_auth|credentials?)`
 
 var (
@@ -23,10 +24,13 @@ var (
 	userInfo   = regexp.MustCompile(`://[^/\s]+@`)
 )
 
-// hider returns what removes secrets from an install's output, which those may see who can't read the bot's files.
+// hider returns a function that removes secrets from the output of a release's install and program. That output is
+// shown to people who aren't allowed to read the bot's files. The secrets are the node's tokens, the values in .env
+// files and in variables with telling names, and whatever looks like a credential in a URL or an assignment.
 func (in *Installer) hider(release fileset.Set) func(string) string {
 	env := &in.o.Worker.Environment
-	home, _ := envfile.Read(filepath.Join(in.store.home, ".env")) // then an install can't read it either
+	// If this fails, an install can't read the file either.
+	home, _ := envfile.Read(filepath.Join(in.store.home, ".env"))
 	secrets := slices.Concat(env.Secrets, []string{env.Token}, valuesOf(home))
 	for _, pair := range env.Variables {
 		if name, value, _ := strings.Cut(pair, "="); secretName.MatchString(name) {
@@ -38,7 +42,7 @@ func (in *Installer) hider(release fileset.Set) func(string) string {
 	for _, set := range sets {
 		for f := range set.All() {
 			if envName.MatchString(f.Path) && !exampleName.MatchString(f.Path) {
-				vars, _ := envfile.Parse(f.Reader()) // it is in memory
+				vars, _ := envfile.Parse(f.Reader()) // reading from memory can't fail
 				secrets = append(secrets, valuesOf(vars)...)
 			}
 		}
@@ -54,7 +58,8 @@ func (in *Installer) hider(release fileset.Set) func(string) string {
 	}
 }
 
-// valuesOf splits values into lines, since output is hidden line by line.
+// valuesOf returns the lines of the variables' values. Output is hidden line by line, so a secret of several lines
+// would never match as a whole.
 func valuesOf(vars map[string]string) (lines []string) {
 	for _, value := range vars {
 		value = strings.ReplaceAll(strings.Trim(value, "\"'` \t"), `\n`, "\n")

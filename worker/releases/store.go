@@ -21,35 +21,39 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-// The names on a node's disk.
+// The names in a store.
 const (
-	depsPrefix  = "deps-"  // of a store's folder with dependencies as their install has left them
-	trashPrefix = "trash-" // of one that waits to be deleted
+	depsPrefix  = "deps-"  // begins the name of a folder with dependencies, as their install has left them
+	trashPrefix = "trash-" // begins the name of a folder that waits to be deleted
 
-	filesDir   = "app"            // in a store's folder: its files
-	recordFile = "installed.json" // beside them once they are complete
-	syncedFile = "synced"         // and once they are on the disk
+	// Each folder of the store has these:
+	filesDir   = "app"            // the files of the release, or the dependencies
+	recordFile = "installed.json" // a record, which is written when those files are complete
+	syncedFile = "synced"         // an empty file, which is written when they are safely on the disk
 )
 
 // liveFolder matches the folders of releases and of dependencies.
 var liveFolder = regexp.MustCompile(`^(\d+|deps)-[0-9a-f]{16,}$`)
 
-// store has the folders of one node.
+// store is the directory in which one node keeps what it has installed. It has a folder for each release (a deployed
+// version of the bot's code), and a folder for each set of dependencies that later releases may reuse.
 type store struct {
-	home, dir string
-	boot      string // see worker.BootID
-	lock      *flock.Flock
-	log       *zap.Logger
-	changed   chan struct{} // capacity 1; wakes maintain
+	home    string // the node's working directory
+	dir     string // the store's own directory
+	boot    string // see worker.BootID
+	lock    *flock.Flock
+	log     *zap.Logger
+	changed chan struct{} // capacity 1; wakes maintain
 }
 
-// record describes a complete folder.
+// record describes a complete folder of the store. It is the content of recordFile.
 type record struct {
-	Dir  string    `json:"dir"` // where the files were installed, which some of them say
-	At   time.Time `json:"at"`
-	Boot string    `json:"boot"`
-	Deps string    `json:"deps,omitempty"` // the folder with a release's dependencies
-	// Of dependencies: their paths in a release, and the other files that their install has written.
+	Dir  string    `json:"dir"`            // where the files were installed; some of them contain that path
+	At   time.Time `json:"at"`             // when the folder became complete
+	Boot string    `json:"boot"`           // the machine's boot id at that time
+	Deps string    `json:"deps,omitempty"` // for a release: the store's folder with its dependencies
+	// For a folder with dependencies, Paths says where they belong in a release, and Wrote lists the other files that
+	// their install has written.
 	Paths []string `json:"paths,omitempty"`
 	Wrote []string `json:"wrote,omitempty"`
 }
@@ -66,7 +70,7 @@ func newStore(home, node string, log *zap.Logger) *store {
 }
 
 func resolved(path string) string {
-	target, _ := filepath.EvalSymlinks(path) // it may not exist yet
+	target, _ := filepath.EvalSymlinks(path) // the path may not exist yet
 	return cmp.Or(target, path)
 }
 
@@ -75,13 +79,15 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// folderOf has the number for people, and the ID because numbers repeat after a restore.
+// folderOf returns the name of a release's folder. The name has the release's number for people to read, and its random
+// ID because numbers repeat after a restore.
 func folderOf(r *fsm.Release) string { return fmt.Sprintf("%d-%016x", r.Number, r.ID) }
 
 func (s *store) path(folder string) string  { return filepath.Join(s.dir, folder) }
 func (s *store) files(folder string) string { return filepath.Join(s.dir, folder, filesDir) }
 
-// open makes the store, and locks it: a namesake in another cluster would delete this node's releases.
+// open creates the store's directory, and locks it. Without the lock, a node with the same id in another cluster could
+// share the directory, and would delete this node's releases.
 func (s *store) open() error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return fmt.Errorf("%w; --accept-deploys needs a working directory that the node may write to", err)
@@ -89,7 +95,8 @@ func (s *store) open() error {
 	if ok, err := s.lock.TryLock(); !ok {
 		return cmp.Or(err, fmt.Errorf("another node with this id uses %s: give each a working directory", s.dir))
 	}
-	// Node.js would apply the "type" of the home's package.json to a release that has none.
+	// The empty package.json ends the upward search of Node.js. It would otherwise apply the "type" of the package.json
+	// in the node's working directory to a release that has none.
 	for name, text := range map[string]string{".gitignore": "*\n", "package.json": "{}\n"} {
 		if exists(s.path(name)) {
 			continue
@@ -111,20 +118,22 @@ func readRecord(dir string) (rec record, err error) {
 	return rec, err
 }
 
-// InstalledAt returns when the release was complete that has dir as its working directory.
+// InstalledAt returns when the install of a release has ended. dir is the release's working directory.
 func InstalledAt(dir string) (time.Time, error) {
 	rec, err := readRecord(filepath.Dir(dir))
 	return rec.At, err
 }
 
-// complete returns a folder's record if its files can be trusted. Until they are synced, a reboot may damage them.
+// complete returns a folder's record, and whether its files can be trusted. They can't if the machine has rebooted
+// before they were synced, since the reboot may have damaged them.
 func (s *store) complete(folder string) (record, bool) {
 	rec, err := readRecord(s.path(folder))
 	safe := rec.Boot == s.boot || exists(filepath.Join(s.path(folder), syncedFile))
 	return rec, err == nil && safe && exists(s.files(folder))
 }
 
-// installed is complete for a release, which also has to be where it was installed.
+// installed is like complete, for a release's folder. That folder also has to be where it was installed, since its
+// files contain the path.
 func (s *store) installed(folder string) (record, bool) {
 	rec, ok := s.complete(folder)
 	return rec, ok && rec.Dir == s.files(folder)
@@ -132,7 +141,7 @@ func (s *store) installed(folder string) (record, bool) {
 
 // finish marks a folder as complete.
 func (s *store) finish(folder string, rec record) error {
-	if s.boot == "" { // a reboot wouldn't be noticed
+	if s.boot == "" { // without a boot id a reboot wouldn't be noticed, so the folder is synced at once
 		if err := syncDisk(s.dir); err != nil {
 			return err
 		}
@@ -146,6 +155,9 @@ func (s *store) finish(folder string, rec record) error {
 	return durable.WriteFile(s.path(folder), recordFile, raw)
 }
 
+// discard takes a folder out of use in one step, by renaming it. A missing folder is no error. maintain deletes the
+// renamed folder later.
+
 // discard takes a folder out of use in one step, if it exists. maintain deletes it.
 func (s *store) discard(folder string) error {
 	err := os.Rename(s.path(folder), s.path(trashPrefix+folder+"-"+rand.Text()[:6]))
@@ -156,14 +168,14 @@ func (s *store) discard(folder string) error {
 	return err
 }
 
-// keepOnly discards all but some releases and their dependencies.
+// keepOnly discards all folders except those of the given releases and of their dependencies.
 func (s *store) keepOnly(releases []string) {
 	if !exists(s.dir) || s.open() != nil {
 		return
 	}
 	keep := slices.Clone(releases)
 	for _, folder := range releases {
-		rec, _ := readRecord(s.path(folder)) // it may not be installed
+		rec, _ := readRecord(s.path(folder)) // the release may not be installed
 		keep = append(keep, rec.Deps)
 	}
 	for _, folder := range s.list() {
@@ -175,7 +187,7 @@ func (s *store) keepOnly(releases []string) {
 }
 
 func (s *store) list() (names []string) {
-	entries, _ := os.ReadDir(s.dir) // an install reports a store that is unusable
+	entries, _ := os.ReadDir(s.dir) // if the store is unusable, the next install reports that
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}

@@ -12,9 +12,10 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// unpack writes a set into an empty folder, without the paths of --files.
+// unpack writes a release's files into an empty folder. It leaves out the replicated paths, which are those of --files:
+// the cluster has the bot's data for them.
 func unpack(ctx context.Context, root *os.Root, set fileset.Set, replicated []string) error {
-	if err := cmp.Or(set.Check(), set.CheckLinks()); err != nil { // a backup may have brought it
+	if err := cmp.Or(set.Check(), set.CheckLinks()); err != nil { // the set may come unchecked from a backup
 		return err
 	}
 	var links []*fileset.File
@@ -23,11 +24,13 @@ func unpack(ctx context.Context, root *os.Root, set fileset.Set, replicated []st
 			continue
 		}
 		err := cmp.Or(context.Cause(ctx), root.MkdirAll(path.Dir(f.Path), 0o755))
-		switch {
-		case err != nil:
-		case f.Kind == fileset.Link:
+		if err != nil {
+			return err
+		}
+		switch f.Kind {
+		case fileset.Link:
 			links = append(links, f)
-		case f.Kind == fileset.Folder:
+		case fileset.Folder:
 			err = root.MkdirAll(f.Path, 0o755)
 		default:
 			err = unpackFile(root, f)
@@ -36,7 +39,8 @@ func unpack(ctx context.Context, root *os.Root, set fileset.Set, replicated []st
 			return err
 		}
 	}
-	// Links come last. Where names ignore case, one could otherwise stand in for the folder of another.
+	// Links are made last. On a file system that ignores case, a link "A" could otherwise stand in for the folder "a"
+	// of another entry, and have that entry written elsewhere.
 	for _, f := range links {
 		if err := root.Symlink(string(f.Bytes()), f.Path); err != nil {
 			return err

@@ -15,15 +15,18 @@ import (
 // maxCode bounds the code that is hashed, in bytes.
 const maxCode = 64 << 20
 
-// hashes are those of the last look, so that only changed files are read.
+// hashes caches the hash of each code file from the last look at the folder, so that only changed files are read again.
 type hashes map[version]uint64
 
+// version identifies one version of a file without reading it.
 type version struct {
-	path          string
-	size, changed int64
+	path    string
+	size    int64
+	changed int64 // the file's change time, in Unix nanoseconds
 }
 
-// of returns a hash of a folder's code; "" if it has none, or too much.
+// of returns one hash of all code in a folder. The status compares the hashes of the nodes, to warn if their code
+// differs. Line ends don't count. The result is "" if the folder has no code, or too much.
 func (h *hashes) of(f *folder) string {
 	names := f.code()
 	size := int64(0)
@@ -40,7 +43,7 @@ func (h *hashes) of(f *folder) string {
 		v := version{filepath.Join(f.dir, name), info.Size(), changeTime(info).UnixNano()}
 		sum, known := (*h)[v]
 		if !known {
-			raw, _ := os.ReadFile(v.path) // then the program can't read it either
+			raw, _ := os.ReadFile(v.path) // if this fails, the program can't read the file either
 			sum = xxh3.Hash(bytes.ReplaceAll(raw, []byte("\r\n"), []byte("\n")))
 		}
 		next[v] = sum
@@ -50,16 +53,18 @@ func (h *hashes) of(f *folder) string {
 	return fmt.Sprintf("%012x", all.Sum64()>>16)
 }
 
-// code returns the sources and manifests, sorted. A build's output counts only if there is no other source: a node that
-// hasn't run the bot may not have built it.
+// code returns the paths of the folder's sources and manifests, sorted. A build's output counts only if there is no
+// other source, because a node that hasn't run the bot yet may not have built it.
 func (f *folder) code() []string {
 	var names, built []string
 	for name := range f.files {
-		switch {
-		case !isCode(name), strings.HasPrefix(filepath.Base(name), "."):
-		case builtDir.MatchString(name):
+		isHidden := strings.HasPrefix(filepath.Base(name), ".")
+		if !isCode(name) || isHidden {
+			continue
+		}
+		if builtDir.MatchString(name) {
 			built = append(built, name)
-		default:
+		} else {
 			names = append(names, name)
 		}
 	}
@@ -71,12 +76,14 @@ func (f *folder) code() []string {
 }
 
 var (
+	// commandWord matches a word of a command line, without the shell's operators and quotes.
 	commandWord = regexp.MustCompile(`[^\s;&|'"()]+`)
 	// launcher matches programs that run what they find in their working directory.
 	launcher = regexp.MustCompile(`^(node(js|mon)?|p?np[mx]|yarn|bun|tsx|ts-node|pm2.*|python[\d.]*|uv|poetry|pipenv)$`)
 )
 
-// HasProgram guesses whether a command whose executable exists finds something to run in a folder.
+// HasProgram guesses whether a folder has the code that a command is meant to run, such as bot.js for `node bot.js`. If
+// it hasn't, the node waits for a deploy. The caller has checked that the command's executable exists.
 func HasProgram(dir string, command []string) bool {
 	dir = resolve(dir)
 	exists := func(name string) bool {
@@ -87,15 +94,22 @@ func HasProgram(dir string, command []string) bool {
 		return err == nil
 	}
 	isScript := func(name string) bool { return isSource(name) || filepath.Ext(name) == ".sh" }
-	for _, arg := range slices.Backward(command[1:]) { // preloads come first
-		if isScript(arg) && (exists(arg) || !strings.ContainsAny(arg, " =")) {
+	// If an argument names a script, that script decides. The last one is the program, since preloads come before it.
+	for _, arg := range slices.Backward(command[1:]) {
+		if !isScript(arg) {
+			continue
+		}
+		looksLikePath := !strings.ContainsAny(arg, " =") // and not like a shell's command line, or an option
+		if exists(arg) || looksLikePath {
 			return exists(arg)
 		}
 	}
+	// Otherwise any word may name a script or a Python module, also inside the argument of `sh -c`.
 	needsCode := false
 	for _, word := range commandWord.FindAllString(strings.Join(command, " "), -1) {
 		module := strings.ReplaceAll(word, ".", "/")
-		if isScript(word) && exists(word) || exists(module+"/__main__.py") || exists(module+".py") {
+		namesScript := isScript(word) && exists(word)
+		if namesScript || exists(module+"/__main__.py") || exists(module+".py") {
 			return true
 		}
 		needsCode = needsCode || isScript(word) || launcher.MatchString(filepath.Base(word))

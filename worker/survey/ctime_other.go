@@ -7,4 +7,5 @@ import (
 	"time"
 )
 
+// changeTime returns a file's modification time, which stands in for the ctime on this system.
 func changeTime(info fs.FileInfo) time.Time { return info.ModTime() }

@@ -11,22 +11,24 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// maxEntries bounds the files and folders of one look.
+// maxEntries bounds how many files and folders are read in one look at the bot's folder.
 const maxEntries = 20_000
 
-// foreignMarks are files by which a folder is known, whatever its name: a virtual environment, a cache, or the data
-// directory of another node.
+// foreignMarks are files which show that a folder isn't the bot's, whatever its name: it is a virtual environment, a
+// cache, or the data directory of another node.
 var foreignMarks = []string{"pyvenv.cfg", "conda-meta", "CACHEDIR.TAG", "node.lock"}
 
-// folder is a listing of where a bot runs.
+// folder is a listing of the folder in which a bot runs. The survey searches it for the bot's code, and for files in
+// which the bot keeps state that nothing replicates.
 type folder struct {
 	dir      string
-	skipped  []string               // the paths of --files, and the node's own folders
-	files    map[string]fs.FileInfo // the regular ones, by relative path
-	complete bool
+	skipped  []string               // the paths of --files, which are replicated, and the node's own folders
+	files    map[string]fs.FileInfo // the regular files, by relative path
+	complete bool                   // the listing wasn't skipped, and hasn't stopped at maxEntries
 }
 
-// list reads a folder level by level, so that a large tree hides nothing near the top. It follows no links.
+// list reads a folder level by level, so that the files near the top are found even if the listing stops at maxEntries.
+// It follows no symbolic links.
 func (s *Survey) list(dir string) *folder {
 	f := &folder{dir: dir, skipped: slices.Clone(s.o.Settings.Files), files: make(map[string]fs.FileInfo)}
 	for _, own := range []string{s.o.DataDir, s.o.BackupDir} {
@@ -47,14 +49,17 @@ func (s *Survey) list(dir string) *folder {
 	return f
 }
 
-// add takes the entries of a folder, and returns the folders to go on with.
+// add adds the files among a folder's entries to the listing, and returns the subfolders that are still to be read.
 func (f *folder) add(parent string, entries []fs.DirEntry) (below []string) {
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return slices.Contains(foreignMarks, e.Name()) }) {
 		return nil
 	}
 	for _, e := range entries {
-		switch name := path.Join(parent, e.Name()); {
-		case fileset.Covers(f.skipped, name):
+		name := path.Join(parent, e.Name())
+		if fileset.Covers(f.skipped, name) {
+			continue
+		}
+		switch {
 		case e.IsDir() && !isForeign(e.Name()):
 			below = append(below, name)
 		case e.Type().IsRegular():
@@ -66,14 +71,16 @@ func (f *folder) add(parent string, entries []fs.DirEntry) (below []string) {
 	return below
 }
 
+// relative returns a path as seen from the folder, and whether that path is inside the folder.
 func (f *folder) relative(full string) (string, bool) {
 	name, err := filepath.Rel(f.dir, full)
 	return name, err == nil && filepath.IsLocal(name)
 }
 
-// stateFile returns a file that is there now, and may be state by its name; otherwise nil.
+// stateFile returns a file's information if the file exists now and may be unreplicated state. Otherwise it returns
+// nil.
 func (f *folder) stateFile(name string) fs.FileInfo {
-	// A draft, such as db.json.1234, is about to replace a replicated file.
+	// A draft, such as db.json.1234, is about to be renamed over a replicated file, here db.json.
 	isDraft := func(of string) bool { return path.Ext(of) != "" && strings.HasPrefix(name, of+".") }
 	if !mayBeState(name) || fileset.Covers(f.skipped, name) || slices.ContainsFunc(f.skipped, isDraft) {
 		return nil
@@ -86,6 +93,7 @@ func (f *folder) stateFile(name string) fs.FileInfo {
 	return info
 }
 
+// isOwnOutput reports whether the node's own stdout or stderr is redirected to a file.
 func isOwnOutput(info fs.FileInfo) bool {
 	return slices.ContainsFunc([]*os.File{os.Stdout, os.Stderr}, func(out *os.File) bool {
 		own, err := out.Stat()
@@ -93,13 +101,17 @@ func isOwnOutput(info fs.FileInfo) bool {
 	})
 }
 
-// isShared reports whether most of a folder has nothing to do with the bot.
+// isShared reports whether a folder is the root, the temporary directory or the user's home. Most files there have
+// nothing to do with the bot.
 func isShared(dir string) bool {
+	if dir == filepath.Dir(dir) || dir == resolve(os.TempDir()) {
+		return true
+	}
 	home, err := os.UserHomeDir()
-	return dir == filepath.Dir(dir) || dir == resolve(os.TempDir()) || err == nil && dir == resolve(home)
+	return err == nil && dir == resolve(home)
 }
 
-// readDir returns some entries of a folder; none if it can't be read.
+// readDir returns up to most entries of a folder; none if the folder can't be read.
 func readDir(dir string, most int) []fs.DirEntry {
 	f, err := os.Open(dir)
 	if err != nil {

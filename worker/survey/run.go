@@ -12,17 +12,19 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-// run is one copy.
+// run is what the survey knows of one copy, which is one run of the worker's program: where it runs, since when, and
+// which processes it has.
 type run struct {
 	s         *Survey
-	release   uint64
+	release   uint64 // the deployed version of the code that it runs; 0 for the code in the node's working directory
 	dir       string
 	started   time.Time
 	processes worker.Processes
 	ended     bool
 }
 
-// Open implements worker.Keeper. It doesn't look at the folder, since a take-over waits for it.
+// Open implements worker.Keeper. It only notes where a copy is about to start. It doesn't look at that folder, because
+// a take-over waits for Open.
 func (s *Survey) Open(_ context.Context, at *worker.Place) (worker.Run, error) {
 	return &run{s: s, release: at.Release, dir: resolve(at.Dir)}, nil
 }
@@ -43,12 +45,15 @@ func (r *run) Close(context.Context, bool) {
 	r.ended = true
 }
 
-// lastRun returns the newest copy of a release, and rather one that hasn't ended.
+// lastRun returns the newest running copy of a release. If none is running, it returns the newest copy that has ended.
 func (s *Survey) lastRun(release uint64) (last run, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range s.runs {
-		if r.release == release && (!ok || last.ended || !r.ended) {
+		if r.release != release {
+			continue
+		}
+		if !ok || last.ended || !r.ended {
 			last = *r
 			ok = true
 		}
@@ -56,7 +61,8 @@ func (s *Survey) lastRun(release uint64) (last run, ok bool) {
 	return last, ok
 }
 
-// openForWriting returns the paths of the files that the copy has open to write. Only Linux tells.
+// openForWriting returns the paths of the files that the copy's processes have open for writing, other than their
+// stdout and stderr. It reads /proc, and so finds nothing except on Linux.
 func (r *run) openForWriting() (paths []string) {
 	group := r.processes.Group()
 	if group == 0 {
@@ -64,7 +70,8 @@ func (r *run) openForWriting() (paths []string) {
 	}
 	table := proctable.Read()
 	for _, p := range table {
-		if p.Session != group && table[p.Parent].Session != group { // pm2's programs have sessions of their own
+		// A child of the copy's session counts too, since the programs of pm2 have sessions of their own.
+		if p.Session != group && table[p.Parent].Session != group {
 			continue
 		}
 		dir := filepath.Join("/proc", strconv.Itoa(p.PID), "fd")

@@ -16,14 +16,18 @@ import (
 )
 
 const (
-	// copyWindow is how close to a change of the code a file has to arrive to count as copied with it.
+	// copyWindow tells a person's upload from the bot's own writes: a file that changes within this time of a code file
+	// counts as copied to the machine along with that code.
 	copyWindow = 2 * time.Second
-	// ProvenFile in the data directory names the state files that the program is known to write.
+	// ProvenFile is a file in the node's data directory. It lists the state files that the program is known to write.
 	ProvenFile = "state-files.json"
 	// maxLogged bounds the log of a bot that keeps making new files.
 	maxLogged = 1000
 )
 
+// look examines the folders in which the worker runs or has run. It returns their state files, which are the files that
+// the bot writes and that nothing replicates. If the worker runs from the node's own folder and not from a release (a
+// deployed version of its code), look also returns a hash of that code.
 func (s *Survey) look(now situation) (found fsm.Folder) {
 	r, ran := s.lastRun(now.release)
 	switch {
@@ -35,7 +39,7 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 		found.Code = s.hashes.of(f)
 		var sure, likely []string
 		if ran && !r.ended {
-			if r.dir != f.dir { // a link has been pointed at other code
+			if r.dir != f.dir { // a link has been pointed at other code since the copy started
 				f = s.list(r.dir)
 			}
 			sure, likely = f.writtenBy(&r, now.stateFile)
@@ -49,7 +53,8 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 	return found
 }
 
-// leftBehind returns what was written in releases before the node's restart, or before a rollback.
+// leftBehind returns the state files in the folders of releases that have served earlier, as before the node's restart
+// or before a rollback. It leaves out the folder except, which the caller has examined.
 func (s *Survey) leftBehind(except string) (all []string) {
 	for _, dir := range s.o.Served() {
 		if installed, err := s.o.InstalledAt(dir); err == nil && dir != except {
@@ -62,7 +67,7 @@ func (s *Survey) leftBehind(except string) (all []string) {
 	return all
 }
 
-// logNew says where the files are, since the state has only their names.
+// logNew logs the full path of each state file once. The replicated state has only the relative paths.
 func (s *Survey) logNew(dir string, files []string) {
 	for _, name := range files[:min(len(files), fsm.MaxStateFiles)] {
 		if path := filepath.Join(dir, name); !s.logged[path] && len(s.logged) < maxLogged {
@@ -73,7 +78,8 @@ func (s *Survey) logNew(dir string, files []string) {
 	}
 }
 
-// inRelease takes all that is newer than the install, since only the program writes there.
+// inRelease returns the state files in a release's folder. Only the program writes there, so every file counts that is
+// newer than the install. stateFile is a file that the add-on has reported, or "".
 func (s *Survey) inRelease(r *run, stateFile string) []string {
 	installed, err := s.o.InstalledAt(r.dir)
 	if err != nil {
@@ -81,25 +87,30 @@ func (s *Survey) inRelease(r *run, stateFile string) []string {
 	}
 	f := s.list(r.dir)
 	seen := slices.DeleteFunc(f.seenWriting(r, stateFile), func(name string) bool {
-		info := f.stateFile(name) // SQLite opens a database for writing even to look something up
+		// A file that is open for writing may be unchanged: SQLite opens a database so even to look something up.
+		info := f.stateFile(name)
 		return info == nil || info.Size() == 0 || !info.ModTime().After(installed)
 	})
 	return f.stateFiles(append(seen, f.changedSince(installed)...))
 }
 
-// writtenBy is for a folder in which people write too.
+// writtenBy returns the files that a running copy has surely written, and those that it has likely written. It is for
+// the node's own folder, where a changed file may also be the work of a person.
 func (f *folder) writtenBy(r *run, stateFile string) (sure, likely []string) {
 	sure = f.seenWriting(r, stateFile)
 	changed := f.changedSince(r.started)
 	if len(changed) == 0 {
 		return sure, nil
 	}
-	copies := f.codeArrivals(r.started)
+	uploads := f.codeArrivals(r.started)
 	for _, name := range changed {
 		arrived := changeTime(f.files[name])
-		i, _ := slices.BinarySearchFunc(copies, arrived.Add(-copyWindow), time.Time.Compare)
+		i, _ := slices.BinarySearchFunc(uploads, arrived.Add(-copyWindow), time.Time.Compare)
+		cameWithCode := i < len(uploads) && uploads[i].Before(arrived.Add(copyWindow))
+		if cameWithCode {
+			continue
+		}
 		switch {
-		case i < len(copies) && copies[i].Before(arrived.Add(copyWindow)):
 		case database.MatchString(name):
 			sure = append(sure, name)
 		case !configuration.MatchString(name):
@@ -109,7 +120,8 @@ func (f *folder) writtenBy(r *run, stateFile string) (sure, likely []string) {
 	return sure, likely
 }
 
-// seenWriting returns the files that the copy's descriptors and its add-on name.
+// seenWriting returns the files in the folder that the copy has open for writing, and stateFile, which its add-on has
+// reported.
 func (f *folder) seenWriting(r *run, stateFile string) (names []string) {
 	paths := r.openForWriting()
 	if stateFile != "" {
@@ -123,18 +135,24 @@ func (f *folder) seenWriting(r *run, stateFile string) (names []string) {
 	return names
 }
 
-// changedSince leaves out empty files, and what a build at the start may have written.
+// changedSince returns the files that were written after a time. It leaves out empty files, and what a build may have
+// written at the program's start.
 func (f *folder) changedSince(since time.Time) (names []string) {
 	for name, info := range f.files {
-		written := info.ModTime().After(since) && changeTime(info).After(since) // an archive may bring any time
-		if written && info.Size() > 0 && (!builtDir.MatchString(name) || database.MatchString(name)) {
+		// Both times have to be later, since a file from an archive may have any modification time.
+		written := info.ModTime().After(since) && changeTime(info).After(since)
+		if !written || info.Size() == 0 {
+			continue
+		}
+		isBuildOutput := builtDir.MatchString(name) && !database.MatchString(name)
+		if !isBuildOutput {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// codeArrivals returns when code was copied here, in order.
+// codeArrivals returns the times after since at which code files were copied to the folder, in order.
 func (f *folder) codeArrivals(since time.Time) (times []time.Time) {
 	for name, info := range f.files {
 		if at := changeTime(info); at.After(since) && isCode(name) && !builtDir.MatchString(name) {
@@ -145,7 +163,7 @@ func (f *folder) codeArrivals(since time.Time) (times []time.Time) {
 	return times
 }
 
-// stateFiles returns those of the names that may be state, sorted, and a database in place of its journals.
+// stateFiles returns those of the names that may be state, sorted. A database's journal is replaced by the database.
 func (f *folder) stateFiles(names []string) (files []string) {
 	for _, name := range names {
 		name = strings.TrimSuffix(strings.TrimSuffix(name, "-wal"), "-journal")
@@ -157,8 +175,9 @@ func (f *folder) stateFiles(names []string) (files []string) {
 	return slices.Compact(files)
 }
 
-// proven are the home's files that are surely state. They outlast the node's process: it is restarted to get
-// --accept-deploys, and the first deploy may come before the bot writes again.
+// proven are the files in the node's own folder that are surely state. The list is saved in ProvenFile, so that it
+// outlasts the node's process: a node is restarted to get --accept-deploys, and the first deploy may come before the
+// bot writes those files again.
 type proven struct {
 	dataDir string
 	files   []string
@@ -167,17 +186,17 @@ type proven struct {
 func (p *proven) load(dataDir string) {
 	p.dataDir = dataDir
 	if raw, err := os.ReadFile(filepath.Join(dataDir, ProvenFile)); err == nil && dataDir != "" {
-		_ = json.Unmarshal(raw, &p.files) // at worst they are found again
+		_ = json.Unmarshal(raw, &p.files) // at worst the files have to be found again
 	}
 }
 
-// add also forgets files that are gone or replicated, and returns all.
+// add adds files to the list, drops those that are gone or replicated by now, and returns the whole list.
 func (p *proven) add(f *folder, names []string) []string {
 	files := f.stateFiles(slices.Concat(p.files, names))
 	files = files[:min(len(files), fsm.MaxStateFiles)]
 	if !slices.Equal(files, p.files) && p.dataDir != "" {
 		raw, _ := json.Marshal(files)
-		_ = durable.WriteFile(p.dataDir, ProvenFile, raw) // as above
+		_ = durable.WriteFile(p.dataDir, ProvenFile, raw) // at worst the files have to be found again
 	}
 	p.files = files
 	return files

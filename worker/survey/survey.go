@@ -1,6 +1,9 @@
-// Package survey (not public API) looks at the folder in which a node's worker runs. It reports a hash of code that was
-// copied there by hand, and the state files that nothing replicates. It changes nothing there, and its findings are
-// good guesses, not proof (docs/design/releases.md).
+// Package survey (not public API) looks at the folder in which a node's worker runs, and reports two things to the
+// cluster. The first is a hash of the code, if that was copied there by hand, so that the status can warn when nodes
+// have different code. The second are the state files: files that the bot writes and that nothing replicates, so that a
+// deploy or a failover would leave them behind.
+//
+// The survey changes nothing in the folder. Its findings are good guesses, not proof (docs/design/releases.md).
 package survey
 
 import (
@@ -18,11 +21,14 @@ import (
 )
 
 const (
-	// tick is how often the state is read. After a change of the worker, the wait between two looks at the folder
-	// doubles from tick to usualWait.
-	tick, usualWait = time.Second, 10 * time.Second
-	// A large folder waits restFactor times as long as a look takes, up to longestWait.
-	restFactor, longestWait = 1000, 5 * time.Minute
+	// tick is how often the replicated state is read.
+	tick = time.Second
+	// usualWait is the time between two looks at the folder. After a change of the worker, the wait begins at tick and
+	// doubles up to usualWait.
+	usualWait = 10 * time.Second
+	// For a large folder the wait is restFactor times as long as a look takes, but at most longestWait.
+	restFactor  = 1000
+	longestWait = 5 * time.Minute
 	// reportTimeout bounds one proposal.
 	reportTimeout = 5 * time.Second
 )
@@ -33,7 +39,8 @@ type Options struct {
 	Settings link.Settings
 	// Home is the node's working directory.
 	Home string
-	// DataDir and BackupDir are the node's, or "". The survey remembers its findings in the first.
+	// DataDir and BackupDir are the node's own folders, or "". The survey doesn't search them, and remembers its
+	// findings in DataDir.
 	DataDir, BackupDir string
 	// InstalledAt returns when the install in a release's folder has ended.
 	InstalledAt func(dir string) (time.Time, error)
@@ -42,17 +49,18 @@ type Options struct {
 	Logger *zap.Logger
 }
 
-// Survey is the keeper that learns where copies run, and the loop that looks there.
+// Survey looks at the worker's folder from time to time. As a worker.Keeper it learns where each copy (one run of the
+// worker's program) starts, and Run does the looking.
 type Survey struct {
 	o    Options
-	asks chan chan []string // for the state files
+	asks chan chan []string // requests of StateFiles, each with the channel for its answer
 
 	// These belong to Run.
 	hashes hashes
 	proven proven
-	logged map[string]bool // by full path
+	logged map[string]bool // the state files that were logged, by full path
 
-	mu   sync.Mutex // guards runs, and their ended
+	mu   sync.Mutex // guards runs, and the field ended of each
 	runs []*run     // the oldest first; those that have ended stay until the next start
 }
 
@@ -74,7 +82,7 @@ func (s *Survey) StateFiles(ctx context.Context) []string {
 	}
 }
 
-// Run looks and reports until ctx ends.
+// Run looks at the folder from time to time until ctx ends, and reports what it finds if that has changed.
 func (s *Survey) Run(ctx context.Context) {
 	s.proven.load(s.o.DataDir)
 	ticker := pause.NewTicker(tick)
@@ -103,14 +111,16 @@ func (s *Survey) Run(ctx context.Context) {
 	}
 }
 
-// situation is what the state says of the worker. Any change is a reason to look.
+// situation is what the replicated state says of the worker. Any change of it is a reason to look at the folder.
 type situation struct {
-	known            bool // the node has a record, so the rules in force allow reports
-	release, version uint64
-	active           uint64 // the copy's ID
-	stateFile        string // one that an add-on has seen in this node's copies of the release
+	known     bool   // the state has a record for this node's worker, so the cluster's version accepts reports
+	release   uint64 // the number of the current release; 0 without one
+	version   uint64 // counts the restarts that were asked for
+	active    uint64 // the ID of the active copy
+	stateFile string // a state file that the add-on in one of this node's copies of the release has reported
 }
 
+// view returns the worker's situation, and the findings that the replicated state has from this node.
 func (s *Survey) view() (now situation, recorded fsm.Folder) {
 	self := s.o.Cluster.Self()
 	s.o.Cluster.View(func(state *fsm.State) {
@@ -133,6 +143,7 @@ func (s *Survey) view() (now situation, recorded fsm.Folder) {
 	return now, recorded
 }
 
+// report proposes the findings, unless the replicated state has them already.
 func (s *Survey) report(ctx context.Context, found, recorded fsm.Folder) {
 	found.StateFiles = found.StateFiles[:min(len(found.StateFiles), fsm.MaxStateFiles)]
 	if found.Code == recorded.Code && slices.Equal(found.StateFiles, recorded.StateFiles) {
@@ -141,16 +152,19 @@ func (s *Survey) report(ctx context.Context, found, recorded fsm.Folder) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	cmd := &fsm.ReportFolder{Bot: s.o.Settings.Bot, Node: s.o.Cluster.Self(), Folder: found}
-	_, _ = s.o.Cluster.Apply(ctx, func(*fsm.State) fsm.Command { return cmd }) // the next tick sees if it has failed
+	// after a failure, the next tick tries again.
+	_, _ = s.o.Cluster.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
 }
 
-// schedule says when to look.
+// schedule says when to look at the folder next.
 type schedule struct {
-	seen       situation
-	wait, took time.Duration
-	next       time.Time
+	seen situation     // at the last call of due
+	wait time.Duration // between two looks, for a small folder
+	took time.Duration // how long the last look took
+	next time.Time
 }
 
+// due reports whether it is time for a look. It always is after a change of the situation.
 func (s *schedule) due(now situation, at time.Time) bool {
 	if now != s.seen {
 		*s = schedule{seen: now}
@@ -158,7 +172,8 @@ func (s *schedule) due(now situation, at time.Time) bool {
 	return !at.Before(s.next)
 }
 
-// looked goes by the faster of two looks, since a busy machine slows any one.
+// looked schedules the next look. It judges the folder's size by the faster of the last two looks, since a busy machine
+// may slow any single one.
 func (s *schedule) looked(at time.Time, took time.Duration) {
 	s.wait = min(max(2*s.wait, tick), usualWait)
 	s.next = at.Add(min(max(s.wait, restFactor*min(took, s.took)), longestWait))
