@@ -125,7 +125,7 @@ func TestASyntaxErrorHasItsLocation(t *testing.T) {
 	} {
 		var o output
 		for _, line := range lines {
-			o.remember(line)
+			o.keepIfCause(line)
 		}
 		if got := o.lastErrors(); got != want {
 			t.Errorf("%q, want %q", got, want)

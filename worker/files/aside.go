@@ -11,19 +11,21 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-// aside is a folder for files that are in the way. It is made for the first of them.
+// aside moves files that are in the way into one new folder below botnode-aside, so that botnode never destroys a bot's
+// data. The folder is created for the first such file. report then tells the operator what was moved.
 type aside struct {
-	log      *zap.Logger
-	dir, why string
-	discard  bool // the files aren't worth keeping
-	paths    []string
+	log     *zap.Logger
+	dir     string
+	why     string   // completes the warning "moved files of the worker aside: "
+	discard bool     // the files aren't worth keeping, so take deletes them
+	paths   []string // what has been put into dir
 }
 
 func (f *folder) newAside(why string) *aside {
 	return &aside{log: f.o.Logger, dir: worker.AsideFolder(f.home), why: why}
 }
 
-// take frees a location.
+// take moves a file, or a folder with all its files, away from the location at. path is its name in the aside folder.
 func (a *aside) take(at, path string) error {
 	if a.discard {
 		return remove(at)
@@ -43,7 +45,7 @@ func (a *aside) take(at, path string) error {
 	return remove(at)
 }
 
-// takeRoot takes a database's journals along.
+// takeRoot is take for a path of --files. If that is a database, its journals are moved with it.
 func (a *aside) takeRoot(at, path string) error {
 	for _, suffix := range withJournals("") {
 		if exists(at + suffix) {
@@ -55,12 +57,12 @@ func (a *aside) takeRoot(at, path string) error {
 	return nil
 }
 
-// put moves or copies a file.
+// put moves or copies one file into the aside folder, as how does it.
 func (a *aside) put(at, path string, how func(from, to string) error) error {
 	to := filepath.Join(a.dir, path)
-	for exists(to) && slices.Contains(a.paths, path) { // two releases have one each
-		path = path + "~"
-		to = to + "~"
+	for exists(to) && slices.Contains(a.paths, path) { // two releases may each have a file with this path
+		path += "~"
+		to += "~"
 	}
 	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 		return err
@@ -69,8 +71,9 @@ func (a *aside) put(at, path string, how func(from, to string) error) error {
 	return how(at, to)
 }
 
+// report logs a warning that names the files, if any were put aside.
 func (a *aside) report() {
-	const named = 50
+	const named = 50 // the most files that the warning names
 	if len(a.paths) == 0 {
 		return
 	}

@@ -20,18 +20,27 @@ const (
 
 var errConflict = errors.New("the cluster's files have changed meanwhile")
 
-// claim is a folder's side of the log.
+// claim is this node's exclusive right to commit the worker's files, and proposes the commands that use that right.
+//
+// A claim is a random number. It is stored in the replicated state, and in the marker file of the one folder that has
+// the committed files or later ones. The state accepts new files only with its current claim, so a node that has been
+// replaced can't overwrite the files of its successor.
 type claim struct {
 	o *Options
-	// id is in force from the revision since, in one generation. None changes after open.
-	id, since, generation uint64
-	// files are the state's after this node's last command, which the node itself may not have applied yet.
+
+	// These don't change after folder.open.
+	id         uint64 // the random number
+	since      uint64 // the revision of the state's files from which the state has id
+	generation uint64 // of the state; a restore changes it, and so ends the claim
+
+	// files are the state's files after this node's last command, which the node itself may not have applied yet.
 	files fsm.Files
 }
 
 func randomID() uint64 { return max(rand.Uint64(), 1) }
 
-// applied returns the files in this node's state. lineage changes when others than a worker replace them.
+// applied returns the files as this node's replica of the state has them, and their lineage. The lineage changes when
+// the files are replaced by anything but the worker, such as a restore or a `botnode files put`.
 func (c *claim) applied() (files fsm.Files, l lineage) {
 	c.o.Cluster.View(func(s *fsm.State) {
 		if b := s.Bot(c.o.Bot); b != nil {
@@ -42,20 +51,24 @@ func (c *claim) applied() (files fsm.Files, l lineage) {
 	return files, l
 }
 
-// isLost is safe for concurrent use.
+// isLost reports whether a restore or another node's claim has ended this claim. It is safe for concurrent use.
 func (c *claim) isLost() bool {
 	files, l := c.applied()
-	return l.Generation != c.generation || files.Rev >= c.since && files.Claim != c.id
+	wasRestored := l.Generation != c.generation
+	hasAppliedOwnClaim := files.Rev >= c.since // before that, the replica still shows the previous claim
+	wasReplaced := hasAppliedOwnClaim && files.Claim != c.id
+	return wasRestored || wasReplaced
 }
 
-// propose repeats a command until it has a result, and returns its version.
+// propose repeats a command until it has a result, and returns the files' new revision.
 func (c *claim) propose(ctx context.Context, cmd fsm.Command) (uint64, error) {
 	var res fsm.Result
 	err := pause.Try(ctx, retryAfter, func() (err error) {
 		ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 		defer cancel()
 		res, err = c.o.Cluster.Propose(ctx, cmd)
-		if err == nil && res.Code != fsm.OK { // the caller looks for the reason in the state
+		// After a refusal the caller looks for the reason in the state, so the replica has to be up to date.
+		if err == nil && res.Code != fsm.OK {
 			err = c.o.Cluster.Sync(ctx)
 		}
 		return err
@@ -71,7 +84,7 @@ func (c *claim) propose(ctx context.Context, cmd fsm.Command) (uint64, error) {
 	return res.Version, nil
 }
 
-// record proposes the claim, with the reason why the files are unreplicated, if there is one.
+// record proposes the claim. If unreplicated isn't "", it also records that the files can't be replicated, and why.
 func (c *claim) record(ctx context.Context, unreplicated string) error {
 	rev, err := c.propose(ctx, &fsm.ClaimFiles{
 		Bot: c.o.Bot, Node: c.o.Cluster.Self(), Rev: c.files.Rev, Claim: c.id, Unreplicated: unreplicated,
@@ -83,7 +96,7 @@ func (c *claim) record(ctx context.Context, unreplicated string) error {
 	return err
 }
 
-// write commits a cut.
+// write commits next as the new version of the files, unless the state has that version already.
 func (c *claim) write(ctx context.Context, next fileset.Set) (err error) {
 	f := &c.files
 	paths := c.o.Paths.Names()
@@ -104,7 +117,8 @@ func (c *claim) write(ctx context.Context, next fileset.Set) (err error) {
 	return nil
 }
 
-// retry calls record or write again after a conflict, while the claim holds.
+// retry calls try, which is record or write. After a conflict it reads the state's files anew and calls try again, for
+// as long as the claim holds.
 func (c *claim) retry(ctx context.Context, try func() error) error {
 	for !c.isLost() {
 		if err := try(); !errors.Is(err, errConflict) {

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// The worker is paused once it has disturbed so many rounds, or rounds that took so long.
+	// A cut pauses the worker once the worker's writes have disturbed unpausedRounds rounds, or rounds that have taken
+	// unpausedTime in all.
 	unpausedRounds = 4
 	unpausedTime   = 10 * time.Millisecond
 	// closeWait is how long a cut waits for one file's close before it looks at all files again.
@@ -23,22 +24,28 @@ const (
 var errRestless = errors.New("the files change too fast to be read, even while the worker is paused; " +
 	"keep what other programs write out of --files")
 
-// cut reads the files as they are at one moment. It does so in rounds, each of which reads what has changed since the
-// one before. The moment is the end of a round during which nothing has changed.
+// cut reads the worker's files as they are at one moment, while the worker goes on writing them. The result is what
+// `kill -9` could have left on the disk at that moment, so the program can start from it on another node.
+//
+// A cut works in rounds. Each round reads the files that have changed since the round before. A round is calm if
+// nothing changes while it runs, and the end of the first calm round is the cut's moment.
 type cut struct {
 	*folder
 	began time.Time
-	set   fileset.Set
-	count uint64 // set has the watcher's changes up to this one
+	set   fileset.Set // the files as read so far
+	count uint64      // set includes the watcher's changes up to this number
 
-	unfinished map[string]bool // files that are being written, of which set has an earlier version
-	taken      map[string]bool // files of which set has a version from after began
-	closes     map[string]int  // in how many rounds a file had been closed
-	leaseless  bool            // a file grants no leases
+	unfinished map[string]bool // the files that are being written, of which set has an earlier version
+	taken      map[string]bool // the files of which set has a version that was read after began
+	closes     map[string]int  // for each file, in how many rounds a writer had closed it
+	leaseless  bool            // the kernel grants no lease for some file, so writers can't be kept out during a read
 
-	lastRead map[string]fileset.Contents // also if the file was written meanwhile, so that set lacks that version
+	// lastRead has each file's contents as they were read last, even if set lacks that version because the file was
+	// written meanwhile. The next read shares their memory.
+	lastRead map[string]fileset.Contents
 }
 
+// newCut begins a cut. from is the previous version of the files, to which the watcher's changes apply.
 func (f *folder) newCut(from fileset.Set) *cut {
 	return &cut{
 		folder: f, began: time.Now(), set: from, lastRead: map[string]fileset.Contents{},
@@ -46,9 +53,11 @@ func (f *folder) newCut(from fileset.Set) *cut {
 	}
 }
 
+// take reads the files into c.set. When it returns nil, c.set has all that was written before the cut began.
 func (c *cut) take(ctx context.Context) error {
-	first := c.watcher.count()
-	for pauseFirst := false; ; {
+	countAtStart := c.watcher.count()
+	pauseFirst := false
+	for {
 		if err := c.settle(ctx, pauseFirst); err != nil {
 			return err
 		}
@@ -60,16 +69,20 @@ func (c *cut) take(ctx context.Context) error {
 			return fmt.Errorf("%q is always being rewritten; write another file, and rename it", path)
 		}
 		c.awaitClose(path)
-		pauseFirst = c.leaseless && c.closes[path] >= 2 // only a pause can hit the gap between two rewrites
+		// Without leases, only pausing the worker can hit the gap between two rewrites of a file.
+		pauseFirst = c.leaseless && c.closes[path] >= 2
 	}
 	if len(c.unfinished) > 0 {
-		c.count = first
+		// These files have been written again since they were taken. So the cut covers only the changes from before its
+		// start, and the next cut has to read them again.
+		c.count = countAtStart
 		c.watcher.mark(slices.Collect(maps.Keys(c.unfinished))...)
 	}
 	return errors.Join(c.set.CheckSize(), c.checkWiped())
 }
 
-// awaited returns a file that may lack what was written before the cut began, or "".
+// awaited returns a file that is being written, and of which the cut has no version from after its own start. The cut
+// has to wait for that file. The result is "" if there is none.
 func (c *cut) awaited() string {
 	for path := range c.unfinished {
 		if !c.taken[path] {
@@ -79,7 +92,8 @@ func (c *cut) awaited() string {
 	return ""
 }
 
-// awaitClose takes a file if it is closed soon. The next round meets any error again.
+// awaitClose waits up to closeWait for a file's writer to close it, and then takes the file. It ignores errors, since
+// the next round meets them again.
 func (c *cut) awaitClose(path string) {
 	until := time.Now().Add(closeWait)
 	v, err := c.read(path, until)
@@ -91,12 +105,14 @@ func (c *cut) awaitClose(path string) {
 	time.Sleep(time.Until(until))
 }
 
-// settle runs rounds until one is undisturbed. A pause only makes that likely, so it needn't be complete.
+// settle runs rounds until one is calm. It pauses the worker from the start if paused is set, and otherwise once the
+// rounds have gone on for too long. A pause only makes a calm round likely, so nothing depends on every thread having
+// stopped.
 func (c *cut) settle(ctx context.Context, paused bool) error {
 	began := time.Now()
 	if paused {
 		defer c.runs.pause()()
-		time.Sleep(closeWait) // for the system call in progress
+		time.Sleep(closeWait) // lets a system call that is in progress end
 	}
 	for n := 1; ctx.Err() == nil; n++ {
 		calm, err := c.round()
@@ -105,7 +121,7 @@ func (c *cut) settle(ctx context.Context, paused bool) error {
 			return err
 		case n > 2*unpausedRounds && time.Since(began) > c.o.times.cut:
 			return errRestless
-		case !paused && (n >= unpausedRounds || time.Since(began) > unpausedTime):
+		case !paused && needsPause(n, began):
 			paused = true
 			defer c.runs.pause()()
 		}
@@ -113,6 +129,13 @@ func (c *cut) settle(ctx context.Context, paused bool) error {
 	return ctx.Err()
 }
 
+// needsPause reports whether the worker has disturbed so many rounds, or for so long, that it is to be paused.
+func needsPause(rounds int, began time.Time) bool {
+	return rounds >= unpausedRounds || time.Since(began) > unpausedTime
+}
+
+// round reads the paths that have changed into c.set. It is calm if nothing has changed meanwhile, apart from the
+// unfinished files.
 func (c *cut) round() (calm bool, err error) {
 	paths := c.takeDirty()
 	found, changes, err := c.list(paths)
@@ -125,28 +148,33 @@ func (c *cut) round() (calm bool, err error) {
 	}
 	c.detachJournals(versions, paths, found)
 	c.awaitRenames(paths)
-	again := c.watcher.peek()
+	changedMeanwhile := c.watcher.peek()
 	for _, v := range versions {
-		switch verdict := c.judge(v); {
-		case verdict == retry:
+		switch c.judge(v) {
+		case retry:
 			c.unfinished[v.Path] = true
-		case verdict == omit:
+		case omit:
 			changes[v.Path] = nil
-		case verdict == take && (v.leased || !again.has(v.Path)):
-			changes[v.Path] = v.File
-			c.taken[v.Path] = true
+		case take:
+			// Without a lease, a file that has changed meanwhile may have been read as a mix of two versions.
+			if v.leased || !changedMeanwhile.has(v.Path) {
+				changes[v.Path] = v.File
+				c.taken[v.Path] = true
+			}
+		case keep: // c.set keeps the version that it has
 		}
 	}
 	c.set = c.set.With(changes)
-	maps.DeleteFunc(again, func(path string, _ bool) bool { return c.unfinished[path] })
-	return len(again) == 0, nil
+	maps.DeleteFunc(changedMeanwhile, func(path string, _ bool) bool { return c.unfinished[path] })
+	return len(changedMeanwhile) == 0, nil
 }
 
-// takeDirty returns what a round has to read.
+// takeDirty returns the paths that the next round has to read.
 func (c *cut) takeDirty() (paths dirty) {
 	paths, c.count = c.watcher.take()
 	for path, closed := range paths {
-		if database := databaseOf(path); database != path { // an earlier version doesn't fit this journal
+		// If a journal has changed, the version of its database that was taken earlier no longer fits it.
+		if database := databaseOf(path); database != path {
 			delete(c.taken, database)
 		}
 		if closed {
@@ -156,13 +184,16 @@ func (c *cut) takeDirty() (paths dirty) {
 	}
 	maps.Copy(paths, c.unfinished)
 	clear(c.unfinished)
-	for _, path := range c.undecided { // the removal of their super-journal has no event for them
+	// The removal of a super-journal decides these journals, but causes no event for them. So they are always read.
+	for _, path := range c.undecided {
 		paths[path] = false
 	}
 	return paths
 }
 
-// checkWiped tells the program's deletion of its last file from the loss of a whole folder.
+// checkWiped fails if a path of --files has lost all its files because a whole folder was removed, as by a person's `rm
+// -r`. Committing that would delete the bot's data on all nodes. If the program has merely deleted its last file, the
+// folder and the marker file are still there, and checkWiped lets that pass.
 func (c *cut) checkWiped() error {
 	base := c.claim.files.Set
 	if c.set.Len() >= base.Len() {
@@ -172,7 +203,8 @@ func (c *cut) checkWiped() error {
 		if !r.hasFilesIn(base) || r.hasFilesIn(c.set) {
 			continue
 		}
-		if isFolder(base.Get(r.path)) && c.set.Get(r.path) == nil || !exists(filepath.Join(c.home, markerName)) {
+		folderIsGone := isFolder(base.Get(r.path)) && c.set.Get(r.path) == nil
+		if folderIsGone || !exists(filepath.Join(c.home, markerName)) {
 			return fmt.Errorf("%s has been removed; the cluster keeps its last version", r.at)
 		}
 	}

@@ -12,8 +12,14 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// tempSuffix marks what is about to be renamed over a root or its link.
+// The helpers in this file take two kinds of names. A location, usually called at, is an absolute path on this machine.
+// A path is a file's name in the replicated set, which is relative to the bot's folder.
+
+// tempSuffix marks a temporary file or link that is about to be renamed to its final name.
 const tempSuffix = ".botnode-tmp"
+
+// regularFile is the type of a regular file, for hasType.
+const regularFile fs.FileMode = 0
 
 var errOpen = errors.New("the file is open for writing")
 
@@ -21,6 +27,7 @@ func isMissing(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
+// unlessMissing returns err, or nil if err only says that a file doesn't exist.
 func unlessMissing(err error) error {
 	if isMissing(err) {
 		return nil
@@ -28,12 +35,13 @@ func unlessMissing(err error) error {
 	return err
 }
 
+// exists reports whether anything is at a location. What can't be examined counts as existing.
 func exists(at string) bool {
 	_, err := os.Lstat(at)
 	return !isMissing(err)
 }
 
-// hasType takes 0 for a regular file.
+// hasType reports whether a location has a file of a type, such as regularFile or fs.ModeDir. It follows no link.
 func hasType(at string, t fs.FileMode) bool {
 	info, err := os.Lstat(at)
 	return err == nil && info.Mode().Type() == t
@@ -47,19 +55,23 @@ func isPlaceholder(path string) bool {
 	return name == ".gitkeep" || name == ".gitignore" || name == ".keep"
 }
 
-// hasFiles reports whether a regular file is at or below a location. What can't be read may have one.
+// hasFiles reports whether a regular file, other than a placeholder, is at or below a location. It is also true if
+// something there can't be read, since that may be such a file.
 func hasFiles(at string) bool {
-	return nil != walk(at, "", func(below string, info fs.FileInfo) error {
+	foundOrFailed := walk(at, "", func(below string, info fs.FileInfo) error {
 		if info.Mode().IsRegular() && !isPlaceholder(below) {
 			return fs.SkipAll
 		}
 		return nil
 	})
+	return foundOrFailed != nil
 }
 
-// walk visits the files, folders and links at and below a location, which has a path. It follows no link.
+// walk visits the files, folders and links at and below a location, and follows no link. visit gets the path of each
+// entry, where path is that of the location itself. A missing location is no error.
 func walk(at, path string, visit func(path string, info fs.FileInfo) error) error {
 	info, err := os.Lstat(at)
+	// Sockets, pipes and devices are left out.
 	if err != nil || info.Mode().Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 {
 		return unlessMissing(err)
 	}
@@ -75,7 +87,7 @@ func walk(at, path string, visit func(path string, info fs.FileInfo) error) erro
 	return unlessMissing(err)
 }
 
-// load reads what walk has visited. It shares memory with an earlier version.
+// load reads a file, a folder or a link that walk has visited. The result shares memory with the earlier version.
 func load(at, path string, info fs.FileInfo, earlier fileset.Contents) (*fileset.File, error) {
 	switch {
 	case info.IsDir():
@@ -96,7 +108,7 @@ func load(at, path string, info fs.FileInfo, earlier fileset.Contents) (*fileset
 	return file, err
 }
 
-// describe returns a regular file without its contents.
+// describe returns the entry for an open regular file, still without its contents, and the file's size.
 func describe(from *os.File, path string) (file *fileset.File, size int64, err error) {
 	file = &fileset.File{Path: path}
 	info, err := from.Stat()
@@ -113,7 +125,7 @@ func describe(from *os.File, path string) (file *fileset.File, size int64, err e
 	return file, info.Size(), nil
 }
 
-// move renames, or else copies and removes, as between file systems.
+// move renames a file or a folder. Where that fails, as between file systems, it copies and then removes it.
 func move(from, to string) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 		return err
@@ -124,7 +136,8 @@ func move(from, to string) error {
 	if err := copyAll(from, to); err != nil {
 		return err
 	}
-	if hasType(from, fs.ModeDir) { // a crash must not leave a part of it under its name
+	// A folder is renamed before it is removed, so that a crash can't leave a part of it under its own name.
+	if hasType(from, fs.ModeDir) {
 		if err := os.Rename(from, from+tempSuffix); err != nil {
 			return err
 		}
@@ -133,7 +146,8 @@ func move(from, to string) error {
 	return remove(from)
 }
 
-// remove leaves a mount point, such as a single file in a container. It is overwritten instead.
+// remove deletes a file or a folder. A mount point, such as a single file that is mounted into a container, can't be
+// deleted. That is no error: the caller overwrites it instead.
 func remove(at string) error {
 	if err := os.RemoveAll(at); !errors.Is(err, syscall.EBUSY) {
 		return unlessMissing(err)
@@ -141,7 +155,7 @@ func remove(at string) error {
 	return nil
 }
 
-// copyAll replaces each file atomically.
+// copyAll copies a file, or a folder with all that is in it. Each file is replaced atomically.
 func copyAll(from, to string) error {
 	return walk(from, "", func(below string, info fs.FileInfo) error {
 		from := from + below
@@ -164,7 +178,8 @@ func copyAll(from, to string) error {
 	})
 }
 
-// compareAges is positive if a was written after b, and 0 for two names of one file.
+// compareAges compares the files at two locations. It returns 0 if they are the same file, 1 if a was written after b,
+// and -1 otherwise, also if one of them is missing.
 func compareAges(a, b string) int {
 	x, _ := os.Lstat(a)
 	y, _ := os.Lstat(b)
@@ -177,9 +192,9 @@ func compareAges(a, b string) int {
 	return -1
 }
 
-// hardLink gives a file a second name, which it replaces atomically.
+// hardLink gives a file a second name. A file that has that name already is replaced atomically.
 func hardLink(from, to string) error {
-	_ = os.Remove(to + tempSuffix) // left by a crash
+	_ = os.Remove(to + tempSuffix) // a crash may have left it
 	if err := os.Link(from, to+tempSuffix); err != nil {
 		return err
 	}

@@ -9,33 +9,40 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// folder is the files under one claim, from the start of a copy until no copy is left. After open, only the goroutine
-// of serve touches the disk and proposes.
+// folder replicates the worker's files for as long as the worker runs on this node: from the start of one copy (a run
+// of the program) until no copy is left. During that time the node has the claim, which is the exclusive right to
+// commit the files.
+//
+// A watcher counts the changes on the disk. Callers of commit wait until that count is committed. The goroutine of
+// serve does the work: it takes a cut, which is a consistent reading of the files, and proposes it to the cluster.
+// After open, only that goroutine touches the disk and proposes.
 type folder struct {
 	o        *Options
 	watcher  *watcher
 	claim    claim
-	home     string
-	roots    []*root
-	runs     runs
+	home     string  // the node's working directory, without links
+	roots    []*root // the paths of --files
+	runs     runs    // the copies that use the files
 	marker   marker
 	rewrites rewrites
-	retryAt  time.Time // of the next cut, while the files are unreplicated
+	retryAt  time.Time // when to try the next cut, while the files are unreplicated
 
-	unrepaired []string // half-written files, which the last cut leaves as they were committed
-	undecided  []string // journals whose super-journal still existed in the last round
+	unrepaired []string // half-written files that repair has failed on; the last cut keeps their committed versions
+	undecided  []string // SQLite's journals whose super-journal still existed in a cut's last round
 
-	wake  chan struct{}
+	wake  chan struct{} // capacity 1; wakes serve
 	ended chan struct{} // closed when serve has returned
-	err   error         // of the last cut; others read it after ended
+	err   error         // of the last cut; other goroutines read it after ended is closed
 
-	mu        sync.Mutex // guards what follows
-	users     int        // runs that aren't closed; it never rises from 0
-	jobs      []func(context.Context)
-	committed uint64        // the watcher's count up to which changes are committed
-	wanted    uint64        // the highest count that a caller has waited for
-	unheld    bool          // nobody waits; only while the cluster has the files as unreplicated
-	progress  chan struct{} // closed and replaced when waiting callers should look again
+	mu        sync.Mutex              // guards what follows
+	users     int                     // the runs that aren't closed; it never rises again from 0
+	jobs      []func(context.Context) // what do has handed to serve
+	committed uint64                  // the watcher's count up to which the changes are committed
+	wanted    uint64                  // the highest count that a caller of commit has waited for
+	// callersPass means that commit returns at once. It is set only while the cluster knows that the files are
+	// unreplicated.
+	callersPass bool
+	progress    chan struct{} // closed and replaced when the waiting callers of commit should check again
 }
 
 func newFolder(o *Options, home string) (*folder, error) {
@@ -53,6 +60,7 @@ func newFolder(o *Options, home string) (*folder, error) {
 	return f, nil
 }
 
+// commit waits until all changes that were made before the call are committed. See Keeper.Commit.
 func (f *folder) commit(ctx context.Context) error {
 	count := f.watcher.count()
 	for !f.claim.isLost() {
@@ -75,11 +83,12 @@ func (f *folder) commit(ctx context.Context) error {
 	return errClaimLost
 }
 
-// want asks for a cut that covers a count. It returns nil if none is needed.
+// want asks serve for a cut that covers the watcher's changes up to count. It returns a channel that is closed when the
+// caller should ask again, or nil if there is nothing to wait for.
 func (f *folder) want(count uint64) (progress <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.unheld || count <= f.committed {
+	if f.callersPass || count <= f.committed {
 		return nil
 	}
 	f.wanted = max(f.wanted, count)
@@ -87,6 +96,7 @@ func (f *folder) want(count uint64) (progress <-chan struct{}) {
 	return f.progress
 }
 
+// signal wakes serve.
 func (f *folder) signal() {
 	select {
 	case f.wake <- struct{}{}:
@@ -94,7 +104,7 @@ func (f *folder) signal() {
 	}
 }
 
-// publish makes a change under the lock, and has waiting callers look at it.
+// publish makes a change under the lock, and wakes the waiting callers of commit.
 func (f *folder) publish(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -103,7 +113,8 @@ func (f *folder) publish(change func()) {
 	f.progress = make(chan struct{})
 }
 
-// do has serve run a job, even if ctx ends first. leaving is the number of users that go with it.
+// do runs a job on the goroutine of serve, and waits for its result. The job runs even if ctx ends first. leaving is
+// the number of users that leave the folder with this job, and the job's argument last says that none is left then.
 func (f *folder) do(ctx context.Context, leaving int, job func(ctx context.Context, last bool) error) error {
 	result := make(chan error, 1)
 	f.publish(func() {
@@ -122,8 +133,10 @@ func (f *folder) do(ctx context.Context, leaving int, job func(ctx context.Conte
 	}
 }
 
+// serve runs jobs and takes cuts, until the last user has left or ctx ends. At each tick it also commits the changes
+// that nobody waits for.
 func (f *folder) serve(ctx context.Context) {
-	defer f.watcher.close() // after ended, since a closed watcher sees no changes
+	defer f.watcher.close() // runs after ended is closed, since a closed watcher would report no changes
 	defer close(f.ended)
 	tick := pause.NewTicker(f.o.times.tick)
 	defer tick.Stop()
@@ -141,20 +154,24 @@ func (f *folder) serve(ctx context.Context) {
 	}
 }
 
-// step runs the jobs, and a cut if a caller waits or count isn't committed. It reports whether a user is left.
+// step runs the waiting jobs. Then it takes a cut if a caller waits for one, or if the changes up to count aren't
+// committed. It reports whether the folder still has a user.
 func (f *folder) step(ctx context.Context, count uint64) bool {
 	f.mu.Lock()
 	jobs := f.jobs
 	used := f.users > 0
-	due := max(count, f.wanted) > f.committed && (!f.unheld || time.Now().After(f.retryAt))
+	due := max(count, f.wanted) > f.committed && f.mayTakeCut()
 	f.jobs = nil
 	f.mu.Unlock()
 	for _, job := range jobs {
 		job(ctx)
 	}
 	if used && due && f.replicate(ctx) != nil {
-		_ = pause.For(ctx, retryAfter) // serve sees the end of ctx
-		f.publish(func() {})
+		_ = pause.For(ctx, retryAfter) // if ctx has ended, serve notices that
+		f.publish(func() {})           // the waiting callers ask again, or learn that the claim is lost
 	}
 	return used
 }
+
+// mayTakeCut is false while the files are unreplicated and the next attempt isn't due yet. The caller holds mu.
+func (f *folder) mayTakeCut() bool { return !f.callersPass || time.Now().After(f.retryAt) }

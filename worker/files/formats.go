@@ -13,27 +13,31 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
+// The functions in this file recognise SQLite's files and JSON. They tell whether a file that was read while the bot
+// may have been writing it can be used as it is. Their argument at is the file's absolute location on the disk.
+
 // From https://www.sqlite.org/fileformat.html.
 const (
 	sqliteMagic   = "SQLite format 3\x00"
-	pageSizeAt    = 16
-	pageCountAt   = 28
-	smallestPage  = 512
-	journalHeader = 8
+	pageSizeAt    = 16  // the offset of the page size in a database's header
+	pageCountAt   = 28  // the offset of the number of pages
+	smallestPage  = 512 // in bytes
+	journalHeader = 8   // the length of the magic number with which a rollback journal begins
 )
 
-// head returns the first bytes, filled up with zeros.
+// head returns the first n bytes of a file. A shorter file is filled up with zeros.
 func head(c fileset.Contents, n int) []byte {
 	b := make([]byte, n)
-	_, _ = c.ReadAt(b, 0) // it fails only at the end
+	_, _ = c.ReadAt(b, 0) // this fails only if the file is shorter
 	return b
 }
 
 func isSQLite(c fileset.Contents) bool { return string(head(c, len(sqliteMagic))) == sqliteMagic }
 
-// isDatabase reports whether SQLite can recover a file as it is. It can't while a program such as sql.js rewrites it.
+// isDatabase reports whether a file is a database that SQLite can open, or recover with its journal. That is untrue of
+// a database that is shorter than its header says and has no journal, as while sql.js rewrites the whole file.
 func isDatabase(file *fileset.File, at string) bool {
-	if !isSQLite(file.Contents) { // it may be encrypted
+	if !isSQLite(file.Contents) { // an encrypted database has no readable header
 		return file.Size() > 0 && file.Size()%smallestPage == 0 && hasJournal(at)
 	}
 	h := head(file.Contents, pageCountAt+4)
@@ -41,8 +45,8 @@ func isDatabase(file *fileset.File, at string) bool {
 	return file.Size() >= size || hasJournal(at)
 }
 
-// toleratesTornWrites is true of a database, whose journal covers the page, and of a WAL, whose frames have checksums.
-// A log only grows.
+// toleratesTornWrites reports whether a file is usable even if a read has caught only a part of one write. That is true
+// of a database, whose journal has the old page; of a WAL, whose frames have checksums; and of a log, which only grows.
 func toleratesTornWrites(file *fileset.File, at string) bool {
 	return isDatabase(file, at) || strings.HasSuffix(at, "-wal") || isLog(file.Path)
 }
@@ -51,7 +55,7 @@ func isLog(path string) bool { return filepath.Ext(path) == ".log" }
 
 func hasJournal(at string) bool { return slices.ContainsFunc(fileset.Journals(at), exists) }
 
-// databaseOf returns the database of a journal, and any other name as it is.
+// databaseOf returns the name of a journal's database. It returns any other name unchanged.
 func databaseOf(name string) string {
 	for _, suffix := range fileset.Journals("") {
 		if database, ok := strings.CutSuffix(name, suffix); ok && !strings.HasSuffix(database, "/") {
@@ -61,17 +65,18 @@ func databaseOf(name string) string {
 	return name
 }
 
-// withJournals returns a name, and those of the journals that are replicated with it.
+// withJournals returns a name, and the names of the journals that are replicated with it if it is a database.
 func withJournals(name string) []string { return []string{name, name + "-journal", name + "-wal"} }
 
-// isIdleJournal reports whether SQLite would ignore a rollback journal. It gets its header only just before the
-// database is written.
+// isIdleJournal reports whether a file is a rollback journal that SQLite would ignore, because its header is still
+// zero. SQLite writes that header only just before it writes the database.
 func isIdleJournal(file *fileset.File, at string) bool {
-	return strings.HasSuffix(at, "-journal") && hasType(databaseOf(at), 0) &&
+	return strings.HasSuffix(at, "-journal") && hasType(databaseOf(at), regularFile) &&
 		bytes.Equal(head(file.Contents, journalHeader), make([]byte, journalHeader))
 }
 
-// isDocument reports whether a name is that of a format that programs write as a whole, and never empty.
+// isDocument reports whether a file's name is that of a format which programs write as a whole, and which is never
+// empty when it is complete.
 func isDocument(path string) bool {
 	return slices.Contains([]string{".json", ".yaml", ".yml", ".pickle", ".pkl"}, filepath.Ext(path))
 }
@@ -80,19 +85,22 @@ func beginsAsJSON(c fileset.Contents) bool {
 	return bytes.IndexAny(bytes.TrimSpace(head(c, 64)), "{[") == 0
 }
 
-// isJSON accepts only an object or an array, since no beginning of those is valid by itself.
+// isJSON reports whether a file is a complete JSON object or array. Other values don't count: the beginning of a
+// number, for example, is valid by itself.
 func isJSON(c fileset.Contents) bool { return beginsAsJSON(c) && json.Valid(c.Bytes()) }
 
-// isUnfinishedJSON needs no version before: the name says what the file is to become.
+// isUnfinishedJSON reports whether a .json file ends in the middle of a value. Unlike isTorn it needs no earlier
+// version, since the name says what the file is to become.
 func isUnfinishedJSON(file *fileset.File) bool {
 	return filepath.Ext(file.Path) == ".json" &&
 		errors.Is(json.NewDecoder(file.Reader()).Decode(new(json.RawMessage)), io.ErrUnexpectedEOF)
 }
 
-// isTorn reports whether a file is visibly incomplete, while the version before was whole.
+// isTorn reports whether a file is visibly half written, while its old version was whole. That is so if a document has
+// become empty, or if JSON has become something that isn't JSON.
 func isTorn(file *fileset.File, old fileset.Contents) bool {
 	switch {
-	case file.HasPrefix(old): // as with one JSON value a line
+	case file.HasPrefix(old): // the file has only grown, as one with a JSON value on each line does
 		return false
 	case file.Size() == 0 && isDocument(file.Path):
 		return true
@@ -100,7 +108,7 @@ func isTorn(file *fileset.File, old fileset.Contents) bool {
 	return beginsAsJSON(old) && !isJSONLines(file.Bytes()) && isJSON(old)
 }
 
-// isJSONLines accepts one value, or one on each line.
+// isJSONLines reports whether b is one JSON value, or has one on each line.
 func isJSONLines(b []byte) bool {
 	for line := range bytes.Lines(b) {
 		if !json.Valid(line) {

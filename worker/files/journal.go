@@ -9,36 +9,45 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
+// Before SQLite changes a page of a database, it saves the old page in a rollback journal. So the journal tells which
+// parts of the database a transaction writes. This file reads that from a journal, so that only those parts of a large
+// database have to be read again.
+
 // From https://www.sqlite.org/fileformat.html.
 const (
-	writeVersionAt = 18 // 1 with a rollback journal
-	reservedAt     = 20 // bytes of each page that an extension uses, as for encryption
-	counterAt      = 24 // it rises by one with each commit
-	largestPage    = 64 << 10
+	// These are offsets in a database's header.
+	writeVersionAt = 18 // is 1 with a rollback journal, and 2 with a WAL
+	reservedAt     = 20 // how many bytes of each page an extension uses, as for encryption
+	counterAt      = 24 // the change counter, which rises by one with each commit
 
+	largestPage = 64 << 10
+
+	// A journal's header begins with journalMagic, and has numbers at these offsets.
 	journalMagic      = "\xd9\xd5\x05\xf9\x20\xa1\x63\xd7"
-	journalRecordsAt  = 8
-	journalPagesAt    = 16
-	journalSectorAt   = 20
+	journalRecordsAt  = 8  // how many records follow, or uncounted
+	journalPagesAt    = 16 // how many pages the database had before the transaction
+	journalSectorAt   = 20 // the size of a sector, which is also where the first record begins
 	journalPageSizeAt = 24
-	uncounted         = 1<<32 - 1 // the records go on to the end of the journal
+
+	uncounted = 1<<32 - 1 // the records go on to the end of the journal
 )
 
-// maxJournal bounds the time for which reading a journal holds the watcher's lock.
+// maxJournal is the size of the largest journal that is read, in bytes. The watcher's lock is held during the read.
 const maxJournal = 16 << 20
 
+// numberAt returns the 32-bit number at an offset.
 func numberAt(b []byte, at int64) int64 { return int64(binary.BigEndian.Uint32(b[at:])) }
 
-// hasPlainJournals reports whether a database's header is that of one with rollback journals, and without encryption.
+// hasPlainJournals reports whether a database's header says that it uses rollback journals, and isn't encrypted.
 func hasPlainJournals(header []byte) bool {
 	return string(header[:len(sqliteMagic)]) == sqliteMagic && header[writeVersionAt] == 1 && header[reservedAt] == 0
 }
 
-// writes says where some transactions may have written their database.
+// writes says where one or more transactions may have written their database.
 type writes struct {
-	blocks   map[int64]bool // by their numbers, in units of fileset.BlockSize
-	from     int64          // and anywhere from this offset on
-	counters map[int64]bool // the database's change counter before each transaction
+	blocks   map[int64]bool // the numbers of the blocks that may have changed, in units of fileset.BlockSize
+	from     int64          // everything from this offset on may have changed too, since the database may have grown
+	counters map[int64]bool // the values that the database's change counter had before each of the transactions
 }
 
 func newWrites() *writes { return &writes{map[int64]bool{}, fileset.MaxBytes, map[int64]bool{}} }
@@ -49,7 +58,8 @@ func (w *writes) add(other *writes) {
 	w.from = min(w.from, other.from)
 }
 
-// explains reports whether the transactions include all commits between two versions.
+// explains reports whether these transactions include every commit between two versions of the database. They do if
+// they account for each value of the change counter on the way.
 func (w *writes) explains(old, now fileset.Contents) bool {
 	counter := func(c fileset.Contents) int64 { return numberAt(head(c, counterAt+4), counterAt) }
 	n := counter(old)
@@ -60,7 +70,8 @@ func (w *writes) explains(old, now fileset.Contents) bool {
 	return n == last
 }
 
-// readJournal returns nil for all but a complete rollback journal with one header.
+// readJournal returns where a journal's transaction may write. It returns nil unless the file is a complete rollback
+// journal with a single header.
 func readJournal(file *os.File) *writes {
 	header := make([]byte, journalPageSizeAt+4)
 	if _, err := file.ReadAt(header, 0); err != nil || string(header[:journalHeader]) != journalMagic {
@@ -84,13 +95,14 @@ func readJournal(file *os.File) *writes {
 		}
 		w.addRecord(numberAt(record, 0), record[4:4+pageSize], pages)
 	}
-	if len(w.counters) != 1 { // each commit changes the first page
+	if len(w.counters) != 1 { // each commit changes the first page, so its record must be there
 		return nil
 	}
 	return w
 }
 
-// addRecord adds a page of a file that had so many pages, and those that SQLite may then write without a record.
+// addRecord adds the page that a journal's record names, and the pages that SQLite may then write without a record. old
+// is the page's earlier content, and pages is the length that the file had, in pages.
 func (w *writes) addRecord(number int64, old []byte, pages int64) {
 	size := int64(len(old))
 	w.addPage(number, size)
@@ -98,15 +110,20 @@ func (w *writes) addRecord(number int64, old []byte, pages int64) {
 		w.counters[numberAt(old, counterAt)] = true
 		w.from = min(pages, numberAt(old, pageCountAt)) * size // the file may be longer than the database
 	}
-	// A free page is reused without a record, but the trunk page that lists it has one. No page of a b-tree looks like
-	// a trunk. An overflow page may, which only costs time.
-	if next, leaves := numberAt(old, 0), numberAt(old, 4); next <= pages && 8+4*leaves <= size {
+	// SQLite reuses a free page without a record. But it then changes the trunk page that lists the free page, which
+	// does get a record. So if this page looks like a trunk, all pages that it lists are added. No page of a b-tree
+	// looks like a trunk. An overflow page may, which only costs time.
+	nextTrunk := numberAt(old, 0)
+	leaves := numberAt(old, 4)
+	looksLikeTrunk := nextTrunk <= pages && 8+4*leaves <= size
+	if looksLikeTrunk {
 		for i := range leaves {
 			w.addPage(numberAt(old, 8+4*i), size)
 		}
 	}
 }
 
+// addPage adds the blocks in which a page lies. Pages are numbered from 1, and have size bytes.
 func (w *writes) addPage(number, size int64) {
 	for at := max(number-1, 0) * size; at < min(number*size, fileset.MaxBytes); at += fileset.BlockSize {
 		w.blocks[at/fileset.BlockSize] = true

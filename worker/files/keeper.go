@@ -1,8 +1,14 @@
-// Package files (not public API) replicates the files that --files names. It writes them out before a worker starts,
-// and commits what the worker writes before others learn of it. docs/design/files.md explains why that is sound.
+// Package files (not public API) replicates the files that --files names, so that a worker (a bot that botnode runs as
+// a child process) finds its data on whichever node it runs. The package writes the files to the disk before the worker
+// starts. It then commits what the worker writes, before anybody else can learn of those writes, as through an answer
+// to a user. docs/design/files.md explains why that is sound.
 //
-// It treats files as bytes, and takes none of SQLite's locks. A "path" is that of a file in the fileset.Set, and a
-// "location" is an absolute one on this machine. The "home" is the node's working directory.
+// The package treats files as bytes, and takes none of SQLite's locks. It uses these words:
+//   - A copy is one run of the worker's program.
+//   - The home is the node's working directory, and a root is one path of --files in it.
+//   - A path is a file's name in the replicated fileset.Set, and a location is its absolute path on this machine.
+//   - A cut is a reading of all files as they were at one moment.
+//   - The claim is one node's exclusive right to commit cuts, and the marker is the file that records it in the home.
 package files
 
 import (
@@ -21,10 +27,11 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-// Cluster is the node.
+// Cluster is the node's access to the replicated state.
 type Cluster interface {
 	worker.Cluster
-	// Propose is Apply without the wait for this node's own state, which would cost each answer a round trip.
+	// Propose is like Apply, but doesn't wait until this node has applied the command. That wait would cost each answer
+	// of the bot a round trip.
 	Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, error)
 }
 
@@ -40,12 +47,13 @@ type Options struct {
 	times times
 }
 
+// times are the keeper's waits, which tests change. While a cut waits for a file, the bot's answers wait too.
 type times struct {
 	tick    time.Duration // between two cuts that nobody waits for
-	open    time.Duration // a file that stays open for so long is held open
-	stalled time.Duration // a truncated file that doesn't grow for so long holds no answer any more
-	rewrite time.Duration // nor does one that has grown for so long
-	cut     time.Duration // files that can't be read within this time are unreplicated
+	open    time.Duration // after this, a file counts as kept open, and cuts stop waiting for its close
+	stalled time.Duration // how long cuts wait for a truncated file that doesn't grow
+	rewrite time.Duration // how long cuts wait for a truncated file that keeps growing
+	cut     time.Duration // if the files can't be read within this time, they are recorded as unreplicated
 }
 
 var defaultTimes = times{
@@ -56,13 +64,13 @@ var defaultTimes = times{
 var errClaimLost = errors.New("this node no longer has the worker's files: another has taken them over, " +
 	"or they were restored")
 
-// Keeper keeps the files of one node's worker. Its methods are safe for concurrent use.
+// Keeper replicates the files of one node's worker. Its methods are safe for concurrent use.
 type Keeper struct {
 	o       Options
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
-	opening chan struct{}          // full during an Open
-	current atomic.Pointer[folder] // the last one that was opened
+	opening chan struct{}          // has an element while Open runs, so that calls take turns
+	current atomic.Pointer[folder] // the folder that was opened last
 }
 
 var _ worker.Keeper = (*Keeper)(nil)
@@ -75,7 +83,8 @@ func New(o Options) *Keeper {
 	return k
 }
 
-// Open implements worker.Keeper. After it the files on the disk are the cluster's.
+// Open implements worker.Keeper. It is called before a copy of the worker's program starts. When it returns, the files
+// on the disk are the cluster's, or later ones.
 func (k *Keeper) Open(ctx context.Context, at *worker.Place) (worker.Run, error) {
 	select {
 	case k.opening <- struct{}{}:
@@ -90,6 +99,7 @@ func (k *Keeper) Open(ctx context.Context, at *worker.Place) (worker.Run, error)
 	return r, nil
 }
 
+// open lets a copy that starts in dir join the copies that are running. If none is, it opens a new folder.
 func (k *Keeper) open(ctx context.Context, dir string) (*run, error) {
 	home, err := filepath.Abs(k.o.Home)
 	if err != nil {
@@ -123,8 +133,8 @@ func (k *Keeper) open(ctx context.Context, dir string) (*run, error) {
 	return r, f.begin(ctx, r)
 }
 
-// Commit returns when all that was written before the call is committed, or the cluster has recorded that it won't be.
-// The work goes on if ctx ends first.
+// Commit returns when all that the worker has written before the call is committed, or when the cluster has recorded
+// that the files are unreplicated. If ctx ends first, Commit fails, but the work goes on.
 func (k *Keeper) Commit(ctx context.Context) error {
 	f := k.current.Load()
 	if f == nil {
@@ -133,10 +143,11 @@ func (k *Keeper) Commit(ctx context.Context) error {
 	return f.commit(ctx)
 }
 
-// WarnOfOldRules logs why the worker doesn't start in a cluster that can't store files yet. It returns when that is
-// said or untrue.
+// WarnOfOldRules logs why the worker doesn't start, if the cluster's rules (the version of the commands that all nodes
+// understand) are too old to store files. It returns when it has logged that, or when the rules allow files.
 func (k *Keeper) WarnOfOldRules(ctx context.Context) {
-	const looks = 5 // a leader raises the rules a moment after the last node's upgrade
+	// It checks several times, since a leader raises the rules only a moment after the last node's upgrade.
+	const looks = 5
 	for refused := 0; refused < looks; {
 		allowed := false
 		k.o.Cluster.View(func(s *fsm.State) { allowed = s.Allows(fsm.KindClaimFiles) })
@@ -152,7 +163,7 @@ func (k *Keeper) WarnOfOldRules(ctx context.Context) {
 		zap.String("code", "files_need_upgrade"))
 }
 
-// Close gives up what isn't committed yet, which stays on the disk. No Open may run or follow.
+// Close stops replicating. What isn't committed yet stays on the disk only. No call of Open may be running, or follow.
 func (k *Keeper) Close() error {
 	k.cancel()
 	if f := k.current.Load(); f != nil {

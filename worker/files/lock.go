@@ -8,13 +8,15 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// LockHome keeps other nodes with --files out of a home. One would write the cluster's files out under the other's
-// worker, which may still run after a take-over, and replace its marker.
+// LockHome makes sure that only one node with --files uses a working directory. A second node there would write the
+// cluster's files out under the first node's worker, which may still be running after a take-over. It would also
+// replace the first node's marker file.
 func LockHome(home string) (unlock func() error, err error) {
 	if home, err = filepath.Abs(home); err != nil {
 		return nil, err
 	}
-	lock := flock.New(home, flock.SetFlag(os.O_RDONLY)) // the folder itself, since `git clean` would delete a file
+	// The lock is on the folder itself, since `git clean` would delete a lock file.
+	lock := flock.New(home, flock.SetFlag(os.O_RDONLY))
 	switch ok, err := lock.TryLock(); {
 	case err != nil:
 		return nil, fmt.Errorf("--files needs a local working directory, and can't lock %s: %w", home, err)

@@ -10,7 +10,8 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-// open gives the disk the cluster's files or later ones, for a first run.
+// open prepares the folder for the first copy of the worker's program. It makes sure that the disk has the cluster's
+// files or later ones, and takes the claim, which is the exclusive right to commit them.
 func (f *folder) open(ctx context.Context, r *run) error {
 	err := errConflict
 	for errors.Is(err, errConflict) && ctx.Err() == nil {
@@ -31,7 +32,11 @@ func (f *folder) open(ctx context.Context, r *run) error {
 	return f.enterPlace(r.dir)
 }
 
-// takeClaim also renews a claim that the folder has. That fences a cut of an earlier process that is still on its way.
+// takeClaim writes out the cluster's files where those on the disk are out of date, and proposes a claim for this
+// folder. It fails with errConflict if the cluster's files have changed meanwhile.
+//
+// If the folder has the claim already, that claim is proposed again. This raises the files' revision, so that the state
+// refuses a commit of the node's previous process that may still be on its way.
 func (f *folder) takeClaim(ctx context.Context, dir string) error {
 	old, err := f.loadMarker()
 	if err != nil {
@@ -60,7 +65,9 @@ func (f *folder) takeClaim(ctx context.Context, dir string) error {
 	return f.claim.record(ctx, f.claim.files.Unreplicated)
 }
 
-// stayAhead ends the marker's clean state before the revision rises, which would make the folder look old.
+// stayAhead is for a folder whose files are up to date. If its worker didn't end cleanly, it repairs half-written
+// files. Then it saves the marker without the revision of the clean end: the claim is about to raise the state's
+// revision, and after a crash the old number would make the folder look out of date.
 func (f *folder) stayAhead(old marker) error {
 	if old.Rev == 0 {
 		if err := f.repair(true); err != nil {
@@ -70,7 +77,8 @@ func (f *folder) stayAhead(old marker) error {
 	return f.saveMarker()
 }
 
-// staleRoots returns the roots for which the cluster's files count.
+// staleRoots returns the paths of --files whose files on this disk are to be replaced by the cluster's. While the
+// cluster has the files as unreplicated, none is replaced, and it is an error if this disk may lack the newest ones.
 func (f *folder) staleRoots(old marker, dir string) (stale []*root, err error) {
 	unlinked, err := f.collect(old, dir)
 	if err != nil {
@@ -79,14 +87,17 @@ func (f *folder) staleRoots(old marker, dir string) (stale []*root, err error) {
 	files := &f.claim.files
 	ahead := f.isAhead(old, files)
 	for _, r := range f.roots {
-		lost := !ahead || r.hasFilesIn(files.Set) && !hasFiles(r.at)
-		switch {
-		case lost && files.Unreplicated != "":
-			return nil, fmt.Errorf("the newest files weren't replicated, and %s may not have them; "+
-				"`botnode files accept-loss` goes on with the last replicated ones, "+
-				"and `botnode files forget` with those on this disk", r.at)
-		case files.Unreplicated != "":
-		case lost, slices.Contains(unlinked, r), !slices.Contains(old.Paths, r.path):
+		lost := !ahead || r.hasVanished(files.Set)
+		if files.Unreplicated != "" {
+			if lost {
+				return nil, fmt.Errorf("the newest files weren't replicated, and %s may not have them; "+
+					"`botnode files accept-loss` goes on with the last replicated ones, "+
+					"and `botnode files forget` with those on this disk", r.at)
+			}
+			continue
+		}
+		isNewHere := !slices.Contains(old.Paths, r.path)
+		if lost || slices.Contains(unlinked, r) || isNewHere {
 			stale = append(stale, r)
 		}
 	}

@@ -14,17 +14,19 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-// markerName is the marker's file in the home.
+// markerName is the file in the node's working directory that says whether the bot's files there are up to date.
 const markerName = ".botnode-files"
 
-// ErrOutside follows a path that can't be replicated.
+// ErrOutside is the error for a path of --files that is outside the working directory. Its text follows the path.
 var ErrOutside = errors.New("is not inside the working directory: name the bot's data, such as data or bot.db, " +
 	"or a symbolic link to it")
 
-// Paths are those of --files, of which none covers another. The value says whether a missing one is a folder.
+// Paths are the paths of --files, relative to the node's working directory. None of them is within another. The value
+// says whether the path is to be created as a folder if it doesn't exist.
 type Paths map[string]bool
 
-// ParsePaths checks the values of --files. home is absolute. private are further locations of the node, or "".
+// ParsePaths checks the values of --files. home is the node's working directory, as an absolute path. private are
+// further locations that belong to the node and must not be replicated, such as its data directory; "" is ignored.
 func ParsePaths(home string, values []string, private ...string) (Paths, error) {
 	if err := supported(); err != nil {
 		return nil, err
@@ -53,7 +55,8 @@ func ParsePaths(home string, values []string, private ...string) (Paths, error) 
 // Names returns the paths in order.
 func (p Paths) Names() []string { return slices.Sorted(maps.Keys(p)) }
 
-// HasFiles reports whether any of the paths has a file, in the home or in a release that has run without the flag.
+// HasFiles reports whether any of the paths has a file, either in home or in the folder of a release that has run
+// without --files.
 func (p Paths) HasFiles(home string) bool {
 	releases, _ := fs.Glob(os.DirFS(home), worker.ReleasesDir+"/*/*/app") // the pattern is valid
 	for path := range p {
@@ -67,6 +70,7 @@ func (p Paths) HasFiles(home string) bool {
 
 func covers(root, path string) bool { return fileset.Covers([]string{root}, path) }
 
+// overlap reports whether one of two locations is within the other.
 func overlap(a, b string) bool { return a == "/" || fileset.Within(a, b) || fileset.Within(b, a) }
 
 func absolute(dir, name string) string {
@@ -76,7 +80,8 @@ func absolute(dir, name string) string {
 	return filepath.Join(dir, name)
 }
 
-// resolve follows the links in a location, also those to what doesn't exist yet.
+// resolve follows the symbolic links in an absolute path. Unlike filepath.EvalSymlinks, it also follows a link whose
+// target doesn't exist yet.
 func resolve(at string) string {
 	const maxLinks = 8
 	for range maxLinks {

@@ -9,11 +9,14 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// A place is the folder of a release, in which the roots appear as links. A program may replace a link, by renaming a
-// file over it. No system call could put the link back only if the program hasn't renamed again. So the root stays in
-// the place while a copy runs there, and cuts read it there.
+// The paths of --files, called roots, are kept in the node's working directory, its home. A deployed program runs
+// elsewhere: in the folder of its release, called a place. There each root appears as a symbolic link to the home.
+//
+// A program may replace such a link by renaming a file over it, as it does to save a file atomically. The link can't be
+// put back while the program runs, because that would race with its next rename. So the root then stays in the place,
+// and is replicated from there. It is moved back home when the program has ended.
 
-// enterPlace links the roots into a copy's working directory, and saves the marker.
+// enterPlace links the roots into dir, the folder in which the program is about to start, and saves the marker.
 func (f *folder) enterPlace(dir string) error {
 	if dir == f.home || slices.Contains(f.marker.Places, dir) {
 		return f.saveMarker()
@@ -27,11 +30,11 @@ func (f *folder) enterPlace(dir string) error {
 		}
 	}
 	f.marker.Places = append(f.marker.Places, dir)
-	f.watcher.markAll() // the next cut watches the links
+	f.watcher.markAll() // so that the next cut adds watches for the new links
 	return f.saveMarker()
 }
 
-// link makes a root appear in a place.
+// link creates the link to a root in a place. Files that the place has under that name are moved aside.
 func (f *folder) link(place string, r *root, a *aside) error {
 	dir, err := os.OpenRoot(place)
 	if err != nil {
@@ -46,16 +49,17 @@ func (f *folder) link(place string, r *root, a *aside) error {
 			return err
 		}
 	}
-	_ = dir.Remove(r.path + tempSuffix) // left by a crash
+	_ = dir.Remove(r.path + tempSuffix) // a crash may have left it
 	if err := dir.Symlink(r.at, r.path+tempSuffix); err != nil {
 		return err
 	}
 	return dir.Rename(r.path+tempSuffix, r.path)
 }
 
+// isReplaced reports whether a file or a folder stands where a link should be.
 func isReplaced(link string) bool { return exists(link) && !hasType(link, fs.ModeSymlink) }
 
-// leavePlace brings the roots home from a place in which no copy runs any more.
+// leavePlace brings the roots home from a place, unless the program still runs there.
 func (f *folder) leavePlace(dir string) error {
 	used := slices.ContainsFunc(f.runs, func(r *run) bool { return r.dir == dir })
 	if used || !slices.Contains(f.marker.Places, dir) {
@@ -75,12 +79,13 @@ func (f *folder) leavePlace(dir string) error {
 	return f.saveMarker()
 }
 
-// relink restores a link that the program has replaced or removed.
+// relink restores a root's link in the place dir, where the program has replaced or removed it. If the root's current
+// version is in that place, relink first brings it home.
 func (f *folder) relink(dir string, r *root, a *aside) error {
 	if r.place != dir {
 		return f.link(dir, r, a)
 	}
-	defer f.runs.pause()() // the links of other places lead here
+	defer f.runs.pause()() // the links in the other places lead here, and are about to change
 	defer f.watcher.mark(r.path)
 	if err := f.bringHome(r.at, r); err != nil {
 		return err
@@ -93,12 +98,14 @@ func (f *folder) relink(dir string, r *root, a *aside) error {
 	return f.detachMovedJournals(r)
 }
 
-// bringHome does to a root in the home what the program has done to its link. It can be repeated after a crash, since
-// the source is complete until the last step.
+// bringHome does to a root in the home what the program has done to the root's link at from: it replaces the root with
+// the file there, or removes it. It can be repeated after a crash, since the source stays complete until the last step.
 func (f *folder) bringHome(from string, r *root) error {
 	to := f.atHome(r.path)
-	// Whoever has removed a link may not have meant what is behind it.
-	if !hasType(from, 0) || !hasType(to, 0) || compareAges(to, from) > 0 {
+	// Only an older version of a plain file is simply overwritten. Anything else is moved aside, since whoever has
+	// removed or replaced the link may not have meant to delete what is behind it.
+	replacesOlderVersion := hasType(from, regularFile) && hasType(to, regularFile) && compareAges(to, from) <= 0
+	if !replacesOlderVersion {
 		if err := f.clearHome(r); err != nil {
 			return err
 		}
@@ -122,55 +129,75 @@ func (f *folder) bringHome(from string, r *root) error {
 		return err
 	}
 	for _, journal := range fileset.Journals(from) {
-		_ = os.Remove(journal) // most don't exist
+		_ = os.Remove(journal) // most journals don't exist
 	}
 	r.at = to
 	r.place = ""
 	return nil
 }
 
-// clearHome moves a root aside that the release no longer reads, and that somebody may have edited.
+// clearHome moves the home's version of a root aside. The program no longer reads that version, but somebody may have
+// edited it.
 func (f *folder) clearHome(r *root) error {
 	a := f.newAside("their link in the release was replaced or removed; change such files with `botnode files put`")
 	defer a.report()
 	return a.takeRoot(f.atHome(r.path), r.path)
 }
 
-// mirror shows the files in the home that are in a place, for people. It also saves their edits there, which
-// bringHome can't tell from an old version once the program has written again. A database must not have two names.
+// mirror gives each root that is in a place a hard link in the home, so that people find its current version there. If
+// somebody has edited the home's file, mirror moves that aside first. It has to do so now: once the program has written
+// again, bringHome can't tell the edit from an old version. A database is left out, since SQLite's locking and journals
+// go wrong if it has two names.
 func (f *folder) mirror() {
 	for _, r := range f.roots {
 		if now := f.claim.files.Set.Contents(r.path); r.place == "" || now.Size() == 0 || isSQLite(now) {
 			continue
 		}
-		if age := compareAges(f.atHome(r.path), r.at); age < 0 || age > 0 && f.clearHome(r) == nil {
-			_ = hardLink(r.at, f.atHome(r.path)) // leavePlace doesn't rely on it
+		age := compareAges(f.atHome(r.path), r.at)
+		if age == 0 { // the two are the same file already
+			continue
 		}
+		wasEditedAtHome := age > 0
+		if wasEditedAtHome && f.clearHome(r) != nil {
+			continue
+		}
+		_ = hardLink(r.at, f.atHome(r.path)) // leavePlace doesn't rely on the link
 	}
 }
 
-// collect brings home what a crash has left in places, and what a release has written before --files named it. It
-// returns the roots whose links are gone, or that have two versions, so that the home may have the wrong one.
+// collect runs before the program starts in dir. It brings home the roots that a crash of the node has left in places,
+// and the files that the release in dir has written before --files named them. It returns the roots for which the home
+// may have the wrong version: their link in a place is gone, or both the home and a place have a version.
 func (f *folder) collect(old marker, dir string) (unlinked []*root, err error) {
 	for _, r := range f.roots {
-		places := old.Places
-		switch {
-		case slices.Contains(old.Paths, r.path):
-		case dir != f.home && !fileset.Covers(f.claim.files.Paths, r.path) && !hasFiles(r.at):
-			places = []string{dir}
-		default:
-			continue
-		}
-		for _, place := range places {
-			if at := filepath.Join(place, r.path); !exists(at) || hasType(at, 0) && compareAges(r.at, at) > 0 {
+		for _, place := range f.placesToSearch(r, old, dir) {
+			at := filepath.Join(place, r.path)
+			if !exists(at) || isOlderFile(at, r.at) {
 				unlinked = append(unlinked, r)
 			} else if isReplaced(at) && fileset.Within(resolve(at), place) {
 				if err := f.bringHome(at, r); err != nil {
 					return nil, err
 				}
-				_ = os.Symlink(r.at, at) // without it the next start takes the cluster's version
+				_ = os.Symlink(r.at, at) // without the link, the next start takes the cluster's version
 			}
 		}
 	}
 	return unlinked, nil
+}
+
+// placesToSearch returns the places that may have a root's current version.
+func (f *folder) placesToSearch(r *root, old marker, dir string) []string {
+	if slices.Contains(old.Paths, r.path) {
+		return old.Places
+	}
+	isNewToCluster := !fileset.Covers(f.claim.files.Paths, r.path)
+	if dir != f.home && isNewToCluster && !hasFiles(r.at) {
+		return []string{dir}
+	}
+	return nil
+}
+
+// isOlderFile reports whether at is a regular file that was written before the one at other.
+func isOlderFile(at, other string) bool {
+	return hasType(at, regularFile) && compareAges(other, at) > 0
 }

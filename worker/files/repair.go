@@ -9,15 +9,19 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// repair gives the files that were left half written their committed versions back. No process runs. If that fails, as
-// on a full disk, the marker goes, so that the next start writes them out.
+// repair runs when no process of the worker is left. It finds the files that the program has left half written, moves
+// them aside, and gives them their committed versions back. killed is false if the program has exited with status 0.
+//
+// If a file can't be repaired, as on a full disk, repair removes the marker file. The next start then writes out all
+// the cluster's files.
 func (f *folder) repair(killed bool) (failure error) {
-	if f.claim.files.Unreplicated != "" { // those versions may be of any age
+	if f.claim.files.Unreplicated != "" { // the committed versions may be of any age
 		return nil
 	}
 	a := f.newAside("the worker has ended while it rewrote them, and gets their last whole versions")
 	defer a.report()
 	for whole := range f.own().All() {
+		// Only JSON, other documents, and files that were seen being rewritten can be recognised as half written.
 		if !beginsAsJSON(whole.Contents) && !isDocument(whole.Path) && f.rewrites.open[whole.Path] == nil {
 			continue
 		}
@@ -28,15 +32,18 @@ func (f *folder) repair(killed bool) (failure error) {
 		}
 		now, err := load(at, whole.Path, info, whole.Contents)
 		if err != nil {
-			continue // the next cut reports it
+			continue // the next cut reports the error
 		}
 		if !f.isHalfWritten(now, whole.Contents, killed) {
+			// A save after SIGTERM is accepted. But if it is shorter, it may have failed, so the earlier version is
+			// kept.
 			if o := f.rewrites.open[whole.Path]; killed && o != nil && o.trusted && now.Size() < whole.Size() {
 				f.keepEarlier(whole)
 			}
 			continue
 		}
-		// The file never goes missing, which would count as the program's deletion after a crash.
+		// The file is copied aside and then overwritten, so that it never goes missing. After a crash, a missing file
+		// would count as one that the program has deleted.
 		if err = a.put(at, whole.Path, copyAll); err == nil {
 			err = f.write(whole, info)
 		}
@@ -48,7 +55,7 @@ func (f *folder) repair(killed bool) (failure error) {
 	return failure
 }
 
-// keepEarlier puts a committed version aside before a doubtful one replaces it.
+// keepEarlier puts a file's committed version aside, before a doubtful version is committed in its place.
 func (f *folder) keepEarlier(whole *fileset.File) {
 	a := f.newAside("these are the versions before a save at its stop, which was shorter and may be incomplete")
 	if a.put("", whole.Path, func(_, to string) error { return os.WriteFile(to, whole.Bytes(), 0o600) }) == nil {
@@ -56,11 +63,16 @@ func (f *folder) keepEarlier(whole *fileset.File) {
 	}
 }
 
-// isHalfWritten doubts less after an exit with status 0, at which a program may have saved. But process.exit doesn't
-// wait for a writeFile either.
+// isHalfWritten reports whether a file looks as if the program had ended in the middle of rewriting it. whole is the
+// committed version. After an exit with status 0 it needs clearer evidence, since the program may have saved on
+// purpose. Such an exit is no proof, though: process.exit doesn't wait for a writeFile.
 func (f *folder) isHalfWritten(now *fileset.File, whole fileset.Contents, killed bool) bool {
 	if killed {
 		return isTorn(now, whole) || f.rewrites.isCutShort(now, whole)
 	}
-	return isTorn(now, whole) && (now.Size() == 0 && isDocument(now.Path) || isUnfinishedJSON(now))
+	if !isTorn(now, whole) {
+		return false
+	}
+	isEmptyDocument := now.Size() == 0 && isDocument(now.Path)
+	return isEmptyDocument || isUnfinishedJSON(now)
 }

@@ -7,10 +7,13 @@ import (
 	"go.uber.org/zap"
 )
 
-// idleFactor keeps the attempts to replicate again to a small share of the time.
+// After a failed cut, the next attempt waits idleFactor times as long as the failed one took. That keeps the attempts
+// to a small share of the time.
 const idleFactor = 20
 
-// replicate commits a cut, or else the reason why there is none. Then it releases those who wait.
+// replicate takes a cut, which is a consistent reading of the worker's files, and commits it. If it can't, it records
+// in the cluster that the files are unreplicated, and why. In both cases it then lets the waiting callers of commit go
+// on.
 func (f *folder) replicate(ctx context.Context) error {
 	if f.claim.isLost() {
 		return errClaimLost
@@ -19,8 +22,10 @@ func (f *folder) replicate(ctx context.Context) error {
 	c := f.newCut(f.claim.files.Set)
 	err := c.take(ctx)
 	if err == nil && resuming {
-		// Answers have passed meanwhile. The cut that calls the files replicated again must have their writes.
-		f.publish(func() { f.unheld = false })
+		// While the files were unreplicated, the bot's answers didn't wait, not even during the cut above. The commit
+		// that calls the files replicated again must have the writes behind those answers. So callers are made to wait
+		// again, and a second cut is taken.
+		f.publish(func() { f.callersPass = false })
 		c = f.newCut(c.set)
 		err = c.take(ctx)
 	}
@@ -38,13 +43,13 @@ func (f *folder) replicate(ctx context.Context) error {
 	return nil
 }
 
-// giveUp lets the worker go on without replication, once the cluster knows.
+// giveUp records in the cluster that the files are unreplicated, and then lets the worker go on without replication.
 func (f *folder) giveUp(ctx context.Context, why error) error {
 	f.watcher.markAll()
 	if ctx.Err() != nil { // a proposal may still be on its way
 		return ctx.Err()
 	}
-	if f.unheld {
+	if f.callersPass { // the cluster knows already
 		return nil
 	}
 	if err := f.claim.retry(ctx, func() error { return f.claim.record(ctx, why.Error()) }); err != nil {
@@ -53,7 +58,9 @@ func (f *folder) giveUp(ctx context.Context, why error) error {
 	f.o.Logger.Error("the worker's files are NOT replicated: what it writes from now on is only on this machine, "+
 		"and no other node will run it; replication resumes by itself when the cause is gone",
 		zap.String("code", "files_unreplicated"), zap.Error(why))
-	f.publish(func() { f.unheld = true })
-	_ = f.sync() // the folder now stays even after a power cut. The cause may keep this from working, too
+	f.publish(func() { f.callersPass = true })
+	// From now on this disk's files count even after a power cut, so they are flushed. That may fail for the same cause
+	// as the cut.
+	_ = f.sync()
 	return nil
 }

@@ -8,10 +8,12 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// minTracked is the size below which comparing a database costs less than following its journals.
+// minTracked is the size of a database, in bytes, from which its journals are followed to learn which parts of it
+// change. For a smaller database, comparing the whole file costs less.
 const minTracked = 1 << 20
 
-// reread reads a regular file. Of a database it reads only what has been written, if that is known.
+// reread reads the current version of a regular file, for a cut (a consistent reading of all the worker's files). Of a
+// large SQLite database it reads only the parts that have been written, if its journals have shown which those are.
 func (c *cut) reread(from *os.File, path string) (*fileset.File, error) {
 	earlier, ok := c.lastRead[path]
 	if !ok {
@@ -30,21 +32,25 @@ func (c *cut) reread(from *os.File, path string) (*fileset.File, error) {
 	return file, err
 }
 
+// isTrackable reports whether a file is an unencrypted SQLite database with rollback journals.
 func isTrackable(file *os.File) bool {
 	header := make([]byte, reservedAt+1)
 	_, err := file.ReadAt(header, 0)
 	return err == nil && hasPlainJournals(header)
 }
 
+// rereadDatabase reads the parts of a database that have been written since the earlier version. In any doubt it reads
+// the whole file.
 func (c *cut) rereadDatabase(from *os.File, path string, earlier fileset.Contents) (now fileset.Contents, err error) {
 	written, last := c.watcher.track(path, from.Name())
-	info, err := from.Stat() // after track, so that it is as new as the writes
+	info, err := from.Stat() // after track, so that the size is as new as the writes
 	if err != nil {
 		*last = reading{}
 		return now, err
 	}
 	defer func() { *last = reading{info, now.Sum()} }()
-	if written != nil && last.sum == earlier.Sum() && os.SameFile(last.file, info) {
+	writesApplyToEarlier := written != nil && last.sum == earlier.Sum() && os.SameFile(last.file, info)
+	if writesApplyToEarlier {
 		blocks := slices.Sorted(maps.Keys(written.blocks))
 		now, err = fileset.Reread(from, earlier, blocks, min(written.from, info.Size()))
 		if err == nil && written.explains(earlier, now) {
@@ -54,7 +60,8 @@ func (c *cut) rereadDatabase(from *os.File, path string, earlier fileset.Content
 	return fileset.Read(from, earlier)
 }
 
-// reading identifies the version of a database to which its tracker's writes apply.
+// reading identifies the version of a database that was read last. The writes that its tracker collects apply to that
+// version.
 type reading struct {
 	file os.FileInfo
 	sum  fileset.Sum

@@ -12,14 +12,18 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// root is a path of --files.
+// root is one path of --files: a file or a folder that is replicated.
+//
+// A root is normally in the home, which is the node's working directory. A deployed program runs in the folder of its
+// release, called a place, and reaches the root through a symbolic link there. If the program replaces or removes that
+// link, the root is in that place until the program ends.
 type root struct {
-	path string
-	at   string // its location, without links
-	// place is the release in which it is, since the program has replaced or removed the link there; else "".
-	place string
+	path  string // relative to the bot's folder
+	at    string // where the root is on the disk now, without links
+	place string // the place in which the root is now; "" while it is in the home
 }
 
+// hasFilesIn reports whether a set has a regular file within the root, other than a placeholder such as .gitkeep.
 func (r *root) hasFilesIn(set fileset.Set) bool {
 	for file := range set.All() {
 		if file.Kind <= fileset.Executable && fileset.Within(file.Path, r.path) && !isPlaceholder(file.Path) {
@@ -29,9 +33,15 @@ func (r *root) hasFilesIn(set fileset.Set) bool {
 	return false
 }
 
+// hasVanished reports whether the root has files in the committed set, but none on the disk.
+func (r *root) hasVanished(committed fileset.Set) bool {
+	return r.hasFilesIn(committed) && !hasFiles(r.at)
+}
+
+// atHome returns where a path is in the home, without links.
 func (f *folder) atHome(path string) string { return resolve(filepath.Join(f.home, path)) }
 
-// rootOf returns nil for a path that isn't this node's.
+// rootOf returns the root to which a path belongs, or nil if this node's --files doesn't cover the path.
 func (f *folder) rootOf(path string) *root {
 	if i := slices.IndexFunc(f.roots, func(r *root) bool { return covers(r.path, path) }); i >= 0 {
 		return f.roots[i]
@@ -39,26 +49,31 @@ func (f *folder) rootOf(path string) *root {
 	return nil
 }
 
-// location needs a path that has a root. SQLite, too, puts journals beside the target of a link.
+// location returns where a file is on the disk. The path must belong to a root. If the root is a link to a database,
+// the journals are beside the link's target, which is where SQLite puts them.
 func (f *folder) location(path string) string {
 	r := f.rootOf(path)
 	return r.at + path[len(r.path):]
 }
 
-// locate finds out where a root is now. Of several releases that have replaced their links, the last writer counts.
+// locate finds out where a root is now. If the links in several places have been replaced, the newest file counts.
 func (f *folder) locate(r *root) {
 	was := r.at
-	if exists(f.home) { // a deploy by hand may have removed it, with its links to shared files
+	if exists(f.home) { // a deploy by hand may have removed the home, and with it the links to shared files
 		r.at = f.atHome(r.path)
 	}
 	r.place = ""
 	var newest time.Time
 	for _, place := range f.marker.Places {
 		at := filepath.Join(place, r.path)
-		switch info, err := os.Lstat(at); {
-		case err == nil && info.Mode().Type() != fs.ModeSymlink && info.ModTime().After(newest):
-			r.at, r.place, newest = resolve(at), place, info.ModTime()
-		case isMissing(err) && r.place == "" && exists(place):
+		info, err := os.Lstat(at)
+		linkWasReplaced := err == nil && info.Mode().Type() != fs.ModeSymlink
+		switch {
+		case linkWasReplaced && info.ModTime().After(newest):
+			r.at = resolve(at)
+			r.place = place
+			newest = info.ModTime()
+		case isMissing(err) && r.place == "" && exists(place): // the link was removed
 			r.at = resolve(at)
 			r.place = place
 		}
@@ -68,7 +83,8 @@ func (f *folder) locate(r *root) {
 	}
 }
 
-// followRoots locates the roots that have changed, and watches all names by which they can be replaced.
+// followRoots locates each root that is among the changed paths. It also watches every name through which that root can
+// be replaced: each part of its path, in the home and in all places. It adds the root's journals to paths.
 func (f *folder) followRoots(paths dirty) (err error) {
 	for _, r := range f.roots {
 		if !paths.has(r.path) {
@@ -82,15 +98,17 @@ func (f *folder) followRoots(paths dirty) (err error) {
 		}
 		f.locate(r)
 		for _, path := range withJournals(r.path) {
-			paths[path] = false // they go with a folder above them
+			paths[path] = false // a change of a folder above the root changes the journals too
 			err = cmp.Or(err, f.watcher.watch(filepath.Dir(r.at), filepath.Base(f.location(path)), path))
 		}
-		err = cmp.Or(err, f.watcher.watch(r.at, "", r.path)) // a mounted file tells its folder nothing
+		// The root itself is watched too, since a file that is mounted there causes no events in its folder.
+		err = cmp.Or(err, f.watcher.watch(r.at, "", r.path))
 	}
 	return err
 }
 
-// makeRoots creates the missing folders, which a program can't do through a link.
+// makeRoots creates the roots that are missing folders, and the folders above the other roots. A program can't create
+// them itself through a link whose target is missing.
 func (f *folder) makeRoots() error {
 	for _, r := range f.roots {
 		dir := filepath.Dir(r.at)

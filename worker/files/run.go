@@ -15,20 +15,23 @@ import (
 
 var errEnding = errors.New("the folder's other copies have ended")
 
-// run is one copy's use of a folder.
+// run is one copy's use of the replicated files, where a copy is one run of the worker's program. During a deploy, two
+// copies may use the same folder at once.
 type run struct {
 	folder    *folder
-	dir       string
+	dir       string                           // the copy's working directory
 	processes atomic.Pointer[worker.Processes] // nil before Started
 }
 
 // Started implements worker.Run.
 func (r *run) Started(p worker.Processes) { r.processes.Store(&p) }
 
-// Close implements worker.Run.
+// Close implements worker.Run. It is called when the copy has ended. After the last copy, it repairs half-written files
+// and commits the files one last time.
 func (r *run) Close(ctx context.Context, killed bool) {
 	f := r.folder
-	_ = f.do(ctx, 1, func(ctx context.Context, last bool) error { // it goes on after ctx, and logs its failure
+	// The job goes on even if ctx ends, and logs its own failure.
+	_ = f.do(ctx, 1, func(ctx context.Context, last bool) error {
 		f.runs = slices.DeleteFunc(f.runs, func(other *run) bool { return other == r })
 		if p := r.processes.Load(); p != nil {
 			f.rewrites.trustSaves((*p).Terminated())
@@ -47,7 +50,8 @@ func (r *run) Close(ctx context.Context, killed bool) {
 	})
 }
 
-// addUser fails if the folder is closing, or has lost its claim.
+// addUser counts one more copy as a user of the folder. It fails if the folder is closing, or has lost its claim (the
+// right to commit the files).
 func (f *folder) addUser() bool {
 	lost := f.claim.isLost()
 	f.mu.Lock()
@@ -59,7 +63,8 @@ func (f *folder) addUser() bool {
 	return true
 }
 
-// admit runs the job with which a run begins. The job goes on if ctx ends first.
+// admit runs the job with which a run begins, and closes the run if that job fails. The job goes on even if ctx ends
+// first.
 func (f *folder) admit(ctx context.Context, r *run, job func(context.Context, bool) error) error {
 	r.folder = f
 	err := f.do(ctx, 0, job)
@@ -69,7 +74,8 @@ func (f *folder) admit(ctx context.Context, r *run, job func(context.Context, bo
 	return err
 }
 
-// begin takes the first cut, which may take longer than a start is allowed to.
+// begin admits the folder's first copy, and commits the files as they are on the disk. That may take longer than a
+// start is allowed to, so it goes on even if ctx ends.
 func (f *folder) begin(ctx context.Context, r *run) error {
 	return f.admit(ctx, r, func(ctx context.Context, _ bool) error {
 		err := f.replicate(ctx)
@@ -78,11 +84,13 @@ func (f *folder) begin(ctx context.Context, r *run) error {
 	})
 }
 
-// join lets a copy run beside the others. It follows addUser.
+// join lets a copy run beside those that use the folder already. The caller has called addUser. If all of those copies
+// are ending, join fails with errEnding, so that the files they have left half written are repaired first.
 func (f *folder) join(ctx context.Context, r *run, home string) error {
 	return f.admit(ctx, r, func(context.Context, bool) error {
-		if !slices.ContainsFunc(f.runs, func(other *run) bool { return !(runs{other}).ending() }) {
-			return errEnding // what they have left half written is repaired first
+		isAlive := func(other *run) bool { return !(runs{other}).ending() }
+		if !slices.ContainsFunc(f.runs, isAlive) {
+			return errEnding
 		}
 		for _, root := range f.roots {
 			if home != f.home && resolve(filepath.Join(home, root.path)) != root.at {
@@ -96,7 +104,8 @@ func (f *folder) join(ctx context.Context, r *run, home string) error {
 	})
 }
 
-// finish takes the last cut. It compares everything, since inotify misses writes through mmap.
+// finish repairs the files after the last copy's end, and commits them. It compares all files, and not only those with
+// events, since inotify misses writes through mmap.
 func (f *folder) finish(ctx context.Context, killed bool) (err error) {
 	if !f.claim.isLost() {
 		err = f.repair(killed)
@@ -104,13 +113,15 @@ func (f *folder) finish(ctx context.Context, killed bool) (err error) {
 	f.watcher.markAll()
 	f.err = f.replicate(ctx)
 	if f.err != nil || err != nil {
-		return err // the next start finds no clean end
+		return err // the marker then shows the next start that this end wasn't clean
 	}
 	return f.markClean()
 }
 
+// runs are the copies that use a folder.
 type runs []*run
 
+// started returns the processes of the copies that have been started.
 func (rs runs) started() (all []worker.Processes) {
 	for _, r := range rs {
 		if p := r.processes.Load(); p != nil {
@@ -120,11 +131,12 @@ func (rs runs) started() (all []worker.Processes) {
 	return all
 }
 
-// ending reports whether the processes of a run have ended or are being killed.
+// ending reports whether the processes of any of the copies have ended, or are being killed.
 func (rs runs) ending() bool {
 	return slices.ContainsFunc(rs.started(), func(p worker.Processes) bool { return p.Group() == 0 })
 }
 
+// pause stops the processes of all copies until resume is called.
 func (rs runs) pause() (resume func()) {
 	paused := rs.started()
 	for _, p := range paused {

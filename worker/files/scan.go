@@ -12,21 +12,27 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
+// This file has the steps with which a cut, which is a consistent reading of the worker's files, lists and reads the
+// paths that have changed.
+
 // listing has what was found on the disk, by path.
 type listing map[string]fs.FileInfo
 
 // version is a file as it was read.
 type version struct {
 	*fileset.File
-	open    bool // somebody had it open for writing
-	leased  bool // nobody could write it meanwhile
-	emptied bool // it is empty, though it has been written
+	open    bool // a process had the file open for writing
+	leased  bool // the file was read under a lease, which makes writers wait, so the read mixed no two versions
+	emptied bool // the file is empty, although it has been written since it was last closed
 
-	committed bool // it is a journal whose super-journal is gone
+	// committed means that the file is a journal of a commit to several databases, and that this commit has taken
+	// effect. See superjournal.go.
+	committed bool
 }
 
-// list returns what is at and below the paths, and the deletions of what no longer is. It watches each folder before
-// it looks into it, and checks the limits before anything is read.
+// list returns what is on the disk at and below the changed paths, and the deletions of the files that are no longer
+// there. It watches each folder before it looks into it, so that no later change is missed. It checks the limits on
+// size before any file is read.
 func (c *cut) list(paths dirty) (listing, fileset.Changes, error) {
 	if err := c.followRoots(paths); err != nil {
 		return nil, nil, err
@@ -47,7 +53,7 @@ func (c *cut) list(paths dirty) (listing, fileset.Changes, error) {
 		return c.watcher.watch(c.location(path), "", path)
 	}
 	for path := range paths {
-		if !paths.has(filepath.Dir(path)) {
+		if !paths.has(filepath.Dir(path)) { // otherwise the walk of a folder above covers it
 			if err := walk(c.location(path), path, visit); err != nil {
 				return nil, nil, err
 			}
@@ -59,17 +65,21 @@ func (c *cut) list(paths dirty) (listing, fileset.Changes, error) {
 	return found, c.deletions(paths, found), nil
 }
 
+// deletions returns the files of the cut's set that are at or below the changed paths, and that weren't found.
 func (c *cut) deletions(paths dirty, found listing) fileset.Changes {
 	changes := fileset.Changes{}
-	folders := false
+	anyFolder := false
 	for path := range paths {
 		old := c.set.Get(path)
-		folders = folders || isFolder(old) || found[path] != nil && found[path].IsDir()
+		isFolderNow := found[path] != nil && found[path].IsDir()
+		if isFolder(old) || isFolderNow {
+			anyFolder = true
+		}
 		if old != nil && found[path] == nil {
 			changes[path] = nil
 		}
 	}
-	if !folders {
+	if !anyFolder { // only a folder's change can delete other paths, so the search of the whole set is spared
 		return changes
 	}
 	for file := range c.set.All() {
@@ -80,8 +90,9 @@ func (c *cut) deletions(paths dirty, found listing) fileset.Changes {
 	return changes
 }
 
-// awaitRenames returns when the events of each rename from or to the paths are queued, or a cut could have a file under
-// both names or neither. The kernel holds the locks of both folders until then.
+// awaitRenames waits until each rename from or to the paths that is in progress has queued its events. Without that, a
+// cut could have a renamed file under both names, or under neither. The kernel holds the locks of both folders until
+// the events are queued, so reading from the folders is enough to wait.
 func (c *cut) awaitRenames(paths dirty) {
 	folders := map[string]bool{}
 	for path := range paths {
@@ -94,13 +105,14 @@ func (c *cut) awaitRenames(paths dirty) {
 			dir, err = os.OpenFile(at, readFlags, 0)
 		}
 		if err == nil {
-			_, _ = dir.Readdirnames(1) // only for its lock
+			_, _ = dir.Readdirnames(1) // only to wait for the folder's lock
 			_ = dir.Close()
 		}
 	}
 }
 
-// readAll returns the regular files, and adds the others to changes.
+// readAll reads all that was found. It returns the regular files, which are still to be judged, and adds folders and
+// links to changes.
 func (c *cut) readAll(found listing, changes fileset.Changes) (versions []version, err error) {
 	for path, info := range found {
 		var v version
@@ -109,9 +121,10 @@ func (c *cut) readAll(found listing, changes fileset.Changes) (versions []versio
 		} else {
 			v.File, err = load(c.location(path), path, info, fileset.Contents{})
 		}
+		hasOtherType := err != nil && !isMissing(err) && !hasType(c.location(path), info.Mode().Type())
 		switch {
-		case isMissing(err), err != nil && !hasType(c.location(path), info.Mode().Type()):
-			c.watcher.mark(path) // it has changed since it was listed
+		case isMissing(err), hasOtherType:
+			c.watcher.mark(path) // the file has changed since it was listed, so the next round reads it
 		case err != nil:
 			return nil, err
 		case !info.Mode().IsRegular():
@@ -123,7 +136,8 @@ func (c *cut) readAll(found listing, changes fileset.Changes) (versions []versio
 	return versions, nil
 }
 
-// read reads a regular file, after waiting up to a time for its writers to close it.
+// read reads a regular file. It tries to get a lease, which the kernel grants only while nobody has the file open for
+// writing, and keeps trying up to the time until. Without a lease it reads the file all the same.
 func (c *cut) read(path string, until time.Time) (v version, err error) {
 	file, err := os.OpenFile(c.location(path), readFlags, 0)
 	if err != nil {
@@ -132,7 +146,8 @@ func (c *cut) read(path string, until time.Time) (v version, err error) {
 	defer file.Close()
 	err = lease(file)
 	for ; errors.Is(err, errOpen) && time.Now().Before(until); err = lease(file) {
-		if c.closes[path] < 2 { // else the gap between two rewrites is too short to sleep
+		// If the file is rewritten again and again, a sleep would miss the short gap between two rewrites.
+		if c.closes[path] < 2 {
 			time.Sleep(100 * time.Microsecond)
 		}
 	}
@@ -141,7 +156,7 @@ func (c *cut) read(path string, until time.Time) (v version, err error) {
 	}
 	v.leased = err == nil
 	v.open = errors.Is(err, errOpen)
-	if !v.leased && !v.open {
+	if !v.leased && !v.open { // the kernel grants no leases for this file
 		v.open = c.watcher.isUnclosed(path)
 		c.leaseless = true
 	}
@@ -152,7 +167,8 @@ func (c *cut) read(path string, until time.Time) (v version, err error) {
 	if v.leased {
 		return v, nil
 	}
-	awaitChange(file) // so a slow disk doesn't look like a stalled program either
+	// A write in progress is waited for. This also keeps a slow disk from looking like a stalled program.
+	awaitChange(file)
 	v.emptied = v.Size() == 0 && c.watcher.isUnclosed(path)
 	if !isStill(file, v.File) {
 		c.watcher.mark(path) // the change's own event may come after the round, or never
@@ -160,10 +176,12 @@ func (c *cut) read(path string, until time.Time) (v version, err error) {
 	return v, nil
 }
 
-// isStill reports whether a file that was read without a lease still is what was read. If it isn't, the read may have
-// mixed two versions into one that never existed, such as the beginning of a journal that was being emptied.
+// isStill reports whether a file that was read without a lease still has the contents that were read. If it hasn't, the
+// read may have mixed two versions into one that never existed, such as the beginning of a journal that was being
+// emptied.
 func isStill(file *os.File, read *fileset.File) bool {
-	if toleratesTornWrites(read, file.Name()) { // only a truncation matters, which spares a large file the second read
+	// For these files only a truncation matters, which spares a large database the second read.
+	if toleratesTornWrites(read, file.Name()) {
 		info, err := file.Stat()
 		return err == nil && info.Size() >= read.Size()
 	}

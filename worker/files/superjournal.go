@@ -12,12 +12,16 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// A commit to several databases creates a super-journal, appends its location to each journal, and takes effect by
-// removing it. SQLite rolls such a journal back only if that location exists, which is untrue wherever else the files
-// are put. A journal is "detached" by cutting the location off, so that SQLite rolls it back in any folder.
+// This file keeps a transaction of SQLite that writes several databases atomic when its files move to another node.
+//
+// For such a commit, SQLite creates a super-journal, and appends that file's absolute path (its location) to the
+// journal of each database. The commit takes effect when SQLite removes the super-journal. After a crash, SQLite rolls
+// a journal back only if the location that it names exists. In any other folder the location doesn't exist, so SQLite
+// would keep a half-written commit there. To prevent that, botnode "detaches" the journal: it removes the location from
+// the journal's end. SQLite rolls a detached journal back in any folder.
 
-// From writeSuperJournal in SQLite's pager.c. The location follows a page number, and is followed by its length, a
-// checksum and journalMagic.
+// The layout of a journal's end, from writeSuperJournal in SQLite's pager.c. The location follows a page number, and is
+// followed by its length, a checksum and journalMagic.
 const (
 	beforeLocation  = 4
 	afterLocation   = 4 + 4 + journalHeader
@@ -30,7 +34,8 @@ func isSuperJournal(name string) bool {
 	return strings.Contains(name, "-mj") && superJournalSuffix.MatchString(name)
 }
 
-// superJournalOf returns the location that a journal names, or "", and the journal's size when it is detached.
+// superJournalOf returns the location of the super-journal that a journal names, or "" if it names none. It also
+// returns the size that the journal has once it is detached.
 func superJournalOf(journal io.ReaderAt, size int64) (at string, detachedSize int64) {
 	after := make([]byte, afterLocation)
 	end := size - afterLocation
@@ -48,8 +53,11 @@ func superJournalOf(journal io.ReaderAt, size int64) (at string, detachedSize in
 	return string(location), end - length - beforeLocation
 }
 
-// detachJournals decides each commit for all of its journals: they are detached, or marked as committed. It follows a
-// round's reads, so a super-journal that still exists shows that no journal was finished before it was read.
+// detachJournals goes through the journals that a cut has just read. If a journal's super-journal still exists, the
+// commit hasn't happened, and the journal is detached. Otherwise it is marked as committed, and the cut leaves it out.
+//
+// Each super-journal is looked for only once, so that all journals of one commit get the same decision. That happens
+// after the reads: if the super-journal exists even then, none of its journals was finished before it was read.
 func (c *cut) detachJournals(versions []version, paths dirty, found listing) {
 	c.undecided = nil
 	stillExists := map[string]bool{}
@@ -68,14 +76,15 @@ func (c *cut) detachJournals(versions []version, paths dirty, found listing) {
 		}
 		v.committed = !stillExists[super]
 		if !v.committed {
-			v.Contents, _ = fileset.Read(io.NewSectionReader(v.Contents, 0, size), v.Contents) // it is in memory
+			// Reading from memory can't fail.
+			v.Contents, _ = fileset.Read(io.NewSectionReader(v.Contents, 0, size), v.Contents)
 			c.undecided = append(c.undecided, v.Path)
 		}
 	}
 }
 
-// besideRoots returns the location of a file that lies beside one of the roots, or "". A super-journal does if its
-// database is a root by itself.
+// besideRoots returns the location of a file with this name that lies beside one of the paths of --files, or "". A
+// super-journal lies there if --files names its database, and not the folder around it.
 func (f *folder) besideRoots(name string) string {
 	for _, r := range f.roots {
 		if at := filepath.Join(filepath.Dir(r.at), name); exists(at) {
@@ -85,8 +94,9 @@ func (f *folder) besideRoots(name string) string {
 	return ""
 }
 
-// hasFileNamed finds a super-journal that has moved with its folder, or that the program sees elsewhere. Its name is
-// random, and so identifies it.
+// hasFileNamed reports whether the replicated files include one with this name, in any folder. That finds a
+// super-journal which has moved with its folder, or which the program sees under another path. The name is random, and
+// so identifies the file.
 func (c *cut) hasFileNamed(name string, paths dirty, found listing) bool {
 	for path := range found {
 		if filepath.Base(path) == name {
@@ -101,9 +111,12 @@ func (c *cut) hasFileNamed(name string, paths dirty, found listing) bool {
 	return false
 }
 
-// detachMovedJournals detaches the journals in some roots that have moved, with their super-journal or away from it:
-// out of a release, by a put, or in a cut of botnode 0.2b. It would leave the commit of a running process without its
-// atomicity, which only an overlapping copy that has replaced the same link could have begun.
+// detachMovedJournals detaches those journals on the disk whose super-journal is no longer where they say, or won't
+// stay there. That happens when files have moved: out of a release's folder, through `botnode files put`, or in a cut
+// of botnode 0.2b.
+//
+// If a running process were in the middle of such a commit, the commit would lose its atomicity. Only a second copy of
+// the program that has replaced the same link in its release could be.
 func (f *folder) detachMovedJournals(roots ...*root) error {
 	var journals []string
 	supers := map[string]string{} // their locations, by their names
@@ -126,7 +139,8 @@ func (f *folder) detachMovedJournals(roots ...*root) error {
 			continue
 		}
 		now := cmp.Or(supers[filepath.Base(super)], f.besideRoots(filepath.Base(super)))
-		// In both cases the named location may exist now, but only until its release is removed.
+		// In both cases the location that the journal names may exist now, but only until that release's folder is
+		// removed.
 		hasMovedAlong := now != "" && now != super
 		wasLeftBehind := now == "" && exists(super)
 		if hasMovedAlong || wasLeftBehind {
@@ -138,7 +152,7 @@ func (f *folder) detachMovedJournals(roots ...*root) error {
 	return nil
 }
 
-// superJournalOnDisk is superJournalOf for a location.
+// superJournalOnDisk is superJournalOf for a journal on the disk.
 func superJournalOnDisk(journal string) (at string, detachedSize int64) {
 	file, err := os.OpenFile(journal, readFlags, 0)
 	if err != nil {

@@ -12,17 +12,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readFlags are safe for a file that has just become a link or a pipe.
+// readFlags open a file safely even if it has just been replaced by a link or a pipe: the open neither follows the link
+// nor waits for the pipe's writer.
 const readFlags = os.O_RDONLY | unix.O_NOFOLLOW | unix.O_NONBLOCK
 
 func supported() error { return nil }
 
-// queue is an instance of inotify. fsnotify doesn't serve: its caller can't know that it has all events so far.
+// queue is an instance of inotify: the kernel's queue of events about watched files. The package fsnotify can't be used
+// in its place, because its caller can't know that it has received all events so far.
 type queue struct {
 	fd  int
 	buf [32 << 10]byte
 
-	stop     int // an eventfd, which ends the notifier
+	stop     int // an eventfd; a write to it ends the notifier's goroutine
 	once     sync.Once
 	notifier sync.WaitGroup
 }
@@ -40,7 +42,8 @@ func newQueue() (*queue, error) {
 	return &queue{fd: fd, stop: stop}, nil
 }
 
-// add may be repeated. Without IN_MASK_ADD the kernel would clear the watch's mask for a moment, and drop events.
+// add watches a file or a folder, and returns the watch's id. It may be called again for the same location. Without
+// IN_MASK_ADD the kernel would then clear the watch's mask for a moment, and drop events.
 func (q *queue) add(at string) (int, error) {
 	id, err := unix.InotifyAddWatch(q.fd, at, unix.IN_MASK_ADD|unix.IN_MODIFY|unix.IN_CLOSE_WRITE|unix.IN_ATTRIB|
 		unix.IN_CREATE|unix.IN_DELETE|unix.IN_MOVE|unix.IN_DONT_FOLLOW|unix.IN_EXCL_UNLINK)
@@ -53,21 +56,22 @@ func (q *queue) add(at string) (int, error) {
 	return id, nil
 }
 
-func (q *queue) remove(id int) { _, _ = unix.InotifyRmWatch(q.fd, uint32(id)) } // fails if its folder is gone
+// remove ends a watch. That fails harmlessly if the watched folder is gone.
+func (q *queue) remove(id int) { _, _ = unix.InotifyRmWatch(q.fd, uint32(id)) }
 
-// notify has a goroutine call a function whenever events arrive, until close. Only the first call counts.
+// notify starts a goroutine that calls arrived whenever events arrive, until close. Only the first call has an effect.
 func (q *queue) notify(arrived func()) {
 	q.once.Do(func() { q.notifier.Go(func() { q.poll(arrived) }) })
 }
 
-// poll has a thread of its own, since Go's poller may be late while the node is busy.
+// poll waits for events on a thread of its own, since Go's poller may be late while the node is busy.
 func (q *queue) poll(arrived func()) {
 	runtime.LockOSThread()
-	defer runtime.UnlockOSThread() // a thread's end would kill the workers that it has started
+	defer runtime.UnlockOSThread() // if the thread ended, Linux would kill the workers that it has started
 	fds := []unix.PollFd{{Fd: int32(q.stop), Events: unix.POLLIN}, {Fd: int32(q.fd), Events: unix.POLLIN}}
 	for fds[0].Revents == 0 {
 		if _, err := unix.Poll(fds, -1); err != nil && !errors.Is(err, unix.EINTR) {
-			return // cuts compare in full
+			return // without notifications, cuts compare whole databases
 		}
 		arrived()
 	}
@@ -80,7 +84,7 @@ func (q *queue) close() {
 	_ = unix.Close(q.fd)
 }
 
-// read handles all events that were queued before the call.
+// read calls handle for all events that were queued before the call. It never blocks.
 func (q *queue) read(handle func(event)) {
 	for full := true; full; {
 		n, err := unix.Read(q.fd, q.buf[:])
@@ -94,12 +98,12 @@ func (q *queue) read(handle func(event)) {
 			id := binary.NativeEndian.Uint32(b)
 			mask := binary.NativeEndian.Uint32(b[4:])
 			end := unix.SizeofInotifyEvent + binary.NativeEndian.Uint32(b[12:])
-			if mask != unix.IN_ATTRIB|unix.IN_ISDIR {
+			if mask != unix.IN_ATTRIB|unix.IN_ISDIR { // a folder's mode and times aren't replicated
 				handle(event{int(id), unix.ByteSliceToString(b[unix.SizeofInotifyEvent:end]), kindOf(mask)})
 			}
 			b = b[end:]
 		}
-		full = n > len(q.buf)-unix.PathMax
+		full = n > len(q.buf)-unix.PathMax // the next event may not have fitted into the buffer
 	}
 }
 
@@ -123,8 +127,9 @@ func kindOf(mask uint32) eventKind {
 	return replaced
 }
 
-// lease makes those wait who open a file for writing (fcntl(2)), or returns errOpen if somebody has. It fails otherwise
-// for another user's file, and on some file systems. Go ignores the SIGIO that tells of a waiting writer.
+// lease takes a read lease on a file (fcntl(2)): until endLease, any process that opens the file for writing has to
+// wait. It returns errOpen if a process has the file open for writing already. It fails with another error for another
+// user's file, and on some file systems. The kernel sends SIGIO when a writer waits, which Go ignores.
 func lease(file *os.File) error {
 	_, err := unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_RDLCK)
 	if errors.Is(err, unix.EAGAIN) {
@@ -133,10 +138,12 @@ func lease(file *os.File) error {
 	return err
 }
 
-// endLease doesn't leave that to Close, since a child between fork and exec shares the descriptor.
+// endLease ends a lease explicitly. Closing the file might not end it, since a child process between fork and exec
+// shares the descriptor.
 func endLease(file *os.File) { _, _ = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_UNLCK) }
 
-// awaitChange returns when a write or a truncation in progress has had its whole effect. This seek takes the same lock.
+// awaitChange returns when a write or a truncation that is in progress has had its whole effect. It makes a seek that
+// takes the same lock in the kernel as those calls.
 func awaitChange(file *os.File) { _, _ = file.Seek(0, unix.SEEK_DATA) }
 
 func syncFileSystem(file *os.File) error { return unix.Syncfs(int(file.Fd())) }

@@ -7,7 +7,8 @@ import (
 	"os"
 )
 
-// supported refuses the flag here. Nothing below is reached.
+// supported returns why --files can't be used on this system. The rest of this file is never reached: it only lets the
+// package compile. system_linux.go has the real code.
 func supported() error {
 	return errors.New("replicating files requires Linux, which reports each write at once: use a container")
 }

@@ -8,31 +8,36 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// maxTransactions bounds a tracker's memory while no cuts are taken.
+// maxTransactions is how many transactions a tracker collects before it gives up. That bounds its memory while nobody
+// reads the database.
 const maxTransactions = 100_000
 
-// tracker knows where a database has been written since it was last read, as long as each transaction's events are:
+// tracker knows which parts of a large SQLite database have been written since it was last read, so that only those
+// have to be read again. inotify doesn't say where a file was written, but each transaction's rollback journal does.
+// The tracker relies on each transaction causing these events, in this order:
 //
 //	journal created, journal written ..., database written ..., journal removed
 //
-// docs/design/files.md has the reasons. The watcher's lock guards it.
+// After any other order, it no longer knows, and the whole database is compared. docs/design/files.md has the reasons.
+// The watcher's lock guards a tracker.
 type tracker struct {
-	at      string
-	closing *sync.WaitGroup
-	last    reading      // only cuts use it, without the lock
-	written *writes      // nil if that is unknown
-	current *transaction // nil if no journal accounts for a write now
+	at      string          // where the database is on the disk
+	closing *sync.WaitGroup // the goroutines that close journals
+	last    reading         // only cuts use this field, and without the lock
+	written *writes         // where the database has been written since the last read; nil if that is unknown
+	current *transaction    // nil if no journal accounts for a write now
 }
 
+// transaction is the transaction whose journal exists at the moment.
 type transaction struct {
-	journal *os.File // it can still be read when SQLite has removed it
-	pass    uint64   // the watcher's, in which journal was opened
-	writes  *writes  // nil until the database is written
-	addedTo *writes
+	journal *os.File // is kept open, so that it can still be read after SQLite has removed it
+	pass    uint64   // the watcher's pass in which the journal was opened
+	writes  *writes  // what the journal says; nil until the database is written
+	addedTo *writes  // the value of tracker.written to which writes was last added
 }
 
-// endTransaction doesn't wait for the close, which frees a removed journal's blocks. That can take as long as the next
-// journal exists.
+// endTransaction drops the current transaction. It closes the journal in the background: closing a removed file frees
+// its blocks, which can take so long that the next journal would be missed.
 func (t *tracker) endTransaction() {
 	if x := t.current; x != nil {
 		t.closing.Go(func() { _ = x.journal.Close() }) // it was only read
@@ -40,15 +45,19 @@ func (t *tracker) endTransaction() {
 	}
 }
 
+// isWriting reports whether the current transaction has begun to write the database.
 func (t *tracker) isWriting() bool { return t.current != nil && t.current.writes != nil }
 
+// noteWrite handles a write to the database. It adds what the current journal says to t.written. If no complete journal
+// accounts for the write, t.written becomes unknown.
 func (t *tracker) noteWrite() {
 	x := t.current
 	if x != nil && x.writes == nil {
 		x.writes = readJournal(x.journal)
 	}
+	hasTooMany := t.written != nil && len(t.written.counters) > maxTransactions
 	switch {
-	case !t.isWriting(), t.written != nil && len(t.written.counters) > maxTransactions:
+	case !t.isWriting(), hasTooMany:
 		t.written = nil
 		t.endTransaction()
 	case t.written != nil && x.addedTo != t.written:
@@ -57,7 +66,8 @@ func (t *tracker) noteWrite() {
 	}
 }
 
-// track returns where a database has been written since the last call, or nil if that is unknown.
+// track returns where a database has been written since the last call, or nil if that is unknown. The first call begins
+// to track the database. The caller keeps last up to date with the version that it reads.
 func (w *watcher) track(path, at string) (written *writes, last *reading) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -67,9 +77,11 @@ func (w *watcher) track(path, at string) (written *writes, last *reading) {
 		w.untrack(path)
 		t = &tracker{at: at, closing: &w.closing}
 		w.trackers[path] = t
-		w.queue.notify(func() { w.count() }) // a journal exists only for milliseconds
+		// From now on events are handled as they arrive, since a journal exists only for milliseconds.
+		w.queue.notify(func() { w.count() })
 	}
-	written, t.written = t.written, newWrites()
+	written = t.written
+	t.written = newWrites()
 	return written, &t.last
 }
 
@@ -83,31 +95,42 @@ func (w *watcher) untrack(path string) {
 	}
 }
 
+// noteForTrackers passes an event on to the tracker of the database or the journal at path.
 func (w *watcher) noteForTrackers(path string, kind eventKind) {
 	if database, ok := strings.CutSuffix(path, "-journal"); ok && w.trackers[database] != nil {
 		w.noteJournal(database, kind)
 	}
-	switch t := w.trackers[path]; {
-	case kind != written && kind != closed:
+	if kind != written && kind != closed { // the file, or a folder above it, may have been replaced
 		w.untrack(path)
-	case t == nil:
+		return
+	}
+	t := w.trackers[path]
+	if t == nil {
+		return
+	}
+	switch {
 	case kind == written:
 		t.noteWrite()
-	case t.isWriting(): // SQLite doesn't close it now, so its process has died, or another program has written
+	case t.isWriting():
+		// SQLite doesn't close a database in the middle of a commit. So its process has died, or another program has
+		// written the file.
 		w.distrust(path)
 	}
 }
 
+// noteJournal handles an event of a tracked database's journal.
 func (w *watcher) noteJournal(database string, kind eventKind) {
 	t := w.trackers[database]
 	switch kind {
-	case closed, touched:
+	case closed, touched: // neither changes the journal
 	case written:
-		if t.isWriting() { // it may be used for another transaction
+		if t.isWriting() { // the journal may be being reused for another transaction
 			w.distrust(database)
 		}
-	default:
-		if t.isWriting() && w.pass <= t.current.pass+1 { // it may have been gone already, and its successor opened
+	default: // the journal was created, removed or replaced
+		// If that comes so soon after the journal was opened, the journal may have been gone by then. What was opened
+		// would then be the journal of the next transaction.
+		if t.isWriting() && w.pass <= t.current.pass+1 {
 			w.distrust(database)
 		}
 		t.endTransaction()
@@ -121,7 +144,7 @@ func (w *watcher) noteJournal(database string, kind eventKind) {
 	}
 }
 
-// distrust has a database compared in full, even if a cut has read it since its last write.
+// distrust has the whole database compared at the next cut, even if a cut has read it since its last write.
 func (w *watcher) distrust(database string) {
 	t := w.trackers[database]
 	t.written = nil

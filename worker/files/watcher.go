@@ -10,10 +10,11 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// dirty has the paths at or below which something has changed. The value says whether a file was closed or replaced.
+// dirty has the paths at or below which something has changed. The value is true if a writer has closed the file, or if
+// the file was created or replaced.
 type dirty map[string]bool
 
-// has reports whether a path is among them, or below one.
+// has reports whether a path is one of the dirty paths, or is below one.
 func (d dirty) has(path string) bool {
 	for ; path != "."; path = filepath.Dir(path) {
 		if _, ok := d[path]; ok {
@@ -23,41 +24,45 @@ func (d dirty) has(path string) bool {
 	return false
 }
 
+// eventKind says what has happened to a file.
 type eventKind int
 
 const (
 	written     eventKind = iota
-	closed                // by a writer
-	touched               // its mode or its times
-	created               // as a new file
-	replaced              // removed or renamed, or created as a folder
-	folderMoved           // away from this name
-	unwatched
-	overflowed
+	closed                // a writer has closed it
+	touched               // its mode or its times have changed
+	created               // it is a new file
+	replaced              // it was removed or renamed, or created as a folder
+	folderMoved           // it is a folder that was moved away from this name
+	unwatched             // the kernel has ended the watch
+	overflowed            // the kernel has lost events, so anything may have changed
 )
 
+// event is one event of inotify.
 type event struct {
-	watch int
-	name  string // in the watched folder; "" for what is watched itself
+	watch int    // the id of the watch
+	name  string // of the file in the watched folder; "" if the event is about the watched file or folder itself
 	kind  eventKind
 }
 
-// watcher knows which paths have changed. The kernel queues a write's event before the write returns, so whoever
-// empties the queue knows of all earlier writes. Its methods are safe for concurrent use.
+// watcher knows which of the worker's replicated paths have changed, from the events of inotify. The kernel queues a
+// write's event before the write returns, so whoever empties the queue knows of all earlier writes. The methods are
+// safe for concurrent use.
 type watcher struct {
-	roots   []string
-	closing sync.WaitGroup // of journals
+	roots   []string       // the paths of --files
+	closing sync.WaitGroup // the goroutines in which trackers close journals
 
-	mu        sync.Mutex                  // guards what follows; reading the queue never blocks
-	queue     *queue                      // nil after close
-	watches   map[int]map[string][]string // the paths that a name stands for; see watch
-	dirty     dirty
-	changes   uint64 // counts them
-	unclosed  map[string]bool
-	databases map[string]bool
-	trackers  map[string]*tracker // by the database's path
+	mu    sync.Mutex // guards what follows; reading the queue never blocks
+	queue *queue     // nil after close
+	// watches says, by a watch's id and then by a file's name, which paths an event counts for. See watch.
+	watches   map[int]map[string][]string
+	dirty     dirty               // what has changed since the last take
+	changes   uint64              // counts all changes
+	unclosed  map[string]bool     // the files that were written since they were last closed
+	databases map[string]bool     // the files whose closes don't count as changes
+	trackers  map[string]*tracker // of the large databases, by path
 	pass      uint64              // counts how often the queue was emptied
-	opened    bool                // a journal was opened in this pass
+	opened    bool                // a tracker has opened a journal during this pass
 }
 
 func newWatcher(roots []string) (*watcher, error) {
@@ -76,17 +81,19 @@ func (w *watcher) close() {
 		t.endTransaction()
 	}
 	w.mu.Unlock()
-	q.close() // it takes milliseconds
+	q.close() // this takes milliseconds, so it is done without the lock
 	w.closing.Wait()
 }
 
-// watch has the changes of one name in a folder count for a path. Without a name, the location is the path's own.
+// watch watches the location at on the disk, and has its events count as changes of path. If name is given, at is a
+// folder, and only the events of that one name in it count. If name is "", at is where path itself is, and the events
+// of the files in it count for the paths below path.
 func (w *watcher) watch(at, name, path string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	id, err := w.queue.add(at)
 	if err != nil {
-		return unlessMissing(err) // the folder above reports that
+		return unlessMissing(err) // if it is missing, the watch of the folder above reports when it appears
 	}
 	if w.watches[id] == nil {
 		w.watches[id] = map[string][]string{}
@@ -105,7 +112,7 @@ func (w *watcher) count() uint64 {
 	return w.changes
 }
 
-// take returns the changes since the last take, and the count.
+// take returns the paths that have changed since the last take, and the number of all changes so far.
 func (w *watcher) take() (dirty, uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -115,7 +122,7 @@ func (w *watcher) take() (dirty, uint64) {
 	return paths, w.changes
 }
 
-// peek returns the changes since the last take, and leaves them for the next.
+// peek returns the paths that have changed since the last take, and leaves them for the next take.
 func (w *watcher) peek() dirty {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -123,6 +130,7 @@ func (w *watcher) peek() dirty {
 	return maps.Clone(w.dirty)
 }
 
+// mark counts paths as changed, although no event says so.
 func (w *watcher) mark(paths ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -131,6 +139,7 @@ func (w *watcher) mark(paths ...string) {
 	}
 }
 
+// markAll counts all replicated paths as changed.
 func (w *watcher) markAll() {
 	for _, root := range w.roots {
 		w.mark(withJournals(root)...)
@@ -144,7 +153,8 @@ func (w *watcher) isUnclosed(path string) bool {
 	return w.unclosed[path]
 }
 
-// ignoreCloses is for databases, which are opened for writing even to be read.
+// ignoreCloses says whether the close of a file counts as no change. That is so for a database, which SQLite opens for
+// writing even to read it.
 func (w *watcher) ignoreCloses(path string, ignore bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -154,7 +164,8 @@ func (w *watcher) ignoreCloses(path string, ignore bool) {
 	}
 }
 
-// drain makes a further pass after a journal was opened. If that doesn't find its removal, it was the right one.
+// drain handles all queued events. If a tracker has opened a journal meanwhile, drain empties the queue once more. If
+// that pass doesn't show the journal's removal, the opened file was the right journal, and not already the next one.
 func (w *watcher) drain() {
 	for more := w.queue != nil; more; more = w.opened {
 		w.opened = false
@@ -163,6 +174,7 @@ func (w *watcher) drain() {
 	}
 }
 
+// handle notes one event for each path that it counts for.
 func (w *watcher) handle(e event) {
 	names := w.watches[e.watch]
 	switch {
@@ -187,6 +199,7 @@ func (w *watcher) handle(e event) {
 	}
 }
 
+// note records that something has happened to a path.
 func (w *watcher) note(path string, kind eventKind) {
 	w.noteForTrackers(path, kind)
 	switch kind {
@@ -206,12 +219,14 @@ func (w *watcher) note(path string, kind eventKind) {
 	w.noteChange(path, kind == closed || kind == created || kind == replaced)
 }
 
-func (w *watcher) noteChange(path string, ended bool) {
-	w.dirty[path] = w.dirty[path] || ended
+// noteChange adds a path to w.dirty. closedOrReplaced becomes its value there.
+func (w *watcher) noteChange(path string, closedOrReplaced bool) {
+	w.dirty[path] = w.dirty[path] || closedOrReplaced
 	w.changes++
 }
 
-// unwatch ends the watches at and below a path, which would follow their folders elsewhere.
+// unwatch ends the watches at and below the path of a folder that has moved. They would follow the folder to its new
+// name, and report its changes under the old one.
 func (w *watcher) unwatch(path string) {
 	for id, names := range w.watches {
 		names[""] = slices.DeleteFunc(names[""], func(dir string) bool { return fileset.Within(dir, path) })
@@ -222,5 +237,6 @@ func (w *watcher) unwatch(path string) {
 	}
 }
 
-// isIgnored is true of the index of a WAL, which SQLite rebuilds, and of a folder that belongs to the file system.
+// isIgnored is true of the names that are never replicated: the index of a WAL, which SQLite rebuilds, and a folder
+// that belongs to the file system.
 func isIgnored(name string) bool { return strings.HasSuffix(name, "-shm") || name == "lost+found" }

@@ -14,7 +14,9 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// writeOut gives some roots the cluster's files. There is no marker meanwhile, so a crash leaves nothing that counts.
+// writeOut replaces what is on the disk in some roots (paths of --files) with the cluster's files. Local files that
+// differ are moved to botnode-aside. The caller has removed the marker file, so that after a crash in the middle, the
+// next start doesn't take the files for up to date.
 func (f *folder) writeOut(ctx context.Context, roots []*root, old marker) error {
 	want, err := f.wantedIn(roots)
 	if err != nil {
@@ -26,20 +28,27 @@ func (f *folder) writeOut(ctx context.Context, roots []*root, old marker) error 
 	}
 	a := f.newAside("they differ from the cluster's, which the worker gets")
 	defer a.report()
-	// The worker itself has changed these files since, on other nodes, as it would have here.
+	// No copy is kept if the local files are exactly what this node committed last, and only the worker has changed the
+	// cluster's files since. It would have overwritten them here, too, had it gone on running here.
 	a.discard = old.Lineage == f.marker.Lineage && old.Sum == have.Sum().String() && len(found) == have.Len()
 	differs := f.differences(found, have, want)
 	for _, path := range slices.Backward(slices.Sorted(maps.Keys(found))) {
-		if differs[databaseOf(path)] && (!found[path].IsDir() || !isFolder(want.Get(path))) {
-			if err := a.take(f.location(path), path); err != nil {
-				return err
-			}
+		if !differs[databaseOf(path)] {
+			continue
+		}
+		staysFolder := found[path].IsDir() && isFolder(want.Get(path))
+		if staysFolder {
+			continue
+		}
+		if err := a.take(f.location(path), path); err != nil {
+			return err
 		}
 	}
 	return f.writeDiffering(ctx, want, differs, found)
 }
 
-// writeDiffering leaves no part of a file or a database. Each start on a full disk would move another one aside.
+// writeDiffering writes the wanted files that differ from those on the disk. If a write fails, it removes the partial
+// file, and the rest of its database. Otherwise each start on a full disk would move another partial file aside.
 func (f *folder) writeDiffering(ctx context.Context, want fileset.Set, differs map[string]bool, found listing) error {
 	for file := range want.All() {
 		database := databaseOf(file.Path)
@@ -49,7 +58,7 @@ func (f *folder) writeDiffering(ctx context.Context, want fileset.Set, differs m
 		if err := f.write(file, found[file.Path]); err != nil {
 			for _, path := range withJournals(database) {
 				if want.Get(path) != nil {
-					_ = os.Remove(f.location(path)) // what was there before is aside
+					_ = os.Remove(f.location(path)) // the earlier local version has been moved aside
 				}
 			}
 			return err
@@ -61,7 +70,8 @@ func (f *folder) writeDiffering(ctx context.Context, want fileset.Set, differs m
 	return nil
 }
 
-// wantedIn returns the cluster's files in some roots, with all their folders, which a put doesn't bring.
+// wantedIn returns the cluster's files in some roots. It adds entries for all their folders, which the set lacks after
+// a `botnode files put`.
 func (f *folder) wantedIn(roots []*root) (want fileset.Set, err error) {
 	all := fileset.Changes{}
 	for file := range f.claim.files.Set.All() {
@@ -69,7 +79,7 @@ func (f *folder) wantedIn(roots []*root) (want fileset.Set, err error) {
 		if !slices.Contains(roots, r) {
 			continue
 		}
-		if file.Path == r.path && file.Kind == fileset.Link { // cuts would follow it
+		if file.Path == r.path && file.Kind == fileset.Link { // the replication would follow that link
 			return want, fmt.Errorf("the cluster has a link as %q; replace it with `botnode files put`", r.path)
 		}
 		all[file.Path] = file
@@ -81,7 +91,9 @@ func (f *folder) wantedIn(roots []*root) (want fileset.Set, err error) {
 	return want, want.Check()
 }
 
-// inspect lists some roots. It reads what may equal the wanted files, or all that fits a set.
+// inspect returns what is found on the disk in some roots, and the contents of those files that it has read. It reads
+// the files that have the same size as the wanted ones, and so may be equal. If all is set, it reads the others too, as
+// long as they fit into a set.
 func (f *folder) inspect(roots []*root, want fileset.Set, all bool) (found listing, have fileset.Set, err error) {
 	found = listing{}
 	read := fileset.Changes{}
@@ -91,15 +103,18 @@ func (f *folder) inspect(roots []*root, want fileset.Set, all bool) (found listi
 		wanted := want.Contents(path)
 		found[path] = info
 		size += info.Size()
-		if !info.IsDir() && info.Size() != wanted.Size() && (!all || size > fileset.MaxBytes) {
+		mayBeEqual := info.IsDir() || info.Size() == wanted.Size()
+		isReadAnyway := all && size <= fileset.MaxBytes
+		if !mayBeEqual && !isReadAnyway {
 			return nil
 		}
-		switch file, err := load(at, path, info, wanted); {
-		case err != nil: // it differs
-		case info.Mode().IsRegular() && isIdleJournal(file, at):
-			delete(found, path)
-		default:
-			read[path] = file
+		// A file that can't be read stays out of the result, and so counts as different.
+		if file, err := load(at, path, info, wanted); err == nil {
+			if info.Mode().IsRegular() && isIdleJournal(file, at) {
+				delete(found, path)
+			} else {
+				read[path] = file
+			}
 		}
 		return nil
 	}
@@ -111,7 +126,8 @@ func (f *folder) inspect(roots []*root, want fileset.Set, all bool) (found listi
 	return found, have.With(read), err
 }
 
-// differences returns what has to be replaced. A database stands for its journals, too: they only work together.
+// differences returns the paths that have to be replaced. A database's path stands for its journals too, since they
+// only work together. A local file under a path that is new to the cluster isn't replaced.
 func (f *folder) differences(found listing, have, want fileset.Set) map[string]bool {
 	differs := map[string]bool{}
 	for file := range want.All() {
@@ -128,7 +144,8 @@ func (f *folder) differences(found listing, have, want fileset.Set) map[string]b
 	return differs
 }
 
-// write writes one file. It has the mode of the one that it replaces, if that isn't nil, and else is private.
+// write writes one file to the disk. replaces describes the file that was there before, whose mode the new file gets.
+// If it is nil, only the owner has access.
 func (f *folder) write(file *fileset.File, replaces fs.FileInfo) error {
 	r := f.rootOf(file.Path)
 	at := f.location(file.Path)
@@ -144,8 +161,8 @@ func (f *folder) write(file *fileset.File, replaces fs.FileInfo) error {
 		return err
 	}
 	defer dir.Close()
-	name, _ := filepath.Rel(top, at) // it is below
-	if !hasType(at, 0) && !hasType(at, fs.ModeDir) {
+	name, _ := filepath.Rel(top, at) // at is below top, so this can't fail
+	if !hasType(at, regularFile) && !hasType(at, fs.ModeDir) {
 		_ = dir.Remove(name) // a pipe or a socket, if anything
 	}
 	switch file.Kind {
@@ -155,7 +172,7 @@ func (f *folder) write(file *fileset.File, replaces fs.FileInfo) error {
 		return dir.Symlink(string(file.Bytes()), name)
 	}
 	if isSQLite(file.Contents) {
-		_ = dir.Remove(name + "-shm") // the index of another WAL, if anything
+		_ = dir.Remove(name + "-shm") // an index that is left there would belong to another WAL
 	}
 	out, err := dir.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
