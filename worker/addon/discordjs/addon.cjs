@@ -1,7 +1,10 @@
-// The add-on for discord.js 14, loaded by NODE_OPTIONS or BUN_OPTIONS. docs/design/workers.md says what it does.
+// The entry point of botnode's add-on for discord.js 14. botnode has Node.js or Bun load this file before the bot's own
+// code, through NODE_OPTIONS or BUN_OPTIONS. The add-on points discord.js at the botnode node in place of Discord, and
+// tells the node when each event has been handled. docs/design/workers.md has the whole protocol.
 //
-// Every process and thread of a worker loads this file, npm too. So it only watches for jobs, ports, state and requests
-// to Discord, and waits for the library: the program decides which copy of it is loaded, and whether any is.
+// Every process and thread that the bot starts loads this file, even npm. So it only installs the general hooks: for
+// timers, ports, files, databases, and requests to Discord. The hooks for discord.js wait until the program loads it,
+// since the program decides which installed copy of discord.js is loaded, and whether any is.
 'use strict';
 
 const { url } = require('./environment.cjs');
@@ -12,7 +15,7 @@ const LIBRARY = '/discord.js/src/index.js';
 const HYBRID = /\/discord-hybrid-sharding\/(?:(?!node_modules)\w+\/)?index\.c?js$/;
 
 /**
- * Hooks a module that has just run, if it is a part of the library.
+ * Hooks a module that has just been loaded, if it is discord.js or one of the packages that belong with it.
  * @param {string} file its path, with forward slashes
  * @param {any} exported
  */
@@ -28,7 +31,10 @@ function hook(file, exported) {
   }
 }
 
-/** The CommonJS modules that an ES module imports pass here too, before it sees their exports. */
+/**
+ * Calls hook for each CommonJS module that Node.js loads. That includes those which an ES module imports, and happens
+ * before the importer sees their exports.
+ */
 function watchModules() {
   const load = modules.load;
   modules.load = function (/** @type {string} */ file) {
@@ -37,11 +43,14 @@ function watchModules() {
   };
 }
 
-/** Bun doesn't tell when an imported module has run. A package is hooked at a require that follows its classes. */
+/**
+ * Does for Bun what watchModules does for Node.js. Bun doesn't tell when an imported module has run. So a package is
+ * hooked when it requires a certain other module, which it does after it has defined the classes that the add-on needs.
+ */
 function watchModulesOfBun() {
   const load = modules.require;
   const { hookNodeFetch, hookUndici } = require('./fetch.cjs');
-  hookUndici(load.call(module, 'undici')); // both are built in
+  hookUndici(load.call(module, 'undici')); // undici and node-fetch are built into Bun
   const nodeFetch = hookNodeFetch(load.call(module, 'node-fetch'));
   modules.require = function (/** @type {string} */ name, /** @type {unknown[]} */ ...more) {
     if (name === 'node-fetch') return nodeFetch;
@@ -53,12 +62,12 @@ function watchModulesOfBun() {
   };
 }
 
-if (url) {
+if (url) { // otherwise botnode hasn't started this process
   require('./sigterm.cjs').watchHandlers();
   require('./ports.cjs').watchPorts();
   require('./statefiles.cjs').watchFiles();
   require('./databases.cjs').watchDatabases();
-  if (!process.versions.bun) require('./timers.cjs').watchTimers(); // a process in Bun is never paused
+  if (!process.versions.bun) require('./timers.cjs').watchTimers(); // in Bun, timers are never held during a deploy
   require('./deploy.cjs').watchDeploys();
   require('./launchers.cjs').hookLaunchers();
   require('./https.cjs').hookHttps();

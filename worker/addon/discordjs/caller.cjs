@@ -1,24 +1,25 @@
-// Tells the program's own code from that of packages.
+// Finds the file that has called one of the add-on's hooks, and tells the bot's own code (the program) from that of
+// installed packages. Many hooks only concern what the program itself does.
 'use strict';
 
 const { realpathSync } = require('node:fs');
 
-/** What lies between a caller and its hook on the stack. */
+/** The files whose frames may lie on the stack between a hook and its real caller. */
 const BETWEEN = [
   '', '[native code]', 'node:events', 'node:domain',
   ...['caller', 'sigterm', 'timers', 'waits'].map((name) => `${__dirname}/${name}.cjs`),
 ];
 
-/** @type {Map<string, boolean>} the answers of isProgram */
+/** @type {Map<string, boolean>} the cached results of isProgram, by file */
 const known = new Map();
 
 /**
- * Returns the file that has called a hook, or '' if that was Node.js or the add-on.
- * @param {number} depth how many frames to look at. Each takes time.
+ * Returns the file that has called the running hook, or '' if Node.js or the add-on has called it.
+ * @param {number} depth how many frames of the stack to look at. Each takes time.
  */
 function caller(depth = 10) {
   const { prepareStackTrace, stackTraceLimit } = Error;
-  Error.prepareStackTrace = (_, sites) => sites;
+  Error.prepareStackTrace = (_, sites) => sites; // makes `stack` an array of frames in place of a text
   Error.stackTraceLimit = depth;
   const sites = /** @type {NodeJS.CallSite[]} */ (/** @type {unknown} */ (new Error().stack));
   Object.assign(Error, { prepareStackTrace, stackTraceLimit });
@@ -28,7 +29,7 @@ function caller(depth = 10) {
 }
 
 /**
- * Reports whether a file belongs to no installed package.
+ * Reports whether a file is the program's own, and belongs to no installed package.
  * @param {string} file
  */
 function isProgram(file) {
@@ -48,7 +49,7 @@ function isOutsidePackages(file) {
   try {
     return !packaged.test(realpathSync(file)); // a tool's command is a link into its package
   } catch {
-    return true; // a URL, or a script that was named without its extension
+    return true; // the name is a URL, or that of a script without its extension
   }
 }
 

@@ -1,4 +1,8 @@
-// Obeys the node during a deploy: pause, and then resume or linger.
+// Obeys the botnode node's orders during a deploy in which the new process starts while this one still runs.
+//
+// "pause" comes before the new process starts: this one holds its periodic jobs and closes its ports, so that the two
+// don't collide. "resume" undoes that if the new process has failed. "linger" says that the new process has taken over:
+// this one stays paused, finishes its open conversations with users, and keeps reporting how many are left.
 'use strict';
 
 const { pauseJobs, resumeJobs } = require('./jobs.cjs');

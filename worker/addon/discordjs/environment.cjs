@@ -1,14 +1,15 @@
-// What the supervisor tells a copy. It is read before the program can change its environment.
+// The settings that botnode passes to the bot's process in environment variables. They are read once, before the
+// program can change its environment.
 'use strict';
 
 const url = process.env.BOTNODE_WORKER_URL ?? '';
 
 module.exports = {
-  /** The node's address, http://127.0.0.1:PORT. It is empty outside a worker. */
+  /** The address of the botnode node, http://127.0.0.1:PORT. It is empty if botnode hasn't started this process. */
   url,
   nodePort: Number(url.split(':').at(-1)),
-  /** The copy's key, which stands for the bot's token. */
+  /** The secret with which this run of the program authenticates at the node, in place of the bot's token. */
   key: process.env.BOTNODE_WORKER_KEY ?? '',
-  /** The node's Discord isn't the real one. */
+  /** Whether the node talks to a simulated Discord. */
   simulated: Boolean(process.env.BOTNODE_WORKER_SIMULATED),
 };

@@ -1,4 +1,8 @@
-// The events that are running: what each still waits for, and the report when it is finished.
+// Follows each event of Discord while the bot handles it, and tells the botnode node when it is finished. An event is
+// finished when its listeners' promises have settled and its requests have ended. The node gives an event that was
+// never reported as finished to the bot's next process.
+//
+// An event's position is its number in the node's journal of events, by which the node knows it.
 'use strict';
 
 const { AsyncLocalStorage } = require('node:async_hooks');
@@ -9,14 +13,15 @@ const { reportOpen } = require('./open.cjs');
 const { reportUsed } = require('./used.cjs');
 const { currentWork, outsideWork } = require('./work.cjs');
 
-/** How much of an error's text the node is told. */
+/** How many characters of an error's text the node is told. */
 const ERROR_LENGTH = 500;
-/** How much of its stack. */
+/** How many characters of an error's stack the node is told. */
 const STACK_LENGTH = 8000;
 
 /**
- * Returns an error's stack without its message, in which a user could have written what looks like a call.
- * Returns nothing if the stack has another message, since nothing tells where that ends.
+ * Returns an error's stack without the message, in which a user could have written something that looks like a frame.
+ * Returns undefined if the stack doesn't begin with the error's current message, since it is then unknown where the
+ * message ends.
  * @param {unknown} error
  */
 function callsOf(error) {
@@ -28,28 +33,34 @@ function callsOf(error) {
 }
 
 /**
- * What has caused the running code: an event, a job's timer, or input such as a request to the program's server.
+ * What has caused the running code: an event, the timer of a periodic job, or input such as a request to the program's
+ * own web server.
  * @type {AsyncLocalStorage<RunningEvent | 'job' | 'input'>}
  */
 const context = new AsyncLocalStorage();
 
 /**
- * The events for the next report. It is made in a later turn of the event loop. By then a chain of promises has begun
- * its next request, and an exception that ends the process has ended it.
+ * The events that seem to be finished. They are checked again and reported in a later turn of the event loop. By then a
+ * chain of promises has begun its next request, and an exception that ends the process has ended it.
  * @type {RunningEvent[]}
  */
 let candidates = [];
+/** The numbers of incidents since the last report. */
 let counts = { failed: 0, late: 0, timed_out: 0 };
+/** Whether the next report is scheduled. */
 let scheduled = false;
-/** @type {Set<number>} the positions of the events that have begun, and aren't reported */
+/** @type {Set<number>} the positions of the events that have begun, and aren't reported as finished yet */
 const unreported = new Set();
 
+/** Sends the node the events that are finished, and the numbers of incidents. */
 function report() {
   const events = [];
   for (const event of candidates) {
     if (event.finish() && event.position && unreported.delete(event.position)) events.push(event.position);
   }
-  reportOpen(); // or the node would end a process whose last event has just begun to wait
+  // If this process only lingers for its open conversations, their number has to go first. Otherwise the node would end
+  // a process whose last event has just begun to wait for a user.
+  reportOpen();
   if (events.length > 0 || counts.failed > 0 || counts.late > 0) link.send({ op: 'done', events, ...counts });
   candidates = [];
   counts = { failed: 0, late: 0, timed_out: 0 };
@@ -62,7 +73,8 @@ function scheduleReport() {
 }
 
 /**
- * Counts an incident for the next report.
+ * Counts an incident for the next report: a listener has failed, or a request was made after its event was reported as
+ * finished.
  * @param {'failed' | 'late'} what
  */
 function count(what) {
@@ -70,29 +82,35 @@ function count(what) {
   scheduleReport();
 }
 
-/** An event whose listeners have been called. The library's `ready` is one too, without a position and a key. */
+/**
+ * An event whose listeners have been called. The `ready` of discord.js is also run as one, without a position or a key.
+ */
 class RunningEvent {
-  /** It is open until it is reported. */
+  /** The event is open until it is found to be finished. */
   open = true;
-  /** It has caused an exception. */
+  /** The event has caused an exception. */
   failed = false;
-  /** Another process runs and reports it. Here it only reaches the listeners that wait, and has no position. */
+  /** Another process runs and reports the event. Here it has no position, and reaches only the listeners that wait. */
   fed = false;
-  /** A temporary listener has seen it. A request tells that it was the answer, and wasn't ignored. */
+  /** A listener that waits for a user has seen the event. If a request follows, the event was the awaited answer. */
   seenByWait = false;
-  /** Is called when it is closed. */
+  /** Is called when the event is finished. */
   onFinish = () => {};
-  /** What hasn't settled. */
+  /** How many of the listeners' promises and of the requests haven't settled. */
   #pending = { listeners: 0, requests: 0 };
-  /** The timeout has passed. It ends the wait for listeners alone: a request in a long queue would be lost. */
+  /**
+   * The event's timeout has passed, so its listeners are no longer waited for. Its requests still are: one that waits
+   * in a long queue would be lost.
+   */
   #expired = false;
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
+  /** The node has been told that the event must not run again. */
   #final = false;
 
   /**
    * @param {number} [position]
-   * @param {string} [key]
+   * @param {string} [key] identifies the event, also when it runs again; the program reads it with botnode.eventKey()
    */
   constructor(position, key) {
     this.position = position;
@@ -101,8 +119,8 @@ class RunningEvent {
 
   /**
    * Calls the listeners, in this event's context.
-   * @param {() => void} dispatch
-   * @param {number} [timeoutMs] how long its listeners may take
+   * @param {() => void} dispatch has discord.js call the listeners
+   * @param {number} [timeoutMs] how long the listeners may take
    */
   run(dispatch, timeoutMs) {
     if (this.position) unreported.add(this.position);
@@ -110,10 +128,10 @@ class RunningEvent {
       context.run(this, dispatch);
     } catch (error) {
       this.fail(error);
-      Promise.reject(error); // unhandled, as it is without the add-on
+      Promise.reject(error); // an unhandled rejection, as the error would be without the add-on
     }
     if (!this.#settled && timeoutMs) this.#timer = setTimeout(() => this.#expire(), timeoutMs).unref();
-    this.#propose();
+    this.#reportIfSettled();
   }
 
   /**
@@ -128,18 +146,18 @@ class RunningEvent {
   }
 
   /**
-   * Tells the node that this run is the event's last, however it ends.
-   * @param {true} [exits] it ends the process with an error
+   * Tells the node that this event must not run again in the next process, however this run ends.
+   * @param {true} [exits] the event is ending the process with an error
    */
   makeFinal(exits) {
-    // Node.js prints the stack of an exception, but not that of a call of exit.
+    // Node.js prints the stack of an exception, but not that of a call of process.exit. So that stack is sent along.
     const cause = exits && !this.failed && { why: 'process.exit() was called', stack: callsOf(new Error()) };
     if (this.open && this.position && !this.#final) link.send({ op: 'final', event: this.position, exits, ...cause });
     this.#final = true;
   }
 
   /**
-   * Keeps the event open until release is called.
+   * Keeps the event open until release is called with the same kind.
    * @param {'listeners' | 'requests'} kind
    */
   retain(kind) {
@@ -149,10 +167,10 @@ class RunningEvent {
   /** @param {'listeners' | 'requests'} kind */
   release(kind) {
     this.#pending[kind]--;
-    this.#propose();
+    this.#reportIfSettled();
   }
 
-  /** Closes the event if it is finished, and reports whether this call did so. */
+  /** Closes the event if nothing keeps it open any more, and reports whether this call has closed it. */
   finish() {
     if (!this.open || !this.#settled) return false;
     if (this.#pending.listeners > 0) counts.timed_out++;
@@ -162,16 +180,18 @@ class RunningEvent {
     return true;
   }
 
+  /** Whether nothing keeps the event open at the moment. */
   get #settled() {
-    return this.#pending.requests === 0 && (this.#pending.listeners === 0 || this.#expired);
+    const listenersAreOver = this.#pending.listeners === 0 || this.#expired;
+    return this.#pending.requests === 0 && listenersAreOver;
   }
 
   #expire() {
     this.#expired = true;
-    this.#propose();
+    this.#reportIfSettled();
   }
 
-  #propose() {
+  #reportIfSettled() {
     if (!this.open || !this.#settled) return;
     candidates.push(this);
     scheduleReport();
@@ -184,7 +204,7 @@ function cause() {
 }
 
 /**
- * Runs code that no event has caused.
+ * Runs code that no event has caused, and records what has caused it.
  * @template T
  * @param {'job' | 'input'} what
  * @param {() => T} code
@@ -193,23 +213,23 @@ function runAs(what, code) {
   return context.run(what, code);
 }
 
-/** Returns the event that has caused the running code, open or not. */
+/** Returns the event that has caused the running code, even if that event is finished. */
 function current() {
   const store = cause();
   return typeof store === 'object' ? store : undefined;
 }
 
-/** Reports whether an event of Discord has caused the running code. The library's `ready` is none. */
+/** Reports whether an event of Discord has caused the running code. The `ready` of discord.js doesn't count. */
 function inEvent() {
   const event = current();
   return Boolean(event?.position || event?.fed);
 }
 
 /**
- * Keeps the current event open, and the current work unfinished, until a request has ended.
+ * Keeps the current event open until a request has ended. The same goes for the current Work of work.cjs.
  * @template T
- * @param {Promise<T>} promise
- * @returns {Promise<T>} takes the place of promise, so that a rejection that nobody handles stays unhandled
+ * @param {Promise<T>} promise the request's promise
+ * @returns {Promise<T>} is to be used in place of promise, so that a rejection that nobody handles stays unhandled
  */
 function track(promise) {
   if (current()?.seenByWait) reportUsed();
@@ -236,7 +256,8 @@ function track(promise) {
 
 /** Tells the node that the program logs out or exits on purpose, which finishes the events that it has begun. */
 function quit() {
-  if (current()?.failed) return current()?.makeFinal(true); // a crash, however orderly
+  // An exit after an exception is a crash, even with status 0.
+  if (current()?.failed) return current()?.makeFinal(true);
   link.send({ op: 'quit', event: current()?.position, events: [...unreported] });
   unreported.clear();
 }

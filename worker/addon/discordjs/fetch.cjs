@@ -1,5 +1,6 @@
-// Hooks fetch and undici, for the requests that rest.cjs can't reach: of the ES module of @discordjs/rest, for the
-// automatic shard count, and a program's own.
+// Hooks fetch and undici, so that the bot's requests to Discord go to the botnode node. Most requests of discord.js are
+// redirected by rest.cjs. This file catches the others: those of the ES module of @discordjs/rest, the request for the
+// automatic shard count, and those that the program makes itself.
 'use strict';
 
 const { channel } = require('node:diagnostics_channel');
@@ -9,7 +10,7 @@ const { say } = require('./link.cjs');
 const { discordUrl, forNode, nodeAgent, pathAtNode, readHeaders, warnIfUnhooked } = require('./redirect.cjs');
 const { isPrivate } = require('./tokens.cjs');
 
-/** Every copy of undici announces its requests here, even one in a bundle. */
+/** Every copy of undici announces its requests on this channel, even a copy in a bundle, which can't be hooked. */
 const created = channel('undici:request:create');
 
 /**
@@ -22,9 +23,9 @@ async function optionsOf(request) {
 }
 
 /**
- * Wraps a function with the arguments of fetch.
+ * Wraps a function that has the arguments of fetch, so that it sends the bot's requests to the node.
  * @param {any} original
- * @param {() => unknown} dispatcher replaces the program's own, which may lead to an HTTP proxy
+ * @param {() => unknown} dispatcher returns what replaces the program's own dispatcher, which may lead to an HTTP proxy
  */
 function redirecting(original, dispatcher) {
   const send = async (/** @type {URL} */ url, /** @type {any} */ target, /** @type {any} */ options) => {
@@ -33,9 +34,10 @@ function redirecting(original, dispatcher) {
     if (!path) return original(target, isPrivate(authorization) ? { ...options, headers } : options);
     warnIfUnhooked(path, headers['User-Agent']);
     const changed = { ...options, headers: forNode(headers), dispatcher: dispatcher() };
-    // The timeout of the ES module of @discordjs/rest would send a held request again.
+    // The node may hold a request for long, as for a rate limit. The ES module of @discordjs/rest would then time out
+    // and send the request again, so its signal is removed.
     if (headers['User-Agent']?.includes('discord.js.org') && url.origin !== nodeUrl) changed.signal = undefined;
-    if (!target.url) return track(original(nodeUrl + path, changed));
+    if (!target.url) return track(original(nodeUrl + path, changed)); // the target is no Request object
     return track(optionsOf(target).then((held) => original(nodeUrl + path, { ...held, ...changed })));
   };
   return new Proxy(original, {
@@ -47,14 +49,16 @@ function redirecting(original, dispatcher) {
 }
 
 /**
- * Takes the key from a request to Discord that has passed no hook. It is too late to redirect it.
+ * Removes the node's key from a request that has passed none of the hooks, and is about to go to the real Discord. It
+ * is too late to redirect that request.
  * @param {any} message
  */
 function guard({ request }) {
   if (request.origin === nodeUrl || !discordUrl(request.origin)) return;
-  // The program would fail for a reason that misleads, or run beside its node with a token of its own.
+  // If this is the login of discord.js, the process ends. It would otherwise fail with a misleading error, or connect
+  // to Discord past its node with a token of its own.
   if (warnIfUnhooked(request.path, String(request.headers))) process.exit(1);
-  const isText = typeof request.headers === 'string'; // in undici 5
+  const isText = typeof request.headers === 'string'; // undici 5 has the headers as one text
   /** @type {unknown[]} */
   const fields = isText ? request.headers.split(/: |\r\n/) : request.headers;
   const secret = fields.find(isPrivate);
@@ -65,7 +69,7 @@ function guard({ request }) {
 }
 
 /**
- * Hooks a copy of undici, the library's HTTP client.
+ * Hooks a copy of undici, the HTTP client of discord.js.
  * @param {any} undici its exports
  */
 function hookUndici(undici) {
@@ -86,6 +90,7 @@ function hookNodeFetch(nodeFetch) {
   return nodeFetch.default;
 }
 
+/** Hooks the global fetch, and begins to guard the requests that pass no hook. */
 function hookFetch() {
   globalThis.fetch &&= redirecting(globalThis.fetch, () => undefined);
   created.subscribe(guard);

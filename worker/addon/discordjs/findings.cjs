@@ -1,4 +1,6 @@
-// Tells the node of state that a second process wouldn't share. The node warns if the owner has said there is none.
+// Reports findings to the botnode node. A finding is a sign that the program keeps state which a second process of the
+// same bot wouldn't share: a state file, a store in memory, or a database that it reads at its start. The node warns
+// the operator if it is configured to run two processes at once.
 'use strict';
 
 const { isProgramProcess } = require('./caller.cjs');
@@ -9,7 +11,7 @@ const link = require('./link.cjs');
 /** Packages that keep a database in memory, or lock it. */
 const CACHES = /\/node_modules\/(enmap|@joshdb|classic-level|leveldown|rocksdb|@?duckdb|@electric-sql\/pglite)\//;
 
-/** @type {Set<Kind>} */
+/** @type {Set<Kind>} the kinds that have been reported */
 const found = new Set();
 
 /** @param {Kind} kind */
@@ -25,14 +27,15 @@ function isFound(kind) {
 function reportFinding(kind, what) {
   if (found.has(kind)) return;
   found.add(kind);
-  // A script that migrates the database and exits keeps nothing of it.
+  // The program's processes report a finding even if they never log in, unless the finding is a database: a script that
+  // migrates the database and exits keeps nothing from it.
   link.sendFinding(kind, what, kind !== 'database' && isProgramProcess());
 }
 
 /**
- * Reports the first of some packages that the program has loaded.
+ * Reports a finding if the program has loaded one of some packages.
  * @param {Kind} kind
- * @param {RegExp} packages its first group is the name
+ * @param {RegExp} packages matches their files; its first group is the package's name
  */
 function findPackage(kind, packages) {
   for (const file of Object.keys(require.cache)) {

@@ -1,4 +1,12 @@
-// What a client gets from the gateway: events in their four modes, and the node's orders.
+// Stands between the gateway connections of a discord.js client and the client itself. The gateway is the botnode node,
+// which adds a mark to each event that says what this process is to do with it:
+//
+// "run" is the usual mode: the listeners are called, and the node is told when they have finished. "mute" only updates
+// the cache, since the event is finished already. "hold" updates the cache and keeps the listeners' calls, since
+// another process has the event and may die before it finishes. "feed" updates the cache and reaches only the listeners
+// that wait for a user, in an old process after a deploy.
+//
+// The node's orders come in the same stream, as events of the type BOTNODE.
 'use strict';
 
 const { RunningEvent, quit } = require('./events.cjs');
@@ -12,22 +20,33 @@ const { watchExits } = require('./reruns.cjs');
 const { feedWaits, watchCollectors, watchWaits } = require('./waits.cjs');
 const { outsideWork } = require('./work.cjs');
 
-/** @typedef {{ mode: 'run' | 'hold' | 'mute' | 'feed', pos: number, key: string }} Mark the field that the node adds */
-/** @typedef {{ active?: boolean, run?: number[], drop?: number[], confirm?: number[], pace?: number[] }} Order */
+/**
+ * The field that the node adds to an event. pos is the event's position, by which the node knows it.
+ * @typedef {{ mode: 'run' | 'hold' | 'mute' | 'feed', pos: number, key: string }} Mark
+ */
+/**
+ * An order of the node. The lists have the positions of events.
+ * @typedef {object} Order
+ * @property {boolean} [active] this process takes over, so a standby begins its work
+ * @property {number[]} [run] held events that are to run now
+ * @property {number[]} [drop] held events that another process has finished
+ * @property {number[]} [confirm] events whose beginning is to be reported
+ * @property {number[]} [pace] events for which the node wants to know when they have no work left
+ */
 
-/** @type {WeakMap<object, Feed>} by the WebSocketManagers of their clients */
+/** @type {WeakMap<object, Feed>} by the WebSocketManager of each client */
 const feeds = new WeakMap();
 
-/** The events of one client, of all its shards. */
+/** Receives the events of all shards of one client. */
 class Feed {
-  /** @type {Map<number, { key: string, dispatch: () => void }>} */
+  /** @type {Map<number, { key: string, dispatch: () => void }>} the held events, by position */
   #held = new Map();
   #timeoutMs;
-  /** @type {Set<number>} the events whose beginning the node wants to know */
+  /** @type {Set<number>} the events whose beginning is to be reported */
   #confirm = new Set();
-  /** @type {Set<number>} the events of which the node wants to know when they are idle */
+  /** @type {Set<number>} the events for which the node wants to know when they have no work left */
   #pace = new Set();
-  /** The program has destroyed the client. What still arrives is left to the next one. */
+  /** The program has destroyed the client. The events that still arrive are ignored, and run after the next login. */
   loggedOut = false;
 
   /**
@@ -40,9 +59,9 @@ class Feed {
   }
 
   /**
-   * Takes a packet before the library does.
+   * Handles a packet from the gateway, before discord.js sees it.
    * @param {{ t: string, d: any }} packet
-   * @param {() => void} dispatch gives it to the library
+   * @param {() => void} dispatch gives the packet to discord.js
    */
   receive({ t: type, d: data }, dispatch) {
     if (type === 'READY') this.loggedOut = false;
@@ -59,7 +78,8 @@ class Feed {
     } else if (mark.mode === 'feed') {
       feedWaits(dispatch, this.#timeoutMs);
     } else {
-      // An interaction brings objects for the cache that are older than the next event's, and may never be needed.
+      // A held interaction isn't given to discord.js until it runs. It may never be needed, and it would put objects
+      // into the cache that are older than those of the next event.
       const later = type === 'INTERACTION_CREATE' ? dispatch : keep(withhold(dispatch));
       this.#held.set(mark.pos, { key: mark.key, dispatch: later });
     }
@@ -112,7 +132,8 @@ function watchLogout(manager, feed) {
 }
 
 /**
- * Watches the program's start from now on, since it may begin to load before it logs in.
+ * Begins to watch the program's start, and does so again at each login. The program may begin to load its data before
+ * it logs in.
  * @param {any} clients the prototype of Client
  */
 function watchLogin(clients) {
@@ -120,14 +141,15 @@ function watchLogin(clients) {
   const login = clients.login;
   clients.login = function (/** @type {unknown[]} */ ...args) {
     watchStart();
-    return outsideWork(() => login.apply(this, args)); // or each packet of the gateway would count as loading
+    // The login itself is no part of the start, or each packet from the gateway would count as loading.
+    return outsideWork(() => login.apply(this, args));
   };
 }
 
 /**
  * Puts a Feed between each client and its connections.
  * @param {any} library the exports of discord.js
- * @param {() => import('./link.cjs').Welcome} welcome is called after the link has been opened
+ * @param {() => import('./link.cjs').Welcome} welcome returns the node's settings, once the link to it is open
  */
 function hookGateway({ Client, Collector, WebSocketManager: { prototype } }, welcome) {
   const { attachEvents, triggerClientReady } = prototype;
@@ -138,7 +160,8 @@ function hookGateway({ Client, Collector, WebSocketManager: { prototype } }, wel
   prototype.attachEvents = function () {
     attachEvents.call(this);
     const connections = this._ws;
-    // The node has no limit on IDENTIFY, and answers it late if the cluster has to follow new intents.
+    // The node doesn't limit the rate of IDENTIFY, so discord.js needn't wait between shards. And the node answers an
+    // IDENTIFY late if the cluster first has to reconnect with new intents, so there is no timeout.
     connections.options.buildIdentifyThrottler = () => ({ waitForIdentify: async () => {} });
     connections.options.readyTimeout = null;
     exposeEmitHook(this.client);

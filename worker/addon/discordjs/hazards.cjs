@@ -1,4 +1,6 @@
-// Tells the node that the program has a job or a port, which a pause ends before a successor starts beside it.
+// Reports hazards to the botnode node. A hazard is a periodic job or a listening port of the program. If the bot's next
+// process starts while this one runs, both would do the job, and the port would be taken. So the node first tells this
+// process to pause.
 'use strict';
 
 const { isProgramProcess } = require('./caller.cjs');
@@ -6,14 +8,20 @@ const link = require('./link.cjs');
 
 let reported = false;
 
-/** @param {string} file the one that sets the timer */
+/**
+ * Reports a periodic job, unless a hazard has been reported already.
+ * @param {string} file the file that has set the job's timer
+ */
 function reportJobHazard(file) {
   if (reported) return;
   reported = true;
   link.sendHazard(`runs a timer in ${file}`, isProgramProcess());
 }
 
-/** @param {unknown} port it counts even in a tool that never logs in */
+/**
+ * Reports a port. It is reported even by a process that never logs in, such as a dashboard beside the bot.
+ * @param {unknown} port
+ */
 function reportPortHazard(port) {
   reported = true;
   link.sendHazard(`listens on port ${port}`, true);

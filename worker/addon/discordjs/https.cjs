@@ -1,5 +1,5 @@
-// Hooks node:https, on which axios, node-fetch, got and superagent are built, and node:http, by which they may ask a
-// proxy.
+// Hooks node:https, so that the bot's own requests to Discord go to the botnode node. axios, node-fetch, got and
+// superagent are built on it. node:http is hooked too, since those packages use it to reach Discord through a proxy.
 'use strict';
 
 const http = require('node:http');
@@ -13,11 +13,11 @@ const { isPrivate } = require('./tokens.cjs');
 
 const plainRequest = http.request;
 const { hostname: host, port } = new URL(nodeUrl);
-/** It replaces the program's own, which speaks TLS or leads to a proxy. */
+/** The agent for requests to the node. It replaces the program's own agent, which speaks TLS or leads to a proxy. */
 const agent = new http.Agent();
 
 /**
- * Returns the arguments of request as one object.
+ * Returns the arguments of https.request as one object of options.
  * @param {any[]} args
  */
 function readOptions([first, second]) {
@@ -26,7 +26,8 @@ function readOptions([first, second]) {
 }
 
 /**
- * Keeps the current event open until a request has its answer. A listener would change how Node.js treats that.
+ * Keeps the current event from being reported as finished until a request has its response. It wraps emit, since adding
+ * a listener would change how Node.js treats the response.
  * @param {any} request
  */
 function follow(request) {
@@ -41,14 +42,16 @@ function follow(request) {
 }
 
 /**
- * Returns an agent that waits with the connection, since a request may get its Authorization by setHeader.
- * @param {any} own the agent that leads to Discord
+ * Returns an agent for a request that has no Authorization header yet, and may still get one through setHeader. That
+ * header decides whether the request goes to the node or to Discord. So the agent puts off the connection until the
+ * headers are written, or until the program waits for the socket.
+ * @param {any} own the program's agent, which leads to Discord
  * @param {URL} url
  */
 function waitingAgent(own, url) {
   const addRequest = (/** @type {any} */ request, /** @type {object} */ options) => {
     const connect = () => {
-      if (request.agent !== waiting) return;
+      if (request.agent !== waiting) return; // the request is connected already
       const redirected = !request.headersSent && pathAtNode(url, request.getHeader('authorization')?.toString());
       if (redirected) {
         for (const [name, value] of Object.entries(forNode({}))) request.setHeader(name, value);
@@ -67,7 +70,7 @@ function waitingAgent(own, url) {
       try {
         if (request.headersSent || request.destroyed || request.listenerCount('socket') > 0) connect();
       } catch {
-        // The token is refused again when the program writes, where it can catch that.
+        // The token has been refused. It is refused again when the program writes, where it can catch the error.
       }
     });
   };
@@ -76,8 +79,9 @@ function waitingAgent(own, url) {
 }
 
 /**
- * Makes a request to Discord's hosts, and returns undefined for any that needs no change.
- * @param {Function} send the original request
+ * Makes a request that is addressed to one of Discord's hosts, with the changes that it needs. Returns undefined if the
+ * request needs none, so that the caller makes it as usual.
+ * @param {Function} send the original function `request`
  * @param {unknown} globalAgent
  * @param {any[]} args
  * @returns {http.ClientRequest | undefined}
@@ -85,7 +89,7 @@ function waitingAgent(own, url) {
 function redirect(send, globalAgent, args) {
   const options = readOptions(args);
   const address = `https://${options.hostname ?? options.host}${options.path ?? ''}`;
-  const url = discordUrl(options.path) ?? discordUrl(address); // a proxy is asked for a whole address
+  const url = discordUrl(options.path) ?? discordUrl(address); // a proxy gets the whole address as the path
   if (!url) return undefined;
   const callback = args.find((arg) => typeof arg === 'function');
   const { headers, authorization } = readHeaders(options.headers);
@@ -95,7 +99,7 @@ function redirect(send, globalAgent, args) {
     const changed = { host, port, path, agent, method, signal, timeout, headers: forNode(headers) };
     return follow(plainRequest(changed, callback));
   }
-  if (isPrivate(authorization)) return send({ ...options, headers }, callback);
+  if (isPrivate(authorization)) return send({ ...options, headers }, callback); // without that header
   if (authorization || options.createConnection) return undefined;
   return send({ ...options, agent: waitingAgent(options.agent || globalAgent, url) }, callback);
 }

@@ -1,4 +1,6 @@
-// Reports and holds jobs: the work that no event causes, and that two processes would therefore both do.
+// Reports and pauses the program's jobs. A job is work that a timer starts and no event has caused, such as an hourly
+// announcement. While an old and a new process of the bot overlap during a deploy, both would do it. So the botnode
+// node is told that there are jobs, and has the old process pause them. timers.cjs decides which timers are jobs.
 'use strict';
 
 const { AsyncResource } = require('node:async_hooks');
@@ -8,51 +10,54 @@ const { setImmediate } = require('node:timers');
 const { cause, current, inEvent, runAs } = require('./events.cjs');
 const { reportJobHazard } = require('./hazards.cjs');
 
-/** So many timeouts before the library is ready are a hazard, too. */
-const MAX_EARLY = 1000;
+/** How many timeouts of the program's start are remembered. A further one is reported as a job at once. */
+const MAX_STARTUP_TIMEOUTS = 1000;
 
 /**
- * The timeouts of the program's start. They are a hazard only if they outlast it.
+ * The timeouts that the program has set during its start, each with the file that has set it. They count as jobs only
+ * if they outlast the start. The map is undefined once the start is over.
  * @type {Map<import('./types.cjs').Timer, string> | undefined}
  */
-let early = new Map();
-/** @type {Map<object, () => void>} one tick of each timer that has been due during the pause */
+let startupTimeouts = new Map();
+/** @type {Map<object, () => void>} for each timer that has been due during the pause, one call to make afterwards */
 const held = new Map();
 let paused = false;
 let streamsMarked = false;
 
 /**
- * @param {string} file
+ * Tells the node of a job. A timeout that is set during the program's start is only remembered for now.
+ * @param {string} file the file that has set the job's timer
  * @param {import('./types.cjs').Timer} [timeout] is given unless the timer repeats
  */
 function reportJob(file, timeout) {
-  if (timeout && early && early.size < MAX_EARLY) early.set(timeout, file);
+  if (timeout && startupTimeouts && startupTimeouts.size < MAX_STARTUP_TIMEOUTS) startupTimeouts.set(timeout, file);
   else reportJobHazard(path.basename(file));
 }
 
-/** Is called when the program's start is over. */
+/** Is called when the program's start is over, and reports the timeouts that are still pending as jobs. */
 function checkTimeouts() {
-  for (const [timer, file] of early ?? []) {
+  for (const [timer, file] of startupTimeouts ?? []) {
     if (!timer._destroyed) reportJob(file);
   }
-  early = undefined;
+  startupTimeouts = undefined;
 }
 
 /**
- * Runs a job's tick now, or when the pause is over.
+ * Runs the callback of a job's timer now. During a pause, it runs the callback when the pause is over.
  * @param {object} timer
- * @param {(late: boolean) => void} tick
+ * @param {(late: boolean) => void} tick the callback; late says that a pause has delayed it
  */
 function runJob(timer, tick, late = false) {
   held.delete(timer);
   if (paused) held.set(timer, AsyncResource.bind(() => runJob(timer, tick, true)));
-  else if (inEvent() && current()?.open) tick(late); // the event waits for its requests
+  else if (inEvent() && current()?.open) tick(late); // it stays a part of the event, which waits for its requests
   else runAs('job', () => tick(late));
 }
 
 /**
- * Lets the listeners of streams set timeouts during a pause. The context can't tell them from a loop of sleeps, since
- * both may stem from the program's start. It costs time, and so begins with the first pause.
+ * Marks the code that the listeners of streams run as caused by input, so that its timeouts aren't held during a pause.
+ * Without the mark, those timeouts look like a job's loop of sleeps, since both may stem from the program's start. The
+ * hook costs time, so it is installed only at the first pause.
  */
 function markStreams() {
   const prototype = /** @type {any} */ (Readable.prototype);
@@ -71,7 +76,7 @@ function pauseJobs() {
 
 function resumeJobs() {
   paused = false;
-  // Each has a turn of its own, since it may throw.
+  // Each callback gets a turn of the event loop for itself, so that an exception in one doesn't skip the others.
   for (const timer of held.keys()) setImmediate(() => held.get(timer)?.());
 }
 

@@ -1,15 +1,20 @@
-// Keeps the add-on in the children of a launcher that replaces NODE_OPTIONS, as cross-env and npm do.
+// Keeps botnode's add-on in the child processes of the bot. The add-on is loaded through NODE_OPTIONS, which a launcher
+// such as cross-env or npm may replace. A child without the add-on would connect to Discord directly.
 'use strict';
 
 const children = /** @type {any} */ (require('node:child_process'));
 
 const ADDON = `${__dirname}/addon.cjs`;
 const PRELOAD = `--require ${JSON.stringify(ADDON)}`;
-/** An assignment before a command of a shell. No quote precedes it, so it is no part of a text. */
+/**
+ * Matches an assignment to NODE_OPTIONS that stands before a command in a shell script. It doesn't match after a quote,
+ * so that nothing inside a quoted text is changed.
+ */
 const ASSIGNMENT = /(?<=^(?:[^'"`\\<]*[&;])?\s*(?:export +|env +)?(?:\w+=[\w./:-]* +)*)NODE_OPTIONS=/g;
 
 /**
- * Returns an environment with the add-on, unless the program has cleared it of botnode's variables too.
+ * Returns an environment whose NODE_OPTIONS load the add-on. It leaves the environment alone if the program has removed
+ * botnode's other variables too, since the child is then meant to run outside botnode.
  * @param {NodeJS.ProcessEnv} env
  */
 function restore(env) {
@@ -19,15 +24,16 @@ function restore(env) {
 }
 
 /**
- * Keeps the add-on in a script of package.json, such as `NODE_OPTIONS=--enable-source-maps node bot.js`.
- * @param {string[]} args
+ * Puts the add-on back into a script of package.json, such as `NODE_OPTIONS=--enable-source-maps node bot.js`.
+ * @param {string[]} args the child's command line, which is changed in place
  */
 function restoreInScript(args) {
-  if (!/(?:^|\/)(?:ba|da|z)?sh$/.test(args[0]) || args[1] !== '-c' || !args[2]?.includes('NODE_OPTIONS=')) return;
+  const runsShellScript = /(?:^|\/)(?:ba|da|z)?sh$/.test(args[0]) && args[1] === '-c';
+  if (!runsShellScript || !args[2]?.includes('NODE_OPTIONS=')) return;
   args[2] = args[2].replace(ASSIGNMENT, (name) => `${name}'${PRELOAD.replaceAll("'", "'\\''")} '`);
 }
 
-/** Bun gives its threads no preload by itself. */
+/** Loads the add-on in the worker threads of Bun, which don't inherit the preloads of their process. */
 function hookThreadsOfBun() {
   const threads = /** @type {any} */ (require('node:worker_threads'));
   threads.Worker = new Proxy(threads.Worker, {
@@ -38,7 +44,7 @@ function hookThreadsOfBun() {
 
 function hookLaunchers() {
   if (process.versions.bun) hookThreadsOfBun();
-  // All of spawn, fork and exec come here.
+  // spawn, fork and exec all call this method. Their synchronous forms don't, and are hooked below.
   const { prototype } = children.ChildProcess;
   const spawn = prototype.spawn;
   prototype.spawn = function (/** @type {{ args?: string[], envPairs?: string[] }} */ options) {

@@ -1,4 +1,6 @@
-// Hooks discord.js: its two ways to start, and the rest if this version has what that needs.
+// Hooks discord.js when the program has loaded it. The two ways to start a bot, Client.login and ShardingManager.spawn,
+// are always hooked: they first open the link to the botnode node, and then log in there with the node's key in place
+// of the bot's token. The hooks that follow events are added only if this version of discord.js has all they need.
 'use strict';
 
 const { key } = require('./environment.cjs');
@@ -15,7 +17,7 @@ const { checkLogin } = require('./tokens.cjs');
 const MAJOR = 14;
 
 /**
- * Makes login wait for the link, and use the key.
+ * Makes Client.login wait for the link to the node, and log in with the key.
  * @param {any} library
  * @param {() => Promise<void>} open opens the link
  */
@@ -25,10 +27,11 @@ function hookLogin({ Client }, open) {
   /** @this {any} */
   Client.prototype.login = async function (/** @type {unknown} */ given) {
     const token = given ?? this.token;
-    this.rest?.setToken?.(token); // a client that is refused mustn't send as the worker's bot
+    // If checkLogin refuses this client, its requests must not go out as those of botnode's bot.
+    this.rest?.setToken?.(token);
     checkLogin(token);
     this.token = key;
-    this.rest?.setToken?.(key); // a program may send requests without waiting for login
+    this.rest?.setToken?.(key); // the program may send requests without waiting for the login
     addClient(this);
     await open();
     return login.call(this, key);
@@ -36,7 +39,8 @@ function hookLogin({ Client }, open) {
 }
 
 /**
- * Gives the manager a link too: it must end with the node, and keep SIGTERM until its shards have finished.
+ * Gives a ShardingManager's process a link to the node, too. With that link it ends when the node does, and puts off
+ * SIGTERM until its shards have finished their events.
  * @param {any} library
  * @param {() => Promise<void>} open
  */
@@ -52,9 +56,9 @@ function hookManager({ ShardingManager }, open) {
 }
 
 /**
- * Returns what may go wrong with a copy of discord.js.
+ * Returns warnings of what may go wrong with this version of discord.js.
  * @param {any} library
- * @param {string} name
+ * @param {string} name the library's name and version
  * @returns {string[]}
  */
 function findWarnings(library, name) {
@@ -76,8 +80,8 @@ function hookLibrary(library, file) {
   const name = `discord.js ${library.version}`;
   const major = parseInt(library.version, 10);
   const lacks = findLacking(library);
-  // They are found before the hooks hide the library's code, and said at its first login: a dependency of the bot may
-  // load a copy of its own, and never log in with it.
+  // The warnings are found now, before the hooks hide the source of discord.js. They are printed only at the first
+  // login, since a dependency of the bot may load its own copy of discord.js and never log in with it.
   const warnings = findWarnings(library, name);
   /** @type {import('./link.cjs').Welcome} */
   let welcome = {};
@@ -86,7 +90,7 @@ function hookLibrary(library, file) {
     for (const warning of warnings.splice(0)) link.say(warning);
     welcome = await link.open({ library: name, lacks });
   };
-  hookRest(library, file); // in case its own file wasn't seen
+  hookRest(library, file); // in case the loading of @discordjs/rest itself wasn't seen
   hookLogin(library, open);
   hookManager(library, open);
   Object.assign(globalThis, { botnode: { eventKey: () => current()?.key } });

@@ -1,4 +1,6 @@
-// This process's link to its node. worker/link has the messages.
+// This process's link to its botnode node: a connection on which both send lines of JSON, after an HTTP upgrade. The Go
+// package worker/link defines the messages. The process ends when the link does, since the node may then have given its
+// events to another process.
 'use strict';
 
 const { EventEmitter } = require('node:events');
@@ -12,20 +14,25 @@ const { delaySigterm } = require('./sigterm.cjs');
 
 /** The wait before a node that isn't ready is asked again. */
 const RETRY_MS = 200;
-/** How long a program that has left may go on without its link, for its own handlers of SIGTERM. */
+/**
+ * How long a program that is stopping may go on after its link has ended, so that its handlers of SIGTERM can finish.
+ */
 const GRACE_MS = 10_000;
-/** Names this process or thread. A process id alone may be used again. */
+/** Names this process or thread at the node. It has the time, since a process id may be used again. */
 const PROCESS = `${process.pid}.${threadId}.${Date.now()}`;
 
-/** @typedef {{ standby?: boolean, timeout_ms?: number, load_timeout_ms?: number, process?: string }} Welcome */
+/**
+ * The node's answer to the first message, with its settings for this process.
+ * @typedef {{ standby?: boolean, timeout_ms?: number, load_timeout_ms?: number, process?: string }} Welcome
+ */
 
 /** @type {import('node:net').Socket | undefined} */
 let socket;
 /** @type {Promise<Welcome> | undefined} */
 let welcome;
-/** @type {Map<string, object>} the last hazard and the findings that wait for the link, by their kinds */
+/** @type {Map<string, object>} the reports that wait for the link to open: the last hazard, and findings by kind */
 const unsent = new Map();
-/** Emits the node's messages of a deploy, by their op. */
+/** Emits the node's orders during a deploy (pause, resume and linger), each under its name. */
 const orders = new EventEmitter();
 
 /**
@@ -36,29 +43,33 @@ function say(text) {
   try {
     writeSync(2, `botnode: ${text}\n`);
   } catch {
-    // The reader may have died with the node.
+    // The node reads standard error, and may have died.
   }
 }
 
 /**
- * Ends the process: another copy may have its events by now.
+ * Ends the process, because another process may have its events by now.
  * @param {string} why
  */
 function end(why) {
   say(`${why}; exiting`);
   if (isMainThread) process.exit(1);
-  process.kill(process.pid, 'SIGKILL'); // exit would end this thread alone
+  process.kill(process.pid, 'SIGKILL'); // in a worker thread, process.exit would end only that thread
 }
 
-/** @param {object} message */
+/**
+ * Sends a message to the node, if the link is open.
+ * @param {object} message
+ */
 function send(message) {
   socket?.write(`${JSON.stringify(message)}\n`);
 }
 
 /**
- * Reports a job or a port now, or when the link opens. That repeats it, since only a link can be paused.
- * @param {string} why continues "the program ..."
- * @param {boolean} urgent it is reported even if this process never has a link, like a dashboard beside the bot
+ * Reports a hazard, which is a periodic job or a port, now or when the link opens. Even if it has been posted, it is
+ * sent again on the link, since the node can pause a process only through its link.
+ * @param {string} why words that continue "the program ..."
+ * @param {boolean} urgent report it even if this process never opens a link, like a dashboard beside the bot
  */
 function sendHazard(why, urgent) {
   const message = { op: 'hazard', why, process: PROCESS };
@@ -68,10 +79,10 @@ function sendHazard(why, urgent) {
 }
 
 /**
- * Reports a finding now, or when the link opens.
+ * Reports a finding, which is state that a second process wouldn't share, now or when the link opens.
  * @param {string} kind
  * @param {string} what
- * @param {boolean} urgent as for a hazard
+ * @param {boolean} urgent report it even if this process never opens a link
  */
 function sendFinding(kind, what, urgent) {
   const message = { op: 'finding', kind, what };
@@ -80,7 +91,10 @@ function sendFinding(kind, what, urgent) {
   else unsent.set(kind, message);
 }
 
-/** @param {object} message */
+/**
+ * Sends one message to the node in a request of its own, without the link.
+ * @param {object} message
+ */
 function post(message) {
   const options = { method: 'POST', headers: { Authorization: `Bot ${key}` }, agent: new http.Agent() };
   const request = http.request(`${url}/botnode/addon`, options, (response) => response.resume());
@@ -89,7 +103,7 @@ function post(message) {
 }
 
 /**
- * Asks for the upgrade until the node takes or refuses it.
+ * Asks the node to upgrade a connection to a link, and asks again for as long as the node says that it isn't ready.
  * @param {(upgraded: import('node:net').Socket) => void} opened
  */
 function connect(opened) {
@@ -108,7 +122,8 @@ function connect(opened) {
 }
 
 /**
- * Reads the node's messages until the link ends.
+ * Reads the node's messages until the link ends. It also handles SIGTERM: it sends "leave", and lets the program have
+ * the signal only when the node has answered "left".
  * @param {import('node:net').Socket} link
  * @param {(welcome: Welcome) => void} welcomed
  */
@@ -123,7 +138,7 @@ function serve(link, welcomed) {
   lines.on('line', (line) => {
     const message = JSON.parse(line);
     if (message.op === 'welcome') {
-      link.unref(); // a program that has nothing left to do ends as ever
+      link.unref(); // the link alone must not keep alive a program that has nothing left to do
       for (const report of unsent.values()) send(report);
       welcomed(message);
     } else if (message.op === 'left' && !left) {
@@ -144,15 +159,16 @@ function serve(link, welcomed) {
 
 /**
  * Opens the link, unless it is open. If that fails, the process ends.
- * @param {{ library: string, lacks?: string }} hello
+ * @param {{ library: string, lacks?: string }} hello the library's version, and a needed name that it lacks
  * @returns {Promise<Welcome>}
  */
 function open(hello) {
   welcome ??= new Promise((resolve) => {
     connect((upgraded) => {
       socket = upgraded.setNoDelay();
-      const hooked = !hello.lacks && !process.versions.bun;
-      send({ op: 'hello', confirms: true, process: hooked ? PROCESS : undefined, ...hello });
+      // Only a process that names itself gets the orders of a deploy.
+      const canPause = !hello.lacks && !process.versions.bun;
+      send({ op: 'hello', confirms: true, process: canPause ? PROCESS : undefined, ...hello });
       serve(socket, resolve);
     });
   });

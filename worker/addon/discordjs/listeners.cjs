@@ -1,25 +1,27 @@
-// The calls of the program's listeners: they are awaited for a running event, and withheld for any other.
+// Replaces `emit` in the classes of discord.js, to control the calls of the program's listeners. For an event that runs
+// in this process, the listeners' promises are awaited, so that botnode knows when the event is finished. For an event
+// that only updates the cache here, the calls are withheld.
 'use strict';
 
 const { EventEmitter, captureRejectionSymbol, errorMonitor } = require('node:events');
 const { count, current } = require('./events.cjs');
 const { isWait, reportUsed } = require('./used.cjs');
 
-/** @typedef {{ emitter: EventEmitter, name: string | symbol, args: any[] }} Call */
-/** @typedef {(call: Call, error: unknown) => void} Rejected */
+/** @typedef {{ emitter: EventEmitter, name: string | symbol, args: any[] }} Call one call of emit */
+/** @typedef {(call: Call, error: unknown) => void} Rejected handles a listener's rejected promise */
 
 /** The key under which a hooked class has its Rejected. */
 const REJECTED = Symbol('rejected');
 
 /**
- * Takes the calls that are withheld, while withhold runs.
+ * Collects the calls of emit while the function withhold runs. It is undefined at all other times.
  * @type {Call[] | undefined}
  */
 let withheld;
 
 /**
- * Runs a function of the library, and returns the calls that it would have made. discord.js updates its caches
- * before it emits, not in listeners, so they stay right.
+ * Lets discord.js process an event without calling any listener, and returns the calls that it would have made. The
+ * caches stay right, since discord.js updates them before it emits, and not in listeners.
  * @param {() => void} dispatch
  */
 function withhold(dispatch) {
@@ -29,7 +31,8 @@ function withhold(dispatch) {
   try {
     dispatch();
   } catch {
-    // An event that the library can't parse would end every copy that follows, even once it is a dead letter.
+    // The error isn't thrown. An event that discord.js can't parse would otherwise end every later process that catches
+    // up on it, even after the node has given that event up.
     count('failed');
   }
   withheld = undefined;
@@ -37,7 +40,7 @@ function withhold(dispatch) {
 }
 
 /**
- * Does what Node.js does for a plain emitter.
+ * Leaves the rejection unhandled, as Node.js does for a plain emitter.
  * @type {Rejected}
  */
 function leaveUnhandled(_, error) {
@@ -45,7 +48,7 @@ function leaveUnhandled(_, error) {
 }
 
 /**
- * Does what Node.js does for an emitter with captureRejections, which a client is.
+ * Emits the rejection as an error, as Node.js does for an emitter with captureRejections, such as a client.
  * @type {Rejected}
  */
 function emitAsError({ emitter, name, args }, error) {
@@ -64,11 +67,11 @@ function emitAsError({ emitter, name, args }, error) {
  * @param {Call} call
  */
 function callListener(event, listener, call) {
-  const waits = isWait(listener);
-  if (waits) event.seenByWait = true;
+  const waitsForUser = isWait(listener);
+  if (waitsForUser) event.seenByWait = true;
   const result = listener.apply(call.emitter, call.args);
-  // A temporary listener removes itself when it has its answer.
-  if (waits && !call.emitter.rawListeners(call.name).includes(listener)) reportUsed();
+  // A listener that waits for a user removes itself when it has got its answer.
+  if (waitsForUser && !call.emitter.rawListeners(call.name).includes(listener)) reportUsed();
   if (typeof result?.then !== 'function') return;
   event.retain('listeners');
   result.then(
@@ -91,7 +94,7 @@ function callListeners(event, listeners, call) {
 }
 
 /**
- * Replaces emit for a class of the library, since that of Node.js drops what listeners return.
+ * Replaces emit for a class of discord.js. The emit of Node.js drops the promises that listeners return.
  * @param {{ prototype: EventEmitter }} emitters
  * @param {Rejected} rejected
  */
@@ -122,7 +125,8 @@ function hookListeners(library) {
 }
 
 /**
- * Removes the `emit` that Bun gives each emitter with captureRejections, since it hides the hook of the class.
+ * Removes the `emit` that Bun gives to each emitter with captureRejections as a property of its own. That property
+ * would hide the hooked emit of the class.
  * @param {EventEmitter} client
  */
 function exposeEmitHook(client) {

@@ -1,6 +1,9 @@
-// Decides when the program has loaded: when its own files await nothing and have no timer pending, its requests and
-// queries have ended, and whatever else it has begun has been silent for QUIET_MS. Waits for events, and the sleeps
-// that sleeps.cjs puts in the background, don't count.
+// Decides when the program has loaded: when it has finished the work that it begins at its start, such as reading its
+// settings from a database. The botnode node sends no events before that, since they would meet a bot that isn't ready.
+//
+// The program has loaded when its own files await nothing and have no timer pending, its requests and queries have
+// ended, and whatever else it has begun has been silent for QUIET_MS. Waits for Discord's events don't count. Neither
+// do the sleeps that sleeps.cjs puts in the background, such as those of an endless loop.
 'use strict';
 
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
@@ -11,43 +14,49 @@ const { Work, currentWork, newestPromise, outsideWork } = require('./work.cjs');
 
 /** @typedef {import('./promises.cjs').PromiseRecord} PromiseRecord */
 
+/** How long the program's remaining work has to be silent for the program to count as loaded. */
 const QUIET_MS = 300;
-/** How long something counts that may be a load, or may never end: a query without an answer, an unknown await. */
+/** How long something counts as loading that may also never end: a query without an answer, or an unknown await. */
 const DOUBT_MS = 3000;
 const POLL_MS = 20;
-/** How long a process is watched that doesn't load discord.js, such as a script of the program. */
+/** How long a process is watched if it doesn't load discord.js, such as a script that the program runs. */
 const LIBRARY_MS = 5000;
-/** How long a process is watched that doesn't log in, such as a sharding manager. */
+/** How long a process is watched if it doesn't log in, such as a sharding manager. */
 const LOGIN_MS = 60_000;
-/** How many frames lead from the hook, through a collector's constructor, to the program. */
+/** How many frames of a stack are needed to get from a hook, through a collector's constructor, to the program. */
 const DEPTH = 20;
 /** How many promises a call such as events.once makes, at most, before it adds its listener. */
 const MAX_WRAPPERS = 4;
-/** The callback of a timer that limits the time of other work. The promise around it is no sleep. */
+/** Matches the source of a timer's callback that limits the time of other work. The promise around it is no sleep. */
 const TIME_LIMIT = /\brej(?:ect)?\b|Error\b/;
 
-/** @type {Start | undefined} */
+/** @type {Start | undefined} is undefined while no start is being watched */
 let start;
 
+/** The program's start, while it is being watched. */
 class Start {
   work = new Work();
   sleeps = new Sleeps();
-  /** A listener may never return, since something awaits an event or sleeps in the background. */
+  /** A ready listener may never return, since something awaits an event or sleeps in the background. */
   mayNeverReturn = false;
   /** How many calls of whenLoaded haven't ended. */
   waiters = 0;
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
 
-  /** @param {number} ms how long from now it is watched, unless whenLoaded is called */
+  /**
+   * Watches the start for a time from now. After that the watching stops, unless whenLoaded is waiting.
+   * @param {number} ms
+   */
   watchFor(ms) {
     clearTimeout(this.#timer);
     this.#timer = outsideWork(() => setTimeout(() => this.stopUnlessAwaited(), ms).unref());
   }
 
   /**
-   * @param {boolean} listening a ready listener hasn't returned
-   * @param {number} deadline
+   * Reports whether the program is still loading.
+   * @param {boolean} listening a ready listener hasn't returned yet
+   * @param {number} deadline when the wait ends anyway, by performance.now(). What ends later isn't waited for.
    */
   isLoading(listening, deadline) {
     const { work } = this;
@@ -59,14 +68,15 @@ class Start {
     for (const continuation of work.continuations) {
       if (this.#awaitsLoad(continuation, deadline)) return true;
     }
-    // The listener may be a package's, whose awaits aren't counted.
+    // A ready listener counts by itself, since it may be a package's, whose awaits aren't counted above.
     if (listening && !this.mayNeverReturn) return true;
     const silentSince = work.isIdle() ? work.lastInputAt : work.lastActiveAt;
     return now - silentSince < QUIET_MS;
   }
 
   /**
-   * Reports whether the program waits here for something that may be a load.
+   * Reports whether a pending `await` or `then` is the program's, and waits for something that may be a part of
+   * loading.
    * @param {PromiseRecord} continuation
    * @param {number} deadline
    */
@@ -77,12 +87,13 @@ class Start {
     if (parent?.awaitsEvent || sleep?.inBackground) return false;
     if (!continuation.hasStack) return age < DOUBT_MS;
     if (!continuation.isOfProgram() || parent?.isDerived() || continuation.hasLostRace()) return false;
-    // Reading the source takes time, which most awaits are spared.
+    // neverGoesOn reads the source, which takes time. So it is asked only about awaits that have lasted for a while.
     const outlastsStart = sleep ? sleep.dueAt > deadline : age >= QUIET_MS && continuation.neverGoesOn();
     if (outlastsStart) this.mayNeverReturn = true;
     return !outlastsStart;
   }
 
+  /** Stops watching the start and frees its memory, unless whenLoaded is waiting. */
   stopUnlessAwaited() {
     if (this.waiters > 0) return;
     clearTimeout(this.#timer);
@@ -93,7 +104,7 @@ class Start {
 }
 
 /**
- * Returns the promises that calls on the stack have just made, and are about to return to the program.
+ * Returns the promises that the calls on a stack have just made, and are about to return to the program.
  * @param {Stack} stack
  */
 function promisesUnder(stack) {
@@ -108,13 +119,17 @@ function promisesUnder(stack) {
   return found;
 }
 
-/** @param {Stack} stack reports whether it is in the function that was given to `new Promise` */
+/**
+ * Reports whether a stack is inside an executor, which is the function that was given to `new Promise`.
+ * @param {Stack} stack
+ */
 function inExecutor(stack) {
   return stack.frames.some((frame) => frame.source === 'engine' && frame.name === 'Promise');
 }
 
 /**
- * Reports whether that function has itself called the add-on. TypeScript's __awaiter runs whole functions in one.
+ * Reports whether an executor has itself called the add-on's hook. Being somewhere inside an executor isn't enough,
+ * since TypeScript's __awaiter runs whole async functions in one.
  * @param {Stack} stack
  */
 function isCalledByExecutor(stack) {
@@ -127,20 +142,22 @@ function currentStart() {
   return start && currentWork() === start.work ? start : undefined;
 }
 
-/** Makes all that the running code goes on to do a part of the start. */
+/** Makes all that the running code goes on to do a part of the start, and watches the start for ms from now. */
 function watchStart(ms = LOGIN_MS) {
   start ??= new Start();
   start.watchFor(ms);
   start.work.includeCaller();
 }
 
-/** Is called before the program's first line, since it may begin a load before it loads discord.js. */
+/**
+ * Is called before the program's first line, since the program may begin to load its data before it imports discord.js.
+ */
 function watchProgram() {
   watchStart(LIBRARY_MS);
 }
 
 /**
- * Calls the ready listeners as a part of the start. whenLoaded has to follow.
+ * Calls the ready listeners as a part of the start. The caller has to call whenLoaded afterwards.
  * @param {() => void} callListeners
  */
 function runStart(callListeners) {
@@ -151,7 +168,7 @@ function runStart(callListeners) {
 }
 
 /**
- * Runs code as a part of the start, unless that is over.
+ * Runs code as a part of the start. If the start is over, it just runs the code.
  * @template T
  * @param {() => T} code
  */
@@ -160,10 +177,11 @@ function joinStart(code) {
 }
 
 /**
- * Sets a timer of the program's own files or of a package for sleeping, and notes it if the program is starting.
- * @param {() => import('./types.cjs').Timer} set
+ * Sets a timer for the program's own files, or for a package that sleeps on their behalf. If the program is starting,
+ * the timer is noted as a sleep, which may delay the moment at which the program has loaded.
+ * @param {() => import('./types.cjs').Timer} set sets the timer
  * @param {unknown} ms
- * @param {Function} [callback] the timer of a promise has none
+ * @param {Function} [callback] is missing for a timer that only resolves a promise
  */
 function setSleep(set, ms, callback) {
   const starting = currentStart();
@@ -179,7 +197,10 @@ function setSleep(set, ms, callback) {
   return sleep.timer;
 }
 
-/** Is called when a listener is added to a client or a collector. */
+/**
+ * Is called when a listener is added to a client or a collector. If that happens inside `new Promise` during the start,
+ * that promise waits for an event of Discord, and so is no part of loading.
+ */
 function noteListener() {
   const starting = currentStart();
   if (!starting || !newestPromise()) return;
@@ -206,7 +227,8 @@ function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
   const check = (first = false) => {
     if (performance.now() < deadline && awaited.isLoading(isListening(), deadline)) {
       if (first) onBusy();
-      // Timers run before input is read. After a blocked event loop, that would look like silence.
+      // Timers run before input is read. After a blocked event loop, a check in the timer itself would mistake the
+      // unread input for silence. setImmediate runs after the input.
       setTimeout(() => setImmediate(check), POLL_MS).unref();
       return;
     }

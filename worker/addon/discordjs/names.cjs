@@ -1,8 +1,10 @@
-// The names of discord.js that the add-on uses, many of them private. Version 14.10 is the first that has them all.
-// "a in B" is a field of instances, which is looked for in the source of B.
+// Lists the names inside discord.js that the add-on relies on, many of them private, and checks which of them the
+// installed version lacks. Version 14.10 is the first that has them all.
+//
+// "B.a" is a method or a property of B. "a in B" is a field of B's instances, which is looked for in the source of B.
 'use strict';
 
-/** Without one of these, events can't be followed. */
+/** Without any one of these, the add-on can't tell when an event is finished. */
 const NEEDED = [
   'WebSocketManager.attachEvents',
   'WebSocketManager.triggerClientReady',
@@ -20,7 +22,7 @@ const NEEDED = [
   'rest in Client',
 ];
 
-/** The others, by what happens without them. */
+/** The names that the add-on can do without, grouped by what happens if one is missing. */
 const WANTED = {
   'shards may start slowly': [
     'ShardingManager.spawn',
@@ -48,22 +50,23 @@ const WANTED = {
 };
 
 /**
+ * Reports whether discord.js has a name, in one of the two forms above.
  * @param {any} library
  * @param {string} name
  */
 function has(library, name) {
-  const [field, user] = name.split(' in ');
-  if (user) return new RegExp(`\\b${field}\\b`).test(String(library[user]));
+  const [field, className] = name.split(' in ');
+  if (className) return new RegExp(`\\b${field}\\b`).test(String(library[className]));
   const [type, member] = name.split('.');
   try {
     return (library[type]?.prototype ?? library[type])?.[member] !== undefined;
   } catch {
-    return true; // a getter, which needs an instance
+    return true; // the name is a getter, which has failed for lack of an instance
   }
 }
 
 /**
- * Returns the first needed name that the library lacks.
+ * Returns the first of the NEEDED names that discord.js lacks, or undefined.
  * @param {any} library
  */
 function findLacking(library) {
@@ -71,7 +74,7 @@ function findLacking(library) {
 }
 
 /**
- * Returns the other names that the library lacks, each with its consequence.
+ * Returns the WANTED names that discord.js lacks, each with its consequence.
  * @param {any} library
  */
 function findLimits(library) {

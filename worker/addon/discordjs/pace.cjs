@@ -1,18 +1,23 @@
-// Tells the node when an event of a backlog has no work left, so that the next one needn't wait any longer.
+// Tells the botnode node when an event of a backlog is idle: when none of the work that it has begun is left, awaited
+// or not. After a restart, the node sends the events that have piled up one after the other, so that two commands which
+// were seconds apart don't run at once. The report lets the next event go without further waiting.
 'use strict';
 
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
 const link = require('./link.cjs');
 const { Work, outsideWork } = require('./work.cjs');
 
-/** The node waits no longer for an event, so it isn't watched any longer. */
+/** How long an event is watched. The node doesn't wait longer than this for it anyway. */
 const WATCH_MS = 1000;
 
-/** @type {Map<number, { work: Work, timer: NodeJS.Timeout }>} by the events' positions */
+/** @type {Map<number, { work: Work, timer: NodeJS.Timeout }>} by the position with which the node names an event */
 const watched = new Map();
 let scheduled = false;
 
-/** @param {number} position */
+/**
+ * Stops watching an event.
+ * @param {number} position
+ */
 function forget(position) {
   const event = watched.get(position);
   watched.delete(position);
@@ -20,6 +25,7 @@ function forget(position) {
   event?.work.stop();
 }
 
+/** Reports the watched events that have become idle. */
 function report() {
   scheduled = false;
   const events = [...watched].filter(([, { work }]) => work.isIdle()).map(([position]) => position);
@@ -39,7 +45,7 @@ function scheduleReport() {
  * @param {() => void} dispatch
  */
 function runPaced(position, dispatch) {
-  forget(position); // after a new login it may come again
+  forget(position); // after a new login, the same event may come again
   const timer = setTimeout(forget, WATCH_MS, position).unref();
   const work = new Work(scheduleReport);
   watched.set(position, { work, timer });

@@ -1,4 +1,7 @@
-// Tells the node when a client is ready and when its program has loaded, and puts off a standby's start.
+// Tells the botnode node when a client has logged in, and when its program has loaded and can take events.
+//
+// A standby is a spare process that logs in and then waits to take over. It must not start the program's own work
+// meanwhile. So this file puts off a standby's ready listeners until the node makes it active.
 'use strict';
 
 const { setImmediate, setTimeout } = require('node:timers');
@@ -12,15 +15,15 @@ const { NO_EVENT } = require('./waits.cjs');
 
 /** The events in whose listeners programs start their own work. */
 const START = new Set(['shardReady', 'ready', 'clientReady']);
-/** How long the start is watched if the node names no time. */
+/** How long the program may take to load, if the node names no time. */
 const LOAD_TIMEOUT_MS = 10_000;
-/** How long a client without listeners is checked for one, and how often. */
+/** How long a client without listeners is waited for to add one, and how often that is checked. */
 const LISTENER_TIMEOUT_MS = 10_000;
 const POLL_MS = 50;
 
 /**
- * Calls ready when the client has a listener for events, or after LISTENER_TIMEOUT_MS. A script that only logs in and
- * out would otherwise use up the events that wait for the bot.
+ * Calls ready when the client has a listener for one of Discord's events, or after LISTENER_TIMEOUT_MS. Without this
+ * wait, a script that only logs in and out would use up the events that are meant for the bot.
  * @param {any} client
  * @param {() => void} ready
  */
@@ -36,14 +39,15 @@ class Readiness {
   #client;
   #timeoutMs;
   /**
-   * The calls that a standby has put off. It is undefined in any other copy, and once a standby is active.
+   * The calls of ready listeners that a standby has put off. It is undefined in a process that isn't a standby, and
+   * once a standby has become active.
    * @type {(() => void)[] | undefined}
    */
   #putOff;
   /** @type {RunningEvent | undefined} is open while the ready listeners run */
   #listeners;
   #reportedStandby = false;
-  /** Counts the logouts. A report that was due for an earlier login isn't sent. */
+  /** Counts the logouts, so that a report that was due for an earlier login isn't sent. */
   #logouts = 0;
 
   /**
@@ -57,7 +61,10 @@ class Readiness {
     this.#hookEmit();
   }
 
-  /** @param {() => void} emitReady has the library call the ready listeners */
+  /**
+   * Is called when discord.js has connected all shards.
+   * @param {() => void} emitReady has discord.js call the ready listeners
+   */
   libraryReady(emitReady) {
     this.#callListeners([emitReady]);
     setImmediate(whenListening, this.#client, () => {
@@ -66,26 +73,33 @@ class Readiness {
     });
   }
 
-  /** Calls the listeners that a standby has put off. */
+  /** Is called when this process takes over. It calls the listeners that a standby has put off. */
   activate() {
     const calls = this.#putOff;
     this.#putOff = undefined;
     if (!calls) return;
     stopWatchingDatabases();
     this.#callListeners(calls);
-    // The node knows that a standby has yet to load. If it hasn't heard of one, the first report is still to come.
+    // If the node has been told that this is a standby, it knows that the loading comes now, and only needs to hear of
+    // its end. Otherwise libraryReady is still to send the first report.
     if (this.#reportedStandby) this.#whenLoaded(() => {}, () => this.#report({ shards: this.#shards() }));
   }
 
+  /** Is called when the program has destroyed the client, which may then log in again. */
   loggedOut() {
     this.#logouts++;
-    // The library reports only its first login as ready.
+    // discord.js emits `ready` only after its first login, so later logins are noticed by `shardReady`.
     this.#client.on('shardReady', (/** @type {number} */ id) => this.#reportLoading([id]));
   }
 
+  /**
+   * Hooks the client's events in START, so that their listeners run as a part of the start, or are put off in a
+   * standby.
+   */
   #hookEmit() {
     const client = this.#client;
-    // Under ShardingManager the first listener is the library's. The next shard isn't started until it is called.
+    // Under a ShardingManager, the first listener of shardReady is that of discord.js, which tells the manager. It
+    // can't be put off, since the manager starts the next shard only after that.
     const [tellManager] = this.#putOff && client.shard ? client.listeners('shardReady') : [];
     if (tellManager) client.off('shardReady', tellManager);
     const emit = client.emit;
@@ -99,7 +113,10 @@ class Readiness {
     };
   }
 
-  /** @param {(() => void)[]} calls */
+  /**
+   * Makes calls that run ready listeners, as a part of the start.
+   * @param {(() => void)[]} calls
+   */
   #callListeners(calls) {
     if (calls.length === 0) return; // a standby has become active before it was ready
     const listeners = new RunningEvent();
@@ -117,16 +134,21 @@ class Readiness {
   #reportStandby() {
     this.#reportedStandby = true;
     this.#report({ shards: this.#shards(), standby: true });
-    // What it began before its login is watched to its end, in case it becomes active meanwhile.
+    // The loading that a standby has begun before its login is watched to its end, in case the standby becomes active
+    // meanwhile.
     this.#whenLoaded(() => {}, () => {});
   }
 
-  /** @param {number[]} shards */
+  /**
+   * Reports these shards as ready when the program has loaded. If that takes time, it first reports them as busy.
+   * @param {number[]} shards
+   */
   #reportLoading(shards) {
     this.#whenLoaded(() => this.#report({ shards, busy: true }), () => this.#report({ shards }));
   }
 
   /**
+   * Calls loaded when the program has loaded, and before that onBusy if it hasn't yet. A logout cancels both.
    * @param {() => void} onBusy
    * @param {() => void} loaded
    */
@@ -139,7 +161,10 @@ class Readiness {
     whenLoaded({ timeoutMs: this.#timeoutMs, isListening, onBusy: unlessLoggedOut(onBusy) }, unlessLoggedOut(loaded));
   }
 
-  /** @param {{ shards: number[], busy?: boolean, standby?: boolean }} fields */
+  /**
+   * Sends the message "ready", after the reports of the databases, caches and jobs that the program has by now.
+   * @param {{ shards: number[], busy?: boolean, standby?: boolean }} fields
+   */
   #report(fields) {
     findCaches();
     findDrivers();

@@ -1,4 +1,5 @@
-// Which requests go to the node, and with what headers.
+// Decides which of the program's HTTP requests go to the botnode node in place of Discord, and gives them the headers
+// that the node needs. The bot's own requests to Discord's API go to the node. All others go out as usual.
 'use strict';
 
 const { url: nodeUrl, key } = require('./environment.cjs');
@@ -13,7 +14,8 @@ const CALLBACK = /^\/interactions\/\d+\/[^/]+\/callback/;
 const WEBHOOK = /^\/webhooks\/(\d+)\//;
 
 /**
- * The clients that have logged in. They know the application's id, which the webhooks of interactions have too.
+ * The clients that have logged in. They know the application's id, by which the webhooks of the bot's interactions are
+ * recognised.
  * @type {Set<{ application?: { id: string } | null }>}
  */
 const clients = new Set();
@@ -24,7 +26,8 @@ function addClient(client) {
 }
 
 /**
- * Reports whether a request is the bot's own, and not one of OAuth2, of another bot or to a foreign webhook.
+ * Reports whether a request is the bot's own. It isn't if it uses OAuth2 or another bot's token, or goes to a webhook
+ * that doesn't belong to one of the bot's interactions.
  * @param {string} route the path after the API's version
  * @param {string | undefined} authorization
  */
@@ -35,7 +38,8 @@ function isForNode(route, authorization) {
 }
 
 /**
- * @param {any} headers an object, pairs, or names and values in turn
+ * Returns headers as pairs of a name and a value.
+ * @param {any} headers an object, a list of pairs, or a flat list of names and values
  * @returns {Iterable<any[]>}
  */
 function pairsOf(headers) {
@@ -45,7 +49,7 @@ function pairsOf(headers) {
 }
 
 /**
- * Returns headers in any of their forms as an object, and the Authorization apart.
+ * Takes headers in any of their forms. Returns the Authorization header by itself, and the others as an object.
  * @param {any} given
  */
 function readHeaders(given) {
@@ -60,7 +64,8 @@ function readHeaders(given) {
 }
 
 /**
- * Adds the key and the current event to the headers of a request.
+ * Adds two headers to a request for the node: the key that stands for the bot's token, and the event that has caused
+ * the request. That event is marked as late if it has been reported as finished already.
  * @param {Record<string, string>} headers
  */
 function forNode(headers) {
@@ -73,7 +78,8 @@ function forNode(headers) {
 }
 
 /**
- * Returns a pool of connections to the node, which holds a request for as long as a rate limit or an election takes.
+ * Returns a pool of connections to the node. It has no timeout, since the node holds a request for as long as a rate
+ * limit or the election of a leader takes.
  * @param {any} undici
  */
 function nodeAgent(undici) {
@@ -81,7 +87,7 @@ function nodeAgent(undici) {
 }
 
 /**
- * Returns an address at one of Discord's hosts or of the node's API, and undefined for any other.
+ * Returns the target as a URL if it is at one of Discord's hosts, or is the node's API. Otherwise returns undefined.
  * @param {unknown} target
  */
 function discordUrl(target) {
@@ -95,12 +101,13 @@ function discordUrl(target) {
  * @param {string | undefined} authorization
  */
 function pathAtNode({ origin, hostname, pathname, search }, authorization) {
-  const isApi = VERSION.test(pathname) && (origin === nodeUrl || API_HOST.test(hostname));
+  const isApiHost = origin === nodeUrl || API_HOST.test(hostname);
+  const isApi = isApiHost && VERSION.test(pathname);
   return isApi && isForNode(pathname.replace(VERSION, ''), authorization) ? pathname + search : undefined;
 }
 
 /**
- * Warns if a request is the login of a discord.js that the add-on hasn't found, and reports whether it is.
+ * Reports whether a request is the login of a discord.js that the add-on hasn't hooked, and prints a warning if so.
  * @param {string} path
  * @param {string} [userAgent]
  */

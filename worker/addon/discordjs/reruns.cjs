@@ -1,9 +1,11 @@
-// Finds the events that must not run again in the next process. waits.cjs finds those that wait for a user.
+// Finds the events that must not run again. If the process ends in the middle of an event, the botnode node normally
+// gives that event to the next process. That is wrong for an event that has itself ended the process, such as a command
+// to restart: it would end the next process too. waits.cjs finds the other case, events that wait for a user.
 'use strict';
 
 const { current, quit } = require('./events.cjs');
 
-/** Reports an exit on purpose, and an event that ends the process: it would end the next one too. */
+/** Tells the node when the program exits on purpose, or when an event ends the process with an error or a SIGINT. */
 function watchExits() {
   process.on('exit', (code) => {
     if (Number(code) === 0) quit();

@@ -1,4 +1,6 @@
-// Hooks @discordjs/rest: a request keeps its event open from the library's queue on, and the node does the limiting.
+// Hooks @discordjs/rest, with which discord.js makes its requests. The bot's requests go to the botnode node, which
+// takes care of rate limits. Each request keeps its event from being reported as finished, from the moment at which it
+// enters the library's queue.
 'use strict';
 
 const { url, key } = require('./environment.cjs');
@@ -8,13 +10,14 @@ const { NEVER_MS } = require('./timers.cjs');
 const { transport } = require('./transport.cjs');
 
 /**
- * The options of a REST object that talks to the node. The node finishes a request whose client has given up, and
- * takes a second try for a new request. So a timeout or a retry could double it.
+ * The options of a REST object that talks to the node. It has no timeout and no retries, because they could double a
+ * request: the node finishes a request even if its client has given up, and takes a second try for a new request.
  */
 const OPTIONS = { api: `${url}/api`, timeout: NEVER_MS, retries: 0, globalRequestsPerSecond: Infinity };
 
 /**
- * For each REST object that talks to the node, one with its former options. That sends what isn't for the node.
+ * For each REST object that was pointed at the node, a twin with its former options. The twin sends the requests that
+ * aren't for the node, such as those with another bot's token.
  * @type {WeakMap<object, any>}
  */
 const originals = new WeakMap();
@@ -25,15 +28,18 @@ const hooked = new WeakSet();
 
 /** @typedef {{ REST: any, setToken: Function, makeRequest: Function }} Library */
 
-/** @param {any} rest version 1 has two objects, and sends through undici alone */
+/**
+ * Returns the object that has a REST object's options. In version 1 of the package, that is a separate one.
+ * @param {any} rest
+ */
 function managerOf(rest) {
   return rest.requestManager ?? rest;
 }
 
 /**
- * Returns the Authorization that a request would have without the add-on.
+ * Returns the Authorization header that a request would have without the add-on.
  * @param {any} rest
- * @param {any} request its auth may be an object from discord.js 15 on
+ * @param {any} request from discord.js 15 on, its field auth may be an object
  */
 function authorizationOf(rest, { auth, authPrefix, headers }) {
   const { options } = managerOf(rest);
@@ -53,14 +59,17 @@ function convert(rest, { REST, makeRequest }) {
   originals.set(rest, original);
   const former = options.makeRequest;
   Object.assign(options, OPTIONS);
-  // A request for Discord may be in the queue already.
-  options.makeRequest = (/** @type {string} */ target, /** @type {any} */ init) =>
-    (target.startsWith(OPTIONS.api) || init.headers.Authorization?.includes(key) ? makeRequest : former)(target, init);
+  options.makeRequest = (/** @type {string} */ target, /** @type {any} */ init) => {
+    // A request that isn't for the node may have been in the queue before the change.
+    const goesToNode = target.startsWith(OPTIONS.api) || init.headers.Authorization?.includes(key);
+    return goesToNode ? makeRequest(target, init) : former(target, init);
+  };
 }
 
 /**
- * Returns the REST object that is to send a request.
- * @param {any} rest the one that the program has asked
+ * Returns the REST object that is to send a request. That is the program's own, unless the request isn't for the node
+ * and the program's object has been pointed there.
+ * @param {any} rest the object on which the program has made the request
  * @param {any} request
  * @param {Library} library
  */
@@ -68,7 +77,7 @@ function sender(rest, request, library) {
   const original = originals.get(rest);
   if (isForNode(request.fullRoute, authorizationOf(rest, request))) {
     if (!original) convert(rest, library);
-    return library.setToken.call(rest, key); // the program may have found none
+    return library.setToken.call(rest, key); // the program may have had no token to set
   }
   if (!original) return rest;
   managerOf(original).options.authPrefix = managerOf(rest).options.authPrefix;
@@ -87,7 +96,9 @@ function hookRest({ REST }, file) {
   hooked.add(REST);
   const library = { REST, setToken, makeRequest: transport(file) };
   REST.prototype.setToken = function (/** @type {string | null} */ token) {
-    if (token) tokens.set(this, token); // the library drops a token at a 401, which mustn't make it the worker's bot
+    // discord.js clears a token after a 401. The old token is remembered, or a request without one would pass for a
+    // request of botnode's bot.
+    if (token) tokens.set(this, token);
     return setToken.call(this, token);
   };
   REST.prototype.request = function (/** @type {object} */ request) {

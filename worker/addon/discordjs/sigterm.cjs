@@ -1,4 +1,5 @@
-// Keeps SIGTERM from the program until its events are finished: bots exit in their handlers.
+// Puts off SIGTERM until the events that this process is handling are finished. Most bots exit in their handler of that
+// signal, which would interrupt those events.
 'use strict';
 
 const { constants } = require('node:os');
@@ -8,6 +9,7 @@ const { caller, isProgram } = require('./caller.cjs');
 /** @type {Set<string>} which of SIGTERM and SIGINT the program's own code handles */
 const handled = new Set();
 
+/** Notes from now on which of the two signals the program's own code listens to. */
 function watchHandlers() {
   process.on('newListener', (name) => {
     if ((name === 'SIGTERM' || name === 'SIGINT') && isProgram(caller())) handled.add(name);
@@ -15,26 +17,29 @@ function watchHandlers() {
 }
 
 /**
- * Calls received at the first SIGTERM, and hides the signal from the program.
+ * Hides SIGTERM from the program, and calls received at the first one.
  * @param {() => void} received
- * @returns {() => void} gives the program the signal, or SIGINT if it handles only that
+ * @returns {() => void} releases the signal to the program. A program that only handles SIGINT gets that instead.
  */
 function delaySigterm(received) {
-  if (!isMainThread) return () => {}; // signals go to the main thread, which has a link of its own
+  if (!isMainThread) return () => {}; // signals go to the main thread, which calls this function itself
   const emitter = /** @type {import('node:events').EventEmitter} */ (process);
   const emit = emitter.emit;
   /** @type {'waiting' | 'received' | 'released'} */
   let state = 'waiting';
   emitter.emit = function (name, ...args) {
     if (name !== 'SIGTERM' || state === 'released') return emit.call(this, name, ...args);
-    if (state === 'waiting') received(); // npm passes on a signal that the whole group has got, so two are one
+    // A second signal is ignored, since npm passes on a signal that the whole process group has got anyway.
+    if (state === 'waiting') received();
     state = 'received';
     return true;
   };
 
-  // Node.js catches a signal while it has a listener, and keeps the emit that it found when the first was added.
+  // Node.js catches a signal only while it has a listener, so a placeholder is added. Node.js also keeps calling the
+  // `emit` that it found when the first listener was added. So all listeners are removed and added again below.
   const placeholder = () => {
-    // Only Bun comes here, which calls listeners without emit. So the program's own can't be put off.
+    // Only Bun calls the placeholder, since it calls listeners without emit. If the program has listeners of its own,
+    // they can't be put off there.
     if (emitter.listenerCount('SIGTERM') > 1) emitter.off('SIGTERM', placeholder);
     else emitter.emit('SIGTERM');
   };
@@ -45,8 +50,9 @@ function delaySigterm(received) {
   return () => {
     state = 'released';
     emitter.off('SIGTERM', placeholder);
-    const interrupt = (handled.has('SIGINT') && !handled.has('SIGTERM')) || emitter.listenerCount('SIGTERM') === 0;
-    if (interrupt && emitter.emit('SIGINT', 'SIGINT', constants.signals.SIGINT)) return;
+    const handlesOnlySigint = handled.has('SIGINT') && !handled.has('SIGTERM');
+    const prefersSigint = handlesOnlySigint || emitter.listenerCount('SIGTERM') === 0;
+    if (prefersSigint && emitter.emit('SIGINT', 'SIGINT', constants.signals.SIGINT)) return;
     if (!emitter.emit('SIGTERM', 'SIGTERM', constants.signals.SIGTERM)) process.kill(process.pid, 'SIGTERM');
   };
 }

@@ -1,17 +1,20 @@
-// Captures stacks that are read later, if at all. Reading one takes several times as long as capturing it.
+// Captures the call stack at which the program makes a promise or sets a timer. A stack is turned into frames only when
+// it is needed, since that takes several times as long as capturing it, and most stacks are never needed.
 'use strict';
 
 const { isProgram } = require('./caller.cjs');
 
 /**
+ * One call on a stack.
  * @typedef {object} Frame
- * @property {string} name the function's
- * @property {'program' | 'engine' | 'other'} source the engine has Promise and its methods
- * @property {boolean} suspended it isn't running, but awaits the frame before it
+ * @property {string} name the function's name
+ * @property {'program' | 'engine' | 'other'} source whose code it is: the bot's own, that of V8 (such as Promise and
+ *   its methods), or that of Node.js, a package or the add-on
+ * @property {boolean} suspended the function isn't running, but awaits the frame before it
  * @property {string} file
- * @property {number} offset in the file's text
- * @property {string} place the file and the offset
- * @property {number} functionLine where its function begins, counted from 1 like the column
+ * @property {number} offset of the call in the file's text
+ * @property {string} place the file and the offset, as one key
+ * @property {number} functionLine where the function begins; lines and columns are counted from 1
  * @property {number} functionColumn
  */
 
@@ -23,7 +26,10 @@ class Stack {
   /** @type {Frame[]} */
   #frames = [];
 
-  /** @param {number} depth how many frames to keep, with those of the add-on. 0 costs nothing. */
+  /**
+   * Captures the caller's stack.
+   * @param {number} depth how many frames to keep, including those of the add-on. With 0 it costs nothing.
+   */
   constructor(depth) {
     if (depth === 0) return;
     const limit = Error.stackTraceLimit;
@@ -32,17 +38,17 @@ class Stack {
     Error.stackTraceLimit = limit;
   }
 
-  /** The calls that were running, innermost first, without the hooks that have captured them. */
+  /** The calls that were running, innermost first, without the hooks that have captured the stack. */
   get frames() {
     return this.#read().filter((frame) => !frame.suspended);
   }
 
-  /** The program's own calls that were running, and then its async functions that awaited those. */
+  /** The program's own calls that were running, followed by its async functions that were awaiting those calls. */
   get awaiters() {
     return this.#read().filter((frame) => frame.source === 'program');
   }
 
-  /** The places of the program's own frames. */
+  /** The places of the program's own calls that were running. */
   get places() {
     return this.frames.filter((frame) => frame.source === 'program').map((frame) => frame.place);
   }
@@ -57,7 +63,7 @@ class Stack {
 /** @param {Error} error */
 function readFrames(error) {
   const prepare = Error.prepareStackTrace;
-  Error.prepareStackTrace = (_, sites) => sites;
+  Error.prepareStackTrace = (_, sites) => sites; // makes `stack` an array of frames in place of a text
   const sites = /** @type {unknown} */ (error.stack);
   Error.prepareStackTrace = prepare;
   if (!Array.isArray(sites)) return [];
@@ -65,7 +71,10 @@ function readFrames(error) {
   return first < 0 ? [] : sites.slice(first).map(describe);
 }
 
-/** @param {string} file */
+/**
+ * Reports whether a file is one of those, of Node.js or the add-on, that run between the program and the capture.
+ * @param {string} file
+ */
 function isHook(file) {
   return HOOKS.test(file) || /^\/(?:stacks|promises|work|loading|sleeps)\.cjs$/.test(file.replace(__dirname, ''));
 }

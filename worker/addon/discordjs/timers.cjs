@@ -1,39 +1,61 @@
-// Hooks the timers. Those that an event began are counted, jobs go through jobs.cjs, and the rest is left alone.
+// Hooks setTimeout, setInterval and their forms with promises, and sorts the program's timers into three kinds:
+//
+// A timer that an event has set, such as one that ends a poll, is counted: after a deploy, the old process stays until
+// those have run. A timer that no event has set is a job, such as an hourly announcement, which jobs.cjs reports and
+// pauses. The timers with which packages keep their connections and caches are left alone.
 'use strict';
 
 const timers = require('node:timers');
 const promises = require('node:timers/promises');
 const { caller, isProgram } = require('./caller.cjs');
-const { cause, inEvent } = require('./events.cjs'); // takes setTimeout before it is hooked
+const { cause, inEvent } = require('./events.cjs'); // events.cjs must take the original setTimeout before it is hooked
 const { reportJob, runJob } = require('./jobs.cjs');
 const { setSleep } = require('./loading.cjs');
 const { currentWork, outsideWork } = require('./work.cjs');
 
 /** @typedef {import('./types.cjs').Timer} Timer */
-/** @typedef {{ file: string, job: boolean, repeats: boolean }} Origin if it is no job, an event began it */
+/**
+ * Where a timer comes from. If it is no job, an event has set it.
+ * @typedef {{ file: string, job: boolean, repeats: boolean }} Origin
+ */
 
-/** Packages whose timers run the program's jobs. Those of other packages keep connections and caches. */
+/** The packages whose timers run the program's jobs. */
 const SCHEDULERS = /\/node_modules\/[^/]*(?:cron|schedule|agenda|bree|giveaways|long-timeout|set-interval)/;
-/** Schedulers with one list for all jobs, so that an event may set the timer of any. The first is node-schedule's. */
+/**
+ * The schedulers that have one timer for all their jobs. Even if an event sets that timer, it may run any job.
+ * long-timeout is what node-schedule uses.
+ */
 const SHARED = /\/node_modules\/[^/]*(?:long-timeout|agenda|giveaways)/;
 /** Packages that only sleep for their caller: delay, sleep-promise, and the sleep of @sapphire/utilities. */
 const SLEEPERS = /\/(?:delay|sleep)[\w-]*(?:\/index|\/build\/\w+)?\.[cm]?js$/;
-/** The timeout of requests to the node. Nobody else has this number, so their timers are known without a stack. */
+/**
+ * The timeout of requests to the botnode node, which in effect is none. Nobody else uses this number, so those timers
+ * are recognised without the cost of a stack.
+ */
 const NEVER_MS = 2 ** 31 - 17;
-/** How many frames lead from caller to the code that sets a timer. */
+/** How many frames of a stack are needed to get from the function caller to the code that sets a timer. */
 const DEPTH = 5;
 
-/** @type {WeakSet<Function>} the callbacks of other packages. undici sets a timer after each request. */
+/**
+ * The callbacks of timers that are left alone. Remembering them spares a stack for each: undici sets a timer after
+ * every request.
+ * @type {WeakSet<Function>}
+ */
 const foreign = new WeakSet();
-/** @type {WeakSet<Function>} the callbacks of jobs. A pool's connection loses the context of one that sets itself. */
+/**
+ * The callbacks of jobs. A job that sets its own next timer from the callback of a pooled connection has lost its
+ * context, and is recognised by this.
+ * @type {WeakSet<Function>}
+ */
 const ticks = new WeakSet();
-/** @type {Set<string>} the files of SHARED that have a job */
+/** @type {Set<string>} the files of the SHARED schedulers that have a job */
 const sharing = new Set();
-/** @type {Set<Timer>} the timers that events began, with some that have ended */
+/** @type {Set<Timer>} the timers that events have set, including some that have ended */
 const begun = new Set();
+/** The size of `begun` above which the timers that have ended are removed from it. */
 let sweepAt = 0;
 
-/** Returns how many of the timers that events began are pending. */
+/** Returns how many of the timers that events have set are pending, and forgets the others. */
 function countTimers() {
   for (const timer of begun) {
     if (timer._destroyed) begun.delete(timer);
@@ -43,7 +65,7 @@ function countTimers() {
 }
 
 /**
- * Returns the origin of the timer that is being set, unless it is to be left alone.
+ * Returns the origin of the timer that is being set, or undefined if the timer is to be left alone.
  * @param {any[]} args
  * @param {boolean} repeats
  * @returns {Origin | undefined}
@@ -58,12 +80,14 @@ function findOrigin(args, repeats) {
     return undefined;
   }
   if (inEvent()) return { file, repeats, job: sharing.has(file) };
-  if (own && !repeats && cause() === 'input' && !ticks.has(callback)) return undefined;
+  const isTimeoutOfInput = own && !repeats && cause() === 'input' && !ticks.has(callback);
+  if (isTimeoutOfInput) return undefined; // it belongs to one request to the program's server, for example
   if (SHARED.test(file)) sharing.add(file);
   return { file, repeats, job: true };
 }
 
 /**
+ * Reports a timer that is a job, or counts one that an event has set. Returns the timer.
  * @param {Timer} timer
  * @param {Origin} origin
  */
@@ -73,14 +97,20 @@ function note(timer, { file, job, repeats }) {
   return timer;
 }
 
-/** @typedef {(set: Function, args: any[], origin: Origin) => unknown} Setter */
+/**
+ * A replacement for one of the functions that set timers. It gets the original function as `set`.
+ * @typedef {(set: Function, args: any[], origin: Origin) => unknown} Setter
+ */
 
-/** @type {Setter} */
+/**
+ * Replaces setTimeout and setInterval.
+ * @type {Setter}
+ */
 function setCallback(set, [callback, ...rest], origin) {
   if (!origin.job || typeof callback !== 'function') return note(set(callback, ...rest), origin);
   ticks.add(callback);
   const due = (/** @type {unknown[]} */ ...args) => runJob(timer, (late) => {
-    const cleared = late && !timer._onTimeout;
+    const cleared = late && !timer._onTimeout; // the program has cleared the timer during the pause
     if (!cleared) callback.apply(timer, args);
   });
   const setDue = () => set(due, ...rest);
@@ -91,15 +121,18 @@ function setCallback(set, [callback, ...rest], origin) {
 }
 
 /**
- * Waits until a job may go on.
+ * Waits until a job may go on, which is at once unless the process is paused.
  * @param {Timer} timer
- * @returns {Promise<boolean>} whether it was held
+ * @returns {Promise<boolean>} whether a pause has held the job
  */
 function turn(timer) {
   return new Promise((resolve) => runJob(timer, resolve));
 }
 
-/** @type {(...args: Parameters<Setter>) => Promise<unknown>} */
+/**
+ * Replaces the setTimeout of node:timers/promises, and scheduler.wait.
+ * @type {(...args: Parameters<Setter>) => Promise<unknown>}
+ */
 async function sleep(set, args, origin) {
   const timer = note({ _destroyed: false }, origin);
   setSleep(() => timer, args[0]);
@@ -112,16 +145,19 @@ async function sleep(set, args, origin) {
   }
 }
 
-/** @type {Setter} */
+/**
+ * Replaces the setInterval of node:timers/promises.
+ * @type {Setter}
+ */
 async function* iterate(set, args, origin) {
   const timer = note({ _destroyed: false }, origin);
-  setSleep(() => timer, Infinity); // an interval is never waited for
+  setSleep(() => timer, Infinity); // the program's loading never waits for an interval
   try {
     for (;;) {
       for await (const value of set(...args)) {
         const late = origin.job && await turn(timer);
         yield value;
-        if (late) break; // this interval would make up for every tick of the pause
+        if (late) break; // a new interval is begun, since the old one would make up for each missed tick
       }
     }
   } finally {
@@ -130,6 +166,7 @@ async function* iterate(set, args, origin) {
 }
 
 /**
+ * Replaces owner[name] with a function that hands the program's timers to a setter.
  * @param {any} owner
  * @param {string} name
  * @param {Setter} setter

@@ -1,5 +1,9 @@
-// Tells the worker's bot from others. A token's first part is its user's id, and so is the key's. Whatever doesn't
-// look like a token is a placeholder, and stands for the worker's bot.
+// Tells the bot that botnode runs from any other bot whose token the program may use. Only the requests of botnode's
+// bot go to the node.
+//
+// The first part of a token is the bot's user id in base64. The key, which botnode gives the program in place of the
+// real token, has the same form. A value that doesn't look like a token is taken for a placeholder, and stands for
+// botnode's bot.
 'use strict';
 
 const { key, simulated } = require('./environment.cjs');
@@ -7,14 +11,21 @@ const { key, simulated } = require('./environment.cjs');
 const TOKEN = /^(?:Bot\s*)?([\w-]+)=*\.[\w-]{6,}\.[\w-]{27,}$/i;
 const BOT = /^Bot(?: |$)/i;
 
-/** @param {unknown} token */
+/**
+ * Returns the user id in a token, or undefined if the value isn't a token.
+ * @param {unknown} token
+ */
 function userOf(token) {
   const id = Buffer.from(TOKEN.exec(String(token).trim())?.[1] ?? '', 'base64url').toString();
   return /^\d{15,20}$/.test(id) ? id : undefined;
 }
 
+/** The user id of botnode's bot. */
 const own = userOf(key);
-/** The user as whom the program logs in. A simulator's bot plays whichever is first. */
+/**
+ * The user id with which the program may log in. With a simulated Discord, the simulated bot stands in for whichever
+ * bot logs in first.
+ */
 let played = simulated ? undefined : own;
 
 /**
@@ -30,8 +41,8 @@ function checkLogin(token) {
 }
 
 /**
- * Reports whether an Authorization header stands for the worker's bot. It throws if that of another bot would leave
- * a simulation.
+ * Reports whether an Authorization header stands for botnode's bot. With a simulated Discord, it throws for the token
+ * of another bot, since that request would go to the real Discord.
  * @param {string} authorization
  */
 function isOwn(authorization) {
@@ -40,16 +51,18 @@ function isOwn(authorization) {
   const user = userOf(authorization);
   if (!user || user === own || user === played) return true;
   if (!simulated) return false;
-  if (!played) return true; // it may be the real token of the bot that is played
+  if (!played) return true; // nobody has logged in yet, so it may be the token of the bot that will
   throw new Error(`botnode simulates Discord for bot ${played}, and sends no request with a token of bot ${user}`);
 }
 
 /**
- * Reports whether an Authorization header must not reach Discord.
+ * Reports whether an Authorization header must not reach the real Discord: it has the key, or any bot's token during a
+ * simulation.
  * @param {unknown} authorization
  */
 function isPrivate(authorization) {
-  return String(authorization).includes(key) || (simulated && BOT.test(String(authorization)));
+  if (String(authorization).includes(key)) return true;
+  return simulated && BOT.test(String(authorization));
 }
 
 module.exports = { checkLogin, isOwn, isPrivate };

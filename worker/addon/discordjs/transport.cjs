@@ -1,5 +1,6 @@
-// Carries the library's requests to the node. Its own way makes a stream and a Headers for each answer. Leaving those
-// out saves more processor time than the rest of the add-on takes.
+// Carries the requests of @discordjs/rest to the botnode node. It replaces the library's own transport, which makes a
+// stream and a Headers object for each response. Leaving those out saves more processor time than the rest of the
+// add-on takes.
 'use strict';
 
 const { STATUS_CODES } = require('node:http');
@@ -7,9 +8,12 @@ const { createRequire } = require('node:module');
 const { url: origin } = require('./environment.cjs');
 const { forNode, nodeAgent, readHeaders, warnIfUnhooked } = require('./redirect.cjs');
 
-/** @extends {Map<string, string | null>} */
+/**
+ * A cheap stand-in for the class Headers.
+ * @extends {Map<string, string | null>}
+ */
 class AnswerHeaders extends Map {
-  /** @param {Buffer[]} raw names and values in turn */
+  /** @param {Buffer[]} raw a flat list of names and values */
   constructor(raw) {
     super();
     for (let i = 0; i < raw.length; i += 2) this.set(raw[i].toString().toLowerCase(), raw[i + 1].toString());
@@ -27,7 +31,7 @@ class AnswerHeaders extends Map {
 }
 
 /**
- * Returns what @discordjs/rest calls ResponseLike.
+ * Returns a response in the form that the library calls ResponseLike.
  * @param {number} status
  * @param {Buffer[]} headers
  * @param {Buffer} body
@@ -47,7 +51,7 @@ function answer(status, headers, body) {
 }
 
 /**
- * Returns a handler for undici's dispatch that collects an answer.
+ * Returns a handler for undici's dispatch that collects a whole response.
  * @param {(answer: object) => void} resolve
  * @param {(error: Error) => void} reject
  */
@@ -70,18 +74,19 @@ function collector(resolve, reject) {
 }
 
 /**
- * Returns a function for the option makeRequest.
+ * Returns the function that sends a request, for the library's option makeRequest.
  * @param {string} file the library's module, whose own copy of undici is used
  * @returns {(url: string, init: any) => Promise<object>}
  */
 function transport(file) {
-  // Bun's undici has no dispatch. Its fetch is hooked, and would give up after five minutes.
+  // The undici of Bun has no dispatch, so fetch is used, which fetch.cjs has hooked. Its timeout of five minutes is
+  // switched off, since the node may hold a request for longer.
   if (process.versions.bun) return (url, init) => fetch(url, { ...init, timeout: false });
   /** @type {any} */
   let agent;
   return (url, { method, headers, body, signal }) => new Promise((resolve, reject) => {
     signal.throwIfAborted();
-    signal.onabort = () => reject(signal.reason); // the connection is kept: the node finishes a request anyway
+    signal.onabort = () => reject(signal.reason); // the connection is kept: the node finishes the request anyway
     const { pathname, search } = new URL(url);
     warnIfUnhooked(pathname, headers['User-Agent']);
     const request = { origin, path: pathname + search, method, headers: forNode(readHeaders(headers).headers), body };

@@ -1,11 +1,13 @@
-// Tells the node that a menu, form or question is in use, so that a deploy waits for a quiet moment.
+// Tells the botnode node that a user is in the middle of a conversation with the bot: a menu, a form or a question is
+// in use. A deploy then waits for a quiet moment, since a new process wouldn't know that conversation.
 'use strict';
 
 const link = require('./link.cjs');
 
+/** The least time between two reports. */
 const INTERVAL_MS = 1000;
 
-/** @type {WeakSet<object>} the collectors and the temporary listeners that events have begun */
+/** @type {WeakSet<object>} what waits for a user: the collectors and the temporary listeners that events have added */
 const waits = new WeakSet();
 let reportedAt = -Infinity;
 
@@ -16,12 +18,18 @@ function reportUsed() {
   link.send({ op: 'used' });
 }
 
-/** @param {object} wait a collector, or a listener of the program */
+/**
+ * Notes that a collector, or a listener of the program, waits for a user.
+ * @param {object} wait
+ */
 function addWait(wait) {
   waits.add(wait);
 }
 
-/** @param {object} candidate */
+/**
+ * Reports whether a collector or a listener waits for a user.
+ * @param {object} candidate
+ */
 function isWait(candidate) {
   return waits.has(candidate);
 }

@@ -1,4 +1,9 @@
-// Tells the listeners that wait for a user from the standing ones, which a successor has too, and feeds the former.
+// Tells two kinds of listener apart. A standing listener is one that the program adds at its start, so that the bot's
+// next process has it too. A wait is a listener that an event has added to get a user's answer, as a collector does. It
+// exists only in this process.
+//
+// After a deploy, the old process stays for as long as it has waits. The botnode node then "feeds" it the events that
+// the new process runs, and this file passes those on to the waits alone.
 'use strict';
 
 const { caller } = require('./caller.cjs');
@@ -9,13 +14,16 @@ const { addWait, reportUsed } = require('./used.cjs');
 
 /** @typedef {import('node:events').EventEmitter} Emitter */
 /** @typedef {string | symbol} Name */
-/** @typedef {{ event: RunningEvent, brief: boolean }} Wait it is brief if it is a collector's, or called once */
+/**
+ * A listener that an event has added. It is brief if it belongs to a collector, or was added with `once`.
+ * @typedef {{ event: RunningEvent, brief: boolean }} Wait
+ */
 
-/** A listener that adds a listener for one of these waits for a user. All collectors do so. */
+/** The events with which a user answers. Code that adds a listener for one of them waits for a user. */
 const ANSWERS = /^(?:interactionCreate|messageCreate|messageReaction|messagePollVote|voiceStateUpdate)/;
-/** What a client may listen to without handling any of Discord's events. */
+/** The events of a client that aren't events of Discord. */
 const NO_EVENT = /^(?:ready|clientReady|shard.*|error|warn|debug|invalidated)$/;
-/** How many frames lead from caller to the code that adds a listener. */
+/** How many frames of a stack are needed to get from the function caller to the code that adds a listener. */
 const DEPTH = 5;
 
 /** @type {Map<Emitter, Listeners>} */
@@ -26,13 +34,17 @@ let feeding = 0;
 /** The listeners of one emitter. */
 class Listeners {
   #emitter;
-  /** @type {WeakMap<Function, Wait>} those that were added during an event */
+  /** @type {WeakMap<Function, Wait>} the listeners that events have added */
   #added = new WeakMap();
-  /** @type {Set<string>} the names and sources of the standing ones. A loader wraps every listener alike. */
+  /**
+   * The names and source texts of the standing listeners. A listener with the same text counts as standing even if an
+   * event adds it, since a loader that reloads the bot's code wraps every listener in the same function.
+   * @type {Set<string>}
+   */
   #sources = new Set();
-  /** @type {WeakSet<Function>} the standing ones that aren't brief */
+  /** @type {WeakSet<Function>} the standing listeners that aren't brief */
   #standing = new WeakSet();
-  /** @type {Map<Name, number>} how many of those have ever been added */
+  /** @type {Map<Name, number>} how many such listeners have ever been added, by the name of their event */
   #counts = new Map();
 
   /** @param {Emitter} emitter */
@@ -44,9 +56,10 @@ class Listeners {
   }
 
   /**
+   * Notes a listener as a wait or as a standing one.
    * @param {Name} name
-   * @param {any} listener the wrapper of `once` has the program's function as a field
-   * @param {RunningEvent} [event] the one that adds it
+   * @param {any} listener after `once`, this is a wrapper whose field `listener` has the program's function
+   * @param {RunningEvent} [event] the event that is adding the listener
    */
   note(name, listener, event) {
     if (NO_EVENT.test(String(name))) return;
@@ -55,21 +68,26 @@ class Listeners {
     const brief = ofLibrary || Boolean(listener.listener);
     const own = listener.listener ?? listener;
     const source = `${own.name} ${own}`;
-    if (event && (ofLibrary || !this.#sources.has(source))) {
+    const isLikeStanding = !ofLibrary && this.#sources.has(source);
+    if (event && !isLikeStanding) {
       this.#added.set(listener, { event, brief });
       if (!ANSWERS.test(String(name))) return;
       reportUsed();
-      if (!ofLibrary) addWait(listener); // a collector's own listeners see every message
+      if (!ofLibrary) addWait(listener); // a collector's listeners see every message, so their calls show no use
       return;
     }
-    // Every listener of events.once, and every function that resolves a promise, looks the same.
-    if (!brief || !/^resolver |\[native code]/.test(source)) this.#sources.add(source);
+    // All listeners of events.once have the same text, and so have all functions that resolve a promise.
+    const hasCommonText = brief && /^resolver |\[native code]/.test(source);
+    if (!hasCommonText) this.#sources.add(source);
     if (brief) return;
     this.#standing.add(listener);
     this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
   }
 
-  /** Returns those that wait. An event that has put a listener in place of a standing one has reloaded the code. */
+  /**
+   * Returns the waits that the emitter has now. If a standing listener has been removed and an event has added a
+   * lasting one under the same name, that event has reloaded the bot's code. Its lasting listeners are then no waits.
+   */
   waiting() {
     const found = [];
     const reloads = new Set();
@@ -87,12 +105,17 @@ class Listeners {
   }
 }
 
-/** @param {Emitter} emitter a client, or its WebSocketManager */
+/**
+ * Hooks the methods that add listeners to an emitter. An event that begins to wait for a user is made final: it won't
+ * run again in the next process.
+ * @param {Emitter} emitter a client, or its WebSocketManager
+ */
 function watchWaits(emitter) {
   if (emitters.has(emitter)) return;
   const listeners = new Listeners(emitter);
   emitters.set(emitter, listeners);
-  // Not by the event newListener, since programs remove all listeners to reload them. `once` calls `on`.
+  // The emitter's event newListener can't be used for this, since programs remove all listeners when they reload their
+  // code. `once` needs no hook, since it calls `on`.
   for (const method of /** @type {const} */ (['on', 'addListener', 'prependListener'])) {
     const add = emitter[method];
     emitter[method] = (name, listener) => {
@@ -105,24 +128,30 @@ function watchWaits(emitter) {
   }
 }
 
-/** @param {Emitter} collectors the prototype of Collector */
+/**
+ * Notes each collector that an event makes as a wait.
+ * @param {Emitter} collectors the prototype of Collector
+ */
 function watchCollectors(collectors) {
   const add = collectors.on;
   collectors.on = function (name, listener) {
     noteListener();
-    if (inEvent()) addWait(this); // its constructor listens to `end`
+    if (inEvent()) addWait(this); // every collector comes here, since its constructor listens to `end`
     return add.call(this, name, listener);
   };
 }
 
-/** Returns how many events have left a listener that waits. The last wait lasts until its answer is handled. */
+/**
+ * Returns how many events have left a wait behind. If none has, it returns how many fed events are running, so that the
+ * process stays until the last answer has been handled.
+ */
 function countWaits() {
   const waits = [...emitters.values()].flatMap((listeners) => listeners.waiting());
   return new Set(waits.map((wait) => wait.event)).size || feeding;
 }
 
 /**
- * Gives an event that another process runs to the cache, and to the listeners that wait.
+ * Gives an event that another process runs to the cache and to the waits, but not to the standing listeners.
  * @param {() => void} dispatch
  * @param {number} [timeoutMs]
  */

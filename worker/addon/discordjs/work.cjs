@@ -1,7 +1,8 @@
-// Follows all that some code begins, awaited or not: the program's start, or an event of a backlog.
+// Follows all the asynchronous work that some code begins, whether that code awaits it or not. The add-on uses this to
+// tell when the program's start is over, and when an event of a backlog has nothing left to do.
 //
-// Each promise, timer and operation belongs to the work in whose callback it was made. A socket belongs to the work
-// that last wrote to it, since pools share theirs. The hooks cost time, so they are on only while there is a Work.
+// Each promise, timer and operation belongs to the Work in whose callback it was made. A socket belongs to the Work
+// that last wrote to it, since a pool shares its sockets. The hooks cost time, so they are on only while a Work exists.
 'use strict';
 
 const hooks = require('node:async_hooks');
@@ -9,55 +10,61 @@ const { Socket } = require('node:net');
 const { nodePort } = require('./environment.cjs');
 const { PromiseRecord } = require('./promises.cjs');
 
-/** Bun has these hooks only by name. */
+/** Bun has the functions of node:async_hooks, but they do nothing. */
 const CAN_WATCH = !process.versions.bun;
-/** A timer that is longer is no unfinished work, unless it is awaited. */
+/** A longer timer doesn't count as unfinished work, unless it is awaited. */
 const SHORT_TIMER_MS = 1000;
-/** The type of the add-on's own resources. */
+/** The type of the add-on's own async resources. The patterns below match the types that async_hooks reports. */
 const SCOPE = 'botnode';
-/** The resources whose callbacks others cause. */
+/** The resources whose callbacks are caused from outside, such as a server's. They belong to no work. */
 const PASSIVE = /^(?:\w+SERVERWRAP|SIGNALWRAP|UDPWRAP|FSEVENTWRAP|STATWATCHER)$/;
-/** Those of Node.js that call back when an operation has ended. Any type of a package is taken for one too. */
+/** The resources of Node.js that call back when an operation has ended. A package's own types count as such too. */
 const OPERATIONS = /^(?:FSREQCALLBACK|GETADDRINFOREQWRAP|QUERYWRAP|\w+CONNECTWRAP|PROCESSWRAP|WORKER)$/;
 /** The operations that may last as long as the process. */
 const SERVICES = /^(?:PROCESSWRAP|WORKER)$/;
-/** Those that only carry a context, or have run by the next turn of the event loop. */
+/** The resources that only carry a context, or that have run by the next turn of the event loop. */
 const NO_OPERATIONS = /^(?:botnode|TickObject|Microtask|UNDICI_\w+)$/;
+/** Has the types of all resources of Node.js itself as its keys. */
 const NODE_TYPES = /** @type {any} */ (hooks).asyncWrapProviders ?? {};
 
-/** @type {Set<Work>} */
+/** @type {Set<Work>} the works that haven't been stopped */
 const watched = new Set();
-/** @type {WeakMap<object, Work>} */
+/** @type {WeakMap<object, Work>} the work to which each resource, promise and socket belongs */
 const owners = new WeakMap();
-/** @type {WeakMap<object, PromiseRecord>} */
+/** @type {WeakMap<object, PromiseRecord>} by promise */
 let records = new WeakMap();
 /** @type {WeakSet<object>} the resources whose callbacks are input or output */
 const inputs = new WeakSet();
 /** @type {PromiseRecord | undefined} the last promise that the running callback has made */
 let newest;
-/** @type {PromiseRecord | undefined} the promise for which the running callback calls the `then` of another */
+/**
+ * If V8 is running a callback only to connect a promise to the other promise with which it was resolved, this is the
+ * first promise.
+ * @type {PromiseRecord | undefined}
+ */
 let resolving;
-/** @type {(() => void) | undefined} */
+/** @type {(() => void) | undefined} is set while the hooks are on */
 let removeHooks;
 
+/** All that some code has begun, and all that follows from it. */
 class Work {
-  /** @type {Set<PromiseRecord>} the awaits and thens that haven't gone on */
+  /** @type {Set<PromiseRecord>} the calls of `await` and `then` that are still waiting */
   continuations = new Set();
   /** @type {Set<any>} the operations and short timers that haven't called back, and sockets without an answer */
   operations = new Set();
-  /** @type {Map<object, number>} the operations that may be queries, and since when each has had no answer */
+  /** @type {Map<object, number>} the operations that may be queries, each with the time since which it has no answer */
   unanswered = new Map();
-  /** How many requests to the node haven't ended. */
+  /** How many of the work's requests to the botnode node haven't ended. */
   requests = 0;
   /**
-   * When it last began or ended an operation, or made or continued a promise. A timer alone is no activity: MongoDB's
-   * pool sets one every 100 ms, for ever.
+   * When the work last began or ended an operation, or made or continued a promise. A timer alone doesn't count, since
+   * MongoDB's pool sets one every 100 ms for ever.
    */
   lastActiveAt = performance.now();
-  /** When it last had a callback for input or output. */
+  /** When the work last had a callback for input or output. */
   lastInputAt = -Infinity;
 
-  /** @param {() => void} [onCallback] is called before each of its callbacks */
+  /** @param {() => void} [onCallback] is called before each callback that belongs to the work */
   constructor(onCallback = () => {}) {
     this.onCallback = onCallback;
     watched.add(this);
@@ -81,10 +88,11 @@ class Work {
     if (!CAN_WATCH) return;
     const resource = runningResource();
     owners.set(resource, this);
-    process.nextTick(() => owners.delete(resource)); // the main script's resource also stands for "no callback"
+    // The main script's resource is also the current one outside of any callback, so it must not stay in this work.
+    process.nextTick(() => owners.delete(resource));
   }
 
-  /** Reports whether nothing is left of it. It is false where that can't be seen. */
+  /** Reports whether nothing is left of the work. It is always false in Bun, where that can't be seen. */
   isIdle() {
     if (!CAN_WATCH || this.requests > 0) return false;
     for (const operation of this.operations) {
@@ -97,6 +105,7 @@ class Work {
     return true;
   }
 
+  /** Stops watching the work. After the last work, the hooks are removed. */
   stop() {
     watched.delete(this);
     this.continuations.clear();
@@ -105,16 +114,21 @@ class Work {
     if (watched.size > 0) return;
     removeHooks?.();
     removeHooks = undefined;
-    records = new WeakMap(); // a promise that the program keeps would keep the records of all before it
+    // The records refer to each other, so one promise that the program keeps would keep all earlier records alive.
+    records = new WeakMap();
     newest = undefined;
     resolving = undefined;
   }
 }
 
-/** @returns {any} */
+/**
+ * Returns the async resource whose callback is running.
+ * @returns {any}
+ */
 function runningResource() {
   const resource = /** @type {any} */ (hooks.executionAsyncResource());
-  return resource.constructor?.name === 'ReusedHandle' ? resource.handle : resource; // a socket of an http.Agent
+  // An http.Agent wraps a socket that it reuses.
+  return resource.constructor?.name === 'ReusedHandle' ? resource.handle : resource;
 }
 
 /** Returns the work that the running code is a part of. */
@@ -141,8 +155,9 @@ function newestPromise() {
 }
 
 /**
+ * Is called for each new promise.
  * @param {Promise<unknown>} promise
- * @param {Promise<unknown>} [parent]
+ * @param {Promise<unknown>} [parent] the promise that it waits for, if an `await` or a `then` has made it
  */
 function notePromise(promise, parent) {
   const work = currentWork();
@@ -158,17 +173,22 @@ function notePromise(promise, parent) {
   if (parent) work.continuations.add(record);
 }
 
-/** @param {Promise<unknown>} promise */
+/**
+ * Is called for each promise that settles.
+ * @param {Promise<unknown>} promise
+ */
 function noteSettled(promise) {
   const record = records.get(promise);
   if (!record) return;
   record.settled = true;
   owners.get(promise)?.continuations.delete(record);
-  // The program's function `sleep` may be async, so that a loop awaits another promise than that of the timer.
+  // A promise that settles right after a sleep stands for that sleep too. The program may have an async function
+  // `sleep`, whose promise a loop awaits in place of the timer's own.
   record.sleep ??= records.get(runningResource())?.parent?.sleep;
 }
 
 /**
+ * Is called for each new async resource, such as a timer, a socket or a call of the file system.
  * @param {number} _id
  * @param {string} type
  * @param {number} _trigger
@@ -185,17 +205,21 @@ function noteResource(_id, type, _trigger, resource) {
   } else if (!NO_OPERATIONS.test(type)) {
     inputs.add(resource);
     work.lastActiveAt = performance.now();
-    if (!OPERATIONS.test(type) && type in NODE_TYPES) return;
+    const isOperation = OPERATIONS.test(type) || !(type in NODE_TYPES);
+    if (!isOperation) return;
     work.operations.add(resource);
     if (!SERVICES.test(type)) work.unanswered.set(resource, performance.now());
   }
 }
 
+/** Is called before each asynchronous callback. */
 function noteCallback() {
   const resource = runningResource();
   const record = records.get(resource);
   newest = undefined;
-  resolving = record && (record.called || !record.continues) ? record : undefined;
+  // V8 calls back for a promise a second time, or for one without a parent, only to connect it to another promise.
+  const connectsPromises = record?.called || !record?.continues;
+  resolving = record && connectsPromises ? record : undefined;
   if (record) record.called = true;
   const work = currentWork();
   if (!work) return;
@@ -203,7 +227,7 @@ function noteCallback() {
   work.unanswered.delete(resource);
   if (record) work.continuations.delete(record);
   if (record?.parent?.sleep?.inBackground) {
-    owners.delete(resource); // the later rounds of a loop are no part of the start
+    owners.delete(resource); // what follows a sleep in the background is no part of the work
     return;
   }
   if (inputs.has(resource)) work.lastInputAt = performance.now();
@@ -213,8 +237,8 @@ function noteCallback() {
 }
 
 /**
- * Is false for a pipe, whose answer comes through another one, and for MongoDB's monitor, which asks its server to
- * answer only after ten seconds.
+ * Reports whether a write to a socket may be a query that gets an answer soon. That is untrue for a pipe, whose answer
+ * comes through another pipe, and for MongoDB's monitor, which asks its server to answer only after ten seconds.
  * @param {any} socket
  * @param {unknown} data
  */
@@ -224,6 +248,7 @@ function mayBeQuery(socket, data) {
 }
 
 /**
+ * Is called for each write to a socket. The socket then belongs to the current work, which waits for an answer on it.
  * @param {any} socket
  * @param {unknown} data
  */
@@ -231,7 +256,8 @@ function noteWrite(socket, data) {
   const handle = socket._handle;
   if (!handle || socket._isStdio) return;
   const work = currentWork();
-  // The link and the gateway don't answer, and requests are counted.
+  // Writes to the botnode node don't count: its link and its gateway send no answers, and requests to it are counted in
+  // `requests`.
   const toNode = socket.remotePort === nodePort && socket.remoteAddress === '127.0.0.1';
   if (!work || toNode) {
     owners.delete(handle);
@@ -244,7 +270,7 @@ function noteWrite(socket, data) {
   work.lastActiveAt = performance.now();
 }
 
-/** Returns a function that removes the hooks again. */
+/** Turns the hooks on, and returns a function that removes them again. */
 function addHooks() {
   const { promiseHooks } = require('node:v8');
   const stopPromises = promiseHooks.createHook({ init: notePromise, settled: noteSettled });

@@ -1,6 +1,7 @@
-"""Python runs this file at its start, because botnode puts the folder first in PYTHONPATH.
+"""Loads botnode's add-on for discord.py into a bot that botnode runs.
 
-Every Python that a worker starts comes here, whatever its version, so the syntax is the oldest.
+Python runs this file at its start, because botnode puts this folder first in PYTHONPATH. Every Python process that the
+bot starts comes here, whatever its version, so this file uses only the oldest syntax.
 """
 
 import os
@@ -11,7 +12,8 @@ if os.environ.get("BOTNODE_WORKER_URL") and sys.version_info >= (3, 8):
 
     botnode_addon.install()
 
-# This file hides a sitecustomize of the program or of the system, so that one is imported in its place.
+# This file hides any sitecustomize that the program or the system has. So that one is imported now, with this folder
+# taken out of sys.path for the moment.
 _folder = os.path.dirname(os.path.abspath(__file__))
 _entries = [(i, entry) for i, entry in enumerate(sys.path) if os.path.abspath(entry) == _folder]
 _this = sys.modules.pop(__name__)

@@ -1,6 +1,10 @@
-"""botnode's add-on for discord.py 2 and its forks. docs/design/workers.md says what it owes the node.
+"""botnode's add-on for discord.py 2 and its forks.
 
-Until asyncio, a library or an HTTP client is imported, nothing is loaded but this file and those that it imports.
+The add-on points the library at the botnode node in place of Discord, and tells the node when each event has been
+handled. docs/design/workers.md has the whole protocol.
+
+Every Python process that the bot starts loads this file. To keep those starts fast, the rest of the add-on is loaded
+only when the program imports asyncio, a Discord library or an HTTP client.
 """
 
 from . import audit, databases, environment
@@ -11,7 +15,7 @@ HTTP_CLIENTS = ("aiohttp", "http.client", "httpx", "urllib3")
 
 
 def install() -> None:
-    """Arranges for a library to be hooked when the program imports it."""
+    """Installs the general hooks, and arranges for each library to be hooked when the program imports it."""
     audit.watch()
     environment.hook_launchers()
     after_import("asyncio", _hook_asyncio)
@@ -37,7 +41,8 @@ def _hook_asyncio(_: object) -> None:
 
 
 def _hook_http_server(module: object) -> None:
-    __import__("asyncio")  # first, since its hook needs all of ports
+    # ports.py imports asyncio, whose hook in turn needs all of ports.py. So asyncio is imported first.
+    __import__("asyncio")
     from . import ports
 
     ports.watch_http_server(module)

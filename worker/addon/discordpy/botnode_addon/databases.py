@@ -1,4 +1,9 @@
-"""Finds the databases that a program has opened, and the packages that keep one in memory."""
+"""Finds the databases that the program has opened, and the packages that keep a database in memory.
+
+Both are reported to the botnode node. They matter if a second process of the bot runs at the same time, such as a
+standby that waits to take over: what that process has read at its start gets out of date. The node then warns the
+operator.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +29,7 @@ _WEB_PORTS = (80, 443)
 
 
 def check_packages() -> None:
-    """Is called when the program has had the time to import what it uses."""
+    """Reports the CACHES and DRIVERS that the program has imported. Is called when it has had the time to do so."""
     for kind, packages in ((reports.CACHE, CACHES), (reports.DATABASE, DRIVERS)):
         for package in packages:
             if package in sys.modules:
@@ -32,12 +37,12 @@ def check_packages() -> None:
 
 
 def stop_watching() -> None:
-    """Is called when the process serves. The node only cares about the databases of a standby."""
+    """Is called when the process begins to handle events. The node only cares about the databases of a standby."""
     reports.closed_kinds.add(reports.DATABASE)
 
 
 def watch_uvloop(uvloop: Any) -> None:
-    """Covers uvloop's connections, which raise no audit event."""
+    """Hooks the connections of uvloop, which raise no audit event."""
     from .patch import around
 
     def connect(original: Any, loop: Any, /, protocol_factory: Any, host: Any = None, port: Any = None,
@@ -61,6 +66,7 @@ def _connect_socket(sock: Any, address: Any) -> None:
 
 
 def _report_address(address: Any) -> None:
+    """Reports a connection as a database, unless it goes to a web server or to the node."""
     if reports.DATABASE in reports.closed_kinds:
         return
     if not isinstance(address, tuple):
@@ -74,11 +80,12 @@ def _report_address(address: Any) -> None:
 
 
 def _connect_sqlite(database: Any) -> None:
+    """Reports a SQLite database, unless it is temporary."""
     file = os.fsdecode(database)
     options = ""
     if file.startswith("file:"):
-        file, _, options = file[len("file:"):].partition("?")  # the options may have a key
-        from urllib.parse import unquote  # not above, where it would slow the start of every Python process
+        file, _, options = file[len("file:"):].partition("?")  # the options may have a secret
+        from urllib.parse import unquote  # imported late, since it would slow the start of every Python process
         file = unquote(file)
     is_temporary = (file in ("", ":memory:")) or ("mode=memory" in options)
     if not is_temporary:

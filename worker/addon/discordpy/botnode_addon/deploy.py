@@ -1,4 +1,9 @@
-"""Carries out the node's pause, resume and linger, and tells it what a lingering process has open."""
+"""Obeys the botnode node's orders during a deploy in which the new process starts while this one still runs.
+
+"pause" comes before the new process starts: this one holds its periodic jobs and closes its ports, so that the two
+don't collide. "resume" undoes that if the new process has failed. "linger" says that the new process has taken over:
+this one stays paused, finishes its open conversations with users, and keeps reporting how many are left.
+"""
 
 from __future__ import annotations
 
@@ -13,20 +18,23 @@ from .link import Link
 
 # How often the open conversations are counted, or a port is tried again, in seconds.
 POLL = 0.25
-# How long a pause waits for the ticks that are under way, and how often it looks, in seconds.
+# How long a pause waits for the runs of jobs that are under way, and how often it checks them, in seconds.
 TICK_TIMEOUT = 1.0
 TICK_POLL = 0.02
 
 
 class Deploy:
-    """Has a thread from the first order on: the link's must not wait for an event loop, which may be blocked."""
+    """Carries out the orders on a thread of its own, which starts at the first order.
+
+    The link's thread can't do that, since it must not wait for an event loop, which the program may be blocking.
+    """
 
     def __init__(self, link: Link, gateways: Mapping[Any, Gateway]) -> None:
         self._link = link
         self._gateways = gateways  # by client
         self._orders: queue.SimpleQueue[str] = queue.SimpleQueue()
         self._thread = threading.Thread(target=self._run, name="botnode deploy", daemon=True)
-        self._open: dict[str, int] = {}  # as last reported
+        self._open: dict[str, int] = {}  # the numbers that were last reported
         link.on_order = self._take
 
     def _take(self, order: str) -> None:
@@ -36,19 +44,20 @@ class Deploy:
 
     def _run(self) -> None:
         while True:
-            settled = ports.update() and pause.state != pause.LINGER
+            # A port that couldn't be opened or closed is tried again, and a lingering process keeps counting.
+            needs_polling = not ports.update() or pause.state == pause.LINGER
             try:
-                self._obey(self._orders.get(timeout=None if settled else POLL))
+                self._obey(self._orders.get(timeout=POLL if needs_polling else None))
             except queue.Empty:
                 pass
             if pause.state == pause.LINGER:
                 self._in_loop(self._report_open)
 
     def _obey(self, order: str) -> None:
-        if pause.state != pause.LINGER:
-            begins = not pause.holds() and order != pause.RESUME
+        if pause.state != pause.LINGER:  # which no order ends
+            pause_begins = not pause.holds() and order != pause.RESUME
             pause.enter(order)
-            if begins:
+            if pause_begins:
                 self._in_loop(timers.hold)
         if order == pause.PAUSE:
             self._await_ticks()
@@ -59,7 +68,7 @@ class Deploy:
             self._link.before_done = self._report_open
 
     def _await_ticks(self) -> None:
-        """Lets the jobs that are at work get to their timers, where they are held."""
+        """Waits until the jobs that are at work have reached their next sleep, where the pause holds them."""
         deadline = time.monotonic() + TICK_TIMEOUT
         while self._has_busy_job() and (time.monotonic() < deadline):
             time.sleep(TICK_POLL)
@@ -70,10 +79,12 @@ class Deploy:
         return any(answers)
 
     def _in_loop(self, call: Callable[[], object]) -> None:
+        """Makes a call in the event loop of each client, and waits for it."""
         for loop in {gateway.tracker.loop for gateway in list(self._gateways.values())}:
             pause.call_in(loop, call)
 
     def _report_open(self) -> None:
+        """Tells the node how many waits for users and timers of events are left, if that has changed."""
         now = {"waits": waits.count(list(self._gateways)), "timers": timers.count() + schedulers.count()}
         if now != self._open:
             self._open = now

@@ -1,4 +1,8 @@
-"""What the supervisor tells a copy. It is read before the program can change it, and kept for its children."""
+"""The settings that botnode passes to the bot's process in environment variables.
+
+They are read once, before the program can change its environment. This module also keeps the add-on in PYTHONPATH for
+the program's child processes.
+"""
 
 from __future__ import annotations
 
@@ -10,17 +14,23 @@ TYPE_CHECKING = False  # importing typing would slow the start of every Python p
 if TYPE_CHECKING:
     from typing import Any
 
+# The address of the botnode node, http://127.0.0.1:PORT.
 URL = os.environ.get("BOTNODE_WORKER_URL", "").rstrip("/")
+# The secret with which this run of the program authenticates at the node, in place of the bot's token.
 KEY = os.environ.get("BOTNODE_WORKER_KEY", "")
-# The node's Discord isn't the real one.
+# Whether the node talks to a simulated Discord.
 SIMULATED = bool(os.environ.get("BOTNODE_WORKER_SIMULATED"))
 
 _FOLDER = os.path.dirname(os.path.dirname(__file__))
 
 
 def hook_launchers() -> None:
-    """Keeps the add-on first in PYTHONPATH. opentelemetry-instrument puts a sitecustomize of its own before it."""
-    original_execv, original_execve = os.execv, os.execve
+    """Keeps the add-on first in PYTHONPATH when the program starts another process.
+
+    A launcher such as opentelemetry-instrument puts a sitecustomize of its own in front, which would hide the add-on's.
+    """
+    original_execv = os.execv
+    original_execve = os.execve
 
     def execv(path: Any, argv: Any) -> None:
         os.environ.update(_correction(os.environ))
@@ -46,8 +56,12 @@ def _hook_subprocess(subprocess: Any) -> None:
 
 
 def _correction(env: Any) -> dict[str, str]:
-    """Returns what an environment lacks, unless the program has cleared it of botnode's variables too."""
-    if "BOTNODE_WORKER_URL" not in list(env):  # os.environb refuses to look a string up
+    """Returns the variables that have to change in a child's environment for the add-on to be loaded.
+
+    Nothing changes if the program has removed botnode's other variables too, since the child is then meant to run
+    outside botnode.
+    """
+    if "BOTNODE_WORKER_URL" not in list(env):  # list, since os.environb raises an error if it is asked for a str
         return {}
     path = os.fsdecode(env.get("PYTHONPATH", ""))
     if path.split(os.pathsep)[0] == _FOLDER:

@@ -1,4 +1,8 @@
-"""Keeps the events that run, and reports each when nothing keeps it open any more, or its time is up."""
+"""Follows each event of Discord while the bot handles it, and tells the botnode node when it is finished.
+
+An event is finished when its listeners, tasks and requests have ended, or when its time is up. The node gives an event
+that was never reported as finished to the bot's next process.
+"""
 
 from __future__ import annotations
 
@@ -12,16 +16,20 @@ from typing import Any, Callable
 
 from .link import Link
 
-# The modes of an event. The node gives the first four, and an event that was reported has the last.
-RUN, HOLD, MUTE, FEED, DONE = "run", "hold", "mute", "feed", "done"
+# The modes of an event. The node chooses one of the first four.
+RUN = "run"  # this process calls the listeners, and reports the event
+HOLD = "hold"  # another process runs it; the listeners' calls are kept in case that process dies
+MUTE = "mute"  # it is finished already, and only updates the cache
+FEED = "feed"  # another process runs it; here it only reaches the listeners that wait for a user
+DONE = "done"  # it has run here, and is finished
 
 # The least time between two reports, in seconds. Each costs a system call and often a wake-up.
 REPORT_INTERVAL = 0.025
 
-# How much of an error's text the node is told.
+# How many characters of an error's text the node is told.
 ERROR_LENGTH = 500
 
-# How many of its innermost calls.
+# How many of an error's innermost calls the node is told.
 STACK_DEPTH = 30
 
 # The event for which the running code works. Tasks inherit it.
@@ -29,20 +37,21 @@ current: ContextVar[Event | None] = ContextVar("botnode_event", default=None)
 
 
 class Event:
-    """An event of the journal, from its arrival until it is finished."""
+    """One event of Discord, from its arrival until it is finished."""
 
     __slots__ = ("tracker", "pos", "key", "mode", "calls", "deadline", "overdue", "requests", "pending", "on_rest")
 
     def __init__(self, tracker: Tracker, mark: dict[str, Any]) -> None:
+        """mark is the field that the node has added to the event's data."""
         self.tracker = tracker
-        self.pos: int = mark.get("pos", 0)
-        self.key: str | None = mark.get("key")
+        self.pos: int = mark.get("pos", 0)  # the event's position, by which the node knows it
+        self.key: str | None = mark.get("key")  # identifies the event for the program, also when it runs again
         self.mode: str = mark["mode"]
         self.calls: list[Callable[[], None]] = []  # what is left to do if a held event is run
-        self.deadline = 0.0
-        self.overdue = False  # its first deadline has passed
-        self.requests = 0  # those under way that began before it was overdue
-        self.pending = 0  # its listeners, tasks and requests, also after it is finished
+        self.deadline = 0.0  # by the event loop's clock
+        self.overdue = False  # the event's first deadline has passed
+        self.requests = 0  # the requests under way that began before the event was overdue
+        self.pending = 0  # the listeners, tasks and requests that haven't ended, also after the event is finished
         self.on_rest: Callable[[Event], None] | None = None  # is called whenever pending becomes 0
 
     def enter(self) -> None:
@@ -50,8 +59,13 @@ class Event:
         self.pending += 1
 
     def exit(self, task: object = None) -> None:
-        """Is also a task's callback. A task may have been cancelled by a stop, so its report waits for Tracker.stop."""
-        error = getattr(task, "_exception", None)  # exception() would keep asyncio from logging it
+        """Ends what enter has begun, and finishes the event if nothing else is pending.
+
+        This is also the done callback of the event's tasks. A task may have been cancelled because the program is
+        stopping, and then hasn't done its work. So after a task the report waits a moment, in which Tracker.stop can
+        suppress it.
+        """
+        error = getattr(task, "_exception", None)  # calling exception() would keep asyncio from logging the error
         if isinstance(error, SystemExit):
             self.tracker.exit(self, error)
         self.pending -= 1
@@ -64,18 +78,18 @@ class Event:
 
 
 class Tracker:
-    """The running events of one client. Only its event loop's thread may call it."""
+    """Reports the running events of one client to the node. Only the thread of the client's event loop may call it."""
 
     def __init__(self, link: Link) -> None:
         self.loop = asyncio.get_running_loop()
         self._link = link
-        self._running: dict[int, Event] = {}  # in the order of their deadlines
-        self._finished: list[int] = []
+        self._running: dict[int, Event] = {}  # by position, in the order of their deadlines
+        self._finished: list[int] = []  # the positions for the next report
         self._counts: Counter[str] = Counter()
         self._reported_at = 0.0
         self._report_due = False
         self._expiry_due = False
-        self.stopped = False  # the client is closed, until it logs in again
+        self.stopped = False  # the client is closed, and stays so until it logs in again
 
     def start(self, event: Event) -> None:
         """Lets an event run."""
@@ -91,10 +105,12 @@ class Tracker:
             self.loop.call_at(event.deadline, self._expire)
 
     def finish(self, event: Event, may_wait: bool) -> None:
+        """Marks an event as finished. It is reported at once, unless may_wait is set or a report has just been sent."""
         event.mode = DONE
         self._running.pop(event.pos, None)
         self._finished.append(event.pos)
-        if may_wait or self._report_due or self.loop.time() < self._reported_at + REPORT_INTERVAL:
+        has_just_reported = self.loop.time() < self._reported_at + REPORT_INTERVAL
+        if may_wait or self._report_due or has_just_reported:
             self._report_soon()
         else:
             self._report()
@@ -112,12 +128,12 @@ class Tracker:
             self._link.send("error", event=event.pos, why=why[:ERROR_LENGTH], stack=_calls_of(error))
 
     def make_final(self, event: Event, exits: bool = False, **cause: str) -> None:
-        """Tells the node that this run is the event's last, however it ends."""
+        """Tells the node that an event must not run again in the next process, however this run ends."""
         if event.mode == RUN:
             self._link.send("final", event=event.pos, exits=exits, **cause)
 
     def exit(self, event: Event, error: SystemExit) -> None:
-        """Is called when an event ends the process. It would end the next one too."""
+        """Is called when an event ends the process. The event must not run again, or it would end the next one too."""
         if error.code:
             self.make_final(event, exits=True, why=f"SystemExit: {error}"[:ERROR_LENGTH], stack=_calls_of(error))
         else:
@@ -130,8 +146,13 @@ class Tracker:
         self.stopped = True
 
     def stop(self) -> None:
-        """Ends the reports when the client closes. A listener that a crash cancels hasn't done its work."""
-        event, error = current.get(), sys.exc_info()[1]
+        """Ends the reports when the client closes.
+
+        If an exception outside of any event closes the client, that is a crash. The listeners that it cancels haven't
+        done their work, so their events aren't reported.
+        """
+        event = current.get()
+        error = sys.exc_info()[1]
         if event is not None or error is None:
             self.quit(event)
         self.stopped = True
@@ -142,7 +163,8 @@ class Tracker:
             self.loop.call_later(REPORT_INTERVAL, self._report)
 
     def _report(self) -> None:
-        if not self.stopped and (self._finished or self._counts):
+        has_news = bool(self._finished or self._counts)
+        if has_news and not self.stopped:
             if self._link.before_done:
                 self._link.before_done()
             self._link.send("done", events=self._finished, **self._counts)
@@ -152,10 +174,13 @@ class Tracker:
         self._report_due = False
 
     def _expire(self) -> None:
+        """Finishes the events whose deadline has passed, and sets the timer for the next deadline."""
         now = self.loop.time()
         for event in list(takewhile(lambda event: event.deadline <= now, self._running.values())):
             event.overdue = True
-            if event.requests:  # an answer that waits behind a rate limit would be lost at the next stop
+            # An event with requests under way gets more time. An answer that waits behind a rate limit would otherwise
+            # be lost at the next stop.
+            if event.requests:
                 self._set_deadline(event)
             else:
                 self.count("timed_out")
@@ -168,7 +193,8 @@ class Tracker:
 def _calls_of(error: BaseException) -> str:
     """Returns a traceback without its source lines, which would have to be read from disk."""
     raised = list(traceback.walk_tb(error.__traceback__))
-    calls = (raised or list(traceback.walk_stack(sys._getframe()))[::-1])[-STACK_DEPTH:]  # os._exit raises nothing
+    # An error that stands for os._exit was never raised, and so has no traceback. The current stack is used then.
+    calls = (raised or list(traceback.walk_stack(sys._getframe()))[::-1])[-STACK_DEPTH:]
     return "".join(f'  File "{f.f_code.co_filename}", line {line}, in {f.f_code.co_name}\n' for f, line in calls)
 
 

@@ -1,4 +1,7 @@
-"""Ties the listeners, tasks and requests of a program to the event for which they work."""
+"""Ties the program's listeners, tasks and requests to the event of Discord for which they work.
+
+Each of them keeps that event open. The botnode node is told that the event is finished only when all have ended.
+"""
 
 from __future__ import annotations
 
@@ -10,31 +13,36 @@ from .events import Event, current, own_event
 from .origin import detached
 from .patch import find
 
-# How the names of the library's coroutines end that a listener starts but that are no part of its work: the timeouts
-# of views and modals, tasks.loop, and a voice connection.
+# The library's coroutines that a listener may start, but that are no part of its event's work: the timeouts of views
+# and modals, a tasks.loop, and a voice connection. They are recognised by how their names end.
 VIEW_TIMEOUTS = ("timeout_task_impl", "ModalStore.handle_timeout")
 BACKGROUND = (*VIEW_TIMEOUTS, "Loop._loop", "poll_voice_ws", "._poll_ws")
 
-# The commonest tasks are spared a callback, which costs a turn of the event loop: follow_listeners has the first, and
-# the second is a part of one of aiohttp's requests.
+# The commonest tasks get no done callback, which would cost a turn of the event loop. They are followed in other ways:
+# the first by follow_listeners, and the second as a part of a request of aiohttp.
 _FOLLOWED = frozenset(("Client._run_event", "ClientRequest.write_bytes"))
 
 
 def follow_tasks(loop: asyncio.AbstractEventLoop) -> None:
-    """Is called before each event, since a program may set a task factory of its own whenever it likes."""
+    """Installs the add-on's task factory on top of the loop's own.
+
+    Is called before each event, since a program may set a task factory of its own at any time.
+    """
     factory = loop.get_task_factory()
     if not isinstance(factory, _TaskFactory):
         loop.set_task_factory(_TaskFactory(factory))
 
 
 def follow_requests(sender: Any) -> None:
-    """Has the requests of a class keep the current event open, even past its deadline."""
+    """Makes each call of a class's method request keep the current event open, even past the event's deadline."""
     send = sender.request
 
     @wraps(send)
     async def request(*args: Any, **kwargs: Any) -> Any:
         event = own_event()
-        if event is None or event.overdue:  # a listener that never ends its requests mustn't keep it open for ever
+        # The later requests of an overdue event don't count, or a listener that keeps making requests would keep it
+        # open for ever.
+        if event is None or event.overdue:
             return await send(*args, **kwargs)
         event.requests += 1
         event.enter()
@@ -48,7 +56,10 @@ def follow_requests(sender: Any) -> None:
 
 
 def follow_listeners(client_class: Any) -> None:
-    """Hooks the coroutine of a listener's task. Not with around, which would add a call to each event."""
+    """Makes each listener keep the current event open.
+
+    It hooks the coroutine of a listener's task directly, since patch.around would add a call to each event.
+    """
     original = client_class._run_event
 
     @wraps(original)
@@ -71,7 +82,7 @@ async def _call_listener(event: Event, listener: Any, /, *args: Any, **kwargs: A
         if isinstance(error, SystemExit):
             event.tracker.exit(event, error)
         if task := asyncio.current_task():
-            task.add_done_callback(event.exit)  # on_error is still to come
+            task.add_done_callback(event.exit)  # the library has yet to call on_error in this task
         raise
     event.exit()
 

@@ -1,4 +1,9 @@
-"""Stands between a client's gateway connections and its parsers, and runs, holds, mutes or feeds each event."""
+"""Stands between a client's gateway connections and the library's parsers.
+
+The gateway is the botnode node, which adds a mark to each event that says what this process is to do with it: run it,
+hold it, mute it or feed it. events.py explains those modes. In every mode the library updates its cache, and the modes
+differ in which listeners are called, and when. The node's orders come in the same stream as the events.
+"""
 
 from __future__ import annotations
 
@@ -19,42 +24,47 @@ from .ready import Ready, watch_start
 from .snapshot import Snapshot
 from .standby import Standby
 
+# The type of the pseudo-event that carries an order of the node.
 ORDER = "BOTNODE"
 INTERACTION = "INTERACTION_CREATE"
 
-# The library's events that belong to a program's start. "connect" doesn't: py-cord registers its commands there.
+# The library's events at which a program starts its own work. A standby, which is a spare process that waits to take
+# over, puts them off. "connect" isn't among them, since py-cord registers its commands there.
 START = frozenset(("ready", "shard_ready", "guild_available", "guild_join"))
 
 
 class Gateway:
-    """The events of one client, from all its shards."""
+    """Receives the events of one client, from all its shards."""
 
     def __init__(self, client: Any, link: Link, standby: Standby) -> None:
         self.tracker = Tracker(link)
         self._client = weakref.ref(client)
-        self._confirm: set[int] = set()  # the events whose beginning the node wants to know
+        self._confirm: set[int] = set()  # the positions of the events whose beginning is to be reported
         self._link = link
         self._standby = standby
-        self._state = state = client._connection
+        state = client._connection
+        self._state = state
         self._guilds = FirstGuilds(state)
         self._joins = Joins(state, Event(self.tracker, {"mode": MUTE}))
         self._ready = Ready(client, link, self.tracker)
         self._pace = Pace(self.tracker, link)
-        self._held: dict[int, Event] = {}
+        self._held: dict[int, Event] = {}  # by position
         self._call_listeners = state.dispatch
         state.dispatch = self.dispatch
         if hasattr(state, "_get_voice_client"):
             state._get_voice_client = partial(_voice_client, state._get_voice_client)
-        state.handlers["ready"] = partial(standby.when_active, state.handlers["ready"])  # ends wait_until_ready
+        # This handler ends the program's wait_until_ready, which in a standby has to go on.
+        state.handlers["ready"] = partial(standby.when_active, state.handlers["ready"])
 
     def receive(self, name: str, data: Any, parse: Callable[[], None]) -> None:
-        """Takes a dispatch of the gateway. parse hands it to the library."""
+        """Handles an event from the gateway. parse hands the event to the library."""
         mark = data.pop("botnode", None) if isinstance(data, dict) else None
         if name == "READY":
-            self.tracker.stopped = self._link.stopping = False
+            self.tracker.stopped = False
+            self._link.stopping = False
             watch_start(self._client())
         if self.tracker.stopped:
-            return  # the event is left to the next client
+            return  # the client has closed, so the event is left to the next login
         follow_tasks(self.tracker.loop)
         if name == "GUILD_DELETE" and not data.get("unavailable"):
             self._joins.leave(int(data["id"]))
@@ -66,15 +76,15 @@ class Gateway:
         elif mark["mode"] == RUN:
             self._run(Event(self.tracker, mark), [parse])
         else:
-            self._follow(Event(self.tracker, mark), name, parse)
+            self._update_cache(Event(self.tracker, mark), name, parse)
 
     def stop(self) -> None:
         """Is called when the client closes."""
         self.tracker.stop()
-        self._ready.cancel()  # it would judge the next login by the tasks of this one
+        self._ready.cancel()  # or it would judge the next login by the tasks of this one
 
     def dispatch(self, name: str, /, *args: Any, **kwargs: Any) -> None:
-        """Is what the library's parsers call in order to have listeners called."""
+        """Replaces the function that the library's parsers call in order to have listeners called."""
         event = current.get()
         if event is None:
             self._dispatch_unmarked(name, partial(self._call_listeners, name, *args, **kwargs))
@@ -86,6 +96,7 @@ class Gateway:
             waits.feed(self._client(), name, *args, **kwargs)
 
     def _dispatch_unmarked(self, name: str, call: Callable[[], None]) -> None:
+        """Calls the listeners of an event without a mark, such as those that follow a login."""
         if name in START:
             self._standby.when_active(call)
         else:
@@ -96,6 +107,7 @@ class Gateway:
                 self._standby.when_active(self._ready.report)
 
     def _follow_start(self, name: str, data: Any) -> None:
+        """Notes the shards and the first guilds that arrive after a login."""
         if name == "READY":
             shard = (data.get("shard") or [0])[0]
             self._ready.shards.add(shard)
@@ -103,9 +115,10 @@ class Gateway:
         elif name in ("GUILD_CREATE", "GUILD_DELETE"):
             self._guilds.arrived(data["id"])
 
-    def _follow(self, event: Event, name: str, parse: Callable[[], None]) -> None:
-        """Updates the cache by an event that doesn't run here, or not yet."""
-        if name == INTERACTION:  # its parser starts commands and views without dispatch
+    def _update_cache(self, event: Event, name: str, parse: Callable[[], None]) -> None:
+        """Lets the library parse an event that doesn't run here, or not yet."""
+        # An interaction isn't parsed until it runs, since its parser starts commands and views without dispatch.
+        if name == INTERACTION:
             event.calls.append(parse)
         else:
             _within(event, [parse])
@@ -116,6 +129,7 @@ class Gateway:
                     call.keep_arguments()
 
     def _run(self, event: Event, calls: list[Callable[[], None]]) -> None:
+        """Runs an event by making the calls, and keeps it open at least until they have returned."""
         if event.pos in self._confirm:
             self._confirm.remove(event.pos)
             self._link.send("began", event=event.pos)
@@ -126,6 +140,7 @@ class Gateway:
         event.exit()
 
     def _obey(self, order: dict[str, Any]) -> None:
+        """Carries out an order of the node. Its lists have the positions of events."""
         self._confirm.update(order.get("confirm") or ())
         self._pace.ask(order.get("pace") or ())
         if order.get("active"):
@@ -137,19 +152,20 @@ class Gateway:
                 event.calls = []
         for pos in order.get("run") or ():
             if event := self._held.pop(pos, None):
-                calls, event.calls = event.calls, []
+                calls = event.calls
+                event.calls = []
                 self._run(event, calls)
 
 
 class _Call:
-    """A call of listeners that a held event has kept."""
+    """A call of listeners that a held event has kept, to make it if the event is run here after all."""
 
     def __init__(self, call: Callable[..., None], args: tuple[Any, ...]) -> None:
         self._call = call
         self._args = args
 
     def keep_arguments(self) -> None:
-        """Is called when the parser has returned, which is when listeners would first see their arguments."""
+        """Preserves the arguments as they are now, when the parser has returned and listeners would first see them."""
         self._args = tuple(Snapshot(arg) for arg in self._args)
 
     def __call__(self) -> None:
@@ -157,7 +173,10 @@ class _Call:
 
 
 def _voice_client(get: Callable[[Any], Any], guild_id: Any) -> Any:
-    """Hides a voice client from the parser of an event that doesn't run here, which calls it without dispatch."""
+    """Hides a voice client from the parser of an event that doesn't run here.
+
+    The parsers of voice events call the voice client directly, and not through dispatch.
+    """
     event = current.get()
     if event is not None and event.mode != RUN and sys._getframe(1).f_code.co_name.startswith("parse_voice"):
         return None
@@ -165,12 +184,13 @@ def _voice_client(get: Callable[[Any], Any], guild_id: Any) -> Any:
 
 
 def _within(event: Event, calls: list[Callable[[], None]]) -> None:
+    """Makes calls in an event's context."""
     token = current.set(event)
     try:
         for call in calls:
             call()
     except Exception as error:
-        # Raised, it would end this copy, and then every copy that catches up.
+        # The error isn't raised. It would end this process, and then every later one that catches up on this event.
         warn(f"the Discord library failed to process an event:\n{traceback.format_exc().rstrip()}")
         count_failure(error)
     finally:

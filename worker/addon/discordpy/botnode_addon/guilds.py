@@ -1,7 +1,8 @@
-"""Ends the library's wait for guilds when the last one has come.
+"""Ends the library's wait for guilds after a login as soon as the last guild has come, so that the bot starts sooner.
 
-The library reads its first guilds from a queue, and takes two seconds of silence for their end. A node sends each guild
-that READY lists, so the end is known. If the queue isn't where it is expected, the library waits as ever.
+The library reads its first guilds from a queue, and takes two seconds of silence for their end. The botnode node always
+sends each guild that READY lists, so the end is known without waiting. If the queue isn't where it is expected, the
+library waits as usual.
 """
 
 from __future__ import annotations
@@ -17,7 +18,8 @@ class FirstGuilds:
 
     def __init__(self, state: Any) -> None:
         self._state = state
-        # For each queue the ids of guilds, as strings, and the numbers of shards that haven't had their READY.
+        # For each queue, what is still missing: the ids of guilds, as strings, and the numbers of the shards that
+        # haven't had their READY.
         self._missing: dict[Any, set[str | int]] = {}
 
     def announced(self, shard: int, ready: dict[str, Any]) -> None:
@@ -34,7 +36,7 @@ class FirstGuilds:
         self.arrived(shard)
 
     def arrived(self, what: str | int) -> None:
-        """Takes note of a guild that the library has parsed, whether available or not."""
+        """Takes note of a guild that the library has parsed, whether available or not, or of a shard's READY."""
         for queue, missing in list(self._missing.items()):
             missing.discard(what)
             if not missing:
@@ -43,7 +45,10 @@ class FirstGuilds:
 
 
 def _time_out_at_end(queue: Any) -> None:
-    """Hooks get_nowait, with which get ends: with eager tasks, the library's first get has begun already."""
+    """Makes a queue raise the timeout that the library waits for when it comes to _END.
+
+    The hook is on get_nowait, which get calls last. With eager tasks, the library's first get has begun already.
+    """
     get_nowait = queue.get_nowait
 
     def get_guild() -> Any:

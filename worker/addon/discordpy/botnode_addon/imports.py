@@ -1,4 +1,4 @@
-"""Calls a function when a module has been imported."""
+"""Calls a function when the program has imported a module, so that the add-on can hook that module."""
 
 from __future__ import annotations
 
@@ -18,10 +18,12 @@ def after_import(name: str, then: Callable[[Any], None]) -> None:
 
 
 class _Finder:
+    """Finds one module through the other finders, and wraps its loader."""
+
     def __init__(self, name: str, then: Callable[[Any], None]) -> None:
         self._name = name
         self._then = then
-        self._searching = False  # another finder may ask all finders in turn, as this one does
+        self._searching = False  # keeps this finder from recursing, if another one asks all finders in turn
 
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
         if name != self._name or self._searching:
@@ -38,6 +40,8 @@ class _Finder:
 
 
 class _Loader:
+    """Runs a module with its real loader, and then calls a function with the module."""
+
     def __init__(self, loader: Any, then: Callable[[Any], None]) -> None:
         self._loader = loader
         self._then = then
@@ -46,6 +50,7 @@ class _Loader:
         return getattr(self._loader, name)
 
     def exec_module(self, module: Any) -> None:
-        module.__loader__ = module.__spec__.loader = self._loader
+        module.__spec__.loader = self._loader
+        module.__loader__ = self._loader
         self._loader.exec_module(module)
         self._then(module)

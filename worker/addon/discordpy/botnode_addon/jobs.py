@@ -1,4 +1,8 @@
-"""Finds the tasks and timers that no event has caused. Two processes would both run them, so a pause holds them."""
+"""Finds the program's jobs: the tasks and timers that no event has caused, such as an hourly announcement.
+
+While an old and a new process of the bot overlap during a deploy, both would do such work. So the botnode node is told
+that there are jobs, and first has the old process pause. A pause holds each job at its next sleep.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,10 @@ known: weakref.WeakSet[Any] = weakref.WeakSet()
 
 
 def check(tasks: Iterable[Any]) -> None:
-    """Is called when the program's start is over. tasks are those that no event has caused."""
+    """Reports the program's jobs to the node.
+
+    Is called when the program's start is over, with the tasks that no event has caused.
+    """
     for task in list(tasks):
         if own := _own_codes(task):
             may_sleep = any({"sleep", "sleep_until"} & set(code.co_names) for code in own)
@@ -36,7 +43,10 @@ def any_busy() -> bool:
 
 
 def _own_codes(task: Any) -> list[Any]:
-    """Returns the program's coroutines in a task, unless it is over or is the one that runs the client."""
+    """Returns the code objects of the program's coroutines in a task, the outermost first.
+
+    The list is empty if the task is done, or if it is the task that runs the client.
+    """
     codes = [] if task.done() else list(_awaited(task.get_coro()))
     own = [code for code in codes if is_program(code.co_filename)]
     connects = any(code.co_name == "connect" and code not in own for code in codes)
@@ -44,19 +54,21 @@ def _own_codes(task: Any) -> list[Any]:
 
 
 def _rests(task: Any) -> bool:
-    """Reports whether a task's own code can't go on during a pause, unless other code of the program wakes it."""
+    """Reports whether a task is at rest: during a pause it can't go on, unless other code of the program wakes it."""
     codes = list(_awaited(task.get_coro()))
     last = _own_codes(task)[-1]
     inner = [code for code in codes[codes.index(last) + 1:] if code.co_name != "sleep_until"]
-    if not inner:  # it may await other tasks
+    if not inner:  # the program awaits a future directly, which may be other tasks
         tasks = find(task, "_fut_waiter._children") or [task._fut_waiter]
         return all(isinstance(other, asyncio.Task) and _rests_as_part(other) for other in tasks)
     if inner[0] is asyncio.Event.wait.__code__:
+        # A wait for an Event is at rest, unless the program has given it a timeout.
         return "timeout" not in last.co_names
     return inner[0] is timers.sleep.__code__ or pause.resumed.__code__ in inner or _serves(inner)
 
 
 def _rests_as_part(task: Any) -> bool:
+    """Reports whether a task that a job awaits is at rest. It may have no code of the program."""
     if _own_codes(task):
         return _rests(task)
     codes = list(_awaited(task.get_coro()))
@@ -68,7 +80,7 @@ def _serves(codes: list[Any]) -> bool:
 
 
 def _awaited(coroutine: Any) -> Iterator[Any]:
-    """Yields the code of a coroutine, and of those that it is waiting for."""
+    """Yields the code object of a coroutine, and those of the coroutines that it is waiting for."""
     while hasattr(coroutine, "cr_code"):
         yield coroutine.cr_code
         coroutine = coroutine.cr_await

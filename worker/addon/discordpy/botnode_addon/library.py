@@ -1,4 +1,8 @@
-"""Checks that a library has what the add-on needs, and hooks it."""
+"""Hooks discord.py, or one of its forks, when the program has imported it.
+
+The login is always hooked, so that the bot logs in at the botnode node. The hooks that tell the node when each event is
+finished are added only if this version of the library has all the names that they need.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +26,7 @@ from .sigterm import Sigterm
 from .standby import Standby
 from .usage import Usage
 
-# The newest major version that the add-on is known to fit. nextcord's 3 is as its 2.
+# The newest major version that the add-on is known to fit. Version 3 of nextcord is like its version 2.
 MAJOR = 2
 MAJOR_OF = {"nextcord": 3}
 
@@ -43,7 +47,7 @@ _hooked = False
 def hook(package: Any) -> None:
     """Hooks the first library that a process imports."""
     global _hooked
-    # A fork may come with a package called discord that only imports the fork's names.
+    # A fork may come with a package called discord that only imports the fork's names. That package is skipped.
     if _hooked or not getattr(find(package, "Client"), "__module__", "").startswith(package.__name__ + "."):
         return
     _hooked = True
@@ -51,7 +55,9 @@ def hook(package: Any) -> None:
     aiohttp = importlib.import_module("aiohttp")
     if find(aiohttp, "ClientSession._request") is None:
         fail(f"aiohttp {aiohttp.__version__} is not supported: use aiohttp 3, or upgrade botnode")
-    for module in (package, aiohttp):  # a pause must not hold their timers
+    # They never count as the program's own code, wherever they are installed, so that a pause doesn't hold their
+    # timers.
+    for module in (package, aiohttp):
         program.remove_package(module.__name__)
     major = str(find(package, "__version__")).partition(".")[0]
     if major.isdigit() and int(major) > MAJOR_OF.get(package.__name__, MAJOR):
@@ -83,6 +89,7 @@ def _title(package: Any) -> str:
 
 
 def _warn_of_limits(package: Any, name: str) -> None:
+    """Warns of each name that the library lacks and that the add-on can do without."""
     def check(module: Any, wanted: dict[str, tuple[str, ...]]) -> None:
         for limit in names.limits(module, wanted):
             warn(f"{name} lacks {limit}: {_CURE}")
@@ -94,6 +101,7 @@ def _warn_of_limits(package: Any, name: str) -> None:
 
 
 def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
+    """Hooks the library's connections, listeners and requests, so that each event is followed until it is finished."""
     standby = Standby(link)
     gateways: weakref.WeakKeyDictionary[Any, Gateway] = weakref.WeakKeyDictionary()
     websocket = package.gateway.DiscordWebSocket
@@ -102,7 +110,7 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
     @functools.wraps(from_client)
     async def connect(cls: type, client: Any, **options: Any) -> Any:
         link.open()
-        ws = await from_client(cls, client, **options)  # it has read HELLO, and nothing else
+        ws = await from_client(cls, client, **options)  # so far the connection has read only HELLO
         if client not in gateways:
             gateways[client] = Gateway(client, link, standby)
         Connection(ws, gateways[client])
@@ -110,9 +118,11 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
 
     def login(original: Any, client: Any, /, *args: Any, **kwargs: Any) -> Any:
         home = type(client).__module__.partition(".")[0]
-        if home != package.__name__:  # a bot may be installed, as Red is
+        # A subclass of the client may be in an installed package, as that of the bot Red is. That package is then the
+        # program.
+        if home != package.__name__:
             program.add_package(home)
-        if asyncio._get_running_loop():  # setup_hook runs in the login
+        if asyncio._get_running_loop():  # the start is watched from here on, since setup_hook runs in the login
             ready.watch_start(client)
         return original(client, *args, **kwargs)
 
@@ -130,7 +140,7 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
         Deploy(link, gateways)
     around(package.Client, "login")(login)
     follow_listeners(package.Client)
-    # Here and not at aiohttp, so that a request counts while it waits in the library's queue.
+    # Requests are followed here and not in aiohttp, so that one counts while it still waits in the library's queue.
     follow_requests(package.http.HTTPClient)
     follow_requests(package.webhook.async_.AsyncWebhookAdapter)
     around(package.Client, "close")(close)
@@ -145,6 +155,7 @@ def _count_failures(package: Any) -> None:
 
 
 def _count_calls(module: Any, path: str) -> None:
+    """Makes each call of the method at a dotted path count as a failure of the current event."""
     def count(original: Any, /, *args: Any, **kwargs: Any) -> Any:
         count_failure(next((arg for arg in args[1:] if isinstance(arg, Exception)), None))
         return original(*args, **kwargs)
@@ -155,4 +166,4 @@ def _count_calls(module: Any, path: str) -> None:
 
 
 async def _identify_at_once(client: Any, shard_id: int | None, *, initial: bool = False) -> None:
-    """Replaces the five seconds between shards. They are for a limit of Discord's that a node doesn't have."""
+    """Replaces the wait of five seconds between shards. It is for a limit of Discord that the node doesn't have."""

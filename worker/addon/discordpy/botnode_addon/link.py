@@ -1,4 +1,8 @@
-"""The link to the node: lines of JSON after an HTTP upgrade, as worker/link defines them."""
+"""This process's link to its botnode node: a connection on which both send lines of JSON, after an HTTP upgrade.
+
+The Go package worker/link defines the messages. The process ends when the link does, since the node may then have given
+its events to another process.
+"""
 
 from __future__ import annotations
 
@@ -7,25 +11,26 @@ import os
 import socket
 import threading
 import time
-from os import _exit  # before reruns.py replaces it
+from os import _exit  # the original, taken before reruns.py replaces it
 from typing import Any, Callable, NoReturn
 from urllib.parse import urlsplit
 
 from . import databases, reports
 
-# How long the link may take to open, and the pause after a node has answered that it can't serve yet, in seconds.
+# How long the link may take to open, in seconds.
 OPEN_TIMEOUT = 30.0
+# The wait after the node has answered that it can't serve yet, in seconds.
 RETRY_PAUSE = 0.1
 # How long a program that is stopping already may go on after its link has ended, in seconds.
 STOP_TIMEOUT = 10.0
 
 
 def warn(text: str) -> None:
-    """Writes a line to standard error, past sys.stderr, whose lock a blocked thread may hold."""
+    """Writes a line to standard error. It avoids sys.stderr, whose lock a blocked thread may hold."""
     try:
         os.write(2, f"botnode: {text}\n".encode())
     except OSError:
-        pass  # the reader was the node
+        pass  # the node reads standard error, and may have died
 
 
 def fail(text: str) -> NoReturn:
@@ -38,25 +43,30 @@ class Link:
     """The link of this process. A thread of its own reads it, since the program may block its event loop."""
 
     def __init__(self, url: str, key: str, library: str, lacks: str) -> None:
+        """library names the Discord library with its version. lacks is a needed name that it doesn't have, or ""."""
         self.url = url.rstrip("/")
         self.key = key
+        # Is called when the node has answered "leave" with "left": the process has no events left, and may stop.
         self.on_left: Callable[[], None] = lambda: None
-        self.on_order: Callable[[str], None] | None = None  # takes pause, resume and linger, if the process can
+        # Takes the orders pause, resume and linger during a deploy. It is None if the process can't obey them.
+        self.on_order: Callable[[str], None] | None = None
+        # Is called before each report of finished events.
         self.before_done: Callable[[], None] | None = None
         self._hello = {"library": library, "lacks": lacks, "confirms": True}
         self._reset()
         os.register_at_fork(after_in_child=self._forked)
 
     def _reset(self) -> None:
-        self.standby = False
-        self.event_timeout = 0.0  # in seconds; 0 is no limit
-        self.load_timeout = 0.0  # in seconds; 0 if the node has named none
+        self.standby = False  # this is a spare process that waits to take over
+        self.event_timeout = 0.0  # how long an event may take, in seconds; 0 is no limit
+        self.load_timeout = 0.0  # how long the program may take to load, in seconds; 0 if the node has named none
         self.stopping = False  # the program has begun to stop, and may be saving its state
         self._socket: socket.socket | None = None
         self._lock = threading.Lock()  # held while the link is opened or written
 
     def _forked(self) -> None:
-        # The parent's link has to end with the parent. A child that connects opens its own.
+        # The child closes its duplicate of the socket, so that the parent's link ends with the parent. A child that
+        # connects opens its own link.
         if self._socket is not None:
             os.close(self._socket.detach())
         self._reset()
@@ -94,9 +104,10 @@ class Link:
                 if self._socket is not None:
                     self._socket.sendall(_line(op, fields))
             except OSError:
-                pass  # the reader notices it, too
+                pass  # the reading thread notices the broken link too, and ends the process
 
     def _upgrade(self) -> tuple[socket.socket, socket.SocketIO]:
+        """Connects and asks for the upgrade, again and again while the node says that it isn't ready."""
         node = urlsplit(self.url)
         request = (
             f"GET /botnode/addon HTTP/1.1\r\nHost: {node.netloc}\r\nAuthorization: Bot {self.key}\r\n"
@@ -111,7 +122,7 @@ class Link:
             lines = conn.makefile("rb", buffering=0)
             status = lines.readline().decode("latin-1").partition(" ")[2].strip()
             while lines.readline().strip():
-                pass  # headers
+                pass  # skips the headers
             if status.startswith("101"):
                 return conn, lines
             lines.close()
@@ -121,6 +132,7 @@ class Link:
             time.sleep(RETRY_PAUSE)
 
     def _read(self, lines: socket.SocketIO) -> None:
+        """Handles the node's messages until the link ends, and then ends the process."""
         try:
             for line in lines:
                 op = json.loads(line).get("op")

@@ -1,4 +1,7 @@
-"""Knows the work that belongs to a program's start, and whether any of it is left."""
+"""Tracks the work that the program begins at its start, and says whether any of it is left.
+
+The botnode node sends no events until the program has loaded, since they would meet a bot that isn't ready.
+"""
 
 from __future__ import annotations
 
@@ -22,15 +25,21 @@ _LIBRARY_WORK = ("._run_event", "Loop._loop", "._prepare_application_commands")
 
 
 class Loading:
-    """One start of one client, from its login until it has loaded."""
+    """One start of one client, from its login until the program has loaded.
+
+    It observes the tasks, executor calls and timers that are begun meanwhile (see unawaited.py).
+    """
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
-        self._begun_by_program: weakref.WeakSet[Any] = weakref.WeakSet()  # tasks, whose code may be a library's
+        # The tasks that the program has begun, even if their code is a library's.
+        self._begun_by_program: weakref.WeakSet[Any] = weakref.WeakSet()
         self._begun_by_event: weakref.WeakSet[Any] = weakref.WeakSet()
-        self._settled: weakref.WeakSet[Any] = weakref.WeakSet()  # also the tasks that a settled one begins
-        self._executor_calls: set[Any] = set()  # the futures of those that are pending
-        self._timer_ends: dict[object, float] = {}  # by the place that has set a timer, for its first one
+        # The tasks that have finished loading, whatever they do later, and the tasks that those begin.
+        self._settled: weakref.WeakSet[Any] = weakref.WeakSet()
+        self._executor_calls: set[Any] = set()  # the futures of the pending calls of run_in_executor
+        # For each place in the program that has set a timer: when its first timer ends, by time.monotonic.
+        self._timer_ends: dict[object, float] = {}
         unawaited.observe(self._loop, self)
 
     def close(self) -> None:
@@ -39,19 +48,23 @@ class Loading:
 
     def tasks(self) -> list[Any]:
         """Returns the tasks that no event has caused."""
-        return [task for task in asyncio.all_tasks() if not (task in self._begun_by_event or works_for_event(task))]
+        tasks = asyncio.all_tasks()
+        return [task for task in tasks if task not in self._begun_by_event and not works_for_event(task)]
 
     def has_work(self, client: Any, deadline: float) -> bool:
         """Reports whether the program is at work now. What can't end before the deadline doesn't count."""
         executors_work = len(self._executor_calls) > _count_endless_executor_calls()
+        # These are the futures of client.wait_for.
         gateway_waits = {entry[0] for entries in (find(client, "_listeners") or {}).values() for entry in entries}
 
         def is_passive(future: Any) -> bool:
-            return (future in gateway_waits) or (future in self._executor_calls and not executors_work)
+            is_endless_call = future in self._executor_calls and not executors_work
+            return (future in gateway_waits) or is_endless_call
 
         known = Known(deadline, self._settled, is_passive)
         tasks_work = False
-        for task in filter(self._counts, self.tasks()):  # all of them, so that none is missed while it sleeps
+        # All tasks are judged, even after one was found working. A task can be seen to settle only while it sleeps.
+        for task in filter(self._counts, self.tasks()):
             activity = activity_of(task, known)
             if activity == Activity.SETTLED:
                 self._settled.add(task)
@@ -62,7 +75,8 @@ class Loading:
         return tasks_work or executors_work or timer_is_pending
 
     def _counts(self, task: Any) -> bool:
-        """Is false for the tasks that libraries begin for themselves, many of which never end."""
+        """Reports whether a task is to be judged. The tasks that libraries begin for themselves aren't: many never end.
+        """
         if task in self._settled:
             return False
         name = getattr(task.get_coro(), "__qualname__", "")
@@ -71,12 +85,16 @@ class Loading:
         return any(map(stacks.in_program, stacks.frames_of(task)))
 
     def _caller_is_loading(self) -> bool:
+        """Reports whether the running code is a part of the start."""
         task = asyncio.current_task(self._loop)
-        return (not by_event()) and (task is None or task not in self._settled)
+        if by_event():
+            return False
+        return task is None or task not in self._settled
 
     def task_created(self, task: asyncio.Task[Any], caller: FrameType) -> None:
+        # Finds the code that has asked for the task, but doesn't go past Handle._run, which runs a callback.
         while stacks.in_asyncio_or_addon(caller) and caller.f_back and (caller.f_code.co_name != "_run"):
-            caller = caller.f_back  # but not past the Handle that runs a callback
+            caller = caller.f_back
         if by_event():
             self._begun_by_event.add(task)
         elif not self._caller_is_loading():
@@ -95,7 +113,7 @@ class Loading:
 
 
 def _count_endless_executor_calls() -> int:
-    """Returns how many threads of executors serve, or are in an endless loop of the program."""
+    """Returns how many threads of executors run a server, or are in an endless loop of the program."""
     count = 0
     for top in sys._current_frames().values():
         frames = [frame for frame, _ in traceback.walk_stack(top)]

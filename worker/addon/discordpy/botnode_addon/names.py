@@ -1,7 +1,7 @@
-"""The names of the library that the add-on uses, many of them private.
+"""Lists the names inside discord.py that the add-on relies on, and checks which of them the installed version lacks.
 
-"a in f" is an attribute of instances, which is looked for in the code of f. "x or y" is for names that differ between
-discord.py and its forks.
+Many of the names are private. "a.b" is an attribute of the package. "a in f" is an attribute of instances, which is
+looked for in the code of the function f. "x or y" is for names that differ between discord.py and its forks.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from .patch import find
 _SOCKET = "gateway.DiscordWebSocket"
 _STATE = "state.ConnectionState"
 
-# Without one of these, events can't be followed.
+# Without any one of these, the add-on can't tell when an event is finished.
 NEEDED = (
     "Client.login",
     "Client.close",
@@ -35,7 +35,7 @@ NEEDED = (
     "ext.tasks.Loop._loop",
 )
 
-# Without one of these, a process can't pause or linger.
+# Without any one of these, a process can't stay beside its successor during a deploy to finish its conversations.
 NEEDED_TO_PAUSE = (
     "ext.tasks.Loop._try_sleep_until",
     "ext.tasks.Loop._call_loop_function",
@@ -48,7 +48,7 @@ _RERUN = "a listener that waits for a user may run again"
 _UNCOUNTED = "the errors of commands and views may not be counted"
 _SLOW = "the bot may start slowly"
 
-# The others, by what happens without them.
+# The names that the add-on can do without, grouped by what happens if one is missing.
 WANTED: dict[str, tuple[str, ...]] = {
     _RERUN: ("Client.wait_for", "ui.View.wait", f"{_STATE}.store_view"),
     "a deploy ends open conversations": NEEDED_TO_PAUSE,
@@ -74,7 +74,7 @@ WANTED: dict[str, tuple[str, ...]] = {
     ),
 }
 
-# Those that only discord.py itself is sure to have.
+# More such names, which only discord.py itself is sure to have, and not its forks.
 WANTED_OF_ORIGINAL: dict[str, tuple[str, ...]] = {
     _RERUN: ("ui.Modal.wait",),
     _UNCOUNTED: ("app_commands.CommandInvokeError",),
@@ -92,7 +92,7 @@ WANTED_OF_ORIGINAL: dict[str, tuple[str, ...]] = {
     ),
 }
 
-# Those of ext.commands, which not every program imports.
+# More such names in ext.commands, which not every program imports.
 WANTED_OF_COMMANDS: dict[str, tuple[str, ...]] = {
     _UNCOUNTED: ("CommandInvokeError",),
     _SLOW: (
@@ -104,7 +104,7 @@ WANTED_OF_COMMANDS: dict[str, tuple[str, ...]] = {
 
 
 def lacking(package: Any) -> str:
-    """Returns the first needed name that the library lacks, or nothing."""
+    """Returns the first of the NEEDED names that the library lacks, or ""."""
     with contextlib.suppress(ImportError):
         importlib.import_module(package.__name__ + ".ext.tasks")
     return next((name for name in NEEDED if not _has(package, name)), "")
@@ -123,6 +123,7 @@ def limits(module: Any, wanted: dict[str, tuple[str, ...]]) -> Iterator[str]:
 
 
 def _has(module: Any, name: str) -> bool:
+    """Reports whether a module has a name, in the form "a.b" or "a in f"."""
     attribute, _, path = name.rpartition(" in ")
     if attribute:
         return attribute in (find(module, path + ".__code__.co_names") or ())

@@ -1,4 +1,8 @@
-"""Tells the node when an event of a backlog has no work left, awaited or not. The next event waits for that."""
+"""Tells the botnode node when an event of a backlog is idle: when none of its work is left, awaited or not.
+
+After a restart, the node sends the events that have piled up one after the other, so that two commands which were
+seconds apart don't run at once. The report lets the next event go without further waiting.
+"""
 
 from __future__ import annotations
 
@@ -12,22 +16,23 @@ from . import unawaited
 from .events import Event, Tracker, own_event
 from .link import Link
 
-# A timer that is longer than the node's wait is no part of an event's work, but something like a reminder. In seconds.
+# A longer timer is no part of an event's work, but something like a reminder. The node wouldn't wait for it anyway. In
+# seconds.
 SHORT_TIMER = 1.0
 # How long an event is watched, in seconds. The node has stopped waiting long before.
 WATCH_TIMEOUT = 30.0
 
 
 class Pace:
-    """The events of one client for which the node has asked for idle."""
+    """Watches those events of one client for which the node wants to know when they are idle."""
 
     def __init__(self, tracker: Tracker, link: Link) -> None:
         self._tracker = tracker
         self._loop = tracker.loop
         self._link = link
-        self._asked: set[int] = set()  # those that haven't begun
+        self._asked: set[int] = set()  # the positions of such events that haven't begun
         self._watched: dict[Event, _Work] = {}
-        self._to_check: list[Event] = []  # not empty while a report is due
+        self._to_check: list[Event] = []  # the events that may be idle; not empty while a report is due
 
     def ask(self, positions: Iterable[int]) -> None:
         self._asked.update(positions)
@@ -36,7 +41,7 @@ class Pace:
         self._asked.discard(pos)
 
     def begin(self, event: Event) -> None:
-        """Is called before any event runs."""
+        """Is called before any event runs, and begins to watch the event if the node has asked for that."""
         if event.pos not in self._asked:
             return
         self._asked.remove(event.pos)
@@ -45,7 +50,7 @@ class Pace:
         unawaited.observe(self._loop, self)
 
     def task_created(self, task: asyncio.Task[Any], caller: FrameType) -> None:
-        # The event counts its other tasks itself.
+        # An event counts its tasks itself, except for a tasks.loop that it starts. The end of that work can't be seen.
         if getattr(task.get_coro(), "__qualname__", "").endswith("Loop._loop"):
             never_idle()
 
@@ -59,7 +64,7 @@ class Pace:
         event = own_event()
         if (event is not None) and (event in self._watched) and (delay <= SHORT_TIMER):
             self._watched[event].unawaited += 1
-            self._loop.call_later(delay, self._end_unawaited, event)  # it is due just after the program's
+            self._loop.call_later(delay, self._end_unawaited, event)  # this timer is due just after the program's
 
     def _end_unawaited(self, event: Event, future: object = None) -> None:
         if work := self._watched.get(event):
@@ -67,7 +72,7 @@ class Pace:
             self._check_soon(event)
 
     def _check_soon(self, event: Event) -> None:
-        """Lets the callbacks that are due run first, since they may begin more work."""
+        """Has an event checked after the callbacks that are due, since those may begin more work."""
         if not self._to_check:
             self._loop.call_soon(self._report, context=Context())
         self._to_check.append(event)
@@ -81,7 +86,7 @@ class Pace:
             self._link.send("idle", events=[event.pos for event in idle])
 
     def _is_idle(self, event: Event) -> bool:
-        if event.on_rest is None:
+        if event.on_rest is None:  # the event is no longer watched, or never_idle was called
             return False
         return (event.pending == 0) and (self._watched[event].unawaited == 0)
 
@@ -97,10 +102,13 @@ class _Work:
 
     def __init__(self, expiry: asyncio.TimerHandle) -> None:
         self.expiry = expiry
-        self.unawaited = 0  # its executor calls and timers that are pending
+        self.unawaited = 0  # the event's calls of executors and its timers that are pending
 
 
 def never_idle() -> None:
-    """Is called when the current event causes work whose end can't be seen. The node's own bound ends its wait."""
+    """Is called when the current event causes work whose end can't be seen.
+
+    The event is then never reported as idle, and the node goes on after its own time limit.
+    """
     if event := own_event():
         event.on_rest = None

@@ -1,4 +1,4 @@
-"""Replaces functions of other modules."""
+"""Helps the add-on to replace functions of other modules."""
 
 from __future__ import annotations
 
@@ -7,7 +7,10 @@ from typing import Any, Callable
 
 
 def around(owner: Any, name: str) -> Callable[[Callable[..., Any]], None]:
-    """Is a decorator that puts a function in the place of owner.name. It gets the original as its first argument."""
+    """Returns a decorator that puts a wrapper in the place of owner.name.
+
+    The wrapper gets the original function as its first argument, followed by the arguments of the call.
+    """
     original = getattr(owner, name)
 
     def replace(wrapper: Callable[..., Any]) -> None:
@@ -21,7 +24,7 @@ def around(owner: Any, name: str) -> Callable[[Callable[..., Any]], None]:
 
 
 def find(root: Any, path: str) -> Any:
-    """Returns the attribute with a dotted path, or None."""
+    """Returns the attribute of root that a dotted path names, or None if any part is missing."""
     for name in path.split("."):
         root = getattr(root, name, None)
         if root is None:

@@ -1,4 +1,8 @@
-"""Says whether this process is paused, and keeps what waits for the end of that."""
+"""Says whether this process is paused, and lets code wait for the end of a pause.
+
+The botnode node pauses a process during a deploy, before the bot's next process starts beside it. A pause doesn't stop
+the process: it only holds its periodic jobs and closes its ports.
+"""
 
 from __future__ import annotations
 
@@ -11,18 +15,23 @@ from typing import Callable
 LOOP_POLL = 0.1
 
 # The states are named after the node's messages that lead to them.
-RESUME, PAUSE, LINGER = "resume", "pause", "linger"
+RESUME = "resume"  # the process isn't paused
+PAUSE = "pause"  # it is paused while the next process starts, and resumes if that one fails
+LINGER = "linger"  # it is paused for good, since the next process has taken over
 
 state = RESUME
-_waiting: list[Future[None]] = []  # also keeps the tasks that wait from being collected
-_lock = threading.Lock()  # guards both
+# The futures that end_of has returned. They also keep the tasks that await them from being collected.
+_waiting: list[Future[None]] = []
+_lock = threading.Lock()  # guards state and _waiting
 
 
 def holds() -> bool:
+    """Reports whether the process is paused, so that its jobs are to be held."""
     return state != RESUME
 
 
 def enter(new: str) -> None:
+    """Changes the state, and wakes all that wait for the end of the old one."""
     global state
     with _lock:
         state = new
@@ -50,7 +59,7 @@ async def wait_while(*states: str) -> None:
 
 
 async def resumed() -> None:
-    """Returns when the process isn't paused, so in one that lingers never."""
+    """Returns when the process isn't paused. In a process that lingers, it never returns."""
     await wait_while(PAUSE, LINGER)
 
 
@@ -61,6 +70,6 @@ def call_in(loop: asyncio.AbstractEventLoop, call: Callable[[], object]) -> None
         loop.call_soon_threadsafe(call)
         loop.call_soon_threadsafe(done.set)
     except RuntimeError:
-        return  # it is closed
+        return  # the loop is closed
     while not done.wait(LOOP_POLL) and loop.is_running():
         pass

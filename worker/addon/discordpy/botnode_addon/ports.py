@@ -1,6 +1,10 @@
-"""Closes and reopens the ports of asyncio's servers and of http.server, which Flask's is built on.
+"""Closes the program's listening ports during a pause, and opens them again afterwards.
 
-A server keeps its socket object and its descriptor. Only what the descriptor stands for is exchanged.
+The botnode node pauses this process before the bot's next process starts beside it, which needs the same ports. This
+covers the servers of asyncio, and those of http.server, on which Flask's is built.
+
+The server doesn't notice: it keeps its socket object and its file descriptor. Only the socket behind that descriptor is
+exchanged, with dup2.
 """
 
 from __future__ import annotations
@@ -31,14 +35,14 @@ def watch_http_server(module: Any) -> None:
 
 
 def update() -> bool:
-    """Closes or opens all ports, as the pause demands, and reports whether that has worked."""
+    """Closes all ports if the process is paused, and otherwise opens them. Reports whether that has worked for all."""
     for port in list(_ports):
         port.update()
     return all(port.closed == pause.holds() for port in _ports)
 
 
 class _Port:
-    """A listening socket that a thread polls."""
+    """A listening socket that a server's thread polls."""
 
     def __init__(self, sock: socket.socket, backlog: int) -> None:
         self.closed = False
@@ -52,13 +56,14 @@ class _Port:
         self._options = [(level, name, sock.getsockopt(level, name)) for level, name in options]
 
     def adopt(self) -> None:
-        """Takes the port over. One that was bound as a pause began is closed at once."""
+        """Puts the port under this module's control. If a pause has begun since it was bound, it is closed at once."""
         _ports.append(self)
-        _Port.update(self)
+        _Port.update(self)  # not the method of _AsyncPort, since this already runs in the loop's thread
 
     def update(self) -> None:
+        """Closes or opens the port, as the pause demands."""
         try:
-            if self._socket.fileno() < 0:  # the program has closed it
+            if self._socket.fileno() < 0:  # the program has closed the socket itself
                 _ports.remove(self)
             elif pause.holds() and not self.closed:
                 self._close()
@@ -73,7 +78,8 @@ class _Port:
         with self._socket.dup() as old, socket.socket(self._socket.family, socket.SOCK_DGRAM) as never_readable:
             self._become(never_readable)
             with contextlib.suppress(OSError):
-                old.shutdown(socket.SHUT_RDWR)  # a poll under way, or a child of fork, would keep it listening
+                # Otherwise a poll that is under way, or a child of fork, would keep the old socket listening.
+                old.shutdown(socket.SHUT_RDWR)
         self.closed = True
 
     def _open(self) -> None:
@@ -86,6 +92,7 @@ class _Port:
         self.closed = False
 
     def _become(self, other: socket.socket) -> None:
+        """Makes the server's file descriptor stand for another socket."""
         other.settimeout(self._socket.gettimeout())
         os.dup2(other.fileno(), self._socket.fileno(), inheritable=False)
 
@@ -108,7 +115,7 @@ class _AsyncPort(_Port):
         for transport in list(self._loop._transports.values()):
             if find(transport, "_server") is self._server and not transport.is_closing():
                 protocol = transport.get_protocol()
-                _end_keep_alive(find(protocol, "_app_protocol") or protocol)  # the first is behind TLS
+                _end_keep_alive(find(protocol, "_app_protocol") or protocol)  # behind TLS, _app_protocol is the HTTP
 
     def _open(self) -> None:
         super()._open()
@@ -116,7 +123,10 @@ class _AsyncPort(_Port):
 
 
 def _end_keep_alive(protocol: Any) -> None:
-    """Closes a connection of HTTP when it is idle. Of another protocol nobody knows when that is."""
+    """Has an HTTP connection of uvicorn or aiohttp closed when it is idle.
+
+    Other connections stay open, since it is unknown when they are idle.
+    """
     module = type(protocol).__module__
     if module.startswith("uvicorn.protocols.http") and protocol.transport:
         protocol.shutdown()
@@ -127,7 +137,10 @@ def _end_keep_alive(protocol: Any) -> None:
 
 
 def _can_pass_on(sock: socket.socket) -> bool:
-    """Without SO_REUSEADDR, the connections that remain would keep the next process from binding."""
+    """Reports whether a socket has a fixed port that the next process can bind once it is closed here.
+
+    Without SO_REUSEADDR it can't, because of the connections that remain.
+    """
     is_fixed = sock.family != socket.AF_UNIX and sock.getsockname()[1] in audit.fixed_ports
     return is_fixed and bool(sock.getsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR))
 
@@ -136,10 +149,11 @@ def _start_serving(
     original: Any, loop: Any, factory: Any, sock: Any, tls: Any = None, server: Any = None, *args: Any, **kwargs: Any
 ) -> None:
     def accept() -> None:
-        with begun(by_event=True):  # like an event, a request comes to one process only
+        # A request counts like an event, since it comes to one process only. So its timers aren't held by a pause.
+        with begun(by_event=True):
             original(loop, factory, sock, tls, server, *args, **kwargs)
 
-    known = next((port for port in _ports if port._socket is sock), None)  # asyncio starts again after EMFILE
+    known = next((port for port in _ports if port._socket is sock), None)  # asyncio comes again after EMFILE
     accept()
     if server and not known and _can_pass_on(sock):
         _AsyncPort(sock, server, accept).adopt()
@@ -148,20 +162,24 @@ def _start_serving(
 async def _create_server(
     original: Any, loop: Any, protocol_factory: Any, host: Any = None, port: Any = None, **options: Any
 ) -> Any:
+    """Has a new server on a fixed port wait for the end of a pause."""
     if port:
         await pause.resumed()
     return await original(loop, protocol_factory, host, port, **options)
 
 
 def _server_bind(original: Any, server: Any) -> None:
+    """Has a new server on a fixed port wait for the end of a pause, unless that would block an event loop."""
     while (state := pause.state) != pause.RESUME and server.server_address[1] and not asyncio._get_running_loop():
         pause.end_of(state).result()
     original(server)
 
 
 def _serve_forever(original: Any, server: Any, /, *args: Any, **kwargs: Any) -> None:
-    # A thread's kept connection can't be ended. These two close theirs after each request.
-    closes = find(server, "RequestHandlerClass.protocol_version") == "HTTP/1.0" or "werkzeug" in type(server).__module__
-    if closes and type(server.socket) is socket.socket and _can_pass_on(server.socket):
+    # A kept-alive connection of a threaded server can't be ended from outside. So only the servers that close each
+    # connection after its request are taken on.
+    speaks_http_1_0 = find(server, "RequestHandlerClass.protocol_version") == "HTTP/1.0"
+    closes_connections = speaks_http_1_0 or "werkzeug" in type(server).__module__
+    if closes_connections and type(server.socket) is socket.socket and _can_pass_on(server.socket):
         _Port(server.socket, server.request_queue_size).adopt()
     original(server, *args, **kwargs)

@@ -1,4 +1,4 @@
-"""Tells the program's own code from that of Python, of installed packages and of the add-on."""
+"""Tells the bot's own code, called the program, from that of Python, of installed packages and of the add-on."""
 
 from __future__ import annotations
 
@@ -10,13 +10,17 @@ LIBRARIES = ("discord", "nextcord", "disnake")
 
 STDLIB = os.path.dirname(os.__file__) + "/"
 
+# The folders of installed packages that count as the program.
 _own_packages: tuple[str, ...] = ()
+# How the names of files begin that don't count as the program, even outside of site-packages.
 _foreign: tuple[str, ...] = (STDLIB, os.path.dirname(__file__), "<frozen")
 
 
 def is_program(file: str) -> bool:
-    """Reports whether a file of code belongs to no other installed package, and not to the add-on."""
-    return file.startswith(_own_packages) or not (file.startswith(_foreign) or "-packages/" in file)
+    """Reports whether a file of code is the program's own."""
+    if file.startswith(_own_packages):
+        return True
+    return not file.startswith(_foreign) and "-packages/" not in file
 
 
 def add_package(package: str) -> None:

@@ -1,4 +1,8 @@
-"""Tells the node that a client is ready, and when its program has loaded. No event comes before that."""
+"""Tells the botnode node when a client has logged in, and when its program has loaded and can take events.
+
+The program has loaded when it has finished the work that it begins at its start. A standby, which is a spare process
+that waits to take over, reports its login at once, and its loading only when it has become active.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +10,7 @@ import asyncio
 import time
 import traceback
 import weakref
-from asyncio.tasks import sleep  # not the one of timers.py
+from asyncio.tasks import sleep  # the original, and not the replacement in timers.py
 from typing import Any
 
 from . import databases, jobs
@@ -15,17 +19,17 @@ from .link import Link, warn
 from .loading import Loading
 from .patch import find
 
-# How long the start is watched if the node names no time, in seconds.
+# How long the program may take to load if the node names no time, in seconds.
 DEFAULT_LOAD_TIMEOUT = 10.0
-# The least time between two looks at a program that is loading, in seconds.
+# The least time between two checks of a program that is loading, in seconds.
 LOAD_POLL = 0.02
-# With many tasks a look takes long. The program then gets this many times as long for itself.
+# With many tasks, a check takes long. The wait after it is then this many times as long, to leave the program time.
 PROGRAM_SHARE = 4
-# For how many turns of the event loop a program has to be without work: a callback takes one to wake a task.
+# For how many turns of the event loop a program has to be without work. A callback needs one turn to wake a task.
 QUIET_TURNS = 3
 
-# How long events wait for a client that has no listener for them, and how often that is checked. A script that only
-# logs in and out would otherwise use up the events that wait for the bot.
+# How long the report waits for a client that has no listener for events, and how often that is checked, in seconds.
+# Without this wait, a script that only logs in and out would use up the events that are meant for the bot.
 LISTENER_TIMEOUT = 10.0
 LISTENER_POLL = 0.05
 
@@ -52,8 +56,8 @@ class Ready:
         self._client = weakref.ref(client)
         self._link = link
         self._tracker = tracker
-        self._reporting: asyncio.Task[None] | None = None  # the event loop keeps no reference to a task
-        self._is_standing_by = False  # the last message has said so
+        self._reporting: asyncio.Task[None] | None = None  # kept here, since the event loop holds a task only weakly
+        self._is_standing_by = False  # the last message has said that this is a standby
 
     def report(self) -> None:
         """Is called when the library is ready, and again when a standby has made the calls that it had put off."""
@@ -83,6 +87,7 @@ class Ready:
         self._send()
 
     async def _wait_until_loaded(self, client: Any, loading: Loading) -> None:
+        """Waits until the program has no work left, or its time is up. If it has work, the node is told that once."""
         deadline = time.monotonic() + (self._link.load_timeout or DEFAULT_LOAD_TIMEOUT)
         has_said_busy = False
         quiet_turns = 0
@@ -106,6 +111,7 @@ class Ready:
 
 
 def _report_findings(loading: Loading) -> None:
+    """Reports the jobs, databases and caches that the program has by now."""
     jobs.check(loading.tasks())
     databases.check_packages()
 
@@ -117,13 +123,17 @@ async def _wait_for_listeners(client: Any) -> None:
 
 
 def _listens(client: Any) -> bool:
-    """Is false only for a client that is known to have no listener, command or view."""
+    """Reports whether a client may handle events. It is false only if it is known to have no listener, command or view.
+    """
     tree = "_connection._command_tree."
     stores = ("extra_events", "cogs", "persistent_views", "_listeners", tree + "_global_commands",
               tree + "_guild_commands", tree + "_context_menus")
     if not hasattr(client._connection, "_command_tree"):  # a fork, which keeps its commands elsewhere
         return True
-    if any(find(client, path) for path in stores) or set(getattr(client, "all_commands", ())) - {"help"}:
+    if any(find(client, path) for path in stores):
         return True
+    if set(getattr(client, "all_commands", ())) - {"help"}:  # every Bot has the command help
+        return True
+    # What is left are methods such as on_message, unless they are the library's own.
     names = {name for name in dir(client) if name.startswith("on_")} - {"on_ready", "on_connect", "on_error"}
     return any(not str(find(client, name + ".__module__")).startswith("discord.") for name in names)

@@ -1,4 +1,8 @@
-"""Decides what goes to the node. OAuth2, other bots, foreign webhooks and files go to Discord as ever."""
+"""Decides which of the program's requests go to the botnode node in place of Discord, and with what headers.
+
+The bot's own requests to Discord's API go to the node, and so does its gateway connection. Requests with OAuth2 or
+another bot's token, those to foreign webhooks, and downloads of files go to Discord as usual.
+"""
 
 from __future__ import annotations
 
@@ -16,30 +20,32 @@ _API = re.compile(
     r"https?://(?:(?:canary|ptb|www)\.)?discord(?:app)?\.com(?::443)?(?P<path>/api(?:/v\d+)?(?P<route>/.*))",
     re.I | re.S,
 )
-# A gateway is known by its query, since Get Gateway may name a node's public address. Voice has no encoding.
+# A gateway's address is known by its query and not by its host, since Get Gateway may name a node's public address. The
+# address of a voice gateway has no encoding, and so doesn't match.
 _GATEWAY = re.compile(r"wss?://[^?]*(?P<query>\?(?:.*&)?encoding=json.*)")
 
+# The clients that have logged in.
 _clients: weakref.WeakSet[Any] = weakref.WeakSet()
-# Is set when a library is hooked.
+# Opens the link to the node. It is None until a Discord library has been hooked.
 open_link: Callable[[], None] | None = None
 
 
 class Change(NamedTuple):
-    """How a request is to be sent instead."""
+    """How a request has to be changed."""
 
-    path: str  # at the node, with the query; empty if only the headers change
+    path: str  # the path and query at the node; "" if the request stays where it is and only its headers change
     headers: dict[str, Any]
 
 
 def login(original: Any, client: Any, token: object = None, *args: Any, **kwargs: Any) -> Any:
-    """Is Client.login, with the copy's key for whatever the program has as its bot's token."""
+    """Replaces Client.login. It logs in with the node's key in place of whatever token the program has."""
     tokens.check_login(token)
     _clients.add(client)
     return original(client, KEY, *args, **kwargs)
 
 
 def request(url: str, fields: Iterable[tuple[Any, Any]]) -> Change | None:
-    """Returns how a request with these headers has to change, if at all."""
+    """Returns how a request with these header fields has to change, or None if it can go out as it is."""
     if not DISCORD.match(url):
         return None
     headers = {_text(name).title(): value for name, value in fields}
@@ -51,12 +57,13 @@ def request(url: str, fields: Iterable[tuple[Any, Any]]) -> Change | None:
             _name_event(headers)
         return Change(api["path"], headers)
     if tokens.is_private(authorization):
-        return Change("", {**headers, "Authorization": ""})  # a session would put a missing one back
+        # The header is emptied and not removed, since a session would put a missing one back.
+        return Change("", {**headers, "Authorization": ""})
     return None
 
 
 def gateway(url: str, headers: Any) -> str:
-    """Returns the node's address for a gateway connection of the library, and nothing for any other request."""
+    """Returns the node's address if a request is the library's gateway connection, and "" for any other request."""
     found = _GATEWAY.match(url)
     if not found or not str(dict(headers).get("User-Agent")).startswith("DiscordBot"):
         return ""
@@ -69,7 +76,7 @@ def gateway(url: str, headers: Any) -> str:
             "the add-on hasn't found the bot's library, and can't follow its events: "
             "install discord.py 2, py-cord, nextcord or disnake"
         )
-    query = re.sub(r"&compress=[^&]*", "", found["query"])  # on loopback it only costs time
+    query = re.sub(r"&compress=[^&]*", "", found["query"])  # on loopback, compression only costs time
     return f"ws{URL[len('http'):]}/{query}"
 
 
@@ -78,6 +85,7 @@ def _text(value: object) -> str:
 
 
 def _is_own(route: str, authorization: str) -> bool:
+    """Reports whether a request to Discord's API is that of the bot which botnode runs."""
     if authorization:
         return tokens.is_own(authorization)
     if route.startswith("/webhooks/"):  # an interaction's webhook has the application's id
@@ -86,9 +94,11 @@ def _is_own(route: str, authorization: str) -> bool:
 
 
 def _name_event(headers: dict[str, Any]) -> None:
-    from .events import RUN, current, own_event  # not above: a process without the library needs no asyncio
+    """Adds a header with the event that has caused a request. It is marked as late if the event is finished."""
+    # Imported late, since it imports asyncio, which a process without a Discord library may not need.
+    from .events import RUN, current, own_event
 
-    event = current.get()  # also in asyncio.to_thread, where programs put their blocking requests
+    event = current.get()  # this also works in asyncio.to_thread, where programs put their blocking requests
     if event is not None and event.mode == RUN:
         headers[HEADER_EVENT] = str(event.pos)
     elif event := own_event():

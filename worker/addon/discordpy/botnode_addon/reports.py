@@ -1,6 +1,10 @@
-"""Posts hazards and findings to the node.
+"""Reports hazards and findings to the botnode node, each in an HTTP request of its own.
 
-A post needs no link, which a dashboard beside the bot doesn't have, and no lock, since a signal handler may save.
+Both are signs that two processes of the bot would get in each other's way. A hazard is a periodic job or a port. A
+finding is state that a second process wouldn't share: a state file, a store in memory, or a database.
+
+The reports don't use the link to the node, since a process such as a dashboard beside the bot has none. They take no
+lock either, since a signal handler that saves a file may cause one.
 """
 
 from __future__ import annotations
@@ -9,18 +13,21 @@ import os
 
 from .environment import KEY, URL
 
-# The kinds of finding, as in worker/link.
-STATE_FILE, CACHE, DATABASE = "state_file", "cache", "database"
+# The kinds of finding, as the Go package worker/link defines them.
+STATE_FILE = "state_file"
+CACHE = "cache"
+DATABASE = "database"
 
 # How long the node may take to accept a report, in seconds.
 TIMEOUT = 5.0
 
+# Makes this process's name unique, since a process id may be used again.
 _RUN = os.urandom(4).hex()
 
-# The kinds of finding that the node has no use for, or has got.
+# The kinds of finding that aren't reported any more: the node has got one, or has no use for them.
 closed_kinds: set[str] = set()
 
-_hazard_reported: set[str] = set()  # by process, since a child of fork needs its own
+_hazard_reported: set[str] = set()  # the names of processes, since a child of fork has to report its own
 
 
 def process() -> str:
@@ -34,7 +41,10 @@ def node_address() -> tuple[str, int]:
 
 
 def hazard(why: str) -> None:
-    """Reports the first job or port; why continues "the program ...". After a failure the next one counts."""
+    """Reports this process's first job or port. why continues "the program ...".
+
+    If the report fails, the next call tries again.
+    """
     if process() in _hazard_reported:
         return
     if _post(op="hazard", why=why, process=process()):
@@ -42,15 +52,16 @@ def hazard(why: str) -> None:
 
 
 def finding(kind: str, what: str) -> None:
-    """Reports the first finding of a kind. After a failure the next one counts."""
+    """Reports the first finding of a kind. If the report fails, the next call tries again."""
     if kind in closed_kinds:
         return
-    closed_kinds.add(kind)  # before the post, whose imports open files
+    closed_kinds.add(kind)  # before the post, whose imports open files and so may come here again
     if not _post(op="finding", kind=kind, what=what):
         closed_kinds.discard(kind)
 
 
 def _post(**message: object) -> bool:
+    """Sends a message to the node, and reports whether that has worked."""
     import json
     import socket
 

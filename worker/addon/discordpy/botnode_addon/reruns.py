@@ -1,4 +1,9 @@
-"""Finds the events that must not run again in the next process."""
+"""Finds the events that must not run again.
+
+If the process ends in the middle of an event, the botnode node normally gives that event to the next process. That is
+wrong for an event that waits for a user, who would be asked a second time. It is also wrong for an event that has
+itself ended the process, such as a command to restart, which would end the next process too.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +34,8 @@ def watch(package: Any) -> None:
     around(os, "kill")(_kill)
     around(os, "execv")(_exec)
     around(os, "execve")(_exec)
-    os.register_at_fork(after_in_child=lambda: current.set(None))  # a child's exit ends no event
+    # A child of fork works for no event, so its exit must not be taken for the end of one.
+    os.register_at_fork(after_in_child=lambda: current.set(None))
 
 
 def _wait(original: Any, /, *args: Any, **kwargs: Any) -> Any:
@@ -53,6 +59,6 @@ def _kill(original: Any, pid: int, number: int) -> None:
 
 def _exec(original: Any, path: Any, *args: Any, **kwargs: Any) -> None:
     event = own_event()
-    if event and os.access(path, os.X_OK):
+    if event and os.access(path, os.X_OK):  # otherwise the exec fails, and the process goes on
         event.tracker.quit(event)
     original(path, *args, **kwargs)

@@ -1,4 +1,9 @@
-"""Holds the jobs of tasks.loop and of APScheduler 3, unless an event has begun them."""
+"""Reports the periodic jobs of tasks.loop and of APScheduler 3 to the botnode node, and holds them during a pause.
+
+The node pauses this process before the bot's next process starts beside it, so that no job runs in both. A job that an
+event has begun isn't held, since the next process doesn't have it. Such jobs are counted instead, and the process stays
+until they have ended.
+"""
 
 from __future__ import annotations
 
@@ -17,11 +22,13 @@ from .standby import Standby
 # How often a paused APScheduler looks for jobs that may run, in seconds.
 POLL = 0.25
 
-# By APScheduler's store: the ids of the jobs that events have added.
+# For each job store of APScheduler: the ids of the jobs that events have added.
 _added: weakref.WeakKeyDictionary[Any, set[str]] = weakref.WeakKeyDictionary()
 
 
 def watch(package: Any, standby: Standby, can_hold: bool) -> None:
+    """Hooks both schedulers. A tasks.loop also waits while this process is a standby, a spare that waits to take over.
+    """
     loops = package.ext.tasks.Loop
     original = loops._loop
 
@@ -43,21 +50,24 @@ def watch(package: Any, standby: Standby, can_hold: bool) -> None:
 
 
 def count() -> int:
-    """Returns how many jobs that events have given to APScheduler are pending."""
+    """Returns how many of the jobs that events have given to APScheduler are pending."""
     return sum(map(len, list(_added.values())))
 
 
 async def _sleep_until_tick(original: Any, loop: Any, /, *args: Any) -> None:
+    """Makes a tasks.loop sleep on until a pause is over."""
     await original(loop, *args)
     if pause.holds() and not by_event():
         await pause.resumed()
-        loop._next_iteration = datetime.now(timezone.utc)  # or it would make up for every tick that it has missed
+        loop._next_iteration = datetime.now(timezone.utc)  # or the loop would make up for every run that it has missed
 
 
 async def _call_loop_function(original: Any, loop: Any, name: str, /, *args: Any, **kwargs: Any) -> None:
+    """Holds a tasks.loop during a pause: after its before_loop, and before an after_loop that the add-on has caused."""
     try:
         if asyncio.current_task() in timers.ended:
-            await pause.resumed()  # after_loop is left to the program's own cancel
+            # The add-on has cancelled this loop. Its after_loop is put off until the program cancels the loop itself.
+            await pause.resumed()
     finally:
         await original(loop, name, *args, **kwargs)
     if name == "before_loop" and not by_event():
@@ -70,6 +80,7 @@ def _hook_apscheduler(base: Any) -> None:
 
     def process(original: Any, scheduler: Any) -> Any:
         reports.hazard("uses apscheduler")
+        # Other stores may be shared with the next process, so during a pause none of their jobs runs.
         if not all(isinstance(store, base.MemoryJobStore) for store in list(scheduler._jobstores.values())):
             return POLL if pause.holds() else original(scheduler)
         wait = original(scheduler)
@@ -93,11 +104,12 @@ def _remove_job(original: Any, store: Any, job_id: str) -> None:
 
 
 def _due_jobs(original: Any, store: Any, now: datetime) -> list[Any]:
+    """Returns the jobs that are due. During a pause, those are only the jobs that events have added."""
     due = []
     for job in original(store, now):
         if not pause.holds() or job.id in _added.get(store, ()):
             due.append(job)
-        else:  # it is to run once, however late
+        else:  # after the pause, the job is to run once, however late it is
             job.coalesce = True
             job.misfire_grace_time = None
     return due

@@ -1,6 +1,7 @@
-"""Keeps a listener's argument as it was at its event.
+"""Preserves a listener's argument as it was at its event.
 
-The library changes its cached objects in place, so by the time that a held event runs, its "after" may show a later
+An event may be held: another process is handling it, and it runs here only if that process dies. The library changes
+its cached objects in place meanwhile. Without a snapshot, the argument "after" of a held event could show a later
 event.
 """
 
@@ -12,7 +13,8 @@ from typing import Any
 
 from .program import LIBRARIES
 
-# The attributes whose objects are kept too. Any other leads to the cache as it is now: a guild is too large to copy.
+# The attributes whose objects are preserved too. Any other attribute leads to the cache as it is by then, since a
+# guild, for example, is too large to copy.
 NESTED = frozenset(("_user", "author", "member", "message", "cached_message", "channel"))
 MAX_DEPTH = 3
 
@@ -20,7 +22,7 @@ _UNSET = object()
 
 
 class Snapshot:
-    """The attributes of an object of the library. Other values are kept as they are."""
+    """The attributes that an object of the library had at one time. Any other kind of value is kept as it is."""
 
     __slots__ = ("_object", "_fields")
 
@@ -39,7 +41,10 @@ class Snapshot:
             self._fields[name] = value
 
     def restore(self) -> Any:
-        """Returns the object itself if it hasn't changed, so that it goes on following the cache, and else a copy."""
+        """Returns the object as it was.
+
+        If it hasn't changed, that is the object itself, which then goes on following the cache. Otherwise it is a copy.
+        """
         fields = {name: v.restore() if isinstance(v, Snapshot) else v for name, v in self._fields.items()}
         if all(_same(value, getattr(self._object, name, _UNSET)) for name, value in fields.items()):
             return self._object
@@ -51,7 +56,9 @@ class Snapshot:
 
 
 def _same(kept: Any, now: Any) -> bool:
-    return kept is now or (type(kept) is list and kept == now)
+    if kept is now:
+        return True
+    return type(kept) is list and kept == now
 
 
 @functools.lru_cache(maxsize=None)

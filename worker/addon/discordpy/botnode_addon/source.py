@@ -1,6 +1,7 @@
 """Reads from a function's source which loops enclose the line at which it waits, and what comes after them.
 
-The source is the same in every version of Python, which the bytecode of a loop is not.
+With that, the add-on tells a program that is still loading its data from one that has gone on to an endless loop. It
+reads the source and not the bytecode, since the bytecode of a loop differs between versions of Python.
 """
 
 from __future__ import annotations
@@ -24,18 +25,18 @@ _LOOPS = (ast.While, ast.For, ast.AsyncFor)
 class Loop(NamedTuple):
     """A loop that encloses a line."""
 
-    over_items: bool  # it works through items or counts, so it ends by itself
-    endless: bool  # only an exception or the client's end leaves it
-    leads_to_work: bool  # its function does something when it leaves it
+    over_items: bool  # the loop works through items or counts, and so ends by itself
+    endless: bool  # only an exception or the client's end leaves the loop
+    leads_to_work: bool  # the function does something more when it leaves the loop, or the loop retries something
 
 
 class Place(NamedTuple):
-    """A line of a function."""
+    """What the source says about one line of a function."""
 
     has_source: bool
     loops: tuple[Loop, ...]  # the innermost first
-    work_follows: bool  # in the same function
-    awaits_new_future: bool  # nothing can complete that: it is a way to wait for ever
+    work_follows: bool  # the same function does something after this line
+    awaits_new_future: bool  # the line awaits a future that nothing can complete, as a way to wait for ever
 
 
 def place_of(frame: FrameType) -> Place:
@@ -56,7 +57,7 @@ def forget() -> None:
 def _parse(file: str) -> ast.AST:
     try:
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # the import has shown them
+            warnings.simplefilter("ignore")  # the import of the file has shown them already
             return ast.parse("".join(linecache.getlines(file)))
     except (SyntaxError, ValueError, RecursionError):
         return ast.parse("")
@@ -64,6 +65,7 @@ def _parse(file: str) -> ast.AST:
 
 @functools.lru_cache(maxsize=None)
 def _place(file: str, line: int) -> Place:
+    # path is the list of syntax nodes that contain the line, the outermost first.
     path = list(_enclosing(_parse(file), line))
     functions = [index for index, node in enumerate(path) if isinstance(node, _FUNCTIONS)]
     if not functions:
@@ -92,6 +94,7 @@ def _enclosing(node: ast.AST, line: int) -> Iterator[ast.AST]:
 
 
 def _loop(path: list[ast.AST], index: int) -> Loop:
+    """Describes the loop at path[index]."""
     node = path[index]
     exits = list(_exits(node, breaks=True))
     if isinstance(node, ast.While):
@@ -110,6 +113,7 @@ def _loop(path: list[ast.AST], index: int) -> Loop:
 
 
 def _is_always_true(test: ast.AST) -> bool:
+    """Reports whether a while loop's condition is a constant, or `not client.is_closed()`."""
     if isinstance(test, ast.UnaryOp) and isinstance(test.op, ast.Not):
         return _called_name(test.operand) == "is_closed"
     return isinstance(test, ast.Constant)
@@ -122,9 +126,13 @@ def _counts_or_takes_items(loop: ast.While) -> bool:
 
 
 def _exits(node: ast.AST, breaks: bool) -> Iterator[list[ast.AST]]:
-    """Yields the blocks in a loop that end by leaving it. breaks says whether a break does so."""
+    """Yields the blocks in a loop that end by leaving that loop.
+
+    breaks says whether a break in this node leaves it, which is untrue inside an inner loop.
+    """
     for block in _blocks(node):
         if isinstance(block[-1], ast.Return) or (breaks and isinstance(block[-1], ast.Break)):
+            # For the else of a try, the whole try statement counts as the block.
             is_after_try = isinstance(node, ast.Try) and (block is node.orelse)
             yield [node] if is_after_try else block
         for child in block:
@@ -143,6 +151,7 @@ def _work_follows(path: list[ast.AST]) -> bool:
 
 
 def _blocks(node: ast.AST) -> Iterator[list[ast.AST]]:
+    """Yields the lists of statements that a node has."""
     for field in ("body", "handlers", "orelse", "finalbody", "cases"):
         block = getattr(node, field, None)
         if block and isinstance(block, list):
@@ -150,6 +159,7 @@ def _blocks(node: ast.AST) -> Iterator[list[ast.AST]]:
 
 
 def _has_work(statements: Iterable[ast.AST]) -> bool:
+    """Reports whether some statements call, await or assign anything, other than to write to the log."""
     for statement in statements:
         if isinstance(statement, ast.Expr) and (_called_name(statement.value) in _LOGGING):
             continue
@@ -159,7 +169,7 @@ def _has_work(statements: Iterable[ast.AST]) -> bool:
 
 
 def _called_name(node: ast.AST) -> str:
-    """Returns the last name of the function that an expression calls, or nothing."""
+    """Returns the last name of the function that an expression calls, such as "pop" for a.b.pop(), or ""."""
     if not isinstance(node, ast.Call):
         return ""
     return str(getattr(node.func, "attr", None) or getattr(node.func, "id", ""))

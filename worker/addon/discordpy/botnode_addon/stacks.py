@@ -1,4 +1,7 @@
-"""Looks into a suspended task: where its coroutines wait, and for which futures."""
+"""Looks into a suspended asyncio task: where its coroutines wait, for which futures, and whose code they are.
+
+The add-on uses this to judge whether the program is still loading its data.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,7 @@ from typing import Any
 from .patch import find
 from .program import LIBRARIES, is_program
 
-# The attributes for the frame, and for what is awaited, of a coroutine, a generator and an asynchronous generator.
+# For a coroutine, a generator and an asynchronous generator: the attributes with its frame, and with what it awaits.
 _ATTRIBUTES = (("cr_frame", "cr_await"), ("gi_frame", "gi_yieldfrom"), ("ag_frame", "ag_await"))
 # The types that show what they wrap only to the garbage collector.
 _WRAPPERS = ("coroutine_wrapper", "async_generator_asend")
@@ -32,7 +35,7 @@ def frames_of(task: Any) -> list[FrameType]:
 
 
 def futures_of(task: Any, innermost: FrameType) -> list[Any]:
-    """Returns what a task awaits, also through gather, wait, wait_for and a TaskGroup."""
+    """Returns the futures that a task awaits, also through gather, wait, wait_for and a TaskGroup."""
     futures = None
     if package_of(innermost) == "asyncio":
         variables = innermost.f_locals
@@ -44,6 +47,7 @@ def futures_of(task: Any, innermost: FrameType) -> list[Any]:
 
 
 def _parts(future: Any) -> list[Any]:
+    """Returns the futures that a gather has combined, or else the future itself."""
     children = getattr(future, "_children", None)
     return [part for child in children for part in _parts(child)] if children else [future]
 
@@ -57,7 +61,9 @@ def package_of(frame: FrameType) -> str:
 
 
 def in_program(frame: FrameType) -> bool:
-    # The frames of Cython, in which aiohttp, asyncpg and uvloop are written, have no globals, and files no folder.
+    """Reports whether a frame runs the bot's own code."""
+    # A frame of Cython, in which aiohttp, asyncpg and uvloop are written, has a file name without a folder, which would
+    # look like the program's. Such a frame is known by having no globals.
     return bool(frame.f_globals) and is_program(frame.f_code.co_filename)
 
 

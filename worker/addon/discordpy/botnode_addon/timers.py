@@ -1,6 +1,11 @@
-"""Holds the program's sleeps and timers that are jobs, and counts those that an event has begun.
+"""Hooks the program's sleeps and timers, for a deploy in which the bot's next process starts beside this one.
 
-Any timer that no event has begun is a job, except one that a task from after the pause sets for the first time.
+A timer that an event has begun, such as one that ends a poll, exists only in this process. It is counted, and the
+process stays until it has run.
+
+Any other timer is a job, such as an hourly announcement, which the next process has too. The botnode node pauses this
+process, and the pause holds the job when its timer is due. There is one exception: a task that began after the pause
+may sleep once at each place, since it isn't known to be periodic.
 """
 
 from __future__ import annotations
@@ -19,18 +24,18 @@ from .origin import by_event
 from .patch import around, find
 from .program import is_program
 
-# The library's coroutines that sleep on the program's behalf: a tasks.loop before a retry, and delete_after.
+# The library's coroutines that sleep on the program's behalf: a tasks.loop before a retry, and those of delete_after.
 _RETRY = "_loop"
 _DELETIONS = ("delete", "inner_call")
-# The callbacks of a task that only keep books: a set's, a list's and an event's.
+# The names of a task's done callbacks that only keep books, and don't await it: those of a set, a list and an Event.
 _BOOKKEEPING = ("discard", "remove", "exit")
 
-# The tasks whose sleep has raised CancelledError because the process lingers.
+# The tasks whose sleep has raised CancelledError, because the next process has taken over for good.
 ended: weakref.WeakSet[Any] = weakref.WeakSet()
 
-_before_pause: weakref.WeakSet[Any] = weakref.WeakSet()  # the tasks that the last pause has found
+_before_pause: weakref.WeakSet[Any] = weakref.WeakSet()  # the tasks that existed when the last pause began
 _pending: set[object] = set()  # the sleeps and loops that events have begun
-# Where the running code, and the code that has started it, have set timers.
+# The places in the source at which the running code, or the code that has started it, has set timers.
 _places: ContextVar[frozenset[object]] = ContextVar("botnode_places", default=frozenset())
 
 
@@ -42,18 +47,18 @@ class Sleep(NamedTuple):
     is_repeated: bool  # the task, or one that has started it, has slept at the same place before
 
 
-# By task, unless an event has begun it.
+# The last sleep of each task that no event has begun.
 last_sleeps: weakref.WeakKeyDictionary[Any, Sleep] = weakref.WeakKeyDictionary()
 
 
 def watch() -> None:
-    """Is called before the program can import sleep by name."""
+    """Replaces asyncio.sleep. Is called before the program can import that function by name."""
     vars(asyncio)["sleep"] = sleep
 
 
 @functools.wraps(real_sleep)
 async def sleep(delay: float, *args: Any, **kwargs: Any) -> Any:
-    if not delay:  # it is no timer, and aiohttp has one in each request
+    if not delay:  # sleep(0) is no timer, and aiohttp has one in each request
         return await real_sleep(delay, *args, **kwargs)
     caller = sys._getframe().f_back
     if caller and caller.f_code.co_name == "sleep_until":
@@ -68,7 +73,8 @@ async def sleep(delay: float, *args: Any, **kwargs: Any) -> Any:
     place = (code, caller.f_lasti)
     if task := asyncio.current_task():
         last_sleeps[task] = Sleep(delay, time.monotonic() + delay, place in _places.get())
-    if not own and not (code.co_name == _RETRY and "/ext/tasks/" in code.co_filename):
+    is_retry_of_loop = code.co_name == _RETRY and "/ext/tasks/" in code.co_filename
+    if not own and not is_retry_of_loop:
         return await sleeping
     is_job = _is_job(place)
     result = await sleeping
@@ -78,7 +84,7 @@ async def sleep(delay: float, *args: Any, **kwargs: Any) -> Any:
 
 
 async def counted(timer: Awaitable[Any]) -> Any:
-    """Awaits something that an event has begun."""
+    """Awaits a sleep or a loop that an event has begun, and counts it as pending meanwhile."""
     _pending.add(timer)
     try:
         return await timer
@@ -92,14 +98,17 @@ def count() -> int:
 
 
 def own_timers() -> list[Any]:
-    """Returns what the program has given to call_later and call_at. uvloop doesn't tell."""
+    """Returns the pending timers that the program has set with call_later and call_at. With uvloop there are none."""
     loop = asyncio.get_running_loop()
     handles = [*getattr(loop, "_scheduled", ()), *getattr(loop, "_ready", ())]
     return [handle for handle in handles if isinstance(handle, asyncio.TimerHandle) and _own_code(handle)]
 
 
 def hold() -> None:
-    """Begins a pause in the running event loop. Only now is call_at hooked, which every request calls."""
+    """Begins a pause in the running event loop.
+
+    call_at is hooked only now, since every request calls it and would pay for the hook.
+    """
     loop = asyncio.get_running_loop()
     _before_pause.update(asyncio.all_tasks())
     for timer in own_timers():
@@ -110,6 +119,7 @@ def hold() -> None:
 
 
 def _is_job(place: object) -> bool:
+    """Reports whether a timer that is being set at a place in the source is a job, and remembers the place."""
     if place in _places.get():
         return True
     _places.set(_places.get() | {place})
@@ -117,11 +127,13 @@ def _is_job(place: object) -> bool:
 
 
 async def _hold_task() -> None:
+    """Holds a job whose sleep has ended, until the pause is over. If the process is paused for good, it ends the job.
+    """
     await pause.wait_while(pause.PAUSE)
     task = asyncio.current_task()
     if pause.state == pause.LINGER and task not in ended and not _is_awaited(task):
         ended.add(task)
-        raise asyncio.CancelledError  # so that it releases its locks
+        raise asyncio.CancelledError  # so that the task releases its locks
     await pause.resumed()
 
 
@@ -131,7 +143,7 @@ def _is_awaited(task: Any) -> bool:
 
 
 def _own_code(timer: Any) -> Any:
-    """Returns the program's code that a timer calls, or of which it makes a task."""
+    """Returns the program's code that a timer calls, or of which it makes a task. Returns None if there is none."""
     for value in (timer._callback, *(timer._args or ())):
         code = find(value, "__code__") or find(value, "func.__code__") or find(value, "cr_code")
         if code and is_program(code.co_filename):
@@ -140,6 +152,7 @@ def _own_code(timer: Any) -> Any:
 
 
 def _call_at(original: Any, /, *args: Any, **kwargs: Any) -> Any:
+    """Replaces loop.call_at from the first pause on, and holds the jobs that are set during a pause."""
     timer = original(*args, **kwargs)
     if pause.holds() and not by_event(timer._context) and (code := _own_code(timer)):
         timer._context = timer._context.copy()
@@ -149,6 +162,7 @@ def _call_at(original: Any, /, *args: Any, **kwargs: Any) -> Any:
 
 
 def _hold_timer(timer: Any) -> None:
+    """Makes a timer that is due during a pause call back only when the pause is over."""
     call = functools.partial(timer._callback, *timer._args)
 
     def fire(_: object = None) -> None:

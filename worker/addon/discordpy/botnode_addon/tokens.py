@@ -1,6 +1,8 @@
-"""Tells the worker's bot from others. A token's first part is its user's id, and so is the key's.
+"""Tells the bot that botnode runs from any other bot whose token the program may use.
 
-Whatever doesn't look like a token is a placeholder, and stands for the worker's bot.
+Only the requests of botnode's bot go to the node. The first part of a token is the bot's user id in base64. The key,
+which botnode gives the program in place of the real token, has the same form. A value that doesn't look like a token is
+taken for a placeholder, and stands for botnode's bot.
 """
 
 from __future__ import annotations
@@ -15,6 +17,7 @@ _BOT = re.compile(r"Bot(?: |$)", re.I)
 
 
 def _user_of(token: object) -> str:
+    """Returns the user id in a token, or "" if the value isn't a token."""
     parts = _TOKEN.fullmatch(str(token).strip())
     try:
         user = binascii.a2b_base64(parts[1] + "==") if parts else b""
@@ -23,8 +26,10 @@ def _user_of(token: object) -> str:
     return user.decode() if re.fullmatch(rb"\d{15,20}", user) else ""
 
 
+# The user id of botnode's bot.
 _OWN = _user_of(KEY)
-# The user as whom the program logs in. A simulator's bot plays whichever is first.
+# The user id with which the program may log in. With a simulated Discord, the simulated bot stands in for whichever bot
+# logs in first.
 _played = "" if SIMULATED else _OWN
 
 
@@ -41,7 +46,11 @@ def check_login(token: object) -> None:
 
 
 def is_own(authorization: str) -> bool:
-    """Reports whether a header stands for the worker's bot. That of another bot is an error in a simulation."""
+    """Reports whether an Authorization header stands for botnode's bot.
+
+    With a simulated Discord, it raises an error for the token of another bot, since that request would go to the real
+    Discord.
+    """
     if KEY in authorization:
         return True
     if not _BOT.match(authorization):
@@ -51,11 +60,13 @@ def is_own(authorization: str) -> bool:
         return True
     if not SIMULATED:
         return False
-    if not _played:  # it may be the real token of the bot that is played
+    if not _played:  # nobody has logged in yet, so it may be the token of the bot that will
         return True
     raise RuntimeError(f"botnode simulates Discord for bot {_played}, and sends no request with a token of bot {user}")
 
 
 def is_private(authorization: str) -> bool:
-    """Reports whether an Authorization header must not reach Discord."""
-    return KEY in authorization or (SIMULATED and bool(_BOT.match(authorization)))
+    """Reports whether an Authorization header must not reach the real Discord."""
+    if KEY in authorization:
+        return True
+    return SIMULATED and bool(_BOT.match(authorization))

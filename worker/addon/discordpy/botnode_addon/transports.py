@@ -1,6 +1,10 @@
-"""Hooks the HTTP clients. requests and SyncWebhook are built on urllib3, and urllib on http.client.
+"""Hooks Python's HTTP clients, so that the bot's requests to Discord go to the botnode node.
 
-Only aiohttp keeps its connections to the node: the others may be used from any thread, event loop or fork.
+redirect.py decides which requests those are. The hooks cover aiohttp, httpx, urllib3 and http.client. The package
+requests and the library's SyncWebhook are built on urllib3, and urllib on http.client.
+
+Only aiohttp keeps its connections to the node open. The other clients get a new connection for each request, since they
+may be used from any thread, event loop or child of fork.
 """
 
 from __future__ import annotations
@@ -34,13 +38,15 @@ def hook(module: Any) -> None:
 
 
 def _aiohttp(send: Any, session: Any, method: str, str_or_url: Any, **options: Any) -> Any:
+    """Replaces ClientSession._request, through which aiohttp also opens the gateway's WebSocket."""
     url = str(session._build_url(str_or_url) if getattr(session, "_base_url", None) else str_or_url)
     target = redirect.gateway(url, options.get("headers") or ())
     if change := redirect.request(url, _aiohttp_headers(session, options)):
         options["headers"] = change.headers
         if change.path:
             target = URL + change.path
-            # The node holds a request for as long as a rate limit or an election takes.
+            # There is no timeout, since the node holds a request for as long as a rate limit or the election of a
+            # leader takes.
             options["timeout"] = _no_timeout()
     if target:
         options.update(proxy=None, proxy_auth=None)
@@ -74,7 +80,7 @@ def _urllib3(
 
 
 def _http_client(send: Any, conn: Any, /, *args: Any, **options: Any) -> Any:
-    """Is endheaders: the request's head is complete, and nothing is sent yet."""
+    """Replaces HTTPConnection.endheaders, at which the request's head is complete and nothing has been sent yet."""
     host = conn._tunnel_host or conn.host
     if conn._buffer and redirect.DISCORD.match(_absolute(host, "/")):
         first, *lines = (line.decode("latin-1") for line in conn._buffer)
@@ -90,13 +96,15 @@ def _http_client(send: Any, conn: Any, /, *args: Any, **options: Any) -> Any:
 
 
 def _httpx(kind: str) -> Callable[..., Any]:
+    """Returns the hook for one of httpx's classes of transport."""
     def handle(send: Any, transport: Any, request: Any) -> Any:
         httpx = sys.modules["httpx"]
         if change := redirect.request(str(request.url), request.headers.raw):
             url = request.url
             if change.path:
                 url = URL + change.path
-                # The program's own may lead to a proxy. This one needs no certificates, which are slow to load.
+                # The program's own transport may lead to a proxy. The new one needs no certificates, which are slow to
+                # load, since the node speaks plain HTTP.
                 transport = getattr(httpx, kind)(verify=False)
             headers = {**change.headers, **_CLOSE}
             request = httpx.Request(

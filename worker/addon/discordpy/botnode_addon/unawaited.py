@@ -1,7 +1,10 @@
-"""Shows observers the tasks, executor calls and timers that are begun on an event loop.
+"""Tells observers of the tasks, executor calls and timers that are begun on an event loop.
+
+With that, the add-on sees work that the program begins and doesn't await: during its start, and during an event of a
+backlog.
 
 The loop is hooked only while it has an observer, so usual operation pays nothing. The hooks are attributes of the
-instance, which works for uvloop too, and whatever task factory the program sets.
+loop's instance. That works for uvloop too, and whichever task factory the program sets.
 """
 
 from __future__ import annotations
@@ -15,21 +18,21 @@ from .program import is_program
 
 
 class Observer(Protocol):
-    """Is called in the thread and the context of the code that begins the work."""
+    """Its methods are called in the thread and the context of the code that begins the work."""
 
     def task_created(self, task: asyncio.Task[Any], caller: FrameType) -> None: ...
 
     def executor_called(self, future: asyncio.Future[Any]) -> None: ...
 
     def timer_set(self, delay: float, caller: FrameType) -> None:
-        """Is called only for the program's own calls of call_later: those of libraries are mostly timeouts."""
+        """Is called only for the program's own calls of call_later. Those of libraries are mostly timeouts."""
 
 
 _hooks: dict[asyncio.AbstractEventLoop, _Hooks] = {}
 
 
 def observe(loop: asyncio.AbstractEventLoop, observer: Observer) -> None:
-    if not hasattr(loop, "__dict__"):
+    if not hasattr(loop, "__dict__"):  # such a loop can't be hooked
         return
     if loop not in _hooks:
         _hooks[loop] = _Hooks(loop)
@@ -44,6 +47,8 @@ def stop_observing(loop: asyncio.AbstractEventLoop, observer: Observer) -> None:
 
 
 class _Hooks:
+    """The hooks on one event loop."""
+
     _NAMES = ("create_task", "run_in_executor", "call_later")
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
@@ -56,7 +61,7 @@ class _Hooks:
     def remove(self) -> None:
         for name in self._NAMES:
             if self._attributes.get(name) != getattr(self, name):
-                continue  # the program has put a hook of its own on top
+                continue  # the program has put a hook of its own on top, which still calls this one
             del self._attributes[name]
             if name in self._replaced:
                 self._attributes[name] = self._replaced[name]

@@ -1,4 +1,7 @@
-"""Tells the node that the program is in a conversation with a user, so that a deploy waits for a quiet moment."""
+"""Tells the botnode node that a user is in the middle of a conversation with the bot.
+
+A deploy then waits for a quiet moment, since a new process wouldn't know that conversation.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ REPORT_INTERVAL = 1.0
 
 
 class Usage:
-    """Hooks the ways to wait for a user, and to get the answer."""
+    """Hooks the ways in which the program begins to wait for a user, and those in which it gets the answer."""
 
     def __init__(self, package: Any, link: Link) -> None:
         self._link = link
@@ -43,12 +46,13 @@ class Usage:
             is_answer = True if check is None else check(*values)
             if is_answer:
                 self._report()
-                never_idle()  # the code that has waited goes on as the work of another event
+                never_idle()  # the code that has waited goes on as the work of another event, so its end isn't seen
             return is_answer
 
         return original(*args, check=check_and_report, **kwargs)
 
     def _report(self) -> None:
+        """Reports a use, if an event has caused the running code and no report has just been sent."""
         now = time.monotonic()
         if by_event() and (now >= self._reported_at + REPORT_INTERVAL):
             self._reported_at = now
@@ -56,11 +60,12 @@ class Usage:
 
 
 def _stop_view(original: Any, /, *args: Any, **kwargs: Any) -> Any:
-    never_idle()  # the code that awaits the view goes on as the work of another event
+    never_idle()  # the code that awaits the view goes on as the work of another event, so its end isn't seen
     return original(*args, **kwargs)
 
 
 def _hook(module: Any, path: str, wrapper: Any) -> None:
+    """Puts a wrapper around the method at a dotted path, if the library has that method."""
     if find(module, path):
         owner, _, name = path.rpartition(".")
         around(find(module, owner), name)(wrapper)
