@@ -51,7 +51,7 @@ func TestMayBeState(t *testing.T) {
 	// Each script prints those of its arguments that may be state.
 	for program, args := range map[string][]string{
 		"node": {"-e", `const [addons, ...names] = process.argv.slice(1);
-const { mayBeState } = require(addons + '/discordjs/notstate.cjs');
+const { mayBeState } = require(addons + '/discordjs/statefiles.cjs');
 console.log(names.filter((name) => mayBeState(require('node:path').resolve(name))).join(' '));`},
 		"python3": {"-B", "-c", `import os, sys
 sys.path.insert(0, sys.argv[1] + "/discordpy")

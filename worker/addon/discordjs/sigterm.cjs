@@ -12,7 +12,8 @@ const handled = new Set();
 /** Notes from now on which of the two signals the program's own code listens to. */
 function watchHandlers() {
   process.on('newListener', (name) => {
-    if ((name === 'SIGTERM' || name === 'SIGINT') && isProgram(caller())) handled.add(name);
+    if (name !== 'SIGTERM' && name !== 'SIGINT') return;
+    if (isProgram(caller())) handled.add(name);
   });
 }
 

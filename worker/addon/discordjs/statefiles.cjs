@@ -7,7 +7,6 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { fileURLToPath } = require('node:url');
 const { isFound, reportFinding } = require('./findings.cjs');
-const { mayBeState } = require('./notstate.cjs');
 
 /** Once this many paths are remembered, no more are added, and every file counts as read. */
 const MAX_FILES = 10_000;
@@ -19,6 +18,65 @@ const MAX_FILES = 10_000;
 
 /** @type {Map<string, Access>} by absolute path */
 const seen = new Map();
+
+/** The bot's folder is the working directory at the start of the process. */
+const BOT_FOLDER = `${workingDirectory()}/`;
+
+/** For each kind of rule in notstate.txt, one expression that matches any of its patterns. */
+const RULES = readRules();
+
+function workingDirectory() {
+  try {
+    return process.cwd();
+  } catch {
+    return '/'; // the directory has been deleted
+  }
+}
+
+/**
+ * Reads notstate.txt, which lists the files that are never state. The node and the other add-on read it too.
+ * @returns {Record<string, RegExp>}
+ */
+function readRules() {
+  /** @type {Record<string, string[]>} */
+  const expressions = {};
+  for (const line of fs.readFileSync(path.join(__dirname, '../notstate.txt'), 'utf8').split('\n')) {
+    const [kind, ...patterns] = line.trim().split(/ +/);
+    if (!kind || kind.startsWith('#')) continue;
+    expressions[kind] ??= [];
+    expressions[kind].push(...patterns.map(toExpression));
+  }
+  return Object.fromEntries(
+    Object.entries(expressions).map(([kind, choices]) => [kind, new RegExp(`^(?:${choices.join('|')})$`, 'is')]),
+  );
+}
+
+/** @param {string} pattern in which * stands for any text, and 0 for any digit */
+function toExpression(pattern) {
+  return pattern.replaceAll('.', '\\.').replaceAll('*', '.*').replaceAll('0', '\\d');
+}
+
+/**
+ * Reports whether a folder with this name has no state, if it is inside the bot's folder.
+ * @param {string} name
+ */
+function isFolderWithoutState(name) {
+  const isForeign = RULES.foreign.test(name) && !RULES['not-foreign'].test(name);
+  return isForeign || RULES.scratch.test(name);
+}
+
+/**
+ * Reports whether a file may hold the bot's state, judging only by its path. Code, logs and caches never do.
+ * @param {string} file an absolute path
+ */
+function mayBeState(file) {
+  if (RULES.file.test(path.basename(file)) || RULES.system.test(file)) return false;
+  if (file.split('/').some((name) => RULES.dependencies.test(name))) return false;
+  // The other rules don't apply above the bot's folder, which may itself be in /tmp or in a hidden folder.
+  if (!file.startsWith(BOT_FOLDER)) return true;
+  const folders = file.slice(BOT_FOLDER.length).split('/').slice(0, -1);
+  return !folders.some(isFolderWithoutState);
+}
 
 /**
  * Returns the absolute path that an argument of fs names, or undefined if the argument is no path.
@@ -138,4 +196,4 @@ function watchFiles() {
   }
 }
 
-module.exports = { watchFiles };
+module.exports = { mayBeState, watchFiles };

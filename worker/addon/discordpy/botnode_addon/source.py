@@ -131,7 +131,8 @@ def _exits(node: ast.AST, breaks: bool) -> Iterator[list[ast.AST]]:
     breaks says whether a break in this node leaves it, which is untrue inside an inner loop.
     """
     for block in _blocks(node):
-        if isinstance(block[-1], ast.Return) or (breaks and isinstance(block[-1], ast.Break)):
+        breaks_out = breaks and isinstance(block[-1], ast.Break)
+        if breaks_out or isinstance(block[-1], ast.Return):
             # For the else of a try, the whole try statement counts as the block.
             is_after_try = isinstance(node, ast.Try) and (block is node.orelse)
             yield [node] if is_after_try else block
