@@ -98,7 +98,7 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 		return 0, errs.WithHint(fmt.Errorf("%w: %w", errs.ErrBadRequest, err),
 			"`botnode config show` prints a valid configuration")
 	}
-	// older rules versions would ignore these keys
+	// Older rules versions would ignore these keys.
 	if c.CatchUpBytes != 0 || c.CatchUpMS != 0 || c.EventDelayMS != nil {
 		if err := q.needsRules(fsm.KindOffer, "catch_up_bytes, catch_up_time and event_delay"); err != nil {
 			return 0, err

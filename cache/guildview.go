@@ -14,7 +14,7 @@ type MemberChoice uint8
 // "Request Guild Members".
 const (
 	NoMembers MemberChoice = iota // an empty list
-	// the bot, those in voice, and those with a presence if GuildView.Presences is set
+	// MembersInUse lists the bot, the members in voice, and those with a presence if GuildView.Presences is set.
 	MembersInUse
 	AllMembers // all that are cached
 )

@@ -33,7 +33,7 @@ type nodeRequest func(context.Context, *api.Client) error
 type anyNode struct {
 	*printer
 	client api.Client
-	// a request has succeeded
+	// reached says that a request has succeeded.
 	reached bool
 	urls    []string      // the admin APIs of all nodes; the first is in use
 	listed  chan struct{} // closed when urls is complete

@@ -148,7 +148,7 @@ func (a backupCommands) restore() *cobra.Command {
 		}
 		if !*yes {
 			a.header(h, size)
-			// an older node has no such route, so errors are ignored
+			// An older node has no such route, so errors are ignored.
 			found, _ := client.FindOrigin(ctx, backup.OriginOf(h))
 			a.warnOfOrigin(h.Cluster, found.Addr,
 				"stop that cluster first, or restore with --hold to keep the bots stopped")

@@ -138,7 +138,7 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 	if err != nil {
 		return err
 	}
-	// the problems above have already named the nodes that are down
+	// The problems above have already named the nodes that are down.
 	nodes = slices.DeleteFunc(nodes, func(e api.Examination) bool {
 		return e.Error != "" && slices.ContainsFunc(st.Nodes, func(n api.Node) bool {
 			return n.ID == e.ID && !n.Alive

@@ -67,7 +67,7 @@ func (a *Audience) Blank(e *Event) Event {
 	if e.Type != discord.EventPresenceUpdate || a.presences || e.Deep || !a.Ignores(e) {
 		return *e
 	}
-	// a user with more fields than an id has changed
+	// A user that comes with more fields than an id has changed.
 	if user := jsonscan.Get(e.Raw, "user"); slices.Contains(user, ',') {
 		return *e
 	}

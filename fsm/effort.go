@@ -4,10 +4,9 @@ import "sync/atomic"
 
 // The time that applying takes on a small machine, roughly, in nanoseconds. The size of a log alone doesn't tell how
 // long it takes to replay: a byte of new guilds takes several times as long as a byte of messages.
-// for each byte of an unpacked entry
 const (
-	effortOfByte  = 8    // for each object that is written to a cache
-	effortOfWrite = 4000 // of an object to a cache
+	effortOfByte  = 8    // for each byte of an unpacked entry
+	effortOfWrite = 4000 // for each object that is written to a cache
 )
 
 // effort estimates how long it would take to replay the applied entries. Measuring with a clock would overestimate

@@ -212,7 +212,7 @@ func (x *scanStep) answers() bool {
 			if _, dead := x.b.journal.dead.Get(a.pos); dead && x.match.isNamedIn(a.Body) {
 				x.dropSteps(a.pos)
 			}
-			// the answers of another user's unfinished event stay
+			// The answers of another user's unfinished event stay.
 		} else if a.pos == 0 && x.match.sentDirectly(a.Body) {
 			a.Body = emptyMessage(a.Body)
 			all.put(a)

@@ -158,7 +158,7 @@ func (m *Membership) answers(x Meta) bool {
 	}
 	ctx, cancel := context.WithTimeout(m.ctx, time.Second)
 	defer cancel()
-	// the error is ignored: a process that is refused is alive, too
+	// The error is ignored: a process that is refused is alive, too.
 	id, incarnation, _ := m.o.Probe(ctx, x.ClusterAddr)
 	return id == x.ID && incarnation == x.Incarnation
 }

@@ -29,7 +29,7 @@ func (r *Replica) WhileReleased(ctx context.Context, f func(context.Context)) {
 			defer close(done)
 			f(released)
 		}()
-		// an error means that ctx has ended
+		// An error means that ctx has ended.
 		_ = r.AwaitTopology(ctx, func(s *fsm.State) bool { return s.BotsHeld != "" })
 		cancel()
 		<-done

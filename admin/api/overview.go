@@ -55,7 +55,7 @@ const (
 	HappenedRollback      = "rolled_back"   // a worker runs an older release
 	HappenedDeployFailure = "deploy_failed" // a release was given up; Code is its state
 	HappenedUnreplicated  = "unreplicated"  // a worker's writes stay on one node
-	// the writes are replicated again; Code is loss_accepted if some were given up
+	// A worker's writes are replicated again. Code is loss_accepted if some of them were given up.
 	HappenedReplicated = "replicated"
 )
 

@@ -151,7 +151,7 @@ func (c *checker) compareNumbers(context.Context) (string, error) {
 		for i := 1; i < len(events); i++ {
 			last := events[i-1]
 			e := events[i]
-			// the sequence number of RESUMED isn't documented
+			// The sequence number of RESUMED isn't documented.
 			if e.kind == discord.EventResumed || last.kind == discord.EventResumed {
 				continue
 			}

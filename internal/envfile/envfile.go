@@ -21,7 +21,7 @@ var line = regexp.MustCompile(`(?m)^[\t\pZ]*(?:export[\t\pZ]+)?([\w.-]+)[\t\pZ]*
 
 // Read is Parse for a file. A missing file has no variables.
 func Read(path string) (map[string]string, error) {
-	// a Python virtualenv may be a folder called .env
+	// A Python virtualenv may be a folder called .env.
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return nil, nil
 	}

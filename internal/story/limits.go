@@ -29,9 +29,11 @@ func (l Limits) Off() bool { return l.Keep <= 0 || l.Bytes <= 0 }
 type class int
 
 const (
-	// a handler has acted or failed, or the event is a timer or an interaction
+	// acted is the class of a timer, of an interaction, and of an event for which a handler has acted or failed.
 	acted class = iota
-	seen        // handlers only looked at the event, or no handler wanted it
+	// seen is the class of an event that handlers only looked at, or that no handler wanted.
+	seen
+	// classes is the number of classes.
 	classes
 )
 

@@ -124,7 +124,7 @@ func (c *Clock) poll(ctx context.Context, voters []string) (fault Fault, enough 
 			sent := time.Now()
 			theirs, err := c.o.Ask(ctx, id)
 			c.read(func(v *view) {
-				// a later answer means that this process was paused
+				// A later answer means that this process was paused.
 				if err == nil && time.Since(sent) <= askTimeout {
 					v.observe(id, theirs)
 				}

@@ -29,7 +29,7 @@ type Copy struct {
 	protocol   protocol.Copy
 	worker     *protocol.WorkerCopy // the same as protocol; nil for a client
 	supervisor *peer                // the link to the supervisor that runs the copy's processes; nil for a client
-	keyHash    [32]byte             // of the key that was made for the copy; zero for a client, which has a key of its own
+	keyHash    [32]byte             // of the copy's key; zero for a client, which has a key of its own
 	runs       *runs                // records what the copy does with its events; nil if the node records no stories
 
 	serving     context.Context //nolint:containedctx // it ends when the copy begins to stop

@@ -128,7 +128,8 @@ type Message struct {
 	// Why is a text for people. In stop it is the reason, if the stop wasn't planned. In ended it says how the copy has
 	// ended, such as "exit status 1". In error and final it is the error, and in hazard the job or the port.
 	Why string `json:"why,omitempty"`
-	// ExitCode, in OpEnded, is the program's exit code. It is nil if the program didn't start, or couldn't be ended.
+	// ExitCode, in OpEnded, is the program's exit code, or -1 after a signal or a failed start. It is nil only from the
+	// `botnode run` of an earlier version.
 	ExitCode *int `json:"exit_code,omitempty"`
 	// Stack, in error and in a final with Exits, is the stack trace as the runtime prints it. In ended it is the copy's
 	// last output, which may contain a stack trace.

@@ -1,19 +1,26 @@
-"""Tells the program's own code from that of Python, of installed packages and of the add-on."""
+"""Tells the bot's own code, called the program, from that of Python, of installed packages and of the add-on."""
 
 from __future__ import annotations
 
 import os
 import sys
 
+# The packages of discord.py and its forks. The package of py-cord is called discord, too.
+LIBRARIES = ("discord", "nextcord", "disnake")
+
 STDLIB = os.path.dirname(os.__file__) + "/"
 
+# The folders of installed packages that count as the program.
 _own_packages: tuple[str, ...] = ()
+# How the names of files begin that don't count as the program, even outside of site-packages.
 _foreign: tuple[str, ...] = (STDLIB, os.path.dirname(__file__), "<frozen")
 
 
 def is_program(file: str) -> bool:
-    """Reports whether a file of code belongs to no other installed package, and not to the add-on."""
-    return file.startswith(_own_packages) or not (file.startswith(_foreign) or "-packages/" in file)
+    """Reports whether a file of code is the program's own."""
+    if file.startswith(_own_packages):
+        return True
+    return not file.startswith(_foreign) and "-packages/" not in file
 
 
 def add_package(package: str) -> None:
