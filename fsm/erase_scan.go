@@ -212,8 +212,8 @@ func (x *scanStep) answers() bool {
 			if _, dead := x.b.journal.dead.Get(a.pos); dead && x.match.isNamedIn(a.Body) {
 				x.dropSteps(a.pos)
 			}
-			// The answers of another user's unfinished event stay.
 		} else if a.pos == 0 && x.match.sentDirectly(a.Body) {
+			// An answer with a position belongs to another user's unfinished event, and isn't emptied.
 			a.Body = emptyMessage(a.Body)
 			all.put(a)
 		} else if body := x.match.blankMessages(a.Body, 0); !bytes.Equal(body, a.Body) {

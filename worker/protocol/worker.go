@@ -60,6 +60,7 @@ func (h *Host) startWorker(s *Supervisor, record *fsm.Copy) {
 		MatchByOrder: s.settings.MatchByOrder,
 		supervisor:   s,
 		settings:     s.settings,
+		processes:    processes{state: processesStarted},
 		startup:      startup{beganAt: h.at.Now},
 	}
 	h.workers = append(h.workers, c)
