@@ -26,7 +26,7 @@ const (
 	depsPrefix  = "deps-"  // begins the name of a folder with dependencies, as their install has left them
 	trashPrefix = "trash-" // begins the name of a folder that waits to be deleted
 
-	// Each folder of the store has these:
+	// Each folder of the store has the following three entries.
 	filesDir   = "app"            // the files of the release, or the dependencies
 	recordFile = "installed.json" // a record, which is written when those files are complete
 	syncedFile = "synced"         // an empty file, which is written when they are safely on the disk
