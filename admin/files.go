@@ -17,7 +17,9 @@ import (
 	"github.com/botnode/botnode/internal/filetar"
 )
 
-const hintFilesFlag = "start every node with `--files PATH`, for that file or for a folder above it"
+// hintFilesFlag is for rules under which the paths aren't the cluster's yet.
+const hintFilesFlag = "start every node with `--files PATH`, for that file or for a folder above it; " +
+	"or finish the upgrade, with `botnode upgrade finalize` if the rules are held"
 
 // fileRoutes read and change a worker's replicated files, and log who did so.
 type fileRoutes struct {
@@ -52,11 +54,12 @@ func listFiles(q *request) error {
 func listFileSums(q *request) error {
 	var out api.FileList
 	var set fileset.Set
+	pathsAreShared := q.hasClusterPaths()
 	_, err := q.viewCommitted(func(b *fsm.Bot) error {
 		out = filelist.Describe(b)
 		set = b.Files.Set
 		out.Worker = serving(b)
-		return acceptPuts(nodesWithFiles(b))
+		return acceptPuts(b, pathsAreShared)
 	})
 	if err != nil {
 		return err
@@ -92,14 +95,14 @@ func (r fileRoutes) put(q *request) error {
 	if err := q.onlyParameters("id"); err != nil {
 		return err
 	}
-	var nodes []fsm.WorkerNode
+	pathsAreShared := q.hasClusterPaths()
 	number, err := r.store(q, upload{
 		cmd: fsm.WriteFiles{To: fsm.ToPut}, maxBytes: fileset.MaxBytes,
-		admit: func(b *fsm.Bot, _ *fsm.WriteFiles) (uint64, error) {
-			nodes = nodesWithFiles(b)
-			return 0, acceptPuts(nodes)
+		admit: func(b *fsm.Bot, _ *fsm.WriteFiles) (uint64, error) { return 0, acceptPuts(b, pathsAreShared) },
+		check: func(set fileset.Set) error {
+			_, err := q.viewFiles(func(b *fsm.Bot) error { return checkPut(b, set, pathsAreShared) })
+			return err
 		},
-		check: func(set fileset.Set) error { return checkPut(set, nodes) },
 	})
 	if err != nil {
 		return err
@@ -108,38 +111,51 @@ func (r fileRoutes) put(q *request) error {
 	return q.json(wire.Uploaded{Number: number})
 }
 
-func nodesWithFiles(b *fsm.Bot) []fsm.WorkerNode {
+// nodesWithFiles returns the nodes that may write replicated files to their disks. pathsAreShared is the result of
+// hasClusterPaths.
+func nodesWithFiles(b *fsm.Bot, pathsAreShared bool) []fsm.WorkerNode {
+	if pathsAreShared {
+		return b.WorkerNodes()
+	}
 	return slices.DeleteFunc(b.WorkerNodes(), func(n fsm.WorkerNode) bool { return len(n.Paths) == 0 })
 }
 
 // acceptPuts returns an error unless every node that may write the files to its disk has --accept-deploys. A put needs
 // the same consent as a deploy, because a file may be code.
-func acceptPuts(nodes []fsm.WorkerNode) error {
-	if len(nodes) == 0 {
+func acceptPuts(b *fsm.Bot, pathsAreShared bool) error {
+	nodes := nodesWithFiles(b, pathsAreShared)
+	switch {
+	case len(nodes) == 0 && pathsAreShared:
+		return errNoWorkerNode
+	case len(nodes) == 0:
 		return errs.WithHint(fmt.Errorf("%w: no node replicates files", errs.ErrRefused), hintFilesFlag)
 	}
 	for _, n := range nodes {
 		if !n.AcceptsDeploys {
 			return errs.WithHint(fmt.Errorf("%w: node %s lacks --accept-deploys", errs.ErrRefused, n.Node.ID),
-				"add that flag on every node with --files, or change the file on the node that runs the bot")
+				"add that flag on every node with the bot's command, or change the file on the node that runs the bot")
 		}
 	}
 	return nil
 }
 
-// checkPut refuses a put with a file that any of the nodes wouldn't write to its disk: a link, or a file outside the
-// node's --files.
-func checkPut(set fileset.Set, nodes []fsm.WorkerNode) error {
+// checkPut refuses a put with a file that any of the nodes wouldn't write to its disk: a link, or a file at a path that
+// the node can't replicate.
+func checkPut(b *fsm.Bot, set fileset.Set, pathsAreShared bool) error {
 	for f := range set.All() {
 		if f.Kind == fileset.Link {
 			return fmt.Errorf("%w: %q is a link; put the file itself", errs.ErrBadRequest, f.Path)
 		}
-		for _, n := range nodes {
-			if !fileset.Covers(n.Paths, f.Path) {
-				return errs.WithHint(fmt.Errorf("%w: %q is outside the --files of node %s (%s)",
-					errs.ErrRefused, f.Path, n.Node.ID, strings.Join(n.Paths, ", ")),
-					"to send it under one of those names, run `botnode files put PATH --from LOCAL`; or "+hintFilesFlag)
-			}
+	}
+	paths := fileset.Roots(set.Paths())
+	if pathsAreShared {
+		return checkNewPaths(b, paths)
+	}
+	for _, n := range nodesWithFiles(b, false) {
+		if outside := fileset.Uncovered(n.Paths, paths); len(outside) > 0 {
+			return errs.WithHint(fmt.Errorf("%w: %q is outside the --files of node %s (%s)",
+				errs.ErrRefused, outside[0], n.Node.ID, strings.Join(n.Paths, ", ")),
+				"to send it under one of those names, run `botnode files put PATH --from LOCAL`; or "+hintFilesFlag)
 		}
 	}
 	return nil
@@ -165,6 +181,8 @@ func (r fileRoutes) reset(forget bool) func(*request) error {
 		switch {
 		case err == nil:
 			r.log.Info("worker's files reset by an operator", zap.Bool("forget", forget), zap.String("by", q.sender()))
+		case forget && errors.Is(err, errs.ErrRefused) && q.hasClusterPaths():
+			return errs.WithHint(err, "`botnode files remove PATH` ends the replication of a path while the bot runs")
 		case forget && errors.Is(err, errs.ErrRefused):
 			return errs.WithHint(err, "first restart all nodes without --files")
 		}

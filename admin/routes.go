@@ -111,6 +111,8 @@ func (s *Server) routes() []route {
 		{"GET /files/sums", fsm.AdminDeploy, unlessHeld(listFileSums)},
 		{"GET /files/archive", fsm.AdminAll, files.get},
 		{"POST /files", fsm.AdminDeploy, unlessHeld(files.put)},
+		{"POST /files/add", fsm.AdminAll, files.changePaths(addPaths)},
+		{"POST /files/remove", fsm.AdminAll, files.changePaths(removePaths)},
 		{"POST /files/accept-loss", fsm.AdminAll, files.reset(false)},
 		{"POST /files/forget", fsm.AdminAll, files.reset(true)},
 		{"GET /client-keys", fsm.AdminRead, listClientKeys},

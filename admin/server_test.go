@@ -184,6 +184,10 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/files", "", 200, `"files":[]`, "sync"},
 		{"GET /v1/files/archive?path=x", "", 404, "`botnode files list`", "sync"},
 		{"POST /v1/files/accept-loss", `{"revision":0}`, 409, "no loss to accept", "ResetFiles"},
+		{"POST /v1/files/add", `{"paths":[]}`, 400, "must have paths", ""},
+		{"POST /v1/files/add", `{"paths":["../x"]}`, 400, "not a path inside", ""},
+		{"POST /v1/files/add", `{"paths":["data"]}`, 409, "no node has the bot's command", "sync"},
+		{"POST /v1/files/remove", `{"paths":["data"]}`, 404, "`botnode files list`", "sync"},
 		{"POST /v1/files/forget", "", 400, "must have the revision", ""},
 		{"POST /v1/files/forget", `{"revision":0}`, 200, `"ok":true`, "ResetFiles"},
 		{"POST /v1/files/forget", `{"revision":0}`, 412, "changed meanwhile", "ResetFiles"},
@@ -305,7 +309,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 96 {
+	if n := len(s.routes()); n != 98 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

@@ -149,9 +149,8 @@ func TestFilesCommands(t *testing.T) {
 	onDeployBed(t, func(b *deployBed) {
 		from, out := " --from "+b.dir+"/a.db", b.TempDir()
 		b.run("files put data/\xff.db"+from, 0, "has taken")
-		b.run("files put bot.db"+from, 1, `outside the --files of node joe \(data\)`, "--from")
 		b.run("files put ../bot.db"+from, 2)
-		b.run("files list", 0, `data/\\xff.db-wal +file +8 B`, "2 files, 12 B; --files: data")
+		b.run("files list", 0, `data/\\xff.db-wal +file +8 B`, "2 files, 12 B; paths: data")
 		b.during(b.serves(1, 0), "deploy "+b.dir, 0)
 		waits := func(bot *fsm.Bot) bool { return bot.Files.Put.Len() > 0 }
 		b.during(func() {

@@ -28,8 +28,8 @@ import (
 type fileCommands struct{ *caller }
 
 func (a fileCommands) command() *cobra.Command {
-	return group("files", "Manage the worker's replicated files (see --files)", nil,
-		a.list(), a.get(), a.put(), a.acceptLoss(), a.forgetFiles())
+	return group("files", "Manage the worker's replicated files", nil,
+		a.add(), a.remove(), a.list(), a.get(), a.put(), a.acceptLoss(), a.forgetFiles())
 }
 
 // fileSource reads files from a node, or from a backup.
@@ -120,7 +120,7 @@ func (a fileCommands) list() *cobra.Command {
 			a.printf("%s\n", t)
 		}
 		paths := orDash(strings.Join(list.Paths, ", "))
-		a.printf("%s; --files: %s\n", amountText(list.Count, list.SizeBytes), visible(paths))
+		a.printf("%s; paths: %s\n", amountText(list.Count, list.SizeBytes), visible(paths))
 		a.warnOfNewer(&list)
 	})
 }

@@ -20,7 +20,7 @@ import (
 func (a fileCommands) put() *cobra.Command {
 	c := &cobra.Command{
 		Use: "put PATH", Short: "Add or replace replicated files, and restart the worker", Args: exactly("PATH"),
-		Long: "Copy a file or a folder to PATH, which must be within the nodes' --files. " +
+		Long: "Copy a file or a folder to PATH, which is replicated from then on. " +
 			"A SQLite database goes with its -wal or -journal file. Other files in a folder stay. " +
 			"The worker stops first, and starts again with the new files. Exits with 5 if it doesn't get ready. " +
 			"Replacing a file that differs needs confirmation. Needs a token with the deploy right.",
@@ -47,6 +47,10 @@ func (a fileCommands) put() *cobra.Command {
 			return nil, err
 		}
 		n.printf("the cluster has taken %s\n", visible(name))
+		if !fileset.Covers(before.Paths, name) {
+			n.printf("%s is replicated from now on\n", visible(name))
+			tellOfUnreplicatedVersion(n, name, before.Node)
+		}
 		if before.Worker.Where != "" || now.Worker.Where != "" || now.Worker.Starting {
 			now, err = awaitWorker(ctx, n, now.Worker.Crashes)
 		} else {
@@ -57,6 +61,14 @@ func (a fileCommands) put() *cobra.Command {
 		}
 		return map[string]any{"files": filelist.Of(set), "worker": now.Worker}, err
 	})
+}
+
+// tellOfUnreplicatedVersion says what becomes of a version of a path that only the node last has, if it has one.
+func tellOfUnreplicatedVersion(n *anyNode, path, last string) {
+	if last != "" {
+		n.printf("if node %s has another version of %s, it moves that to botnode-aside/<time>/\n",
+			visible(last), visible(path))
+	}
 }
 
 // putFiles uploads set, and returns once its files are among the replicated files, or have been refused.
@@ -143,9 +155,9 @@ func (a fileCommands) acceptLoss() *cobra.Command {
 func (a fileCommands) forgetFiles() *cobra.Command {
 	c := &cobra.Command{
 		Use: "forget", Short: "Drop the cluster's copy of the files", Args: exactly(),
-		Long: "Drop the cluster's copy of all replicated files, to stop replicating a path. " +
-			"The nodes' disks keep theirs, and the next node that runs the worker with --files supplies new ones. " +
-			"It is refused while the worker runs with --files. Needs the admin right.",
+		Long: "Drop the cluster's copy of all replicated files. The nodes' disks keep theirs. " +
+			"Only the paths of the nodes' --files are still replicated, from the node that ran the worker last. " +
+			"It is refused while the worker runs on a node with --files. Needs the admin right.",
 	}
 	warning := func(list *api.FileList) (string, error) {
 		return fmt.Sprintf("This drops the cluster's copy of the worker's files (%s).",

@@ -209,7 +209,7 @@ var workerFlags = []flagDef{
 	{scope: scopeStart | scopeRun, name: "worker-drain-timeout", value: "DURATION", def: worker.DefaultDrainTimeout,
 		usage: "how long the old worker process may take to finish its events when it is replaced"},
 	{scope: scopeStart, name: "files", value: "PATH", def: []string(nil),
-		usage: "a file or folder of the worker to replicate, relative to the working directory; may be repeated"},
+		usage: "a file or folder in the working directory to add to the replicated paths; may be repeated"},
 	{scope: scopeStart, name: "accept-deploys", def: false,
 		usage: "install and run the code that botnode deploy sends to the cluster"},
 	{scope: scopeStart | scopeRun, name: "worker-defer", def: true,

@@ -175,17 +175,18 @@ func (r *running) processOptions(c *startConfig) process.Options {
 		Prepare: func(o *node.Options) error {
 			return errors.Join(followRedirect(o, r.log), preventRejoin(o, c.rejoin, r.log))
 		},
-		Admin:       process.Endpoint{Addr: c.httpAddr, CertFile: c.httpCert[0], KeyFile: c.httpCert[1]},
-		AdminToken:  c.adminToken,
-		Metrics:     true,
-		MetricsAddr: c.metricsAddr,
-		LogDropped:  c.logDropped,
-		Proxy:       process.Endpoint{Addr: c.proxy.addr, CertFile: c.proxy.cert, KeyFile: c.proxy.key},
-		ProxyURL:    c.proxy.publicURL,
-		Files:       c.files,
-		Worker:      c.worker,
-		Survey:      true,
-		Offsite:     c.offsite,
+		Admin:        process.Endpoint{Addr: c.httpAddr, CertFile: c.httpCert[0], KeyFile: c.httpCert[1]},
+		AdminToken:   c.adminToken,
+		Metrics:      true,
+		MetricsAddr:  c.metricsAddr,
+		LogDropped:   c.logDropped,
+		Proxy:        process.Endpoint{Addr: c.proxy.addr, CertFile: c.proxy.cert, KeyFile: c.proxy.key},
+		ProxyURL:     c.proxy.publicURL,
+		Files:        c.files,
+		Worker:       c.worker,
+		Survey:       true,
+		PrivatePaths: c.ownPaths,
+		Offsite:      c.offsite,
 	}
 }
 

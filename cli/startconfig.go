@@ -30,6 +30,7 @@ type startConfig struct {
 	settings    link.Settings   // of a worker
 	worker      *worker.Options // nil without a command
 	files       files.Paths
+	ownPaths    []string // the node's own files and folders, which must not be replicated
 	adminToken  string
 	rejoin      bool
 	notes       []string // notes on the configuration, logged at startup

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker/files"
 )
 
@@ -23,6 +24,7 @@ func checkFiles(fs *pflag.FlagSet) error {
 
 // readFiles reads --files. It returns only usage errors.
 func (c *startConfig) readFiles(fs *pflag.FlagSet, command []string) (err error) {
+	c.ownPaths = []string{c.node.DataDir, c.node.Backup.Dir, text(fs, "data-key-file")}
 	values := list(fs, "files")
 	switch {
 	case len(values) == 0:
@@ -33,7 +35,12 @@ func (c *startConfig) readFiles(fs *pflag.FlagSet, command []string) (err error)
 	case c.workDir == "":
 		return usagef("--files: the working directory is gone; start botnode in the bot's folder")
 	}
-	c.files, err = files.ParsePaths(c.workDir, values, c.node.DataDir, c.node.Backup.Dir, text(fs, "data-key-file"))
+	for _, value := range values {
+		if files.IsPattern(c.workDir, value) {
+			return usagef("--files: %v", fileset.PatternError("--files", value))
+		}
+	}
+	c.files, err = files.ParsePaths(c.workDir, values, c.ownPaths...)
 	if err != nil {
 		return usagef("--files: %v", err)
 	}

@@ -132,6 +132,7 @@ func TestMistakesAboutWorkers(t *testing.T) {
 		"start --files data":                       "needs the bot's command",
 		"start --files data --standby -- sh":       "mutually exclusive",
 		"start --files . -- sh":                    "--files: ",
+		"start --files data/*.json -- sh":          "`--files data`",
 		"start --files var --data-dir var/x -- sh": "--files: ",
 		"run -- sh":                                   "--proxy is required",
 		"run --proxy joe -- sh":                       "not HOST:PORT",

@@ -110,6 +110,9 @@ func workerFacts(s style, w *api.Worker) (lines []painted) {
 	if len(f.Paths) > 0 {
 		text += " (" + strings.Join(f.Paths, ", ") + ")"
 	}
+	if len(f.NewPaths) > 0 {
+		text += "; not yet: " + strings.Join(f.NewPaths, ", ")
+	}
 	return append(lines, visible(text))
 }
 

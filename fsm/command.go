@@ -101,6 +101,10 @@ const (
 	KindRollback      Kind = 118
 	KindEndTrial      Kind = 119
 
+	// The list of a worker's replicated paths.
+	KindChangePaths      Kind = 124
+	KindReportFileLimits Kind = 125
+
 	// Erasing what is old, or a user's or a guild's.
 	KindErase        Kind = 100
 	KindErased       Kind = 101
@@ -208,6 +212,9 @@ var table = map[Kind]func() Command{
 	KindReportFindings:  func() Command { return new(ReportFindings) },
 	KindPutDeferral:     func() Command { return new(PutDeferral) },
 	KindAddHistory:      func() Command { return new(AddHistory) },
+
+	KindChangePaths:      func() Command { return new(ChangePaths) },
+	KindReportFileLimits: func() Command { return new(ReportFileLimits) },
 
 	KindSetUpWorker:   func() Command { return new(SetUpWorker) },
 	KindReportFolder:  func() Command { return new(ReportFolder) },

@@ -34,7 +34,9 @@ func (c *Consumer) reconcile(s *State, b *Bot) {
 	}
 	x.dropNeedlessWait()
 	x.stopNeedless()
-	if active := c.inState(CopyActive); x.settlePut() {
+	pathsWait := x.settlePaths()
+	putWaits := x.settlePut()
+	if active := c.inState(CopyActive); pathsWait || putWaits {
 		x.endAll(active)
 	} else if active == nil || x.mustLeave(active) || x.outdated(active) {
 		x.replace(active)

@@ -25,6 +25,7 @@ const (
 	extensionFiles       uint64 = 17
 	extensionQuietWaits  uint64 = 18
 	extensionFindings    uint64 = 19
+	extensionPaths       uint64 = 20
 )
 
 // extensions lists the state's extensions by number.
@@ -49,6 +50,7 @@ func (s *State) extensions() []extension {
 		{extensionFiles, len(s.botsWithFiles()) > 0, s.encodeFiles, s.decodeFiles},
 		{extensionQuietWaits, s.anyQuietWait(), s.encodeQuietWaits, s.decodeQuietWaits},
 		{extensionFindings, s.anyFindings(), s.encodeFindings, s.decodeFindings},
+		{extensionPaths, s.anyClusterPaths(), s.encodeClusterPaths, s.decodeClusterPaths},
 	}
 }
 

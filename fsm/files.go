@@ -11,9 +11,14 @@ import (
 // copy of a Files value.
 type Files struct {
 	Set fileset.Set
-	// Paths are the paths for which Set is complete: the --files of the last node that has committed.
+	// Wanted are the paths that are to be replicated, and InForce those that the worker's copies replicate: see
+	// files_paths.go. Both are in order, and none of their paths covers another.
+	Wanted, InForce []string
+	// Paths are the paths for which Set is complete: those of the last cut.
 	Paths []string
-	// Rev rises with each change of the other fields, except for changes of Put and Node.
+	// Restored means that the files are from a backup, and that no node has written them to its disk yet.
+	Restored bool
+	// Rev rises with each change of Set, Paths, Claim and Unreplicated.
 	Rev uint64
 	// Claim is a random number that marks the one folder whose files are equal to Set or newer. The folder stores the
 	// same number. Claim is 0 if there is no such folder.
@@ -33,6 +38,9 @@ type Files struct {
 
 // obstacle says why the worker's files keep a copy from starting at a node, or returns NoObstacle.
 func (f *Files) obstacle(n *WorkerNode) (ObstacleKind, string) {
+	if f.hasClusterPaths() {
+		return f.clusterPathsObstacle(n)
+	}
 	for _, path := range f.Paths {
 		if !fileset.Covers(n.Paths, path) {
 			return LacksPath, "it lacks --files " + path
@@ -87,7 +95,7 @@ func (x reconciler) settlePut() (waits bool) {
 	if !x.isWorker() || f.Put.Len() == 0 {
 		return false
 	}
-	if nil != x.find(func(cp *Copy) bool { return cp.State > CopyOffered }) {
+	if x.find(hasBeenStarted) != nil {
 		return true
 	}
 	if f.Unreplicated != "" || f.withPut(f.Put).Check() != nil {
@@ -110,8 +118,10 @@ func (x reconciler) writesElsewhere(cp, next *Copy) bool {
 	return startedElsewhere && (x.hasFiles(cp) || x.hasFiles(next))
 }
 
-// hasFiles reports whether a copy's node runs the worker with --files.
-func (x reconciler) hasFiles(cp *Copy) bool { return x.isWorker() && len(x.b.nodeOf(cp).Paths) > 0 }
+// hasFiles reports whether a copy runs with replicated files.
+func (x reconciler) hasFiles(cp *Copy) bool {
+	return x.isWorker() && len(x.b.Files.pathsAt(new(x.b.nodeOf(cp)))) > 0
+}
 
 // bringsFiles reports whether a copy's node has files that the cluster has yet to get.
 func (x reconciler) bringsFiles(cp *Copy) bool {
@@ -125,7 +135,10 @@ func (x reconciler) bringsFiles(cp *Copy) bool {
 	return f.Node == "" && x.b.nodeOf(cp).HasFiles
 }
 
-var errFilesChanged = Result{Code: Conflict, Msg: "the worker's files or releases were changed meanwhile; try again"}
+var (
+	errFilesChanged = Result{Code: Conflict, Msg: "the worker's files or releases were changed meanwhile; try again"}
+	errPutWaits     = refused("an earlier put is waiting for the worker to stop; try again in a moment")
+)
 
 // ClaimFiles makes a node's folder the one whose writes are committed. With Unreplicated, the command records that the
 // folder's writes are no longer committed.
@@ -176,6 +189,7 @@ func (c *ClaimFiles) apply(s *State) Result {
 		}
 		f.Claim = c.Claim
 		f.Node = c.Node.ID
+		f.Restored = false
 		if c.Unreplicated != "" { // only a new cut clears Files.Unreplicated
 			f.Unreplicated = shorten(c.Unreplicated)
 		}
@@ -186,9 +200,10 @@ func (c *ClaimFiles) apply(s *State) Result {
 }
 
 // ResetFiles accepts the loss of writes that weren't replicated. With Forget, the cluster drops its files instead, and
-// takes the files of the next node that runs the worker.
+// the paths that no living node has in --files. It takes the files of the other paths anew.
 //
-// Guard: Rev equals Files.Rev, and no copy with files has been started.
+// Guard: Rev equals Files.Rev, and no copy with files has been started. With Forget, a copy may have been started at a
+// node without --files.
 type ResetFiles struct {
 	Bot    string
 	Rev    uint64
@@ -215,18 +230,28 @@ func (c *ResetFiles) apply(s *State) Result {
 		f := &b.Files
 		worker, _ := b.Consumer(WorkerConsumer)
 		for _, cp := range worker.Copies {
-			if cp.State > CopyOffered && len(b.nodeOf(&cp).Paths) > 0 {
+			n := b.nodeOf(&cp)
+			mayBeStopped := c.Forget && len(n.Paths) == 0
+			if hasBeenStarted(&cp) && len(f.pathsAt(&n)) > 0 && !mayBeStopped {
 				return refused("the worker is running with its files on " + cp.Where)
 			}
 		}
+		awaitsNewPath := len(f.NewPaths()) > 0 && f.Node != ""
 		switch {
 		case c.Rev != f.Rev:
 			return errFilesChanged
+		case c.Forget && len(f.InForce) > 0 && worker.find(hasBeenStarted) != nil:
+			b.wantOnly(b.flaggedPaths()) // the files of the other paths are dropped when the worker has ended
+			return Result{}
 		case c.Forget:
+			if f.hasClusterPaths() {
+				f.Wanted = fileset.Roots(b.flaggedPaths(), f.Put.Paths())
+			}
+			f.Restored = f.Restored && f.Put.Len() > 0
 			f.Set = fileset.Set{}
 			f.Paths = nil
 			f.PutRev++ // tells the nodes that the next files don't descend from theirs
-		case f.awaitsFirstCut():
+		case f.awaitsFirstCut(), awaitsNewPath:
 			f.Node = ""
 		case f.Unreplicated == "":
 			return refused("the files are replicated, so there is no loss to accept")
@@ -241,8 +266,12 @@ func (c *ResetFiles) apply(s *State) Result {
 
 // renewFiles prepares the files for a new generation: the next node that runs the worker writes the restored files to
 // its folder.
-func (b *Bot) renewFiles() {
+func (b *Bot) renewFiles(s *State) {
 	clear(b.workerNodes)
+	if s.hasRules(RulesClusterPaths) {
+		b.wantAllFiles()
+		b.Files.Restored = b.Files.Set.Len()+b.Files.Put.Len() > 0
+	}
 	b.uploads = [targets]upload{}
 	if b.Files.Unreplicated == "" {
 		b.Files.Claim = 0

@@ -246,3 +246,43 @@ func (l *loader) files() {
 		}
 	}
 }
+
+func (l *FileLimits) encode(w *writer) {
+	w.string(l.Unable)
+	w.strings(l.Private)
+}
+
+func (l *FileLimits) decode(r *reader) {
+	l.Unable = r.string()
+	l.Private = r.strings()
+}
+
+func (s *State) anyClusterPaths() bool {
+	hasLimits := func(n WorkerNode) bool { return !n.Limits.Equal(FileLimits{}) }
+	return slices.ContainsFunc(sortedValues(s.bots), func(b *Bot) bool {
+		return b.Files.hasClusterPaths() || b.Files.Restored || slices.ContainsFunc(b.WorkerNodes(), hasLimits)
+	})
+}
+
+func (s *State) encodeClusterPaths(w *writer) {
+	for _, b := range sortedValues(s.bots) {
+		w.strings(b.Files.Wanted)
+		w.strings(b.Files.InForce)
+		w.bool(b.Files.Restored)
+		for _, n := range b.WorkerNodes() {
+			n.Limits.encode(w)
+		}
+	}
+}
+
+func (s *State) decodeClusterPaths(r *reader) {
+	for _, b := range sortedValues(s.bots) {
+		b.Files.Wanted = r.strings()
+		b.Files.InForce = r.strings()
+		b.Files.Restored = r.bool()
+		for _, n := range b.WorkerNodes() {
+			n.Limits.decode(r)
+			b.workerNodes[n.Node.ID] = n
+		}
+	}
+}

@@ -12,7 +12,7 @@ type Target uint8
 // The targets of WriteFiles.
 const (
 	ToFiles   Target = iota // the set is a cut (a state of the worker's files), and replaces Files.Set
-	ToPut                   // the set becomes Files.Put
+	ToPut                   // the set becomes Files.Put, and its paths are replicated from then on
 	ToRelease               // the set becomes a new release, which is deployed
 	targets
 )
@@ -130,7 +130,15 @@ func (c *WriteFiles) decode(r *reader) {
 	}
 }
 
-func (c *WriteFiles) apply(s *State) Result { return s.changeWorker(c.Bot, c.write) }
+func (c *WriteFiles) apply(s *State) Result {
+	return s.changeWorker(c.Bot, func(b *Bot) Result {
+		res := c.write(b)
+		if c.To == ToPut && res.Version != 0 && s.hasRules(RulesClusterPaths) {
+			b.Files.want(b.Files.Put.Paths())
+		}
+		return res
+	})
+}
 
 // write checks the command's guard, and applies its patch to the upload. The last patch completes the upload.
 func (c *WriteFiles) write(b *Bot) Result {
@@ -198,7 +206,7 @@ func (f *Files) addPut(put fileset.Set) Result {
 	case f.Unreplicated != "":
 		return refused("the files aren't replicated now; change them on node " + f.Node)
 	case f.Put.Len() > 0:
-		return refused("an earlier put is waiting for the worker to stop; try again in a moment")
+		return errPutWaits
 	}
 	f.Put = put
 	f.PutRev++

@@ -230,7 +230,8 @@ func retainsBytes(cmd Command) bool {
 		*ReportHazard, *DescribeCopy, *EndLingering, *ReportUse, *ReportFindings, *PutDeferral, *AddHistory,
 		*ReportErrors:
 		return false
-	case *SetUpWorker, *ReportFolder, *ReportInstall, *WriteFiles, *ClaimFiles, *ResetFiles, *Rollback, *EndTrial:
+	case *SetUpWorker, *ReportFolder, *ReportInstall, *WriteFiles, *ClaimFiles, *ResetFiles, *Rollback, *EndTrial,
+		*ChangePaths, *ReportFileLimits:
 		return false
 	case *Done:
 		return len(cmd.Writes) > 0

@@ -245,7 +245,7 @@ func (c *Renew) apply(s *State) Result {
 		b.unlock(func(NodeRef) bool { return true })
 		b.clients.drop(s, func(*ClientSession) bool { return true }) // positions may repeat
 		b.renewConsumers()
-		b.renewFiles()
+		b.renewFiles(s)
 		for _, sh := range b.sortedShards() {
 			sh.Owner = NodeRef{}
 			sh.From = NodeRef{}

@@ -49,6 +49,9 @@ var rulesOf = map[Kind]uint64{
 	KindRollback:      rulesFiles,
 	KindEndTrial:      rulesFiles,
 
+	KindChangePaths:      RulesClusterPaths,
+	KindReportFileLimits: RulesClusterPaths,
+
 	KindReportErrors: rulesErrors,
 
 	KindErase:        rulesErasure,
@@ -83,6 +86,9 @@ const RulesEraseNames = 8
 
 // RulesQuietWait are the first rules under which a restart or a deploy may wait for a quiet moment.
 const RulesQuietWait = 9
+
+// RulesClusterPaths are the first rules under which the replicated paths are the cluster's, and not each node's.
+const RulesClusterPaths = 9
 
 // Effects that later rules added to existing commands.
 const (

@@ -29,7 +29,11 @@ func (s *State) raiseRules(rules uint64) {
 			b.keepOldNames()
 		}
 	}
+	beginsClusterPaths := !s.hasRules(RulesClusterPaths) && rules >= RulesClusterPaths
 	s.Rules = max(s.Rules, rules)
+	if beginsClusterPaths {
+		s.adoptPaths()
+	}
 }
 
 // keepOldNames marks the events whose handlers may run again, so that their requests keep the old names.

@@ -11,7 +11,8 @@ const (
 	MaxStateFiles    = 20
 )
 
-// WorkerSetup says how a node runs a bot's worker. The setup doesn't change while the node's process lives.
+// WorkerSetup says how a node runs a bot's worker. While the node's process lives, the setup changes in one way only:
+// Paths loses the paths that an operator removes from the cluster's.
 type WorkerSetup struct {
 	Node       NodeRef
 	Supervisor uint64
@@ -27,6 +28,7 @@ type WorkerSetup struct {
 type WorkerNode struct {
 	WorkerSetup
 	Folder
+	Limits   FileLimits
 	Installs map[uint64]Install // by the release's number
 }
 
@@ -123,7 +125,8 @@ func (s *State) changeWorker(bot string, f func(*Bot) Result) Result {
 	return res
 }
 
-// SetUpWorker records how a node runs the worker. A node proposes it before its first Offer.
+// SetUpWorker records how a node runs the worker, and adds the node's paths to the cluster's. A node proposes it before
+// its first Offer.
 //
 // Guard: the node's process is up, and has no WorkerNode record yet.
 type SetUpWorker struct {
@@ -151,6 +154,9 @@ func (c *SetUpWorker) apply(s *State) Result {
 		}
 		if _, repeat := b.WorkerNode(c.Node); !repeat {
 			b.workerNodes[c.Node.ID] = WorkerNode{WorkerSetup: c.WorkerSetup}
+			if s.hasRules(RulesClusterPaths) {
+				b.Files.want(c.Paths)
+			}
 		}
 		return Result{}
 	})

@@ -32,7 +32,7 @@ func TestEachStartFollowsTheLink(t *testing.T) {
 	}
 	defer s.Close()
 	for range 2 {
-		at, err := s.prepare(t.Context(), 0)
+		at, err := s.prepare(t.Context(), &link.Message{})
 		cmd := s.command(&at.Place, "", copyKey)
 		if err != nil {
 			t.Fatal(err)

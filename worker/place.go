@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // Cluster is a node's access to the replicated state, as the packages below worker/ use it. proxy.Backend describes the
@@ -26,6 +27,8 @@ type Place struct {
 	Release uint64
 	// Dir is the copy's working directory, without symbolic links; "" for the supervisor's own.
 	Dir string
+	// Files are the paths that are replicated while the copy runs, relative to Dir. Keepers don't change them.
+	Files []string
 	// Bin are folders that come first in the copy's PATH.
 	Bin []string
 	// Env are further variables for the copy, as NAME=value.
@@ -72,8 +75,9 @@ type prepared struct {
 }
 
 // prepare has each keeper open the place of a copy. The caller closes the result, even after an error.
-func (s *Supervisor) prepare(ctx context.Context, release uint64) (p prepared, err error) {
-	p.Release = release
+func (s *Supervisor) prepare(ctx context.Context, order *link.Message) (p prepared, err error) {
+	p.Release = order.Release
+	p.Files = order.Files
 	if s.o.Dir != "" {
 		// The links are resolved now, so that a copy stays in its folder if somebody points a link at newer code.
 		if p.Dir, err = filepath.EvalSymlinks(s.o.Dir); err != nil {

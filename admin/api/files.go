@@ -12,9 +12,15 @@ import (
 // FileList is the answer to GET /v1/files.
 type FileList struct {
 	Revision  uint64   `json:"revision"`
-	Paths     []string `json:"paths"` // those of --files
+	Paths     []string `json:"paths"` // the replicated paths
 	Count     int      `json:"count"`
 	SizeBytes int64    `json:"size_bytes"`
+	// NewPaths are those of Paths whose files the cluster has yet to get, from the node that ran the worker last.
+	NewPaths []string `json:"new_paths,omitempty"`
+	// PathsWait means that the worker has yet to be stopped for a change of Paths.
+	PathsWait bool `json:"paths_wait,omitempty"`
+	// Flags has the paths of each running node's --files, by the node's id.
+	Flags map[string][]string `json:"flags,omitempty"`
 	// Node is the node that has written the files last. If that node has newer files that aren't replicated,
 	// Unreplicated says why; otherwise it is "".
 	Node         string `json:"node"`
@@ -72,11 +78,22 @@ func (f FileClient) Get(ctx context.Context, path string) (io.ReadCloser, error)
 	return res.Body, nil
 }
 
-// Put adds or replaces the files that are in a gzipped tar archive, and thereby restarts the worker. It needs
-// AdminDeploy. id makes the call safe to repeat, like DeployOptions.ID. Put returns the number of the put, which
-// Summary then reports in FileList.LastPut or FileList.DroppedPut.
+// Put adds or replaces the files that are in a gzipped tar archive, and thereby restarts the worker. The files
+// are replicated from then on. Put needs AdminDeploy. id makes the call safe to repeat, like DeployOptions.ID. Put
+// returns the number of the put, which Summary then reports in FileList.LastPut or FileList.DroppedPut.
 func (f FileClient) Put(ctx context.Context, archive io.Reader, id uint64) (number uint64, err error) {
 	return f.c.upload(ctx, "/files", archive, url.Values{"id": {wire.Number(id)}})
+}
+
+// Add has the cluster replicate further paths, and thereby restarts the worker. Their files are taken from the node
+// that ran the worker last. Summary lists the paths in FileList.NewPaths until then.
+func (f FileClient) Add(ctx context.Context, paths ...string) error {
+	return f.c.post(ctx, "/files/add", wire.PathsRequest{Paths: paths}, nil)
+}
+
+// Remove ends the replication of paths, and thereby restarts the worker. The cluster drops its copy of their files.
+func (f FileClient) Remove(ctx context.Context, paths ...string) error {
+	return f.c.post(ctx, "/files/remove", wire.PathsRequest{Paths: paths}, nil)
 }
 
 // AcceptLoss gives up the writes that weren't replicated, and lets the worker go on with the last replicated files. It

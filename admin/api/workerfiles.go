@@ -18,7 +18,7 @@ func (r WorkerRelease) String() string {
 	return fmt.Sprintf("release %d (commit %s)", r.Number, r.Commit)
 }
 
-// WorkerFiles sums up the files of --files, as they were last replicated.
+// WorkerFiles sums up the replicated files, as they were last replicated.
 type WorkerFiles struct {
 	Paths []string `json:"paths"`
 	Count int      `json:"count"`
@@ -29,6 +29,10 @@ type WorkerFiles struct {
 	Node string `json:"node"`
 	// Unreplicated says why the newest writes are only on Node; "" while they are replicated.
 	Unreplicated string `json:"unreplicated,omitempty"`
+	// NewPaths are to be replicated too, but the cluster has yet to get their files. If the worker goes on without
+	// replicating them, Blocked says where and why.
+	NewPaths []string `json:"new_paths,omitempty"`
+	Blocked  string   `json:"blocked,omitempty"`
 }
 
 // WorkerFolder is what a node has found in the folder in which it runs the worker's command.
@@ -42,7 +46,7 @@ type WorkerFolder struct {
 
 // The reasons why an offered copy of a worker can't start.
 const (
-	WorkerLacksPath      = "lacks_path"      // the cluster has files that the node's --files don't name
+	WorkerLacksPath      = "lacks_path"      // the node can't replicate one of the cluster's paths
 	WorkerLacksWrites    = "lacks_writes"    // another node has writes that aren't replicated
 	WorkerLacksProgram   = "lacks_program"   // the node's folder has no program, and nothing is deployed
 	WorkerRefusesDeploys = "refuses_deploys" // the node lacks --accept-deploys

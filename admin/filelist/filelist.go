@@ -20,15 +20,25 @@ var kinds = [...]string{
 // Describe sums up a bot's replicated files. It leaves the list of the files themselves empty; see Of.
 func Describe(b *fsm.Bot) api.FileList {
 	f := &b.Files
+	flags := map[string][]string{}
+	for _, n := range b.WorkerNodes() {
+		if len(n.Paths) > 0 {
+			flags[n.Node.ID] = n.Paths
+		}
+	}
 	return api.FileList{
 		Revision: f.Rev, Paths: Paths(b), Count: f.Set.Files(), SizeBytes: f.Set.Size(), Node: f.Node,
 		Unreplicated: f.Unreplicated, LastPut: f.PutRev, PutWaits: f.Put.Len() > 0, DroppedPut: f.PutDropped,
-		Files: []api.File{},
+		NewPaths: f.NewPaths(), PathsWait: f.PathsWait(), Flags: flags, Files: []api.File{},
 	}
 }
 
-// Paths returns the replicated paths: those that the cluster has stored, and those that any node names in --files.
+// Paths returns the replicated paths, as they are once all changes are in force. Under rules before
+// fsm.RulesClusterPaths, they are those that the cluster has stored, and those that any node names in --files.
 func Paths(b *fsm.Bot) []string {
+	if f := &b.Files; len(f.Wanted) > 0 || f.PathsWait() {
+		return append([]string{}, f.Wanted...)
+	}
 	paths := append([]string{}, b.Files.Paths...)
 	for _, n := range b.WorkerNodes() {
 		paths = append(paths, n.Paths...)

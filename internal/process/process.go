@@ -55,8 +55,10 @@ type Options struct {
 	Proxy Endpoint
 	// ProxyURL is the address that clients use, if it isn't Proxy's own.
 	ProxyURL string
-	// Files are the files of Worker that are replicated.
+	// Files are paths of Worker that the node adds to the cluster's replicated paths.
 	Files files.Paths
+	// PrivatePaths are the node's own files and folders, which must not be replicated; "" is ignored.
+	PrivatePaths []string
 	// Worker is the node's worker; nil for none.
 	Worker *worker.Options
 	// Survey has the node report the code and the state files in its worker's folder.

@@ -26,10 +26,15 @@ func (f *finder) files(w *api.Worker) {
 				"`botnode files accept-loss` goes on with the last replicated files",
 			"the files of bot %s are NOT REPLICATED: %s. Only node %s has the newest writes, backups lack them, "+
 				"and no other node starts the bot until you accept their loss", w.Bot, files.Unreplicated, files.Node)
+	case files.Blocked != "":
+		f.add("files_path_blocked",
+			"remove that cause, or give the path up: `botnode files remove PATH`, and take it out of the nodes' --files",
+			"bot %s goes on without replicating %s, because of where it runs: %s",
+			w.Bot, strings.Join(files.NewPaths, ", "), files.Blocked)
 	case files.Bytes*100 >= fileset.MaxBytes*nearLimitPercent,
 		(files.Count+files.Folders)*100 >= fileset.MaxFiles*nearLimitPercent:
 		f.add("files_near_limit", "see them with `botnode files list`; "+
-			"delete what the bot doesn't need, and keep logs and downloads outside of --files",
+			"delete what the bot doesn't need, and keep logs and downloads outside of the replicated paths",
 			"the files of bot %s are near the limit, past which they aren't replicated: %d of %d MiB, %d of %d files",
 			w.Bot, files.Bytes>>20, fileset.MaxBytes>>20, files.Count+files.Folders, fileset.MaxFiles)
 	}
@@ -100,8 +105,7 @@ func (f *finder) differentCode(w *api.Worker) {
 
 // obstacleCures has a hint for each reason why a copy, which is a process of the worker, can't start.
 var obstacleCures = map[string]string{
-	api.WorkerLacksPath: "start every node with the same --files. To drop a path on purpose, take it out everywhere; " +
-		"`botnode files forget` then drops all replicated files, and takes those of the node that runs the bot next",
+	api.WorkerLacksPath: "remove that cause there, or stop replicating the path: `botnode files remove PATH`",
 	api.WorkerLacksWrites: "bring back the node that has the newest files, " +
 		"or go on with the last replicated ones: `botnode files accept-loss`",
 	api.WorkerLacksProgram:   "run `botnode deploy` in the bot's folder",

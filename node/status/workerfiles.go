@@ -12,11 +12,14 @@ func describeFiles(w *api.Worker, b *fsm.Bot) {
 	w.Release = describeRelease(b, b.Releases.Current)
 	w.NextRelease = describeRelease(b, b.Releases.Next)
 	w.RolledBack = describeRelease(b, b.Releases.RolledBack)
-	if f := &b.Files; len(f.Paths) > 0 || f.Set.Len() > 0 || f.Unreplicated != "" {
+	if f := &b.Files; len(f.Paths)+len(f.Wanted) > 0 || f.Set.Len() > 0 || f.Unreplicated != "" {
 		count := f.Set.Files()
 		w.Files = &api.WorkerFiles{
 			Paths: append([]string{}, f.Paths...), Count: count, Bytes: f.Set.Size(), Node: f.Node,
-			Folders: f.Set.Len() - count, Unreplicated: f.Unreplicated,
+			Folders: f.Set.Len() - count, Unreplicated: f.Unreplicated, NewPaths: f.NewPaths(),
+		}
+		if where, why := b.PathsBlocked(); why != "" {
+			w.Files.Blocked = where + ": " + why
 		}
 	}
 	for _, n := range b.WorkerNodes() {

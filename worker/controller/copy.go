@@ -79,7 +79,7 @@ func (h *Host) startWorker(a protocol.Start) {
 		Bot: ref.Bot, Name: fsm.WorkerConsumer, Rights: fsm.RightEvents | fsm.RightREST, Hash: hash, Copy: id,
 	})
 	c.supervisor.send(link.Message{
-		Op: link.OpStart, Copy: id, Key: key, Standby: a.Copy.Standby, Release: a.Copy.Release,
+		Op: link.OpStart, Copy: id, Key: key, Standby: a.Copy.Standby, Release: a.Copy.Release, Files: a.Copy.Files,
 	})
 }
 

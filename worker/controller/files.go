@@ -7,14 +7,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// With --files, the files that a worker writes are replicated. Nobody may learn of a worker's work before those files
+// The files that a worker writes may be replicated. Nobody may learn of a worker's work before those files
 // are committed: after a failover, a user would have seen a reply whose data is lost. So two things wait for the files:
 // a request that writes to Discord, and the report that events are finished.
 
 // commitFiles returns when the files that the copy has written so far are committed. It returns at once if the copy has
 // no replicated files, or if c is nil.
 func (c *Copy) commitFiles(ctx context.Context) error {
-	if c == nil || c.worker == nil || !c.worker.HasFiles {
+	if c == nil || c.worker == nil || len(c.worker.Files) == 0 {
 		return nil
 	}
 	return c.host.o.CommitFiles(ctx)

@@ -53,8 +53,8 @@ type Options struct {
 	Contact func() error
 	// Secret authenticates the supervisor that runs in the node's own process. It is "" if there is no such supervisor.
 	Secret string
-	// CommitFiles returns when the files that the node's own worker has written so far are committed. It is nil without
-	// --files.
+	// CommitFiles returns when the files that the node's own worker has written so far are committed. It is nil if the
+	// node has no worker.
 	CommitFiles func(context.Context) error
 	// Warmup is how long a library without an add-on gets to handle its guilds, before it is sent events.
 	Warmup time.Duration

@@ -20,6 +20,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // texts are files by their paths.
@@ -37,9 +38,11 @@ type cluster struct {
 
 var consumer = fsm.ConsumerRef{Bot: "b", Consumer: fsm.WorkerConsumer}
 
-func newCluster(t testing.TB) *cluster {
+func newCluster(t testing.TB) *cluster { return clusterUnder(t, fsm.KnownRules) }
+
+func clusterUnder(t testing.TB, rules uint64) *cluster {
 	c := &cluster{t: t, machine: fsm.NewMachine()}
-	c.must(&fsm.Init{ClusterID: "c"}, &fsm.Rules{N: fsm.KnownRules}, &fsm.Configure{Bot: "b", Config: []byte("{}")})
+	c.must(&fsm.Init{ClusterID: "c"}, &fsm.Rules{N: rules}, &fsm.Configure{Bot: "b", Config: []byte("{}")})
 	return c
 }
 
@@ -149,7 +152,11 @@ func (n *node) Self() fsm.NodeRef { return fsm.NodeRef{ID: n.id, Inc: 1} }
 func (n *node) tryStart(ctx context.Context, dir string) (worker.Run, error) {
 	n.endCopies()
 	n.must(&fsm.Offer{ConsumerRef: consumer, Copy: fsm.Copy{ID: randomID(), Node: n.Self(), Supervisor: 1}})
-	return n.Open(ctx, &worker.Place{Dir: n.at(dir)})
+	return n.Open(ctx, &worker.Place{Dir: n.at(dir), Files: n.replicated()})
+}
+
+func (n *node) replicated() []string {
+	return worker.ReplicatedPaths(n, &link.Settings{Bot: "b", Files: n.o.Paths.Names()})
 }
 
 func (n *node) start(dir string) worker.Run {

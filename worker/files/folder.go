@@ -24,6 +24,7 @@ type folder struct {
 	roots    []*root // the paths of --files
 	runs     runs    // the copies that use the files
 	marker   marker
+	unlock   func() // releases the home, if it was locked for this folder; may be called twice
 	rewrites rewrites
 	retryAt  time.Time // when to try the next cut, while the files are unreplicated
 
@@ -53,6 +54,7 @@ func newFolder(o *Options, home string) (*folder, error) {
 	f := &folder{
 		o: o, watcher: w, claim: claim{o: o}, home: home, rewrites: newRewrites(o.times), users: 1,
 		wake: make(chan struct{}, 1), ended: make(chan struct{}), progress: make(chan struct{}),
+		unlock: func() {},
 	}
 	for _, path := range o.Paths.Names() {
 		f.roots = append(f.roots, &root{path: path, at: f.atHome(path)})
@@ -138,6 +140,7 @@ func (f *folder) do(ctx context.Context, leaving int, job func(ctx context.Conte
 func (f *folder) serve(ctx context.Context) {
 	defer f.watcher.close() // runs after ended is closed, since a closed watcher would report no changes
 	defer close(f.ended)
+	defer f.unlock()
 	tick := pause.NewTicker(f.o.times.tick)
 	defer tick.Stop()
 	for more := true; more; {

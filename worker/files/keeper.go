@@ -1,11 +1,11 @@
-// Package files (not public API) replicates the files that --files names, so that a worker (a bot that botnode runs as
+// Package files (not public API) replicates the files under certain paths, so that a worker (a bot that botnode runs as
 // a child process) finds its data on whichever node it runs. The package writes the files to the disk before the worker
 // starts. It then commits what the worker writes, before anybody else can learn of those writes, as through an answer
 // to a user. docs/design/files.md explains why that is sound.
 //
 // The package treats files as bytes, and takes none of SQLite's locks. It uses these words:
 //   - A copy is one run of the worker's program.
-//   - The home is the node's working directory, and a root is one path of --files in it.
+//   - The home is the node's working directory, and a root is one replicated path in it.
 //   - A path is a file's name in the replicated fileset.Set, and a location is its absolute path on this machine.
 //   - A cut is a reading of all files as they were at one moment.
 //   - The claim is one node's exclusive right to commit cuts, and the marker is the file that records it in the home.
@@ -17,6 +17,8 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -40,9 +42,13 @@ type Options struct {
 	Cluster Cluster
 	Bot     string
 	// Home is the node's working directory. Its links are followed anew at each start.
-	Home   string
-	Paths  Paths
-	Logger *zap.Logger
+	Home string
+	// Paths are those of the node's --files. If there are any, the caller holds LockHome. The paths that are replicated
+	// come with each start, in worker.Place.Files, and replace these in a folder's copy of the options.
+	Paths Paths
+	// Private are the locations that ParsePaths keeps from being replicated.
+	Private []string
+	Logger  *zap.Logger
 
 	times times
 }
@@ -92,15 +98,24 @@ func (k *Keeper) Open(ctx context.Context, at *worker.Place) (worker.Run, error)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	r, err := k.open(ctx, at.Dir)
+	if len(at.Files) == 0 {
+		return withoutFiles{}, nil
+	}
+	r, err := k.open(ctx, at.Dir, at.Files)
 	if err != nil {
-		return nil, fmt.Errorf("--files: %w", err)
+		return nil, fmt.Errorf("replicated files: %w", err)
 	}
 	return r, nil
 }
 
+// withoutFiles is the run of a copy that has no replicated paths.
+type withoutFiles struct{}
+
+func (withoutFiles) Started(worker.Processes)    {}
+func (withoutFiles) Close(context.Context, bool) {}
+
 // open lets a copy that starts in dir join the copies that are running. If none is, it opens a new folder.
-func (k *Keeper) open(ctx context.Context, dir string) (*run, error) {
+func (k *Keeper) open(ctx context.Context, dir string, paths []string) (*run, error) {
 	home, err := filepath.Abs(k.o.Home)
 	if err != nil {
 		return nil, err
@@ -111,7 +126,7 @@ func (k *Keeper) open(ctx context.Context, dir string) (*run, error) {
 		return nil, err
 	}
 	if f := k.current.Load(); f != nil {
-		if f.addUser() {
+		if slices.Equal(f.o.Paths.Names(), paths) && f.addUser() {
 			if err := f.join(ctx, r, home); !errors.Is(err, errEnding) {
 				return r, err
 			}
@@ -120,17 +135,40 @@ func (k *Keeper) open(ctx context.Context, dir string) (*run, error) {
 			return nil, err
 		}
 	}
-	f, err := newFolder(&k.o, home)
+	f, err := k.newFolder(home, paths)
 	if err != nil {
 		return nil, err
 	}
 	if err := f.open(ctx, r); err != nil {
 		f.watcher.close()
+		f.unlock()
 		return nil, err
 	}
 	k.current.Store(f)
 	go f.serve(k.ctx)
 	return r, f.begin(ctx, r)
+}
+
+// newFolder checks that this node can replicate the paths, and returns a folder for them.
+func (k *Keeper) newFolder(home string, paths []string) (f *folder, err error) {
+	o := k.o
+	if o.Paths, err = ParsePaths(home, paths, o.Private...); err != nil {
+		return nil, err
+	}
+	for path := range o.Paths {
+		o.Paths[path] = o.Paths[path] || k.o.Paths[path] // only a flag can end in a slash
+	}
+	if f, err = newFolder(&o, home); err != nil || len(k.o.Paths) > 0 {
+		return f, err
+	}
+	// Nodes without --files may share a working directory, so such a node locks it only while its worker runs.
+	unlock, err := LockHome(home)
+	if err != nil {
+		f.watcher.close()
+		return nil, err
+	}
+	f.unlock = sync.OnceFunc(func() { _ = unlock() }) // closing a folder that was only read can't lose anything
+	return f, nil
 }
 
 // Commit returns when all that the worker has written before the call is committed, or when the cluster has recorded

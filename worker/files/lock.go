@@ -8,7 +8,7 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// LockHome makes sure that only one node with --files uses a working directory. A second node there would write the
+// LockHome makes sure that only one node replicates files in a working directory. A second node there would write the
 // cluster's files out under the first node's worker, which may still be running after a take-over. It would also
 // replace the first node's marker file.
 func LockHome(home string) (unlock func() error, err error) {
@@ -19,9 +19,9 @@ func LockHome(home string) (unlock func() error, err error) {
 	lock := flock.New(home, flock.SetFlag(os.O_RDONLY))
 	switch ok, err := lock.TryLock(); {
 	case err != nil:
-		return nil, fmt.Errorf("--files needs a local working directory, and can't lock %s: %w", home, err)
+		return nil, fmt.Errorf("replicated files need a local working directory: can't lock %s: %w", home, err)
 	case !ok:
-		return nil, fmt.Errorf("another node with --files runs in %s: give each node its own working directory", home)
+		return nil, fmt.Errorf("another node replicates files in %s: give each node its own working directory", home)
 	}
 	return lock.Close, nil
 }

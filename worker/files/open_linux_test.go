@@ -55,6 +55,8 @@ func TestAnotherNodeWritesTheFilesOut(t *testing.T) {
 	joe.sh("chmod +x data/sub/new; mkdir data/empty; ln -s same data/link")
 	check(t, joe.Commit(t.Context()))
 	bob := joe.node("bob", "data", "more")
+	joe.endCopies()
+	joe.acceptLoss() // of what joe has in "more"
 	bob.write(texts{
 		"data/x.db": sqliteMagic, "data/x.db-wal": "w", "data/x.db-shm": "s", "data/same": "1", "data/extra": "3",
 		"more/own": "4", "outside/new": "5",
@@ -77,8 +79,16 @@ func TestOnlyAHandOverKeepsNoCopy(t *testing.T) {
 	for name, between := range map[string]func(*node){
 		"hand-over": func(*node) {},
 		"put":       func(n *node) { n.put(&fileset.File{Path: "data/a"}) },
-		"forget":    func(n *node) { n.must(&fsm.ResetFiles{Bot: "b", Rev: n.files().Rev, Forget: true}) },
-		"edit":      func(n *node) { n.write(texts{"data/a": "edited"}) },
+		"forget": func(n *node) {
+			n.must(&fsm.ResetFiles{Bot: "b", Rev: n.files().Rev, Forget: true})
+			n.acceptLoss()
+		},
+		"remove": func(n *node) {
+			n.changePaths()
+			n.changePaths("data")
+			n.acceptLoss()
+		},
+		"edit": func(n *node) { n.write(texts{"data/a": "edited"}) },
 	} {
 		joe, r := running(t, texts{"data/a": "1"})
 		r.Close(t.Context(), true)
@@ -127,9 +137,9 @@ func TestCopiesOverlapOnlyUnderOneClaim(t *testing.T) {
 	same(t, joe.aside(), texts{"data/a": "3"})
 }
 
-func TestFilesOutsideThePathsStayInTheSet(t *testing.T) {
-	n, r := running(t, nil)
-	r.Close(t.Context(), false)
+func TestUnderOlderRulesFilesOutsideThePathsStayInTheSet(t *testing.T) {
+	n := clusterUnder(t, fsm.RulesClusterPaths-1).node("joe", "data")
+	n.start("").Close(t.Context(), false)
 	n.put(&fileset.File{Path: "bot.js"})
 	n.start("")
 	n.sh("test ! -e bot.js; : >data/a")

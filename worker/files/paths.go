@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker"
 )
@@ -21,17 +22,20 @@ const markerName = ".botnode-files"
 var ErrOutside = errors.New("is not inside the working directory: name the bot's data, such as data or bot.db, " +
 	"or a symbolic link to it")
 
-// Paths are the paths of --files, relative to the node's working directory. None of them is within another. The value
+// ownPaths are what botnode keeps in a node's working directory.
+var ownPaths = []string{markerName, worker.AsideDir, worker.ReleasesDir, "botnode-data"}
+
+// Paths are replicated paths, relative to the node's working directory. None of them is within another. The value
 // says whether the path is to be created as a folder if it doesn't exist.
 type Paths map[string]bool
 
-// ParsePaths checks the values of --files. home is the node's working directory, as an absolute path. private are
+// ParsePaths checks the paths that are to be replicated. home is the node's working directory, as an absolute path. private are
 // further locations that belong to the node and must not be replicated, such as its data directory; "" is ignored.
 func ParsePaths(home string, values []string, private ...string) (Paths, error) {
 	if err := supported(); err != nil {
 		return nil, err
 	}
-	private = append([]string{markerName, worker.AsideDir, worker.ReleasesDir, "botnode-data"}, private...)
+	private = slices.Concat(ownPaths, private)
 	paths := Paths{}
 	for _, value := range values {
 		path, err := filepath.Rel(home, absolute(home, value))
@@ -50,6 +54,38 @@ func ParsePaths(home string, values []string, private ...string) (Paths, error) 
 		maps.DeleteFunc(paths, func(path string, _ bool) bool { return path != outer && covers(outer, path) })
 	}
 	return paths, nil
+}
+
+// Limits returns which paths ParsePaths would refuse with the same arguments, as far as their names tell.
+func Limits(home string, private ...string) (limits fsm.FileLimits) {
+	if err := supported(); err != nil {
+		return fsm.FileLimits{Unable: err.Error()}
+	}
+	limits.Private = slices.Clone(ownPaths)
+	for _, other := range private {
+		if other == "" {
+			continue
+		}
+		at := resolve(absolute(home, other))
+		if fileset.Within(resolve(home), at) {
+			return fsm.FileLimits{Unable: "its working directory is within botnode's own folder " + at}
+		}
+		if path, isInHome := strings.CutPrefix(at, resolve(home)+"/"); isInHome {
+			limits.Private = append(limits.Private, path)
+		}
+	}
+	return limits
+}
+
+// IsPattern reports whether a value of --files is meant as a pattern. A file of that very name shows that it isn't.
+// Brackets are common in names, so they make a pattern only if it matches something.
+func IsPattern(home, value string) bool {
+	if hasFiles(resolve(absolute(home, value))) {
+		return false
+	}
+	matches, _ := fs.Glob(os.DirFS(home), value) // an invalid pattern is a name
+	matchesOthers := strings.Contains(value, "[") && len(matches) > 0
+	return fileset.HasWildcard(value) || matchesOthers
 }
 
 // Names returns the paths in order.

@@ -39,6 +39,7 @@ func (r *run) Close(ctx context.Context, killed bool) {
 		err := f.leavePlace(r.dir)
 		if last {
 			err = errors.Join(err, f.finish(ctx, killed))
+			f.unlock() // before the cluster learns of the copy's end, and starts the next
 		} else {
 			f.watcher.mark(f.rewrites.doubted()...)
 		}

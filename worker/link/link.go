@@ -123,6 +123,8 @@ type Message struct {
 	// Release, in start, is the number of the deployed version of the code to run. It is 0 for the code in the
 	// supervisor's own folder.
 	Release uint64 `json:"release,omitempty"`
+	// Files, in start, are the paths that are replicated while the copy runs.
+	Files []string `json:"files,omitempty"`
 	// Exits, in final, means that the event ends the process with an error.
 	Exits bool `json:"exits,omitempty"`
 	// Why is a text for people. In stop it is the reason, if the stop wasn't planned. In ended it says how the copy has
@@ -216,6 +218,9 @@ type Settings struct {
 	HasFiles       bool     `json:"has_files,omitempty"`
 	AcceptsDeploys bool     `json:"accepts_deploys,omitempty"`
 	NeedsRelease   bool     `json:"needs_release,omitempty"`
+	// NoFiles and PrivatePaths are explained at fsm.FileLimits, as Unable and Private.
+	NoFiles      string   `json:"no_files,omitempty"`
+	PrivatePaths []string `json:"private_paths,omitempty"`
 	// Standby asks for a second copy, which waits under another supervisor and takes over when the active copy fails.
 	Standby bool `json:"standby,omitempty"`
 	// StandbyStateless is the owner's assurance that a standby keeps no data in memory from a database that it has

@@ -71,11 +71,19 @@ func (s *Supervisor) followOffer(state *fsm.State, consumer *fsm.Consumer) {
 	case record.State >= fsm.CopyStopping: // the start was called off
 		s.host.Forget(s.offer.id)
 	case s.mayStart(state, &record):
-		s.host.startWorker(s, &record)
+		s.host.startWorker(s, &record, s.replicatedPaths(state))
 	default:
 		return
 	}
 	s.offer = offer{}
+}
+
+// replicatedPaths returns the paths that are replicated for a copy that starts now.
+func (s *Supervisor) replicatedPaths(state *fsm.State) []string {
+	if s.isRemote() {
+		return nil
+	}
+	return state.ReplicatedPaths(s.ref.Bot, s.settings.Files)
 }
 
 // mayStart reports whether the processes of an offered copy are to be started now.
@@ -109,6 +117,20 @@ func (s *Supervisor) proposeSetUp() {
 		Node: s.host.Self, Supervisor: settings.Supervisor, Paths: settings.Files, HasFiles: settings.HasFiles,
 		AcceptsDeploys: settings.AcceptsDeploys, NeedsRelease: settings.NeedsRelease,
 	}})
+}
+
+func (s *Supervisor) fileLimits() fsm.FileLimits {
+	return fsm.FileLimits{Unable: s.settings.NoFiles, Private: s.settings.PrivatePaths}
+}
+
+// needsFileLimits reports whether the replicated state has yet to learn which paths this node can't replicate.
+func (s *Supervisor) needsFileLimits(state *fsm.State) bool {
+	b := state.Bot(s.ref.Bot)
+	if b == nil || s.isRemote() || !state.Allows(fsm.KindReportFileLimits) {
+		return false
+	}
+	n, _ := b.WorkerNode(s.host.Self)
+	return !n.Limits.Equal(s.fileLimits())
 }
 
 // makeOffer proposes an offer. It first finds out the bot's user id, because programs read that id from their token,

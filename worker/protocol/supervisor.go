@@ -117,9 +117,12 @@ func (s *Supervisor) step(state *fsm.State) {
 	if !s.isFresh(s.host.at) || !s.host.due(s.backoff.nextOfferAt) {
 		return
 	}
-	if s.needsSetUp(state) {
+	switch {
+	case s.needsSetUp(state):
 		s.proposeSetUp()
-	} else if !s.offer.recorded {
+	case s.needsFileLimits(state):
+		s.call = s.host.propose(&fsm.ReportFileLimits{Bot: s.ref.Bot, Node: s.host.Self, FileLimits: s.fileLimits()})
+	case !s.offer.recorded:
 		s.makeOffer(state)
 	}
 }

@@ -15,8 +15,8 @@ type WorkerCopy struct {
 	Standby bool
 	// Release is the number of the release whose code the copy runs; 0 for the code in the supervisor's own folder.
 	Release uint64
-	// HasFiles means that the files which the copy writes are replicated.
-	HasFiles bool
+	// Files are the paths that are replicated while the copy runs.
+	Files []string
 	// MatchByOrder is link.Settings.MatchByOrder.
 	MatchByOrder bool
 
@@ -46,8 +46,9 @@ type WorkerCopy struct {
 
 var _ Copy = (*WorkerCopy)(nil)
 
-// startWorker starts the copy that a supervisor has offered. record is the copy's record in the replicated state.
-func (h *Host) startWorker(s *Supervisor, record *fsm.Copy) {
+// startWorker starts the copy that a supervisor has offered. record is the copy's record in the replicated state, and
+// files are its replicated paths.
+func (h *Host) startWorker(s *Supervisor, record *fsm.Copy, files []string) {
 	if h.closed {
 		h.Forget(record.ID)
 		return
@@ -56,7 +57,7 @@ func (h *Host) startWorker(s *Supervisor, record *fsm.Copy) {
 		copyBase:     newCopyBase(h, s.ref, record.ID),
 		Standby:      record.Standby,
 		Release:      record.Release,
-		HasFiles:     len(s.settings.Files) > 0 && !s.isRemote(),
+		Files:        files,
 		MatchByOrder: s.settings.MatchByOrder,
 		supervisor:   s,
 		settings:     s.settings,

@@ -20,3 +20,8 @@ type ResetFilesRequest struct {
 type Uploaded struct {
 	Number uint64 `json:"number"`
 }
+
+// PathsRequest is the body of POST /v1/files/add and /v1/files/remove.
+type PathsRequest struct {
+	Paths []string `json:"paths"`
+}

@@ -1,0 +1,143 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/admin/internal/wire"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// maxReplicatedPaths bounds what operators can add to a worker's replicated paths. Each cut carries the whole list.
+const maxReplicatedPaths = 256
+
+var errNoWorkerNode = errs.WithHint(fmt.Errorf("%w: no node has the bot's command", errs.ErrRefused),
+	"only a node can replicate the bot's files: start it with `botnode start ... -- COMMAND`")
+
+// hasClusterPaths reports whether the rules in force make the replicated paths the cluster's, and not each node's.
+func (q *request) hasClusterPaths() (has bool) {
+	q.state.View(func(s *fsm.State) { has = s.Allows(fsm.KindChangePaths) })
+	return has
+}
+
+// changePaths serves add and remove. change returns the new list of paths, given those in the request.
+func (r fileRoutes) changePaths(change func(*fsm.Bot, []string) ([]string, error)) func(*request) error {
+	return func(q *request) error {
+		paths, err := q.bodyPaths()
+		if err != nil {
+			return err
+		}
+		if err := q.needsClusterPaths(); err != nil {
+			return err
+		}
+		var cmd fsm.ChangePaths
+		cmd.Bot, err = q.viewCommitted(func(b *fsm.Bot) (err error) {
+			cmd.Old = b.Files.Wanted
+			cmd.New, err = change(b, paths)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		ctx, cancel := q.command()
+		defer cancel()
+		if _, err = q.state.Command(ctx, &cmd); err == nil {
+			r.log.Info("worker's replicated paths changed by an operator",
+				zap.Strings("from", cmd.Old), zap.Strings("to", cmd.New), zap.String("by", q.sender()))
+		}
+		return q.done(err)
+	}
+}
+
+func (q *request) bodyPaths() ([]string, error) {
+	var body wire.PathsRequest
+	if err := q.body(&body); err != nil {
+		return nil, err
+	}
+	if len(body.Paths) == 0 {
+		return nil, fmt.Errorf("%w: the body must have paths", errs.ErrBadRequest)
+	}
+	for _, path := range body.Paths {
+		if err := fileset.CheckPath(path); err != nil {
+			return nil, fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
+		}
+	}
+	return body.Paths, nil
+}
+
+func (q *request) needsClusterPaths() error {
+	if err := q.needsRules(fsm.KindChangePaths, "adding and removing replicated paths"); err != nil {
+		return errs.WithHint(err, "upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`. "+
+			"Until then, the paths are those of --files, which every node needs")
+	}
+	return nil
+}
+
+func addPaths(b *fsm.Bot, paths []string) ([]string, error) {
+	if i := slices.IndexFunc(paths, fileset.HasWildcard); i >= 0 {
+		return nil, fmt.Errorf("%w: %w", errs.ErrBadRequest, fileset.PatternError("botnode files add", paths[i]))
+	}
+	return fileset.Roots(b.Files.Wanted, paths), checkNewPaths(b, paths)
+}
+
+func removePaths(b *fsm.Bot, paths []string) ([]string, error) {
+	wanted := b.Files.Wanted
+	for _, path := range paths {
+		if !fileset.Covers(wanted, path) {
+			return nil, errs.WithHint(fmt.Errorf("%w: the replicated path %q", errs.ErrNotFound, path),
+				"`botnode files list` shows the paths in its last line")
+		}
+	}
+	rest := fileset.Uncovered(paths, wanted)
+	for _, path := range paths {
+		if i := slices.IndexFunc(rest, func(root string) bool { return fileset.Covers([]string{root}, path) }); i >= 0 {
+			return nil, errs.WithHint(
+				fmt.Errorf("%w: %q is replicated as a part of %q", errs.ErrRefused, path, rest[i]),
+				"remove that path as a whole, and then add those parts of it that should be replicated")
+		}
+	}
+	return rest, nil
+}
+
+// checkNewPaths refuses paths if their replication would take something away from the cluster: a machine that can run
+// the worker, or the worker's standby.
+func checkNewPaths(b *fsm.Bot, paths []string) error {
+	f := &b.Files
+	next := fileset.Roots(f.Wanted, paths)
+	switch {
+	case len(next) > max(maxReplicatedPaths, len(f.Wanted)):
+		return fmt.Errorf("%w: at most %d paths can be replicated; name a folder in place of its files",
+			errs.ErrRefused, maxReplicatedPaths)
+	case len(fileset.Uncovered(f.InForce, paths)) == 0:
+		return nil
+	case len(b.WorkerNodes()) == 0:
+		return errNoWorkerNode
+	}
+	refuse := func(where, why string) error {
+		return fmt.Errorf("%w: %s can't be replicated on %s: %s", errs.ErrRefused, strings.Join(paths, ", "), where, why)
+	}
+	for _, n := range b.WorkerNodes() {
+		if why := n.CannotReplicate(next); why != "" && n.CannotReplicate(f.InForce) == "" {
+			return errs.WithHint(refuse(n.Node.ID, why), "name only the bot's data, and run the bot only on Linux")
+		}
+	}
+	if len(f.InForce) > 0 {
+		return nil
+	}
+	worker, _ := b.Consumer(fsm.WorkerConsumer)
+	for _, cp := range worker.Copies {
+		if why := b.CannotReplicate(&cp, next); why != "" {
+			return errs.WithHint(refuse(cp.Where, why), "stop it, and run the bot with `botnode start ... -- COMMAND`")
+		}
+		if cp.WantsStandby {
+			return errs.WithHint(refuse(cp.Where, "it has --standby, but only one machine at a time has the files"),
+				"restart the nodes without --standby")
+		}
+	}
+	return nil
+}
