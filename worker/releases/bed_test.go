@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/disk"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/testkit/memlog"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -82,6 +84,7 @@ func (b *bed) restart() {
 		},
 		times: times{b.timeout, 20 * time.Millisecond, 20 * time.Millisecond, time.Second, 10 * time.Millisecond},
 	})
+	b.in.store.spaceOf = b.space
 	ctx, cancel := context.WithCancel(b.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { b.in.Run(ctx) })
@@ -89,6 +92,15 @@ func (b *bed) restart() {
 		cancel()
 		wg.Wait()
 	}
+}
+
+// space is that of a disk of 10 GiB. The file "free" in the home may say how many MiB are free.
+func (b *bed) space(string) (disk.Space, bool) {
+	free, err := strconv.ParseUint(read(b.home, "free"), 10, 32)
+	if err != nil {
+		free = 5 << 10
+	}
+	return disk.Space{Free: free << 20, Total: 10 << 30}, true
 }
 
 // forget has the state lose the node's reports, as at a restore.

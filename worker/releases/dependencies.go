@@ -74,6 +74,9 @@ func (x *install) reuse(ctx context.Context, folder string, rec record) error {
 		from: x.store.files(folder), to: x.dir, oldDir: rec.Dir, newDir: x.dir,
 		share: len(x.plan.hooks) == 0 && x.release.Build == "",
 	}
+	if err := x.store.makeRoom(ctx, c.room()); err != nil {
+		return err
+	}
 	if err := c.clone(ctx, "."); err != nil {
 		return err
 	}
@@ -90,6 +93,9 @@ func (x *install) keep(ctx context.Context, folder string) error {
 	x.progress.set(fsm.InstallRunning, "keeping the dependencies for the next deploy")
 	draft := fmt.Sprintf("%s%016x", depsPrefix, rand.Uint64()) // if the draft is left over, tidy discards it
 	c := cloner{from: x.dir, to: x.store.files(draft), oldDir: x.dir, newDir: x.dir, share: x.release.Build == ""}
+	if err := x.store.makeRoom(ctx, c.room()); err != nil {
+		return err
+	}
 	for _, name := range rec.Paths {
 		if err := c.clone(ctx, name); err != nil {
 			return err

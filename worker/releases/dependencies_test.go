@@ -56,6 +56,7 @@ func TestReusedDependenciesBelongToTheirRelease(t *testing.T) {
 	dirs := map[string]string{}
 	for _, version := range []string{"1", "2"} {
 		dirs[version] = b.deploy(files{"package.json": manifest, "ws/a": version}, plain)
+		b.serve()
 	}
 	for version, dir := range dirs {
 		b.expect(dir, files{
@@ -76,9 +77,13 @@ func TestCommandsChangeOnlyTheirOwnDependencies(t *testing.T) {
 	for _, version := range []string{"1", "2", "3"} {
 		build := fsm.ReleaseInfo{Build: "cat v >>node_modules/a/a.js"}
 		dirs[version] = b.deploy(files{"package.json": hooked, "v": version}, build)
-	}
-	for version, dir := range dirs {
-		b.expect(dir, files{"node_modules/a/a.js": "a\n" + version, "node_modules/a/hook": version, "made": version})
+		b.serve()
+		if version == "3" {
+			delete(dirs, "1") // it is no longer installed
+		}
+		for v, dir := range dirs {
+			b.expect(dir, files{"node_modules/a/a.js": "a\n" + v, "node_modules/a/hook": v, "made": v})
+		}
 	}
 	b.expect(b.home, files{"installs": "x"})
 }

@@ -37,6 +37,11 @@ func (in *Installer) install(j *job) error {
 	ctx, cancel := context.WithTimeoutCause(j.ctx, in.o.times.install,
 		fmt.Errorf("the install has taken over %v; does a command wait, or start the bot?", in.o.times.install))
 	defer cancel()
+	if err := in.store.makeRoom(ctx, roomFor(j.release.Set.Len(), j.release.Set.Size())); err != nil {
+		return err
+	}
+	ctx, stopGuard := in.store.guardReserve(ctx)
+	defer stopGuard()
 	x := install{
 		release: &j.release, plan: planFor(&j.release, in.o.Worker.Command),
 		store: in.store, dir: in.store.files(folder), worker: in.o.Worker, progress: &j.progress,
@@ -44,6 +49,9 @@ func (in *Installer) install(j *job) error {
 	x.worker.Hide = in.hider(j.release.Set)
 	if err := x.fill(ctx, folder); err != nil {
 		in.store.warnIfKept(in.store.discard(folder))
+		if errors.Is(err, errNoRoom) {
+			in.store.emptyTrash(j.ctx)
+		}
 		return errors.New(x.worker.Hide(err.Error()))
 	}
 	in.log.Info("release installed", zap.Uint64("release", j.release.Number), zap.String("dir", x.dir),

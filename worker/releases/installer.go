@@ -55,10 +55,10 @@ type Installer struct {
 	woken chan struct{} // capacity 1
 
 	// These belong to Run.
-	jobs    map[uint64]*job // by the release's ID
-	seq     uint64          // the sequence number of the last report
-	tidyRev uint64          // the revision of the state's releases at the last call of tidy
-	running sync.WaitGroup
+	jobs      map[uint64]*job // by the release's ID
+	seq       uint64          // the sequence number of the last report
+	tidiedFor []string        // the folders that the state wanted at the last call of tidy
+	running   sync.WaitGroup
 
 	mu     sync.Mutex      // guards what follows
 	used   map[string]int  // how many copies of the program run in each folder
@@ -113,6 +113,11 @@ type view struct {
 	installs                map[uint64]fsm.Install // this node's last reports, by the release's number
 }
 
+// folders returns the folders of the releases that may run soon. Any other release is installed again before it runs.
+func (v *view) folders() []string {
+	return []string{folderOf(&v.current), folderOf(&v.next), folderOf(&v.previous)}
+}
+
 func (in *Installer) view() (v view) {
 	self := in.o.Cluster.Self()
 	in.withBot(func(b *fsm.Bot) {
@@ -164,7 +169,7 @@ func (in *Installer) step(ctx context.Context, v *view) (pending bool) {
 		pending = pending || !settled
 	}
 	if !installing {
-		in.tidy(v.rev)
+		in.tidy(v)
 	}
 	return pending
 }

@@ -3,6 +3,7 @@ package releases
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -113,25 +114,19 @@ func (in *Installer) askForTidy() {
 	wake(in.woken)
 }
 
-// tidy discards the folders that neither the replicated state nor a running copy needs. It must not be called while an
-// install is under way.
-func (in *Installer) tidy(rev uint64) {
+// tidy discards the folders of the releases that neither run nor may run soon. It must not be called while an install
+// is under way.
+func (in *Installer) tidy(v *view) {
+	wanted := v.folders()
 	in.mu.Lock()
-	if !in.untidy && rev == in.tidyRev {
+	if !in.untidy && slices.Equal(wanted, in.tidiedFor) {
 		in.mu.Unlock()
 		return
 	}
 	in.untidy = false
-	in.tidyRev = rev
-	var keep []string
-	for folder := range in.used {
-		keep = append(keep, folder)
-	}
+	used := slices.Collect(maps.Keys(in.used))
 	in.mu.Unlock()
-	in.withBot(func(b *fsm.Bot) {
-		for _, r := range b.Releases.List() {
-			keep = append(keep, folderOf(&r))
-		}
-	})
-	in.store.keepOnly(keep)
+	in.tidiedFor = wanted
+	now := in.view() // the state may have changed while the jobs were reporting
+	in.store.keepOnly(slices.Concat(wanted, now.folders(), used))
 }

@@ -33,16 +33,22 @@ func (s *store) maintain(ctx context.Context, delay time.Duration) {
 		if pause.For(ctx, delay) != nil {
 			return
 		}
+		s.emptyTrash(ctx)
 		for _, folder := range s.list() {
-			if ctx.Err() != nil {
-				return
-			}
-			switch {
-			case strings.HasPrefix(folder, trashPrefix):
-				s.warnIfKept(s.remove(folder))
-			case liveFolder.MatchString(folder):
+			if ctx.Err() == nil && liveFolder.MatchString(folder) {
 				s.sync(folder)
 			}
+		}
+	}
+}
+
+// emptyTrash deletes the discarded folders.
+func (s *store) emptyTrash(ctx context.Context) {
+	s.deleting.Lock()
+	defer s.deleting.Unlock()
+	for _, folder := range s.list() {
+		if ctx.Err() == nil && strings.HasPrefix(folder, trashPrefix) && !s.holdsBotFiles(folder) {
+			s.warnIfKept(s.remove(folder))
 		}
 	}
 }

@@ -11,12 +11,14 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/gofrs/flock"
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/disk"
 	"github.com/botnode/botnode/internal/durable"
 	"github.com/botnode/botnode/worker"
 )
@@ -30,6 +32,9 @@ const (
 	filesDir   = "app"            // the files of the release, or the dependencies
 	recordFile = "installed.json" // a record, which is written when those files are complete
 	syncedFile = "synced"         // an empty file, which is written when they are safely on the disk
+
+	// movedFile is in a release's folder for as long as the bot's own files are there. Such a folder is never deleted.
+	movedFile = "moved.json"
 )
 
 // liveFolder matches the folders of releases and of dependencies.
@@ -44,6 +49,9 @@ type store struct {
 	lock    *flock.Flock
 	log     *zap.Logger
 	changed chan struct{} // capacity 1; wakes maintain
+
+	spaceOf  func(dir string) (disk.Space, bool)
+	deleting sync.Mutex // lets only one goroutine at a time delete the discarded folders
 }
 
 // record describes a complete folder of the store. It is the content of recordFile.
@@ -65,7 +73,7 @@ func newStore(home, node string, log *zap.Logger) *store {
 	dir := filepath.Join(resolved(filepath.Join(resolved(home), worker.ReleasesDir)), "node-"+node)
 	return &store{
 		home: home, dir: dir, boot: worker.BootID(), lock: flock.New(filepath.Join(dir, "lock")), log: log,
-		changed: make(chan struct{}, 1),
+		changed: make(chan struct{}, 1), spaceOf: disk.SpaceOf,
 	}
 }
 
@@ -155,11 +163,18 @@ func (s *store) finish(folder string, rec record) error {
 	return durable.WriteFile(s.path(folder), recordFile, raw)
 }
 
+// holdsBotFiles reports whether the bot's own files have been moved into a folder. In doubt they have.
+func (s *store) holdsBotFiles(folder string) bool {
+	_, err := os.Lstat(filepath.Join(s.path(folder), movedFile))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
 // discard takes a folder out of use in one step, by renaming it. A missing folder is no error. maintain deletes the
 // renamed folder later.
-
-// discard takes a folder out of use in one step, if it exists. maintain deletes it.
 func (s *store) discard(folder string) error {
+	if s.holdsBotFiles(folder) {
+		return fmt.Errorf("%s can't be replaced while it holds the bot's own files", s.path(folder))
+	}
 	err := os.Rename(s.path(folder), s.path(trashPrefix+folder+"-"+rand.Text()[:6]))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -168,7 +183,8 @@ func (s *store) discard(folder string) error {
 	return err
 }
 
-// keepOnly discards all folders except those of the given releases and of their dependencies.
+// keepOnly discards all folders except those of the given releases and of their dependencies, and those that hold
+// the bot's files.
 func (s *store) keepOnly(releases []string) {
 	if !exists(s.dir) || s.open() != nil {
 		return
@@ -179,7 +195,7 @@ func (s *store) keepOnly(releases []string) {
 		keep = append(keep, rec.Deps)
 	}
 	for _, folder := range s.list() {
-		if liveFolder.MatchString(folder) && !slices.Contains(keep, folder) {
+		if liveFolder.MatchString(folder) && !slices.Contains(keep, folder) && !s.holdsBotFiles(folder) {
 			s.warnIfKept(s.discard(folder))
 		}
 	}
