@@ -169,7 +169,7 @@ func TestStatusFollowsFiles(t *testing.T) {
 		b.commit(&fsm.ResetFiles{Bot: DefaultBot, Rev: rev})
 		b.happened("again; replicated loss_accepted")
 		b.wantProblems("worker_down")
-		b.run("status", 0, `can't start on far \(it lacks --files data\)\n.*files forget`)
-		b.run("wait --for worker --timeout 1s", 1, "far: it lacks --files data")
+		b.run("status", 0, `can't start on far \(.botnode run. can.t replicate files\)\n.*files remove`)
+		b.run("wait --for worker --timeout 1s", 1, "far: .botnode run. can.t replicate files")
 	})
 }

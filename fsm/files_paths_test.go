@@ -44,6 +44,15 @@ func plainBench(t *testing.T) *bench {
 	return b
 }
 
+// olderFilesBench is filesBench under rules without the cluster's paths. mikes are the paths of mike's --files.
+func olderFilesBench(t *testing.T, mikes []string) *bench {
+	b := setup(t)
+	b.must(&Rules{N: RulesClusterPaths - 1}, setUp(joe, WorkerSetup{Paths: dataPaths}),
+		setUp(mike, WorkerSetup{Paths: mikes}), offer(1, joe), offer(2, mike), b.claim(joe, 11, ""), raise(1, CopyReady))
+	b.must(b.parts(ToFiles, firstFiles)...)
+	return b
+}
+
 func TestANewPathComesFromTheNodeThatRanTheBotLast(t *testing.T) {
 	for name, add := range map[string]func(*bench){
 		"command": func(b *bench) { b.must(b.changePaths(morePaths...)) },
@@ -157,11 +166,7 @@ func TestABackupIsWrittenOnlyWhereAFlagAllowsIt(t *testing.T) {
 
 func TestTheFlagsBecomeTheClustersPathsWithTheRules(t *testing.T) {
 	for _, mikes := range [][]string{nil, dataPaths, morePaths} {
-		b := setup(t)
-		b.must(&Rules{N: RulesClusterPaths - 1}, setUp(joe, WorkerSetup{Paths: dataPaths}),
-			setUp(mike, WorkerSetup{Paths: mikes}), offer(1, joe), offer(2, mike), b.claim(joe, 11, ""),
-			raise(1, CopyReady))
-		b.must(b.parts(ToFiles, firstFiles)...)
+		b := olderFilesBench(t, mikes)
 		if b.state.anyClusterPaths() {
 			t.Fatal("the snapshot has a section that an older node can't read")
 		}

@@ -166,8 +166,8 @@ func TestUnreplicatedFilesKeepTheWorker(t *testing.T) {
 	b.wantFiles(firstFiles)
 }
 
-func TestNodeWithoutTheFilesStartsNothing(t *testing.T) {
-	b := filesBench(t)
+func TestUnderOlderRulesANodeWithoutTheFlagStartsNothing(t *testing.T) {
+	b := olderFilesBench(t, dataPaths)
 	again := NodeRef{ID: mike.ID, Inc: mike.Inc + 1}
 	b.must(&Up{Node: again}, setUp(again, WorkerSetup{}), offer(3, again), &Down{Node: joe})
 	b.wantStarted("")

@@ -1,0 +1,63 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/admin/api"
+)
+
+// No node has --files, and none is restarted for a change of the paths.
+func TestPathsAreTheClusters(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.write(".env", "KEY=1")
+	p.run(0, "files", "put", ".env")
+	p.deploy("one")
+	p.serving()
+	p.answers("!read .env", "KEY=1")
+	p.answers("!append notes.json kept", "kept")
+	host := p.host()
+	next := p.Other(host)
+	p.File(next+"/notes.json", "old")
+
+	if out := p.OK(next, "files", "add", "notes.json"); !strings.Contains(out, "notes.json is replicated (1 file") {
+		t.Errorf("files add says:\n%s", out)
+	}
+	p.moveTo(next)
+	p.answers("!read notes.json", "kept")
+
+	p.OK(next, "files", "remove", "notes.json", "--yes")
+	if out := p.OK(next, "files", "list"); strings.Contains(out, "notes.json") {
+		t.Errorf("the cluster still has the file:\n%s", out)
+	}
+	_, err := os.Stat(filepath.Join(p.Nodes[next].Home, "notes.json"))
+	p.Must(err)
+}
+
+// The node that gets the flag has an old copy, and doesn't run the bot.
+func TestAFlagTakesTheFilesOfTheNodeThatRunsTheBot(t *testing.T) {
+	t.Parallel()
+	p := newProject(t, stateFlags...)
+	p.deploy("one")
+	p.serving()
+	p.answers("!append notes.json kept", "kept")
+	other := p.Other(p.host())
+	p.File(other+"/notes.json", "old")
+
+	p.Term(other)
+	n := p.Nodes[other]
+	n.Args = slices.Insert(slices.Clone(n.Args), slices.Index(n.Args, "--"), "--files", "notes.json")
+	p.launch(other)
+	p.awaitWorker("the path is replicated", func(w api.Worker) bool {
+		return w.Node != "" && slices.Contains(w.Files.Paths, "notes.json")
+	})
+	p.deploy("two")
+	p.moveTo(other)
+	p.answers("!read notes.json", "kept")
+}
