@@ -3,6 +3,7 @@ module github.com/botnode/botnode
 go 1.26.0
 
 require (
+	github.com/BurntSushi/toml v1.6.0
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/armon/go-metrics v0.4.1
 	github.com/disgoorg/disgo v0.19.6

@@ -67,7 +67,8 @@ func WorkingDir() string {
 // command returns the command that starts one copy of the worker's program in a place. The copy reaches its node at
 // url, and authenticates there with key.
 func (s *Supervisor) command(at *Place, url, key string) *exec.Cmd {
-	cmd := exec.Command(at.find(s.o.Command[0]), s.o.Command[1:]...)
+	words := at.relocate(s.o.Command, s.o.Dir)
+	cmd := exec.Command(at.find(words[0]), words[1:]...)
 	cmd.Env = s.o.Environment.of(s.addons.dir, url, key)
 	at.enter(cmd, &s.o.Environment)
 	return cmd

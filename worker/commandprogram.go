@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"time"
 
 	"github.com/botnode/botnode/internal/stack"
@@ -51,6 +52,9 @@ func launchCommand(cmd *exec.Cmd, o *Options, at *Place, key string) (_ Program,
 		}
 	}()
 	if err := <-started; err != nil {
+		if fault := scriptFault(cmd); fault != "" {
+			err = errors.New(fault)
+		}
 		return nil, errors.Join(err, p.output.discard(), os.RemoveAll(p.temp))
 	}
 	p.output.read(p.PID(), o.Output)
@@ -86,6 +90,11 @@ func (p *commandProgram) Kill(ctx context.Context) (Exit, error) {
 	if last := p.output.lastErrors(); last != "" && endedItself(state) {
 		exit.LastErrors = last
 		exit.Stack = stack.Trusted(p.output.tail.recent(p.output.hideCause), p.cmd.Dir)
+	}
+	if exit.Code > 0 {
+		if fault := scriptFault(p.cmd); fault != "" {
+			exit.LastErrors = strings.TrimSuffix(fault+" | "+exit.LastErrors, " | ")
+		}
 	}
 	return exit, nil
 }

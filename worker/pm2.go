@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// maxScript bounds the files in which pm2 is looked for, in bytes.
+// maxScript bounds the files that are read as scripts, in bytes.
 const maxScript = 64 << 10
 
 // foregroundPM2 matches the commands that run pm2 in the foreground.
@@ -41,13 +41,7 @@ func isolatePM2(cmd *exec.Cmd) (string, error) {
 // the command line names, and into package.json.
 func runsPM2(cmd *exec.Cmd) bool {
 	for _, path := range append([]string{"package.json", cmd.Path}, cmd.Args[1:]...) {
-		if !filepath.IsAbs(path) {
-			path = filepath.Join(cmd.Dir, path)
-		}
-		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > maxScript {
-			continue
-		}
-		if script, _ := os.ReadFile(path); foregroundPM2.Match(script) {
+		if foregroundPM2.MatchString(readScript(cmd.Dir, path)) {
 			return true
 		}
 	}

@@ -1,7 +1,9 @@
 package worker
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"os/exec"
 )
 
@@ -9,8 +11,10 @@ import (
 type ScriptError struct {
 	// Code is the script's exit code, or -1 if it has none, as after a signal.
 	Code int
-	// Why says in words how the script has ended, with the last lines of its standard error.
+	// Why says in words how the script has ended, with the lines of its output that name the error.
 	Why string
+	// Explained means that Why has the cause and its cure in place of those lines, which would mislead.
+	Explained bool
 }
 
 // Error implements error.
@@ -25,6 +29,12 @@ func RunScript(ctx context.Context, o Options, at *Place, script string) error {
 		return context.Cause(ctx)
 	}
 	o.fill()
+	var printed errorFinder
+	show := o.Output
+	o.Output = func(l Line) {
+		printed.add(l)
+		show(l)
+	}
 	p := (&Supervisor{o: o, log: o.Logger}).newProcess()
 	defer p.kill()
 	cmd := exec.Command("/bin/sh", "-c", script)
@@ -35,12 +45,19 @@ func RunScript(ctx context.Context, o Options, at *Place, script string) error {
 		return err
 	}
 	defer context.AfterFunc(ctx, p.kill)()
-	switch why := p.wait(); {
+	why := p.wait()
+	switch {
 	case p.exitCode == 0:
 		return nil
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	default:
+	case p.exitCode < 0:
 		return &ScriptError{Code: p.exitCode, Why: why}
 	}
+	fault := scriptFault(cmd)
+	why = fmt.Sprintf("exit status %d", p.exitCode)
+	if cause := cmp.Or(fault, printed.cause()); cause != "" {
+		why += ": " + cause
+	}
+	return &ScriptError{Code: p.exitCode, Why: why, Explained: fault != ""}
 }

@@ -50,6 +50,7 @@ type bed struct {
 	*testing.T
 	node     *memlog.Node
 	home     string
+	command  []string
 	in       *Installer
 	stop     func()
 	timeout  time.Duration
@@ -59,6 +60,7 @@ type bed struct {
 func newBed(t *testing.T) *bed {
 	t.Parallel()
 	b := &bed{T: t, node: memlog.NewNode(t, "b"), home: t.TempDir(), stop: func() {}, timeout: time.Minute}
+	b.command = []string{"node", "bot.js"}
 	t.Cleanup(func() { b.stop() })
 	b.tool("node", `cat "$H/version"`)
 	b.restart()
@@ -71,7 +73,7 @@ func (b *bed) restart() {
 	b.in = New(Options{
 		Cluster: b.node,
 		Worker: worker.Options{
-			Command: []string{"node", "bot.js"}, Dir: b.home, Logger: zap.NewNop(),
+			Command: b.command, Dir: b.home, Logger: zap.NewNop(),
 			Settings: link.Settings{Bot: "b", Files: []string{"data"}},
 			Environment: worker.Environment{Token: token, Variables: append(os.Environ(), "H="+b.home,
 				"PATH="+b.home+"/bin:"+os.Getenv("PATH"), "DISCORD_TOKEN="+token, "NPM_TOKEN=s3cret-of-npm")},

@@ -20,7 +20,7 @@ var (
 	// dependency matches the folders and files into which package managers install.
 	dependency = regexp.MustCompile(`(^|/)(node_modules|\.?venv|[^/]+\.egg-info|\.yarn|\.pnp\.[\w.]+)$`)
 	// byproduct matches the files that an install may write outside those folders, and that no program needs.
-	byproduct = regexp.MustCompile(`(\.(lock|log|pyc)|-lock\.(json|yaml))$`)
+	byproduct = regexp.MustCompile(`(\.(lock|log|pyc|pdm-python)|-lock\.(json|yaml))$`)
 )
 
 // dependencies gives a release its dependencies. If an earlier install had the same inputs, its result is reused.
@@ -119,6 +119,9 @@ func (x *install) describe() (record, error) {
 			}
 			return skip(d)
 		}
+		if fileset.Covers(x.loan.paths, name) {
+			return skip(d)
+		}
 		if d.IsDir() || byproduct.MatchString(name) || x.unchanged(name, d) {
 			return nil
 		}
@@ -137,13 +140,22 @@ func (x *install) unchanged(name string, d fs.DirEntry) bool {
 	if sent == nil || !d.Type().IsRegular() {
 		return sent != nil && sent.Kind == fileset.Link
 	}
-	f, err := os.Open(filepath.Join(x.dir, name))
+	return hasContents(x.dir, sent)
+}
+
+// hasContents reports whether a folder has a regular file with the path and the contents of want.
+func hasContents(dir string, want *fileset.File) bool {
+	name := filepath.Join(dir, want.Path)
+	if info, err := os.Lstat(name); err != nil || !info.Mode().IsRegular() || info.Size() != want.Size() {
+		return false
+	}
+	f, err := os.Open(name)
 	if err != nil {
 		return false
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	now, err := fileset.Read(f, sent.Contents)
-	return err == nil && now.Sum() == sent.Sum()
+	now, err := fileset.Read(f, want.Contents)
+	return err == nil && now.Sum() == want.Sum()
 }
 
 // hasOwnPackage reports whether a virtual environment has a package that was copied from a local folder, as `pip

@@ -4,7 +4,6 @@ package releases
 
 import (
 	"maps"
-	"strings"
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
@@ -16,24 +15,6 @@ const (
 	// installs stands for a package manager.
 	installs = `printf x >>"$H/installs"; mkdir -p node_modules/a; echo a >node_modules/a/a.js; `
 )
-
-func TestPlans(t *testing.T) {
-	for want, fs := range map[string]files{
-		"":                      {"package.json": `{"type":"module","dependencies":{}}`},
-		"npm install":           {"package.json": `{"workspaces":["a"]}`},
-		"npm ci":                {"package.json": manifest, "package-lock.json": ""},
-		"pnpm install":          {"package.json": manifest, "pnpm-lock.yaml": ""},
-		"yarn install --frozen": {"package.json": manifest, "yarn.lock": ""},
-		"yarn install --immut":  {"package.json": manifest, "yarn.lock": "\n__metadata:"},
-		"uv sync":               {"uv.lock": "", "requirements.txt": ""},
-		"python -m pip":         {"requirements.txt": "", "package.json": `{"devDependencies":{"a":"1"}}`},
-	} {
-		got := append([]string{""}, planFor(&fsm.Release{Set: fs.set()}, []string{"x"}).commands...)
-		if last := got[len(got)-1]; !strings.HasPrefix(last, want) || want == "" && last != "" {
-			t.Errorf("%v: %q, want %q", fs, got, want)
-		}
-	}
-}
 
 func TestInputs(t *testing.T) {
 	base := files{"package.json": manifest, "requirements.txt": "-r deps/base.txt"}

@@ -17,8 +17,9 @@ import (
 var (
 	// installerInput matches what package managers read, and what well-known packages read as they are installed.
 	installerInput = regexp.MustCompile(`(^|/)(package(-lock)?\.json|npm-shrinkwrap\.json|pnpm-[\w-]+\.yaml|` +
-		`\.pnpmfile\.cjs|\.npmrc|\.yarnrc(\.yml)?|(pyproject|uv)\.toml|setup\.(py|cfg)|Pipfile|\.python-version)$|` +
-		`(requirements|constraints).*\.txt$|\.(lockb?|prisma|patch|whl|tgz|tar\.gz)$|(^|/)(\.yarn|node_modules)/`)
+		`\.pnpmfile\.cjs|\.npmrc|\.yarnrc(\.yml)?|(pyproject|uv|poetry|pdm|bunfig)\.toml|setup\.(py|cfg)|` +
+		`Pipfile|\.python-version)$|` +
+		`(?i:requirements|constraints).*\.txt$|\.(lockb?|prisma|patch|whl|tgz|tar\.gz)$|(^|/)(\.yarn|node_modules)/`)
 	// localPackage matches a package that pnpm and Yarn copy into node_modules.
 	localPackage = regexp.MustCompile(`"file:([^"]+)"`)
 	// word matches what may be a file's name in a command or in a list of requirements.
@@ -36,7 +37,7 @@ func (x *install) depsFolder(ctx context.Context) (string, error) {
 		return "", err
 	}
 	made := fmt.Appendf(nil, "%q %q %s %s", x.plan.commands, versions.get().Output, runtime.GOARCH,
-		inputsOf(x.release.Set, x.release.Install).Sum())
+		inputsOf(x.project.files, x.project.install).Sum())
 	return fmt.Sprintf("%s%.12x", depsPrefix, sha256.Sum256(made)), nil
 }
 
@@ -65,8 +66,10 @@ func (in inputs) add(f *fileset.File) {
 	}
 	in.found[f.Path] = f
 	switch dir := path.Dir(f.Path); {
-	case f.Kind == fileset.Link, path.Ext(f.Path) == ".txt", path.Ext(f.Path) == ".in": // as in -r base.txt
+	case f.Kind == fileset.Link:
 		in.addNamed(dir, string(f.Bytes()))
+	case path.Ext(f.Path) == ".txt", path.Ext(f.Path) == ".in": // as in -r base.txt
+		in.addNamed(dir, textOf(in.set, f.Path))
 	case path.Base(f.Path) == "package.json":
 		in.addPackages(dir, f.Bytes())
 	}

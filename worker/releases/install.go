@@ -1,15 +1,20 @@
 package releases
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/plural"
 	"github.com/botnode/botnode/worker"
 )
 
@@ -17,10 +22,13 @@ import (
 // runs the build. It works in the folder's final location, since package managers write that path into their files.
 type install struct {
 	release  *fsm.Release
+	project  project
 	plan     plan
+	bot      botFiles
+	loan     loan
 	store    *store
 	dir      string         // the folder that gets the release's files
-	worker   worker.Options // its Hide also removes the release's own secrets
+	worker   worker.Options // its Hide also removes the secrets of the release and of the bot's files
 	progress *progress
 }
 
@@ -42,11 +50,7 @@ func (in *Installer) install(j *job) error {
 	}
 	ctx, stopGuard := in.store.guardReserve(ctx)
 	defer stopGuard()
-	x := install{
-		release: &j.release, plan: planFor(&j.release, in.o.Worker.Command),
-		store: in.store, dir: in.store.files(folder), worker: in.o.Worker, progress: &j.progress,
-	}
-	x.worker.Hide = in.hider(j.release.Set)
+	x := in.newInstall(j)
 	if err := x.fill(ctx, folder); err != nil {
 		in.store.warnIfKept(in.store.discard(folder))
 		if errors.Is(err, errNoRoom) {
@@ -59,30 +63,91 @@ func (in *Installer) install(j *job) error {
 	return nil
 }
 
+func (in *Installer) newInstall(j *job) *install {
+	r := &j.release
+	x := &install{
+		release: r, bot: in.botFiles(), store: in.store, dir: in.store.files(folderOf(r)),
+		worker: in.o.Worker, progress: &j.progress,
+	}
+	x.worker.Hide = in.hider(r.Set, x.bot.small)
+	x.loan = loanFor(r.Set, x.bot)
+	x.project = project{
+		files: x.loan.beside(r.Set, r.Install), install: withoutCR(r.Install), build: withoutCR(r.Build),
+		command: in.o.Worker.Command, home: in.store.home,
+		production: slices.Contains(in.o.Worker.Environment.Variables, "NODE_ENV=production"),
+	}
+	return x
+}
+
+// withoutCR removes the carriage returns that a command gets if the script which deploys it was saved on Windows.
+func withoutCR(command string) string { return strings.ReplaceAll(command, "\r", "") }
+
 // fill takes all steps of the install, and then marks the folder as complete.
-func (x *install) fill(ctx context.Context, folder string) error {
+func (x *install) fill(ctx context.Context, folder string) (err error) {
+	if x.plan, err = planFor(&x.project); err != nil {
+		return err
+	}
 	if err := x.unpack(ctx); err != nil {
 		return err
 	}
-	if x.plan.note != "" {
-		x.progress.print(x.plan.note)
-	}
-	deps, err := x.dependencies(ctx)
-	if err != nil {
-		return err
-	}
-	if x.release.Build != "" {
-		if err := x.run(ctx, x.release.Build); err != nil {
-			return err
-		}
-	}
-	if err := clearPaths(x.dir, x.worker.Settings.Files); err != nil {
+	deps, err := x.installAndBuild(ctx)
+	if err := cmp.Or(err, x.takeBack()); err != nil {
 		return err
 	}
 	return x.store.finish(folder, record{Dir: x.dir, Deps: deps})
 }
 
-// unpack discards what the release's folder has, and writes the release's files into a new one.
+// installAndBuild runs the release's commands. It returns the same folder as dependencies.
+func (x *install) installAndBuild(ctx context.Context) (deps string, err error) {
+	for _, note := range x.plan.notes {
+		x.progress.print(note)
+	}
+	if err := x.checkYarn(ctx); err != nil {
+		return "", err
+	}
+	if deps, err = x.dependencies(ctx); err != nil {
+		return "", err
+	}
+	if err := x.linkVenvs(); err != nil || x.project.build == "" {
+		return deps, err
+	}
+	return deps, x.run(ctx, x.project.build)
+}
+
+// checkYarn fails if the node would run Yarn 1 for a project of a later Yarn. Yarn 1 would install other versions.
+func (x *install) checkYarn(ctx context.Context) error {
+	if !x.plan.needsYarn2 {
+		return nil
+	}
+	var version progress
+	_ = x.shell(ctx, "yarn --version", &version) // if Yarn doesn't run, the install says why
+	if strings.HasPrefix(version.get().Output, "1.") {
+		return errors.New("the project needs Yarn 2 or later, but the node has Yarn 1, which would ignore yarn.lock; " +
+			"run `corepack enable` on the node, and name the version as packageManager in package.json")
+	}
+	return nil
+}
+
+// takeBack removes the copies of the bot's files, and tells the operator what the commands may have missed.
+func (x *install) takeBack() error {
+	written, err := x.loan.takeBack(x.dir)
+	if len(written) > 0 {
+		x.progress.print("writing " + someNames(written) + " has had no effect: an install or a build gets only " +
+			"copies of the bot's files. Let the bot make such changes when it starts")
+	}
+	return err
+}
+
+// someNames returns the first of several names, and the number of the others.
+func someNames(names []string) string {
+	if len(names) == 1 {
+		return strconv.Quote(names[0])
+	}
+	return fmt.Sprintf("%q and %s", names[0], plural.Of(len(names)-1, "other file"))
+}
+
+// unpack discards what the release's folder has, and writes the release's files and the copies of the bot's files into
+// a new one.
 func (x *install) unpack(ctx context.Context) error {
 	x.progress.set(fsm.InstallRunning, "unpacking")
 	if err := x.store.discard(folderOf(x.release)); err != nil {
@@ -95,7 +160,11 @@ func (x *install) unpack(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(unpack(ctx, root, x.release.Set, x.worker.Settings.Files), root.Close())
+	defer func() { _ = root.Close() }()
+	if err := unpack(ctx, root, x.release.Set, x.bot.replicated); err != nil {
+		return err
+	}
+	return x.loan.lend(root)
 }
 
 // run runs shell commands in the release's folder, and adds each command and its output to the progress.
@@ -105,21 +174,14 @@ func (x *install) run(ctx context.Context, scripts ...string) error {
 		x.progress.set(fsm.InstallRunning, shown)
 		x.progress.print("$ " + shown)
 		if err := x.shell(ctx, script, x.progress); err != nil {
-			return fmt.Errorf("`%s`: %w%s", shown, err, cureOf(err))
+			if len(x.bot.left) > 0 {
+				x.progress.print("the command couldn't read " + someNames(x.bot.left) + ": it gets copies only of " +
+					"the bot's small files")
+			}
+			return fmt.Errorf("`%s`: %w%s", shown, err, x.adviceFor(err))
 		}
 	}
 	return nil
-}
-
-// commandNotFound is the exit code with which a shell reports an unknown program.
-const commandNotFound = 127
-
-// cureOf returns advice to append to the error of a script, or "" if there is none.
-func cureOf(err error) string {
-	if failure, ok := errors.AsType[*worker.ScriptError](err); ok && failure.Code == commandNotFound {
-		return "; put that program in the node's PATH, or deploy with another --install or --build"
-	}
-	return ""
 }
 
 // shell runs one script in the release's folder, and prints the script's output to out.

@@ -35,7 +35,7 @@ func (in *Installer) Open(_ context.Context, at *worker.Place) (worker.Run, erro
 	at.Env = append(at.Env, "UV_NO_SYNC=1") // or `uv run` would install at a start
 
 	// Collecting the secrets takes time, which a start shouldn't wait for. So it is put off until they are needed.
-	hider := sync.OnceValue(func() func(string) string { return in.hider(r.Set) })
+	hider := sync.OnceValue(func() func(string) string { return in.hider(r.Set, in.botFiles().small) })
 	at.Hide = func(text string) string { return hider()(text) }
 	return in.use(name), nil
 }

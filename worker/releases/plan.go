@@ -1,26 +1,25 @@
 package releases
 
 import (
-	"os/exec"
+	"fmt"
+	"io"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/tidwall/gjson"
-
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/textfile"
 )
 
-// venv is the folder of a release's virtual environment for Python.
-const venv = ".venv"
-
-var (
-	pythonName = regexp.MustCompile(`^python[\d.]*$`)
-	usesPip    = regexp.MustCompile(`\bpip3? (install|sync)\b`)
-	noScripts  = regexp.MustCompile(`(?m)^\s*ignore-scripts\s*=\s*true`)
-)
+// project is all that a plan is made from.
+type project struct {
+	// files are those of the release, and the bot's own files that lie beside them, such as a secret .npmrc.
+	files          fileset.Set
+	install, build string   // the commands of --install and --build, or ""
+	command        []string // the worker's command line
+	home           string   // the node's working directory
+	production     bool     // the node has NODE_ENV=production, with which package managers skip devDependencies
+}
 
 // plan says how a release (a deployed version of the bot's code) gets its dependencies. All its commands are for a
 // shell.
@@ -35,92 +34,79 @@ type plan struct {
 	// always means that the dependencies are never reused, because the commands run scripts of the project that no hook
 	// could run separately.
 	always bool
-	note   string // is shown to the operator
+	// needsYarn2 means that the lock file is one that Yarn 1 would ignore.
+	needsYarn2 bool
+	// ifMissing has advice for a node that lacks a package manager, by the name of that program.
+	ifMissing map[string]string
+	// notes are shown to the operator.
+	notes []string
 }
 
-// planFor chooses the package manager and its commands by the release's files. command is the worker's command line.
+// planFor chooses the package managers and their commands. It fails if the project's files don't say what to install.
 //
-// pnpm and uv are told to copy from their caches. Through the hard links that they make otherwise, a build could write
-// into a running release.
-func planFor(r *fsm.Release, command []string) (p plan) {
-	p.addPython(r, command[0])
-	manifest := gjson.ParseBytes(r.Set.Contents("package.json").Bytes())
-	hooks := hooksOf(manifest)
-	// A Python project may have a package.json only for tools, such as a formatter.
-	onlyTools := len(p.commands) > 0 && !declares(manifest, "dependencies")
-	needed := len(hooks) > 0 || has(r.Set, "pnpm-workspace.yaml") ||
-		declares(manifest, "dependencies", "devDependencies", "optionalDependencies", "peerDependencies", "workspaces")
-	switch {
-	case r.Install != "":
-		p.commands = append(p.commands, r.Install)
-		p.always = len(hooks) > 0
-	case needed && !onlyTools:
-		p.addNode(r.Set, hooks)
-	default:
-		return p
+// pnpm, Bun and uv are told to copy from their caches. Through the hard links that they make otherwise, a build could
+// write into a running release.
+func planFor(pr *project) (plan, error) {
+	p := plan{ifMissing: map[string]string{}}
+	if err := p.addPython(pr); err != nil {
+		return p, err
 	}
+	if pr.install != "" {
+		p.addOwnCommand(pr)
+		return p, nil
+	}
+	err := p.addNode(pr)
+	return p, err
+}
+
+// addOwnCommand adds the command of --install.
+func (p *plan) addOwnCommand(pr *project) {
+	command := pr.install
+	if pr.production && pr.build != "" && has(pr.files, "package.json") {
+		command = "unset NODE_ENV; " + command // so that the build gets the devDependencies
+	}
+	p.commands = append(p.commands, command)
 	p.versions = append(p.versions, "node --version")
-	p.always = p.always || slices.Contains(hooks, "install") || hasInnerHooks(r.Set)
-	if strings.Contains(r.Install, "--ignore-scripts") || noScripts.Match(r.Set.Contents(".npmrc").Bytes()) {
-		p.hooks = nil
-		p.always = false
-	}
-	return p
+	hasHooks := len(hooksOf(manifestOf(pr.files, "package.json"))) > 0 || hasInnerHooks(pr.files)
+	p.always = hasHooks && !pr.ignoresScripts()
 }
 
-// addNode adds the install command for Node.js, and the hooks for the project's install scripts.
-func (p *plan) addNode(set fileset.Set, hooks []string) {
-	tool := "npm"
-	args := "install --no-package-lock --no-audit --no-fund"
-	switch {
-	case has(set, "pnpm-lock.yaml"):
-		tool = "pnpm"
-		args = "install --frozen-lockfile --package-import-method=clone-or-copy"
-	case strings.Contains(string(set.Contents("yarn.lock").Bytes()), "\n__metadata:"): // from Yarn 2 on
-		tool = "yarn"
-		args = "install --immutable"
-		hooks = slices.DeleteFunc(slices.Clone(hooks), func(name string) bool { return name == "prepare" })
-	case has(set, "package-lock.json", "npm-shrinkwrap.json"):
-		args = "ci --no-audit --no-fund"
-	case has(set, "yarn.lock"):
-		tool = "yarn"
-		args = "install --frozen-lockfile --non-interactive"
-	}
-	p.commands = append(p.commands, tool+" "+args)
-	for _, name := range hooks {
-		p.hooks = append(p.hooks, tool+" run "+name)
-	}
+// lock is a file that says which versions to install, and the package manager that reads it.
+type lock struct {
+	file, tool string
 }
 
-// addPython adds the commands for Python, if the release is a Python project. program is the first word of the worker's
-// command line.
-func (p *plan) addPython(r *fsm.Release, program string) {
-	if !has(r.Set, "uv.lock", "requirements.txt", "pyproject.toml", "Pipfile") && !usesPip.MatchString(r.Install) {
-		return
+// chooseLock returns the one of a project's lock files that counts: the first of a tool that the worker's command
+// starts with, or else the first. It returns the zero value if the project has none.
+func (p *plan) chooseLock(pr *project, locks []lock, advice string) lock {
+	locks = present(pr.files, locks)
+	if len(locks) == 0 {
+		return lock{}
 	}
-	python := "python3"
-	if _, err := exec.LookPath(program); err == nil && pythonName.MatchString(program) {
-		python = program
+	isOfCommand := func(l lock) bool { return l.tool == path.Base(pr.command[0]) }
+	chosen := locks[max(0, slices.IndexFunc(locks, isOfCommand))]
+	others := slices.DeleteFunc(locks, func(l lock) bool { return l.tool == chosen.tool })
+	if len(others) > 0 {
+		p.note("installing by %s, and not by %s; %s", chosen.file, filesOf(others), advice)
 	}
-	if path.IsAbs(program) && pythonName.MatchString(path.Base(program)) {
-		p.note = "the node's command names a Python outside the release; `-- python ...` would use its " + venv
+	return chosen
+}
+
+func (p *plan) note(format string, args ...any) {
+	p.notes = append(p.notes, fmt.Sprintf(format, args...))
+}
+
+// present returns those of the locks that a set has.
+func present(set fileset.Set, locks []lock) []lock {
+	return slices.DeleteFunc(slices.Clone(locks), func(l lock) bool { return !has(set, l.file) })
+}
+
+func filesOf(locks []lock) string {
+	var names []string
+	for _, l := range locks {
+		names = append(names, l.file)
 	}
-	p.versions = []string{python + " -VV"}
-	create := python + " -m venv " + venv
-	makesOwnVenv := strings.Contains(r.Install, "uv sync") || strings.Contains(r.Install, "venv ")
-	if makesOwnVenv {
-		return
-	}
-	switch {
-	case has(r.Set, "uv.lock") && r.Install == "":
-		p.commands = []string{"uv sync --frozen --compile-bytecode --link-mode=copy"}
-	case r.Install != "":
-		p.commands = []string{create}
-	case has(r.Set, "requirements.txt"):
-		p.commands = []string{create, "python -m pip install --disable-pip-version-check -r requirements.txt"}
-	default:
-		p.note = "without uv.lock or requirements.txt no Python packages are installed; --install takes a command"
-	}
+	return strings.Join(names, " or ")
 }
 
 // has reports whether a set has any of the files.
@@ -128,28 +114,11 @@ func has(set fileset.Set, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return set.Get(name) != nil })
 }
 
-// declares reports whether any of these objects or arrays of a package.json has an entry.
-func declares(manifest gjson.Result, fields ...string) bool {
-	return slices.ContainsFunc(fields, func(field string) bool { return manifest.Get(field + ".@values.0").Exists() })
-}
-
-// hooksOf returns the scripts of a package.json that an install runs, in their order.
-func hooksOf(manifest gjson.Result) []string {
-	return slices.DeleteFunc([]string{"preinstall", "install", "postinstall", "prepare"}, func(name string) bool {
-		return !manifest.Get("scripts." + name).Exists()
-	})
-}
-
-// hasInnerHooks reports whether an install may build workspaces or native code of the project.
-func hasInnerHooks(set fileset.Set) bool {
-	for f := range set.All() {
-		if path.Base(f.Path) == "binding.gyp" {
-			return true
-		}
-		isOfWorkspace := strings.HasSuffix(f.Path, "/package.json")
-		if isOfWorkspace && len(hooksOf(gjson.ParseBytes(f.Bytes()))) > 0 {
-			return true
-		}
+// textOf returns the text of a file in UTF-8 and without a byte-order mark, or "" if the set has no such file.
+func textOf(set fileset.Set, name string) string {
+	if f := set.Get(name); f != nil && f.Kind == fileset.Link {
+		name = path.Join(path.Dir(name), string(f.Bytes()))
 	}
-	return false
+	text, _ := io.ReadAll(textfile.Reader(set.Contents(name).Reader())) // reading from memory can't fail
+	return string(text)
 }

@@ -1,7 +1,6 @@
 package releases
 
 import (
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,22 +21,26 @@ var (
 	// assignment matches a secret in a command, a URL's query or an .npmrc.
 	assignment = regexp.MustCompile(`(?i)(` + secretWords + `=)("[^"]*"|'[^']*'|[^\s&;` + "`" + `]+)`)
 	userInfo   = regexp.MustCompile(`://[^/\s]+@`)
+	// setting matches a value with a telling name in JSON, YAML, TOML, an .npmrc or code.
+	setting = regexp.MustCompile(`(?i)(?:` + secretWords + `|key|pass|webhook|dsn)[\w-]*["']?[ \t]*[:=][ \t]*` +
+		`("(?:\\.|[^"\\\n])*"|'[^'\n]*'|[^\s,]+)`)
+	// secretFile matches the files whose whole text is a secret, such as token.txt.
+	secretFile = regexp.MustCompile(`(?i)(token|secret|password)s?(\.txt)?$|\.(pem|key)$`)
 )
 
 // hider returns a function that removes secrets from the output of a release's install and program. That output is
 // shown to people who aren't allowed to read the bot's files. The secrets are the node's tokens, the values in .env
-// files and in variables with telling names, and whatever looks like a credential in a URL or an assignment.
-func (in *Installer) hider(release fileset.Set) func(string) string {
+// files, the values with telling names in variables and in the bot's small files, and whatever looks like a credential
+// in a URL or an assignment.
+func (in *Installer) hider(release, small fileset.Set) func(string) string {
 	env := &in.o.Worker.Environment
-	// If this fails, an install can't read the file either.
-	home, _ := envfile.Read(filepath.Join(in.store.home, ".env"))
-	secrets := slices.Concat(env.Secrets, []string{env.Token}, valuesOf(home))
+	secrets := slices.Concat(env.Secrets, []string{env.Token}, secretsIn(small))
 	for _, pair := range env.Variables {
 		if name, value, _ := strings.Cut(pair, "="); secretName.MatchString(name) {
 			secrets = append(secrets, strings.Split(value, "\n")...)
 		}
 	}
-	sets := []fileset.Set{release}
+	sets := []fileset.Set{release, small}
 	in.withBot(func(b *fsm.Bot) { sets = append(sets, b.Files.Set, b.Files.Put) })
 	for _, set := range sets {
 		for f := range set.All() {
@@ -58,12 +61,37 @@ func (in *Installer) hider(release fileset.Set) func(string) string {
 	}
 }
 
-// valuesOf returns the lines of the variables' values. Output is hidden line by line, so a secret of several lines
-// would never match as a whole.
-func valuesOf(vars map[string]string) (lines []string) {
-	for _, value := range vars {
-		value = strings.ReplaceAll(strings.Trim(value, "\"'` \t"), `\n`, "\n")
-		lines = append(lines, strings.Split(value, "\n")...)
+// maxSettings is the size, in bytes, above which a file is taken for data, and isn't searched for secrets.
+const maxSettings = 64 << 10
+
+// secretsIn returns the lines of the secrets that the bot's files of settings seem to have.
+func secretsIn(set fileset.Set) (lines []string) {
+	for f := range set.All() {
+		if f.Size() > maxSettings {
+			continue
+		}
+		text := textOf(set, f.Path)
+		if secretFile.MatchString(f.Path) {
+			lines = append(lines, strings.Split(text, "\n")...)
+		}
+		for _, m := range setting.FindAllStringSubmatch(text, -1) {
+			lines = append(lines, linesOf(m[1])...)
+		}
 	}
 	return lines
+}
+
+// valuesOf returns the lines of the variables' values.
+func valuesOf(vars map[string]string) (lines []string) {
+	for _, value := range vars {
+		lines = append(lines, linesOf(value)...)
+	}
+	return lines
+}
+
+// linesOf returns the lines of a value, without its quotes. Output is hidden line by line, so a secret of several lines
+// would never match as a whole.
+func linesOf(value string) []string {
+	value = strings.Trim(value, "\"'` \t")
+	return strings.Split(strings.ReplaceAll(value, `\n`, "\n"), "\n")
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// unpack writes a release's files into an empty folder. It leaves out the replicated paths, which are those of --files:
-// the cluster has the bot's data for them.
+// unpack writes a release's files into an empty folder. It leaves out the replicated paths, because the cluster has
+// the bot's data for them.
 func unpack(ctx context.Context, root *os.Root, set fileset.Set, replicated []string) error {
 	if err := cmp.Or(set.Check(), set.CheckLinks()); err != nil { // the set may come unchecked from a backup
 		return err
@@ -33,7 +33,7 @@ func unpack(ctx context.Context, root *os.Root, set fileset.Set, replicated []st
 		case fileset.Folder:
 			err = root.MkdirAll(f.Path, 0o755)
 		default:
-			err = unpackFile(root, f)
+			err = unpackFile(root, f, 0o644)
 		}
 		if err != nil {
 			return err
@@ -49,10 +49,10 @@ func unpack(ctx context.Context, root *os.Root, set fileset.Set, replicated []st
 	return nil
 }
 
-func unpackFile(root *os.Root, f *fileset.File) error {
-	mode := fs.FileMode(0o644)
+// unpackFile writes a new file. Whoever may read an executable file may also run it.
+func unpackFile(root *os.Root, f *fileset.File, mode fs.FileMode) error {
 	if f.Kind == fileset.Executable {
-		mode = 0o755
+		mode |= mode & 0o444 >> 2
 	}
 	out, err := root.OpenFile(f.Path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
@@ -60,22 +60,4 @@ func unpackFile(root *os.Root, f *fileset.File) error {
 	}
 	_, err = io.Copy(out, f.Reader())
 	return errors.Join(err, out.Close())
-}
-
-// clearPaths removes what an install has made at the paths of --files. An empty database from a build must not be
-// taken for one that the program has written.
-func clearPaths(dir string, replicated []string) error {
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = root.Close() }()
-	for _, each := range replicated {
-		for _, name := range append(fileset.Journals(each), each) {
-			if err := root.RemoveAll(name); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
