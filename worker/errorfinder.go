@@ -22,8 +22,8 @@ var (
 		`\bERR_PNPM_|^[\w.]*(Error|Exception)\b|: (command )?not found`)
 )
 
-// errorFinder finds the lines of a script's output that say why it has failed. It reads both streams, since tsc and pnpm
-// print their errors to stdout. It is safe for concurrent use.
+// errorFinder finds the lines of a script's output that say why it has failed. It reads both streams, since tsc and
+// pnpm print their errors to stdout. It is safe for concurrent use.
 type errorFinder struct {
 	mu             sync.Mutex // guards what follows
 	errors         []string   // the first lines that report an error: later errors often follow from the first

@@ -22,8 +22,8 @@ var packageOf = map[string]string{
 	"tsc": "typescript", "swc": "@swc/cli", "babel": "@babel/cli", "nest": "@nestjs/cli", "run-s": "npm-run-all",
 }
 
-// packageManagers are programs that a node has to have, since no project brings them.
-var packageManagers = []string{"node", "npm", "npx", "pnpm", "yarn", "bun", "bunx", "python", "python3"}
+// nodePrograms are the programs for JavaScript that a node has to have, since no project brings them.
+var nodePrograms = []string{"node", "npm", "npx", "pnpm", "yarn", "bun", "bunx"}
 
 // adviceFor returns advice to append to the error of a script, or "" if there is none.
 func (x *install) adviceFor(err error) string {
@@ -51,6 +51,7 @@ func (x *install) adviceOnMissing(program string) string {
 	manifest := manifestOf(x.project.files, "package.json")
 	lists := func(field string) bool { return manifest.Get(field).Map()[name].Exists() }
 	isListed := lists("devDependencies") || lists("dependencies")
+	isRuntime := slices.Contains(nodePrograms, program) || pythonName.MatchString(program)
 	switch {
 	case isListed && x.project.install != "":
 		return fmt.Sprintf("package.json lists %s, but the command of --install hasn't installed it: "+
@@ -60,9 +61,9 @@ func (x *install) adviceOnMissing(program string) string {
 			"run the step with --build, and check that the lock file has the package", name)
 	case path.Base(program) != program:
 		return "the release has no such file: a deploy doesn't send what .gitignore names"
-	case manifest.Exists() && !slices.Contains(packageManagers, program):
-		return fmt.Sprintf("package.json doesn't list %s: add it to the devDependencies, "+
-			"or put the program in the node's PATH", name)
+	case manifest.Exists() && !isRuntime:
+		return fmt.Sprintf("package.json doesn't list %s: add that package to the devDependencies, "+
+			"or install the program on the nodes", name)
 	}
 	return needsProgram
 }

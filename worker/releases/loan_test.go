@@ -55,7 +55,8 @@ func TestInstallsAndBuildsReadTheBotsFiles(t *testing.T) {
 	b.tool("npm", installs+`cut -d= -f2 .npmrc .env`)
 	number := b.send(files{"package.json": manifest, "words.txt": "deployed"}, fsm.ReleaseInfo{
 		Build: `cut -d'"' -f4,8 config.json; cut -d' ' -f2 conf/db.yml; cat token.txt; echo
-			cat .env words.txt data/new.txt >"$H/read"; for f in conf/* *.js *.lock removed*; do test ! -e $f || echo $f; done >"$H/listed"`,
+			cat .env words.txt data/new.txt >"$H/read"
+			for f in conf/* *.js *.lock removed*; do test ! -e $f || echo $f; done >"$H/listed"`,
 	})
 	dir := b.place(number).Dir
 	b.expect(b.home, files{"read": "A=s3cret-of-envdeployeduncommitted", "listed": "conf/db.yml"})
@@ -77,8 +78,8 @@ func TestABuildThatWritesTheBotsFilesIsTold(t *testing.T) {
 		"echo migrated | tee xp.db-wal xp.db": `"xp.db"`,
 		"rm -r data xp.db":                    `"data/bot.db" and 1 other file`,
 	} {
-		if got := b.await(b.send(bot, fsm.ReleaseInfo{Build: build}), fsm.InstallDone); !strings.Contains(got.Output,
-			"writing "+want+" has had no effect") {
+		got := b.await(b.send(bot, fsm.ReleaseInfo{Build: build}), fsm.InstallDone)
+		if !strings.Contains(got.Output, "writing "+want+" has had no effect") {
 			t.Errorf("%s: %s", build, got.Output)
 		}
 		dir := b.place(b.in.view().current.Number).Dir

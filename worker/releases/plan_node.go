@@ -57,7 +57,7 @@ func (p *plan) addNode(pr *project) error {
 	manifest := manifestOf(pr.files, "package.json")
 	hooks := hooksOf(manifest)
 	// A Python project may have a package.json only for tools, such as a formatter.
-	onlyTools := len(p.commands) > 0 && !declares(manifest, "dependencies") && pr.build == ""
+	onlyTools := len(p.commands) > 0 && !declares(manifest, "dependencies") && !pr.buildsWithNode(manifest)
 	needed := len(hooks) > 0 || has(pr.files, "pnpm-workspace.yaml") ||
 		declares(manifest, "dependencies", "devDependencies", "optionalDependencies", "peerDependencies", "workspaces")
 	if !needed || onlyTools {
@@ -90,6 +90,14 @@ func (p *plan) addNode(pr *project) error {
 		}
 	}
 	return nil
+}
+
+// buildsWithNode reports whether the build names a package manager for JavaScript, or one of the devDependencies.
+func (pr *project) buildsWithNode(manifest gjson.Result) bool {
+	tools := manifest.Get("devDependencies").Map()
+	return slices.ContainsFunc(word.FindAllString(pr.build, -1), func(name string) bool {
+		return slices.Contains(nodePrograms, name) || tools[cmp.Or(packageOf[name], name)].Exists()
+	})
 }
 
 // addNodeTool records what the install needs of the node.

@@ -141,6 +141,15 @@ func TestABuildGetsTheDevDependencies(t *testing.T) {
 	}
 }
 
+func TestAPythonProjectGetsItsToolsOnlyForABuildWithThem(t *testing.T) {
+	set := files{"requirements.txt": "", "package.json": `{"devDependencies":{"sass":"1"}}`}.set()
+	for build, want := range map[string]string{"pybabel compile": pipInstall, "sass a b": "npm", "npm run css": "npm"} {
+		if got, _ := outcome(project{files: set, build: build}); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: %q", build, got)
+		}
+	}
+}
+
 func TestAMissingProgramGetsTrueAdvice(t *testing.T) {
 	const listed = `{"devDependencies":{"typescript":"5"}}`
 	b := newBed(t)
