@@ -5,9 +5,10 @@ import (
 	"sync"
 )
 
-// Attempt is one run of one handler for one event. The handler's requests carry it in their context. The RoundTripper
-// then gives them names and nonces that a later attempt for the same event repeats, so that nothing is created twice.
-// It also calls the attempt's gate before each write.
+// Attempt is one run of one handler for one event. The handler's requests carry the attempt in their context. The
+// RoundTripper then gives each request a name, and each message a nonce. A later attempt for the same event arrives at
+// the same names and nonces, so its repeats are recognized, and nothing is created twice. The RoundTripper also calls
+// the attempt's gate (AttemptOptions.Gate) before each write.
 type Attempt struct {
 	bot, sid, handler string
 	seq, event        uint64

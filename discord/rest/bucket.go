@@ -20,12 +20,13 @@ const (
 // is gone may arrive for this long.
 const flightTime = 500 * time.Millisecond
 
-// bucket enforces one of Discord's rate limits, for one top-level resource such as a channel. Until Discord has named
-// a route's bucket, that route has a provisional bucket of its own. A slot is room for one request, and a bucket is
-// whole when it has all its slots. A bucket reads no clock.
+// bucket enforces one of Discord's rate limits, for one top-level resource such as a channel. Until Discord has named a
+// route's bucket, that route has a provisional bucket of its own. A slot is room for one request, and a bucket is whole
+// when it has all its slots. A bucket reads no clock.
 //
-// Discord gives the slots back either all at once (see window), or one by one (see refill). A bucket keeps both counts.
-// Its kind selects the count that applies; while the kind is unknown, the stricter one does.
+// Discord gives the slots back either all at once (see window), or one by one (see refill). A bucket counts in both
+// ways. Its field kind says which of the two ways Discord uses. While that is unknown, the count that leaves fewer
+// slots applies.
 type bucket struct {
 	key      bucketKey
 	state    knowledge
@@ -36,7 +37,8 @@ type bucket struct {
 	stops    map[string]stop // 429s in force, by route; "" for the whole bucket
 	used     time.Time       // last use, for the sweep
 	mode     *mode           // shared with the limiter
-	// newestAnswered is when the newest request that has its answer got its slot. It wasn't sent before that time.
+	// newestAnswered is the latest time at which a request got its slot, among the requests that have their answer.
+	// That request wasn't sent before this time.
 	newestAnswered time.Time
 
 	queue      []*waiter // the requests that wait for a slot
@@ -49,8 +51,8 @@ type bucket struct {
 type mode struct {
 	held  bool // nothing is sent, because this node is a new leader and waits for the other nodes' reports
 	alone bool // each node counts for itself, so a bucket sends one request at a time
-	// A process that is gone may have used more slots than is known. So a bucket sends one request at a time, until a
-	// request that was sent after trustAfter has its answer.
+	// trustAfter is set when a process is gone that may have used more slots than is known. A bucket then sends one
+	// request at a time, until a request that was sent after trustAfter has its answer, which has the true counts.
 	trustAfter time.Time
 }
 

@@ -15,11 +15,13 @@ const (
 	retryTime = 20 * time.Millisecond
 	// backgroundRetryTime is the same for background requests, of which thousands may wait.
 	backgroundRetryTime = 250 * time.Millisecond
-	// aloneTime is how long a node waits for a reachable leader before it counts for itself.
+	// aloneTime is how long a node waits for a reachable leader. After that it counts its requests against the limits
+	// by itself.
 	aloneTime = time.Second
 )
 
-// errMoved means that the counting node has changed, so the request must ask again.
+// errMoved means that another node now counts the requests against the limits, so the request must ask for its slot
+// again.
 var errMoved = errors.New("rest: the cluster's shared rate limiter has moved to another node")
 
 // Member is one process of the cluster.
@@ -155,8 +157,9 @@ func (c *Cluster) bind(count func(time.Time) int) {
 	c.ownInvalid = count
 }
 
-// othersInvalid is how many invalid requests the other nodes have sent in the last ten minutes. The limit is per
-// address (topics/rate-limits.mdx). The nodes may share an address, and overcounting is the safe error.
+// othersInvalid is how many invalid requests the other nodes have sent in the last ten minutes. Discord's limit is for
+// each IP address (topics/rate-limits.mdx). The nodes may share an address, so their counts are added up. If they don't
+// share one, the sum is too high, which is safe.
 func (c *Cluster) othersInvalid() int {
 	c.local.mu.Lock()
 	defer c.local.mu.Unlock()

@@ -168,8 +168,9 @@ func (c *Cluster) dropFollowers(gone func(string, *follower) bool, now time.Time
 	}
 }
 
-// drop ends all requests of a process that is gone. The waiting ones go first, so that none of them is granted a slot
-// that another one frees. The requests in flight count as lost, since they may still reach Discord.
+// drop ends all requests of a process that is gone. It ends the waiting requests first. Otherwise one of them could be
+// granted the slot that the end of another request frees. The requests in flight count as lost, since they may still
+// reach Discord.
 func (c *Cluster) drop(f *follower, now time.Time) {
 	for id, w := range f.requests {
 		if w.stage != settled {

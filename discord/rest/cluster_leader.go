@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// barrierTime bounds how long a new leader holds all requests back while it waits for the other nodes' reports.
-	// That wait is called the barrier. The nodes report at once, but a lost packet or a slow disk delays a report, and
-	// a missed one can cost a 429. Unreachable nodes are not waited for.
+	// barrierTime bounds how long a new leader holds all requests back while it waits for the other nodes' reports of
+	// what they know of the limits. That wait is called the barrier. The nodes report at once, but a lost packet or a
+	// slow disk delays a report, and going on without a report can cause a 429. Unreachable nodes are not waited for.
 	barrierTime = 250 * time.Millisecond
 	// laneRest is how long the requests of a process that is gone may still count against the global limit.
 	laneRest = flightTime + laneWindow + resetMargin
@@ -184,9 +184,10 @@ func (c *Cluster) liftBarrier(now time.Time) {
 
 // handleMissingReport makes a new leader cautious if a report is missing, from a node or from the previous leader. That
 // node may be dead: its requests may still reach Discord, and may have used an unknown part of the limits. So each
-// bucket sends one request at a time for now, and the global limit's free slots are held, except for the spare ones.
+// bucket sends one request at a time for now, and the free slots of the global limit count as used for laneRest. Only
+// the spare slots, which each leader leaves unused for its successor, can be used at once.
 func (c *Cluster) handleMissingReport(now time.Time) {
-	// If the previous leader has just begun in the same way, it may have used the spare slots too.
+	// If the previous leader has itself begun with a missing report a moment ago, it may have used the spare slots.
 	spareMayBeUsed := c.local.mode.trustAfter.Add(laneRest).After(now)
 	c.local.mode.trustAfter = now.Add(flightTime)
 	for _, l := range c.local.lanes[:identities] {
@@ -199,8 +200,8 @@ func (c *Cluster) handleMissingReport(now time.Time) {
 	}
 }
 
-// share is how many slots of the global limit a node takes when it can't ask the leader. It is less than an equal part,
-// since the other nodes keep sending.
+// share is how many slots of the global limit a node takes when it can't ask the leader. It is less than the limit
+// divided by the number of nodes, since the other nodes keep sending.
 func (c *Cluster) share() int { return max(c.limit/(len(c.leader.Nodes)+1), 1) }
 
 // setLanes sets how much of the global limit this node hands out. A node without a leader hands out its share. A leader

@@ -10,8 +10,8 @@ import (
 // can be removed once no such node can be in a cluster.
 
 const (
-	// oldPatience delays the answer that a bucket isn't here. The old limiter retries for a second, and
-	// then counts for itself.
+	// oldPatience is how long this node waits before it tells an old limiter that it doesn't keep the bucket. The old
+	// limiter asks again for a second, and then counts its requests by itself.
 	oldPatience = 200 * time.Millisecond
 	// oldPace is the least time between two grants to old limiters for one resource.
 	oldPace = time.Second

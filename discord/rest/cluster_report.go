@@ -72,8 +72,8 @@ type bucketReport struct {
 	ResetIn, Length  time.Duration
 	Lost             []time.Duration `json:",omitempty"`
 
-	// The bucket as a refill. Least and Most bound the time until one slot is back, and Unseen counts the lost
-	// requests.
+	// The bucket as a refill. Least and Most bound the time that one slot takes to come back. Unseen counts the
+	// requests that were sent and never answered.
 	WholeIn, Least, Most time.Duration
 	Unseen               int `json:",omitempty"`
 
@@ -105,7 +105,8 @@ func (l *localLimiter) report(now time.Time) *report {
 // isReportable reports whether the bucket's counts are of use to another node.
 func (b *bucket) isReportable() bool { return b.state == known && !b.key.provisional && !b.key.exempt }
 
-// ago turns a time into an age, since nodes share no clock. Only the zero time gives 0: any other age is made odd.
+// ago turns a time into an age, since nodes share no clock. The age 0 stands for the zero time. Any other age has its
+// lowest bit set, so that it can't be 0.
 func ago(now, at time.Time) time.Duration {
 	if at.IsZero() {
 		return 0

@@ -111,8 +111,9 @@ func (ds *denials) forget(key string) {
 }
 
 // answer returns Discord's last answer if the call's route is paused, and nil if the call may be sent. It is called
-// before the call waits for the limits, and again with sending right before the call is sent. If a pause is over, that
-// second call begins the next pause, so that only one of the requests which have waited gets through.
+// twice: with sending false before the call waits for the limits, and with sending true right before the call is sent.
+// If a pause is over, the second of these lets the call through and begins the next pause. So only one of the requests
+// that have waited gets through.
 func (ds *denials) answer(c *call, sending bool) *http.Response {
 	now := time.Now()
 	d, ok := ds.get(c.denial, now)

@@ -26,7 +26,7 @@ type distanceMeter struct {
 // sample is what one response has shown about the time to Discord, and about Discord's clock.
 type sample struct {
 	roundTrip time.Duration
-	// The node's clock is ahead of Discord's by between leastLead and mostLead, if the response had a date.
+	// If the response had a date, the node's clock is ahead of Discord's by at least leastLead, and at most mostLead.
 	hasDate             bool
 	leastLead, mostLead time.Duration
 }

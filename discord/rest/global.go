@@ -27,8 +27,9 @@ func (c *Cluster) SetGlobalPerSecond(n int) {
 	c.applyLimit(time.Now())
 }
 
-// noteGlobal records that this node or another has got a global 429, if seen is true. That switches a limit on demand
-// on. The nodes pass the fact on in their updates and in the responses to them, so it outlives a leader.
+// noteGlobal records that this node or another has got a global 429, if seen is true. A limit that was set with
+// OnDemand applies from then on. The nodes pass the fact on in their updates and in the responses to them, so it isn't
+// lost when the leader changes.
 func (c *Cluster) noteGlobal(seen bool, now time.Time) {
 	if !seen || c.sawGlobal {
 		return
@@ -42,7 +43,7 @@ func (c *Cluster) noteGlobal(seen bool, now time.Time) {
 	}
 }
 
-// applyLimit puts the global limit into force that follows from the setting.
+// applyLimit works out the global limit from the setting, and puts it into force.
 func (c *Cluster) applyLimit(now time.Time) {
 	switch {
 	case c.limitSetting >= 0:

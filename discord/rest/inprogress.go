@@ -36,7 +36,7 @@ func (u *InProgress) Enter(ctx context.Context, name string) (release func(), er
 	}
 }
 
-// reportWaitAfter is how long a repeat waits for the call before it until that is logged.
+// reportWaitAfter is the time after which a warning is logged if a repeat still waits for the earlier call of its name.
 const reportWaitAfter = 10 * time.Second
 
 // enter calls u.Enter, and logs a warning if that takes long. what names the call in the log, and event is the position

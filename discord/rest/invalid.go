@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Discord counts each 401, 403 and 429 as an invalid request, and bans an address for too many in ten minutes. They are
-// counted here in a ring of time slots.
+// Discord counts each request that gets a 401, 403 or 429 as invalid, and bans an address for too many of them in ten
+// minutes. They are counted here in a ring of time slots.
 const (
 	// invalidSlot is the length of one slot.
 	invalidSlot = 10 * time.Second
@@ -112,9 +112,9 @@ func (r *refusals) rise(n int) alarm {
 	return level
 }
 
-// wait returns how long no request may be sent. That is until this node's count plus others, the count of the other
-// nodes, is below the limit. It is unknown when their count will fall. So if the sum stays too high even after all of
-// this node's requests have left the count, wait returns the length of one slot.
+// wait returns for how long no request may be sent: until this node's count of invalid requests, plus others, is below
+// the limit. others is the count of the other nodes, and it is unknown when that will fall. So if others alone is too
+// high, wait returns the length of one time slot, and the caller asks again after that.
 func (r *refusals) wait(now time.Time, others int) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()

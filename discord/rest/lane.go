@@ -8,10 +8,10 @@ import (
 // lane enforces Discord's global limit for one Identity. A request that has its slot in a bucket waits here for a slot
 // of the global limit. A lane reads no clock.
 //
-// A request holds a slot while it is in flight and for a second after its answer. Discord counts the
-// request some time between sending and answer, so no second on Discord's clock sees more than limit
-// requests. A window counted from the sending would let a slow request and the next window's first one
-// arrive together. The price is throughput: limit/(1 s + latency) requests a second.
+// A request holds a slot while it is in flight and for a second after its answer. Discord counts the request some time
+// between sending and answer, so no second on Discord's clock sees more than limit requests. If the second were counted
+// from the sending, a slow request could reach Discord together with the request that takes its slot next. The price is
+// a lower throughput: limit/(1 s + latency) requests a second.
 type lane struct {
 	unlimited    bool // no limit is enforced
 	limit        int  // how many slots there are
@@ -65,8 +65,8 @@ func (l *lane) earliest(now time.Time, n int, w *waiter) time.Time {
 		at = l.blockedUntil
 	}
 	if w.req.Patient {
-		// Such a request isn't failed for a long queue. Some slot is free within a second, and if the request began
-		// anew, it would only lose its position.
+		// A patient request (see Request.Patient) isn't failed because the queue is long. Some slot is free within a
+		// second, and a request that failed and began anew would only lose its position in the queue.
 		return at
 	}
 	if behind := n - max(l.available(now), 0); !l.unlimited && behind >= 0 && len(l.cooling) > 0 {

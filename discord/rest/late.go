@@ -23,6 +23,12 @@ import (
 // has deferred the interaction because the program was slow, or an earlier run of the event has answered it. Late sends
 // and withdraws such a deferral, and turns the program's late answer into an edit or a follow-up.
 //
+// Discord calls the message of the first answer @original. The comments here call that message "the real @original",
+// because the program may mean another one: if its answer was turned into a follow-up, it takes that follow-up for
+// @original. Two more terms name messages without content. A stub is a node's deferral that was edited to the text
+// deferral.Stub, and is going to be deleted. A placeholder is a follow-up with the same text. It is sent if the
+// program's late answer is itself a deferral, which a follow-up can't be, and the program's next message fills it.
+//
 // The cluster keeps a deferral.Record of the interaction. But a node may have died between a request and the commit
 // that records it, so Late decides by the messages that it fetches from Discord. docs/design/deferring.md has the
 // cases.
@@ -38,8 +44,8 @@ type Late struct {
 	Record deferral.Record
 	// Store commits those changes.
 	Store RecordStore
-	// ByOrder means that a message of a repeated run counts as the message that the earlier run has sent in the same
-	// place, whatever its content.
+	// ByOrder means that the messages of a repeated run are matched with the earlier run's by their order: the n-th
+	// message counts as the earlier run's n-th, whatever its content.
 	ByOrder bool
 	// ForClients means that the program is a client of the proxy, and no worker. Several clients may get the same
 	// interaction, and only one of them may give a first answer.
@@ -76,8 +82,9 @@ func (l *Late) save(ctx context.Context, change func(*deferral.Record)) (err err
 // deferral before.
 func (l *Late) Defer(ctx context.Context, first bool) error {
 	if !first {
-		// An empty change raises the record's Rev. That tells the first sender that this repeat may overtake its
-		// request.
+		// This repeat may reach Discord before the first sender's request, which Discord would then refuse. The first
+		// sender has to know that a repeat exists. So commit a change that changes no field, but raises the record's
+		// Rev.
 		if err := l.save(ctx, func(*deferral.Record) {}); err != nil || l.Record.Outcome != deferral.Unsent {
 			return err
 		}
@@ -102,8 +109,12 @@ func (l *Late) Defer(ctx context.Context, first bool) error {
 		outcome = deferral.Unclear
 	}
 	return l.save(ctx, func(r *deferral.Record) {
+		// Several nodes may have sent this deferral, and each saves its outcome. The outcomes are ordered by how sure
+		// it is that Discord has the deferral, from Unsent up to Accepted, and the record keeps the highest.
 		r.Outcome = max(r.Outcome, outcome)
-		// If the record has changed since it was made, the earlier answer may be another try of this same deferral.
+		// Preceded says that the program's own answer came first. But a Rev above 1 means that the record has changed
+		// since the deferral was decided, as it does when a node repeats the deferral. The answer that came first may
+		// then be that repeat, so it is unclear whether Discord has the deferral.
 		if outcome == deferral.Preceded && r.Rev > 1 {
 			r.Outcome = max(r.Outcome, deferral.Unclear)
 		}
@@ -118,8 +129,12 @@ func (l *Late) hasExpired(ctx context.Context) bool {
 	return status/100 == 4
 }
 
-// Withdraw deletes the real @original if it is still a deferral or a stub (see deferral.Stub). The user of a form that
-// the program has never answered is told so instead. The caller has already marked the record as Withdrawn.
+// Withdraw ends a deferral that is no longer needed. It deletes the real @original if that is still a deferral or a
+// stub. The caller has already marked the record as Withdrawn.
+//
+// The submission of a form (a modal) is the exception. If no node has begun to deliver an answer to it (ClaimedAt is
+// 0), and no delivery has left a stub, the program has never answered. The form's user then gets a message that says
+// so.
 func (l *Late) Withdraw(ctx context.Context) error {
 	if l.Kind == origin.Modal && l.Record.ClaimedAt == 0 && l.Record.Stub == 0 {
 		return l.sayFormIsUnanswered(ctx)
@@ -192,7 +207,7 @@ const (
 	source                         // the message whose component the user has used
 	loading                        // a deferral, which users see as "thinking"
 	stub                           // a former deferral, edited to the text deferral.Stub
-	placeholder                    // a follow-up that stands in for a deferral which the program has sent late
+	placeholder                    // a follow-up without content, sent in place of the program's own late deferral
 	answered                       // a message of the program
 )
 
@@ -222,8 +237,8 @@ func (l *Late) fetchMessage(ctx context.Context, id discord.Snowflake) (m shown,
 	return m, nil
 }
 
-// endLoading turns m into a stub if it is a deferral. Otherwise Discord would use the next follow-up to fill the
-// deferral, whatever visibility the follow-up asks for.
+// endLoading turns m into a stub if it is a deferral, which ends the "thinking" that users see. Otherwise Discord would
+// put the content of the next follow-up into the deferral's message, whatever visibility the follow-up asks for.
 func (l *Late) endLoading(ctx context.Context, m shown) error {
 	if m.kind != loading {
 		return nil
@@ -239,8 +254,8 @@ func stubMessage() content {
 	return content{payload: fmt.Appendf(nil, `{"content":%q,"flags":%d}`, deferral.Stub, deferral.StubFlag)}
 }
 
-// placeholderMessage has the stub's text, but not its flag, which would hide the embeds of the edit that fills the
-// placeholder.
+// placeholderMessage returns the body of a placeholder. It has a stub's text, but not a stub's flag. That flag hides
+// embeds, and would also hide those of the edit that later fills the placeholder.
 func placeholderMessage() content {
 	return content{payload: fmt.Appendf(nil, `{"content":%q}`, deferral.Stub)}
 }

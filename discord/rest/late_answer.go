@@ -17,6 +17,9 @@ import (
 )
 
 // FirstAnswer is a program's first answer to an interaction: the request to Discord's callback route.
+//
+// This file delivers a first answer that comes too late. The comment of Late explains the terms "the real @original",
+// "stub" and "placeholder".
 type FirstAnswer struct {
 	// Type is one of deferral.Message, deferral.Deferred and the constants beside them.
 	Type int
@@ -121,8 +124,8 @@ const (
 )
 
 // claim commits that this node is delivering an answer. That keeps other nodes from withdrawing the deferral, and other
-// clients from answering. If another client has the claim, claim waits until that client has answered, or its claim has
-// ended.
+// clients from answering. If another client's answer is being delivered, claim waits until that is done, has failed, or
+// has taken claimHolds.
 func (l *Late) claim(ctx context.Context, now time.Time) error {
 	for ; ; now = now.Add(claimAgain) {
 		var taken bool
@@ -159,7 +162,8 @@ func (d *delivery) record(r *deferral.Record) {
 	r.Sum = d.message.hash()
 	r.Original = d.original
 	r.Stub = cmp.Or(r.Stub, d.stub)
-	// Discord fills a public deferral in the real @original as the program expects. Any other needs FillOwnDeferral.
+	// If the program's deferral is public, and the real @original serves for it, Discord handles the program's next
+	// request as the program expects. Any other deferral has to be filled by FillOwnDeferral.
 	needsHelpToFill := d.Private || d.original != 0
 	r.Unfilled = d.Type == deferral.Deferred && needsHelpToFill
 	r.UnfilledPrivate = d.Private
@@ -214,7 +218,8 @@ func (d *delivery) deliverDeferral(ctx context.Context) error {
 	if d.showsOpenDeferral() && d.late.Suits(d.Private, deferral.Private(d.shown.raw)) {
 		return nil
 	}
-	// A follow-up can't be a deferral, so a placeholder stands in for one.
+	// A follow-up can't be a deferral. So send a placeholder: a follow-up without content, which the program fills
+	// later.
 	return d.followUp(ctx, placeholderMessage().withPrivacy(d.Private), placeholder)
 }
 
@@ -290,8 +295,8 @@ func (d *delivery) followUp(ctx context.Context, message content, kind messageKi
 	if err := d.late.endLoading(ctx, d.shown); err != nil {
 		return err
 	}
-	// The follow-up gets a name of its own, under which its answer is remembered. It must not take the name of the
-	// program's next follow-up, nor the name of the callback that it replaces.
+	// Discord's response to the follow-up is remembered under a name, so that a later run doesn't send it again. That
+	// name is made here, and differs from those of the program's next follow-up and of the callback that it replaces.
 	key := fmt.Sprint("first answer ", d.late.ID, d.Type, message.hash())
 	ctx = WithName(WithNonceKey(ctx, key), Nonce(NonceParts{Key: key}))
 	sent, err := d.late.webhook(ctx, http.MethodPost, "?wait=true", message)

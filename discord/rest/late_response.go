@@ -31,7 +31,8 @@ func (l *Late) callbackResponse(ctx context.Context, a *FirstAnswer, m shown) []
 		return nil
 	}
 	switch {
-	case a.Type == deferral.Deferred && m.kind == placeholder: // make the placeholder look like a deferral
+	// the program expects a deferral, not the follow-up in its place
+	case a.Type == deferral.Deferred && m.kind == placeholder:
 		flags := gjson.GetBytes(m.raw, "flags").Int() | deferral.FlagLoading
 		m.raw = jsonscan.Merge(nil, m.raw, fmt.Appendf(nil, `{"content":"","flags":%d}`, flags), nil)
 	case a.Type == deferral.DeferredUpdate && l.Source != 0 && m.kind != source:

@@ -17,6 +17,9 @@ var errNoMessage = errors.New("rest: can't fill a deferral: the request's body h
 // After a late first answer, the program goes on with requests to the interaction's webhook: edits, follow-ups and
 // deletions. This file gives them the effect that they would have had after a first answer in time. Of the Late's
 // Interaction, it needs only Application and Token.
+//
+// The program's late answer may have been delivered as a follow-up, which then stands in for the message @original. If
+// that answer was a deferral, the follow-up is a placeholder: it has no content until the program fills it.
 
 // RefuseAsUnknownWebhook responds to a request as Discord does if the interaction has no first answer yet.
 func RefuseAsUnknownWebhook(req *http.Request) (*http.Response, error) {
@@ -78,7 +81,7 @@ func (l *Late) fill(req *http.Request, body content) (sent []byte, err error) {
 	r := l.Record
 	sum := body.hash()
 	original := r.Original
-	// An earlier run may have filled the follow-up that stands in for @original, with the message that now comes again.
+	// An earlier run may already have put this same message into the follow-up that stands in for @original.
 	matchesByOrder := l.ByOrder && r.FillSum != 0
 	matchesEarlierFill := sum == r.FillSum || matchesByOrder
 	repeats := original != 0 && matchesEarlierFill
@@ -95,7 +98,8 @@ func (l *Late) fill(req *http.Request, body content) (sent []byte, err error) {
 	case method == http.MethodPatch, r.Placeholder, repeats:
 		sent, err = l.webhook(ctx, http.MethodPatch, messagePath(original), body.asEdit(r.Placeholder))
 	default:
-		// A follow-up. An earlier run may have filled the deferral already, so it has to state its visibility itself.
+		// The request is a follow-up. If an earlier run has filled the deferral already, Discord makes a new message of
+		// it, which doesn't inherit the deferral's visibility. So the request has to state that visibility.
 		sent, err = l.webhook(ctx, http.MethodPost, "?"+req.URL.RawQuery, body.withPrivacy(r.UnfilledPrivate))
 		sum = r.FillSum
 	}

@@ -44,9 +44,9 @@ type Request struct {
 	Exempt bool `json:"-"`
 	// Background is true if no person waits for the request. Other requests go first.
 	Background bool `json:",omitempty"`
-	// Patient is true if the context's deadline is put off by the time that the request waits. Such a request fails
-	// only for a wait that is known in advance, and that is longer than the time which was left when the request began
-	// to wait.
+	// Patient is true if the time that the request waits doesn't count against its context's deadline, which is moved
+	// by that time. Such a request fails only if a wait is known in advance to be longer than the time that was left
+	// when the request began to wait.
 	Patient bool `json:",omitempty"`
 	// Since is when the request began to wait; the oldest goes first. A retry keeps it, and so keeps its
 	// position. It is unique within a RoundTripper. Other nodes are sent the age, never the time.

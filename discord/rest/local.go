@@ -152,8 +152,8 @@ func (l *localLimiter) stopped(r Request) (time.Time, Scope) {
 	return lane.blockedUntil, lane.scope
 }
 
-// countRemote counts a request as in flight that another node has allowed. placed is when it got its slot, or zero if
-// that is unknown.
+// countRemote counts a request that another node has allowed as being in flight. placed is when the request got its
+// slot, or zero if that is unknown.
 func (l *localLimiter) countRemote(r Request, placed time.Time) *waiter {
 	w := &waiter{limiter: l, req: r, bucket: l.find(r), slotAt: placed, lane: l.lanes[r.Identity], stage: settled}
 	w.bucket.inflight++

@@ -18,7 +18,8 @@ const (
 	// maxNonce is Discord's limit on the length of a nonce, in characters.
 	maxNonce = 25
 	// minRandomNonce is the lowest number that is taken for a library's random nonce. discord.js's nonces are
-	// snowflakes, and all higher. discord.py's are 64 random bits, of which only five in a million are lower.
+	// snowflakes, which are all above this number. discord.py's are 64 random bits, and only five in a million are
+	// below it.
 	minRandomNonce = 1e14
 )
 
@@ -62,7 +63,8 @@ func (c *call) nameByContent(body content) {
 }
 
 // answeredByOrder names the call by its order, and reports whether the answer to this very call is remembered under
-// that name. That is so if the event's earlier run was before an upgrade, when all calls were named by order.
+// that name. That happens if the event's earlier run was on an older version of botnode, which named all calls by their
+// order.
 func (c *call) answeredByOrder(series string, body content) bool {
 	if c.t.opts.Memory == nil {
 		return false
@@ -109,12 +111,15 @@ func texts(message []byte) map[string]bool {
 func (c *call) enforceNonce(body content) error {
 	nonce := c.name
 	own := enforcedNonce(body)
-	wasDeleted := c.name != c.firstName // then Discord would refuse the program's nonce, which the deleted message had
+	// recall has renamed the call if an earlier run's message was deleted. Discord would then refuse the program's own
+	// nonce, which the deleted message had.
+	wasDeleted := c.name != c.firstName
 	if own != "" && !wasDeleted {
 		if c.name == "" || !c.mayBeRandom(own) {
 			nonce = own
 		}
-		// A nonce that only looks random may come again, and must then be replaced by the same value as the first time.
+		// A nonce that looks random may still be the program's choice, and come again in a later request. Discord must
+		// then get the same replacement as the first time, so that it recognizes the repeat.
 		nonce = c.t.sentAs.update(own, func(first *string) { *first = cmp.Or(*first, nonce) })
 	}
 	if nonce == own {

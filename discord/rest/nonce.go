@@ -7,8 +7,8 @@ import (
 	"encoding/binary"
 )
 
-// NonceParts are the inputs of a message's nonce. The body isn't one of them: if a handler runs again and
-// words its answer differently, the first message stands.
+// NonceParts are the inputs of a message's nonce. The body isn't one of them. So if a handler runs again and words its
+// message differently, Discord still takes it for a repeat, and users see only the first message.
 type NonceParts struct {
 	Bot     string // the bot's name in the cluster
 	SID     string // the gateway session that the event came from

@@ -46,7 +46,7 @@ func (n *overtakes) count(w *waiter, queue []*waiter) {
 	if *n < maxOvertakes {
 		return
 	}
-	*n = -1 // the promoted request will be counted, too
+	*n = -1 // the promoted request raises the count to 0 when it leaves the queue
 	from := slices.IndexFunc(queue, func(o *waiter) bool { return o.req.Background })
 	oldest := queue[from]
 	oldest.req.Background = false

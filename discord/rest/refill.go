@@ -8,13 +8,14 @@ import (
 )
 
 // refill counts the slots of a rate-limit bucket that gets them back one at a time, as most of Discord's buckets do. A
-// slot is room for one request, and the bucket is whole when it has all its slots. Each request puts off the time at
-// which the bucket is whole by one slot's refill time, so that time is all the state needed.
+// slot is room for one request, and the bucket is whole when it has all its slots. The refill time is how long one slot
+// takes to come back. Each request makes the bucket whole one refill time later, so the time at which it is whole,
+// wholeAt, tells how many slots are left.
 //
 // Invariant: the bucket is whole no later than wholeAt plus one refill time for each request in flight. wholeAt only
 // rises, so answers may arrive out of order. A lost request, which was sent but never answered, advances wholeAt as if
-// Discord had counted it. It is also added to what other answers report, until the answer to a later request includes
-// it.
+// Discord had counted it. Its refill time is also added to the time that each answer names, until an answer comes to a
+// request that was sent after the loss: that answer's time includes the lost request.
 type refill struct {
 	limit   int
 	wholeAt time.Time

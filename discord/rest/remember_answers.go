@@ -43,8 +43,8 @@ func WithName(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, nameKey, name)
 }
 
-// storeWait is how long a caller waits for its answer to be stored. Without a leader the storing may take much longer,
-// and then goes on without the caller.
+// storeWait is how long a caller waits for its answer to be stored. Without a leader the storing may take much longer.
+// The caller then gets its answer after this time, and the storing goes on in the background.
 const storeWait = 2 * time.Second
 
 // remember begins to store answers with Memory.Remember. The channel is closed when that has ended.

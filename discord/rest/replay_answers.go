@@ -83,7 +83,8 @@ func (c *call) identify() (err error) {
 		return err
 	}
 	if c.name == "" {
-		// The "?" makes this another series than that of the messages which got a nonce, whose ordinals must not shift.
+		// The "?" keeps this series apart from the series of the messages that got a nonce. If this call were counted
+		// there, the later messages would get other numbers, and so other nonces.
 		c.nameInSeries(c.path + "?" + c.out.URL.Query().Encode())
 	}
 	return err
@@ -108,8 +109,8 @@ func (c *call) nameInSeries(series string) string {
 }
 
 // recall returns the answer that is remembered under the call's name. If the object of that answer was deleted, the
-// call gets a new name, because Discord refuses the nonce of a deleted message. The new name is derived from the old
-// one, so every repeat arrives at the same.
+// call gets a new name, because a message's name is its nonce, and Discord refuses the nonce of a deleted message. The
+// new name is derived from the old one, so every repeat of the call arrives at the same new name.
 func (c *call) recall() (Remembered, bool) {
 	for {
 		answer, _ := c.t.opts.Memory.Recall(c.name)
@@ -179,8 +180,8 @@ func (c *call) runDeduped() (*http.Response, error) {
 	case succeeded(res, err):
 		c.attempt.hold(c.t, c.toRemembered(res))
 	case c.sent && c.route.CreateMessage() && outcomeUnknown:
-		// Hold an empty answer. If the gateway reports that the message was created, the message fills that answer in,
-		// and is then kept for as long as the event.
+		// It is unknown whether the message was created, so hold an answer that has only the name. If the gateway
+		// reports the message later, the message becomes that answer, and is kept for as long as the event is.
 		c.attempt.hold(c.t, Remembered{Name: c.name, Request: c.sum})
 	}
 	return res, err
@@ -279,8 +280,8 @@ func (c *call) sendAndStore(done chan<- outcome) {
 	done <- outcome{res, err}
 }
 
-// runProtected is run for another goroutine than the caller's. It turns a panic of the request's Sender into an error,
-// since nothing else would recover from it there.
+// runProtected is like run, for use on another goroutine than the caller's. It turns a panic of the request's Sender
+// into an error, since nothing else would recover from it there.
 func (c *call) runProtected() (res *http.Response, err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -276,8 +276,8 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 		a.readLimitBody(drain(res))
 	}
 	if c.refusedBySlowMode(a, res) {
-		// Make it look like a refusal, so that neither the limiter nor whatever retries the handler waits for the slow
-		// mode.
+		// Make the 429 look like a 403, so that neither the limiter nor a retry of the handler waits for the end of the
+		// slow mode.
 		a.Status = http.StatusForbidden
 		a.RetryAfter = 0
 		res.Header.Del("Retry-After")

@@ -8,9 +8,9 @@ import (
 // Sequence numbers the requests of one run of a handler. A request's number is part of its name, under which a later
 // run finds the remembered answer.
 //
-// Each call of a step's function (see Step) has a Sequence of its own, because a later run skips a step that has its
-// result. If the step's requests were numbered with the handler's, the requests after the step would then get their
-// names, and so their answers.
+// Each call of a step's function (see Step) has a Sequence of its own, because a later run skips a step whose result is
+// stored. If the step's requests were numbered together with the handler's, then in that later run the requests after
+// the step would get the numbers of the skipped requests, and so the answers to those.
 type Sequence struct {
 	// Step is the step's name; "" for the handler's own requests.
 	Step string
@@ -60,8 +60,9 @@ func (s *Sequence) next(p NonceParts, body uint64) string {
 	return Nonce(p)
 }
 
-// failed keeps the name of a call that has failed, so that the handler's own retry gets the same name. If the retry got
-// the next ordinal, a later run whose first try succeeds wouldn't find the retry's answer.
+// failed keeps the name of a call that has failed, so that the handler's own retry gets the same name. Suppose that the
+// retry got the next number instead, and succeeded. A later run would look for the answer under the name of the first
+// try, wouldn't find it, and would send the request again.
 func (s *Sequence) failed(method, route string, body uint64, name string) {
 	if body == 0 {
 		return

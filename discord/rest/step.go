@@ -36,8 +36,8 @@ type Step struct {
 	Event uint64 // the event's position in the journal
 	Name  string // what the result is remembered under: a result of Nonce
 	Title string // names the step in the log
-	// AtMostOnce stores a claim before the call. A run that finds another run's claim, and no result, gets
-	// ErrInterrupted.
+	// AtMostOnce stores a claim before the call: a record which says that a run is about to make the call. A run that
+	// finds another run's claim, and no result, gets ErrInterrupted.
 	AtMostOnce bool
 	// Gate, if set, is called before the call, and its error prevents the call.
 	Gate func() error
@@ -119,7 +119,8 @@ func (r *stepRun) begin(ctx context.Context) error {
 	if err := ctx.Err(); err != nil || !r.AtMostOnce {
 		return err
 	}
-	// The claim's name is derived from the step's. After each claim that was withdrawn, another name is derived.
+	// The claim's name is derived from the step's. A withdrawn claim stays stored under its name, so the next name is
+	// derived from that one, until a name is found whose claim wasn't withdrawn.
 	name := r.Name
 	for withdrawn := true; withdrawn; {
 		name = Nonce(NonceParts{Key: name})

@@ -15,10 +15,10 @@ const (
 // window counts the slots of a rate-limit bucket that gets all of them back at once, when its window ends. A slot is
 // room for one request. A lost request is one that was sent but never answered.
 //
-// Invariant: in its current window Discord would still accept at least remaining - len(lost) requests,
-// less those in flight. A request in flight is treated as not yet counted, whichever window it lands in,
-// and a lost one as counted in every window that it may have landed in. So the exact time of a reset
-// doesn't matter: the estimate is late by the answer's travel time, never early.
+// Invariant: in its current window Discord would still accept at least remaining - len(lost) requests, less those in
+// flight. A request in flight takes a slot in whichever window is current, until its answer comes. A lost request takes
+// a slot in every window that it may have reached Discord in. So the exact time of a reset doesn't matter. This node's
+// estimate of that time is late by the answer's travel time, and never early.
 type window struct {
 	limit int
 	// remaining is the lowest count that Discord has reported in this window. Once the window is over, it is limit.

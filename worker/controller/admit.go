@@ -17,7 +17,7 @@ import (
 // protocol.ErrStopped if the request names such an event and the copy has begun to stop.
 func (x *request) admit(r Request) (err error) {
 	c := x.copy
-	// The position is 0, which is no event's, if the header is missing or says that the event is finished already.
+	// If the header is missing, or says that the event is finished already, pos is 0. No event has that position.
 	pos, _ := strconv.ParseUint(r.Event, 10, 64)
 	t := &copyTransport{
 		copy: c, next: r.Next, route: r.Route,
@@ -34,7 +34,8 @@ func (x *request) admit(r Request) (err error) {
 	x.transport = t
 	if x.event != nil {
 		// Cancel the request when the copy begins to stop, so that the next copy needn't wait for a request that is
-		// itself waiting for a rate limit. Otherwise the new context is released when the caller's context ends.
+		// itself waiting for a rate limit. If the copy doesn't stop, nothing calls cancel. That leaks nothing, since
+		// ctx ends with the caller's context.
 		ctx, cancel := context.WithCancel(x.out.Context())
 		x.detach = context.AfterFunc(c.serving, cancel)
 		x.out = x.out.WithContext(ctx)
@@ -51,9 +52,10 @@ func (x *request) detachFromCopy() {
 	}
 }
 
-// attemptFor returns the rest.Attempt for a request of an event. All requests of a running event share one attempt,
-// which names them so that a later run of the event gets the same answers and sends nothing twice. If e is nil, the
-// request gets an attempt of its own. A new attempt calls gate before each write. Host.mu is held.
+// attemptFor returns the rest.Attempt for a request of an event. All requests of a running event share one attempt. The
+// attempt gives each request a name, by which a later run of the event gets the same answer from Discord and sends
+// nothing twice. If e is nil, the request gets an attempt of its own. A new attempt calls gate before each write.
+// Host.mu is held.
 func (c *Copy) attemptFor(e *protocol.Event, gate func() error) *rest.Attempt {
 	ref := c.ref
 	if e == nil {

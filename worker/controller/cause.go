@@ -101,9 +101,9 @@ func (o *storyObserver) endedRequests() []story.Request {
 	return o.ended
 }
 
-// causeOf returns the position of the event that has caused a request, or 0. The header names the event whose listener
-// makes the request. But that listener may have waited for a later message or click, which is then the request's
-// subject. So the later of the two events counts.
+// causeOf returns the position of the event that has caused a request, or 0. There are two candidates. eventHeader
+// names the event whose listener makes the request. subject (see subjectOf) names the message or interaction that the
+// request responds to, which may be a later event that the listener has waited for. The later of the two counts.
 func (r *runs) causeOf(eventHeader, subject string) uint64 {
 	named, _ := strconv.ParseUint(strings.TrimSuffix(eventHeader, link.Late), 10, 64) // 0 without the header
 	r.mu.Lock()

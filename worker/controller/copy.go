@@ -16,12 +16,14 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// requestsWait bounds the wait for the requests of a stopped copy. The next run of their events needs Discord's answers
-// to them. Only requests that have been sent already take any time, since the others are canceled.
+// requestsWait bounds the wait for the requests of a stopped copy. The node waits for Discord's answers, because the
+// next run of the same events needs them. Only requests that have been sent already take any time, since the others are
+// canceled.
 const requestsWait = 30 * time.Second
 
 // Copy is one running instance of a worker, or of a client of the proxy that catches up. A protocol.Copy makes the
-// decisions about it. Copy has what those decisions leave out: its key, its guilds, its requests and its stories.
+// decisions about it. This type has everything else: the copy's key, its guilds, its requests, and the records of what
+// it does with its events.
 type Copy struct {
 	host       *Host
 	ref        fsm.ConsumerRef

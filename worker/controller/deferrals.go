@@ -92,8 +92,8 @@ func (s recordStore) Update(ctx context.Context, change func(*deferral.Record)) 
 }
 
 // measureDistance tells the protocol how long a request to Discord takes, which decides how early the node has to
-// defer. A node that has been idle has to make a request to find out, and that also opens the connection which a
-// deferral will need. So the last known figure is reported first, and the new one afterwards.
+// defer. A node that has been idle has to make a request to find out, which also opens the connection that a deferral
+// will need. Since that request takes time, the last known figure is reported before it, and the new figure after it.
 func (h *Host) measureDistance(bot string) {
 	report := func() {
 		distance := h.o.Backend.Distance(bot)

@@ -12,9 +12,10 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// A node keeps a list of its bots' errors for operators. Most of them it takes from the stories of finished events.
-// This file notes a worker's errors and crashes in those stories, and gives the list the ones that no story has: a
-// crash that no event has caused, an error outside of any event, and an event's errors after its first.
+// A node keeps a list of its bots' errors for operators. It takes most of the errors from the stories of finished
+// events, which record what became of each event. This file notes a worker's errors and crashes in those stories. It
+// gives the list directly those errors that no story has: a crash that no event has caused, an error outside of any
+// event, and an event's errors after its first.
 
 // maxStack bounds the bytes at the end of a text that are searched for a stack trace.
 const maxStack = 32 << 10

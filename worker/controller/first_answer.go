@@ -116,7 +116,8 @@ func (x *request) tryFirstAnswer() (*http.Response, nextStep, error) {
 	if err := x.syncRecord(a.ctx); err != nil {
 		return nil, respond, err
 	}
-	// Discord may refuse this answer before it shows the deferral's message, so wait for the deferral's outcome.
+	// If a node's deferral is on its way, Discord may refuse this answer before it shows the deferral's message, which
+	// a late answer has to edit. So wait until the record has Discord's response to the deferral.
 	x.awaitRecord(a.ctx, func(r *deferral.Record) bool { return !r.InDoubt() || r.Outcome != deferral.Unsent })
 	record := x.late.Record
 	hasAnswer := code == rest.CodeAcknowledged || a.earlierRunTriedToAnswer || record.Outcome == deferral.Preceded

@@ -74,8 +74,8 @@ type Host struct {
 	wake   signal         // makes the loop take a step
 	// timeZero is the instant from which a protocol.Time counts.
 	timeZero time.Time
-	// tokenLocks has a lock for each interaction's token. A request holds it while it may change the interaction's
-	// record of a deferral.
+	// tokenLocks has a lock for each interaction's token. A request holds that lock while it may change the
+	// interaction's deferral.Record.
 	tokenLocks rest.InProgress
 
 	// mu guards the fields below. It is taken before a view of the state, and never held across I/O.

@@ -59,7 +59,8 @@ func (x *request) unlockInteraction() {
 	}
 }
 
-// ignoresRecord reports whether the request goes to Discord as it is, because no deferral can concern it.
+// ignoresRecord reports whether the request goes to Discord as it is, whatever the interaction's record says. That is
+// so for a client's request if no node defers the bot's interactions, and for a callback that isn't a POST.
 func (x *request) ignoresRecord() bool {
 	neverDeferred := x.copy == nil && !x.interaction.nodesDefer && x.late.Record.Type == 0
 	invalidCallback := x.route.Callback() && x.out.Method != http.MethodPost
@@ -67,7 +68,8 @@ func (x *request) ignoresRecord() bool {
 }
 
 // prepareWebhookRequest decides what to do with a request to the interaction's webhook: an edit, a follow-up, a
-// deletion or a fetch. If a follow-up stands in for the message @original, it points the request at that follow-up.
+// deletion or a fetch. If the program's first answer was delivered as a follow-up, the program still calls that message
+// @original. A request for @original is then pointed at the follow-up.
 func (x *request) prepareWebhookRequest() (nextStep, error) {
 	if x.recordMayBeStale() {
 		if err := x.syncRecord(x.out.Context()); err != nil {
@@ -80,7 +82,8 @@ func (x *request) prepareWebhookRequest() (nextStep, error) {
 		x.unlockInteraction()
 	}
 	if record.MayBeDeferred() && !record.Answered {
-		// The request would fill the node's deferral, which may be visible to the wrong people.
+		// The program has given no first answer yet. Discord would put this request's content in place of the node's
+		// deferral, where the wrong people may see it.
 		return refuseWebhook, nil
 	}
 	x.out = x.late.Redirect(x.out)
@@ -91,8 +94,9 @@ func (x *request) prepareWebhookRequest() (nextStep, error) {
 }
 
 // recordMayBeStale reports whether another node may have changed the record in a way that this node hasn't applied yet.
-// A client may have sent its previous request to such a node. If this node then missed that a follow-up stands in for
-// @original, a private text could overwrite the message that the user has clicked.
+// A client may have sent its first answer to another node, which has delivered it as a follow-up. If this node didn't
+// know that, it would send an edit of @original to the message that the user has clicked, and a private text could
+// overwrite that message.
 func (x *request) recordMayBeStale() bool {
 	if x.copy != nil { // a copy sends all its requests to its own node
 		return false

@@ -83,7 +83,8 @@ func (h *Host) newRuns(ref fsm.ConsumerRef, release uint64) *runs {
 	return r
 }
 
-// noteIdentify notes what begin needs to tell whether the copy gets a message's text: its intents, and the bot's user.
+// noteIdentify notes the copy's intents and the bot's user. From these, the method begin can tell whether the copy gets
+// a message's text.
 func (r *runs) noteIdentify(intents discord.Intents, guilds *cache.Cache) {
 	if r == nil {
 		return

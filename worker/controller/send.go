@@ -77,8 +77,8 @@ func (h *Host) Send(r Request) (res *http.Response, err error) {
 		next, err = x.prepareWebhookRequest()
 	}
 
-	// 7. Send the program's request to Discord. Discord may refuse a first answer because a node's deferral, or an
-	// earlier run of the event, was quicker. Step 8 then makes up for the refusal.
+	// 7. Send the program's request to Discord. Discord may refuse a first answer because a node's deferral, or the
+	// answer of an earlier run of the event, has arrived before it. Step 8 then makes up for the refusal.
 	switch next {
 	case sendRequest:
 		res, err = x.transport.RoundTrip(x.out)
@@ -137,7 +137,8 @@ const (
 	pretendSuccess
 	// noteReplay updates the record after a first answer has got the response that is remembered from an earlier run.
 	noteReplay
-	// fillOwnDeferral sends the edit, follow-up or deletion that ends a deferral which the program has sent late.
+	// fillOwnDeferral is for a program whose own first answer was a deferral, and came after the node's. It sends the
+	// edit, follow-up or deletion with which the program ends that deferral.
 	fillOwnDeferral
 	// refuseWebhook refuses a request to the webhook of a deferred interaction that the program hasn't answered yet.
 	refuseWebhook

@@ -137,7 +137,8 @@ func (t *copyTransport) noteComponents(message []byte) {
 	id := discord.Snowflake(jsonscan.ID(jsonscan.Get(message, "id")))
 	t.copy.host.locked(func() {
 		t.copy.worker.WroteMessage(id)
-		// A request without an event comes from a periodic job, say, and doesn't show that anybody uses the bot.
+		// A request that names no event comes from a periodic job, say. It doesn't show that anybody uses the bot, so a
+		// restart needn't wait because of it.
 		if t.namesEvent {
 			t.copy.worker.NoteUse()
 		}

@@ -18,7 +18,8 @@ type Conn any
 // These actions take time. If one has a Call, the caller has to end it with Call.End, within a bounded time.
 type (
 	// Propose proposes Cmd to the cluster, once. It has succeeded when this node has applied the command. A Lazy
-	// proposal may wait for the next entry of the log that is due anyway, and has succeeded when it is committed.
+	// proposal needs no log entry of its own: it may wait, and go with the next entry that is written for another
+	// reason. A Lazy proposal has succeeded as soon as it is committed.
 	Propose struct {
 		*Call
 		Cmd  fsm.Command
@@ -90,7 +91,8 @@ type (
 	}
 	// ClientStarted announces the copy that Host.StartClient has made.
 	ClientStarted struct{ Copy *ClientCopy }
-	// Loaded says that events no longer wait for the program of a shard to load its data, and how long they did.
+	// Loaded says that the program behind one shard's connection has loaded its data, or that the wait for it is over.
+	// Took is how long events have waited for the loading.
 	Loaded struct {
 		Copy uint64
 		Took time.Duration

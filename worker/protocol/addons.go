@@ -23,7 +23,8 @@ type addons struct {
 	tracking tracking
 	// haveAllHooks means that the add-on which connected last found all that it needs in the library.
 	haveAllHooks bool
-	// knowBeginsAndLogouts means that this add-on is new enough to send link.OpBegan and link.OpQuit.
+	// knowBeginsAndLogouts means that the add-on which connected last is new enough to report when an event's listeners
+	// begin (link.OpBegan), and when the program logs out (link.OpQuit).
 	knowBeginsAndLogouts bool
 }
 
@@ -36,15 +37,15 @@ type addonLink struct {
 	awaitsLeft bool
 	// loggedOut means that the process has closed its Discord client on purpose.
 	loggedOut bool
-	// paused means that the last order to the process was link.OpPause. unansweredPauses counts those orders that it
-	// has not confirmed yet.
+	// paused means that the last order to the process was link.OpPause. unansweredPauses counts the orders to pause
+	// that the process has not confirmed yet.
 	paused           bool
 	unansweredPauses int
 	// conversations is what the process has last reported as open while it lingers; nil before its first report.
 	conversations *openConversations
 }
 
-// openConversations counts what a process's events have begun and is still pending.
+// openConversations counts what a process's listeners have begun and not ended: waits for a user's answer, and timers.
 type openConversations struct {
 	waitsForUsers, timers int
 }
@@ -84,7 +85,8 @@ func (a *addons) chooseTracking() {
 // reportEvents reports whether the add-ons say when an event is finished.
 func (a *addons) reportEvents() bool { return a.tracking == trackedByAddon }
 
-// reportBeginsAndLogouts reports whether they also say when an event begins, if asked, and when the program logs out.
+// reportBeginsAndLogouts reports whether the add-ons say, besides when an event is finished, when the program logs out,
+// and when an event begins. They report an event's beginning only if the node asks for that.
 func (a *addons) reportBeginsAndLogouts() bool { return a.reportEvents() && a.knowBeginsAndLogouts }
 
 // setPaused tells each process to pause, or to resume, its periodic jobs and ports, unless it was told so already.
@@ -133,7 +135,8 @@ func (a *addons) sendAll(h *Host, op string) {
 	}
 }
 
-// releaseSIGTERMs lets each process that has had a SIGTERM act on it.
+// releaseSIGTERMs tells each add-on that has caught a SIGTERM, and has kept it from its program so far, to let the
+// program have the signal now.
 func (a *addons) releaseSIGTERMs(h *Host) {
 	for _, l := range a.links {
 		if l.awaitsLeft {

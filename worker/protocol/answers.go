@@ -7,7 +7,8 @@ import (
 )
 
 // This file follows a program's work on an interaction: the run of its listeners, and its first answer. Discord takes
-// one first answer for each interaction. deferrals.go uses this to decide whether the node has to defer.
+// one first answer for each interaction. From what is recorded here, deferrals.go decides whether the node has to defer
+// the interaction, that is, tell Discord that the answer will come later.
 
 // beginInteraction records that the copy runs an event, if that event is an interaction.
 func (c *WorkerCopy) beginInteraction(e *Event) {
@@ -30,7 +31,8 @@ func (c *WorkerCopy) beginInteraction(e *Event) {
 }
 
 // endInteraction records that the listeners of an interaction have ended, and decides whether an answer may still come.
-// If one may, the node defers the interaction when its time is up. If none can, the user should see it fail.
+// If an answer may come, the node defers the interaction shortly before Discord's deadline. Otherwise the node doesn't
+// defer it, so that the user sees the interaction fail.
 func (c *WorkerCopy) endInteraction(e *Event) {
 	in := e.interaction
 	if in == nil || in.runner != c {
@@ -49,9 +51,9 @@ func (c *WorkerCopy) hasListenerWaitingFor(in *Interaction) bool {
 	return c.menus.lastWrite(in) > 0 && c.events.anyRunning((*Event).isFinal)
 }
 
-// isEarlyClick reports whether an event is a click that has to wait, because its collector may not exist yet. When the
-// node has deferred an interaction, users see the program's answer a moment before the program gets its response and
-// starts the collector. Later events wait behind such a click.
+// isEarlyClick reports whether an event is a click that has to wait, because its collector (the program's listener for
+// clicks on that message) may not exist yet. When the node has deferred an interaction, users see the program's answer
+// a moment before the program gets Discord's response and starts the collector. Later events wait behind such a click.
 func (c *WorkerCopy) isEarlyClick(e *Event) bool {
 	click := c.interaction(e.Entry)
 	if click == nil || !c.addons.reportEvents() {
@@ -63,7 +65,8 @@ func (c *WorkerCopy) isEarlyClick(e *Event) bool {
 }
 
 // clickWaitsFor reports whether a click has to wait for the listener of parent, the interaction that may have written
-// the clicked message. All clicks together wait for one listener for youngFor at most.
+// the clicked message. The wait ends youngFor after the first click that has waited for this listener, however many
+// clicks follow.
 func (h *Host) clickWaitsFor(parent, click *Interaction) bool {
 	madeTheMessage := click.Parent == parent.ID
 	// A message that was updated still names the interaction that made it, not the one that updated it.

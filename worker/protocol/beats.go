@@ -7,8 +7,9 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// A node that has lost contact with its cluster can't know whether its copies have been replaced. So it tells each
-// supervisor several times a second, in a beat, whether it is fresh. The supervisor pauses its copies while it isn't.
+// A node that has lost contact with its cluster can't know whether its copies have been replaced. So it sends each
+// supervisor a message, the beat, several times a second. The beat says whether the node is fresh, that is, in contact
+// with its cluster and up to date. While the node isn't fresh, the supervisor pauses its copies.
 
 // freshFor is how long one check of the node's contact counts. After a longer gap the node's process may have been
 // suspended, and its copies replaced meanwhile.
@@ -17,8 +18,8 @@ const freshFor = time.Second
 // beats decides when a supervisor gets its next beat, and what that says.
 type beats struct {
 	nextAt Time
-	// checkedAt is when the node's contact was last found to be good. freshUntil is freshFor later, once the node has
-	// also applied all that was committed by then; else it is 0.
+	// checkedAt is when the node's contact was last found to be good. freshUntil is checkedAt + freshFor once the node
+	// has also applied all that was committed by checkedAt, and 0 while the node isn't fresh.
 	checkedAt  Time
 	freshUntil Time
 	// sync is the wait for the commands that the node has missed while it wasn't fresh; nil if there is none.

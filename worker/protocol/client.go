@@ -90,7 +90,8 @@ func (c *ClientCopy) step(state *fsm.State) {
 	}
 }
 
-// serve gives the client its events, and stops it when it has been replaced and has confirmed them.
+// serve gives the client its events. It stops a client that has been replaced, once the client has confirmed its events
+// or clientDrainTimeout has passed.
 func (c *ClientCopy) serve(state *fsm.State) {
 	v, goesOn := c.look(state)
 	if !goesOn {
@@ -158,7 +159,8 @@ func (c *ClientCopy) take(v *view, entry *fsm.Entry) bool {
 	return true
 }
 
-// ack returns the client's progress. Each event that it has not confirmed is reported as open.
+// ack returns the client's progress. Each event that the client has not confirmed is reported as open: unlike a worker,
+// a client has no event that counts as finished while it still runs.
 func (c *ClientCopy) ack() *fsm.Ack {
 	return c.progress(c.cursor.read, func(*Event) bool { return false })
 }

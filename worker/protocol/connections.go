@@ -17,8 +17,8 @@ type connections struct {
 	lastPing uint64
 }
 
-// add takes a connection. If its shard has one already, the library has given that one up, and the node has not
-// noticed yet. So the new connection replaces it.
+// add takes a new connection. If its shard has a connection already, the library has given up the old connection, and
+// the node has not noticed yet. So the new connection replaces the old one.
 func (c *connections) add(s *Stream, shards int) {
 	if i, found := c.index(s.shard); found {
 		c.streams[i].end()

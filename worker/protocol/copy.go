@@ -22,7 +22,8 @@ type Copy interface {
 	Begin(Origin)
 	// AddStream takes the gateway connection that has sent the IDENTIFY.
 	AddStream(now Time, conn Conn, id Identify) (*Stream, error)
-	// Serves reports whether the copy has taken over the events, and else whether it waits as a standby.
+	// Serves reports whether the copy has taken over the events. If it hasn't, standby says whether it waits as a
+	// standby.
 	Serves() (serves, standby bool)
 	// UpdateVoice takes the payload of an Update Voice State (op 4), and reports whether to send it to Discord now.
 	UpdateVoice(guild discord.Snowflake, d []byte) (send bool)
@@ -83,8 +84,8 @@ func (c *copyBase) look(state *fsm.State) (v view, goesOn bool) {
 	return v, true
 }
 
-// isOnlyServer reports whether the copy may run events, and no other copy still drains. A copy without an add-on can't
-// follow the journal with its listeners muted, so it has to wait for that before it gets its guilds.
+// isOnlyServer reports whether the copy may run events, and no other copy still drains. A copy without an add-on gets
+// its guilds only when this is true, because it can't follow the journal with its listeners muted until then.
 func (c *copyBase) isOnlyServer(consumer *fsm.Consumer) bool {
 	me, _ := consumer.Copy(c.ID)
 	return me.Serves() && !slices.ContainsFunc(consumer.Copies, func(other fsm.Copy) bool {
@@ -111,8 +112,8 @@ func (c *copyBase) haltIfEventsAreLost(v *view) bool {
 	return true
 }
 
-// startFollowing begins with the events once all of the copy's shards are ready, since libraries drop or reorder
-// events that come earlier. It reports whether it has begun.
+// startFollowing starts the delivery of events once all of the copy's shards are ready, since libraries drop or reorder
+// events that come earlier. It reports whether this call has started the delivery.
 func (c *copyBase) startFollowing() bool {
 	if c.cursor.stage != awaitingShards || !c.connections.allAreReady(c.now(), c.host.Warmup) {
 		return false
@@ -151,8 +152,9 @@ func (c *copyBase) noteCaughtUp(v *view) {
 	}
 }
 
-// noteDrainLimit stops the reading of a draining copy that has a drain limit, and reports whether this call has stopped
-// it. The next copy waits for this one's report, which says up to where it has read.
+// noteDrainLimit stops a draining copy from taking further events, once the copy has a drain limit: the position of the
+// last event that it may run. It reports whether this call has stopped the copy's reading. The copy's progress is then
+// reported at once, because the next copy waits to learn up to where this copy has read.
 func (c *copyBase) noteDrainLimit(v *view) bool {
 	hasLimit := v.me.State == fsm.CopyDraining && v.me.DrainLimit != fsm.NoDrainLimit
 	if !hasLimit || c.cursor.takesNoMore {
@@ -204,7 +206,8 @@ func (c *copyBase) progress(read uint64, countsAsFinished func(*Event) bool) *fs
 }
 
 // awaitsLastAck reports whether a copy that stops still waits for the commit of its last progress. A copy that the
-// state has dropped doesn't: its report has no effect, and would wait for files that are no longer its own.
+// replicated state has dropped doesn't wait. Its report would have no effect. And a report first waits for the commit
+// of the worker's files, which are no longer this copy's to commit.
 func (c *copyBase) awaitsLastAck(state *fsm.State) bool {
 	_, listed := consumerOf(state, c.Ref).Copy(c.ID)
 	return listed && !c.host.committed(c.shutdown.call)

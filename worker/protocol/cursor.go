@@ -37,7 +37,7 @@ type cursor struct {
 	answersRead uint64
 	// caughtUp means that read has reached the journal's end at least once.
 	caughtUp bool
-	// takesNoMore means that the copy is about to stop, and becomes the owner of no further event.
+	// takesNoMore means that the copy is about to stop, and leaves all further events to the next copy.
 	takesNoMore bool
 }
 

@@ -12,15 +12,17 @@ import (
 // If a program doesn't answer an interaction in time, a node defers it: it tells Discord that the answer will come
 // later. If no answer ever comes, a node withdraws the deferral, so that the user doesn't wait for ever.
 //
-// Any node may do either. The nodes agree through the interaction's record in the replicated state (deferral.Record):
-// the node whose change of the record commits sends the request to Discord. If the record then stays as it is, that
-// node may have died, and the others repeat the request, which does no harm.
+// Any node may defer or withdraw. The nodes agree through the interaction's record in the replicated state
+// (deferral.Record): the node whose change of the record commits sends the request to Discord, and then records the
+// outcome. If no outcome appears in the record, that node may have died. The other nodes then repeat the request, which
+// does no harm.
 
 const (
 	answerWindow = deferral.AnswerWindow
 	// measureEvery is how often a host asks for its distance to Discord, while it may have to defer.
 	measureEvery = time.Second
-	// resendAfter and withdrawAgainAfter are how long a host leaves a deferral, and a withdrawal, to another host.
+	// resendAfter is how long a host waits for the outcome of a deferral before it sends the deferral again.
+	// withdrawAgainAfter is the same for a withdrawal.
 	resendAfter        = 250 * time.Millisecond
 	withdrawAgainAfter = 5 * time.Second
 	// withdrawAfter is how long a deferral stays after the worker has finished its event without an answer.
@@ -39,8 +41,8 @@ type watch struct {
 	// call is the proposal or request that is under way, and nextAt the time before which there is nothing to do.
 	call   *Call
 	nextAt Time
-	// revision is that of the record at the last step. changedAt is when the host first saw that revision, or last
-	// sent a request for it.
+	// revision is the record's Rev at the last step. changedAt is when the host first saw that revision, or last sent
+	// Discord a request about the interaction.
 	revision  uint64
 	changedAt Time
 	// lastOpenAt is when the interaction's event was last seen unfinished.
@@ -127,7 +129,7 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 		if changedByThisHost || h.due(in.watch.changedAt+withdrawAgainAfter) {
 			h.emit(Withdraw{d.beginRequest(in), in})
 		}
-	case r.Stub != 0: // the answer became a follow-up, and the deferral's message is left over
+	case r.Stub != 0: // the answer became a follow-up, so the deferral's own message has to be deleted
 		r.Withdrawn = true
 		d.proposeRecord(in, r)
 	case in.answered && !r.Answered && othersNeedRecord:
@@ -203,8 +205,9 @@ func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time
 }
 
 // deferAfter says whether an interaction needs a deferral, and when. limit is the age at which it is deferred if
-// Discord is near. least is the shortest time after the cluster has read it. That time lets a program answer an
-// interaction that was read late, as after a take-over of its shard.
+// Discord is near; a node that is far from Discord defers earlier. least is the time that has to pass in any case,
+// counted from when the cluster read the interaction. That time lets a program answer an interaction that was read
+// late, as after a take-over of its shard.
 func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, needed bool) {
 	w := d.worker
 	if !w.Defers {
@@ -243,7 +246,8 @@ func (d deferrer) isAbandoned(in *Interaction, r *deferral.Record, age time.Dura
 		wait = withdrawClientAfter
 	}
 	hasWaited := d.now()-max(in.watch.lastOpenAt, in.watch.changedAt) >= wait
-	// A node claims the record before it delivers an answer.
+	// A node sets ClaimedAt before it delivers the program's answer, and the delivery may take until DeliverWithin
+	// later.
 	mayBeDelivering := millis(d.host.at.Wall-r.ClaimedAt) <= deferral.DeliverWithin
 	return hasWaited && !mayBeDelivering
 }

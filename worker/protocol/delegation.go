@@ -6,9 +6,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// The copy that owns an event may delegate it to a lingering copy at the same node: a click on a button that the
-// lingering copy wrote, or an event of a guild in which that copy plays music. The owner holds the event meanwhile, and
-// reports it as finished when the delegate has finished it. So the replicated state needn't know about delegation.
+// A copy lingers if it has been replaced, but stays for its open conversations with users (linger.go). The copy that
+// owns an event may delegate it, that is, have a lingering copy at the same node run it. It does so for a click on a
+// button that the lingering copy wrote, and for an event of a guild in which the lingering copy plays music. The owner
+// holds the event meanwhile, and reports it as finished when the delegate has finished it. So the replicated state
+// needn't know about delegation.
 
 // delegation is set in the owner's Event while the event is delegated.
 type delegation struct {
@@ -52,8 +54,9 @@ func (c *WorkerCopy) canBeDelegate(e *fsm.Entry) bool {
 	return c.lingering.isLingering() && c.isServing() && c.cursor.read < e.Pos && c.connections.forEvent(e) != nil
 }
 
-// takeWhileLingering is take for an event after a lingering copy's drain limit. The copy runs the event if the owner
-// has delegated it. Otherwise only the copy's cache and collectors get it.
+// takeWhileLingering is take for a lingering copy, which owns none of the events that it still reads. The copy runs the
+// event if the event's owner has delegated it to this copy. Otherwise only the copy's cache and collectors get the
+// event.
 func (c *WorkerCopy) takeWhileLingering(v *view, entry *fsm.Entry) bool {
 	inOwner, decided := c.ownersDecision(v, entry.Pos)
 	if !decided {
@@ -117,7 +120,8 @@ func (c *WorkerCopy) settleDelegated(e *Event) (finished bool) {
 		return true
 	}
 	hasBegun := d.run != nil
-	// After the phase remembering, the answers to the delegate's requests are stored, so a second run repeats none.
+	// Once the delegate is past the shutdown phase "remembering", Discord's answers to its requests are stored. So this
+	// copy can run the event again without repeating those requests.
 	hasStopped := d.to.shutdown.phase > remembering
 	willNotBegin := !hasBegun && !d.to.lingering.isLingering()
 	if hasStopped || willNotBegin {

@@ -10,8 +10,13 @@ import (
 )
 
 // This file gives a worker's copy the events of the journal. A copy with an add-on gets every event, in order, so that
-// its library's cache stays right. It runs the events that it owns. It holds the unfinished events of other copies,
-// in case they pass to it. Finished events are muted.
+// its library's cache stays right. What the copy does with an event depends on who owns it, that is, which copy the
+// replicated state has chosen to run it.
+//
+// The copy runs the events that it owns, except those that it delegates: it leaves those to a lingering copy, a
+// replaced copy that stays for its conversations with users (delegation.go). It holds the unfinished events of other
+// copies: the add-on keeps them from the listeners, but can still run them if they pass to this copy. Finished events
+// are muted: they only update the library's cache.
 
 // readPage puts the copy's next events into the view, if the copy can use any.
 func (c *WorkerCopy) readPage(v *view) {
@@ -25,7 +30,9 @@ func (c *WorkerCopy) readPage(v *view) {
 	}
 }
 
-// follow gives the copy the events of the view's page, and reports whether there is more to read.
+// follow gives the copy the events of the view's page, and reports whether there is more to read. It first sends ahead,
+// out of the journal's order, the events that the program is waiting for: Discord's answers to its requests for
+// members, and to its requests to join a voice channel.
 func (c *WorkerCopy) follow(v *view) (more bool) {
 	c.connections.sendAhead(c.cursor.takeMemberAnswers(v.bot))
 	if c.cursor.isFollowing() {
@@ -45,8 +52,11 @@ func (c *WorkerCopy) follow(v *view) (more bool) {
 		c.announceTakeover()
 	}
 	waits := c.settleHeldEvents(v)
+	// Only a draining copy that has to end before its successor starts has the limit fsm.NoDrainLimit. No other copy
+	// can run new events yet, so this copy takes them as long as it has to wait for a slow event anyway (servesOn).
+	// After that, new events are left to the successor, so that this copy can finish and stop.
 	if v.me.DrainLimit == fsm.NoDrainLimit && !c.drain().servesOn() {
-		waits = true // new events wait for the next copy
+		waits = true
 	}
 	if !waits {
 		waits = c.takePage(v, c.take)
@@ -67,7 +77,9 @@ func (c *WorkerCopy) follow(v *view) (more bool) {
 
 // take sends the copy the next event of the journal, or passes over it. It reports false if the event has to wait.
 func (c *WorkerCopy) take(v *view, entry *fsm.Entry) bool {
-	// A lingering copy ignores what was sent ahead, since its successor may have delegated that event to it.
+	// A voice event that the copy has got already, ahead of its turn (sendVoiceAhead), isn't sent again. A lingering
+	// copy is the exception. It takes the event like any other, because its successor may have delegated the event to
+	// it, and would then wait for this copy to run it.
 	if c.voice.wasSentAhead(entry.Pos) && !c.lingering.isLingering() {
 		return c.voice.passSentAhead(entry.Pos, c.connections.forEvent(entry))
 	}
@@ -86,7 +98,9 @@ func (c *WorkerCopy) take(v *view, entry *fsm.Entry) bool {
 	return taken
 }
 
-// takeWithAddon is take for a copy that can run, hold and mute events.
+// takeWithAddon is take for a copy that can run, hold and mute events. Besides the events of other copies, the copy
+// holds two kinds of its own: an interaction that looks too old to run, until the node knows whether another node has
+// deferred it, and an event that the copy delegates.
 func (c *WorkerCopy) takeWithAddon(v *view, entry *fsm.Entry) bool {
 	if !c.mayTake(v, entry.Pos) {
 		return false
@@ -146,7 +160,7 @@ const (
 )
 
 // settleHeldEvents drops the held events that another copy has finished, and runs those that have passed to this copy.
-// It reports whether one of these has to wait.
+// It reports whether an event that has passed to this copy can't begin yet. New events then have to wait too.
 func (c *WorkerCopy) settleHeldEvents(v *view) (waits bool) {
 	if !c.events.anyIsHeld() {
 		return false
@@ -212,7 +226,12 @@ func (c *WorkerCopy) beginAndSend(v *view, e *Event) bool {
 	return true
 }
 
-// begin marks an event as running. It reports false if the event has to wait for other events, or for the program.
+// begin marks an event as running. It reports false if the event has to wait, for one of these reasons:
+//
+//   - Too many events would run at once, and a crash couldn't be traced to one of them (mayBegin).
+//   - The event is a click on a message for whose clicks the program may not listen yet (isEarlyClick).
+//   - The program is still loading its data.
+//   - The event is part of a backlog, whose events are kept apart in time (beginPaced).
 func (c *WorkerCopy) begin(v *view, e *Event) bool {
 	earlier, _ := v.consumer.Opened(e.Pos)
 	suspect := earlier.Deaths >= fsm.AloneAfter && c.addons.reportEvents()
@@ -225,8 +244,8 @@ func (c *WorkerCopy) begin(v *view, e *Event) bool {
 	}
 	e.Again = again
 	e.suspect = suspect
-	// A confirmation costs a message. So it is asked for only where a crash must tell an event that ran from one that
-	// was still waiting in the program's queue.
+	// The add-on can confirm that the event's listeners have begun, but that costs a message. So the node asks for it
+	// only if, after a crash, it would have to know whether the event had run or was still waiting in the program.
 	needsConfirmation := earlier.Deaths > 0 || c.settings.Reruns == link.RerunsNever
 	e.rerun.askedToConfirm = needsConfirmation && c.addons.knowBeginsAndLogouts
 	if e.rerun.askedToConfirm {
@@ -244,10 +263,12 @@ func (c *WorkerCopy) finish(pos uint64, timeout time.Duration) {
 	}
 }
 
-// pingIfNeeded sends a ping after the new events of a copy without an add-on, whose pong finishes them. It also sends
-// the ping whose pong shows that a starting copy has caught up.
+// pingIfNeeded sends a WebSocket ping in two cases. A copy without an add-on gets a ping after its new events, which
+// count as finished when the pong comes. A starting copy gets one ping when it has been sent all events so far, and the
+// pong shows that it has caught up.
 func (c *WorkerCopy) pingIfNeeded() {
-	// If its predecessor hangs, a starting copy has to hold every event, and gets full before it reaches the end.
+	// If its predecessor hangs, a starting copy has to hold every event, and may have the most open events that are
+	// allowed before it reaches the journal's end.
 	gotAllItCan := c.cursor.caughtUp || c.events.isFull()
 	forStartup := c.status.state == fsm.CopyStarting && c.startup.catchUpPing == 0 && gotAllItCan
 	forEvents := !c.addons.reportEvents() && c.events.needsPing(c.connections.lastPing)

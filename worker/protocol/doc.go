@@ -41,6 +41,7 @@
 //
 // Two more, drain and rerunPolicy, keep no state. They are made from the others when a decision needs them.
 //
-// No part depends on the name of the copy's consumer. So a process that has only some shards can be the copy of a
-// consumer of its own, with its own cursor.
+// A consumer is a reader of a bot's events, whose progress the replicated state keeps. No part assumes that a copy
+// belongs to the consumer of the bot's worker. So a process that has only some of the shards can be the copy of a
+// separate consumer, with its own position in the journal.
 package protocol

@@ -40,8 +40,8 @@ func (c *WorkerCopy) isAskedToStop() bool { return c.processes.gotSIGTERM || c.a
 
 func (c *WorkerCopy) stopIfDrained(v *view, more bool) {
 	d := c.drain()
-	// A lingering copy gets the answers of its users. One that could not linger beside an active successor is left the
-	// whole drain timeout.
+	// Two kinds of copy go on waiting for events that wait for users. A lingering copy does, because it still gets the
+	// users' answers. A copy that could not linger, and whose successor is active, may use the whole drain timeout.
 	couldNotLinger := !c.lingering.hasBegun() && v.hasActiveCopy()
 	mayGiveUpOnUsers := !c.lingering.isLingering() && !couldNotLinger
 	switch {
@@ -76,8 +76,9 @@ func (d drain) hasFinishedAll() bool { return d.events.running == 0 && !d.events
 
 func (d drain) hasTimeLeft() bool { return d.now-d.beganAt < d.timeout }
 
-// hasTimedOut reports whether the copy has to stop although events are running. A copy that has served on during its
-// drain may just have begun an event, and is given the moment that such an event needs.
+// hasTimedOut reports whether the copy has to stop although events are running. A copy that has taken new events during
+// its drain (servesOn) may have begun one just before the timeout. It then goes on while that event is expected to end
+// soon.
 func (d drain) hasTimedOut() bool {
 	if d.hasTimeLeft() {
 		return false
@@ -109,8 +110,9 @@ func (d drain) isDelayedBy(e *Event) bool {
 	return run.isRunning() && worthWaiting && !d.expectsToEndSoon(run)
 }
 
-// expectsToEndSoon reports whether it is worth making new events wait for a running event. An event that began during
-// the drain gets more time. Otherwise a bot that always has a slow command running would never become idle.
+// expectsToEndSoon reports whether a running event is young enough that new events should wait for its end. An event
+// that began during the drain counts as young for longer. Otherwise a bot that always has a slow command running would
+// keep taking new events, and never become idle.
 func (d drain) expectsToEndSoon(e *Event) bool {
 	age := d.now - e.begunAt
 	beganDuringDrain := e.begunAt > d.beganAt

@@ -11,10 +11,10 @@ import (
 const (
 	// maxOpen bounds a copy's open events, and so the size of its reports.
 	maxOpen = 2000
-	// youngFor is how long a running event counts as young. An older one may be waiting for a rate limit, or for a
-	// later event, so other events no longer wait for it.
+	// youngFor is how long after its beginning a running event counts as young. Other events wait only for young
+	// events, because an older event may be waiting for a rate limit, or for a later event.
 	youngFor = time.Second
-	// maxYoung bounds the young events of a backlog, so that a crash is blamed on few events.
+	// maxYoung bounds how many events of a backlog may be young at once, so that a crash is blamed on few events.
 	maxYoung = 64
 )
 
@@ -63,8 +63,8 @@ func (e *Event) isRunning() bool { return e.state == eventRunning }
 type openEvents struct {
 	all     []*Event // ordered by position
 	running int      // how many of them are running
-	// young has the repeated events and suspects that began less than youngFor ago, the oldest first. Events that no
-	// longer belong here stay until the next call of suspectRunsAlone.
+	// young has the events that began less than youngFor ago, and are suspects or may have run before (Event.Again).
+	// The oldest is first. Events that have ended or grown older stay until the next call of suspectRunsAlone.
 	young []*Event
 }
 
@@ -99,8 +99,8 @@ func (o *openEvents) runningAt(pos uint64) *Event {
 	return nil
 }
 
-// mayBegin reports whether an event may begin beside those that run. A crash counts against all running events, so
-// few repeated events run at once, and a suspect runs alone.
+// mayBegin reports whether an event may begin beside those that run. again and suspect are as in Event. A crash counts
+// against all running events, so only a few events that may have run before begin at once, and a suspect runs alone.
 func (o *openEvents) mayBegin(now Time, again, suspect bool) bool {
 	if o.suspectRunsAlone(now) {
 		return false
@@ -111,7 +111,8 @@ func (o *openEvents) mayBegin(now Time, again, suspect bool) bool {
 	return !again || len(o.young) < maxYoung
 }
 
-// suspectRunsAlone reports whether a suspect is young. That suspect is then young[0].
+// suspectRunsAlone reports whether a suspect has begun less than youngFor ago, and still runs. That suspect is then
+// young[0].
 func (o *openEvents) suspectRunsAlone(now Time) bool {
 	o.young = slices.DeleteFunc(o.young, func(e *Event) bool { return !e.isRunning() || now-e.begunAt >= youngFor })
 	return len(o.young) > 0 && o.young[0].suspect

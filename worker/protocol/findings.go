@@ -8,10 +8,11 @@ import (
 )
 
 // findings are things that a copy's add-ons have seen the program do, and that would go wrong if two copies ran at
-// once: a state file, a database in memory, a periodic job. `botnode status` warns of them. With an
-// overlap, a job or a port also makes a successor wait until the copy has paused it.
+// once: a state file, a database in memory, a periodic job. `botnode status` warns of them. With --worker-overlap, a
+// periodic job or an open port also makes a successor wait until the copy has paused its jobs and closed its ports.
 type findings struct {
-	// found has the first finding of each kind, and proposed is what the last proposal, call, has told the cluster.
+	// found has the first finding of each kind. proposed has the findings of the last proposal, and call is that
+	// proposal.
 	found    fsm.Findings
 	proposed fsm.Findings
 	call     *Call

@@ -7,9 +7,10 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// With --worker-overlap a successor starts while the old copy still serves. Before it starts, the old copy pauses its
-// periodic jobs and closes its ports. Under a plain supervisor they would end at the same moment. So no job runs twice,
-// the successor can open its ports, and the old copy goes on answering events.
+// With --worker-overlap a successor starts while the old copy still serves. Before the successor starts, the old copy
+// pauses its periodic jobs and closes its ports. That is the moment at which they would end under an ordinary process
+// manager, which stops one process and then starts the next. So no job runs twice, the successor can open its ports,
+// and the old copy goes on answering events.
 
 // pauseWait is how long a successor's start waits for the old copy to confirm its pause.
 const pauseWait = 2 * time.Second
@@ -34,7 +35,8 @@ func (h *handover) isDone(confirmed bool, now Time) bool {
 	return h.paused && (confirmed || waitedLongEnough)
 }
 
-// checkHandover keeps the copy's jobs and ports paused while it has a successor, and resumes them if that has failed.
+// checkHandover keeps the copy's jobs and ports paused while it has a successor, and resumes them if the successor has
+// failed.
 func (c *WorkerCopy) checkHandover(v *view) {
 	if c.status.hasServed && c.settings.Overlap {
 		c.handover.set(c.hasSuccessor(v), c.now())
@@ -71,7 +73,8 @@ func (c *WorkerCopy) delaysNextStart() bool {
 		return false
 	}
 	if !c.settings.Overlap {
-		// The replicated state keeps such copies apart, but it may have dropped this one before its processes ended.
+		// Without overlap, the replicated state starts no copy while it lists another. But it may have dropped this
+		// copy before the copy's processes ended.
 		return !c.isServing()
 	}
 	if !c.findings.hasJobOrPort() {

@@ -83,8 +83,8 @@ func (c *WorkerCopy) AddStream(now Time, conn Conn, id Identify) (*Stream, error
 	return s, nil
 }
 
-// streamClosed stops the copy, since a worker has no session to resume. But until the copy gets events, its library
-// may simply connect again.
+// streamClosed stops a copy that is getting events, since a worker has no session that it could resume. A copy that
+// doesn't get events yet goes on, and its library may simply connect again.
 func (c *WorkerCopy) streamClosed(s *Stream) {
 	if c.login.isLoggedOut() {
 		return

@@ -74,8 +74,8 @@ type botInteractions struct {
 	measureAt Time
 }
 
-// readInteractions reads the new interactions from the journals. Every node does so, not only the one that runs the
-// worker, since that one may be dead just when an interaction has to be deferred.
+// readInteractions reads the new interactions from the journals. Every node does so, because the node that runs the
+// worker may be dead just when an interaction has to be deferred.
 func (h *Host) readInteractions(state *fsm.State) {
 	var followed []*botInteractions
 	for _, name := range state.BotNames() {

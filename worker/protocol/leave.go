@@ -28,7 +28,8 @@ type leave struct {
 	// nodeIsStopping means that Host.HandOver was called.
 	nodeIsStopping bool
 
-	// committed is the widest scope for which an fsm.Leave has committed. After a failure the next is due at retryAt.
+	// committed is the widest scope for which an fsm.Leave has committed. If a proposal has failed, the next one is due
+	// at retryAt.
 	committed leaveScope
 	retryAt   Time
 	// done means that the supervisor has no copy or offer left, and toldDone that it has been sent link.OpLeft.

@@ -11,8 +11,8 @@ import (
 )
 
 // With --worker-overlap, a copy that has been replaced lingers: it stays while it has conversations with users, such as
-// open menus, questions and voice connections. It reads on past its drain limit, and its successor passes it the events
-// that belong to those conversations (delegation.go).
+// open menus, questions and voice connections. It goes on reading the journal after the last event that it owns (its
+// drain limit), and its successor passes it the events that belong to those conversations (delegation.go).
 
 const (
 	// maxLingering bounds the lingering copies of a worker.
@@ -75,7 +75,8 @@ func (l *lingering) replacedWithin(limitMS int64, now Time) bool {
 	return now-l.replacedAt < millis(limitMS)
 }
 
-// timeIsUp applies the owner's limits. A copy that is in a voice channel has a second limit, and stays for the longer.
+// timeIsUp reports whether the copy has lingered for as long as the settings allow. The limit is LingerMS. For a copy
+// that is in a voice channel it is the longer of LingerMS and VoiceLingerMS.
 func (l *lingering) timeIsUp(settings *link.Settings, inVoice bool, now Time) bool {
 	staysForVoice := inVoice && l.replacedWithin(settings.VoiceLingerMS, now)
 	return !staysForVoice && !l.replacedWithin(settings.LingerMS, now)
@@ -143,8 +144,8 @@ func (c *WorkerCopy) countNewerLingeringCopies() (n int) {
 	return n
 }
 
-// successorCanDelegate reports whether the copy's successor can run beside it, and can pass events to it. That takes an
-// add-on, and the same node.
+// successorCanDelegate reports whether the copy's successor can run beside it, and can pass events to it. For that, the
+// successor needs an add-on, and has to run at the same node.
 func (c *WorkerCopy) successorCanDelegate(v *view) bool {
 	if c.anyOther(func(other *WorkerCopy) bool { return !other.addons.reportEvents() }) {
 		return false

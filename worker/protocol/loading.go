@@ -1,7 +1,8 @@
 package protocol
 
-// Programs load their data when their library is ready. Under a plain supervisor few events come in that moment, but
-// here a whole backlog would. So no event begins until the add-on says that the program has loaded.
+// Programs load their data when their library is ready. Without botnode, few events arrive during that loading. With
+// botnode, all events that have waited for the start would arrive then. So no event begins until the add-on says that
+// the program has loaded.
 
 // loading says whether the process behind one gateway connection is still loading its data.
 type loading struct {
@@ -27,7 +28,7 @@ func (c *WorkerCopy) setLoading(s *Stream, inProgress bool) {
 	}
 }
 
-// eventsWaitForLoading is false if the owner has switched the wait off.
+// eventsWaitForLoading is false if the bot's owner has switched the wait off.
 func (c *WorkerCopy) eventsWaitForLoading() bool { return c.settings.LoadTimeoutMS > 0 }
 
 // isLoading reports whether events have to wait for the program's loading now.

@@ -50,8 +50,9 @@ func (l *login) noteClose(now Time) {
 
 func (l *login) hasUnexplainedClose() bool { return l.closedAt != 0 }
 
-// mayEnd reports whether the program has logged out, and may end without being treated as crashed. A program that logs
-// out by itself soon after its start may not: it would be restarted again and again without a pause.
+// mayEnd reports whether the program has logged out, and may end without being treated as crashed. If a program logs
+// out by itself soon after its start, its end does count as a crash. Otherwise it would be restarted again and again
+// without a pause.
 func (l *login) mayEnd(hasServedLongEnough bool) bool {
 	if l.state == loggedOutByItself {
 		return hasServedLongEnough
@@ -118,8 +119,8 @@ func (c *WorkerCopy) mayEndAfterLogout() bool {
 	return c.login.mayEnd(c.status.hasServedFor(healthyAfter, c.now()))
 }
 
-// exitedOnPurpose reports whether the copy's processes have ended, and that is no crash. After a command has asked for
-// the end, any exit code will do.
+// exitedOnPurpose reports whether the copy's processes have ended after a logout, in a way that is no crash. If an
+// event's listener has logged out, as a restart command does, any exit code will do. Otherwise the code has to be 0.
 func (c *WorkerCopy) exitedOnPurpose() bool {
 	if !c.processes.haveEnded() || !c.mayEndAfterLogout() {
 		return false

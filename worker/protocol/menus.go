@@ -8,14 +8,14 @@ import (
 	"github.com/botnode/botnode/internal/origin"
 )
 
-// A click on a button has to reach the copy that wrote the button, because only that copy has its collector. So each
-// copy remembers the menus that it has written.
+// A click on a button has to reach the copy that wrote the button, because only that copy has the button's collector,
+// the listener that waits for its clicks. So each copy remembers the menus that it has written.
 
 const (
 	// menusPerGeneration is the size of each of the two maps in menus.
 	menusPerGeneration = 1 << 14
-	// menusInUseFor is how long after its last menu or click a copy expects another click. The time is needed because
-	// no add-on can see a game whose state is only in a map of the program.
+	// menusInUseFor is how long after its last menu or click a copy expects another click. The node has to go by time,
+	// because an add-on can't see every conversation: a game, say, may keep its state only in a map of the program.
 	menusInUseFor = 5 * time.Minute
 )
 

@@ -31,7 +31,8 @@ func (c *WorkerCopy) DropLink(conn Conn) {
 		return
 	}
 	if c.login.isLoggedOut() {
-		// Another process has logged out, so the copy is ending anyway. This one will finish no more events.
+		// Another process has logged out, so the copy is ending anyway. The process of this link finishes no more
+		// events.
 		c.endConnectionsOf(dropped)
 		return
 	}

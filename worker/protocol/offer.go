@@ -9,7 +9,7 @@ import (
 
 // A worker is started by way of an offer. Each supervisor keeps one copy offered in the replicated state, which means
 // "I would start this copy". The state picks an offered copy whenever it needs a new one: at the first start, after a
-// crash, or for a deploy. The supervisor then starts that copy, and offers the next.
+// crash, or for a deploy. The supervisor then starts that copy, and makes a new offer.
 
 const (
 	// After a copy has failed, the next offer waits for firstBackoff. The wait doubles with each failure, up to
@@ -138,8 +138,8 @@ func (s *Supervisor) makeOffer(state *fsm.State) {
 	}})
 }
 
-// withdraw is the step of a supervisor whose link has ended. It removes the offer first, and only then reports the
-// copies as ended. In the other order, the state would pick this offer to replace them.
+// withdraw is the step of a supervisor whose link has ended. It removes the supervisor's offer first, and only then
+// reports its copies as ended. In the other order, the replicated state would pick this offer to replace those copies.
 func (s *Supervisor) withdraw() {
 	if s.offer.id != 0 && s.call == nil {
 		s.call = s.host.propose(&fsm.UpdateCopy{ConsumerRef: s.ref, ID: s.offer.id, State: fsm.CopyGone})

@@ -6,14 +6,16 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Only the bot's owner can know whether two copies may serve at once. So the replicated state keeps copies apart unless
-// link.Settings.Overlap is set. It learns that setting from a copy's hazard (fsm.Hazard).
+// Only the bot's owner can know whether two copies may serve at once. So the replicated state lets only one copy serve
+// at a time, unless link.Settings.Overlap is set. The state learns that setting from a field of each copy, its hazard
+// (fsm.Hazard).
 //
-// Marking the offer as exclusive isn't enough, for two reasons. A copy that has a standby is not exclusive. And only
-// the hazard keeps the state from stopping a copy again and again in order to move it to a preferred node.
+// The offer has a similar field, fsm.Copy.Exclusive, but that isn't enough, for two reasons. It is false for a worker
+// that has a standby, even without overlap. And only the hazard keeps the state from stopping a copy again and again in
+// order to move it to a preferred node.
 
 // reportHazard proposes the hazard of a copy that has none yet, and reports whether the state has the hazard. No copy
-// is started before that, or its successor wouldn't wait for its end.
+// is started before its hazard is recorded, because its successor would otherwise not wait for its end.
 func (s *Supervisor) reportHazard(state *fsm.State, record *fsm.Copy) (recorded bool) {
 	if record.Hazard != (fsm.Hazard{}) || !state.Allows(fsm.KindReportHazard) {
 		return true
@@ -38,8 +40,9 @@ func (c *WorkerCopy) noteServingPredecessor(state *fsm.State) {
 	})
 }
 
-// mustNotSave reports whether the copy has to be killed instead of being asked to end. Many programs save their data
-// when they end. A copy that has only waited beside another one would overwrite that one's data with older data.
+// mustNotSave reports whether the copy has to be killed instead of being asked to end, so that its program saves
+// nothing. Many programs save their data when they end. A copy that has only waited while another copy served would
+// overwrite the other copy's data with the older data that it loaded at its start.
 func (c *WorkerCopy) mustNotSave() bool {
 	return c.startup.sawPredecessorServe && !c.status.hasServed && !c.settings.Overlap
 }

@@ -11,27 +11,30 @@ import (
 
 // Most bots read a value, await something, and save the value. That is safe while commands come as far apart as people
 // send them. It loses updates if all the events that have waited during a restart begin at once. So such a backlog is
-// paced: an event waits while a late event before it still has work left, but at most for the time that lay between the
-// two at Discord. If the backlog would then shrink more slowly than it has grown, the event waits half of that time.
+// paced: an event waits while an earlier event of the backlog still has work left, but at most for the time that lay
+// between the two events at Discord. The backlog should be worked off at least twice as fast as it built up. If the
+// whole wait would make it slower than that, the event waits only half as long.
 
 const (
-	// lateAfter is the delay from which an event is part of a backlog. The usual way through the cluster is shorter.
+	// lateAfter is the delay since Discord sent an event, from which the event counts as late, and so as part of a
+	// backlog. An event's usual way through the cluster takes less time.
 	lateAfter = 500 * time.Millisecond
 	// longestPaceWait bounds the wait, counted from the earlier event's beginning. The earlier event may itself be
 	// waiting for the later one, as a question waits for its answer.
 	longestPaceWait = time.Second
-	// paceSlack is how far a backlog may fall behind twice its original speed. It gives the events of a short backlog
-	// their whole waits.
+	// paceSlack is how far the catch-up may lag behind a replay of the backlog at twice the original speed, before the
+	// waits are cut to half. So the events of a short backlog get their whole waits.
 	paceSlack = time.Second
 	// shortestPaceWait lets events that came close together begin together, since each wait costs a step.
 	shortestPaceWait = 10 * time.Millisecond
-	// The waits are halved each time that catching up has taken as long as the outage did. These two constants bound
-	// that period. Halving happens after a long outage, or when Discord replays one shard after the other.
+	// Catching up may take long after a long outage, or when Discord replays one shard after the other. So the waits
+	// are halved after each period that is as long as the outage was. These two constants bound that period.
 	shortestHalvingPeriod = 5 * time.Second
 	longestHalvingPeriod  = 2 * time.Minute
 	// maxHalvings is the number of halvings after which events are no longer paced, so that a slow program catches up.
 	maxHalvings = 6
-	// longestLimitWait bounds the wait for a rate limit. A bot's usual answers have no longer limits.
+	// longestLimitWait is the longest rate limit that events wait for. The limits on a bot's usual answers reset
+	// sooner.
 	longestLimitWait = 10 * time.Second
 	// halvingsWithLimitWaits is the number of halvings after which events no longer wait for rate limits.
 	halvingsWithLimitWaits = 2
@@ -43,8 +46,8 @@ const (
 type pace struct {
 	catchUp *catchUp     // nil while the copy is in time
 	working []pacedEvent // the paced events that may have work left, the oldest first
-	// readAt is when the cluster read the last event whose id tells its time, and readDelay is how long that was after
-	// Discord had first sent it. Both are in milliseconds.
+	// readAt is when the cluster read the last message or interaction, whose id tells when Discord first sent it.
+	// readDelay is how long after that sending the cluster read it. Both are in milliseconds.
 	readAt, readDelay int64
 }
 
@@ -122,9 +125,10 @@ func (p *pace) reachedEnd(now Time) {
 	}
 }
 
-// noteRateLimit makes later events wait for a rate limit. Catching up uses up limits that the users themselves didn't
-// reach, and a quick command then waits for seconds between its read and its save. Libraries wait in queues of their
-// own, so the node can't tell which command waits, and assumes that each recent one does.
+// noteRateLimit makes later events wait for a rate limit. Catching up can use up a limit that the same commands would
+// not have reached at their original speed. A command that is usually quick then waits for seconds between reading a
+// value and saving it. Libraries wait for limits in queues of their own, so the node can't tell which command waits,
+// and assumes that each recent one does.
 func (p *pace) noteRateLimit(resetAfter time.Duration, now Time) {
 	if !p.isCatchingUp() || p.halvings(now) >= halvingsWithLimitWaits || resetAfter > longestLimitWait {
 		return
@@ -161,8 +165,9 @@ func (p *pace) earliestBeginning(sentAt int64, delay time.Duration, now Time) (e
 		return now-max(e.began, e.limitedUntil) >= longestPaceWait
 	})
 	halvings := p.halvings(now)
-	// An event may always wait for half of the time since the earlier one. A longer wait may only use up time that the
-	// catch-up has gained. So it ends when the event would be due if the backlog were replayed at a steady speed.
+	// An event may always wait for half of the time that lay between it and the earlier event at Discord. Longer waits
+	// have a deadline: the time at which the event would be due if the backlog were replayed at a steady speed. That
+	// speed is twice the original one for the whole wait, and the original one for a wait for a rate limit.
 	var atTwiceTheSpeed, atTheOriginalSpeed Time
 	if c := p.catchUp; c != nil {
 		sinceFirst := c.outage + (now - c.began) - delay // from the backlog's oldest event to this one, at Discord
@@ -172,7 +177,7 @@ func (p *pace) earliestBeginning(sentAt int64, delay time.Duration, now Time) (e
 		}
 	}
 	for _, earlier := range p.working {
-		// The time can run backwards, since the replay of each shard begins at the start of the outage.
+		// The later event may have been sent first, since the replay of each shard begins at the start of the outage.
 		apart := millis(sentAt - earlier.sentAt).Abs()
 		apart >>= halvings
 		half := min(apart/2, longestPaceWait)

@@ -57,7 +57,9 @@ func (c *WorkerCopy) checkBlocked() {
 		return
 	}
 	now := c.now()
-	if !c.supervisor.isFresh(c.host.at) { // the supervisor has paused the program, so this time doesn't count
+	// While the node isn't fresh, that is, not in contact with its cluster and up to date, the supervisor pauses the
+	// program. The program can't answer then, so that time doesn't count.
+	if !c.supervisor.isFresh(c.host.at) {
 		c.probe.sentAt = now
 		return
 	}

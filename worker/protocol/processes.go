@@ -17,8 +17,8 @@ const (
 // processes is what the node knows of the processes of a worker's copy.
 type processes struct {
 	state processState
-	// gotSIGTERM means that an add-on has reported a SIGTERM. It keeps the signal from its program until the copy has
-	// drained.
+	// gotSIGTERM means that an add-on has reported a SIGTERM. The add-on keeps the signal from its program until the
+	// copy has drained.
 	gotSIGTERM bool
 	// toldToStop means that the supervisor was told to end the processes.
 	toldToStop bool

@@ -9,7 +9,8 @@ import (
 )
 
 // A restart ends what the old copy has in memory: menus, forms, questions and music. So a restart waits for a quiet
-// moment, when none of them has been used for a while. It doesn't wait until none is open, which may never happen.
+// moment, when none of them has been used for a while. It doesn't wait until all of them are closed, because that may
+// never happen.
 
 // QuietAfter is how long nothing must have been used for a moment to count as quiet.
 const QuietAfter = 30 * time.Second

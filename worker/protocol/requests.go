@@ -12,8 +12,8 @@ import (
 var (
 	ErrStopped = errors.New("this worker process is being stopped")
 	ErrStandby = errors.New("this worker process is a standby, and may send only read requests until it takes over")
-	// ErrNotFresh means that the node doesn't know whether the copy has been replaced. The request has to wait, and
-	// its caller asks again.
+	// ErrNotFresh means that the node isn't fresh: it is out of contact with its cluster, or not up to date, and so
+	// doesn't know whether the copy has been replaced. The request has to wait, and its caller asks again.
 	ErrNotFresh = errors.New("the node isn't fresh")
 )
 

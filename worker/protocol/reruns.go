@@ -16,8 +16,9 @@ const (
 	// runFinal means that a second run would do harm or fail again: a listener waits for a user, has thrown, or ends
 	// the process. The event is reported as finished when its copy stops.
 	runFinal
-	// runFinalAndReported is runFinal for an event that is reported as finished at once. It may wait for its user for
-	// minutes, and if the node died meanwhile, nobody could report it any more.
+	// runFinalAndReported is like runFinal, but the event is reported as finished at once, without waiting for its copy
+	// to stop. Such an event may wait for its user for minutes. If the node died meanwhile, nobody could report it any
+	// more.
 	runFinalAndReported
 )
 
@@ -93,7 +94,8 @@ func (p rerunPolicy) isLastRun(e *Event) bool {
 		return true
 	}
 	copyStops := p.shutdown.phase != serving
-	// If a release on trial crashes, its events get another chance, at last in the release before it.
+	// If a newly deployed release crashes while it is on trial, its events run again. If it keeps crashing, they run in
+	// the previous release, to which the cluster goes back.
 	crashedOnTrial := p.releaseInDoubt && p.shutdown.isUnplanned()
 	if e.isFinal() && copyStops && !crashedOnTrial {
 		return true

@@ -40,8 +40,8 @@ func (c *copyBase) skip(e *fsm.Entry, workerWasDown bool) {
 	c.host.emit(Skipped{Copy: c.ID, Entry: e, WorkerDown: workerWasDown})
 }
 
-// isStaleForWorker is isStale with what else the node knows of a worker's answers: those that went through this node,
-// and those that reached Discord just before a node's deferral did.
+// isStaleForWorker is isStale for a worker. It also counts two kinds of first answer that the consumer may not have
+// recorded: one that went through this node, and one that reached Discord just before a node's deferral did.
 func (c *WorkerCopy) isStaleForWorker(v *view, e *fsm.Entry) bool {
 	answered := false
 	if in := c.interaction(e); in != nil {
@@ -61,8 +61,8 @@ func (c *WorkerCopy) skipIfStale(v *view, e *fsm.Entry) bool {
 
 // mayHaveUnseenDeferral reports whether an interaction looks stale, although another node may have deferred it. This
 // node may be seconds behind the log, and then has not applied the deferral's record yet. The copy holds such an event
-// until the node knows. Later events don't wait for it, or a steady stream of commands could keep the copy three
-// seconds behind for good.
+// until the node has applied all that was committed by the interaction's deadline. Later events don't wait for the held
+// event. If they did, a steady stream of commands could keep the copy three seconds behind for good.
 func (c *WorkerCopy) mayHaveUnseenDeferral(v *view, e *fsm.Entry) bool {
 	in := c.interaction(e)
 	if in == nil || !c.addons.reportEvents() || !v.consumer.Defers {

@@ -11,8 +11,8 @@ import (
 type startup struct {
 	// beganAt is when the program was started, or last logged out. The start timeout counts from then.
 	beganAt Time
-	// catchUpPing is the ping that follows the events which the copy must have read before it replaces an active copy.
-	// It is 0 until that ping is sent.
+	// catchUpPing is the number of the ping whose pong shows that the copy has caught up. It is sent after the events
+	// that the copy must have read before it replaces an active copy, and is 0 until then.
 	catchUpPing uint64
 	// announcedTakeover means that the add-ons were told that the copy serves.
 	announcedTakeover bool

@@ -8,8 +8,8 @@ import (
 
 // status follows what the replicated state says of a copy, and remembers when that changed.
 type status struct {
-	// state is the copy's state at the last step, and since is when the copy reached it. A lingering copy moves since
-	// forward while it has conversations, so that its drain timeout begins after them.
+	// state is the copy's state at the last step, and since is when the copy reached it. While a lingering copy has
+	// conversations, the field since is set to the time of each step, so that the drain timeout begins after them.
 	state fsm.CopyState
 	since Time
 

@@ -116,8 +116,8 @@ func (s *Stream) push(it Item) {
 
 // pushEvent queues an event of the journal.
 func (s *Stream) pushEvent(e *fsm.Entry, tag []byte) {
-	// When the bot begins a new session, Discord sends its guilds again. Libraries accept a guild that they know only
-	// if they believe it to be unavailable. So they are told that first.
+	// When the bot begins a new session, Discord sends its guilds again. A library accepts a guild that it knows
+	// already only if it believes the guild to be unavailable. So it first gets a GUILD_DELETE which says that.
 	if e.Type == discord.EventGuildCreate && string(jsonscan.Get(e.Raw, "unavailable")) == "false" {
 		raw := fmt.Appendf(nil, `{"id":"%d","unavailable":true}`, e.Guild)
 		s.push(Item{Entry: &fsm.Entry{Type: discord.EventGuildDelete, Guild: e.Guild, Raw: raw}, Tag: mutedTag})

@@ -41,7 +41,8 @@ func (v *view) deletesStub(e *fsm.Entry) bool {
 }
 
 // overtakesDrainingCopy reports whether the event at a position would run before an earlier event that another,
-// draining copy may not have begun yet.
+// draining copy may not have begun yet. A draining copy runs the events up to the position DrainLimit, and
+// consumer.Read is the position up to which events are reported as read.
 func (v *view) overtakesDrainingCopy(pos uint64) bool {
 	return slices.ContainsFunc(v.consumer.Copies, func(other fsm.Copy) bool {
 		drains := other.ID != v.me.ID && other.State == fsm.CopyDraining

@@ -14,9 +14,9 @@ const (
 	// joinWait is how long a request to join a voice channel counts as pending. Discord doesn't answer a request that
 	// it refuses.
 	joinWait = 10 * time.Second
-	// unsentJoinWait is how long a copy that loads beside the active one may have a request to join that is put off.
-	// After that the copy takes over although it is still loading: the program may be waiting for the connection, and
-	// libraries give up after some seconds.
+	// unsentJoinWait is how long a request to join may be put off while its copy is still loading beside the active
+	// copy. After that time the copy takes over although it has not loaded: its program may be waiting for the voice
+	// connection, and libraries give up on that after some seconds.
 	unsentJoinWait = 2 * time.Second
 )
 
@@ -27,7 +27,8 @@ type voice struct {
 
 	// searchedTo is the position up to which the journal was searched for voice events to send ahead.
 	searchedTo uint64
-	// sentAhead has the positions of the events that were sent ahead, each with the number of the ping that follows it.
+	// sentAhead has the positions of the voice events that the copy has got ahead of their turn (sendVoiceAhead). Each
+	// maps to the number of the ping that was sent after the event.
 	sentAhead map[uint64]uint64
 }
 
@@ -37,8 +38,8 @@ type voiceState struct {
 	joined bool
 	// pendingUntil is when a request to join that has gone to Discord counts as refused.
 	pendingUntil Time
-	// unsentJoin is the payload of a request to join that is put off until this copy serves, and no other copy has the
-	// guild. askedAt is when the program made that request.
+	// unsentJoin is the payload of a request to join that is put off until this copy serves, and no other copy keeps a
+	// voice connection in the guild. askedAt is when the program made that request.
 	unsentJoin []byte
 	askedAt    Time
 }
@@ -80,7 +81,7 @@ func (v *voice) noteRequest(guild discord.Snowflake, payload []byte, sent bool, 
 		}
 	}
 	v.set(guild, state)
-	v.searchedTo = 0 // the search has passed over this guild's events so far
+	v.searchedTo = 0 // search again, since earlier searches have skipped this guild's events
 }
 
 // noteJoinSent records that the request which was put off has gone to Discord.

@@ -32,7 +32,8 @@ func (c *WorkerCopy) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) 
 	return send
 }
 
-// mayJoin is false while Discord's answers to a request to join would be the events of another copy.
+// mayJoin reports whether the copy's request to join a voice channel may go to Discord now. It may not while another
+// copy would get Discord's answers to that request.
 func (c *WorkerCopy) mayJoin(guild discord.Snowflake) bool {
 	startsAlone := !c.settings.Overlap && !c.Standby
 	if !c.status.hasServed && !startsAlone {
@@ -116,7 +117,7 @@ func (c *WorkerCopy) releaseVoice(state *fsm.State) {
 }
 
 // drainLingeringCopyIn ends the lingering copy that has a guild's voice connection. This copy may have crashed because
-// its join had to wait for that one and timed out, and the next copy would crash in the same way.
+// its request to join had to wait for the lingering copy, and timed out. The next copy would crash in the same way.
 func (c *WorkerCopy) drainLingeringCopyIn(guild discord.Snowflake) {
 	for _, other := range c.host.workers {
 		if other.Ref == c.Ref && other.lingering.isLingering() && other.keepsGuildForVoice(guild) {

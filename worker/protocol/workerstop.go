@@ -119,7 +119,8 @@ func (c *WorkerCopy) suspects() []uint64 {
 	return c.rerunPolicy().suspects(&c.events, c.now())
 }
 
-// releaseSIGTERMs lets the processes that have had a SIGTERM act on it, unless the copy has to be killed instead.
+// releaseSIGTERMs lets the programs have the SIGTERMs that their add-ons have kept from them during the drain. It
+// doesn't if the copy has to be killed instead, so that its program can't save outdated data (mustNotSave).
 func (c *WorkerCopy) releaseSIGTERMs() {
 	if !c.mustNotSave() {
 		c.addons.releaseSIGTERMs(c.host)
@@ -148,7 +149,9 @@ func (c *WorkerCopy) reportExit() *Call {
 		Blameless: cause == causeOutside,
 	})
 	gone := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyGone}
-	if cause == causeDisconnected || cause == causeStartTimeout { // more is known now than fsm.CopyStopping has said
+	// For these two causes, the processes' exit status or last output explains the end better than the reason that was
+	// sent with fsm.CopyStopping.
+	if cause == causeDisconnected || cause == causeStartTimeout {
 		gone.Why = c.explainEnd()
 	}
 	return c.host.propose(gone)
