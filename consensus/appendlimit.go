@@ -22,8 +22,9 @@ const (
 // shortens req to the entries that it has sent.
 //
 // Raft reads up to maxEntries from the disk for each request. If only one portion of each request were sent, raft would
-// read large entries dozens of times. But a portion is followed by another only if no commit waits for its response,
-// that is, if its entries are committed already or are of an earlier term.
+// read large entries dozens of times. So further portions follow. But raft learns of the follower's progress only when
+// this method returns. So it returns at once after a portion that a commit may be waiting for: one whose last entry is
+// of the current term and isn't committed yet.
 //
 // If a later portion fails, raft is told of the portions that have arrived. Otherwise it would send them again, and
 // never get further on a network path that fails at the same point each time.

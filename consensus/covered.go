@@ -63,7 +63,8 @@ func (r *Raft) skipCovered(req *raft.AppendEntriesRequest) error {
 	if covered > 0 {
 		leaderTerm = req.Entries[covered-1].Term
 	}
-	// Terms never fall within a log. So in both cases the leader's log can't hold the snapshot's last entry.
+	// Terms never fall within a log. So the leader's log can't hold the snapshot's last entry if it has a higher term
+	// at or before that entry's index, or a lower term at or after it.
 	termRisesTooEarly := leaderIndex <= index && leaderTerm > term
 	termRisesTooLate := leaderIndex >= index && leaderTerm < term
 	if termRisesTooEarly || termRisesTooLate {
@@ -77,8 +78,9 @@ func (r *Raft) skipCovered(req *raft.AppendEntriesRequest) error {
 }
 
 // receiveSnapshot installs a leader's snapshot only if this node lacks the snapshot's last entry. A leader also sends a
-// snapshot when it has merely missed an answer. If that were installed, raft would go back to the snapshot's state and
-// members, and wouldn't look for later changes of members in the entries that it has already.
+// snapshot that isn't needed, when it has merely missed an answer. If such a snapshot were installed, raft would go
+// back to the snapshot's state and members, and wouldn't look for later changes of members in the entries that it has
+// already.
 func (r *Raft) receiveSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) error {
 	probe := &raft.AppendEntriesRequest{
 		RPCHeader: req.RPCHeader, Term: req.Term, PrevLogEntry: req.LastLogIndex, PrevLogTerm: req.LastLogTerm,
@@ -148,8 +150,8 @@ func (r *Raft) dropContradicted() error {
 }
 
 // tailLog is a log store that keeps the entries above a snapshot which raft has installed. Raft deletes the whole log
-// at that point, but still remembers where the log ended, and would then refuse all later entries. The entries that
-// tailLog keeps are those of a deposed leader, and the next entry replaces them.
+// at that point, but still remembers where the log ended, and would then refuse all later entries. Keeping the entries
+// does no harm: they are those of a deposed leader, and the present leader's next entry replaces them.
 type tailLog struct {
 	raft.LogStore
 	// snapshot returns the index of the newest snapshot.

@@ -18,8 +18,9 @@ const (
 	noticeSkew = 50 * time.Millisecond
 	// reportTimeout bounds one report to one voter.
 	reportTimeout = 300 * time.Millisecond
-	// drainMost bounds the wait until a dead leader's last messages have been read. The wait lasts that long if the
-	// leader is in fact alive, or only silent.
+	// drainMost bounds the wait until a dead leader's connections are drained, that is, until their last messages have
+	// been read. If the leader is in fact alive, or only silent, its connections stay open, and the wait lasts the
+	// whole of this time.
 	drainMost = 100 * time.Millisecond
 	// fireTimeout bounds the hand-over of TimeoutNow to raft's loop.
 	fireTimeout = 50 * time.Millisecond
@@ -225,8 +226,9 @@ func (e *elector) nextCheck() time.Duration {
 func (e *elector) step(graceOver bool) {
 	leader := e.r.Leader()
 	if !leader.Known || leader.ID == e.r.opts.ID || !e.leaderGone(leader) {
-		// While this node has a leader, it drops the reports of others. By the time of a real loss those reports may be
-		// stale, and two nodes would expect to win. The others will answer this node's own report with fresh ones.
+		// While this node has a leader, it drops the reports of others. By the time that it loses the leader, those
+		// reports may be outdated, and two nodes could each expect to win. Nothing is lost: when this node sends its
+		// own report, the others answer with their current ones.
 		e.grace = nil
 		e.lost = loss{}
 		clear(e.reports)

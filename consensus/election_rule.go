@@ -3,9 +3,9 @@ package consensus
 // This file holds the rule of the fast election, without time and network.
 //
 // A follower that sends itself Raft's TimeoutNow message stands for election at once, and leads within milliseconds. If
-// two followers do so together, they split the vote, and take longer than a normal election. On a leader or a non-voter
-// the message does harm. So the voters that have lost the leader exchange their log positions, and only the certain
-// winner starts an election.
+// two followers do so together, they split the vote, and take longer than a normal election. A leader or a non-voter
+// must not get the message at all. So the voters that have lost the leader tell each other how far their logs go, and
+// only the one that is certain to win starts an election.
 
 // report says that a voter lost its leader, and how far the voter's log goes.
 type report struct {

@@ -2,8 +2,9 @@ package consensus
 
 import "time"
 
-// gatherFor is how long the leader holds a shared entry back. Nodes send their shared entries at the same moments by
-// their own clocks, so this time covers the differences between their clocks and timers.
+// gatherFor is how long the leader holds back a shared entry, which is one given to ProposeShared. Nodes send their
+// shared entries at the same moments by their own clocks, so this time covers the differences between their clocks and
+// timers.
 const gatherFor = 3 * time.Millisecond
 
 // ProposeShared is Propose for an entry that entries of other nodes are about to follow. The entry waits for them until

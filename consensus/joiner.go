@@ -6,10 +6,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// joinerStable is a store for raft's votes that keeps a joining node from electing itself. If the cluster's founder has
-// lost its disk and joins again, it gets the log from the beginning, where it is the only voter. If it lost the leader
-// just then, it would lead a second cluster. Raft has no switch to turn elections off, but it counts no vote that it
-// can't store. So this store refuses the vote.
+// joinerStable is a store for raft's votes that keeps a joining node from electing itself. If the node that founded the
+// cluster has lost its disk and joins again, it gets the log from the beginning. The first entries of the log name that
+// node as the only voter. If it lost the leader while it had only those, it would elect itself, and lead a second
+// cluster. Raft has no switch to turn elections off, but it counts no vote that it can't store. So this store refuses
+// the vote.
 type joinerStable struct {
 	raft.StableStore
 	r *Raft

@@ -160,7 +160,7 @@ func (f *Offline) Found(snap Snapshot, addr string, index, term uint64) error {
 		return fmt.Errorf("can't list snapshots: %w", err)
 	}
 	if !done {
-		// Create needs a transport only to encode addresses
+		// Create needs a transport only to encode addresses.
 		_, trans := raft.NewInmemTransport(raft.ServerAddress(addr))
 		sink, err := f.store.Snapshots.Create(raft.SnapshotVersionMax, index, term, conf, 1, trans)
 		if err != nil {

@@ -79,8 +79,9 @@ type Timeouts struct {
 	// Commit is how soon an idle leader sends a new commit index (up to twice as long) if the immediate notification
 	// was lost. A short timeout costs CPU time constantly.
 	Commit time.Duration
-	// Pace is how long a follower needs no heartbeat after it has accepted a request. With 0 it gets all of raft's
-	// heartbeats, about seven within the time of Heartbeat.
+	// Pace saves heartbeats. Once a follower has accepted any request, the leader sends it no heartbeat until Pace
+	// after it sent that request. With 0 the follower gets all of raft's heartbeats, about seven within the time of
+	// Heartbeat.
 	Pace time.Duration
 	// Silence is how long a follower hears nothing of its leader before it begins a fast election; 0 means never. It
 	// should be well below Heartbeat: raft's own timer, which is checked at random times, then remains the fallback.
@@ -131,18 +132,21 @@ type Options struct {
 	Timeouts Timeouts
 	// RPCTimeout bounds one Raft request (default 5 s); a large one gets more, as long as its bytes keep moving.
 	RPCTimeout time.Duration
-	// EstablishTimeout is how long a new leader waits for its barrier before it transfers the leadership (default 4 x
-	// Timeouts.Election).
+	// EstablishTimeout is how long a new leader waits until it has applied all earlier entries (see Raft.Barrier),
+	// before it transfers the leadership (default 4 x Timeouts.Election).
 	EstablishTimeout time.Duration
-	// StoreTimeout is how long one write to the log store may take before the guard calls Fatal (default 5 s).
+	// StoreTimeout is how long one write to the log store may take (default 5 s). If it takes longer, the disk counts
+	// as hanging, and Fatal is called.
 	StoreTimeout time.Duration
 	// StallTimeout is how long a leader's proposals may make no progress before it steps down (default 7 s, which is
 	// longer than a request or a write may take).
 	StallTimeout time.Duration
 
 	// SnapshotBytes is the most new log between two snapshots (default 256 MiB). A snapshot is due earlier once the new
-	// log is four times the size of the last snapshot, and at least 16 MiB. A starting node is of no use to a majority
-	// until it has applied all entries above its snapshot.
+	// log is four times the size of the last snapshot, and at least 16 MiB.
+	//
+	// The bound keeps restarts short. A node that starts has to apply all entries above its snapshot, and until then it
+	// doesn't help the others to form a majority.
 	SnapshotBytes int64
 	// Paced reports whether Timeouts.Pace applies now. It must not block. Nil means always.
 	Paced func() bool
@@ -173,7 +177,7 @@ type Options struct {
 	// Metrics may be nil.
 	Metrics Metrics
 
-	// wrapLog injects faults below the guard, in tests.
+	// wrapLog wraps the log store, so that tests can make its writes fail or hang.
 	wrapLog func(raft.LogStore) raft.LogStore
 	// leastLog is the minimum of new log that triggers a snapshot, however small the state is.
 	leastLog int64

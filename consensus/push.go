@@ -80,7 +80,8 @@ func (p *pusher) answered(
 		at = req.Entries[n-1].Index
 		term = req.Entries[n-1].Term
 	}
-	if req.Term != peer.acked.Term || at >= peer.acked.PrevLogEntry { // else a newer request overtook this one
+	// Skip the response if that to a newer request has come first.
+	if req.Term != peer.acked.Term || at >= peer.acked.PrevLogEntry {
 		peer.acked = *req
 		peer.acked.Entries = nil
 		peer.acked.PrevLogEntry = at

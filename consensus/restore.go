@@ -128,8 +128,9 @@ func (r *Raft) endUncommitted(index, term uint64) error {
 // restore that will fail, whose high index says nothing about the entries below it.
 func (r *Raft) snapshotCommitted() bool { return r.store.Snapshots.Reach() <= r.CommitIndex() }
 
-// applyPending proposes an empty entry after a failed restore, so that pending entries are applied. Raft has reported
-// them as aborted, and applies them only together with an entry that a caller waits for.
+// applyPending proposes an empty entry after a failed restore, so that the entries which were pending at the restore
+// are applied. Raft has reported those entries as aborted, and applies them only when a later entry that has a waiting
+// caller is committed.
 func (r *Raft) applyPending() { r.proposals.propose(nil) }
 
 // restoreGap is how far above the leader's log a restored state is put. An absent node may have a longer log than the
@@ -285,9 +286,9 @@ func (r *Raft) wasCommitted(index uint64) bool {
 // othersHaveQuorum reports whether the other voters could have elected a leader without this node. c is the
 // configuration at the restore, during which members don't change.
 //
-// The others can't elect a leader if this node is the only voter, or one of two. Its restored snapshot is valid then.
-// Either this node leads again, and the others install the snapshot. Or the new leader already has the snapshot, since
-// this node votes for no candidate without it.
+// The others can't elect a leader if this node is the only voter, or one of two. In that case this node's restored
+// snapshot is valid, whoever leads next. If this node leads again, the others install the snapshot. If the other voter
+// leads, it has the snapshot already, since this node votes for no candidate without it.
 func (r *Raft) othersHaveQuorum(c raft.Configuration) bool {
 	voters := 0
 	others := 0

@@ -161,7 +161,7 @@ func (r *Raft) Rest(ctx context.Context) error {
 }
 
 // snapshotAfter returns how many bytes of new log trigger the next snapshot: four times the size of the last one,
-// within bounds, so that such snapshots add a quarter to the log's writes.
+// within bounds. So the snapshots write about a quarter as many bytes to the disk as the log does.
 func (r *Raft) snapshotAfter() int64 {
 	return min(max(4*r.lastSnapshot(), r.opts.leastLog), r.opts.SnapshotBytes)
 }

@@ -15,7 +15,7 @@ var ErrStalled = errors.New("the leader has stopped committing Raft log entries"
 
 const (
 	// stallSteps is the number of checks in a StallTimeout. Checks are counted instead of time, so that a pause of the
-	// process costs only one.
+	// process counts as only one check, however long it is.
 	stallSteps = 35
 	// fatalStalls is how many StallTimeouts a leader may stay stalled in one term before its process ends.
 	fatalStalls = 5
@@ -69,7 +69,8 @@ func (r *Raft) advance(awaited uint64) (now advance, waiting bool) {
 		if !s.Voter {
 			continue
 		}
-		// A long transfer is no reason to wait if this node is the one that hangs.
+		// A long transfer to a voter explains the lack of progress only if this node has applied all that is committed.
+		// Otherwise this node's state machine may be what hangs.
 		if all[s.ID].receivesMuch(r.opts.RPCTimeout) && r.applied() {
 			return now, false
 		}

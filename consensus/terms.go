@@ -56,8 +56,9 @@ func (s *support) before(term uint64) time.Time {
 }
 
 // Vouch reports whether this node is still in a term, and records that it supports the term's leader. A node that has
-// sent its term to the leader calls Vouch before it relies on the answer, so that a later leader learns of that: see
-// Vouched and EarlierTermsEnded.
+// sent its term to the leader calls Vouch before it relies on the answer. The leader may have counted that request as
+// the node's support (see Vouched), and a later leader has to learn how long such support lasted (see
+// EarlierTermsEnded).
 //
 // Vouch reports false while the node's state may come from an earlier leader's failed restore.
 func (r *Raft) Vouch(term uint64) bool {
@@ -69,9 +70,10 @@ func (r *Raft) Vouch(term uint64) bool {
 	return snapshotTerm == term || r.snapshotCommitted()
 }
 
-// Vouched reports whether this node certainly led in term at the moment when the voter id sent that term as its own.
-// That is known without asking anybody if the two nodes are a majority, because neither had voted in a later term by
-// then. If Vouched reports false, the caller asks VerifyTerm.
+// Vouched is called on a leader that has got a request in which the voter id names term as its own. It reports whether
+// this node certainly led in that term when the request was sent. That is known without asking anybody if the two nodes
+// are a majority of the voters: neither had voted in a later term by then, so no later leader existed. If Vouched
+// reports false, the caller asks VerifyTerm.
 func (r *Raft) Vouched(id string, term uint64) bool {
 	if id == r.opts.ID || !r.verify.recent(2*r.opts.Timeouts.Pace) {
 		return false // a leader whose main loop hangs must still stop answering

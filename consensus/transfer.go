@@ -77,8 +77,8 @@ func (r *Raft) AwaitCurrent(ctx context.Context, ids ...string) (string, error) 
 	begun := time.Now()
 	last := r.LastIndex()
 	limit := r.opts.Timeouts.Heartbeat
-	// Propose an empty entry, because an idle leader would send nothing to confirm before its commit timeout. That
-	// needs a goroutine, since the proposal may have to wait for room.
+	// Propose an empty entry, so that the followers get a request by which they can confirm their logs. An idle leader
+	// would send none until its commit timeout. The proposal runs on a goroutine, since it may have to wait for room.
 	r.spawn(&r.wg, func() { r.proposals.propose(nil) })
 	for {
 		all := r.Progress()

@@ -131,8 +131,8 @@ func (w *wire) received(rpc raft.RPC) {
 
 // SetHeartbeatHandler sets raft's handler that answers heartbeats outside the main loop, which may be waiting for the
 // disk. The handler gets only heartbeats of the term in which this node follows. All other heartbeats go through the
-// main loop, because they change the term. If the handler did that, a main loop that is about to lead wouldn't notice.
-// It would continue under its successor's term, and logs would diverge (hashicorp/raft issue 695).
+// main loop, because they change the term. If the handler changed the term while the main loop was about to lead, the
+// loop wouldn't notice. It would lead under its successor's term, and logs would diverge (hashicorp/raft issue 695).
 func (w *wire) SetHeartbeatHandler(f func(raft.RPC)) {
 	w.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		w.received(rpc)

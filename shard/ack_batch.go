@@ -7,8 +7,9 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// ackBatch collects the acknowledgements of runs without reads or writes while the run queue has more runs. The
-// handlers of an entry then share one command, which every node has to decode and apply.
+// ackBatch collects acknowledgements, which tell the cluster that a handler has finished an entry of the journal. It
+// takes those of runs that have neither read nor written the key-value store, for as long as more runs wait in the run
+// queue. The handlers of one entry then share one command, so every node has fewer commands to decode and apply.
 type ackBatch struct {
 	mu    sync.Mutex // guards what follows
 	acks  []entryAck

@@ -15,9 +15,10 @@ type batchingProposer interface {
 	FlushRiders()
 }
 
-// acknowledgeLater is like acknowledge, for an entry whose lane may go on before the acknowledgement is applied. The
-// command waits to share a log entry with others, instead of costing one of its own. If the node dies in those
-// milliseconds the entry runs again, as it would have if the node had died a moment earlier.
+// acknowledgeLater is like acknowledge, for an entry whose lane (its queue of ordered runs) may go on before the
+// acknowledgement is applied. The command waits to share a log entry with others, instead of costing one of its own. If
+// the node dies during that wait of a few milliseconds, the entry's handlers run again, as they would have if the node
+// had died a moment earlier.
 func (d *dispatcher) acknowledgeLater(e protocol.EntryKey, generation uint64, cmd fsm.Command) {
 	r, ok := d.m.o.Proposer.(batchingProposer)
 	if !ok {
@@ -46,7 +47,7 @@ func (m *Manager) ackAwaited(e *fsm.Entry) bool {
 // ackGrace is how long a stopping node waits for its last acknowledgements.
 const ackGrace = 500 * time.Millisecond
 
-// flushAcks commits the held-back acknowledgements when the node stops, or their handlers would run again.
+// flushAcks commits the held-back acknowledgements when the node stops. Otherwise their handlers would run again.
 func (d *dispatcher) flushAcks() {
 	limit := time.After(ackGrace)
 	for d.deferredAcks.Load() > 0 && d.m.Fresh() {

@@ -62,11 +62,12 @@ const (
 	backlogFull               // it has reached the bound
 )
 
-// levelOf returns a backlog's new level, given the previous one. paused means that a shard isn't being read. If the
-// backlog is small, the cause of such a pause is that guilds are being cached, which ends by itself.
+// levelOf returns a backlog's new level, given the previous one. paused means that a shard isn't being read. A pause
+// counts as a full backlog only if the backlog is above half of the bound. With a smaller backlog, the pause is caused
+// by guilds that are being cached, and ends by itself.
 //
-// A level is left only well below the size at which it was reached. Handlers that are catching up let events in again
-// and again, and that needn't be logged each time.
+// A level is left only well below the size at which it was reached. Otherwise the level would change, and be logged,
+// each time that handlers which are catching up make room for a few more events.
 func levelOf(was backlogLevel, bytes, bound int64, paused bool) backlogLevel {
 	if bound <= 0 {
 		return backlogFits

@@ -8,8 +8,9 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// Waking a goroutine costs more than handling an event. So while a shard's batch of events waits to be proposed anyway,
-// the owner loop wakes only for urgent inputs, and takes the other inputs from its queue when the batch is due.
+// A shard's events are proposed in batches, and a batch waits a short time for more events. Waking a goroutine costs
+// more than handling an event. So during that wait, the owner loop wakes only for urgent inputs. It takes the other
+// inputs from its queue when the batch is due.
 
 // canWait reports whether an input may stay in the owner loop's queue until the batch is due.
 func canWait(in protocol.Input) bool {

@@ -14,7 +14,7 @@ const longestPause = 15 * time.Minute
 // deadlineContext is the context of a handler's invocation. It is like context.WithDeadline, but its deadline can be
 // put off, and its time can be paused while the handler waits for Discord's rate limits.
 type deadlineContext struct {
-	parent context.Context //nolint:containedctx // it is one
+	parent context.Context //nolint:containedctx // this type is itself a context
 
 	mu     sync.Mutex // guards what follows
 	timer  *time.Timer
@@ -24,7 +24,7 @@ type deadlineContext struct {
 	paused time.Duration // the sum of the finished pauses
 	err    error         // why the context has ended, unless only its parent has
 	// inner is made on first use. Most runs never use their context.
-	inner  context.Context //nolint:containedctx // it is one
+	inner  context.Context //nolint:containedctx // this type is itself a context
 	cancel context.CancelCauseFunc
 }
 
@@ -182,9 +182,9 @@ func (x *execution) extender(ctx *deadlineContext) func(time.Duration) {
 	}
 }
 
-// outOfTime reports whether the invocations so far leave no time for another after a conflict. If IsFinal has told the
-// handler that its failure is final, the handler gets another invocation anyway. It may have written a refund because
-// of that answer, and the conflict would discard the refund for good.
+// outOfTime reports whether the handler's invocations so far leave no time for another one after a conflict. There is
+// one exception: if IsFinal has told the handler that its failure is final, the handler always gets another invocation.
+// It may have acted on that answer, for instance by writing a refund, and the conflict has discarded that write.
 func (x *execution) outOfTime() bool {
 	if x.promisedEnd.Load() {
 		return false

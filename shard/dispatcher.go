@@ -128,8 +128,8 @@ func (d *dispatcher) run() {
 		case <-d.mail.wake:
 		case <-timer.C:
 		}
-		// Read freshness before the mail. If the node is fresh, the mail then includes every change that took entries
-		// from it while it was silent.
+		// Check whether the node is fresh (a leader has answered it recently) before taking the mail. If it is fresh,
+		// the mail then includes every change by which the node has lost entries while it was out of contact.
 		fresh := d.m.Fresh()
 		for _, in := range d.mail.take() {
 			d.handleInput(in)
@@ -248,8 +248,8 @@ func (d *dispatcher) startReady() {
 	}
 	generation := d.m.generation()
 	if generation != d.lanes.Generation() {
-		// Positions may belong to other events now. The lanes are stale, and the log will refuse the acknowledgements
-		// of active runs.
+		// The state has been restored, so the positions in the lanes may belong to other events now. Rebuild the lanes.
+		// The log will refuse the acknowledgements of the runs that are still active.
 		d.handleInput(dispatchInput{restored: true})
 	}
 	var yields []*fsm.Yield

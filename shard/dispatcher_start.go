@@ -11,8 +11,9 @@ import (
 // startAtOnce is how many runs of timers begin before startTimers yields the processor to other goroutines.
 const startAtOnce = 8
 
-// start finds executors, the goroutines that execute runs. An interaction gets an executor of its own, and so does a
-// timer, but a timer for which nobody waits is left to startTimers. Other events go through the run queue.
+// start finds executors, the goroutines that execute runs. The run of an interaction gets an executor of its own at
+// once. So does the run of a timer, except that a timer for which no person waits first goes to startTimers, which
+// starts a few at a time. The runs of other events go through the run queue.
 func (d *dispatcher) start(runs []*execution) {
 	events := runs[:0]
 	for _, x := range runs {

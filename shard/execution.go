@@ -146,8 +146,9 @@ func (x *execution) abandon(inv *invocation) {
 	x.fail(errDeadline)
 }
 
-// excused reports whether an error is not the handler's fault. A node that has lost its leader restarts the entry
-// once a leader answers; a new runner starts it from scratch.
+// excused reports whether an error is not the handler's fault: this node has lost contact with the leader, is stopping,
+// or is no longer the entry's runner. In the first case it runs the entry again once a leader answers. Otherwise the
+// next runner runs the entry from the beginning.
 func (x *execution) excused(err error) bool {
 	cause := context.Cause(x.ctx)
 	return errors.Is(err, ErrNotFresh) || errors.Is(cause, ErrNotFresh) || errors.Is(cause, ErrNotRunner) ||
@@ -212,8 +213,9 @@ func truncate(s string, n int) string {
 	return s
 }
 
-// handle runs the handler, and reruns it after conflicts until its time is used up. plain means that the
-// acknowledgement depends on no reads: it can't conflict, so it counts as done once it is in flight.
+// handle runs the handler, and runs it again after each conflict until its time is used up. A conflict means that a key
+// which the handler has read was changed before the commit. plain means that the handler has neither read nor written a
+// key. Its acknowledgement then can't conflict, and counts as done once it is proposed.
 func (x *execution) handle() (plain bool, err error) {
 	var out Outcome
 	name := x.run.Handler
@@ -334,7 +336,7 @@ func (x *execution) conflictBackoff(try int) error {
 func (x *execution) commit(cmd fsm.Command) (fsm.Result, error) {
 	b := fsm.Encode(x.generation, cmd)
 	for {
-		// Not bounded by x.ctx: that also ends when this very command is applied here.
+		// The wait isn't bounded by x.ctx, because applying this very command on this node also ends x.ctx.
 		res, err := x.d.m.submitAndWait(b)
 		if err == nil || errors.Is(err, ErrTooLarge) || errors.Is(err, errStopping) {
 			return res, err

@@ -133,7 +133,8 @@ func (q *runQueue) take(last *execution) (x *execution) {
 	return x
 }
 
-// reported has the dispatcher's loop woken for a report in its mail, at the latest when the last queued run is taken.
+// reported notes that the dispatcher's loop has a run's report in its mail. The loop is woken for it as soon as no run
+// waits in the queue.
 func (q *runQueue) reported() {
 	q.mu.Lock()
 	q.unread = true

@@ -9,11 +9,12 @@ import (
 )
 
 // This file measures how long a failover leaves a shard without events. That silence begins when the old owner stops
-// serving the shard, which is before the Grant. How the new owner finds that time depends on the old owner:
+// serving the shard, which is before the Grant (the command that gives the shard to the new owner). How the new owner
+// finds that time depends on what has happened to the old owner:
 //
 //   - If the old owner is dead or unreachable, the Observer knows since when.
-//   - If it lives and doesn't reach Discord, the move is announced, and the move's target asks it.
-//   - If it lives and the leader doesn't hear it, the leader has waited for Timing.Unheard.
+//   - If it is alive and doesn't reach Discord, the new owner asks it, as soon as the leader announces the move.
+//   - If it is alive and the leader doesn't hear from it, the silence began at least Timing.Unheard before the Grant.
 
 // silentFor is an owner's answer to msgSilent.
 type silentFor struct {

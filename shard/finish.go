@@ -15,8 +15,8 @@ var ErrFinishing = errors.New("this node is stopping, so the step is left to the
 // untilStopped is for how long such a run is postponed: longer than any stop takes.
 const untilStopped = 24 * time.Hour
 
-// FinishRuns waits for the runs that are in progress, and returns how many of them outlast ctx. The node must stop
-// afterwards: other runs still begin, but no step does.
+// FinishRuns waits for the runs that are in progress, and returns how many of them outlast ctx. From this call on, new
+// runs still begin, but no run may begin a step. So the node must stop afterwards.
 func (m *Manager) FinishRuns(ctx context.Context) (left int) {
 	m.disp.finishing.Store(true)
 	active := make(chan []*execution, 1)

@@ -14,9 +14,9 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// A node is fresh for Timing.Fresh after it has sent a request that the leader answered. Only a fresh node starts
-// handlers and writes to Discord. So the leader can safely give away the shards of a node that it hasn't answered for
-// longer than that.
+// A node keeps asking the leader whether it still leads. The node is fresh for Timing.Fresh after it has sent such a
+// request, if the leader has answered it. Only a fresh node starts handlers and writes to Discord. So the leader can
+// safely give away the shards of a node that it hasn't answered for longer than Timing.Fresh.
 
 // freshUntil returns the time until which this node may act. Only answers to requests for freshness count, because the
 // leader records those, and judges by them when a silent node has stopped acting. The answer to a proposal also proves
@@ -126,10 +126,10 @@ func (m *Manager) Waiting() []string {
 	return nil
 }
 
-// catchUp waits until this node has applied what the leader had applied when it answered. A node that continues after a
-// pause gets the answer before it learns of the Grants made meanwhile. With its stale state it would resume sessions
-// that other nodes own by now. A node that is still fresh needn't wait, since the leader gives none of its shards away
-// without its knowledge.
+// catchUp waits until this node has applied what the leader had applied when it answered. A node whose process was
+// suspended gets the answer before it learns that its shards were given away meanwhile. Without the wait it would
+// resume sessions that other nodes own by now. A node that is still fresh needn't wait, since the leader gives none of
+// its shards away without its knowledge.
 func (m *Manager) catchUp(ctx context.Context, answer []byte) error {
 	index, n := binary.Uvarint(answer)
 	if n <= 0 {

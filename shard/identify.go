@@ -21,8 +21,9 @@ func identifyOf(b *fsm.Bot, k fsm.ShardKey) gateway.Identify {
 	}
 }
 
-// identify returns a shard's IDENTIFY payload. The intents come from the Owner, which records the same value with
-// READY, so they must not be reread from the state.
+// identify returns a shard's IDENTIFY payload, with the given intents in place of the configured ones. The shard's
+// protocol.Owner, which decides about the shard's connection, has chosen these intents, and commits the same value with
+// the session's READY. If they were read from the state again here, the two values could differ.
 func (m *Manager) identify(ref fsm.ShardRef, intents uint64) (p gateway.Identify) {
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		if b := s.Bot(ref.Bot); b != nil {

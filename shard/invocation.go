@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// invocation is one call of a handler. A run has several if its reads conflict.
+// invocation is one call of a handler. A run has several if keys that the handler has read change before the commit.
 type invocation struct {
 	handler string
 	since   time.Time

@@ -163,8 +163,8 @@ const infoTimeout = 5 * time.Second
 const infoHedgeDelay = time.Second
 
 // gatewayInfo asks Discord for a bot's gateway information, through another node if this one doesn't reach Discord.
-// Otherwise a leader that is cut off from Discord would give no permits, though the other nodes could use them. A
-// rejection by Discord is final, since every node would get the same.
+// Otherwise a leader that is cut off from Discord would give no permits to IDENTIFY, though the other nodes could use
+// them. If Discord itself rejects the request, no other node is asked, since each would get the same answer.
 func (m *Manager) gatewayInfo(ctx context.Context, b *BotOptions) (GatewayInfo, error) {
 	own, cancel := context.WithTimeout(ctx, infoTimeout)
 	info, err := b.Info(own)

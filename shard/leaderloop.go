@@ -15,8 +15,9 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// A leader also plans when nothing has changed, since some of its rules depend on time. It does so once per pause.Beat.
-// Shortly before a timer or schedule is due, and for activeFor after the loop was woken, it does so once per planEvery.
+// The leader's loop plans, that is, applies the leader's rules to the state, after each change. It also plans when
+// nothing has changed, since some of the rules depend on time. That is usually once per pause.Beat. It is once per
+// planEvery shortly before a timer or schedule is due, and for activeFor after the loop was woken.
 const (
 	planEvery = 50 * time.Millisecond
 	activeFor = 6 * time.Second // spans the wait between two permits
@@ -28,10 +29,11 @@ type leaderLoop struct {
 	wake    chan struct{} // holds a token if there may be something to plan
 	changed chan struct{} // holds a token after a change of leadership
 	wokenAt protocol.Time // when the loop was last woken; only run uses it
-	// permits outlives the terms, and is kept up to date while this node follows. Only run uses it.
+	// permits is kept from one term to the next, and is kept up to date while this node follows. Only the method run
+	// uses it.
 	permits protocol.PermitHistory
-	// replaced is set when a snapshot replaces the state, and cleared when permits has been told. Both happen with the
-	// state locked.
+	// replaced is set when a snapshot replaces the state, and cleared when observePermits has reset permits because of
+	// that. Both happen with the state locked.
 	replaced atomic.Bool
 
 	// mu guards what follows. It is held for a step of the rules, but never while a proposal waits for room: requests
@@ -203,11 +205,12 @@ func (l *leaderLoop) update(f func(*protocol.Leader)) error {
 // shards like a silent one.
 const maxLag = 4 * time.Second
 
-// handleFresh decides whether a node's request for freshness is answered; nil means that it is. This node must be known
-// to have led at some time after the request was sent. Either the term in the request proves that (see
-// Cluster.Vouched), or a round of verification that begins after the request arrived. Both count only for the term of
-// the current Leader. Otherwise a node that was deposed and reelected could answer without having applied the Grants
-// made in between.
+// handleFresh decides whether a node's request for freshness is answered; nil means that it is. The answer lets the
+// sender act for Timing.Fresh, so this node must be sure that it was still the leader when the request was sent, or
+// later. Either the term in the request proves that (see Cluster.Vouched), or this node verifies its leadership now.
+//
+// Both proofs count only for the term in which the current protocol.Leader was made. Otherwise a node that was deposed
+// and reelected could answer without having applied the Grants that another leader has made in between.
 func (l *leaderLoop) handleFresh(ctx context.Context, msg message) error {
 	node := msg.Node
 	l.mu.Lock()
@@ -226,7 +229,9 @@ func (l *leaderLoop) handleFresh(ctx context.Context, msg message) error {
 		return fmt.Errorf("node %s is %v behind in applying the Raft log", node.ID, lag.Round(time.Second))
 	}
 	stuck := false
-	if msg.Quiet { // only then: the answer to a fresh node mustn't wait for the state's lock
+	// Only the request of a node that isn't fresh needs this check. The answer to a fresh node mustn't wait for the
+	// state's lock.
+	if msg.Quiet {
 		l.m.o.Machine.View(func(_ uint64, s *fsm.State) { stuck = protocol.OwnsAShard(s, node) })
 	}
 	l.mu.Lock()
@@ -321,7 +326,7 @@ func (l *leaderLoop) perform(led *protocol.Leader, term uint64, actions []protoc
 	for _, a := range actions {
 		switch a := a.(type) {
 		case protocol.LeaderPropose:
-			// In order: a Down before the Grants that follow from it.
+			// The proposals keep their order, so that a node's Down comes before the Grants that give its shards away.
 			l.m.leadSubmit(term, fsm.Encode(a.Generation, a.Cmd), func(r fsm.Result, err error) {
 				l.handleResult(a, r, err)
 			})

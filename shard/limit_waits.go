@@ -11,8 +11,9 @@ const (
 	// maxUrgentWaits is how many waiting requests of one run count as urgent at a time. More would hold up the urgent
 	// requests of other runs.
 	maxUrgentWaits = 20
-	// maxExcusedDeaths is how many deaths of its runners an entry is excused for because its run was waiting for
-	// Discord. After that it stays marked while it waits, since another goroutine of its handler may be the cause.
+	// maxExcusedDeaths bounds how often the nodes that run an entry may die before aloneMark stops taking the entry's
+	// mark off. After that many deaths the entry stays marked while it waits for Discord, since another goroutine of
+	// its handler may be the cause.
 	maxExcusedDeaths = 10
 )
 
@@ -62,9 +63,10 @@ func (x *execution) promote() {
 	}
 }
 
-// aloneMark takes the log's mark that an entry runs alone off while the entry's run waits for Discord. An entry runs
-// alone when it is suspected of crashing its runners, and is given up if its runner dies while it is marked. But a run
-// that only waits can't be the cause of a crash.
+// aloneMark keeps an entry from being blamed for a crash while its run only waits for Discord. An entry that is
+// suspected of crashing the nodes that run it is marked in the log, and runs alone. If its node dies while the entry is
+// marked, the entry is given up. But a run that only waits can't be the cause of a crash. So aloneMark takes the mark
+// off for the time of each request.
 type aloneMark struct {
 	x *execution
 

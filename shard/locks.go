@@ -18,8 +18,9 @@ var ErrLockLost = errors.New("this process no longer holds the lock")
 // errReleased is the cause of a lock's end when its holder released it.
 var errReleased = errors.New("the lock was released")
 
-// lockPollInterval is how often held and awaited locks are polled. A node that has lost its leader sees no changes, and
-// must notice within a quarter of Fresh, which is the leader's margin before it frees the node's locks.
+// lockPollInterval is how often held and awaited locks are polled. A node that has lost its leader sees no changes of
+// the state, so only polling tells it to give its locks up. The leader frees those locks a quarter of Timing.Fresh
+// after the node's freshness has ended, and the node must have noticed by then.
 const lockPollInterval = 50 * time.Millisecond
 
 // lockID names a lock of a bot.
@@ -28,7 +29,7 @@ type lockID struct{ bot, name string }
 // Held is a named lock that this process holds. Its context ends when the lock
 // is lost or released.
 type Held struct {
-	// Fence is the number of this acquisition: see fsm.LockState.
+	// Fence is a number that rises with each acquisition of the lock: see fsm.LockState.
 	Fence uint64
 
 	id     lockID
@@ -170,8 +171,8 @@ func (t *lockTable) view() lockView {
 // reconcile compares the locks with the applied state once: it ends the locks that are lost, hands out those that were
 // won, and proposes Lock and Unlock. It reports whether any lock is held or awaited.
 func (t *lockTable) reconcile() bool {
-	// Read freshness before the state. If the node is fresh, the state then shows every lock that was taken from it
-	// while it was silent.
+	// Check whether the node is fresh (a leader has answered it recently) before reading the state. If it is fresh, the
+	// state then shows every lock that was taken from it while it was out of contact.
 	fresh := t.m.Fresh()
 	v := t.view()
 	t.mu.Lock()

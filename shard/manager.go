@@ -249,7 +249,8 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 // Killed records the confirmed death of a node's process.
 func (m *Manager) Killed(ref fsm.NodeRef) {
 	m.lead.markDead(ref)
-	// If there is a living leader, it grants the dead process's shards at once, and dialling early gains nothing.
+	// A living leader grants the dead process's shards at once. So connecting ahead of the Grant gains time only if
+	// there is no such leader.
 	if leader, known := m.o.Cluster.Leader(); !known || leader == ref.ID {
 		m.dialOrphans(ref)
 	}

@@ -29,18 +29,25 @@ type Proposer interface {
 }
 
 // Cluster is what the package needs of consensus and of the other nodes.
+//
+// Verify, Term, Vouched and Vouch serve the requests for freshness. A node may act only while a leader has recently
+// answered such a request, and a leader may answer only if it is sure that it still leads. The sender puts its Term
+// into the request. The leader calls Vouched, and Verify if that isn't enough. The sender calls Vouch on the answer.
 type Cluster interface {
 	// Leader returns the id of the leader that this node knows.
 	Leader() (id string, known bool)
 	// Verify returns nil if this node still led in the given term at some time after the call began.
 	Verify(ctx context.Context, term uint64) error
-	// Term returns this node's Raft term. By sending it with a request, the node declares that it has voted in no later
-	// term.
+	// Term returns this node's Raft term. A node that sends its term with a request thereby says that it has not voted
+	// for the leader of any later term.
 	Term() uint64
-	// Vouched reports whether such a declaration of the node id proves that this node led in the term when the request
-	// was sent. Then Verify isn't needed.
+	// Vouched is called on the leader, for a request that the node id has sent with a term. It reports whether that
+	// request alone proves that this node led in that term when the request was sent. It does if the two nodes are a
+	// majority of the voters, since no later leader can have been elected without one of them. The caller then needn't
+	// call Verify, which asks the other nodes.
 	Vouched(id string, term uint64) bool
-	// Vouch reports whether this node may rely on the answer to a request that it sent with that term.
+	// Vouch is called on the sender of a request when the leader has answered. term is the one that was sent. Vouch
+	// reports whether this node is still in that term, and so may rely on the answer.
 	Vouch(term uint64) bool
 	// Lag returns, on the leader, how long a node takes to get a committed entry.
 	Lag(id string) time.Duration
@@ -106,7 +113,8 @@ type Options struct {
 	// Clock is the bots' clock, which tests advance; nil means Wall.
 	Clock func() time.Time
 	// Reached returns the time up to which timers fire, schedules run and keys expire, or the zero time if that isn't
-	// known. sure says that the true time isn't later either. Nil means Clock.
+	// known. On a node it is a time that a majority of the nodes' clocks has reached, so t may lie behind the true
+	// time. sure says that it doesn't: t can be taken for the true time. If Reached is nil, Clock is used.
 	Reached func() (t time.Time, sure bool)
 	// Slots bounds the concurrent runs of one handler. Default 1,024.
 	Slots int

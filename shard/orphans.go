@@ -8,9 +8,10 @@ import (
 // maxEarlyDials bounds the connections that a node opens for shards which it may never get.
 const maxEarlyDials = 16
 
-// dialOrphans connects up to HELLO for the shards of a dead leader or of an unreachable node, in case this node gets
-// them. That takes two or three round trips to Discord, which so overlap with the election of a leader, or with the
-// wait until the unreachable node has stopped acting. A node that doesn't get a shard drops that connection.
+// dialOrphans opens gateway connections for the shards of a dead leader or of an unreachable node, in case this node
+// gets those shards. Each connection goes no further than reading HELLO. Getting that far takes two or three round
+// trips to Discord, which now happen during the election of a leader, or during the wait until the unreachable node has
+// stopped acting. A node that doesn't get a shard drops that connection.
 func (m *Manager) dialOrphans(owner fsm.NodeRef) {
 	if !m.started.Load() || m.leaving.Load() {
 		return

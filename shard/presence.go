@@ -109,7 +109,7 @@ func (ol *ownerLoop) syncPresence() {
 		defer ol.notify() // there may be a newer presence by now
 		defer close(x.done)
 		if err := c.Send(ol.ctx, discord.OpPresenceUpdate, want); err != nil {
-			// The next connection shows the presence, since a resumed session is always sent it.
+			// Nothing is retried here: after the next RESUME, the presence is sent in any case.
 			ol.log.Debug("failed to send the presence update", zap.Error(err))
 		}
 		x.at = ol.m.now()

@@ -41,8 +41,8 @@ type mark struct {
 	reached chan struct{} // closed when the owner loop has handled everything before the mark
 }
 
-// pace keeps a connection at most two marks ahead of its owner loop. The queue between them is bounded only by count,
-// and at the start of a session each event may have megabytes.
+// pace keeps a connection at most two marks ahead of its owner loop, and so bounds the bytes in the queue between them.
+// The queue itself bounds only the number of events, and at the start of a session each event may have megabytes.
 func (s *sink) pace(bytes int) {
 	s.unmarked += bytes
 	if s.unmarked < markBytes {

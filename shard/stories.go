@@ -73,8 +73,8 @@ func (s *stories) wakeUp() {
 	}
 }
 
-// ran queues a run, unless still is set and returns false. still is called with the queue locked, so nothing else is
-// queued between that check and the run.
+// ran queues the record of a run. If the function still isn't nil, the record is queued only if that function returns
+// true. It is called with the queue locked, so nothing else is queued between the check and this record.
 func (s *stories) ran(r *queuedRun, still func() bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -154,7 +154,8 @@ func (s *stories) recordsOf(queued []arrival) []story.Record {
 	return records
 }
 
-// describe calls the function describe, and adds a message's text to the event if the operator has asked for texts.
+// describe completes an event from its payload, as the function of the same name does. It also adds a message's text to
+// the event if the operator has asked for texts.
 func (s *stories) describe(event *story.Event, raw []byte) (content []byte) {
 	content = describe(event, raw)
 	if !s.o.StoryText {

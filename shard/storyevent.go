@@ -40,7 +40,8 @@ func describe(event *story.Event, raw []byte) (content []byte) {
 	o := origin.Of(event.Type, raw)
 	event.Channel = o.Channel
 	event.Message = o.Message
-	event.User = cmp.Or(origin.Recipient(event.Type, raw), o.User) // an error names the recipient
+	// If the event is one of botnode's own timers for a direct message, its user is the message's recipient.
+	event.User = cmp.Or(origin.Recipient(event.Type, raw), o.User)
 	event.Name = truncate(o.Name, maxStoryName)
 	event.Kind = o.Kind
 	return o.Content

@@ -117,7 +117,8 @@ func (x *execution) recordRunning() {
 	}
 	if shown == nil || shown.waits != now.waits || shown.requests != now.requests {
 		inv.story.progress = new(now)
-		// The record mustn't follow that of the run's end, which it would replace.
+		// Queue this record only if the run's end hasn't been recorded meanwhile. Otherwise it would replace the record
+		// of the end.
 		x.d.m.stories.ran(&q, func() bool { return x.unrecorded.Load() == inv })
 	}
 }

@@ -31,7 +31,7 @@ func (l *Late) callbackResponse(ctx context.Context, a *FirstAnswer, m shown) []
 		return nil
 	}
 	switch {
-	// the program expects a deferral, not the follow-up in its place
+	// The program expects a deferral. So make the placeholder, the follow-up that was sent in its place, look like one.
 	case a.Type == deferral.Deferred && m.kind == placeholder:
 		flags := gjson.GetBytes(m.raw, "flags").Int() | deferral.FlagLoading
 		m.raw = jsonscan.Merge(nil, m.raw, fmt.Appendf(nil, `{"content":"","flags":%d}`, flags), nil)

@@ -7,9 +7,9 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// laneKey names a lane. All handlers share the common lane of an order, whose key names no handler. While one of a
-// handler's runs has stepped aside, that handler has its own lane beside the common lane, so that only its own later
-// runs wait for the slow run.
+// laneKey names a lane. All handlers that want the same order share one lane, the common lane, whose key names no
+// handler. While a slow or failing run of a handler has left the common lane ("stepped aside"), that handler's later
+// runs wait in a lane of its own, whose key names the handler. So the handler doesn't hold up the others again.
 type laneKey struct {
 	bot     string
 	shard   fsm.ShardKey
@@ -184,9 +184,9 @@ func (l *Lanes) stepAside(t *pendingRun) {
 	}
 }
 
-// unblockLane lets a lane go on without a run that has blocked it for SlowAfter. A run that spent part of that time
-// waiting for a slot is not slow itself. It moves to its handler's own lane, where the handler's next run still waits
-// for it.
+// unblockLane lets a lane go on without a run that has blocked it for SlowAfter. Usually the run steps aside. But a run
+// that spent part of that time waiting for a slot is not slow itself. Such a run moves to its handler's own lane
+// instead, where the handler's next run still waits for it.
 func (l *Lanes) unblockLane(t *pendingRun) {
 	ln := t.lane
 	runsElsewhere := t.job.entry.Runner != l.Self

@@ -37,8 +37,8 @@ type Lanes struct {
 	// Expired reports whether an entry has become useless to a handler. Such a run ends at once, so it may exceed
 	// Slots. Nil means never.
 	Expired func(e *fsm.Entry, handler string) bool
-	// Urgent reports whether a person waits for an entry. Some of each handler's slots are kept for such runs. Nil
-	// means never.
+	// Urgent reports whether a person waits for an entry. Some of each handler's slots are kept for the runs of such
+	// entries. Nil means never.
 	Urgent func(e *fsm.Entry) bool
 	// Harmless reports whether a handler can't crash the process, so that its entries are never suspects. Nil means
 	// that every handler can.
@@ -70,7 +70,7 @@ type Lanes struct {
 	// suspects are entries that were pending at the deaths of too many runners, and so may have caused them. They run
 	// alone.
 	suspects    []*job
-	blamedCount int         // entries to be run here that have outlived AloneFrom runners
+	blamedCount int         // entries to be run here whose runners have died at least AloneFrom times
 	othersFirst bool        // a suspect has just run, so other ready runs go before the next suspect
 	alone       *pendingRun // the run that executes alone, for at most SlowAfter
 	// awaitedSuspect is the suspect for which this node waits to apply a command: the mark that it runs alone, or its

@@ -35,8 +35,8 @@ func (l *Lanes) Next(now Time) (start []*Run, record []*fsm.Fail) {
 	}
 }
 
-// othersMayStart reports whether runs that aren't suspects may begin. While there are suspects, the other runs get one
-// turn after each suspect, unless the log already marks the next suspect as running alone.
+// othersMayStart reports whether runs that aren't suspects may begin. While there are suspects, the ready runs are
+// started once after each suspect has run. That is left out if the log already marks the next suspect as running alone.
 func (l *Lanes) othersMayStart() bool {
 	if len(l.suspects) == 0 {
 		return true

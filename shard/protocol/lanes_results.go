@@ -45,8 +45,9 @@ func (l *Lanes) Passed(r *Run) {
 	case t.runnerChanged:
 		l.schedule(t) // the acknowledgement may have been refused while another node had the entry
 	case t.job.entry.Attempts > 0 || t.job.entry.Alone:
-		// This entry may have crashed an earlier runner. A death is blamed on the first entry left in the lane, so
-		// the lane waits until this entry is gone.
+		// This entry may have crashed an earlier runner. If this node dies, the first unfinished entry of each lane is
+		// blamed. So the lane waits until this entry's acknowledgement is applied, or this entry could be blamed for a
+		// crash that the next one causes.
 		l.markDecided(t, alone)
 	default:
 		t.phase = passed
@@ -99,8 +100,8 @@ func (l *Lanes) Postponed(r *Run, until Time) {
 	l.clearAlone(t.job)
 }
 
-// clearAlone tells the log, before other runs begin, that a delayed entry no longer runs alone. Otherwise this entry
-// would be given up if another run crashed the process.
+// clearAlone is called for an entry whose run is put off. If the log marks the entry as running alone, clearAlone has
+// that mark removed before other runs begin. Otherwise this entry would be given up if another run crashed the process.
 func (l *Lanes) clearAlone(j *job) {
 	if j.entry.Alone && j.entry.Runner == l.Self {
 		j.clearAlone = true

@@ -37,8 +37,9 @@ func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
 	return yields
 }
 
-// waitsBriefly reports whether a run is in a lane that moves on within SlowAfter. Such a run isn't yielded: the other
-// nodes have let it step aside from their copy of the lane by now, or may do so before the Yield arrives.
+// waitsBriefly reports whether a run is in a lane that isn't strict, and so waits for no run longer than SlowAfter.
+// Such a run isn't yielded. Every node keeps the same lanes, and the new owner has gone on without this run by now, or
+// may do so before the Yield arrives.
 func waitsBriefly(t *pendingRun) bool { return t.lane != nil && !t.lane.key.order.strict }
 
 // findLeftovers lists this node's entries in shards that have moved away.

@@ -51,7 +51,8 @@ type shardID struct {
 }
 
 // Leader is the leader's side of the protocol: it decides which node owns each shard, and hands out the permits to
-// IDENTIFY. A new Leader is made for every term, once the term's Barrier has succeeded. One goroutine uses it.
+// IDENTIFY. A new Leader is made for every term, once the term's Barrier has succeeded, that is, once this node has
+// applied all entries of earlier terms. One goroutine uses it.
 //
 // Each node keeps sending the leader requests for freshness, and may act for Timing.Fresh after it sent a request that
 // was answered. A node that has gone unanswered for longer is silent, and loses its shards.
@@ -158,8 +159,9 @@ func (l *Leader) Answered(ref fsm.NodeRef, now Time, leaving bool) {
 // Killed records the confirmed death of a process.
 func (l *Leader) Killed(ref fsm.NodeRef) { l.killed[ref] = true }
 
-// proposedRecently reports whether a proposal with this key was sent recently, and records it if not. A lost proposal
-// is thus retried after a while. That is safe: every command is guarded by the state it was made from.
+// proposedRecently reports whether a proposal with this key was sent recently. If none was, it records that one is sent
+// now. So a proposal that was lost is repeated after a while. That is safe, because each command has an effect only in
+// the state for which it was made.
 func (l *Leader) proposedRecently(key string, now Time) bool {
 	if at, ok := l.proposedAt[key]; ok && now < at+10*l.Timing.Retry {
 		return true

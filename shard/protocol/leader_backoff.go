@@ -7,9 +7,9 @@ import (
 )
 
 // identifyBackoff spaces out a bot's session starts while they fail. In an outage Discord rejects or ignores each
-// IDENTIFY, and all shards together have only a thousand a day. A shard's first start never waits. Retries back off
-// across the whole bot until one of its shards has a session. A series of short-lived sessions counts as failed starts
-// too.
+// IDENTIFY, and it allows only a thousand a day for all shards together. A shard's first start never waits. The retries
+// of all shards share one growing wait, until one of the bot's shards has a session. A series of short-lived sessions
+// counts as failed starts too.
 type identifyBackoff struct {
 	lastStarts map[fsm.ShardKey]sessionStart // the last start of each shard
 	sessions   map[fsm.ShardKey]uint64       // each shard's session count, without sessions that may be short-lived

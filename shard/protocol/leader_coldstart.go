@@ -13,10 +13,10 @@ func (l *Leader) seenAlive(ref fsm.NodeRef) bool {
 	return ok || ref == l.Self
 }
 
-// planColdStart reports whether shards may be granted. After a start from cold that is only so once the nodes of Await
-// are up, or AwaitUntil has passed. From then on it enlists the live processes: the state records that they take part
-// in the running cluster. So if a later leader finds an enlisted process alive, it knows that the cluster is not
-// starting from cold, and grants shards at once.
+// planColdStart reports whether shards may be granted. After a cold start, in which no node of the cluster was running
+// before, they may be granted only once the nodes of Await are up, or AwaitUntil has passed. From then on planColdStart
+// enlists the live processes: it has the state record that they take part in the running cluster. So if a later leader
+// finds an enlisted process alive, it knows that this is no cold start, and grants shards at once.
 func (l *Leader) planColdStart(now Time, s *fsm.State, live map[string]liveNode) bool {
 	if !l.Begun {
 		l.waiting = l.missing(s, live)

@@ -26,9 +26,9 @@ func (l *Leader) recordDown(now Time, ref fsm.NodeRef) {
 	delete(l.firstUp, ref)
 }
 
-// failbackAfter is how long a node must have been up before shards go back to
-// it. It is the bot's damping time, doubled with each death after the first,
-// so that shards don't follow a node that comes and goes.
+// failbackAfter is how long a node must have been up before shards go back to it. It is the bot's setting
+// FailbackAfterMS, doubled with each of the node's deaths after the first, so that shards don't follow a node that
+// comes and goes.
 func (l *Leader) failbackAfter(b *fsm.Bot, id string) time.Duration {
 	base := time.Duration(max(b.Config.FailbackAfterMS, 0)) * time.Millisecond
 	return base << max(l.deaths[id]-1, 0)
@@ -255,9 +255,11 @@ func goneRunner(sh *fsm.Shard, live map[string]liveNode) (fsm.NodeRef, bool) {
 }
 
 // drainTime returns how long an earlier owner may go on running a shard's entries. After a failover that is
-// Timing.Drain. After any other move the earlier owner still reaches Discord, and yields the entries that only wait, so
-// it gets as long as a deferred interaction lasts. Under older rules, which have no Yield, it gets that long only if it
-// is running an interaction and isn't draining or shutting down.
+// Timing.Drain. After any other move it is the lifetime of a deferred interaction. That does no harm: the earlier owner
+// still reaches Discord, and passes the entries that only wait to the new owner (fsm.Yield).
+//
+// A cluster with older rules has no Yield. There, the earlier owner gets the longer time only if it is running an
+// interaction, and isn't draining or shutting down.
 func (l *Leader) drainTime(s *fsm.State, sh *fsm.Shard, runner liveNode) time.Duration {
 	if sh.Why == fsm.WhyFailover {
 		return l.Timing.Drain

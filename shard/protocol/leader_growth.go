@@ -78,7 +78,8 @@ func grownTo(layout, recommended uint32, concurrency int, crowded bool) uint32 {
 	return total
 }
 
-// largeLayout is the fewest shards that hold the 150,000 guilds from which a bot is large to Discord.
+// largeLayout is the fewest shards that can hold 150,000 guilds. From that many guilds on, Discord treats a bot as
+// large.
 const largeLayout = 150_000 / MaxGuilds
 
 // growthStep returns the smallest multiple of layout that Discord allows. A large bot needs a multiple of a number that

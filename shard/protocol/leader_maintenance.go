@@ -61,8 +61,9 @@ func (l *Leader) planSweep(now Time, s *fsm.State, b *fsm.Bot) {
 	}
 }
 
-// planErasures sweeps the caches of held bots, which are otherwise left alone, until every erasure is complete. After a
-// restore an operator has to erase users' data again, and may do that before the bots run.
+// planErasures sweeps the bots' caches while the bots are held, that is, kept from running, until every erasure of a
+// user's data is complete. Nothing else is planned for held bots. But after a restore an operator has to erase users'
+// data again, and may do that before the bots run.
 func (l *Leader) planErasures(now Time, s *fsm.State) {
 	if s.Scanned() == s.LastErasure() {
 		return

@@ -8,10 +8,10 @@ const quietFor = 3
 // Refuses reports whether a request for freshness is to go unanswered. stuck says that its sender owns a shard and
 // isn't fresh.
 //
-// On a bad line an owner's requests may arrive while the answers come too late. Such an owner does nothing, because it
-// isn't fresh, and yet it never counts as silent. So the leader stops answering it, which makes its shards move. The
-// leader answers again when the shards have moved, or after they have had enough time to: there may be no other node to
-// take them.
+// On a bad connection an owner's requests may arrive while the answers come too late. Such an owner does nothing,
+// because it isn't fresh. Yet it keeps its shards, because the leader keeps hearing from it. So the leader stops
+// answering it, and then gives its shards away as those of a silent node. The leader answers again when the shards have
+// moved. It also does so when they have had enough time to move, since there may be no other node to take them.
 func (l *Leader) Refuses(now Time, ref fsm.NodeRef, stuck bool) bool {
 	if !stuck || ref == l.Self {
 		delete(l.quietSince, ref)

@@ -17,8 +17,8 @@ func (l *Leader) EarlierTermsEnded(at Time) {
 // silent reports whether a node has gone unanswered for so long that it can't be fresh any more.
 func (l *Leader) silent(ref fsm.NodeRef, now Time) bool { return now > l.silentAfter(ref) }
 
-// silentAfter returns when a node will count as silent. A node that is also unreachable isn't merely late, so it gets
-// only the time for which it may still be fresh.
+// silentAfter returns when a node will count as silent. A node usually gets some extra time, in case its request is
+// only late. An unreachable node doesn't: it counts as silent as soon as it can't be fresh any more.
 func (l *Leader) silentAfter(ref fsm.NodeRef) Time {
 	if l.unreachable[ref] {
 		return max(l.answeredAt[ref], l.earlierTermsEnd, l.resumedAt) + l.Timing.Lapsed()
@@ -26,10 +26,12 @@ func (l *Leader) silentAfter(ref fsm.NodeRef) Time {
 	return l.unheardAfter(ref)
 }
 
-// unheardAfter returns when a node will have gone unanswered for Timing.Unheard. An earlier leader's answers count as
-// given at this leader's Barrier, since that leader verified itself before then. A pause of this leader doesn't count.
+// unheardAfter returns when a node will have gone unanswered for Timing.Unheard. This leader doesn't know when an
+// earlier leader last answered the node. But that was before this term was established, so the time counts from then at
+// the earliest. If this leader's process was paused, the time counts from the end of the pause.
 //
-// Locks and the copies of workers always get this long: their node needs time to stop them once it isn't fresh.
+// A node's locks and the copies of its workers are never taken away before this time, even if the node is unreachable:
+// the node needs time to stop them once it isn't fresh.
 func (l *Leader) unheardAfter(ref fsm.NodeRef) Time {
 	return max(l.answeredAt[ref], l.Established, l.resumedAt) + l.Timing.Unheard()
 }

@@ -106,7 +106,8 @@ func (l *Leader) planAvoided(now Time, bot string, live map[string]liveNode) {
 	maps.Copy(lost, failing)
 	l.avoided = make(map[string]bool)
 	l.canRescue = false
-	// lost includes failing, and replaces it if lost too leaves a target.
+	// Avoid the nodes in lost, which includes those in failing, if that leaves a target. Otherwise avoid only those in
+	// failing, if that leaves one.
 	for _, avoided := range []map[string]bool{failing, lost} {
 		for id, n := range live {
 			if n.target && !avoided[id] {

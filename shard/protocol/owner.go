@@ -91,7 +91,8 @@ type conn struct {
 // propose the events that were read. It lives as long as the node, whoever owns the shard. One goroutine uses it.
 //
 // An Owner dials and begins sessions only while its node is fresh, that is, while a leader has answered the node
-// recently. It is fenced when the shard's epoch has moved on, and then drops its connection.
+// recently. A shard's epoch rises each time that the shard is granted to a node. When the epoch has risen past that of
+// its connection, the Owner is fenced: it drops the connection, and never dials under the old epoch again.
 type Owner struct {
 	Bot    string
 	Shard  fsm.ShardKey
@@ -268,8 +269,8 @@ func (o *Owner) fence(now Time) {
 	case !c.bound && o.view.SID == "" && !o.atGeneralAddress():
 		o.drop() // an IDENTIFY must go to the general address of the API that is configured now
 	case o.sessionNotOnRecord():
-		// A command ended the session, perhaps applied together with its READY, or the READY never counted. Discord
-		// needn't keep the session.
+		// Either a command has ended the session, perhaps in the same batch as its READY, or the state has refused the
+		// READY. Nobody will resume the session, so end it at Discord.
 		o.emit(Drop{Conn: c.id, End: true})
 		o.reset()
 	}
@@ -326,8 +327,9 @@ func (o *Owner) handshakeDeadline() (until Time, waits bool) {
 	return 0, false
 }
 
-// drop ends the connection and discards uncommitted events, which Discord replays. It sends no close frame, which
-// would end the session too, unless the shard is retired.
+// drop ends the connection and discards the uncommitted events, which Discord replays after a RESUME. It sends no close
+// frame, because that would end the session too. Only for a retired shard, which the bot no longer has, does it end the
+// session.
 func (o *Owner) drop() {
 	if o.conn.phase == Idle {
 		return

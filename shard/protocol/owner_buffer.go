@@ -93,8 +93,8 @@ func (o *Owner) batchLength() int {
 const (
 	// overtakeBytes bounds the size of the events that are proposed twice so that an interaction needn't wait.
 	overtakeBytes = 32 << 10
-	// overtakeMS bounds how much older an overtaking interaction may seem than it is. All events of a batch carry the
-	// time of the batch's first interaction.
+	// overtakeMS bounds how much older an overtaking interaction may seem than it is. It seems older if its batch has
+	// an earlier interaction, because all events of a batch carry the time of the first one.
 	overtakeMS = 100
 )
 

@@ -28,9 +28,9 @@ func (o *Owner) recordInterruption(now Time) time.Duration {
 	if !o.contestIsCurrent() {
 		*k = contest{gen: o.view.Generation, epoch: o.view.Epoch, sid: o.view.SID}
 	}
-	// The count starts again if the connection has lasted. A rival cluster with these rules waits about as long as this
-	// owner did. If the rival waits much longer, this owner goes back to dialling without a wait, and so keeps the
-	// session most of the time.
+	// The count starts again if the connection has lasted longer than a rival would have let it. A rival cluster with
+	// these same rules waits about as long as this owner did before it takes the session back. If the rival waits much
+	// longer, this owner goes back to dialling without a wait, and so keeps the session most of the time.
 	if now > c.since+2*o.Timing.Fresh+2*k.wait {
 		k.losses = 0
 		k.wait = 0

@@ -31,9 +31,10 @@ func (o *Owner) decideHello(now Time) {
 	o.emit(Resume{Conn: o.conn.id, SID: o.view.SID, Seq: seq})
 }
 
-// mayBeDeposed reports whether another node may own the session by now: it was lost right after it was resumed, and no
-// leader has answered since. Without this check, the new owner and a node that was cut off after a move would keep
-// taking the session from each other, about forty times a second.
+// mayBeDeposed reports whether another node may own the session by now: this node has lost the session right after it
+// resumed it, and no leader has answered this node since. Without this check, a node that was cut off and has missed
+// the move of its shard would keep taking the session from the new owner, and losing it again, about forty times a
+// second.
 func (o *Owner) mayBeDeposed() bool {
 	return o.earlyLossAt > 0 && o.freshUntil <= o.earlyLossAt+o.Timing.Fresh
 }
@@ -106,8 +107,9 @@ func (o *Owner) releasePermit() {
 	})
 }
 
-// releaseUsedPermit gives back a spent permit once Discord has answered its IDENTIFY. Only then is it certain that the
-// key's next IDENTIFY arrives late enough.
+// releaseUsedPermit gives back a spent permit once Discord has answered its IDENTIFY. The leader counts the wait before
+// the key's next permit from this release. Only after Discord's answer is it certain that the two IDENTIFYs arrive far
+// enough apart.
 func (o *Owner) releaseUsedPermit() {
 	v := &o.view
 	spent := v.HasPermit && v.Permit == fsm.PermitHolder{Shard: o.Shard, Epoch: v.Epoch, Ask: o.usedAsk}

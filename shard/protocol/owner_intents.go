@@ -19,8 +19,8 @@ func (o *Owner) Withheld() discord.Intents {
 }
 
 // withholdIntents notes the intents because of which Discord has closed a connection, and reports whether another
-// IDENTIFY, without them, is worth a session start. A shard that has never had a session stays refused: whoever sets up
-// a bot should hear at once that an intent is switched off at Discord.
+// IDENTIFY, without them, is worth a session start. A shard that has never had a session doesn't try again, so that
+// whoever sets up a bot learns at once that an intent is switched off at Discord.
 func (o *Owner) withholdIntents(in Closed, c *conn) bool {
 	asked := c.intents
 	if c == &o.conn && c.sid != "" {

@@ -314,7 +314,7 @@ func (in Invalidated) step(o *Owner, now Time) {
 		o.reset()
 	}
 	o.failures++
-	// A random wait of 1 to 5 s at least, as events/gateway.mdx asks for.
+	// Wait for a random time of 1 to 5 s, as events/gateway.mdx asks for, or for the backoff if that is longer.
 	o.retryAt = now + max(o.backoff(), least, time.Second+time.Duration(o.Rand()*4*float64(time.Second)))
 }
 

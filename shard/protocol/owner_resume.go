@@ -49,8 +49,9 @@ func (r *resumeFailures) resetUnless(sid string, epoch uint64) {
 	}
 }
 
-// recordDialFailure records a failed dial. Only the session's own address counts, since it may be gone forever. The
-// general address has to be reachable before the session can be given up.
+// recordDialFailure counts a failed dial of the session's own address as a failed RESUME, since that address may be
+// gone forever. A failed dial of the general address doesn't count: a session isn't given up while Discord can't be
+// reached at all.
 func (o *Owner) recordDialFailure() {
 	if o.conn.phase == Dialing && !o.conn.general {
 		o.resumeFailures.resetUnless(o.view.SID, o.conn.epoch)

@@ -245,7 +245,8 @@ func (n *successor) recordNew(now Time, e *fsm.Event) {
 	switch {
 	case n.takeInitialGuild(e):
 		n.overlap.Loading(now, n.loading())
-		// The caches have the guild already, so keep only a stub that holds its position in the sequence.
+		// The caches have the guild already. So keep only the guild's id, in an event that fills this place in the
+		// sequence.
 		e.Raw = []byte(`{"id":"` + e.Guild.String() + `"}`)
 		e.Slices = nil
 		n.overlap.Own(e.S, e.Fingerprint())

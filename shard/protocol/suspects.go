@@ -6,9 +6,10 @@ import "slices"
 // death to suspect an entry.
 const fewSuspects = 16
 
-// isSuspect reports whether an entry has outlived so many runners that it may have crashed them, and so must run alone.
-// If nodes die for another reason, such as being killed repeatedly, many entries qualify. Running each alone would be
-// slow, and more entries would become suspects meanwhile. So the threshold rises with the number of such entries.
+// isSuspect reports whether so many nodes have died while they ran an entry that the entry may have crashed them, and
+// so must run alone. If nodes die for another reason, such as being killed repeatedly, many entries qualify. Running
+// each alone would be slow, and more entries would become suspects meanwhile. So the number of deaths that it takes
+// rises with the number of such entries.
 func (l *Lanes) isSuspect(j *job) bool {
 	if j.entry.Alone {
 		return true

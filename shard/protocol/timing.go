@@ -26,8 +26,9 @@ type Timing struct {
 	Retry time.Duration
 	// Answer bounds how long Discord may take to answer RESUME.
 	Answer time.Duration
-	// Ready is how long a connection waits for READY while its heartbeats are answered. In an outage READY is late,
-	// and another IDENTIFY would cost one of the day's session starts and the position in the queue.
+	// Ready is how long a connection waits for READY while its heartbeats are answered. In an outage of Discord, READY
+	// comes late. Another IDENTIFY would cost one of the day's session starts, and would lose the first one's position
+	// in Discord's queue.
 	Ready time.Duration
 	// Late is how long the owner waits for READY before it reports that READY is late.
 	Late time.Duration

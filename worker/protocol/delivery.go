@@ -52,7 +52,7 @@ func (c *WorkerCopy) follow(v *view) (more bool) {
 		c.announceTakeover()
 	}
 	waits := c.settleHeldEvents(v)
-	// Only a draining copy that has to end before its successor starts has the limit fsm.NoDrainLimit. No other copy
+	// Only a draining copy that has to end before its successor serves has the limit fsm.NoDrainLimit. No other copy
 	// can run new events yet, so this copy takes them as long as it has to wait for a slow event anyway (servesOn).
 	// After that, new events are left to the successor, so that this copy can finish and stop.
 	if v.me.DrainLimit == fsm.NoDrainLimit && !c.drain().servesOn() {
