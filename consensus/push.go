@@ -80,7 +80,7 @@ func (p *pusher) answered(
 		at = req.Entries[n-1].Index
 		term = req.Entries[n-1].Term
 	}
-	// Skip the response if that to a newer request has come first.
+	// Keep what is known if a newer request has been answered before this one.
 	if req.Term != peer.acked.Term || at >= peer.acked.PrevLogEntry {
 		peer.acked = *req
 		peer.acked.Entries = nil

@@ -30,8 +30,9 @@ type queuedEvent struct {
 const releaseBytes = 1 << 20
 
 // queueIfArriving queues an event if its guild is being cached in steps, or has to be, and reports whether the event
-// waits. An interaction doesn't wait, because Discord wants its answer within three seconds. It is queued all the same,
-// but only to cache its member a second time, after the older GUILD_CREATE has overwritten that member.
+// waits. An interaction doesn't wait, because Discord wants its answer within three seconds. But it is also put into
+// the queue, without handlers. The older GUILD_CREATE overwrites the interaction's member in the cache, and the queued
+// interaction then caches that member again.
 func (b *Bot) queueIfArriving(s *State, sh *Shard, in *intake, e *Event) bool {
 	a := b.arrivals.of[e.Guild]
 	if a == nil {
@@ -92,8 +93,9 @@ func (b *Bot) beginArrival(s *State, a *arrival, sh *Shard, e *Event) bool {
 }
 
 // stepArrival does the next step for the first queued guild. Once the guild is complete, its queued events are applied,
-// up to releaseBytes in a step. A step never ends with events left while the bot isn't in the guild, because READY
-// checks only the guilds that the bot is in.
+// up to releaseBytes in a step. If one of them takes the bot out of the guild, the step goes on past that bound.
+// Otherwise a READY before the next step would overlook the guild's remaining events, because READY checks only the
+// guilds that the bot is in.
 func (b *Bot) stepArrival(s *State, most int) {
 	a := b.arrivals.queue[0]
 	_, inGuild := b.cache.Home(a.guild)

@@ -67,7 +67,7 @@ func (a *Audience) Blank(e *Event) Event {
 	if e.Type != discord.EventPresenceUpdate || a.presences || e.Deep || !a.Ignores(e) {
 		return *e
 	}
-	// A user that comes with more fields than an id has changed.
+	// Discord sends more of the user than its id only if the user has changed. Such an event is kept whole.
 	if user := jsonscan.Get(e.Raw, "user"); slices.Contains(user, ',') {
 		return *e
 	}

@@ -67,8 +67,8 @@ func (t *backlogCounts) count(handlers []string, by handlerBacklog) {
 	}
 }
 
-// replaced updates the counts when the entry e replaces old. To save work, it skips the handlers with which both lists
-// end.
+// replaced updates the counts when the entry e replaces old. The two lists of handlers usually end alike. To save work,
+// it skips that common end.
 func (t *backlogCounts) replaced(old, e *Entry) {
 	was := old.Handlers
 	is := e.Handlers

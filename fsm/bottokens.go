@@ -57,7 +57,8 @@ func (t *botTokens) clone() botTokens { return botTokens{maps.Clone(t.byBot)} }
 // SetBotToken sets a bot's sealed token: a new token, or the same token sealed again. An empty Box drops the token. A
 // removed bot may get a token too, so that it has one when it is added again.
 //
-// Guard: Rev is the token's revision, and Epoch is the epoch in use, whose secret every member holds or is about to.
+// Guard: Rev is the token's revision, and Epoch is the epoch of the cluster's secret that is in use (Trust.Epoch).
+// Every member holds that secret, or is about to get it.
 type SetBotToken struct {
 	Bot   string
 	Rev   uint64

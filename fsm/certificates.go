@@ -175,8 +175,8 @@ func (s *State) Transplant(now *State) {
 	s.botTokens = now.botTokens.clone()
 }
 
-// Standing holds the revisions of what Transplant takes from the current state. It shows whether a
-// key was replaced or a token revoked between a Transplant and the restore.
+// Standing holds the revisions of what Transplant takes from the current state. If it has changed between a Transplant
+// and the restore, a key was replaced or a token revoked meanwhile.
 type Standing struct{ Generation, Rules, Trust, AdminTokens, BotTokens uint64 }
 
 // Standing returns the state's current revisions.

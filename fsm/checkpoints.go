@@ -8,8 +8,8 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-// The default bounds on the events that may wait for a consumer: their size, and their age. The effects of commands
-// depend on these values, so all nodes must have the same.
+// The default bounds on the events that may wait for a consumer (a worker, or a client that catches up): their size,
+// and their age. The effects of commands depend on these values, so all nodes must have the same.
 const (
 	DefaultCatchUpBytes = 128 << 20
 	DefaultCatchUpMS    = 24 * 60 * 60 * 1000

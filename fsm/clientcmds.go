@@ -13,9 +13,12 @@ import "github.com/botnode/botnode/discord"
 // client.
 //
 // Guard: the key has RightEvents, the node's process is up, the session id is unused, and Gaps still equals
-// Bot.OpenMark. Without the last check, a late repeat could reopen a session that a gap has ended, and the client would
-// resume past the gap without knowing of it. Before rules 3, a late repeat does reopen a session that has ended for
-// another reason than a gap. No client knows that session, and it expires.
+// Bot.OpenMark. A gap is a stretch of events that the bot has missed, and ends the sessions that it concerns. Without
+// the last check, a late repeat of this command could reopen such a session, and the client would resume past the gap
+// without knowing of it.
+//
+// Before rules 3, only gaps change Bot.OpenMark. A late repeat can then reopen a session that has ended for another
+// reason. That does no harm: no client knows the session, and it expires.
 type OpenClient struct {
 	Bot     string
 	Session ClientSession // Attach, Seq and Through aren't sent and start at 1, 0, 0; First and Base are ignored

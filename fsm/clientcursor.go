@@ -99,8 +99,8 @@ type ClientCursor struct {
 }
 
 // ResumeCounted says whether a counted session can resume after the sequence number s, and returns the newest cursor
-// that the cluster knows. If s is below that cursor, the caller finds its position with StepBack. If s is above, the
-// caller counts forward, which fails if the client has made s up.
+// that the cluster knows. If s is below that cursor's number, the caller finds the position of s with StepBack. If s is
+// above it, the caller counts the events forward from the cursor, which fails if the session never had the number s.
 func (b *Bot) ResumeCounted(cs *ClientSession, s int64) (ClientCursor, ResumeResult) {
 	at := ClientCursor{Number: cs.Seq, Pos: uint64(cs.Through)}
 	switch {

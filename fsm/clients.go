@@ -16,9 +16,10 @@ import (
 // The events after P follow. The last initial event has the sequence number First minus Base, or a higher one. The
 // other initial events have lower numbers.
 //
-// In a counted session, the numbers go up by one with each event that passes the filter (see Counting). First is the
-// position at which the session was opened, and becomes P with BeginClient. In a session of older rules, an event's
-// number is its position minus Base, and First never changes.
+// The later events are numbered in one of two ways. In a counted session, the numbers go up by one with each event that
+// passes the filter (see Counting). First is the position at which the session was opened, and becomes P with
+// BeginClient. A session that was opened under older rules isn't counted. There, an event's number is its position
+// minus Base, and First never changes.
 type ClientSession struct {
 	SID     string
 	Key     string // name of the client key that it was opened with
@@ -110,7 +111,8 @@ func (c *clients) makeRoom(s *State, next *ClientSession) bool {
 }
 
 // clientIsGone reports whether a session has no connected client: its node is down, or its client is silent. The state
-// has no clock, so the silence is measured against a session that is just being opened.
+// has no clock. So the expiry of the session is compared with that of opening, a session that is just being opened,
+// whose client was heard from a moment ago.
 func (s *State) clientIsGone(cs, opening *ClientSession) bool {
 	return s.node(cs.Node) == nil || cs.Until <= opening.Until-clientSilence
 }

@@ -257,7 +257,8 @@ func (cs *consumers) Consumer(name string) (Consumer, bool) {
 func (cs *consumers) ConsumerNames() []string { return sortedNames(cs.byName) }
 
 // wants reports whether the journal takes events of a type for the consumers. The journal takes every type but RESUMED,
-// because the cache as of a watermark is rebuilt from the journal, and the next copy may have other intents.
+// whatever intents the copies have. There are two reasons: a new copy's guilds are rebuilt from the journal's events,
+// and the next copy may have other intents.
 func (cs *consumers) wants(event string) bool {
 	return len(cs.checkpoints) > 0 && event != discord.EventResumed
 }
@@ -286,8 +287,9 @@ func (b *Bot) dropKeyConsumers(key string) {
 func (b *Bot) trimConsumers() {
 	cs := &b.consumers
 	cs.trimCheckpoints()
-	// While all consumers keep up, two checkpoints follow them closely. So few events have to be applied to get from a
-	// checkpoint to a watermark.
+	// A checkpoint is a saved cache, from which a new copy's guilds are rebuilt. If only one is left, take another at
+	// the journal's end. So while all consumers keep up, two checkpoints follow them closely, and a rebuild has few
+	// events to apply.
 	if len(cs.checkpoints) == 1 && cs.checkpoints[0].pos < b.LastPos {
 		cs.checkpoints = append(cs.checkpoints, b.checkpoint(cs.checkpoints[0].at))
 		cs.trimCheckpoints()

@@ -42,7 +42,7 @@ func (c *ConsumerRef) change(s *State, f func(*Bot, *Consumer) Result) Result {
 // Offer says that a supervisor is willing to start a copy. The command creates the consumer if the consumer is new.
 //
 // Guard: the node's process is up, and the copy's id is unused. A late repeat may bring back a copy that has ended.
-// That does no harm, because a node removes the copies in its name that it doesn't know.
+// That does no harm, because each node removes the copies that the state lists for it and that it doesn't know.
 type Offer struct {
 	ConsumerRef
 	// Copy is the offered copy. Only its fields up to Exclusive are encoded.

@@ -8,8 +8,8 @@ import (
 // HazardLevel says how far a copy may overlap with its successor.
 type HazardLevel uint8
 
-// The levels of a hazard. Only nodes of older versions report HazardReads, so it occurs only beside them or in their
-// logs.
+// The levels of a hazard. Only nodes of older versions report HazardReads, so it occurs only in a cluster that has such
+// nodes, or in a log that they have written.
 const (
 	HazardNone      HazardLevel = iota // the successor serves while the copy drains
 	HazardReads                        // the successor starts beside the copy, and serves when the copy is gone
@@ -22,8 +22,8 @@ type Hazard struct {
 	Why   string // for people
 }
 
-// NoDrainLimit is the drain limit of a draining copy that has no successor yet. Such a copy may run new events until it
-// stops.
+// NoDrainLimit is the drain limit of a draining copy that has to end before its successor serves. A drain limit is the
+// position of the last event that the copy may run. A copy without one may run new events until it stops.
 const NoDrainLimit = math.MaxUint64
 
 func (h *Hazard) encode(w *writer) {

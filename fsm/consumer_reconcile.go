@@ -108,7 +108,7 @@ func (x reconciler) outdated(active *Copy) bool {
 		return !x.WaitsForQuiet()
 	}
 	// A fail-back is a move back to a preferred node. There is none if the active copy would have to end before its
-	// successor starts: should the preferred node be unable to start the program, the copy would be ended again and
+	// successor starts. If the preferred node couldn't start the program, each new try would end the running copy
 	// again.
 	failback := x.b.Config.Failback && active.Hazard.Level < HazardExclusive && active.Handover == "" &&
 		!x.hasFiles(active)
@@ -157,8 +157,9 @@ func (x reconciler) isNeedless(cp, active *Copy, activeStays bool) bool {
 // replace takes the next step towards a new active copy. active may be nil.
 func (x reconciler) replace(active *Copy) {
 	urgent := active == nil || x.mustLeave(active)
-	// A standby is promoted only in an urgent case. It has run for a while, so it isn't the new version, and its node
-	// was chosen by other rules than a successor's.
+	// A standby is promoted only in an urgent case: if there is no active copy, or that copy has to leave. Otherwise a
+	// new copy is better. The standby has run for a while, so it isn't the new version, and its node was chosen by
+	// other rules than a successor's.
 	fits := func(cp *Copy) bool {
 		if cp.Standby && !urgent {
 			return false
@@ -185,8 +186,9 @@ func (x reconciler) replace(active *Copy) {
 			x.drain(active)
 		}
 	case nil != x.find(func(cp *Copy) bool { return x.writesElsewhere(cp, offer) }):
-		// The files are in use under another supervisor. If the active copy's own supervisor can start the successor,
-		// wait for its offer: that follows a moment after each start, and then the files needn't move.
+		// The worker's replicated files are in use under another supervisor than the offer's. If the active copy's own
+		// supervisor can start the successor, the files needn't move, so wait for that supervisor's offer. It makes a
+		// new offer a moment after each start. Otherwise end all copies, so that the files can move.
 		if urgent || x.group(offer) < x.group(active) || !x.mayStart(active) || !x.hasFiles(active) {
 			x.endAll(active)
 		}

@@ -8,8 +8,8 @@ import "strings"
 const RefusedMark = "[refused] "
 
 // RefusedBytes is the memory that a bot's refused dead letters may take. Above that, the leader drops the oldest ones.
-// Refused letters count towards the backlog only as far as they exceed twice this size, which bounds the memory if
-// nobody drops them.
+// So they usually don't count towards the backlog. Only the part above twice this size counts, which bounds the memory
+// if nobody drops them.
 const RefusedBytes = 16 << 20
 
 // Refused reports whether Discord has refused all of the letter's handlers. Such a letter doesn't indicate a problem of

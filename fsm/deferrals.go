@@ -15,9 +15,11 @@ import (
 // so they expire and are bounded like those.
 
 const (
-	// deferralLife is longer than AnswerLife, so that the bound drops all other answers first.
+	// deferralLife is how long a record is kept, in milliseconds. It is longer than AnswerLife. When the remembered
+	// answers exceed their bound, those that expire first are dropped, and so the records are dropped last.
 	deferralLife = 2 * InteractionLife
-	// answeredLife is for a record which only says that no deferral is needed.
+	// answeredLife is how long a record is kept that only says that the program has answered, and no deferral is
+	// needed.
 	answeredLife = 60 * 1000
 	// maxHistories bounds the commands of a bot whose history is known.
 	maxHistories = 4096
@@ -39,7 +41,8 @@ func (b *Bot) Deferral(name string) deferral.Record {
 	return deferral.Record{}
 }
 
-// IsStub reports whether a message is the Stub of a record.
+// IsStub reports whether a message is the Stub of a record: a node's deferral that is left over, because the program's
+// answer became a follow-up.
 func (b *Bot) IsStub(message discord.Snowflake) bool {
 	_, ok := b.answers.byName.Get(stubName(message))
 	return ok

@@ -9,9 +9,9 @@ const (
 	effortOfWrite = 4000 // for each object that is written to a cache
 )
 
-// effort estimates how long it would take to replay the applied entries. Measuring with a clock would overestimate
-// that. A clock would also count waits, and the cold caches of a processor that wakes for each entry, and a replay has
-// neither.
+// effort estimates how long it would take to replay the applied entries, from their sizes and their writes to the
+// caches. Measuring with a clock would give too much. A clock would also count waits, and the time that a processor
+// which wakes for each entry needs to fill its own caches again. A replay has neither.
 type effort struct {
 	total  atomic.Int64
 	writes uint64 // the caches' count after the last entry

@@ -160,8 +160,8 @@ func (c *ExpireEvents) apply(s *State) Result {
 	return Result{}
 }
 
-// skipOlder gives up the events that have waited for a consumer since before a time. The bounds of catching up don't
-// suffice for that, because they are checked only when a new event comes.
+// skipOlder gives up the events that have waited for a consumer since before a time. The bound on the age of waiting
+// events (Config.CatchUpMS) doesn't do that reliably, because it is checked only when a new event comes.
 func (b *Bot) skipOlder(before int64) {
 	if len(b.consumers.checkpoints) == 0 {
 		return

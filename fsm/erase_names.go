@@ -34,8 +34,8 @@ func namelessMember(member []byte) []byte {
 }
 
 // sentDirectly reports whether a user is being erased and an object is a direct message that the bot has sent. Discord
-// doesn't name the recipient in such a message, so all of them are erased. They aren't counted, since most were sent to
-// other users.
+// doesn't name the recipient in such a message, so all of the bot's direct messages are erased. They are left out of
+// the erasure's counts, since most were sent to other users.
 func (m *matcher) sentDirectly(message []byte) bool {
 	if !m.names || !origin.ByBot(message) || idIn(message, "guild_id") != 0 {
 		return false

@@ -21,8 +21,8 @@ const blankPayload = `{"forgotten":true}`
 // so that the proxy's sessions count the event as before.
 func (e *Entry) Blanked() bool { return string(e.Raw) == blankPayload }
 
-// maxQuoteDepth bounds the search for messages inside a payload. Discord's deepest is the message to which a resolved
-// message of an interaction replies, at depth 5.
+// maxQuoteDepth bounds how deep the search for messages goes into a payload's JSON. The deepest message that Discord
+// sends is at depth 5: an interaction has a resolved message, which has the message that it replies to.
 const maxQuoteDepth = 8
 
 // matcher finds what is to be erased: the data of its Subject or, if the Subject is zero, whatever is older than the
@@ -131,7 +131,8 @@ func (m *matcher) keepsPayload(e *Entry) bool {
 	case discord.EventGuildDelete: // the event has only the id, and a client that resumes must learn of it
 		return true
 	case discord.EventGuildMemberUpdate, discord.EventThreadMembersUpdate:
-		// Whether a client's session counts these events depends on whether they name the bot itself.
+		// These events keep their data if they name the bot itself. A proxy client's session gets and numbers such an
+		// event depending on whether it names the bot, so blanking it would change the session's numbers.
 		return bytes.Contains(e.Raw, []byte(m.cache.SelfID().String()))
 	}
 	return false

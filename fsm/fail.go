@@ -12,7 +12,7 @@ type HandlerError struct {
 }
 
 // Fail records that an attempt to handle an entry has failed. With Alone, the command records instead that the entry is
-// about to run alone, because several processes have died while they ran it.
+// about to run alone, with no other entry beside it, because several processes have died while they ran it.
 //
 // Guard: the entry is pending, and its runner, attempts and retries match. Effect: the attempts rise by one. Each
 // failed handler that has reached its limit leaves a dead letter. The other handlers keep the entry.

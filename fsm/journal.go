@@ -233,11 +233,11 @@ func (b *Bot) reassign(s *State, sh *Shard, blamed map[uint64]bool, pick func(*E
 	}
 }
 
-// adopt gives the shard's new owner the entries for whose runner taken returns true. An entry that was running alone
-// has now outlived yet another runner, and becomes a dead letter instead.
+// adopt gives the shard's new owner the entries for whose runner taken returns true. An entry that was running alone,
+// because it was suspected of crashing its runners, has now lost yet another runner. It becomes a dead letter instead.
 func (b *Bot) adopt(s *State, sh *Shard, to NodeRef, taken func(runner NodeRef) bool) {
-	// The heads are found before any dead letter is made, because the entries that waited behind such a letter aren't
-	// to blame.
+	// Only the first entry of each lane is blamed for the runner's death. Find those entries before any of them becomes
+	// a dead letter. Otherwise the entry that waited behind such a letter would be first, and be blamed.
 	heads := sh.laneHeads()
 	var killers []*Entry
 	sh.pending.Scan(func(_ uint64, e *Entry) bool {

@@ -88,6 +88,7 @@ func (m *Machine) Apply(index uint64, entry []byte) any {
 	}
 	m.wake()
 	m.reuse(buf)
+	// If one of the commands has recorded a newer digest that a majority agrees on, compare this node's own with it.
 	if m.state.agreed.Index != agreed {
 		m.checkAgreedHash()
 	}
@@ -105,6 +106,7 @@ func (m *Machine) reuse(buf []byte) {
 	case buf == nil: // an uncompressed entry needs no buffer
 		return
 	case m.state.refersToEntry:
+		// Comparing the addresses of the first bytes tells whether buf is the scratch buffer.
 		if len(buf) > 0 && cap(m.scratch) > 0 && &buf[0] == &m.scratch[:1][0] {
 			m.scratch = nil // the state owns it now
 		}
@@ -305,7 +307,8 @@ func (m *Machine) Restore(from io.Reader) error {
 	return nil
 }
 
-// pendingAt returns this node's pending entry at the position of a snapshot's entry, or nil.
+// pendingAt returns this node's pending entry at the position of a snapshot's entry, or nil. A restore lets the two
+// entries share their payload if it is equal, so that a large backlog isn't in memory twice.
 func (m *Machine) pendingAt(e *Entry) *Entry {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -95,7 +95,7 @@ func (r Ranking) Before(s Score) int {
 // rank adds a new item to its ranking, if it has one.
 func (kv *kv) rank(key string, item KVItem) {
 	name, s, ok := ScoreOf(key, item.Value)
-	if !ok || kv.deleted(key, item.Version) { // a snapshot has deleted items
+	if !ok || kv.deleted(key, item.Version) { // a snapshot may have items of a deleted prefix
 		return
 	}
 	r := kv.Ranking(name)

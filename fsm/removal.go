@@ -65,6 +65,7 @@ func (b *Bot) tombstone() *Bot {
 	e.kv.rev = b.kv.rev
 	e.kv.recent = b.kv.recent
 	e.Budget = b.Budget // Discord goes on counting the day's session starts
+	// OpenMark counts on from the removed bot's, so that a late OpenClient for that bot has no effect.
 	e.clients.ended = b.OpenMark() + 1
 	e.clients.dropped = b.clients.dropped
 	for name, k := range b.clients.keys {
@@ -130,6 +131,7 @@ func (s *State) encodeRemovals(w *writer) {
 }
 
 func (s *State) decodeRemovals(r *reader) {
+	// The encoding of a removed bot takes at least 24 bytes.
 	for range r.count(24) {
 		b := newBot(r.string())
 		b.decodeMetadata(r)

@@ -52,8 +52,8 @@ func (s *State) renew(r Renewal) Result {
 	s.ClusterID = r.ClusterID
 	if r.Alone {
 		s.trust.keep(r.Members)
-		// A recovery undoes nothing, and the worker's folder may have writes that this log lacks. So the files keep
-		// their claim and their revisions.
+		// Alone is set for a recovery, which undoes no writes, and the worker's folder may have writes that this log
+		// lacks. So undo what Renew has done to the files: they keep their claim and their revisions.
 		for b, was := range files {
 			b.Files = was
 		}

@@ -123,8 +123,8 @@ const (
 	rulesStepNames = 9 // the requests inside a step are named by it
 )
 
-// OldestHeldRules are the oldest rules at which a cluster can be held. Under these rules and later ones, this code
-// writes nothing that the version of botnode which introduced the rules can't read.
+// OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and
+// later ones, this code writes nothing that the version of botnode which introduced the rules can't read.
 const OldestHeldRules = 6
 
 // hasRules reports whether the given rules, or later ones, are in force.

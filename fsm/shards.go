@@ -9,8 +9,8 @@ import "github.com/botnode/botnode/discord"
 // or out of time to drain. A third node keeps the entries that it has from an earlier move: it may be alive, and in the
 // middle of a handler.
 //
-// A parked shard gets no owner. To only gets the shard's entries, so that the entries of a dead runner don't wait until
-// the shard is connected.
+// A parked shard, which an operator has disconnected, is the exception: it gets no owner. To only gets the shard's
+// entries, so that the entries of a dead runner don't wait until the shard is connected.
 //
 // A shard that moves to another node than the one it is pinned to loses the pin: the pinned node can't have the shard
 // now, and must not pull it back later. But a planned move is refused if the shard has a pin that the leader hadn't

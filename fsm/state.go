@@ -81,8 +81,8 @@ type Shard struct {
 	// Owes counts the events that SID has yet to deliver and that an earlier session has already delivered.
 	Owes uint64
 
-	// listed means that the cache knows all of the shard's guilds, from a READY. So any other guild that arrives has
-	// just invited the bot.
+	// listed means that the cache knows all of the shard's guilds, from a READY. So if any other guild arrives, the bot
+	// has just been invited to it.
 	listed  bool
 	owed    map[uint64]uint32 // counts the events of Owes, by Event.Fingerprint
 	pending pendingTree       // entries with handlers left, by position

@@ -9,7 +9,8 @@ import (
 // tree is an ordered map that can be copied in constant time, because copies share their memory until one is written.
 //
 // It is an interface to save compile time. Go compiles a generic type's methods again in each package that can reach
-// the type through fields or inlined functions. For these trees that takes a second in every package of every bot.
+// the type through fields or inlined functions. Without the interface, these trees would add a second to the build of
+// every package of every bot.
 type tree[K cmp.Ordered, V any] interface {
 	Len() int
 	Get(key K) (V, bool)

@@ -7,8 +7,11 @@ import "slices"
 // running.
 //
 // Guard: the same as for Fail. Effect: the shard's owner becomes the entry's runner. That counts as an attempt if a
-// handler has begun. It also counts as an attempt if there is no other owner to take the entry any more, because the
-// runner starts nothing until it sees the entry change.
+// handler has begun.
+//
+// If there is no other owner to take the entry any more, the entry stays with its runner, and that too counts as an
+// attempt. The count has to change then, because a runner that has proposed a Yield doesn't start the entry until it
+// sees the entry change.
 type Yield struct {
 	Bot               string
 	Shard             ShardKey

@@ -73,8 +73,8 @@ func (c *WorkerCopy) delaysNextStart() bool {
 		return false
 	}
 	if !c.settings.Overlap {
-		// Without overlap, the replicated state starts no copy while it lists another. But it may have dropped this
-		// copy before the copy's processes ended.
+		// Without overlap, the replicated state starts no copy while another one serves or stops. But it may have
+		// dropped this copy before the processes of this copy ended.
 		return !c.isServing()
 	}
 	if !c.findings.hasJobOrPort() {

@@ -20,9 +20,9 @@ const (
 )
 
 // menu is something that a user can click or fill in. It is one of three things:
-//   - a message with components: id is the message's
-//   - any message that answers an interaction: id is the interaction's
-//   - a form (a modal): id is its user's, and modal is its custom id
+//   - A message with components: id is the message's.
+//   - Any message that answers an interaction: id is the interaction's.
+//   - A form (a modal): id is its user's, and modal is its custom id.
 type menu struct {
 	id    discord.Snowflake
 	modal string
