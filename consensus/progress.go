@@ -34,6 +34,7 @@ type Progress struct {
 	sending time.Time
 	// wasted is true after a request has outlasted its timeout and then failed, until a request succeeds.
 	wasted bool
+	slow   slowStreak
 }
 
 // sent records the end of the request that was in flight.

@@ -158,6 +158,7 @@ func (r *Raft) run(rf *raft.Raft) error {
 	r.elector.start()
 	r.snapshots.start()
 	r.wg.Go(r.watchStalls)
+	r.wg.Go(r.watchLine)
 	r.wire.wg.Go(func() { r.wire.pump(r.receive) })
 	if r.soleVoter() {
 		r.electSelf()

@@ -26,6 +26,8 @@ type wire struct {
 	push  *pusher
 	// timeout is Options.RPCTimeout.
 	timeout time.Duration
+	// slowTrip is the time above which a round trip to a follower counts as slow.
+	slowTrip time.Duration
 	// pace is Timeouts.Pace, and paced is Options.Paced.
 	pace  time.Duration
 	paced func() bool
@@ -66,6 +68,7 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 		layer: l, addr: raft.ServerAddress(o.Addr), rpcs: make(chan raft.RPC), done: make(chan struct{}),
 		wanted: wanted, follows: follows, limits: newAppendLimits(), acks: newAcks(), followers: newFollowers(commit),
 		timeout: o.RPCTimeout, pace: o.Timeouts.Pace, paced: o.Paced, support: newSupport(),
+		slowTrip: o.Timeouts.Heartbeat / slowShare,
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider: addrs, Logger: hl, Stream: l, MaxPool: connsPerPeer,
 			// A value of 1 turns pipelining off. With pipelining a follower can stay stuck while its heartbeats look
@@ -184,6 +187,9 @@ func (w *wire) appendPortion(id raft.ServerID, target raft.ServerAddress,
 			return err
 		}
 		w.followers.answered(id, req, resp.Success, sent)
+		w.followers.update(id, req.Term, func(p *Progress) {
+			p.slow.note(time.Since(sent) > w.slowTrip, isHeartbeat(req))
+		})
 		if resp.Success {
 			w.acks.note(id, req.Term, sent)
 		}
