@@ -19,6 +19,7 @@ const (
 
 // slowStreak counts the slow round trips to one follower since the last quick one.
 type slowStreak struct {
+	wasQuick    bool // the last round trip was quick
 	trips       int
 	first, last time.Time // when the first and the last of them ended
 }
@@ -27,9 +28,10 @@ type slowStreak struct {
 // slow because of its size or the follower's disk.
 func (s *slowStreak) note(isSlow, wasHeartbeat bool) {
 	if !isSlow {
-		*s = slowStreak{}
+		*s = slowStreak{wasQuick: true}
 		return
 	}
+	s.wasQuick = false
 	if !wasHeartbeat {
 		return
 	}
@@ -88,7 +90,7 @@ func (r *Raft) countLines(during time.Duration) (slow, quick, voters int) {
 			continue
 		}
 		switch {
-		case p.slow.trips == 0:
+		case p.slow.wasQuick:
 			quick++
 		case p.slow.trips >= slowTrips && p.slow.last.Sub(p.slow.first) >= during:
 			slow++
