@@ -75,7 +75,7 @@ func (b *bucket) available(now time.Time) int {
 	switch {
 	case b.mode.held, now.Before(b.stops[""].until):
 		return 0
-	case b.state == known && b.countsMayBeIncomplete():
+	case b.state == known && b.countsMayBeIncomplete(): // one request at a time
 		return min(b.room(now), 1-b.inflight)
 	case b.state == learning:
 		return 1 - b.inflight
@@ -127,6 +127,8 @@ func (b *bucket) wakeAt(now time.Time) time.Time {
 	case b.state != known:
 		return at
 	}
+	// While the bucket's kind is unknown, both ways of counting have to leave a slot. So wake at the later of their
+	// times.
 	if *b.kind != refilling && b.window.slots(now) <= b.inflight {
 		at = b.window.wakeAt()
 		if at.IsZero() {

@@ -7,6 +7,15 @@ import (
 	"time"
 )
 
+// The nodes share the bot's rate limits, so the leader counts all requests, and the other nodes ask it before they
+// send. This file handles a change of the leader. The new leader doesn't know what the old one has handed out, so each
+// node reports what it knows. If a report is missing, as when the old leader has died, the new leader assumes that the
+// limits are used up, and is careful for a moment.
+//
+// A bucket counts the limit of one route. A lane counts Discord's global limit, in slots: a slot is room for one
+// request in a second. There is one lane for each identity, that is, kind of credential, and lanes[:identities] are
+// those lanes, without the one for requests that the global limit exempts. A term is Raft's number for one leadership.
+
 const (
 	// barrierTime bounds how long a new leader holds all requests back while it waits for the other nodes' reports of
 	// what they know of the limits. That wait is called the barrier. The nodes report at once, but a lost packet or a
@@ -63,7 +72,8 @@ func (c *Cluster) SetReachable(id string, ok bool) {
 	if c.role != leading {
 		return
 	}
-	if ok && now.Sub(since) >= aloneTime { // the node has been counting for itself, and has used its share
+	// A node that was out of reach for so long has been counting for itself, and may have used its share.
+	if ok && now.Sub(since) >= aloneTime {
 		for _, l := range c.local.lanes[:identities] {
 			l.holdUntil(c.share(), now.Add(laneRest))
 		}
@@ -121,9 +131,12 @@ func (c *Cluster) updateRole(now time.Time) {
 // stepDown ends a leadership. It forgets the followers' requests in flight, which they report to the next leader.
 func (c *Cluster) stepDown(now time.Time) {
 	c.local.mode.held = false
+	// Followers that are gone or unreachable won't report to the next leader. Their requests count as lost: they may
+	// still reach Discord.
 	c.dropFollowers(func(id string, _ *follower) bool {
 		return !slices.Contains(c.leader.Nodes, id) || !c.unreachable[id].IsZero()
 	}, now)
+	// The other followers will report their requests, so the slots are given back here as if nothing had been sent.
 	for _, f := range c.followers {
 		for _, w := range f.granted() {
 			c.local.done(w, Answer{Fate: Unsent}, now)
@@ -173,10 +186,12 @@ func (c *Cluster) liftBarrier(now time.Time) {
 	}
 	c.barrier.Stop()
 	c.local.mode.held = false
+	// c.missing has the nodes that haven't reported. handedOnTerm is the newest term whose leader's counts have reached
+	// this node. If it is below previousTerm, the counts of the previous leader are missing.
 	if len(c.missing) > 0 || c.handedOnTerm < c.previousTerm {
 		c.handleMissingReport(now)
 	}
-	c.handedOnTerm = c.leader.Term
+	c.handedOnTerm = c.leader.Term // this node has the counts of its own term
 	for _, b := range maps.Clone(c.local.buckets) {
 		c.local.pump(b.current(), now)
 	}
@@ -187,12 +202,13 @@ func (c *Cluster) liftBarrier(now time.Time) {
 // bucket sends one request at a time for now, and the free slots of the global limit count as used for laneRest. Only
 // the spare slots, which each leader leaves unused for its successor, can be used at once.
 func (c *Cluster) handleMissingReport(now time.Time) {
-	// If the previous leader has itself begun with a missing report a moment ago, it may have used the spare slots.
-	spareMayBeUsed := c.local.mode.trustAfter.Add(laneRest).After(now)
+	// trustAfter is set with each missing report, and passed on to the next leader. If it is recent, the previous
+	// leader has itself begun with a missing report, and may have used the spare slots.
+	spareMayBeSpent := c.local.mode.trustAfter.Add(laneRest).After(now)
 	c.local.mode.trustAfter = now.Add(flightTime)
 	for _, l := range c.local.lanes[:identities] {
-		n := c.limit - l.used(now)
-		if !spareMayBeUsed {
+		n := c.limit - l.used(now) // the slots that seem free
+		if !spareMayBeSpent {
 			n -= l.spare
 			l.spareUntil = now.Add(laneRest)
 		}

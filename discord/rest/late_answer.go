@@ -18,8 +18,11 @@ import (
 
 // FirstAnswer is a program's first answer to an interaction: the request to Discord's callback route.
 //
-// This file delivers a first answer that comes too late. The comment of Late explains the terms "the real @original",
-// "stub" and "placeholder".
+// This file delivers a first answer that comes too late, usually because a node has deferred the interaction meanwhile.
+// The deferral has made a message, "the real @original", in which users see "thinking". If it can, the node edits the
+// answer into that message. It can't if, say, the answer is private and the deferral public. It then edits the deferral
+// into a "stub", a short text that is deleted later, and sends the answer as a follow-up. The program takes that
+// follow-up for @original from then on. The interaction's record, in the replicated state, keeps track of all this.
 type FirstAnswer struct {
 	// Type is one of deferral.Message, deferral.Deferred and the constants beside them.
 	Type int
@@ -107,7 +110,7 @@ func (l *Late) Deliver(ctx context.Context, a *FirstAnswer, now time.Time) (*htt
 		})
 		return respond(nil, err)
 	}
-	if before.Placeholder && before.Original != d.original {
+	if before.Placeholder && before.Original != d.original { // an earlier run's empty follow-up is no longer needed
 		l.dropPlaceholder(ctx)
 	}
 	if err := l.save(ctx, d.record); err != nil {
@@ -130,6 +133,7 @@ func (l *Late) claim(ctx context.Context, now time.Time) error {
 	for ; ; now = now.Add(claimAgain) {
 		var taken bool
 		err := l.save(ctx, func(r *deferral.Record) {
+			// Another client has claimed the record recently, and hasn't finished its delivery.
 			taken = l.ForClients && !r.Answered && now.UnixMilli()-r.ClaimedAt < claimHolds.Milliseconds()
 			if !taken {
 				r.ClaimedAt = now.UnixMilli()
@@ -199,11 +203,14 @@ func (d *delivery) run(ctx context.Context) (err error) {
 func (d *delivery) deliverMessage(ctx context.Context) error {
 	l := d.late
 	if d.showsEarlierAnswer() {
+		// If runs are matched by order, any earlier answer counts as this one. Otherwise the contents have to be the
+		// same.
 		isSameAnswer := l.ByOrder || l.Record.Sum == d.message.hash() || d.showsSameContent()
 		if isSameAnswer {
 			return nil
 		}
 	}
+	// An edit is enough if it has the answer's full effect. It can't, for example, change who sees the message.
 	if d.showsOpenDeferral() && l.Fills(d.message.payload, deferral.Private(d.shown.raw)) {
 		return d.edit(ctx)
 	}

@@ -55,6 +55,7 @@ func (c *call) nameByContent(body content) {
 	if c.answeredByOrder(series, body) {
 		return
 	}
+	// If the node has changed the request's body, the name comes from the body that the program gave.
 	if unchanged, ok := c.original.Context().Value(unchangedKey).(content); ok {
 		body = unchanged
 	}

@@ -19,6 +19,11 @@ import (
 // An event may run again after a crash, and a client may repeat a request. This file keeps such a repeat from creating
 // something twice. A request that creates something gets a name that its repeats have too, and Discord's answer is
 // remembered under that name. docs/design/answers.md explains the scheme.
+//
+// A call is one request. Its attempt is the run of a handler that makes it; a client's call has no attempt, and brings
+// a name of its own. An attempt numbers its calls within each series, such as the posts to one channel. So the second
+// post has the same name in every run of the event. Memory is the cluster's store of the answers. A call is safe if
+// sending it twice does no harm.
 
 // HeaderReplayed is set in an answer that comes from Options.Memory.
 const HeaderReplayed = "Botnode-Replayed"

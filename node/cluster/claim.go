@@ -144,7 +144,7 @@ func (s *claims) claim(ctx context.Context, addr, id string) {
 	defer cancel()
 	c := claim{Cluster: s.o.ClusterID.Get(), Member: id, Addr: s.o.Transport.Addr()}
 	a, err := s.send(ctx, addr, c)
-	if err != nil || a.Cluster == "" || a.Cluster == c.Cluster || c.Cluster == "" {
+	if err != nil || a.Cluster == "" || a.Cluster == c.Cluster || c.Cluster == "" { // no sign of a second cluster
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		switch {

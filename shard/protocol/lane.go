@@ -7,6 +7,13 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// An entry is an event in the journal, and a run is one handler's work on one entry. For example, two handlers get a
+// channel's messages, in the default order. Both run on the first message, and the second message waits for them in the
+// channel's lane. If one handler takes longer than SlowAfter, the other goes on to the second message without it.
+//
+// An entry's Runner is the node that has to run it. A run has "passed" if it is over, and its acknowledgement is on its
+// way and can't meet a conflict. A slot is room for one of the runs that a handler may have at once.
+
 // laneKey names a lane. All handlers that want the same order share one lane, the common lane, whose key names no
 // handler. While a slow or failing run of a handler has left the common lane ("stepped aside"), that handler's later
 // runs wait in a lane of its own, whose key names the handler. So the handler doesn't hold up the others again.
@@ -43,7 +50,7 @@ func (l *Lanes) laneOf(e *fsm.Entry, handler string) *lane {
 		return nil
 	}
 	key := laneKey{bot: e.Bot, shard: e.Shard, order: at}
-	if at.id != 0 {
+	if at.id != 0 { // the order is that of one guild or of something in it, and not that of a whole shard
 		key.shard = fsm.ShardKey{} // a guild's events may come from another shard when the bot grows
 	}
 	ln := l.lane(key)
@@ -157,6 +164,7 @@ func (l *Lanes) dropIfEmpty(ln *lane) {
 		return
 	}
 	delete(l.lanes, ln.key)
+	// A lane is reused only if nothing may still point to it: neither the queue, nor the runs of a handler's own lane.
 	if !ln.ready && ln.common == nil && len(l.spare) < maxSpare {
 		*ln = lane{runs: ln.runs[:0]}
 		l.spare = append(l.spare, ln)

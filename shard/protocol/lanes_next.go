@@ -8,6 +8,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// An entry is an event in the journal, a job is this node's state for one entry, and a run is one handler's work on it.
+// A run passes two waits before it begins. It waits in its lane, a queue such as that of one channel, until the earlier
+// entries are done. It is then "ready", and waits for a slot in its handler's pool, which limits the runs that go on at
+// once. A run that holds up its lane for SlowAfter "steps aside", and the lane goes on without it.
+
 // Next returns the runs to begin now, and marks them running. record holds the commands that the log needs before other
 // runs may begin: failures, and the marks of entries that are about to run alone.
 //
@@ -17,6 +22,7 @@ import (
 func (l *Lanes) Next(now Time) (start []*Run, record []*fsm.Fail) {
 	record = l.takeFails()
 	l.advanceTime(now)
+	// A suspect is running alone, or waits for the log to mark it as running alone.
 	if l.alone != nil || l.awaitedSuspect != nil {
 		return nil, record
 	}
@@ -26,6 +32,8 @@ func (l *Lanes) Next(now Time) (start []*Run, record []*fsm.Fail) {
 			start = append(start, l.startAll(now)...)
 			l.othersFirst = false
 		}
+		// crashCandidates counts the runs that began less than SlowAfter ago. A suspect waits until there are none,
+		// since a crash might be theirs.
 		if len(l.suspects) == 0 || l.crashCandidates > 0 {
 			return start, record
 		}
@@ -49,6 +57,7 @@ func (l *Lanes) othersMayStart() bool {
 func (l *Lanes) advanceTime(now Time) {
 	for len(l.watched) > 0 && l.watched[0].at+l.SlowAfter <= now {
 		w := shift(&l.watched)
+		// w.at is when the run began, or began to block its lane. If the run's own time differs, that is over already.
 		if w.t.startedAt == w.at {
 			l.clearCrashCandidate(w.t)
 		}
@@ -225,6 +234,7 @@ func (l *Lanes) startRun(t *pendingRun, p *slotPool, now Time) *Run {
 	l.crashCandidates++
 	p.used++
 	t.startedAt = now
+	// If blockingSince is now, the lane has just added the run to l.watched.
 	if t.blockingSince != now {
 		l.watch(t, now)
 	}

@@ -2,6 +2,11 @@ package protocol
 
 import "slices"
 
+// A run is one handler's work on one event. A handler has a pool of slots, which limits how many of its runs go on at
+// once, and a run may also wait behind earlier runs in a lane, such as that of a channel. A backlog can fill all slots.
+// So some slots, the reserve, are kept for urgent runs: those that a person is waiting for. The runs ahead of an urgent
+// run in its lane are "promoted", and count as urgent too.
+
 const (
 	// reserveShare is the part of a handler's slots that is kept for urgent runs: one slot in eight.
 	reserveShare = 8
@@ -45,9 +50,11 @@ func (l *Lanes) awaitSlot(t *pendingRun) {
 // wait for become urgent too.
 func (l *Lanes) promoteBlockers(last *pendingRun) {
 	ln := last.lane
+	// The difference counts the runs that are still in the lane, without last itself.
 	if l.Urgent == nil || len(ln.runs)-ln.leftCount-1 > maxPromoted {
 		return
 	}
+	// A run holds last up if the lane still waits for it, it belongs to another event, and this node has to run it.
 	holdsUp := func(t *pendingRun) bool {
 		return !ln.isPast(t) && !t.promoted && t.job != last.job && t.job.entry.Runner == l.Self
 	}

@@ -6,6 +6,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// An entry is an event in the journal, and its Runner is the node that has to run its handlers. When a shard moves, its
+// unfinished entries stay with the old owner. Some of them, the leftovers, may wait there for long, for example behind
+// a slow entry in a strict lane, a queue that keeps its order at any price. The old owner "yields" such an entry: it
+// passes the entry to the new owner. A job is this node's state for one entry, with one run for each handler.
+
 // Yields returns the commands that pass this node's waiting entries to the new owners of their shards, after those
 // shards have moved. Such an entry doesn't begin on this node until the applied state shows a change of it. Call Yields
 // before Next.
@@ -14,7 +19,7 @@ func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
 		l.nextSearch = now + l.SlowAfter
 		l.findLeftovers(s)
 	}
-	for _, j := range l.yieldAgain {
+	for _, j := range l.yieldAgain { // the entries whose Yield has to be proposed once more
 		if j.isYielded() {
 			yields = append(yields, j.yield())
 		}
@@ -26,6 +31,8 @@ func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
 			return true // the entry has moved, is finished, or stays here
 		}
 		busy := slices.ContainsFunc(j.runs, func(t *pendingRun) bool { return t.phase != waiting })
+		// An entry stays while a handler is at work on it, while it runs alone as the suspect of a crash or is about
+		// to, and while the report of a failure is on its way.
 		if busy || e.Alone || j == l.awaitedSuspect || j.failInFlight {
 			return false // look again at the next call
 		}

@@ -11,15 +11,17 @@ import (
 // if Discord rejects the new intents, only one shard has asked for them. While a node of an older version is in the
 // cluster, there are no successors, and a session is ended before the next one begins.
 func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
+	// Nothing is rolled out while the bot is getting more shards (b.Next), or while its backlog of events is large.
 	if b.Next != 0 || l.backlogAbove(s, b, resumeBelow) {
 		return // the next session would have to wait
 	}
-	var next fsm.Shard
+	var next fsm.Shard // the first shard that needs a new session; its SID, the session's id, is "" if none does
 	for _, sh := range b.Shards() {
 		if sh.Parked {
-			continue // its session may be in use elsewhere
+			continue // an operator has disconnected the shard, and its session may be in use elsewhere
 		}
 		awaitsSession := sh.SID == "" && !sh.Owner.None()
+		// Planned means that the shard's session was ended on purpose, and Succession that a successor is announced.
 		if sh.Planned || sh.Succession || awaitsSession {
 			return // let this shard finish first
 		}
@@ -27,6 +29,7 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 		if !outdated || next.SID != "" {
 			continue
 		}
+		// Choose only a shard that isn't moving to another node, and whose owner is alive.
 		if !l.Moving(b.Name, sh.Key) && live[sh.Owner.ID].ref == sh.Owner {
 			next = sh
 		}
@@ -37,6 +40,7 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 		})
 		return
 	}
+	// The cluster's rules have no successors, so end the session.
 	if next.SID != "" && l.mayIdentify(now, b, next.Key) {
 		l.propose(now, s, proposalKey("reidentify", b, next)+" "+next.SID, &fsm.Reidentify{
 			Bot: b.Name, Shard: next.Key, Epoch: next.Epoch, SID: next.SID,

@@ -9,6 +9,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// The leader decides which node owns each shard. A shard without a living owner, an orphan, is granted to another node
+// at once. A shard with a living owner changes hands by a planned move. After a move, the old owner "drains": it
+// finishes the journal entries that it was running, until the new owner adopts those that are left.
+//
+// A node is a target if it may get shards, which a node that is shutting down may not. A shard is stranded if its owner
+// is alive but can't reach Discord, and a node that has recently failed in that way is avoided. A pin is an operator's
+// order that a shard be on a certain node.
+
 // flapResetAfter is the uptime after which a node's count of deaths is reset.
 const flapResetAfter = 5 * time.Minute
 
@@ -103,6 +111,7 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 
 // desiredNodes returns the node that each of a bot's shards should be on.
 func (l *Leader) desiredNodes(b *fsm.Bot, where fsm.Placement, placed []Assignment, live map[string]liveNode) []string {
+	// Without failback, shards stay where they are when a preferred node comes back.
 	keep := len(where.Prefer) > 0 && !b.Config.Failback
 	want := Assign(placed, l.capAvoided(placed, l.targets(b, where, live)), keep)
 	if len(l.avoided) > 0 && slices.Contains(want, "") {
@@ -124,7 +133,7 @@ func (l *Leader) targets(b *fsm.Bot, where fsm.Placement, live map[string]liveNo
 			continue
 		}
 		t := Target{ID: id, Weight: float64(n.weight), Room: n.maxShards, Group: where.Group(id)}
-		if t.Room >= 0 {
+		if t.Room >= 0 { // the node has a limit on its shards, against which those of the other bots count too
 			for bot, of := range l.shardCounts {
 				if bot != b.Name {
 					t.Room -= of[id]
@@ -153,7 +162,7 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 	case sh.Pin == to.ref.ID:
 		why = sh.PinWhy
 		minUptime = 0 // an operator's pin takes effect at once
-	case l.avoided[to.ref.ID] && from.target:
+	case l.avoided[to.ref.ID] && from.target: // an avoided node gets the shard only if its owner has to give it up
 		return
 	case l.isStranded(b, sh):
 		why = fsm.WhyFailover
@@ -164,7 +173,7 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 		minUptime = 0 // the owner is draining or shutting down
 	case sh.SID == "", b.Next != 0:
 		return // no move without a session, or while the bot is getting more shards
-	case where.Group(to.ref.ID) < where.Group(from.ref.ID):
+	case where.Group(to.ref.ID) < where.Group(from.ref.ID): // the placement prefers the new node
 		why = fsm.WhyTakeover
 		minUptime = l.failbackAfter(b, to.ref.ID)
 	}

@@ -33,9 +33,11 @@ func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 	set, err := fsm.ParseShards(b.Config.Shards)
 	g := l.growths[b.Name]
 	automatic := err == nil && set == (fsm.ShardSet{})
+	// Layout is the bot's number of shards, and Next the number to which it is growing already, if it is.
 	if !automatic || b.Layout == 0 || b.Next != 0 {
 		return
 	}
+	// A new leader waits for one interval before its first check.
 	if now < max(g.next, l.Established+l.Timing.Grow) || !s.Allows(fsm.KindSuccession) {
 		return
 	}
@@ -45,9 +47,11 @@ func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 	crowded := MaxShardGuilds(b) >= l.GrowAtGuilds
 	concurrency := b.Budget.MaxConcurrency
 	total := grownTo(b.Layout, g.recommended, concurrency, crowded)
+	// Each new shard costs a session start, and the reserve of session starts has to stay untouched.
 	if total == b.Layout || b.Budget.Remaining-int(total) < b.Config.IdentifyReserve {
 		return
 	}
+	// Growth is needed if a shard is crowded, or if Discord doesn't allow a large bot the present number of shards.
 	if needed := crowded || growthStep(b.Layout, concurrency) != b.Layout; !needed && AllVoiceCalls(b) > 0 {
 		return // a recommendation isn't worth the end of a call
 	}

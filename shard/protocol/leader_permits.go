@@ -10,6 +10,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// Discord limits a bot's IDENTIFYs in two ways. The shards are divided among identify keys, and each key may identify
+// once in a few seconds. And the bot has a budget of session starts for each day. So a shard's owner asks the leader
+// for a permit, the leader commits one when both limits allow it, and the owner gives it back after Discord's answer. A
+// successor is a second session that a shard starts in order to replace its current one.
+
 // keyState is what a leader has learned of one identify key in its term.
 type keyState struct {
 	holder fsm.PermitHolder // the holder last seen
@@ -63,6 +68,8 @@ func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 	for _, key := range b.PermitKeys() {
 		holder, held := b.Permit(key)
 		id := permitKey{b.Name, key}
+		// The key has a new holder. Its requests up to the one that was granted are answered, and a session start is
+		// counted.
 		if ks := l.key(id); ks.holder != holder {
 			ks.holder = holder
 			ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool {
@@ -70,7 +77,7 @@ func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 			})
 			l.recordStart(now, b, holder.Shard)
 		}
-		if held && now >= l.Permits.expiresAt(l.Timing, id) {
+		if held && now >= l.Permits.expiresAt(l.Timing, id) { // the holder hasn't given the permit back in time
 			l.propose(now, s, fmt.Sprintf("clear %s %d %d", b.Name, key, holder.Ask), &fsm.ReleasePermit{
 				Bot: b.Name, Shard: holder.Shard, Epoch: holder.Epoch, Key: key, Ask: holder.Ask,
 			})
@@ -137,6 +144,7 @@ func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *key
 		return
 	}
 	ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool { return l.askIsObsolete(now, b, key, a) })
+	// After failed session starts, a backoff keeps shards from trying again too soon.
 	asks := slices.DeleteFunc(slices.Clone(ks.asks), func(a permitAsk) bool {
 		sh, _ := b.Shard(a.shard)
 		return !l.backoff(b.Name).mayStart(now, &sh)

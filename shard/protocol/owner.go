@@ -249,8 +249,10 @@ func (o *Owner) fence(now Time) {
 	if c.phase == Idle {
 		return
 	}
-	// A connection that isn't bound has gone no further than HELLO.
+	// A connection is bound once it has sent RESUME or IDENTIFY. One that isn't has gone no further than HELLO. It may
+	// have been dialled ahead of a move of the shard to this node, and its epoch is then above the view's.
 	switch {
+	// The cluster was restored, the shard was granted anew, or it is no longer this node's.
 	case c.gen != o.view.Generation, o.view.Epoch > c.epoch, c.bound && !o.Mine():
 		if c.bound && c.gen == o.view.Generation {
 			// Epochs of different generations can't be compared.
@@ -289,6 +291,8 @@ func (o *Owner) sessionNotOnRecord() bool {
 		// The connection's READY can count only while the shard has had no other session since the IDENTIFY.
 		return o.view.Sessions > c.sessionsBefore
 	}
+	// The connection has a session, and the state has another or none. The exception is a session that Discord has
+	// ended (lostSID), which needs no ending.
 	return c.bound && c.phase != Identifying && o.lostSID != c.sid
 }
 
@@ -364,6 +368,7 @@ func (o *Owner) decideIdle(now Time) {
 		if !o.fresh(now) || now < o.retryAt || o.identifyPaused() || o.sessionEnded() {
 			return
 		}
+	// The shard is about to move to this node, so dial ahead of the grant.
 	case o.preparedEpoch > epoch && now < o.preparedUntil && now >= o.retryAt:
 		epoch = o.preparedEpoch
 	default:
@@ -428,7 +433,7 @@ func (o *Owner) handleClose(now Time, v discord.Verdict) {
 	}
 	o.failures++
 	o.retryAt = now + max(o.backoff(), least)
-	if o.Full() {
+	if o.Full() { // the backlog is full, so a new connection wouldn't be read anyway
 		o.retryAt = max(o.retryAt, now+o.Timing.Full)
 	}
 	if v == discord.VerdictFatal {

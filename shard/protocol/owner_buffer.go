@@ -7,6 +7,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// The owner of a shard keeps the events that it has read from Discord in o.buf, until they are committed. It proposes
+// them in batches, usually one batch at a time: o.inflight is the proposal that is under way. Events are known by
+// Discord's sequence numbers: S is an event's own, and prev that of the event before it. o.view is what the applied
+// state says of the shard.
+
 // covers reports whether the buffer holds all events after c.
 func (o *Owner) covers(c int64) bool { return len(o.buf) > 0 && o.buf[0].prev <= c }
 
@@ -56,6 +61,7 @@ func (f *proposal) events() *fsm.Events {
 func (o *Owner) proposeEvents(sid string, epoch uint64) {
 	overtakes := o.mayOvertake()
 	mustWait := o.inflight != nil && !overtakes
+	// Events can be committed only for the session that the state has, and so only after its READY is applied.
 	if mustWait || len(o.buf) == 0 || o.conn.readyPending || o.view.SID != sid {
 		return
 	}
@@ -65,13 +71,18 @@ func (o *Owner) proposeEvents(sid string, epoch uint64) {
 		Bot: o.Bot, Shard: o.Shard, Epoch: epoch, SID: sid,
 		Prev: first.prev, At: o.readAt(o.buf[:n]), Jump: first.jump, Evs: make([]fsm.Event, n), Session: o.view.Session,
 	}
+	// The audience says which events somebody wants. Blank strips a presence update of its data if nobody needs that.
 	audience := o.view.Audience
 	if o.view.Owes > 0 {
-		audience = fsm.Audience{} // repeats are recognized by their data
+		// After a change of sessions, the new one may repeat events that are applied already (Owes counts them). Such
+		// repeats are recognized by their data, so no event may be stripped.
+		audience = fsm.Audience{}
 	}
 	for i := range n {
 		cmd.Evs[i] = audience.Blank(&o.buf[i].Event)
 	}
+	// The second argument says that nobody is in a hurry for the batch, and that other shards propose at this moment
+	// too.
 	o.inflight = o.proposeShared(cmd, o.waitsUntil() > 0 && o.Shard.Layout > 1)
 	o.inflight.lastSeq = cmd.Evs[n-1].S
 	o.inflight.overtakes = overtakes

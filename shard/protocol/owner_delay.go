@@ -12,6 +12,9 @@ import (
 // An entry of the log costs far more than an event in it, so events wait for each other and are proposed in batches.
 // The wait loses nothing: as long as the session lasts, Discord keeps the events that RESUME and the heartbeats haven't
 // confirmed.
+//
+// o.view.Delay is the usual wait, and o.buf has the events that wait. An event is wanted if some handler or client gets
+// it (o.view.Audience). With o.view.Guesses, an event that a person seems to be waiting for waits less, or not at all.
 
 const (
 	// quietAfter is how long a shard must have had no wanted event to count as quiet. On a quiet shard the next event
@@ -36,7 +39,7 @@ func (Flush) step(o *Owner, _ Time) {
 // dueAt returns when an event that has just been read is to be proposed; 0 for at once.
 func (o *Owner) dueAt(now Time, in *EventRead) Time {
 	delay := o.view.Delay
-	now -= min(max(in.Queued, 0), delay)
+	now -= min(max(in.Queued, 0), delay) // the time that the event has spent in a queue counts as part of its wait
 	switch e := &in.Event; {
 	case delay <= 0, e.Type == discord.EventInteractionCreate, isReply(e.Type):
 		return 0
@@ -60,6 +63,7 @@ func (o *Owner) dueAt(now Time, in *EventRead) Time {
 // waitsUntil returns until when the buffered events wait, or 0 if they don't. No event waits while a new session
 // replaces the old one, because the two sessions are compared by what is committed.
 func (o *Owner) waitsUntil() Time {
+	// The last two cases are a change of sessions: the new one runs beside the old one, or may still repeat its events.
 	if len(o.buf) == 0 || o.bufBytes >= flushBytes || o.view.Delay <= 0 || o.next.phase != Idle || o.view.Owes > 0 {
 		return 0
 	}
@@ -70,6 +74,8 @@ func (o *Owner) waitsUntil() Time {
 // more event changes nothing unless it is urgent.
 func (o *Owner) Collects(now Time) bool {
 	until := o.waitsUntil()
+	// The last two comparisons say that the batch is due within the usual delay, and before the shard turns quiet. On a
+	// quiet shard, one more event would be proposed at once.
 	return o.conn.phase == Live && o.inflight == nil && !o.backlogFull && until > now && until <= o.quietAt &&
 		until <= now+o.view.Delay
 }

@@ -4,6 +4,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// A connection that has read Discord's HELLO sends RESUME if the shard has a session (o.view.SID), and otherwise
+// IDENTIFY. o.view is what this node's applied state says of the shard, and the shard's epoch rises with each new
+// owner. A node is fresh while a leader has answered it recently.
+//
+// Discord limits how often a bot may IDENTIFY, so each IDENTIFY needs a permit. The owner asks the leader, with a
+// numbered request called an ask. The leader commits a permit that names this ask. The owner spends the permit, and
+// gives it back when Discord has answered, so that the next shard can get one.
+
 // decideHello writes the connection's first payload, RESUME or IDENTIFY, when the applied state permits it.
 func (o *Owner) decideHello(now Time) {
 	if !o.Mine() || o.conn.epoch != o.view.Epoch || !o.fresh(now) || o.identifyPaused() {
@@ -13,9 +21,12 @@ func (o *Owner) decideHello(now Time) {
 		o.identify(now)
 		return
 	}
+	// lostSID is a session that Discord has ended. The state will soon drop it, and IDENTIFY follows then.
 	if o.view.SID == o.lostSID || o.mayBeDeposed() {
 		return
 	}
+	// The leader has announced this epoch as a planned move, and the old owner hasn't reported its connection as
+	// dropped. A speculative epoch is one that this node only guessed, with no planned move behind it.
 	if o.preparedEpoch == o.view.Epoch && o.releasedEpoch != o.view.Epoch && !o.speculative {
 		// The old owner may still be reading. Give it a moment to drop its connection.
 		if o.grantSeenAt == 0 {
@@ -26,7 +37,7 @@ func (o *Owner) decideHello(now Time) {
 		}
 	}
 	o.grantSeenAt = 0
-	seq := o.view.C
+	seq := o.view.C // the last committed event; Discord replays all later ones
 	o.bind(now, Resuming, o.view.SID, seq)
 	o.emit(Resume{Conn: o.conn.id, SID: o.view.SID, Seq: seq})
 }
@@ -36,6 +47,8 @@ func (o *Owner) decideHello(now Time) {
 // the move of its shard would keep taking the session from the new owner, and losing it again, about forty times a
 // second.
 func (o *Owner) mayBeDeposed() bool {
+	// freshUntil lies Timing.Fresh after the last question that a leader has answered. So the second comparison says
+	// that this question was asked before the loss.
 	return o.earlyLossAt > 0 && o.freshUntil <= o.earlyLossAt+o.Timing.Fresh
 }
 
@@ -69,7 +82,7 @@ func (o *Owner) takePermit(now Time) bool {
 	held := v.HasPermit && v.Permit.Shard == o.Shard && v.Permit.Epoch == v.Epoch
 	if held {
 		for _, a := range o.asks {
-			if a.n == v.Permit.Ask && a.n > o.usedAsk {
+			if a.n == v.Permit.Ask && a.n > o.usedAsk { // the permit answers a recent ask, and isn't spent
 				o.usedAsk = a.n
 				return true
 			}
@@ -113,7 +126,7 @@ func (o *Owner) releasePermit() {
 func (o *Owner) releaseUsedPermit() {
 	v := &o.view
 	spent := v.HasPermit && v.Permit == fsm.PermitHolder{Shard: o.Shard, Epoch: v.Epoch, Ask: o.usedAsk}
-	awaitsReady := o.conn.phase == Identifying && !o.conn.readyPending
+	awaitsReady := o.conn.phase == Identifying && !o.conn.readyPending // readyPending: READY is read, but not applied
 	successorAwaitsReady := o.next.phase == Identifying
 	if spent && o.Mine() && !awaitsReady && !successorAwaitsReady {
 		o.releasePermit()

@@ -2,11 +2,19 @@ package protocol
 
 import "github.com/botnode/botnode/fsm"
 
+// When Discord ends a session, the shard's owner may still have events of it that aren't committed. It first commits
+// those, and then the command Lost, which takes the session out of the state. After that the shard identifies anew.
+// Meanwhile o.lostSID has the session's id.
+//
+// o.view is what the applied state says of the shard, and o.inflight the one proposal that is under way. o.next is the
+// successor, a second session that may have been started to replace this one. If it has all later events, it takes over
+// without a gap, through the command Succeed, and no Lost is needed.
+
 // sessionLost resets a connection whose session Discord has ended. Discord won't replay the buffered events, so they
 // are kept and committed before the session's end.
 func (o *Owner) sessionLost() {
 	c := o.conn
-	if !c.bound || c.sid == "" {
+	if !c.bound || c.sid == "" { // the connection had no session yet
 		o.reset()
 		return
 	}
@@ -37,6 +45,7 @@ func (o *Owner) drainLostSession() {
 	if len(o.buf) == 0 && !inFlight {
 		return
 	}
+	// The events can be committed only while the state still has the session, and the shard has had no other owner.
 	if o.sessionEnded() && o.Mine() && o.view.Epoch == o.lostEpoch {
 		o.proposeEvents(o.lostSID, o.lostEpoch)
 		return

@@ -1,10 +1,14 @@
 package protocol
 
+// A shard is stranded if its owner is in contact with the cluster, but can't reach Discord. The leader may then move
+// the shard to another node. o.dialingSince is when the owner's dials began to fail, and 0 while none fails. A node is
+// fresh while a leader has answered it recently.
+
 // reportStranded repeatedly tells the leader that this node owns the shard but gets no HELLO. A permanent rejection is
 // not reported: it comes from Discord, not the network, so another node wouldn't help.
 func (o *Owner) reportStranded(now Time) {
 	switch {
-	case !o.Mine(), o.identifyPaused():
+	case !o.Mine(), o.identifyPaused(): // this node has no reason to dial
 		o.dialingSince = 0
 	case o.dialingSince > 0 && !o.fresh(now):
 		o.dialingSince = now // a node that isn't fresh doesn't dial, so restart the count

@@ -12,6 +12,7 @@ func (o *Owner) settle(now Time) {
 	if !waits || now < at {
 		return
 	}
+	// All that Discord had sent by the deadline has been read, and is committed: nothing is in flight or in the buffer.
 	if o.caughtUp(&o.conn, o.owedUntil(), now) && o.inflight == nil && len(o.buf) == 0 {
 		o.settleProposedAt = now
 		o.inflight = o.propose(&fsm.Settle{Bot: o.Bot, Shard: o.Shard, Epoch: o.view.Epoch, SID: o.view.SID})
@@ -25,6 +26,8 @@ func (o *Owner) owedUntil() Time { return o.conn.since + 2*o.Timing.Apart }
 func (o *Owner) settleAt() (at Time, waits bool) {
 	c := &o.conn
 	at = max(o.owedUntil(), o.settleProposedAt+o.Timing.Ask)
+	// There is something to do if events are owed, this node reads the shard's current session, and no question to the
+	// connection is open.
 	waits = o.view.Owes > 0 && o.Mine() && c.phase == Live && c.sid == o.view.SID && c.catchUpAskedAt == 0
 	return at, waits
 }

@@ -9,6 +9,17 @@ import (
 	"github.com/botnode/botnode/shard/succession"
 )
 
+// A change of intents, or of the number of shards, needs a new session at Discord. To lose no event, the shard's owner
+// opens the new session beside the old one, and gets most events twice for a while. It matches the two streams by the
+// events' contents (succession.Overlap). Once they agree, it knows the point in the new stream up to which the old
+// stream has brought everything. It then proposes Succeed with that point, and when that is applied, it ends the old
+// session.
+//
+// In this file o.conn is the old session's connection, and o.next, often called n, the new one. o.view is what the
+// applied state says of the shard. A shard's epoch rises with each new owner, and the generation with each restore of
+// the cluster. A node is fresh while a leader has answered it recently. A permit is the leader's permission to send one
+// IDENTIFY.
+
 // successor is a new session that will replace the shard's current one, after a change of intents or when the bot gets
 // more shards. Both sessions run side by side and their events are compared, until the command Succeed makes the new
 // session the shard's. Until then nothing depends on the successor, so it can be dropped at any moment.
@@ -67,12 +78,13 @@ func (o *Owner) planSuccessor(now Time) {
 	n := &o.next
 	if n.phase != Idle && o.successorObsolete() {
 		if n.phase == Identifying {
-			o.abandonedAsk = o.usedAsk
+			o.abandonedAsk = o.usedAsk // the IDENTIFY may still reach Discord, so its permit isn't given back early
 		}
 		o.dropSuccessor(now, false)
 	}
 	switch n.phase {
 	case Idle:
+		// A successor starts only beside an old session that is running, and whose READY is applied.
 		if o.successorWanted() && o.conn.phase == Live && !o.conn.readyPending && o.fresh(now) && now >= n.retryAt {
 			o.connSeq++
 			n.conn = conn{
@@ -177,6 +189,7 @@ func (o *Owner) stepSuccessor(now Time, in Input) bool {
 		if in.Conn != n.id {
 			return false
 		}
+		// If Discord has refused an intent, the next try may do without it, and needn't wait for refusedWait.
 		again := n.to != o.Shard && o.withholdIntents(in, &n.conn)
 		o.resetSuccessor(now, true)
 		if in.Verdict == discord.VerdictFatal && !again {
@@ -249,8 +262,8 @@ func (n *successor) recordNew(now Time, e *fsm.Event) {
 		// sequence.
 		e.Raw = []byte(`{"id":"` + e.Guild.String() + `"}`)
 		e.Slices = nil
-		n.overlap.Own(e.S, e.Fingerprint())
-	case intentsCover(n.intents, e) && !intentsCover(n.oldIntents, e):
+		n.overlap.Own(e.S, e.Fingerprint()) // the event belongs to the start of the new session
+	case intentsCover(n.intents, e) && !intentsCover(n.oldIntents, e): // the old session can't get the event
 		n.overlap.Extra(e.S)
 	default:
 		n.overlap.New(now, e.S, e.Fingerprint())
@@ -317,6 +330,8 @@ func (o *Owner) compareSessions(now Time) {
 	n.wakeAt = now + compareEvery
 	o.restartIfDisconnected(now)
 	o.probeSessions(now)
+	// When the bot grows, the new session belongs to another shard. Have that shard connect ahead of time, and repeat
+	// the request before it expires.
 	if n.to != o.Shard && now >= max(n.overlap.ComparableFrom(), n.prepareSentAt+o.Timing.Prepare/2) {
 		n.prepareSentAt = now
 		o.emit(Prepare{Shard: n.to})
@@ -353,6 +368,7 @@ func (o *Owner) probeSessions(now Time) {
 		n.overlap.CaughtUp(e.asked)
 		e.asked = 0
 	}
+	// Don't ask while a question is open, while the old session has no connection, or before it is time.
 	if e.asked > 0 || n.oldDisconnected || now < max(e.next, n.overlap.ComparableFrom()) {
 		return
 	}
@@ -427,7 +443,7 @@ func (o *Owner) proposeSucceed(now Time) {
 	o.inflight = o.propose(&fsm.Succeed{
 		Bot: o.Bot, Shard: o.Shard, To: n.to, Epoch: o.view.Epoch, After: o.view.Sessions, C: o.committed(),
 		SID: n.sid, URL: n.url, S: cut.From, Intents: n.intents, At: n.lastEventAt,
-		Unsure: !sure, Owed: fsm.Owing(cut.Owed),
+		Unsure: !sure, Owed: fsm.Owing(cut.Owed), // Owed: applied events that the new session has yet to repeat
 	})
 }
 

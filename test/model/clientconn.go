@@ -8,6 +8,12 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// A client of the proxy gets events with sequence numbers, and resumes from the last number that it has. A session
+// numbers its events in one of two ways. A counted session goes up by one with each event that it is sent. In any other
+// session, an event's number is its position in the journal minus the session's base.
+//
+// The knobs EarlyView, NoFloor and Unconfirmed each put a known bug in, to show that the model finds it.
+
 // clientConn is a client's connection, with what the proxy of its node knows about it. Its methods imitate the session,
 // the feed and the events of package proxy.
 type clientConn struct {
@@ -17,23 +23,23 @@ type clientConn struct {
 	number uint64 // a random number that identifies the connection
 
 	sid    string
-	attach uint64
-	gen    uint64
+	attach uint64 // the session's count of connections when this one took it; another count means that it was replaced
+	gen    uint64 // the cluster's generation, which changes with a restore
 	base   int64
-	first  int64
-	next   uint64
-	lastS  int64
-	count  int64 // of a counted session: the number of the last event before next
-	counts bool
-	replay bool
-	upTo   uint64
-	view   int // entries that were applied when it was resumed
+	first  int64  // the number from which the session's events come from the journal
+	next   uint64 // the position of the next event to look at
+	lastS  int64  // the number of the last event that the client has, or was sent
+	count  int64  // of a counted session: the number of the last event before next
+	counts bool   // the session is counted
+	replay bool   // the client has resumed, and is getting the events that it has missed
+	upTo   uint64 // the position at which that replay ends
+	view   int    // entries that were applied when it was resumed
 
 	live    bool // this connection currently serves the session
-	pumping bool
-	touched Time
-	missed  int
-	fifo    Time
+	pumping bool // a call of pump is scheduled
+	touched Time // the cluster isn't told of another heartbeat before this time
+	missed  int  // heartbeats without an answer
+	fifo    Time // when the last message arrives at the client
 }
 
 // serves reports whether a node may serve clients.

@@ -12,6 +12,11 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
+// The oracle watches all nodes of a simulated history, and checks the invariants I1 to I9 of docs/design/model.md. An
+// entry is an event in the journal, and its runner is the node that has to run its handlers. A node may act only while
+// it is fresh, that is, while a leader has answered it recently; n.lease is when that ends. A generation ends when the
+// cluster is restored from a backup.
+
 // judgeDone checks an acknowledgement (I3). It must count only once, come from the entry's runner, and have writes that
 // follow from what the handler read.
 func (o *oracle) judgeDone(d *fsm.Done, pre observation) {
@@ -68,7 +73,7 @@ func (o *oracle) judgeAttempts(c fsm.Command, owner fsm.NodeRef, before map[uint
 			continue
 		}
 		ranAtOldOwner := grant && (was.Runner == owner || was.Runner == g.From)
-		if ranAtOldOwner && g.Adopt {
+		if ranAtOldOwner && g.Adopt { // the grant passes on the entries of an owner that is gone, or has had its time
 			continue
 		}
 		o.s.fail("I5", "%T takes entry %d from %s, which may be running it", c, e.Pos, was.Runner)
@@ -160,6 +165,8 @@ func (o *oracle) started(n *node, x *run) {
 	o.began[startKey{generation: x.gen, pos: e.Pos, handler: t.Handler, runner: n.ref}] = true
 	o.judgeRun(n, x)
 	o.judgeOrder(n, x)
+	// The entry has passed to another runner before the leader's last answer to this node (n.knows), so the node should
+	// know that.
 	if at, ok := o.moved[e.Pos]; ok && at < n.knows && key.generation == o.m.generation() {
 		o.m.View(func(_ uint64, s *fsm.State) {
 			if now, ok := s.Bot(botName).Entry(e.Shard, e.Pos); ok && now.Runner != n.ref && !o.s.knobs.Stale {

@@ -5,6 +5,15 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// The oracle checks each command against what the simulated Discord has really sent. pre and post are the shard's state
+// before and after the command, in which C is the sequence number of the last committed event. I1 and I7 are invariants
+// of docs/design/model.md.
+//
+// A session's stream has all events that Discord has sent on it, and o.progress counts those that are applied. A
+// happening is something that has occurred at Discord, and an event's field world has its number. Two sessions of a
+// shard may report the same happening, which has to be applied only once. The second report is "owed", and left out. A
+// gap record is the cluster's admission that events may be missing.
+
 // judgeReidentify checks that a session is ended on purpose only to change its intents, and for only one shard at a
 // time.
 func (o *oracle) judgeReidentify(c *fsm.Reidentify, pre observation) {
@@ -58,6 +67,7 @@ func (o *oracle) judgeEvents(ev *fsm.Events, pre, post observation) {
 		o.s.fail("I1", "events of session %s", ev.SID)
 		return
 	}
+	// A new gap record excuses a hole, but only before the batch's first event.
 	excuse := post.gaps > pre.gaps
 	for _, e := range o.batch(ev, pre, post) {
 		number := e.s
@@ -89,7 +99,7 @@ func (o *oracle) judgeEvents(ev *fsm.Events, pre, post observation) {
 				o.judgeOwed(ev.SID, w, pre)
 			}
 		} else if w > 0 {
-			if other, again := o.world[w]; again && !o.unsure[ev.SID] {
+			if other, again := o.world[w]; again && !o.unsure[ev.SID] { // unsure: it took over with a gap record
 				o.s.fail("I1", "happening %d was applied twice: by %s and by %s", w, other, ev.SID)
 			}
 			o.world[w] = ev.SID
@@ -127,6 +137,7 @@ func (o *oracle) batch(ev *fsm.Events, pre, post observation) (applied []effect)
 		case len(added) > 0 && added[0].S == e.S:
 			applied = append(applied, effect{s: e.S})
 			added = added[1:]
+		// The event is committed, but not in the journal: it was a repeat, or its guild has passed to a new shard.
 		case in && (paidDebt || o.gone(ev.Shard, e.Guild)):
 			owed = true
 			applied = append(applied, effect{e.S, owed})

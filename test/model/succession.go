@@ -8,6 +8,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// A happening is something that has occurred at the simulated Discord; happenings are numbered, in fields called world.
+// When a new session succeeds a shard's old one, both run for a while and report the same happenings, each with its own
+// delay and its own sequence numbers. The oracle checks that no happening is lost at the change. o.world has those that
+// are applied. A change is "unsure" if the two sessions never agreed. It then leaves a gap record, and may lose events.
+
 // lateness draws the longest delay with which a new session hears of happenings.
 func (d *discordSim) lateness() Time {
 	if d.s.knobs.Late == 0 {
@@ -86,6 +91,8 @@ func (o *oracle) judgeSucceed(c *fsm.Succeed, pre, post observation) {
 	if old == nil {
 		return
 	}
+	// Now take the happenings that the old session has yet to hear of, or to get applied. If one came before the new
+	// session began (x.since), and is in one of its guilds, no session will report it any more.
 	missing := slices.Clone(old.way)
 	for _, e := range old.stream[min(o.progress[old.id], len(old.stream)):] {
 		missing = append(missing, e.world)

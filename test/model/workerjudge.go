@@ -9,6 +9,12 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// The judge sees both sides of a simulated worker. A program is what really runs, and its script says how it behaves,
+// for example without an add-on. A copy is the cluster's record of that program, and the consumer has all those
+// records, with the events' progress. A copy is first offered, then starting, ready, active, draining and stopping. A
+// generation ends when the cluster is restored from a backup. With Knobs.Overlap, a new program starts while the old
+// one still serves.
+
 // workerJudge checks the worker's processes (copies) against the invariants W1 to W15 of docs/design/model.md.
 type workerJudge struct {
 	s        *Sim
@@ -106,7 +112,7 @@ func (w *workerJudge) judgeSave(p *program) {
 
 // judgeRequest checks that no request leaves a node that isn't fresh (W3).
 func (w *workerJudge) judgeRequest(p *program, pos uint64) {
-	if w.s.now >= p.h.lease {
+	if w.s.now >= p.h.lease { // lease is when the node stops being fresh: in contact with a leader, and allowed to act
 		w.s.fail("W3", "copy %d writes to Discord, but %s isn't fresh", p.copy.ID, p.h.ref)
 	}
 	w.handled[eventKey{p.generation, pos}] = true
@@ -137,7 +143,7 @@ func (w *workerJudge) judgeCommand(c command, st *fsm.State) {
 // active copy (W5).
 func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer) {
 	update, _ := c.cmd.(*fsm.UpdateCopy)
-	byCopysOwnNode := update != nil && c.term == 0
+	byCopysOwnNode := update != nil && c.term == 0 // only a command that a leader has decided on has a term
 	for _, cp := range before.Copies {
 		if _, there := w.consumer.Copy(cp.ID); !there && !byCopysOwnNode {
 			w.removed[cp.ID] = true
@@ -153,11 +159,13 @@ func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer) {
 		}
 	}
 	old, _ := before.Active()
+	// With an overlap, the end of another copy, such as a failed successor, must not stop the active copy.
 	another := update != nil && update.ID != old.ID && update.State >= fsm.CopyStopping
 	if another && old.ID != 0 && active.ID == 0 && !old.Leaving && w.s.knobs.Overlap {
 		w.s.fail("W5", "copy %d stops serving at the end of %d", old.ID, update.ID)
 	}
 	p := w.byID[active.ID]
+	// The rest is about a command that completes a deploy: p has become active, and the copy that it replaces drains.
 	if now, _ := w.consumer.Copy(old.ID); p == nil || p.replaces != old.ID || now.State != fsm.CopyDraining {
 		return
 	}
@@ -211,6 +219,7 @@ func (w *workerJudge) unsettled() string {
 			return fmt.Sprintf("the program of copy %d is left over", p.copy.ID)
 		}
 	}
+	// Version counts the restarts that were asked for. The last one has to have started or failed.
 	if active.ID == 0 || len(w.waiting) > 0 || max(c.Started, c.Failed) < c.Version {
 		return fmt.Sprintf("events %v or a restart wait for the worker: %+v", w.waiting, *c)
 	}

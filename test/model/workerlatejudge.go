@@ -10,6 +10,11 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
+// These checks are about interactions that a node defers because the program is slow. W12 to W14 and I9 are invariants
+// of docs/design/model.md. x.asks says how the simulated program will answer an interaction, and x.original what its
+// user sees now: nothing, "thinking", the answer, the message that was clicked (showsSource), or a stub, which is the
+// text that a deferral leaves behind when the answer becomes a follow-up.
+
 // responsible returns the program that runs an interaction, or else the newest one.
 func (w *workerJudge) responsible(x *interaction) *program {
 	if p := w.runner[eventKey{w.generation, x.pos}]; p != nil && p.lives() {
@@ -22,6 +27,7 @@ func (w *workerJudge) responsible(x *interaction) *program {
 // answers publicly (W12).
 func (w *workerJudge) judgeDeferral(x *interaction, r deferral.Record) {
 	uncommitted := r.Type == 0
+	// Clicks, and only clicks, get a deferred update.
 	wrongType := (r.Type == deferral.DeferredUpdate) != (x.asks == askClick)
 	wronglyPublic := r.Type == deferral.Deferred && !r.Private && x.asks != askMenu
 	if uncommitted || wrongType || wronglyPublic {
@@ -67,6 +73,8 @@ func (w *workerJudge) expectAnswer(e *fsm.Entry) {
 		return
 	}
 	x.pos = e.Pos
+	// Expect nothing if messages may be lost or late in this history, if the interaction can't be deferred or needs no
+	// answer, or if it has reached the journal late.
 	if !s.knobs.Calm || x.asks == askForm || x.asks == askNothing || s.now-x.at > 100*time.Millisecond {
 		return
 	}
@@ -74,6 +82,8 @@ func (w *workerJudge) expectAnswer(e *fsm.Entry) {
 		kills := s.stats.Kills
 		works := s.raft.leads(s.raft.leader)
 		s.after(x.at+answerWindow-s.now, func() {
+			// The cluster had a leader before the deferral was due, and no node was killed since. The worker has wanted
+			// deferrals all the time, and the event wasn't given up.
 			expected := works && s.stats.Kills == kills && w.undeferredAt < x.at && !w.givenUp[x.pos]
 			if expected && x.original == showsNothing {
 				s.fail("W14", "event %d has had no first answer in time", x.pos)

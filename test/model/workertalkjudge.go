@@ -9,6 +9,15 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
+// These checks are about a deploy in which the old program has something going on. Before its successor starts, the old
+// program pauses its periodic jobs. After it is replaced it may "linger": it stays for its open menus and its voice
+// channel, and runs only the events that belong to those. Its drain limit is the position of the last event that it
+// runs as the active program.
+//
+// W8 to W11 are invariants of docs/design/model.md. A program is fenced if the cluster has given it up, and is then
+// exempt from most checks. Knobs.Calm means that nothing is lost or late in this history, so that deadlines hold. A
+// call of reach checks nothing: it notes that a program has come to a stage at which the simulation may kill something.
+
 // talkNotes are the judge's notes about a program with conversations.
 type talkNotes struct {
 	lingerAt    Time   // when it was told to linger; 0 if it wasn't
@@ -47,10 +56,13 @@ func (w *workerJudge) judgeJobs(p *program) {
 func (w *workerJudge) judgeHandover(c command, before *fsm.Consumer) {
 	old, _ := before.Active()
 	now, _ := w.consumer.Copy(old.ID)
+	// Judge only a restart that makes the old program end before its successor starts, which NoDrainLimit stands for.
 	if c.cmd.Kind() != fsm.KindRestartConsumer || now.DrainLimit != fsm.NoDrainLimit ||
 		!w.s.knobs.Calm || w.s.knobs.Placement != "spread" {
 		return
 	}
+	// That is wrong if the same supervisor has offered a successor, unless something else forbids the overlap: a copy
+	// with a hazard, which says that it must run alone, or a copy that runs at another node.
 	offered := false
 	hindered := false
 	for _, cp := range before.Copies {
@@ -79,6 +91,8 @@ func (w *workerJudge) noteCopies(before *fsm.Consumer) {
 	for _, cp := range slices.Backward(w.consumer.Copies) {
 		if p := w.byID[cp.ID]; p != nil && cp.State == fsm.CopyDraining {
 			activeElsewhere := hasActive && active.Node != cp.Node
+			// A draining copy may stop lingering if an operator has dismissed it, its supervisor is stopping, two newer
+			// copies drain too, or its successor is at another node.
 			if cp.Dismissed || cp.Leaving || newer >= 2 || activeElsewhere {
 				p.mayEnd = true
 			}
@@ -117,6 +131,8 @@ func (w *workerJudge) judgeRoute(p *program, e *fsm.Entry) {
 			w.s.fail("W9", "copy %d lingers, and runs event %d, which is none of its own", p.copy.ID, e.Pos)
 		}
 	}
+	// Note the event as missed by each other lingering program at this node that it belonged to. An event that has run
+	// before doesn't count.
 	for _, o := range w.programs {
 		if o == p || o.h != p.h || !o.lingersAt(e.Pos) || w.runner[eventKey{p.generation, e.Pos}] != nil {
 			continue
@@ -134,6 +150,7 @@ func (w *workerJudge) judgeRoute(p *program, e *fsm.Entry) {
 // (W10).
 func (w *workerJudge) judgeItem(p *program, it protocol.Item) {
 	id := p.copy.ID
+	// An event's tag has its mode. A fed event reaches only the listeners that wait for a user.
 	fed := bytes.Contains(it.Tag, []byte(`"feed"`))
 	goesOnAfterMissedClick := p.missedClick != 0 && it.Pos > p.missedClick
 	missedOwnVoiceEvent := p.inVoice && it.Pos == p.missedVoice
@@ -164,6 +181,7 @@ func (w *workerJudge) judgeHalt(p *program) {
 	p.halted = true
 	p.drained = p.h.stepping && me.State == fsm.CopyDraining
 	mayEnd := p.mayEnd || p.exited || p.supervisor.leaving || me.Hazard.Level != fsm.HazardNone
+	// The program was halted while it lingered and awaited a user, although it had time left and no reason to end.
 	if p.drained && p.lingers && p.waits > 0 && !mayEnd && w.s.knobs.Calm && w.s.now-p.lingerAt < lingerFor {
 		w.s.fail("W11", "copy %d is stopped while it awaits a user", p.copy.ID)
 	}
@@ -172,6 +190,7 @@ func (w *workerJudge) judgeHalt(p *program) {
 // judgeVoice checks that the end of a program doesn't take another program out of its voice channel (W11).
 func (w *workerJudge) judgeVoice(h *workerHost, d []byte) {
 	for _, p := range w.programs {
+		// A voice update without a channel leaves the channel, which a program that still serves wants to be in.
 		if w.s.knobs.Calm && !hasChannel(d) && p.lives() && p.wantsVoice && !p.halted && !w.fenced(p) {
 			w.s.fail("W11", "%s leaves the voice channel of copy %d", h.ref, p.copy.ID)
 		}

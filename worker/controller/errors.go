@@ -74,7 +74,7 @@ type exitCause struct {
 func (r *runs) noteExit(m *link.Message) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if x := r.running[m.Event]; x != nil {
+	if x := r.running[m.Event]; x != nil { // the add-on has named an event that is still running
 		r.exit.event = x.event
 	}
 	switch frames, message := parseStack(m.Stack); {

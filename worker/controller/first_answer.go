@@ -16,6 +16,14 @@ import (
 // callback route. Discord accepts only one such answer. But a node may have deferred the interaction in the program's
 // place, or the event may have run before, in a process that has crashed. The program then still has to get a success,
 // because an error would end its listener. Only a listener that itself answers twice gets Discord's error.
+//
+// For example, a command is slow, so a node defers it, and the user sees "thinking". When the program's answer comes,
+// Discord no longer takes it as a first answer. The node "delivers it late": it turns the answer into an edit of the
+// deferral's message, or into a follow-up.
+//
+// The cluster keeps a record of each deferral, x.late.Record. A node commits the record before it sends the deferral,
+// and adds Discord's response, the Outcome, afterwards. x.copy is the worker's running instance that has sent the
+// answer. It is nil if the answer comes from another client of the proxy.
 
 // callbackTimeout bounds one request to the callback route.
 const callbackTimeout = 10 * time.Second
@@ -70,7 +78,9 @@ func (x *request) beginFirstAnswer() (nextStep, error) {
 		a.isOnlyAnswer = a.begun.Only
 		a.earlierRunMayHaveAnswered = a.begun.Repeated
 		a.earlierRunTriedToAnswer = a.begun.Reached
-	} else { // the node knows nothing of a client's runs
+	} else {
+		// The node knows nothing of a client's runs. It knows only whether Discord has accepted a first answer of the
+		// client's own.
 		a.isOnlyAnswer = !x.late.Record.AnsweredInTime()
 	}
 
@@ -103,8 +113,11 @@ func (x *request) tryFirstAnswer() (*http.Response, nextStep, error) {
 	if err != nil || !a.isOnlyAnswer {
 		return res, respond, err
 	}
-	// If requests are matched by content, this answer may differ from an earlier run's, and then has to be shown too.
+	// The node matches a request with that of an earlier run either by order or by content. By order, this answer
+	// counts as the earlier run's, whatever it says. By content, it may be a different answer, which users have to see.
 	mayDifferFromEarlierRun := a.earlierRunMayHaveAnswered && !x.late.ByOrder
+	// HeaderReplayed means that nothing was sent: an earlier run gave this very answer, and the response is the one
+	// remembered from then. Users have seen the answer, so only the record may need an update.
 	if isSuccess(res) && mayDifferFromEarlierRun && res.Header.Get(rest.HeaderReplayed) != "" {
 		return res, noteReplay, nil
 	}
@@ -118,15 +131,21 @@ func (x *request) tryFirstAnswer() (*http.Response, nextStep, error) {
 	}
 	// If a node's deferral is on its way, Discord may refuse this answer before it shows the deferral's message, which
 	// a late answer has to edit. So wait until the record has Discord's response to the deferral.
-	x.awaitRecord(a.ctx, func(r *deferral.Record) bool { return !r.InDoubt() || r.Outcome != deferral.Unsent })
+	x.awaitRecord(a.ctx, func(r *deferral.Record) bool {
+		// The outcome stays Unsent until the response is recorded, even if the deferral has been sent.
+		deferralIsOnItsWay := r.InDoubt() && r.Outcome == deferral.Unsent
+		return !deferralIsOnItsWay
+	})
 	record := x.late.Record
+	// There are three signs that the interaction has an answer, and hasn't just expired: Discord's error code says so,
+	// an earlier run has sent one, or Discord has refused a node's deferral because an answer came first (Preceded).
 	hasAnswer := code == rest.CodeAcknowledged || a.earlierRunTriedToAnswer || record.Outcome == deferral.Preceded
 	switch {
-	case record.MayBeDeferred():
+	case record.MayBeDeferred(): // a node's deferral has, or may have, taken the first answer's place
 		return res, deliverLate, nil
-	case hasAnswer && mayDifferFromEarlierRun:
+	case hasAnswer && mayDifferFromEarlierRun: // users get this answer too, unless they see the same one already
 		return res, deliverLate, nil
-	case hasAnswer && x.copy != nil:
+	case hasAnswer && x.copy != nil: // the answer that users see counts as this one
 		return res, pretendSuccess, nil
 	}
 	return res, respond, nil

@@ -38,6 +38,7 @@ func (c *Copy) history(guilds *cache.Cache, upTo uint64) []*fsm.Entry {
 		if id == nil {
 			id = jsonscan.Get(e.Raw, "id")
 		}
+		// A bulk deletion has no single id, and is always kept.
 		return e.Type != discord.EventMessageDeleteBulk && !cached[jsonscan.ID(id)]
 	})
 	for i, e := range entries {

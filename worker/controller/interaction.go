@@ -62,7 +62,7 @@ func (x *request) unlockInteraction() {
 // ignoresRecord reports whether the request goes to Discord as it is, whatever the interaction's record says. That is
 // so for a client's request if no node defers the bot's interactions, and for a callback that isn't a POST.
 func (x *request) ignoresRecord() bool {
-	neverDeferred := x.copy == nil && !x.interaction.nodesDefer && x.late.Record.Type == 0
+	neverDeferred := x.copy == nil && !x.interaction.nodesDefer && x.late.Record.Type == 0 // Type 0: no deferral
 	invalidCallback := x.route.Callback() && x.out.Method != http.MethodPost
 	return neverDeferred || invalidCallback
 }
@@ -78,7 +78,9 @@ func (x *request) prepareWebhookRequest() (nextStep, error) {
 		x.awaitRecord(x.out.Context(), func(r *deferral.Record) bool { return !r.InDoubt() })
 	}
 	record := x.late.Record
-	if !record.Unfilled { // only the filling of the program's own deferral changes the record
+	// Unfilled means that the program's own first answer was a deferral, whose content this request may bring. Only
+	// then can the request change the record. Any other request needs the lock no longer.
+	if !record.Unfilled {
 		x.unlockInteraction()
 	}
 	if record.MayBeDeferred() && !record.Answered {
@@ -101,7 +103,7 @@ func (x *request) recordMayBeStale() bool {
 	if x.copy != nil { // a copy sends all its requests to its own node
 		return false
 	}
-	if x.late.Record.AnsweredInTime() {
+	if x.late.Record.AnsweredInTime() { // Discord has accepted the client's own first answer, so nothing stands in
 		return false
 	}
 	isOrdinaryWebhook := !x.route.Interaction && x.interaction.found == nil

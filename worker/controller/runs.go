@@ -161,11 +161,13 @@ func (r *runs) stop(at time.Time, a protocol.Exited) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if a.Why != "" && !a.Blameless {
+	if a.Why != "" && !a.Blameless { // the end wasn't planned, and the program may be the cause
 		r.noteCrash(a)
 	}
 	ended := "the worker's process ended: " + withoutOutput(cmp.Or(a.Why, "botnode stopped or replaced it"))
 	for pos, x := range r.running {
+		// Suspects are the events that this crash counts against. After AloneAfter crashes an event runs alone, and if
+		// the program crashes even then, the event is given up.
 		crashedTooOften := x.Attempt > fsm.AloneAfter && slices.Contains(a.Suspects, pos)
 		hasFailed := x.Err != "" || x.Crash != ""
 		end := story.Stopped // the event runs again in the next copy

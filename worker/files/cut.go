@@ -27,8 +27,13 @@ var errRestless = errors.New("the files change too fast to be read, even while t
 // cut reads the worker's files as they are at one moment, while the worker goes on writing them. The result is what
 // `kill -9` could have left on the disk at that moment, so the program can start from it on another node.
 //
-// A cut works in rounds. Each round reads the files that have changed since the round before. A round is calm if
-// nothing changes while it runs, and the end of the first calm round is the cut's moment.
+// A cut works in rounds. Each round reads the files that have changed since the round before; the watcher, which
+// follows inotify, says which those are. A round is calm if nothing changes while it runs, and the end of the first
+// calm round is the cut's moment.
+//
+// A file that the program is in the middle of rewriting is "unfinished". The cut waits until it has read one complete
+// version of that file. It reads under a lease where it can: a lock that the kernel grants only while nobody has the
+// file open for writing, and that makes new writers wait.
 type cut struct {
 	*folder
 	began time.Time
@@ -69,7 +74,8 @@ func (c *cut) take(ctx context.Context) error {
 			return fmt.Errorf("%q is always being rewritten; write another file, and rename it", path)
 		}
 		c.awaitClose(path)
-		// Without leases, only pausing the worker can hit the gap between two rewrites of a file.
+		// A file that was closed in two rounds is being rewritten again and again. Without leases, only pausing the
+		// worker can hit the gap between two such rewrites.
 		pauseFirst = c.leaseless && c.closes[path] >= 2
 	}
 	if len(c.unfinished) > 0 {
@@ -111,15 +117,15 @@ func (c *cut) awaitClose(path string) {
 func (c *cut) settle(ctx context.Context, paused bool) error {
 	began := time.Now()
 	if paused {
-		defer c.runs.pause()()
-		time.Sleep(closeWait) // lets a system call that is in progress end
+		defer c.runs.pause()() // pauses the worker's processes now, and resumes them on return
+		time.Sleep(closeWait)  // lets a system call that is in progress end
 	}
 	for n := 1; ctx.Err() == nil; n++ {
 		calm, err := c.round()
 		switch {
 		case calm || err != nil:
 			return err
-		case n > 2*unpausedRounds && time.Since(began) > c.o.times.cut:
+		case n > 2*unpausedRounds && time.Since(began) > c.o.times.cut: // several rounds with a pause haven't helped
 			return errRestless
 		case !paused && needsPause(n, began):
 			paused = true
@@ -184,7 +190,9 @@ func (c *cut) takeDirty() (paths dirty) {
 	}
 	maps.Copy(paths, c.unfinished)
 	clear(c.unfinished)
-	// The removal of a super-journal decides these journals, but causes no event for them. So they are always read.
+	// c.undecided are SQLite's journals of a transaction on several databases that hadn't committed in the last round.
+	// It commits when another file, its super-journal, is removed. That causes no event for the journals, so they are
+	// always read.
 	for _, path := range c.undecided {
 		paths[path] = false
 	}
@@ -195,7 +203,7 @@ func (c *cut) takeDirty() (paths dirty) {
 // -r`. Committing that would delete the bot's data on all nodes. If the program has merely deleted its last file, the
 // folder and the marker file are still there, and checkWiped lets that pass.
 func (c *cut) checkWiped() error {
-	base := c.claim.files.Set
+	base := c.claim.files.Set // the files as last committed
 	if c.set.Len() >= base.Len() {
 		return nil
 	}

@@ -105,7 +105,7 @@ func isTorn(file *fileset.File, old fileset.Contents) bool {
 	case file.Size() == 0 && isDocument(file.Path):
 		return true
 	}
-	return beginsAsJSON(old) && !isJSONLines(file.Bytes()) && isJSON(old)
+	return beginsAsJSON(old) && !isJSONLines(file.Bytes()) && isJSON(old) // old was JSON, and the file no longer is
 }
 
 // isJSONLines reports whether b is one JSON value, or has one on each line.

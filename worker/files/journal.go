@@ -84,6 +84,7 @@ func readJournal(file *os.File) *writes {
 		return nil
 	}
 	record := make([]byte, 4+pageSize+4) // the page's number, its old contents, a checksum
+	// If the header counts the records, the file has to end with the last of them.
 	if n := numberAt(header, journalRecordsAt); n != uncounted && size != at+n*int64(len(record)) {
 		return nil
 	}
@@ -106,7 +107,7 @@ func readJournal(file *os.File) *writes {
 func (w *writes) addRecord(number int64, old []byte, pages int64) {
 	size := int64(len(old))
 	w.addPage(number, size)
-	if number == 1 && hasPlainJournals(old) {
+	if number == 1 && hasPlainJournals(old) { // the first page has the database's header, as before the transaction
 		w.counters[numberAt(old, counterAt)] = true
 		w.from = min(pages, numberAt(old, pageCountAt)) * size // the file may be longer than the database
 	}

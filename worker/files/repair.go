@@ -9,24 +9,32 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
+// A program that ends in the middle of saving a file leaves that file half written, and may then fail to start. So the
+// node compares the files on the disk with their committed versions, which are whole. A file is "torn" if it is visibly
+// half written: a document that has become empty, or JSON that no longer parses. It is "cut short" if the node saw it
+// being rewritten slowly, and it has ended up shorter. Nothing is destroyed: what is replaced goes "aside", into the
+// folder botnode-aside.
+
 // repair runs when no process of the worker is left. It finds the files that the program has left half written, moves
 // them aside, and gives them their committed versions back. killed is false if the program has exited with status 0.
 //
 // If a file can't be repaired, as on a full disk, repair removes the marker file. The next start then writes out all
 // the cluster's files.
 func (f *folder) repair(killed bool) (failure error) {
-	if f.claim.files.Unreplicated != "" { // the committed versions may be of any age
+	// While the files are unreplicated, no new versions are committed. The committed ones may then be of any age.
+	if f.claim.files.Unreplicated != "" {
 		return nil
 	}
 	a := f.newAside("the worker has ended while it rewrote them, and gets their last whole versions")
 	defer a.report()
-	for whole := range f.own().All() {
+	for whole := range f.own().All() { // the committed files within this node's --files
 		// Only JSON, other documents, and files that were seen being rewritten can be recognised as half written.
 		if !beginsAsJSON(whole.Contents) && !isDocument(whole.Path) && f.rewrites.open[whole.Path] == nil {
 			continue
 		}
 		at := f.location(whole.Path)
 		info, err := os.Lstat(at)
+		// The kinds above fileset.Executable are folders and links.
 		if err != nil || !info.Mode().IsRegular() || whole.Kind > fileset.Executable {
 			continue
 		}
@@ -35,8 +43,8 @@ func (f *folder) repair(killed bool) (failure error) {
 			continue // the next cut reports the error
 		}
 		if !f.isHalfWritten(now, whole.Contents, killed) {
-			// A save after SIGTERM is accepted. But if it is shorter, it may have failed, so the earlier version is
-			// kept.
+			// A rewrite that began after SIGTERM is trusted to be the program's last save, and stays. But if it has
+			// made the file shorter, it may have failed, so the earlier version is put aside.
 			if o := f.rewrites.open[whole.Path]; killed && o != nil && o.trusted && now.Size() < whole.Size() {
 				f.keepEarlier(whole)
 			}

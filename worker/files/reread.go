@@ -42,6 +42,8 @@ func isTrackable(file *os.File) bool {
 // rereadDatabase reads the parts of a database that have been written since the earlier version. In any doubt it reads
 // the whole file.
 func (c *cut) rereadDatabase(from *os.File, path string, earlier fileset.Contents) (now fileset.Contents, err error) {
+	// written is where the database has been written since the last read, or nil if that is unknown. last points to the
+	// tracker's note of which version that read has found.
 	written, last := c.watcher.track(path, from.Name())
 	info, err := from.Stat() // after track, so that the size is as new as the writes
 	if err != nil {
@@ -53,6 +55,7 @@ func (c *cut) rereadDatabase(from *os.File, path string, earlier fileset.Content
 	if writesApplyToEarlier {
 		blocks := slices.Sorted(maps.Keys(written.blocks))
 		now, err = fileset.Reread(from, earlier, blocks, min(written.from, info.Size()))
+		// explains checks, by the database's change counter, that no commit is missing from written.
 		if err == nil && written.explains(earlier, now) {
 			return now, nil
 		}

@@ -13,7 +13,8 @@ import (
 )
 
 // This file has the steps with which a cut, which is a consistent reading of the worker's files, lists and reads the
-// paths that have changed.
+// paths that have changed. The cut's set has the files as read so far. The watcher reports which paths have changed,
+// and marking a path there makes the cut read it once more. In a fileset.Changes, nil stands for a deletion.
 
 // listing has what was found on the disk, by path.
 type listing map[string]fs.FileInfo
@@ -34,7 +35,7 @@ type version struct {
 // there. It watches each folder before it looks into it, so that no later change is missed. It checks the limits on
 // size before any file is read.
 func (c *cut) list(paths dirty) (listing, fileset.Changes, error) {
-	if err := c.followRoots(paths); err != nil {
+	if err := c.followRoots(paths); err != nil { // a path of --files may have moved to another place on the disk
 		return nil, nil, err
 	}
 	found := listing{}
@@ -146,7 +147,8 @@ func (c *cut) read(path string, until time.Time) (v version, err error) {
 	defer file.Close()
 	err = lease(file)
 	for ; errors.Is(err, errOpen) && time.Now().Before(until); err = lease(file) {
-		// If the file is rewritten again and again, a sleep would miss the short gap between two rewrites.
+		// A file that the cut has seen closed twice is being rewritten again and again. A sleep would miss the short
+		// gap between two rewrites, so for such a file the loop doesn't sleep.
 		if c.closes[path] < 2 {
 			time.Sleep(100 * time.Microsecond)
 		}

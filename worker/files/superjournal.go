@@ -13,6 +13,7 @@ import (
 )
 
 // This file keeps a transaction of SQLite that writes several databases atomic when its files move to another node.
+// They move by way of a cut, which is a consistent reading of the worker's files.
 //
 // For such a commit, SQLite creates a super-journal, and appends that file's absolute path (its location) to the
 // journal of each database. The commit takes effect when SQLite removes the super-journal. After a crash, SQLite rolls
@@ -78,7 +79,7 @@ func (c *cut) detachJournals(versions []version, paths dirty, found listing) {
 		if !v.committed {
 			// Reading from memory can't fail.
 			v.Contents, _ = fileset.Read(io.NewSectionReader(v.Contents, 0, size), v.Contents)
-			c.undecided = append(c.undecided, v.Path)
+			c.undecided = append(c.undecided, v.Path) // the commit may still happen, so the next round looks again
 		}
 	}
 }
@@ -103,6 +104,7 @@ func (c *cut) hasFileNamed(name string, paths dirty, found listing) bool {
 			return true
 		}
 	}
+	// found covers only the paths that have changed. For all others, the files that the cut has read earlier count.
 	for file := range c.set.All() {
 		if filepath.Base(file.Path) == name && !paths.has(file.Path) {
 			return true
@@ -138,6 +140,8 @@ func (f *folder) detachMovedJournals(roots ...*root) error {
 		if super == "" {
 			continue
 		}
+		// The variable now says where a file with the super-journal's name is, among the replicated files or beside
+		// them. It is "" if there is none.
 		now := cmp.Or(supers[filepath.Base(super)], f.besideRoots(filepath.Base(super)))
 		// In both cases the location that the journal names may exist now, but only until that release's folder is
 		// removed.

@@ -8,6 +8,10 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
+// A cut is a consistent reading of the worker's files, and the watcher gives it inotify's events. The watcher handles
+// them in passes: each pass empties the kernel's queue once. An event is handled some time after it happened, so SQLite
+// may be a transaction further by then. The checks in this file notice when that may have misled a tracker.
+
 // maxTransactions is how many transactions a tracker collects before it gives up. That bounds its memory while nobody
 // reads the database.
 const maxTransactions = 100_000
@@ -55,12 +59,12 @@ func (t *tracker) noteWrite() {
 	if x != nil && x.writes == nil {
 		x.writes = readJournal(x.journal)
 	}
-	hasTooMany := t.written != nil && len(t.written.counters) > maxTransactions
+	hasTooMany := t.written != nil && len(t.written.counters) > maxTransactions // one counter for each transaction
 	switch {
 	case !t.isWriting(), hasTooMany:
 		t.written = nil
 		t.endTransaction()
-	case t.written != nil && x.addedTo != t.written:
+	case t.written != nil && x.addedTo != t.written: // add them once, and again after a read has begun a new t.written
 		t.written.add(x.writes)
 		x.addedTo = t.written
 	}
@@ -128,8 +132,8 @@ func (w *watcher) noteJournal(database string, kind eventKind) {
 			w.distrust(database)
 		}
 	default: // the journal was created, removed or replaced
-		// If that comes so soon after the journal was opened, the journal may have been gone by then. What was opened
-		// would then be the journal of the next transaction.
+		// If the removal is seen in the pass that opened the journal, or in the next, the journal may have been gone
+		// before it was opened. What was opened would then be the journal of the next transaction.
 		if t.isWriting() && w.pass <= t.current.pass+1 {
 			w.distrust(database)
 		}

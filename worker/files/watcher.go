@@ -48,6 +48,9 @@ type event struct {
 // watcher knows which of the worker's replicated paths have changed, from the events of inotify. The kernel queues a
 // write's event before the write returns, so whoever empties the queue knows of all earlier writes. The methods are
 // safe for concurrent use.
+//
+// The watcher also passes the events of each large SQLite database to a tracker (tracker.go). The tracker opens the
+// database's journal when that is created, and learns from it which parts of the database are written.
 type watcher struct {
 	roots   []string       // the paths of --files
 	closing sync.WaitGroup // the goroutines in which trackers close journals
@@ -179,6 +182,7 @@ func (w *watcher) handle(e event) {
 	names := w.watches[e.watch]
 	switch {
 	case e.kind == overflowed:
+		// Events are lost, so treat each root as if it had been moved: it is read again, and gets new watches.
 		clear(w.unclosed)
 		for _, root := range w.roots {
 			for _, path := range withJournals(root) {
@@ -189,11 +193,13 @@ func (w *watcher) handle(e event) {
 	case e.kind == unwatched:
 		delete(w.watches, e.watch)
 		return
+	// The event is about a file in a watched folder. names[""] has the paths for which that whole folder is watched.
 	case e.name != "" && !isIgnored(e.name):
 		for _, dir := range slices.Clone(names[""]) {
 			w.note(dir+"/"+e.name, e.kind)
 		}
 	}
+	// These paths watch just this one name, or, if e.name is "", the watched file or folder itself.
 	for _, path := range names[e.name] {
 		w.note(path, e.kind)
 	}
@@ -230,7 +236,7 @@ func (w *watcher) noteChange(path string, closedOrReplaced bool) {
 func (w *watcher) unwatch(path string) {
 	for id, names := range w.watches {
 		names[""] = slices.DeleteFunc(names[""], func(dir string) bool { return fileset.Within(dir, path) })
-		if len(names) == 1 && len(names[""]) == 0 {
+		if len(names) == 1 && len(names[""]) == 0 { // no path uses the watch any more
 			w.queue.remove(id)
 			delete(w.watches, id)
 		}

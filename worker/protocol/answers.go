@@ -41,13 +41,16 @@ func (c *WorkerCopy) endInteraction(e *Event) {
 	// A command's listener may have left the work to a promise that it doesn't await. A click or a form is answered
 	// later only by another listener that waits for it, and a listener waits only for the menus of its own copy.
 	mayBeAnsweredLater := in.Kind == origin.Command || c.hasListenerWaitingFor(in)
-	hasThrown := e.rerun.stage == runFinal // an event that waits for a user is usually runFinalAndReported
+	// Two things make an event final, which means that it must not run again: its listener has thrown, or it waits for
+	// a user. A wait for a user usually has the next stage, runFinalAndReported, so this stage is taken for a throw.
+	hasThrown := e.rerun.stage == runFinal
 	in.expectsAnswer = mayBeAnsweredLater && !hasThrown
 }
 
 // hasListenerWaitingFor reports whether the copy wrote the menu of a click or a form, and runs an event that may be
 // waiting for a user.
 func (c *WorkerCopy) hasListenerWaitingFor(in *Interaction) bool {
+	// lastWrite is 0 if the copy hasn't written the menu. An event that waits for a user is marked as final.
 	return c.menus.lastWrite(in) > 0 && c.events.anyRunning((*Event).isFinal)
 }
 
@@ -60,6 +63,7 @@ func (c *WorkerCopy) isEarlyClick(e *Event) bool {
 		return false
 	}
 	return c.events.anyRunning(func(running *Event) bool {
+		// A final event already waits for a user, or has failed, so no collector is still to come from it.
 		return !running.isFinal() && running.interaction != nil && c.host.clickWaitsFor(running.interaction, click)
 	})
 }
@@ -80,7 +84,7 @@ func (h *Host) clickWaitsFor(parent, click *Interaction) bool {
 		parent.firstEarlyClickAt = min(click.readAt, at.Wall) // the clock of the node that read it may be ahead
 	}
 	waited := millis(at.Wall - parent.firstEarlyClickAt)
-	return waited >= 0 && !h.due(at.Now+youngFor-waited)
+	return waited >= 0 && !h.due(at.Now+youngFor-waited) // true until youngFor, a second, has passed
 }
 
 // Answer is what is known of a program's first answer to an interaction before that answer is sent.

@@ -112,6 +112,7 @@ func (c *ClientCopy) serve(state *fsm.State) {
 // follow sends the client the next page of the journal, and reports whether there is more to read.
 func (c *ClientCopy) follow(v *view) (more bool) {
 	v.page = c.cursor.emptyPage(v.bot)
+	// takesNoMore means that the client has been replaced, and leaves further events to its successor.
 	if c.cursor.isFollowing() && !c.cursor.takesNoMore && !c.isFull() {
 		v.page.fill(v.bot)
 	}
@@ -140,17 +141,19 @@ func (c *ClientCopy) take(v *view, entry *fsm.Entry) bool {
 		return false
 	}
 	stream := c.connections.forEvent(entry)
+	// Pass over an event that the client hasn't asked for, or that is finished already.
 	if stream == nil || v.needsNoRun(entry) {
 		return true
 	}
-	if !v.owns(entry.Pos) {
+	if !v.owns(entry.Pos) { // another copy has to run the event, and may yet leave it to this one
 		return false
 	}
-	if c.isStale(v, entry, false) {
+	if c.isStale(v, entry, false) { // an interaction that is too old to be answered
 		c.skip(entry, false)
 		return true
 	}
 	e := &Event{Entry: entry, stream: stream, Again: c.status.cameBeforeTakeover(entry.Pos)}
+	// Only a few events that may have run before begin at once. false says that the event isn't suspected of crashes.
 	if !c.events.mayBegin(c.now(), e.Again, false) {
 		return false
 	}

@@ -8,6 +8,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// A copy is one run of a program that gets a bot's events from the journal, the cluster's numbered list of them. The
+// replicated state keeps a record of each copy, under the consumer, or reader of the journal, that it works for. When a
+// copy is replaced, it "drains": it runs the events up to a position, its drain limit, and leaves the later ones to its
+// successor. A copy's cursor is its position in the journal, and a view is what it sees of the state in one step.
+
 // Copy is a WorkerCopy or a ClientCopy, as its gateway connections use it.
 //
 // An IDENTIFY takes five steps: Identify, a wait until MayBegin is true, the commit of fsm.BeginCopy, Begin if it is
@@ -118,6 +123,7 @@ func (c *copyBase) startFollowing() bool {
 	if c.cursor.stage != awaitingShards || !c.connections.allAreReady(c.now(), c.host.Warmup) {
 		return false
 	}
+	// The recent messages come first. They are muted: they fill the library's cache, and no listener is called.
 	for _, entry := range c.cursor.startFollowing() {
 		if stream := c.connections.forEvent(entry); stream != nil {
 			stream.push(Item{Entry: entry, Tag: mutedTag})
@@ -167,7 +173,7 @@ func (c *copyBase) noteDrainLimit(v *view) bool {
 
 // markRunning records that the copy begins an event.
 func (c *copyBase) markRunning(v *view, e *Event) {
-	earlier, _ := v.consumer.Opened(e.Pos)
+	earlier, _ := v.consumer.Opened(e.Pos) // what earlier copies have reported about this event
 	e.answered = e.answered || earlier.Answered
 	e.nextPing = c.connections.lastPing + 1
 	c.events.markRunning(e, c.now())

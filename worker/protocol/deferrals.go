@@ -16,6 +16,12 @@ import (
 // (deferral.Record): the node whose change of the record commits sends the request to Discord, and then records the
 // outcome. If no outcome appears in the record, that node may have died. The other nodes then repeat the request, which
 // does no harm.
+//
+// So a record usually goes through these steps. Type is set: a node is to send that kind of deferral. Outcome is set:
+// Discord has responded. At last Answered is set, when the program has answered, or else Withdrawn and then Deleted.
+//
+// The host is this node's side of all workers. h.due(t) reports whether the time t has come, and if it hasn't, has the
+// host take another step then.
 
 const (
 	answerWindow = deferral.AnswerWindow
@@ -108,6 +114,7 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 	if age > millis(fsm.InteractionLife) || r.Deleted {
 		return false
 	}
+	// Only a proposal has a cmd. If it has just succeeded, this host has made the last change of the record.
 	changedByThisHost := lastCall.succeeded() && lastCall.cmd != nil
 	mayAct := d.host.at.Contact || changedByThisHost
 	if lastCall.failed() || !mayAct {
@@ -125,7 +132,7 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 	// Without a deferral, a worker's answer needs no record: the other nodes learn of it from the worker's progress.
 	othersNeedRecord := hasDeferral || d.list.defersForClients
 	switch {
-	case r.Withdrawn:
+	case r.Withdrawn: // the deferral's message is to be deleted, and isn't yet
 		if changedByThisHost || h.due(in.watch.changedAt+withdrawAgainAfter) {
 			h.emit(Withdraw{d.beginRequest(in), in})
 		}
@@ -142,7 +149,7 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 		return age < 2*answerWindow // this node may apply another node's deferral late
 	case !r.MayBeDeferred(): // Discord has refused the deferral
 		return false
-	case r.Outcome == deferral.Unsent:
+	case r.Outcome == deferral.Unsent: // no response of Discord is recorded yet
 		if changedByThisHost || h.due(in.watch.changedAt+resendWait(age)) {
 			h.emit(Defer{Call: d.beginRequest(in), Interaction: in, First: changedByThisHost})
 		}
@@ -179,12 +186,13 @@ func (d deferrer) beginRequest(in *Interaction) *Call {
 
 // considerDeferring proposes a deferral for an interaction that has none, when one is due.
 func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time.Duration) {
+	// It is too late to defer, or needless. Look again later, in case another node has deferred.
 	if in.answered || age >= answerWindow {
 		in.watch.nextAt = d.now() + max(deferral.After-age, resendAfter)
 		return
 	}
 	limit, least, needed := d.deferAfter(in)
-	if !needed || in.answers > 0 {
+	if !needed || in.answers > 0 { // in.answers counts the program's answers that are on their way, or have succeeded
 		return
 	}
 	if d.now() >= d.list.measureAt {
@@ -198,6 +206,7 @@ func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time
 	if _, hasGoHandler := d.bot.Entry(in.shard, in.Pos); hasGoHandler { // handlers in Go defer by themselves
 		return
 	}
+	// Choose the kind of deferral by how the command has answered before. The type 0 means that none fits.
 	r.Type, r.Private = in.Guess(d.bot.History(in.Command))
 	if r.Type != 0 {
 		d.proposeRecord(in, r)
@@ -209,10 +218,14 @@ func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time
 // counted from when the cluster read the interaction. That time lets a program answer an interaction that was read
 // late, as after a take-over of its shard.
 func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, needed bool) {
+	// deferral.After is the early limit, for an answer that is unlikely to come in time. deferral.Latest gives the
+	// program as much time as possible. beatEvery serves as a short least time.
 	w := d.worker
-	if !w.Defers {
+	if !w.Defers { // the worker wants no deferrals, but a client of the proxy may
 		return deferral.Latest, beatEvery, d.list.defersForClients
 	}
+	// The owner is the copy, or running instance of the worker, that has to run the event. w.Read is the position up to
+	// which the copies have reported events as read.
 	owner, hasOwner := w.Copy(w.Owner(in.Pos))
 	progress, _ := w.Opened(in.Pos)
 	runsHere := in.runner != nil && in.runner.isServing() && in.expectsAnswer

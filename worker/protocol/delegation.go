@@ -36,6 +36,8 @@ func (c *WorkerCopy) delegate(e *Event) bool {
 			runner = other
 			break
 		}
+		// Of the copies that have written the menu which a click comes from, the last writer gets the click. lastWrite
+		// is higher for a later write, and 0 if the copy hasn't written the menu, or the event is no click or form.
 		in := c.interaction(e.Entry)
 		keepsMenus := other.lingering.replacedWithin(other.settings.LingerMS, c.now())
 		if keepsMenus && other.menus.lastWrite(in) > runner.menus.lastWrite(in) {
@@ -75,6 +77,8 @@ func (c *WorkerCopy) takeWhileLingering(v *view, entry *fsm.Entry) bool {
 	if stream == nil || !updatesCache(entry) {
 		return true
 	}
+	// A muted event only updates the library's cache. A fed event also reaches the collectors, the listeners that wait
+	// for a user. They must not see the deletion of a stub, a deferral's leftover message, which would end them.
 	if v.deletesStub(entry) {
 		stream.pushEvent(entry, mutedTag)
 	} else {
@@ -95,7 +99,7 @@ func (c *WorkerCopy) ownersDecision(v *view, pos uint64) (inOwner *Event, decide
 	}
 	owner := c.host.workers[i]
 	takesEvents := owner.isServing() && owner.cursor.isFollowing() && !owner.login.isLoggedOut()
-	if !takesEvents || owner.readAsOwner() < pos {
+	if !takesEvents || owner.readAsOwner() < pos { // the owner hasn't come to the event yet
 		return nil, false
 	}
 	inOwner = owner.events.at(pos)
@@ -114,6 +118,7 @@ func (c *WorkerCopy) settleDelegated(e *Event) (finished bool) {
 	d := e.delegation
 	if d.isFinished() {
 		c.reports.progressChanged = true
+		// The delegate still runs the event, which waits for a user and must not run again. Tell the cluster at once.
 		if d.run.rerun.stage == runFinalAndReported {
 			c.reports.progressIsAwaited = true
 		}

@@ -61,6 +61,7 @@ func (c *WorkerCopy) follow(v *view) (more bool) {
 	if !waits {
 		waits = c.takePage(v, c.take)
 	}
+	// A lingering copy reads on, but owns none of those events, so its reading is no progress to report.
 	if c.cursor.read > v.page.from && v.me.Serves() && !c.lingering.hasBegun() {
 		c.reports.progressChanged = true
 	}
@@ -68,7 +69,7 @@ func (c *WorkerCopy) follow(v *view) (more bool) {
 		c.pace.reachedEnd(c.now())
 	}
 	c.noteCaughtUp(v)
-	if c.noteDrainLimit(v) {
+	if c.noteDrainLimit(v) { // the copy has been replaced, and has got the last event that it owns
 		c.beginLingering(v)
 	}
 	c.pingIfNeeded()
@@ -233,7 +234,8 @@ func (c *WorkerCopy) beginAndSend(v *view, e *Event) bool {
 //   - The program is still loading its data.
 //   - The event is part of a backlog, whose events are kept apart in time (beginPaced).
 func (c *WorkerCopy) begin(v *view, e *Event) bool {
-	earlier, _ := v.consumer.Opened(e.Pos)
+	earlier, _ := v.consumer.Opened(e.Pos) // what earlier copies have reported about this event
+	// Deaths counts the crashes in which the event was running. After several, it is a suspect, and has to run alone.
 	suspect := earlier.Deaths >= fsm.AloneAfter && c.addons.reportEvents()
 	again := e.Again || c.status.cameBeforeTakeover(e.Pos)
 	if !c.events.mayBegin(c.now(), again, suspect) || c.isEarlyClick(e) {

@@ -11,6 +11,11 @@ import (
 // A running copy is replaced when an operator asks for a restart (fsm.RestartConsumer), or when its supervisor or node
 // is stopping. The old copy first drains: it finishes the events that it has begun. Then it stops, and its successor
 // starts. With link.Settings.Overlap the successor starts first, and the old copy drains once the successor is active.
+// It may then also "linger": it stays for its open conversations with users, and the successor "delegates" to it the
+// events that belong to those.
+//
+// A drain treats two kinds of running event specially. A final event (isFinal) usually waits for a user, and may do so
+// for minutes. A young event began less than youngFor, a second, ago, and will probably end soon.
 
 // longestPause is how long new events wait for one slow listener of a copy that has to end before its successor starts.
 const longestPause = 5 * time.Second
@@ -61,7 +66,7 @@ type drain struct {
 	timeout time.Duration
 	// takesNoMore is cursor.takesNoMore: new events wait for, or go to, the next copy.
 	takesNoMore bool
-	// hurried is quietWait.hurried: the copy is not to wait for users.
+	// hurried means that the restart was told not to wait, so the copy doesn't wait for users either.
 	hurried bool
 }
 
@@ -105,7 +110,7 @@ func (d drain) servesOn() bool {
 
 // isDelayedBy reports whether the copy has to wait a long time for an event, or for the lingering copy that runs it.
 func (d drain) isDelayedBy(e *Event) bool {
-	run := cmp.Or(e.delegation.run, e)
+	run := cmp.Or(e.delegation.run, e) // the lingering copy's run of the event, if it has one
 	worthWaiting := !run.isFinal() || !d.hurried
 	return run.isRunning() && worthWaiting && !d.expectsToEndSoon(run)
 }

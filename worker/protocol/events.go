@@ -8,6 +8,13 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// A crash counts against every event that was running, since the node can't tell which one has caused it. To find that
+// one, the node lets only a few of the events that run again begin at once. An event that was running in several
+// crashes is a suspect, and runs alone for its first second.
+//
+// The add-on, botnode's code inside the program, reports when an event is finished. For a program without an add-on the
+// node uses numbered WebSocket pings: the answer to a ping shows that the program has read all events before it.
+
 const (
 	// maxOpen bounds a copy's open events, and so the size of its reports.
 	maxOpen = 2000

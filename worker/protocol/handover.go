@@ -46,6 +46,7 @@ func (c *WorkerCopy) checkHandover(v *view) {
 
 // hasSuccessor reports whether a newer copy is about to start, is running, or has failed and still has processes.
 func (c *WorkerCopy) hasSuccessor(v *view) bool {
+	// A copy that drains, that is, finishes its last events, stays paused even if its successor is gone again.
 	wasReplaced := c.status.isDraining() && (c.handover.paused || v.hasActiveCopy())
 	if wasReplaced {
 		return true

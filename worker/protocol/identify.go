@@ -7,6 +7,10 @@ import (
 )
 
 // This file has the steps of a worker's IDENTIFY, which the interface Copy lists, and the end of its connections.
+//
+// A copy, which is one run of the worker's program, sends an IDENTIFY for each of its shards. All of them share one
+// cursor, the copy's position in the journal of events. The first IDENTIFY sets the cursor. Once all shards are ready,
+// the cursor is "following", and events flow. The add-on is botnode's code inside the program.
 
 // Identify implements Copy. The first IDENTIFY settles whether the copy has an add-on that reports on events.
 func (c *WorkerCopy) Identify() (first, withoutAddon bool, err error) {
@@ -35,6 +39,7 @@ func (c *WorkerCopy) MayBegin(state *fsm.State) bool {
 	if c.login.isLoggedOut() && (c.cursor.isFollowing() || !c.isAcknowledged(consumer)) {
 		return false
 	}
+	// Without an add-on, a library runs each event that it gets. So such a copy begins only when no other copy serves.
 	return c.addons.reportEvents() || c.cursor.isSet() || c.isOnlyServer(consumer)
 }
 
@@ -43,6 +48,8 @@ func (c *WorkerCopy) isAcknowledged(consumer *fsm.Consumer) bool {
 	if !c.status.hasServed {
 		return true
 	}
+	// The consumer is the cluster's record of the worker's progress: the events up to Read are finished, except those
+	// in Open. own is the same as this copy knows it.
 	own := c.ack().Progress
 	return consumer.Read >= own.Read &&
 		!slices.ContainsFunc(consumer.Open, func(e fsm.OpenEvent) bool { return own.Finished(e.Pos) })

@@ -7,6 +7,10 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
+// A supervisor starts and stops a worker's processes; each run of them is a copy. A remote supervisor is one that runs
+// outside the node's process. A supervisor also keeps an offer in the replicated state: a copy that it would start
+// next.
+//
 // When a supervisor or its node is about to stop, the supervisor leaves: it proposes fsm.Leave, which has its copies
 // replaced elsewhere, and waits until they have ended.
 
@@ -56,7 +60,7 @@ func (l *leave) isUrgent() bool { return l.requests > 1 }
 // stepLeave has the supervisor's copies replaced, and tells the supervisor when they have ended.
 func (s *Supervisor) stepLeave(consumer *fsm.Consumer) {
 	l := &s.leave
-	if l.committed < l.wanted() {
+	if l.committed < l.wanted() { // the cluster hasn't been told yet, or only of a narrower scope
 		if s.host.due(l.retryAt) {
 			s.proposeLeave()
 		}

@@ -121,7 +121,9 @@ func (c *WorkerCopy) staysForConversations() bool {
 
 // mustNotLinger reports whether the copy has to stop even if it has open conversations.
 func (c *WorkerCopy) mustNotLinger(v *view) bool {
+	// Dismissed means that an operator has ended the lingering, and Leaving that the supervisor or node is stopping.
 	clusterWantsItsEnd := v.me.Dismissed || v.me.Leaving
+	// page.lost means that the journal has dropped the copy's next event.
 	cannotRunEvents := c.login.isLoggedOut() || v.page.lost || c.isBlocked()
 	if clusterWantsItsEnd || cannotRunEvents || c.isAskedToStop() {
 		return true

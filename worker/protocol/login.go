@@ -62,7 +62,7 @@ func (l *login) mayEnd(hasServedLongEnough bool) bool {
 
 // handleLogout takes the link.OpQuit of one process.
 func (c *WorkerCopy) handleLogout(from *addonLink, m link.Message) {
-	for _, pos := range m.Events {
+	for _, pos := range m.Events { // the events that the add-on reports as finished with the logout
 		c.finish(pos, 0)
 	}
 	if from.loggedOut {
@@ -71,7 +71,7 @@ func (c *WorkerCopy) handleLogout(from *addonLink, m link.Message) {
 	before := c.login
 	from.loggedOut = true
 	c.login.logOut(m.Event != 0)
-	c.reports.progressIsAwaited = true
+	c.reports.progressIsAwaited = true // the cluster is told at once which events are finished
 	if !c.isServing() {
 		return
 	}
@@ -79,7 +79,7 @@ func (c *WorkerCopy) handleLogout(from *addonLink, m link.Message) {
 	switch {
 	case !othersAreLoggedIn:
 		c.awaitNextLogin()
-	case c.cursor.isFollowing() && c.mayEndAfterLogout():
+	case c.cursor.isFollowing() && c.mayEndAfterLogout(): // the copy gets events, and its end would be no crash
 		c.drainOtherProcesses(from)
 	default: // this logout is ignored, so its closed connection counts as any other
 		from.loggedOut = false

@@ -74,6 +74,7 @@ func (c *WorkerCopy) handleReady(from *addonLink, m link.Message) {
 		}
 		from.loggedOut = false
 		s.link = from
+		// A standby's add-on puts the program's loading off until the copy takes over.
 		s.loading.beginsAtTakeover = m.Standby
 		c.setLoading(s, m.Busy)
 	}
@@ -96,7 +97,7 @@ func (c *WorkerCopy) handleDone(m link.Message) {
 // handleSIGTERM has the copy drain. The process gets its signal when the copy's events have passed to the next copy.
 func (c *WorkerCopy) handleSIGTERM(from *addonLink) {
 	c.processes.gotSIGTERM = true
-	from.awaitsLeft = true
+	from.awaitsLeft = true // the add-on keeps the signal from its program until it gets link.OpLeft
 	if c.shutdown.phase >= exiting {
 		c.releaseSIGTERMs()
 	}

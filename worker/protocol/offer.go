@@ -80,14 +80,16 @@ func (s *Supervisor) followOffer(state *fsm.State, consumer *fsm.Consumer) {
 
 // mayStart reports whether the processes of an offered copy are to be started now.
 func (s *Supervisor) mayStart(state *fsm.State, record *fsm.Copy) bool {
+	// The hazard tells the state whether another copy may serve beside this one. It has to be recorded before the
+	// start.
 	if hazardIsRecorded := s.reportHazard(state, record); !hazardIsRecorded {
 		return false
 	}
-	if record.State == fsm.CopyOffered {
+	if record.State == fsm.CopyOffered { // the state hasn't picked the offer yet
 		return false
 	}
 	if record.State == fsm.CopyStarting && !record.Standby {
-		return s.host.mayStartCopy(s.ref)
+		return s.host.mayStartCopy(s.ref) // an older copy at this node may still have its jobs and ports
 	}
 	return true
 }

@@ -14,6 +14,9 @@ import (
 // paced: an event waits while an earlier event of the backlog still has work left, but at most for the time that lay
 // between the two events at Discord. The backlog should be worked off at least twice as fast as it built up. If the
 // whole wait would make it slower than that, the event waits only half as long.
+//
+// For example, two commands were sent 400 ms apart during a restart. The second begins as soon as the first has no work
+// left. If the first is still at work, the second begins 400 ms after it, or 200 ms after it if the catch-up is behind.
 
 const (
 	// lateAfter is the delay since Discord sent an event, from which the event counts as late, and so as part of a
@@ -92,7 +95,7 @@ func (c *WorkerCopy) beginPaced(e *Event) bool {
 	if p.isCatchingUp() && p.halvings(at.Now) < maxHalvings {
 		paced := pacedEvent{pos: e.Pos, sentAt: sentAt, began: at.Now, limitedUntil: p.catchUp.limitedUntil}
 		p.working = append(p.working, paced)
-		e.stream.order(orders{Pace: []uint64{e.Pos}})
+		e.stream.order(orders{Pace: []uint64{e.Pos}}) // the add-on is to report when the event has no work left
 	}
 	return true
 }
@@ -184,6 +187,8 @@ func (p *pace) earliestBeginning(sentAt int64, delay time.Duration, now Time) (e
 		if half < shortestPaceWait {
 			continue
 		}
+		// The event waits for the latest of three times: the end of half the wait, the end of the whole wait, and half
+		// a wait after the earlier event's rate limit has reset. The last two are cut off at their deadlines.
 		afterWhole := min(earlier.began+min(apart, longestPaceWait), atTwiceTheSpeed)
 		afterLimit := min(earlier.limitedUntil+half, atTheOriginalSpeed)
 		earliest = max(earliest, earlier.began+half, afterWhole, afterLimit)

@@ -70,18 +70,21 @@ func (c *WorkerCopy) NoteUse() { c.quietWait.inUseUntil = c.now() + QuietAfter }
 // checkQuietWait tells the replicated state what a restart waits for, and when the wait is over.
 func (c *WorkerCopy) checkQuietWait(v *view) {
 	w := &c.quietWait
+	// The state counts the restarts that were asked for in the consumer's Version. A copy with a lower Version was
+	// started before the last of them. NoDrainLimit means that the copy has to end before its successor serves.
 	drainsForRestart := v.me.DrainLimit == fsm.NoDrainLimit && v.me.Version < v.consumer.Version
 	restartHasWaited := w.version == v.consumer.Version
 	restartsCanWait := v.state.Allows(fsm.KindReportUse)
 	w.hurried = drainsForRestart && restartsCanWait && !restartHasWaited
 
 	recorded := v.consumer.Quiet
+	// recorded.Copy is the copy for which a restart waits, if any does.
 	if !c.host.committed(w.call) || recorded.Copy != c.ID {
 		return
 	}
 	w.begin(recorded.Version, c.now(), longestQuietWait(recorded.Limit, &c.settings))
 	waitsFor := w.waitsFor(c.host, c.voice.countGuilds(c.now()))
-	if waitsFor == "" || waitsFor != recorded.For {
+	if waitsFor == "" || waitsFor != recorded.For { // the wait is over, or its reason has changed
 		w.call = c.host.propose(&fsm.ReportUse{
 			ConsumerRef: c.Ref, ID: c.ID, Version: recorded.Version,
 			For: waitsFor, Until: c.host.at.Wall + (w.deadline - c.now()).Milliseconds(),

@@ -2,8 +2,13 @@ package protocol
 
 import "github.com/botnode/botnode/worker/link"
 
-// An event that a copy leaves unfinished usually runs again in the next copy. This file has the exceptions: the events
-// that are reported as finished although they may still be running.
+// An event that a copy (one run of a worker's program) leaves unfinished usually runs again in the next copy. This file
+// has the exceptions: the events that are reported as finished although they may still be running. For example, a
+// command has asked its user a question and waits for the reply. A second run would ask the question again.
+//
+// Some exceptions depend on whether an event has begun, and the node has two ways to know that. It can ask the add-on,
+// botnode's code inside the program, to confirm the beginning. Or it goes by WebSocket pings. Pings are numbered, and
+// travel in order with the events. So when the program answers a ping, it has read all events that were sent before.
 
 // runStage is what the add-on has reported about a running event. It only rises.
 type runStage uint8
@@ -42,6 +47,8 @@ func (e *Event) hasBegun() bool {
 	if e.rerun.stage >= runBegun {
 		return true
 	}
+	// nextPing is the first ping that was sent after the event, and lastPong the last one that the program has
+	// answered.
 	wasRead := e.nextPing <= e.stream.lastPong
 	return e.isRunning() && wasRead && !e.rerun.askedToConfirm
 }
@@ -49,7 +56,9 @@ func (e *Event) hasBegun() bool {
 // handleRunReport takes a link.OpBegan, link.OpFinal or link.OpError.
 func (c *WorkerCopy) handleRunReport(m link.Message) {
 	e := c.events.runningAt(m.Event)
-	if e == nil || e.refused { // the error of a refused event is caused by botnode, not by the event
+	// A refused event is one whose request the node has turned down because the copy stops. The error that follows is
+	// caused by botnode, not by the event, so the event has to run again.
+	if e == nil || e.refused {
 		return
 	}
 	c.reports.progressChanged = true
@@ -58,6 +67,7 @@ func (c *WorkerCopy) handleRunReport(m link.Message) {
 		return
 	}
 	e.rerun.raise(runFinal)
+	// An event that crashes a newly deployed release isn't reported at once, since it is to run again: see isLastRun.
 	crashesOnTrial := m.Exits && c.trial.releaseInDoubt
 	reportsAtOnce := m.Op == link.OpFinal && !c.settings.KeepFinal && !crashesOnTrial
 	if reportsAtOnce && e.rerun.stage != runFinalAndReported {
@@ -72,7 +82,7 @@ type rerunPolicy struct {
 	setting string
 	// addonReportsRuns means that the add-on can say how far an event has got. Otherwise every event runs again.
 	addonReportsRuns bool
-	// releaseInDoubt is trial.releaseInDoubt.
+	// releaseInDoubt means that the copy runs a newly deployed release, which hasn't passed its trial.
 	releaseInDoubt bool
 	shutdown       *shutdown
 }
@@ -117,6 +127,8 @@ func (p rerunPolicy) lastRuns(events *openEvents) (positions []uint64) {
 // suspects returns the positions of the events that may have caused a crash, and are going to run again.
 func (p rerunPolicy) suspects(events *openEvents, now Time) (positions []uint64) {
 	candidates := events.all
+	// An event that was running in several crashes runs alone for its first second, so that the next crash can be
+	// traced to it. If such an event runs now, it is the first of events.young, and the only candidate.
 	if events.suspectRunsAlone(now) {
 		candidates = events.young[:1]
 	}
@@ -130,11 +142,17 @@ func (p rerunPolicy) suspects(events *openEvents, now Time) (positions []uint64)
 
 // giveUp stops the copy without waiting for its running events. Those that have begun don't run again.
 func (c *WorkerCopy) giveUp(why string) {
-	// A blocked program can't say which events have begun. Any event that was sent before the unanswered ping may be
-	// the one that blocks it, so all of those count as begun.
+	// The node pings a program that has a slow event, and c.probe has the last such ping. A program whose event loop is
+	// blocked doesn't answer, so the node can't tell which events it has read. Any event that was sent before the ping
+	// may be the one that blocks it, so those events count as begun.
+	//
+	// A ping that is less than a second old (youngFor) is no sign of a block yet. Whether an older ping has its answer
+	// needn't be checked: if it has, the same events count as begun anyway (hasBegun).
 	if mayBeBlocked := c.now()-c.probe.sentAt >= youngFor; mayBeBlocked {
 		for _, e := range c.events.all {
-			if e.isRunning() && !e.rerun.askedToConfirm && e.nextPing <= c.probe.ping {
+			sentBeforePing := e.nextPing <= c.probe.ping
+			// If the add-on was asked to confirm the event's beginning, only its confirmation counts.
+			if e.isRunning() && !e.rerun.askedToConfirm && sentBeforePing {
 				e.rerun.raise(runBegun)
 			}
 		}

@@ -22,10 +22,12 @@ func (c *copyBase) isStale(v *view, e *fsm.Entry, knownAsAnswered bool) bool {
 		return false
 	}
 	age := millis(c.host.at.Wall - e.At)
+	// An interaction that has had its first answer can be continued for as long as its token is valid.
 	if earlier, _ := v.consumer.Opened(e.Pos); earlier.Answered || knownAsAnswered {
 		return age >= millis(fsm.InteractionLife)
 	}
 	if in := c.interaction(e); in != nil {
+		// One that a node has deferred can be answered until shortly before that.
 		if record := v.bot.Deferral(in.recordName); record.MayBeDeferred() {
 			return age >= deferredLife
 		}
@@ -76,6 +78,7 @@ func (c *WorkerCopy) mayHaveUnseenDeferral(v *view, e *fsm.Entry) bool {
 		return false // no node defers an interaction of this kind
 	}
 	h := c.host
+	// lastChance is when Discord's three seconds for this interaction end, on this node's monotonic clock.
 	lastChance := h.at.Now - millis(h.at.Wall-e.At) + answerWindow
 	return !h.hasAppliedAllOf(lastChance)
 }

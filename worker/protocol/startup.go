@@ -47,6 +47,7 @@ func (c *WorkerCopy) checkStartup(v *view) {
 		return
 	}
 	loaded := loggedIn && !c.isLoading()
+	// A copy that replaces an active one first has to catch up with the events, so that the takeover causes no pause.
 	mayTakeOver := !v.hasActiveCopy() || c.hasCaughtUp()
 	if c.status.state == fsm.CopyStarting && loaded && mayTakeOver {
 		c.proposeState(fsm.CopyReady)

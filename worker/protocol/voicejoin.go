@@ -8,8 +8,13 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// A bot has one voice connection in a guild, however many copies run. This file decides which copy may join a voice
-// channel and when, sees that Discord's answers reach it in time, and passes the guild on when the copy ends.
+// A bot has one voice connection in a guild, however many copies (runs of its program) there are. This file decides
+// which copy may join a voice channel and when, sees that Discord's answers reach it in time, and passes the guild on
+// when the copy ends.
+//
+// For example, a copy plays music when a deploy replaces it. It "lingers": it stays, and goes on getting that guild's
+// events. If the new copy asks to join a channel in the same guild, its request is put off until the old copy has left
+// the channel or has ended.
 
 // keepsVoice reports whether the settings let a replaced copy linger for its voice connections.
 func (c *WorkerCopy) keepsVoice() bool {
@@ -35,6 +40,7 @@ func (c *WorkerCopy) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) 
 // mayJoin reports whether the copy's request to join a voice channel may go to Discord now. It may not while another
 // copy would get Discord's answers to that request.
 func (c *WorkerCopy) mayJoin(guild discord.Snowflake) bool {
+	// A copy that starts beside another one may join only after it has taken over the events.
 	startsAlone := !c.settings.Overlap && !c.Standby
 	if !c.status.hasServed && !startsAlone {
 		return false
@@ -82,7 +88,7 @@ func (c *WorkerCopy) sendVoiceAhead(v *view) {
 			continue
 		}
 		item := Item{Entry: e, Ahead: true}
-		if v.consumer.Finished(e.Pos) {
+		if v.consumer.Finished(e.Pos) { // no listener may run for it again, so it only updates the library's cache
 			item.Tag = mutedTag
 		}
 		stream.push(item)

@@ -10,7 +10,14 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// This file takes a worker's copy through the phases of its shutdown, which shutdown.go lists.
+// This file takes a worker's copy, which is one run of its program, through the phases of its shutdown. In order:
+//
+// closingLinks reads the last reports of a crashed program. remembering stores Discord's answers to its requests, so
+// that the next run doesn't repeat them. acking commits which events are finished. stopping tells the cluster, which
+// passes the unfinished events to the next copy. exiting ends the processes, and removing takes the copy out of the
+// replicated state.
+//
+// nextPhase begins a phase, usually with an action, s.call. staysInPhase then waits for that action's end.
 
 const (
 	// healthyAfter is how long a copy must have served until a crash no longer counts as a failed start.
@@ -132,6 +139,7 @@ func (c *WorkerCopy) endProcesses() {
 	if c.processes.haveEnded() || c.processes.toldToStop {
 		return
 	}
+	// mustNotSave means that the program has only outdated data, and is killed so that it can't save that data.
 	actsOnSIGTERM := c.processes.gotSIGTERM && !c.mustNotSave()
 	isEndingByItself := actsOnSIGTERM || c.shutdown.cause == causeDisconnected || c.login.isLoggedOut()
 	if isEndingByItself && !c.host.due(c.shutdown.since+ownExitWait) {

@@ -10,6 +10,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
+// A transaction, Txn, collects a handler's writes until its commit. The transactions of one node are kept in an order,
+// and each sees the uncommitted writes of those before it, the drafts. So a write may make a later transaction stale,
+// if that one has read the key already: its handler then has to run again. t.d is the node's set of drafts, and
+// t.running is true until the handler returns.
+
 // writeOp is one write: a fixed change, or an update that is computed from the old value.
 type writeOp struct {
 	change fsm.KVChange
@@ -88,11 +93,12 @@ func (t *Txn) apply(op writeOp) error {
 		if ch.Value, err = t.runUpdate(ch.Key, op.update); err != nil {
 			return err
 		}
-		if running && !t.running {
+		if running && !t.running { // the handler has returned while the update's function ran without the lock
 			return errReturned
 		}
 	}
 	t.d.access(t, ch.Key)
+	// yields means that this run gives way to others, and sent that it has made a request to Discord.
 	if t.yields && !t.sent && t.d.readByLater(t, ch.Key) {
 		// This run has sent nothing and is cheap to repeat, so repeat it instead of the runs that have read the key.
 		t.markStale()
@@ -122,6 +128,7 @@ func (t *Txn) runUpdate(key string, f func([]byte) ([]byte, error)) (value []byt
 			return nil, err
 		}
 		t.unlocked(func() { value, err = f(old) })
+		// was is the value that f has started from. If the key has another value by now, run f again.
 		if was != nil {
 			if !t.d.same(*was, t.baseItem(key).item) && try < maxUpdateTries {
 				continue
@@ -140,7 +147,7 @@ func (t *Txn) runUpdate(key string, f func([]byte) ([]byte, error)) (value []byt
 func (t *Txn) peek(key string, was **observed) ([]byte, error) {
 	w, written := t.written(key)
 	_, alreadyRead := t.readOf(key)
-	overwritten := written && w.Add == 0
+	overwritten := written && w.Add == 0 // unlike an addition, such a write doesn't depend on the old value
 	if alreadyRead || overwritten {
 		return t.get(key, func(observed) {})
 	}
