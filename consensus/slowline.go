@@ -11,8 +11,8 @@ import (
 const (
 	// A round trip is slow if it takes longer than the heartbeat timeout divided by slowShare.
 	slowShare = 4
-	// A leader's line counts as slow after at least slowTrips slow round trips in a row, which have gone on for at least
-	// slowHeartbeats heartbeat timeouts. A pause of a process makes only one round trip slow.
+	// A leader's line counts as slow after at least slowTrips slow round trips in a row, which have gone on for at
+	// least slowHeartbeats heartbeat timeouts. A pause of a process makes only one round trip slow.
 	slowTrips      = 3
 	slowHeartbeats = 2
 )
@@ -42,8 +42,8 @@ func (s *slowStreak) note(isSlow, wasHeartbeat bool) {
 	s.trips++
 }
 
-// watchLine gives the leadership away if this node's line to the others is slow. Raft keeps such a leader as long as its
-// heartbeats get through, and the whole cluster would be as slow as that one line.
+// watchLine gives the leadership away if this node's line to the others is slow. Raft keeps such a leader as long as
+// its heartbeats get through, and the whole cluster would be as slow as that one line.
 //
 // The leader can't know whether the others reach each other any faster. So the time that it waits doubles with each
 // attempt, until it finds its line quick again. That keeps the leadership from circling if all lines are slow.
