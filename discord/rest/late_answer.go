@@ -17,6 +17,12 @@ import (
 )
 
 // FirstAnswer is a program's first answer to an interaction: the request to Discord's callback route.
+//
+// This file delivers a first answer that comes too late, usually because a node has deferred the interaction meanwhile.
+// The deferral has made a message, "the real @original", in which users see "thinking". If it can, the node edits the
+// answer into that message. It can't if, say, the answer is private and the deferral public. It then edits the deferral
+// into a "stub", a short text that is deleted later, and sends the answer as a follow-up. The program takes that
+// follow-up for @original from then on. The interaction's record, in the replicated state, keeps track of all this.
 type FirstAnswer struct {
 	// Type is one of deferral.Message, deferral.Deferred and the constants beside them.
 	Type int
@@ -104,7 +110,7 @@ func (l *Late) Deliver(ctx context.Context, a *FirstAnswer, now time.Time) (*htt
 		})
 		return respond(nil, err)
 	}
-	if before.Placeholder && before.Original != d.original {
+	if before.Placeholder && before.Original != d.original { // an earlier run's empty follow-up is no longer needed
 		l.dropPlaceholder(ctx)
 	}
 	if err := l.save(ctx, d.record); err != nil {
@@ -121,12 +127,13 @@ const (
 )
 
 // claim commits that this node is delivering an answer. That keeps other nodes from withdrawing the deferral, and other
-// clients from answering. If another client has the claim, claim waits until that client has answered, or its claim has
-// ended.
+// clients from answering. If another client's answer is being delivered, claim waits until that is done, has failed, or
+// has taken claimHolds.
 func (l *Late) claim(ctx context.Context, now time.Time) error {
 	for ; ; now = now.Add(claimAgain) {
 		var taken bool
 		err := l.save(ctx, func(r *deferral.Record) {
+			// Another client has claimed the record recently, and hasn't finished its delivery.
 			taken = l.ForClients && !r.Answered && now.UnixMilli()-r.ClaimedAt < claimHolds.Milliseconds()
 			if !taken {
 				r.ClaimedAt = now.UnixMilli()
@@ -159,7 +166,8 @@ func (d *delivery) record(r *deferral.Record) {
 	r.Sum = d.message.hash()
 	r.Original = d.original
 	r.Stub = cmp.Or(r.Stub, d.stub)
-	// Discord fills a public deferral in the real @original as the program expects. Any other needs FillOwnDeferral.
+	// If the program's deferral is public, and the real @original serves for it, Discord handles the program's next
+	// request as the program expects. Any other deferral has to be filled by FillOwnDeferral.
 	needsHelpToFill := d.Private || d.original != 0
 	r.Unfilled = d.Type == deferral.Deferred && needsHelpToFill
 	r.UnfilledPrivate = d.Private
@@ -195,11 +203,14 @@ func (d *delivery) run(ctx context.Context) (err error) {
 func (d *delivery) deliverMessage(ctx context.Context) error {
 	l := d.late
 	if d.showsEarlierAnswer() {
+		// If runs are matched by order, any earlier answer counts as this one. Otherwise the contents have to be the
+		// same.
 		isSameAnswer := l.ByOrder || l.Record.Sum == d.message.hash() || d.showsSameContent()
 		if isSameAnswer {
 			return nil
 		}
 	}
+	// An edit is enough if it has the answer's full effect. It can't, for example, change who sees the message.
 	if d.showsOpenDeferral() && l.Fills(d.message.payload, deferral.Private(d.shown.raw)) {
 		return d.edit(ctx)
 	}
@@ -214,7 +225,8 @@ func (d *delivery) deliverDeferral(ctx context.Context) error {
 	if d.showsOpenDeferral() && d.late.Suits(d.Private, deferral.Private(d.shown.raw)) {
 		return nil
 	}
-	// A follow-up can't be a deferral, so a placeholder stands in for one.
+	// A follow-up can't be a deferral. So send a placeholder: a follow-up without content, which the program fills
+	// later.
 	return d.followUp(ctx, placeholderMessage().withPrivacy(d.Private), placeholder)
 }
 
@@ -290,8 +302,8 @@ func (d *delivery) followUp(ctx context.Context, message content, kind messageKi
 	if err := d.late.endLoading(ctx, d.shown); err != nil {
 		return err
 	}
-	// The follow-up gets a name of its own, under which its answer is remembered. It must not take the name of the
-	// program's next follow-up, nor the name of the callback that it replaces.
+	// Discord's response to the follow-up is remembered under a name, so that a later run doesn't send it again. That
+	// name is made here, and differs from those of the program's next follow-up and of the callback that it replaces.
 	key := fmt.Sprint("first answer ", d.late.ID, d.Type, message.hash())
 	ctx = WithName(WithNonceKey(ctx, key), Nonce(NonceParts{Key: key}))
 	sent, err := d.late.webhook(ctx, http.MethodPost, "?wait=true", message)

@@ -12,15 +12,23 @@ import (
 // If a program doesn't answer an interaction in time, a node defers it: it tells Discord that the answer will come
 // later. If no answer ever comes, a node withdraws the deferral, so that the user doesn't wait for ever.
 //
-// Any node may do either. The nodes agree through the interaction's record in the replicated state (deferral.Record):
-// the node whose change of the record commits sends the request to Discord. If the record then stays as it is, that
-// node may have died, and the others repeat the request, which does no harm.
+// Any node may defer or withdraw. The nodes agree through the interaction's record in the replicated state
+// (deferral.Record): the node whose change of the record commits sends the request to Discord, and then records the
+// outcome. If no outcome appears in the record, that node may have died. The other nodes then repeat the request, which
+// does no harm.
+//
+// So a record usually goes through these steps. Type is set: a node is to send that kind of deferral. Outcome is set:
+// Discord has responded. At last Answered is set, when the program has answered, or else Withdrawn and then Deleted.
+//
+// The host is this node's side of all workers. h.due(t) reports whether the time t has come, and if it hasn't, has the
+// host take another step then.
 
 const (
 	answerWindow = deferral.AnswerWindow
 	// measureEvery is how often a host asks for its distance to Discord, while it may have to defer.
 	measureEvery = time.Second
-	// resendAfter and withdrawAgainAfter are how long a host leaves a deferral, and a withdrawal, to another host.
+	// resendAfter is how long a host waits for the outcome of a deferral before it sends the deferral again.
+	// withdrawAgainAfter is the same for a withdrawal.
 	resendAfter        = 250 * time.Millisecond
 	withdrawAgainAfter = 5 * time.Second
 	// withdrawAfter is how long a deferral stays after the worker has finished its event without an answer.
@@ -39,8 +47,8 @@ type watch struct {
 	// call is the proposal or request that is under way, and nextAt the time before which there is nothing to do.
 	call   *Call
 	nextAt Time
-	// revision is that of the record at the last step. changedAt is when the host first saw that revision, or last
-	// sent a request for it.
+	// revision is the record's Rev at the last step. changedAt is when the host first saw that revision, or last sent
+	// Discord a request about the interaction.
 	revision  uint64
 	changedAt Time
 	// lastOpenAt is when the interaction's event was last seen unfinished.
@@ -106,6 +114,7 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 	if age > millis(fsm.InteractionLife) || r.Deleted {
 		return false
 	}
+	// Only a proposal has a cmd. If it has just succeeded, this host has made the last change of the record.
 	changedByThisHost := lastCall.succeeded() && lastCall.cmd != nil
 	mayAct := d.host.at.Contact || changedByThisHost
 	if lastCall.failed() || !mayAct {
@@ -123,11 +132,11 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 	// Without a deferral, a worker's answer needs no record: the other nodes learn of it from the worker's progress.
 	othersNeedRecord := hasDeferral || d.list.defersForClients
 	switch {
-	case r.Withdrawn:
+	case r.Withdrawn: // the deferral's message is to be deleted, and isn't yet
 		if changedByThisHost || h.due(in.watch.changedAt+withdrawAgainAfter) {
 			h.emit(Withdraw{d.beginRequest(in), in})
 		}
-	case r.Stub != 0: // the answer became a follow-up, and the deferral's message is left over
+	case r.Stub != 0: // the answer became a follow-up, so the deferral's own message has to be deleted
 		r.Withdrawn = true
 		d.proposeRecord(in, r)
 	case in.answered && !r.Answered && othersNeedRecord:
@@ -140,7 +149,7 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 		return age < 2*answerWindow // this node may apply another node's deferral late
 	case !r.MayBeDeferred(): // Discord has refused the deferral
 		return false
-	case r.Outcome == deferral.Unsent:
+	case r.Outcome == deferral.Unsent: // no response of Discord is recorded yet
 		if changedByThisHost || h.due(in.watch.changedAt+resendWait(age)) {
 			h.emit(Defer{Call: d.beginRequest(in), Interaction: in, First: changedByThisHost})
 		}
@@ -177,12 +186,13 @@ func (d deferrer) beginRequest(in *Interaction) *Call {
 
 // considerDeferring proposes a deferral for an interaction that has none, when one is due.
 func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time.Duration) {
+	// It is too late to defer, or needless. Look again later, in case another node has deferred.
 	if in.answered || age >= answerWindow {
 		in.watch.nextAt = d.now() + max(deferral.After-age, resendAfter)
 		return
 	}
 	limit, least, needed := d.deferAfter(in)
-	if !needed || in.answers > 0 {
+	if !needed || in.answers > 0 { // in.answers counts the program's answers that are on their way, or have succeeded
 		return
 	}
 	if d.now() >= d.list.measureAt {
@@ -196,6 +206,7 @@ func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time
 	if _, hasGoHandler := d.bot.Entry(in.shard, in.Pos); hasGoHandler { // handlers in Go defer by themselves
 		return
 	}
+	// Choose the kind of deferral by how the command has answered before. The type 0 means that none fits.
 	r.Type, r.Private = in.Guess(d.bot.History(in.Command))
 	if r.Type != 0 {
 		d.proposeRecord(in, r)
@@ -203,13 +214,18 @@ func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time
 }
 
 // deferAfter says whether an interaction needs a deferral, and when. limit is the age at which it is deferred if
-// Discord is near. least is the shortest time after the cluster has read it. That time lets a program answer an
-// interaction that was read late, as after a take-over of its shard.
+// Discord is near; a node that is far from Discord defers earlier. least is the time that has to pass in any case,
+// counted from when the cluster read the interaction. That time lets a program answer an interaction that was read
+// late, as after a take-over of its shard.
 func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, needed bool) {
+	// deferral.After is the early limit, for an answer that is unlikely to come in time. deferral.Latest gives the
+	// program as much time as possible. beatEvery serves as a short least time.
 	w := d.worker
-	if !w.Defers {
+	if !w.Defers { // the worker wants no deferrals, but a client of the proxy may
 		return deferral.Latest, beatEvery, d.list.defersForClients
 	}
+	// The owner is the copy, or running instance of the worker, that has to run the event. w.Read is the position up to
+	// which the copies have reported events as read.
 	owner, hasOwner := w.Copy(w.Owner(in.Pos))
 	progress, _ := w.Opened(in.Pos)
 	runsHere := in.runner != nil && in.runner.isServing() && in.expectsAnswer
@@ -243,7 +259,8 @@ func (d deferrer) isAbandoned(in *Interaction, r *deferral.Record, age time.Dura
 		wait = withdrawClientAfter
 	}
 	hasWaited := d.now()-max(in.watch.lastOpenAt, in.watch.changedAt) >= wait
-	// A node claims the record before it delivers an answer.
+	// A node sets ClaimedAt before it delivers the program's answer, and the delivery may take until DeliverWithin
+	// later.
 	mayBeDelivering := millis(d.host.at.Wall-r.ClaimedAt) <= deferral.DeliverWithin
 	return hasWaited && !mayBeDelivering
 }

@@ -31,7 +31,8 @@ func (c *WorkerCopy) DropLink(conn Conn) {
 		return
 	}
 	if c.login.isLoggedOut() {
-		// Another process has logged out, so the copy is ending anyway. This one will finish no more events.
+		// Another process has logged out, so the copy is ending anyway. The process of this link finishes no more
+		// events.
 		c.endConnectionsOf(dropped)
 		return
 	}
@@ -73,6 +74,7 @@ func (c *WorkerCopy) handleReady(from *addonLink, m link.Message) {
 		}
 		from.loggedOut = false
 		s.link = from
+		// A standby's add-on puts the program's loading off until the copy takes over.
 		s.loading.beginsAtTakeover = m.Standby
 		c.setLoading(s, m.Busy)
 	}
@@ -95,7 +97,7 @@ func (c *WorkerCopy) handleDone(m link.Message) {
 // handleSIGTERM has the copy drain. The process gets its signal when the copy's events have passed to the next copy.
 func (c *WorkerCopy) handleSIGTERM(from *addonLink) {
 	c.processes.gotSIGTERM = true
-	from.awaitsLeft = true
+	from.awaitsLeft = true // the add-on keeps the signal from its program until it gets link.OpLeft
 	if c.shutdown.phase >= exiting {
 		c.releaseSIGTERMs()
 	}

@@ -10,7 +10,14 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// This file takes a worker's copy through the phases of its shutdown, which shutdown.go lists.
+// This file takes a worker's copy, which is one run of its program, through the phases of its shutdown. In order:
+//
+// closingLinks reads the last reports of a crashed program. remembering stores Discord's answers to its requests, so
+// that the next run doesn't repeat them. acking commits which events are finished. stopping tells the cluster, which
+// passes the unfinished events to the next copy. exiting ends the processes, and removing takes the copy out of the
+// replicated state.
+//
+// nextPhase begins a phase, usually with an action, s.call. staysInPhase then waits for that action's end.
 
 const (
 	// healthyAfter is how long a copy must have served until a crash no longer counts as a failed start.
@@ -119,7 +126,8 @@ func (c *WorkerCopy) suspects() []uint64 {
 	return c.rerunPolicy().suspects(&c.events, c.now())
 }
 
-// releaseSIGTERMs lets the processes that have had a SIGTERM act on it, unless the copy has to be killed instead.
+// releaseSIGTERMs lets the programs have the SIGTERMs that their add-ons have kept from them during the drain. It
+// doesn't if the copy has to be killed instead, so that its program can't save outdated data (mustNotSave).
 func (c *WorkerCopy) releaseSIGTERMs() {
 	if !c.mustNotSave() {
 		c.addons.releaseSIGTERMs(c.host)
@@ -131,6 +139,7 @@ func (c *WorkerCopy) endProcesses() {
 	if c.processes.haveEnded() || c.processes.toldToStop {
 		return
 	}
+	// mustNotSave means that the program has only outdated data, and is killed so that it can't save that data.
 	actsOnSIGTERM := c.processes.gotSIGTERM && !c.mustNotSave()
 	isEndingByItself := actsOnSIGTERM || c.shutdown.cause == causeDisconnected || c.login.isLoggedOut()
 	if isEndingByItself && !c.host.due(c.shutdown.since+ownExitWait) {
@@ -148,7 +157,9 @@ func (c *WorkerCopy) reportExit() *Call {
 		Blameless: cause == causeOutside,
 	})
 	gone := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyGone}
-	if cause == causeDisconnected || cause == causeStartTimeout { // more is known now than fsm.CopyStopping has said
+	// For these two causes, the processes' exit status or last output explains the end better than the reason that was
+	// sent with fsm.CopyStopping.
+	if cause == causeDisconnected || cause == causeStartTimeout {
 		gone.Why = c.explainEnd()
 	}
 	return c.host.propose(gone)
