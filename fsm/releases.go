@@ -50,7 +50,7 @@ type ReleaseInfo struct {
 	// Install is a shell command that replaces the install command which the lock file implies. Build is a shell
 	// command that runs after the install.
 	Install, Build string
-	// LeavesFiles allows the deploy to leave state files behind.
+	// LeavesFiles allows the deploy to replace files that the bot has changed.
 	LeavesFiles bool
 }
 

@@ -84,6 +84,9 @@ const RulesMatchByContent = 8
 // to the user, and events that others have caused.
 const RulesEraseNames = 8
 
+// RulesMovedFiles are the first rules whose nodes all know that a bot's files may have been moved into a release.
+const RulesMovedFiles = 9
+
 // RulesQuietWait are the first rules under which a restart or a deploy may wait for a quiet moment.
 const RulesQuietWait = 9
 

@@ -49,7 +49,7 @@ const (
 	InstallRunning
 	InstallDone
 	InstallFailed
-	InstallRefused // the release would leave state files behind
+	InstallRefused // the release would replace files that the bot has changed
 )
 
 // String returns the state's name.

@@ -33,13 +33,15 @@ type Place struct {
 	Bin []string
 	// Env are further variables for the copy, as NAME=value.
 	Env []string
+	// Moved are the replicated paths that were moved from the node's working directory into Dir for this copy.
+	Moved []string
 	// Hide removes the program's own secrets from the lines that say why the copy has ended. May be nil.
 	Hide func(string) string
 }
 
 // Keeper is a hook that the supervisor calls before each copy starts, and whose Run it calls after that copy has ended.
-// There are three: worker/releases chooses the folder with the code, worker/files brings the bot's files there and
-// replicates them, and worker/survey looks for files that nothing replicates.
+// There are four: worker/releases chooses the folder with the code, worker/botfiles moves the bot's files there,
+// worker/files replicates some of them, and worker/survey reports those that nothing replicates.
 type Keeper interface {
 	// Open prepares the place for one copy, and may change its fields. ctx ends if the start is called off. After an
 	// error the copy isn't started, and the error is reported as the reason for its end.

@@ -25,6 +25,7 @@ func (p *Process) openFiles(o *worker.Options) error {
 		Cluster: p.node, Bot: o.Settings.Bot, Home: o.Dir, Paths: p.o.Files, Private: p.o.PrivatePaths,
 		Logger: o.Logger.With(zap.String("bot", o.Settings.Bot)),
 	})
+	p.files = keeper
 	p.cleanups.Add("files", keeper.Close)
 	p.proxyOptions.CommitFiles = keeper.Commit
 	limits := files.Limits(cmp.Or(o.Dir, worker.WorkingDir()), p.o.PrivatePaths...)

@@ -81,6 +81,7 @@ type Process struct {
 	supervisor           *worker.Supervisor // nil without a worker
 	copier               *copier            // nil without Options.Offsite
 
+	files       *files.Keeper           // replicates the worker's files
 	keeperLoops []func(context.Context) // the background work of the worker's keepers
 
 	cleanups                cleanup.Stack // of everything but the node

@@ -5,34 +5,50 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/botfiles"
 	"github.com/botnode/botnode/worker/releases"
 	"github.com/botnode/botnode/worker/survey"
 )
 
-// openReleases sets up the installer, which installs deployed releases, and the survey, which reports the code and the
-// state files in the worker's folder. Both become the first of the worker's keepers, which take part in the start and
-// the end of each worker process (see worker.Keeper).
+// openReleases sets up the survey, which reports the code and the state files in the worker's folder. With
+// --accept-deploys it also sets up the installer of deployed releases, and the keeper that moves the bot's files into
+// them. They become the first of the worker's keepers, which take part in the start and the end of each worker process
+// (see worker.Keeper).
 func (p *Process) openReleases(o *worker.Options) {
 	if !p.o.Survey && !o.Settings.AcceptsDeploys {
 		return
 	}
-	var installer *releases.Installer // nil without --accept-deploys
+	settings := o.Settings
+	var mover *botfiles.Keeper // nil without --accept-deploys
 	s := survey.New(survey.Options{
 		Cluster: p.node, Settings: o.Settings, Home: o.Dir, Logger: o.Logger,
-		DataDir: p.o.Node.DataDir, BackupDir: p.o.Node.Backup.Dir, InstalledAt: releases.InstalledAt,
-		Served: func() []string {
-			if installer == nil {
+		DataDir: p.o.Node.DataDir, BackupDir: p.o.Node.Backup.Dir,
+		Replicated: func() []string { return worker.ReplicatedPaths(p.node, &settings) },
+		Written: func() []string {
+			if mover == nil {
 				return nil
 			}
-			return installer.Served()
+			return mover.Written()
 		},
 	})
 	keepers := []worker.Keeper{s}
 	p.keeperLoops = append(p.keeperLoops, s.Run)
 	if o.Settings.AcceptsDeploys {
-		installer = releases.New(releases.Options{Cluster: p.node, Worker: *o, StateFiles: s.StateFiles})
-		keepers = []worker.Keeper{installer, s}
+		installer := releases.New(releases.Options{
+			Cluster: p.node, Worker: *o,
+			Conflicts: func(dir string, current, next fileset.Set) []string {
+				return mover.Conflicts(dir, current, next)
+			},
+		})
+		mover = botfiles.New(botfiles.Options{
+			Cluster: p.node, Settings: o.Settings, Home: o.Dir, Store: installer.Dir(), Logger: o.Logger,
+			Own:    append([]string{p.o.Node.DataDir, p.o.Node.Backup.Dir}, p.o.PrivatePaths...),
+			Served: installer.Served, SeenWriting: s.SeenWriting, AwaitReplication: p.files.AwaitEnd,
+		})
+		mover.Recover()
+		keepers = []worker.Keeper{installer, s, mover}
 		p.keeperLoops = append(p.keeperLoops, installer.Run)
 	}
 	o.Keepers = slices.Concat(keepers, o.Keepers)

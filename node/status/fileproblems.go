@@ -40,7 +40,8 @@ func (f *finder) files(w *api.Worker) {
 	}
 }
 
-// stateFiles reports files that a worker writes outside of --files, if a take-over or a deploy would leave them behind.
+// stateFiles reports files that a worker writes and that aren't replicated. It says nothing of a bot that has only one
+// node and was never deployed, whose owner expects no more than a plain supervisor gives.
 func (f *finder) stateFiles(w *api.Worker) {
 	var paths, nodes []string
 	for _, folder := range w.Folders {
@@ -51,36 +52,28 @@ func (f *finder) stateFiles(w *api.Worker) {
 	}
 	slices.Sort(paths)
 	paths = slices.Compact(paths)
-	var successors []string
-	if len(w.Folders) > 1 {
-		successors = append(successors, "another node")
-	}
-	if w.Release != nil || w.NextRelease != nil {
-		successors = append(successors, "the next release")
-	}
-	if len(paths) > 0 && len(successors) > 0 {
-		f.add("worker_state_files",
-			"`botnode drain` all nodes but the one with the data; once the bot runs there, restart that one with `"+
-				filesFlags(paths)+"` added; when it answers, restart the others with that, and undrain them. "+
-				"A node's log has the full paths, under state_file_found",
-			"the worker of bot %s writes files outside of --files, so %s would start without their data: %s on %s",
-			w.Bot, strings.Join(successors, " or "), strings.Join(paths, ", "), strings.Join(nodes, ", "))
+	isDeployed := w.Release != nil || w.NextRelease != nil
+	expectsReplication := len(w.Folders) > 1 || isDeployed
+	if len(paths) > 0 && expectsReplication {
+		f.add("worker_state_files", "replicate those that matter: `botnode files add "+asArguments(paths)+"`",
+			"the worker of bot %s writes files that aren't replicated, and would be lost with their machine: %s on %s",
+			w.Bot, strings.Join(paths, ", "), strings.Join(nodes, ", "))
 	}
 }
 
 // plainPath matches what is safe to paste into a shell. A bot may name its files after what users have typed.
 var plainPath = regexp.MustCompile(`^[\w.][\w./-]*$`)
 
-// filesFlags returns the --files flags that would replicate paths. A path that is unsafe or invalid appears as PATH.
-func filesFlags(paths []string) string {
-	var flags []string
+// asArguments returns paths as the arguments of a command. A path that is unsafe or invalid appears as PATH.
+func asArguments(paths []string) string {
+	var words []string
 	for _, path := range paths {
 		if !plainPath.MatchString(path) || fileset.CheckPath(path) != nil {
 			path = "PATH"
 		}
-		flags = append(flags, "--files "+path)
+		words = append(words, path)
 	}
-	return strings.Join(slices.Compact(flags), " ")
+	return strings.Join(slices.Compact(words), " ")
 }
 
 // differentCode reports a worker whose code differs between the nodes. That happens only if the code was copied to them

@@ -46,7 +46,7 @@ func TestProblemsOfFilesAndReleases(t *testing.T) {
 			"worker_down", "botnode deploy",
 		},
 		"state on one node":   {api.Worker{Folders: writers[:1]}, "", ""},
-		"state on two":        {api.Worker{Folders: writers}, "worker_state_files", "`--files db --files PATH`"},
+		"state on two":        {api.Worker{Folders: writers}, "worker_state_files", "`botnode files add db PATH`"},
 		"state in a release":  {api.Worker{Folders: writers[:1], Release: release}, "worker_state_files", "db, x;y"},
 		"the same code":       {api.Worker{Folders: codes[:3]}, "", ""},
 		"different code":      {api.Worker{Folders: codes}, "worker_code_differs", "one on a, c; one on b"},

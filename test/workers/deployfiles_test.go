@@ -11,6 +11,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // stateFlags name a folder, a single file and the secrets. The bot replaces whatever it writes by renaming.
@@ -89,12 +90,54 @@ func TestDeployKeepsTheFiles(t *testing.T) {
 		}
 	}
 
-	p.answers("!append notes.json left", "left")
-	p.fails("three", exitRefused, "notes.json")
-	p.serves("one")
-	p.deploy("three", "--leave-files")
-	p.answers("!read notes.json", "")
+	p.answers("!append notes.json kept", "kept")
+	p.deploy("three")
+	p.answers("!read notes.json", "kept")
 	p.answers("!read data/scores.json", "abcd")
+}
+
+func TestDeployedBotHasRealFiles(t *testing.T) {
+	t.Parallel()
+	p := newProject(t, "--files", "data", "--files", "config.js")
+	p.write("data/scores.json", "a")
+	p.write("config.js", "module.exports = require('./version.js');") // as for a package, it looks beside itself
+	p.write("giveaways.json", "seed")
+	p.run(0, "files", "put", "data")
+	p.run(0, "files", "put", "config.js")
+	p.deploy("one")
+	p.serving()
+	p.answers("!require config.js", "one")
+	p.answers("!copy data backup", "copied")
+	p.answers("!append data/scores.json b", "ab")
+	p.answers("!read backup/scores.json", "a")
+	p.answers("!append welcome.png w", "w")
+	p.answers("!append giveaways.json +1", "seed+1")
+
+	p.deploy("two")
+	p.answers("!require config.js", "two")
+	p.answers("!read welcome.png", "w")
+	p.answers("!read giveaways.json", "seed+1")
+	host := p.host()
+	wait.Until(t, "the status names all three", func() bool {
+		return p.says("botnode files add backup/scores.json giveaways.json welcome.png", "status") == nil
+	})
+
+	p.write("giveaways.json", "other")
+	p.fails("three", exitRefused, "giveaways.json")
+	p.serves("two")
+	p.deploy("three", "--leave-files")
+	p.answers("!read giveaways.json", "other")
+	if aside, _ := filepath.Glob(p.Nodes[host].Home + "/botnode-aside/*/giveaways.json"); len(aside) != 1 {
+		t.Errorf("the bot's version is kept as %q", aside)
+	}
+
+	p.answers("!append welcome.png x", "wx")
+	p.awaitWorker("no listener would run again", func(w api.Worker) bool { return w.Unfinished == 0 })
+	p.kill(host)
+	p.answers("!read data/scores.json", "ab")
+	p.launch(host)
+	p.moveTo(host)
+	p.answers("!read welcome.png", "wx")
 }
 
 func TestDeployIsRestoredOntoNewMachines(t *testing.T) {

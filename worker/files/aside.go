@@ -31,13 +31,13 @@ func (a *aside) take(at, path string) error {
 		return remove(at)
 	}
 	if !hasType(at, fs.ModeDir) {
-		return a.put(at, path, move)
+		return a.put(at, path, Move)
 	}
 	err := walk(at, "", func(below string, info fs.FileInfo) error {
 		if info.IsDir() {
 			return nil
 		}
-		return a.put(at+below, path+below, move)
+		return a.put(at+below, path+below, Move)
 	})
 	if err != nil {
 		return err

@@ -125,8 +125,8 @@ func describe(from *os.File, path string) (file *fileset.File, size int64, err e
 	return file, info.Size(), nil
 }
 
-// move renames a file or a folder. Where that fails, as between file systems, it copies and then removes it.
-func move(from, to string) error {
+// Move renames a file or a folder. Where that fails, as between file systems, it copies and then removes it.
+func Move(from, to string) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 		return err
 	}
@@ -190,6 +190,14 @@ func compareAges(a, b string) int {
 		return 1
 	}
 	return -1
+}
+
+// Duplicate gives a file a second name. Where that fails, as between file systems, it copies the file.
+func Duplicate(from, to string) error {
+	if hardLink(from, to) == nil {
+		return nil
+	}
+	return copyAll(from, to)
 }
 
 // hardLink gives a file a second name. A file that has that name already is replaced atomically.

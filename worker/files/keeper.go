@@ -101,7 +101,7 @@ func (k *Keeper) Open(ctx context.Context, at *worker.Place) (worker.Run, error)
 	if len(at.Files) == 0 {
 		return withoutFiles{}, nil
 	}
-	r, err := k.open(ctx, at.Dir, at.Files)
+	r, err := k.open(ctx, at)
 	if err != nil {
 		return nil, fmt.Errorf("replicated files: %w", err)
 	}
@@ -114,19 +114,19 @@ type withoutFiles struct{}
 func (withoutFiles) Started(worker.Processes)    {}
 func (withoutFiles) Close(context.Context, bool) {}
 
-// open lets a copy that starts in dir join the copies that are running. If none is, it opens a new folder.
-func (k *Keeper) open(ctx context.Context, dir string, paths []string) (*run, error) {
+// open lets a copy join the copies that are running. If none is, it opens a new folder.
+func (k *Keeper) open(ctx context.Context, at *worker.Place) (*run, error) {
 	home, err := filepath.Abs(k.o.Home)
 	if err != nil {
 		return nil, err
 	}
 	home = resolve(home)
-	r := &run{dir: resolve(cmp.Or(dir, home))}
+	r := &run{dir: resolve(cmp.Or(at.Dir, home)), moved: at.Moved}
 	if err := k.o.Cluster.Sync(ctx); err != nil {
 		return nil, err
 	}
 	if f := k.current.Load(); f != nil {
-		if slices.Equal(f.o.Paths.Names(), paths) && f.addUser() {
+		if slices.Equal(f.o.Paths.Names(), at.Files) && f.addUser() {
 			if err := f.join(ctx, r, home); !errors.Is(err, errEnding) {
 				return r, err
 			}
@@ -135,7 +135,7 @@ func (k *Keeper) open(ctx context.Context, dir string, paths []string) (*run, er
 			return nil, err
 		}
 	}
-	f, err := k.newFolder(home, paths)
+	f, err := k.newFolder(home, at.Files)
 	if err != nil {
 		return nil, err
 	}
@@ -179,6 +179,21 @@ func (k *Keeper) Commit(ctx context.Context) error {
 		return errClaimLost
 	}
 	return f.commit(ctx)
+}
+
+// AwaitEnd is called when no copy runs. It returns when the keeper reads none of the files any more. That may be later
+// than the Close of the last copy, which doesn't wait for the last commit if the link to the node has ended.
+func (k *Keeper) AwaitEnd(ctx context.Context) error {
+	f := k.current.Load()
+	if f == nil {
+		return nil
+	}
+	select {
+	case <-f.ended: // even if ctx has ended too
+		return nil
+	default:
+		return await(ctx, f.ended)
+	}
 }
 
 // WarnOfOldRules logs why the worker doesn't start, if the cluster's rules (the version of the commands that all nodes

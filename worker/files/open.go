@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"github.com/botnode/botnode/internal/durable"
@@ -23,9 +24,15 @@ import (
 // open prepares the folder for the first copy of the worker's program. It makes sure that the disk has the cluster's
 // files or later ones, and takes the claim, which is the exclusive right to commit them.
 func (f *folder) open(ctx context.Context, r *run) error {
+	for _, root := range f.roots {
+		if slices.Contains(r.moved, root.path) {
+			root.moved = true
+			root.at = filepath.Join(r.dir, root.path)
+		}
+	}
 	err := errConflict
 	for errors.Is(err, errConflict) && ctx.Err() == nil {
-		err = f.takeClaim(ctx, r.dir)
+		err = f.takeClaim(ctx)
 	}
 	if err != nil {
 		return err
@@ -50,14 +57,14 @@ func (f *folder) open(ctx context.Context, r *run) error {
 //
 // If the folder has the claim already, that claim is proposed again. This raises the files' revision, so that the state
 // refuses a commit of the node's previous process that may still be on its way.
-func (f *folder) takeClaim(ctx context.Context, dir string) error {
+func (f *folder) takeClaim(ctx context.Context) error {
 	old, err := f.loadMarker()
 	if err != nil {
 		return err
 	}
 	f.marker = marker{Claim: old.Claim, Paths: f.o.Paths.Names(), Node: f.o.Cluster.Self().ID, Boot: worker.BootID()}
 	f.claim.files, f.marker.Lineage = f.claim.applied()
-	stale, err := f.staleRoots(old, dir)
+	stale, err := f.staleRoots(old)
 	if err != nil {
 		return err
 	}
@@ -98,11 +105,11 @@ func (f *folder) stayAhead(old marker) error {
 
 // staleRoots returns the paths of --files whose files on this disk are to be replaced by the cluster's. While the
 // cluster has the files as unreplicated, none is replaced, and it is an error if this disk may lack the newest ones.
-func (f *folder) staleRoots(old marker, dir string) (stale []*root, err error) {
+func (f *folder) staleRoots(old marker) (stale []*root, err error) {
 	// After a crash of the node, a root's newest version may still be in a release's folder. collect moves such
 	// versions back to the node's working directory. unlinked are the roots for which it can't tell the right version,
 	// for example because the link to the root is gone from the release's folder.
-	unlinked, err := f.collect(old, dir)
+	unlinked, err := f.collect(old)
 	if err != nil {
 		return nil, err
 	}

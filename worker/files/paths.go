@@ -29,8 +29,9 @@ var ownPaths = []string{markerName, worker.AsideDir, worker.ReleasesDir, "botnod
 // says whether the path is to be created as a folder if it doesn't exist.
 type Paths map[string]bool
 
-// ParsePaths checks the paths that are to be replicated. home is the node's working directory, as an absolute path. private are
-// further locations that belong to the node and must not be replicated, such as its data directory; "" is ignored.
+// ParsePaths checks the paths that are to be replicated. home is the node's working directory, as an absolute path.
+// private are further locations that belong to the node and must not be replicated, such as its data directory; "" is
+// ignored.
 func ParsePaths(home string, values []string, private ...string) (Paths, error) {
 	if err := supported(); err != nil {
 		return nil, err
@@ -43,6 +44,9 @@ func ParsePaths(home string, values []string, private ...string) (Paths, error) 
 			return nil, fmt.Errorf("%q %w", value, ErrOutside)
 		}
 		at := resolve(filepath.Join(home, path))
+		if isMovedToRelease(home, path, at) {
+			at = filepath.Join(resolve(home), path)
+		}
 		for _, other := range private {
 			if other != "" && overlap(at, resolve(absolute(home, other))) {
 				return nil, fmt.Errorf("%q overlaps %s, which is botnode's own: name only the bot's data", value, other)
@@ -54,6 +58,12 @@ func ParsePaths(home string, values []string, private ...string) (Paths, error) 
 		maps.DeleteFunc(paths, func(path string, _ bool) bool { return path != outer && covers(outer, path) })
 	}
 	return paths, nil
+}
+
+// isMovedToRelease reports whether a path of the home leads to the location at only because its files have been moved
+// into a release for the bot's run.
+func isMovedToRelease(home, path, at string) bool {
+	return fileset.Within(at, resolve(filepath.Join(home, worker.ReleasesDir))) && strings.HasSuffix(at, "/app/"+path)
 }
 
 // Limits returns which paths ParsePaths would refuse with the same arguments, as far as their names tell.

@@ -10,7 +10,9 @@ import (
 )
 
 // The paths of --files, called roots, are kept in the node's working directory, its home. A deployed program runs
-// elsewhere: in the folder of its release, called a place. There each root appears as a symbolic link to the home.
+// elsewhere: in the folder of its release, called a place. As a rule, package worker/botfiles has moved the roots there
+// before the program starts, and this file has nothing to do for them. A root that can't be moved, as with
+// --worker-overlap, appears in the place as a symbolic link to the home.
 //
 // A program may replace such a link by renaming a file over it, as it does to save a file atomically. The link can't be
 // put back while the program runs, because that would race with its next rename. So the root then stays in the place,
@@ -18,12 +20,12 @@ import (
 
 // enterPlace links the roots into dir, the folder in which the program is about to start, and saves the marker.
 func (f *folder) enterPlace(dir string) error {
-	if dir == f.home || slices.Contains(f.marker.Places, dir) {
+	if dir == f.home || len(f.linkedRoots()) == 0 || slices.Contains(f.marker.Places, dir) {
 		return f.saveMarker()
 	}
 	a := f.newAside("the release has files where --files has its own")
 	defer a.report()
-	for _, r := range f.roots {
+	for _, r := range f.linkedRoots() {
 		f.locate(r)
 		if err := f.link(dir, r, a); err != nil {
 			return err
@@ -32,6 +34,11 @@ func (f *folder) enterPlace(dir string) error {
 	f.marker.Places = append(f.marker.Places, dir)
 	f.watcher.markAll() // so that the next cut adds watches for the new links
 	return f.saveMarker()
+}
+
+// linkedRoots returns the roots that weren't moved into the place.
+func (f *folder) linkedRoots() []*root {
+	return slices.DeleteFunc(slices.Clone(f.roots), func(r *root) bool { return r.moved })
 }
 
 // link creates the link to a root in a place. Files that the place has under that name are moved aside.
@@ -67,7 +74,7 @@ func (f *folder) leavePlace(dir string) error {
 	}
 	a := f.newAside("two releases have replaced them at once")
 	defer a.report()
-	for _, r := range f.roots {
+	for _, r := range f.linkedRoots() {
 		f.locate(r)
 		if exists(dir) && !hasType(filepath.Join(dir, r.path), fs.ModeSymlink) {
 			if err := f.relink(dir, r, a); err != nil {
@@ -119,13 +126,11 @@ func (f *folder) bringHome(from string, r *root) error {
 		return err
 	}
 	for _, suffix := range fileset.Journals("") {
-		if hardLink(from+suffix, to+suffix) != nil {
-			if err := copyAll(from+suffix, to+suffix); err != nil {
-				return err
-			}
+		if err := Duplicate(from+suffix, to+suffix); err != nil {
+			return err
 		}
 	}
-	if err := move(from, to); err != nil {
+	if err := Move(from, to); err != nil {
 		return err
 	}
 	for _, journal := range fileset.Journals(from) {
@@ -165,13 +170,19 @@ func (f *folder) mirror() {
 	}
 }
 
-// collect runs before the program starts in dir. It brings home the roots that a crash of the node has left in places,
-// and the files that the release in dir has written before --files named them. It returns the roots for which the home
-// may have the wrong version: their link in a place is gone, or both the home and a place have a version.
-func (f *folder) collect(old marker, dir string) (unlinked []*root, err error) {
+// collect runs before the program starts. It brings home the roots that a crash of the node has left in places.
+// It returns the roots for which the home may have the wrong version: their link in a place is gone, or both the home
+// and a place have a version.
+func (f *folder) collect(old marker) (unlinked []*root, err error) {
 	for _, r := range f.roots {
-		for _, place := range f.placesToSearch(r, old, dir) {
+		if !slices.Contains(old.Paths, r.path) {
+			continue
+		}
+		for _, place := range old.Places {
 			at := filepath.Join(place, r.path)
+			if r.moved && at == r.at {
+				continue
+			}
 			if !exists(at) || isOlderFile(at, r.at) {
 				unlinked = append(unlinked, r)
 			} else if isReplaced(at) && fileset.Within(resolve(at), place) {
@@ -183,18 +194,6 @@ func (f *folder) collect(old marker, dir string) (unlinked []*root, err error) {
 		}
 	}
 	return unlinked, nil
-}
-
-// placesToSearch returns the places that may have a root's current version.
-func (f *folder) placesToSearch(r *root, old marker, dir string) []string {
-	if slices.Contains(old.Paths, r.path) {
-		return old.Places
-	}
-	isNewToCluster := !fileset.Covers(f.claim.files.Paths, r.path)
-	if dir != f.home && isNewToCluster && !hasFiles(r.at) {
-		return []string{dir}
-	}
-	return nil
 }
 
 // isOlderFile reports whether at is a regular file that was written before the one at other.

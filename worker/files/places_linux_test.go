@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/worker"
 )
 
 func TestWhatAProgramDoesToItsLinksReachesTheNextRelease(t *testing.T) {
@@ -63,13 +65,24 @@ func TestARenameIsMirroredAndSurvivesACrash(t *testing.T) {
 	same(t, n.aside(), nil)
 }
 
-func TestAReleasesOwnFilesCountOnlyForANewPath(t *testing.T) {
-	n := newCluster(t).node("joe", "data")
-	n.write(texts{"r1/data/a": "state", "r2/data/a": "built"})
-	n.start("r1").Close(t.Context(), false)
-	n.start("r2")
-	n.commits(texts{"data/a": "state"})
-	same(t, n.aside(), texts{"data/a": "built"})
+func TestAMovedPathIsReplicatedFromItsRelease(t *testing.T) {
+	n := newCluster(t).node("joe", "data", "a.txt")
+	const release = worker.ReleasesDir + "/node-joe/1-1/app"
+	n.sh("mkdir -p " + release + "/data; ln -s " + release + " r1; ln -s $PWD/r1/data $PWD/r1/a.txt .")
+	n.must(&fsm.Offer{ConsumerRef: consumer, Copy: fsm.Copy{ID: 1, Node: n.Self(), Supervisor: 1}})
+	r, err := n.Open(t.Context(), &worker.Place{Dir: n.at("r1"), Files: n.replicated(), Moved: n.replicated()})
+	check(t, err)
+	for script, want := range map[string]string{
+		"rm -r r1/data; mkdir r1/data":                           "the folder is made anew",
+		"rm -f data a.txt; mkdir data; printf stale | tee a.txt": "the links at home are replaced",
+	} {
+		n.sh("rm -rf data; " + script + "; printf '" + want + "' | tee t >r1/data/a; mv t r1/a.txt")
+		n.commits(texts{"data/a": want, "a.txt": want})
+	}
+	r.Close(t.Context(), false)
+	check(t, n.AwaitEnd(t.Context()))
+	n.sh("test -d r1/data -a ! -L r1/data -a ! -L r1/a.txt")
+	same(t, n.aside(), nil)
 }
 
 func TestADeployByHandMayRepointTheHome(t *testing.T) {

@@ -15,12 +15,14 @@ import (
 // root is one path of --files: a file or a folder that is replicated.
 //
 // A root is normally in the home, which is the node's working directory. A deployed program runs in the folder of its
-// release, called a place, and reaches the root through a symbolic link there. If the program replaces or removes that
-// link, the root is in that place until the program ends.
+// release, called a place. Either the root has been moved there for the program's run, or the program reaches the root
+// through a symbolic link. If the program replaces or removes that link, the root is in the place until the program
+// ends.
 type root struct {
 	path  string // relative to the bot's folder
 	at    string // where the root is on the disk now, without links
-	place string // the place in which the root is now; "" while it is in the home
+	place string // the place in which the root is now; "" while it is in the home, or was moved
+	moved bool   // the root was moved into the place before the program's start, and at doesn't change
 }
 
 // hasFilesIn reports whether a set has a regular file within the root, other than a placeholder such as .gitkeep.
@@ -58,6 +60,9 @@ func (f *folder) location(path string) string {
 
 // locate finds out where a root is now. If the links in several places have been replaced, the newest file counts.
 func (f *folder) locate(r *root) {
+	if r.moved {
+		return
+	}
 	was := r.at
 	if exists(f.home) { // a deploy by hand may have removed the home, and with it the links to shared files
 		r.at = f.atHome(r.path)
@@ -90,7 +95,11 @@ func (f *folder) followRoots(paths dirty) (err error) {
 		if !paths.has(r.path) {
 			continue
 		}
-		for _, dir := range append([]string{f.home}, f.marker.Places...) {
+		dirs := append([]string{f.home}, f.marker.Places...)
+		if r.moved {
+			dirs = []string{strings.TrimSuffix(r.at, "/"+r.path)}
+		}
+		for _, dir := range dirs {
 			for name := range strings.SplitSeq(r.path, "/") {
 				err = cmp.Or(err, f.watcher.watch(resolve(dir), name, r.path))
 				dir = filepath.Join(dir, name)

@@ -20,6 +20,7 @@ var errEnding = errors.New("the folder's other copies have ended")
 type run struct {
 	folder    *folder
 	dir       string                           // the copy's working directory
+	moved     []string                         // see worker.Place
 	processes atomic.Pointer[worker.Processes] // nil before Started
 }
 

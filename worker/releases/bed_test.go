@@ -78,7 +78,7 @@ func (b *bed) restart() {
 			Environment: worker.Environment{Token: token, Variables: append(os.Environ(), "H="+b.home,
 				"PATH="+b.home+"/bin:"+os.Getenv("PATH"), "DISCORD_TOKEN="+token, "NPM_TOKEN=s3cret-of-npm")},
 		},
-		StateFiles: func(context.Context) []string {
+		Conflicts: func(string, fileset.Set, fileset.Set) []string {
 			if b.hasState.Load() {
 				return []string{"bot.db", "xp.json"}
 			}

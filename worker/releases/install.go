@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/plural"
 	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/botfiles"
 )
 
 // install is one attempt to make a release's folder: it unpacks the release's files, installs the dependencies, and
@@ -92,6 +93,9 @@ func (x *install) fill(ctx context.Context, folder string) (err error) {
 	}
 	deps, err := x.installAndBuild(ctx)
 	if err := cmp.Or(err, x.takeBack()); err != nil {
+		return err
+	}
+	if err := botfiles.RecordContents(x.dir, x.release.Set); err != nil {
 		return err
 	}
 	return x.store.finish(folder, record{Dir: x.dir, Deps: deps})

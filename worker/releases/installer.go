@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker"
 )
 
@@ -23,9 +24,9 @@ type Options struct {
 	Cluster worker.Cluster
 	// Worker are the supervisor's options, which must have a Logger. Their Dir is the node's working directory.
 	Worker worker.Options
-	// StateFiles returns the files that the bot has written and that nothing replicates. A new release wouldn't have
-	// them.
-	StateFiles func(context.Context) []string
+	// Conflicts returns the files that the bot has changed, and that a deploy would replace. current are the files of
+	// the release that is installed in dir, and next those of the new release.
+	Conflicts func(dir string, current, next fileset.Set) []string
 
 	times times // the zero value stands for usualTimes
 }

@@ -138,9 +138,10 @@ func TestOutputIsBoundedAndHasNoSecrets(t *testing.T) {
 	}
 }
 
-func TestStateFilesRefuseADeploy(t *testing.T) {
+func TestChangedFilesRefuseADeploy(t *testing.T) {
 	b := newBed(t)
 	b.deploy(bot, plain)
+	b.serve()
 	b.await(b.send(bot, fsm.ReleaseInfo{Build: `until test -e "$H/go"; do sleep 0.01; done`}), fsm.InstallRunning)
 	b.hasState.Store(true)
 	b.write(b.home, "go", "")

@@ -70,7 +70,7 @@ func (in *Installer) want(ctx context.Context, v *view, r *fsm.Release) {
 	})
 }
 
-// attempt installs the job's release once, and records the result in the job's progress. It looks for state files both
+// attempt installs the job's release once, and records the result in the job's progress. It looks for conflicts both
 // before the install, so that the operator learns of a refusal at once, and after it, since the bot runs meanwhile.
 func (in *Installer) attempt(j *job) {
 	j.retryAt = time.Time{}
@@ -93,22 +93,23 @@ func (in *Installer) attempt(j *job) {
 	}
 }
 
-// refuses reports whether a deploy has to be refused because it would leave state files behind: files that the bot has
-// written and that nothing replicates. If so, it records the refusal in the job's progress. A rollback to an older
-// release is never refused, and neither is a deploy with --leave-files.
+// refuses reports whether a deploy has to be refused because it would replace files that the bot has changed. If so, it
+// records the refusal in the job's progress. A rollback to an older release is never refused, and neither is a deploy
+// with --leave-files, or the first one, since nothing shows whether that changes a file.
 func (in *Installer) refuses(j *job) bool {
 	r := &j.release
-	if v := in.view(); r.ID != v.next.ID || r.Number < v.current.Number || r.LeavesFiles {
+	v := in.view()
+	replacesOlderRelease := r.ID == v.next.ID && v.current.ID != 0 && r.Number > v.current.Number
+	if !replacesOlderRelease || r.LeavesFiles {
 		return false
 	}
-	files := in.o.StateFiles(j.ctx)
+	files := in.o.Conflicts(in.store.files(folderOf(&v.current)), v.current.Set, r.Set)
 	if len(files) == 0 {
 		return false
 	}
-	j.progress.set(fsm.InstallRefused, "the bot has written "+someOf(files)+", which a new release wouldn't have "+
-		"(this node's log has the full paths, under state_file_found). To keep that data: `botnode drain` the other "+
-		"nodes; once the bot runs here, restart this one with --files PATH added; when it answers, restart the "+
-		"others with that, and undrain them. Or deploy with --leave-files")
+	j.progress.set(fsm.InstallRefused, "the bot has changed "+someOf(files)+", which this release would replace. "+
+		"To keep the bot's version, run `botnode files add PATH`, and deploy again. To take the release's version, "+
+		"deploy with --leave-files: the bot's is then moved to botnode-aside")
 	return true
 }
 

@@ -60,6 +60,9 @@ func (in *Installer) Served() (dirs []string) {
 	return dirs
 }
 
+// Dir returns the directory that has the folders of this node's releases.
+func (in *Installer) Dir() string { return in.store.dir }
+
 // enter makes a release's folder the working directory of a place, and puts the release's own programs first in PATH.
 func enter(at *worker.Place, dir string) {
 	at.Dir = dir

@@ -45,7 +45,7 @@ func TestAFolderWithTheBotsFilesStays(t *testing.T) {
 	b := newBed(t)
 	first := b.deploy(bot, plain)
 	b.serve()
-	b.write(filepath.Dir(first), movedFile, "{}")
+	b.write(filepath.Dir(first), "moved.json", "{}")
 	b.write(first, "xp.json", "7")
 
 	b.must(os.Remove(filepath.Join(filepath.Dir(first), recordFile)))
@@ -60,7 +60,7 @@ func TestAFolderWithTheBotsFilesStays(t *testing.T) {
 	b.awaitFolders("1", "3", "4")
 	b.expect(first, files{"xp.json": "7"})
 
-	b.must(os.Remove(filepath.Join(filepath.Dir(first), movedFile)))
+	b.must(os.Remove(filepath.Join(filepath.Dir(first), "moved.json")))
 	b.in.askForTidy()
 	b.awaitFolders("3", "4")
 }

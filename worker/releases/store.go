@@ -21,6 +21,7 @@ import (
 	"github.com/botnode/botnode/internal/disk"
 	"github.com/botnode/botnode/internal/durable"
 	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/botfiles"
 )
 
 // The names in a store.
@@ -33,8 +34,6 @@ const (
 	recordFile = "installed.json" // a record, which is written when those files are complete
 	syncedFile = "synced"         // an empty file, which is written when they are safely on the disk
 
-	// movedFile is in a release's folder for as long as the bot's own files are there. Such a folder is never deleted.
-	movedFile = "moved.json"
 )
 
 // liveFolder matches the folders of releases and of dependencies.
@@ -126,12 +125,6 @@ func readRecord(dir string) (rec record, err error) {
 	return rec, err
 }
 
-// InstalledAt returns when the install of a release has ended. dir is the release's working directory.
-func InstalledAt(dir string) (time.Time, error) {
-	rec, err := readRecord(filepath.Dir(dir))
-	return rec.At, err
-}
-
 // complete returns a folder's record, and whether its files can be trusted. They can't if the machine has rebooted
 // before they were synced, since the reboot may have damaged them.
 func (s *store) complete(folder string) (record, bool) {
@@ -163,11 +156,8 @@ func (s *store) finish(folder string, rec record) error {
 	return durable.WriteFile(s.path(folder), recordFile, raw)
 }
 
-// holdsBotFiles reports whether the bot's own files have been moved into a folder. In doubt they have.
-func (s *store) holdsBotFiles(folder string) bool {
-	_, err := os.Lstat(filepath.Join(s.path(folder), movedFile))
-	return !errors.Is(err, fs.ErrNotExist)
-}
+// holdsBotFiles reports whether the bot's own files have been moved into a folder, which then must not be deleted.
+func (s *store) holdsBotFiles(folder string) bool { return botfiles.HoldsFiles(s.files(folder)) }
 
 // discard takes a folder out of use in one step, by renaming it. A missing folder is no error. maintain deletes the
 // renamed folder later.

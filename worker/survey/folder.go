@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/pack"
 )
 
 // maxEntries bounds how many files and folders are read in one look at the bot's folder.
@@ -22,7 +23,7 @@ var foreignMarks = []string{"pyvenv.cfg", "conda-meta", "CACHEDIR.TAG", "node.lo
 // which the bot keeps state that nothing replicates.
 type folder struct {
 	dir      string
-	skipped  []string               // the paths of --files, which are replicated, and the node's own folders
+	skipped  []string               // the replicated paths, and the node's own folders
 	files    map[string]fs.FileInfo // the regular files, by relative path
 	complete bool                   // the listing wasn't skipped, and hasn't stopped at maxEntries
 }
@@ -30,13 +31,13 @@ type folder struct {
 // list reads a folder level by level, so that the files near the top are found even if the listing stops at maxEntries.
 // It follows no symbolic links.
 func (s *Survey) list(dir string) *folder {
-	f := &folder{dir: dir, skipped: slices.Clone(s.o.Settings.Files), files: make(map[string]fs.FileInfo)}
+	f := &folder{dir: dir, skipped: slices.Clone(s.o.Replicated()), files: make(map[string]fs.FileInfo)}
 	for _, own := range []string{s.o.DataDir, s.o.BackupDir} {
 		if name, ok := f.relative(resolve(own)); ok && own != "" {
 			f.skipped = append(f.skipped, name)
 		}
 	}
-	if isShared(dir) {
+	if IsShared(dir) {
 		return f
 	}
 	left := maxEntries
@@ -60,7 +61,7 @@ func (f *folder) add(parent string, entries []fs.DirEntry) (below []string) {
 			continue
 		}
 		switch {
-		case e.IsDir() && !isForeign(e.Name()):
+		case e.IsDir() && !isForeignFolder(e.Name()):
 			below = append(below, name)
 		case e.Type().IsRegular():
 			if info, err := e.Info(); err == nil {
@@ -80,9 +81,7 @@ func (f *folder) relative(full string) (string, bool) {
 // stateFile returns a file's information if the file exists now and may be unreplicated state. Otherwise it returns
 // nil.
 func (f *folder) stateFile(name string) fs.FileInfo {
-	// A draft, such as db.json.1234, is about to be renamed over a replicated file, here db.json.
-	isDraft := func(of string) bool { return path.Ext(of) != "" && strings.HasPrefix(name, of+".") }
-	if !mayBeState(name) || fileset.Covers(f.skipped, name) || slices.ContainsFunc(f.skipped, isDraft) {
+	if !isUnreplicatedState(name, f.skipped) {
 		return nil
 	}
 	full := filepath.Join(f.dir, name)
@@ -93,6 +92,36 @@ func (f *folder) stateFile(name string) fs.FileInfo {
 	return info
 }
 
+// isUnreplicatedState reports whether a file may be state, judging by its name, and is none of the replicated ones.
+func isUnreplicatedState(name string, replicated []string) bool {
+	// A draft, such as db.json.1234, is about to be renamed over a replicated file, here db.json.
+	isDraft := func(of string) bool { return path.Ext(of) != "" && strings.HasPrefix(name, of+".") }
+	return mayBeState(name) && !fileset.Covers(replicated, name) && !slices.ContainsFunc(replicated, isDraft)
+}
+
+// IsForeign reports whether an entry of the node's working directory has nothing to do with a running bot: it is a
+// folder of dependencies or of a tool, a socket, or one of botnode's or git's own files. at is its absolute path.
+func IsForeign(at string, info fs.FileInfo) bool {
+	name := info.Name()
+	switch info.Mode().Type() {
+	case fs.ModeDir:
+		return isForeignFolder(name) || slices.ContainsFunc(foreignMarks, func(mark string) bool {
+			_, err := os.Lstat(filepath.Join(at, mark))
+			return err == nil
+		})
+	case fs.ModeSymlink:
+		return IsDependency(name) || isToolsOwn(name)
+	case 0: // a regular file
+		return isToolsOwn(name) || isOwnOutput(info) || pack.IsCredential(at, info)
+	}
+	return true
+}
+
+// isToolsOwn reports whether a name is that of a file of botnode or of git.
+func isToolsOwn(name string) bool {
+	return strings.HasPrefix(strings.TrimPrefix(name, "."), "botnode") || name == ".git"
+}
+
 // isOwnOutput reports whether the node's own stdout or stderr is redirected to a file.
 func isOwnOutput(info fs.FileInfo) bool {
 	return slices.ContainsFunc([]*os.File{os.Stdout, os.Stderr}, func(out *os.File) bool {
@@ -101,9 +130,9 @@ func isOwnOutput(info fs.FileInfo) bool {
 	})
 }
 
-// isShared reports whether a folder is the root, the temporary directory or the user's home. Most files there have
+// IsShared reports whether a folder is the root, the temporary directory or the user's home. Most files there have
 // nothing to do with the bot.
-func isShared(dir string) bool {
+func IsShared(dir string) bool {
 	if dir == filepath.Dir(dir) || dir == resolve(os.TempDir()) {
 		return true
 	}

@@ -11,6 +11,8 @@ import (
 var (
 	// manifest matches the files that list a program's dependencies.
 	manifest = regexp.MustCompile(`(^|/)(package\.json|requirements[^/]*\.txt|pyproject\.toml|Pipfile)$`)
+	// companion matches shell scripts, compiled files, and the lock files of package managers.
+	companion = regexp.MustCompile(`(\.(sh|pyc|[cm]?[jt]s\.map|tsbuildinfo|lockb?)|-lock\.(json|yaml))$`)
 	// disposable matches logs, compiled files and locks.
 	disposable = regexp.MustCompile(`\.(log([.-][\d.-]*(gz)?)?|pyc|[cm]?[jt]s\.map|tsbuildinfo|lock|pid)$`)
 	// builtDir matches the paths in a folder to which a build writes its output.
@@ -23,14 +25,21 @@ var (
 	sourceExtensions = []string{".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx", ".py"}
 )
 
-func isSource(name string) bool { return slices.Contains(sourceExtensions, path.Ext(name)) }
+// IsSource reports whether a file has source code.
+func IsSource(name string) bool { return slices.Contains(sourceExtensions, path.Ext(name)) }
 
-func isCode(name string) bool { return isSource(name) || manifest.MatchString(name) }
+func isCode(name string) bool { return IsSource(name) || manifest.MatchString(name) }
+
+// BelongsToCode reports whether a file is code, or is made from code or for it, as a manifest or a lock file is.
+func BelongsToCode(name string) bool { return isCode(name) || companion.MatchString(name) }
+
+// IsBuildOutput reports whether a file is code that a build has written.
+func IsBuildOutput(name string) bool { return BelongsToCode(name) && builtDir.MatchString(name) }
 
 // IsDisposable reports whether a file that a program has written may be deleted without keeping a copy, because it is a
 // log, a lock or a build's output. Most other files that aren't state, such as a backup or a certificate, are still
 // worth keeping.
 func IsDisposable(name string) bool {
-	isBuiltCode := isSource(name) && builtDir.MatchString(name)
+	isBuiltCode := IsSource(name) && builtDir.MatchString(name)
 	return disposable.MatchString(name) || isBuiltCode
 }

@@ -40,9 +40,14 @@ func digitToZero(r rune) rune {
 	return r
 }
 
-// isForeign reports whether a folder with this name has neither the bot's code nor its state.
-func isForeign(folderName string) bool {
-	if matchesRule("dependencies", folderName) {
+// IsDependency reports whether a folder with this name is filled by a package manager or a compiler.
+func IsDependency(folderName string) bool {
+	return matchesRule("dependencies", folderName) || folderName == ".venv"
+}
+
+// isForeignFolder reports whether a folder with this name has neither the bot's code nor its state.
+func isForeignFolder(folderName string) bool {
+	if IsDependency(folderName) {
 		return true
 	}
 	return matchesRule("foreign", folderName) && !matchesRule("not-foreign", folderName)
@@ -52,7 +57,7 @@ func isForeign(folderName string) bool {
 func mayBeState(name string) bool {
 	folders, file := path.Split(name)
 	for folderName := range strings.SplitSeq(folders, "/") {
-		if isForeign(folderName) || matchesRule("scratch", folderName) {
+		if isForeignFolder(folderName) || matchesRule("scratch", folderName) {
 			return false
 		}
 	}

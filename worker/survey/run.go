@@ -45,20 +45,16 @@ func (r *run) Close(context.Context, bool) {
 	r.ended = true
 }
 
-// lastRun returns the newest running copy of a release. If none is running, it returns the newest copy that has ended.
-func (s *Survey) lastRun(release uint64) (last run, ok bool) {
+// runAtHome returns the newest copy that is running in the node's working directory, if there is one.
+func (s *Survey) runAtHome() (newest run, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, r := range s.runs {
-		if r.release != release {
-			continue
-		}
-		if !ok || last.ended || !r.ended {
-			last = *r
-			ok = true
+	for _, r := range slices.Backward(s.runs) {
+		if r.release == 0 && !r.ended {
+			return *r, true
 		}
 	}
-	return last, ok
+	return run{}, false
 }
 
 // openForWriting returns the paths of the files that the copy's processes have open for writing, other than their

@@ -2,7 +2,9 @@ package survey
 
 import (
 	"encoding/json"
+	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/pack"
 )
 
@@ -29,16 +32,13 @@ const (
 // the bot writes and that nothing replicates. If the worker runs from the node's own folder and not from a release (a
 // deployed version of its code), look also returns a hash of that code.
 func (s *Survey) look(now situation) (found fsm.Folder) {
-	r, ran := s.lastRun(now.release)
-	switch {
-	case now.release != 0 && ran:
-		found.StateFiles = s.inRelease(&r, now.stateFile)
-		s.logNew(r.dir, found.StateFiles)
-	case now.release == 0 && !s.o.Settings.NeedsRelease:
+	s.looking.Lock()
+	defer s.looking.Unlock()
+	if now.release == 0 && !s.o.Settings.NeedsRelease {
 		f := s.list(resolve(s.o.Home))
 		found.Code = s.hashes.of(f)
 		var sure, likely []string
-		if ran && !r.ended {
+		if r, runs := s.runAtHome(); runs {
 			if r.dir != f.dir { // a link has been pointed at other code since the copy started
 				f = s.list(r.dir)
 			}
@@ -47,51 +47,67 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 		found.StateFiles = f.stateFiles(slices.Concat(s.proven.add(f, sure), likely))
 		s.logNew(f.dir, found.StateFiles)
 	}
-	found.StateFiles = append(found.StateFiles, s.leftBehind(r.dir)...)
+	found.StateFiles = append(found.StateFiles, s.ofReleases()...)
 	slices.Sort(found.StateFiles)
-	found.StateFiles = slices.Compact(found.StateFiles)
+	found.StateFiles = summarize(slices.Compact(found.StateFiles), fsm.MaxStateFiles)
 	return found
 }
 
-// leftBehind returns the state files in the folders of releases that have served earlier, as before the node's restart
-// or before a rollback. It leaves out the folder except, which the caller has examined.
-func (s *Survey) leftBehind(except string) (all []string) {
-	for _, dir := range s.o.Served() {
-		if installed, err := s.o.InstalledAt(dir); err == nil && dir != except {
-			f := s.list(dir)
-			files := f.stateFiles(f.changedSince(installed))
-			s.logNew(dir, files)
-			all = append(all, files...)
+// ofReleases returns the state files among those that the bot has written while it ran in releases.
+func (s *Survey) ofReleases() (names []string) {
+	replicated := s.o.Replicated()
+	for _, name := range s.o.Written() {
+		name = withoutJournalSuffix(name)
+		if isUnreplicatedState(name, replicated) {
+			names = append(names, name)
 		}
 	}
-	return all
+	slices.Sort(names)
+	s.logNew(resolve(s.o.Home), names)
+	return names
+}
+
+// summarize shortens a sorted list of files to at most the given length, without hiding any of them where that is
+// possible. It names a folder in the place of its files, beginning with the folder that has most.
+func summarize(names []string, most int) []string {
+	for rounds := 0; len(names) > most; rounds++ {
+		counts := make(map[string]int) // how many of the names are at any depth below each folder
+		for _, name := range names {
+			for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+				counts[dir]++
+			}
+		}
+		fullest := "" // of equally full folders the deepest, whose name is the last in order
+		for _, dir := range slices.Sorted(maps.Keys(counts)) {
+			if counts[dir] >= counts[fullest] {
+				fullest = dir
+			}
+		}
+		if counts[fullest] < 2 || rounds == most {
+			return names[:most]
+		}
+		isInside := func(name string) bool { return fileset.Within(name, fullest) }
+		shorter := append(slices.DeleteFunc(names, isInside), fullest)
+		slices.Sort(shorter)
+		names = shorter
+	}
+	return names
+}
+
+// withoutJournalSuffix returns the name of a database for that of its journal, and any other name as it is.
+func withoutJournalSuffix(name string) string {
+	return strings.TrimSuffix(strings.TrimSuffix(name, "-wal"), "-journal")
 }
 
 // logNew logs the full path of each state file once. The replicated state has only the relative paths.
 func (s *Survey) logNew(dir string, files []string) {
 	for _, name := range files[:min(len(files), fsm.MaxStateFiles)] {
-		if path := filepath.Join(dir, name); !s.logged[path] && len(s.logged) < maxLogged {
-			s.logged[path] = true
-			s.o.Logger.Info("the bot has written a file outside of --files, which only this node has",
-				zap.String("code", "state_file_found"), zap.String("path", path))
+		if full := filepath.Join(dir, name); !s.logged[full] && len(s.logged) < maxLogged {
+			s.logged[full] = true
+			s.o.Logger.Info("the bot has written a file that isn't replicated, which only this node has",
+				zap.String("code", "state_file_found"), zap.String("path", full))
 		}
 	}
-}
-
-// inRelease returns the state files in a release's folder. Only the program writes there, so every file counts that is
-// newer than the install. stateFile is a file that the add-on has reported, or "".
-func (s *Survey) inRelease(r *run, stateFile string) []string {
-	installed, err := s.o.InstalledAt(r.dir)
-	if err != nil {
-		installed = r.started
-	}
-	f := s.list(r.dir)
-	seen := slices.DeleteFunc(f.seenWriting(r, stateFile), func(name string) bool {
-		// A file that is open for writing may be unchanged: SQLite opens a database so even to look something up.
-		info := f.stateFile(name)
-		return info == nil || info.Size() == 0 || !info.ModTime().After(installed)
-	})
-	return f.stateFiles(append(seen, f.changedSince(installed)...))
 }
 
 // writtenBy returns the files that a running copy has surely written, and those that it has likely written. It is for
@@ -166,7 +182,7 @@ func (f *folder) codeArrivals(since time.Time) (times []time.Time) {
 // stateFiles returns those of the names that may be state, sorted. A database's journal is replaced by the database.
 func (f *folder) stateFiles(names []string) (files []string) {
 	for _, name := range names {
-		name = strings.TrimSuffix(strings.TrimSuffix(name, "-wal"), "-journal")
+		name = withoutJournalSuffix(name)
 		if info := f.stateFile(name); info != nil && !pack.IsCredential(filepath.Join(f.dir, name), info) {
 			files = append(files, name)
 		}
@@ -177,7 +193,7 @@ func (f *folder) stateFiles(names []string) (files []string) {
 
 // proven are the files in the node's own folder that are surely state. The list is saved in ProvenFile, so that it
 // outlasts the node's process: a node is restarted to get --accept-deploys, and the first deploy may come before the
-// bot writes those files again.
+// bot writes those files again. That deploy must not replace them.
 type proven struct {
 	dataDir string
 	files   []string

@@ -1,7 +1,7 @@
 // Package survey (not public API) looks at the folder in which a node's worker runs, and reports two things to the
 // cluster. The first is a hash of the code, if that was copied there by hand, so that the status can warn when nodes
-// have different code. The second are the state files: files that the bot writes and that nothing replicates, so that a
-// deploy or a failover would leave them behind.
+// have different code. The second are the state files: files that the bot writes and that nothing replicates, so that
+// they would be lost with this machine.
 //
 // The survey changes nothing in the folder. Its findings are good guesses, not proof (docs/design/releases.md).
 package survey
@@ -42,23 +42,22 @@ type Options struct {
 	// DataDir and BackupDir are the node's own folders, or "". The survey doesn't search them, and remembers its
 	// findings in DataDir.
 	DataDir, BackupDir string
-	// InstalledAt returns when the install in a release's folder has ended.
-	InstalledAt func(dir string) (time.Time, error)
-	// Served returns the folders of the releases whose state files count, wherever the worker runs now.
-	Served func() []string
-	Logger *zap.Logger
+	// Replicated returns the paths whose files the cluster replicates.
+	Replicated func() []string
+	// Written returns the files that the bot has written in releases on this node.
+	Written func() []string
+	Logger  *zap.Logger
 }
 
 // Survey looks at the worker's folder from time to time. As a worker.Keeper it learns where each copy (one run of the
 // worker's program) starts, and Run does the looking.
 type Survey struct {
-	o    Options
-	asks chan chan []string // requests of StateFiles, each with the channel for its answer
+	o Options
 
-	// These belong to Run.
-	hashes hashes
-	proven proven
-	logged map[string]bool // the state files that were logged, by full path
+	looking sync.Mutex // is held during a look, and guards the next three fields
+	hashes  hashes
+	proven  proven
+	logged  map[string]bool // the state files that were logged, by full path
 
 	mu   sync.Mutex // guards runs, and the field ended of each
 	runs []*run     // the oldest first; those that have ended stay until the next start
@@ -68,23 +67,20 @@ var _ worker.Keeper = (*Survey)(nil)
 
 // New returns a survey, which does nothing until Run.
 func New(o Options) *Survey {
-	return &Survey{o: o, asks: make(chan chan []string), logged: make(map[string]bool)}
+	s := &Survey{o: o, logged: make(map[string]bool)}
+	s.proven.load(o.DataDir)
+	return s
 }
 
-// StateFiles has Run look now, and returns the state files; none if ctx ends.
-func (s *Survey) StateFiles(ctx context.Context) []string {
-	answer := make(chan []string, 1)
-	select {
-	case s.asks <- answer:
-		return <-answer
-	case <-ctx.Done():
-		return nil
-	}
+// SeenWriting returns the files in the node's working directory that the bot has surely written while it ran there.
+func (s *Survey) SeenWriting() []string {
+	s.looking.Lock()
+	defer s.looking.Unlock()
+	return s.proven.files
 }
 
 // Run looks at the folder from time to time until ctx ends, and reports what it finds if that has changed.
 func (s *Survey) Run(ctx context.Context) {
-	s.proven.load(s.o.DataDir)
 	ticker := pause.NewTicker(tick)
 	defer ticker.Stop()
 	var found fsm.Folder
@@ -93,10 +89,6 @@ func (s *Survey) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case answer := <-s.asks:
-			now, _ := s.view()
-			found = s.look(now)
-			answer <- found.StateFiles
 		case <-ticker.C:
 			now, recorded := s.view()
 			if !now.known {
@@ -145,7 +137,6 @@ func (s *Survey) view() (now situation, recorded fsm.Folder) {
 
 // report proposes the findings, unless the replicated state has them already.
 func (s *Survey) report(ctx context.Context, found, recorded fsm.Folder) {
-	found.StateFiles = found.StateFiles[:min(len(found.StateFiles), fsm.MaxStateFiles)]
 	if found.Code == recorded.Code && slices.Equal(found.StateFiles, recorded.StateFiles) {
 		return
 	}

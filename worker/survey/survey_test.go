@@ -4,6 +4,7 @@ package survey
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/testkit/memlog"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/link"
@@ -52,12 +54,11 @@ func surveyOf(t *testing.T, words string) *Survey {
 	home := resolve(t.TempDir())
 	write(t, home, words+" own/node.json")
 	s := New(Options{
-		Home: home, DataDir: filepath.Join(home, "own"), Logger: zap.NewNop(),
-		Served:      func() []string { return nil },
-		Settings:    link.Settings{Bot: "b", Files: []string{"data", "kept.json"}},
-		InstalledAt: func(string) (time.Time, error) { return time.Now().Add(-time.Hour), nil },
+		Replicated: func() []string { return []string{"data", "kept.json"} },
+		Home:       home, DataDir: filepath.Join(home, "own"), Logger: zap.NewNop(),
+		Written:  func() []string { return nil },
+		Settings: link.Settings{Bot: "b"},
 	})
-	s.proven.load(s.o.DataDir)
 	return s
 }
 
@@ -107,37 +108,50 @@ func TestWhatTheAddonSaysIsRemembered(t *testing.T) {
 	start(t, s, 0, 0)
 	expect(t, s, situation{stateFile: s.o.Home + "/config.json"}, "config.json edited.json")
 	s = New(s.o)
-	s.proven.load(s.o.DataDir)
+	if got := s.SeenWriting(); !slices.Equal(got, []string{"config.json"}) {
+		t.Errorf("after a restart the bot was seen writing %q", got)
+	}
 	expect(t, s, situation{}, "config.json")
-	s.o.Settings.Files = []string{"config.json"}
+	s.o.Replicated = func() []string { return []string{"config.json"} }
 	expect(t, s, situation{}, "")
 }
 
-func TestStateFilesInARelease(t *testing.T) {
-	s := surveyOf(t, "bot.js config.json words.db words.db-shm seed.db seed.db-wal")
-	for _, sent := range []string{"words.db", "seed.db"} {
-		must(t, os.Chtimes(filepath.Join(s.o.Home, sent), time.Time{}, time.Now().Add(-2*time.Hour)))
+func TestStateFilesOfReleases(t *testing.T) {
+	s := surveyOf(t, "bot.js")
+	core, logs := observer.New(zap.InfoLevel)
+	s.o.Logger = zap.New(core)
+	s.o.Written = func() []string {
+		return strings.Fields("bot.log config.json data/a.db kept.json seed.db seed.db-shm seed.db-wal welcome.png")
 	}
-	start(t, s, 1, 0).Close(t.Context(), true)
-	expect(t, s, situation{release: 1}, "config.json seed.db")
-	expect(t, s, situation{release: 2}, "")
+	expect(t, s, situation{release: 1}, "config.json seed.db welcome.png")
+	expect(t, s, situation{}, "config.json seed.db welcome.png")
+	if logs.FilterField(zap.String("path", filepath.Join(s.o.Home, "seed.db"))).Len() != 1 {
+		t.Errorf("want the path once: %v", logs.All())
+	}
 	if code := s.look(situation{release: 1}).Code; code != "" {
 		t.Error(code)
 	}
 }
 
-func TestStateFilesOutlastTheirCopy(t *testing.T) {
-	s := surveyOf(t, "bot.js xp.json kept.json")
-	core, logs := observer.New(zap.InfoLevel)
-	s.o.Logger, s.o.Served = zap.New(core), func() []string { return []string{s.o.Home} }
-	expect(t, s, situation{release: 2}, "xp.json")
-	expect(t, s, situation{release: 1}, "xp.json")
-	path := filepath.Join(s.o.Home, "xp.json")
-	if logs.FilterField(zap.String("path", path)).Len() != 1 {
-		t.Errorf("want the path once: %v", logs.All())
+func TestManyFilesHideNoOther(t *testing.T) {
+	s := surveyOf(t, "bot.js")
+	written := []string{"src/xp.json", "welcome.png"}
+	for i := range 3000 {
+		written = append(written, fmt.Sprintf("guilds/%d/a.json", i), fmt.Sprintf("avatars/%d.png", i))
 	}
-	must(t, os.Remove(path))
-	expect(t, s, situation{release: 1}, "")
+	s.o.Written = func() []string { return written }
+	got := s.look(situation{release: 1}).StateFiles
+	if len(got) > fsm.MaxStateFiles {
+		t.Errorf("%d names", len(got))
+	}
+	for _, name := range written {
+		if !fileset.Covers(got, name) {
+			t.Fatalf("%q hides %s", got, name)
+		}
+	}
+	if !slices.Contains(got, "src/xp.json") {
+		t.Errorf("%q names a folder for a single file", got)
+	}
 }
 
 func TestOnlyOpenFilesCountInAUsersHome(t *testing.T) {

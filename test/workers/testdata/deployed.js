@@ -26,7 +26,20 @@ function append(path, text) {
   return read(path);
 }
 
-const verbs = { '!ping': () => 'pong', '!echo': () => version, '!read': read, '!append': append, '!wait': passGate };
+function copy(from, to) {
+  fs.cpSync(from, to, { recursive: true });
+  return 'copied';
+}
+
+const verbs = {
+  '!ping': () => 'pong',
+  '!echo': () => version,
+  '!read': read,
+  '!append': append,
+  '!copy': copy,
+  '!require': (path) => require(`./${path}`),
+  '!wait': passGate,
+};
 
 const client = new Client({ intents: ['Guilds', 'GuildMembers', 'GuildMessages', 'MessageContent'] });
 client.once(Events.ClientReady, () => {

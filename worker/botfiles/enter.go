@@ -1,0 +1,219 @@
+package botfiles
+
+import (
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/worker/files"
+)
+
+// enter puts the bot's files into the release that is installed in dir. They are moved if the copy is exclusive, and
+// linked otherwise. It returns the replicated paths that it has moved; worker/files links the others.
+func (k *Keeper) enter(dir string, start start) (moved []string, err error) {
+	others, err := k.visits()
+	if err != nil {
+		return nil, err
+	}
+	v, err := loadVisit(dir)
+	if err != nil {
+		return nil, err
+	}
+	v.Replicated = start.replicated
+	v.Exclusive = start.exclusive
+	w, err := k.updateWritten(v, start)
+	if err != nil {
+		return nil, err
+	}
+	chosen := (&chooser{k, v, w}).choose()
+	v.Moved = nil
+	v.Linked = nil
+	for _, name := range slices.Concat(start.replicated, chosen) {
+		isReplicated := slices.Contains(start.replicated, name)
+		switch {
+		case !k.isPristine(v, name):
+			continue // the release has the bot's newest version already, which an overlap or a crash has left there
+		case start.exclusive && k.mayMove(name, w):
+			v.Moved = append(v.Moved, name)
+		case !isReplicated:
+			v.Linked = append(v.Linked, name)
+		}
+	}
+	if v.Began.IsZero() {
+		v.Began = time.Now()
+	}
+	if err := v.save(); err != nil {
+		return nil, err
+	}
+	if err := k.moveAllIn(v); err != nil {
+		return nil, err
+	}
+	for _, name := range v.Linked {
+		if err := k.replaceWithLink(v, name, filepath.Join(k.home, name)); err != nil {
+			return nil, err
+		}
+	}
+	isLinked := func(name string) bool { return !slices.Contains(v.Moved, name) }
+	return slices.DeleteFunc(slices.Clone(start.replicated), isLinked), k.linkToOthers(v, others)
+}
+
+// mayMove reports whether a file or a folder may leave the home. One that the owner reaches through a link of his own
+// is meant to be where that link leads. And in a home without the bot's code, a file that the bot isn't known to have
+// written may belong to something else.
+func (k *Keeper) mayMove(name string, w written) bool {
+	for above := name; above != "."; above = filepath.Dir(above) {
+		if at := filepath.Join(k.home, above); exists(at) && !isReal(at) {
+			return false
+		}
+	}
+	return !k.o.Settings.NeedsRelease || w.covers(name)
+}
+
+// moveAllIn moves the files of a visit into its release. What the file system refuses to move is linked instead.
+func (k *Keeper) moveAllIn(v *visit) error {
+	var moved []string
+	for _, name := range v.Moved {
+		done, err := k.moveIn(v, name)
+		switch {
+		case err != nil:
+			return err
+		case done:
+			moved = append(moved, name)
+		case !slices.Contains(v.Replicated, name):
+			v.Linked = append(v.Linked, name)
+		}
+	}
+	if len(moved) == len(v.Moved) {
+		return nil
+	}
+	v.Moved = moved
+	return v.save()
+}
+
+// moveIn moves one file or folder from the home into a release, and leaves a link to it. The release first gets a link
+// that leads to itself, and one system call then exchanges that link with the file. So a crash finds the file whole, at
+// one of the two locations.
+func (k *Keeper) moveIn(v *visit, name string) (done bool, err error) {
+	home := filepath.Join(k.home, name)
+	used := filepath.Join(v.dir, name)
+	if err := k.replaceWithLink(v, name, used); err != nil {
+		return false, err
+	}
+	if !exists(home) { // a replicated path that has no file yet
+		if err := remove(used); err != nil {
+			return false, err
+		}
+		return putLink(used, home) == nil, nil
+	}
+	if withJournals(home, used, exchange) != nil && isLinkTo(used, used) {
+		return false, putLink(home, used)
+	}
+	return true, nil
+}
+
+// replaceWithLink puts a link into a release, in the place of what the install has left there.
+func (k *Keeper) replaceWithLink(v *visit, name, target string) error {
+	at := filepath.Join(v.dir, name)
+	if isFolder(at) {
+		if err := remove(at); err != nil {
+			return err
+		}
+	}
+	return putLink(target, at)
+}
+
+// linkToOthers gives a release links to the files that the bot has written in other releases, and that couldn't be
+// brought home, since a copy is still running.
+func (k *Keeper) linkToOthers(v *visit, others []*visit) error {
+	for _, other := range others {
+		if other.dir == v.dir {
+			continue
+		}
+		for _, name := range k.newIn(other, "") {
+			// A folder that both releases have can't be a link, so there the files are linked one by one.
+			err := walk(other.dir, name, func(name string, info fs.FileInfo) error {
+				if info.IsDir() && isFolder(filepath.Join(v.dir, name)) {
+					return nil
+				}
+				var err error
+				if target := filepath.Join(other.dir, name); k.isPristine(v, name) && !isJournal(target) {
+					err = putLink(target, filepath.Join(v.dir, name))
+				}
+				if err == nil && info.IsDir() {
+					return fs.SkipDir
+				}
+				return err
+			})
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// updateWritten brings the list of the bot's files up to date for a start in a release. It also takes the files home
+// whose version in the release is to count from now on.
+func (k *Keeper) updateWritten(v *visit, start start) (written, error) {
+	w, err := k.loadWritten()
+	if err != nil {
+		return nil, err
+	}
+	before := maps.Clone(w)
+	maps.DeleteFunc(w, func(name, _ string) bool { return !exists(filepath.Join(k.home, name)) })
+	if err := k.findLocalChanges(v, w); err != nil {
+		return nil, err
+	}
+	a := k.newAside("the release's version counts from now on")
+	defer a.report()
+	for _, name := range slices.Sorted(maps.Keys(v.contents)) {
+		sum := v.contents[name].Sum
+		isTheBots := w.covers(name) && exists(filepath.Join(k.home, name))
+		// A path that the cluster is about to replicate begins with the files that the bot has been using.
+		beginsReplication := fileset.Covers(start.added, name) && !isTheBots
+		isContested := isTheBots && sum != "" && !fileset.Covers(start.replicated, name)
+		if beginsReplication || (isContested && start.replacesFiles && w[name] != sum) {
+			if err := k.takeFromRelease(v, name, a); err != nil {
+				return nil, err
+			}
+		}
+		if isContested {
+			w[name] = sum
+		}
+	}
+	// A path stays the bot's when it is no longer replicated.
+	for _, name := range start.replicated {
+		w[name] = ""
+	}
+	if !maps.Equal(w, before) {
+		if err := save(k.store, writtenFile, w); err != nil {
+			return nil, err
+		}
+	}
+	return w, k.markCompared()
+}
+
+// takeFromRelease makes a release's version of a file the bot's, by moving it home.
+func (k *Keeper) takeFromRelease(v *visit, name string, a *aside) error {
+	home := filepath.Join(k.home, name)
+	used := filepath.Join(v.dir, name)
+	if !isReal(used) || isFolder(used) {
+		return nil
+	}
+	if sum := sumOf(used); sum != "" && sum == sumOf(home) {
+		return nil
+	}
+	if exists(home) {
+		if err := a.take(home, name); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(filepath.Dir(home), 0o700); err != nil {
+		return err
+	}
+	return withJournals(used, home, files.Move)
+}

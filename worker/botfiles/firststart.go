@@ -1,0 +1,130 @@
+package botfiles
+
+import (
+	"context"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/worker/survey"
+)
+
+// This file finds the bot's files where nothing has recorded them: in the home, when the bot leaves it for a release,
+// and in releases that an earlier version of botnode has installed.
+
+const (
+	// uploadTime is how long it may take to copy a project to a machine. A file that is that much newer than all code
+	// was changed afterwards.
+	uploadTime = 2 * time.Second
+	gitTimeout = 5 * time.Second
+)
+
+// findLocalChanges adds to w the files that both the home and the release have, and that were changed on this machine,
+// such as a giveaways.json that git tracks. `git pull` would keep them. It looks only once after each time that the bot
+// has run in the home, since later changes there are the owner's work on the next release.
+func (k *Keeper) findLocalChanges(v *visit, w written) error {
+	if exists(filepath.Join(k.store, comparedFile)) {
+		return nil
+	}
+	var differing []string
+	for name, file := range v.contents {
+		home := filepath.Join(k.home, name)
+		if file.Sum == "" || survey.BelongsToCode(name) || fileset.Covers(v.Replicated, name) || !isReal(home) {
+			continue
+		}
+		if sumOf(home) != file.Sum || hasFilledJournal(home) {
+			differing = append(differing, name)
+		}
+	}
+	if len(differing) == 0 {
+		return nil
+	}
+	isLocalChange := k.localChanges(v)
+	seen := k.o.SeenWriting()
+	kept := slices.DeleteFunc(differing, func(name string) bool {
+		return !slices.Contains(seen, name) && !hasFilledJournal(filepath.Join(k.home, name)) && !isLocalChange(name)
+	})
+	for _, name := range kept {
+		w[name] = v.contents[name].Sum
+	}
+	if len(kept) > 0 {
+		slices.Sort(kept)
+		k.o.Logger.Info("the bot keeps this machine's version of files that the release has too",
+			zap.String("code", "bot_files_kept"), zap.Strings("files", firstFew(kept)))
+	}
+	return nil
+}
+
+// localChanges returns a test for whether a file in the home was changed after it came to this machine. git knows that
+// exactly. Without git, it holds for a file that is newer than all code.
+func (k *Keeper) localChanges(v *visit) func(name string) bool {
+	if exists(filepath.Join(k.home, ".git")) {
+		ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
+		defer cancel()
+		out, err := exec.CommandContext(ctx, "git", "-C", k.home, "-c", "core.fsmonitor=false",
+			"ls-files", "-z", "--modified", "--others", "--directory").Output()
+		if err == nil {
+			changed := written{}
+			for name := range strings.SplitSeq(string(out), "\x00") {
+				changed[strings.TrimSuffix(name, "/")] = ""
+			}
+			return changed.covers
+		}
+	}
+	var newestCode time.Time
+	for name := range v.contents {
+		info, err := os.Lstat(filepath.Join(k.home, name))
+		isCode := survey.BelongsToCode(name) && !survey.IsBuildOutput(name)
+		if err == nil && isCode && info.ModTime().After(newestCode) {
+			newestCode = info.ModTime()
+		}
+	}
+	return func(name string) bool {
+		info, err := os.Lstat(filepath.Join(k.home, name))
+		return err == nil && info.ModTime().After(newestCode.Add(uploadTime))
+	}
+}
+
+// markCompared notes that findLocalChanges has looked, and that its result is saved.
+func (k *Keeper) markCompared() error {
+	if exists(filepath.Join(k.store, comparedFile)) {
+		return nil
+	}
+	return durable.WriteFile(k.store, comparedFile, nil)
+}
+
+// adoptOldReleases makes the records for the releases in dirs that version 0.2b has installed, which kept none. All
+// that is newer than such a release's install was written by the bot, and leave then brings it home.
+func (k *Keeper) adoptOldReleases(dirs []string) error {
+	for _, dir := range dirs {
+		var install struct {
+			At time.Time `json:"at"`
+		}
+		folder := filepath.Dir(dir)
+		isOld := dir != k.home && !exists(filepath.Join(folder, contentsFile))
+		if !isOld || load(folder, "installed.json", &install) != nil {
+			continue
+		}
+		if err := k.markCompared(); err != nil {
+			return err
+		}
+		// The visit is saved first: after a crash, the missing contents make the next start come here again.
+		v := &visit{dir: dir, Began: install.At, Replicated: k.replicated()}
+		if err := v.save(); err != nil {
+			return err
+		}
+		isInstalled := func(info fs.FileInfo) bool { return !info.ModTime().After(install.At) }
+		if err := recordContents(dir, fileset.Set{}, isInstalled); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,282 @@
+package botfiles
+
+import (
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/worker/files"
+	"github.com/botnode/botnode/worker/survey"
+)
+
+// leave brings the bot's files home from a release in which no copy runs. After a crash it can be repeated from the
+// start. others are the other releases that have files of the bot, or links to them.
+func (k *Keeper) leave(v *visit, others []*visit) error {
+	a := k.newAside("the working directory and the release each had a version")
+	defer a.report()
+	for _, name := range v.Moved {
+		if err := k.moveBack(v, name, a); err != nil {
+			return err
+		}
+	}
+
+	// The list is saved first. A file that is in the home and not in the list would be taken for the owner's.
+	found := k.newIn(v, "")
+	before, err := k.noteWritten(v, found)
+	if err != nil {
+		return err
+	}
+	isEmptied := true
+	for _, name := range found {
+		// A copy that overlaps may have the database open through a link, and SQLite stops writing if it is moved.
+		if len(k.running) > 0 && hasDatabase(v.dir, name) {
+			isEmptied = false
+			continue
+		}
+		cameFromOverlap := !v.Exclusive && before.covers(name)
+		homeIsTheBots := cameFromOverlap || fileset.Covers(v.Linked, name)
+		if err := k.bringHome(v, name, homeIsTheBots, a); err != nil {
+			return err
+		}
+		if err := k.redirect(others, v, name); err != nil {
+			return err
+		}
+	}
+	if !isEmptied {
+		return nil
+	}
+	if err := k.removeLinks(v); err != nil {
+		return err
+	}
+	return durable.Remove(filepath.Dir(v.dir), visitFile)
+}
+
+// moveBack undoes moveIn, from whatever state the program, the owner or a crash has left. Afterwards the release has a
+// link to the home.
+func (k *Keeper) moveBack(v *visit, name string, a *aside) (err error) {
+	home := filepath.Join(k.home, name)
+	used := filepath.Join(v.dir, name)
+	homeHasOurLink := isLinkTo(home, used)
+	switch {
+	case !exists(used) || k.isBack(v, name):
+		if homeHasOurLink { // the program has deleted the file
+			err = remove(home)
+		}
+		if err == nil && exists(home) {
+			err = removeJournals(used)
+		}
+	case homeHasOurLink:
+		err = withJournals(used, home, moveOverLink)
+	case exists(home) && k.isPristine(v, name):
+		return nil // the move never began, so this is the release's own version
+	case isNewerFile(home, used): // the owner has replaced the link with an edited file
+		err = a.take(used, name)
+	default:
+		err = k.bringHome(v, name, false, a)
+	}
+	if err != nil {
+		return err
+	}
+	return putLink(home, used)
+}
+
+// isBack reports whether a release has one of the two links that stand in for a file that is in the home.
+func (k *Keeper) isBack(v *visit, name string) bool {
+	used := filepath.Join(v.dir, name)
+	return isLinkTo(used, used) || isLinkTo(used, filepath.Join(k.home, name))
+}
+
+// moveOverLink moves a file or a folder to a location that has a link.
+func moveOverLink(from, to string) error {
+	if exchange(from, to) == nil {
+		return nil
+	}
+	if err := remove(to); err != nil {
+		return err
+	}
+	return files.Move(from, to)
+}
+
+// newIn returns the files and folders in one folder of a release that the program has made or changed, and that belong
+// in the home. Code that a start has built or changed stays in its release, and so does code that would replace the
+// owner's.
+func (k *Keeper) newIn(v *visit, folder string) []string {
+	w, _ := k.loadWritten() // without the list, less code is taken home
+	names, _ := k.findNew(v, w, folder)
+	return names
+}
+
+// findNew is newIn. all says that everything in the folder belongs in the home.
+func (k *Keeper) findNew(v *visit, w written, folder string) (names []string, all bool) {
+	all = true
+	for _, name := range children(v.dir, folder) {
+		at := filepath.Join(v.dir, name)
+		home := filepath.Join(k.home, name)
+		info, err := os.Lstat(at)
+		switch {
+		case err == nil && isJournal(at):
+			continue
+		case err != nil || k.staysInRelease(v, name, info):
+			all = false
+		case info.IsDir():
+			below, allBelow := k.findNew(v, w, name)
+			if allBelow && !v.contents.has(name) && !exists(home) {
+				below = []string{name}
+			}
+			names = append(names, below...)
+			all = all && allBelow
+		case survey.BelongsToCode(name) && exists(home) && !w.covers(name):
+			all = false
+		default:
+			names = append(names, name)
+		}
+	}
+	return names, all
+}
+
+// staysInRelease reports whether an entry of a release's folder is none of the bot's files.
+func (k *Keeper) staysInRelease(v *visit, name string, info fs.FileInfo) bool {
+	isSpecial := info.Mode().Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 // such as a socket
+	switch {
+	case isSpecial, fileset.Covers(v.Replicated, name), survey.IsDependency(info.Name()), k.isOurLink(v, name):
+		return true
+	case info.IsDir():
+		return false
+	case v.contents.has(name):
+		return survey.BelongsToCode(name) || v.contents.isUnchanged(name, filepath.Join(v.dir, name), info)
+	}
+	return survey.IsBuildOutput(name) || filepath.Ext(name) == tempSuffix
+}
+
+// noteWritten adds to the list of the bot's files what the program has made or changed during a visit: the names that
+// were found in the release, and the files that it was given and has written to. It returns the list as it was before.
+func (k *Keeper) noteWritten(v *visit, found []string) (before written, err error) {
+	before, err = k.loadWritten()
+	if err != nil {
+		return nil, err
+	}
+	w := maps.Clone(before)
+	for _, name := range slices.Concat(found, k.writtenOfGiven(v, before)) {
+		if !w.covers(name) {
+			w[name] = v.contents[name].Sum
+		}
+	}
+	if len(w) == len(before) {
+		return before, nil
+	}
+	return before, save(k.store, writtenFile, w)
+}
+
+// writtenOfGiven returns the files that the program has written among those that a visit has taken from the home. It
+// leaves out what is known to be the bot's.
+func (k *Keeper) writtenOfGiven(v *visit, known written) (names []string) {
+	for _, top := range slices.Concat(v.Moved, v.Linked) {
+		if known.covers(top) {
+			continue
+		}
+		dir := k.home
+		if isReal(filepath.Join(v.dir, top)) {
+			dir = v.dir
+		}
+		_ = walk(dir, top, func(name string, info fs.FileInfo) error { // the function returns no error
+			at := filepath.Join(dir, name)
+			wasWritten := info.ModTime().After(v.Began) || hasFilledJournal(at)
+			if info.Mode().IsRegular() && wasWritten && !isJournal(at) {
+				names = append(names, name)
+			}
+			return skipDependencies(name, info)
+		})
+	}
+	return names
+}
+
+// bringHome moves a file or a folder from a release to the home. homeIsTheBots says that what the home has under that
+// name is the bot's too. Then the newer version counts, and an older one in the home is overwritten. Any other version
+// that has to give way is moved aside.
+func (k *Keeper) bringHome(v *visit, name string, homeIsTheBots bool, a *aside) error {
+	home := filepath.Join(k.home, name)
+	used := filepath.Join(v.dir, name)
+	switch {
+	case isSameFile(home, used): // a journal that a crash has left at both locations
+		return remove(used)
+	case homeIsTheBots && isNewerFile(home, used):
+		return a.take(used, name)
+	}
+	overwrites := homeIsTheBots && isNewerFile(used, home)
+	if exists(home) && !overwrites {
+		if err := a.take(home, name); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(filepath.Dir(home), 0o700); err != nil {
+		return err
+	}
+	return withJournals(used, home, files.Move)
+}
+
+func isSameFile(a, b string) bool {
+	x, _ := os.Lstat(a)
+	y, _ := os.Lstat(b)
+	return os.SameFile(x, y)
+}
+
+// redirect is for a file or a folder that has gone home from the release from. It points the links that other releases
+// have to it at the home, and gives such a link to the running releases that have nothing under that name.
+func (k *Keeper) redirect(others []*visit, from *visit, top string) error {
+	for _, other := range others {
+		if k.running[other.dir] == 0 {
+			continue
+		}
+		if !exists(filepath.Join(other.dir, top)) {
+			// The link is only a convenience, and a file may be in the place of its folder.
+			_ = putLink(filepath.Join(k.home, top), filepath.Join(other.dir, top))
+		}
+		err := walk(other.dir, top, func(name string, _ fs.FileInfo) error {
+			if at := filepath.Join(other.dir, name); isLinkTo(at, filepath.Join(from.dir, name)) {
+				return putLink(filepath.Join(k.home, name), at)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeLinks takes our links out of a release, so that none of them can outlive its file. The links to replicated
+// paths stay: worker/files takes a missing one for a file that the program has deleted.
+func (k *Keeper) removeLinks(v *visit) error {
+	return walk(v.dir, "", func(name string, info fs.FileInfo) error {
+		isLink := info.Mode().Type() == fs.ModeSymlink
+		if isLink && k.isOurLink(v, name) && !slices.Contains(v.Replicated, name) {
+			return remove(filepath.Join(v.dir, name))
+		}
+		return skipDependencies(name, info)
+	})
+}
+
+// hasDatabase reports whether a file, or any file in a folder, is a SQLite database.
+func hasDatabase(dir, top string) bool {
+	const header = "SQLite format 3\x00"
+	found := walk(dir, top, func(name string, info fs.FileInfo) error {
+		if !info.Mode().IsRegular() {
+			return nil
+		}
+		file, err := os.Open(filepath.Join(dir, name))
+		if err != nil {
+			return unlessMissing(err)
+		}
+		defer func() { _ = file.Close() }() // it was only read
+		start := make([]byte, len(header))
+		if n, _ := file.Read(start); string(start[:n]) == header || hasFilledJournal(file.Name()) {
+			return fs.ErrExist
+		}
+		return nil
+	})
+	return found != nil
+}

@@ -1,0 +1,106 @@
+package botfiles
+
+import (
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/worker/survey"
+)
+
+// maxListed bounds how many files Written returns.
+const maxListed = 20_000
+
+// Written returns the files that the bot is known to have written on this node since its first deploy, including what a
+// running copy has written so far.
+func (k *Keeper) Written() []string { return slices.Sorted(maps.Keys(k.locateWritten())) }
+
+// locateWritten maps each name that Written returns to the file's location.
+func (k *Keeper) locateWritten() map[string]string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	// The errors are ignored, since the bot's next start meets and reports them.
+	_ = k.adoptOldReleases(k.o.Served())
+	w, _ := k.loadWritten()
+	visits, _ := k.visits()
+	all := make(map[string]string)
+	add := func(dir, top string) {
+		_ = walk(dir, top, func(name string, info fs.FileInfo) error { // the function returns no error
+			if len(all) >= maxListed {
+				return fs.SkipAll
+			}
+			if info.Mode().IsRegular() {
+				all[name] = filepath.Join(dir, name)
+			}
+			return skipDependencies(name, info)
+		})
+	}
+	for name := range w {
+		add(k.home, name)
+	}
+	for _, v := range visits {
+		for _, name := range k.writtenOfGiven(v, w) {
+			add(k.home, name)
+			add(v.dir, name)
+		}
+		for _, top := range k.newIn(v, "") {
+			add(v.dir, top)
+		}
+	}
+	// newIn also finds the files that a running copy was given, although the program may only have read them.
+	maps.DeleteFunc(all, func(name, at string) bool {
+		return !w.covers(name) && slices.ContainsFunc(visits, func(v *visit) bool { return v.wasOnlyRead(name, at) })
+	})
+	return all
+}
+
+// wasOnlyRead reports whether the file at a location was moved into the release, and is unchanged since.
+func (v *visit) wasOnlyRead(name, at string) bool {
+	info, err := os.Lstat(at)
+	isUnchanged := err == nil && !info.ModTime().After(v.Began) && !hasFilledJournal(at)
+	return isUnchanged && fileset.Covers(v.Moved, name)
+}
+
+// Conflicts returns the files that the bot has changed, and that a deploy would replace. current are the files of the
+// release that is installed in dir, and next those of the new release. Replicated paths never conflict, since no
+// release replaces them.
+//
+// As with git, a file conflicts if the new release changes it too. Code is the exception: no release takes it over from
+// another, so the bot's change would be lost even if the new release leaves that file as it was.
+func (k *Keeper) Conflicts(dir string, current, next fileset.Set) (names []string) {
+	replicated := k.replicated()
+	ofTheBot := k.locateWritten()
+	v, err := loadVisit(dir)
+	for file := range next.All() {
+		name := file.Path
+		if file.Kind > fileset.Executable || fileset.Covers(replicated, name) {
+			continue
+		}
+		at, isChanged := ofTheBot[name]
+		was := current.Get(name)
+		isReplaced := was == nil || was.Sum() != file.Sum()
+		if survey.BelongsToCode(name) {
+			at = filepath.Join(dir, name)
+			isChanged = err == nil && v.hasChangedSource(name)
+			isReplaced = true
+		}
+		if isChanged && isReplaced && sumOf(at) != file.Sum().String() {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// hasChangedSource reports whether the program has changed a deployed source file, such as a config.js. What a start
+// builds or installs, such as dist/bot.js or a lock file, doesn't count.
+func (v *visit) hasChangedSource(name string) bool {
+	if !survey.IsSource(name) || survey.IsBuildOutput(name) || v.contents[name].Sum == "" {
+		return false
+	}
+	at := filepath.Join(v.dir, name)
+	info, err := os.Lstat(at)
+	return err == nil && info.Mode().IsRegular() && !v.contents.isUnchanged(name, at, info)
+}
