@@ -17,6 +17,11 @@ import (
 // them. They become the first of the worker's keepers, which take part in the start and the end of each worker process
 // (see worker.Keeper).
 func (p *Process) openReleases(o *worker.Options) {
+	if !o.Settings.AcceptsDeploys {
+		// An earlier process of this node may have had the flag, and may have left the bot's files in a release.
+		store := releases.New(releases.Options{Cluster: p.node, Worker: *o}).Dir()
+		botfiles.New(botfiles.Options{Home: o.Dir, Store: store, Logger: o.Logger}).Recover()
+	}
 	if !p.o.Survey && !o.Settings.AcceptsDeploys {
 		return
 	}

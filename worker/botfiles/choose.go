@@ -12,6 +12,12 @@ import (
 	"github.com/botnode/botnode/worker/survey"
 )
 
+// manyFiles is the number of files from which a folder counts as large.
+const manyFiles = 500
+
+// placeholders are the files that keep an empty folder in git.
+var placeholders = []string{".gitkeep", ".gitignore", ".keep"}
+
 // chooser decides which files and folders of the home go into a release, apart from the replicated ones. They are of
 // two kinds: those that the bot is known to have written, and all others that aren't code and that the release lacks,
 // such as .env or the data from the time before botnode.
@@ -55,7 +61,9 @@ func (c *chooser) unsent(name string) (names []string, canMove bool) {
 		return nil, true
 	case survey.IsForeign(at, info):
 		return nil, false
-	case !info.IsDir():
+	case mayBeATools(at) && !c.mustMerge(name) && !c.clashes(name):
+		return []string{name}, true // without a look inside, since a tool's cache may be huge
+	case !info.IsDir() && !c.isMergedLink(name):
 		if c.visit.contents.has(name) || survey.BelongsToCode(name) {
 			return nil, false
 		}
@@ -64,6 +72,9 @@ func (c *chooser) unsent(name string) (names []string, canMove bool) {
 	}
 	if c.clashes(name) {
 		return nil, false
+	}
+	if c.isLargeData(name) {
+		return []string{name}, !c.mustMerge(name)
 	}
 	canMove = !c.mustMerge(name)
 	for _, child := range children(c.home, name) {
@@ -82,14 +93,15 @@ func (c *chooser) unsent(name string) (names []string, canMove bool) {
 func (c *chooser) ofTheBot(name string) (names []string) {
 	at := filepath.Join(c.home, name)
 	switch {
-	case !exists(at), isJournal(at), fileset.Covers(c.visit.Replicated, name), c.clashes(name):
+	case !exists(at), isJournal(at), c.isOwn(at), fileset.Covers(c.visit.Replicated, name), c.clashes(name):
 		return nil
-	case !isFolder(at):
-		if c.visit.contents.has(name) && survey.BelongsToCode(name) {
+	case !isFolder(at) && !c.isMergedLink(name):
+		// The release has lost its own version if the path was replicated once.
+		if c.visit.contents.has(name) && survey.BelongsToCode(name) && exists(filepath.Join(c.visit.dir, name)) {
 			return nil
 		}
 		return []string{name}
-	case !c.mustMerge(name):
+	case !c.mustMerge(name), c.isLargeData(name):
 		return []string{name}
 	}
 	for _, child := range children(c.home, name) {
@@ -99,17 +111,53 @@ func (c *chooser) ofTheBot(name string) (names []string) {
 }
 
 // mustMerge reports whether the entries of a folder have to go into the release one by one, because the release has
-// that folder too, or gets it for a replicated path.
+// that folder too, or because of an exception in it.
 func (c *chooser) mustMerge(folder string) bool {
+	return isFolder(filepath.Join(c.visit.dir, folder)) || c.hasExceptions(folder)
+}
+
+// hasExceptions reports whether a folder has a replicated path in it, or something of the node's own.
+func (c *chooser) hasExceptions(folder string) bool {
 	isBelow := func(name string) bool { return fileset.Within(name, folder) }
-	return isFolder(filepath.Join(c.visit.dir, folder)) || slices.ContainsFunc(c.visit.Replicated, isBelow)
+	isInHomesFolder := func(at string) bool { return fileset.Within(at, filepath.Join(c.home, folder)) }
+	return slices.ContainsFunc(c.visit.Replicated, isBelow) || slices.ContainsFunc(c.o.Own, isInHomesFolder)
+}
+
+// isMergedLink reports whether a link in the home leads to a folder whose entries go into the release one by one.
+func (c *chooser) isMergedLink(name string) bool {
+	at := filepath.Join(c.home, name)
+	return !isReal(at) && leadsToFolder(at) && c.mustMerge(name)
+}
+
+// mayBeATools reports whether a location has a folder such as .cache or .session, which may be a tool's or the bot's.
+func mayBeATools(at string) bool { return survey.IsForeignFolder(filepath.Base(at)) && isFolder(at) }
+
+// isLargeData reports whether a folder of the home has very many files and no code, and the release has at most a
+// .gitkeep or the like there. Such a folder replaces the release's as a whole, since a take-over can't wait for its
+// files to be examined and moved one by one.
+func (c *chooser) isLargeData(folder string) bool {
+	isContent := func(name string) bool { return !slices.Contains(placeholders, path.Base(name)) }
+	if c.hasExceptions(folder) || slices.ContainsFunc(children(c.visit.dir, folder), isContent) {
+		return false
+	}
+	count := 0
+	err := filepath.WalkDir(filepath.Join(c.home, folder), func(_ string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			count++
+			if !d.Type().IsRegular() || survey.BelongsToCode(d.Name()) {
+				return fs.ErrExist
+			}
+		}
+		return err
+	})
+	return err == nil && count >= manyFiles
 }
 
 // clashes reports whether the home has a folder where the release has a file, or the other way round. The release's
 // then counts, and the home's stays where it is.
 func (c *chooser) clashes(name string) bool {
 	used := filepath.Join(c.visit.dir, name)
-	return isReal(used) && isFolder(used) != isFolder(filepath.Join(c.home, name))
+	return isReal(used) && isFolder(used) != leadsToFolder(filepath.Join(c.home, name))
 }
 
 // isOwn reports whether a location is one of the node's own files or folders.
@@ -123,7 +171,16 @@ func (k *Keeper) isOurLink(v *visit, name string) bool {
 		return false
 	}
 	leadsToRelease := fileset.Within(target, k.store) && path.Base(target) == path.Base(name)
-	return target == filepath.Join(k.home, name) || leadsToRelease || slices.Contains(v.Replicated, name)
+	if leadsToRelease || slices.Contains(v.Replicated, name) || k.isBack(v, name) {
+		return true
+	}
+	return target == resolve(filepath.Join(k.home, name)) // worker/files has followed a link of the owner
+}
+
+// leadsHome reports whether a release has a link to the same name in the home, which may have been moved since.
+func (k *Keeper) leadsHome(v *visit, name string) bool {
+	used := filepath.Join(v.dir, name)
+	return isLinkTo(used, filepath.Join(k.home, name)) || isLinkTo(used, filepath.Join(v.Home, name))
 }
 
 // isPristine reports whether a release has nothing under a name but what its install has left there, or a link of ours.

@@ -23,8 +23,9 @@ const tempSuffix = ".botnode-tmp"
 // afterStep is called after each change of the disk that belongs to a move. Tests use it to stop in mid-move.
 var afterStep = func() {}
 
+// isMissing is also true for a name that is too long, as that of a journal may be.
 func isMissing(err error) bool {
-	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.ENAMETOOLONG)
 }
 
 func unlessMissing(err error) error {
@@ -48,6 +49,11 @@ func isReal(at string) bool {
 
 func isFolder(at string) bool {
 	info, err := os.Lstat(at)
+	return err == nil && info.IsDir()
+}
+
+func leadsToFolder(at string) bool {
+	info, err := os.Stat(at)
 	return err == nil && info.IsDir()
 }
 
@@ -156,11 +162,12 @@ func putLink(target, at string) error {
 	if !exists(at) {
 		return os.Symlink(target, at)
 	}
-	_ = os.Remove(at + tempSuffix) // a crash may have left it
-	if err := os.Symlink(target, at+tempSuffix); err != nil {
+	temp := filepath.Join(filepath.Dir(at), "link"+tempSuffix) // the name of at may be as long as a name can be
+	_ = os.Remove(temp)                                        // a crash may have left it
+	if err := os.Symlink(target, temp); err != nil {
 		return err
 	}
-	return os.Rename(at+tempSuffix, at)
+	return os.Rename(temp, at)
 }
 
 // withJournals calls move, which takes a file or a folder from one location to another in one step. If that file is a

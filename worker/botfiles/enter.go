@@ -3,7 +3,6 @@ package botfiles
 import (
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -25,11 +24,16 @@ func (k *Keeper) enter(dir string, start start) (moved []string, err error) {
 	}
 	v.Replicated = start.replicated
 	v.Exclusive = start.exclusive
+	// The release may still have links for paths that are no longer replicated, and they would lead into the home.
+	if err := k.removeLinks(v); err != nil {
+		return nil, err
+	}
+	v.Home = k.home
 	w, err := k.updateWritten(v, start)
 	if err != nil {
 		return nil, err
 	}
-	chosen := (&chooser{k, v, w}).choose()
+	chosen := slices.DeleteFunc((&chooser{k, v, w}).choose(), k.removeDeadLink)
 	v.Moved = nil
 	v.Linked = nil
 	for _, name := range slices.Concat(start.replicated, chosen) {
@@ -63,14 +67,15 @@ func (k *Keeper) enter(dir string, start start) (moved []string, err error) {
 
 // mayMove reports whether a file or a folder may leave the home. One that the owner reaches through a link of his own
 // is meant to be where that link leads. And in a home without the bot's code, a file that the bot isn't known to have
-// written may belong to something else.
+// written may belong to something else. So may a hidden folder in any home.
 func (k *Keeper) mayMove(name string, w written) bool {
 	for above := name; above != "."; above = filepath.Dir(above) {
 		if at := filepath.Join(k.home, above); exists(at) && !isReal(at) {
 			return false
 		}
 	}
-	return !k.o.Settings.NeedsRelease || w.covers(name)
+	mayBeAnothers := k.o.Settings.NeedsRelease || mayBeATools(filepath.Join(k.home, name))
+	return !mayBeAnothers || w.covers(name)
 }
 
 // moveAllIn moves the files of a visit into its release. What the file system refuses to move is linked instead.
@@ -94,22 +99,23 @@ func (k *Keeper) moveAllIn(v *visit) error {
 	return v.save()
 }
 
-// moveIn moves one file or folder from the home into a release, and leaves a link to it. The release first gets a link
-// that leads to itself, and one system call then exchanges that link with the file. So a crash finds the file whole, at
-// one of the two locations.
+// moveIn moves one file or folder from the home into a release, and leaves a link to it. The release first gets that
+// link, and one system call then exchanges it with the file. So a crash finds the file whole, at one of the two
+// locations.
 func (k *Keeper) moveIn(v *visit, name string) (done bool, err error) {
 	home := filepath.Join(k.home, name)
 	used := filepath.Join(v.dir, name)
-	if err := k.replaceWithLink(v, name, used); err != nil {
+	way := k.wayTo(v.dir, name)
+	if err := k.replaceWithLink(v, name, way); err != nil {
 		return false, err
 	}
 	if !exists(home) { // a replicated path that has no file yet
 		if err := remove(used); err != nil {
 			return false, err
 		}
-		return putLink(used, home) == nil, nil
+		return putLink(way, home) == nil, nil
 	}
-	if withJournals(home, used, exchange) != nil && isLinkTo(used, used) {
+	if withJournals(home, used, exchange) != nil && isLinkTo(used, way) {
 		return false, putLink(home, used)
 	}
 	return true, nil
@@ -165,7 +171,7 @@ func (k *Keeper) updateWritten(v *visit, start start) (written, error) {
 	}
 	before := maps.Clone(w)
 	maps.DeleteFunc(w, func(name, _ string) bool { return !exists(filepath.Join(k.home, name)) })
-	if err := k.findLocalChanges(v, w); err != nil {
+	if err := k.findLocalChanges(v, w, start.seenWriting); err != nil {
 		return nil, err
 	}
 	a := k.newAside("the release's version counts from now on")
@@ -212,7 +218,7 @@ func (k *Keeper) takeFromRelease(v *visit, name string, a *aside) error {
 			return err
 		}
 	}
-	if err := os.MkdirAll(filepath.Dir(home), 0o700); err != nil {
+	if err := k.makeFolderFor(name, a); err != nil {
 		return err
 	}
 	return withJournals(used, home, files.Move)

@@ -1,10 +1,8 @@
 package botfiles
 
 import (
-	"context"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/durable"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker/survey"
@@ -20,24 +19,25 @@ import (
 // This file finds the bot's files where nothing has recorded them: in the home, when the bot leaves it for a release,
 // and in releases that an earlier version of botnode has installed.
 
-const (
-	// uploadTime is how long it may take to copy a project to a machine. A file that is that much newer than all code
-	// was changed afterwards.
-	uploadTime = 2 * time.Second
-	gitTimeout = 5 * time.Second
-)
+// uploadTime is how long it may take to copy a project to a machine. A file that is that much newer than all code was
+// changed afterwards.
+const uploadTime = 2 * time.Second
 
 // findLocalChanges adds to w the files that both the home and the release have, and that were changed on this machine,
-// such as a giveaways.json that git tracks. `git pull` would keep them. It looks only once after each time that the bot
-// has run in the home, since later changes there are the owner's work on the next release.
-func (k *Keeper) findLocalChanges(v *visit, w written) error {
+// such as a giveaways.json that git tracks, or a file that the owner has replaced with a link. `git pull` would keep
+// them. It looks only once after each time that the bot has run in the home, since later changes there are the owner's
+// work on the next release.
+func (k *Keeper) findLocalChanges(v *visit, w written, seenWriting []string) error {
 	if exists(filepath.Join(k.store, comparedFile)) {
 		return nil
 	}
 	var differing []string
 	for name, file := range v.contents {
 		home := filepath.Join(k.home, name)
-		if file.Sum == "" || survey.BelongsToCode(name) || fileset.Covers(v.Replicated, name) || !isReal(home) {
+		if file.Sum == "" || survey.BelongsToCode(name) || fileset.Covers(v.Replicated, name) || !exists(home) {
+			continue
+		}
+		if !isReal(home) && !isReal(filepath.Join(v.dir, name)) { // the link is part of the project
 			continue
 		}
 		if sumOf(home) != file.Sum || hasFilledJournal(home) {
@@ -48,9 +48,9 @@ func (k *Keeper) findLocalChanges(v *visit, w written) error {
 		return nil
 	}
 	isLocalChange := k.localChanges(v)
-	seen := k.o.SeenWriting()
 	kept := slices.DeleteFunc(differing, func(name string) bool {
-		return !slices.Contains(seen, name) && !hasFilledJournal(filepath.Join(k.home, name)) && !isLocalChange(name)
+		home := filepath.Join(k.home, name)
+		return isReal(home) && !slices.Contains(seenWriting, name) && !hasFilledJournal(home) && !isLocalChange(name)
 	})
 	for _, name := range kept {
 		w[name] = v.contents[name].Sum
@@ -66,18 +66,12 @@ func (k *Keeper) findLocalChanges(v *visit, w written) error {
 // localChanges returns a test for whether a file in the home was changed after it came to this machine. git knows that
 // exactly. Without git, it holds for a file that is newer than all code.
 func (k *Keeper) localChanges(v *visit) func(name string) bool {
-	if exists(filepath.Join(k.home, ".git")) {
-		ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
-		defer cancel()
-		out, err := exec.CommandContext(ctx, "git", "-C", k.home, "-c", "core.fsmonitor=false",
-			"ls-files", "-z", "--modified", "--others", "--directory").Output()
-		if err == nil {
-			changed := written{}
-			for name := range strings.SplitSeq(string(out), "\x00") {
-				changed[strings.TrimSuffix(name, "/")] = ""
-			}
-			return changed.covers
+	if out, err := k.listWithGit("--modified", "--others", "--directory"); err == nil {
+		changed := written{}
+		for name := range strings.SplitSeq(out, "\x00") {
+			changed[strings.TrimSuffix(name, "/")] = ""
 		}
+		return changed.covers
 	}
 	var newestCode time.Time
 	for name := range v.contents {
@@ -118,6 +112,10 @@ func (k *Keeper) adoptOldReleases(dirs []string) error {
 		}
 		// The visit is saved first: after a crash, the missing contents make the next start come here again.
 		v := &visit{dir: dir, Began: install.At, Replicated: k.replicated()}
+		k.o.Cluster.View(func(state *fsm.State) {
+			b := state.Bot(k.o.Settings.Bot)
+			v.RanAtHomeSince = b == nil || b.Releases.Current == 0
+		})
 		if err := v.save(); err != nil {
 			return err
 		}

@@ -28,7 +28,7 @@ import (
 // editInterval is how often a running bot's replicated files are checked for an edit in the home.
 const editInterval = time.Second
 
-// Options configure a Keeper. All are required.
+// Options configure a Keeper. All are required, but Recover needs only Home, Store and Logger.
 type Options struct {
 	Cluster  worker.Cluster
 	Settings link.Settings
@@ -40,7 +40,8 @@ type Options struct {
 	Served func() []string
 	// AwaitReplication returns when the replication reads no more files of copies that have ended.
 	AwaitReplication func(context.Context) error
-	// SeenWriting returns files in the home that the bot was seen to write while it ran there.
+	// SeenWriting returns files in the home that the bot was seen to write while it ran there. It may wait for
+	// a call of Written.
 	SeenWriting func() []string
 	Logger      *zap.Logger
 }
@@ -53,6 +54,8 @@ type start struct {
 	// replacesFiles says that the release was deployed with --leave-files: where it has changed a file that the bot has
 	// changed too, the release's version counts.
 	replacesFiles bool
+	// seenWriting is the result of Options.SeenWriting.
+	seenWriting []string
 	// exclusive says that no other copy (run of the bot's program) runs beside this one, so that files may be moved.
 	exclusive bool
 }
@@ -60,10 +63,10 @@ type start struct {
 // Keeper moves the files of one node's bot. Its methods are safe for concurrent use.
 type Keeper struct {
 	o     Options
-	home  string // without links
 	store string
 
 	mu      sync.Mutex     // is held while files are moved or listed, and guards what follows
+	home    string         // without links
 	running map[string]int // how many copies run in each folder, which may be the home
 	closed  chan struct{}  // is closed and replaced when a copy has ended
 }
@@ -92,15 +95,19 @@ func (k *Keeper) Recover() {
 
 // Open implements worker.Keeper. It gives the copy that is about to start the bot's files.
 func (k *Keeper) Open(ctx context.Context, at *worker.Place) (worker.Run, error) {
+	seenWriting := k.o.SeenWriting() // before the lock is taken, which Written needs
 	if err := k.lockForStart(ctx, !k.o.Settings.Overlap); err != nil {
 		return nil, err
 	}
 	defer k.mu.Unlock()
+	if err := k.followHome(); err != nil {
+		return nil, fmt.Errorf("can't move the bot's files back to %s: %w", k.home, err)
+	}
 	r := &run{keeper: k, dir: k.home, stopWatching: func() {}}
 	if at.Release != 0 {
 		r.dir = at.Dir
 	}
-	if err := k.prepare(r.dir, at); err != nil {
+	if err := k.prepare(r.dir, at, seenWriting); err != nil {
 		k.warnIfFailed(k.leaveUnused())
 		return nil, fmt.Errorf("can't give release %d the bot's files: %w", at.Release, err)
 	}
@@ -136,13 +143,30 @@ func (k *Keeper) lockForStart(ctx context.Context, exclusive bool) error {
 	}
 }
 
+// followHome changes to the folder that the working directory leads to now, if that is a link which has been pointed
+// elsewhere. The replication and release 0 follow it too. The files of the last copy go back to where they came from.
+func (k *Keeper) followHome() error {
+	home := resolve(k.o.Home)
+	if home == k.home || len(k.running) > 0 {
+		return nil
+	}
+	if err := k.leaveUnused(); err != nil {
+		return err
+	}
+	k.home = home
+	return nil
+}
+
 // prepare brings home what earlier copies have left in releases, and then puts the bot's files into dir.
-func (k *Keeper) prepare(dir string, at *worker.Place) (err error) {
+func (k *Keeper) prepare(dir string, at *worker.Place, seenWriting []string) (err error) {
 	if err := k.adoptOldReleases(append(k.o.Served(), dir)); err != nil {
 		return err
 	}
 	if err := k.leaveUnused(); err != nil {
 		return err
+	}
+	for _, name := range slices.Concat(at.Files, children(k.home, "")) {
+		k.removeDeadLink(name)
 	}
 	switch {
 	case dir == k.home:
@@ -150,7 +174,9 @@ func (k *Keeper) prepare(dir string, at *worker.Place) (err error) {
 	case k.running[dir] > 0:
 		return nil
 	}
-	at.Moved, err = k.enter(dir, k.describe(at))
+	s := k.describe(at)
+	s.seenWriting = seenWriting
+	at.Moved, err = k.enter(dir, s)
 	return err
 }
 
@@ -261,8 +287,8 @@ func (k *Keeper) takeEdits(dir string, names []string) {
 		home := filepath.Join(k.home, name)
 		used := filepath.Join(dir, name)
 		// After a failure, leave decides between the two versions.
-		if isNewerFile(home, used) && exchange(home, used) == nil && a.take(home, name) == nil {
-			_ = putLink(used, home)
+		if k.isEdited(name, used) && exchange(home, used) == nil && a.take(home, name) == nil {
+			_ = putLink(k.wayTo(dir, name), home)
 		}
 	}
 }

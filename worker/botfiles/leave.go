@@ -30,6 +30,7 @@ func (k *Keeper) leave(v *visit, others []*visit) error {
 	if err != nil {
 		return err
 	}
+	linked := listOf(v.Linked)
 	isEmptied := true
 	for _, name := range found {
 		// A copy that overlaps may have the database open through a link, and SQLite stops writing if it is moved.
@@ -38,7 +39,7 @@ func (k *Keeper) leave(v *visit, others []*visit) error {
 			continue
 		}
 		cameFromOverlap := !v.Exclusive && before.covers(name)
-		homeIsTheBots := cameFromOverlap || fileset.Covers(v.Linked, name)
+		homeIsTheBots := cameFromOverlap || linked.covers(name) || v.RanAtHomeSince
 		if err := k.bringHome(v, name, homeIsTheBots, a); err != nil {
 			return err
 		}
@@ -60,7 +61,7 @@ func (k *Keeper) leave(v *visit, others []*visit) error {
 func (k *Keeper) moveBack(v *visit, name string, a *aside) (err error) {
 	home := filepath.Join(k.home, name)
 	used := filepath.Join(v.dir, name)
-	homeHasOurLink := isLinkTo(home, used)
+	homeHasOurLink := isLinkTo(home, k.wayTo(v.dir, name))
 	switch {
 	case !exists(used) || k.isBack(v, name):
 		if homeHasOurLink { // the program has deleted the file
@@ -73,7 +74,7 @@ func (k *Keeper) moveBack(v *visit, name string, a *aside) (err error) {
 		err = withJournals(used, home, moveOverLink)
 	case exists(home) && k.isPristine(v, name):
 		return nil // the move never began, so this is the release's own version
-	case isNewerFile(home, used): // the owner has replaced the link with an edited file
+	case k.isEdited(name, used):
 		err = a.take(used, name)
 	default:
 		err = k.bringHome(v, name, false, a)
@@ -87,7 +88,7 @@ func (k *Keeper) moveBack(v *visit, name string, a *aside) (err error) {
 // isBack reports whether a release has one of the two links that stand in for a file that is in the home.
 func (k *Keeper) isBack(v *visit, name string) bool {
 	used := filepath.Join(v.dir, name)
-	return isLinkTo(used, used) || isLinkTo(used, filepath.Join(k.home, name))
+	return isLinkTo(used, k.wayTo(v.dir, name)) || k.leadsHome(v, name)
 }
 
 // moveOverLink moves a file or a folder to a location that has a link.
@@ -142,7 +143,11 @@ func (k *Keeper) findNew(v *visit, w written, folder string) (names []string, al
 func (k *Keeper) staysInRelease(v *visit, name string, info fs.FileInfo) bool {
 	isSpecial := info.Mode().Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 // such as a socket
 	switch {
-	case isSpecial, fileset.Covers(v.Replicated, name), survey.IsDependency(info.Name()), k.isOurLink(v, name):
+	case isSpecial, fileset.Covers(v.Replicated, name):
+		return true
+	case !info.Mode().IsRegular() && survey.IsDependency(info.Name()):
+		return true
+	case info.Mode().Type() == fs.ModeSymlink && k.isOurLink(v, name):
 		return true
 	case info.IsDir():
 		return false
@@ -212,10 +217,22 @@ func (k *Keeper) bringHome(v *visit, name string, homeIsTheBots bool, a *aside) 
 			return err
 		}
 	}
-	if err := os.MkdirAll(filepath.Dir(home), 0o700); err != nil {
+	if err := k.makeFolderFor(name, a); err != nil {
 		return err
 	}
 	return withJournals(used, home, files.Move)
+}
+
+// makeFolderFor creates the folders above a name in the home. A file that is in their way is moved aside.
+func (k *Keeper) makeFolderFor(name string, a *aside) error {
+	for above := filepath.Dir(name); above != "."; above = filepath.Dir(above) {
+		if at := filepath.Join(k.home, above); isReal(at) && !isFolder(at) {
+			if err := a.take(at, above); err != nil {
+				return err
+			}
+		}
+	}
+	return os.MkdirAll(filepath.Dir(filepath.Join(k.home, name)), 0o700)
 }
 
 func isSameFile(a, b string) bool {

@@ -100,6 +100,10 @@ type visit struct {
 
 	// Began tells what the program has written from what it was given.
 	Began time.Time `json:"began"`
+	// Home is where the home was, and so where the release's links lead.
+	Home string `json:"home,omitempty"`
+	// RanAtHomeSince says that version 0.2b has left the files here, and that the bot went on in the home.
+	RanAtHomeSince bool `json:"ran_at_home_since,omitempty"`
 	// Exclusive says that no other copy has run meanwhile.
 	Exclusive bool `json:"exclusive,omitempty"`
 	// Moved are the files and folders that were moved into the release, and Linked those that it has links to.
@@ -162,6 +166,15 @@ func (w written) covers(name string) bool {
 		}
 	}
 	return false
+}
+
+// listOf returns a list of names in which covers is quick, however many there are.
+func listOf(names []string) written {
+	w := make(written, len(names))
+	for _, name := range names {
+		w[name] = ""
+	}
+	return w
 }
 
 func load(dir, name string, record any) error {

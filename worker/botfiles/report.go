@@ -51,17 +51,19 @@ func (k *Keeper) locateWritten() map[string]string {
 		}
 	}
 	// newIn also finds the files that a running copy was given, although the program may only have read them.
-	maps.DeleteFunc(all, func(name, at string) bool {
-		return !w.covers(name) && slices.ContainsFunc(visits, func(v *visit) bool { return v.wasOnlyRead(name, at) })
-	})
+	for _, v := range visits {
+		moved := listOf(v.Moved)
+		maps.DeleteFunc(all, func(name, at string) bool {
+			return !w.covers(name) && moved.covers(name) && v.wasOnlyRead(at)
+		})
+	}
 	return all
 }
 
-// wasOnlyRead reports whether the file at a location was moved into the release, and is unchanged since.
-func (v *visit) wasOnlyRead(name, at string) bool {
+// wasOnlyRead reports whether the file at a location is unchanged since the visit began.
+func (v *visit) wasOnlyRead(at string) bool {
 	info, err := os.Lstat(at)
-	isUnchanged := err == nil && !info.ModTime().After(v.Began) && !hasFilledJournal(at)
-	return isUnchanged && fileset.Covers(v.Moved, name)
+	return err == nil && !info.ModTime().After(v.Began) && !hasFilledJournal(at)
 }
 
 // Conflicts returns the files that the bot has changed, and that a deploy would replace. current are the files of the

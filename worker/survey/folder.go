@@ -61,7 +61,7 @@ func (f *folder) add(parent string, entries []fs.DirEntry) (below []string) {
 			continue
 		}
 		switch {
-		case e.IsDir() && !isForeignFolder(e.Name()):
+		case e.IsDir() && !IsForeignFolder(e.Name()):
 			below = append(below, name)
 		case e.Type().IsRegular():
 			if info, err := e.Info(); err == nil {
@@ -100,12 +100,12 @@ func isUnreplicatedState(name string, replicated []string) bool {
 }
 
 // IsForeign reports whether an entry of the node's working directory has nothing to do with a running bot: it is a
-// folder of dependencies or of a tool, a socket, or one of botnode's or git's own files. at is its absolute path.
+// folder of dependencies, a cache, a socket, or one of botnode's or git's own files. at is its absolute path.
 func IsForeign(at string, info fs.FileInfo) bool {
 	name := info.Name()
 	switch info.Mode().Type() {
 	case fs.ModeDir:
-		return isForeignFolder(name) || slices.ContainsFunc(foreignMarks, func(mark string) bool {
+		return IsDependency(name) || isToolsOwn(name) || slices.ContainsFunc(foreignMarks, func(mark string) bool {
 			_, err := os.Lstat(filepath.Join(at, mark))
 			return err == nil
 		})

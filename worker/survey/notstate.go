@@ -45,8 +45,8 @@ func IsDependency(folderName string) bool {
 	return matchesRule("dependencies", folderName) || folderName == ".venv"
 }
 
-// isForeignFolder reports whether a folder with this name has neither the bot's code nor its state.
-func isForeignFolder(folderName string) bool {
+// IsForeignFolder reports whether a folder with this name has neither the bot's code nor its state.
+func IsForeignFolder(folderName string) bool {
 	if IsDependency(folderName) {
 		return true
 	}
@@ -57,7 +57,7 @@ func isForeignFolder(folderName string) bool {
 func mayBeState(name string) bool {
 	folders, file := path.Split(name)
 	for folderName := range strings.SplitSeq(folders, "/") {
-		if isForeignFolder(folderName) || matchesRule("scratch", folderName) {
+		if IsForeignFolder(folderName) || matchesRule("scratch", folderName) {
 			return false
 		}
 	}
