@@ -19,7 +19,7 @@ const (
 	ReleaseLive          = "live"      // serving
 	ReleaseReplaced      = "replaced"  // served earlier, until another release took over
 	ReleaseCancelled     = "cancelled" // another deploy came before this release served
-	ReleaseRefused       = "refused"   // deploying it would leave the bot's state files behind
+	ReleaseRefused       = "refused"   // deploying it would replace files that the bot has changed
 	ReleaseInstallFailed = "install_failed"
 	ReleaseStartFailed   = "start_failed"
 	ReleaseCrashed       = "crashed"
@@ -107,7 +107,7 @@ type DeployOptions struct {
 	// Install is a shell command that replaces the install command which the lock file implies. Build is a shell
 	// command that runs after the install. For both, nil keeps the command of the newest release, and "" removes it.
 	Install, Build *string
-	// LeaveFiles allows the deploy to leave state files of the running bot behind.
+	// LeaveFiles allows the deploy to replace files that the bot has changed.
 	LeaveFiles bool
 	// Wait limits how long the deploy waits for a quiet moment before it switches to the new release. nil uses the
 	// nodes' own limit, and 0 switches without waiting.
