@@ -40,9 +40,14 @@ func acceptsDeploys(b *fsm.Bot) error {
 
 func listSums(q *request) error {
 	var base fileset.Set
+	var current fsm.Release
 	out := api.ReleaseSums{Sums: []string{}, Paths: []string{}}
 	_, err := q.viewCommitted(func(b *fsm.Bot) error {
 		base, _ = b.Base(fsm.ToRelease)
+		current, _ = b.Releases.Get(b.Releases.Current)
+		for _, n := range b.WorkerNodes() {
+			out.StateFiles = append(out.StateFiles, n.StateFiles...)
+		}
 		out.Replicated = filelist.Paths(b)
 		out.Absent = filelist.Absent(b)
 		return acceptsDeploys(b)
@@ -53,6 +58,9 @@ func listSums(q *request) error {
 	for f := range base.All() {
 		out.Sums = append(out.Sums, f.Sum().String())
 		out.Paths = append(out.Paths, f.Path)
+	}
+	for f := range current.Set.All() {
+		out.CurrentPaths = append(out.CurrentPaths, f.Path)
 	}
 	return q.json(out)
 }
@@ -67,6 +75,7 @@ func (r releaseRoutes) deploy(q *request) error {
 		return err
 	}
 	var replicated []string
+	var current fsm.Release
 	number, err := r.store(q, upload{
 		cmd: fsm.WriteFiles{To: fsm.ToRelease, Release: info, Wait: wait}, maxBytes: fsm.MaxReleaseBytes,
 		admit: func(b *fsm.Bot, cmd *fsm.WriteFiles) (uint64, error) {
@@ -77,8 +86,12 @@ func (r releaseRoutes) deploy(q *request) error {
 				}
 			}
 			q.rememberCommands(&cmd.Release, &had)
+			current, _ = b.Releases.Get(b.Releases.Current)
 			replicated = filelist.Paths(b)
 			return 0, acceptsDeploys(b)
+		},
+		complete: func(set fileset.Set) (fileset.Set, error) {
+			return withKept(set, current.Set, q.URL.Query()["keep"])
 		},
 		check: func(set fileset.Set) error { return checkRelease(set, replicated) },
 	})
@@ -106,7 +119,7 @@ func (q *request) releaseInfo() (fsm.ReleaseInfo, error) {
 		Commit: query.Get("commit"), Install: query.Get("install"), Build: query.Get("build"),
 		By: q.sender(), At: time.Now().UnixMilli(),
 	}
-	if err := q.onlyParameters("id", "commit", "install", "build", "leave_files", "wait_ms"); err != nil {
+	if err := q.onlyParameters("id", "commit", "install", "build", "keep", "leave_files", "wait_ms"); err != nil {
 		return info, err
 	}
 	for name, most := range map[string]int{"commit": maxCommit, "install": maxShellCommand, "build": maxShellCommand} {
@@ -127,6 +140,18 @@ func (q *request) rememberCommands(info *fsm.ReleaseInfo, newest *fsm.Release) {
 	if !q.URL.Query().Has("build") {
 		info.Build = newest.Build
 	}
+}
+
+// withKept adds the files at some paths of the current release to a new release.
+func withKept(set, current fileset.Set, paths []string) (fileset.Set, error) {
+	kept := fileset.Changes{}
+	for _, path := range paths {
+		if kept[path] = current.Get(path); kept[path] == nil {
+			return set, errs.WithHint(fmt.Errorf("%w: the current release has no file %q to keep", errs.ErrConflict, path),
+				"another deploy came first; try again")
+		}
+	}
+	return set.With(kept), nil
 }
 
 func checkRelease(set fileset.Set, replicated []string) error {

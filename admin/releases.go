@@ -17,6 +17,8 @@ func listReleases(q *request) error {
 	// recognise and so can't hide.
 	trusted := q.needs(fsm.AdminDeploy) == nil || q.needs(fsm.AdminAll) == nil
 	out := api.ReleaseList{Releases: []api.Release{}}
+	var rules uint64
+	q.state.View(func(s *fsm.State) { rules = s.Rules })
 	_, err = q.viewFiles(func(b *fsm.Bot) error {
 		rs := &b.Releases
 		out.Revision = rs.Rev
@@ -25,6 +27,7 @@ func listReleases(q *request) error {
 		out.Previous = rs.Previous
 		out.Worker = serving(b)
 		out.OwnCode = b.HasOwnCode()
+		out.NoFallback = b.NoFallback(rules)
 		for _, r := range rs.List() {
 			out.Releases = append(out.Releases, describeRelease(&r))
 		}
@@ -67,6 +70,7 @@ func describeRelease(r *fsm.Release) api.Release {
 	return api.Release{
 		Number: r.Number, ID: r.ID, State: r.State.String(), Why: r.Why, Commit: r.Commit, By: r.By, CreatedMS: r.At,
 		Files: r.Set.Files(), SizeBytes: r.Set.Size(), HasInstall: r.Install != "", HasBuild: r.Build != "",
+		Crashes: r.Crashes,
 	}
 }
 

@@ -41,7 +41,9 @@ type upload struct {
 	// admit is called before the body is read. It may refuse the upload, or fill in more fields of the command. If the
 	// bot already has an upload with the same id, admit returns that upload's number, and otherwise 0.
 	admit func(*fsm.Bot, *fsm.WriteFiles) (uint64, error)
-	check func(fileset.Set) error
+	// complete, if set, adds files to those of the archive.
+	complete func(fileset.Set) (fileset.Set, error)
+	check    func(fileset.Set) error
 }
 
 // store reads the request's archive, checks it, and commits it. It returns the number of the new release, or of the
@@ -77,6 +79,9 @@ func (u uploader) store(q *request, up upload) (number uint64, err error) {
 		return number, nil
 	}
 	set, err := q.archive(base, up.maxBytes)
+	if err == nil && up.complete != nil {
+		set, err = up.complete(set)
+	}
 	if err == nil {
 		err = up.check(set)
 	}

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,10 +13,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/access"
 	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/filetar"
 	"github.com/botnode/botnode/internal/pack"
-	"github.com/botnode/botnode/internal/plural"
 )
 
 // deployCommands manage the code of a bot's worker.
@@ -79,7 +73,9 @@ func (a deployCommands) deploy() *cobra.Command {
 			"and then the worker restarts, at a moment when no menu, form or question is in use. " +
 			"A release that fails is rolled back. " +
 			"Needs a token with the deploy right.\n\n" +
-			"Left out are what .gitignore names, installed dependencies, .env, .env.* and the paths of --files.\n\n" +
+			"Left out are what git ignores, installed dependencies, .env, .env.* and the replicated files. " +
+			"A first deploy offers to send files such as .env and config.json as secrets, " +
+			"and to run the build script of package.json.\n\n" +
 			"Returns when the release serves. Exits with 4 if it fails to install, with 5 if it doesn't get ready, " +
 			"and with 6 if it keeps crashing during --watch. The deploy continues if the command is interrupted.",
 		Example: "  BOTNODE_ADMIN_TOKEN_FILE=deploy-token botnode deploy --build 'npm run build' --watch 1m",
@@ -92,6 +88,9 @@ func (a deployCommands) deploy() *cobra.Command {
 	fs.String("build", "",
 		"shell `COMMAND` to run after the install; '' for none (default: as in the last release)")
 	fs.StringArrayVar(&from.Include, "include", nil, "`PATH` in DIR to send although it is ignored; may be repeated")
+	secrets := fs.Bool("secrets", false,
+		"send ignored files such as .env and config.json as replicated files, unless the cluster has them; "+
+			"=false says no (default: a first deploy asks)")
 	fs.BoolVar(&o.LeaveFiles, "leave-files", false, "deploy even if state files of the running bot stay behind")
 	watch := fs.Duration("watch", 0, "how long to watch the release for crashes, at most until its trial ends")
 	addWaitFlags(fs)
@@ -110,7 +109,11 @@ func (a deployCommands) deploy() *cobra.Command {
 		}
 		r.warnOfOverlap(r.before.Worker.OverlapUnsafe)
 		o.Install, o.Build = r.shellCommands(fs)
-		if err := r.send(ctx, from, o); err != nil {
+		plan := deployPlan{printer: n.printer, answers: a.answers(), list: &r.list, options: &o}
+		if fs.Changed("secrets") {
+			plan.sendsSecrets = secrets
+		}
+		if err := r.deploy(ctx, from, &plan); err != nil {
 			return nil, err
 		}
 		r.restart.cure = "; `botnode rollback` goes back now"
@@ -118,13 +121,30 @@ func (a deployCommands) deploy() *cobra.Command {
 	})
 }
 
+// deploy reads a bot's folder, completes the plan, and only then sends the secrets and the release.
+func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPlan) error {
+	base, err := r.pack(ctx, from)
+	if err == nil {
+		plan.packed = r.packed
+		err = plan.decide(ctx)
+	}
+	if r.packed != nil {
+		r.showLeftOut(&base, plan.secrets)
+	}
+	if err != nil {
+		return err
+	}
+	r.begun = time.Now() // the user may have taken long to answer
+	if err := r.putSecrets(ctx, plan.secrets); err != nil {
+		return err
+	}
+	return r.send(ctx, &base, *plan.options)
+}
+
 // shellCommands returns the values of --install and --build, or nil for a flag that wasn't given. The new release then
 // inherits that command from the newest release, and shellCommands tells the user so.
 func (r *rollout) shellCommands(fs *pflag.FlagSet) (install, build *string) {
-	var last api.Release
-	if all := r.list.Releases; len(all) > 0 {
-		last = all[len(all)-1]
-	}
+	last := newestRelease(&r.list)
 	given := func(flag string, remembered bool) *string {
 		if fs.Changed(flag) {
 			return new(text(fs, flag))
@@ -135,74 +155,4 @@ func (r *rollout) shellCommands(fs *pflag.FlagSet) (install, build *string) {
 		return nil
 	}
 	return given("install", last.HasInstall), given("build", last.HasBuild)
-}
-
-// send uploads a folder as a new release.
-func (r *rollout) send(ctx context.Context, from pack.Options, o api.DeployOptions) error {
-	var base api.ReleaseSums
-	err := r.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
-		base, err = c.Releases().Sums(ctx)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	from.Replicated = base.Replicated
-	from.Absent = base.Absent
-	set, omitted, err := pack.Release(from)
-	for _, each := range omitted {
-		r.warnf("left out %s: %s\n", visible(each.Path), visible(r.withProgramName(each.Why)))
-	}
-	if err != nil {
-		return err
-	}
-	known := make(map[string]bool)
-	for _, sum := range base.Sums {
-		known[sum] = true
-	}
-	r.printf("sending %s\n", changesText(set, known))
-	if added := newFiles(set, slices.Sorted(slices.Values(base.Paths))); len(base.Paths) > 0 && len(added) > 0 {
-		r.printf("new in this release: %s\n", visible(fewPaths(added)))
-	}
-	r.id = rand.Uint64() | 1
-	o.ID = r.id
-	o.Commit = pack.Commit(ctx, from.Dir)
-	return r.upload(ctx, func(ctx context.Context, c *api.Client) (err error) {
-		archive := filetar.Stream(set, known)
-		defer func() { _ = archive.Close() }()
-		r.number, err = c.Releases().Deploy(ctx, archive, o)
-		return err
-	})
-}
-
-// changesText says how many files of set have to be uploaded, and their size. known holds the checksums of the files
-// that the cluster already has.
-func changesText(set fileset.Set, known map[string]bool) string {
-	var count int
-	var size int64
-	for f := range set.All() {
-		if f.Kind != fileset.Folder && !known[f.Sum().String()] {
-			count++
-			size += f.Size()
-		}
-	}
-	return fmt.Sprintf("%d of %s (%s)", count, plural.Of(set.Files(), "file"), bytesText(uint64(size)))
-}
-
-// newFiles returns the paths of the files in set that aren't in before. before must be sorted.
-func newFiles(set fileset.Set, before []string) (added []string) {
-	for f := range set.All() {
-		if _, had := slices.BinarySearch(before, f.Path); !had && f.Kind != fileset.Folder {
-			added = append(added, f.Path)
-		}
-	}
-	return added
-}
-
-func fewPaths(paths []string) string {
-	const few = 5
-	if len(paths) > few {
-		return fmt.Sprintf("%s and %d more", strings.Join(paths[:few], ", "), len(paths)-few)
-	}
-	return strings.Join(paths, ", ")
 }

@@ -43,21 +43,32 @@ func (h *deployHost) RoundTrip(r *http.Request) (*http.Response, error) {
 	return res, err
 }
 
+// withDeployToken creates the tokens, and leaves the one with the deploy right in use.
+func withDeployToken(w *workerBed) *deployBed {
+	b := &deployBed{workerBed: w, dir: w.TempDir(), deployHost: &deployHost{Host: w.host, uploads: map[string]bool{}}}
+	b.host = b.deployHost
+	b.run("deploy "+b.dir, 1, "create ops --right admin", "create deployer --right deploy")
+	b.run("admin-token create ops --right admin --out "+b.dir+"/ops", 0)
+	b.run("deploy "+b.dir, 1, "missing or invalid", "--right deploy")
+	b.as("ops")
+	b.run("deploy "+b.dir, 1, "which admin doesn't include", "--right deploy")
+	b.run("admin-token create ci --right deploy --out "+b.dir+"/ci", 0)
+	b.as("ci")
+	b.run("deploy "+b.dir, 1, "no node accepts deploys")
+	return b
+}
+
+func (b *deployBed) acceptDeploys(setup fsm.WorkerSetup) {
+	setup.Node = b.lab.Node("joe").Self()
+	setup.Supervisor = 1
+	setup.AcceptsDeploys = true
+	b.commit(&fsm.SetUpWorker{Bot: DefaultBot, WorkerSetup: setup})
+}
+
 func onDeployBed(t *testing.T, test func(*deployBed)) {
 	onWorkerBed(t, 0, func(w *workerBed) {
-		b := &deployBed{workerBed: w, dir: w.TempDir(), deployHost: &deployHost{Host: w.host, uploads: map[string]bool{}}}
-		b.host = b.deployHost
-		b.run("deploy "+b.dir, 1, "create ops --right admin", "create deployer --right deploy")
-		b.run("admin-token create ops --right admin --out "+b.dir+"/ops", 0)
-		b.run("deploy "+b.dir, 1, "missing or invalid", "--right deploy")
-		b.as("ops")
-		b.run("deploy "+b.dir, 1, "which admin doesn't include", "--right deploy")
-		b.run("admin-token create ci --right deploy --out "+b.dir+"/ci", 0)
-		b.as("ci")
-		b.run("deploy "+b.dir, 1, "no node accepts deploys")
-		b.commit(&fsm.SetUpWorker{Bot: DefaultBot, WorkerSetup: fsm.WorkerSetup{
-			Node: b.lab.Node("joe").Self(), Supervisor: 1, AcceptsDeploys: true, NeedsRelease: true, Paths: []string{"data"},
-		}})
+		b := withDeployToken(w)
+		b.acceptDeploys(fsm.WorkerSetup{NeedsRelease: true, Paths: []string{"data"}})
 		b.offer(1)
 		for _, name := range []string{"bot.js", "a.db", "a.db-wal", ".env"} {
 			b.must(os.WriteFile(filepath.Join(b.dir, name), []byte(name), 0o600))

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/internal/configfile"
 	"github.com/botnode/botnode/internal/envfile"
 )
 
@@ -15,15 +15,16 @@ import (
 // variables belong to the bot.
 const envFile = ".env"
 
-var (
-	// usualTokenNames are what bots call their token.
-	usualTokenNames = []string{"DISCORD_TOKEN", "DISCORD_BOT_TOKEN", "BOT_TOKEN", "CLIENT_TOKEN", "TOKEN"}
-	// tokenForm matches Discord's tokens. The first part is a decimal id in base64, which no JWT begins with.
-	tokenForm = regexp.MustCompile(`^[MNO][\w-]{22,27}\.[\w-]{6,7}\.[\w-]{27,}$`)
-)
+// usualTokenNames are what bots call their token.
+var usualTokenNames = []string{"DISCORD_TOKEN", "DISCORD_BOT_TOKEN", "BOT_TOKEN", "CLIENT_TOKEN", "TOKEN"}
 
-// workerToken looks for the bot's token where the worker's own program would: under a usual name in the environment, or
-// else in envFile. from says where the token was found. Errors never contain a variable's value.
+// errNoWorkerToken means that the bot's token is in none of the places where a worker's program would look.
+var errNoWorkerToken error = noTokenError{"no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or pass --token-file, " +
+	"or put DISCORD_TOKEN=... in ./" + envFile}
+
+// workerToken looks for the bot's token where the worker's own program would: under a usual name in the environment,
+// else in envFile, else in a file such as config.json. from says where the token was found. Errors never contain a
+// variable's value.
 func (e environ) workerToken() (token, from string, err error) {
 	vars := make(map[string]string)
 	for _, name := range usualTokenNames {
@@ -37,6 +38,9 @@ func (e environ) workerToken() (token, from string, err error) {
 	if vars, err = envfile.Read(envFile); err != nil {
 		return "", "", fmt.Errorf("can't look for the bot token: %w", err)
 	}
+	if len(tokenNames(vars)) == 0 {
+		return tokenInConfig()
+	}
 	return chooseToken(vars, envFile)
 }
 
@@ -45,8 +49,7 @@ func (e environ) workerToken() (token, from string, err error) {
 func chooseToken(vars map[string]string, source string) (token, from string, err error) {
 	names := tokenNames(vars)
 	if len(names) == 0 {
-		return "", "", noTokenError{"no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or pass --token-file, " +
-			"or put DISCORD_TOKEN=... in ./" + envFile}
+		return "", "", errNoWorkerToken
 	}
 	for _, name := range names {
 		from = name + " in " + source
@@ -91,5 +94,5 @@ func tokenNames(vars map[string]string) []string {
 
 func hasTokenForm(value string) bool {
 	token, _ := cleanToken(value) // "" after an error
-	return tokenForm.MatchString(token)
+	return configfile.IsToken(token)
 }

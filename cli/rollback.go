@@ -57,9 +57,8 @@ func rollbackTarget(list *api.ReleaseList, args []string) (uint64, error) {
 	} else if list.Previous != 0 && list.Previous < from { // any releases in between were rolled back
 		return list.Previous, nil
 	}
-	served := []string{api.ReleaseTrial, api.ReleaseLive, api.ReleaseReplaced}
 	for _, r := range slices.Backward(list.Releases) {
-		usable := slices.Contains(served, r.State) || r.Number == list.Next
+		usable := hasServed(r) || r.Number == list.Next
 		if r.Number < from && usable {
 			return r.Number, nil
 		}
@@ -97,6 +96,19 @@ func findRelease(list *api.ReleaseList, number uint64) api.Release {
 		return list.Releases[i]
 	}
 	return api.Release{Number: number}
+}
+
+// newestRelease returns the release of the last deploy, or the zero value.
+func newestRelease(list *api.ReleaseList) api.Release {
+	if len(list.Releases) == 0 {
+		return api.Release{}
+	}
+	return list.Releases[len(list.Releases)-1]
+}
+
+// hasServed reports whether a release serves, or has served until another took its place.
+func hasServed(r api.Release) bool {
+	return r.State == api.ReleaseTrial || r.State == api.ReleaseLive || r.State == api.ReleaseReplaced
 }
 
 func releaseTitle(r api.Release) string {

@@ -1,13 +1,16 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/pack"
 	"github.com/botnode/botnode/internal/pause"
 )
 
@@ -25,6 +28,8 @@ const (
 	// startCrashes is the number of crashes after which a command stops waiting for the worker to start, in cases where
 	// the cluster has nothing to roll back to. A single crash isn't enough, because it may be the death of a node.
 	startCrashes = 2
+	// startingWait is how long a command waits for a node that may have just started.
+	startingWait = 5 * time.Second
 
 	hintWorkerOutput = "the worker's output is in the log of the node that started it"
 )
@@ -52,6 +57,7 @@ type rollout struct {
 	installs     installLog
 	restart      restartProgress
 	begun        time.Time
+	packed       *pack.Packed // the folder that is deployed; nil in a rollback
 }
 
 // rolloutResult is the output of `deploy --json` and `rollback --json`.
@@ -64,22 +70,38 @@ type rolloutResult struct {
 func newRollout(ctx context.Context, n *anyNode) (*rollout, error) {
 	r := &rollout{anyNode: n, begun: time.Now(), installs: installLog{n.printer, map[string]api.NodeInstall{}}}
 	r.restart.printer = n.printer
-	err := r.until(ctx, func() bool { return true })
+	err := r.askStartingNode(ctx, isStarting, r.readList)
 	r.before = r.list
 	return r, err
+}
+
+// isStarting reports whether an error is the answer of a node that isn't ready for requests yet.
+func isStarting(err error) bool {
+	return errors.Is(err, errs.ErrNotReady) || errors.Is(err, errs.ErrNoQuorum)
+}
+
+// askStartingNode is like ask, but for up to startingWait it repeats a request whose error may pass.
+func (r *rollout) askStartingNode(ctx context.Context, mayPass func(error) bool, request nodeRequest) error {
+	for end := time.Now().Add(startingWait); ; {
+		err := r.ask(ctx, request)
+		if !mayPass(err) || time.Now().After(end) || pause.For(ctx, nextNodeAfter) != nil {
+			return err
+		}
+	}
+}
+
+func (r *rollout) readList(ctx context.Context, c *api.Client) error {
+	list, err := c.Releases().Progress(ctx, r.number)
+	if err == nil {
+		r.list = list
+	}
+	return err
 }
 
 // until polls the releases and shows the installs, until done returns true.
 func (r *rollout) until(ctx context.Context, done func() bool) error {
 	for {
-		err := r.ask(ctx, func(ctx context.Context, c *api.Client) error {
-			list, err := c.Releases().Progress(ctx, r.number)
-			if err == nil {
-				r.list = list
-			}
-			return err
-		})
-		if err != nil {
+		if err := r.ask(ctx, r.readList); err != nil {
 			return err
 		}
 		r.installs.show(r.list.Installs)
@@ -118,6 +140,11 @@ func (r *rollout) is(state string) bool { return r.release().State == state }
 // serves reports whether the release's state says that it serves, whether or not a process is running right now.
 func (r *rollout) serves() bool { return r.is(api.ReleaseTrial) || r.is(api.ReleaseLive) }
 
+// staysDespiteCrashes reports whether the release has failed its trial, but has nothing to be rolled back to.
+func (r *rollout) staysDespiteCrashes() bool {
+	return r.is(api.ReleaseTrial) && r.release().Crashes >= fsm.TrialCrashes
+}
+
 func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) {
 	if err := r.awaitStart(ctx); err != nil {
 		return nil, err
@@ -125,7 +152,8 @@ func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) 
 	if watch > 0 && r.is(api.ReleaseTrial) {
 		r.printf("watching it for up to %s\n", durationText(watch))
 		end := time.Now().Add(watch)
-		if err := r.until(ctx, func() bool { return !r.is(api.ReleaseTrial) || time.Now().After(end) }); err != nil {
+		over := func() bool { return !r.is(api.ReleaseTrial) || r.staysDespiteCrashes() || time.Now().After(end) }
+		if err := r.until(ctx, over); err != nil {
 			return nil, err
 		}
 	}
@@ -135,7 +163,7 @@ func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) 
 
 func (r *rollout) awaitStart(ctx context.Context) error {
 	told := ""
-	hasServed := r.before.Worker.Where != "" || r.before.Current != 0 // before a first deploy, no users are waiting
+	usersWait := r.before.Worker.Where != "" || r.before.Current != 0 // before a first deploy, no users are waiting
 	err := r.until(ctx, func() bool {
 		now := r.release()
 		waits := now.State == api.ReleaseInstalling || now.State == api.ReleaseStarting
@@ -148,7 +176,7 @@ func (r *rollout) awaitStart(ctx context.Context) error {
 		keepsCrashing := r.list.Worker.Crashes >= r.before.Worker.Crashes+startCrashes
 		awaitsProcess := r.serves() && r.list.Worker.Where == "" && !keepsCrashing
 		starting := now.State == api.ReleaseStarting || awaitsProcess
-		if starting && hasServed {
+		if starting && usersWait {
 			r.restart.show(r.list.Worker.Restart)
 		}
 		return !waits && !awaitsProcess
@@ -163,6 +191,12 @@ func (r *rollout) awaitStart(ctx context.Context) error {
 func (r *rollout) outcome(ctx context.Context) error {
 	failure, failed := deployFailures[r.release().State]
 	switch {
+	case r.staysDespiteCrashes():
+		err := fmt.Errorf("%s keeps crashing: %s\nit isn't rolled back, because %s",
+			releaseTitle(r.release()), r.list.Worker.Why, cmp.Or(r.list.NoFallback, "no node could run the older code"))
+		return errs.WithHint(codedError{err, exitCrashed}, cmp.Or(r.missedHint(), hintWorkerOutput))
+	case r.is(api.ReleaseTrial) && r.list.NoFallback != "":
+		r.printf("it isn't rolled back if it keeps crashing, because %s\n", visible(r.list.NoFallback))
 	case r.is(api.ReleaseTrial):
 		r.printf("it is rolled back if it keeps crashing in its first minutes\n")
 	case r.is(api.ReleaseReplaced):
@@ -183,5 +217,5 @@ func (r *rollout) outcome(ctx context.Context) error {
 	})
 	now := r.release()
 	text := fmt.Sprintf("%s %s: %s\n%s", releaseTitle(now), failure.what, now.Why, servingText(&r.list))
-	return errs.WithHint(codedError{errors.New(text), failure.code}, failure.hint)
+	return errs.WithHint(codedError{errors.New(text), failure.code}, cmp.Or(r.missedHint(), failure.hint))
 }

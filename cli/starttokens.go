@@ -98,6 +98,10 @@ func startsWithoutToken(o *node.Options) bool {
 // tokenOfWorker returns the token that the worker's own program would use.
 func (a *starter) tokenOfWorker(c *startConfig) (string, error) {
 	token, from, err := a.env.workerToken()
+	// A value of another form may be a template's placeholder. So it is tried only by a node that has no other source.
+	if errors.Is(err, errNoToken) && !mayHaveKeys(&c.node) {
+		token, from, err = tokenNamedInConfig()
+	}
 	switch {
 	case err == nil:
 		c.notes = append(c.notes, "found the bot token: "+from)

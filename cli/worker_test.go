@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/admin/api"
@@ -27,6 +29,7 @@ type workerBed struct {
 	lab  *lab.Lab
 	host Host
 	addr string
+	log  *observer.ObservedLogs // the node's warnings
 }
 
 var theWorker = fsm.ConsumerRef{Bot: DefaultBot, Consumer: fsm.WorkerConsumer}
@@ -35,11 +38,13 @@ var theWorker = fsm.ConsumerRef{Bot: DefaultBot, Consumer: fsm.WorkerConsumer}
 func onWorkerBed(t *testing.T, holdRules uint64, test func(*workerBed)) {
 	t.Helper()
 	simtest.Run(t, func(t *testing.T) {
-		b := &workerBed{T: t}
+		core, log := observer.New(zap.WarnLevel)
+		b := &workerBed{T: t, log: log}
 		b.lab, b.ctx = labtest.Settled(t, lab.Options{
 			Discord: sim.Options{Latency: -1},
 			Program: func(string) node.Program { return node.Program{Intents: discord.IntentsDefault} },
 			Tune:    func(_ string, o *node.Options) { o.HoldRules = holdRules },
+			Logger:  func(string) *zap.Logger { return zap.New(core) },
 		}, "joe")
 		host := b.lab.Net().Host()
 		o := admin.ServerOptions{Listener: simtest.Listen(t, host), Backend: b.lab.Node("joe").Admin()}

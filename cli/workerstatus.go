@@ -93,6 +93,9 @@ func workerFacts(s style, w *api.Worker) (lines []painted) {
 			lines = append(lines, visible(r.String()+": "+r.State))
 		}
 	}
+	if w.Release != nil && w.NoFallback != "" {
+		lines = append(lines, s.yellow(w.Release.String()+" can't be rolled back by itself: "+w.NoFallback))
+	}
 	if r := w.RolledBack; r != nil {
 		lines = append(lines, s.yellow(r.String()+": "+r.State+", rolled back"))
 	}

@@ -113,7 +113,7 @@ func TestStatusFollowsReleases(t *testing.T) {
 		b.installed(2, 1)
 		b.commit(&fsm.UpdateCopy{ConsumerRef: theWorker, ID: 2, State: fsm.CopyGone, Why: "hi\x1b", Failed: true})
 		b.wantProblems("worker_rolled_back")
-		b.run("status --check", 0, `release 2 .* didn't get ready, and was rolled back: joe: hi\\`)
+		b.run("status --check", 0, `release 2 .* didn't get ready, and was rolled back to release 1 .*: joe: hi\\`)
 		b.happened("deployed abc1; deploy_failed abc2 start_failed joe: hi\x1b")
 		b.run("forget --user 1586140739522265089 --yes", 0)
 		b.happened("deploy_failed abc2 start_failed")

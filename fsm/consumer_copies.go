@@ -209,7 +209,7 @@ func (c *UpdateCopy) apply(s *State) Result {
 			cp.State = CopyDraining
 			cp.DrainLimit = b.LastPos
 		case c.State == CopyStopping || c.State == CopyGone:
-			c.stop(b, consumer, cp)
+			c.stop(s, b, consumer, cp)
 		default:
 			return refused("invalid worker state transition from " + cp.State.String() + " to " + c.State.String())
 		}
@@ -218,7 +218,7 @@ func (c *UpdateCopy) apply(s *State) Result {
 }
 
 // stop moves a copy to CopyStopping or CopyGone, and records the crash if the command reports one.
-func (c *UpdateCopy) stop(b *Bot, consumer *Consumer, cp *Copy) {
+func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 	why := shorten(c.Why)
 	supervisor := cp.Supervisor
 	running := cp.isRunning()
@@ -226,7 +226,7 @@ func (c *UpdateCopy) stop(b *Bot, consumer *Consumer, cp *Copy) {
 	switch {
 	case why != "" && running:
 		consumer.crash(cp, why)
-		if b.blameRelease(consumer, cp, c.Failed) {
+		if b.blameRelease(s, consumer, cp, c.Failed) {
 			dropOffers = false // the release was at fault, not the supervisor
 		} else if consumer.Name != WorkerConsumer || cp.Release == b.Releases.Current {
 			b.countCrash(consumer, c.Suspects)

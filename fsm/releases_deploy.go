@@ -182,8 +182,34 @@ func (b *Bot) canRun(number uint64) bool {
 	return rs.find(number) != nil && !rs.hasFailed(number) && slices.ContainsFunc(b.WorkerNodes(), installs)
 }
 
+// NoFallback says why the current release wouldn't be rolled back if it kept crashing on trial. It returns "" if the
+// release would be, or isn't on trial. rules are those in force.
+func (b *Bot) NoFallback(rules uint64) string {
+	if !b.Releases.OnTrial(b.Releases.Current) {
+		return ""
+	}
+	return b.whyNoFallback(rules)
+}
+
+func (b *Bot) whyNoFallback(rules uint64) string {
+	previous := b.Releases.Previous
+	if !b.canRun(previous) {
+		return "no node can run the code that came before it"
+	}
+	if previous != 0 || rules < rulesFallback {
+		return ""
+	}
+	// Nothing brings the code of one node's folder to the others, so the bot would depend on that node alone.
+	for _, n := range b.WorkerNodes() {
+		if n.NeedsRelease {
+			return "node " + n.Node.ID + " has no program in its own folder"
+		}
+	}
+	return ""
+}
+
 // blameRelease counts a copy's crash against the copy's release, and reports whether the release is rolled back now.
-func (b *Bot) blameRelease(c *Consumer, cp *Copy, failed bool) bool {
+func (b *Bot) blameRelease(s *State, c *Consumer, cp *Copy, failed bool) bool {
 	r := b.Releases.find(cp.Release)
 	if r == nil {
 		return false
@@ -201,7 +227,7 @@ func (b *Bot) blameRelease(c *Consumer, cp *Copy, failed bool) bool {
 		return true
 	case r.State == ReleaseTrial:
 		r.Crashes++
-		if r.Crashes >= TrialCrashes && b.canRun(b.Releases.Previous) {
+		if r.Crashes >= TrialCrashes && b.whyNoFallback(s.Rules) == "" {
 			b.rollBack(ReleaseCrashed, c.Why)
 			return true
 		}

@@ -88,6 +88,32 @@ func TestNoRollbackToWhatNoNodeCanRun(t *testing.T) {
 	})
 }
 
+func TestNoRollbackToTheCodeOfOneNode(t *testing.T) {
+	own := WorkerSetup{AcceptsDeploys: true}
+	for name, c := range map[string]struct {
+		rules     uint64
+		atMike    WorkerSetup
+		want, why string
+	}{
+		"mike's folder is empty": {rulesFallback, emptyFolder, "trial", "node mike has no program in its own folder"},
+		"both have the code":     {rulesFallback, own, "crashed", ""},
+		"under older rules":      {rulesFallback - 1, emptyFolder, "crashed", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := setup(t)
+			b.must(&Rules{N: c.rules}, setUp(joe, own), setUp(mike, c.atMike))
+			b.deploy()
+			b.install(1, InstallDone, joe, mike)
+			b.must(offer(1, joe))
+			b.crashActive(TrialCrashes)
+			b.wantReleases(c.want)
+			if why := b.bot().NoFallback(c.rules); why != c.why {
+				t.Errorf("%q, want %q", why, c.why)
+			}
+		})
+	}
+}
+
 func TestOneNodeDoesNotHoldUpARollback(t *testing.T) {
 	for name, c := range map[string]struct {
 		atMike, atJoe InstallState

@@ -120,6 +120,7 @@ const (
 	rulesFiles    = 8 // a worker's files and releases, and AdminDeploy
 
 	rulesFindings  = 9 // what the add-ons of copies have seen
+	rulesFallback  = 9 // a trial goes back to the code in the nodes' own folders only if every node has such code
 	rulesStepNames = 9 // the requests inside a step are named by it
 )
 

@@ -35,9 +35,11 @@ type ReleaseList struct {
 	// Previous is the release that served before Current. It is 0 if there is none, and after an automatic rollback.
 	Previous uint64 `json:"previous"`
 	// OwnCode is set if a node, or a host with `botnode run`, has a program in its own folder.
-	OwnCode  bool      `json:"own_code"`
-	Worker   Serving   `json:"worker"`
-	Releases []Release `json:"releases"` // the oldest first
+	OwnCode bool `json:"own_code"`
+	// NoFallback says why a release on trial wouldn't be rolled back if it kept crashing, or is "".
+	NoFallback string    `json:"no_fallback,omitempty"`
+	Worker     Serving   `json:"worker"`
+	Releases   []Release `json:"releases"` // the oldest first
 	// Installs has the progress of the release that ReleaseClient.Progress asked for, on each living node that has the
 	// worker's command.
 	Installs []NodeInstall `json:"installs,omitempty"`
@@ -76,6 +78,8 @@ type Release struct {
 	// aren't shown, because they may contain a password.
 	HasInstall bool `json:"has_install"`
 	HasBuild   bool `json:"has_build"`
+	// Crashes counts the crashes of a release that is on trial.
+	Crashes uint64 `json:"crashes,omitempty"`
 }
 
 // NodeInstall is the progress of installing a release on one node.
@@ -96,6 +100,10 @@ type ReleaseSums struct {
 	Replicated []string `json:"replicated"` // the paths of --files
 	Absent     []string `json:"absent"`     // the paths in Replicated under which the cluster has no file
 	Paths      []string `json:"paths"`      // the paths of the newest release's files
+	// CurrentPaths are the paths of the current release's files, which DeployOptions.Keep may name.
+	CurrentPaths []string `json:"current_paths,omitempty"`
+	// StateFiles are the files that the nodes have seen the bot write, and that aren't replicated.
+	StateFiles []string `json:"state_files,omitempty"`
 }
 
 // DeployOptions describe a new release.
@@ -107,6 +115,8 @@ type DeployOptions struct {
 	// Install is a shell command that replaces the install command which the lock file implies. Build is a shell
 	// command that runs after the install. For both, nil keeps the command of the newest release, and "" removes it.
 	Install, Build *string
+	// Keep are the paths of files that the new release takes from the current release.
+	Keep []string
 	// LeaveFiles allows the deploy to leave state files of the running bot behind.
 	LeaveFiles bool
 	// Wait limits how long the deploy waits for a quiet moment before it switches to the new release. nil uses the
@@ -144,6 +154,9 @@ func (r ReleaseClient) Deploy(ctx context.Context, archive io.Reader, o DeployOp
 		if command != nil {
 			q.Set(name, *command)
 		}
+	}
+	for _, path := range o.Keep {
+		q.Add("keep", path)
 	}
 	if o.Wait != nil {
 		q.Set("wait_ms", strconv.FormatInt(o.Wait.Milliseconds(), 10))

@@ -77,6 +77,8 @@ type Worker struct {
 	Release     *WorkerRelease `json:"release,omitempty"`
 	NextRelease *WorkerRelease `json:"next_release,omitempty"`
 	RolledBack  *WorkerRelease `json:"rolled_back,omitempty"`
+	// NoFallback is as in ReleaseList.
+	NoFallback string `json:"no_fallback,omitempty"`
 	// Files is nil if the cluster has no replicated files of the worker.
 	Files *WorkerFiles `json:"files,omitempty"`
 	// Folders has an item for each living node with the worker's command.

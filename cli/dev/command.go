@@ -38,7 +38,7 @@ terminal there is no prompt, and the exit code is 1 if a line was rejected or a 
     printf '!ping\n' | botnode dev
 
 To run an unmodified discord.js or discord.py bot, put its command after --. Its output goes to
-standard error.
+standard error. Only Discord is simulated: the bot reads and writes its real files and databases.
 
     botnode dev -- node bot.js
 
@@ -134,6 +134,9 @@ type Options struct {
 // Run runs the bot until the input ends, the user quits, or ctx ends.
 func Run(ctx context.Context, o Options) error {
 	o.dir = worker.WorkingDir()
+	if len(o.Command) > 0 {
+		_, _ = fmt.Fprintln(o.Stderr, "note: only Discord is simulated; the bot writes to its real files and databases")
+	}
 	s, err := start(ctx, o)
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)

@@ -61,6 +61,13 @@ func TestAListenerThatThrowsFailsAScript(t *testing.T) {
 	}
 }
 
+func TestDevSaysThatFilesAreReal(t *testing.T) {
+	t.Parallel()
+	if _, errs, _ := withWorker(t, "", "false"); !strings.Contains(errs, "the bot writes to its real files") {
+		t.Error(errs)
+	}
+}
+
 func TestAWorkerThatDoesntStart(t *testing.T) {
 	t.Parallel()
 	_, _, err := withWorker(t, "", "sh", "-c", "echo no database >&2; exit 3")

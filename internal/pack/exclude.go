@@ -24,7 +24,7 @@ const (
 
 // localNames are the names of files and folders that belong to one machine. They are left out at any depth.
 var localNames = []string{
-	".git", "node_modules", ".venv", "__pycache__", "botnode-data", "botnode-releases", "botnode-aside",
+	".git", "node_modules", ".venv", "__pycache__", "botnode-data", releasesDir, "botnode-aside",
 }
 
 // credential matches what --out writes for an admin token, a join token or a backup key.
@@ -40,8 +40,10 @@ func (p *packer) excluded(name string, info fs.FileInfo) string {
 		return whyAbsent(name)
 	case fileset.Covers(p.Replicated, name):
 		return "the nodes have it in --files, so only `botnode files put " + name + "` replaces it"
+	case fileset.Covers(p.Written, name):
+		return "the bot has written it"
 	case info.Name() == dotEnv:
-		return "for secrets, start the nodes with `--files " + name + "`, and run `botnode files put " + name + "`"
+		return "it may have secrets; `botnode files put " + name + "` sends it"
 	case !info.IsDir() && isEnvVariant(info.Name()) && !slices.Contains(p.Include, name):
 		return "it may have secrets; `botnode files put .env --from " + name + "` sends it as .env, and `--include " +
 			name + "` as code"

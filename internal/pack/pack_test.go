@@ -48,6 +48,21 @@ func names(set fileset.Set) string {
 	return strings.Join(all, " ")
 }
 
+func packed(t *testing.T, o Options) *Packed {
+	t.Helper()
+	o.MaxBytes = 1 << 20
+	r, err := Release(t.Context(), o)
+	must(t, err)
+	return r
+}
+
+func wantText(t *testing.T, got, want string) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
 func TestRelease(t *testing.T) {
 	for _, tt := range []struct {
 		name, dir      string
@@ -85,15 +100,15 @@ func TestRelease(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := filepath.Join(folder(t, tt.files...), tt.dir)
 			must(t, syscall.Mkfifo(filepath.Join(dir, "pipe"), 0o600))
-			set, _, err := Release(Options{
+			r, err := Release(t.Context(), Options{
 				Dir: dir, Include: tt.include, Replicated: []string{"data", "bot.db"}, TokenFile: dir + "/token",
 				MaxBytes: 1 << 20,
 			})
 			if tt.refused != "" && err != nil && strings.Contains(err.Error(), tt.refused) {
 				return
 			}
-			if err != nil || tt.refused != "" || names(set) != tt.want {
-				t.Errorf("%q, %v; want %q", names(set), err, tt.want+tt.refused)
+			if err != nil || tt.refused != "" || names(r.Set) != tt.want {
+				t.Errorf("%q, %v; want %q", names(r.Set), err, tt.want+tt.refused)
 			}
 		})
 	}
@@ -101,13 +116,13 @@ func TestRelease(t *testing.T) {
 
 func TestDataThatTheClusterLacksIsNamed(t *testing.T) {
 	absent := []string{".env", "data", "var/db", "var/none"}
-	_, omitted, err := Release(Options{
+	r, err := Release(t.Context(), Options{
 		Dir: folder(t, ".gitignore=data/\nvar\nhad", ".env", "data/a", "var/db", "had"), MaxBytes: 1 << 20,
 		Replicated: append([]string{"had"}, absent...), Absent: absent,
 	})
 	must(t, err)
-	if !slices.EqualFunc(omitted, absent[:3], func(o Omission, name string) bool { return o.Why == whyAbsent(name) }) {
-		t.Error(omitted)
+	if !slices.EqualFunc(r.Omitted, absent[:3], func(o Omission, name string) bool { return o.Why == whyAbsent(name) }) {
+		t.Error(r.Omitted)
 	}
 }
 
@@ -116,6 +131,7 @@ func git(t *testing.T, dir string, args ...string) string {
 		t.Skip(err)
 	}
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	args = append([]string{"-C", dir, "-c", "user.name=a", "-c", "user.email=a@example.org"}, args...)
 	out, err := exec.CommandContext(t.Context(), "git", args...).Output()
 	must(t, err)
@@ -133,9 +149,8 @@ func TestIgnoresAsGitDoes(t *testing.T) {
 		must(t, os.WriteFile(dir+"/.gitignore", []byte(rules), 0o644))
 		want := strings.Split(git(t, dir, "ls-files", "-zo", "--exclude-per-directory=.gitignore"), "\x00")
 		want = slices.DeleteFunc(want, func(s string) bool { return s == "" || strings.HasSuffix(s, ".gitignore") })
-		set, _, err := Release(Options{Dir: dir, MaxBytes: 1 << 20})
-		if err != nil || names(set) != strings.Join(want, " ") {
-			t.Errorf("%q: %s, %v; git has %s", rules, names(set), err, want)
+		if got := names(packed(t, Options{Dir: dir}).Set); got != strings.Join(want, " ") {
+			t.Errorf("%q: %s; git has %s", rules, got, want)
 		}
 	}
 }

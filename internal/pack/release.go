@@ -4,6 +4,7 @@
 package pack
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,6 +27,8 @@ type Options struct {
 	Replicated []string
 	// Absent are those of the Replicated paths in which the cluster has no file yet.
 	Absent []string
+	// StateFiles are the files that the nodes have seen the bot write. They count only in a node's working directory.
+	StateFiles []string
 	// TokenFile is the file with the admin token in use, or "".
 	TokenFile string
 	MaxBytes  int64
@@ -34,35 +37,63 @@ type Options struct {
 // Omission is a path that was left out, and that the user may expect in the release.
 type Omission struct{ Path, Why string }
 
-// Release reads a bot's code, without what .gitignore names and what is never deployed, such as secrets. The set is in
-// memory, so that a repeated upload sends the same bytes.
-func Release(o Options) (fileset.Set, []Omission, error) {
-	p := packer{Options: o, budget: filetar.Budget{MaxBytes: o.MaxBytes}, files: fileset.Changes{}}
-	if err := p.open(); err != nil {
-		return fileset.Set{}, nil, err
-	}
-	if err := p.addFolder(".", false); err != nil {
-		return fileset.Set{}, nil, err
-	}
-	set := fileset.Set{}.With(p.files)
-	if set.Size() == 0 {
-		return set, p.omitted, fmt.Errorf("%s has no code to deploy; check the folder and .gitignore", p.Dir)
-	}
-	return set, p.omitted, errors.Join(set.Check(), set.CheckLinks())
+// Packed is a bot's folder, divided into a release and the rest.
+type Packed struct {
+	Options
+	// Set is the release. It is in memory, so that a repeated upload sends the same bytes.
+	Set     fileset.Set
+	Omitted []Omission
+	// Ignored are the files and folders that were left out because git ignores them.
+	Ignored []string
+	// Written are the paths that the bot has written, if the folder is a node's working directory. They aren't in Set.
+	Written []string
+	// Notes say why the release may lack files that git tracks.
+	Notes []string
 }
+
+// Release reads a bot's code, without what git ignores and what is never deployed, such as secrets. Even after an
+// error, the result says what was left out.
+func Release(ctx context.Context, o Options) (*Packed, error) {
+	r := &Packed{Options: o}
+	p := packer{
+		Packed: r, tracked: map[string]bool{}, budget: filetar.Budget{MaxBytes: o.MaxBytes}, files: fileset.Changes{},
+	}
+	if err := p.open(ctx); err != nil {
+		return r, err
+	}
+	if err := p.addFolder(ctx, ".", false); err != nil {
+		return r, err
+	}
+	r.Set = fileset.Set{}.With(p.files)
+	if r.Set.Size() == 0 {
+		return r, fmt.Errorf("%s has no code to deploy; check the folder and .gitignore", r.Dir)
+	}
+	return r, errors.Join(r.Set.Check(), r.Set.CheckLinks())
+}
+
+// leftOut returns the paths of Omitted and Ignored.
+func (r *Packed) leftOut() (names []string) {
+	for _, each := range r.Omitted {
+		names = append(names, each.Path)
+	}
+	return append(names, r.Ignored...)
+}
+
+// local returns where a path of the release is on the disk.
+func (r *Packed) local(name string) string { return filepath.Join(r.Dir, filepath.FromSlash(name)) }
 
 // packer walks a bot's folder, and collects the files of a release.
 type packer struct {
-	Options
+	*Packed
 	token   fs.FileInfo // of TokenFile, or nil
 	ignores *ignores
+	tracked map[string]bool // the files that git tracks, and the folders above them
 	budget  filetar.Budget
 	files   fileset.Changes
-	omitted []Omission
 }
 
-// open checks the options, and reads the .gitignore files above the bot's folder.
-func (p *packer) open() (err error) {
+// open checks the options, and reads what git and a node know of the bot's folder.
+func (p *packer) open(ctx context.Context) (err error) {
 	if p.Dir, err = filepath.Abs(p.Dir); err != nil {
 		return err
 	}
@@ -85,8 +116,13 @@ func (p *packer) open() (err error) {
 		}
 	}
 	p.token, _ = os.Stat(p.TokenFile) // there may be no token file
-	p.ignores, err = parentIgnores(p.Dir)
-	return err
+	if p.ignores, err = parentIgnores(ctx, p.Dir); err != nil {
+		return err
+	}
+	if p.ignores.inRepository {
+		p.readTracked(ctx, ".")
+	}
+	return p.readWritten()
 }
 
 // CleanPath turns a path that a user has typed into the form that a fileset.Set has, and checks it.
@@ -95,22 +131,21 @@ func CleanPath(given string) (string, error) {
 	return clean, fileset.CheckPath(clean)
 }
 
-// local returns where a path of the release is on the disk.
-func (p *packer) local(name string) string { return filepath.Join(p.Dir, filepath.FromSlash(name)) }
-
 // addFolder adds what is in a folder. ignored says that a .gitignore names the folder. Such a folder is entered only to
-// find the paths of Include.
-func (p *packer) addFolder(dir string, ignored bool) error {
+// find the files that git tracks, and the paths of Include.
+func (p *packer) addFolder(ctx context.Context, dir string, ignored bool) error {
 	entries, err := os.ReadDir(p.local(dir))
 	if err != nil {
 		return err
 	}
-	if err := p.ignores.enter(p.local(dir), dir); err != nil {
+	if err := p.ignores.enter(ctx, p.local(dir), dir); err != nil {
 		return err
 	}
+	if dir != "." && isRepository(p.local(dir)) {
+		p.readTracked(ctx, dir)
+	}
 	for _, e := range entries {
-		name := path.Join(dir, e.Name())
-		if err := p.visit(name, e, ignored || p.ignores.match(name, e.IsDir())); err != nil {
+		if err := p.visit(ctx, path.Join(dir, e.Name()), ignored); err != nil {
 			return err
 		}
 	}
@@ -118,43 +153,63 @@ func (p *packer) addFolder(dir string, ignored bool) error {
 }
 
 // visit adds one entry of a folder, or notes why the entry is left out.
-func (p *packer) visit(name string, e fs.DirEntry, ignored bool) error {
-	// asked means that Include names this path, or a path below it.
-	asked := slices.ContainsFunc(p.Include, func(in string) bool { return fileset.Within(in, name) })
-	// The user is told that these are left out even if .gitignore names them, since the bot will miss them.
-	willBeMissed := name == dotEnv || slices.Contains(p.Absent, name)
-	if ignored && !asked && !fileset.Covers(p.Include, name) && !willBeMissed {
-		p.noteAbsentBelow(name)
+func (p *packer) visit(ctx context.Context, name string, inIgnoredFolder bool) error {
+	info, err := p.stat(name)
+	if errors.Is(err, fs.ErrNotExist) { // a bot that runs here has deleted it
 		return nil
 	}
-	info, err := e.Info()
 	if err != nil {
 		return err
 	}
-	switch why := p.excluded(name, info); {
+	ignored := inIgnoredFolder || p.ignores.match(name, info.IsDir())
+	// asked means that Include names this path, or a path below it.
+	asked := slices.ContainsFunc(p.Include, func(in string) bool { return fileset.Within(in, name) })
+	included := asked || fileset.Covers(p.Include, name)
+	// The user is told that these are left out even if .gitignore names them, since the bot will miss them.
+	willBeMissed := name == dotEnv || slices.Contains(p.Absent, name)
+	if ignored && !included && !p.tracked[name] && !willBeMissed {
+		p.noteIgnored(name, info)
+		return nil
+	}
+	why := p.excluded(name, info)
+	// A repository may have a blank config.json, which .gitignore names because each user fills in a token.
+	if why == "" && ignored && !included && hasToken(p.local(name)) {
+		why = "it has a Discord token, and .gitignore names it; `botnode files put " + name + "` sends it as a secret"
+	}
+	switch {
 	case why == "":
-		return p.add(name, info, ignored)
+		return p.add(ctx, name, info, ignored)
 	case asked:
 		return fmt.Errorf("--include: %s is never deployed: %s", name, why)
 	case why != whyLocal:
-		p.omitted = append(p.omitted, Omission{name, why})
+		p.Omitted = append(p.Omitted, Omission{name, why})
 	}
 	return nil
+}
+
+// noteIgnored notes a path that git ignores, unless the nodes have their own version of it.
+func (p *packer) noteIgnored(name string, info fs.FileInfo) {
+	p.noteAbsentBelow(name)
+	local := p.local(name)
+	ofNode := belongsToMachine(local, info) || isDataDir(local) || fileset.Covers(p.Written, name)
+	if !ofNode && !p.clusterHas(name) {
+		p.Ignored = append(p.Ignored, name)
+	}
 }
 
 // noteAbsentBelow notes an omission for each Absent path that exists in a folder which the walk doesn't enter.
 func (p *packer) noteAbsentBelow(dir string) {
 	for _, name := range p.Absent {
 		if fileset.Within(name, dir) && exists(p.local(name)) {
-			p.omitted = append(p.omitted, Omission{name, whyAbsent(name)})
+			p.Omitted = append(p.Omitted, Omission{name, whyAbsent(name)})
 		}
 	}
 }
 
 // add adds a file, or a folder with what is in it. A folder gets an entry of its own only if nothing in it was added.
-func (p *packer) add(name string, info fs.FileInfo, ignored bool) (err error) {
+func (p *packer) add(ctx context.Context, name string, info fs.FileInfo, ignored bool) (err error) {
 	if before := len(p.files); info.IsDir() {
-		if err := p.addFolder(name, ignored); err != nil || len(p.files) > before {
+		if err := p.addFolder(ctx, name, ignored); err != nil || len(p.files) > before {
 			return err
 		}
 	}

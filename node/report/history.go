@@ -31,8 +31,9 @@ type History struct {
 	// Scheduled has the schedules of this node's programs, by bot. Their times are those of Cluster.Clock.
 	Scheduled map[string][]protocol.Schedule
 
-	merged status.Timeline
-	copied sync.Map // by node, the status.Cursor up to which its series store is copied
+	merged    status.Timeline
+	rollbacks status.RollbackLog // belongs to noteWorkers
+	copied    sync.Map           // by node, the status.Cursor up to which its series store is copied
 }
 
 // Overview returns what the console shows: the status, and the records of all nodes that answer in
@@ -186,6 +187,7 @@ func (h *History) noteWorkers() {
 	h.State.View(func(s *fsm.State) {
 		for _, name := range s.BotNames() {
 			h.Recorder.WatchWorker(s.Bot(name), s.Generation)
+			h.rollbacks.Look(h.Log, s, s.Bot(name))
 		}
 	})
 }

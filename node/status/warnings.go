@@ -63,7 +63,8 @@ func (w *warningCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 		}
 		return ""
 	}
-	if text("code") == "" {
+	// A rollback has happenings of its own, which the timeline shows once and not for each node.
+	if code := text("code"); code == "" || code == "release_rolled_back" {
 		return nil
 	}
 	h := api.Happening{

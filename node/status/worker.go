@@ -115,6 +115,7 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 		w.Copies = append(w.Copies, describeCopy(s, b, &cp))
 	}
 	describeFiles(w, b)
+	w.NoFallback = b.NoFallback(s.Rules)
 	w.Overlap, w.OverlapWhy = overlap(c)
 	w.OverlapUnsafe = c.UnsafeOverlap()
 	w.Restart = restartstep.Of(c, now)

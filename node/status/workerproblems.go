@@ -83,7 +83,7 @@ func (f *finder) failedDeploy(w *api.Worker) {
 			how = "kept crashing"
 		}
 		f.add("worker_rolled_back", "see `botnode errors` or the node's log; fix the bot, then run `botnode deploy`",
-			"%s of bot %s %s, and was rolled back: %s", r, w.Bot, how, r.Why)
+			"%s of bot %s %s, and was rolled back to %s: %s", r, w.Bot, how, codeName(w.Release), r.Why)
 	}
 	// A rollback begins a version of its own. So after one, Failed is below Version, unless the code that was rolled
 	// back to has failed to start too.

@@ -7,11 +7,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/git-pkgs/gitignore"
 
@@ -23,18 +21,23 @@ type ignores struct {
 	rules *gitignore.Matcher
 	// prefix is the path of the bot's folder, as seen from the highest folder whose rules count.
 	prefix string
+	// inRepository says that the bot's folder is a repository, or is inside one.
+	inRepository bool
 }
 
-// parentIgnores reads the .gitignore files in the folders above dir, up to the root of its repository. Without a
-// repository it goes up to the root of the file system.
-func parentIgnores(dir string) (*ignores, error) {
+// parentIgnores reads the .gitignore files in the folders above dir, up to the root of its repository, and that
+// repository's other rules. Without a repository it goes up to the root of the file system.
+func parentIgnores(ctx context.Context, dir string) (*ignores, error) {
 	top := dir
 	var names []string
-	for !exists(filepath.Join(top, ".git")) && filepath.Dir(top) != top {
+	for !isRepository(top) && filepath.Dir(top) != top {
 		names = slices.Insert(names, 0, filepath.Base(top))
 		top = filepath.Dir(top)
 	}
-	g := &ignores{rules: gitignore.New(""), prefix: path.Join(names...)}
+	g := &ignores{rules: gitignore.New(""), prefix: path.Join(names...), inRepository: isRepository(top)}
+	if g.inRepository && top != dir {
+		g.rules.AddPatterns(withoutRulesFor(g.prefix, excludesOf(ctx, top)), "")
+	}
 	for i, name := range names {
 		text, err := readIgnore(top)
 		if err != nil {
@@ -60,11 +63,14 @@ func withoutRulesFor(dir string, text []byte) []byte {
 	return bytes.Join(slices.DeleteFunc(slices.Collect(bytes.Lines(text)), hides), nil)
 }
 
-// enter reads the .gitignore of a folder. local is the folder's path on the disk, and name its path in the release.
-func (g *ignores) enter(local, name string) error {
+// enter reads the rules of a folder. local is the folder's path on the disk, and name its path in the release.
+func (g *ignores) enter(ctx context.Context, local, name string) error {
 	text, err := readIgnore(local)
 	if name == "." {
 		name = ""
+	}
+	if isRepository(local) {
+		g.rules.AddPatterns(excludesOf(ctx, local), path.Join(g.prefix, name))
 	}
 	g.rules.AddPatterns(text, path.Join(g.prefix, name))
 	return err
@@ -85,21 +91,4 @@ func readIgnore(dir string) ([]byte, error) {
 		return nil, err
 	}
 	return io.ReadAll(textfile.Reader(bytes.NewReader(raw)))
-}
-
-// Commit returns git's commit of a folder, with "-dirty" if the folder differs from it. It is "" without git, a
-// repository or a commit.
-func Commit(ctx context.Context, dir string) string {
-	git := func(args ...string) ([]byte, error) {
-		return exec.CommandContext(ctx, "git", append([]string{"--no-optional-locks", "-C", dir}, args...)...).Output()
-	}
-	head, err := git("rev-parse", "--verify", "--short=12", "HEAD")
-	if err != nil {
-		return ""
-	}
-	commit := strings.TrimSpace(string(head))
-	if changes, err := git("status", "--porcelain", "--untracked-files=normal", "."); err != nil || len(changes) > 0 {
-		commit += "-dirty"
-	}
-	return commit
 }

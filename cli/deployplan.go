@@ -1,0 +1,209 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/pack"
+)
+
+// deployPlan decides, before anything is changed, what a deploy does besides sending the code: whether it builds, and
+// which files it sends as secrets.
+//
+// A first deploy asks the user. Without a terminal it names the flag instead, and refuses only if the bot would clearly
+// lack something: many scripts deploy a bot that runs from its sources, or that gets its secrets from the nodes.
+type deployPlan struct {
+	*printer
+	answers *bufio.Reader // nil without a terminal
+	packed  *pack.Packed
+	list    *api.ReleaseList
+	options *api.DeployOptions
+	// sendsSecrets is the value of --secrets, or nil if that flag wasn't given.
+	sendsSecrets *bool
+
+	secrets []string // the files to put among the replicated files
+}
+
+// answers returns where the user types, or nil without a terminal.
+func (a *caller) answers() *bufio.Reader {
+	if in, ok := a.stdin.(*os.File); ok && isTerminal(in) {
+		return bufio.NewReader(in)
+	}
+	return nil
+}
+
+// decide completes the plan, or says what to type. A script learns of all the flags that it needs at once.
+func (p *deployPlan) decide(ctx context.Context) error {
+	if !hasCommand(p.options.Install, newestRelease(p.list).HasInstall) {
+		if err := p.packed.CheckWorkspace(); err != nil {
+			return err
+		}
+	}
+	needs := slices.Concat(p.decideBuild(ctx), p.decideSecrets(ctx))
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if len(needs) > 0 {
+		return fmt.Errorf("%w: nothing was changed, because the bot would lack something:\n%s",
+			errs.ErrRefused, p.withProgramName(strings.Join(needs, "\n")))
+	}
+	return nil
+}
+
+// hasCommand reports whether a new release gets a command: the one that is given, or else the one that is remembered.
+func hasCommand(given *string, remembered bool) bool {
+	if given != nil {
+		return *given != ""
+	}
+	return remembered
+}
+
+// isFirstDeploy reports whether no release has served yet. So a deploy after a failed first one is a first one again.
+func isFirstDeploy(list *api.ReleaseList) bool {
+	return list.Current == 0 && !slices.ContainsFunc(list.Releases, hasServed)
+}
+
+// decideBuild sets the build command if the user wants it. It returns what a script has to be told before it may go on.
+func (p *deployPlan) decideBuild(ctx context.Context) (needs []string) {
+	build, found := p.packed.Build()
+	newest := newestRelease(p.list)
+	if !found || p.options.Build != nil || newest.HasBuild {
+		return nil
+	}
+	what := fmt.Sprintf("package.json has the build script `%s`", visible(build.Script))
+	cure := fmt.Sprintf("--build '%s' runs it on the nodes, and --build '' deploys without it", build.Command)
+	if build.Lacks != "" {
+		cure = fmt.Sprintf("without it the release has no %s; %s", visible(build.Lacks), cure)
+	}
+	// An install command may build too.
+	lacksOutput := build.Lacks != "" && !hasCommand(p.options.Install, newest.HasInstall)
+	if !isFirstDeploy(p.list) {
+		if lacksOutput {
+			p.warnf("%s: %s\n", what, cure)
+		}
+		return nil
+	}
+	switch yes, answered := p.ask(ctx, what+".\nRun it on the nodes, for this release and later ones?"); {
+	case yes:
+		p.options.Build = &build.Command
+	case !answered && lacksOutput:
+		return []string{what + ": " + cure}
+	case !answered:
+		p.warnf("%s: %s\n", what, cure)
+	}
+	return nil
+}
+
+// decideSecrets chooses the files to send as secrets. It returns what a script has to be told before it may go on.
+func (p *deployPlan) decideSecrets(ctx context.Context) (needs []string) {
+	files := p.packed.Secrets()
+	if p.sendsSecrets != nil {
+		if *p.sendsSecrets {
+			p.secrets = files
+		}
+		return nil
+	}
+	if len(files) == 0 || !isFirstDeploy(p.list) {
+		return nil
+	}
+	what := fmt.Sprintf("the bot may need %s, which a release leaves out", visible(strings.Join(files, ", ")))
+	question := what + ".\nSend as secrets, which all nodes and releases share?"
+	if p.list.OwnCode {
+		question += " A node's own version goes to botnode-aside."
+	}
+	yes, answered := p.ask(ctx, question)
+	if yes {
+		p.secrets = files
+	}
+	if answered {
+		return nil
+	}
+	const cure = "--secrets sends such files as replicated files, and --secrets=false deploys without them"
+	for _, name := range files {
+		if reader := p.packed.ReaderOf(name); reader != "" && !p.nodesMayHave(name) {
+			return []string{fmt.Sprintf("%s; %s reads %s: %s", what, visible(reader), visible(name), cure)}
+		}
+	}
+	p.warnf("%s: %s\n", what, cure)
+	return nil
+}
+
+// nodesMayHave reports whether a release may get a file that it lacks from a node's own folder, or from its commands.
+func (p *deployPlan) nodesMayHave(name string) bool {
+	makes := func(command *string) bool { return command != nil && strings.Contains(*command, name) }
+	replicated := slices.Contains(p.packed.Replicated, name)
+	fromFolder := p.list.OwnCode && (replicated || !pack.IsCode(name))
+	return fromFolder || makes(p.options.Install) || makes(p.options.Build)
+}
+
+// ask asks a question until the user answers yes or no. answered is false if there is no user.
+func (p *deployPlan) ask(ctx context.Context, question string) (yes, answered bool) {
+	for p.answers != nil {
+		p.printf("%s [y/n] ", question)
+		line, err := readLine(ctx, p.answers)
+		switch strings.ToLower(strings.TrimSpace(line)) {
+		case "y", "yes":
+			return true, true
+		case "n", "no":
+			return false, true
+		}
+		if err != nil { // /dev/null looks like a terminal
+			p.printf("\n")
+			p.answers = nil
+		}
+	}
+	return false, false
+}
+
+// readLine reads a line, unless ctx ends first. in can't be used after that.
+func readLine(ctx context.Context, in *bufio.Reader) (string, error) {
+	var line string
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		line, err = in.ReadString('\n')
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return line, err
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}
+
+// putSecrets adds files of the bot's folder to the replicated files, unless the cluster has one of them by now.
+func (r *rollout) putSecrets(ctx context.Context, names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	set, err := r.packed.Load(names)
+	if err != nil {
+		return err
+	}
+	var now api.FileList
+	err = r.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
+		now, err = c.Files().Sums(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if replaced := replacedBy(set, now.Files); len(replaced) > 0 {
+		return fmt.Errorf("%w: the cluster now has another version of %s; deploy again", errs.ErrRefused,
+			fewPaths(replaced))
+	}
+	r.printf("sending as secrets: %s\n", visible(strings.Join(names, ", ")))
+	if _, err := putFiles(ctx, r.anyNode, set); err != nil {
+		return err
+	}
+	r.packed.Replicated = append(r.packed.Replicated, names...)
+	r.packed.Absent = slices.DeleteFunc(r.packed.Absent, func(name string) bool { return slices.Contains(names, name) })
+	return nil
+}

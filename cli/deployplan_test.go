@@ -1,0 +1,154 @@
+package cli
+
+import (
+	"bufio"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// needyBot has a build script whose output it needs, and a config.json that git ignores.
+var needyBot = []string{
+	".gitignore=config.json\ndist", `config.json={"token": "@"}`, "src/a.ts=import config from '../config.json'",
+	`package.json={"main": "dist/a.js", "scripts": {"build": "tsc -p ."}}`,
+}
+
+func TestFirstDeployAsks(t *testing.T) {
+	dir := t.TempDir()
+	writeInto(t, dir, needyBot...)
+	packed, err := pack.Release(t.Context(), pack.Options{Dir: dir, MaxBytes: 1 << 20})
+	must(t, err)
+	served := api.ReleaseList{Releases: []api.Release{{State: api.ReleaseReplaced}}}
+	for _, tt := range []struct {
+		typed      string
+		list       api.ReleaseList
+		want, says string
+	}{
+		{typed: "y\r\nYes\n", want: "true [config.json] false", says: "script `tsc -p .`"},
+		{typed: "\nperhaps\nn\nno\n", want: "false [] false", says: "may need config.json"},
+		{typed: "", want: "false [] true"},
+		{typed: "y\n", list: api.ReleaseList{OwnCode: true}, want: "true [] false", says: "--secrets sends"},
+		{typed: "y\ny\n", list: served, want: "false [] false", says: "the release has no dist"},
+	} {
+		var out strings.Builder
+		p := deployPlan{
+			printer: newApp(Options{Stdout: &out, Stderr: &out}).printer, packed: packed, list: &tt.list,
+			answers: bufio.NewReader(strings.NewReader(tt.typed)), options: &api.DeployOptions{},
+		}
+		refused := p.decide(t.Context()) != nil
+		got := fmt.Sprint(p.options.Build != nil, p.secrets, refused)
+		if got != tt.want || !strings.Contains(out.String(), tt.says) {
+			t.Errorf("%q: %s, want %s and %q in:\n%s", tt.typed, got, tt.want, tt.says, &out)
+		}
+	}
+}
+
+// failsToStart has the next release installed, and its first process end with a reason.
+func (b *deployBed) failsToStart(id uint64, why string) func() {
+	return func() {
+		b.install(fsm.InstallDone)
+		b.offer(id)
+		b.awaitStart(id)
+		b.commit(&fsm.UpdateCopy{ConsumerRef: theWorker, ID: id, State: fsm.CopyGone, Why: why, Failed: true})
+	}
+}
+
+func TestAScriptIsToldTheFlags(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		writeInto(b.T, b.dir, needyBot...)
+		deploy := "deploy " + b.dir
+		b.run(deploy, 1, "nothing was changed", "--build 'npm run build'", "src/a.ts reads config.json: --secrets ")
+		b.run("releases", 0, "no releases")
+		b.during(b.failsToStart(1, "Error: Cannot find module '../config.json'"), deploy+" --build= --secrets=false", 5,
+			"git ignores: config.json", "lacks config.json; `botnode deploy --secrets`")
+		b.run("files list", 0, "0 files")
+	})
+}
+
+func TestDeployRefusesAMemberOfAWorkspace(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		writeInto(b.T, b.dir, `package.json={"workspaces": ["bot"]}`,
+			`bot/package.json={"dependencies": {"db": "workspace:*"}}`)
+		b.run("deploy "+b.dir+"/bot", 1, "bot is a member of the workspace")
+		b.during(b.serves(1, 0), "deploy "+b.dir+"/bot --install make", 0, "release 1 serves")
+	})
+}
+
+func TestDeployKeepsWhatTheBotHasRewritten(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		writeInto(b.T, b.dir, "games.json=seed", "levels.json=seed")
+		b.during(b.serves(1, 0), "deploy "+b.dir, 0)
+		writeInto(b.T, b.dir, "games.json=live", "levels.json=live", "new.png=live",
+			`botnode-releases/node-joe/written.json={"games.json": {}, "new.png": {}}`)
+		b.commit(&fsm.ReportFolder{
+			Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Folder: fsm.Folder{StateFiles: []string{"levels.json"}},
+		})
+		b.during(b.serves(2, 1), "deploy "+b.dir, 0, "left out new.png: the bot has written it")
+		b.await(func(bot *fsm.Bot) bool {
+			if all := bot.Releases.List(); all[0].Set.Sum() != all[1].Set.Sum() {
+				b.Error("the second release has files that the bot has written")
+			}
+			return true
+		})
+	})
+}
+
+func TestDeployWaitsForANodeThatHasJustStarted(t *testing.T) {
+	onWorkerBed(t, 0, func(w *workerBed) {
+		b := withDeployToken(w)
+		writeInto(b.T, b.dir, "bot.js=1")
+		b.during(func() {
+			time.Sleep(time.Second) // on the virtual clock
+			b.acceptDeploys(fsm.WorkerSetup{NeedsRelease: true})
+			b.serves(1, 0)()
+		}, "deploy "+b.dir, 0, "release 1 serves")
+	})
+}
+
+// failsItsTrial has the next release served by the offered copy 1, and by further copies, which all crash.
+func (b *deployBed) failsItsTrial() func() {
+	return func() {
+		b.serves(1, 0)()
+		for id := uint64(1); id <= fsm.TrialCrashes; id++ {
+			b.end(id, fsm.CopyGone, "killed")
+			b.offer(id + 1)
+			b.ready(id + 1)
+		}
+	}
+}
+
+func (b *deployBed) logs(text string) {
+	b.Helper()
+	wait.Until(b.T, "the log says: "+text, func() bool { return b.log.FilterMessageSnippet(text).Len() == 1 })
+}
+
+func TestTheEndOfAFirstTrialIsTold(t *testing.T) {
+	onWorkerBed(t, 0, func(w *workerBed) {
+		b := withDeployToken(w)
+		b.acceptDeploys(fsm.WorkerSetup{})
+		writeInto(b.T, b.dir, "bot.js=1")
+		const told = "rolled back to the code in the nodes' own folders"
+		b.during(b.failsItsTrial(), "deploy --watch 1m "+b.dir, 6, "own folders serves on joe")
+		b.logs(told)
+		b.run("status --check", 0, told)
+	})
+	onWorkerBed(t, 0, func(w *workerBed) {
+		b := withDeployToken(w)
+		b.acceptDeploys(fsm.WorkerSetup{})
+		writeInto(b.T, b.dir, "bot.js=1")
+		b.must(b.lab.Add(b.ctx, "mike"))
+		mike := b.lab.Node("mike")
+		emptyFolder := fsm.WorkerSetup{Node: mike.Self(), Supervisor: 2, AcceptsDeploys: true, NeedsRelease: true}
+		b.commit(&fsm.SetUpWorker{Bot: DefaultBot, WorkerSetup: emptyFolder})
+		const told = "isn't rolled back, because node mike has no program"
+		b.during(b.failsItsTrial(), "deploy --watch 1m "+b.dir, 6, told)
+		b.logs(told)
+		b.run("status", 0, "release 1 can't be rolled back by itself: node mike")
+	})
+}

@@ -1,0 +1,152 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/filetar"
+	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/internal/plural"
+)
+
+// pack reads a bot's folder into r.packed, and returns what the cluster has of its releases.
+func (r *rollout) pack(ctx context.Context, from pack.Options) (base api.ReleaseSums, err error) {
+	// A node that has just started has yet to tell the cluster that it accepts deploys.
+	refused := func(err error) bool { return errors.Is(err, errs.ErrRefused) }
+	err = r.askStartingNode(ctx, refused, func(ctx context.Context, c *api.Client) (err error) {
+		base, err = c.Releases().Sums(ctx)
+		return err
+	})
+	if err != nil {
+		return base, err
+	}
+	if err := r.ask(ctx, r.readList); err != nil { // the wait may have brought a node with code of its own
+		return base, err
+	}
+	from.Replicated = base.Replicated
+	from.Absent = base.Absent
+	from.StateFiles = base.StateFiles
+	r.packed, err = pack.Release(ctx, from)
+	return base, err
+}
+
+// showLeftOut says what the release lacks, apart from the secrets that are sent beside it.
+func (r *rollout) showLeftOut(base *api.ReleaseSums, secrets []string) {
+	for _, each := range r.packed.Omitted {
+		if !slices.Contains(secrets, each.Path) {
+			r.warnf("left out %s: %s\n", visible(each.Path), visible(r.withProgramName(each.Why)))
+		}
+	}
+	// A later deploy names only the ignored paths that are newly missing, as after a forgotten --include.
+	first := isFirstDeploy(&r.list)
+	var ignored []string
+	for _, name := range r.packed.Ignored {
+		wasSent := slices.ContainsFunc(base.Paths, func(path string) bool { return fileset.Within(path, name) })
+		worthTelling := first || wasSent
+		if worthTelling && !slices.Contains(secrets, name) {
+			ignored = append(ignored, name)
+		}
+	}
+	if len(ignored) > 0 {
+		r.warnf("left out what git ignores: %s; `--include PATH` sends it\n", visible(fewPaths(ignored)))
+	}
+	for _, note := range r.packed.Notes {
+		r.warnf("%s\n", visible(note))
+	}
+}
+
+// send uploads r.packed as a new release.
+func (r *rollout) send(ctx context.Context, base *api.ReleaseSums, o api.DeployOptions) error {
+	set := r.packed.Set
+	known := make(map[string]bool)
+	for _, sum := range base.Sums {
+		known[sum] = true
+	}
+	r.printf("sending %s\n", changesText(set, known))
+	if added := newFiles(set, slices.Sorted(slices.Values(base.Paths))); len(base.Paths) > 0 && len(added) > 0 {
+		r.printf("new in this release: %s\n", visible(fewPaths(added)))
+	}
+	for _, path := range base.CurrentPaths {
+		if fileset.Covers(r.packed.Written, path) && !fileset.Covers(base.Replicated, path) {
+			o.Keep = append(o.Keep, path)
+		}
+	}
+	r.id = rand.Uint64() | 1
+	o.ID = r.id
+	o.Commit = pack.Commit(ctx, r.packed.Dir)
+	return r.upload(ctx, func(ctx context.Context, c *api.Client) (err error) {
+		archive := filetar.Stream(set, known)
+		defer func() { _ = archive.Close() }()
+		r.number, err = c.Releases().Deploy(ctx, archive, o)
+		return err
+	})
+}
+
+// missedHint says what to type if the release has failed for lack of a file that was left out, or returns "".
+func (r *rollout) missedHint() string {
+	if r.packed == nil { // a rollback
+		return ""
+	}
+	output := cmp.Or(r.release().Why, r.list.Worker.Why)
+	for _, in := range r.list.Installs {
+		if in.State == "failed" {
+			output += "\n" + in.Output
+		}
+	}
+	name, isFolder := r.packed.Missed(output)
+	if name == "" {
+		return ""
+	}
+	put := "run `botnode files put " + name + "`, and deploy again"
+	switch {
+	case slices.Contains(r.packed.Secrets(), name):
+		return "the release lacks " + name + "; `botnode deploy --secrets` sends it as a secret"
+	case !slices.Contains(r.packed.Ignored, name):
+		return "the release lacks " + name + "; " + put
+	case isFolder:
+		return fmt.Sprintf("the release lacks %s, which git ignores; `--build COMMAND` makes it on the nodes, "+
+			"and `--include %[1]s` sends it. If it has data or secrets, %s", name, put)
+	}
+	return fmt.Sprintf("the release lacks %s, which git ignores; `--include %[1]s` sends it. "+
+		"If it has data or secrets, %s", name, put)
+}
+
+// changesText says how many files of set have to be uploaded, and their size. known holds the checksums of the files
+// that the cluster already has.
+func changesText(set fileset.Set, known map[string]bool) string {
+	var count int
+	var size int64
+	for f := range set.All() {
+		if f.Kind != fileset.Folder && !known[f.Sum().String()] {
+			count++
+			size += f.Size()
+		}
+	}
+	return fmt.Sprintf("%d of %s (%s)", count, plural.Of(set.Files(), "file"), bytesText(uint64(size)))
+}
+
+// newFiles returns the paths of the files in set that aren't in before. before must be sorted.
+func newFiles(set fileset.Set, before []string) (added []string) {
+	for f := range set.All() {
+		if _, had := slices.BinarySearch(before, f.Path); !had && f.Kind != fileset.Folder {
+			added = append(added, f.Path)
+		}
+	}
+	return added
+}
+
+func fewPaths(paths []string) string {
+	const few = 5
+	if len(paths) > few {
+		return fmt.Sprintf("%s and %d more", strings.Join(paths[:few], ", "), len(paths)-few)
+	}
+	return strings.Join(paths, ", ")
+}

@@ -1,0 +1,65 @@
+package pack
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+)
+
+// A deploy may run in a node's own working directory. That folder has the bot's files beside the code, and while the
+// bot runs in a release, symbolic links stand in for the files that the node has moved there.
+
+// releasesDir is the folder in which a node installs releases.
+const releasesDir = "botnode-releases"
+
+// inRelease matches the path of a file in an installed release. Its group is the file's name in the release.
+var inRelease = regexp.MustCompile(`/node-[^/]+/\d+-[0-9a-f]{16,}/app/(.+)$`)
+
+// stat describes a path of the release. If the path is a link that stands in for one of the bot's files, stat describes
+// that file.
+func (p *packer) stat(name string) (fs.FileInfo, error) {
+	local := p.local(name)
+	target, _ := os.Readlink(local) // "" for anything but a link
+	m := inRelease.FindStringSubmatch(filepath.ToSlash(target))
+	if m != nil && m[1] == name && filepath.IsAbs(target) {
+		return os.Stat(local)
+	}
+	return os.Lstat(local)
+}
+
+// readWritten finds out which paths the bot has written, if the folder is a node's working directory.
+func (p *packer) readWritten() error {
+	if !p.isWorkingDirectory() {
+		return nil
+	}
+	p.Written = slices.Clone(p.StateFiles)
+	nodes, _ := os.ReadDir(p.local(releasesDir)) // the folder is missing before the first deploy
+	for _, node := range nodes {
+		file := filepath.Join(p.local(releasesDir), node.Name(), "written.json")
+		if !exists(file) {
+			continue
+		}
+		var written map[string]json.RawMessage
+		text, err := os.ReadFile(file)
+		if err == nil {
+			err = json.Unmarshal(text, &written)
+		}
+		if err != nil {
+			return fmt.Errorf("can't tell the bot's files from its code: %s: %w; deploy from another folder", file, err)
+		}
+		p.Written = slices.AppendSeq(p.Written, maps.Keys(written))
+	}
+	return nil
+}
+
+func (p *packer) isWorkingDirectory() bool {
+	entries, _ := os.ReadDir(p.Dir) // the walk reports an error
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return e.Name() == releasesDir || e.Name() == ".botnode-files" || isDataDir(p.local(e.Name()))
+	})
+}
