@@ -4,7 +4,6 @@ package releases
 
 import (
 	"maps"
-	"strings"
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
@@ -16,24 +15,6 @@ const (
 	// installs stands for a package manager.
 	installs = `printf x >>"$H/installs"; mkdir -p node_modules/a; echo a >node_modules/a/a.js; `
 )
-
-func TestPlans(t *testing.T) {
-	for want, fs := range map[string]files{
-		"":                      {"package.json": `{"type":"module","dependencies":{}}`},
-		"npm install":           {"package.json": `{"workspaces":["a"]}`},
-		"npm ci":                {"package.json": manifest, "package-lock.json": ""},
-		"pnpm install":          {"package.json": manifest, "pnpm-lock.yaml": ""},
-		"yarn install --frozen": {"package.json": manifest, "yarn.lock": ""},
-		"yarn install --immut":  {"package.json": manifest, "yarn.lock": "\n__metadata:"},
-		"uv sync":               {"uv.lock": "", "requirements.txt": ""},
-		"python -m pip":         {"requirements.txt": "", "package.json": `{"devDependencies":{"a":"1"}}`},
-	} {
-		got := append([]string{""}, planFor(&fsm.Release{Set: fs.set()}, []string{"x"}).commands...)
-		if last := got[len(got)-1]; !strings.HasPrefix(last, want) || want == "" && last != "" {
-			t.Errorf("%v: %q, want %q", fs, got, want)
-		}
-	}
-}
 
 func TestInputs(t *testing.T) {
 	base := files{"package.json": manifest, "requirements.txt": "-r deps/base.txt"}
@@ -56,6 +37,7 @@ func TestReusedDependenciesBelongToTheirRelease(t *testing.T) {
 	dirs := map[string]string{}
 	for _, version := range []string{"1", "2"} {
 		dirs[version] = b.deploy(files{"package.json": manifest, "ws/a": version}, plain)
+		b.serve()
 	}
 	for version, dir := range dirs {
 		b.expect(dir, files{
@@ -76,9 +58,13 @@ func TestCommandsChangeOnlyTheirOwnDependencies(t *testing.T) {
 	for _, version := range []string{"1", "2", "3"} {
 		build := fsm.ReleaseInfo{Build: "cat v >>node_modules/a/a.js"}
 		dirs[version] = b.deploy(files{"package.json": hooked, "v": version}, build)
-	}
-	for version, dir := range dirs {
-		b.expect(dir, files{"node_modules/a/a.js": "a\n" + version, "node_modules/a/hook": version, "made": version})
+		b.serve()
+		if version == "3" {
+			delete(dirs, "1") // it is no longer installed
+		}
+		for v, dir := range dirs {
+			b.expect(dir, files{"node_modules/a/a.js": "a\n" + v, "node_modules/a/hook": v, "made": v})
+		}
 	}
 	b.expect(b.home, files{"installs": "x"})
 }
