@@ -7,10 +7,19 @@ import (
 	"time"
 )
 
+// The nodes share the bot's rate limits, so the leader counts all requests, and the other nodes ask it before they
+// send. This file handles a change of the leader. The new leader doesn't know what the old one has handed out, so each
+// node reports what it knows. If a report is missing, as when the old leader has died, the new leader assumes that the
+// limits are used up, and is careful for a moment.
+//
+// A bucket counts the limit of one route. A lane counts Discord's global limit, in slots: a slot is room for one
+// request in a second. There is one lane for each identity, that is, kind of credential, and lanes[:identities] are
+// those lanes, without the one for requests that the global limit exempts. A term is Raft's number for one leadership.
+
 const (
-	// barrierTime bounds how long a new leader holds all requests back while it waits for the other nodes' reports.
-	// That wait is called the barrier. The nodes report at once, but a lost packet or a slow disk delays a report, and
-	// a missed one can cost a 429. Unreachable nodes are not waited for.
+	// barrierTime bounds how long a new leader holds all requests back while it waits for the other nodes' reports of
+	// what they know of the limits. That wait is called the barrier. The nodes report at once, but a lost packet or a
+	// slow disk delays a report, and going on without a report can cause a 429. Unreachable nodes are not waited for.
 	barrierTime = 250 * time.Millisecond
 	// laneRest is how long the requests of a process that is gone may still count against the global limit.
 	laneRest = flightTime + laneWindow + resetMargin
@@ -63,7 +72,8 @@ func (c *Cluster) SetReachable(id string, ok bool) {
 	if c.role != leading {
 		return
 	}
-	if ok && now.Sub(since) >= aloneTime { // the node has been counting for itself, and has used its share
+	// A node that was out of reach for so long has been counting for itself, and may have used its share.
+	if ok && now.Sub(since) >= aloneTime {
 		for _, l := range c.local.lanes[:identities] {
 			l.holdUntil(c.share(), now.Add(laneRest))
 		}
@@ -121,9 +131,12 @@ func (c *Cluster) updateRole(now time.Time) {
 // stepDown ends a leadership. It forgets the followers' requests in flight, which they report to the next leader.
 func (c *Cluster) stepDown(now time.Time) {
 	c.local.mode.held = false
+	// Followers that are gone or unreachable won't report to the next leader. Their requests count as lost: they may
+	// still reach Discord.
 	c.dropFollowers(func(id string, _ *follower) bool {
 		return !slices.Contains(c.leader.Nodes, id) || !c.unreachable[id].IsZero()
 	}, now)
+	// The other followers will report their requests, so the slots are given back here as if nothing had been sent.
 	for _, f := range c.followers {
 		for _, w := range f.granted() {
 			c.local.done(w, Answer{Fate: Unsent}, now)
@@ -173,10 +186,12 @@ func (c *Cluster) liftBarrier(now time.Time) {
 	}
 	c.barrier.Stop()
 	c.local.mode.held = false
+	// c.missing has the nodes that haven't reported. handedOnTerm is the newest term whose leader's counts have reached
+	// this node. If it is below previousTerm, the counts of the previous leader are missing.
 	if len(c.missing) > 0 || c.handedOnTerm < c.previousTerm {
 		c.handleMissingReport(now)
 	}
-	c.handedOnTerm = c.leader.Term
+	c.handedOnTerm = c.leader.Term // this node has the counts of its own term
 	for _, b := range maps.Clone(c.local.buckets) {
 		c.local.pump(b.current(), now)
 	}
@@ -184,14 +199,16 @@ func (c *Cluster) liftBarrier(now time.Time) {
 
 // handleMissingReport makes a new leader cautious if a report is missing, from a node or from the previous leader. That
 // node may be dead: its requests may still reach Discord, and may have used an unknown part of the limits. So each
-// bucket sends one request at a time for now, and the global limit's free slots are held, except for the spare ones.
+// bucket sends one request at a time for now, and the free slots of the global limit count as used for laneRest. Only
+// the spare slots, which each leader leaves unused for its successor, can be used at once.
 func (c *Cluster) handleMissingReport(now time.Time) {
-	// If the previous leader has just begun in the same way, it may have used the spare slots too.
-	spareMayBeUsed := c.local.mode.trustAfter.Add(laneRest).After(now)
+	// trustAfter is set with each missing report, and passed on to the next leader. If it is recent, the previous
+	// leader has itself begun with a missing report, and may have used the spare slots.
+	spareMayBeSpent := c.local.mode.trustAfter.Add(laneRest).After(now)
 	c.local.mode.trustAfter = now.Add(flightTime)
 	for _, l := range c.local.lanes[:identities] {
-		n := c.limit - l.used(now)
-		if !spareMayBeUsed {
+		n := c.limit - l.used(now) // the slots that seem free
+		if !spareMayBeSpent {
 			n -= l.spare
 			l.spareUntil = now.Add(laneRest)
 		}
@@ -199,8 +216,8 @@ func (c *Cluster) handleMissingReport(now time.Time) {
 	}
 }
 
-// share is how many slots of the global limit a node takes when it can't ask the leader. It is less than an equal part,
-// since the other nodes keep sending.
+// share is how many slots of the global limit a node takes when it can't ask the leader. It is less than the limit
+// divided by the number of nodes, since the other nodes keep sending.
 func (c *Cluster) share() int { return max(c.limit/(len(c.leader.Nodes)+1), 1) }
 
 // setLanes sets how much of the global limit this node hands out. A node without a leader hands out its share. A leader

@@ -90,7 +90,8 @@ func (c *ClientCopy) step(state *fsm.State) {
 	}
 }
 
-// serve gives the client its events, and stops it when it has been replaced and has confirmed them.
+// serve gives the client its events. It stops a client that has been replaced, once the client has confirmed its events
+// or clientDrainTimeout has passed.
 func (c *ClientCopy) serve(state *fsm.State) {
 	v, goesOn := c.look(state)
 	if !goesOn {
@@ -111,6 +112,7 @@ func (c *ClientCopy) serve(state *fsm.State) {
 // follow sends the client the next page of the journal, and reports whether there is more to read.
 func (c *ClientCopy) follow(v *view) (more bool) {
 	v.page = c.cursor.emptyPage(v.bot)
+	// takesNoMore means that the client has been replaced, and leaves further events to its successor.
 	if c.cursor.isFollowing() && !c.cursor.takesNoMore && !c.isFull() {
 		v.page.fill(v.bot)
 	}
@@ -139,17 +141,19 @@ func (c *ClientCopy) take(v *view, entry *fsm.Entry) bool {
 		return false
 	}
 	stream := c.connections.forEvent(entry)
+	// Pass over an event that the client hasn't asked for, or that is finished already.
 	if stream == nil || v.needsNoRun(entry) {
 		return true
 	}
-	if !v.owns(entry.Pos) {
+	if !v.owns(entry.Pos) { // another copy has to run the event, and may yet leave it to this one
 		return false
 	}
-	if c.isStale(v, entry, false) {
+	if c.isStale(v, entry, false) { // an interaction that is too old to be answered
 		c.skip(entry, false)
 		return true
 	}
 	e := &Event{Entry: entry, stream: stream, Again: c.status.cameBeforeTakeover(entry.Pos)}
+	// Only a few events that may have run before begin at once. false says that the event isn't suspected of crashes.
 	if !c.events.mayBegin(c.now(), e.Again, false) {
 		return false
 	}
@@ -158,7 +162,8 @@ func (c *ClientCopy) take(v *view, entry *fsm.Entry) bool {
 	return true
 }
 
-// ack returns the client's progress. Each event that it has not confirmed is reported as open.
+// ack returns the client's progress. Each event that the client has not confirmed is reported as open: unlike a worker,
+// a client has no event that counts as finished while it still runs.
 func (c *ClientCopy) ack() *fsm.Ack {
 	return c.progress(c.cursor.read, func(*Event) bool { return false })
 }

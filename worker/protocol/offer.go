@@ -9,7 +9,7 @@ import (
 
 // A worker is started by way of an offer. Each supervisor keeps one copy offered in the replicated state, which means
 // "I would start this copy". The state picks an offered copy whenever it needs a new one: at the first start, after a
-// crash, or for a deploy. The supervisor then starts that copy, and offers the next.
+// crash, or for a deploy. The supervisor then starts that copy, and makes a new offer.
 
 const (
 	// After a copy has failed, the next offer waits for firstBackoff. The wait doubles with each failure, up to
@@ -88,14 +88,16 @@ func (s *Supervisor) replicatedPaths(state *fsm.State) []string {
 
 // mayStart reports whether the processes of an offered copy are to be started now.
 func (s *Supervisor) mayStart(state *fsm.State, record *fsm.Copy) bool {
+	// The hazard tells the state whether another copy may serve beside this one. It has to be recorded before the
+	// start.
 	if hazardIsRecorded := s.reportHazard(state, record); !hazardIsRecorded {
 		return false
 	}
-	if record.State == fsm.CopyOffered {
+	if record.State == fsm.CopyOffered { // the state hasn't picked the offer yet
 		return false
 	}
 	if record.State == fsm.CopyStarting && !record.Standby {
-		return s.host.mayStartCopy(s.ref)
+		return s.host.mayStartCopy(s.ref) // an older copy at this node may still have its jobs and ports
 	}
 	return true
 }
@@ -160,8 +162,8 @@ func (s *Supervisor) makeOffer(state *fsm.State) {
 	}})
 }
 
-// withdraw is the step of a supervisor whose link has ended. It removes the offer first, and only then reports the
-// copies as ended. In the other order, the state would pick this offer to replace them.
+// withdraw is the step of a supervisor whose link has ended. It removes the supervisor's offer first, and only then
+// reports its copies as ended. In the other order, the replicated state would pick this offer to replace those copies.
 func (s *Supervisor) withdraw() {
 	if s.offer.id != 0 && s.call == nil {
 		s.call = s.host.propose(&fsm.UpdateCopy{ConsumerRef: s.ref, ID: s.offer.id, State: fsm.CopyGone})
