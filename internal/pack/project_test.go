@@ -122,7 +122,7 @@ func TestInANodesWorkingDirectory(t *testing.T) {
 		app+"images/new.png", app+"levels.json", app+"logs/a", app+"config.json",
 		`botnode-releases/node-joe/written.json={"old.json": {}, "cards": {}, "images/new.png": {}, "config.json": {}}`)
 	for _, name := range []string{"words.json", "images", "levels.json", "logs", "config.json", "deleted"} {
-		must(t, os.Symlink(filepath.Join(dir, app, name), filepath.Join(dir, name)))
+		must(t, os.Symlink(app+name, filepath.Join(dir, name)))
 	}
 	r := packed(t, Options{Dir: dir, StateFiles: []string{"levels.json"}})
 	wantText(t, names(r.Set), "bot.js images/a.png words.json")

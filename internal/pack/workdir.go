@@ -26,7 +26,7 @@ func (p *packer) stat(name string) (fs.FileInfo, error) {
 	local := p.local(name)
 	target, _ := os.Readlink(local) // "" for anything but a link
 	m := inRelease.FindStringSubmatch(filepath.ToSlash(target))
-	if m != nil && m[1] == name && filepath.IsAbs(target) {
+	if m != nil && m[1] == name {
 		return os.Stat(local)
 	}
 	return os.Lstat(local)

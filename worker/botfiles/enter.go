@@ -24,6 +24,8 @@ func (k *Keeper) enter(dir string, start start) (moved []string, err error) {
 	}
 	v.Replicated = start.replicated
 	v.Exclusive = start.exclusive
+	v.KeepsLinks = start.rulesAreHeld
+	v.RanAtHomeSince = false
 	// The release may still have links for paths that are no longer replicated, and they would lead into the home.
 	if err := k.removeLinks(v); err != nil {
 		return nil, err

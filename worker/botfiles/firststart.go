@@ -114,6 +114,7 @@ func (k *Keeper) adoptOldReleases(dirs []string) error {
 		v := &visit{dir: dir, Began: install.At, Replicated: k.replicated()}
 		k.o.Cluster.View(func(state *fsm.State) {
 			b := state.Bot(k.o.Settings.Bot)
+			v.KeepsLinks = state.Rules < fsm.RulesMovedFiles
 			v.RanAtHomeSince = b == nil || b.Releases.Current == 0
 		})
 		if err := v.save(); err != nil {

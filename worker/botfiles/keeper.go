@@ -11,6 +11,7 @@ package botfiles
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -56,6 +57,8 @@ type start struct {
 	replacesFiles bool
 	// seenWriting is the result of Options.SeenWriting.
 	seenWriting []string
+	// rulesAreHeld says that the node may go back to a version that doesn't know where moved files are.
+	rulesAreHeld bool
 	// exclusive says that no other copy (run of the bot's program) runs beside this one, so that files may be moved.
 	exclusive bool
 }
@@ -162,6 +165,9 @@ func (k *Keeper) prepare(dir string, at *worker.Place, seenWriting []string) (er
 	if err := k.adoptOldReleases(append(k.o.Served(), dir)); err != nil {
 		return err
 	}
+	if err := k.dropKeptLinks(dir); err != nil {
+		return err
+	}
 	if err := k.leaveUnused(); err != nil {
 		return err
 	}
@@ -180,6 +186,18 @@ func (k *Keeper) prepare(dir string, at *worker.Place, seenWriting []string) (er
 	return err
 }
 
+// dropKeptLinks lets all releases but the one in dir give up their links, since the bot goes on in dir.
+func (k *Keeper) dropKeptLinks(dir string) error {
+	visits, err := k.visits()
+	for _, v := range visits {
+		if v.KeepsLinks && v.dir != dir {
+			v.KeepsLinks = false
+			err = errors.Join(err, v.save())
+		}
+	}
+	return err
+}
+
 // describe returns what the cluster knows of the start of a copy.
 func (k *Keeper) describe(at *worker.Place) start {
 	s := start{replicated: at.Files}
@@ -192,8 +210,8 @@ func (k *Keeper) describe(at *worker.Place) start {
 		s.replacesFiles = release.LeavesFiles
 		isKnown := func(name string) bool { return fileset.Covers(b.Files.Paths, name) }
 		s.added = slices.DeleteFunc(slices.Clone(s.replicated), isKnown)
-		// While the rules are held, the node may go back to a version that doesn't know where moved files are.
-		s.exclusive = !k.o.Settings.Overlap && state.Rules >= fsm.RulesMovedFiles
+		s.rulesAreHeld = state.Rules < fsm.RulesMovedFiles
+		s.exclusive = !k.o.Settings.Overlap && !s.rulesAreHeld
 	})
 	return s
 }

@@ -46,8 +46,13 @@ func (k *Keeper) leave(v *visit, others []*visit) error {
 		if err := k.redirect(others, v, name); err != nil {
 			return err
 		}
+		if used := filepath.Join(v.dir, name); v.KeepsLinks && !exists(used) {
+			if err := putLink(filepath.Join(k.home, name), used); err != nil {
+				return err
+			}
+		}
 	}
-	if !isEmptied {
+	if !isEmptied || v.KeepsLinks {
 		return nil
 	}
 	if err := k.removeLinks(v); err != nil {

@@ -227,3 +227,24 @@ func TestAStartDoesNotDeadlockWithTheSurvey(t *testing.T) {
 	b.install("bot.js=1 words.json=1")
 	b.start(1)
 }
+
+func TestVersion02bFindsTheFilesWhileTheRulesAreHeld(t *testing.T) {
+	b := newBed(t, "bot.js=0 .env=e")
+	first := b.install("bot.js=1 giveaways.json=seed")
+	_, err := b.k.enter(first, start{rulesAreHeld: true})
+	b.must(err)
+	b.write(first, "giveaways.json=five xp.json=x")
+	b.restart()
+	b.has(first, "bot.js=1 .env@=e giveaways.json@=five xp.json@=x")
+
+	b.replace(first, "xp.json", "x2") // under version 0.2b
+	b.restart()
+	second := b.install("bot.js=2 giveaways.json=seed")
+	end := b.start(2)
+	b.has(second, "bot.js=2 .env=e giveaways.json=five xp.json=x2")
+	end()
+	b.hasAside("")
+	if HoldsFiles(first) {
+		t.Error("the old release is kept")
+	}
+}

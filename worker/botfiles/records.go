@@ -104,6 +104,9 @@ type visit struct {
 	Home string `json:"home,omitempty"`
 	// RanAtHomeSince says that version 0.2b has left the files here, and that the bot went on in the home.
 	RanAtHomeSince bool `json:"ran_at_home_since,omitempty"`
+	// KeepsLinks says that the visit lasts until the bot starts elsewhere, with links to all that has gone home. The
+	// node may go back to version 0.2b, which looks for the bot's files only in the release.
+	KeepsLinks bool `json:"keeps_links,omitempty"`
 	// Exclusive says that no other copy has run meanwhile.
 	Exclusive bool `json:"exclusive,omitempty"`
 	// Moved are the files and folders that were moved into the release, and Linked those that it has links to.
