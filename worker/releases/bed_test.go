@@ -112,6 +112,7 @@ func (b *bed) forget() {
 	b.node.Must(b, &fsm.Renew{Generation: generation + 1})
 	b.node.Must(b, &fsm.Up{Node: b.node.Self()})
 	setup := fsm.WorkerSetup{Node: b.node.Self(), Supervisor: 1, AcceptsDeploys: true, NeedsRelease: true}
+	setup.Paths = []string{"data"}
 	b.node.Must(b, &fsm.SetUpWorker{Bot: "b", WorkerSetup: setup})
 	b.node.Must(b, &fsm.Offer{
 		ConsumerRef: fsm.ConsumerRef{Bot: "b", Consumer: fsm.WorkerConsumer},
