@@ -91,7 +91,8 @@ type conn struct {
 // propose the events that were read. It lives as long as the node, whoever owns the shard. One goroutine uses it.
 //
 // An Owner dials and begins sessions only while its node is fresh, that is, while a leader has answered the node
-// recently. It is fenced when the shard's epoch has moved on, and then drops its connection.
+// recently. A shard's epoch rises each time that the shard is granted to a node. When the epoch has risen past that of
+// its connection, the Owner is fenced: it drops the connection, and never dials under the old epoch again.
 type Owner struct {
 	Bot    string
 	Shard  fsm.ShardKey
@@ -248,8 +249,10 @@ func (o *Owner) fence(now Time) {
 	if c.phase == Idle {
 		return
 	}
-	// A connection that isn't bound has gone no further than HELLO.
+	// A connection is bound once it has sent RESUME or IDENTIFY. One that isn't has gone no further than HELLO. It may
+	// have been dialled ahead of a move of the shard to this node, and its epoch is then above the view's.
 	switch {
+	// The cluster was restored, the shard was granted anew, or it is no longer this node's.
 	case c.gen != o.view.Generation, o.view.Epoch > c.epoch, c.bound && !o.Mine():
 		if c.bound && c.gen == o.view.Generation {
 			// Epochs of different generations can't be compared.
@@ -268,8 +271,8 @@ func (o *Owner) fence(now Time) {
 	case !c.bound && o.view.SID == "" && !o.atGeneralAddress():
 		o.drop() // an IDENTIFY must go to the general address of the API that is configured now
 	case o.sessionNotOnRecord():
-		// A command ended the session, perhaps applied together with its READY, or the READY never counted. Discord
-		// needn't keep the session.
+		// Either a command has ended the session, perhaps in the same batch as its READY, or the state has refused the
+		// READY. Nobody will resume the session, so end it at Discord.
 		o.emit(Drop{Conn: c.id, End: true})
 		o.reset()
 	}
@@ -288,6 +291,8 @@ func (o *Owner) sessionNotOnRecord() bool {
 		// The connection's READY can count only while the shard has had no other session since the IDENTIFY.
 		return o.view.Sessions > c.sessionsBefore
 	}
+	// The connection has a session, and the state has another or none. The exception is a session that Discord has
+	// ended (lostSID), which needs no ending.
 	return c.bound && c.phase != Identifying && o.lostSID != c.sid
 }
 
@@ -326,8 +331,9 @@ func (o *Owner) handshakeDeadline() (until Time, waits bool) {
 	return 0, false
 }
 
-// drop ends the connection and discards uncommitted events, which Discord replays. It sends no close frame, which
-// would end the session too, unless the shard is retired.
+// drop ends the connection and discards the uncommitted events, which Discord replays after a RESUME. It sends no close
+// frame, because that would end the session too. Only for a retired shard, which the bot no longer has, does it end the
+// session.
 func (o *Owner) drop() {
 	if o.conn.phase == Idle {
 		return
@@ -362,6 +368,7 @@ func (o *Owner) decideIdle(now Time) {
 		if !o.fresh(now) || now < o.retryAt || o.identifyPaused() || o.sessionEnded() {
 			return
 		}
+	// The shard is about to move to this node, so dial ahead of the grant.
 	case o.preparedEpoch > epoch && now < o.preparedUntil && now >= o.retryAt:
 		epoch = o.preparedEpoch
 	default:
@@ -426,7 +433,7 @@ func (o *Owner) handleClose(now Time, v discord.Verdict) {
 	}
 	o.failures++
 	o.retryAt = now + max(o.backoff(), least)
-	if o.Full() {
+	if o.Full() { // the backlog is full, so a new connection wouldn't be read anyway
 		o.retryAt = max(o.retryAt, now+o.Timing.Full)
 	}
 	if v == discord.VerdictFatal {

@@ -8,8 +8,13 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// A bot has one voice connection in a guild, however many copies run. This file decides which copy may join a voice
-// channel and when, sees that Discord's answers reach it in time, and passes the guild on when the copy ends.
+// A bot has one voice connection in a guild, however many copies (runs of its program) there are. This file decides
+// which copy may join a voice channel and when, sees that Discord's answers reach it in time, and passes the guild on
+// when the copy ends.
+//
+// For example, a copy plays music when a deploy replaces it. It "lingers": it stays, and goes on getting that guild's
+// events. If the new copy asks to join a channel in the same guild, its request is put off until the old copy has left
+// the channel or has ended.
 
 // keepsVoice reports whether the settings let a replaced copy linger for its voice connections.
 func (c *WorkerCopy) keepsVoice() bool {
@@ -32,8 +37,10 @@ func (c *WorkerCopy) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) 
 	return send
 }
 
-// mayJoin is false while Discord's answers to a request to join would be the events of another copy.
+// mayJoin reports whether the copy's request to join a voice channel may go to Discord now. It may not while another
+// copy would get Discord's answers to that request.
 func (c *WorkerCopy) mayJoin(guild discord.Snowflake) bool {
+	// A copy that starts beside another one may join only after it has taken over the events.
 	startsAlone := !c.settings.Overlap && !c.Standby
 	if !c.status.hasServed && !startsAlone {
 		return false
@@ -81,7 +88,7 @@ func (c *WorkerCopy) sendVoiceAhead(v *view) {
 			continue
 		}
 		item := Item{Entry: e, Ahead: true}
-		if v.consumer.Finished(e.Pos) {
+		if v.consumer.Finished(e.Pos) { // no listener may run for it again, so it only updates the library's cache
 			item.Tag = mutedTag
 		}
 		stream.push(item)
@@ -116,7 +123,7 @@ func (c *WorkerCopy) releaseVoice(state *fsm.State) {
 }
 
 // drainLingeringCopyIn ends the lingering copy that has a guild's voice connection. This copy may have crashed because
-// its join had to wait for that one and timed out, and the next copy would crash in the same way.
+// its request to join had to wait for the lingering copy, and timed out. The next copy would crash in the same way.
 func (c *WorkerCopy) drainLingeringCopyIn(guild discord.Snowflake) {
 	for _, other := range c.host.workers {
 		if other.Ref == c.Ref && other.lingering.isLingering() && other.keepsGuildForVoice(guild) {
