@@ -128,6 +128,9 @@ func (b *Bot) applyQueued(s *State, a *arrival, h *queuedEvent, inGuild bool, mo
 	if !inGuild { // an earlier queued event has removed the guild
 		b.noteInvitations(s, sh, e)
 	}
+	// A Stage other than 0 means that an earlier step has begun to cache or to remove the guild for this very event.
+	// The last step sets it back to 0. applyEvent updates the caches and then the journal; cacheEvent and journalEvent
+	// each do one half of that.
 	switch {
 	case a.Stage != 0 && h.Type == discord.EventGuildDelete:
 		if !a.Remove(b.cache, a.guild, most) {

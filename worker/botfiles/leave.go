@@ -13,6 +13,11 @@ import (
 	"github.com/botnode/botnode/worker/survey"
 )
 
+// This file takes the bot's files out of a release's folder, back to the home, which is the node's working directory.
+// That has two parts. What was moved into the release for the program's run is moved back, and what the program has
+// newly written there is found and moved home too. A visit is the record of that run. In each function, home and used
+// are the locations of one name in the home and in the release.
+
 // leave brings the bot's files home from a release in which no copy runs. After a crash it can be repeated from the
 // start. others are the other releases that have files of the bot, or links to them.
 func (k *Keeper) leave(v *visit, others []*visit) error {
@@ -38,6 +43,8 @@ func (k *Keeper) leave(v *visit, others []*visit) error {
 			isEmptied = false
 			continue
 		}
+		// The home's version is the bot's own, and not the owner's, if another copy has put it there during an overlap,
+		// if this copy had a link to it, or if the bot has since run in the home.
 		cameFromOverlap := !v.Exclusive && before.covers(name)
 		homeIsTheBots := cameFromOverlap || linked.covers(name) || v.RanAtHomeSince
 		if err := k.bringHome(v, name, homeIsTheBots, a); err != nil {
@@ -66,22 +73,26 @@ func (k *Keeper) leave(v *visit, others []*visit) error {
 func (k *Keeper) moveBack(v *visit, name string, a *aside) (err error) {
 	home := filepath.Join(k.home, name)
 	used := filepath.Join(v.dir, name)
-	homeHasOurLink := isLinkTo(home, k.wayTo(v.dir, name))
+	homeHasOurLink := isLinkTo(home, k.wayTo(v.dir, name)) // the link that leads into the release
 	switch {
 	case !exists(used) || k.isBack(v, name):
-		if homeHasOurLink { // the program has deleted the file
+		// The release has nothing to give back. Either the program has deleted the file, and the home's link leads
+		// nowhere, or the file is in the home, because a crash came before its move in or after its move back.
+		if homeHasOurLink {
 			err = remove(home)
 		}
 		if err == nil && exists(home) {
 			err = removeJournals(used)
 		}
-	case homeHasOurLink:
+	case homeHasOurLink: // the usual case
 		err = withJournals(used, home, moveOverLink)
 	case exists(home) && k.isPristine(v, name):
 		return nil // the move never began, so this is the release's own version
 	case k.isEdited(name, used):
+		// The owner has replaced the home's link with a newer file, which counts as it would without botnode.
 		err = a.take(used, name)
 	default:
+		// The home's link was deleted, or replaced by something older than the bot's version.
 		err = k.bringHome(v, name, false, a)
 	}
 	if err != nil {
@@ -90,7 +101,8 @@ func (k *Keeper) moveBack(v *visit, name string, a *aside) (err error) {
 	return putLink(home, used)
 }
 
-// isBack reports whether a release has one of the two links that stand in for a file that is in the home.
+// isBack reports whether a release has only a link in the place of a file, which is then in the home. That link leads
+// to the home, or it is the one that belongs in the home, and has just changed places with the file or was about to.
 func (k *Keeper) isBack(v *visit, name string) bool {
 	used := filepath.Join(v.dir, name)
 	return isLinkTo(used, k.wayTo(v.dir, name)) || k.leadsHome(v, name)
