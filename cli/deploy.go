@@ -91,7 +91,8 @@ func (a deployCommands) deploy() *cobra.Command {
 	secrets := fs.Bool("secrets", false,
 		"send ignored files such as .env and config.json as replicated files, unless the cluster has them; "+
 			"=false says no (default: a first deploy asks)")
-	fs.BoolVar(&o.LeaveFiles, "leave-files", false, "deploy even if state files of the running bot stay behind")
+	fs.BoolVar(&o.LeaveFiles, "leave-files", false,
+		"replace files that the bot has changed with the release's, and move the bot's to botnode-aside")
 	watch := fs.Duration("watch", 0, "how long to watch the release for crashes, at most until its trial ends")
 	addWaitFlags(fs)
 	return a.deploying(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {

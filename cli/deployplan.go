@@ -11,6 +11,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/worker/releases"
 )
 
 // deployPlan decides, before anything is changed, what a deploy does besides sending the code: whether it builds, and
@@ -77,7 +78,8 @@ func (p *deployPlan) decideBuild(ctx context.Context) (needs []string) {
 		return nil
 	}
 	what := fmt.Sprintf("package.json has the build script `%s`", visible(build.Script))
-	cure := fmt.Sprintf("--build '%s' runs it on the nodes, and --build '' deploys without it", build.Command)
+	command := releases.PackageManager(p.packed.Set) + " run build"
+	cure := fmt.Sprintf("--build '%s' runs it on the nodes, and --build '' deploys without it", command)
 	if build.Lacks != "" {
 		cure = fmt.Sprintf("without it the release has no %s; %s", visible(build.Lacks), cure)
 	}
@@ -91,7 +93,7 @@ func (p *deployPlan) decideBuild(ctx context.Context) (needs []string) {
 	}
 	switch yes, answered := p.ask(ctx, what+".\nRun it on the nodes, for this release and later ones?"); {
 	case yes:
-		p.options.Build = &build.Command
+		p.options.Build = &command
 	case !answered && lacksOutput:
 		return []string{what + ": " + cure}
 	case !answered:
@@ -106,6 +108,9 @@ func (p *deployPlan) decideSecrets(ctx context.Context) (needs []string) {
 	if p.sendsSecrets != nil {
 		if *p.sendsSecrets {
 			p.secrets = files
+		}
+		if *p.sendsSecrets && len(files) == 0 {
+			p.warnf("--secrets has found no file that the cluster lacks; `botnode files put FILE` adds or replaces one\n")
 		}
 		return nil
 	}

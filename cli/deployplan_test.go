@@ -15,7 +15,8 @@ import (
 
 // needyBot has a build script whose output it needs, and a config.json that git ignores.
 var needyBot = []string{
-	".gitignore=config.json\ndist", `config.json={"token": "@"}`, "src/a.ts=import config from '../config.json'",
+	".gitignore=config.json\ndist", `config.json={"token": "@"}`, "yarn.lock=",
+	"src/a.ts=import config from '../config.json'",
 	`package.json={"main": "dist/a.js", "scripts": {"build": "tsc -p ."}}`,
 }
 
@@ -63,11 +64,26 @@ func TestAScriptIsToldTheFlags(t *testing.T) {
 	onDeployBed(t, func(b *deployBed) {
 		writeInto(b.T, b.dir, needyBot...)
 		deploy := "deploy " + b.dir
-		b.run(deploy, 1, "nothing was changed", "--build 'npm run build'", "src/a.ts reads config.json: --secrets ")
+		b.run(deploy, 1, "nothing was changed", "--build 'yarn run build'", "src/a.ts reads config.json: --secrets ")
 		b.run("releases", 0, "no releases")
 		b.during(b.failsToStart(1, "Error: Cannot find module '../config.json'"), deploy+" --build= --secrets=false", 5,
 			"git ignores: config.json", "lacks config.json; `botnode deploy --secrets`")
 		b.run("files list", 0, "0 files")
+
+		b.during(b.serves(2, 0), deploy+" --build make --secrets", 0, "sending as secrets: .env, config.json\n")
+		b.run("files list", 0, `config.json +file`, "2 files")
+		writeInto(b.T, b.dir, "config.json=another")
+		b.during(b.serves(3, 2), deploy+" --secrets", 0, "--secrets has found no file that the cluster lacks")
+		b.as("ops")
+		b.run("files get config.json --out -", 0, ownToken)
+		b.await(func(bot *fsm.Bot) bool {
+			for _, r := range bot.Releases.List() {
+				if r.Set.Get("config.json") != nil || r.Set.Get(".env") != nil {
+					b.Errorf("release %d has a secret", r.Number)
+				}
+			}
+			return true
+		})
 	})
 }
 

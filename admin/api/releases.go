@@ -117,7 +117,7 @@ type DeployOptions struct {
 	Install, Build *string
 	// Keep are the paths of files that the new release takes from the current release.
 	Keep []string
-	// LeaveFiles allows the deploy to leave state files of the running bot behind.
+	// LeaveFiles allows the deploy to replace files that the bot has changed.
 	LeaveFiles bool
 	// Wait limits how long the deploy waits for a quiet moment before it switches to the new release. nil uses the
 	// nodes' own limit, and 0 switches without waiting.

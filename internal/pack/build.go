@@ -28,8 +28,7 @@ var (
 
 // Build is the build script of a release's package.json.
 type Build struct {
-	// Script is the script itself, and Command runs it with the project's package manager.
-	Script, Command string
+	Script string
 	// Lacks is a folder that the script seems to fill, and that the bot won't have without it. It is "" if there is no
 	// sign of such a folder.
 	Lacks string
@@ -39,7 +38,7 @@ type Build struct {
 func (r *Packed) Build() (Build, bool) {
 	manifest := gjson.Parse(r.text("package.json"))
 	script := func(name string) string { return strings.TrimSpace(manifest.Get("scripts." + name).Str) }
-	b := Build{Script: script("build"), Command: r.packageManager(manifest) + " run build"}
+	b := Build{Script: script("build")}
 	builds := func(name string) bool { return script(name) == b.Script || runsBuild.MatchString(script(name)) }
 	if b.Script == "" || slices.ContainsFunc([]string{"install", "postinstall", "prepare"}, builds) {
 		return Build{}, false
@@ -81,25 +80,6 @@ func (r *Packed) hasAnyIn(folder string) bool {
 		}
 	}
 	return false
-}
-
-// lockFiles are the lock files of Node.js, each with its package manager. The first that a project has counts.
-var lockFiles = []struct{ name, tool string }{
-	{"pnpm-lock.yaml", "pnpm"}, {"package-lock.json", "npm"}, {"npm-shrinkwrap.json", "npm"}, {"yarn.lock", "yarn"},
-	{"bun.lock", "bun"}, {"bun.lockb", "bun"},
-}
-
-func (r *Packed) packageManager(manifest gjson.Result) string {
-	declared, _, _ := strings.Cut(manifest.Get("packageManager").Str, "@")
-	if slices.Contains([]string{"npm", "pnpm", "yarn", "bun"}, declared) {
-		return declared
-	}
-	for _, lock := range lockFiles {
-		if r.Set.Get(lock.name) != nil {
-			return lock.tool
-		}
-	}
-	return "npm"
 }
 
 // text returns the text of a file of the release, or "".

@@ -39,7 +39,7 @@ func (p *packer) excluded(name string, info fs.FileInfo) string {
 	case slices.Contains(p.Absent, name):
 		return whyAbsent(name)
 	case fileset.Covers(p.Replicated, name):
-		return "the nodes have it in --files, so only `botnode files put " + name + "` replaces it"
+		return "the nodes have it as a replicated file, so only `botnode files put " + name + "` replaces it"
 	case fileset.Covers(p.Written, name):
 		return "the bot has written it"
 	case info.Name() == dotEnv:
@@ -69,7 +69,7 @@ func belongsToMachine(local string, info fs.FileInfo) bool {
 }
 
 func whyAbsent(name string) string {
-	return "it is in --files, but the cluster doesn't have it yet; `botnode files put " + name + "` sends it"
+	return "it is a replicated path, but the cluster doesn't have it yet; `botnode files put " + name + "` sends it"
 }
 
 // isEnvVariant is true for a name such as .env.production, and false for a template such as .env.example.

@@ -61,18 +61,17 @@ func TestBuild(t *testing.T) {
 		want     string
 	}{
 		{`"scripts": {"start": "node dist/a.js"}`, nil, ""},
-		{tsc + `"start": "node ./dist/a.js"}`, nil, "npm run build dist"},
-		{tsc + `"start": "node dist/a.js"}`, []string{"dist/a.js", "yarn.lock"}, "yarn run build"},
-		{tsc + `"start": "tsx src/a.ts"}, "main": "dist/a.js"`, nil, "npm run build"},
-		{tsc + `"start": "npm run build && node dist/a.js"}`, nil, "npm run build"},
+		{tsc + `"start": "node ./dist/a.js"}`, nil, "tsc dist"},
+		{tsc + `"start": "node dist/a.js"}`, []string{"dist/a.js"}, "tsc"},
+		{tsc + `"start": "tsx src/a.ts"}, "main": "dist/a.js"`, nil, "tsc"},
+		{tsc + `"start": "npm run build && node dist/a.js"}`, nil, "tsc"},
 		{tsc + `"postinstall": "npm run build"}`, nil, ""},
-		{tsc + `"a": ""}, "packageManager": "pnpm@9.0.0"`, []string{"package-lock.json"}, "pnpm run build"},
-		{tsc + `"a": ""}`, []string{"tsconfig.json={// \"outDir\": \"a\"\n\"outDir\": \"./js/\"}"}, "npm run build js"},
-		{tsc + `"a": ""}`, []string{".gitignore=dist", "web/dist/a"}, "npm run build web/dist"},
+		{tsc + `"a": ""}`, []string{"tsconfig.json={// \"outDir\": \"a\"\n\"outDir\": \"./js/\"}"}, "tsc js"},
+		{tsc + `"a": ""}`, []string{".gitignore=dist", "web/dist/a"}, "tsc web/dist"},
 	} {
 		for _, text := range savedAs("{" + tt.manifest + "}") {
 			b, _ := packed(t, Options{Dir: folder(t, append(tt.files, "package.json="+text)...)}).Build()
-			wantText(t, strings.TrimSpace(b.Command+" "+b.Lacks), tt.want)
+			wantText(t, strings.TrimSpace(b.Script+" "+b.Lacks), tt.want)
 		}
 	}
 }
@@ -118,14 +117,14 @@ func TestMemberOfAWorkspace(t *testing.T) {
 
 func TestInANodesWorkingDirectory(t *testing.T) {
 	const app = "botnode-releases/node-joe/1-00000000000000ab/app/"
-	dir := folder(t, ".gitignore=logs/", "bot.js", "old.json", "cards/a.png", app+"words.json=hi", app+"images/a.png",
+	dir := folder(t, ".gitignore=logs/", "bot.js", "old.json", "cards/a.png", "cogs/a.py", "cogs/1.json", app+"words.json=hi", app+"images/a.png",
 		app+"images/new.png", app+"levels.json", app+"logs/a", app+"config.json",
 		`botnode-releases/node-joe/written.json={"old.json": {}, "cards": {}, "images/new.png": {}, "config.json": {}}`)
 	for _, name := range []string{"words.json", "images", "levels.json", "logs", "config.json", "deleted"} {
 		must(t, os.Symlink(filepath.Join(dir, app, name), filepath.Join(dir, name)))
 	}
-	r := packed(t, Options{Dir: dir, StateFiles: []string{"levels.json"}})
-	wantText(t, names(r.Set), "bot.js images/a.png words.json")
+	r := packed(t, Options{Dir: dir, StateFiles: []string{"levels.json", "cogs"}})
+	wantText(t, names(r.Set), "bot.js cogs/a.py images/a.png words.json")
 	wantText(t, r.text("words.json"), "hi\n")
 	wantText(t, strings.Join(r.Secrets(), " "), "")
 

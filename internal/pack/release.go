@@ -161,6 +161,7 @@ func (p *packer) visit(ctx context.Context, name string, inIgnoredFolder bool) e
 	if err != nil {
 		return err
 	}
+	p.noteStateFile(name, info)
 	ignored := inIgnoredFolder || p.ignores.match(name, info.IsDir())
 	// asked means that Include names this path, or a path below it.
 	asked := slices.ContainsFunc(p.Include, func(in string) bool { return fileset.Within(in, name) })

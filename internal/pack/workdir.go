@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+
+	"github.com/botnode/botnode/internal/fileset"
 )
 
 // A deploy may run in a node's own working directory. That folder has the bot's files beside the code, and while the
@@ -35,9 +37,9 @@ func (p *packer) stat(name string) (fs.FileInfo, error) {
 // readWritten finds out which paths the bot has written, if the folder is a node's working directory.
 func (p *packer) readWritten() error {
 	if !p.isWorkingDirectory() {
+		p.StateFiles = nil
 		return nil
 	}
-	p.Written = slices.Clone(p.StateFiles)
 	nodes, _ := os.ReadDir(p.local(releasesDir)) // the folder is missing before the first deploy
 	for _, node := range nodes {
 		file := filepath.Join(p.local(releasesDir), node.Name(), "written.json")
@@ -55,6 +57,14 @@ func (p *packer) readWritten() error {
 		p.Written = slices.AppendSeq(p.Written, maps.Keys(written))
 	}
 	return nil
+}
+
+// noteStateFile adds a file to Written if the nodes report it. They name a folder in place of many files, and that
+// folder may also have the owner's code.
+func (p *packer) noteStateFile(name string, info fs.FileInfo) {
+	if !info.IsDir() && !IsCode(name) && fileset.Covers(p.StateFiles, name) {
+		p.Written = append(p.Written, name)
+	}
 }
 
 func (p *packer) isWorkingDirectory() bool {

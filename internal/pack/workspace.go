@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/BurntSushi/toml"
 	"github.com/tidwall/gjson"
 	"go.yaml.in/yaml/v3"
 
@@ -17,14 +18,13 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 )
 
-var (
-	// uvWorkspace matches the table of a pyproject.toml that lists a workspace's members, and uvList a list in it.
-	uvWorkspace = regexp.MustCompile(`(?ms)^\s*\[tool\.uv\.workspace\](.*?)(?:^\s*\[|\z)`)
-	uvList      = regexp.MustCompile(`(?ms)^\s*(members|exclude)\s*=\s*\[(.*?)\]`)
-	quoted      = regexp.MustCompile(`["']([^"'\n]+)["']`)
-	// outsideFolder matches the version of a dependency that is a path outside of the project's folder.
-	outsideFolder = regexp.MustCompile(`^(file:|link:|portal:)?\.\./`)
-)
+// lockFiles are the lock files of the package managers for JavaScript.
+var lockFiles = []string{
+	"pnpm-lock.yaml", "package-lock.json", "npm-shrinkwrap.json", "yarn.lock", "bun.lock", "bun.lockb",
+}
+
+// outsideFolder matches the version of a dependency that is a path outside of the project's folder.
+var outsideFolder = regexp.MustCompile(`^(file:|link:|portal:)?\.\./`)
 
 // CheckWorkspace refuses a folder that the nodes can't install by itself, because its dependencies are in the folders
 // around it. They would install other versions, or ask a public registry for a package that is private.
@@ -157,8 +157,8 @@ func (r *Packed) needOfNodeWorkspace(w workspace, manifest gjson.Result) string 
 
 func lockFileIn(dir string) string {
 	for _, lock := range lockFiles {
-		if exists(filepath.Join(dir, lock.name)) {
-			return lock.name
+		if exists(filepath.Join(dir, lock)) {
+			return lock
 		}
 	}
 	return ""
@@ -166,20 +166,18 @@ func lockFileIn(dir string) string {
 
 // needsUVWorkspace reports whether the bot is a member of a workspace of uv, and has no list of versions of its own.
 func (r *Packed) needsUVWorkspace(w workspace) bool {
-	table := uvWorkspace.FindStringSubmatch(w.text("pyproject.toml"))
 	ownVersions := r.Set.Get("uv.lock") != nil || r.Set.Get("requirements.txt") != nil
-	if table == nil || r.Set.Get("pyproject.toml") == nil || ownVersions {
+	if r.Set.Get("pyproject.toml") == nil || ownVersions {
 		return false
 	}
-	var patterns []string
-	for _, list := range uvList.FindAllStringSubmatch(table[1], -1) {
-		sign := ""
-		if list[1] == "exclude" {
-			sign = "!"
-		}
-		for _, m := range quoted.FindAllStringSubmatch(list[2], -1) {
-			patterns = append(patterns, sign+m[1])
+	var file struct {
+		Tool struct {
+			UV struct {
+				Workspace struct{ Members, Exclude []string }
+			}
 		}
 	}
-	return w.lists(patterns)
+	_, _ = toml.Decode(w.text("pyproject.toml"), &file) // uv itself would refuse a malformed file
+	lists := file.Tool.UV.Workspace
+	return w.lists(lists.Members) && !w.lists(lists.Exclude)
 }

@@ -112,6 +112,13 @@ func (p *plan) addNodeTool(chosen lock) {
 	}
 }
 
+// PackageManager returns the package manager for JavaScript that a release's files ask for.
+func PackageManager(files fileset.Set) string {
+	pr := &project{files: files, command: []string{"node"}}
+	chosen, _ := new(plan).chooseNodeLock(pr, manifestOf(files, "package.json")) // the install reports the error
+	return cmp.Or(chosen.tool, "npm")
+}
+
 // chooseNodeLock returns the project's package manager, and its lock file if there is one.
 func (p *plan) chooseNodeLock(pr *project, manifest gjson.Result) (lock, error) {
 	tool, _, _ := strings.Cut(manifest.Get("packageManager").Str, "@")
