@@ -110,7 +110,7 @@ func (p *deployPlan) decideSecrets(ctx context.Context) (needs []string) {
 			p.secrets = files
 		}
 		if *p.sendsSecrets && len(files) == 0 {
-			p.warnf("--secrets has found no file that the cluster lacks; `botnode files put FILE` adds or replaces one\n")
+			p.warnf("--secrets has found no file that the cluster lacks; `botnode files put FILE` sends any file\n")
 		}
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/botnode/botnode/internal/configfile"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/filetar"
@@ -47,7 +48,7 @@ type Packed struct {
 	Ignored []string
 	// Written are the paths that the bot has written, if the folder is a node's working directory. They aren't in Set.
 	Written []string
-	// Notes say why the release may lack files that git tracks.
+	// Notes are further things that the user should know, such as why files that git tracks may be missing.
 	Notes []string
 }
 
@@ -175,10 +176,11 @@ func (p *packer) visit(ctx context.Context, name string, inIgnoredFolder bool) e
 	why := p.excluded(name, info)
 	// A repository may have a blank config.json, which .gitignore names because each user fills in a token.
 	if why == "" && ignored && !included && hasToken(p.local(name)) {
-		why = "it has a Discord token, and .gitignore names it; `botnode files put " + name + "` sends it as a secret"
+		why = "it has a token, and .gitignore names it; `botnode files put " + name + "` sends it as a secret"
 	}
 	switch {
 	case why == "":
+		p.noteToken(name)
 		return p.add(ctx, name, info, ignored)
 	case asked:
 		return fmt.Errorf("--include: %s is never deployed: %s", name, why)
@@ -186,6 +188,14 @@ func (p *packer) visit(ctx context.Context, name string, inIgnoredFolder bool) e
 		p.Omitted = append(p.Omitted, Omission{name, why})
 	}
 	return nil
+}
+
+// noteToken warns of a file of settings that is sent although it has the bot's token.
+func (p *packer) noteToken(name string) {
+	if configfile.HasUsualName(name) && hasToken(p.local(name)) {
+		p.Notes = append(p.Notes, name+" has a Discord token, and is sent as code; "+
+			"to make it a secret, name it in .gitignore, and deploy with --secrets")
+	}
 }
 
 // noteIgnored notes a path that git ignores, unless the nodes have their own version of it.

@@ -40,6 +40,15 @@ func TestTrackedFilesAreSent(t *testing.T) {
 	}
 }
 
+func TestTokensInFilesThatWouldBeSent(t *testing.T) {
+	r := packed(t, Options{Dir: repository(t, ".gitignore=.npmrc", ".npmrc=//example.org/:_authToken=secret",
+		"a/.npmrc=//example.org/:_authToken=${TOKEN}", "config.py=token = '"+botToken+"'")})
+	wantText(t, names(r.Set), "a/.npmrc config.py")
+	if len(r.Notes) != 1 || !strings.HasPrefix(r.Notes[0], "config.py has a Discord token") {
+		t.Error(r.Notes)
+	}
+}
+
 func TestExcludedFilesAreNotSent(t *testing.T) {
 	main := repository(t, ".gitignore=!kept.local", "bot/a", "bot/old.local")
 	worktree := filepath.Join(t.TempDir(), "tree")

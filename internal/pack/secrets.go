@@ -3,6 +3,7 @@ package pack
 import (
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,6 +20,8 @@ var (
 	quotedPath = regexp.MustCompile("[\"'`]([\\w./-]+)[\"'`]")
 	// pythonImport matches the module of an import statement.
 	pythonImport = regexp.MustCompile(`(?m)^\s*(?:import|from)\s+\.?([\w.]+)`)
+	// registryToken matches a credential in an .npmrc, unless it is taken from a variable.
+	registryToken = regexp.MustCompile(`(?m)^[^#;\n]*_(auth|authToken|password) *= *"?[^"$\s]`)
 	// commentLine matches a line that has only a comment.
 	commentLine = regexp.MustCompile(`(?m)^\s*(#|//|/?\*).*`)
 )
@@ -69,8 +72,11 @@ func (r *Packed) isCompiled(name string) bool {
 	return r.Set.Get(stem+".ts") != nil
 }
 
-// hasToken reports whether a file of settings or of code has a Discord token.
+// hasToken reports whether a file of settings or of code has a Discord token, or an .npmrc has that of a registry.
 func hasToken(local string) bool {
+	if filepath.Base(local) == ".npmrc" {
+		return registryToken.MatchString(configfile.Text(local))
+	}
 	return configfile.HasFormat(local) && len(configfile.Tokens(local)) > 0
 }
 
