@@ -123,7 +123,7 @@ func checkNewPaths(b *fsm.Bot, paths []string) error {
 	}
 	for _, n := range b.WorkerNodes() {
 		if why := n.CannotReplicate(next); why != "" && n.CannotReplicate(f.InForce) == "" {
-			return errs.WithHint(refuse(n.Node.ID, why), "name only the bot's data, and run the bot only on Linux")
+			return errs.WithHint(refuse(n.Node.ID, why), "name other paths, or remove that cause and restart that node")
 		}
 	}
 	if len(f.InForce) > 0 {

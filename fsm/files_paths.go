@@ -84,7 +84,8 @@ func (f *Files) clusterPathsObstacle(n *WorkerNode) (ObstacleKind, string) {
 		return LacksPath, why
 	}
 	// A backup may name any path, also that of the bot's code. So it is written only where the machine's owner agrees.
-	if unnamed := fileset.Uncovered(n.Paths, f.Wanted); f.Restored && !n.AcceptsDeploys && len(unnamed) > 0 {
+	unnamed := fileset.Uncovered(n.Paths, f.Wanted)
+	if f.Restored && !n.AcceptsDeploys && len(unnamed) > 0 {
 		return LacksPath, "it needs --files " + unnamed[0] + " or --accept-deploys to write the files of a backup"
 	}
 	newPaths := fileset.Uncovered(f.Paths, f.InForce)
@@ -134,8 +135,7 @@ func coveredBy(roots, paths []string) (covered []string) {
 	return covered
 }
 
-// wantAllFiles puts paths in force that cover all files which the state has. No copy may have been started, or the
-// caller has to correct Files.InForce.
+// wantAllFiles puts paths in force that cover the nodes' --files, and all files that the state has.
 func (b *Bot) wantAllFiles() {
 	f := &b.Files
 	f.want(slices.Concat(f.InForce, f.Paths, f.Set.Paths(), f.Put.Paths(), b.flaggedPaths()))
@@ -154,7 +154,7 @@ func (b *Bot) adoptPaths() Result {
 	worker, _ := b.Consumer(WorkerConsumer)
 	b.wantAllFiles()
 	if cp := worker.find(hasBeenStarted); cp != nil {
-		f.InForce = b.nodeOf(cp).Paths
+		f.InForce = b.nodeOf(cp).Paths // a copy keeps the paths of its start
 	}
 	mayBeFromBackup := f.Claim == 0 || f.Unreplicated != ""
 	f.Restored = mayBeFromBackup && f.Set.Len()+f.Put.Len() > 0
@@ -219,85 +219,4 @@ func (b *Bot) dropUnwantedFiles() {
 	}
 	f.Rev++
 	b.uploads[ToFiles] = upload{}
-}
-
-// ChangePaths replaces the list of a worker's replicated paths. The worker is restarted for that.
-//
-// Guard: Files.Wanted equals Old. A repeat, which finds New there, is answered with OK.
-type ChangePaths struct {
-	Bot      string
-	Old, New []string
-}
-
-// Kind implements Command.
-func (*ChangePaths) Kind() Kind { return KindChangePaths }
-
-func (c *ChangePaths) encode(w *writer) {
-	w.string(c.Bot)
-	w.strings(c.Old)
-	w.strings(c.New)
-}
-
-func (c *ChangePaths) decode(r *reader) {
-	c.Bot = r.string()
-	c.Old = r.strings()
-	c.New = r.strings()
-}
-
-func (c *ChangePaths) apply(s *State) Result {
-	return s.changeWorker(c.Bot, func(b *Bot) Result {
-		f := &b.Files
-		for _, path := range c.New {
-			if err := fileset.CheckPath(path); err != nil {
-				return refused(err.Error())
-			}
-		}
-		switch {
-		case slices.Equal(f.Wanted, c.New):
-			return Result{}
-		case !slices.Equal(f.Wanted, c.Old):
-			return errFilesChanged
-		case f.Put.Len() > 0:
-			return errPutWaits
-		}
-		b.wantOnly(c.New)
-		return Result{}
-	})
-}
-
-// ReportFileLimits records which paths a node can't replicate. A node proposes it before its first Offer, or when the
-// rules begin to allow it.
-//
-// Guard: the node has a WorkerNode record. The limits don't change while the node's process lives.
-type ReportFileLimits struct {
-	Bot  string
-	Node NodeRef
-	FileLimits
-}
-
-// Kind implements Command.
-func (*ReportFileLimits) Kind() Kind { return KindReportFileLimits }
-
-func (c *ReportFileLimits) encode(w *writer) {
-	w.string(c.Bot)
-	w.ref(c.Node)
-	c.FileLimits.encode(w)
-}
-
-func (c *ReportFileLimits) decode(r *reader) {
-	c.Bot = r.string()
-	c.Node = r.ref()
-	c.FileLimits.decode(r)
-}
-
-func (c *ReportFileLimits) apply(s *State) Result {
-	return s.changeWorker(c.Bot, func(b *Bot) Result {
-		n, ok := b.WorkerNode(c.Node)
-		if !ok {
-			return noNode
-		}
-		n.Limits = c.FileLimits
-		b.workerNodes[c.Node.ID] = n
-		return Result{}
-	})
 }

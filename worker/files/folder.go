@@ -21,7 +21,7 @@ type folder struct {
 	watcher  *watcher
 	claim    claim
 	home     string  // the node's working directory, without links
-	roots    []*root // the paths of --files
+	roots    []*root // the replicated paths
 	runs     runs    // the copies that use the files
 	marker   marker
 	unlock   func() // releases the home, if it was locked for this folder; may be called twice

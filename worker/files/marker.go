@@ -18,7 +18,7 @@ type marker struct {
 	// Claim is the random number with which this folder has committed files. While the replicated state has the same
 	// number, no other node has committed any since.
 	Claim uint64 `json:"claim"`
-	// Paths are those of --files.
+	// Paths are the paths that were replicated.
 	Paths []string `json:"paths"`
 	// Node and Home say where the marker was written, so that it doesn't count in a duplicate of the folder.
 	Node string `json:"node"`
@@ -96,7 +96,7 @@ func (f *folder) markClean() error {
 	return f.saveMarker()
 }
 
-// own returns the committed files that are within this node's --files. Other nodes may name more paths.
+// own returns the committed files that are within the roots. Under older rules, other nodes may name more paths.
 func (f *folder) own() fileset.Set {
 	others := fileset.Changes{}
 	for file := range f.claim.files.Set.All() {

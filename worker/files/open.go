@@ -77,7 +77,7 @@ func (f *folder) stayAhead(old marker) error {
 	return f.saveMarker()
 }
 
-// staleRoots returns the paths of --files whose files on this disk are to be replaced by the cluster's. While the
+// staleRoots returns the roots whose files on this disk are to be replaced by the cluster's. While the
 // cluster has the files as unreplicated, none is replaced, and it is an error if this disk may lack the newest ones.
 func (f *folder) staleRoots(old marker, dir string) (stale []*root, err error) {
 	unlinked, err := f.collect(old, dir)

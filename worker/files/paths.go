@@ -29,8 +29,8 @@ var ownPaths = []string{markerName, worker.AsideDir, worker.ReleasesDir, "botnod
 // says whether the path is to be created as a folder if it doesn't exist.
 type Paths map[string]bool
 
-// ParsePaths checks the paths that are to be replicated. home is the node's working directory, as an absolute path. private are
-// further locations that belong to the node and must not be replicated, such as its data directory; "" is ignored.
+// ParsePaths checks the paths that are to be replicated. home is the node's working directory, as an absolute path.
+// private are further locations that belong to the node, such as its data directory; "" is ignored.
 func ParsePaths(home string, values []string, private ...string) (Paths, error) {
 	if err := supported(); err != nil {
 		return nil, err
@@ -56,10 +56,13 @@ func ParsePaths(home string, values []string, private ...string) (Paths, error) 
 	return paths, nil
 }
 
-// Limits returns which paths ParsePaths would refuse with the same arguments, as far as their names tell.
+// Limits returns which paths a node can't replicate, as far as their names tell. The arguments are those of ParsePaths.
 func Limits(home string, private ...string) (limits fsm.FileLimits) {
 	if err := supported(); err != nil {
 		return fsm.FileLimits{Unable: err.Error()}
+	}
+	if isReadOnly(home) {
+		return fsm.FileLimits{Unable: "its working directory wasn't writable when the node started"}
 	}
 	limits.Private = slices.Clone(ownPaths)
 	for _, other := range private {

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -60,7 +61,8 @@ func TestNodesInOneFolderTakeTurns(t *testing.T) {
 	joe.write(texts{"data/a": "1"})
 	joe.changePaths("data")
 	r := joe.start("")
-	if _, err := bob.tryStart(t.Context(), ""); err == nil || !strings.Contains(err.Error(), "its own working directory") {
+	_, err := bob.tryStart(t.Context(), "")
+	if err == nil || !strings.Contains(err.Error(), "its own working directory") {
 		t.Fatalf("two nodes replicate one folder: %v", err)
 	}
 	r.Close(t.Context(), false)
@@ -87,6 +89,10 @@ func TestLimits(t *testing.T) {
 	}
 	if Limits(home, ".").Unable == "" {
 		t.Error("the data directory may be replicated")
+	}
+	check(t, os.Chmod(home, 0o500))
+	if isRoot := os.Getuid() == 0; !isRoot && !strings.Contains(Limits(home).Unable, "writable") {
+		t.Error("a read-only folder may be replicated")
 	}
 }
 

@@ -147,3 +147,9 @@ func endLease(file *os.File) { _, _ = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, 
 func awaitChange(file *os.File) { _, _ = file.Seek(0, unix.SEEK_DATA) }
 
 func syncFileSystem(file *os.File) error { return unix.Syncfs(int(file.Fd())) }
+
+// isReadOnly reports whether this process is kept from creating files in a folder.
+func isReadOnly(dir string) bool {
+	err := unix.Access(dir, unix.W_OK)
+	return errors.Is(err, unix.EROFS) || errors.Is(err, os.ErrPermission)
+}

@@ -7,8 +7,8 @@ import (
 	"os"
 )
 
-// supported returns why --files can't be used on this system. The rest of this file is never reached: it only lets the
-// package compile. system_linux.go has the real code.
+// supported returns why files can't be replicated on this system. The rest of this file is never reached: it only
+// lets the package compile. system_linux.go has the real code.
 func supported() error {
 	return errors.New("replicating files requires Linux, which reports each write at once: use a container")
 }
@@ -26,6 +26,7 @@ func (*queue) close()                  {}
 func (*queue) read(func(event))        {}
 
 func lease(*os.File) error          { return supported() }
+func isReadOnly(string) bool        { return true }
 func endLease(*os.File)             {}
 func awaitChange(*os.File)          {}
 func syncFileSystem(*os.File) error { return supported() }

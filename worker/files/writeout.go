@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// writeOut replaces what is on the disk in some roots (paths of --files) with the cluster's files. Local files that
+// writeOut replaces what is on the disk in some roots (replicated paths) with the cluster's files. Local files that
 // differ are moved to botnode-aside. The caller has removed the marker file, so that after a crash in the middle, the
 // next start doesn't take the files for up to date.
 func (f *folder) writeOut(ctx context.Context, roots []*root, old marker) error {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/worker"
 )
 
 // An install gets copies of the bot's files up to these limits. They are meant for settings, and not for databases.
@@ -44,7 +45,8 @@ type botFiles struct {
 func (in *Installer) botFiles() botFiles {
 	var state fsm.Files
 	in.withBot(func(b *fsm.Bot) { state = b.Files })
-	replicated := slices.Concat(state.Paths, in.o.Worker.Settings.Files)
+	inForce := worker.ReplicatedPaths(in.o.Cluster, &in.o.Worker.Settings)
+	replicated := fileset.Roots(state.Paths, state.Wanted, inForce)
 	found := filesAtHome(in.store.home, replicated, state.Paths)
 	for _, set := range []fileset.Set{state.Set, state.Put} {
 		for f := range set.All() {
