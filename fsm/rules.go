@@ -84,6 +84,9 @@ const RulesMatchByContent = 8
 // to the user, and events that others have caused.
 const RulesEraseNames = 8
 
+// RulesMovedFiles are the first rules whose nodes all know that a bot's files may have been moved into a release.
+const RulesMovedFiles = 9
+
 // RulesQuietWait are the first rules under which a restart or a deploy may wait for a quiet moment.
 const RulesQuietWait = 9
 
@@ -126,11 +129,12 @@ const (
 	rulesFiles    = 8 // a worker's files and releases, and AdminDeploy
 
 	rulesFindings  = 9 // what the add-ons of copies have seen
+	rulesFallback  = 9 // a trial goes back to the code in the nodes' own folders only if every node has such code
 	rulesStepNames = 9 // the requests inside a step are named by it
 )
 
-// OldestHeldRules are the oldest rules at which a cluster can be held. Under these rules and later ones, this code
-// writes nothing that the version of botnode which introduced the rules can't read.
+// OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and
+// later ones, this code writes nothing that the version of botnode which introduced the rules can't read.
 const OldestHeldRules = 6
 
 // hasRules reports whether the given rules, or later ones, are in force.

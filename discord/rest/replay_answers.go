@@ -19,6 +19,11 @@ import (
 // An event may run again after a crash, and a client may repeat a request. This file keeps such a repeat from creating
 // something twice. A request that creates something gets a name that its repeats have too, and Discord's answer is
 // remembered under that name. docs/design/answers.md explains the scheme.
+//
+// A call is one request. Its attempt is the run of a handler that makes it; a client's call has no attempt, and brings
+// a name of its own. An attempt numbers its calls within each series, such as the posts to one channel. So the second
+// post has the same name in every run of the event. Memory is the cluster's store of the answers. A call is safe if
+// sending it twice does no harm.
 
 // HeaderReplayed is set in an answer that comes from Options.Memory.
 const HeaderReplayed = "Botnode-Replayed"
@@ -83,7 +88,8 @@ func (c *call) identify() (err error) {
 		return err
 	}
 	if c.name == "" {
-		// The "?" makes this another series than that of the messages which got a nonce, whose ordinals must not shift.
+		// The "?" keeps this series apart from the series of the messages that got a nonce. If this call were counted
+		// there, the later messages would get other numbers, and so other nonces.
 		c.nameInSeries(c.path + "?" + c.out.URL.Query().Encode())
 	}
 	return err
@@ -108,8 +114,8 @@ func (c *call) nameInSeries(series string) string {
 }
 
 // recall returns the answer that is remembered under the call's name. If the object of that answer was deleted, the
-// call gets a new name, because Discord refuses the nonce of a deleted message. The new name is derived from the old
-// one, so every repeat arrives at the same.
+// call gets a new name, because a message's name is its nonce, and Discord refuses the nonce of a deleted message. The
+// new name is derived from the old one, so every repeat of the call arrives at the same new name.
 func (c *call) recall() (Remembered, bool) {
 	for {
 		answer, _ := c.t.opts.Memory.Recall(c.name)
@@ -179,8 +185,8 @@ func (c *call) runDeduped() (*http.Response, error) {
 	case succeeded(res, err):
 		c.attempt.hold(c.t, c.toRemembered(res))
 	case c.sent && c.route.CreateMessage() && outcomeUnknown:
-		// Hold an empty answer. If the gateway reports that the message was created, the message fills that answer in,
-		// and is then kept for as long as the event.
+		// It is unknown whether the message was created, so hold an answer that has only the name. If the gateway
+		// reports the message later, the message becomes that answer, and is kept for as long as the event is.
 		c.attempt.hold(c.t, Remembered{Name: c.name, Request: c.sum})
 	}
 	return res, err
@@ -279,8 +285,8 @@ func (c *call) sendAndStore(done chan<- outcome) {
 	done <- outcome{res, err}
 }
 
-// runProtected is run for another goroutine than the caller's. It turns a panic of the request's Sender into an error,
-// since nothing else would recover from it there.
+// runProtected is like run, for use on another goroutine than the caller's. It turns a panic of the request's Sender
+// into an error, since nothing else would recover from it there.
 func (c *call) runProtected() (res *http.Response, err error) {
 	defer func() {
 		if p := recover(); p != nil {

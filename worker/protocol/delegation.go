@@ -6,9 +6,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// The copy that owns an event may delegate it to a lingering copy at the same node: a click on a button that the
-// lingering copy wrote, or an event of a guild in which that copy plays music. The owner holds the event meanwhile, and
-// reports it as finished when the delegate has finished it. So the replicated state needn't know about delegation.
+// A copy lingers if it has been replaced, but stays for its open conversations with users (linger.go). The copy that
+// owns an event may delegate it, that is, have a lingering copy at the same node run it. It does so for a click on a
+// button that the lingering copy wrote, and for an event of a guild in which the lingering copy plays music. The owner
+// holds the event meanwhile, and reports it as finished when the delegate has finished it. So the replicated state
+// needn't know about delegation.
 
 // delegation is set in the owner's Event while the event is delegated.
 type delegation struct {
@@ -34,6 +36,8 @@ func (c *WorkerCopy) delegate(e *Event) bool {
 			runner = other
 			break
 		}
+		// Of the copies that have written the menu which a click comes from, the last writer gets the click. lastWrite
+		// is higher for a later write, and 0 if the copy hasn't written the menu, or the event is no click or form.
 		in := c.interaction(e.Entry)
 		keepsMenus := other.lingering.replacedWithin(other.settings.LingerMS, c.now())
 		if keepsMenus && other.menus.lastWrite(in) > runner.menus.lastWrite(in) {
@@ -52,8 +56,9 @@ func (c *WorkerCopy) canBeDelegate(e *fsm.Entry) bool {
 	return c.lingering.isLingering() && c.isServing() && c.cursor.read < e.Pos && c.connections.forEvent(e) != nil
 }
 
-// takeWhileLingering is take for an event after a lingering copy's drain limit. The copy runs the event if the owner
-// has delegated it. Otherwise only the copy's cache and collectors get it.
+// takeWhileLingering is take for a lingering copy, which owns none of the events that it still reads. The copy runs the
+// event if the event's owner has delegated it to this copy. Otherwise only the copy's cache and collectors get the
+// event.
 func (c *WorkerCopy) takeWhileLingering(v *view, entry *fsm.Entry) bool {
 	inOwner, decided := c.ownersDecision(v, entry.Pos)
 	if !decided {
@@ -72,6 +77,8 @@ func (c *WorkerCopy) takeWhileLingering(v *view, entry *fsm.Entry) bool {
 	if stream == nil || !updatesCache(entry) {
 		return true
 	}
+	// A muted event only updates the library's cache. A fed event also reaches the collectors, the listeners that wait
+	// for a user. They must not see the deletion of a stub, a deferral's leftover message, which would end them.
 	if v.deletesStub(entry) {
 		stream.pushEvent(entry, mutedTag)
 	} else {
@@ -92,7 +99,7 @@ func (c *WorkerCopy) ownersDecision(v *view, pos uint64) (inOwner *Event, decide
 	}
 	owner := c.host.workers[i]
 	takesEvents := owner.isServing() && owner.cursor.isFollowing() && !owner.login.isLoggedOut()
-	if !takesEvents || owner.readAsOwner() < pos {
+	if !takesEvents || owner.readAsOwner() < pos { // the owner hasn't come to the event yet
 		return nil, false
 	}
 	inOwner = owner.events.at(pos)
@@ -111,13 +118,15 @@ func (c *WorkerCopy) settleDelegated(e *Event) (finished bool) {
 	d := e.delegation
 	if d.isFinished() {
 		c.reports.progressChanged = true
+		// The delegate still runs the event, which waits for a user and must not run again. Tell the cluster at once.
 		if d.run.rerun.stage == runFinalAndReported {
 			c.reports.progressIsAwaited = true
 		}
 		return true
 	}
 	hasBegun := d.run != nil
-	// After the phase remembering, the answers to the delegate's requests are stored, so a second run repeats none.
+	// Once the delegate is past the shutdown phase "remembering", Discord's answers to its requests are stored. So this
+	// copy can run the event again without repeating those requests.
 	hasStopped := d.to.shutdown.phase > remembering
 	willNotBegin := !hasBegun && !d.to.lingering.isLingering()
 	if hasStopped || willNotBegin {

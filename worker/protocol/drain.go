@@ -11,6 +11,11 @@ import (
 // A running copy is replaced when an operator asks for a restart (fsm.RestartConsumer), or when its supervisor or node
 // is stopping. The old copy first drains: it finishes the events that it has begun. Then it stops, and its successor
 // starts. With link.Settings.Overlap the successor starts first, and the old copy drains once the successor is active.
+// It may then also "linger": it stays for its open conversations with users, and the successor "delegates" to it the
+// events that belong to those.
+//
+// A drain treats two kinds of running event specially. A final event (isFinal) usually waits for a user, and may do so
+// for minutes. A young event began less than youngFor, a second, ago, and will probably end soon.
 
 // longestPause is how long new events wait for one slow listener of a copy that has to end before its successor starts.
 const longestPause = 5 * time.Second
@@ -40,8 +45,8 @@ func (c *WorkerCopy) isAskedToStop() bool { return c.processes.gotSIGTERM || c.a
 
 func (c *WorkerCopy) stopIfDrained(v *view, more bool) {
 	d := c.drain()
-	// A lingering copy gets the answers of its users. One that could not linger beside an active successor is left the
-	// whole drain timeout.
+	// Two kinds of copy go on waiting for events that wait for users. A lingering copy does, because it still gets the
+	// users' answers. A copy that could not linger, and whose successor is active, may use the whole drain timeout.
 	couldNotLinger := !c.lingering.hasBegun() && v.hasActiveCopy()
 	mayGiveUpOnUsers := !c.lingering.isLingering() && !couldNotLinger
 	switch {
@@ -61,7 +66,7 @@ type drain struct {
 	timeout time.Duration
 	// takesNoMore is cursor.takesNoMore: new events wait for, or go to, the next copy.
 	takesNoMore bool
-	// hurried is quietWait.hurried: the copy is not to wait for users.
+	// hurried means that the restart was told not to wait, so the copy doesn't wait for users either.
 	hurried bool
 }
 
@@ -76,8 +81,9 @@ func (d drain) hasFinishedAll() bool { return d.events.running == 0 && !d.events
 
 func (d drain) hasTimeLeft() bool { return d.now-d.beganAt < d.timeout }
 
-// hasTimedOut reports whether the copy has to stop although events are running. A copy that has served on during its
-// drain may just have begun an event, and is given the moment that such an event needs.
+// hasTimedOut reports whether the copy has to stop although events are running. A copy that has taken new events during
+// its drain (servesOn) may have begun one just before the timeout. It then goes on while that event is expected to end
+// soon.
 func (d drain) hasTimedOut() bool {
 	if d.hasTimeLeft() {
 		return false
@@ -104,13 +110,14 @@ func (d drain) servesOn() bool {
 
 // isDelayedBy reports whether the copy has to wait a long time for an event, or for the lingering copy that runs it.
 func (d drain) isDelayedBy(e *Event) bool {
-	run := cmp.Or(e.delegation.run, e)
+	run := cmp.Or(e.delegation.run, e) // the lingering copy's run of the event, if it has one
 	worthWaiting := !run.isFinal() || !d.hurried
 	return run.isRunning() && worthWaiting && !d.expectsToEndSoon(run)
 }
 
-// expectsToEndSoon reports whether it is worth making new events wait for a running event. An event that began during
-// the drain gets more time. Otherwise a bot that always has a slow command running would never become idle.
+// expectsToEndSoon reports whether a running event is young enough that new events should wait for its end. An event
+// that began during the drain counts as young for longer. Otherwise a bot that always has a slow command running would
+// keep taking new events, and never become idle.
 func (d drain) expectsToEndSoon(e *Event) bool {
 	age := d.now - e.begunAt
 	beganDuringDrain := e.begunAt > d.beganAt
