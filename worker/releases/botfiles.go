@@ -45,8 +45,7 @@ type botFiles struct {
 func (in *Installer) botFiles() botFiles {
 	var state fsm.Files
 	in.withBot(func(b *fsm.Bot) { state = b.Files })
-	inForce := worker.ReplicatedPaths(in.o.Cluster, &in.o.Worker.Settings)
-	replicated := fileset.Roots(state.Paths, state.Wanted, inForce)
+	replicated := fileset.Roots(state.Wanted, worker.ReplicatedPaths(in.o.Cluster, &in.o.Worker.Settings))
 	found := filesAtHome(in.store.home, replicated, state.Paths)
 	for _, set := range []fileset.Set{state.Set, state.Put} {
 		for f := range set.All() {
