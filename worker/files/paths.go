@@ -30,8 +30,7 @@ var ownPaths = []string{markerName, worker.AsideDir, worker.ReleasesDir, "botnod
 type Paths map[string]bool
 
 // ParsePaths checks the paths that are to be replicated. home is the node's working directory, as an absolute path.
-// private are further locations that belong to the node and must not be replicated, such as its data directory; "" is
-// ignored.
+// private are further locations that belong to the node, such as its data directory; "" is ignored.
 func ParsePaths(home string, values []string, private ...string) (Paths, error) {
 	if err := supported(); err != nil {
 		return nil, err
@@ -66,10 +65,13 @@ func isMovedToRelease(home, path, at string) bool {
 	return fileset.Within(at, resolve(filepath.Join(home, worker.ReleasesDir))) && strings.HasSuffix(at, "/app/"+path)
 }
 
-// Limits returns which paths ParsePaths would refuse with the same arguments, as far as their names tell.
+// Limits returns which paths a node can't replicate, as far as their names tell. The arguments are those of ParsePaths.
 func Limits(home string, private ...string) (limits fsm.FileLimits) {
 	if err := supported(); err != nil {
 		return fsm.FileLimits{Unable: err.Error()}
+	}
+	if isReadOnly(home) {
+		return fsm.FileLimits{Unable: "its working directory wasn't writable when the node started"}
 	}
 	limits.Private = slices.Clone(ownPaths)
 	for _, other := range private {
