@@ -147,8 +147,8 @@ func withKept(set, current fileset.Set, paths []string) (fileset.Set, error) {
 	kept := fileset.Changes{}
 	for _, path := range paths {
 		if kept[path] = current.Get(path); kept[path] == nil {
-			return set, errs.WithHint(fmt.Errorf("%w: the current release has no file %q to keep", errs.ErrConflict, path),
-				"another deploy came first; try again")
+			err := fmt.Errorf("%w: the current release has no file %q to keep", errs.ErrConflict, path)
+			return set, errs.WithHint(err, "another deploy came first; try again")
 		}
 	}
 	return set.With(kept), nil

@@ -95,13 +95,13 @@ func (r *rollout) missedHint() string {
 	if r.packed == nil { // a rollback
 		return ""
 	}
-	output := cmp.Or(r.release().Why, r.list.Worker.Why)
+	output := []string{cmp.Or(r.release().Why, r.list.Worker.Why)}
 	for _, in := range r.list.Installs {
 		if in.State == "failed" {
-			output += "\n" + in.Output
+			output = append(output, in.Output)
 		}
 	}
-	name, isFolder := r.packed.Missed(output)
+	name, isFolder := r.packed.Missed(strings.Join(output, "\n"))
 	if name == "" {
 		return ""
 	}
