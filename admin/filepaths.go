@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -11,10 +13,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // maxReplicatedPaths bounds what operators can add to a worker's replicated paths. Each cut carries the whole list.
 const maxReplicatedPaths = 256
+
+// workerNodeWait is how long a request waits for a node that may be starting.
+const workerNodeWait = 3 * time.Second
 
 var errNoWorkerNode = errs.WithHint(fmt.Errorf("%w: no node has the bot's command", errs.ErrRefused),
 	"only a node can replicate the bot's files: start it with `botnode start ... -- COMMAND`")
@@ -23,6 +29,21 @@ var errNoWorkerNode = errs.WithHint(fmt.Errorf("%w: no node has the bot's comman
 func (q *request) hasClusterPaths() (has bool) {
 	q.state.View(func(s *fsm.State) { has = s.Allows(fsm.KindChangePaths) })
 	return has
+}
+
+// awaitWorkerNode waits a moment if no node has the bot's command. A node that has just started serves requests before
+// it has told the cluster of its command.
+func (q *request) awaitWorkerNode() {
+	ctx, cancel := context.WithTimeout(q.Context(), workerNodeWait)
+	defer cancel()
+	_ = pause.Until(ctx, func() bool { // the request's own checks say what is missing
+		isKnown := false
+		_, err := q.viewFiles(func(b *fsm.Bot) error {
+			isKnown = len(b.WorkerNodes()) > 0
+			return nil
+		})
+		return isKnown || err != nil
+	})
 }
 
 // changePaths serves add and remove. change returns the new list of paths, given those in the request.
@@ -35,6 +56,7 @@ func (r fileRoutes) changePaths(change func(*fsm.Bot, []string) ([]string, error
 		if err := q.needsClusterPaths(); err != nil {
 			return err
 		}
+		q.awaitWorkerNode()
 		var cmd fsm.ChangePaths
 		cmd.Bot, err = q.viewCommitted(func(b *fsm.Bot) (err error) {
 			cmd.Old = b.Files.Wanted
@@ -119,7 +141,8 @@ func checkNewPaths(b *fsm.Bot, paths []string) error {
 		return errNoWorkerNode
 	}
 	refuse := func(where, why string) error {
-		return fmt.Errorf("%w: %s can't be replicated on %s: %s", errs.ErrRefused, strings.Join(paths, ", "), where, why)
+		return fmt.Errorf("%w: %s can't be replicated on %s: %s",
+			errs.ErrRefused, strings.Join(paths, ", "), where, why)
 	}
 	for _, n := range b.WorkerNodes() {
 		if why := n.CannotReplicate(next); why != "" && n.CannotReplicate(f.InForce) == "" {

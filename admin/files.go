@@ -95,6 +95,7 @@ func (r fileRoutes) put(q *request) error {
 	if err := q.onlyParameters("id"); err != nil {
 		return err
 	}
+	q.awaitWorkerNode()
 	pathsAreShared := q.hasClusterPaths()
 	number, err := r.store(q, upload{
 		cmd: fsm.WriteFiles{To: fsm.ToPut}, maxBytes: fileset.MaxBytes,

@@ -74,9 +74,10 @@ func (r *rollout) send(ctx context.Context, base *api.ReleaseSums, o api.DeployO
 	if added := newFiles(set, slices.Sorted(slices.Values(base.Paths))); len(base.Paths) > 0 && len(added) > 0 {
 		r.printf("new in this release: %s\n", visible(fewPaths(added)))
 	}
+	o.Keep = &api.KeptFiles{}
 	for _, path := range base.CurrentPaths {
 		if fileset.Covers(r.packed.Written, path) && !fileset.Covers(base.Replicated, path) {
-			o.Keep = append(o.Keep, path)
+			o.Keep.Paths = append(o.Keep.Paths, path)
 		}
 	}
 	r.id = rand.Uint64() | 1

@@ -106,6 +106,11 @@ type ReleaseSums struct {
 	StateFiles []string `json:"state_files,omitempty"`
 }
 
+// KeptFiles are files that a deploy doesn't send, and that stay as the current release has them.
+type KeptFiles struct {
+	Paths []string
+}
+
 // DeployOptions describe a new release.
 type DeployOptions struct {
 	// ID is a random number that makes Deploy safe to repeat: a second request with the same ID, at any node, creates
@@ -115,8 +120,8 @@ type DeployOptions struct {
 	// Install is a shell command that replaces the install command which the lock file implies. Build is a shell
 	// command that runs after the install. For both, nil keeps the command of the newest release, and "" removes it.
 	Install, Build *string
-	// Keep are the paths of files that the new release takes from the current release.
-	Keep []string
+	// Keep names files that the new release takes from the current release. It may be nil.
+	Keep *KeptFiles
 	// LeaveFiles allows the deploy to replace files that the bot has changed.
 	LeaveFiles bool
 	// Wait limits how long the deploy waits for a quiet moment before it switches to the new release. nil uses the
@@ -155,8 +160,8 @@ func (r ReleaseClient) Deploy(ctx context.Context, archive io.Reader, o DeployOp
 			q.Set(name, *command)
 		}
 	}
-	for _, path := range o.Keep {
-		q.Add("keep", path)
+	if o.Keep != nil {
+		q["keep"] = o.Keep.Paths
 	}
 	if o.Wait != nil {
 		q.Set("wait_ms", strconv.FormatInt(o.Wait.Milliseconds(), 10))

@@ -28,7 +28,8 @@ func (f *finder) files(w *api.Worker) {
 				"and no other node starts the bot until you accept their loss", w.Bot, files.Unreplicated, files.Node)
 	case files.Blocked != "":
 		f.add("files_path_blocked",
-			"remove that cause, or give the path up: `botnode files remove PATH`, and take it out of the nodes' --files",
+			"remove that cause, or give the path up: `botnode files remove PATH`, "+
+				"and take it out of the nodes' --files",
 			"bot %s goes on without replicating %s, because of where it runs: %s",
 			w.Bot, strings.Join(files.NewPaths, ", "), files.Blocked)
 	case files.Bytes*100 >= fileset.MaxBytes*nearLimitPercent,
