@@ -74,11 +74,13 @@ func (r *rollout) send(ctx context.Context, base *api.ReleaseSums, o api.DeployO
 	if added := newFiles(set, slices.Sorted(slices.Values(base.Paths))); len(base.Paths) > 0 && len(added) > 0 {
 		r.printf("new in this release: %s\n", visible(fewPaths(added)))
 	}
+	var keep []string
 	for _, path := range base.CurrentPaths {
 		if fileset.Covers(r.packed.Written, path) && !fileset.Covers(base.Replicated, path) {
-			o.Keep = append(o.Keep, path)
+			keep = append(keep, path)
 		}
 	}
+	o.Keep = &keep
 	r.id = rand.Uint64() | 1
 	o.ID = r.id
 	o.Commit = pack.Commit(ctx, r.packed.Dir)

@@ -115,8 +115,9 @@ type DeployOptions struct {
 	// Install is a shell command that replaces the install command which the lock file implies. Build is a shell
 	// command that runs after the install. For both, nil keeps the command of the newest release, and "" removes it.
 	Install, Build *string
-	// Keep are the paths of files that the new release takes from the current release.
-	Keep []string
+	// Keep are the paths of files that the new release takes from the current release, or nil. The pointer keeps
+	// DeployOptions comparable.
+	Keep *[]string
 	// LeaveFiles allows the deploy to replace files that the bot has changed.
 	LeaveFiles bool
 	// Wait limits how long the deploy waits for a quiet moment before it switches to the new release. nil uses the
@@ -155,8 +156,8 @@ func (r ReleaseClient) Deploy(ctx context.Context, archive io.Reader, o DeployOp
 			q.Set(name, *command)
 		}
 	}
-	for _, path := range o.Keep {
-		q.Add("keep", path)
+	if o.Keep != nil {
+		q["keep"] = *o.Keep
 	}
 	if o.Wait != nil {
 		q.Set("wait_ms", strconv.FormatInt(o.Wait.Milliseconds(), 10))

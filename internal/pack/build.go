@@ -36,7 +36,7 @@ type Build struct {
 
 // Build returns the release's build script. It returns false if there is none, or if the install runs it anyway.
 func (r *Packed) Build() (Build, bool) {
-	manifest := gjson.Parse(r.text("package.json"))
+	manifest := manifestIn(r.text("package.json"))
 	script := func(name string) string { return strings.TrimSpace(manifest.Get("scripts." + name).Str) }
 	b := Build{Script: script("build")}
 	builds := func(name string) bool { return script(name) == b.Script || runsBuild.MatchString(script(name)) }
@@ -80,6 +80,11 @@ func (r *Packed) hasAnyIn(folder string) bool {
 		}
 	}
 	return false
+}
+
+// manifestIn parses a package.json from its first brace on, since Bun allows comments before that.
+func manifestIn(text string) gjson.Result {
+	return gjson.Parse(text[max(0, strings.IndexByte(text, '{')):])
 }
 
 // text returns the text of a file of the release, or "".

@@ -50,7 +50,7 @@ func TestMissed(t *testing.T) {
 func savedAs(text string) []string {
 	crlf := strings.ReplaceAll(text, ", ", ",\r\n\t")
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(crlf, ""), "\x00") + "\x00"
-	return []string{text, "\ufeff" + crlf, utf16}
+	return []string{text, "\ufeff" + crlf, utf16, "// for Bun\n" + text}
 }
 
 func TestBuild(t *testing.T) {

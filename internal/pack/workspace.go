@@ -29,7 +29,7 @@ var outsideFolder = regexp.MustCompile(`^(file:|link:|portal:)?\.\./`)
 // CheckWorkspace refuses a folder that the nodes can't install by itself, because its dependencies are in the folders
 // around it. They would install other versions, or ask a public registry for a package that is private.
 func (r *Packed) CheckWorkspace() error {
-	manifest := gjson.Parse(r.text("package.json"))
+	manifest := manifestIn(r.text("package.json"))
 	for root := r.Dir; !isRepository(root) && root != filepath.Dir(root); {
 		root = filepath.Dir(root)
 		member, _ := filepath.Rel(root, r.Dir) // both paths are absolute
@@ -110,7 +110,7 @@ func (w workspace) nodePatterns() []string {
 	var pnpm struct{ Packages []string }
 	_ = yaml.Unmarshal([]byte(w.text("pnpm-workspace.yaml")), &pnpm) // pnpm itself would refuse a malformed file
 	patterns := pnpm.Packages
-	list := gjson.Get(w.text("package.json"), "workspaces")
+	list := manifestIn(w.text("package.json")).Get("workspaces")
 	if list.IsObject() {
 		list = list.Get("packages")
 	}
@@ -125,7 +125,7 @@ func (w workspace) packageNames(patterns []string) (names []string) {
 	for _, pattern := range patterns {
 		files, _ := filepath.Glob(filepath.Join(w.root, pattern, "package.json")) // a malformed pattern matches nothing
 		for _, file := range files {
-			names = append(names, gjson.Get(configfile.Text(file), "name").Str)
+			names = append(names, manifestIn(configfile.Text(file)).Get("name").Str)
 		}
 	}
 	return names
@@ -139,7 +139,7 @@ func (r *Packed) needOfNodeWorkspace(w workspace, manifest gjson.Result) string 
 	}
 	ownLock := lockFileIn(r.Dir) != ""
 	siblings := w.packageNames(patterns)
-	hasDependencies := gjson.Get(w.text("package.json"), "dependencies.@values.0").Exists()
+	hasDependencies := manifestIn(w.text("package.json")).Get("dependencies.@values.0").Exists()
 	for _, field := range []string{"dependencies", "devDependencies", "optionalDependencies"} {
 		for name, version := range manifest.Get(field).ForEach {
 			hasDependencies = true
