@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
@@ -27,6 +28,7 @@ func listReleases(q *request) error {
 		out.Previous = rs.Previous
 		out.Worker = serving(b)
 		out.OwnCode = b.HasOwnCode()
+		out.SomeLackCode = slices.ContainsFunc(b.WorkerNodes(), func(n fsm.WorkerNode) bool { return n.NeedsRelease })
 		out.NoFallback = b.NoFallback(rules)
 		for _, r := range rs.List() {
 			out.Releases = append(out.Releases, describeRelease(&r))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -130,7 +131,7 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 		err = plan.decide(ctx)
 	}
 	if r.packed != nil {
-		r.showLeftOut(&base, plan.secrets)
+		r.showLeftOut(&base, slices.Concat(plan.secrets, plan.offered))
 	}
 	if err != nil {
 		return err

@@ -29,6 +29,7 @@ type deployPlan struct {
 	sendsSecrets *bool
 
 	secrets []string // the files to put among the replicated files
+	offered []string // the files that the user was told of as possible secrets
 }
 
 // answers returns where the user types, or nil without a terminal.
@@ -117,6 +118,7 @@ func (p *deployPlan) decideSecrets(ctx context.Context) (needs []string) {
 	if len(files) == 0 || !isFirstDeploy(p.list) {
 		return nil
 	}
+	p.offered = files
 	what := fmt.Sprintf("the bot may need %s, which a release leaves out", visible(strings.Join(files, ", ")))
 	question := what + ".\nSend as secrets, which all nodes and releases share?"
 	if p.list.OwnCode {
@@ -139,11 +141,13 @@ func (p *deployPlan) decideSecrets(ctx context.Context) (needs []string) {
 	return nil
 }
 
-// nodesMayHave reports whether a release may get a file that it lacks from a node's own folder, or from its commands.
+// nodesMayHave reports whether a release may get a file that it lacks from its commands, or from the nodes' own
+// folders. One folder is enough for a replicated file, and any other file has to be on each node.
 func (p *deployPlan) nodesMayHave(name string) bool {
 	makes := func(command *string) bool { return command != nil && strings.Contains(*command, name) }
 	replicated := slices.Contains(p.packed.Replicated, name)
-	fromFolder := p.list.OwnCode && (replicated || !pack.IsCode(name))
+	fromEachFolder := !p.list.SomeLackCode && !pack.IsCode(name)
+	fromFolder := p.list.OwnCode && (replicated || fromEachFolder)
 	return fromFolder || makes(p.options.Install) || makes(p.options.Build)
 }
 

@@ -35,6 +35,7 @@ func TestFirstDeployAsks(t *testing.T) {
 		{typed: "\nperhaps\nn\nno\n", want: "false [] false", says: "may need config.json"},
 		{typed: "", want: "false [] true"},
 		{typed: "y\n", list: api.ReleaseList{OwnCode: true}, want: "true [] false", says: "--secrets sends"},
+		{typed: "y\n", list: api.ReleaseList{OwnCode: true, SomeLackCode: true}, want: "true [] true"},
 		{typed: "y\ny\n", list: served, want: "false [] false", says: "the release has no dist"},
 	} {
 		var out strings.Builder
@@ -124,6 +125,17 @@ func TestDeployWaitsForANodeThatHasJustStarted(t *testing.T) {
 			b.acceptDeploys(fsm.WorkerSetup{NeedsRelease: true})
 			b.serves(1, 0)()
 		}, "deploy "+b.dir, 0, "release 1 serves")
+	})
+}
+
+func TestAPutWaitsForANodeThatHasJustStarted(t *testing.T) {
+	onWorkerBed(t, 0, func(w *workerBed) {
+		b := withDeployToken(w)
+		writeInto(b.T, b.dir, "bot.db=1")
+		b.during(func() {
+			time.Sleep(time.Second) // on the virtual clock
+			b.acceptDeploys(fsm.WorkerSetup{NeedsRelease: true})
+		}, "files put bot.db --from "+b.dir+"/bot.db", 0, "the cluster has taken bot.db")
 	})
 }
 

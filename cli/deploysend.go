@@ -38,7 +38,7 @@ func (r *rollout) pack(ctx context.Context, from pack.Options) (base api.Release
 	return base, err
 }
 
-// showLeftOut says what the release lacks, apart from the secrets that are sent beside it.
+// showLeftOut says what the release lacks, apart from the secrets that are sent beside it or were offered.
 func (r *rollout) showLeftOut(base *api.ReleaseSums, secrets []string) {
 	for _, each := range r.packed.Omitted {
 		if !slices.Contains(secrets, each.Path) {

@@ -36,6 +36,8 @@ type ReleaseList struct {
 	Previous uint64 `json:"previous"`
 	// OwnCode is set if a node, or a host with `botnode run`, has a program in its own folder.
 	OwnCode bool `json:"own_code"`
+	// SomeLackCode is set if a node that has the bot's command has no program in its own folder.
+	SomeLackCode bool `json:"some_lack_code,omitempty"`
 	// NoFallback says why a release on trial wouldn't be rolled back if it kept crashing, or is "".
 	NoFallback string    `json:"no_fallback,omitempty"`
 	Worker     Serving   `json:"worker"`

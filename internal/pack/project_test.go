@@ -28,6 +28,18 @@ func TestSecrets(t *testing.T) {
 	wantText(t, r.ReaderOf("config.py"), "cogs/a.py")
 }
 
+func TestReaderOfDotEnv(t *testing.T) {
+	for file, want := range map[string]string{
+		"bot.js=require('dotenv').config()":                           "bot.js",
+		"bot.py=from dotenv import load_dotenv":                       "bot.py",
+		`package.json={"scripts":{"start":"node --env-file=.env ."}}`: "package.json",
+		"bot.js=// require('dotenv')":                                 "",
+		"README.md=dotenv":                                            "",
+	} {
+		wantText(t, packed(t, Options{Dir: folder(t, ".env", file)}).ReaderOf(".env"), want)
+	}
+}
+
 func TestMissed(t *testing.T) {
 	r := packed(t, Options{Dir: folder(t, ".gitignore=config.json\ndist\nkeys.py\nwords.txt",
 		".env", "bot.js", "src/config.json", "dist/a.js", "cogs/keys.py", "words.txt")})

@@ -22,6 +22,8 @@ var (
 	pythonImport = regexp.MustCompile(`(?m)^\s*(?:import|from)\s+\.?([\w.]+)`)
 	// registryToken matches a credential in an .npmrc, unless it is taken from a variable.
 	registryToken = regexp.MustCompile(`(?m)^[^#;\n]*_(auth|authToken|password) *= *"?[^"$\s]`)
+	// readsDotEnv matches the usual ways to load .env, in code or in package.json.
+	readsDotEnv = regexp.MustCompile(`\bdotenv|\bload_dotenv\b|--env-file\b|\bloadEnvFile\b|\benv_file\b|env-utilities`)
 	// commentLine matches a line that has only a comment.
 	commentLine = regexp.MustCompile(`(?m)^\s*(#|//|/?\*).*`)
 )
@@ -80,9 +82,13 @@ func hasToken(local string) bool {
 	return configfile.HasFormat(local) && len(configfile.Tokens(local)) > 0
 }
 
-// ReaderOf returns a file of the release's code that imports or opens a file, or "" if there is no sign of one. It
-// returns "" for the files of secretNames, because the node's environment may stand in for them.
+// ReaderOf returns a file of the release's code that imports or opens a file, or "" if there is no sign of one. The
+// files of secretNames are read by libraries and tools, so for .env it returns a file that uses such a library, and for
+// the others "".
 func (r *Packed) ReaderOf(name string) string {
+	if name == dotEnv {
+		return r.readerOfDotEnv()
+	}
 	if slices.Contains(secretNames, path.Base(name)) {
 		return ""
 	}
@@ -91,6 +97,18 @@ func (r *Packed) ReaderOf(name string) string {
 		paths, modules := referencesOf(f)
 		imports := isPython(f.Path) == isPython(name) && slices.Contains(modules, module)
 		if imports || slices.Contains(paths, name) {
+			return f.Path
+		}
+	}
+	return ""
+}
+
+func (r *Packed) readerOfDotEnv() string {
+	for f := range r.Set.All() {
+		if !IsCode(f.Path) && f.Path != "package.json" {
+			continue
+		}
+		if readsDotEnv.MatchString(commentLine.ReplaceAllString(configfile.Decode(f.Reader()), "")) {
 			return f.Path
 		}
 	}

@@ -45,9 +45,15 @@ func (f *finder) files(w *api.Worker) {
 // node and was never deployed, whose owner expects no more than a plain supervisor gives.
 func (f *finder) stateFiles(w *api.Worker) {
 	var paths, nodes []string
+	// The bot only reads .env, so nothing is lost with a machine if the owner has put one on each.
+	lacksDotEnv := func(folder api.WorkerFolder) bool { return !slices.Contains(folder.StateFiles, ".env") }
+	allHaveDotEnv := !slices.ContainsFunc(w.Folders, lacksDotEnv)
 	for _, folder := range w.Folders {
-		if len(folder.StateFiles) > 0 {
-			paths = append(paths, folder.StateFiles...)
+		own := slices.DeleteFunc(slices.Clone(folder.StateFiles), func(path string) bool {
+			return path == ".env" && allHaveDotEnv
+		})
+		if len(own) > 0 {
+			paths = append(paths, own...)
 			nodes = append(nodes, folder.Node)
 		}
 	}
@@ -57,7 +63,7 @@ func (f *finder) stateFiles(w *api.Worker) {
 	expectsReplication := len(w.Folders) > 1 || isDeployed
 	if len(paths) > 0 && expectsReplication {
 		f.add("worker_state_files", "replicate those that matter: `botnode files add "+asArguments(paths)+"`",
-			"the worker of bot %s writes files that aren't replicated, and would be lost with their machine: %s on %s",
+			"the worker of bot %s has files that aren't replicated, and would be lost with their machine: %s on %s",
 			w.Bot, strings.Join(paths, ", "), strings.Join(nodes, ", "))
 	}
 }

@@ -17,6 +17,7 @@ func TestProblemsOfFilesAndReleases(t *testing.T) {
 	}
 	release := &api.WorkerRelease{Number: 2, State: "crashed"}
 	writers := []api.WorkerFolder{{Node: "a", StateFiles: []string{"db", "x;y"}}, {Node: "b"}}
+	env := api.WorkerFolder{Node: "a", StateFiles: []string{".env"}}
 	codes := []api.WorkerFolder{{Node: "d"}, {Node: "a", Code: "1"}, {Node: "c", Code: "1"}, {Node: "b", Code: "2"}}
 	for name, tt := range map[string]struct {
 		worker       api.Worker
@@ -48,6 +49,8 @@ func TestProblemsOfFilesAndReleases(t *testing.T) {
 		"state on one node":   {api.Worker{Folders: writers[:1]}, "", ""},
 		"state on two":        {api.Worker{Folders: writers}, "worker_state_files", "`botnode files add db PATH`"},
 		"state in a release":  {api.Worker{Folders: writers[:1], Release: release}, "worker_state_files", "db, x;y"},
+		".env on each node":   {api.Worker{Folders: []api.WorkerFolder{env, env}}, "", ""},
+		".env on one node":    {api.Worker{Folders: []api.WorkerFolder{env, {}}}, "worker_state_files", "add .env`"},
 		"the same code":       {api.Worker{Folders: codes[:3]}, "", ""},
 		"different code":      {api.Worker{Folders: codes}, "worker_code_differs", "one on a, c; one on b"},
 		"code that is unused": {api.Worker{Folders: codes, Release: release}, "", ""},

@@ -133,6 +133,14 @@ func TestStateFilesOfReleases(t *testing.T) {
 	}
 }
 
+func TestADeployedBotsOwnDotEnvCounts(t *testing.T) {
+	s := surveyOf(t, "bot.js .env")
+	expect(t, s, situation{}, "")
+	expect(t, s, situation{release: 1}, ".env")
+	s.o.Replicated = func() []string { return []string{".env"} }
+	expect(t, s, situation{release: 1}, "")
+}
+
 func TestManyFilesHideNoOther(t *testing.T) {
 	s := surveyOf(t, "bot.js")
 	written := []string{"src/xp.json", "welcome.png"}
