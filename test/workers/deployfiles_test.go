@@ -119,7 +119,7 @@ func TestDeployedBotHasRealFiles(t *testing.T) {
 	p.answers("!read giveaways.json", "seed+1")
 	host := p.host()
 	wait.Until(t, "the status names all three", func() bool {
-		return p.says("botnode files add backup/scores.json giveaways.json welcome.png", "status") == nil
+		return p.says("botnode files add backup giveaways.json welcome.png", "status") == nil
 	})
 
 	p.write("giveaways.json", "other")

@@ -176,6 +176,7 @@ func (k *Keeper) updateWritten(v *visit, start start) (written, error) {
 	if err := k.findLocalChanges(v, w, start.seenWriting); err != nil {
 		return nil, err
 	}
+	k.findEarlierFiles(v, w)
 	a := k.newAside("the release's version counts from now on")
 	defer a.report()
 	for _, name := range slices.Sorted(maps.Keys(v.contents)) {

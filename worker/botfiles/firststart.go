@@ -66,11 +66,7 @@ func (k *Keeper) findLocalChanges(v *visit, w written, seenWriting []string) err
 // localChanges returns a test for whether a file in the home was changed after it came to this machine. git knows that
 // exactly. Without git, it holds for a file that is newer than all code.
 func (k *Keeper) localChanges(v *visit) func(name string) bool {
-	if out, err := k.listWithGit("--modified", "--others", "--directory"); err == nil {
-		changed := written{}
-		for name := range strings.SplitSeq(out, "\x00") {
-			changed[strings.TrimSuffix(name, "/")] = ""
-		}
+	if changed, err := k.changesByGit(); err == nil {
 		return changed.covers
 	}
 	var newestCode time.Time
@@ -84,6 +80,33 @@ func (k *Keeper) localChanges(v *visit) func(name string) bool {
 	return func(name string) bool {
 		info, err := os.Lstat(filepath.Join(k.home, name))
 		return err == nil && info.ModTime().After(newestCode.Add(uploadTime))
+	}
+}
+
+// changesByGit returns the files and folders in the home that git doesn't track, or that differ from its version.
+func (k *Keeper) changesByGit() (written, error) {
+	out, err := k.listWithGit("--modified", "--others", "--directory")
+	changed := written{}
+	for name := range strings.SplitSeq(out, "\x00") {
+		changed[strings.TrimSuffix(name, "/")] = ""
+	}
+	return changed, err
+}
+
+// findEarlierFiles adds to w what the home has and the release lacks, such as config.json, or the data that the bot has
+// written before its first deploy. Only this machine has those files, so the status has to name them even if the bot
+// never writes them again. It looks as rarely as findLocalChanges.
+func (k *Keeper) findEarlierFiles(v *visit, w written) {
+	if exists(filepath.Join(k.store, comparedFile)) {
+		return
+	}
+	changed, noGit := k.changesByGit()
+	for _, name := range (&chooser{k, v, w}).choose() {
+		// What git tracks unchanged is something that the project has dropped since.
+		isOfThisMachine := noGit != nil || changed.covers(name)
+		if isOfThisMachine && k.mayMove(name, w) && !survey.IsInBuildFolder(name) && !w.covers(name) {
+			w[name] = ""
+		}
 	}
 }
 

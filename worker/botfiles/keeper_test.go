@@ -63,8 +63,10 @@ func TestTheOwnersFilesGoInButNotHisCode(t *testing.T) {
 	const stays = "bot.js=0 gone/old.js=o words.json=0 package-lock.json=l .git/HEAD=g node_modules/a/a.json=n " +
 		"env/pyvenv.cfg=v var/own/state=s joe/node.lock botnode.yaml=y "
 	const goes = ".env=e config.json=c data/a/b.json=b gone/x.json=x var/v.txt=v"
-	b := newBed(t, stays+goes)
+	b := newBed(t, stays)
 	dir := b.install("bot.js=1 words.json=1")
+	b.start(1)()
+	b.writeAt(b.home, goes, time.Now().Add(-time.Hour))
 	end := b.start(1)
 	b.has(dir, "bot.js=1 words.json=1 "+goes)
 	b.same("only read", b.k.Written(), "")
@@ -74,6 +76,13 @@ func TestTheOwnersFilesGoInButNotHisCode(t *testing.T) {
 	b.has(b.home, stays+goes)
 	b.has(dir, "bot.js=1 words.json=1")
 	b.same("afterwards", b.k.Written(), "data/a/b.json")
+}
+
+func TestFilesFromBeforeTheFirstReleaseAreTheBots(t *testing.T) {
+	b := newBed(t, "bot.js=0 config.json=c backups/b0/xp.json=x dist/words.json=w")
+	b.install("bot.js=1")
+	b.start(1)
+	b.same("never written again", b.k.Written(), "config.json backups/b0/xp.json")
 }
 
 func TestUnknownFilesInAHomeWithoutCodeAreOnlyLinked(t *testing.T) {

@@ -33,6 +33,9 @@ func isCode(name string) bool { return IsSource(name) || manifest.MatchString(na
 // BelongsToCode reports whether a file is code, or is made from code or for it, as a manifest or a lock file is.
 func BelongsToCode(name string) bool { return isCode(name) || companion.MatchString(name) }
 
+// IsInBuildFolder reports whether a path is a folder to which a build writes, such as dist, or is within one.
+func IsInBuildFolder(name string) bool { return builtDir.MatchString(name + "/") }
+
 // IsBuildOutput reports whether a file is code that a build has written.
 func IsBuildOutput(name string) bool { return BelongsToCode(name) && builtDir.MatchString(name) }
 

@@ -48,7 +48,7 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 		found.StateFiles = f.stateFiles(slices.Concat(s.proven.add(f, sure), likely))
 		s.logNew(f.dir, found.StateFiles)
 	}
-	found.StateFiles = append(found.StateFiles, s.ofReleases()...)
+	found.StateFiles = append(found.StateFiles, s.ofReleases(now.release)...)
 	if now.release != 0 && s.hasOwnDotEnv() {
 		found.StateFiles = append(found.StateFiles, dotEnv)
 	}
@@ -64,8 +64,9 @@ func (s *Survey) hasOwnDotEnv() bool {
 	return err == nil && !fileset.Covers(s.o.Replicated(), dotEnv)
 }
 
-// ofReleases returns the state files among those that the bot has written while it ran in releases.
-func (s *Survey) ofReleases() (names []string) {
+// ofReleases returns the state files among those that the bot has written while it ran in releases. If such a file
+// is in a folder that the current release doesn't have, it returns that folder, since the bot will write more there.
+func (s *Survey) ofReleases(current uint64) (names []string) {
 	replicated := s.o.Replicated()
 	for _, name := range s.o.Written() {
 		name = withoutJournalSuffix(name)
@@ -75,7 +76,36 @@ func (s *Survey) ofReleases() (names []string) {
 	}
 	slices.Sort(names)
 	s.logNew(resolve(s.o.Home), names)
+	if len(names) == 0 || current == 0 {
+		return names
+	}
+	deployed := s.foldersOf(current)
+	for i, name := range names {
+		for dir := path.Dir(name); dir != "." && !deployed[dir] && !IsInBuildFolder(dir); dir = path.Dir(dir) {
+			names[i] = dir
+		}
+	}
 	return names
+}
+
+// foldersOf returns the folders in which a release has a file, other than one that only keeps an empty folder in git.
+func (s *Survey) foldersOf(number uint64) map[string]bool {
+	var release fsm.Release
+	s.o.Cluster.View(func(state *fsm.State) {
+		if b := state.Bot(s.o.Settings.Bot); b != nil {
+			release, _ = b.Releases.Get(number)
+		}
+	})
+	folders := map[string]bool{"lib": release.Build != ""} // a build may write there, as it may to dist
+	for file := range release.Set.All() {
+		if file.Kind == fileset.Folder || strings.HasPrefix(path.Base(file.Path), ".git") {
+			continue
+		}
+		for dir := path.Dir(file.Path); dir != "."; dir = path.Dir(dir) {
+			folders[dir] = true
+		}
+	}
+	return folders
 }
 
 // summarize shortens a sorted list of files to at most the given length, without hiding any of them where that is

@@ -54,6 +54,7 @@ func surveyOf(t *testing.T, words string) *Survey {
 	home := resolve(t.TempDir())
 	write(t, home, words+" own/node.json")
 	s := New(Options{
+		Cluster:    memlog.NewNode(t, "b"),
 		Replicated: func() []string { return []string{"data", "kept.json"} },
 		Home:       home, DataDir: filepath.Join(home, "own"), Logger: zap.NewNop(),
 		Written:  func() []string { return nil },
@@ -148,7 +149,8 @@ func TestManyFilesHideNoOther(t *testing.T) {
 		written = append(written, fmt.Sprintf("guilds/%d/a.json", i), fmt.Sprintf("avatars/%d.png", i))
 	}
 	s.o.Written = func() []string { return written }
-	got := s.look(situation{release: 1}).StateFiles
+	expect(t, s, situation{release: 1}, "avatars guilds src welcome.png") // that release has none of the folders
+	got := s.look(situation{}).StateFiles
 	if len(got) > fsm.MaxStateFiles {
 		t.Errorf("%d names", len(got))
 	}
