@@ -119,13 +119,25 @@ func (d *Disk) Replug() error {
 	for {
 		err := d.unmount()
 		if err == nil {
-			return d.mount()
+			return d.mountAnew()
 		}
 		if time.Now().After(end) {
 			return err
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
+}
+
+// mountAnew mounts a duplicate of the image. Any mount namespace that another program has made meanwhile keeps the
+// failed file system alive, and mounting the same image would return that one.
+func (d *Disk) mountAnew() error {
+	if err := run("cp", "--sparse=always", d.image, d.image+".new"); err != nil {
+		return err
+	}
+	if err := os.Rename(d.image+".new", d.image); err != nil {
+		return err
+	}
+	return d.mount()
 }
 
 func (d *Disk) unmount() error {
