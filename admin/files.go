@@ -54,6 +54,7 @@ func listFiles(q *request) error {
 func listFileSums(q *request) error {
 	var out api.FileList
 	var set fileset.Set
+	q.awaitWorkerNode()
 	pathsAreShared := q.hasClusterPaths()
 	_, err := q.viewCommitted(func(b *fsm.Bot) error {
 		out = filelist.Describe(b)

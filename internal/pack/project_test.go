@@ -101,17 +101,21 @@ func TestMemberOfAWorkspace(t *testing.T) {
 	}{
 		"the root's lock": {[]string{npm, public, "package-lock.json"}, "needs its package-lock.json"},
 		"what to type":    {[]string{npm, public, "yarn.lock"}, "`botnode deploy ../..`, and"},
-		"a sibling":       {[]string{npm, sibling, `apps/bot/package.json={"dependencies": {"db": "*"}}`}, "its package db"},
-		"Yarn's form":     {[]string{`package.json={"workspaces": {"packages": ["apps/bot"]}}`, public, "yarn.lock"}, "bot/a.js"},
-		"pnpm":            {[]string{"pnpm-workspace.yaml=packages:\n- '**'", public, "pnpm-lock.yaml"}, "its pnpm-lock"},
-		"a path":          {[]string{`apps/bot/package.json={"dependencies": {"db": "file:../db"}}`}, "db is outside"},
-		"uv":              {[]string{uv, "apps/bot/pyproject.toml"}, "--all-packages"},
-		"excluded by uv":  {[]string{uv + `exclude = ["apps/bot"]`, "apps/bot/pyproject.toml"}, ""},
-		"uv's export":     {[]string{uv, "apps/bot/pyproject.toml", "apps/bot/requirements.txt"}, ""},
-		"no lock at all":  {[]string{npm, public, sibling}, ""},
-		"its own lock":    {[]string{npm, public, "package-lock.json", "apps/bot/package-lock.json"}, ""},
-		"no member":       {[]string{`package.json={"workspaces": ["*"]}`, public, "package-lock.json"}, ""},
-		"a repository":    {[]string{npm, public, "package-lock.json", "apps/bot/.git"}, ""},
+		"a build": {
+			[]string{npm, `apps/bot/package.json={"scripts": {"build": "tsc"}, "dependencies": {"a": "1"}}`, "yarn.lock"},
+			`../.. --build 'cd "apps/bot" && yarn run build'`,
+		},
+		"a sibling":      {[]string{npm, sibling, `apps/bot/package.json={"dependencies": {"db": "*"}}`}, "its package db"},
+		"Yarn's form":    {[]string{`package.json={"workspaces": {"packages": ["apps/bot"]}}`, public, "yarn.lock"}, "bot/a.js"},
+		"pnpm":           {[]string{"pnpm-workspace.yaml=packages:\n- '**'", public, "pnpm-lock.yaml"}, "its pnpm-lock"},
+		"a path":         {[]string{`apps/bot/package.json={"dependencies": {"db": "file:../db"}}`}, "db is outside"},
+		"uv":             {[]string{uv, "apps/bot/pyproject.toml"}, "--all-packages"},
+		"excluded by uv": {[]string{uv + `exclude = ["apps/bot"]`, "apps/bot/pyproject.toml"}, ""},
+		"uv's export":    {[]string{uv, "apps/bot/pyproject.toml", "apps/bot/requirements.txt"}, ""},
+		"no lock at all": {[]string{npm, public, sibling}, ""},
+		"its own lock":   {[]string{npm, public, "package-lock.json", "apps/bot/package-lock.json"}, ""},
+		"no member":      {[]string{`package.json={"workspaces": ["*"]}`, public, "package-lock.json"}, ""},
+		"a repository":   {[]string{npm, public, "package-lock.json", "apps/bot/.git"}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root, err := filepath.EvalSymlinks(folder(t, tt.files...))

@@ -86,7 +86,7 @@ func hasToken(local string) bool {
 // files of secretNames are read by libraries and tools, so for .env it returns a file that uses such a library, and for
 // the others "".
 func (r *Packed) ReaderOf(name string) string {
-	if name == dotEnv {
+	if path.Base(name) == dotEnv {
 		return r.readerOfDotEnv()
 	}
 	if slices.Contains(secretNames, path.Base(name)) {

@@ -35,7 +35,8 @@ func (r *Packed) CheckWorkspace() error {
 		member, _ := filepath.Rel(root, r.Dir) // both paths are absolute
 		w := workspace{root: root, member: filepath.ToSlash(member)}
 		if need := r.needOfNodeWorkspace(w, manifest); need != "" {
-			return w.refusal(need, "", "node "+path.Join(w.member, cmp.Or(manifest.Get("main").Str, "index.js")))
+			main := path.Join(w.member, cmp.Or(manifest.Get("main").Str, "index.js"))
+			return w.refusal(need, w.buildFlag(manifest), "node "+main)
 		}
 		if r.needsUVWorkspace(w) {
 			const installAll = " --install 'uv sync --frozen --all-packages'"
@@ -180,4 +181,21 @@ func (r *Packed) needsUVWorkspace(w workspace) bool {
 	_, _ = toml.Decode(w.text("pyproject.toml"), &file) // uv itself would refuse a malformed file
 	lists := file.Tool.UV.Workspace
 	return w.lists(lists.Members) && !w.lists(lists.Exclude)
+}
+
+// buildFlag returns the flag with which a deploy of the workspace runs the member's build script, or "" if it has none.
+// A deploy asks only about the build script of the folder that it sends.
+func (w workspace) buildFlag(member gjson.Result) string {
+	if member.Get("scripts.build").Str == "" {
+		return ""
+	}
+	manager := "npm"
+	for _, other := range []struct{ name, lock string }{
+		{"bun", "bun.lock"}, {"yarn", "yarn.lock"}, {"pnpm", "pnpm-lock.yaml"},
+	} {
+		if exists(filepath.Join(w.root, other.lock)) {
+			manager = other.name
+		}
+	}
+	return fmt.Sprintf(` --build 'cd "%s" && %s run build'`, w.member, manager)
 }
