@@ -135,6 +135,7 @@ func TestAPutWaitsForANodeThatHasJustStarted(t *testing.T) {
 		b.during(func() {
 			time.Sleep(time.Second) // on the virtual clock
 			b.acceptDeploys(fsm.WorkerSetup{NeedsRelease: true})
+			b.offer(1)
 		}, "files put bot.db --from "+b.dir+"/bot.db", 0, "the cluster has taken bot.db")
 	})
 }
