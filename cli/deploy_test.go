@@ -114,7 +114,7 @@ func TestDeployAndRollback(t *testing.T) {
 	onDeployBed(t, func(b *deployBed) {
 		deploy := "deploy " + b.dir
 		b.during(func() { b.install(fsm.InstallFailed) }, deploy+" --build make", 4, "sending 3 of 3 files",
-			"left out .env: .*files put .env", "left out ops", `joe \| ran <make>\\x1b\n`,
+			"may need .env, which a release leaves out: --secrets", "left out ops", `joe \| ran <make>\\x1b\n`,
 			"release 1 failed to install: joe: because\nthe bot doesn't run")
 		b.during(b.serves(1, 0), deploy, 0, "sending 0 of 3", "remembered from release 1", "<make>", "release 2 serves on joe")
 		b.run("rollback", 1, "no older release")
