@@ -34,6 +34,7 @@ func TestReaderOfDotEnv(t *testing.T) {
 		"bot.py=from dotenv import load_dotenv":                       "bot.py",
 		`package.json={"scripts":{"start":"node --env-file=.env ."}}`: "package.json",
 		"bot.js=// require('dotenv')":                                 "",
+		".yarn/releases/yarn.cjs=dotenv":                              "",
 		"README.md=dotenv":                                            "",
 	} {
 		wantText(t, packed(t, Options{Dir: folder(t, ".env", file)}).ReaderOf(".env"), want)
@@ -106,7 +107,7 @@ func TestMemberOfAWorkspace(t *testing.T) {
 			`../.. --build 'cd "apps/bot" && yarn run build'`,
 		},
 		"a sibling":      {[]string{npm, sibling, `apps/bot/package.json={"dependencies": {"db": "*"}}`}, "its package db"},
-		"Yarn's form":    {[]string{`package.json={"workspaces": {"packages": ["apps/bot"]}}`, public, "yarn.lock"}, "bot/a.js"},
+		"Yarn's form":    {[]string{`package.json={"workspaces": {"packages": ["apps/bot"]}}`, public, "yarn.lock"}, `bot" && node a.js`},
 		"pnpm":           {[]string{"pnpm-workspace.yaml=packages:\n- '**'", public, "pnpm-lock.yaml"}, "its pnpm-lock"},
 		"a path":         {[]string{`apps/bot/package.json={"dependencies": {"db": "file:../db"}}`}, "db is outside"},
 		"uv":             {[]string{uv, "apps/bot/pyproject.toml"}, "--all-packages"},

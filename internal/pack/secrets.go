@@ -105,7 +105,8 @@ func (r *Packed) ReaderOf(name string) string {
 
 func (r *Packed) readerOfDotEnv() string {
 	for f := range r.Set.All() {
-		if !IsCode(f.Path) && f.Path != "package.json" {
+		mayRead := IsCode(f.Path) || f.Path == "package.json"
+		if !mayRead || strings.HasPrefix(f.Path, ".yarn/") { // Yarn's own code mentions dotenv
 			continue
 		}
 		if readsDotEnv.MatchString(commentLine.ReplaceAllString(configfile.Decode(f.Reader()), "")) {

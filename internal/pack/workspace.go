@@ -35,8 +35,9 @@ func (r *Packed) CheckWorkspace() error {
 		member, _ := filepath.Rel(root, r.Dir) // both paths are absolute
 		w := workspace{root: root, member: filepath.ToSlash(member)}
 		if need := r.needOfNodeWorkspace(w, manifest); need != "" {
-			main := path.Join(w.member, cmp.Or(manifest.Get("main").Str, "index.js"))
-			return w.refusal(need, w.buildFlag(manifest), "node "+main)
+			// Frameworks find a bot's commands through the package.json of the folder in which it runs.
+			command := fmt.Sprintf(`sh -c 'cd "%s" && node %s'`, w.member, cmp.Or(manifest.Get("main").Str, "index.js"))
+			return w.refusal(need, w.buildFlag(manifest), command)
 		}
 		if r.needsUVWorkspace(w) {
 			const installAll = " --install 'uv sync --frozen --all-packages'"
