@@ -41,8 +41,10 @@ func TestLeaderWithASlowLineHandsOver(t *testing.T) {
 	})
 }
 
+// A node's first wait of 1.5 s can double eight times within eight minutes, so each of the three hands over eight times
+// at most. Who gets the leadership next is chance. Without the doubling there are about a hundred terms.
 func TestLeadershipSettlesIfAllLinesAreSlow(t *testing.T) {
-	for delay, mostTerms := range map[time.Duration]uint64{120 * time.Millisecond: 0, 260 * time.Millisecond: 3} {
+	for delay, mostTerms := range map[time.Duration]uint64{120 * time.Millisecond: 0, 260 * time.Millisecond: 3 * 8} {
 		simtest.Sub(t, delay.String(), func(t *testing.T) {
 			var isSlow atomic.Bool
 			c := withDelays(t, func(string) time.Duration {
@@ -51,13 +53,13 @@ func TestLeadershipSettlesIfAllLinesAreSlow(t *testing.T) {
 				}
 				return 0
 			})
-			c.Leader()
-			isSlow.Store(true)
-			time.Sleep(5 * time.Minute)
 			term := c.Leader().Term()
-			time.Sleep(3 * time.Minute)
-			if terms := c.Leader().Term() - term; terms > mostTerms {
-				t.Errorf("%d new terms in three minutes, want %d at most", terms, mostTerms)
+			isSlow.Store(true)
+			time.Sleep(8 * time.Minute)
+			terms := c.Leader().Term() - term
+			t.Logf("%d new terms", terms)
+			if terms > mostTerms {
+				t.Errorf("%d new terms in eight minutes, want %d at most", terms, mostTerms)
 			}
 		})
 	}
