@@ -52,6 +52,18 @@ func TestGoldenTrust(t *testing.T) {
 }
 
 // TestTransplant makes a backup's state one of another cluster.
+// A backup may be of the generation that the cluster is in, until the restore has begun a new one.
+func TestTransplantGivesNoFenceAgain(t *testing.T) {
+	backup := setup(t)
+	now := setup(t)
+	now.must(&Lock{Bot: testBot, Name: "first", Node: joe}, &Lock{Bot: testBot, Name: "job", Node: joe})
+	backup.state.Transplant(now.state)
+	backup.must(&Lock{Bot: testBot, Name: "job", Node: joe})
+	if got, held := backup.bot().locks["job"].Fence, now.bot().locks["job"].Fence; got <= held {
+		t.Errorf("fence %d follows %d", got, held)
+	}
+}
+
 func TestTransplant(t *testing.T) {
 	now, old := trusted(t), setup(t)
 	now.must(&StateHash{HashPoint{Index: 7}})

@@ -149,7 +149,7 @@ func restoreGuards() []guard {
 			file: "fsm/certificates.go",
 			cut:  "b.fence = max(b.fence, had.fence)",
 			with: "",
-			pkg:  "test/scenario/author", test: "TestFencesRiseAcrossARestore",
+			test: "TestTransplantGivesNoFenceAgain",
 		},
 		{
 			name: "restore/drafts", protects: "A handler doesn't wait for a commit that a restore has undone.",

@@ -43,9 +43,9 @@ func workerGuards() []guard {
 		},
 		{
 			name: "files/unreplicated", protects: "No node starts with outdated files.",
-			file: "fsm/files.go",
-			cut:  "n.Node.ID != f.Node",
-			with: "false",
+			file: "fsm/files_paths.go",
+			cut:  `case f.Unreplicated != "":`,
+			with: "case false:",
 			test: "TestUnreplicatedFilesKeepTheWorker",
 		},
 		{
