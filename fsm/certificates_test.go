@@ -51,8 +51,7 @@ func TestGoldenTrust(t *testing.T) {
 	}
 }
 
-// TestTransplant makes a backup's state one of another cluster.
-// A backup may be of the generation that the cluster is in, until the restore has begun a new one.
+// The new generation of a restore raises the fences too. Transplant doesn't rely on that.
 func TestTransplantGivesNoFenceAgain(t *testing.T) {
 	backup := setup(t)
 	now := setup(t)
@@ -64,6 +63,7 @@ func TestTransplantGivesNoFenceAgain(t *testing.T) {
 	}
 }
 
+// TestTransplant makes a backup's state one of another cluster.
 func TestTransplant(t *testing.T) {
 	now, old := trusted(t), setup(t)
 	now.must(&StateHash{HashPoint{Index: 7}})
