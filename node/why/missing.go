@@ -22,8 +22,8 @@ var lossWords = map[story.Cause]string{
 }
 
 // missing returns sentences that say which nodes may lack records since a time. A node's losses with the same cause
-// share a sentence. The expiry of old records isn't mentioned if a message or command was found that is newer than they
-// are.
+// share a sentence. The expiry of old records isn't mentioned if the message or command that was found is newer than
+// those records.
 func (env *environment) missing(found *search, since time.Time) []string {
 	out := []string{}
 	for _, m := range found.Missing {

@@ -185,7 +185,8 @@ func (k *Keeper) updateWritten(v *visit, start start) (written, error) {
 		// A path that the cluster is about to replicate begins with the files that the bot has been using.
 		beginsReplication := fileset.Covers(start.added, name) && !isTheBots
 		isContested := isTheBots && sum != "" && !fileset.Covers(start.replicated, name)
-		if beginsReplication || (isContested && start.replacesFiles && w[name] != sum) {
+		releaseReplacesIt := isContested && start.replacesFiles && w[name] != sum
+		if beginsReplication || releaseReplacesIt {
 			if err := k.takeFromRelease(v, name, a); err != nil {
 				return nil, err
 			}

@@ -60,7 +60,7 @@ print(*(name for name in sys.argv[2:] if may_be_state(os.path.abspath(name))))`}
 	} {
 		t.Run(program, func(t *testing.T) {
 			if _, err := exec.LookPath(program); err != nil {
-				t.Skip(err)
+				t.Skipf("the add-on's interpreter must be in PATH: %v", err)
 			}
 			cmd := exec.CommandContext(t.Context(), program, slices.Concat(args, []string{addons}, names)...)
 			cmd.Dir = t.TempDir()
