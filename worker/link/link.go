@@ -80,6 +80,8 @@ const (
 	OpUsed = "used"
 	// OpFinding says that the program keeps state which a second process wouldn't share. It is sent once for each Kind.
 	OpFinding = "finding"
+	// OpPrinted repeats Text, which a listener of Event has printed to Stream. It is sent only if the node keeps output.
+	OpPrinted = "printed"
 )
 
 // The values of Message.Kind in an OpFinding. Each comment says what Message.What then names.
@@ -139,6 +141,14 @@ type Message struct {
 	// LastLines, in ended, are the last few lines that the copy had printed, to stdout or stderr, when it was told to
 	// stop.
 	LastLines string `json:"last_lines,omitempty"`
+	// KeepsOutput, in start and in the welcome of an add-on, means that the node wants what the copy prints.
+	KeepsOutput bool `json:"keeps_output,omitempty"`
+	// Stream and Text, in printed, are "stdout" or "stderr", and whole lines that are joined by line feeds. Dropped is
+	// above 0 if lines were left out.
+	Stream  string `json:"stream,omitempty"`
+	Text    string `json:"text,omitempty"`
+	Dropped int    `json:"dropped,omitempty"`
+
 	// Fresh, in the node's beat, means that the node is in contact with its cluster. Otherwise the supervisor pauses
 	// the copies.
 	Fresh bool `json:"fresh,omitempty"`
