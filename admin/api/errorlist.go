@@ -8,6 +8,7 @@ import (
 // The kinds of an ErrorGroup.
 const (
 	ErrorFailed   = "failed"   // a handler returned an error, a listener threw one, or either timed out
+	ErrorCaught   = "caught"   // a worker's listener printed or logged an error, and went on
 	ErrorPanicked = "panicked" // a Go handler panicked
 	ErrorCrashed  = "crashed"  // a worker's process ended unplanned
 	ErrorRefused  = "refused"  // Discord refused a request

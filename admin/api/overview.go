@@ -1,6 +1,9 @@
 package api
 
-import "context"
+import (
+	"context"
+	"net/url"
+)
 
 // Overview is the answer to GET /v1/overview: all that the console shows at once.
 type Overview struct {
@@ -28,11 +31,15 @@ type Activity struct {
 	Limited map[string]int64 `json:"limited"`
 }
 
-// HandlerActivity is what a handler or a command did in the last five minutes.
+// HandlerActivity is what a handler or a command did: in an Activity during the last five minutes, and in a Series
+// during its span.
 type HandlerActivity struct {
-	Name   string `json:"name"`
-	Count  uint64 `json:"count"`
-	Failed uint64 `json:"failed"` // included in Count
+	// Name is a Go handler's name, or a command's path such as "tag/create". A worker's other events are named by their
+	// type, such as "MESSAGE_CREATE".
+	Name  string `json:"name"`
+	Count uint64 `json:"count"`
+	// Failed is included in Count. For a worker it includes the runs in which a listener caught an error.
+	Failed uint64 `json:"failed"`
 	// P50MS and P95MS are percentiles of the time from an event to the end of its run, accurate to about 10%.
 	P50MS float64 `json:"p50_ms"`
 	P95MS float64 `json:"p95_ms"`
@@ -115,4 +122,10 @@ type Point struct {
 // Overview returns what the console shows.
 func (c *Client) Overview(ctx context.Context) (out Overview, err error) {
 	return out, c.get(ctx, "/overview", nil, &out)
+}
+
+// Series returns the counts of the bot's last hour, or of its last day if span is "day" instead of "hour". If handler
+// isn't "", it returns only the counts of that handler or command.
+func (c *Client) Series(ctx context.Context, span, handler string) (out Series, err error) {
+	return out, c.get(ctx, "/series", url.Values{"span": {span}, "handler": {handler}}, &out)
 }
