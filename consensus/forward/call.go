@@ -3,7 +3,6 @@ package forward
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/botnode/botnode/consensus"
@@ -45,22 +44,4 @@ func (p *Proposer) Propose(ctx context.Context, cmd []byte) ([]byte, error) {
 			return nil, errors.Join(maybe, err, context.Cause(ctx))
 		}
 	}
-}
-
-// LinearizableIndex asks the leader for an index that covers every entry committed before the call. Once this node has
-// applied that index, its state is up to date. The method works on every node.
-func (p *Proposer) LinearizableIndex(ctx context.Context) (uint64, error) {
-	leader := p.o.Raft.Leader()
-	switch {
-	case !leader.Known:
-		return 0, consensus.ErrNoLeader
-	case leader.ID == p.o.Raft.ID():
-		return p.o.Raft.LinearizableIndex(ctx)
-	}
-	answer, err := p.o.Caller.Call(ctx, leader.Addr, []byte{askIndex})
-	if err != nil {
-		return 0, fmt.Errorf("can't get the latest commit index from leader %s: %w", leader.ID, err)
-	}
-	index, _, err := decodeOutcome(answer)
-	return index, err
 }

@@ -89,6 +89,27 @@ func TestLinearizable(t *testing.T) {
 	})
 }
 
+func TestAReadThatWaitsForACutOffLeaderAsksItsSuccessor(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 3, 0)
+		follower := c.Follower()
+		p := c.proposer(follower, nil)
+		if _, err := p.Propose(t.Context(), []byte("a a")); err != nil {
+			t.Fatal(err)
+		}
+		c.Partition(c.Leader())
+		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+		defer cancel()
+		index, err := p.LinearizableIndex(ctx)
+		if err == nil {
+			err = follower.WaitApplied(ctx, index)
+		}
+		if value, _ := follower.state.read(); err != nil || value != "a" {
+			t.Errorf("read %q, %v; want a", value, err)
+		}
+	})
+}
+
 // progress waits for n more operations.
 func (c *cluster) progress(h *history, n int) {
 	c.t.Helper()

@@ -56,6 +56,7 @@ type Options struct {
 type Proposer struct {
 	o       Options
 	session uint64
+	leaders leaderWatch
 
 	mu      sync.Mutex
 	queue   []command

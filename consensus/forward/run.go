@@ -64,7 +64,7 @@ func (p *Proposer) run() {
 // pump sends as many batches as it can. If no leader is known, it fails the commands that have waited too long, and
 // returns the time at which the oldest remaining one was queued.
 func (p *Proposer) pump(f *flight) (oldest time.Time) {
-	leader := p.o.Raft.Leader()
+	leader, _ := p.leaders.current(p.o.Raft)
 	if !leader.Known {
 		return p.failQueue(consensus.ErrNoLeader, time.Now().Add(-p.o.HoldTimeout))
 	}
