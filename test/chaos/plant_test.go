@@ -35,6 +35,7 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 			time.Sleep(second)
 			defer r.around(r.others(nil), []int{testcluster.Discord}, severed)()
 			defer r.around([]int{r.cluster.nodes[0].Machine}, r.others(nil), severed)() // a minority is no excuse
+			wait.Until(r.cluster.T, "mike is back, so that a majority can talk", r.majorityTalks)
 			time.Sleep(answerLimit + second)
 		}, []string{"doubled [", "a RESUME was refused", "mike has ended by itself", "shard 1 was silent"}, false},
 		"a restore that undoes what was before its backup": {func(r *run) {
