@@ -109,6 +109,9 @@ func (b *Bot) skipTo(pos uint64, at int64) {
 		open := len(c.Open)
 		read := c.Read
 		c.merge(Progress{Read: pos})
+		if c.dropsEvents() { // nobody wants these events, so they are no loss
+			continue
+		}
 		c.Lost += uint64(open-len(c.Open)) + c.Read - read
 		b.recordGap(consumerGap(from, pos, at))
 		if c.Name != WorkerConsumer && len(c.Copies) == 0 {
@@ -193,7 +196,7 @@ func (p Past) Cache() *cache.Cache {
 // has other positions.
 func (b *Bot) renewConsumers() {
 	for _, c := range sortedValues(b.consumers.byName) {
-		if from := c.Watermark(); c.Begun && from < b.LastPos {
+		if from := c.Watermark(); c.Begun && from < b.LastPos && !c.dropsEvents() {
 			c.Lost += uint64(len(c.Open)) + b.LastPos - c.Read
 			at := b.consumers.checkpoints[len(b.consumers.checkpoints)-1].at
 			b.recordGap(consumerGap(from, b.LastPos, at))

@@ -86,6 +86,8 @@ const (
 	KindEndLingering    Kind = 99
 	KindReportUse       Kind = 120
 	KindReportFindings  Kind = 121
+	KindStopWorker      Kind = 122
+	KindResumeWorker    Kind = 123
 
 	// Interactions that the nodes defer.
 	KindPutDeferral Kind = 110
@@ -210,6 +212,8 @@ var table = map[Kind]func() Command{
 	KindEndLingering:    func() Command { return new(EndLingering) },
 	KindReportUse:       func() Command { return new(ReportUse) },
 	KindReportFindings:  func() Command { return new(ReportFindings) },
+	KindStopWorker:      func() Command { return new(StopWorker) },
+	KindResumeWorker:    func() Command { return new(ResumeWorker) },
 	KindPutDeferral:     func() Command { return new(PutDeferral) },
 	KindAddHistory:      func() Command { return new(AddHistory) },
 

@@ -55,6 +55,8 @@ type Consumer struct {
 	// being installed may wait for such a moment.
 	Quiet      QuietWait
 	deployWait WaitLimit
+	// Stop keeps a worker from running while it is in force.
+	Stop Stop
 
 	Crashes uint64 // copies that have ended unplanned
 	Lost    uint64 // events that were dropped unfinished, because they had waited too long

@@ -36,7 +36,7 @@ func (c *Consumer) reconcile(s *State, b *Bot) {
 	x.stopNeedless()
 	pathsWait := x.settlePaths()
 	putWaits := x.settlePut()
-	if active := c.inState(CopyActive); pathsWait || putWaits {
+	if active := c.inState(CopyActive); pathsWait || putWaits || c.Stop.InForce {
 		x.endAll(active)
 	} else if active == nil || x.mustLeave(active) || x.outdated(active) {
 		x.replace(active)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // If a worker or a client doesn't answer an interaction in time, a node defers the interaction for it. A
@@ -31,6 +32,14 @@ func DeferralName(token string) string {
 	return "deferral " + hex.EncodeToString(hash[:])
 }
 
+// deferralNameOf names the record of the interaction in an entry. It returns "" if the entry has no token.
+func deferralNameOf(e *Entry) string {
+	if token := jsonscan.String(jsonscan.Get(e.Raw, "token")); token != "" {
+		return DeferralName(token)
+	}
+	return ""
+}
+
 func stubName(message discord.Snowflake) string { return "stub " + message.String() }
 
 // Deferral returns a record by its name, or an empty record if there is none.
@@ -39,6 +48,12 @@ func (b *Bot) Deferral(name string) deferral.Record {
 		return decodeDeferral(&reader{b: a.Body})
 	}
 	return deferral.Record{}
+}
+
+func (b *Bot) putDeferral(name string, record deferral.Record, expires int64) {
+	var w writer
+	encodeDeferral(&w, &record)
+	b.answers.put(storedAnswer{Answer: Answer{Name: name, Body: w.b}, expires: expires})
 }
 
 // IsStub reports whether a message is the Stub of a record: a node's deferral that is left over, because the program's
@@ -123,13 +138,11 @@ func (c *PutDeferral) apply(s *State) Result {
 		expires = c.Now + answeredLife
 	}
 	next.Rev++
-	var w writer
-	encodeDeferral(&w, &next)
-	b.answers.put(storedAnswer{Answer: Answer{Name: c.Name, Body: w.b}, expires: expires})
+	b.putDeferral(c.Name, next, expires)
 	if next.Stub != had.Stub {
 		b.answers.put(storedAnswer{Answer: Answer{Name: stubName(next.Stub)}, expires: expires})
 	}
-	if next.Outcome == deferral.Accepted && had.Outcome != deferral.Accepted {
+	if next.Outcome == deferral.Accepted && had.Outcome != deferral.Accepted && !next.IsNotice() {
 		b.Deferred++
 	}
 	return Result{}

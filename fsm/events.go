@@ -291,5 +291,6 @@ func (b *Bot) journalEvent(s *State, sh *Shard, in *intake, e *Event, handlers [
 		Guild: e.Guild, Lane: e.Lane, At: in.at, Raw: s.payload(e.Raw), Before: before,
 		Handlers: handlers, Runner: runner, Why: sh.Why, Join: join,
 	}
+	b.refuseIfStopped(taken.Entry)
 	b.append(s, sh, taken.Entry)
 }

@@ -453,6 +453,8 @@ func (g *gen) consumer(b *Bot) Command {
 			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version, For: "a menu", Until: 9},
 			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version},
 			&ReportFindings{ConsumerRef: ref, ID: cp.ID, Findings: Findings{StateFile: "/a", Job: "runs a timer"}},
+			&StopWorker{Bot: ref.Bot, Rev: c.Stop.Rev, StopOptions: StopOptions{Notice: "a", DropsEvents: cp.ID%2 == 0}},
+			&ResumeWorker{Bot: ref.Bot, Rev: c.Stop.Rev},
 			&AddHistory{Bot: ref.Bot, Command: cp.ID, History: deferral.OpenedModal},
 			&PutDeferral{Bot: ref.Bot, Name: DeferralName("t"), Record: deferral.Record{
 				Type: deferral.Deferred, Outcome: deferral.Accepted, Stub: 7,

@@ -37,6 +37,8 @@ var rulesOf = map[Kind]uint64{
 	KindEndLingering:    rulesLinger,
 	KindReportUse:       RulesQuietWait,
 	KindReportFindings:  rulesFindings,
+	KindStopWorker:      rulesStop,
+	KindResumeWorker:    rulesStop,
 	KindPutDeferral:     rulesDefer,
 	KindAddHistory:      rulesDefer,
 
@@ -130,6 +132,7 @@ const (
 
 	rulesFindings  = 9 // what the add-ons of copies have seen
 	rulesFallback  = 9 // a trial goes back to the code in the nodes' own folders only if every node has such code
+	rulesStop      = 9 // a worker can be stopped
 	rulesStepNames = 9 // the requests inside a step are named by it
 )
 

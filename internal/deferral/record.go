@@ -13,6 +13,7 @@ type Record struct {
 	Rev uint64
 
 	// Type, Private and Outcome describe the node's deferral. Type is 0 if no node has deferred the interaction.
+	// It is Message if the bot was stopped when the interaction came: see IsNotice.
 	Type    uint8
 	Private bool
 	Outcome Outcome
@@ -68,5 +69,8 @@ func (r *Record) InDoubt() bool { return r.MayBeDeferred() && r.Outcome != Accep
 
 // MayBeDeferred reports whether Discord has the node's deferral, or may yet get it.
 func (r *Record) MayBeDeferred() bool {
-	return r.Type != 0 && r.Outcome != Preceded && r.Outcome != Expired
+	return r.Type != 0 && !r.IsNotice() && r.Outcome != Preceded && r.Outcome != Expired
 }
+
+// IsNotice reports whether the node's first answer is no deferral, but the message that the bot is stopped.
+func (r *Record) IsNotice() bool { return r.Type == Message }

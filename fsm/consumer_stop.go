@@ -1,0 +1,207 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/origin"
+)
+
+// An operator can stop a worker (`botnode stop`). No copy of it starts then until the operator resumes it, whatever
+// else happens. docs/design/worker-process.md explains the stop.
+
+// MaxNotice bounds the bytes of a stop's notice. Discord allows a message 2,000 characters.
+const MaxNotice = 2000
+
+// StopOptions are the choices of the operator who stops a worker.
+type StopOptions struct {
+	By string // the name of the admin token
+	At int64  // Unix milliseconds
+	// Notice is the private answer that a command gets in place of a run.
+	Notice string
+	// DropsEvents means that the events which wait for the worker are given up when it resumes.
+	DropsEvents bool
+}
+
+func (o *StopOptions) encode(w *writer) {
+	w.string(o.By)
+	w.int(o.At)
+	w.string(o.Notice)
+	w.bool(o.DropsEvents)
+}
+
+func (o *StopOptions) decode(r *reader) {
+	o.By = r.string()
+	o.At = r.int()
+	o.Notice = r.string()
+	o.DropsEvents = r.bool()
+}
+
+// Stop is an operator's stop of a worker.
+type Stop struct {
+	// Rev counts the commands that have stopped or resumed the worker.
+	Rev     uint64
+	InForce bool
+	// StopOptions are those of the last stop. They stay after a resume, because a notice may still have to be sent.
+	StopOptions
+	// Notices counts the commands that the last stop has refused.
+	Notices uint64
+}
+
+// dropsEvents reports whether the events that wait for the consumer are to be given up anyway.
+func (c *Consumer) dropsEvents() bool { return c.Stop.InForce && c.Stop.DropsEvents }
+
+var stopChanged = Result{Code: Conflict, Msg: "somebody else has just stopped or resumed the bot; see `botnode status`"}
+
+// StopWorker stops a bot's worker. Its copies finish the events that the journal has by now, and end. If the worker is
+// stopped already, the command only replaces the notice and the choice about events.
+//
+// Guard: Rev equals Stop.Rev. So a late repeat doesn't undo a resume.
+type StopWorker struct {
+	Bot string
+	Rev uint64
+	StopOptions
+}
+
+// Kind implements Command.
+func (*StopWorker) Kind() Kind { return KindStopWorker }
+
+func (c *StopWorker) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.Rev)
+	c.StopOptions.encode(w)
+}
+
+func (c *StopWorker) decode(r *reader) {
+	c.Bot = r.string()
+	c.Rev = r.uint()
+	c.StopOptions.decode(r)
+}
+
+func (c *StopWorker) apply(s *State) Result {
+	ref := ConsumerRef{Bot: c.Bot, Consumer: WorkerConsumer}
+	return ref.change(s, func(b *Bot, worker *Consumer) Result {
+		stop := &worker.Stop
+		sameChoices := stop.Notice == c.Notice && stop.DropsEvents == c.DropsEvents
+		switch {
+		case c.Rev+1 == stop.Rev && stop.InForce && sameChoices:
+			return Result{} // a repeat
+		case c.Rev != stop.Rev:
+			return stopChanged
+		case c.Notice == "" || len(c.Notice) > MaxNotice || len(c.By) > MaxKey:
+			return refused("a stop needs a notice of at most 2,000 bytes")
+		}
+		if !stop.InForce {
+			*stop = Stop{Rev: stop.Rev, InForce: true, StopOptions: c.StopOptions}
+			worker.drainAllAt(b.LastPos)
+		}
+		stop.Rev++
+		stop.Notice = c.Notice
+		stop.DropsEvents = c.DropsEvents
+		return Result{}
+	})
+}
+
+// drainAllAt makes every copy that serves drain, and lets none of them run an event after a position.
+func (c *Consumer) drainAllAt(pos uint64) {
+	for i := range c.Copies {
+		if cp := &c.Copies[i]; cp.mayRun(pos + 1) {
+			cp.State = CopyDraining
+			cp.DrainLimit = pos
+		}
+	}
+}
+
+// ResumeWorker ends the stop of a bot's worker. The result's Version identifies the start that follows, as that of
+// RestartConsumer does.
+//
+// Guard: Rev equals Stop.Rev, and the worker is stopped. So a late repeat doesn't undo a later stop.
+type ResumeWorker struct {
+	Bot string
+	Rev uint64
+}
+
+// Kind implements Command.
+func (*ResumeWorker) Kind() Kind { return KindResumeWorker }
+
+func (c *ResumeWorker) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.Rev)
+}
+
+func (c *ResumeWorker) decode(r *reader) {
+	c.Bot = r.string()
+	c.Rev = r.uint()
+}
+
+func (c *ResumeWorker) apply(s *State) Result {
+	ref := ConsumerRef{Bot: c.Bot, Consumer: WorkerConsumer}
+	return ref.change(s, func(b *Bot, worker *Consumer) Result {
+		stop := &worker.Stop
+		if c.Rev+1 == stop.Rev && !stop.InForce {
+			return Result{Version: worker.Version} // a repeat
+		}
+		if c.Rev != stop.Rev || !stop.InForce {
+			return stopChanged
+		}
+		if stop.DropsEvents && worker.Begun {
+			worker.merge(Progress{Read: b.LastPos})
+		}
+		stop.Rev++
+		stop.InForce = false
+		worker.Version++
+		return Result{Version: worker.Version}
+	})
+}
+
+// refuseIfStopped decides that an interaction gets the notice, and no run, if it enters the journal while the worker is
+// stopped. The decision is the interaction's record. It is made in the log entry that commits the interaction, so no
+// copy can have seen the interaction without it, whenever the worker resumes.
+func (b *Bot) refuseIfStopped(e *Entry) {
+	worker := b.consumers.byName[WorkerConsumer]
+	if e.Type != discord.EventInteractionCreate || worker == nil || !worker.Stop.InForce {
+		return
+	}
+	if len(e.Handlers) > 0 { // a handler in Go isn't stopped, and may answer
+		return
+	}
+	name := deferralNameOf(e)
+	isAutocomplete := origin.Of(e.Type, e.Raw).Kind == origin.Autocomplete // Discord allows it no message
+	if name == "" || isAutocomplete || b.Deferral(name).Rev != 0 {
+		return
+	}
+	b.putDeferral(name, deferral.Record{Rev: 1, Type: deferral.Message, Private: true}, e.At+deferralLife)
+	worker.Stop.Notices++
+}
+
+// IsRefused reports whether an event is an interaction that gets a stop's notice, and that the worker must never run.
+func (b *Bot) IsRefused(e *Entry) bool {
+	if e.Type != discord.EventInteractionCreate {
+		return false
+	}
+	record := b.Deferral(deferralNameOf(e))
+	return record.IsNotice()
+}
+
+func (s *State) anyStop() bool {
+	return slices.ContainsFunc(s.allConsumers(), func(c *Consumer) bool { return c.Stop.Rev > 0 })
+}
+
+func (s *State) encodeStops(w *writer) {
+	for _, c := range s.allConsumers() {
+		w.uint(c.Stop.Rev)
+		w.bool(c.Stop.InForce)
+		c.Stop.encode(w)
+		w.uint(c.Stop.Notices)
+	}
+}
+
+func (s *State) decodeStops(r *reader) {
+	for _, c := range s.allConsumers() {
+		c.Stop.Rev = r.uint()
+		c.Stop.InForce = r.bool()
+		c.Stop.decode(r)
+		c.Stop.Notices = r.uint()
+	}
+}
