@@ -184,8 +184,7 @@ func (a *app) exit(cmd *cobra.Command, err error) int {
 // command puts all commands together.
 func (a *app) command() *cobra.Command {
 	root := group(a.o.Name, "Run a fault-tolerant Discord bot", nil)
-	root.Long = a.o.Name + " runs a Discord bot on a cluster of nodes. Caches, sessions and shards are replicated, " +
-		"so any node can take over when another fails."
+	root.Long = a.o.Name + " keeps a Discord bot online through crashes, deploys and machine failures."
 	root.SilenceErrors = true
 	root.SilenceUsage = true
 	root.SetArgs(a.o.Args)
@@ -232,7 +231,8 @@ func (a *app) command() *cobra.Command {
 	root.AddCommand(a.o.Extra...)
 	root.InitDefaultCompletionCmd()
 	markUsageErrors(root)
-	setHelp(root)
+	addHelpAll(root, "list all commands")
+	setHelp(root, everydayOf(&a.o))
 	return root
 }
 

@@ -68,7 +68,8 @@ func reference(extra []*cobra.Command) string {
 
 // commandTables writes the section about commands.
 func commandTables(b *strings.Builder, root *cobra.Command) {
-	b.WriteString("\n## Commands\n\n`botnode COMMAND --help` explains the flags. Those of `start` and `run` are above.\n\n" +
+	b.WriteString("\n## Commands\n\n`botnode COMMAND --help` explains the flags. Those of `start` and `run` are above.\n" +
+		"`botnode --help` and `botnode start --help` show what is needed every day, and `--help-all` shows everything.\n\n" +
 		"| command | | flags |\n|---|---|---|\n")
 	walk(root, func(c *cobra.Command) {
 		if c.HasSubCommands() && c.Name() != "doctor" || c.Name() == "help" || c.Hidden {
@@ -76,7 +77,7 @@ func commandTables(b *strings.Builder, root *cobra.Command) {
 		}
 		var names []string
 		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			if !fromTable(f) && !f.Hidden {
+			if !fromTable(f) && !f.Hidden && f.Name != helpAllFlag {
 				names = append(names, "`--"+f.Name+"`")
 			}
 		})

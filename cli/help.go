@@ -21,12 +21,15 @@ type commandGroup struct {
 	names []string
 }
 
-// rootGroups arrange the top-level commands. A program needn't have all of them.
+// rootGroups arrange the top-level commands for --help-all. A program needn't have all of them.
 var rootGroups = []commandGroup{
 	{"Develop a bot", []string{"new", "dev", "demo"}},
-	{"Run a bot", []string{"start", "run"}},
+	{"Run a bot", []string{"setup", "start", "run"}},
+	{"Control a worker", []string{"restart", "stop", "resume", "exec", "env"}},
 	{"Deploy a worker", []string{"deploy", "rollback", "releases", "files"}},
-	{"Monitor and troubleshoot", []string{"status", "doctor", "errors", "why", "events", "wait", "debug"}},
+	{"Monitor and troubleshoot", []string{
+		"status", "logs", "errors", "why", "console", "doctor", "events", "wait", "debug",
+	}},
 	{"Manage the cluster", []string{"init", "join", "leave", "node", "drain", "undrain", "leader", "upgrade"}},
 	{"Manage bots and shards", []string{"config", "bot", "worker", "shard", "takeover", "reshard"}},
 	{"Manage a bot's data", []string{"kv", "timer", "dead-letter", "cache", "forget"}},
@@ -36,7 +39,7 @@ var rootGroups = []commandGroup{
 }
 
 // setHelp gives all commands grouped and wrapped help, except an author's commands that have their own templates.
-func setHelp(root *cobra.Command) {
+func setHelp(root *cobra.Command, short everyday) {
 	templateHelp := root.HelpFunc()
 	templateUsage := root.UsageFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
@@ -50,7 +53,11 @@ func setHelp(root *cobra.Command) {
 		if c.UsageTemplate() != root.UsageTemplate() {
 			return templateUsage(c)
 		}
-		_, err := io.WriteString(c.OutOrStderr(), usageText(c))
+		usage := usageText
+		if wantsShortHelp(c) {
+			usage = short.usageText
+		}
+		_, err := io.WriteString(c.OutOrStderr(), usage(c))
 		return err
 	})
 }
@@ -92,6 +99,17 @@ func (s *helpSections) add(title, body string) {
 	}
 }
 
+// note appends lines without a title.
+func (s *helpSections) note(text string) {
+	var b strings.Builder
+	for line := range strings.SplitSeq(text, "\n") {
+		b.WriteString(wrapLine("", line))
+	}
+	*s = append(*s, b.String())
+}
+
+func (s *helpSections) String() string { return strings.Join(*s, "\n") }
+
 func usageText(c *cobra.Command) string {
 	var s helpSections
 	s.add("Usage", synopsis(c))
@@ -103,9 +121,9 @@ func usageText(c *cobra.Command) string {
 	s.addFlags(c.LocalFlags())
 	s.add("Global flags", c.InheritedFlags().FlagUsagesWrapped(helpWidth))
 	if c.HasAvailableSubCommands() {
-		s = append(s, wrapLine("", "Run `"+c.CommandPath()+" COMMAND --help` for more about a command."))
+		s.note("Run `" + c.CommandPath() + " COMMAND --help` for more about a command.")
 	}
-	return strings.Join(s, "\n")
+	return s.String()
 }
 
 func synopsis(c *cobra.Command) string {
@@ -119,24 +137,31 @@ func synopsis(c *cobra.Command) string {
 	return text
 }
 
-// addCommands lists the subcommands of c. Commands without a group come first, because at the top level they are the
-// commands that the bot's author has added.
+// addCommands lists all subcommands of c.
 func (s *helpSections) addCommands(c *cobra.Command) {
-	groups := rootGroups
-	title := "This bot's commands"
 	if c.HasParent() {
-		groups = cobraGroups(c)
-		title = "Commands"
+		s.addGroups(c.Commands(), "Commands", cobraGroups(c))
+		return
 	}
+	s.addGroups(c.Commands(), "This bot's commands", rootGroups)
+}
+
+func inGroups(groups []commandGroup, name string) bool {
+	return slices.ContainsFunc(groups, func(g commandGroup) bool { return slices.Contains(g.names, name) })
+}
+
+// addGroups lists commands by group. Those without a group come first, under title, because at the top level they are
+// the commands that the bot's author has added.
+func (s *helpSections) addGroups(commands []*cobra.Command, title string, groups []commandGroup) {
 	lines := make(map[string]string)
 	ungrouped := commandGroup{title: title}
-	for _, sub := range c.Commands() {
+	for _, sub := range commands {
 		name := sub.Name()
 		if sub.Hidden || sub.Deprecated != "" {
 			continue
 		}
 		lines[name] += wrapLine(fmt.Sprintf("  %-*s  ", sub.NamePadding(), name), sub.Short)
-		if !slices.ContainsFunc(groups, func(g commandGroup) bool { return slices.Contains(g.names, name) }) {
+		if !inGroups(groups, name) {
 			ungrouped.names = append(ungrouped.names, name)
 		}
 	}

@@ -61,7 +61,12 @@ func TestAllHelpIsCompleteAndFits100Columns(t *testing.T) {
 				listed = append(listed, `\n  (-., |    )--`+f.Name+` `)
 			}
 		})
-		for line := range strings.SplitSeq(succeeds(t, c.CommandPath()+" --help", extra(), listed...), "\n") {
+		help := " --help"
+		if c.Flags().Lookup("help-all") != nil {
+			help = " --help-all"
+		}
+		text := succeeds(t, c.CommandPath()+help, extra(), listed...) + succeeds(t, c.CommandPath()+" -h", extra())
+		for line := range strings.SplitSeq(text, "\n") {
 			if n := utf8.RuneCountInString(line); n > 100 {
 				t.Errorf("%s: %d columns: %s", c.CommandPath(), n, line)
 			}
@@ -75,15 +80,57 @@ func TestAllHelpIsCompleteAndFits100Columns(t *testing.T) {
 }
 
 func TestHelpGroups(t *testing.T) {
-	out := succeeds(t, "botnode --help", stockCommands(),
+	out := succeeds(t, "botnode --help-all", stockCommands(),
 		`Develop a bot:\n  new .*\n  dev .*\n  demo `, `Back up and recover:\n  backup `)
 	if strings.Contains(out, "This bot's commands") {
 		t.Errorf("a built-in command has no group:\n%s", out)
 	}
-	succeeds(t, "mybot --help", []*cobra.Command{ownCommand("migrate", "Migrate")},
+	succeeds(t, "mybot --help-all", []*cobra.Command{ownCommand("migrate", "Migrate")},
 		`This bot's commands:\n  migrate +Migrate\n\nRun a bot:`)
-	succeeds(t, "botnode start --help", nil, `Backup flags:\n +--backup-dir `, `Other flags:\n  -h, .*\n\nGlobal`)
+	succeeds(t, "botnode start --help-all", nil, `Backup flags:\n +--backup-dir `, `Other flags:\n  -h, .*\n.*\n\nGlobal`)
 	succeeds(t, "botnode help recover", nil, `\nFlags:\n +--data-dir `)
+}
+
+func TestHelpShowsWhatIsNeededEveryDay(t *testing.T) {
+	for _, c := range []struct {
+		line     string
+		inGo     bool
+		has, not string
+	}{
+		{"--help", false, `(?s)doing:\n  status .*\n  deploy .*\n  start .*--help-all`, `\n  (kv|reshard|tls) `},
+		{"", false, `doing:\n  status `, `\n  reshard `},
+		{"start --help", false, `(?s)-- node bot.js.*--accept-deploys .*start --help-all`, `--hold-rules`},
+		{"help start", false, `--files `, `--hold-rules`},
+		{"--help", true, `(?s)commands:\n  deploy +Own\n.*\n  start .*\n  kv `, `\n  (rollback|files|reshard) `},
+		{"start --help", true, `mybot start --bootstrap\n`, `--accept-deploys|bot\.js`},
+	} {
+		var out strings.Builder
+		o := cli.Options{Args: strings.Fields(c.line), Stdout: &out, Extra: stockCommands()}
+		if c.inGo {
+			o.Name = "mybot"
+			o.Programs = []cli.Program{{}}
+			o.Extra = []*cobra.Command{ownCommand("deploy", "Own")}
+		}
+		code := cli.Run(t.Context(), o)
+		text := out.String()
+		right := regexp.MustCompile(c.has).MatchString(text) && !regexp.MustCompile(c.not).MatchString(text)
+		if code != 0 || !right || strings.Count(text, "\n") > 50 {
+			t.Errorf("%+v: exit code %d:\n%s", c, code, text)
+		}
+	}
+}
+
+func TestWordsOfPM2NameOurCommands(t *testing.T) {
+	for word, want := range map[string]string{
+		"ls": "botnode status", "list": "botnode status", "ps": "botnode status", "monit": "botnode status --watch",
+		"reload": "botnode restart", "delete": "botnode stop",
+	} {
+		var out strings.Builder
+		code := cli.Run(t.Context(), cli.Options{Args: []string{word, "mybot"}, Stderr: &out})
+		if code != 2 || !strings.Contains(out.String(), "`"+want+"`") {
+			t.Errorf("%s: exit code %d: %s", word, code, &out)
+		}
+	}
 }
 
 func TestAuthorsKeepTheirHelp(t *testing.T) {
@@ -107,7 +154,7 @@ func TestAuthorsKeepTheirBackupCommand(t *testing.T) {
 
 func TestFormerNameOfUnholdIsNotListed(t *testing.T) {
 	listed := regexp.MustCompile(`(?m)^ *release\s`)
-	for _, line := range []string{"botnode --help", "botnode __complete rel", "botnode __complete help rel"} {
+	for _, line := range []string{"botnode --help-all", "botnode __complete rel", "botnode __complete help rel"} {
 		if out := succeeds(t, line, nil, `(?m)^ *releases\s`); listed.MatchString(out) {
 			t.Errorf("%s lists release:\n%s", line, out)
 		}

@@ -102,13 +102,26 @@ func (a *starter) command() *cobra.Command {
 			return a.start(cmd.Context(), cfg)
 		},
 	}
+	c.Example = a.examples()
 	addFlags(c.Flags(), scopeStart, scopeSeed)
+	addHelpAll(c, "list all flags")
 	for _, d := range flags(scopeStart, scopeSeed) {
 		if d.words != nil {
 			completeFlag(c, d.name, d.words)
 		}
 	}
 	return c
+}
+
+// examples returns the two usual ways to start a node.
+func (a *starter) examples() string {
+	command := " -- node bot.js"
+	if len(a.o.Programs) > 0 {
+		command = ""
+	}
+	return "  DISCORD_TOKEN=... botnode start --bootstrap" + command + "\n" +
+		"  botnode start --join 10.0.0.1:7101 --join-token-file join.txt \\\n" +
+		"    --cluster-addr 10.0.0.2:7101" + command
 }
 
 // running is a node with its servers.

@@ -37,8 +37,24 @@ func markUsageErrors(c *cobra.Command) {
 	}
 }
 
+// pm2Commands says what to use instead of those commands of pm2 that botnode lacks.
+var pm2Commands = map[string]string{
+	"ls":       "use `botnode status`",
+	"list":     "use `botnode status`",
+	"ps":       "use `botnode status`",
+	"show":     "use `botnode status`",
+	"describe": "use `botnode status`",
+	"monit":    "use `botnode status --watch`, or `botnode logs -f` for the bot's output",
+	"reload":   "use `botnode restart`, or `botnode deploy` for new code",
+	"delete":   "`botnode stop` keeps the bot stopped; `botnode worker remove` forgets a bot that no node runs",
+	"save":     "nothing needs saving, since the cluster keeps its state on disk",
+}
+
 // unknownCommandError returns the error for an unknown command.
 func unknownCommandError(cmd *cobra.Command, word string) error {
+	if ours := pm2Commands[word]; ours != "" && !cmd.HasParent() {
+		return usagef("unknown command %q for %q: %s", word, cmd.CommandPath(), ours)
+	}
 	if near := suggestCommand(cmd, word); near != "" {
 		return usagef("unknown command %q for %q: did you mean %q?", word, cmd.CommandPath(), near)
 	}
