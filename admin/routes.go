@@ -107,6 +107,8 @@ func (s *Server) routes() []route {
 		{"GET /releases/sums", fsm.AdminDeploy, unlessHeld(listSums)},
 		{"POST /releases", fsm.AdminDeploy, unlessHeld(releases.deploy)},
 		{"POST /releases/rollback", fsm.AdminDeploy, unlessHeld(releases.rollBack)},
+		{"GET /env", fsm.AdminRead, listEnv},
+		{"POST /env", fsm.AdminDeploy, unlessHeld(workerRoutes{s.log}.changeEnv)},
 		{"GET /files", fsm.AdminRead, listFiles},
 		{"GET /files/sums", fsm.AdminDeploy, unlessHeld(listFileSums)},
 		{"GET /files/archive", fsm.AdminAll, files.get},

@@ -221,6 +221,7 @@ func (a *app) command() *cobra.Command {
 	files := fileCommands{a.caller}
 	for _, c := range []*cobra.Command{
 		deploys.deploy(), deploys.rollback(), deploys.releases(), files.command(), errorsCommand(a.caller),
+		envCommands{a.caller}.command(),
 		snapshots.unhold(),
 	} {
 		if !a.o.hasExtra(c.Name()) { // an author's command may have had the name first

@@ -25,7 +25,7 @@ type commandGroup struct {
 var rootGroups = []commandGroup{
 	{"Develop a bot", []string{"new", "dev", "demo"}},
 	{"Run a bot", []string{"start", "run"}},
-	{"Deploy a worker", []string{"deploy", "rollback", "releases", "files"}},
+	{"Deploy a worker", []string{"deploy", "rollback", "releases", "files", "env"}},
 	{"Monitor and troubleshoot", []string{"status", "doctor", "errors", "why", "events", "wait", "debug"}},
 	{"Manage the cluster", []string{"init", "join", "leave", "node", "drain", "undrain", "leader", "upgrade"}},
 	{"Manage bots and shards", []string{"config", "bot", "worker", "shard", "takeover", "reshard"}},

@@ -105,6 +105,9 @@ const (
 	KindChangePaths      Kind = 124
 	KindReportFileLimits Kind = 125
 
+	// A worker's environment variables.
+	KindChangeEnv Kind = 56
+
 	// Erasing what is old, or a user's or a guild's.
 	KindErase        Kind = 100
 	KindErased       Kind = 101
@@ -215,6 +218,8 @@ var table = map[Kind]func() Command{
 
 	KindChangePaths:      func() Command { return new(ChangePaths) },
 	KindReportFileLimits: func() Command { return new(ReportFileLimits) },
+
+	KindChangeEnv: func() Command { return new(ChangeEnv) },
 
 	KindSetUpWorker:   func() Command { return new(SetUpWorker) },
 	KindReportFolder:  func() Command { return new(ReportFolder) },

@@ -26,6 +26,7 @@ const (
 	extensionQuietWaits  uint64 = 18
 	extensionFindings    uint64 = 19
 	extensionPaths       uint64 = 20
+	extensionEnv         uint64 = 23
 )
 
 // extensions lists the state's extensions by number.
@@ -51,6 +52,7 @@ func (s *State) extensions() []extension {
 		{extensionQuietWaits, s.anyQuietWait(), s.encodeQuietWaits, s.decodeQuietWaits},
 		{extensionFindings, s.anyFindings(), s.encodeFindings, s.decodeFindings},
 		{extensionPaths, s.anyClusterPaths(), s.encodeClusterPaths, s.decodeClusterPaths},
+		{extensionEnv, s.anyEnv(), s.encodeEnv, s.decodeEnv},
 	}
 }
 

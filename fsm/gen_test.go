@@ -506,6 +506,8 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 		&ResetFiles{b.Name, g.near(b.Files.Rev), g.n("forget", 0, 1) == 1},
 		&ChangePaths{b.Name, b.Files.Wanted, []string{"data", "more"}[:g.n("paths", 0, 2)]},
 		&ReportFileLimits{b.Name, cp.Node, FileLimits{Private: []string{"more"}}},
+		&ChangeEnv{b.Name, g.near(b.Env.Rev), []EnvVariable{{"A", "v", "ci", int64(g.requests)}}, nil, true, head.Wait},
+		&ChangeEnv{Bot: b.Name, Rev: b.Env.Rev, Unset: []string{"A"}},
 		&ReportFolder{b.Name, cp.Node, Folder{"code", dataPaths}},
 		&EndTrial{ConsumerRef{b.Name, WorkerConsumer}, cp.ID},
 	}).Draw(g.t, "files")

@@ -126,6 +126,7 @@ func samples() map[Kind]Command {
 		KindResetFiles:       &ResetFiles{Bot: "b", Rev: 2, Forget: true},
 		KindChangePaths:      &ChangePaths{Bot: "b", Old: dataPaths, New: []string{"a", "b"}},
 		KindReportFileLimits: &ReportFileLimits{Bot: "b", Node: joe, FileLimits: FileLimits{"u", dataPaths}},
+		KindChangeEnv:        &ChangeEnv{"b", 1, []EnvVariable{{"A", "v", "ci", 2}}, []string{"B"}, true, 3},
 		KindRollback:         &Rollback{Bot: "b", Rev: 1, Release: 2},
 		KindEndTrial:         &EndTrial{ConsumerRef: theWorker, ID: 7},
 		KindWriteFiles: slices.Collect((&WriteFiles{

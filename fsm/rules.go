@@ -54,6 +54,8 @@ var rulesOf = map[Kind]uint64{
 
 	KindReportErrors: rulesErrors,
 
+	KindChangeEnv: rulesEnv,
+
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
 	KindExpireEvents: rulesErasure,
@@ -129,6 +131,7 @@ const (
 	rulesFiles    = 8 // a worker's files and releases, and AdminDeploy
 
 	rulesFindings  = 9 // what the add-ons of copies have seen
+	rulesEnv       = 9 // a worker's environment variables
 	rulesFallback  = 9 // a trial goes back to the code in the nodes' own folders only if every node has such code
 	rulesStepNames = 9 // the requests inside a step are named by it
 )

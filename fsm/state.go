@@ -208,9 +208,10 @@ type Bot struct {
 	// Deferred counts the interactions that the nodes have deferred for workers and clients.
 	Deferred uint64
 
-	// Files and Releases are the files and the code of the bot's worker.
+	// Files, Releases and Env are the files, the code and the environment variables of the bot's worker.
 	Files       Files
 	Releases    Releases
+	Env         Env
 	uploads     [targets]upload
 	workerNodes map[string]WorkerNode // by id
 

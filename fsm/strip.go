@@ -27,6 +27,7 @@ func (b *Bot) stripped() *Bot {
 	next.kv = b.kv
 	next.Files = b.Files
 	next.Releases = b.Releases
+	next.Env = b.Env
 	next.cache = cache.New(b.cache.Policies())
 	var timeline []string
 	for key := range next.KVScan(TimelinePrefix, "") {

@@ -108,7 +108,10 @@ func (b *Bot) ObstacleOf(cp *Copy) (ObstacleKind, string) {
 	if kind, why := b.Files.obstacle(&n); kind != NoObstacle {
 		return kind, why
 	}
-	return b.Releases.obstacle(&n)
+	if kind, why := b.Releases.obstacle(&n); kind != NoObstacle {
+		return kind, why
+	}
+	return b.Env.obstacle(&n)
 }
 
 // changeWorker calls f with a bot. If f succeeds, changeWorker starts, promotes and stops the worker's copies as

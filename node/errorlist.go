@@ -11,7 +11,7 @@ import (
 // store of stories.
 func (n *Node) openErrorList() {
 	n.errorList = &errorlist.Collector{
-		Node: n.o.ID, Version: n.o.Version, State: n.Replica, Hide: n.o.Hide, KeepEvents: n.record != nil,
+		Node: n.o.ID, Version: n.o.Version, State: n.Replica, Hide: n.Hide, KeepEvents: n.record != nil,
 	}
 	all := recorders{n.errorList}
 	if n.record != nil {

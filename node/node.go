@@ -82,7 +82,8 @@ type Node struct {
 	stopErr  error
 	killed   bool // set under stopOnce
 
-	stoodDown []string // the folders of abandoned clusters: see findStoodDown
+	hideEnv   atomic.Pointer[func(string) string] // see Hide
+	stoodDown []string                            // the folders of abandoned clusters: see findStoodDown
 }
 
 // New acquires the node's resources. Nothing runs until Start.
@@ -106,7 +107,7 @@ func New(o Options) (_ *Node, err error) {
 	if n.ClusterID() != "" { // without a cluster, the recorded time is from one that the node has left
 		n.recorder.AnsweredBefore(report.LastAnswered(n.o.stateDir()))
 	}
-	n.log = n.log.WithOptions(zap.WrapCore(func(to zapcore.Core) zapcore.Core { return n.recorder.Log(to, o.Hide) }))
+	n.log = n.log.WithOptions(zap.WrapCore(func(to zapcore.Core) zapcore.Core { return n.recorder.Log(to, n.Hide) }))
 	n.openState()
 	if err := n.openKeys(); err != nil {
 		return nil, err
@@ -199,7 +200,7 @@ func (n *Node) Start() error {
 		func(ctx context.Context) { followQuorum(ctx, n.Replica, n.log) },
 		func(ctx context.Context) { n.backlog.follow(ctx, r, n.log) },
 		func(ctx context.Context) { n.bots.FollowLeader(ctx, r.Leadership()) },
-		n.bots.FollowConfigs, n.bots.FollowTokens,
+		n.bots.FollowConfigs, n.bots.FollowTokens, n.followEnv,
 		eraser.Follow, eraser.FollowAges,
 		n.backups.Run, n.warnIfNotHeld, n.encryptExisting,
 		n.stories.Write, n.stories.FollowBots,

@@ -69,8 +69,9 @@ func WorkingDir() string {
 func (s *Supervisor) command(at *Place, url, key string) *exec.Cmd {
 	words := at.relocate(s.o.Command, s.o.Dir)
 	cmd := exec.Command(at.find(words[0]), words[1:]...)
-	cmd.Env = s.o.Environment.of(s.addons.dir, url, key)
-	at.enter(cmd, &s.o.Environment)
+	environment := s.o.Environment.With(at.Variables)
+	cmd.Env = environment.of(s.addons.dir, url, key)
+	at.enter(cmd, &environment)
 	return cmd
 }
 

@@ -35,6 +35,13 @@ var serviceVariables = []string{
 	"LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES",
 }
 
+// With returns the environment with further variables, which replace those of the same names.
+func (e *Environment) With(variables []string) Environment {
+	with := *e
+	with.Variables = slices.Concat(e.Variables, variables)
+	return with
+}
+
 // of returns the environment for one run of the program: the inherited variables, the node's url, the key, and the
 // options that make Node.js, Bun and Python load botnode's add-on from the folder addons. If a variable appears twice,
 // package exec takes the last value.
@@ -55,7 +62,7 @@ func (e *Environment) of(addons, url, key string) []string {
 
 // inherited returns the supervisor's variables without its secrets, and with key in place of the bot's token.
 func (e *Environment) inherited(key string) (out []string) {
-	tokens := []string{e.Token, strings.TrimSpace(e.lookup(link.EnvToken))}
+	tokens := []string{e.Token, strings.TrimSpace(e.Lookup(link.EnvToken))}
 	secrets := slices.Concat(e.Secrets, tokens)
 	for _, pair := range e.Variables {
 		name, value, _ := strings.Cut(pair, "=")
@@ -81,8 +88,8 @@ func (e *Environment) isWithheld(name string) bool {
 	return isOfBotnode || slices.Contains(serviceVariables, name) || slices.Contains(e.Withheld, name)
 }
 
-// lookup returns the last value that the supervisor has for a variable, or "".
-func (e *Environment) lookup(name string) string {
+// Lookup returns the last value that the supervisor has for a variable, or "".
+func (e *Environment) Lookup(name string) string {
 	for _, pair := range slices.Backward(e.Variables) {
 		if value, ok := strings.CutPrefix(pair, name+"="); ok {
 			return value
@@ -94,7 +101,7 @@ func (e *Environment) lookup(name string) string {
 // prepend returns NAME=value for a variable that is a list, with entry before the supervisor's own entries. The add-on
 // has to come first, so that it is loaded before the program's own preloads.
 func (e *Environment) prepend(name, entry, separator string) string {
-	if own := e.lookup(name); own != "" {
+	if own := e.Lookup(name); own != "" {
 		entry += separator + own
 	}
 	return name + "=" + entry

@@ -33,6 +33,8 @@ type Place struct {
 	Bin []string
 	// Env are further variables for the copy, as NAME=value.
 	Env []string
+	// Variables are those of `botnode env`, as NAME=value. They count as the supervisor's own, and win over those.
+	Variables []string
 	// Moved are the replicated paths that were moved from the node's working directory into Dir for this copy.
 	Moved []string
 	// Hide removes the program's own secrets from the lines that say why the copy has ended. May be nil.

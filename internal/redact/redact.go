@@ -38,6 +38,21 @@ func New(secrets []string) func(string) string {
 	return strings.NewReplacer(pairs...).Replace
 }
 
+// plainVariables are environment variables whose values are never secrets, and often are ordinary words of a program's
+// output, such as "production".
+var plainVariables = []string{"NODE_ENV", "TZ", "LANG", "LC_ALL", "LOG_LEVEL"}
+
+// ValuesOf returns the secrets of environment variables, which are given as NAME=value. Output is hidden line by line,
+// so each line of a value is a secret of its own.
+func ValuesOf(variables []string) (secrets []string) {
+	for _, pair := range variables {
+		if name, value, _ := strings.Cut(pair, "="); !slices.Contains(plainVariables, name) {
+			secrets = append(secrets, strings.Split(value, "\n")...)
+		}
+	}
+	return secrets
+}
+
 // forms returns the spellings in which a secret may appear: as it is, quoted or escaped in an error, and each of those
 // again as JSON writes it in a log or a status.
 func forms(secret string) (out []string) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -70,12 +69,13 @@ func (in *Installer) newInstall(j *job) *install {
 		release: r, bot: in.botFiles(), store: in.store, dir: in.store.files(folderOf(r)),
 		worker: in.o.Worker, progress: &j.progress,
 	}
+	x.worker.Environment = in.o.Worker.Environment.With(in.variables())
 	x.worker.Hide = in.hider(r.Set, x.bot.small)
 	x.loan = loanFor(r.Set, x.bot)
 	x.project = project{
 		files: x.loan.beside(r.Set, r.Install), install: withoutCR(r.Install), build: withoutCR(r.Build),
 		command: in.o.Worker.Command, home: in.store.home,
-		production: slices.Contains(in.o.Worker.Environment.Variables, "NODE_ENV=production"),
+		production: x.worker.Environment.Lookup("NODE_ENV") == "production",
 	}
 	return x
 }

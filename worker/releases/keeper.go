@@ -15,8 +15,9 @@ import (
 var _ worker.Keeper = (*Installer)(nil)
 
 // Open implements worker.Keeper. It is called before a copy (one run of the worker's program) starts, and points the
-// copy at the folder in which its release is installed.
+// copy at the folder in which its release is installed. It also gives the copy the variables of `botnode env`.
 func (in *Installer) Open(_ context.Context, at *worker.Place) (worker.Run, error) {
+	at.Variables = in.variables()
 	if at.Release == 0 {
 		return in.use(""), nil
 	}
@@ -38,6 +39,12 @@ func (in *Installer) Open(_ context.Context, at *worker.Place) (worker.Run, erro
 	hider := sync.OnceValue(func() func(string) string { return in.hider(r.Set, in.botFiles().small) })
 	at.Hide = func(text string) string { return hider()(text) }
 	return in.use(name), nil
+}
+
+// variables returns those of `botnode env`, as NAME=value.
+func (in *Installer) variables() (pairs []string) {
+	in.withBot(func(b *fsm.Bot) { pairs = b.Env.Pairs() })
+	return pairs
 }
 
 // Served returns the folders in which the bot may have written files that still matter: that of the current release,

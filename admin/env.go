@@ -1,0 +1,114 @@
+package admin
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// listEnv serves the names of the worker's environment variables.
+func listEnv(q *request) (err error) {
+	out := api.Env{Variables: []api.EnvVariable{}}
+	out.Bot, err = q.viewRecent(func(b *fsm.Bot) error {
+		for _, v := range b.Env.List() {
+			out.Variables = append(out.Variables, api.EnvVariable{Name: v.Name, SetMS: v.At, By: v.By})
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return q.json(out)
+}
+
+// changeEnv sets and removes environment variables of the worker, and restarts it. It does so even if a variable has
+// the new value already, since any other answer would let a client test its guess of a value.
+func (r workerRoutes) changeEnv(q *request) error {
+	var body api.EnvChange
+	if err := q.body(&body); err != nil {
+		return err
+	}
+	if err := q.needsRules(fsm.KindChangeEnv, "environment variables"); err != nil {
+		return err
+	}
+	cmd, err := q.envCommand(&body)
+	if err != nil {
+		return err
+	}
+	q.awaitWorkerNode()
+	cmd.Bot, err = q.viewCommitted(func(b *fsm.Bot) error {
+		cmd.Rev = b.Env.Rev
+		return checkEnvChange(b, cmd)
+	})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := q.command()
+	defer cancel()
+	res, err := q.state.Command(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	r.log.Info("worker's environment variables changed by an operator", zap.String("bot", cmd.Bot),
+		zap.Strings("set", slices.Sorted(maps.Keys(body.Set))), zap.Strings("unset", cmd.Unset),
+		zap.String("by", q.sender()))
+	return q.json(api.EnvChanged{Version: res.Version})
+}
+
+// envCommand checks a request's variables, and returns the command for them, which still lacks its Bot and Rev.
+func (q *request) envCommand(body *api.EnvChange) (cmd *fsm.ChangeEnv, err error) {
+	if len(body.Set) == 0 && len(body.Unset) == 0 {
+		return nil, fmt.Errorf("%w: the body must have set or unset", errs.ErrBadRequest)
+	}
+	if _, isSet := body.Set[link.EnvToken]; isSet {
+		return nil, errs.WithHint(fmt.Errorf("%w: botnode itself sets %s for the bot", errs.ErrRefused, link.EnvToken),
+			"to change the bot's Discord token, run `botnode bot-token set`")
+	}
+	for _, name := range body.Unset {
+		if err := fsm.CheckEnvName(name); err != nil {
+			return nil, fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
+		}
+	}
+	cmd = &fsm.ChangeEnv{Unset: body.Unset, Restart: !body.NoRestart}
+	now := time.Now().UnixMilli()
+	for _, name := range slices.Sorted(maps.Keys(body.Set)) {
+		if err := fsm.CheckEnvVariable(name, body.Set[name]); err != nil {
+			return nil, fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
+		}
+		cmd.Set = append(cmd.Set, fsm.EnvVariable{Name: name, Value: body.Set[name], By: q.sender(), At: now})
+	}
+	cmd.Wait, err = q.quietWait(body.WaitMS)
+	return cmd, err
+}
+
+// checkEnvChange refuses to remove a variable that isn't set, and to set one that a node wouldn't give to the worker.
+func checkEnvChange(b *fsm.Bot, cmd *fsm.ChangeEnv) error {
+	for _, name := range cmd.Unset {
+		if _, isSet := b.Env.Get(name); !isSet {
+			return errs.WithHint(fmt.Errorf("%w: the variable %s", errs.ErrNotFound, name),
+				"`botnode env list` shows the variables; those of a .env file or of a node's own environment stay")
+		}
+	}
+	if len(cmd.Set) == 0 {
+		return nil
+	}
+	const hint = "a variable can make the bot run other code, so it needs nodes that were started with " +
+		"`botnode start ... --accept-deploys -- COMMAND`"
+	if len(b.WorkerNodes()) == 0 {
+		return errs.WithHint(fmt.Errorf("%w: no node has the bot's command", errs.ErrRefused), hint)
+	}
+	for _, n := range b.WorkerNodes() {
+		if !n.AcceptsDeploys {
+			return errs.WithHint(fmt.Errorf("%w: node %s lacks --accept-deploys", errs.ErrRefused, n.Node.ID), hint)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,126 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+)
+
+// envCommands manage the environment variables of a bot's worker.
+type envCommands struct{ *caller }
+
+func (a envCommands) command() *cobra.Command {
+	list := query(a.caller, &cobra.Command{
+		Use: "list", Aliases: []string{"ls"}, Short: "List the variables, without their values", Args: exactly(),
+	}, func(ctx context.Context, c *api.Client, _ []string) (api.Env, error) { return c.Env(ctx) }, a.show)
+	set := a.change(&cobra.Command{
+		Use: "set NAME[=VALUE]...", Short: "Set variables, and restart the bot",
+		Long: "Set environment variables for the bot, its installs and `botnode exec`, on all nodes. " +
+			"Give only the NAME of a secret: its value then comes from a prompt or from standard input, " +
+			"and stays out of your shell's history.",
+		Example: "  botnode env set OPENAI_KEY\n  botnode env set TLS_KEY < key.pem\n" +
+			"  botnode env set NODE_ENV=production TZ=Europe/Berlin",
+	}, a.readSet)
+	unset := a.change(&cobra.Command{
+		Use: "unset NAME...", Aliases: []string{"remove", "rm"}, Short: "Remove variables, and restart the bot",
+		Long: "Remove environment variables that `botnode env` has set.",
+	}, readUnset)
+	importFile := a.change(&cobra.Command{
+		Use: "import [FILE]", Short: "Set the variables of a .env file, and restart the bot",
+		Long: "Set each variable of FILE, or of standard input, which has lines of the form NAME=value. " +
+			"Other variables stay. Values aren't expanded.",
+		Example: "  botnode env import .env.production",
+	}, a.readImport)
+	return group("env", "Manage the bot's environment variables", []string{"secrets"}, list, set, unset, importFile)
+}
+
+func (a envCommands) show(env api.Env) {
+	if len(env.Variables) == 0 {
+		a.printf("no variables; add one with `botnode env set NAME`\n")
+		return
+	}
+	t := newTable(a.style, "name", "set at", "by")
+	for _, v := range env.Variables {
+		t.add(v.Name, time.UnixMilli(v.SetMS).Local().Format(time.DateTime), orDash(v.By))
+	}
+	a.printf("%s", t)
+}
+
+// change makes c a command that sends the change which read makes of its arguments, and waits for the restart.
+func (a envCommands) change(
+	c *cobra.Command, read func(context.Context, []string) (api.EnvChange, error),
+) *cobra.Command {
+	c.Long += "\n\nThe bot is restarted once for all variables. Exits with 1 if its new process fails to start; " +
+		"the change stays. Needs the right deploy, and nodes with --accept-deploys."
+	c.Args = cobra.ArbitraryArgs
+	noRestart := c.Flags().Bool("no-restart", false, "leave the bot running; it gets the change at its next start")
+	c.Flags().Duration("timeout", 10*time.Minute, "how long to wait in all")
+	addWaitFlags(c.Flags())
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
+		wait, err := waitFlags(c.Flags())
+		if err != nil {
+			return err
+		}
+		change, err := read(ctx, args)
+		if err != nil {
+			return err
+		}
+		change.NoRestart = *noRestart
+		if wait != nil {
+			change.WaitMS = new(wait.Milliseconds())
+		}
+		return a.send(ctx, client, change, c.Flags())
+	})
+}
+
+func (a envCommands) send(ctx context.Context, client *api.Client, change api.EnvChange, flags *pflag.FlagSet) error {
+	ctx, cancel := context.WithTimeout(ctx, timeoutAfterWait(flags))
+	defer cancel()
+	changed, err := client.ChangeEnv(ctx, change)
+	if err != nil {
+		return err
+	}
+	names := slices.Sorted(maps.Keys(change.Set))
+	if len(names) > 0 {
+		a.printf("set: %s\n", visible(strings.Join(names, ", ")))
+	} else {
+		a.printf("removed: %s\n", visible(strings.Join(change.Unset, ", ")))
+	}
+	for _, name := range names {
+		if hasTokenForm(change.Set[name]) {
+			a.warnf("%s looks like a Discord token; to change the token with which the bot connects, "+
+				"run `botnode bot-token set`\n", visible(name))
+		}
+	}
+	if changed.Version == 0 {
+		a.printf("the bot gets the change at its next start\n")
+		return nil
+	}
+	return a.awaitRestart(ctx, client, changed.Version)
+}
+
+func (a envCommands) awaitRestart(ctx context.Context, client *api.Client, version uint64) error {
+	progress := restartProgress{printer: a.printer}
+	w, err := workerCommands(a).awaitRestart(ctx, client, version, func(w *api.Worker) { progress.show(w.Restart) })
+	switch {
+	case err != nil && ctx.Err() != nil:
+		err := fmt.Errorf("no new worker process is active yet; the restart continues: %w", ctx.Err())
+		return errs.WithHint(err, "`botnode status` shows the progress")
+	case err != nil:
+		return err
+	case w.Started < version:
+		a.warnf("the change stays; correct it with `botnode env set` or `botnode env unset`\n")
+		return restartFailed(&w)
+	}
+	a.printf("the bot has restarted with the change on %s\n", visible(orDash(w.Where)))
+	return nil
+}

@@ -1,0 +1,179 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/term"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/envfile"
+	"github.com/botnode/botnode/internal/textfile"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// This file reads what the commands of `botnode env` are to change: from their arguments, a prompt, standard input or
+// a file. No error has a value.
+
+// maxEnvInput bounds what is read of a file or of standard input, in bytes.
+const maxEnvInput = 1 << 20
+
+func readUnset(_ context.Context, args []string) (api.EnvChange, error) {
+	if len(args) == 0 {
+		return api.EnvChange{}, usagef("name at least one variable; `botnode env list` shows them")
+	}
+	return api.EnvChange{Unset: args}, nil
+}
+
+func (a envCommands) readSet(ctx context.Context, args []string) (change api.EnvChange, err error) {
+	if len(args) == 0 {
+		return change, usagef("name at least one variable, such as OPENAI_KEY or NODE_ENV=production")
+	}
+	change.Set = make(map[string]string)
+	var missing []string
+	for i, arg := range args {
+		name, value, hasValue := strings.Cut(arg, "=")
+		if err := fsm.CheckEnvName(name); err != nil {
+			return change, usagef("argument %d: %w", i+1, err)
+		}
+		if !hasValue {
+			missing = append(missing, name)
+		}
+		change.Set[name] = value
+	}
+	terminal, hasTerminal := a.terminalInput()
+	// `env set NAME VALUE` is a likely mistake, and a prompt for the second "name" would show the secret.
+	if len(missing) > 1 {
+		return change, usagef("only one NAME may lack its value: write NAME=VALUE, or give one NAME and then its " +
+			"value; `botnode env import` sets many secrets at once")
+	}
+	for _, name := range missing {
+		if hasTerminal {
+			change.Set[name], err = a.promptHidden(ctx, terminal, "value of "+name+" (hidden): ")
+		} else {
+			change.Set[name], err = a.readValue()
+		}
+		if err != nil {
+			return change, err
+		}
+		if change.Set[name] == "" {
+			return change, usagef("got no value for %s; to set an empty one, write %s=", name, name)
+		}
+	}
+	return change, checkValues(change.Set)
+}
+
+// terminalInput returns the file descriptor of standard input, if that is a terminal.
+func (a *caller) terminalInput() (fd int, ok bool) {
+	in, isFile := a.stdin.(*os.File)
+	if !isFile {
+		return 0, false
+	}
+	fd = int(in.Fd()) //nolint:gosec // a file descriptor is small
+	return fd, term.IsTerminal(fd)
+}
+
+// maxPromptLine is the number of characters after which term.Terminal ignores further ones.
+const maxPromptLine = 4096
+
+// promptHidden reads a line from a terminal, without showing it.
+func (a *caller) promptHidden(ctx context.Context, terminal int, prompt string) (string, error) {
+	// In raw mode Ctrl-C ends the read instead of the process, so that the terminal's mode is restored.
+	before, err := term.MakeRaw(terminal)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = term.Restore(terminal, before) }() // it fails only if the terminal is gone
+	type typed struct {
+		line string
+		err  error
+	}
+	done := make(chan typed, 1)
+	go func() {
+		line, err := term.NewTerminal(struct {
+			io.Reader
+			io.Writer
+		}{a.stdin, a.errOut}, "").ReadPassword(prompt)
+		done <- typed{line, err}
+	}()
+	select {
+	case got := <-done:
+		if got.err != nil {
+			return "", fmt.Errorf("nothing was changed: %w", context.Canceled)
+		}
+		if utf8.RuneCountInString(got.line) >= maxPromptLine {
+			return "", usagef("the value is too long for the prompt; give it on standard input, as with `< FILE`")
+		}
+		return got.line, nil
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}
+
+// readValue reads a value from standard input, without the line break that echo and editors add at its end.
+func (a envCommands) readValue() (string, error) {
+	text, err := textfile.Decode(a.stdin, maxEnvInput)
+	if err != nil {
+		return "", usagef("standard input %w", err)
+	}
+	return strings.TrimSuffix(string(text), "\n"), nil
+}
+
+func (a envCommands) readImport(_ context.Context, args []string) (change api.EnvChange, err error) {
+	source, text, err := a.readEnvFile(args)
+	if err != nil {
+		return change, err
+	}
+	if change.Set, err = envfile.Values(string(text)); err != nil {
+		return change, usagef("%s, %w", source, err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(change.Set)) {
+		if name == link.EnvToken || strings.HasPrefix(strings.ToUpper(name), "BOTNODE_") {
+			a.warnf("%s is left out, since it is for botnode itself; `botnode bot-token set` stores the bot's token\n",
+				visible(name))
+			delete(change.Set, name)
+		}
+	}
+	if len(change.Set) == 0 {
+		return change, usagef("%s has no variables for the bot; expected lines of the form NAME=value", source)
+	}
+	return change, checkValues(change.Set)
+}
+
+// readEnvFile reads the file that the arguments name, or else standard input. source names it for errors.
+func (a envCommands) readEnvFile(args []string) (source string, text []byte, err error) {
+	_, hasTerminal := a.terminalInput()
+	if len(args) > 1 || (len(args) == 0 && hasTerminal) {
+		return "", nil, usagef("name one FILE, such as .env")
+	}
+	if len(args) == 1 && args[0] != "-" {
+		if text, err = textfile.Read(args[0], maxEnvInput); err != nil {
+			return "", nil, &usageError{err}
+		}
+		return args[0], text, nil
+	}
+	if text, err = textfile.Decode(a.stdin, maxEnvInput); err != nil {
+		return "", nil, usagef("standard input %w", err)
+	}
+	return "standard input", text, nil
+}
+
+// checkValues refuses what the cluster would, and a value that JSON would change on its way there.
+func checkValues(values map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if err := fsm.CheckEnvVariable(name, values[name]); err != nil {
+			return &usageError{err}
+		}
+		if !utf8.ValidString(values[name]) {
+			return usagef("the value of %s isn't UTF-8 text; convert it, or encode it, as with base64", name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,209 @@
+package fsm
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// The limits of a worker's environment variables. The effects of commands depend on these values, so all nodes must
+// have the same. Linux refuses to start a program with a variable of over 128 KiB.
+const (
+	MaxEnvName  = 256
+	MaxEnvValue = 64 << 10
+	// MaxEnvBytes bounds the sum of all names and values.
+	MaxEnvBytes     = 256 << 10
+	MaxEnvVariables = 1000
+)
+
+// Env are the environment variables that operators have set for a bot's worker. Their values are secrets.
+type Env struct {
+	// Rev counts the changes.
+	Rev    uint64
+	byName map[string]EnvVariable // never changed in place
+}
+
+// EnvVariable is one environment variable of a worker.
+type EnvVariable struct {
+	Name, Value string
+	By          string // the name of the admin token that has set the value
+	At          int64  // when the value was set, in Unix milliseconds
+}
+
+// List returns the variables by name.
+func (e *Env) List() []EnvVariable { return sortedValues(e.byName) }
+
+// Get returns a variable by its name.
+func (e *Env) Get(name string) (EnvVariable, bool) {
+	v, ok := e.byName[name]
+	return v, ok
+}
+
+// Pairs returns the variables as NAME=value.
+func (e *Env) Pairs() (pairs []string) {
+	for _, v := range e.List() {
+		pairs = append(pairs, v.Name+"="+v.Value)
+	}
+	return pairs
+}
+
+var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
+
+// CheckEnvName returns an error if a worker can't be given a variable of this name. The error doesn't quote a malformed
+// name, which may be a secret that was pasted in the wrong place.
+func CheckEnvName(name string) error {
+	if len(name) > MaxEnvName || !envName.MatchString(name) {
+		return fmt.Errorf("a variable's name has up to %d letters, digits and the signs _ . -, "+
+			"and begins with a letter or _", MaxEnvName)
+	}
+	if strings.HasPrefix(strings.ToUpper(name), "BOTNODE_") {
+		return fmt.Errorf("%s is a setting of botnode, which the bot doesn't get; set it where the node is started", name)
+	}
+	return nil
+}
+
+// CheckEnvVariable returns an error if a worker can't be given a variable. The error never has the value.
+func CheckEnvVariable(name, value string) error {
+	if err := CheckEnvName(name); err != nil {
+		return err
+	}
+	if len(value) > MaxEnvValue {
+		return fmt.Errorf("the value of %s is over 64 KiB; give the bot a file with `botnode files put`", name)
+	}
+	if strings.Contains(value, "\x00") {
+		return fmt.Errorf("the value of %s has a NUL byte, which no variable can hold; encode it, as with base64", name)
+	}
+	return nil
+}
+
+// obstacle keeps a copy from starting without the variables. They can make a program run other code, as NODE_OPTIONS
+// does, so only a node that accepts deploys passes them on.
+func (e *Env) obstacle(n *WorkerNode) (ObstacleKind, string) {
+	if len(e.byName) > 0 && !n.AcceptsDeploys {
+		return RefusesDeploys, "it lacks --accept-deploys, which the variables of `botnode env` need"
+	}
+	return NoObstacle, ""
+}
+
+// ChangeEnv sets and removes environment variables of a bot's worker. If it restarts the worker, the result's Version
+// identifies the restart, as that of RestartConsumer does.
+//
+// Guard: Rev is Env.Rev. So a late repeat doesn't undo a later change.
+type ChangeEnv struct {
+	Bot   string
+	Rev   uint64
+	Set   []EnvVariable
+	Unset []string
+	// Restart asks that the worker's copies be replaced. Wait is how long that may wait for a quiet moment.
+	Restart bool
+	Wait    WaitLimit
+}
+
+// Kind implements Command.
+func (*ChangeEnv) Kind() Kind { return KindChangeEnv }
+
+func (c *ChangeEnv) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.Rev)
+	encodeEnvVariables(w, c.Set)
+	w.strings(c.Unset)
+	w.bool(c.Restart)
+	w.int(int64(c.Wait))
+}
+
+func (c *ChangeEnv) decode(r *reader) {
+	c.Bot = r.string()
+	c.Rev = r.uint()
+	c.Set = decodeEnvVariables(r)
+	c.Unset = r.strings()
+	c.Restart = r.bool()
+	c.Wait = WaitLimit(r.int())
+}
+
+func (c *ChangeEnv) apply(s *State) Result {
+	return s.changeWorker(c.Bot, func(b *Bot) Result {
+		next, err := c.appliedTo(b.Env.byName)
+		if err != nil {
+			return refused(err.Error())
+		}
+		worker := b.consumers.byName[WorkerConsumer]
+		isRepeat := b.Env.Rev > c.Rev && maps.Equal(next, b.Env.byName)
+		if !isRepeat {
+			if b.Env.Rev != c.Rev {
+				return Result{Code: Conflict, Msg: "the variables were changed at the same time; try again"}
+			}
+			b.Env = Env{Rev: c.Rev + 1, byName: next}
+		}
+		if worker == nil || !c.Restart {
+			return Result{}
+		}
+		if !isRepeat {
+			worker.Version++
+			worker.beginQuietWait(c.Wait)
+		}
+		return Result{Version: worker.Version}
+	})
+}
+
+// appliedTo returns the variables that the command makes of old ones.
+func (c *ChangeEnv) appliedTo(old map[string]EnvVariable) (map[string]EnvVariable, error) {
+	next := make(map[string]EnvVariable)
+	maps.Copy(next, old)
+	for _, name := range c.Unset {
+		delete(next, name)
+	}
+	for _, v := range c.Set {
+		if err := CheckEnvVariable(v.Name, v.Value); err != nil {
+			return nil, err
+		}
+		next[v.Name] = v
+	}
+	size := 0
+	for _, v := range next {
+		size += len(v.Name) + len(v.Value)
+	}
+	if size > MaxEnvBytes || len(next) > MaxEnvVariables {
+		return nil, fmt.Errorf("a bot can have %d variables, of 256 KiB in all; remove some with `botnode env unset`",
+			MaxEnvVariables)
+	}
+	return next, nil
+}
+
+func encodeEnvVariables(w *writer, variables []EnvVariable) {
+	w.uint(uint64(len(variables)))
+	for _, v := range variables {
+		w.string(v.Name)
+		w.string(v.Value)
+		w.string(v.By)
+		w.int(v.At)
+	}
+}
+
+func decodeEnvVariables(r *reader) (variables []EnvVariable) {
+	for range r.count(4) {
+		variables = append(variables, EnvVariable{Name: r.string(), Value: r.string(), By: r.string(), At: r.int()})
+	}
+	return variables
+}
+
+func (s *State) anyEnv() bool {
+	return slices.ContainsFunc(sortedValues(s.bots), func(b *Bot) bool { return b.Env.Rev > 0 })
+}
+
+func (s *State) encodeEnv(w *writer) {
+	for _, b := range sortedValues(s.bots) {
+		w.uint(b.Env.Rev)
+		encodeEnvVariables(w, b.Env.List())
+	}
+}
+
+func (s *State) decodeEnv(r *reader) {
+	for _, b := range sortedValues(s.bots) {
+		b.Env = Env{Rev: r.uint(), byName: make(map[string]EnvVariable)}
+		for _, v := range decodeEnvVariables(r) {
+			b.Env.byName[v.Name] = v
+		}
+	}
+}
