@@ -145,7 +145,7 @@ func TestInstallsAndCopiesGetTheClustersVariables(t *testing.T) {
 	if output := b.await(number, fsm.InstallDone).Output; !strings.Contains(output, "got [hidden]") {
 		t.Errorf("the build's output is %q", output)
 	}
-	b.expect(b.home, files{"got": "got s3cret-one\n"})
+	b.expect(b.home, files{"got": "got s3cret-one"})
 	if got := b.place(number).Variables; len(got) != 1 || got[0] != "REGISTRY=s3cret-one" {
 		t.Errorf("a copy gets %q", got)
 	}
