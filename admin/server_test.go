@@ -179,6 +179,8 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/releases/sums", "", 403, "--right admin --out ops-token", ""},
 		{"POST /v1/releases", "", 403, "--right deploy", ""},
 		{"POST /v1/releases/rollback", "", 403, "--right deploy", ""},
+		{"GET /v1/env", "", 200, `"variables":[]`, "sync"},
+		{"POST /v1/env", `{"set":{"A":"1"}}`, 403, "--right deploy", ""},
 		{"GET /v1/files/sums", "", 403, "--right deploy", ""},
 		{"POST /v1/files", "", 403, "--right deploy", ""},
 		{"GET /v1/files", "", 200, `"files":[]`, "sync"},
@@ -309,7 +311,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 98 {
+	if n := len(s.routes()); n != 100 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }
