@@ -27,6 +27,7 @@ const (
 	extensionFindings    uint64 = 19
 	extensionPaths       uint64 = 20
 	extensionStops       uint64 = 21
+	extensionEnv         uint64 = 23
 )
 
 // extensions lists the state's extensions by number.
@@ -53,6 +54,7 @@ func (s *State) extensions() []extension {
 		{extensionFindings, s.anyFindings(), s.encodeFindings, s.decodeFindings},
 		{extensionPaths, s.anyClusterPaths(), s.encodeClusterPaths, s.decodeClusterPaths},
 		{extensionStops, s.anyStop(), s.encodeStops, s.decodeStops},
+		{extensionEnv, s.anyEnv(), s.encodeEnv, s.decodeEnv},
 	}
 }
 

@@ -138,6 +138,19 @@ func TestOutputIsBoundedAndHasNoSecrets(t *testing.T) {
 	}
 }
 
+func TestInstallsAndCopiesGetTheClustersVariables(t *testing.T) {
+	b := newBed(t)
+	b.node.Must(t, &fsm.ChangeEnv{Bot: "b", Set: []fsm.EnvVariable{{Name: "REGISTRY", Value: "s3cret-one"}}})
+	number := b.send(bot, fsm.ReleaseInfo{Build: `echo "got $REGISTRY" | tee "$H/got"`})
+	if output := b.await(number, fsm.InstallDone).Output; !strings.Contains(output, "got [hidden]") {
+		t.Errorf("the build's output is %q", output)
+	}
+	b.expect(b.home, files{"got": "got s3cret-one"})
+	if got := b.place(number).Variables; len(got) != 1 || got[0] != "REGISTRY=s3cret-one" {
+		t.Errorf("a copy gets %q", got)
+	}
+}
+
 func TestChangedFilesRefuseADeploy(t *testing.T) {
 	b := newBed(t)
 	b.deploy(bot, plain)
