@@ -96,11 +96,12 @@ func (r *Record) Encode() []byte { return appendRecord(nil, r) }
 // Decode reverses Encode.
 func Decode(b []byte) (r Record, ok bool) { return decodeRecord(b) }
 
-// additions appends the fields that were added to the format later: first each run's release, and then each request's
-// invalid field. They come last in a record, because older versions stop reading before them. They are left out if all
-// are empty.
+// additions appends the fields that were added to the format later: each run's release, then each request's invalid
+// field, and then each run's caught errors. They come last in a record, because older versions stop reading before
+// them. Those at the end that are all empty are left out.
 func (e *encoder) additions(runs []Run) {
-	fields := slices.ContainsFunc(runs, func(r Run) bool {
+	caught := slices.ContainsFunc(runs, func(r Run) bool { return len(r.Caught) > 0 })
+	fields := caught || slices.ContainsFunc(runs, func(r Run) bool {
 		return slices.ContainsFunc(r.Requests, func(q Request) bool { return q.Field != "" })
 	})
 	if !fields && !slices.ContainsFunc(runs, func(r Run) bool { return r.Release != 0 || r.Commit != "" }) {
@@ -112,6 +113,19 @@ func (e *encoder) additions(runs []Run) {
 	}
 	if fields {
 		eachRequest(runs, func(q *Request) { e.text(q.Field) })
+	}
+	if caught {
+		for i := range runs {
+			e.caught(runs[i].Caught)
+		}
+	}
+}
+
+func (e *encoder) caught(all []CaughtError) {
+	e.int(len(all))
+	for _, c := range all {
+		e.time(c.At)
+		e.text(c.Text)
 	}
 }
 
@@ -260,8 +274,15 @@ func decodeRecord(b []byte) (r Record, ok bool) {
 	if len(d.Rest) > 0 {
 		eachRequest(r.Runs, func(q *Request) { q.Field = d.Text() })
 	}
+	if len(d.Rest) > 0 {
+		for i := range r.Runs {
+			r.Runs[i].Caught = list(d, d.caught)
+		}
+	}
 	return r, !d.Bad
 }
+
+func (d *decoder) caught() CaughtError { return CaughtError{At: d.time(), Text: d.Text()} }
 
 func (d *decoder) skip() Skip { return Skip{Handler: d.Text(), Reason: Reason(d.Text())} }
 

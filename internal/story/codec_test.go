@@ -69,6 +69,7 @@ func TestReleasesOnlyExtendARecord(t *testing.T) {
 	old := filled(1)
 	for i := range old.Runs {
 		old.Runs[i].Release, old.Runs[i].Commit = 0, ""
+		old.Runs[i].Caught = nil
 	}
 	eachRequest(old.Runs, func(q *Request) { q.Field = "" })
 	short := appendRecord(nil, &old)

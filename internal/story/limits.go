@@ -77,6 +77,7 @@ func (s Skip) failed() bool { return s.Reason != NoHandler && s.Reason != Filter
 const slow = time.Second
 
 func (r *Run) acted(event time.Time) bool {
-	trouble := r.End != Done || r.Err != "" || r.Attempt > 1 || r.Began.Add(r.Took).Sub(event) >= slow
+	hasErrors := r.Err != "" || len(r.Caught) > 0
+	trouble := r.End != Done || hasErrors || r.Attempt > 1 || r.Began.Add(r.Took).Sub(event) >= slow
 	return trouble || len(r.Requests) > 0 || r.Writes > 0 || len(r.Timers) > 0
 }

@@ -44,6 +44,15 @@ type Event struct {
 	Text string
 }
 
+// CommandOrType returns the name under which a worker's runs and errors are counted, since its listeners have no names:
+// the path of a command, or else the event's type.
+func (e *Event) CommandOrType() string {
+	if e.Kind == origin.Command {
+		return e.Name
+	}
+	return e.Type
+}
+
 // Arrival says who wanted an event.
 type Arrival struct {
 	// Wanted names the handlers, or the worker, that were to get the event.
@@ -90,6 +99,8 @@ type Run struct {
 	End   End
 	// Err is the error's text, without secrets. ErrorID is the id that the user was shown.
 	Err, ErrorID string
+	// Caught has the errors that a worker's listeners have printed or logged, and haven't thrown.
+	Caught []CaughtError `json:",omitempty"`
 	// Final says that the run has failed, and that no attempt follows.
 	Final bool
 	// WaitsFor says what holds up a run that is Running, Queued or Postponed. If the run waits for an earlier event
@@ -116,6 +127,15 @@ type Run struct {
 	Crash string `json:"-"`
 }
 
+// CaughtError is an error that a worker's listener has printed or logged.
+type CaughtError struct {
+	At time.Time
+	// Text is without secrets.
+	Text string
+	// Stack is for `botnode errors`, and isn't stored.
+	Stack stack.Stack `json:"-"`
+}
+
 // End says how a run ended.
 type End string
 
@@ -130,7 +150,7 @@ const (
 	Conflict   End = "conflict"    // what it had read changed, so it ran again
 	Stopped    End = "stopped"     // its node or worker stopped, or lost the shard
 	DeadLetter End = "dead_letter" // it failed for the last time
-	Late       End = "late"        // no run, but a request that a worker made for the event after its run had ended
+	Late       End = "late"        // no run, but a worker's request or caught error after the event's run had ended
 	Deferred   End = "deferred"    // no run, but a node's deferral for a worker or a client
 	Queued     End = "queued"      // no run yet: it couldn't begin for a while. Any later run replaces it
 	Postponed  End = "postponed"   // it has given up waiting for a rate limit, and runs again when that is over

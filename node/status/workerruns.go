@@ -1,0 +1,40 @@
+package status
+
+import (
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/shard"
+)
+
+// Record implements story.Recorder. It counts the runs of workers, as RunEnded does those of Go handlers.
+func (r *Recorder) Record(record *story.Record) {
+	e := &record.Event
+	for i := range record.Runs {
+		run := &record.Runs[i]
+		if result, counts := workerResult(e, run); counts {
+			r.RunEnded(e.Bot, e.CommandOrType(), result, run.Began.Add(run.Took).Sub(e.At))
+		}
+	}
+}
+
+// workerResult says how a worker's run has ended, and whether it counts. A worker gets all events of its intents, and
+// most of them have no listener. So only interactions always count, and other events if the bot has made a request or
+// had an error.
+func workerResult(e *story.Event, run *story.Run) (result string, counts bool) {
+	if run.Handler != fsm.ConsumerHandler+fsm.WorkerConsumer {
+		return "", false
+	}
+	switch run.End {
+	case story.Failed, story.TimedOut, story.DeadLetter:
+		return shard.ResultFailed, true
+	case story.Stopped: // the event runs again
+		return shard.ResultFailed, run.Crash != ""
+	case story.Done:
+		if len(run.Caught) > 0 {
+			return shard.ResultFailed, true
+		}
+		return shard.ResultOK, e.Type == discord.EventInteractionCreate || len(run.Requests) > 0
+	}
+	return "", false
+}
