@@ -56,9 +56,18 @@ func (p *printer) printErrorGroups(groups []api.ErrorGroup) {
 	t := newTable(p.style, "ID", "COUNT", "GUILDS", "USERS", "LAST", "WHERE", "ERROR")
 	for _, g := range groups {
 		ago := durationText(max(time.Since(time.UnixMilli(g.Latest.AtMS)), time.Second)) + " ago"
-		t.add(g.ID, g.Count, g.Guilds, g.Users, ago, orDash(cmp.Or(g.Place, g.Latest.Handler)), errorSummary(&g))
+		where := orDash(cmp.Or(g.Place, g.Latest.Handler))
+		t.add(g.ID, g.Count, g.Guilds, g.Users, ago, where, caughtMark(&g)+errorSummary(&g))
 	}
 	p.printf("%s\n`botnode errors ID` shows one with its stack\n", t)
+}
+
+// caughtMark returns the words that go before an error which the bot has caught, and "" for any other error.
+func caughtMark(g *api.ErrorGroup) string {
+	if g.Kind == api.ErrorCaught {
+		return "caught: "
+	}
+	return ""
 }
 
 // errorSummary says in one line what went wrong.
@@ -80,7 +89,7 @@ func (p *printer) printErrorGroup(g *api.ErrorGroup) {
 		count += "; of various causes"
 	}
 	p.printFields([][2]any{
-		{"error", g.Latest.Message}, {"bot", g.Latest.Bot}, {"handler", orDash(g.Latest.Handler)},
+		{"error", caughtMark(g) + g.Latest.Message}, {"bot", g.Latest.Bot}, {"handler", orDash(g.Latest.Handler)},
 		{"place", orDash(g.Place)}, {"count", count}, {"first", at(g.FirstMS) + broughtBy(g)},
 		{"last", at(g.Latest.AtMS) + " on " + g.Latest.Node},
 	})

@@ -76,6 +76,9 @@ func errorsMessage(st *api.Status, bot string, groups fsm.ErrorList, withText bo
 
 func errorLine(g *fsm.ErrorGroup, withText bool) string {
 	line := "- " + g.ID + ": " + literal(g.Title)
+	if g.Kind == api.ErrorCaught {
+		line += ", caught"
+	}
 	if g.Handler != "" {
 		line += " in " + literal(g.Handler)
 	}

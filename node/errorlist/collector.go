@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -65,6 +66,10 @@ func (c *Collector) encode(r *story.Record, run story.Run) []byte {
 	kept.Event.Text = ""
 	if run.Final || run.End == story.Done || run.End == story.Late {
 		run.Err = cut(c.Hide(run.Err), maxText)
+		run.Caught = slices.Clone(run.Caught) // other recorders get the same list
+		for i := range run.Caught {
+			run.Caught[i].Text = cut(c.Hide(run.Caught[i].Text), maxText)
+		}
 		kept.Arrival = r.Arrival
 		kept.Runs = []story.Run{run}
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errpattern"
-	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/internal/stack"
 	"github.com/botnode/botnode/internal/story"
 )
@@ -38,11 +37,17 @@ type failure struct {
 	stack stack.Stack
 }
 
-// failuresOf returns what went wrong in a run: the run's own error, and a request that Discord refused. If the error
-// quotes the refusal, the two are one failure.
+// failuresOf returns what went wrong in a run: the run's own error, those that its listeners have caught, and a request
+// that Discord refused. If an error quotes the refusal, the two are one failure.
 func failuresOf(r *story.Run) (all []failure) {
+	if r.End == story.Running {
+		return nil // the record of the run's end has the same errors
+	}
+	for _, c := range r.Caught {
+		all = append(all, caught(c, r))
+	}
 	if r.Crash != "" {
-		return []failure{crash(r)}
+		return append(all, crash(r))
 	}
 	failed := false
 	switch r.End {
@@ -52,30 +57,52 @@ func failuresOf(r *story.Run) (all []failure) {
 		failed = !ofWorker(r) // a worker's dead letter follows from crashes, which are reported by themselves
 	case story.Done, story.Rejected, story.Late:
 	default:
-		return nil
+		return all
 	}
-	for i := range slices.Backward(r.Requests) {
-		q := &r.Requests[i]
-		refused := q.Status/100 == 4 && q.Status != http.StatusTooManyRequests
-		if !refused {
-			continue
+	if q := quotedRefusal(r.Err, r); failed && q != nil {
+		f := refusal(q, r)
+		f.text = r.Err
+		if f.stack == nil {
+			f.stack = r.Stack
 		}
-		switch {
-		case failed && q.Code != 0 && strings.Contains(r.Err, strconv.Itoa(q.Code)):
-			f := refusal(q, r)
-			f.text = r.Err
-			if f.stack == nil {
-				f.stack = r.Stack
-			}
-			return []failure{f}
-		case all == nil && !expected(q):
-			all = append(all, refusal(q, r))
-		}
+		return append(all, f)
+	}
+	if q := unquotedRefusal(r); q != nil {
+		all = append(all, refusal(q, r))
 	}
 	if failed {
 		all = append(all, thrown(r))
 	}
 	return all
+}
+
+// quotedRefusal returns the run's last refused request whose code an error quotes, or nil.
+func quotedRefusal(text string, r *story.Run) *story.Request {
+	return lastRefusal(r, func(q *story.Request) bool { return quotes(text, q) })
+}
+
+// unquotedRefusal returns the run's last refused request that isn't expected, and that no caught error quotes, or nil.
+func unquotedRefusal(r *story.Run) *story.Request {
+	return lastRefusal(r, func(q *story.Request) bool {
+		isQuoted := slices.ContainsFunc(r.Caught, func(c story.CaughtError) bool { return quotes(c.Text, q) })
+		return !isQuoted && !expected(q)
+	})
+}
+
+func lastRefusal(r *story.Run, fits func(*story.Request) bool) *story.Request {
+	for i := range slices.Backward(r.Requests) {
+		q := &r.Requests[i]
+		refused := q.Status/100 == 4 && q.Status != http.StatusTooManyRequests
+		if refused && fits(q) {
+			return q
+		}
+	}
+	return nil
+}
+
+// quotes reports whether an error has Discord's code for a request.
+func quotes(text string, q *story.Request) bool {
+	return q.Code != 0 && strings.Contains(text, strconv.Itoa(q.Code))
 }
 
 func ofWorker(r *story.Run) bool { return strings.HasPrefix(r.Handler, fsm.ConsumerHandler) }
@@ -117,11 +144,30 @@ func thrown(r *story.Run) failure {
 		}
 		return f
 	}
+	f.title = classOf(r.Err)
 	if r.End == story.TimedOut {
 		f.title = "A listener took longer than --worker-event-timeout"
-	} else if m := class.FindStringSubmatch(r.Err); m != nil {
-		f.title = m[1]
 	}
+	return f
+}
+
+// classOf returns the name of the class of a worker's exception.
+func classOf(text string) string {
+	if m := class.FindStringSubmatch(text); m != nil {
+		return m[1]
+	}
+	return "Error"
+}
+
+// caught describes an error that a listener has printed or logged in a run.
+func caught(c story.CaughtError, r *story.Run) failure {
+	f := failure{title: classOf(c.Text), cause: causeOf(c.Text)}
+	if q := quotedRefusal(c.Text, r); q != nil {
+		f = refusal(q, r)
+	}
+	f.kind = api.ErrorCaught
+	f.text = c.Text
+	f.stack = c.Stack
 	return f
 }
 
@@ -158,24 +204,22 @@ func causeOf(text string) string {
 	})
 }
 
-// handlerOf names the command or the handler of a run. A listener has no name, so its event's type stands for it.
-func handlerOf(e *story.Event, r *story.Run) string {
+// handlerOf names the command or the handler in whose run the failure has occurred.
+func (f *failure) handlerOf(e *story.Event, r *story.Run) string {
 	switch {
-	case r.Crash != "":
+	case f.kind == api.ErrorCrashed:
 		return ""
 	case !ofWorker(r):
 		return cmp.Or(r.Command, r.Handler)
-	case e.Kind == origin.Command:
-		return e.Name
 	}
-	return e.Type
+	return e.CommandOrType()
 }
 
 // group returns a group with only this error. The group's site says where in the code the error has occurred. The site
 // leaves out the line and the number of a closure. Otherwise each release would make all errors look new.
 func (f *failure) group(e *story.Event, r *story.Run) fsm.ErrorGroup {
 	own := f.stack.Own()
-	handler := handlerOf(e, r)
+	handler := f.handlerOf(e, r)
 	site := hash(e.Bot, f.kind, handler, own.Base(), strings.TrimRight(own.Function, ".0123456789"))
 	id := hash(site, f.cause)
 	if f.kind == api.ErrorRefused {

@@ -66,6 +66,38 @@ func TestGrouping(t *testing.T) {
 	}
 }
 
+func TestCaughtErrors(t *testing.T) {
+	refused := []story.Request{{Method: "POST", Route: "/users", Status: 403, Code: 50013}}
+	for _, c := range []struct {
+		text string
+		run  story.Run
+		want string
+	}{
+		{"KeyError: hunter22", story.Run{End: story.Done}, "caught KeyError at bot.js:3"},
+		{"KeyError: a", story.Run{End: story.Stopped}, "caught KeyError at bot.js:3"},
+		{"KeyError: a", story.Run{End: story.Running}, ""},
+		{"DiscordAPIError[50013]: no", story.Run{End: story.Done, Requests: refused},
+			"caught Discord refused POST /users: 403 with code 50013 at bot.js:3"},
+		{"KeyError: a", story.Run{End: story.Done, Requests: refused},
+			"caught KeyError at bot.js:3; refused Discord refused POST /users: 403 with code 50013 at "},
+		{"KeyError: a", story.Run{End: story.Stopped, Crash: "exit status 1"},
+			"caught KeyError at bot.js:3; crashed The worker crashed (exit status 1) at "},
+	} {
+		c.run.Handler = fsm.ConsumerHandler + fsm.WorkerConsumer
+		c.run.Caught = []story.CaughtError{{Text: c.text, Stack: stack.Stack{{File: "bot.js", Line: 3}}}}
+		var groups []string
+		for _, g := range collect(c.run) {
+			groups = append(groups, g.Kind+" "+g.Title+" at "+g.Place)
+			if strings.Contains(g.Text+string(g.Events[0].Record), "hunter22") {
+				t.Errorf("%s: the group has a secret", c.text)
+			}
+		}
+		if got := strings.Join(groups, "; "); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
 func TestWhatIsKeptOfAnEvent(t *testing.T) {
 	last := threw("Error: hunter22", "bot.js", 1)
 	retried := last

@@ -43,7 +43,7 @@ func (c *Collector) Recent(since time.Time) map[string]int {
 // logCodes are the codes under which the log has the kinds of error.
 var logCodes = map[string]string{
 	api.ErrorFailed: "handler_failed", api.ErrorPanicked: "handler_panicked",
-	api.ErrorRefused: "handler_refused", api.ErrorCrashed: "worker_ended",
+	api.ErrorRefused: "handler_refused", api.ErrorCrashed: "worker_ended", api.ErrorCaught: "handler_failed",
 }
 
 func describe(bot string, g *fsm.ErrorGroup, generation uint64) api.ErrorGroup {

@@ -34,6 +34,7 @@ var (
 	tooSlow           = cause{"too_slow", levelError}
 	panicked          = cause{"panicked", levelError}
 	failed            = cause{"failed", levelError}
+	caught            = cause{"caught", levelError}
 	missingPermission = cause{"missing_permission", levelError}
 	channelDeleted    = cause{"channel_deleted", levelError}
 	rateLimited       = cause{"rate_limited", levelError}

@@ -68,6 +68,9 @@ func (env *environment) ownFailure(f *facts) (api.Verdict, bool) {
 		r.Err = letterPreamble.ReplaceAllString(r.Err, "$1")
 		return f.withRetryInfo(env.failedRun(f, r), ""), true
 	}
+	if v, ok := env.caughtError(f); ok {
+		return v, true
+	}
 	if _, replied := f.firstReply(); replied {
 		return api.Verdict{}, false
 	}

@@ -56,9 +56,11 @@ func (env *environment) steps(f *facts) []api.Step {
 			continue
 		}
 		steps = append(steps, f.runStep(r))
+		var requests []api.Step
 		for i := range r.Requests {
-			steps = append(steps, r.requestStep(&r.Requests[i]))
+			requests = append(requests, r.requestStep(&r.Requests[i]))
 		}
+		steps = append(steps, r.withCaughtSteps(requests)...)
 		steps = append(steps, env.commitSteps(r)...)
 	}
 	if d := f.dead; d != nil {
@@ -129,6 +131,22 @@ var endWords = map[story.End]string{
 	story.DeadLetter: "failed its final attempt",
 }
 
+// endWords says how a run has ended.
+func (r *run) endWords() string {
+	if r.End == story.Done && len(r.Caught) > 0 {
+		return "caught " + plural.Of(len(r.Caught), "error") + ", and finished"
+	}
+	return cmp.Or(endWords[r.End], string(r.End))
+}
+
+// lateWords says what a worker has done after the end of its run.
+func (r *run) lateWords() string {
+	if len(r.Caught) > 0 {
+		return "caught an error"
+	}
+	return "made a request"
+}
+
 // attempt returns the words that number a run in a sentence, or "" if its handler has had only one attempt. A retry of
 // a dead letter counts from 1 again.
 func (f *facts) attempt(r *run) string {
@@ -174,11 +192,11 @@ func (f *facts) runStep(r *run) api.Step {
 	case story.Running, story.Queued:
 		s.Message += " " + waitWords[r.WaitsFor]
 	case story.Late:
-		s.Message += " made a request after it had returned"
+		s.Message += " " + r.lateWords() + " after it had returned"
 	case story.Deferred:
 		s.Message = "node " + r.node + " deferred the interaction, since the bot hadn't answered yet"
 	default:
-		s.Message += fmt.Sprintf(" %s after %s", cmp.Or(endWords[r.End], string(r.End)), formatDuration(r.Took))
+		s.Message += fmt.Sprintf(" %s after %s", r.endWords(), formatDuration(r.Took))
 	}
 	if r.Omitted > 0 {
 		s.Message += fmt.Sprintf(", with %d more requests not listed", r.Omitted)

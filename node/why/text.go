@@ -1,6 +1,7 @@
 package why
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,8 +21,16 @@ const (
 // since botnode itself has written them.
 func (f *facts) hideText() {
 	f.Text = ""
+	var requests []story.Request // a late error may quote the request of another record
+	for _, r := range f.runs {
+		requests = append(requests, r.Requests...)
+	}
 	for _, r := range f.runs {
 		r.Err = hiddenError(r.Err, r.Requests)
+		r.Caught = slices.Clone(r.Caught)
+		for i := range r.Caught {
+			r.Caught[i].Text = hiddenError(r.Caught[i].Text, requests)
+		}
 	}
 	if f.dead != nil {
 		f.dead = &fsm.DeadLetter{Entry: f.dead.Entry, Err: hiddenError(f.dead.Err, nil)}

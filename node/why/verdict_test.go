@@ -1,6 +1,7 @@
 package why
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -84,6 +85,20 @@ func ran(end story.End, err string, requests ...story.Request) story.Run {
 	return story.Run{End: end, Err: err, Requests: requests, Took: time.Second}
 }
 
+// catching returns a run of the worker in which a listener has caught an error.
+func catching(end story.End, text string, requests ...story.Request) story.Run {
+	return story.Run{Handler: workerHandler, End: end, Caught: []story.CaughtError{{Text: text}}, Requests: requests}
+}
+
+func TestACaughtErrorIsHiddenLikeAnyOther(t *testing.T) {
+	f := command(catching(story.Done, "Error: private"))
+	f.hideText()
+	s := quiet().story(f)
+	if s.Verdict.Cause != "caught" || strings.Contains(fmt.Sprint(s), "private") {
+		t.Errorf("%+v", s)
+	}
+}
+
 func TestVerdict(t *testing.T) {
 	down := func(env *environment) {
 		env.outages = []api.Happening{{SinceMS: t0.Add(-9 * time.Second).UnixMilli(), AtMS: t0.UnixMilli()}}
@@ -126,6 +141,15 @@ func TestVerdict(t *testing.T) {
 		{"a notice is no answer",
 			command(ran(story.Failed, "x")).setting("botnode.answer/k", message(ran(story.Done, "", post(200, 0)))),
 			nil, "failed: the handler of /tag create failed: x"},
+
+		{"caught, with an apology", command(catching(story.Done, "Error: x", post(200, 0))), nil,
+			"caught: answered after 112 ms, but the worker caught an error: Error: x"},
+		{"caught late", message(story.Run{Handler: workerHandler, End: story.Done}, catching(story.Late, "x")), nil,
+			"caught: the worker caught an error: x"},
+		{"caught in an earlier run",
+			message(catching(story.Stopped, "x"), story.Run{Handler: workerHandler, End: story.Done}), nil, "handled: "},
+		{"caught and printed refusal", message(catching(story.Done, "code 50013", create, post(200, 0))), nil,
+			"missing_permission: answered after 112 ms, but Discord refused POST /guilds/{id}/channels"},
 
 		{"no right", message(ran(story.DeadLetter, "50013: Missing Permissions", post(403, 50013))), nil,
 			"missing_permission: Discord refused: the bot may not write in #general"},

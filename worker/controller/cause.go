@@ -67,7 +67,7 @@ func (x *request) addToStory(res *http.Response, err error) {
 			continue
 		}
 		if e := x.host.recentEvent(x.copy.ref.Bot, cause); e != nil {
-			runs.recordLateRequest(e, sent)
+			runs.recordLate(e, story.Run{Began: sent.Began, Took: sent.Took, Requests: []story.Request{sent}})
 		} else {
 			runs.addToErrorList(story.Event{}, story.Run{End: story.Late, Requests: []story.Request{sent}})
 		}

@@ -50,6 +50,9 @@ func (r *runs) noteMessage(m *link.Message) {
 	case m.Op == link.OpError:
 		frames, _ := parseStack(m.Stack)
 		r.noteListenerError(m.Event, errorText(m.Why), frames)
+	case m.Op == link.OpCaught:
+		frames, _ := parseStack(m.Stack)
+		r.noteCaught(m.Event, story.CaughtError{At: time.Now(), Text: errorText(m.Why), Stack: frames})
 	case m.Op == link.OpEnded: // from the supervisor, with the process's last output
 		r.noteExit(m)
 	case m.Op == link.OpFinal && m.Exits: // from the add-on, with the error that is ending the process
@@ -97,9 +100,14 @@ func (r *runs) noteListenerError(pos uint64, text string, frames stack.Stack) {
 		return // the error isn't the program's fault: the node has refused its request
 	}
 	failed := story.Run{End: story.Failed, Err: text, Stack: frames}
+	if x == nil {
+		if isRepeat, _ := r.noteLateError(lateError{pos: pos, text: text}); !isRepeat {
+			r.addToErrorList(story.Event{}, failed)
+		}
+		return
+	}
+	x.noteThrown(text)
 	switch {
-	case x == nil:
-		r.addToErrorList(story.Event{}, failed)
 	case x.Err == "":
 		x.Err = text
 		x.Stack = frames
@@ -125,6 +133,7 @@ func (r *runs) noteCrash(a protocol.Exited) {
 		return
 	}
 	x.Crash = errorText(why)
+	x.dropCaught(func(caught string) bool { return caught == r.exit.message }) // it was thrown on, and is the crash
 	if x.Stack == nil {
 		x.Stack = r.exit.stack
 	}

@@ -29,10 +29,12 @@ const (
 // is a run in that event's story, which is the record that operators can look up.
 //
 // Its methods are safe for concurrent use, and may be called under Host.mu. A nil *runs records nothing, but the
-// methods for requests (causeOf, addRequest, recordLateRequest, addToErrorList) must not be called on it.
+// methods for requests (causeOf, addRequest, recordLate, addToErrorList) must not be called on it.
 type runs struct {
 	recorder story.Recorder
 	errors   story.Recorder // takes the errors that belong in no story; may be nil
+	// recentEvent finds a finished event of the bot by its position, as Host.recentEvent does.
+	recentEvent func(pos uint64) *fsm.Entry
 
 	// These fields are the same in all records of the copy.
 	bot        string
@@ -52,6 +54,7 @@ type runs struct {
 	lacksContentIntent bool
 	botUser            discord.Snowflake
 	exit               exitCause
+	lateErrors         []lateError // those of the last lateRepeatWindow
 }
 
 // run is one event, from its delivery to the copy until the copy reports it as finished.
@@ -61,6 +64,8 @@ type run struct {
 	requests story.Requests
 	recorded bool           // the run has been recorded as slow, and hasn't changed since
 	arrival  *story.Arrival // set if the event is a message that the copy got without its text
+	// errorTexts has the texts of the run's first errors, thrown or caught.
+	errorTexts []string
 }
 
 // newRuns returns the runs of a new copy, or nil if the host records no stories.
@@ -72,6 +77,7 @@ func (h *Host) newRuns(ref fsm.ConsumerRef, release uint64) *runs {
 		recorder: h.o.Stories, errors: h.o.Errors, bot: ref.Bot, handler: fsm.ConsumerHandler + ref.Consumer,
 		running: map[uint64]*run{},
 	}
+	r.recentEvent = func(pos uint64) *fsm.Entry { return h.recentEvent(ref.Bot, pos) }
 	h.o.Backend.View(func(s *fsm.State) {
 		r.generation = s.Generation
 		r.release = release
@@ -246,10 +252,11 @@ func (r *runs) addRequest(pos uint64, request story.Request, waits story.Wait) b
 	return x != nil
 }
 
-// recordLateRequest adds a REST request to the story of an event whose run has already ended.
-func (r *runs) recordLateRequest(e *fsm.Entry, request story.Request) {
-	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Runs: []story.Run{{
-		Handler: r.handler, Began: request.Began, Took: request.Took, End: story.Late,
-		Requests: []story.Request{request}, Release: r.release, Commit: r.gitCommit,
-	}}})
+// recordLate adds a REST request or a caught error to the story of an event whose run has already ended.
+func (r *runs) recordLate(e *fsm.Entry, late story.Run) {
+	late.Handler = r.handler
+	late.End = story.Late
+	late.Release = r.release
+	late.Commit = r.gitCommit
+	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Runs: []story.Run{late}})
 }

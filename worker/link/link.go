@@ -61,6 +61,9 @@ const (
 	OpDone = "done"
 	// OpError says that a listener of Event has failed. Why is its error.
 	OpError = "error"
+	// OpCaught says that a listener of Event has printed or logged an error, whose text is Why. The error is only
+	// recorded, and changes nothing about the event.
+	OpCaught = "caught"
 	// OpBegan says that the listeners of Event are about to be called. It is sent only if the node has asked for it.
 	OpBegan = "began"
 	// OpFinal says that Event must not run again after a crash, because it has begun to wait for a user, or is ending
@@ -130,13 +133,14 @@ type Message struct {
 	// Exits, in final, means that the event ends the process with an error.
 	Exits bool `json:"exits,omitempty"`
 	// Why is a text for people. In stop it is the reason, if the stop wasn't planned. In ended it says how the copy has
-	// ended, such as "exit status 1". In error and final it is the error, and in hazard the job or the port.
+	// ended, such as "exit status 1". In error, caught and final it is the error, and in hazard the job or the
+	// port.
 	Why string `json:"why,omitempty"`
 	// ExitCode, in OpEnded, is the program's exit code, or -1 after a signal or a failed start. It is nil only from the
 	// `botnode run` of an earlier version.
 	ExitCode *int `json:"exit_code,omitempty"`
-	// Stack, in error and in a final with Exits, is the stack trace as the runtime prints it. In ended it is the copy's
-	// last output, which may contain a stack trace.
+	// Stack, in error, in caught and in a final with Exits, is the stack trace as the runtime prints it. In ended it is
+	// the copy's last output, which may contain a stack trace.
 	Stack string `json:"stack,omitempty"`
 	// LastLines, in ended, are the last few lines that the copy had printed, to stdout or stderr, when it was told to
 	// stop.

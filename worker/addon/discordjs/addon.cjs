@@ -3,8 +3,8 @@
 // tells the node when each event has been handled. docs/design/workers.md has the whole protocol.
 //
 // Every process and thread that the bot starts loads this file, even npm. So it only installs the general hooks: for
-// timers, ports, files, databases, and requests to Discord. The hooks for discord.js wait until the program loads it,
-// since the program decides which installed copy of discord.js is loaded, and whether any is.
+// timers, ports, files, databases, output, and requests to Discord. The hooks for discord.js wait until the program
+// loads it, since the program decides which installed copy of discord.js is loaded, and whether any is.
 'use strict';
 
 const { url } = require('./environment.cjs');
@@ -68,6 +68,8 @@ if (url) { // otherwise botnode hasn't started this process
   require('./statefiles.cjs').watchFiles();
   require('./databases.cjs').watchDatabases();
   if (!process.versions.bun) require('./timers.cjs').watchTimers(); // in Bun, timers are never held during a deploy
+  require('./caught.cjs').watchConsole();
+  require('./printed.cjs').watchOutput();
   require('./deploy.cjs').watchDeploys();
   require('./launchers.cjs').hookLaunchers();
   require('./https.cjs').hookHttps();

@@ -33,6 +33,15 @@ function callsOf(error) {
 }
 
 /**
+ * Returns the fields with which a message tells the node of an error.
+ * @param {unknown} error
+ */
+function describeError(error) {
+  const why = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error, { depth: 0 });
+  return { why: why.slice(0, ERROR_LENGTH), stack: callsOf(error) };
+}
+
+/**
  * What has caused the running code: an event, the timer of a periodic job, or input such as a request to the program's
  * own web server.
  * @type {AsyncLocalStorage<RunningEvent | 'job' | 'input'>}
@@ -141,8 +150,7 @@ class RunningEvent {
   fail(error) {
     this.failed = true;
     count('failed');
-    const why = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error, { depth: 0 });
-    link.send({ op: 'error', event: this.position, why: why.slice(0, ERROR_LENGTH), stack: callsOf(error) });
+    link.send({ op: 'error', event: this.position, ...describeError(error) });
   }
 
   /**
@@ -262,4 +270,4 @@ function quit() {
   unreported.clear();
 }
 
-module.exports = { RunningEvent, cause, count, current, inEvent, quit, runAs, track };
+module.exports = { RunningEvent, cause, count, current, describeError, inEvent, quit, runAs, track };

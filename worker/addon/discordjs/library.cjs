@@ -9,6 +9,7 @@ const { hookGateway } = require('./gateway.cjs');
 const link = require('./link.cjs');
 const { hookListeners } = require('./listeners.cjs');
 const { findLacking, findLimits } = require('./names.cjs');
+const { copyOutput } = require('./printed.cjs');
 const { addClient } = require('./redirect.cjs');
 const { hookRest } = require('./rest.cjs');
 const { checkLogin } = require('./tokens.cjs');
@@ -89,6 +90,7 @@ function hookLibrary(library, file) {
     if (major < MAJOR) throw new Error(`botnode can't run ${name}: install discord.js ${MAJOR}`);
     for (const warning of warnings.splice(0)) link.say(warning);
     welcome = await link.open({ library: name, lacks });
+    if (welcome.keeps_output) copyOutput();
   };
   hookRest(library, file); // in case the loading of @discordjs/rest itself wasn't seen
   hookLogin(library, open);

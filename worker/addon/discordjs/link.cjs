@@ -23,7 +23,12 @@ const PROCESS = `${process.pid}.${threadId}.${Date.now()}`;
 
 /**
  * The node's answer to the first message, with its settings for this process.
- * @typedef {{ standby?: boolean, timeout_ms?: number, load_timeout_ms?: number, process?: string }} Welcome
+ * @typedef {object} Welcome
+ * @property {boolean} [standby]
+ * @property {number} [timeout_ms]
+ * @property {number} [load_timeout_ms]
+ * @property {string} [process]
+ * @property {boolean} [keeps_output]
  */
 
 /** @type {import('node:net').Socket | undefined} */

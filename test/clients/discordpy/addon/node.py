@@ -54,6 +54,8 @@ class Node:
         self.findings = []  # each a kind, and what it names
         self.final = set()  # the events that must not run again
         self.idle = asyncio.Queue()  # positions
+        self.caught = []  # the messages with that op
+        self.printed = []
         self.uses = asyncio.Queue()
         self.requests = asyncio.Queue()  # those that write
         self.member_requests = asyncio.Queue()
@@ -105,6 +107,10 @@ class Node:
             report = json.loads(line)
             if report["op"] == "final":
                 self.final.add(report["event"])
+            elif report["op"] == "caught":
+                self.caught.append(report)
+            elif report["op"] == "printed":
+                self.printed.append(report)
             elif report["op"] == "used":
                 self.uses.put_nowait(report)
             elif report["op"] == "idle":

@@ -12,9 +12,12 @@ import traceback
 from collections import Counter
 from contextvars import ContextVar
 from itertools import takewhile
-from typing import Any, Callable
+from typing import TYPE_CHECKING, Any, Callable
 
 from .link import Link
+
+if TYPE_CHECKING:
+    from .printed import Output
 
 # The modes of an event. The node chooses one of the first four.
 RUN = "run"  # this process calls the listeners, and reports the event
@@ -39,7 +42,9 @@ current: ContextVar[Event | None] = ContextVar("botnode_event", default=None)
 class Event:
     """One event of Discord, from its arrival until it is finished."""
 
-    __slots__ = ("tracker", "pos", "key", "mode", "calls", "deadline", "overdue", "requests", "pending", "on_rest")
+    __slots__ = (
+        "tracker", "pos", "key", "mode", "calls", "deadline", "overdue", "requests", "pending", "on_rest", "output",
+    )
 
     def __init__(self, tracker: Tracker, mark: dict[str, Any]) -> None:
         """mark is the field that the node has added to the event's data."""
@@ -53,6 +58,7 @@ class Event:
         self.requests = 0  # the requests under way that began before the event was overdue
         self.pending = 0  # the listeners, tasks and requests that haven't ended, also after the event is finished
         self.on_rest: Callable[[Event], None] | None = None  # is called whenever pending becomes 0
+        self.output: Output | None = None  # is set once the event has printed something
 
     def enter(self) -> None:
         """Keeps the event open until the matching exit."""
@@ -124,8 +130,7 @@ class Tracker:
         """Counts a listener's exception, and tells the node what it was."""
         self.count("failed")
         if event.mode in (RUN, DONE) and error is not None:
-            why = "".join(traceback.format_exception_only(type(error), error)).strip()
-            self._link.send("error", event=event.pos, why=why[:ERROR_LENGTH], stack=_calls_of(error))
+            self._link.send("error", event=event.pos, **describe_error(error))
 
     def make_final(self, event: Event, exits: bool = False, **cause: str) -> None:
         """Tells the node that an event must not run again in the next process, however this run ends."""
@@ -188,6 +193,12 @@ class Tracker:
         self._expiry_due = bool(self._running)
         if self._running:
             self.loop.call_at(next(iter(self._running.values())).deadline, self._expire)
+
+
+def describe_error(error: BaseException) -> dict[str, str]:
+    """Returns the fields with which a message tells the node of an error."""
+    why = "".join(traceback.format_exception_only(type(error), error)).strip()
+    return {"why": why[:ERROR_LENGTH], "stack": _calls_of(error)}
 
 
 def _calls_of(error: BaseException) -> str:

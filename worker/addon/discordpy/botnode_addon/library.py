@@ -12,7 +12,7 @@ import importlib
 import weakref
 from typing import Any
 
-from . import names, program, ready, redirect, reruns, schedulers, waits
+from . import caught, names, program, ready, redirect, reruns, schedulers, waits
 from .connection import Connection
 from .deploy import Deploy
 from .environment import KEY, URL
@@ -22,6 +22,7 @@ from .gateway import Gateway
 from .imports import after_import
 from .link import Link, fail, warn
 from .patch import around, find
+from .printed import Copier
 from .sigterm import Sigterm
 from .standby import Standby
 from .usage import Usage
@@ -80,6 +81,7 @@ def hook(package: Any) -> None:
     Usage(package, link)
     _follow_events(package, link, can_pause)
     _count_failures(package)
+    caught.watch(link)
     package.Client.before_identify_hook = _identify_at_once
 
 
@@ -103,6 +105,7 @@ def _warn_of_limits(package: Any, name: str) -> None:
 def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
     """Hooks the library's connections, listeners and requests, so that each event is followed until it is finished."""
     standby = Standby(link)
+    copier = Copier(link)
     gateways: weakref.WeakKeyDictionary[Any, Gateway] = weakref.WeakKeyDictionary()
     websocket = package.gateway.DiscordWebSocket
     from_client = websocket.from_client.__func__
@@ -110,6 +113,8 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
     @functools.wraps(from_client)
     async def connect(cls: type, client: Any, **options: Any) -> Any:
         link.open()
+        if link.keeps_output:
+            copier.hook_streams()
         ws = await from_client(cls, client, **options)  # so far the connection has read only HELLO
         if client not in gateways:
             gateways[client] = Gateway(client, link, standby)

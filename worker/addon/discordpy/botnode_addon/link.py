@@ -11,6 +11,7 @@ import os
 import socket
 import threading
 import time
+from collections import deque
 from os import _exit  # the original, taken before reruns.py replaces it
 from typing import Any, Callable, NoReturn
 from urllib.parse import urlsplit
@@ -60,9 +61,11 @@ class Link:
         self.standby = False  # this is a spare process that waits to take over
         self.event_timeout = 0.0  # how long an event may take, in seconds; 0 is no limit
         self.load_timeout = 0.0  # how long the program may take to load, in seconds; 0 if the node has named none
+        self.keeps_output = False  # the node wants the lines that listeners print
         self.stopping = False  # the program has begun to stop, and may be saving its state
         self._socket: socket.socket | None = None
         self._lock = threading.Lock()  # held while the link is opened or written
+        self._unsent: deque[bytes] = deque()
 
     def _forked(self) -> None:
         # The child closes its duplicate of the socket, so that the parent's link ends with the parent. A child that
@@ -93,18 +96,34 @@ class Link:
             self.standby = welcome.get("standby", False)
             self.event_timeout = welcome.get("timeout_ms", 0) / 1000
             self.load_timeout = welcome.get("load_timeout_ms", 0) / 1000
+            self.keeps_output = welcome.get("keeps_output", False)
             self._socket = conn
         if not self.standby:
             databases.stop_watching()
         threading.Thread(target=self._read, args=(lines,), name="botnode link", daemon=True).start()
 
     def send(self, op: str, **fields: Any) -> None:
+        self._unsent.append(_line(op, fields))
+        self._flush()
+
+    def send_unless_busy(self, op: str, **fields: Any) -> None:
+        """Sends a message at once, or after the message that is being written.
+
+        It is for the hooks of output. A signal handler or a finalizer may print while its own thread holds the lock.
+        """
+        self._unsent.append(_line(op, fields))
+        if not self._lock.locked():
+            self._flush()
+
+    def _flush(self) -> None:
         with self._lock:
-            try:
-                if self._socket is not None:
-                    self._socket.sendall(_line(op, fields))
-            except OSError:
-                pass  # the reading thread notices the broken link too, and ends the process
+            while self._unsent:
+                line = self._unsent.popleft()
+                try:
+                    if self._socket is not None:
+                        self._socket.sendall(line)
+                except OSError:
+                    pass  # the reading thread notices the broken link too, and ends the process
 
     def _upgrade(self) -> tuple[socket.socket, socket.SocketIO]:
         """Connects and asks for the upgrade, again and again while the node says that it isn't ready."""

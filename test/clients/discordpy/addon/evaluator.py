@@ -1,0 +1,39 @@
+"""The bot of test_output.py. Its listener runs each message as code, while it handles a KeyError."""
+
+import asyncio
+import importlib
+import logging
+import os
+import signal
+import sys
+import traceback
+
+discord = importlib.import_module(os.environ.get("LIBRARY", "discord"))
+asyncio.set_event_loop(asyncio.new_event_loop())  # the forks ask for one
+log = logging.getLogger("bot")
+log.setLevel(logging.DEBUG)
+log.addHandler(logging.StreamHandler())
+client = discord.Client(intents=discord.Intents.all(), chunk_guilds_at_startup=False)
+NAMES = {"asyncio": asyncio, "log": log, "logging": logging, "signal": signal, "sys": sys, "traceback": traceback}
+
+
+@client.event
+async def on_ready() -> None:
+    try:
+        raise OSError("at the start")
+    except OSError:
+        log.exception("not loaded")
+    print("ready", flush=True)
+
+
+@client.event
+async def on_message(message: discord.Message) -> None:
+    try:
+        raise KeyError("a")
+    except KeyError as error:
+        result = eval(message.content, {**NAMES, "error": error, "client": client})
+    if asyncio.iscoroutine(result):
+        await result
+
+
+client.run("token")

@@ -1,0 +1,55 @@
+"""What the add-on reports of a listener's output. ../../discordpy_addon_test.go runs this file."""
+
+from test_addon import HERE, WithNode
+
+CAUGHT = ["KeyError: 'a'"]
+
+
+class Output(WithNode):
+    async def start_evaluator(self, **welcome: object) -> None:
+        await self.launch("-u", HERE / "evaluator.py", **welcome)
+        await self.loads()
+        await self.prints("ready")
+
+    async def run_code(self, pos: int, code: str) -> None:
+        await self.say(pos, code)
+        await self.reports(events=[pos])  # with no error before it, and no count of failures
+
+    async def test_a_logged_error_is_reported_as_caught(self) -> None:
+        await self.start_evaluator()
+        for pos, (code, want) in enumerate([
+            ("log.exception('failed in %s', 'here')", CAUGHT),
+            ("log.info('x', exc_info=True)", CAUGHT),
+            ("asyncio.to_thread(log.warning, 'x', exc_info=error)", CAUGHT),
+            ("traceback.print_exc()", CAUGHT),
+            ("log.error(traceback.format_exc())", CAUGHT),
+            ("log.debug('x', exc_info=True)", []),
+            ("log.error('x: %s', error)", []),
+            ("log.error('x', exc_info=ValueError('never raised'))", []),
+            ("logging.getLogger('asyncio').exception('x')", []),
+        ], 1):
+            await self.run_code(pos, code)
+            self.assertEqual([m["why"] for m in self.node.caught if m["event"] == pos], want, code)
+        self.assertEqual([m["why"] for m in self.node.caught if m["event"] == 0], ["OSError: at the start"])
+        self.assertRegex(self.node.caught[1]["stack"], r'^  File ".*evaluator.py", line \d+, in on_message\n$')
+        self.assertIn("failed in here\nTraceback (most recent call last):\n", self.stderr())
+        self.assertNotIn("botnode_addon", self.stderr())
+        self.assertEqual((self.node.printed, self.node.final), ([], set()))
+
+    async def test_the_lines_that_a_listener_prints_are_copied(self) -> None:
+        await self.start_evaluator(keeps_output=True)
+        # The handler of the signal prints while the link is being written.
+        interrupted = (
+            "(link := sys.modules['botnode_addon.redirect'].open_link.__self__, link._lock.acquire(),"
+            " signal.signal(signal.SIGUSR1, lambda *_: print('signal')), signal.raise_signal(signal.SIGUSR1),"
+            " link._lock.release())"
+        )
+        for pos, (code, want) in enumerate([
+            ("print('a', 'é'), log.warning('b\\nc'), print('rest', end='')", ["stdout a é", "stderr b\nc"]),
+            ("print(), print('x' * 9000), print('after')", ["stdout ", "stdout dropped"]),
+            (interrupted, ["stdout signal"]),
+        ], 1):
+            await self.run_code(pos, code)
+            got = [f"{m['stream']} {m.get('text', 'dropped')}" for m in self.node.printed if m["event"] == pos]
+            self.assertEqual(got, want, code)
+        await self.prints("a é", "rest", "x" * 9000, "after", "signal")
