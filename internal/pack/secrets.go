@@ -105,7 +105,7 @@ func (r *Packed) ReaderOf(name string) string {
 
 func (r *Packed) readerOfDotEnv() string {
 	for f := range r.Set.All() {
-		mayRead := IsCode(f.Path) || f.Path == "package.json"
+		mayRead := fileset.IsSource(f.Path) || f.Path == "package.json"
 		if !mayRead || strings.HasPrefix(f.Path, ".yarn/") { // Yarn's own code mentions dotenv
 			continue
 		}
@@ -116,17 +116,12 @@ func (r *Packed) readerOfDotEnv() string {
 	return ""
 }
 
-// IsCode reports whether a file has JavaScript, TypeScript or Python.
-func IsCode(name string) bool {
-	return slices.Contains([]string{".js", ".cjs", ".mjs", ".ts", ".py"}, path.Ext(name))
-}
-
 func isPython(name string) bool { return path.Ext(name) == ".py" }
 
 // referencesOf returns the paths that a file of code names, and the modules that it imports, which have no extension.
 // Each may be relative to the bot's folder or to the file, so both readings are returned.
 func referencesOf(f *fileset.File) (paths, modules []string) {
-	if !IsCode(f.Path) {
+	if !fileset.IsSource(f.Path) {
 		return nil, nil
 	}
 	dir := path.Dir(f.Path)

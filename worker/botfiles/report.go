@@ -99,7 +99,7 @@ func (k *Keeper) Conflicts(dir string, current, next fileset.Set) (names []strin
 // hasChangedSource reports whether the program has changed a deployed source file, such as a config.js. What a start
 // builds or installs, such as dist/bot.js or a lock file, doesn't count.
 func (v *visit) hasChangedSource(name string) bool {
-	if !survey.IsSource(name) || survey.IsBuildOutput(name) || v.contents[name].Sum == "" {
+	if !fileset.IsSource(name) || survey.IsBuildOutput(name) || v.contents[name].Sum == "" {
 		return false
 	}
 	at := filepath.Join(v.dir, name)

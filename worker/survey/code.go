@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/botnode/botnode/internal/fileset"
 )
 
 // maxCode bounds the code that is hashed, in bytes.
@@ -68,7 +70,7 @@ func (f *folder) code() []string {
 			names = append(names, name)
 		}
 	}
-	if !slices.ContainsFunc(names, IsSource) {
+	if !slices.ContainsFunc(names, fileset.IsSource) {
 		names = append(names, built...)
 	}
 	slices.Sort(names)
@@ -93,7 +95,7 @@ func HasProgram(dir string, command []string) bool {
 		_, err := os.Stat(name)
 		return err == nil
 	}
-	isScript := func(name string) bool { return IsSource(name) || filepath.Ext(name) == ".sh" }
+	isScript := func(name string) bool { return fileset.IsSource(name) || filepath.Ext(name) == ".sh" }
 	// If an argument names a script, that script decides. The last one is the program, since preloads come before it.
 	for _, arg := range slices.Backward(command[1:]) {
 		if !isScript(arg) {

@@ -1,9 +1,9 @@
 package survey
 
 import (
-	"path"
 	"regexp"
-	"slices"
+
+	"github.com/botnode/botnode/internal/fileset"
 )
 
 // These patterns sort a bot's files by their paths, which are relative to the bot's folder. Whether a file may be state
@@ -21,14 +21,9 @@ var (
 	database = regexp.MustCompile(`(?i)\.(db|sqlite|duckdb)3?(-wal|-journal)?$`)
 	// configuration matches the files that are edited by hand more often than by the program.
 	configuration = regexp.MustCompile(`(?i)(^|/)(config[^/]*$|\.[^/]*$|(locales?|i18n|translations|assets)/)`)
-
-	sourceExtensions = []string{".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx", ".py"}
 )
 
-// IsSource reports whether a file has source code.
-func IsSource(name string) bool { return slices.Contains(sourceExtensions, path.Ext(name)) }
-
-func isCode(name string) bool { return IsSource(name) || manifest.MatchString(name) }
+func isCode(name string) bool { return fileset.IsSource(name) || manifest.MatchString(name) }
 
 // BelongsToCode reports whether a file is code, or is made from code or for it, as a manifest or a lock file is.
 func BelongsToCode(name string) bool { return isCode(name) || companion.MatchString(name) }
@@ -43,6 +38,6 @@ func IsBuildOutput(name string) bool { return BelongsToCode(name) && builtDir.Ma
 // log, a lock or a build's output. Most other files that aren't state, such as a backup or a certificate, are still
 // worth keeping.
 func IsDisposable(name string) bool {
-	isBuiltCode := IsSource(name) && builtDir.MatchString(name)
+	isBuiltCode := fileset.IsSource(name) && builtDir.MatchString(name)
 	return disposable.MatchString(name) || isBuiltCode
 }
