@@ -46,6 +46,8 @@ type Options struct {
 	Stories story.Recorder
 	// Errors takes the errors of workers that belong in no story. May be nil.
 	Errors story.Recorder
+	// Hide removes secrets from the errors of workers. May be nil.
+	Hide func(string) string
 	// Logger may be nil.
 	Logger *zap.Logger
 
@@ -123,7 +125,7 @@ func New(o Options) (*Server, error) {
 	s.keys = clients.New(s.ctx, o.Backend)
 	s.host = controller.New(controller.Options{
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
-		CommitFiles: o.CommitFiles, Stories: o.Stories, Errors: o.Errors, Logger: s.log,
+		CommitFiles: o.CommitFiles, Stories: o.Stories, Errors: o.Errors, Hide: o.Hide, Logger: s.log,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,

@@ -13,7 +13,7 @@ import (
 func (p *Process) openProxy() error {
 	p.proxyOptions = proxy.Options{
 		Listener: p.proxyPort.listener, TLS: p.proxyPort.cert != nil, PublicURL: p.o.ProxyURL,
-		Backend: p.node, Stories: p.node.Recorder(), Errors: p.node.ErrorRecorder(),
+		Backend: p.node, Stories: p.node.Recorder(), Errors: p.node.ErrorRecorder(), Hide: p.node.Hide,
 		Logger: p.o.Node.Logger.Named("proxy"),
 	}
 	if p.meter != nil {

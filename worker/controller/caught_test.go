@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/protocol"
@@ -34,7 +35,7 @@ func play(steps string) (lines []string) {
 	entry := &fsm.Entry{Pos: 1}
 	r := &runs{
 		recorder: caughtLines{"story", &lines}, errors: caughtLines{"list", &lines}, running: map[uint64]*run{},
-		recentEvent: func(uint64) *fsm.Entry { return entry },
+		recentEvent: func(uint64) *fsm.Entry { return entry }, hide: redact.New([]string{"hunter22"}),
 	}
 	r.begin(entry, 0)
 	for step := range strings.SplitSeq(steps, ", ") {
@@ -63,7 +64,7 @@ func TestACaughtErrorCountsOnce(t *testing.T) {
 	const done = "story 1 done []"
 	for steps, want := range map[string][]string{
 		"caught a b a, done":                  {"story 1 done [a b]"},
-		"caught token=hunter22, done":         {"story 1 done [" + errorText("token=hunter22") + "]"},
+		"caught hunter22, done":               {"story 1 done [" + redact.Hidden + "]"},
 		"caught a b, error a, caught a, done": {"story 1 failed a[b]"},
 		"error a b, caught b, done":           {"list 1 failed b[]", "story 1 failed a[]"},
 		"caught a b c d e f, done":            {"list 1 late [f]", "story 1 done [a b c d e]"},

@@ -21,8 +21,11 @@ import (
 const maxStack = 32 << 10
 
 // errorText returns an error's text as it is recorded: without secrets, and at most maxError bytes long. The node
-// doesn't know the program's secrets, so it hides whatever looks like one.
-func errorText(text string) string {
+// knows only some of the program's secrets, so it also hides whatever looks like one.
+func (r *runs) errorText(text string) string {
+	if r.hide != nil {
+		text = r.hide(text)
+	}
 	hidden := bundle.Redact([]byte(text), nil)
 	return string(hidden[:min(len(hidden), maxError)])
 }
@@ -49,10 +52,10 @@ func (r *runs) noteMessage(m *link.Message) {
 	switch {
 	case m.Op == link.OpError:
 		frames, _ := parseStack(m.Stack)
-		r.noteListenerError(m.Event, errorText(m.Why), frames)
+		r.noteListenerError(m.Event, r.errorText(m.Why), frames)
 	case m.Op == link.OpCaught:
 		frames, _ := parseStack(m.Stack)
-		r.noteCaught(m.Event, story.CaughtError{At: time.Now(), Text: errorText(m.Why), Stack: frames})
+		r.noteCaught(m.Event, story.CaughtError{At: time.Now(), Text: r.errorText(m.Why), Stack: frames})
 	case m.Op == link.OpEnded: // from the supervisor, with the process's last output
 		r.noteExit(m)
 	case m.Op == link.OpFinal && m.Exits: // from the add-on, with the error that is ending the process
@@ -129,10 +132,10 @@ func (r *runs) noteCrash(a protocol.Exited) {
 		x = r.running[a.Suspects[0]]
 	}
 	if x == nil {
-		r.addToErrorList(r.exit.event, story.Run{Crash: errorText(why), Stack: r.exit.stack})
+		r.addToErrorList(r.exit.event, story.Run{Crash: r.errorText(why), Stack: r.exit.stack})
 		return
 	}
-	x.Crash = errorText(why)
+	x.Crash = r.errorText(why)
 	x.dropCaught(func(caught string) bool { return caught == r.exit.message }) // it was thrown on, and is the crash
 	if x.Stack == nil {
 		x.Stack = r.exit.stack

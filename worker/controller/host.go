@@ -62,6 +62,8 @@ type Options struct {
 	Stories story.Recorder
 	// Errors records those errors of the copies that belong in no event's story. It may be nil.
 	Errors story.Recorder
+	// Hide removes the secrets that the node knows from the text of an error. It may be nil.
+	Hide   func(string) string
 	Logger *zap.Logger
 }
 

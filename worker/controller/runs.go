@@ -33,6 +33,8 @@ const (
 type runs struct {
 	recorder story.Recorder
 	errors   story.Recorder // takes the errors that belong in no story; may be nil
+	// hide is Options.Hide, and may be nil.
+	hide func(string) string
 	// recentEvent finds a finished event of the bot by its position, as Host.recentEvent does.
 	recentEvent func(pos uint64) *fsm.Entry
 
@@ -75,7 +77,7 @@ func (h *Host) newRuns(ref fsm.ConsumerRef, release uint64) *runs {
 	}
 	r := &runs{
 		recorder: h.o.Stories, errors: h.o.Errors, bot: ref.Bot, handler: fsm.ConsumerHandler + ref.Consumer,
-		running: map[uint64]*run{},
+		hide: h.o.Hide, running: map[uint64]*run{},
 	}
 	r.recentEvent = func(pos uint64) *fsm.Entry { return h.recentEvent(ref.Bot, pos) }
 	h.o.Backend.View(func(s *fsm.State) {
