@@ -1,7 +1,7 @@
 # The repository's chores. Each is one command that can be typed as well.
 .PHONY: build demo test test-long test-race test-upgrade lint layout bench test-clients test-workers workers
 .PHONY: build-race test-browser guards chaos load soak tickets refusals fuzz
-.PHONY: release release-check image test-deploy test-kubernetes test-install test-live clean
+.PHONY: release release-check test-packages image test-deploy test-kubernetes test-install test-live clean
 
 build:
 	go build -o bin/ ./cmd/...
@@ -125,6 +125,10 @@ release:
 # The same commit gives the same bytes, also in another folder and without a cache.
 release-check:
 	tools/reproduce
+
+# The npm packages and the wheels, installed from their files by npm and pip where those are.
+test-packages:
+	cd tools && go test -count=1 ./packages
 
 # The container image `botnode`, with docker, podman or buildah.
 image:

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/botnode/botnode/tools/packages"
 )
 
 // shells are those that the program writes completions for, with the endings of the files.
@@ -79,24 +81,24 @@ func fits(version string, tags []string) error {
 
 // build makes the programs for a system. They are static, so that they run in an empty
 // image, and have no path of this machine in them.
-func build(t target, stage string) error {
+func build(t packages.System, stage string) error {
 	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", stage + string(filepath.Separator)}
 	for _, p := range programs {
 		args = append(args, "./cmd/"+p)
 	}
-	_, err := output([]string{"CGO_ENABLED=0", "GOOS=" + t.os, "GOARCH=" + t.arch, "GOAMD64=v1", "GOARM64=v8.0",
+	_, err := output([]string{"CGO_ENABLED=0", "GOOS=" + t.OS, "GOARCH=" + t.Arch, "GOAMD64=v1", "GOARM64=v8.0",
 		"GOFLAGS="}, "go", args...)
 	return err
 }
 
 // furnish puts the files that are shipped with the programs, such as the licence and the completions, into their
 // folder.
-func (r *release) furnish(t target, stage string) error {
+func (r *release) furnish(t packages.System, stage string) error {
 	from := map[string]string{"LICENSE": "LICENSE"}
 	for _, ending := range shells {
 		from["completions/botnode."+ending] = filepath.Join(r.work, "botnode."+ending)
 	}
-	if t.os == "linux" {
+	if t.OS == "linux" {
 		for _, name := range []string{"systemd/botnode.service", "systemd/botnode.env", "systemd/worker.conf"} {
 			from[name] = filepath.Join("deploy", name)
 		}

@@ -1,6 +1,6 @@
 // Command release builds the files that are published for a version: archives with static binaries for six systems,
-// packages for Debian's and Red Hat's families, and their checksums. The same commit gives the same bytes on any
-// machine and day.
+// packages for Debian's and Red Hat's families, for npm and for pip, and their checksums. The same commit gives the
+// same bytes on any machine and day.
 package main
 
 import (
@@ -9,33 +9,22 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
+
+	"github.com/botnode/botnode/tools/packages"
 )
 
 // programs are the binaries of an archive. The simulated Discord is one, so that a
 // cluster can be tried without Go.
 var programs = []string{"botnode", "discordsim"}
 
-// targets are the systems that there is a release for.
-var targets = []target{
-	{"linux", "amd64"}, {"linux", "arm64"},
-	{"darwin", "amd64"}, {"darwin", "arm64"},
-	{"windows", "amd64"}, {"windows", "arm64"},
-}
-
-// target is a system to build for.
-type target struct{ os, arch string }
-
-func (t target) String() string { return t.os + "/" + t.arch }
-
 // release is the version that is being built.
 type release struct {
-	version string    // without a v
-	time    time.Time // of the commit: every file has it
-	work    string    // a folder for intermediate files
-	out     string
-	files   []string // names in out
+	packages.Release // its time is that of the commit
+
+	work  string // a folder for intermediate files
+	out   string
+	files []string // names in out
 }
 
 func main() {
@@ -53,10 +42,13 @@ func run(out, only string) error {
 	if err := os.Chdir(".."); err != nil {
 		return err
 	}
-	chosen := targets
+	chosen := packages.Systems
 	if only != "" {
-		system, arch, _ := strings.Cut(only, "/")
-		chosen = []target{{system, arch}}
+		system, err := packages.SystemOf(only)
+		if err != nil {
+			return err
+		}
+		chosen = []packages.System{system}
 	}
 	work, err := os.MkdirTemp("", "botnode-release-")
 	if err != nil {
@@ -67,7 +59,13 @@ func run(out, only string) error {
 	if err := errors.Join(os.RemoveAll(out), os.MkdirAll(out, 0o755)); err != nil {
 		return err
 	}
-	if r.version, r.time, err = source(work); err != nil {
+	if r.Version, r.Time, err = source(work); err != nil {
+		return err
+	}
+	if r.License, err = os.ReadFile("LICENSE"); err != nil {
+		return err
+	}
+	if err := r.save(r.NPMLauncher()); err != nil {
 		return err
 	}
 	for _, t := range chosen {
@@ -81,8 +79,8 @@ func run(out, only string) error {
 }
 
 // make builds all that there is for one system.
-func (r *release) make(t target) error {
-	stage := filepath.Join(r.work, fmt.Sprintf("botnode_%s_%s_%s", r.version, t.os, t.arch))
+func (r *release) make(t packages.System) error {
+	stage := filepath.Join(r.work, fmt.Sprintf("botnode_%s_%s_%s", r.Version, t.OS, t.Arch))
 	if err := build(t, stage); err != nil {
 		return err
 	}
@@ -92,11 +90,14 @@ func (r *release) make(t target) error {
 	if err := r.archive(t, stage); err != nil {
 		return err
 	}
-	if t.os != "linux" {
+	if err := r.packForLanguages(t, stage); err != nil {
+		return err
+	}
+	if t.OS != "linux" {
 		return nil
 	}
 	for _, format := range []string{"deb", "rpm"} {
-		if err := r.pack(format, t.arch, stage); err != nil {
+		if err := r.pack(format, t.Arch, stage); err != nil {
 			return fmt.Errorf("%s: %w", format, err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // pack makes the deb or the rpm of an architecture.
 func (r *release) pack(format, arch, stage string) error {
-	values := map[string]string{"VERSION": r.version, "ARCH": arch, "STAGE": stage}
+	values := map[string]string{"VERSION": r.Version, "ARCH": arch, "STAGE": stage}
 	config, err := nfpm.ParseFileWithEnvMapping("deploy/package/nfpm.yaml", func(name string) string {
 		return values[name]
 	})
@@ -21,9 +21,9 @@ func (r *release) pack(format, arch, stage string) error {
 	if err != nil {
 		return err
 	}
-	info.MTime = r.time
+	info.MTime = r.Time
 	for _, c := range info.Contents {
-		c.FileInfo.MTime = r.time
+		c.FileInfo.MTime = r.Time
 	}
 	packager, err := nfpm.Get(format)
 	if err != nil {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/tools/packages"
 )
 
 // made makes the release of programs that are a few bytes long, and returns its files. Each
@@ -20,14 +22,20 @@ import (
 func made(t *testing.T) map[string][]byte {
 	t.Helper()
 	t.Chdir("../..")
-	r := &release{version: "1.2.3", time: time.Unix(1_800_000_000, 0).UTC(), work: t.TempDir(), out: t.TempDir()}
+	r := &release{Release: packages.Release{Version: "1.2.3", Time: time.Unix(1_800_000_000, 0).UTC()}}
+	r.work = t.TempDir()
+	r.out = t.TempDir()
 	for _, ending := range shells {
 		write(t, filepath.Join(r.work, "botnode."+ending), "# completion\n")
 	}
-	for _, system := range []target{{"linux", "amd64"}, {"windows", "arm64"}} {
-		stage := filepath.Join(r.work, "botnode_1.2.3_"+system.os+"_"+system.arch)
+	for _, name := range []string{"linux/amd64", "windows/arm64"} {
+		system, err := packages.SystemOf(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		stage := filepath.Join(r.work, "botnode_1.2.3_"+system.OS+"_"+system.Arch)
 		for _, p := range programs {
-			if system.os == "windows" {
+			if system.OS == "windows" {
 				p += ".exe"
 			}
 			write(t, filepath.Join(stage, p), "a program\n")
@@ -35,10 +43,13 @@ func made(t *testing.T) map[string][]byte {
 		if err := errors.Join(r.furnish(system, stage), r.archive(system, stage)); err != nil {
 			t.Fatal(err)
 		}
-		if system.os != "linux" {
+		if err := r.packForLanguages(system, stage); err != nil {
+			t.Fatal(err)
+		}
+		if system.OS != "linux" {
 			continue
 		}
-		if err := errors.Join(r.pack("deb", system.arch, stage), r.pack("rpm", system.arch, stage)); err != nil {
+		if err := errors.Join(r.pack("deb", system.Arch, stage), r.pack("rpm", system.Arch, stage)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -72,8 +83,8 @@ func TestSameBytes(t *testing.T) {
 	var first, second map[string][]byte
 	t.Run("first", func(t *testing.T) { first = made(t) })
 	t.Run("second", func(t *testing.T) { second = made(t) })
-	if len(first) != 5 {
-		t.Errorf("%d files, want an archive of each system, a deb, a rpm and the sums", len(first))
+	if len(first) != 9 {
+		t.Errorf("%d files, want an archive, an npm package and a wheel of each system, a deb, a rpm and the sums", len(first))
 	}
 	for name, text := range first {
 		if !bytes.Equal(text, second[name]) {
@@ -110,7 +121,7 @@ func TestContents(t *testing.T) {
 	if !slices.ContainsFunc(z.File, func(f *zip.File) bool { return strings.HasSuffix(f.Name, "/botnode.exe") && f.Mode() == 0o755 }) {
 		t.Error("the zip has no program")
 	}
-	if sums := string(files["SHA256SUMS"]); strings.Count(sums, "\n") != 4 || !strings.Contains(sums, "  botnode_1.2.3-1_amd64.deb\n") {
+	if sums := string(files["SHA256SUMS"]); strings.Count(sums, "\n") != 8 || !strings.Contains(sums, "  botnode_1.2.3-1_amd64.deb\n") {
 		t.Errorf("SHA256SUMS:\n%s", sums)
 	}
 }
