@@ -36,6 +36,10 @@ func statusWithoutOutput(st api.Status) api.Status {
 	for i := range st.Problems {
 		hideOutput(&st.Problems[i].Message)
 	}
+	st.Notes = slices.Clone(st.Notes)
+	for i := range st.Notes {
+		hideOutput(&st.Notes[i].Message)
+	}
 	for i, b := range st.Bots {
 		if b.Worker == nil {
 			continue

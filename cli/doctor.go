@@ -115,6 +115,9 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 	for _, p := range st.Problems { // listed before the readiness, because problems explain it
 		d.fail(p.Code, p.Hint, "%s", p.Message)
 	}
+	for _, n := range st.Notes {
+		d.record(d.a.style.dim("note"), doctorCheck{Name: n.Code, OK: true, Message: n.Message, Hint: n.Hint})
+	}
 	missing, err := client.Ready(ctx)
 	switch {
 	case err != nil:

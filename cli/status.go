@@ -140,6 +140,12 @@ func (a viewCommands) statusText(st *api.Status) string {
 			fmt.Fprintf(&b, "  %s %s\n      %s\n", s.yellow("!"), visible(p.Message), s.dim(p.Hint))
 		}
 	}
+	if len(st.Notes) > 0 {
+		fmt.Fprintf(&b, "\n%s\n", s.bold("notes"))
+		for _, n := range st.Notes {
+			fmt.Fprintf(&b, "  - %s\n      %s\n", visible(n.Message), s.dim(n.Hint))
+		}
+	}
 	return b.String()
 }
 
@@ -366,6 +372,10 @@ func (a *caller) status(ctx context.Context, c *api.Client, all bool) (api.Statu
 	for i, p := range st.Problems {
 		st.Problems[i].Message = a.withProgramName(p.Message)
 		st.Problems[i].Hint = a.withProgramName(p.Hint)
+	}
+	for i, n := range st.Notes {
+		st.Notes[i].Message = a.withProgramName(n.Message)
+		st.Notes[i].Hint = a.withProgramName(n.Hint)
 	}
 	return st, err
 }

@@ -200,7 +200,7 @@ func (n *Node) Start() error {
 		func(ctx context.Context) { followQuorum(ctx, n.Replica, n.log) },
 		func(ctx context.Context) { n.backlog.follow(ctx, r, n.log) },
 		func(ctx context.Context) { n.bots.FollowLeader(ctx, r.Leadership()) },
-		n.bots.FollowConfigs, n.bots.FollowTokens, n.followEnv,
+		n.bots.FollowConfigs, n.bots.FollowTokens, n.bots.CheckDiscord, n.followEnv,
 		eraser.Follow, eraser.FollowAges,
 		n.backups.Run, n.warnIfNotHeld, n.encryptExisting,
 		n.stories.Write, n.stories.FollowBots,

@@ -11,6 +11,7 @@ import (
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/node/shardops"
+	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/node/why"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -82,6 +83,12 @@ func (n *Node) Overview(ctx context.Context) (api.Overview, error) {
 // DebugBundle implements admin.Debugger.
 func (n *Node) DebugBundle(ctx context.Context, w io.Writer, profile time.Duration) error {
 	return n.report.DebugBundle(ctx, w, profile)
+}
+
+// ReportCommand says in every node's status that this node has the command of a bot's worker, and whether it could
+// start it.
+func (n *Node) ReportCommand(bot string, check status.CommandCheck) {
+	n.report.ReportCommand(bot, check)
 }
 
 // Tell shows a problem of a bot's program in every node's status, replacing an earlier one with the

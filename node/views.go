@@ -71,6 +71,9 @@ func (v botsView) Fresh() bool { return v.n.manager.Fresh() }
 // Leader returns the leader that the node knows.
 func (v botsView) Leader() consensus.Leader { return v.n.late.Leader() }
 
+// Alone reports whether the cluster has no other node.
+func (v botsView) Alone() bool { return len(v.n.raft.Load().Servers()) < 2 }
+
 // Linked reports whether the node has a link to a process.
 func (v botsView) Linked(peer fsm.NodeRef) bool { return v.n.Linked(peer) }
 

@@ -39,6 +39,9 @@ type Status struct {
 	Nodes     []Node  `json:"nodes"`
 	Bots      []Bot   `json:"bots"`
 	Shards    []Shard `json:"shards"`
+	// Notes name what follows from the owner's choices, such as a node without the bot's command. They are no problems,
+	// and don't change Health.
+	Notes []Problem `json:"notes,omitempty"`
 }
 
 // Problem is something that an operator should know, with the command to run.

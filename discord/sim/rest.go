@@ -248,7 +248,13 @@ func (x *rest) answer(c *call, rt *route, segs []string, ip string) (reply, bool
 	if hit && !fault.After {
 		return x.faulty(fault, ip)
 	}
-	header, refusal := x.limits.take(rt, segs)
+	var header map[string]string
+	var refusal *reply
+	// A request without a token is limited by its address, and not as the bot's (topics/rate-limits.mdx, "Global Rate
+	// Limit"). The interactions' routes are the bot's all the same, since their paths have a token.
+	if isAnonymous := rt.bucket == "gateway" && c.token() == ""; !isAnonymous {
+		header, refusal = x.limits.take(rt, segs)
+	}
 	if refusal != nil {
 		x.limits.countInvalid(ip)
 		return *refusal, true

@@ -27,6 +27,7 @@ import (
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/files"
+	"github.com/botnode/botnode/worker/releases"
 )
 
 // remoteTimeout bounds the hand-over of the workers that `botnode run` runs through this node.
@@ -82,6 +83,7 @@ type Process struct {
 	copier               *copier            // nil without Options.Offsite
 
 	files       *files.Keeper           // replicates the worker's files
+	installer   *releases.Installer     // nil without --accept-deploys
 	keeperLoops []func(context.Context) // the background work of the worker's keepers
 
 	cleanups                cleanup.Stack // of everything but the node

@@ -69,6 +69,7 @@ func (p *Process) openWorker() (err error) {
 		return err
 	}
 	p.openReleases(&o)
+	p.openCommandCheck(&o)
 	if p.supervisor, err = worker.New(o); err != nil {
 		return err
 	}

@@ -53,6 +53,7 @@ func (p *Process) openReleases(o *worker.Options) {
 			Served: installer.Served, SeenWriting: s.SeenWriting, AwaitReplication: p.files.AwaitEnd,
 		})
 		mover.Recover()
+		p.installer = installer
 		keepers = []worker.Keeper{installer, s, mover}
 		p.keeperLoops = append(p.keeperLoops, installer.Run)
 	}

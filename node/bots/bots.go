@@ -58,6 +58,8 @@ type Node interface {
 	Fresh() bool
 	// Leader returns the leader that the node knows.
 	Leader() consensus.Leader
+	// Alone reports whether the cluster has no other node.
+	Alone() bool
 	// Linked reports whether the node has a link to a peer's process.
 	Linked(peer fsm.NodeRef) bool
 	// Call asks another node.
@@ -85,7 +87,8 @@ type Bot struct {
 	sealed sealedToken
 	asking chan struct{} // capacity 1: full while the gateway's address is looked up
 
-	gateway atomic.Pointer[gatewayAddress] // nil until Discord has given one
+	gateway     atomic.Pointer[gatewayAddress] // nil until Discord has given one
+	unreachable atomic.Pointer[string]         // why the node can't reach Discord, or nil
 
 	mu      sync.Mutex // guards what follows
 	trip    *rest.RoundTripper

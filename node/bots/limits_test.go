@@ -28,6 +28,7 @@ type alone struct {
 func (*alone) Fresh() bool                    { return false }
 func (*alone) Leader() consensus.Leader       { return consensus.Leader{} }
 func (n *alone) Linked(peer fsm.NodeRef) bool { return n.linked[peer] }
+func (*alone) Alone() bool                    { return true }
 func (*alone) TokenReplaced(string)           {}
 func (*alone) Call(context.Context, string, transport.Method, []byte) ([]byte, error) {
 	return nil, errors.New("nobody is there")

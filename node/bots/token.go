@@ -3,6 +3,7 @@ package bots
 import (
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/trust"
@@ -18,6 +19,8 @@ type sealedToken struct {
 	of   fsm.BotToken
 	text string // "" if there is no sealed token, or it can't be opened
 	err  error  // error of opening it
+	// failingSince is when err began to be set.
+	failingSince time.Time
 }
 
 // TokenNow returns the bot's token: the sealed one in the applied state, else the node's own, else "".
@@ -26,6 +29,21 @@ func (b *Bot) TokenNow() string {
 		return text
 	}
 	return b.Token
+}
+
+// unsealGrace is how long a node that has just joined may take to get the secret that opens a sealed token.
+const unsealGrace = 15 * time.Second
+
+// Tokenless reports whether this node has no token for the bot, and isn't about to get one.
+func (b *Bot) Tokenless() bool {
+	if !b.lacksToken() {
+		return false
+	}
+	t := &b.sealed
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	awaitsSecret := t.err != nil && time.Since(t.failingSince) < unsealGrace
+	return !awaitsSecret
 }
 
 // sealedNow opens the bot's sealed token, once per revision.
@@ -38,6 +56,9 @@ func (b *Bot) sealedNow() (text string, of fsm.BotToken, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.of.Rev != of.Rev || t.err != nil {
+		if t.err == nil {
+			t.failingSince = time.Now()
+		}
 		t.of = of
 		t.text, t.err = b.bots.unsealToken(b.Name, of)
 	}

@@ -41,8 +41,9 @@ type Local struct {
 	// ClusterName is this node's name for its cluster; may be "".
 	ClusterName string
 
-	proxy atomic.Pointer[proxy] // nil without one
-	rates atomic.Pointer[rates] // nil in the first second
+	proxy   atomic.Pointer[proxy]         // nil without one
+	rates   atomic.Pointer[rates]         // nil in the first second
+	command atomic.Pointer[workerCommand] // nil without a worker
 }
 
 // proxy is what the node knows of its proxy.
@@ -102,6 +103,7 @@ func (l *Local) Report() status.Report {
 		Followers:   l.followers(),
 		ClusterName: l.ClusterName,
 		StoodDown:   l.StoodDown(),
+		Readiness:   l.readiness(),
 	}
 	if p := l.proxy.Load(); p != nil {
 		rep.ProxyAddr = p.addr

@@ -46,10 +46,11 @@ const startGrace = 30 * time.Second
 func (c *Cluster) Status(ctx context.Context) (api.Status, error) {
 	reports := c.Reports(ctx)
 	st := c.statusFrom(reports)
-	st.Problems = status.Problems(c.facts(&st, reports))
+	st.Problems, st.Notes = status.Problems(c.facts(&st, reports))
 	st.Health = status.Health(&st)
 	if c.State.Member() && !c.State.CaughtUp() && time.Since(c.Started) < startGrace {
 		// The problems found in the node's old state may be stale.
+		st.Notes = nil
 		st.Problems = []api.Problem{{
 			Code: "catching_up", Message: "this node has just started, and hasn't caught up with its cluster yet",
 			Hint: "wait a moment: `botnode wait --for ready`",

@@ -117,10 +117,10 @@ var obstacleCures = map[string]string{
 
 // obstacles says where the worker can't start and why, and what cures that. It leaves out the kinds of obstacle in
 // except.
-func obstacles(w *api.Worker, except ...string) (message, hint string) {
+func obstacles(copies []api.WorkerCopy, except ...string) (message, hint string) {
 	var reasons groups
 	var cures, parts []string
-	for _, c := range slices.SortedFunc(slices.Values(w.Copies), byWhere) {
+	for _, c := range slices.SortedFunc(slices.Values(copies), byWhere) {
 		if c.Obstacle == "" || slices.Contains(except, c.Obstacle) {
 			continue
 		}
@@ -136,14 +136,6 @@ func obstacles(w *api.Worker, except ...string) (message, hint string) {
 }
 
 func byWhere(a, b api.WorkerCopy) int { return cmp.Compare(a.Where, b.Where) }
-
-// cannotTakeOver reports the nodes on which the worker couldn't start if it had to. It leaves out obstacles that pass
-// by themselves, and those that are reported as a problem of their own.
-func (f *finder) cannotTakeOver(w *api.Worker) {
-	if where, hint := obstacles(w, api.WorkerInstalling, api.WorkerLacksWrites, api.WorkerNodeDraining); where != "" {
-		f.add("worker_cannot_take_over", hint, "the worker of bot %s can't take over %s", w.Bot, where)
-	}
-}
 
 // groups has names by a key, in the order in which they were added.
 type groups []group

@@ -45,6 +45,8 @@ type Report struct {
 	StoodDown []api.StoodDownFolder `json:"stood_down,omitempty"`
 	// Problems are those that the node's programs have reported.
 	Problems []api.Problem `json:"problems,omitempty"`
+	// Readiness says by bot what would keep the node from running it; nil from older versions.
+	Readiness map[string]Readiness `json:"readiness,omitempty"`
 }
 
 // ShardReport is one shard in a report of its owner.

@@ -21,7 +21,7 @@ func TestAPlacementOfStrangers(t *testing.T) {
 		"prefer:anna+bert":       "the shard placement of bot b lists nodes that are not in the cluster: anna, bert; none of the listed nodes exists",
 	} {
 		st.Bots = []api.Bot{{Name: "b", Layout: 1, Placement: placement, ShardsByState: map[string]int{"ready": 1}}}
-		st.Problems = Problems(Facts{Status: st, Refusal: func(string) error { return nil }})
+		st.Problems, _ = Problems(Facts{Status: st, Refusal: func(string) error { return nil }})
 		i := slices.IndexFunc(st.Problems, func(p api.Problem) bool { return p.Code == "placement_unknown_node" })
 		switch {
 		case (i >= 0) != (words != ""):

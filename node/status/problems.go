@@ -53,15 +53,21 @@ type Facts struct {
 // finder collects problems. Each of its methods looks for one kind of problem, and adds what it finds to out.
 type finder struct {
 	Facts
-	out []api.Problem
+	out   []api.Problem
+	notes []api.Problem
 }
 
 func (f *finder) add(code, hint, format string, args ...any) {
 	f.out = append(f.out, api.Problem{Code: code, Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
-// Problems lists what an operator should know, the worst first.
-func Problems(facts Facts) []api.Problem {
+// note adds something that follows from the owner's choice, and so is no problem.
+func (f *finder) note(code, hint, format string, args ...any) {
+	f.notes = append(f.notes, api.Problem{Code: code, Message: fmt.Sprintf(format, args...), Hint: hint})
+}
+
+// Problems lists what an operator should know, the worst first, and the notes, which need no action.
+func Problems(facts Facts) (problems, notes []api.Problem) {
 	f := finder{Facts: facts, out: []api.Problem{}}
 	switch f.Status.State {
 	case "idle":
@@ -93,7 +99,7 @@ func Problems(facts Facts) []api.Problem {
 		}
 	}
 	f.membership()
-	return f.out
+	return f.out, f.notes
 }
 
 // notInCluster says why this node is in no cluster, unless it was removed from one.
@@ -156,6 +162,7 @@ func (f *finder) bot(b *api.Bot) {
 	f.contested(b)
 	f.shards(b)
 	f.worker(b)
+	f.unreadyNodes(b)
 	f.placement(b)
 	if b.DeadLetters > 0 {
 		f.add("dead_letters", "see them with `botnode dead-letter list`",

@@ -45,7 +45,7 @@ func (f *finder) worker(b *api.Bot) {
 	f.failedDeploy(w)
 	// In the other states, worker_down reports the obstacles.
 	if w.State == api.WorkerActive || w.State == api.WorkerReplacing {
-		f.cannotTakeOver(w)
+		f.cannotTakeOver(b)
 	}
 	f.stateFiles(w)
 	f.differentCode(w)
@@ -105,7 +105,7 @@ func (f *finder) workerDown(w *api.Worker) {
 	message := "bot " + w.Bot + " has no active worker"
 	hint := "start a node with your bot's command: `botnode start ... -- COMMAND`. " +
 		"If the bot no longer needs a worker, run `botnode worker remove`"
-	blocked, cure := obstacles(w)
+	blocked, cure := obstacles(w.Copies)
 	switch i := slices.IndexFunc(w.Copies, starts); {
 	case i >= 0:
 		message += ": a worker process is starting on " + w.Copies[i].Where

@@ -63,7 +63,7 @@ type Installer struct {
 
 	mu     sync.Mutex      // guards what follows
 	used   map[string]int  // how many copies of the program run in each folder
-	lost   map[uint64]bool // the IDs of the releases whose folders were gone when the program was to start there
+	lost   map[uint64]bool // the IDs of the releases whose folders were found to be gone
 	untidy bool            // a folder may have become unused since the last call of tidy
 }
 

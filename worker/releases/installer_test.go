@@ -80,6 +80,19 @@ func TestALostFolderIsInstalledUntilItWorks(t *testing.T) {
 	b.expect(b.place(1).Dir, bot)
 }
 
+func TestALostFolderIsNoticedWithoutAStart(t *testing.T) {
+	b := newBed(t)
+	dir := b.deploy(bot, plain)
+	at := worker.Place{Release: 1}
+	wait.Until(t, "the release is found", func() bool { return b.in.Locate(&at) })
+	if at.Dir != dir || len(at.Bin) == 0 || b.in.Locate(&worker.Place{Release: 2}) {
+		t.Errorf("release 1 is at %+v, or release 2 is found", at)
+	}
+	b.must(os.RemoveAll(dir))
+	wait.Until(t, "the release is installed again", func() bool { return b.in.Locate(&at) })
+	b.expect(dir, bot)
+}
+
 func TestAFailureStandsDuringARetry(t *testing.T) {
 	b := newBed(t)
 	failed := b.await(b.send(bot, fsm.ReleaseInfo{Build: "false"}), fsm.InstallFailed)

@@ -23,22 +23,38 @@ func (in *Installer) Open(_ context.Context, at *worker.Place) (worker.Run, erro
 	}
 	var r fsm.Release
 	in.withBot(func(b *fsm.Bot) { r, _ = b.Releases.Get(at.Release) })
-	name := folderOf(&r)
-	rec, ok := in.store.installed(name)
-	if !ok {
-		in.mu.Lock()
-		defer in.mu.Unlock()
-		in.lost[r.ID] = true
-		wake(in.woken)
+	if !in.enterRelease(at, &r) {
 		return nil, fmt.Errorf("the folder of release %d is gone; the node installs it again", at.Release)
 	}
-	enter(at, rec.Dir)
 	at.Env = append(at.Env, "UV_NO_SYNC=1") // or `uv run` would install at a start
 
 	// Collecting the secrets takes time, which a start shouldn't wait for. So it is put off until they are needed.
 	hider := sync.OnceValue(func() func(string) string { return in.hider(r.Set, in.botFiles().small) })
 	at.Hide = func(text string) string { return hider()(text) }
-	return in.use(name), nil
+	return in.use(folderOf(&r)), nil
+}
+
+// Locate points a place at the folder of its release, without starting anything there. It returns false if the release
+// isn't installed. So a folder that somebody has deleted is installed again now, and not during a take-over.
+func (in *Installer) Locate(at *worker.Place) bool {
+	v := in.view()
+	isInstalled := v.current.Number == at.Release && v.installs[at.Release].State == fsm.InstallDone
+	return isInstalled && in.enterRelease(at, &v.current)
+}
+
+// enterRelease points a place at the folder of a release that was installed. If the folder is gone, it has the release
+// installed again, and returns false.
+func (in *Installer) enterRelease(at *worker.Place, r *fsm.Release) bool {
+	rec, ok := in.store.installed(folderOf(r))
+	if ok {
+		enter(at, rec.Dir)
+		return true
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.lost[r.ID] = true
+	wake(in.woken)
+	return false
 }
 
 // variables returns those of `botnode env`, as NAME=value.
@@ -108,7 +124,7 @@ func (u use) Close(context.Context, bool) {
 	}
 }
 
-// takeLost reports whether Open has found a release's folder gone since the last call.
+// takeLost reports whether enterRelease has found a release's folder gone since the last call.
 func (in *Installer) takeLost(id uint64) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
