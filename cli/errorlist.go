@@ -55,10 +55,14 @@ func errorsCommand(a *caller) *cobra.Command {
 func (p *printer) printErrorGroups(groups []api.ErrorGroup) {
 	t := newTable(p.style, "ID", "COUNT", "GUILDS", "USERS", "LAST", "WHERE", "ERROR")
 	for _, g := range groups {
-		ago := durationText(max(time.Since(time.UnixMilli(g.Latest.AtMS)), time.Second)) + " ago"
+		ago := lastOccurred(&g)
 		t.add(g.ID, g.Count, g.Guilds, g.Users, ago, orDash(cmp.Or(g.Place, g.Latest.Handler)), errorSummary(&g))
 	}
 	p.printf("%s\n`botnode errors ID` shows one with its stack\n", t)
+}
+
+func lastOccurred(g *api.ErrorGroup) string {
+	return durationText(max(time.Since(time.UnixMilli(g.Latest.AtMS)), time.Second)) + " ago"
 }
 
 // errorSummary says in one line what went wrong.

@@ -23,8 +23,9 @@ type viewCommands struct{ *caller }
 
 func (a viewCommands) statusCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "status", Short: "Show the cluster's health, nodes, bots, shards and problems", Args: exactly(),
-		Long: "Show the cluster as seen by the node at --http. With --check, the exit code reports its health: " +
+		Use: "status", Short: "Show whether the bot is up, what has failed, and the cluster's health", Args: exactly(),
+		Long: "Show the bot and its cluster as seen by the node at --http. " +
+			"With --check, the exit code reports the cluster's health: " +
 			"0 ok, 1 degraded, 3 down or unreachable.",
 	}
 	watch := c.Flags().BoolP("watch", "w", false, "refresh every second")
@@ -48,7 +49,7 @@ func (a viewCommands) statusCommand() *cobra.Command {
 		if *asJSON {
 			err = a.printJSON(st)
 		} else {
-			a.printf("%s", a.statusText(&st))
+			a.printf("%s", a.statusText(ctx, client, &st))
 		}
 		if err == nil && *check {
 			return healthExit(&st)
@@ -74,15 +75,15 @@ func (a viewCommands) watch(ctx context.Context, client *api.Client, all bool) e
 	for {
 		once, cancel := context.WithTimeout(ctx, readTimeout)
 		st, err := a.status(once, client, all)
-		cancel()
-		if ctx.Err() != nil {
-			return nil
-		}
 		text := ""
 		if err != nil {
 			text = string(a.style.red(err.Error())) + "\n"
 		} else {
-			text = a.statusText(&st)
+			text = a.statusText(once, client, &st)
+		}
+		cancel()
+		if ctx.Err() != nil {
+			return nil
 		}
 		if a.style.on {
 			text = "\x1b[H\x1b[2J" + text
@@ -96,10 +97,24 @@ func (a viewCommands) watch(ctx context.Context, client *api.Client, all bool) e
 	}
 }
 
-// statusText lays the status out: health, nodes, bots, shards, problems.
-func (a viewCommands) statusText(st *api.Status) string {
+// statusText lays the status out. If the cluster has a worker, the bot and the problems come before the cluster.
+func (a viewCommands) statusText(ctx context.Context, client *api.Client, st *api.Status) string {
+	cluster := clusterText(a.style, st)
+	problems := problemsText(a.style, st)
+	if !slices.ContainsFunc(st.Bots, hasWorker) {
+		return paragraphs(cluster, problems)
+	}
+	return a.workersText(ctx, client, st) + paragraphs(problems, cluster)
+}
+
+// paragraphs puts a blank line between those texts that aren't empty.
+func paragraphs(texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "\n")
+}
+
+// clusterText shows the health, the nodes, the bots and the shards.
+func clusterText(s style, st *api.Status) string {
 	var b strings.Builder
-	s := a.style
 	leader := "none"
 	if st.Leader != nil {
 		leader = st.Leader.ID
@@ -129,13 +144,17 @@ func (a viewCommands) statusText(st *api.Status) string {
 			fmt.Fprintf(&b, "  %s\n", s.red(bot.Name+": "+bot.Fatal))
 		}
 	}
-	b.WriteString(workersText(s, st))
 	if len(st.Shards) > 0 {
 		fmt.Fprintf(&b, "\n%s%s\n%s", s.bold("shards"), hidden(s, st),
 			shardTable(s, st.Shards, len(st.Bots) > 1).indent("  "))
 	}
+	return b.String()
+}
+
+func problemsText(s style, st *api.Status) string {
+	var b strings.Builder
 	if len(st.Problems) > 0 {
-		fmt.Fprintf(&b, "\n%s\n", s.bold("problems"))
+		fmt.Fprintf(&b, "%s\n", s.bold("problems"))
 		for _, p := range st.Problems {
 			fmt.Fprintf(&b, "  %s %s\n      %s\n", s.yellow("!"), visible(p.Message), s.dim(p.Hint))
 		}

@@ -131,30 +131,6 @@ func copyState(s style, c api.WorkerCopy) painted {
 	return s.grade(c.State)
 }
 
-// workersText is the status's section about workers, "" if no bot has one.
-func workersText(s style, st *api.Status) string {
-	var workers []api.Worker
-	for _, b := range st.Bots {
-		if b.Worker != nil {
-			workers = append(workers, *b.Worker)
-		}
-	}
-	if len(workers) == 0 {
-		return ""
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "\n%s\n%s", s.bold("workers"), workerTable(s, workers).indent("  "))
-	for _, w := range workers {
-		for _, line := range workerFacts(s, &w) {
-			if len(workers) > 1 {
-				line = visible(w.Bot+": ") + line
-			}
-			fmt.Fprintf(&b, "  %s\n", line)
-		}
-	}
-	return b.String()
-}
-
 func workerTable(s style, workers []api.Worker) *table {
 	t := newTable(s, "bot", "state", "where", "standby", ">restarts", ">crashes", ">unfinished", ">oldest", ">lost")
 	for _, w := range workers {

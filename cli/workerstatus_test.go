@@ -95,7 +95,7 @@ func (b statusBed) happened(want string) {
 
 func TestStatusFollowsReleases(t *testing.T) {
 	onStatusBed(t, fsm.WorkerSetup{AcceptsDeploys: true, NeedsRelease: true}, func(b statusBed) {
-		b.run("status --check", 0, "default +waiting", "waiting for its first deploy\n.*botnode deploy")
+		b.run("status --check", 0, "^bot \\S+ is waiting", "waiting for its first deploy\n.*botnode deploy")
 		b.run("worker status", 0, "can start on: -\n  not on joe: .*nothing is deployed")
 		b.run("wait --for worker --timeout 1s", 1, "waiting for its first `botnode deploy`")
 		b.run("worker restart --timeout 10s", 1, "no node can start the worker .*nothing is deployed")

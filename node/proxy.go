@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/proxy"
 )
 
@@ -48,6 +49,9 @@ func (n *Node) Serving() error {
 
 // Fresh implements proxy.Backend.
 func (n *Node) Fresh() bool { return n.Member() && n.manager.Fresh() }
+
+// MeasuresWorkers registers what tells the status about the workers' processes that this node serves.
+func (n *Node) MeasuresWorkers(usage func() status.CopyUsage) { n.report.MeasuresWorkers(usage) }
 
 // ServesProxy registers the node's proxy for the status: its listen address and its number of clients.
 func (n *Node) ServesProxy(addr string, clients func() int) {

@@ -174,6 +174,9 @@ func (s *Server) Clients() int {
 	return len(s.conns)
 }
 
+// WorkerUsage describes the copies of workers that this server serves, by id.
+func (s *Server) WorkerUsage() map[uint64]controller.Usage { return s.host.Usage() }
+
 // Close tells the clients to reconnect elsewhere, gives requests a moment to finish, cancels the rest, and waits for
 // them.
 func (s *Server) Close() error {

@@ -67,6 +67,8 @@ func (p *commandProgram) Pause()                  { p.tree.pause() }
 func (p *commandProgram) Resume()                 { p.tree.resume() }
 func (p *commandProgram) LastLines() string       { return p.output.lastLines() }
 
+func (p *commandProgram) Consumption() Consumption { return p.tree.consumption() }
+
 // Terminate sends SIGTERM, and waits for all processes, not only for the first: a shell or npm ends at once, while the
 // program below it is still closing its files.
 func (p *commandProgram) Terminate(ctx context.Context) error {

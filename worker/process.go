@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -28,6 +29,8 @@ type process struct {
 	exitCode   int    // of the copy's first process; -1 if it has none, as after a signal or a failed start
 	lastOutput string // what the copy printed just before it failed
 	lastLines  string // what the copy printed last before it was told to stop
+
+	unreported atomic.Pointer[link.Usage] // the last measurement, until a beat has taken it to the node
 
 	mu         sync.Mutex // guards what follows
 	pauses     int        // the calls of Pause that haven't had their Resume
@@ -106,6 +109,7 @@ func (p *process) setRunning(running bool) {
 // returns how the copy has ended, in words.
 func (p *process) wait() string {
 	began := time.Now()
+	p.measureWhileRunning()
 	select {
 	case <-p.program.Exited():
 	case <-p.stopping.Done():

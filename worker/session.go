@@ -192,7 +192,7 @@ func (x *session) beat() error {
 	if x.waitsInVainToLeave() {
 		return errStale
 	}
-	return x.conn.Send(link.Message{Op: link.OpBeat})
+	return x.conn.Send(link.Message{Op: link.OpBeat, Usage: x.newUsage()})
 }
 
 // waitsInVainToLeave reports whether a supervisor that is leaving should stop waiting for its node. A node that is out

@@ -4,6 +4,7 @@ package worker
 
 import (
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -22,15 +23,20 @@ type strays struct {
 	mark  string // markVariable=value
 
 	mu sync.Mutex // guards what follows
-	// known has the start times, by PID, of the strays that find returned last. Their parents may have ended since.
+	// known has the start times, by PID, of the strays that were found last. Their parents may have ended since.
 	known map[int]uint64
 	// armed has the disarm functions of killAtExit, by process group. It is nil after release.
 	armed map[int]func()
 }
 
-// find returns the strays that are running. It begins with the processes that surely belong to the copy, and adds all
-// their descendants.
-func (s *strays) find() (found []proctable.Process) {
+// find returns the strays that are running.
+func (s *strays) find() []proctable.Process {
+	return slices.DeleteFunc(s.wholeCopy(), func(p proctable.Process) bool { return p.Group == s.first })
+}
+
+// wholeCopy returns the copy's running processes, in its group or not. It begins with the processes that surely belong
+// to the copy, and adds all their descendants.
+func (s *strays) wholeCopy() (found []proctable.Process) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	table := proctable.Read()
@@ -48,9 +54,12 @@ func (s *strays) find() (found []proctable.Process) {
 	for len(own) > 0 {
 		p := own[0]
 		own = append(own[1:], children[p.PID]...)
-		if p.Group != s.first && !p.Ended {
+		if p.Ended {
+			continue
+		}
+		found = append(found, p)
+		if p.Group != s.first {
 			s.known[p.PID] = p.Started
-			found = append(found, p)
 		}
 	}
 	return found

@@ -28,6 +28,8 @@ type Program interface {
 	Resume()
 	// LastLines returns the last few lines that the program has printed, joined into one line.
 	LastLines() string
+	// Consumption measures all processes.
+	Consumption() Consumption
 	// Terminate sends SIGTERM, and waits for the end of all processes. It fails if ctx ends first.
 	Terminate(ctx context.Context) error
 	// Kill ends the processes that are left, and frees what the program holds. It fails if ctx ends first.

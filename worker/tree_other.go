@@ -27,6 +27,8 @@ func (*tree) pause()     {}
 func (*tree) resume()    {}
 func (*tree) release()   {}
 
+func (*tree) consumption() Consumption { return Consumption{} }
+
 func (*tree) waitTerminated(context.Context) error { return nil }
 func (*tree) waitKilled(context.Context) error     { return nil }
 

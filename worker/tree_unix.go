@@ -72,6 +72,15 @@ func (t *tree) resume() {
 	t.strays.signal(syscall.SIGCONT)
 }
 
+func (t *tree) consumption() (c Consumption) {
+	for _, p := range t.strays.wholeCopy() {
+		c.Processes++
+		c.Memory += p.Memory
+		c.CPU += p.CPU
+	}
+	return c
+}
+
 func (t *tree) signalGroup(s syscall.Signal) { _ = syscall.Kill(-t.group, s) } // fails if no process is left
 
 // waitTerminated waits until the group has ended. Then it sends SIGTERM to the strays that are left, and waits for

@@ -46,6 +46,8 @@ type Problem struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
 	Hint    string `json:"hint"`
+	// Node is set in the problem node_draining, and names that node.
+	Node string `json:"node,omitempty"`
 }
 
 // LeaderID names the leader.

@@ -131,6 +131,8 @@ type WorkerCopy struct {
 	// explains the reason to people.
 	Obstacle    string `json:"obstacle,omitempty"`
 	ObstacleWhy string `json:"obstacle_why,omitempty"`
+	// Usage is nil for an offer, and if the copy's node is older or doesn't answer.
+	Usage *WorkerUsage `json:"usage,omitempty"`
 
 	// The remaining fields are observations by botnode's add-on, which is loaded into the program. Each names something
 	// that a second process wouldn't share, or would repeat. A field has the first observation of its kind, or "".
@@ -143,6 +145,15 @@ type WorkerCopy struct {
 	Database string `json:"database,omitempty"`
 	// Job describes a periodic job or a listening port. The text completes the sentence "the program ...".
 	Job string `json:"job,omitempty"`
+}
+
+// WorkerUsage says for how long a copy has run, and what all of its processes take together. They are measured every
+// five seconds, and only on Linux: Processes is 0 while there is no measurement.
+type WorkerUsage struct {
+	UptimeS     int64   `json:"uptime_s"`
+	Processes   int     `json:"processes"`
+	MemoryBytes uint64  `json:"memory_bytes"` // resident
+	CPUPercent  float64 `json:"cpu_percent"`  // 100 is one busy core
 }
 
 // WorkerRestart is the answer to POST /v1/worker/restart.

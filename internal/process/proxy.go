@@ -4,6 +4,8 @@ import (
 	"crypto/rand"
 	"fmt"
 
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/worker"
 )
@@ -50,10 +52,21 @@ func (p *Process) startProxy() (err error) {
 		return err
 	}
 	p.node.SetWorkers(p.Drain)
+	p.node.MeasuresWorkers(p.workerUsage)
 	if o.Listener != nil {
 		p.node.ServesProxy(p.ProxyAddr(), p.proxy.Clients)
 	}
 	return nil
+}
+
+func (p *Process) workerUsage() status.CopyUsage {
+	all := make(status.CopyUsage)
+	for id, u := range p.proxy.WorkerUsage() {
+		all[id] = api.WorkerUsage{
+			UptimeS: int64(u.Age.Seconds()), Processes: u.Processes, MemoryBytes: u.MemoryBytes, CPUPercent: u.CPUPercent,
+		}
+	}
+	return all
 }
 
 // openWorker makes the supervisor, which is a client of the proxy's loopback port.

@@ -8,7 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
+
+// tick is the unit of the times in /proc. Linux fixes it, whatever the kernel's own clock is.
+const tick = 10 * time.Millisecond
 
 // Process is a row of the table.
 type Process struct {
@@ -17,6 +21,10 @@ type Process struct {
 	Started uint64
 	// Ended says that the process is a zombie: it has exited, and its parent hasn't waited for it yet.
 	Ended bool
+	// Memory is the resident memory in bytes.
+	Memory uint64
+	// CPU is the time that the process has computed, with that of the children that it has waited for.
+	CPU time.Duration
 }
 
 // Read returns the processes by PID.
@@ -37,13 +45,14 @@ func Read() map[int]Process {
 func read(name string) (Process, bool) {
 	// The indexes of the fields in /proc/PID/stat, counted from the field after the program's name: proc_pid_stat(5).
 	const state, parent, group, session, threads, started = 0, 1, 2, 3, 17, 19
+	const firstTime, lastTime, residentPages = 11, 14, 21
 	pid, err := strconv.Atoi(name)
 	if err != nil {
 		return Process{}, false
 	}
 	stat, _ := os.ReadFile("/proc/" + name + "/stat") // the process may be gone
 	f := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	if len(f) <= started {
+	if len(f) <= residentPages {
 		return Process{}, false
 	}
 	p := Process{PID: pid, Ended: f[state] == "Z" && f[threads] == "1"}
@@ -51,6 +60,12 @@ func read(name string) (Process, bool) {
 	p.Group, _ = strconv.Atoi(f[group])
 	p.Session, _ = strconv.Atoi(f[session])
 	p.Started, _ = strconv.ParseUint(f[started], 10, 64)
+	pages, _ := strconv.ParseUint(f[residentPages], 10, 64)
+	p.Memory = pages * uint64(os.Getpagesize())
+	for _, field := range f[firstTime : lastTime+1] {
+		ticks, _ := strconv.ParseInt(field, 10, 64)
+		p.CPU += time.Duration(ticks) * tick
+	}
 	return p, true
 }
 

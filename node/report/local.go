@@ -41,8 +41,9 @@ type Local struct {
 	// ClusterName is this node's name for its cluster; may be "".
 	ClusterName string
 
-	proxy atomic.Pointer[proxy] // nil without one
-	rates atomic.Pointer[rates] // nil in the first second
+	proxy atomic.Pointer[proxy]                   // nil without one
+	rates atomic.Pointer[rates]                   // nil in the first second
+	usage atomic.Pointer[func() status.CopyUsage] // nil if the node can serve no worker
 }
 
 // proxy is what the node knows of its proxy.
@@ -53,6 +54,9 @@ type proxy struct {
 
 // ServesProxy registers the node's proxy for the status: its listen address and its number of clients.
 func (l *Local) ServesProxy(addr string, clients func() int) { l.proxy.Store(&proxy{addr, clients}) }
+
+// MeasuresWorkers registers what tells the status about the workers' processes that this node serves.
+func (l *Local) MeasuresWorkers(usage func() status.CopyUsage) { l.usage.Store(&usage) }
 
 // role names this node's role in its cluster.
 func (l *Local) role() string {
@@ -106,6 +110,9 @@ func (l *Local) Report() status.Report {
 	if p := l.proxy.Load(); p != nil {
 		rep.ProxyAddr = p.addr
 		rep.Clients = p.clients()
+	}
+	if usage := l.usage.Load(); usage != nil {
+		rep.Copies = (*usage)()
 	}
 	for ref, s := range l.Manager.Status() {
 		if !s.Mine {

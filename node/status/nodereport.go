@@ -39,6 +39,8 @@ type Report struct {
 	RESTPerSOf map[string]float64 `json:"rest_per_s_of,omitempty"`
 	// Followers is what a leader knows of the other nodes, by id.
 	Followers map[string]Follower `json:"followers,omitempty"`
+	// Copies is nil from older versions.
+	Copies CopyUsage `json:"copies,omitempty"`
 	// Refused says by bot why Discord's REST API refuses it.
 	Refused map[string]string `json:"refused,omitempty"`
 	// StoodDown is as in api.Node.

@@ -266,6 +266,7 @@ func (f *finder) nodes() {
 		case node.Draining && !noQuorum(f.Status):
 			f.add("node_draining", "to let the node run shards again, run `botnode undrain "+node.ID+"`",
 				"node %s is draining: it gets no shards", node.ID)
+			f.out[len(f.out)-1].Node = node.ID
 		}
 	}
 	if noQuorum(f.Status) {

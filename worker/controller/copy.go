@@ -48,6 +48,8 @@ type Copy struct {
 	attempts map[uint64]*rest.Attempt
 	// haltedAt is when the copy began to stop, and zero until then.
 	haltedAt time.Time
+	addedAt  time.Time
+	usage    link.Usage // zero until the supervisor has measured the copy
 }
 
 // Contacted records that the copy's program has connected to this node.
@@ -60,7 +62,7 @@ func (c *Copy) Fail(why string) { c.host.input(func() { c.protocol.Fail(why) }) 
 func (h *Host) addCopy(decisions protocol.Copy, ref fsm.ConsumerRef, id, release uint64) *Copy {
 	c := &Copy{
 		host: h, ref: ref, id: id, protocol: decisions, runs: h.newRuns(ref, release),
-		attempts: map[uint64]*rest.Attempt{},
+		attempts: map[uint64]*rest.Attempt{}, addedAt: time.Now(),
 	}
 	c.serving, c.stopServing = context.WithCancel(h.ctx)
 	h.copies[id] = c

@@ -64,7 +64,8 @@ func (h *Host) ServeSupervisor(w http.ResponseWriter, r *http.Request, wrongKey 
 		silenceLimit = supervisorTimeout
 	}
 	p.serve(silenceLimit, func(m link.Message) {
-		if m.Op == link.OpBeat { // a beat only shows that the link is alive
+		if m.Op == link.OpBeat { // a beat is no input of the protocol
+			h.noteUsage(p, m.Usage)
 			return
 		}
 		h.input(func() {

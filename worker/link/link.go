@@ -152,6 +152,8 @@ type Message struct {
 	// Fresh, in the node's beat, means that the node is in contact with its cluster. Otherwise the supervisor pauses
 	// the copies.
 	Fresh bool `json:"fresh,omitempty"`
+	// Usage, in the supervisor's beat, has the measurements since its previous beat, by copy.
+	Usage map[uint64]Usage `json:"usage,omitempty"`
 
 	// Library, in an add-on's hello, names the program's library, such as "discord.js 14.28.1".
 	Library string `json:"library,omitempty"`
@@ -195,6 +197,13 @@ type Message struct {
 	Failed   uint64 `json:"failed,omitempty"`    // listeners that have thrown an error
 	Late     uint64 `json:"late,omitempty"`      // requests for an event that was finished already
 	TimedOut uint64 `json:"timed_out,omitempty"` // events that were reported as finished because of TimeoutMS
+}
+
+// Usage is what all processes of a copy take together.
+type Usage struct {
+	Processes   int     `json:"processes"`
+	MemoryBytes uint64  `json:"memory_bytes"`
+	CPUPercent  float64 `json:"cpu_percent"` // of one core, since the previous measurement
 }
 
 // ExitedWithZero reports whether an OpEnded says that the program's exit code was 0.

@@ -1,0 +1,160 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/plural"
+)
+
+// The status begins with what the owner of a worker asks: is my bot up, where, with which release, since when, how much
+// does it take, and what has failed.
+
+const (
+	// recentErrors is how far back the status looks for errors, and shownErrors is how many groups of them it lists.
+	recentErrors = 24 * time.Hour
+	shownErrors  = 3
+)
+
+func hasWorker(b api.Bot) bool { return b.Worker != nil }
+
+// workersText has a paragraph for each bot with a worker.
+func (a viewCommands) workersText(ctx context.Context, client *api.Client, st *api.Status) string {
+	var b strings.Builder
+	s := a.style
+	groups, err := client.Errors(ctx, "")
+	for _, bot := range st.Bots {
+		if !hasWorker(bot) {
+			continue
+		}
+		lines := slices.Concat(workerFacts(s, bot.Worker), processFacts(bot.Worker), failureFacts(s, &bot))
+		if err == nil { // the rest is still worth showing, and an older node has no list of errors
+			lines = append(lines, a.errorFacts(bot.Name, groups)...)
+		}
+		fmt.Fprintf(&b, "%s %s\n", s.bold(botTitle(&bot)), workerCondition(s, st, &bot))
+		for _, line := range lines {
+			fmt.Fprintf(&b, "  %s\n", line)
+		}
+		b.WriteString("\n")
+	}
+	return b.String()
+}
+
+func botTitle(b *api.Bot) string {
+	switch {
+	case b.UserName == "":
+		return "bot " + b.Name
+	case b.Name == DefaultBot:
+		return "bot " + b.UserName
+	}
+	return "bot " + b.Name + " (" + b.UserName + ")"
+}
+
+// workerCondition completes the sentence that begins with the bot's name. A bot is up only if users can reach it, which
+// takes more than a running process.
+func workerCondition(s style, st *api.Status, b *api.Bot) painted {
+	w := b.Worker
+	switch {
+	case st.Leader == nil || st.Stale:
+		return "is " + s.red("down, or out of this node's reach") + ": " + visible(st.ID) + " has no leader"
+	case w.State == api.WorkerWaiting:
+		return "is " + s.grade(w.State) + " for its first deploy"
+	case w.State == api.WorkerReplacing:
+		return "is " + s.yellow("restarting")
+	case w.State != api.WorkerActive:
+		return "is " + s.grade(w.State)
+	}
+	where := " on " + visible(w.Where)
+	if usage := activeUsage(w); usage != nil {
+		where += painted(", for " + durationText(time.Duration(max(usage.UptimeS, 1))*time.Second))
+	}
+	if b.ShardsByState["ready"]+b.ShardsByState["moving"] == 0 {
+		return "is running" + where + ", but " + s.red("not connected to Discord")
+	}
+	return "is " + s.green("up") + where
+}
+
+// activeUsage returns nil if no process is active, or if its node hasn't answered.
+func activeUsage(w *api.Worker) *api.WorkerUsage {
+	for _, c := range w.Copies {
+		if c.State == api.WorkerActive {
+			return c.Usage
+		}
+	}
+	return nil
+}
+
+// processFacts says what the worker's processes take, and what waits for them.
+func processFacts(w *api.Worker) (lines []painted) {
+	if text := consumptionText(activeUsage(w)); text != "" {
+		lines = append(lines, visible("uses: "+text))
+	}
+	for _, c := range w.Copies {
+		if c.State == "offered" || c.State == api.WorkerActive {
+			continue
+		}
+		line := "other process: " + copyState(style{}, c) + " on " + visible(c.Where)
+		if text := consumptionText(c.Usage); text != "" {
+			line += visible("; " + text)
+		}
+		lines = append(lines, line)
+	}
+	if w.Unfinished > 0 {
+		oldest := durationText(time.Duration(w.OldestMS) * time.Millisecond)
+		lines = append(lines, visible(fmt.Sprintf("unfinished events: %d, the oldest for %s", w.Unfinished, oldest)))
+	}
+	return lines
+}
+
+// consumptionText returns "" if nothing is measured.
+func consumptionText(u *api.WorkerUsage) string {
+	if u == nil || u.Processes == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("%s of memory, %.1f%% CPU", bytesText(u.MemoryBytes), u.CPUPercent)
+	if u.Processes > 1 {
+		text += fmt.Sprintf(", in %d processes", u.Processes)
+	}
+	return text
+}
+
+func failureFacts(s style, b *api.Bot) []painted {
+	w := b.Worker
+	counts := fmt.Sprintf("restarts: %d, crashes: %d", w.Version, w.Crashes)
+	if w.Lost > 0 {
+		counts += fmt.Sprintf(", lost events: %d", w.Lost)
+	}
+	lines := []painted{visible(counts)}
+	if w.Why == "" {
+		return lines
+	}
+	crash := "last crash: " + shorten(w.Why, 160)
+	if w.RecentCrashes > 0 {
+		return append(lines, s.red(crash))
+	}
+	return append(lines, visible(crash))
+}
+
+// errorFacts lists a bot's latest groups of errors.
+func (a viewCommands) errorFacts(bot string, groups []api.ErrorGroup) []painted {
+	groups = slices.DeleteFunc(slices.Clone(groups), func(g api.ErrorGroup) bool {
+		return g.Latest.Bot != bot || time.Since(time.UnixMilli(g.Latest.AtMS)) > recentErrors
+	})
+	if len(groups) == 0 {
+		return []painted{"errors in the last 24 hours: none"}
+	}
+	t := &table{widths: make([]int, 4), right: map[int]bool{1: true}}
+	for _, g := range groups[:min(len(groups), shownErrors)] {
+		t.add(g.ID, fmt.Sprintf("%dx", g.Count), lastOccurred(&g), errorSummary(&g))
+	}
+	hint := visible(a.withProgramName("`botnode errors ID` shows one with its stack"))
+	lines := []painted{"errors in the last 24 hours: " + a.style.yellow(plural.Of(len(groups), "kind")) + "; " + hint}
+	for line := range strings.Lines(t.indent("  ")) {
+		lines = append(lines, painted(strings.TrimSuffix(line, "\n")))
+	}
+	return lines
+}

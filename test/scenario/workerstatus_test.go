@@ -1,0 +1,55 @@
+//go:build unix
+
+package scenario
+
+import (
+	"errors"
+	"regexp"
+	"testing"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/testworker"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// statusMatches waits until a node's status, as a person reads it, matches a pattern.
+func (c *cluster) statusMatches(id, pattern string) {
+	c.T.Helper()
+	wait.For(c.T, pattern, func() error {
+		out := c.OK(id, "status")
+		return wait.That(regexp.MustCompile(pattern).MatchString(out), "the status at %s is:\n%s", id, out)
+	})
+}
+
+func TestStatusAnswersAWorkersOwnerFirst(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		system := testcluster.NewVirtual(t)
+		system.Worker = func(p *testworker.Process) {
+			p.Serve(discord.IntentGuilds|discord.IntentGuildMessages, func(e *testworker.Event) error {
+				if e.Type == "MESSAGE_CREATE" {
+					return errors.New("TypeError: no \x1b[2J such item")
+				}
+				return nil
+			})
+		}
+		c := &cluster{testcluster.New(t, system, testcluster.FewGuilds(1))}
+		c.Three("--", "true")
+		c.OK("joe", "wait", "--for", "worker")
+		first := c.Bot().Worker.Node
+		other := c.Other(first)
+		c.statusMatches(other, `^bot \S+ is up on `+first+`, for .*\n  uses: 64 MiB of memory, 0.0% CPU\n`+
+			`  restarts: 0, crashes: 0\n  errors in the last 24 hours: none\n\ncluster ok`)
+
+		c.Say(0, "buy")
+		c.statusMatches(other, `24 hours: 1 kind; .*\n    \w+  1x  .* ago  TypeError: no \S+ such item\n`)
+
+		c.Kill9(first)
+		c.statusMatches(other, `(?s)^bot \S+ is up on .*  uses: .*\nproblems\n.*`+first+`.*\ncluster degraded`)
+
+		c.Kill9(c.Other(first, other))
+		c.statusMatches(other, `^bot \S+ is down, or out of this node's reach`)
+	})
+}

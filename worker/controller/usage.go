@@ -1,0 +1,37 @@
+package controller
+
+import (
+	"time"
+
+	"github.com/botnode/botnode/worker/link"
+)
+
+// Usage is the age of a worker's copy, and its supervisor's last measurement of it.
+type Usage struct {
+	link.Usage
+	Age time.Duration
+}
+
+// noteUsage keeps the measurements in a supervisor's beat.
+func (h *Host) noteUsage(supervisor *peer, measured map[uint64]link.Usage) {
+	for id, usage := range measured {
+		h.locked(func() {
+			if c := h.copies[id]; c != nil && c.supervisor == supervisor {
+				c.usage = usage
+			}
+		})
+	}
+}
+
+// Usage describes the copies of workers that this node serves, by id.
+func (h *Host) Usage() map[uint64]Usage {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	all := make(map[uint64]Usage)
+	for id, c := range h.copies {
+		if c.worker != nil {
+			all[id] = Usage{c.usage, time.Since(c.addedAt)}
+		}
+	}
+	return all
+}
