@@ -36,7 +36,15 @@ func TestStatusAnswersAWorkersOwnerFirst(t *testing.T) {
 			})
 		}
 		c := &cluster{testcluster.New(t, system, testcluster.FewGuilds(1))}
-		c.Three("--", "true")
+		for _, id := range []string{"joe", "mike", "robert"} {
+			n := c.New(id, "--", "true")
+			n.Home = t.TempDir() // the files in the test's own folder would count as the bot's
+			c.Launch(n)
+			c.WaitServing(id)
+		}
+		c.Join("mike", "joe")
+		c.Join("robert", "joe")
+		c.WaitReady()
 		c.OK("joe", "wait", "--for", "worker")
 		first := c.Bot().Worker.Node
 		other := c.Other(first)

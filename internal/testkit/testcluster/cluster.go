@@ -67,7 +67,7 @@ type Node struct {
 	Proxy                        string // "" for none
 	Machine                      int
 	Program                      Program
-	// Home is the working directory of its processes on Real; "" for that of the system.
+	// Home is the working directory of its processes; "" for that of the system.
 	Home string
 	// Args follow the flags that every node has.
 	Args, Env []string
