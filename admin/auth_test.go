@@ -53,7 +53,7 @@ func TestRights(t *testing.T) {
 	base := serve(t, ServerOptions{Backend: withTokens(t).backend()})
 	wildcard := regexp.MustCompile(`\{[^}]*\}`)
 	for _, route := range (&Server{}).routes() {
-		if route.right < fsm.AdminRead || route.right > fsm.AdminDeploy {
+		if route.right < fsm.AdminRead || route.right > fsm.AdminOperateOrDeploy {
 			t.Errorf("%s has no right", route.pattern)
 		}
 		method, path, _ := strings.Cut(route.pattern, " ")

@@ -59,6 +59,7 @@ func serving(b *fsm.Bot) api.Serving {
 	worker, _ := b.Consumer(fsm.WorkerConsumer)
 	active, _ := worker.Active()
 	out := api.Serving{Where: active.Where, Release: active.Release, Crashes: worker.Crashes, Why: worker.LastCrash()}
+	out.Stopped = worker.Stop.InForce
 	out.OverlapUnsafe = worker.UnsafeOverlap()
 	out.Restart = restartstep.Of(&worker, time.Now())
 	for _, cp := range worker.Copies {

@@ -173,6 +173,9 @@ func TestRoutes(t *testing.T) {
 		{"DELETE /v1/timers/lottery/1", "", 200, `"ok":true`, "kv botnode/timer/lottery/1"},
 		{"GET /v1/worker", "", 404, "bot default has no worker", "status"},
 		{"POST /v1/worker/restart", "", 404, "bot default has no worker", "sync"},
+		{"POST /v1/worker/stop", "", 404, "bot default has no worker", "sync"},
+		{"POST /v1/worker/stop", `{"notice":" "}`, 400, "the notice must have some text", ""},
+		{"POST /v1/worker/resume", "", 404, "bot default has no worker", "sync"},
 		{"DELETE /v1/worker/lingering", "", 404, "bot default has no worker", "sync"},
 		{"DELETE /v1/worker", "", 404, "bot default has no worker", "sync"},
 		{"GET /v1/releases", "", 200, `"releases":[]`, ""},
@@ -311,7 +314,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 100 {
+	if n := len(s.routes()); n != 102 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

@@ -17,7 +17,7 @@ func (q *request) seesText() bool { return q.needs(fsm.AdminOperate) == nil }
 
 // seesOutput reports whether the sender may read the last lines that a worker has printed. Beyond seesText, the deploy
 // right is enough: whoever deploys needs those lines, and could deploy code that reads the events anyway.
-func (q *request) seesOutput() bool { return q.seesText() || q.needs(fsm.AdminDeploy) == nil }
+func (q *request) seesOutput() bool { return q.needs(fsm.AdminOperateOrDeploy) == nil }
 
 // errorText returns a handler's error as the caller may see it.
 func (q *request) errorText(err string) string {

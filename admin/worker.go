@@ -115,6 +115,10 @@ func (r workerRoutes) restart(q *request) error {
 	if err != nil {
 		return err
 	}
+	if c.Stop.InForce { // a script's restart must not end somebody's maintenance
+		return errs.WithHint(fmt.Errorf("%w: bot %s is stopped", errs.ErrRefused, ref.Bot),
+			"`botnode resume` starts it")
+	}
 	wait, err := q.quietWait(body.WaitMS)
 	if err != nil {
 		return err

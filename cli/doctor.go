@@ -128,6 +128,9 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 		if w := b.Worker; w != nil && w.State == api.WorkerActive {
 			d.ok("worker", "the worker of bot %s is active on %s", b.Name, visible(w.Where))
 		}
+		if w := b.Worker; w != nil && w.State == api.WorkerStopped {
+			d.ok("worker", "the worker of bot %s is stopped; %s", b.Name, hintResume)
+		}
 	}
 	d.versions(&st)
 	d.digests(ctx, client, &st)

@@ -110,10 +110,15 @@ func awaitWorker(ctx context.Context, n *anyNode, crashes uint64) (api.FileList,
 		active := l.Worker.Where != ""
 		keepsCrashing := l.Worker.Crashes >= crashes+startCrashes
 		reasonKnown := !l.Worker.Crashing
-		return active || (keepsCrashing && reasonKnown)
+		hasFailed := keepsCrashing && reasonKnown
+		return active || hasFailed || l.Worker.Stopped
 	})
 	if err != nil {
 		return now, err
+	}
+	if now.Worker.Stopped {
+		n.printf("the bot is stopped; %s\n", hintResume)
+		return now, nil
 	}
 	if now.Worker.Where == "" {
 		err = fmt.Errorf("the worker doesn't get ready with the new files, which stay: %s", now.Worker.Why)

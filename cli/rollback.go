@@ -125,6 +125,8 @@ func servingText(list *api.ReleaseList) string {
 		return releaseTitle(findRelease(list, w.Release)) + " serves on " + w.Where
 	case list.Current == 0 && !list.OwnCode:
 		return "the bot doesn't run until a deploy succeeds"
+	case w.Stopped:
+		return "the bot is stopped; `botnode resume` starts " + releaseTitle(findRelease(list, list.Current))
 	}
 	return "no worker process is active, and botnode tries to start " + releaseTitle(findRelease(list, list.Current))
 }

@@ -140,6 +140,12 @@ func (r *rollout) is(state string) bool { return r.release().State == state }
 // serves reports whether the release's state says that it serves, whether or not a process is running right now.
 func (r *rollout) serves() bool { return r.is(api.ReleaseTrial) || r.is(api.ReleaseLive) }
 
+// awaitsResume reports whether the release is the current one, but can't serve because the bot is stopped.
+func (r *rollout) awaitsResume() bool {
+	isCurrent := r.is(api.ReleaseStarting) || r.serves()
+	return isCurrent && r.list.Worker.Stopped
+}
+
 // staysDespiteCrashes reports whether the release has failed its trial, but has nothing to be rolled back to.
 func (r *rollout) staysDespiteCrashes() bool {
 	return r.is(api.ReleaseTrial) && r.release().Crashes >= fsm.TrialCrashes
@@ -149,7 +155,7 @@ func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) 
 	if err := r.awaitStart(ctx); err != nil {
 		return nil, err
 	}
-	if watch > 0 && r.is(api.ReleaseTrial) {
+	if watch > 0 && r.is(api.ReleaseTrial) && !r.awaitsResume() {
 		r.printf("watching it for up to %s\n", durationText(watch))
 		end := time.Now().Add(watch)
 		over := func() bool { return !r.is(api.ReleaseTrial) || r.staysDespiteCrashes() || time.Now().After(end) }
@@ -165,6 +171,9 @@ func (r *rollout) awaitStart(ctx context.Context) error {
 	told := ""
 	usersWait := r.before.Worker.Where != "" || r.before.Current != 0 // before a first deploy, no users are waiting
 	err := r.until(ctx, func() bool {
+		if r.awaitsResume() {
+			return true
+		}
 		now := r.release()
 		waits := now.State == api.ReleaseInstalling || now.State == api.ReleaseStarting
 		if waits && now.State != told {
@@ -181,7 +190,7 @@ func (r *rollout) awaitStart(ctx context.Context) error {
 		}
 		return !waits && !awaitsProcess
 	})
-	if err == nil && r.serves() {
+	if err == nil && r.serves() && !r.awaitsResume() {
 		r.printf("%s after %s\n", visible(servingText(&r.list)), durationText(time.Since(r.begun)))
 	}
 	return err
@@ -191,6 +200,9 @@ func (r *rollout) awaitStart(ctx context.Context) error {
 func (r *rollout) outcome(ctx context.Context) error {
 	failure, failed := deployFailures[r.release().State]
 	switch {
+	case r.awaitsResume():
+		r.printf("%s is installed\n%s\n",
+			visible(releaseTitle(r.release())), visible(servingText(&r.list)))
 	case r.staysDespiteCrashes():
 		err := fmt.Errorf("%s keeps crashing: %s\nit isn't rolled back, because %s",
 			releaseTitle(r.release()), r.list.Worker.Why, cmp.Or(r.list.NoFallback, "no node could run the older code"))
@@ -213,7 +225,7 @@ func (r *rollout) outcome(ctx context.Context) error {
 		}
 		active := r.list.Worker.Where != ""
 		nothingToRun := r.list.Current == 0 && !r.list.OwnCode
-		return active || nothingToRun
+		return active || nothingToRun || r.list.Worker.Stopped
 	})
 	now := r.release()
 	text := fmt.Sprintf("%s %s: %s\n%s", releaseTitle(now), failure.what, now.Why, servingText(&r.list))

@@ -103,7 +103,7 @@ func processFacts(w *api.Worker) (lines []painted) {
 		}
 		lines = append(lines, line)
 	}
-	if w.Unfinished > 0 {
+	if w.Unfinished > 0 && w.Stop == nil { // the lines about a stop say what waits
 		oldest := durationText(time.Duration(w.OldestMS) * time.Millisecond)
 		lines = append(lines, visible(fmt.Sprintf("unfinished events: %d, the oldest for %s", w.Unfinished, oldest)))
 	}

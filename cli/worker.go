@@ -94,24 +94,32 @@ func (a workerCommands) restart() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		progress := restartProgress{printer: a.printer}
-		w, err := a.awaitRestart(ctx, client, asked.Version, func(w *api.Worker) { progress.show(w.Restart) })
-		switch {
-		case err != nil && ctx.Err() != nil:
-			err := fmt.Errorf("no new worker process is active yet; the restart continues: %w", ctx.Err())
-			return errs.WithHint(err, "`botnode worker status` shows the progress")
-		case err != nil:
+		if err := a.followStart(ctx, client, asked.Version, begun); err != nil {
 			return err
-		case w.Started < asked.Version:
-			return restartFailed(&w)
 		}
-		a.printf("the new worker process is active on %s after "+
-			"%s\n", visible(orDash(w.Where)), durationText(time.Since(begun)))
 		if before.Overlap != api.OverlapFull {
 			a.warnOfStale(ctx, client, before.Stale)
 		}
 		return nil
 	})
+}
+
+// followStart reports the progress and the outcome of the restart or the resume of a version.
+func (a workerCommands) followStart(ctx context.Context, client *api.Client, version uint64, begun time.Time) error {
+	progress := restartProgress{printer: a.printer}
+	w, err := a.awaitRestart(ctx, client, version, func(w *api.Worker) { progress.show(w.Restart) })
+	switch {
+	case err != nil && ctx.Err() != nil:
+		err := fmt.Errorf("no new worker process is active yet; the restart continues: %w", ctx.Err())
+		return errs.WithHint(err, "`botnode worker status` shows the progress")
+	case err != nil:
+		return err
+	case w.Started < version:
+		return restartFailed(&w)
+	}
+	a.printf("the new worker process is active on %s after %s\n",
+		visible(orDash(w.Where)), durationText(time.Since(begun)))
+	return nil
 }
 
 func askForRestart(ctx context.Context, c *api.Client, wait *time.Duration) (api.WorkerRestart, error) {
@@ -129,15 +137,7 @@ func (a workerCommands) awaitRestart(
 	f := follower{printer: a.printer, reached: true}
 	seen := time.Now() // when a start was last possible
 	for {
-		var gone error
-		err := f.ask(ctx, func(ctx context.Context) (err error) {
-			if w, err = c.Worker().Status(ctx); errors.Is(err, errs.ErrNotFound) {
-				gone = err
-				err = nil
-			}
-			return err
-		})
-		if err = errors.Join(err, gone); err != nil {
+		if w, err = askForWorker(ctx, &f, c); err != nil {
 			return w, err
 		}
 		// The reason for a crash is known only when the crashed process is gone, so a failure waits for that.
@@ -146,6 +146,9 @@ func (a workerCommands) awaitRestart(
 		failed := w.Failed >= version && !ending
 		if succeeded || failed {
 			return w, nil
+		}
+		if w.Stop != nil && w.Version >= version {
+			return w, errs.WithHint(errStoppedMeanwhile, hintResume)
 		}
 		progress(&w)
 		if why := whyNoStart(&w); why == "" {
@@ -161,6 +164,19 @@ func (a workerCommands) awaitRestart(
 			return w, err
 		}
 	}
+}
+
+// askForWorker returns the worker's status. It keeps asking a node that restarts, but not for a worker that is gone.
+func askForWorker(ctx context.Context, f *follower, c *api.Client) (w api.Worker, err error) {
+	var gone error
+	err = f.ask(ctx, func(ctx context.Context) (err error) {
+		if w, err = c.Worker().Status(ctx); errors.Is(err, errs.ErrNotFound) {
+			gone = err
+			err = nil
+		}
+		return err
+	})
+	return w, errors.Join(err, gone)
 }
 
 // warnOfStale warns of the interactions that have expired during a restart. They are counted only as the new process

@@ -88,6 +88,7 @@ func whyNoStart(w *api.Worker) string {
 
 // workerFacts has a line for each release that matters now, one for a restart that is under way, and one for the files.
 func workerFacts(s style, w *api.Worker) (lines []painted) {
+	lines = stopLines(s, w)
 	for _, r := range []*api.WorkerRelease{w.Release, w.NextRelease} {
 		if r != nil {
 			lines = append(lines, visible(r.String()+": "+r.State))
@@ -174,6 +175,9 @@ func noActiveWorker(st *api.Status) string {
 
 func whyInactive(w *api.Worker) string {
 	text := "the worker of bot " + w.Bot + " is " + w.State
+	if w.Stop != nil {
+		return text + "; " + hintResume
+	}
 	if w.State == api.WorkerWaiting && w.NextRelease == nil {
 		return text + " for its first `botnode deploy`"
 	}

@@ -17,6 +17,9 @@ const (
 	AdminDeploy  = access.AdminDeploy  // read, and replace a worker's code and files; not part of AdminAll
 )
 
+// AdminOperateOrDeploy is what a request needs that either of those rights allows. No token has it.
+const AdminOperateOrDeploy = access.AdminOperateOrDeploy
+
 // ParseAdminRight parses "read", "operator", "admin" or "deploy".
 func ParseAdminRight(name string) (AdminRight, bool) { return access.ParseAdminRight(name) }
 

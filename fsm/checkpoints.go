@@ -95,6 +95,17 @@ func (cs *consumers) waiting(i int) (bytes int64) {
 	return bytes
 }
 
+// QueuedBytes returns the weight that counts against the bound of a consumer's events. It may include a few events
+// that the consumer has finished.
+func (cs *consumers) QueuedBytes(c *Consumer) int64 {
+	for i, cp := range slices.Backward(cs.checkpoints) {
+		if cp.pos <= c.Watermark() {
+			return cs.waiting(i)
+		}
+	}
+	return 0
+}
+
 // skipTo gives up the events up to a position, for all consumers. If a client's consumer loses events and has no copy,
 // the consumer is removed, because its key may use another number of shards by now.
 func (b *Bot) skipTo(pos uint64, at int64) {
@@ -106,13 +117,18 @@ func (b *Bot) skipTo(pos uint64, at int64) {
 		if !c.Begun || from >= pos {
 			continue
 		}
+		if c.dropsEvents() {
+			c.dropUpTo(pos)
+			continue
+		}
 		open := len(c.Open)
 		read := c.Read
 		c.merge(Progress{Read: pos})
-		if c.dropsEvents() { // nobody wants these events, so they are no loss
-			continue
+		lost := uint64(open-len(c.Open)) + c.Read - read
+		c.Lost += lost
+		if c.Stop.InForce {
+			c.Stop.Lost += lost
 		}
-		c.Lost += uint64(open-len(c.Open)) + c.Read - read
 		b.recordGap(consumerGap(from, pos, at))
 		if c.Name != WorkerConsumer && len(c.Copies) == 0 {
 			delete(b.consumers.byName, c.Name)

@@ -45,17 +45,34 @@ type Stop struct {
 	InForce bool
 	// StopOptions are those of the last stop. They stay after a resume, because a notice may still have to be sent.
 	StopOptions
-	// Notices counts the commands that the last stop has refused.
-	Notices uint64
+	// ResumedAt is when the last stop has ended, in Unix milliseconds; 0 while it is in force.
+	ResumedAt int64
+	// Notices counts the commands that the last stop has refused. Lost counts the events that were to wait during it,
+	// and didn't fit into the bounds.
+	Notices, Lost uint64
+	// From is the journal's last position before the last stop. The events after From and up to DroppedTo were given up
+	// because of DropsEvents.
+	From, DroppedTo uint64
+}
+
+func (s *Stop) numbers() []*uint64 {
+	return []*uint64{&s.Rev, &s.Notices, &s.Lost, &s.From, &s.DroppedTo}
 }
 
 // dropsEvents reports whether the events that wait for the consumer are to be given up anyway.
 func (c *Consumer) dropsEvents() bool { return c.Stop.InForce && c.Stop.DropsEvents }
 
+// dropUpTo gives up the events up to a position, as the operator has asked. That counts as no loss.
+func (c *Consumer) dropUpTo(pos uint64) {
+	c.merge(Progress{Read: pos})
+	c.Stop.DroppedTo = pos
+}
+
 var stopChanged = Result{Code: Conflict, Msg: "somebody else has just stopped or resumed the bot; see `botnode status`"}
 
 // StopWorker stops a bot's worker. Its copies finish the events that the journal has by now, and end. If the worker is
-// stopped already, the command only replaces the notice and the choice about events.
+// stopped already, the command only replaces the notice and the choice about events. The result's Version is
+// Consumer.Version.
 //
 // Guard: Rev equals Stop.Rev. So a late repeat doesn't undo a resume.
 type StopWorker struct {
@@ -86,20 +103,20 @@ func (c *StopWorker) apply(s *State) Result {
 		sameChoices := stop.Notice == c.Notice && stop.DropsEvents == c.DropsEvents
 		switch {
 		case c.Rev+1 == stop.Rev && stop.InForce && sameChoices:
-			return Result{} // a repeat
+			return Result{Version: worker.Version} // a repeat
 		case c.Rev != stop.Rev:
 			return stopChanged
 		case c.Notice == "" || len(c.Notice) > MaxNotice || len(c.By) > MaxKey:
 			return refused("a stop needs a notice of at most 2,000 bytes")
 		}
 		if !stop.InForce {
-			*stop = Stop{Rev: stop.Rev, InForce: true, StopOptions: c.StopOptions}
+			*stop = Stop{Rev: stop.Rev, InForce: true, StopOptions: c.StopOptions, From: b.LastPos}
 			worker.drainAllAt(b.LastPos)
 		}
 		stop.Rev++
 		stop.Notice = c.Notice
 		stop.DropsEvents = c.DropsEvents
-		return Result{}
+		return Result{Version: worker.Version}
 	})
 }
 
@@ -120,6 +137,7 @@ func (c *Consumer) drainAllAt(pos uint64) {
 type ResumeWorker struct {
 	Bot string
 	Rev uint64
+	At  int64 // Unix milliseconds
 }
 
 // Kind implements Command.
@@ -128,11 +146,13 @@ func (*ResumeWorker) Kind() Kind { return KindResumeWorker }
 func (c *ResumeWorker) encode(w *writer) {
 	w.string(c.Bot)
 	w.uint(c.Rev)
+	w.int(c.At)
 }
 
 func (c *ResumeWorker) decode(r *reader) {
 	c.Bot = r.string()
 	c.Rev = r.uint()
+	c.At = r.int()
 }
 
 func (c *ResumeWorker) apply(s *State) Result {
@@ -146,10 +166,11 @@ func (c *ResumeWorker) apply(s *State) Result {
 			return stopChanged
 		}
 		if stop.DropsEvents && worker.Begun {
-			worker.merge(Progress{Read: b.LastPos})
+			worker.dropUpTo(b.LastPos)
 		}
 		stop.Rev++
 		stop.InForce = false
+		stop.ResumedAt = c.At
 		worker.Version++
 		return Result{Version: worker.Version}
 	})
@@ -190,18 +211,22 @@ func (s *State) anyStop() bool {
 
 func (s *State) encodeStops(w *writer) {
 	for _, c := range s.allConsumers() {
-		w.uint(c.Stop.Rev)
 		w.bool(c.Stop.InForce)
 		c.Stop.encode(w)
-		w.uint(c.Stop.Notices)
+		w.int(c.Stop.ResumedAt)
+		for _, n := range c.Stop.numbers() {
+			w.uint(*n)
+		}
 	}
 }
 
 func (s *State) decodeStops(r *reader) {
 	for _, c := range s.allConsumers() {
-		c.Stop.Rev = r.uint()
 		c.Stop.InForce = r.bool()
 		c.Stop.decode(r)
-		c.Stop.Notices = r.uint()
+		c.Stop.ResumedAt = r.int()
+		for _, n := range c.Stop.numbers() {
+			*n = r.uint()
+		}
 	}
 }

@@ -109,7 +109,7 @@ func TestEventsOfAStop(t *testing.T) {
 			if waits := w.Read < b.bot().LastPos; waits != c.waits {
 				t.Errorf("read up to %d of %d", w.Read, b.bot().LastPos)
 			}
-			if (w.Lost > 0) != c.lost || (b.bot().GapCount > 0) != c.lost {
+			if (w.Lost > 0) != c.lost || w.Stop.Lost != w.Lost || (b.bot().GapCount > 0) != c.lost {
 				t.Errorf("%d lost, %d gaps", w.Lost, b.bot().GapCount)
 			}
 			b.messages(1)

@@ -136,7 +136,7 @@ func (c *ChangeEnv) apply(s *State) Result {
 			}
 			b.Env = Env{Rev: c.Rev + 1, byName: next}
 		}
-		if worker == nil || !c.Restart {
+		if worker == nil || !c.Restart || worker.Stop.InForce {
 			return Result{}
 		}
 		if !isRepeat {

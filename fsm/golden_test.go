@@ -113,7 +113,7 @@ func samples() map[Kind]Command {
 		KindReportUse:       &ReportUse{ConsumerRef: theWorker, ID: 7, Version: 2, For: "a menu", Until: 9},
 		KindReportFindings:  &ReportFindings{ConsumerRef: theWorker, ID: 7, Findings: Findings{"a", "b", "c", "d"}},
 		KindStopWorker:      &StopWorker{Bot: "b", Rev: 2, StopOptions: StopOptions{"ci", 9, "Back soon", true}},
-		KindResumeWorker:    &ResumeWorker{Bot: "b", Rev: 3},
+		KindResumeWorker:    &ResumeWorker{Bot: "b", Rev: 3, At: 9},
 		KindAddHistory:      &AddHistory{Bot: "b", Command: 7, History: deferral.OpenedModal},
 		KindPutDeferral: &PutDeferral{Bot: "b", Name: DeferralName("t"), Now: 9, Record: deferral.Record{
 			Rev: 1, Type: 5, Private: true, Outcome: deferral.Accepted, ClaimedAt: 8, Sum: 2, FillSum: 3, Original: 6,

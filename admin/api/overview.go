@@ -64,6 +64,9 @@ const (
 	HappenedUnreplicated  = "unreplicated"  // a worker's writes stay on one node
 	// A worker's writes are replicated again. Code is loss_accepted if some of them were given up.
 	HappenedReplicated = "replicated"
+
+	HappenedBotStop   = "bot_stopped" // an operator has stopped a worker
+	HappenedBotResume = "bot_resumed" // an operator has resumed it
 )
 
 // Happening is an item of the cluster's timeline. Fields that don't apply to its kind are omitted.

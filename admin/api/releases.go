@@ -55,6 +55,8 @@ type Serving struct {
 	Release uint64 `json:"release"`
 	// Starting is set while a process is getting ready.
 	Starting bool `json:"starting,omitempty"`
+	// Stopped means that no process starts until an operator resumes the worker.
+	Stopped bool `json:"stopped,omitempty"`
 	// Crashes and Why are as in Worker. Crashing is set while a crashed process is still ending, and Why may change
 	// until then.
 	Crashes  uint64 `json:"crashes"`

@@ -15,6 +15,7 @@ const (
 	WorkerStarting  = "starting"  // a copy is starting, and it doesn't directly replace another
 	WorkerDown      = "down"      // no copy runs
 	WorkerWaiting   = "waiting"   // no copy has ever run, because nothing is deployed yet
+	WorkerStopped   = "stopped"   // an operator has stopped the worker; its last copy may still be ending
 )
 
 // How far the processes of a worker overlap at a deploy.
@@ -49,7 +50,7 @@ type RestartStep struct {
 // Worker is the program that the cluster runs for a bot, and the answer to GET /v1/worker.
 type Worker struct {
 	Bot   string `json:"bot"`
-	State string `json:"state"` // active, replacing, starting, down, waiting
+	State string `json:"state"` // active, replacing, starting, down, waiting, stopped
 	// Node and Where say where the active copy runs, as in WorkerCopy. Both are "" if no copy is active.
 	Node  string `json:"node"`
 	Where string `json:"where"`
@@ -70,6 +71,9 @@ type Worker struct {
 	// Restart says how far a restart has got. It is nil unless a restart is waiting for a quiet moment, or users are
 	// waiting for the next process.
 	Restart *RestartStep `json:"restart,omitempty"`
+	// Stop is nil unless the worker is stopped. SinceResumeMS is the time since its last stop has ended, or 0.
+	Stop          *WorkerStop `json:"stop,omitempty"`
+	SinceResumeMS int64       `json:"since_resume_ms,omitempty"`
 
 	// Release is the release that new copies run, or nil if they run the code in the nodes' own folders. NextRelease is
 	// the release that is being installed. RolledBack is the release of the last deploy, if the cluster has rolled that
@@ -156,7 +160,7 @@ type WorkerUsage struct {
 	CPUPercent  float64 `json:"cpu_percent"`  // 100 is one busy core
 }
 
-// WorkerRestart is the answer to POST /v1/worker/restart.
+// WorkerRestart is the answer to POST /v1/worker/restart, /v1/worker/stop and /v1/worker/resume.
 type WorkerRestart struct {
 	Version uint64 `json:"version"` // see Worker.Version
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // Of returns the step that the replacement of a worker's process has reached. It returns nil if nothing is being
-// replaced: either a process serves and no restart is waiting, or no process runs at all.
+// replaced: either a process serves and no restart is waiting, or no process runs at all, or the worker is stopped.
 func Of(worker *fsm.Consumer, now time.Time) *api.RestartStep {
 	if wait := worker.Quiet; wait.For != "" {
 		return &api.RestartStep{Step: api.StepWaiting, For: wait.For, LeftMS: max(0, wait.Until-now.UnixMilli())}
@@ -19,7 +19,7 @@ func Of(worker *fsm.Consumer, now time.Time) *api.RestartStep {
 	has := func(match func(fsm.Copy) bool) bool { return slices.ContainsFunc(worker.Copies, match) }
 	starts := func(cp fsm.Copy) bool { return cp.State == fsm.CopyStarting || cp.State == fsm.CopyReady }
 	switch _, serves := worker.Active(); {
-	case serves:
+	case serves, worker.Stop.InForce:
 		return nil
 	case has(func(cp fsm.Copy) bool { return cp.State == fsm.CopyDraining }):
 		return &api.RestartStep{Step: api.StepDraining}

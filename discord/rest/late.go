@@ -50,6 +50,8 @@ type Late struct {
 	// ForClients means that the program is a client of the proxy, and no worker. Several clients may get the same
 	// interaction, and only one of them may give a first answer.
 	ForClients bool
+	// Notice is the text that Defer sends if the record says that the bot was stopped.
+	Notice string
 }
 
 // RecordStore keeps the record of one interaction.
@@ -89,12 +91,8 @@ func (l *Late) Defer(ctx context.Context, first bool) error {
 			return err
 		}
 	}
-	body := fmt.Appendf(nil, `{"type":%d}`, l.Record.Type)
-	if l.Record.Private {
-		body = fmt.Appendf(nil, `{"type":%d,"data":{"flags":%d}}`, l.Record.Type, deferral.FlagPrivate)
-	}
 	path := fmt.Sprintf("/interactions/%d/%s/callback", l.ID, l.Token)
-	_, err := l.request(ctx, http.MethodPost, path, content{payload: body})
+	_, err := l.request(ctx, http.MethodPost, path, content{payload: l.firstAnswerOfNode()})
 	var outcome deferral.Outcome
 	switch status, code := refusalOf(err); {
 	case err == nil:
@@ -119,6 +117,19 @@ func (l *Late) Defer(ctx context.Context, first bool) error {
 			r.Outcome = max(r.Outcome, deferral.Unclear)
 		}
 	})
+}
+
+// firstAnswerOfNode returns the body of the deferral, or of the notice, that the record describes.
+func (l *Late) firstAnswerOfNode() []byte {
+	switch {
+	case l.Record.IsNotice():
+		text, _ := json.Marshal(l.Notice) // can't fail for a string
+		return fmt.Appendf(nil, `{"type":%d,"data":{"content":%s,"flags":%d,"allowed_mentions":{"parse":[]}}}`,
+			l.Record.Type, text, deferral.FlagPrivate)
+	case l.Record.Private:
+		return fmt.Appendf(nil, `{"type":%d,"data":{"flags":%d}}`, l.Record.Type, deferral.FlagPrivate)
+	}
+	return fmt.Appendf(nil, `{"type":%d}`, l.Record.Type)
 }
 
 // hasExpired is called after Discord has refused a first answer. It reports whether the interaction is known to have

@@ -16,9 +16,11 @@ const (
 	// AdminAll lets its holder do everything but deploy: hand out and change secrets, and permanently change
 	// the cluster's membership.
 	AdminAll
-	// AdminDeploy lets its holder read, and replace a worker's code and files. No other right includes it, since a
-	// cluster without tokens gives AdminAll to whoever reaches it.
+	// AdminDeploy lets its holder read, replace a worker's code and files, and restart or stop the worker. No other
+	// right includes it, since a cluster without tokens gives AdminAll to whoever reaches it.
 	AdminDeploy
+	// AdminOperateOrDeploy is no right of a token. It is what a request needs that either of those rights allows.
+	AdminOperateOrDeploy
 )
 
 // How to get a token with AdminDeploy, in a cluster with admin tokens and in one without.
@@ -38,6 +40,9 @@ var adminRightNames = [...]string{AdminRead: "read", AdminOperate: "operator", A
 
 // String returns the right's name.
 func (r AdminRight) String() string {
+	if r == AdminOperateOrDeploy {
+		return "operator or deploy"
+	}
 	if int(r) < len(adminRightNames) {
 		return adminRightNames[r]
 	}
@@ -46,6 +51,9 @@ func (r AdminRight) String() string {
 
 // Covers reports whether r includes want.
 func (r AdminRight) Covers(want AdminRight) bool {
+	if want == AdminOperateOrDeploy {
+		return r.Covers(AdminOperate) || r.Covers(AdminDeploy)
+	}
 	if r == AdminDeploy {
 		return want == AdminDeploy || want == AdminRead
 	}

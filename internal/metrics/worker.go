@@ -8,12 +8,15 @@ import (
 
 // workerMetrics are those of a bot that has a worker.
 var workerMetrics = []metric[*api.Worker]{
-	{"worker_up", "1 while a worker process is active, or is being replaced as planned. Absent until a first deploy.",
+	{"worker_up", "1 while a worker process is active, or is being replaced as planned. " +
+		"Absent until a first deploy, and while the bot is stopped.",
 		gauge, botLabels, func(w *api.Worker, out sample) {
-			if w.State != api.WorkerWaiting {
+			if w.State != api.WorkerWaiting && w.State != api.WorkerStopped {
 				out(boolValue(w.State == api.WorkerActive || w.State == api.WorkerReplacing))
 			}
 		}},
+	{"worker_stopped", "1 from `botnode stop` until `botnode resume`.", gauge, botLabels,
+		func(w *api.Worker, out sample) { out(boolValue(w.State == api.WorkerStopped)) }},
 	{"worker_release", "Number of the worker's current release, if one is deployed.", gauge, []string{"bot", "commit"},
 		func(w *api.Worker, out sample) {
 			if w.Release != nil {

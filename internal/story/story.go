@@ -84,6 +84,8 @@ const (
 
 	// WorkerDown is TooOld for an interaction that came before the worker's copy began to serve.
 	WorkerDown Reason = "worker_down"
+	// BotStopped is for a command that came while the worker was stopped, and that has got the notice.
+	BotStopped Reason = "bot_stopped"
 )
 
 // Run is one attempt of one handler, or one delivery to a worker.

@@ -58,12 +58,12 @@ func (t *Tracer) emitArrival(ctx context.Context, span trace.Span, r *story.Reco
 		skipped = append(skipped, cmp.Or(s.Handler, "all")+": "+string(s.Reason))
 	}
 	at := r.Event.At
-	skippedAsTooOld := false
+	skippedInItsTurn := false
 	if len(a.Skipped) > 0 {
 		reason := a.Skipped[0].Reason
-		skippedAsTooOld = reason == story.TooOld || reason == story.WorkerDown
+		skippedInItsTurn = reason == story.TooOld || reason == story.WorkerDown || reason == story.BotStopped
 	}
-	hasHadItsTurn := len(r.Runs) > 0 || skippedAsTooOld
+	hasHadItsTurn := len(r.Runs) > 0 || skippedInItsTurn
 	if len(a.Wanted) == 0 && hasHadItsTurn {
 		at = time.Now()
 		span = t.child(ctx, "skip", trace.SpanKindInternal, at)

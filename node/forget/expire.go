@@ -30,6 +30,12 @@ func period(b *fsm.Bot) (p time.Duration, bounded bool) {
 	return time.Duration(ms/periods) * time.Millisecond, bounded
 }
 
+// KeptAtLeast returns the age below which none of a bot's events expires. bounded is false if none ever does.
+func KeptAtLeast(b *fsm.Bot) (age time.Duration, bounded bool) {
+	p, bounded := period(b)
+	return expireAfter * p, bounded
+}
+
 // FollowAges has the bots' old events expire while this node leads, until ctx ends.
 func (e *Eraser) FollowAges(ctx context.Context) {
 	pause.Every(ctx, expiryCheckEvery, func(time.Time) { e.Expire(ctx) })

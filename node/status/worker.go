@@ -32,7 +32,7 @@ type workerHistory struct {
 	crashes uint64      // Consumer.Crashes at the last call of note
 	started uint64      // Consumer.Started at the last call of note
 	crashed []time.Time // when the recent crashes were seen
-	// served is when a copy was last seen active. It is zero after a crash.
+	// served is when a copy was last seen active, or the worker stopped. It is zero after a crash.
 	served time.Time
 }
 
@@ -48,7 +48,10 @@ func (p *workerHistory) note(c *fsm.Consumer, now time.Time) {
 	p.crashes = c.Crashes
 	p.started = c.Started
 	p.crashed = slices.DeleteFunc(p.crashed, func(at time.Time) bool { return now.Sub(at) > crashWindow })
-	if _, active := c.Active(); active {
+	if c.Stop.InForce { // the operator has dealt with the crashes
+		p.crashed = nil
+	}
+	if _, active := c.Active(); active || c.Stop.InForce {
 		p.served = now
 	}
 }
@@ -59,6 +62,8 @@ func (p *workerHistory) state(c *fsm.Consumer, now time.Time) string {
 		return slices.ContainsFunc(c.Copies, func(cp fsm.Copy) bool { return cp.State >= from && cp.State <= to })
 	}
 	switch {
+	case c.Stop.InForce:
+		return api.WorkerStopped
 	case has(fsm.CopyActive, fsm.CopyActive):
 		return api.WorkerActive
 	case has(fsm.CopyStarting, fsm.CopyStopping) && now.Sub(p.served) < replaceGrace:
@@ -115,6 +120,7 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 		w.Copies = append(w.Copies, describeCopy(s, b, &cp))
 	}
 	describeFiles(w, b)
+	describeStop(w, b, c, now)
 	w.NoFallback = b.NoFallback(s.Rules)
 	w.Overlap, w.OverlapWhy = overlap(c)
 	w.OverlapUnsafe = c.UnsafeOverlap()

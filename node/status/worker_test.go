@@ -43,6 +43,25 @@ func TestWorkerStates(t *testing.T) {
 	}
 }
 
+// TestStopIsNoOutage: it also ends a crash loop, and the start after it counts as planned.
+func TestStopIsNoOutage(t *testing.T) {
+	var past workerHistory
+	now := time.Now()
+	c := fsm.Consumer{Crashes: 5, Stop: fsm.Stop{InForce: true}}
+	past.note(&c, now)
+	if got := past.state(&c, now); got != api.WorkerStopped || len(past.crashed) != 0 {
+		t.Errorf("%s with %d recent crashes", got, len(past.crashed))
+	}
+	now = now.Add(8 * time.Hour)
+	past.note(&c, now)
+	c = fsm.Consumer{Crashes: 5, Copies: []fsm.Copy{{State: fsm.CopyStarting}}}
+	now = now.Add(time.Second)
+	past.note(&c, now)
+	if got := past.state(&c, now); got != api.WorkerReplacing {
+		t.Errorf("after the resume: %s", got)
+	}
+}
+
 // TestRestartEndsACrashLoop: the problem goes with its cure.
 func TestRestartEndsACrashLoop(t *testing.T) {
 	var past workerHistory
@@ -76,6 +95,11 @@ func TestWorkerProblems(t *testing.T) {
 		"behind": {
 			api.Worker{State: api.WorkerActive, Unfinished: 900, OldestMS: 62_000, WaitingMS: 61_000},
 			"worker_lags", "900 events unfinished, the oldest for 1m2s",
+		},
+		"stopped": {api.Worker{State: api.WorkerStopped, Stop: &api.WorkerStop{}, WaitingMS: 8_000_000}, "", ""},
+		"resumed": {api.Worker{State: api.WorkerActive, SinceResumeMS: 5000, WaitingMS: 8_000_000}, "", ""},
+		"behind since the resume": {
+			api.Worker{State: api.WorkerActive, SinceResumeMS: 61_000, WaitingMS: 8_000_000}, "worker_lags", "",
 		},
 		"intent taken out": {
 			api.Worker{State: api.WorkerActive, Node: "joe", Intents: members}, "missing_intents", "guild_members",

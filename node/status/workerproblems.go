@@ -1,6 +1,8 @@
 package status
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -32,7 +34,7 @@ func (f *finder) worker(b *api.Bot) {
 		f.notDeployed(w)
 	case w.State == api.WorkerDown || w.State == api.WorkerStarting:
 		f.workerDown(w)
-	case w.WaitingMS > waitingLimitMS || w.OldestMS > fsm.InteractionLife+waitingLimitMS:
+	case lags(w):
 		f.add("worker_lags", "`botnode worker status` shows whether the worker is catching up; if not, "+
 			hintWorkerOutput,
 			"the worker of bot %s has %s unfinished, the oldest for %s", b.Name, events(w.Unfinished), age(w.OldestMS))
@@ -44,7 +46,7 @@ func (f *finder) worker(b *api.Bot) {
 	}
 	f.failedDeploy(w)
 	// In the other states, worker_down reports the obstacles.
-	if w.State == api.WorkerActive || w.State == api.WorkerReplacing {
+	if w.State == api.WorkerActive || w.State == api.WorkerReplacing || w.State == api.WorkerStopped {
 		f.cannotTakeOver(w)
 	}
 	f.stateFiles(w)
@@ -55,6 +57,17 @@ func (f *finder) worker(b *api.Bot) {
 		f.add("missing_intents", "run `botnode worker restart` to add the intents back",
 			"the worker of bot %s asks for the intents %v, which were removed from the configuration", b.Name, lacks)
 	}
+}
+
+// lags reports whether a worker is too far behind the events. The time in which it was stopped doesn't count.
+func lags(w *api.Worker) bool {
+	if w.Stop != nil {
+		return false
+	}
+	mayHaveRunMS := cmp.Or(w.SinceResumeMS, math.MaxInt64)
+	waitsTooLong := min(w.WaitingMS, mayHaveRunMS) > waitingLimitMS
+	runsTooLong := min(w.OldestMS, mayHaveRunMS) > fsm.InteractionLife+waitingLimitMS
+	return waitsTooLong || runsTooLong
 }
 
 // deployCommand returns the command that brings changed code into service.

@@ -20,6 +20,8 @@ type workerWatch struct {
 
 	unreplicated    bool
 	filesRev, claim uint64
+
+	stopped bool
 }
 
 // WatchWorker notes a bot's deploys and rollbacks, and when its files cease or begin again to be replicated. It is
@@ -54,6 +56,7 @@ func newWorkerWatch(b *fsm.Bot, generation uint64) *workerWatch {
 func (w *workerWatch) look(b *fsm.Bot) []api.Happening {
 	news := w.replication(&b.Files)
 	c, _ := b.Consumer(fsm.WorkerConsumer)
+	news = append(news, w.stops(&c.Stop)...)
 	// How a crashed copy has ended is known only once its processes are gone, so wait for that.
 	if !slices.ContainsFunc(c.Copies, func(cp fsm.Copy) bool { return cp.Crashed }) {
 		news = append(news, w.failures(&b.Releases)...)
@@ -62,6 +65,19 @@ func (w *workerWatch) look(b *fsm.Bot) []api.Happening {
 		news = append(news, w.deploys(&b.Releases, active)...)
 	}
 	return news
+}
+
+// stops returns a happening if the worker has been stopped or resumed.
+func (w *workerWatch) stops(stop *fsm.Stop) []api.Happening {
+	if stop.InForce == w.stopped {
+		return nil
+	}
+	w.stopped = stop.InForce
+	h := api.Happening{ID: fmt.Sprint(stop.At), Kind: api.HappenedBotResume}
+	if stop.InForce {
+		h.Kind = api.HappenedBotStop
+	}
+	return []api.Happening{h}
 }
 
 // deploys returns the deploy, rollback or restart that has made a copy the active one, if there was one.

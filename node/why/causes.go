@@ -26,6 +26,7 @@ var (
 	running   = cause{"running", levelInfo}
 	waiting   = cause{"waiting", levelInfo}
 	scheduled = cause{"scheduled", levelInfo}
+	stopped   = cause{"stopped", levelInfo}
 	unknown   = cause{"unknown", levelInfo}
 
 	noAnswer          = cause{"no_answer", levelError}

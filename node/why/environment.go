@@ -21,6 +21,7 @@ type environment struct {
 	outages    []api.Happening // the newest first
 	bot        api.Bot
 	gaps       []fsm.GapRecord // the oldest first
+	lastStop   fsm.Stop        // of the worker
 	intents    discord.Intents
 	// listens says that a handler or the worker wants messages.
 	listens bool
@@ -85,6 +86,9 @@ func (env *environment) noWorker() (api.Verdict, bool) {
 	worker := env.bot.Worker
 	if worker == nil {
 		return api.Verdict{}, false
+	}
+	if worker.Stop != nil {
+		return stopped.suspect("`botnode resume` starts it", "the bot is stopped"), true
 	}
 	if worker.State == api.WorkerWaiting {
 		return workerDown.suspect("run `botnode deploy` in the bot's folder", "the bot isn't deployed yet"), true

@@ -99,6 +99,7 @@ var skipWords = map[story.Reason]string{
 	story.NoCommand:  "the bot has no handler for this command or component",
 	story.TooOld:     "the event was too old",
 	story.WorkerDown: "the event had expired by the time the worker was back",
+	story.BotStopped: "the bot was stopped, so the user got the notice",
 }
 
 func (f *facts) arrivalStep() api.Step {

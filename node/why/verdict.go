@@ -15,7 +15,9 @@ import (
 
 // verdict says how an event's story ends. The first rule that applies decides.
 func (env *environment) verdict(f *facts) api.Verdict {
-	rules := []func(*facts) (api.Verdict, bool){env.failure, env.rejection, env.answer, env.unfinished, env.skip}
+	rules := []func(*facts) (api.Verdict, bool){
+		env.failure, env.rejection, env.answer, env.cameDuringStop, env.unfinished, env.skip,
+	}
 	for _, rule := range rules {
 		if v, ok := rule(f); ok {
 			v.AtMS = f.At.UnixMilli()
@@ -117,6 +119,24 @@ func (f *facts) subject() string {
 		return "/" + strings.ReplaceAll(f.Name, "/", " ")
 	}
 	return strings.TrimSpace(fmt.Sprintf("%s %q", f.Kind, f.Name))
+}
+
+// cameDuringStop gives the verdict on an event that the worker never runs, because the bot was stopped when it came.
+func (env *environment) cameDuringStop(f *facts) (api.Verdict, bool) {
+	stop := &env.lastStop
+	hint := ""
+	if stop.InForce {
+		hint = "`botnode resume` starts the bot"
+	}
+	if len(f.skippedFor(story.BotStopped)) > 0 {
+		return stopped.say(hint, "the bot was stopped, so the user got the notice, and %s doesn't run", f.subject()), true
+	}
+	willBeDropped := stop.InForce && stop.DropsEvents
+	isDropped := f.Pos > stop.From && (f.Pos <= stop.DroppedTo || willBeDropped)
+	if isDropped && len(f.runs) == 0 {
+		return stopped.say(hint, "the bot was stopped with --drop-events, so it doesn't get the event"), true
+	}
+	return api.Verdict{}, false
 }
 
 // unfinished says what an event is waiting for.

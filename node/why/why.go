@@ -179,6 +179,8 @@ func (e *Explainer) readState(env *environment, s *search) (err error) {
 		}
 		handlers, _ := b.WantsType(discord.EventMessageCreate)
 		env.gaps = slices.Clone(b.Gaps)
+		worker, _ := b.Consumer(fsm.WorkerConsumer)
+		env.lastStop = worker.Stop
 		env.intents = discord.Intents(b.Config.Intents)
 		env.listens = len(handlers) > 0
 		shards := b.Shards()

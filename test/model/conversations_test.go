@@ -38,6 +38,32 @@ func TestConversations(t *testing.T) {
 	t.Logf("%+v", total)
 }
 
+// TestStops adds stops and resumes to the histories of TestConversations.
+func TestStops(t *testing.T) {
+	o := Options{Seed: *only, Tune: func(k *Knobs) {
+		tuneConversations(k)
+		k.Stops = true
+	}}
+	if o.Seed != 0 {
+		replay(t, o)
+		return
+	}
+	n := 40
+	if testing.Short() || raceEnabled {
+		n = 12
+	}
+	v, stats := search(*first, cmp.Or(*seeds, n), o)
+	if v != nil {
+		o.Seed = v.Seed
+		replay(t, o)
+		return
+	}
+	if stats.Stops == 0 || stats.Notices == 0 {
+		t.Errorf("no stop, or no notice: %+v", stats)
+	}
+	t.Logf("%d stops, %d notices", stats.Stops, stats.Notices)
+}
+
 // spared returns the stages in which no process has died, or no node.
 func spared(stats *Stats) (list []stage) {
 	for st := range stages {

@@ -84,6 +84,7 @@ type Knobs struct {
 	Standby, Overlap bool // their settings
 	Remote           bool // they have a client key, as those in other processes
 	Conversations    bool // the worker has jobs, interactions and voice, and may linger
+	Stops            bool // operators stop and resume the worker; it needs Conversations
 	Calm             bool // nothing is lost or late, so that deadlines hold
 
 	Await bool // a leader of a new run waits for node c, for a while

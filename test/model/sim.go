@@ -55,6 +55,7 @@ type Stats struct {
 	Renewed                                                        int // sessions that were ended for other intents
 	Succeeded, Unsure                                              int // successions, and those without agreement
 	Copies, Deploys, Lingered                                      int // of a worker
+	Stops, Notices                                                 int // of a worker, and the notices that nodes have sent meanwhile
 	ProcessDeaths, NodeDeaths                                      [stages]int
 	End                                                            Time
 }
@@ -89,6 +90,8 @@ func (s *Stats) add(o Stats) {
 	s.Copies += o.Copies
 	s.Deploys += o.Deploys
 	s.Lingered += o.Lingered
+	s.Stops += o.Stops
+	s.Notices += o.Notices
 	for st := range stages {
 		s.ProcessDeaths[st] += o.ProcessDeaths[st]
 		s.NodeDeaths[st] += o.NodeDeaths[st]

@@ -186,6 +186,7 @@ func (h *workerHost) carryOut() {
 		case protocol.Began:
 			s.tracef("copy %d runs event %d", a.Copy, a.Entry.Pos)
 			s.workers.judgeRoute(s.workers.byID[a.Copy], a.Entry)
+			s.workers.judgeRefusedRun(a.Copy, a.Entry)
 			s.workers.judgeRun(a.Copy, a.Entry.Pos)
 		case protocol.Finished:
 			p := s.workers.byID[a.Copy]
@@ -241,6 +242,9 @@ func (s *Sim) startWorker() {
 	put := &fsm.PutClientKey{Bot: botName, Key: key}
 	s.raft.write([]proposal{{command: command{bytes: fsm.Encode(1, put), gen: 1, cmd: put}}})
 	s.operateWorkers()
+	if s.knobs.Stops {
+		s.operateStops()
+	}
 }
 
 // operateWorkers has operators act on the worker again and again.

@@ -15,7 +15,7 @@ import (
 // generation ends when the cluster is restored from a backup. With Knobs.Overlap, a new program starts while the old
 // one still serves.
 
-// workerJudge checks the worker's processes (copies) against the invariants W1 to W15 of docs/design/model.md.
+// workerJudge checks the worker's processes (copies) against the invariants W1 to W17 of docs/design/model.md.
 type workerJudge struct {
 	s        *Sim
 	programs []*program
@@ -33,7 +33,8 @@ type workerJudge struct {
 	users        *users
 	messages     []uint64
 	givenUp      map[uint64]bool
-	undeferredAt Time // when the worker last didn't want deferrals
+	undeferredAt Time   // when the worker last didn't want deferrals
+	stoppedAfter uint64 // the last position before the last stop
 }
 
 type eventKey struct{ generation, pos uint64 }
@@ -134,6 +135,7 @@ func (w *workerJudge) judgeCommand(c command, st *fsm.State) {
 		w.judgeCopies(c, &before)
 		w.judgeHandover(c, &before)
 		w.noteCopies(&before)
+		w.judgeStop(b, &before)
 		w.judgeFinished(b)
 	}
 	w.generation = st.Generation

@@ -68,7 +68,12 @@ func (h *workerHost) postDeferral(a protocol.Defer, x *interaction) {
 	shows := showsThinking
 	outcome := deferral.Unsent
 	h.s.tracef("%s defers event %d, first: %t", h.ref, x.pos, a.First)
-	w.judgeDeferral(x, r)
+	w.judgeNotice(x, r)
+	if r.IsNotice() {
+		shows = showsNotice
+	} else {
+		w.judgeDeferral(x, r)
+	}
 	if r.Type == deferral.DeferredUpdate {
 		shows = showsSource
 	}

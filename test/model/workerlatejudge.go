@@ -75,7 +75,11 @@ func (w *workerJudge) expectAnswer(e *fsm.Entry) {
 	x.pos = e.Pos
 	// Expect nothing if messages may be lost or late in this history, if the interaction can't be deferred or needs no
 	// answer, or if it has reached the journal late.
-	if !s.knobs.Calm || x.asks == askForm || x.asks == askNothing || s.now-x.at > 100*time.Millisecond {
+	mayGoUnanswered := x.asks == askForm || x.asks == askNothing
+	if x.cameDuringStop {
+		mayGoUnanswered = false
+	}
+	if !s.knobs.Calm || mayGoUnanswered || s.now-x.at > 100*time.Millisecond {
 		return
 	}
 	s.after(deferral.After/2, func() {
@@ -84,7 +88,9 @@ func (w *workerJudge) expectAnswer(e *fsm.Entry) {
 		s.after(x.at+answerWindow-s.now, func() {
 			// The cluster had a leader before the deferral was due, and no node was killed since. The worker has wanted
 			// deferrals all the time, and the event wasn't given up.
-			expected := works && s.stats.Kills == kills && w.undeferredAt < x.at && !w.givenUp[x.pos]
+			needsDeferral := w.undeferredAt < x.at && !w.givenUp[x.pos]
+			needsAnswer := needsDeferral || x.cameDuringStop
+			expected := works && s.stats.Kills == kills && needsAnswer
 			if expected && x.original == showsNothing {
 				s.fail("W14", "event %d has had no first answer in time", x.pos)
 			}

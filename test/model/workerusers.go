@@ -36,6 +36,7 @@ const (
 	showsStub
 	showsAnswer
 	showsDeleted
+	showsNotice // that the bot is stopped
 )
 
 // interaction is one as Discord has it.
@@ -49,8 +50,9 @@ type interaction struct {
 	followed bool // a follow-up has the answer
 
 	// For the judge.
-	pos     uint64
-	writers []*program // of its menu
+	pos            uint64
+	writers        []*program // of its menu
+	cameDuringStop bool
 }
 
 func (x *interaction) token() string { return x.id.String() }

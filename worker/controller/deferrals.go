@@ -24,7 +24,8 @@ func (h *Host) sendDeferral(a protocol.Defer) {
 		if err != nil {
 			return fsm.Result{}, err
 		}
-		ctx = rest.WithObserver(ctx, deferralObserver{h, a.Interaction})
+		late.Notice = a.Notice
+		ctx = rest.WithObserver(ctx, deferralObserver{h, a.Interaction, late.Record.IsNotice()})
 		return fsm.Result{}, late.Defer(ctx, a.First)
 	})
 }
@@ -109,6 +110,8 @@ func (h *Host) measureDistance(bot string) {
 type deferralObserver struct {
 	host        *Host
 	interaction *protocol.Interaction
+	// isNotice means that the request is the notice of a stopped bot.
+	isNotice bool
 }
 
 // Observe implements rest.Observer.
@@ -120,9 +123,16 @@ func (o deferralObserver) Observe(r story.Request, waits story.Wait) {
 	}
 	var generation uint64
 	h.o.Backend.View(func(s *fsm.State) { generation = s.Generation })
-	if e := h.recentEvent(o.interaction.Bot, o.interaction.Pos); e != nil {
-		h.o.Stories.Record(&story.Record{Event: shard.StoryEvent(e, generation), Runs: []story.Run{{
-			Began: r.Began, Took: r.Took, End: story.Deferred, Requests: []story.Request{r},
-		}}})
+	e := h.recentEvent(o.interaction.Bot, o.interaction.Pos)
+	if e == nil {
+		return
 	}
+	record := &story.Record{Event: shard.StoryEvent(e, generation)}
+	if o.isNotice {
+		skip := story.Skip{Handler: fsm.ConsumerHandler + fsm.WorkerConsumer, Reason: story.BotStopped}
+		record.Arrival = &story.Arrival{Skipped: []story.Skip{skip}}
+	} else {
+		record.Runs = []story.Run{{Began: r.Began, Took: r.Took, End: story.Deferred, Requests: []story.Request{r}}}
+	}
+	h.o.Stories.Record(record)
 }

@@ -49,6 +49,8 @@ type (
 		*Call
 		Interaction *Interaction
 		First       bool
+		// Notice is the text to send in place of a deferral, if the record says that the bot was stopped.
+		Notice string
 	}
 	// Withdraw deletes the message that a deferral has left at Discord, and saves that in the interaction's record.
 	Withdraw struct {

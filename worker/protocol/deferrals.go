@@ -53,6 +53,8 @@ type watch struct {
 	changedAt Time
 	// lastOpenAt is when the interaction's event was last seen unfinished.
 	lastOpenAt Time
+	// hasSentNotice means that this host has tried to send the notice of a stopped bot.
+	hasSentNotice bool
 }
 
 func (list *botInteractions) startWatching(in *Interaction) {
@@ -132,6 +134,8 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 	// Without a deferral, a worker's answer needs no record: the other nodes learn of it from the worker's progress.
 	othersNeedRecord := hasDeferral || d.list.defersForClients
 	switch {
+	case r.IsNotice():
+		return d.sendNotice(in, r, age)
 	case r.Withdrawn: // the deferral's message is to be deleted, and isn't yet
 		if changedByThisHost || h.due(in.watch.changedAt+withdrawAgainAfter) {
 			h.emit(Withdraw{d.beginRequest(in), in})
@@ -160,6 +164,22 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 		d.proposeRecord(in, r)
 	default:
 		in.watch.nextAt = nextPeriod(d.now(), sweepEvery)
+	}
+	return true
+}
+
+// sendNotice answers a command that came while the bot was stopped, and reports whether more may follow. The state has
+// made the record, so no node has won it. The owner of the command's shard sends first, since it is the likeliest to be
+// alive and to reach Discord. The other nodes repeat the request as they repeat a deferral.
+func (d deferrer) sendNotice(in *Interaction, r deferral.Record, age time.Duration) bool {
+	if r.Outcome != deferral.Unsent {
+		return false
+	}
+	shard, _ := d.bot.Shard(in.shard)
+	first := shard.Owner == d.host.Self && !in.watch.hasSentNotice
+	if first || d.host.due(in.watch.changedAt+resendWait(age)) {
+		in.watch.hasSentNotice = true
+		d.host.emit(Defer{Call: d.beginRequest(in), Interaction: in, First: first, Notice: d.worker.Stop.Notice})
 	}
 	return true
 }

@@ -31,7 +31,9 @@ func (v *view) hasActiveCopy() bool {
 func (v *view) owns(pos uint64) bool { return v.consumer.Owner(pos) == v.me.ID }
 
 // needsNoRun reports whether no listener should be called for an event.
-func (v *view) needsNoRun(e *fsm.Entry) bool { return v.consumer.Finished(e.Pos) || v.deletesStub(e) }
+func (v *view) needsNoRun(e *fsm.Entry) bool {
+	return v.consumer.Finished(e.Pos) || v.deletesStub(e) || v.bot.IsRefused(e)
+}
 
 // deletesStub reports whether an event is the deletion of a stub: the message that a deferral left behind when the
 // answer became a follow-up. If its listeners saw that event, discord.js would end the collectors of the answer.

@@ -31,6 +31,8 @@ const sentences = {
   replicated: (x) => [x.code === 'loss_accepted'
     ? 'an operator accepted the loss of the writes that weren\'t replicated'
     : 'the worker\'s files are replicated again'],
+  bot_stopped: () => ['the bot was stopped'],
+  bot_resumed: () => ['the bot was resumed'],
   died: (x) => [name(x.node), ' died'],
   stopped: (x) => [name(x.node), ' shut down cleanly'],
   leader: (x) => [name(x.node), ' became leader'],

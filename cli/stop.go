@@ -1,0 +1,169 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/plural"
+)
+
+const hintResume = "`botnode resume` starts it"
+
+var errStoppedMeanwhile = errors.New("somebody has stopped the bot meanwhile")
+
+func (a workerCommands) stop() *cobra.Command {
+	c := &cobra.Command{
+		Use: "stop", Short: "Stop the bot until it is resumed", Args: exactly(),
+		Long: "The bot finishes the events that it has, and gets SIGTERM. Its open menus and music end. " +
+			"It stays stopped through restarts of nodes, failovers and deploys, until `botnode resume`. " +
+			"The nodes keep running, and stay connected to Discord.\n\n" +
+			"Meanwhile a slash command, a click or a form gets a private notice, and is never run. " +
+			"Other events wait for the bot, up to the settings catch_up_time and catch_up_bytes. " +
+			"To change the notice or the choice about events, run the command again.\n\n" +
+			"Returns when the bot's process has ended, and its replicated files are committed. " +
+			"Exits with 3 on timeout. The stop continues if the command is interrupted.",
+		Example: "  botnode stop\n  botnode stop --drop-events --notice 'Down for maintenance until 08:00 UTC.'",
+	}
+	var o api.StopOptions
+	c.Flags().StringVar(&o.Notice, "notice", api.DefaultNotice, "the `TEXT` with which commands are answered")
+	c.Flags().BoolVar(&o.DropEvents, "drop-events", false, "don't give the bot the events that come while it is stopped")
+	c.Flags().Duration("timeout", 10*time.Minute, "how long to wait in all")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
+		if strings.TrimSpace(o.Notice) == "" || len(o.Notice) > fsm.MaxNotice || !utf8.ValidString(o.Notice) {
+			return usagef("--notice: must be text in UTF-8, of 1 to %d bytes", fsm.MaxNotice)
+		}
+		ctx, cancel := context.WithTimeout(ctx, timeoutAfterWait(c.Flags()))
+		defer cancel()
+		asked, err := client.Worker().Stop(ctx, o)
+		if err != nil {
+			return err
+		}
+		w, err := a.awaitStop(ctx, client, asked.Version)
+		if err != nil && ctx.Err() != nil {
+			err := fmt.Errorf("the bot's process hasn't ended yet; the stop continues: %w", ctx.Err())
+			return errs.WithHint(err, "`botnode status` shows the progress")
+		}
+		if err != nil {
+			return err
+		}
+		for _, line := range stopLines(a.style, &w) {
+			a.printf("%s\n", line)
+		}
+		if f := w.Files; f != nil && f.Unreplicated != "" {
+			a.warnf("the bot's files are NOT REPLICATED, only on %s: %s\n", visible(f.Node), visible(f.Unreplicated))
+		}
+		return nil
+	})
+}
+
+// awaitStop returns the worker once its last process has ended. version is the worker's version at the stop.
+func (a workerCommands) awaitStop(ctx context.Context, c *api.Client, version uint64) (w api.Worker, err error) {
+	f := follower{printer: a.printer, reached: true}
+	slow := newProgress(a.out)
+	for {
+		if w, err = askForWorker(ctx, &f, c); err != nil {
+			return w, err
+		}
+		if w.Stop != nil && !w.Stop.Ending {
+			return w, nil
+		}
+		if w.Stop == nil && w.Version > version { // with the same version, the status only lags
+			return w, errors.New("somebody has resumed the bot meanwhile")
+		}
+		slow.printf("waiting for the bot to finish its events, and to end\n")
+		if err := pause.For(ctx, restartEvery); err != nil {
+			return w, err
+		}
+	}
+}
+
+func (a workerCommands) resume() *cobra.Command {
+	c := &cobra.Command{
+		Use: "resume", Short: "Start the bot again after a stop", Args: exactly(),
+		Long: "Start the bot that `botnode stop` has stopped. It first gets the events that have waited for it. " +
+			"A release that was deployed meanwhile begins its trial now.\n\n" +
+			"Returns when the new process is active. Exits with 1 if the new process exits first, " +
+			"or with 3 on timeout. The start continues if the command is interrupted.",
+	}
+	c.Flags().Duration("timeout", 10*time.Minute, "how long to wait in all")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
+		ctx, cancel := context.WithTimeout(ctx, timeoutAfterWait(c.Flags()))
+		defer cancel()
+		begun := time.Now()
+		before, _ := client.Worker().Status(ctx) // the resume reports the error
+		asked, err := client.Worker().Resume(ctx)
+		if err != nil {
+			return err
+		}
+		if asked.Version == 0 {
+			a.printf("the bot isn't stopped\n")
+			return nil
+		}
+		if before.Stop != nil {
+			a.printf("%s\n", visible(resumeText(&before)))
+		}
+		return a.followStart(ctx, client, asked.Version, begun)
+	})
+}
+
+// resumeText says what a stopped worker gets when it resumes.
+func resumeText(w *api.Worker) string {
+	text := "resumed after " + stoppedFor(w.Stop) + "; "
+	if w.Stop.DropsEvents {
+		return text + "the events of that time are dropped"
+	}
+	text += "the bot first gets what has waited: " + plural.Of(int(waitingEvents(w)), "event")
+	if w.Stop.Lost > 0 {
+		text += fmt.Sprintf("; %d older ones didn't fit into the queue, and are lost", w.Stop.Lost)
+	}
+	return text
+}
+
+// waitingEvents estimates how many of a stopped worker's unfinished events it will run. The commands that have got
+// the notice count as unfinished until the worker passes over them.
+func waitingEvents(w *api.Worker) uint64 { return w.Unfinished - min(w.Stop.Notices, w.Unfinished) }
+
+func stoppedFor(stop *api.WorkerStop) string {
+	return durationText(max(0, time.Since(time.UnixMilli(stop.SinceMS))).Round(time.Second))
+}
+
+// stopLines say that a worker is stopped, and what becomes of its commands and events. There are none if it isn't.
+func stopLines(s style, w *api.Worker) []painted {
+	stop := w.Stop
+	if stop == nil {
+		return nil
+	}
+	state := "the bot is stopped"
+	if stop.Ending {
+		state = "the bot is stopping"
+	}
+	state += " (since " + time.UnixMilli(stop.SinceMS).Format("2006-01-02 15:04 MST")
+	if stop.By != "" {
+		state += ", by " + stop.By
+	}
+	lines := []painted{
+		visible(state + "); " + hintResume),
+		visible(fmt.Sprintf("commands aren't run, and get the notice %q (%d so far)", stop.Notice, stop.Notices)),
+	}
+	if stop.DropsEvents {
+		return append(lines, "other events are dropped")
+	}
+	lines = append(lines, visible(fmt.Sprintf("other events wait (%d so far, %s); the newest are kept, up to %s or %s",
+		waitingEvents(w), bytesText(uint64(stop.QueueBytes)),
+		durationText(time.Duration(stop.LimitMS)*time.Millisecond), bytesText(uint64(stop.LimitBytes)))))
+	if stop.Lost > 0 {
+		lines = append(lines, s.yellow(fmt.Sprintf(
+			"%d older events are lost; to keep more, raise the settings catch_up_time and catch_up_bytes", stop.Lost)))
+	}
+	return lines
+}

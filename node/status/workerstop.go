@@ -1,0 +1,31 @@
+package status
+
+import (
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/node/forget"
+)
+
+// describeStop adds the stop of a worker that is stopped, or the end of its last stop.
+func describeStop(w *api.Worker, b *fsm.Bot, c *fsm.Consumer, now time.Time) {
+	stop := &c.Stop
+	if stop.ResumedAt != 0 {
+		w.SinceResumeMS = max(1, now.UnixMilli()-stop.ResumedAt)
+	}
+	if !stop.InForce {
+		return
+	}
+	limitBytes, limitMS := b.Config.CatchUpBounds()
+	if kept, bounded := forget.KeptAtLeast(b); bounded {
+		limitMS = min(limitMS, kept.Milliseconds())
+	}
+	w.Stop = &api.WorkerStop{
+		SinceMS: stop.At, By: stop.By, Notice: stop.Notice, Notices: stop.Notices,
+		Ending:      slices.ContainsFunc(c.Copies, func(cp fsm.Copy) bool { return cp.State != fsm.CopyOffered }),
+		DropsEvents: stop.DropsEvents, Lost: stop.Lost,
+		QueueBytes: b.QueuedBytes(c), LimitBytes: limitBytes, LimitMS: limitMS,
+	}
+}

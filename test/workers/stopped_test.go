@@ -1,0 +1,91 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+const notice = "Back at eight."
+
+// refusedCommand uses commands until one gets the notice. On a busy machine, an earlier one may expire instead.
+func (c *cluster) refusedCommand() sim.ID {
+	c.T.Helper()
+	from := len(c.Sim.Ledger().PostedFrom(0))
+	l := c.commands(2, "work")
+	defer l.stop()
+	l.served(0)
+	return c.Sim.Ledger().PostedFrom(from)[0].Interaction
+}
+
+func TestStopAndResume(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: package proxy tests the notice, and package cli the commands")
+	}
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Parallel()
+		c := newCluster(newSite(t, 1), setup{command: command})
+		c.serving()
+		w := c.active()
+		t.Log(c.OK("joe", "stop", "--notice", notice))
+		c.Must(ended(w.pid))
+		_, err := c.say(sim.Say{Content: "!echo waited"})
+		c.Must(err)
+		refused := c.refusedCommand()
+		wait.For(t, "why knows of the notice", func() error { return c.says("got the notice", "why", refused.String()) })
+
+		c.end(syscall.SIGKILL, w.node)
+		c.refusedCommand()
+		c.launch(w.node)
+		c.restart(syscall.SIGTERM, nodes...)
+		c.refusedCommand()
+		wait.For(t, "the status has no alarm", func() error {
+			res := c.CLI("joe", "status", "--check")
+			return wait.That(res.Code == 0 && strings.Contains(res.Stdout, "bot is stopped"), "%s", res.Stdout)
+		})
+		t.Log(c.OK("joe", "status"))
+
+		isNotice := func(p sim.Posted) bool { return p.Content == notice }
+		ofTheBot := func() []sim.Posted {
+			return slices.DeleteFunc(slices.Clone(c.Sim.Ledger().PostedFrom(0)), isNotice)
+		}
+		before := len(ofTheBot())
+		t.Log(c.OK("joe", "resume"))
+		wait.For(t, "the bot has caught up", func() error {
+			now, err := c.worker()
+			return wait.That(err == nil && now.Unfinished == 0, "%+v, %v", now, err)
+		})
+		if later := ofTheBot()[before:]; len(later) != 1 || !strings.Contains(later[0].Content, "waited") {
+			t.Errorf("after the resume, the bot has sent %+v", later)
+		}
+	})
+}
+
+func TestStopCommitsWhatTheBotSavesAtItsEnd(t *testing.T) {
+	t.Parallel()
+	p := newProject(t, "--files", "notes.json")
+	p.write("bot.js", p.contents(p.path("deployed.js"))+
+		"process.on('SIGTERM', () => { append('notes.json', 'saved'); process.exit(0); });\n")
+	p.deploy("one")
+	p.serving()
+	p.run(0, "stop")
+	out := filepath.Join(t.TempDir(), "notes.json")
+	p.OK(p.living(), "files", "get", "notes.json", "--out", out)
+	if got := p.contents(out); got != "saved" {
+		t.Errorf("the cluster has %q", got)
+	}
+
+	if said := p.deploy("two"); !strings.Contains(said, "the bot is stopped") {
+		t.Errorf("the deploy says:\n%s", said)
+	}
+	p.run(0, "resume")
+	p.serves("two")
+	p.answers("!read notes.json", "saved")
+}
