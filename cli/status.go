@@ -159,11 +159,17 @@ func problemsText(s style, st *api.Status) string {
 			fmt.Fprintf(&b, "  %s %s\n      %s\n", s.yellow("!"), visible(p.Message), s.dim(p.Hint))
 		}
 	}
-	if len(st.Notes) > 0 {
-		fmt.Fprintf(&b, "\n%s\n", s.bold("notes"))
-		for _, n := range st.Notes {
-			fmt.Fprintf(&b, "  - %s\n      %s\n", visible(n.Message), s.dim(n.Hint))
-		}
+	return paragraphs(b.String(), notesText(s, st))
+}
+
+func notesText(s style, st *api.Status) string {
+	if len(st.Notes) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\n", s.bold("notes"))
+	for _, n := range st.Notes {
+		fmt.Fprintf(&b, "  - %s\n      %s\n", visible(n.Message), s.dim(n.Hint))
 	}
 	return b.String()
 }
