@@ -17,7 +17,7 @@ func (q *request) seesText() bool { return q.needs(fsm.AdminOperate) == nil }
 
 // seesOutput reports whether the sender may read the last lines that a worker has printed. Beyond seesText, the deploy
 // right is enough: whoever deploys needs those lines, and could deploy code that reads the events anyway.
-func (q *request) seesOutput() bool { return q.seesText() || q.needs(fsm.AdminDeploy) == nil }
+func (q *request) seesOutput() bool { return q.needs(fsm.AdminOperateOrDeploy) == nil }
 
 // errorText returns a handler's error as the caller may see it.
 func (q *request) errorText(err string) string {
@@ -35,6 +35,10 @@ func statusWithoutOutput(st api.Status) api.Status {
 	st.Bots = slices.Clone(st.Bots)
 	for i := range st.Problems {
 		hideOutput(&st.Problems[i].Message)
+	}
+	st.Notes = slices.Clone(st.Notes)
+	for i := range st.Notes {
+		hideOutput(&st.Notes[i].Message)
 	}
 	for i, b := range st.Bots {
 		if b.Worker == nil {
