@@ -12,12 +12,9 @@ import traceback
 from collections import Counter
 from contextvars import ContextVar
 from itertools import takewhile
-from typing import TYPE_CHECKING, Any, Callable
+from typing import Any, Callable
 
 from .link import Link
-
-if TYPE_CHECKING:
-    from .printed import Output
 
 # The modes of an event. The node chooses one of the first four.
 RUN = "run"  # this process calls the listeners, and reports the event
@@ -58,7 +55,7 @@ class Event:
         self.requests = 0  # the requests under way that began before the event was overdue
         self.pending = 0  # the listeners, tasks and requests that haven't ended, also after the event is finished
         self.on_rest: Callable[[Event], None] | None = None  # is called whenever pending becomes 0
-        self.output: Output | None = None  # is set once the event has printed something
+        self.output: Any = None  # the Output of printed.py, once the event has printed something
 
     def enter(self) -> None:
         """Keeps the event open until the matching exit."""

@@ -61,7 +61,7 @@ class Copier:
         """Sends only whole lines, since the node couldn't hide a secret that is cut in two."""
         if event.output is None:
             event.output = Output()
-        output = event.output
+        output: Output = event.output
         if output.dropped:
             return
         if not self._admit(output, written):
