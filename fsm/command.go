@@ -103,6 +103,11 @@ const (
 	KindRollback      Kind = 118
 	KindEndTrial      Kind = 119
 
+	// The commands that an operator runs where a worker's files are.
+	KindStartExec      Kind = 51
+	KindBeginMigration Kind = 52
+	KindEndExec        Kind = 53
+
 	// The list of a worker's replicated paths.
 	KindChangePaths      Kind = 124
 	KindReportFileLimits Kind = 125
@@ -233,6 +238,10 @@ var table = map[Kind]func() Command{
 	KindResetFiles:    func() Command { return new(ResetFiles) },
 	KindRollback:      func() Command { return new(Rollback) },
 	KindEndTrial:      func() Command { return new(EndTrial) },
+
+	KindStartExec:      func() Command { return new(StartExec) },
+	KindBeginMigration: func() Command { return new(BeginMigration) },
+	KindEndExec:        func() Command { return new(EndExec) },
 
 	KindErase:        func() Command { return new(Erase) },
 	KindErased:       func() Command { return new(Erased) },

@@ -36,7 +36,8 @@ func (c *Consumer) reconcile(s *State, b *Bot) {
 	x.stopNeedless()
 	pathsWait := x.settlePaths()
 	putWaits := x.settlePut()
-	if active := c.inState(CopyActive); pathsWait || putWaits || c.Stop.InForce {
+	execWaits := x.settleExecs()
+	if active := c.inState(CopyActive); pathsWait || putWaits || execWaits || c.Stop.InForce {
 		x.endAll(active)
 	} else if active == nil || x.mustLeave(active) || x.outdated(active) {
 		x.replace(active)
@@ -75,7 +76,7 @@ func (x reconciler) isOld(cp *Copy) bool {
 func (x reconciler) mayStart(cp *Copy) bool {
 	obstacle, _ := x.b.ObstacleOf(cp)
 	nodeIsPrepared := !x.isWorker() || obstacle == NoObstacle
-	return !x.mustLeave(cp) && nodeIsPrepared
+	return !x.mustLeave(cp) && nodeIsPrepared && !x.execHasFilesElsewhere(cp)
 }
 
 // endAll ends all copies that have been started. active may be nil.
@@ -336,9 +337,11 @@ func (x reconciler) mayStandBy(cp, active *Copy) bool {
 	return cp.Supervisor != active.Supervisor && !cp.Exclusive && !x.writesElsewhere(active, cp)
 }
 
-// dropCopies removes the copies at node processes that are gone. The caller has to reconcile the consumers afterwards.
+// dropCopies removes the copies and the execs at node processes that are gone. The caller has to reconcile the
+// consumers afterwards.
 func (b *Bot) dropCopies(gone func(NodeRef) bool, why string) {
 	maps.DeleteFunc(b.workerNodes, func(_ string, n WorkerNode) bool { return gone(n.Node) })
+	b.dropExecs(gone, why)
 	for _, c := range b.consumers.byName {
 		for i := range c.Copies {
 			if cp := &c.Copies[i]; gone(cp.Node) && cp.isRunning() {

@@ -27,6 +27,7 @@ const (
 	extensionFindings    uint64 = 19
 	extensionPaths       uint64 = 20
 	extensionStops       uint64 = 21
+	extensionExecs       uint64 = 22
 	extensionEnv         uint64 = 23
 )
 
@@ -54,6 +55,7 @@ func (s *State) extensions() []extension {
 		{extensionFindings, s.anyFindings(), s.encodeFindings, s.decodeFindings},
 		{extensionPaths, s.anyClusterPaths(), s.encodeClusterPaths, s.decodeClusterPaths},
 		{extensionStops, s.anyStop(), s.encodeStops, s.decodeStops},
+		{extensionExecs, s.anyExecs(), s.encodeExecs, s.decodeExecs},
 		{extensionEnv, s.anyEnv(), s.encodeEnv, s.decodeEnv},
 	}
 }

@@ -95,7 +95,7 @@ func (x reconciler) settlePut() (waits bool) {
 	if !x.isWorker() || f.Put.Len() == 0 {
 		return false
 	}
-	if x.find(hasBeenStarted) != nil {
+	if x.filesAreInUse() {
 		return true
 	}
 	if f.Unreplicated != "" || f.withPut(f.Put).Check() != nil {
@@ -143,8 +143,8 @@ var (
 // ClaimFiles makes a node's folder the one whose writes are committed. With Unreplicated, the command records that the
 // folder's writes are no longer committed.
 //
-// Guard: Rev equals Files.Rev, and a copy has been started at the node. A new claim also requires that the newest files
-// are replicated.
+// Guard: Rev equals Files.Rev, and a copy or an exec has been started at the node. A new claim also requires that the
+// newest files are replicated.
 type ClaimFiles struct {
 	Bot          string
 	Node         NodeRef
@@ -178,6 +178,8 @@ func (c *ClaimFiles) apply(s *State) Result {
 		runs := slices.ContainsFunc(worker.Copies, func(cp Copy) bool {
 			return cp.Node == c.Node && cp.State > CopyOffered
 		})
+		_, hasExec := b.findExec(func(e Exec) bool { return e.Node == c.Node })
+		runs = runs || hasExec
 		switch {
 		case c.Rev != f.Rev:
 			return errFilesChanged
@@ -240,6 +242,8 @@ func (c *ResetFiles) apply(s *State) Result {
 		switch {
 		case c.Rev != f.Rev:
 			return errFilesChanged
+		case len(b.execs) > 0:
+			return refused("a command of `botnode exec` or a migration is using the files on " + b.execs[0].Node.ID)
 		case c.Forget && len(f.InForce) > 0 && worker.find(hasBeenStarted) != nil:
 			b.wantOnly(b.flaggedPaths()) // the files of the other paths are dropped when the worker has ended
 			return Result{}
@@ -267,6 +271,7 @@ func (c *ResetFiles) apply(s *State) Result {
 // renewFiles prepares the files for a new generation: the next node that runs the worker writes the restored files to
 // its folder.
 func (b *Bot) renewFiles(s *State) {
+	b.abandonExecs()
 	clear(b.workerNodes)
 	if s.hasRules(RulesClusterPaths) {
 		b.wantAllFiles()

@@ -190,7 +190,7 @@ func (x reconciler) settlePaths() (waits bool) {
 	if _, why := x.b.PathsBlocked(); why != "" {
 		return false
 	}
-	if x.find(hasBeenStarted) != nil {
+	if x.filesAreInUse() {
 		return true
 	}
 	removed := fileset.Uncovered(f.Wanted, f.InForce)

@@ -197,14 +197,14 @@ func (s *State) decodeFiles(r *reader) {
 }
 
 func (b *Bot) captureFiles() (sets []fileset.Set) {
-	for _, set := range b.fileSets() {
+	for _, set := range b.savedFileSets() {
 		sets = append(sets, *set)
 	}
 	return sets
 }
 
 // writeFiles writes a snapshot section for each set that isn't empty. The section has the bot's name, the set's index
-// in fileSets, and the set's patches.
+// in savedFileSets, and the set's patches.
 func (b *botCapture) writeFiles(w *sectionWriter) {
 	var base fileset.Set
 	for i, set := range b.files {
@@ -228,12 +228,12 @@ func (l *loader) files() {
 	head := reader{b: l.chunk()}
 	b := l.s.bots[head.string()]
 	i := head.uint()
-	if head.end() != nil || b == nil || i >= uint64(len(b.fileSets())) || i > MaxCopies+MaxReleases {
+	if head.end() != nil || b == nil || i >= uint64(len(b.savedFileSets())) || i > MaxCopies+MaxReleases {
 		l.fail("a worker's saved files refer to an unknown bot or release")
 		return
 	}
 	var base fileset.Set
-	sets := b.fileSets()
+	sets := b.savedFileSets()
 	if i > 0 {
 		base = *sets[i-1]
 	}

@@ -70,6 +70,8 @@ type WriteFiles struct {
 	// Wait is how long the switch to a new release may wait for a quiet moment. It is NoWait under rules before
 	// RulesQuietWait.
 	Wait WaitLimit
+	// Migrate is the command of a new release's migration, or "". It is "" under rules before rulesExecs.
+	Migrate string
 
 	// The method Parts sets the following fields.
 	Seq   uint64
@@ -108,6 +110,7 @@ func (c *WriteFiles) encode(w *writer) {
 	w.bool(c.Last)
 	w.string(c.Sum)
 	w.bytes(c.Patch)
+	c.encodeMigrate(w)
 	c.Wait.encodeLast(w)
 }
 
@@ -124,6 +127,7 @@ func (c *WriteFiles) decode(r *reader) {
 	c.Last = r.bool()
 	c.Sum = r.string()
 	c.Patch = r.bytes()
+	c.decodeMigrate(r)
 	c.Wait.decodeLast(r)
 	if c.To >= targets || c.ID == 0 {
 		r.fail("a patch of files has an unknown target, or no id")
@@ -185,7 +189,8 @@ func (c *WriteFiles) finish(b *Bot, set fileset.Set) Result {
 	case set.Sum().String() != c.Sum:
 		return errFilesChanged
 	case c.To == ToRelease:
-		return b.addRelease(Release{ID: c.ID, ReleaseInfo: c.Release, Set: set}, c.Wait)
+		release := Release{ID: c.ID, ReleaseInfo: c.Release, Set: set, Migration: Migration{Command: c.Migrate}}
+		return b.addRelease(release, c.Wait)
 	case c.To == ToPut:
 		return f.addPut(set)
 	case set.CheckSize() != nil:

@@ -496,7 +496,12 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 	base, rev := b.Base(to)
 	head := WriteFiles{Bot: b.Name, To: to, Rev: g.near(rev), ID: g.requests, Claim: b.Files.Claim, Paths: dataPaths}
 	head.Wait = WaitLimit(g.n("wait", -1, 1))
+	head.Migrate = "migrate"[:g.n("migrate", 0, 1)]
 	next, _ := b.Releases.Get(b.Releases.Next)
+	exec := ExecRef{b.Name, g.requests, cp.Node}
+	if execs := b.Execs(); len(execs) > 0 {
+		exec = ExecRef{b.Name, execs[0].ID, execs[0].Node}
+	}
 	return rapid.SampledFrom([]Command{
 		&SetUpWorker{b.Name, WorkerSetup{Node: cp.Node, Supervisor: cp.Supervisor, Paths: dataPaths, AcceptsDeploys: true}},
 		slices.Collect(head.Parts(base, filesOf("data/a", fmt.Sprint(g.requests))))[0],
@@ -510,6 +515,9 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 		&ReportFileLimits{b.Name, cp.Node, FileLimits{Private: []string{"more"}}},
 		&ChangeEnv{b.Name, g.near(b.Env.Rev), []EnvVariable{{"A", "v", "ci", int64(g.requests)}}, nil, true, head.Wait},
 		&ChangeEnv{Bot: b.Name, Rev: b.Env.Rev, Unset: []string{"A"}},
+		&StartExec{exec, g.n("alone", 0, 1) == 1},
+		&BeginMigration{exec},
+		&EndExec{exec, "failure"[:g.n("failure", 0, 1)]},
 		&ReportFolder{b.Name, cp.Node, Folder{"code", dataPaths}},
 		&EndTrial{ConsumerRef{b.Name, WorkerConsumer}, cp.ID},
 	}).Draw(g.t, "files")

@@ -129,6 +129,9 @@ func samples() map[Kind]Command {
 		KindChangePaths:      &ChangePaths{Bot: "b", Old: dataPaths, New: []string{"a", "b"}},
 		KindReportFileLimits: &ReportFileLimits{Bot: "b", Node: joe, FileLimits: FileLimits{"u", dataPaths}},
 		KindChangeEnv:        &ChangeEnv{"b", 1, []EnvVariable{{"A", "v", "ci", 2}}, []string{"B"}, true, 3},
+		KindStartExec:        &StartExec{ExecRef{"b", 7, joe}, true},
+		KindBeginMigration:   &BeginMigration{ExecRef{"b", 7, joe}},
+		KindEndExec:          &EndExec{ExecRef{"b", 7, joe}, "why"},
 		KindRollback:         &Rollback{Bot: "b", Rev: 1, Release: 2},
 		KindEndTrial:         &EndTrial{ConsumerRef: theWorker, ID: 7},
 		KindWriteFiles: slices.Collect((&WriteFiles{

@@ -22,24 +22,25 @@ type ReleaseState uint8
 
 // The states of a release. ReleaseCancelled and all later states mean that the release's deploy has failed.
 const (
-	ReleaseInstalling    ReleaseState = iota // the nodes are installing the release
-	ReleaseStarting                          // the release is current, but no copy of it has been active yet
-	ReleaseTrial                             // the release serves, and is rolled back if it keeps crashing
-	ReleaseLive                              // the release serves
-	ReleaseReplaced                          // the release has served, and another has followed
-	ReleaseCancelled                         // another deploy came before the release served
-	ReleaseRefused                           // see InstallRefused
-	ReleaseInstallFailed                     // the install has failed on one of the nodes
-	ReleaseStartFailed                       // the release's first copy didn't get ready
-	ReleaseCrashed                           // the release has crashed too often on trial
+	ReleaseInstalling      ReleaseState = iota // the nodes are installing the release
+	ReleaseStarting                            // the release is current, but no copy of it has been active yet
+	ReleaseTrial                               // the release serves, and is rolled back if it keeps crashing
+	ReleaseLive                                // the release serves
+	ReleaseReplaced                            // the release has served, and another has followed
+	ReleaseCancelled                           // another deploy came before the release served
+	ReleaseRefused                             // see InstallRefused
+	ReleaseInstallFailed                       // the install has failed on one of the nodes
+	ReleaseStartFailed                         // the release's first copy didn't get ready
+	ReleaseCrashed                             // the release has crashed too often on trial
+	ReleaseMigrationFailed                     // the release's migration has failed, or was interrupted
 )
 
 // String returns the state's name.
 func (s ReleaseState) String() string {
 	return [...]string{
 		"installing", "starting", "trial", "live", "replaced", "cancelled", "refused", "install_failed",
-		"start_failed", "crashed",
-	}[min(s, ReleaseCrashed)]
+		"start_failed", "crashed", "migration_failed",
+	}[min(s, ReleaseMigrationFailed)]
 }
 
 // ReleaseInfo is what a deploy says of its release.
@@ -59,10 +60,11 @@ type Release struct {
 	// Number counts from 1, and may repeat after a restore. ID is random.
 	Number, ID uint64
 	ReleaseInfo
-	Set     fileset.Set
-	State   ReleaseState
-	Why     string // where and how the release has failed
-	Crashes uint64 // crashes during the release's trial
+	Migration Migration
+	Set       fileset.Set
+	State     ReleaseState
+	Why       string // where and how the release has failed
+	Crashes   uint64 // crashes during the release's trial
 	// unproven means that the release was replaced while it was on trial. If a rollback brings it back, the trial goes
 	// on, and the release with the number before is again the one to go back to.
 	unproven bool
@@ -162,6 +164,9 @@ func (rs *Releases) obstacle(n *WorkerNode) (ObstacleKind, string) {
 // addRelease checks a new release, gives it the next number, and begins to deploy it.
 func (b *Bot) addRelease(r Release, wait WaitLimit) Result {
 	rs := &b.Releases
+	if b.isMigrating() {
+		return refused("the migration of another deploy is running; wait for its end, or end it with `botnode rollback`")
+	}
 	if err := r.Set.Check(); err != nil {
 		return refused(err.Error())
 	}
@@ -245,6 +250,9 @@ func (c *Rollback) apply(s *State) Result {
 			return refused("no node has a program in its own folder")
 		case c.Release != 0 && rs.find(c.Release) == nil:
 			return refused("no such release; `botnode releases` lists those that are kept")
+		case c.Release != 0 && rs.find(c.Release).Migration.IsDue():
+			return refused("the migration of that release hasn't succeeded, and a rollback runs none; " +
+				"deploy the code again, with or without --migrate")
 		}
 		b.deploy(c.Release, NoWait)
 		return Result{}

@@ -23,7 +23,11 @@ func (b *Bot) deploy(number uint64, wait WaitLimit) {
 	rs.Rev++
 	rs.setState(rs.Next, ReleaseCancelled, why)
 	rs.Next = 0
-	if number != rs.Current && rs.inState(rs.Current, ReleaseStarting) != nil {
+	// A release whose migration has succeeded stays until a newer one is installed, since the older code may not fit
+	// the data any more.
+	starting := rs.inState(rs.Current, ReleaseStarting)
+	stays := starting != nil && starting.Migration.IsDone() && number > rs.Current
+	if number != rs.Current && starting != nil && !stays {
 		b.rollBack(ReleaseCancelled, why)
 	}
 	rs.RolledBack = 0
@@ -93,7 +97,7 @@ func (rs *Releases) failInstall(n *WorkerNode) {
 func (b *Bot) switchTo(number uint64) {
 	rs := &b.Releases
 	if r := rs.find(rs.Current); r != nil {
-		r.unproven = r.State == ReleaseTrial
+		r.unproven = r.State == ReleaseTrial || r.State == ReleaseStarting
 		r.before = rs.Previous
 	}
 	rs.setState(rs.Current, ReleaseReplaced, "")

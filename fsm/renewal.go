@@ -43,6 +43,7 @@ func (s *State) Renew(index uint64, r Renewal) (*Capture, Result) {
 func (s *State) renew(r Renewal) Result {
 	files := make(map[*Bot]Files)
 	for _, b := range s.bots {
+		b.abandonExecs() // first, so that a recovery too undoes an interrupted migration
 		files[b] = b.Files
 	}
 	if res := (&Renew{Generation: r.Generation, KeepSessions: r.KeepSessions}).apply(s); res.Code != OK {

@@ -54,6 +54,10 @@ var rulesOf = map[Kind]uint64{
 	KindChangePaths:      RulesClusterPaths,
 	KindReportFileLimits: RulesClusterPaths,
 
+	KindStartExec:      rulesExecs,
+	KindBeginMigration: rulesExecs,
+	KindEndExec:        rulesExecs,
+
 	KindReportErrors: rulesErrors,
 
 	KindChangeEnv: rulesEnv,
@@ -135,6 +139,7 @@ const (
 	rulesFindings  = 9 // what the add-ons of copies have seen
 	rulesEnv       = 9 // a worker's environment variables
 	rulesFallback  = 9 // a trial goes back to the code in the nodes' own folders only if every node has such code
+	rulesExecs     = 9 // `botnode exec`, and the migrations of deploys
 	rulesStop      = 9 // a worker can be stopped
 	rulesStepNames = 9 // the requests inside a step are named by it
 )

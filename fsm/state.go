@@ -8,6 +8,7 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/fileset"
 )
 
 // NodeRef names one process of a node: the node's id and an incarnation. The zero NodeRef means
@@ -214,6 +215,12 @@ type Bot struct {
 	Env         Env
 	uploads     [targets]upload
 	workerNodes map[string]WorkerNode // by id
+
+	execs []Exec // the oldest first
+	// migrationHasBegun means that the command of the migration in execs may have started. filesBeforeMigration is what
+	// Files.Set was then.
+	migrationHasBegun    bool
+	filesBeforeMigration fileset.Set
 
 	// Application is the raw application object of the newest READY; nil before the first. Its
 	// bytes are immutable.

@@ -22,6 +22,7 @@ func (m *Machine) StripEvents(held string) {
 // stripped returns a new bot with only the parts of b that StripEvents keeps. It lists what stays rather than what
 // goes, so that a field which is added to Bot later is dropped by default. b must not be used afterwards.
 func (b *Bot) stripped() *Bot {
+	b.abandonExecs()
 	next := b.tombstone()
 	next.Config = b.Config
 	next.kv = b.kv

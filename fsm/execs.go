@@ -1,0 +1,307 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// MaxExecs bounds the execs of a bot. The effects of commands depend on this value, so all nodes must have the same.
+const MaxExecs = 16
+
+// Exec is one run of an operator's command where the worker's code and files are: a `botnode exec`, or the migration of
+// a deploy. The state records it, so that the files stay at its node until it has ended. docs/design/execs.md explains
+// execs.
+type Exec struct {
+	ID      uint64 // random; for a migration, the ID of its release
+	Node    NodeRef
+	Release uint64
+	Mode    ExecMode
+}
+
+// ExecMode says what becomes of the worker while an exec runs.
+type ExecMode uint8
+
+// The modes of an exec.
+const (
+	ExecBeside    ExecMode = iota // the worker goes on
+	ExecAlone                     // the worker is stopped meanwhile
+	ExecMigration                 // as ExecAlone, and a failure undoes the deploy and the writes to the files
+)
+
+// Execs returns the bot's execs, the oldest first.
+func (b *Bot) Execs() []Exec { return slices.Clone(b.execs) }
+
+// Exec returns an exec by its id, if it is at the given node.
+func (b *Bot) Exec(id uint64, node NodeRef) (Exec, bool) {
+	return b.findExec(func(e Exec) bool { return e.ID == id && e.Node == node })
+}
+
+// LoneExec returns the exec for which the worker is stopped.
+func (b *Bot) LoneExec() (Exec, bool) {
+	return b.findExec(func(e Exec) bool { return e.Mode != ExecBeside })
+}
+
+func (b *Bot) findExec(match func(Exec) bool) (Exec, bool) {
+	if i := slices.IndexFunc(b.execs, match); i >= 0 {
+		return b.execs[i], true
+	}
+	return Exec{}, false
+}
+
+// ExecWaits reports whether an exec has to wait for the end of the worker's copies.
+func (b *Bot) ExecWaits(e Exec) bool {
+	worker, _ := b.Consumer(WorkerConsumer)
+	return e.Mode != ExecBeside && worker.find(hasBeenStarted) != nil
+}
+
+// WhyExecEnds says why an exec's node has to end it now, or returns "". An exec beside the worker gives way to all that
+// needs the files elsewhere, so that a forgotten shell holds up no deploy.
+func (s *State) WhyExecEnds(b *Bot, e Exec) string {
+	isOutdated := e.Release != b.Releases.Current
+	node, _ := s.Node(e.Node.ID)
+	switch {
+	case e.Mode == ExecMigration && isOutdated:
+		return "its deploy was cancelled"
+	case e.Mode != ExecBeside:
+		return ""
+	case isOutdated:
+		return "another release has become the current one"
+	case b.filesChangeWaits():
+		return "the replicated files or their paths are being changed"
+	case node.Draining:
+		return "its node is being drained"
+	}
+	return ""
+}
+
+// filesChangeWaits reports whether a put or a change of the paths waits until nothing uses the files.
+func (b *Bot) filesChangeWaits() bool {
+	_, blocked := b.PathsBlocked()
+	pathsWait := b.Files.PathsWait() && blocked == ""
+	return pathsWait || b.Files.Put.Len() > 0
+}
+
+// ExecNode returns the node at which a new exec has to run, because the worker's files are there. Its result says why
+// no exec can start now.
+func (b *Bot) ExecNode(mode ExecMode) (NodeRef, Result) {
+	if why := b.whyNoExec(mode); why != "" {
+		return NodeRef{}, refused(why)
+	}
+	worker, _ := b.Consumer(WorkerConsumer)
+	n := b.idleExecNode(worker.Supervisor)
+	if len(b.execs) > 0 {
+		n, _ = b.WorkerNode(b.execs[0].Node)
+	}
+	if cp := cmp.Or(worker.inState(CopyActive), worker.find(hasBeenStarted)); cp != nil {
+		n = b.nodeOf(cp)
+		if n.Node.None() {
+			return NodeRef{}, refused("the bot runs under `botnode run` on " + cp.Where + "; run the command there")
+		}
+		if mode == ExecBeside && cp.Release != b.Releases.Current {
+			return NodeRef{}, refused("the bot is changing to another release; try again when that serves")
+		}
+	}
+	if n.Node.None() {
+		return NodeRef{}, refused("no node that is up has the bot's code and files; `botnode status` says why")
+	}
+	if !n.AcceptsDeploys {
+		return NodeRef{}, refused("node " + n.Node.ID + " has the bot's files, and lacks --accept-deploys")
+	}
+	if _, why := b.Releases.obstacle(&n); why != "" {
+		return NodeRef{}, refused("node " + n.Node.ID + " has the bot's files, but " + why)
+	}
+	return n.Node, Result{}
+}
+
+// whyNoExec says why a new exec has to wait for something else, or returns "".
+func (b *Bot) whyNoExec(mode ExecMode) string {
+	_, hasLone := b.LoneExec()
+	switch {
+	case b.Releases.awaitsMigration():
+		return "a deploy's migration is due; try again when the deploy is over"
+	case hasLone:
+		return "the bot is stopped for another `botnode exec`; try again when that has ended"
+	case mode == ExecAlone && len(b.execs) > 0:
+		return "another `botnode exec` is running, so this one wouldn't be alone; try again when that has ended"
+	case len(b.execs) >= MaxExecs:
+		return "16 commands are running already; end one of them"
+	case b.filesChangeWaits():
+		return "the replicated files or their paths are being changed; try again in a moment"
+	}
+	return ""
+}
+
+// idleExecNode returns the node for an exec while no copy has been started, or an empty record. It prefers the node of
+// the last supervisor, which also has the files that aren't replicated.
+func (b *Bot) idleExecNode(last uint64) (best WorkerNode) {
+	bestRank := 0
+	for _, n := range b.WorkerNodes() {
+		filesObstacle, _ := b.Files.obstacle(&n)
+		codeObstacle, _ := b.Releases.obstacle(&n)
+		rank := 1
+		switch {
+		case filesObstacle != NoObstacle || codeObstacle != NoObstacle:
+			continue
+		case n.Supervisor == last:
+			rank = 4
+		case n.Node.ID == b.Files.Node:
+			rank = 3
+		case n.AcceptsDeploys:
+			rank = 2
+		}
+		if rank > bestRank {
+			best = n
+			bestRank = rank
+		}
+	}
+	return best
+}
+
+// filesAreInUse reports whether a copy or an exec may have the worker's files open.
+func (x reconciler) filesAreInUse() bool { return x.find(hasBeenStarted) != nil || len(x.b.execs) > 0 }
+
+// execHasFilesElsewhere reports whether an exec keeps a copy from starting, by using the replicated files at another
+// node.
+func (x reconciler) execHasFilesElsewhere(cp *Copy) bool {
+	_, isElsewhere := x.b.findExec(func(e Exec) bool { return e.Node != cp.Node })
+	return isElsewhere && x.hasFiles(cp)
+}
+
+// settleExecs gives a migration that is due to a node, once nothing uses the files. It reports whether the worker has
+// to be stopped, for that migration or for another exec. Changes of the files have been settled before.
+func (x reconciler) settleExecs() (stops bool) {
+	if !x.isWorker() {
+		return false
+	}
+	if _, hasLone := x.b.LoneExec(); hasLone {
+		return true
+	}
+	if !x.b.Releases.awaitsMigration() || x.WaitsForQuiet() {
+		return false
+	}
+	// The migration runs where the new copy would start. If there is no such place yet, the old copy serves on.
+	offer := x.bestOffer(nil, false)
+	if offer != nil && !x.filesAreInUse() {
+		x.b.assignMigration(offer.Node)
+	}
+	return offer != nil
+}
+
+// dropExecs removes the execs at node processes that are gone. The caller has to reconcile the worker afterwards.
+func (b *Bot) dropExecs(gone func(NodeRef) bool, why string) {
+	for _, e := range b.Execs() {
+		if !gone(e.Node) {
+			continue
+		}
+		b.removeExec(e)
+		if e.Mode == ExecMigration && b.migrationHasBegun { // one that hasn't begun is given to another node
+			b.failMigration(e, "interrupted: "+why)
+		}
+	}
+}
+
+func (b *Bot) removeExec(e Exec) {
+	b.execs = slices.DeleteFunc(b.execs, func(other Exec) bool { return other == e })
+}
+
+// ExecRef names an exec in a command.
+type ExecRef struct {
+	Bot  string
+	ID   uint64
+	Node NodeRef
+}
+
+func (c *ExecRef) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.ID)
+	w.ref(c.Node)
+}
+
+func (c *ExecRef) decode(r *reader) {
+	c.Bot = r.string()
+	c.ID = r.uint()
+	c.Node = r.ref()
+}
+
+var noExec = Result{Code: Old, Msg: "the cluster has given the command up"}
+
+// StartExec records a `botnode exec` in the current release. The node that is to run the exec proposes it.
+//
+// Guard: Bot.ExecNode returns that node. A late repeat may bring back an exec that has ended. That runs nothing,
+// because a node removes the execs that the state lists for it and that it doesn't know.
+type StartExec struct {
+	ExecRef
+	// Alone stops the worker until the exec has ended.
+	Alone bool
+}
+
+// Kind implements Command.
+func (*StartExec) Kind() Kind { return KindStartExec }
+
+func (c *StartExec) encode(w *writer) {
+	c.ExecRef.encode(w)
+	w.bool(c.Alone)
+}
+
+func (c *StartExec) decode(r *reader) {
+	c.ExecRef.decode(r)
+	c.Alone = r.bool()
+}
+
+func (c *StartExec) apply(s *State) Result {
+	return s.changeWorker(c.Bot, func(b *Bot) Result {
+		if _, repeat := b.Exec(c.ID, c.Node); repeat {
+			return Result{}
+		}
+		mode := ExecBeside
+		if c.Alone {
+			mode = ExecAlone
+		}
+		node, res := b.ExecNode(mode)
+		if res.Code != OK {
+			return res
+		}
+		if node != c.Node {
+			return Result{Code: Conflict, Msg: "the bot has moved to node " + node.ID + " meanwhile; try again"}
+		}
+		b.execs = append(b.execs, Exec{ID: c.ID, Node: c.Node, Release: b.Releases.Current, Mode: mode})
+		return Result{}
+	})
+}
+
+// EndExec records that no process of an exec is left, and that its writes are committed. For a migration it decides
+// whether the deploy goes on.
+//
+// Guard: the state has the exec at that node.
+type EndExec struct {
+	ExecRef
+	// Failure says why a migration has failed, and is "" after a success.
+	Failure string
+}
+
+// Kind implements Command.
+func (*EndExec) Kind() Kind { return KindEndExec }
+
+func (c *EndExec) encode(w *writer) {
+	c.ExecRef.encode(w)
+	w.string(c.Failure)
+}
+
+func (c *EndExec) decode(r *reader) {
+	c.ExecRef.decode(r)
+	c.Failure = r.string()
+}
+
+func (c *EndExec) apply(s *State) Result {
+	return s.changeWorker(c.Bot, func(b *Bot) Result {
+		e, ok := b.Exec(c.ID, c.Node)
+		if !ok {
+			return noExec
+		}
+		b.removeExec(e)
+		if e.Mode == ExecMigration {
+			b.endMigration(e, c.Failure)
+		}
+		return Result{}
+	})
+}

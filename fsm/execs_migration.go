@@ -1,0 +1,117 @@
+package fsm
+
+import (
+	"cmp"
+
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// A deploy may name a migration: a command that runs once, after the old release's last copy and before the new
+// release's first. Its steps are assignMigration, BeginMigration and EndExec. The node starts the command only after
+// BeginMigration, and from then on every way in which the exec leaves the state either completes the migration or fails
+// its release. So no migration runs twice.
+
+// Migration is the migration of a release. The zero value means that the release has none.
+type Migration struct {
+	// Command is the shell command. It is "" once the migration has succeeded.
+	Command string
+	// Node is the id of the node that was given the migration, or "".
+	Node string
+}
+
+// IsDue reports whether the migration has yet to succeed. Until then no copy of its release may start.
+func (m Migration) IsDue() bool { return m.Command != "" }
+
+// IsDone reports whether the release has a migration, and that has succeeded.
+func (m Migration) IsDone() bool { return m.Command == "" && m.Node != "" }
+
+// awaitsMigration reports whether the current release can't start before its migration has run.
+func (rs *Releases) awaitsMigration() bool {
+	r := rs.find(rs.Current)
+	return r != nil && r.Migration.IsDue()
+}
+
+func (b *Bot) isMigrating() bool {
+	e, _ := b.LoneExec()
+	return e.Mode == ExecMigration
+}
+
+// assignMigration has a node run the migration of the current release.
+func (b *Bot) assignMigration(node NodeRef) {
+	r := b.Releases.find(b.Releases.Current)
+	r.Migration.Node = node.ID
+	b.execs = append(b.execs, Exec{ID: r.ID, Node: node, Release: r.Number, Mode: ExecMigration})
+}
+
+// endMigration lets the deploy go on after a success, and undoes it otherwise. The exec has been removed.
+func (b *Bot) endMigration(e Exec, failure string) {
+	wasCancelled := e.Release != b.Releases.Current
+	if failure != "" || wasCancelled || !b.migrationHasBegun {
+		b.failMigration(e, cmp.Or(failure, "it didn't run"))
+		return
+	}
+	b.Releases.find(e.Release).Migration.Command = ""
+	b.forgetFilesBeforeMigration()
+}
+
+// failMigration brings back the files as they were before a migration, and the release before it.
+func (b *Bot) failMigration(e Exec, why string) {
+	if f := &b.Files; b.migrationHasBegun && len(f.InForce) > 0 {
+		f.Set = b.filesBeforeMigration
+		f.Unreplicated = ""
+		f.Claim = 0 // so the state refuses a late cut, and each node replaces the files on its disk
+		f.Rev++
+		b.uploads[ToFiles] = upload{}
+	}
+	b.forgetFilesBeforeMigration()
+	if e.Release == b.Releases.Current {
+		b.rollBack(ReleaseMigrationFailed, e.Node.ID+": "+why)
+	}
+}
+
+func (b *Bot) forgetFilesBeforeMigration() {
+	b.migrationHasBegun = false
+	b.filesBeforeMigration = fileset.Set{}
+}
+
+// abandonExecs ends all execs, and cancels each deploy whose migration is due. It is for a state that was saved, and
+// that can't know what has happened since: such a migration may have run.
+func (b *Bot) abandonExecs() {
+	const why = "the cluster was restored or recovered"
+	b.dropExecs(func(NodeRef) bool { return true }, why)
+	rs := &b.Releases
+	if next := rs.find(rs.Next); next != nil && next.Migration.IsDue() {
+		rs.setState(rs.Next, ReleaseCancelled, why)
+		rs.Next = 0
+	}
+	if rs.awaitsMigration() {
+		b.rollBack(ReleaseCancelled, why)
+	}
+}
+
+// BeginMigration records that a migration's command is about to start, and keeps the files as they are now. The node
+// proposes it when the files on its disk are committed.
+//
+// Guard: the state has the migration at that node, and its release is still the current one.
+type BeginMigration struct{ ExecRef }
+
+// Kind implements Command.
+func (*BeginMigration) Kind() Kind { return KindBeginMigration }
+
+func (c *BeginMigration) apply(s *State) Result {
+	return s.changeWorker(c.Bot, func(b *Bot) Result {
+		e, _ := b.Exec(c.ID, c.Node)
+		switch {
+		case e.Mode != ExecMigration || e.Release != b.Releases.Current:
+			return noExec
+		case b.migrationHasBegun: // a repeat
+			return Result{}
+		case b.Files.Unreplicated != "":
+			return refused("the files aren't replicated now, so a failure couldn't be undone; " +
+				"`botnode status` says why")
+		}
+		b.migrationHasBegun = true
+		b.filesBeforeMigration = b.Files.Set
+		return Result{}
+	})
+}
