@@ -29,6 +29,8 @@ type Backend struct {
 	Errors   ErrorList
 	// Explainer tells what became of events; nil for a node that keeps no stories.
 	Explainer Explainer
+	// Execs runs the commands of `botnode exec`; nil for a node that offers none.
+	Execs Execs
 	// Flush, if set, returns when the events that the cluster has read from Discord are committed.
 	Flush func(context.Context)
 }

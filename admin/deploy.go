@@ -18,7 +18,7 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// The longest install or build command, and the longest commit name, of a release, in bytes.
+// The longest install, build or migration command, and the longest commit name, of a release, in bytes.
 const (
 	maxShellCommand = 4 << 10
 	maxCommit       = 80
@@ -74,10 +74,17 @@ func (r releaseRoutes) deploy(q *request) error {
 	if err != nil {
 		return err
 	}
+	migrate := strings.TrimSpace(q.URL.Query().Get("migrate"))
+	if migrate != "" {
+		if err := q.needsRules(fsm.KindBeginMigration, "migrations"); err != nil {
+			return err
+		}
+	}
 	var replicated []string
 	var current fsm.Release
 	number, err := r.store(q, upload{
-		cmd: fsm.WriteFiles{To: fsm.ToRelease, Release: info, Wait: wait}, maxBytes: fsm.MaxReleaseBytes,
+		cmd:      fsm.WriteFiles{To: fsm.ToRelease, Release: info, Wait: wait, Migrate: migrate},
+		maxBytes: fsm.MaxReleaseBytes,
 		admit: func(b *fsm.Bot, cmd *fsm.WriteFiles) (uint64, error) {
 			var had fsm.Release
 			for _, had = range b.Releases.List() {
@@ -119,10 +126,14 @@ func (q *request) releaseInfo() (fsm.ReleaseInfo, error) {
 		Commit: query.Get("commit"), Install: query.Get("install"), Build: query.Get("build"),
 		By: q.sender(), At: time.Now().UnixMilli(),
 	}
-	if err := q.onlyParameters("id", "commit", "install", "build", "keep", "leave_files", "wait_ms"); err != nil {
+	err := q.onlyParameters("id", "commit", "install", "build", "migrate", "keep", "leave_files", "wait_ms")
+	if err != nil {
 		return info, err
 	}
-	for name, most := range map[string]int{"commit": maxCommit, "install": maxShellCommand, "build": maxShellCommand} {
+	limits := map[string]int{
+		"commit": maxCommit, "install": maxShellCommand, "build": maxShellCommand, "migrate": maxShellCommand,
+	}
+	for name, most := range limits {
 		if text := query.Get(name); len(text) > most || !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 			return info, fmt.Errorf("%w: %s must be text of at most %d bytes", errs.ErrBadRequest, name, most)
 		}

@@ -73,8 +73,18 @@ func describeRelease(r *fsm.Release) api.Release {
 	return api.Release{
 		Number: r.Number, ID: r.ID, State: r.State.String(), Why: r.Why, Commit: r.Commit, By: r.By, CreatedMS: r.At,
 		Files: r.Set.Files(), SizeBytes: r.Set.Size(), HasInstall: r.Install != "", HasBuild: r.Build != "",
-		Crashes: r.Crashes,
+		Crashes: r.Crashes, Migration: migrationState(r.Migration), MigrationNode: r.Migration.Node,
 	}
+}
+
+func migrationState(m fsm.Migration) string {
+	switch {
+	case m.IsDue():
+		return api.MigrationDue
+	case m.IsDone():
+		return api.MigrationDone
+	}
+	return ""
 }
 
 func describeInstall(rs *fsm.Releases, n *fsm.WorkerNode, release uint64, trusted bool) api.NodeInstall {

@@ -53,6 +53,7 @@ func (s *Server) routes() []route {
 	uploads := newUploader(b.Self)
 	releases := releaseRoutes{uploads, s.log}
 	files := fileRoutes{uploads, s.log}
+	execs := execRoutes{b.Execs, s.log}
 	return []route{
 		{"GET /status", fsm.AdminRead, reports.status},
 		{"GET /overview", fsm.AdminRead, s.overviews.serve},
@@ -109,6 +110,10 @@ func (s *Server) routes() []route {
 		{"GET /releases/sums", fsm.AdminDeploy, unlessHeld(listSums)},
 		{"POST /releases", fsm.AdminDeploy, unlessHeld(releases.deploy)},
 		{"POST /releases/rollback", fsm.AdminDeploy, unlessHeld(releases.rollBack)},
+		{"POST /exec", fsm.AdminDeploy, unlessHeld(execs.start)},
+		{"POST /exec/{node}/{id}/input", fsm.AdminDeploy, execs.input},
+		{"GET /exec/{node}/{id}/output", fsm.AdminDeploy, execs.output},
+		{"DELETE /exec/{node}/{id}", fsm.AdminDeploy, execs.end},
 		{"GET /env", fsm.AdminRead, listEnv},
 		{"POST /env", fsm.AdminDeploy, unlessHeld(workerRoutes{s.log}.changeEnv)},
 		{"GET /files", fsm.AdminRead, listFiles},

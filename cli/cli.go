@@ -222,6 +222,7 @@ func (a *app) command() *cobra.Command {
 		deploys.deploy(), deploys.rollback(), deploys.releases(), files.command(), errorsCommand(a.caller),
 		envCommands{a.caller}.command(),
 		snapshots.unhold(),
+		a.execCommand(),
 		workerCommands{a.caller}.stop(), workerCommands{a.caller}.resume(), workerCommands{a.caller}.restart(),
 	} {
 		if !a.o.hasExtra(c.Name()) { // an author's command may have had the name first

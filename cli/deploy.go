@@ -78,7 +78,8 @@ func (a deployCommands) deploy() *cobra.Command {
 			"A first deploy offers to send files such as .env and config.json as secrets, " +
 			"and to run the build script of package.json.\n\n" +
 			"Returns when the release serves. Exits with 4 if it fails to install, with 5 if it doesn't get ready, " +
-			"and with 6 if it keeps crashing during --watch. The deploy continues if the command is interrupted.",
+			"with 6 if it keeps crashing during --watch, and with 7 if its migration fails. " +
+			"The deploy continues if the command is interrupted.",
 		Example: "  BOTNODE_ADMIN_TOKEN_FILE=deploy-token botnode deploy --build 'npm run build' --watch 1m",
 	}
 	var o api.DeployOptions
@@ -88,6 +89,9 @@ func (a deployCommands) deploy() *cobra.Command {
 		"shell `COMMAND` that installs the dependencies; '' goes by the lock file (default: as in the last release)")
 	fs.String("build", "",
 		"shell `COMMAND` to run after the install; '' for none (default: as in the last release)")
+	fs.StringVar(&o.Migrate, "migrate", "",
+		"shell `COMMAND` to run once between the old process and the new one; if it fails, the old release and "+
+			"the replicated files come back. Only for this deploy")
 	fs.StringArrayVar(&from.Include, "include", nil, "`PATH` in DIR to send although it is ignored; may be repeated")
 	secrets := fs.Bool("secrets", false,
 		"send ignored files such as .env and config.json as replicated files, unless the cluster has them; "+
@@ -117,6 +121,9 @@ func (a deployCommands) deploy() *cobra.Command {
 		}
 		if err := r.deploy(ctx, from, &plan); err != nil {
 			return nil, err
+		}
+		if o.Migrate != "" {
+			r.migration = &migrationLog{printer: n.printer}
 		}
 		r.restart.cure = "; `botnode rollback` goes back now"
 		return r.follow(ctx, *watch)
@@ -149,6 +156,7 @@ func (r *rollout) shellCommands(fs *pflag.FlagSet) (install, build *string) {
 	last := newestRelease(&r.list)
 	given := func(flag string, remembered bool) *string {
 		if fs.Changed(flag) {
+			r.warnOfMigration(flag, text(fs, flag))
 			return new(text(fs, flag))
 		}
 		if remembered {

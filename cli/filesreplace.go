@@ -9,6 +9,10 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
+// editInPlace warns of the way by `files get`, an edit and `files put`, while the bot runs.
+const editInPlace = "a put drops what the bot has written since the get; to lose nothing, change the file with " +
+	"`botnode exec -- COMMAND`, or run `botnode stop` before the get"
+
 // confirmPut returns the cluster's current files, and the paths among them that `files put` would replace. If any would
 // be replaced, it first asks the user for confirmation, unless yes is set.
 func (a fileCommands) confirmPut(
@@ -23,6 +27,9 @@ func (a fileCommands) confirmPut(
 	}
 	// As a warning, the reason is also seen without a terminal.
 	a.warnf("the cluster has another version of %s\n", visible(fewPaths(replaced)))
+	if list.Worker.Where != "" {
+		a.warnf("%s\n", editInPlace)
+	}
 	asker := *a.caller
 	asker.printer = n.printer // keeps the prompt out of --json
 	return list, replaced, asker.confirm("This replaces it, with all that the bot has written there.", "replace")

@@ -105,6 +105,10 @@ func stepText(step *api.RestartStep) string {
 			" (to end the wait, deploy or restart with --now)"
 	case api.StepDraining:
 		return "the old process finishes its events, for --worker-drain-timeout at most"
+	case api.StepMigrating:
+		return "the deploy's migration runs on " + string(visible(step.For)) + "; `botnode rollback` ends it"
+	case api.StepExec:
+		return "a command of `botnode exec --stop` runs on " + string(visible(step.For))
 	case api.StepLoading:
 		return "the new process has logged in, and is still loading"
 	}

@@ -17,7 +17,8 @@ func (a deployCommands) rollback() *cobra.Command {
 	c := &cobra.Command{
 		Use: "rollback [NUMBER]", Short: "Go back to an earlier release", Args: optionally("NUMBER"),
 		Long: "Deploy a release again: by default the older one that served last. " +
-			"0 is the code in the nodes' own folders. The bot's files stay as they are. " +
+			"0 is the code in the nodes' own folders. The bot's files stay as they are, even if a migration has " +
+			"changed them. " +
 			"Needs a token with the deploy right, and has the exit codes of `botnode deploy`.",
 	}
 	return a.deploying(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {
@@ -35,6 +36,7 @@ func (a deployCommands) rollback() *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
+		r.warnOfMigratedFiles(r.number)
 		return r.follow(ctx, 0)
 	})
 }

@@ -16,9 +16,10 @@ import (
 
 // The exit codes of a deploy that has failed.
 const (
-	exitInstallFailed = 4
-	exitStartFailed   = 5
-	exitCrashed       = 6
+	exitInstallFailed   = 4
+	exitStartFailed     = 5
+	exitCrashed         = 6
+	exitMigrationFailed = 7
 )
 
 const (
@@ -46,6 +47,11 @@ var deployFailures = map[string]struct {
 	},
 	api.ReleaseStartFailed: {"didn't get ready", hintWorkerOutput, exitStartFailed},
 	api.ReleaseCrashed:     {"kept crashing", hintWorkerOutput, exitCrashed},
+	api.ReleaseMigrationFailed: {
+		"failed in its migration",
+		"the replicated files are as before; check other data that the migration changes, and deploy again",
+		exitMigrationFailed,
+	},
 }
 
 // rollout reports the progress and the outcome of a deploy or a rollback. It only watches: the cluster takes each step
@@ -55,6 +61,7 @@ type rollout struct {
 	number, id   uint64          // identify the release; a number alone may repeat after a restore
 	before, list api.ReleaseList // at the beginning, and now
 	installs     installLog
+	migration    *migrationLog // nil unless the deploy has a migration
 	restart      restartProgress
 	begun        time.Time
 	packed       *pack.Packed // the folder that is deployed; nil in a rollback
@@ -105,6 +112,9 @@ func (r *rollout) until(ctx context.Context, done func() bool) error {
 			return err
 		}
 		r.installs.show(r.list.Installs)
+		if r.migration != nil {
+			r.migration.show(ctx, &r.client, r.release())
+		}
 		if done() {
 			return nil
 		}
@@ -143,7 +153,8 @@ func (r *rollout) serves() bool { return r.is(api.ReleaseTrial) || r.is(api.Rele
 // awaitsResume reports whether the release is the current one, but can't serve because the bot is stopped.
 func (r *rollout) awaitsResume() bool {
 	isCurrent := r.is(api.ReleaseStarting) || r.serves()
-	return isCurrent && r.list.Worker.Stopped
+	isMigrating := r.release().Migration == api.MigrationDue // a migration doesn't wait for the resume
+	return isCurrent && !isMigrating && r.list.Worker.Stopped
 }
 
 // staysDespiteCrashes reports whether the release has failed its trial, but has nothing to be rolled back to.
@@ -228,6 +239,9 @@ func (r *rollout) outcome(ctx context.Context) error {
 		return active || nothingToRun || r.list.Worker.Stopped
 	})
 	now := r.release()
+	if now.Migration == api.MigrationDone {
+		r.warnOfMigratedFiles(now.Number - 1)
+	}
 	text := fmt.Sprintf("%s %s: %s\n%s", releaseTitle(now), failure.what, now.Why, servingText(&r.list))
 	return errs.WithHint(codedError{errors.New(text), failure.code}, cmp.Or(r.missedHint(), failure.hint))
 }

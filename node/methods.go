@@ -15,6 +15,7 @@ const (
 	methodCluster  transport.Method = 4
 	methodREST     transport.Method = 5 // for limiters of the previous version; see package bots
 	methodLimits   transport.Method = 6 // a length-prefixed bot name, then a message of package rest
+	methodExecs    transport.Method = 8 // a message of package worker/execs
 )
 
 // peerOf returns the id of the node that opened a transport connection.

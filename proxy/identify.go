@@ -126,6 +126,11 @@ func (c *conn) grantIntents(ctx context.Context, sess *session, want *int64) (re
 	_, err := c.s.keys.CheckSynced(ctx, func() bool {
 		var has discord.Intents
 		c.viewBot(sess, func(b *fsm.Bot) { has = discord.Intents(b.Config.Intents) })
+		if sess.client.IsExec {
+			// A script asks for its library's default intents. It gets no events, so it misses nothing without them.
+			// But its library would wait for the members, so a privileged intent that the bot lacks is refused.
+			has |= ^discord.IntentsPrivileged
+		}
 		sess.intents, refusal = checkIntents(want, has)
 		return refusal == nil
 	})
@@ -165,6 +170,8 @@ func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() 
 	open := c.openSession
 	if catchesUp(sess.client) {
 		open = c.openCopy
+	} else if sess.client.IsExec {
+		open = c.openExec
 	}
 	if refusal := open(ctx, sess, b); refusal != nil {
 		return c.refused(refusal)

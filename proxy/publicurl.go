@@ -32,7 +32,7 @@ func PublicURL(text string) (string, error) {
 // gatewayURL returns the gateway's address for a client: the public address, or else the address at which
 // the client reached this node.
 func (s *Server) gatewayURL(r *http.Request) string {
-	if client, _ := s.keys.Lookup(r.Header.Get("Authorization")); client.Copy != 0 {
+	if client, _ := s.keys.Lookup(r.Header.Get("Authorization")); client.Copy != 0 || client.IsExec {
 		return s.workerURL(r)
 	}
 	if s.o.PublicURL != "" {

@@ -17,7 +17,8 @@ type session struct {
 	mode   mode  // nil until the session is opened or resumed
 }
 
-// mode is where a session's events come from: a copySession, or a storedSession with one of two numberings.
+// mode is where a session's events come from: a copySession, an execSession, or a storedSession with one of two
+// numberings.
 type mode interface {
 	// start is called once, when the connection begins to serve the session.
 	start(c *conn)

@@ -139,6 +139,9 @@ func (s *copySession) sendItem(c *conn, it protocol.Item) {
 // client has taken over from its predecessor, because libraries identify with an empty presence.
 func (c *conn) updatePresence(set command) {
 	c.pendingPresence = nil
+	if c.sess.client.IsExec { // the presence is the worker's
+		return
+	}
 	if stream := c.stream.Load(); stream != nil {
 		if serves, _ := stream.Serves(); !serves {
 			c.pendingPresence = set
@@ -151,6 +154,9 @@ func (c *conn) updatePresence(set command) {
 // mayUpdateVoice reports whether a Voice State Update goes on to Discord now. It doesn't for a standby, nor while
 // another process of the same worker is in a voice channel of the guild.
 func (c *conn) mayUpdateVoice(guild discord.Snowflake, d []byte) bool {
+	if c.sess.client.IsExec { // it would take the worker out of its channel, and get no event in return
+		return false
+	}
 	stream := c.stream.Load()
 	return stream == nil || stream.UpdateVoice(guild, d)
 }

@@ -64,10 +64,10 @@ func WorkingDir() string {
 	return dir
 }
 
-// command returns the command that starts one copy of the worker's program in a place. The copy reaches its node at
-// url, and authenticates there with key.
-func (s *Supervisor) command(at *Place, url, key string) *exec.Cmd {
-	words := at.relocate(s.o.Command, s.o.Dir)
+// command returns the command that starts a copy of the worker's program, or an exec, in a place. It reaches its node
+// at url, and authenticates there with key.
+func (s *Supervisor) command(words []string, at *Place, url, key string) *exec.Cmd {
+	words = at.relocate(words, s.o.Dir)
 	cmd := exec.Command(at.find(words[0]), words[1:]...)
 	environment := s.o.Environment.With(at.Variables)
 	cmd.Env = environment.of(s.addons.dir, url, key)

@@ -32,8 +32,8 @@ func TestEachStartFollowsTheLink(t *testing.T) {
 	}
 	defer s.Close()
 	for range 2 {
-		at, err := s.prepare(t.Context(), &link.Message{})
-		cmd := s.command(&at.Place, "", copyKey)
+		at, err := s.prepare(t.Context(), Place{})
+		cmd := s.command(s.o.Command, &at.Place, "", copyKey)
 		if err != nil {
 			t.Fatal(err)
 		}

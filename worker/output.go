@@ -76,8 +76,10 @@ func newOutput(cmd *exec.Cmd, key string, hide func(string) string) (*output, er
 			return nil, err
 		}
 	}
-	cmd.Stdout = o.writes[0]
-	cmd.Stderr = o.writes[1]
+	if cmd.Stdout == nil { // the command of `botnode exec` has streams of its own, and leaves the pipes empty
+		cmd.Stdout = o.writes[0]
+		cmd.Stderr = o.writes[1]
+	}
 	return o, nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/worker/link"
 )
 
 // Cluster is a node's access to the replicated state, as the packages below worker/ use it. proxy.Backend describes the
@@ -37,6 +36,8 @@ type Place struct {
 	Variables []string
 	// Moved are the replicated paths that were moved from the node's working directory into Dir for this copy.
 	Moved []string
+	// IsExec says that the place is for an operator's command, which may share it with a copy. Keepers don't change it.
+	IsExec bool
 	// Hide removes the program's own secrets from the lines that say why the copy has ended. May be nil.
 	Hide func(string) string
 }
@@ -79,9 +80,8 @@ type prepared struct {
 }
 
 // prepare has each keeper open the place of a copy. The caller closes the result, even after an error.
-func (s *Supervisor) prepare(ctx context.Context, order *link.Message) (p prepared, err error) {
-	p.Release = order.Release
-	p.Files = order.Files
+func (s *Supervisor) prepare(ctx context.Context, at Place) (p prepared, err error) {
+	p.Place = at
 	if s.o.Dir != "" {
 		// The links are resolved now, so that a copy stays in its folder if somebody points a link at newer code.
 		if p.Dir, err = filepath.EvalSymlinks(s.o.Dir); err != nil {

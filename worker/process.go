@@ -49,7 +49,7 @@ func (s *Supervisor) newProcess() *process {
 // copy has ended, in words. url is the node's address, and ctx ends with the link to that node.
 func (p *process) run(ctx context.Context, url string, order link.Message, log *zap.Logger) (why string) {
 	defer func() { log.Info("worker ended", zap.String("why", why)) }()
-	at, err := p.s.prepare(p.stopping, &order)
+	at, err := p.s.prepare(p.stopping, Place{Release: order.Release, Files: order.Files})
 	defer func() { at.close(ctx, p.exitCode != 0) }()
 	if err = cmp.Or(err, p.stopping.Err()); err == nil {
 		p.program, err = p.s.o.System.Launch(&at.Place, url, order.Key)

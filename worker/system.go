@@ -73,5 +73,5 @@ func (o *operatingSystem) Launch(at *Place, url, key string) (Program, error) {
 	if err := o.s.addons.write(); err != nil {
 		return nil, err
 	}
-	return launchCommand(o.s.command(at, url, key), &o.s.o, at, key)
+	return launchCommand(o.s.command(o.s.o.Command, at, url, key), &o.s.o, at, key)
 }

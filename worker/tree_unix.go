@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/term"
+
 	"github.com/botnode/botnode/internal/pause"
 )
 
@@ -28,9 +30,13 @@ type tree struct {
 	strays *strays
 }
 
-// startTree starts cmd in a session of its own, where a terminal's signals don't reach it.
+// startTree starts cmd in a session of its own, where a terminal's signals don't reach it, unless that terminal is its
+// standard input.
 func startTree(cmd *exec.Cmd) (*tree, error) {
 	cmd.SysProcAttr = processAttributes()
+	if stdin, isFile := cmd.Stdin.(*os.File); isFile {
+		cmd.SysProcAttr.Setctty = term.IsTerminal(int(stdin.Fd()))
+	}
 	mark := markVariable + "=" + rand.Text()
 	cmd.Env = append(cmd.Env, mark)
 	if err := cmd.Start(); err != nil {

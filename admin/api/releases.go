@@ -23,6 +23,15 @@ const (
 	ReleaseInstallFailed = "install_failed"
 	ReleaseStartFailed   = "start_failed"
 	ReleaseCrashed       = "crashed"
+	// ReleaseMigrationFailed means that the release's migration has failed or was interrupted. The replicated files are
+	// as they were before it.
+	ReleaseMigrationFailed = "migration_failed"
+)
+
+// The values of Release.Migration.
+const (
+	MigrationDue  = "due" // it hasn't succeeded: it waits, runs, or has failed
+	MigrationDone = "done"
 )
 
 // ReleaseList is the answer to GET /v1/releases. The number 0 stands for the code in the nodes' own folders.
@@ -82,6 +91,10 @@ type Release struct {
 	// aren't shown, because they may contain a password.
 	HasInstall bool `json:"has_install"`
 	HasBuild   bool `json:"has_build"`
+	// Migration is "" for a release without a migration. MigrationNode is the node that was given the migration, whose
+	// output is that of the Exec with this node and the release's ID.
+	Migration     string `json:"migration,omitempty"`
+	MigrationNode string `json:"migration_node,omitempty"`
 	// Crashes counts the crashes of a release that is on trial.
 	Crashes uint64 `json:"crashes,omitempty"`
 }
@@ -119,6 +132,9 @@ type DeployOptions struct {
 	// Install is a shell command that replaces the install command which the lock file implies. Build is a shell
 	// command that runs after the install. For both, nil keeps the command of the newest release, and "" removes it.
 	Install, Build *string
+	// Migrate is a shell command that runs once, between the old release's process and the new one's, or "". No later
+	// release inherits it.
+	Migrate string
 	// Keep are the paths of files that the new release takes from the current release, or nil. The pointer keeps
 	// DeployOptions comparable.
 	Keep *[]string
@@ -159,6 +175,9 @@ func (r ReleaseClient) Deploy(ctx context.Context, archive io.Reader, o DeployOp
 		if command != nil {
 			q.Set(name, *command)
 		}
+	}
+	if o.Migrate != "" {
+		q.Set("migrate", o.Migrate)
 	}
 	if o.Keep != nil {
 		q["keep"] = *o.Keep

@@ -33,6 +33,9 @@ const (
 	StepDraining = "draining" // the old process finishes its events
 	StepStarting = "starting" // no process serves, and the new process hasn't logged in
 	StepLoading  = "loading"  // the new process has logged in, and events wait until it has loaded
+	// In these two steps the worker is stopped for a command, which runs on the node that RestartStep.For names.
+	StepMigrating = "migrating" // the migration of a deploy
+	StepExec      = "exec"      // `botnode exec --stop`
 )
 
 // MaxQuietWait is the longest wait for a quiet moment that can be asked for.
@@ -40,7 +43,7 @@ const MaxQuietWait = 24 * time.Hour
 
 // RestartStep says how far the replacement of a worker's process has got.
 type RestartStep struct {
-	Step string `json:"step"` // waiting, draining, starting, loading
+	Step string `json:"step"` // waiting, draining, migrating, exec, starting, loading
 	// For and LeftMS are set in StepWaiting. For describes, for people, what is still in use, such as an open menu.
 	// LeftMS is the longest that the restart will still wait.
 	For    string `json:"for,omitempty"`

@@ -37,6 +37,7 @@ func (p *Process) openAdmin() error {
 		Listener: ln, Token: p.o.AdminToken, Insecure: p.o.Node.Insecure, Sealer: n,
 		Backend: n.Admin(), Overview: n.Overview, Metrics: p.metrics, Root: console.Handler(),
 	}
+	o.Backend.Execs = p.router
 	if p.o.Node.Inspect != nil {
 		o.Debugger = n
 	}

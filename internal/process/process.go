@@ -26,6 +26,7 @@ import (
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/execs"
 	"github.com/botnode/botnode/worker/files"
 	"github.com/botnode/botnode/worker/releases"
 )
@@ -82,6 +83,8 @@ type Process struct {
 	supervisor           *worker.Supervisor // nil without a worker
 	copier               *copier            // nil without Options.Offsite
 
+	router      *execs.Router           // reaches the commands of `botnode exec`
+	closeRunner func()                  // kills those that run here
 	files       *files.Keeper           // replicates the worker's files
 	installer   *releases.Installer     // nil without --accept-deploys
 	keeperLoops []func(context.Context) // the background work of the worker's keepers
@@ -97,9 +100,10 @@ type Process struct {
 // New binds the ports and opens the data directory. Nothing runs until Start. If it fails, it has released all that
 // it acquired.
 func New(o Options) (*Process, error) {
-	p := &Process{o: o, closeWorker: func() {}, closeProxy: func() {}}
+	p := &Process{o: o, closeWorker: func() {}, closeRunner: func() {}, closeProxy: func() {}}
 	p.hurrying, p.hurry = context.WithCancel(context.Background())
-	for _, open := range []func() error{p.openPorts, p.openNode, p.openAdmin, p.openProxy, p.openWorker} {
+	steps := []func() error{p.openPorts, p.openNode, p.openRouter, p.openAdmin, p.openProxy, p.openWorker}
+	for _, open := range steps {
 		if err := open(); err != nil {
 			return nil, errors.Join(err, p.Kill())
 		}
@@ -148,6 +152,7 @@ func (p *Process) Start() error {
 		p.startKeepers()
 		p.supervisor.Start()
 	}
+	p.node.ServeExecs(p.router.Handle)
 	for _, s := range p.adminServers {
 		s.Start()
 	}
@@ -177,6 +182,9 @@ func (p *Process) Drain() {
 	if p.supervisor != nil {
 		wg.Go(p.supervisor.Leave)
 	}
+	if p.router.Runner != nil {
+		wg.Go(p.drainRunner)
+	}
 	if p.proxy != nil {
 		ctx, cancel := context.WithTimeout(p.hurrying, remoteTimeout)
 		defer cancel()
@@ -198,6 +206,7 @@ func (p *Process) Stop(ctx context.Context) error {
 		p.copier.cancel() // a cleanup waits for the copier later, so that it can't delay the hand-over
 	}
 	p.hurry()
+	p.closeRunner()
 	p.closeWorker()
 	err := p.node.StopWith(ctx, p.closeProxy)
 	return errors.Join(err, p.CloseServers())

@@ -87,5 +87,6 @@ func (p *Process) openWorker() (err error) {
 		return err
 	}
 	p.closeWorker = p.cleanups.Add("worker", p.supervisor.Close)
+	p.openRunner(&o)
 	return nil
 }

@@ -97,11 +97,24 @@ func (ws *Workers) Observe(s *fsm.State, b *fsm.Bot, now time.Time, live bool) *
 	past.note(&c, now)
 	w := describeWorker(s, b, &c, now)
 	w.State = past.state(&c, now)
+	if e, isAlone := b.LoneExec(); isAlone && !c.Stop.InForce {
+		past.served = now // the start that follows is a planned one
+		describeExec(w, e)
+	}
 	w.RecentCrashes = len(past.crashed)
 	if w.State == api.WorkerDown && awaitsDeploy(b, &c) {
 		w.State = api.WorkerWaiting
 	}
 	return w
+}
+
+// describeExec says that a worker is stopped for an operator's command, which is no problem.
+func describeExec(w *api.Worker, e fsm.Exec) {
+	w.State = api.WorkerReplacing
+	w.Restart = &api.RestartStep{Step: api.StepExec, For: e.Node.ID}
+	if e.Mode == fsm.ExecMigration {
+		w.Restart.Step = api.StepMigrating
+	}
 }
 
 // describeWorker returns what the replicated state says of a worker.

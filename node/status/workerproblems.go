@@ -94,6 +94,8 @@ func (f *finder) failedDeploy(w *api.Worker) {
 		how := "didn't get ready"
 		if r.State == fsm.ReleaseCrashed.String() {
 			how = "kept crashing"
+		} else if r.State == fsm.ReleaseMigrationFailed.String() {
+			how = "failed in its migration"
 		}
 		f.add("worker_rolled_back", "see `botnode errors` or the node's log; fix the bot, then run `botnode deploy`",
 			"%s of bot %s %s, and was rolled back to %s: %s", r, w.Bot, how, codeName(w.Release), r.Why)

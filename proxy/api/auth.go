@@ -79,7 +79,8 @@ func (h *Handler) newClient(ctx context.Context, shown string, addr netip.Prefix
 // requests that libraries send without a key.
 func (h *Handler) AllowKeyless(addr netip.Prefix, c clients.Client, now time.Time) {
 	// A worker has to present its key with each request. Otherwise its requests couldn't be refused once it is stopped.
-	if c.Rights.Has(fsm.RightREST) && c.Copy == 0 {
+	// An exec shares the worker's address.
+	if c.Rights.Has(fsm.RightREST) && c.Copy == 0 && !c.IsExec {
 		h.addresses.setKey(addr, c.Hash, now)
 	}
 }

@@ -27,6 +27,8 @@ type Client struct {
 	// Copy is 0 for a key in the replicated state. A node also makes a key for each copy, or running instance, of a
 	// worker that it serves. Copy is then the id of that copy.
 	Copy uint64
+	// IsExec marks the key that a node has made for one run of an operator's command, as with `botnode exec`.
+	IsExec bool
 }
 
 // Replica is the node's copy of the cluster's state; see package replica.

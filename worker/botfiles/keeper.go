@@ -68,10 +68,12 @@ type Keeper struct {
 	o     Options
 	store string
 
-	mu      sync.Mutex     // is held while files are moved or listed, and guards what follows
-	home    string         // without links
-	running map[string]int // how many copies run in each folder, which may be the home
-	closed  chan struct{}  // is closed and replaced when a copy has ended
+	mu      sync.Mutex          // is held while files are moved or listed, and guards what follows
+	home    string              // without links
+	running map[string]int      // how many copies and execs run in each folder, which may be the home
+	execs   map[string]int      // how many of those are execs, which are commands of an operator
+	moved   map[string][]string // the replicated paths that were moved into each of those folders
+	closed  chan struct{}       // is closed and replaced when a copy has ended
 }
 
 var _ worker.Keeper = (*Keeper)(nil)
@@ -84,7 +86,8 @@ func New(o Options) *Keeper {
 	}
 	return &Keeper{
 		o: o, home: resolve(o.Home), store: o.Store,
-		running: make(map[string]int), closed: make(chan struct{}),
+		closed:  make(chan struct{}),
+		running: make(map[string]int), execs: make(map[string]int), moved: make(map[string][]string),
 	}
 }
 
@@ -99,31 +102,50 @@ func (k *Keeper) Recover() {
 // Open implements worker.Keeper. It gives the copy that is about to start the bot's files.
 func (k *Keeper) Open(ctx context.Context, at *worker.Place) (worker.Run, error) {
 	seenWriting := k.o.SeenWriting() // before the lock is taken, which Written needs
-	if err := k.lockForStart(ctx, !k.o.Settings.Overlap); err != nil {
+	if err := k.lockForStart(ctx, at); err != nil {
 		return nil, err
 	}
 	defer k.mu.Unlock()
 	if err := k.followHome(); err != nil {
 		return nil, fmt.Errorf("can't move the bot's files back to %s: %w", k.home, err)
 	}
-	r := &run{keeper: k, dir: k.home, stopWatching: func() {}}
-	if at.Release != 0 {
-		r.dir = at.Dir
-	}
+	r := &run{keeper: k, dir: k.dirOf(at), isExec: at.IsExec, stopWatching: func() {}}
 	if err := k.prepare(r.dir, at, seenWriting); err != nil {
 		k.warnIfFailed(k.leaveUnused())
 		return nil, fmt.Errorf("can't give release %d the bot's files: %w", at.Release, err)
 	}
 	k.running[r.dir]++
+	k.moved[r.dir] = at.Moved
+	if r.isExec {
+		k.execs[r.dir]++
+	}
 	if len(at.Moved) > 0 {
 		r.watchEdits(at.Moved)
 	}
 	return r, nil
 }
 
-// lockForStart takes the lock when files may be moved. An exclusive copy first waits for the end of the others. Unless
-// another copy goes on running, the replication has to be finished with the files too.
-func (k *Keeper) lockForStart(ctx context.Context, exclusive bool) error {
+// dirOf returns the folder in which the program of a place runs.
+func (k *Keeper) dirOf(at *worker.Place) string {
+	if at.Release == 0 {
+		return k.home
+	}
+	return at.Dir
+}
+
+// mayJoin reports whether a program may start beside those that are running. Without an overlap, it may if all of them
+// are in its own folder, and no two copies meet there.
+func (k *Keeper) mayJoin(at *worker.Place) bool {
+	dir := k.dirOf(at)
+	allAreThere := len(k.running) == 1 && k.running[dir] > 0
+	copiesMeet := !at.IsExec && k.running[dir] > k.execs[dir]
+	sharesFolder := allAreThere && !copiesMeet
+	return k.o.Settings.Overlap || sharesFolder
+}
+
+// lockForStart takes the lock when files may be moved. A program that can't join the others first waits for their end.
+// Unless another goes on running, the replication has to be finished with the files too.
+func (k *Keeper) lockForStart(ctx context.Context, at *worker.Place) error {
 	for {
 		k.mu.Lock()
 		if len(k.running) == 0 {
@@ -133,7 +155,7 @@ func (k *Keeper) lockForStart(ctx context.Context, exclusive bool) error {
 			}
 			return err
 		}
-		if !exclusive {
+		if k.mayJoin(at) {
 			return nil
 		}
 		closed := k.closed
@@ -178,6 +200,7 @@ func (k *Keeper) prepare(dir string, at *worker.Place, seenWriting []string) (er
 	case dir == k.home:
 		return remove(filepath.Join(k.store, comparedFile))
 	case k.running[dir] > 0:
+		at.Moved = k.moved[dir]
 		return nil
 	}
 	s := k.describe(at)
@@ -248,6 +271,7 @@ func (k *Keeper) warnIfFailed(err error) {
 type run struct {
 	keeper       *Keeper
 	dir          string
+	isExec       bool
 	stopWatching func()
 }
 
@@ -262,8 +286,13 @@ func (r *run) Close(ctx context.Context, _ bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.running[r.dir]--
+	if r.isExec {
+		k.execs[r.dir]--
+	}
 	if k.running[r.dir] == 0 {
 		delete(k.running, r.dir)
+		delete(k.execs, r.dir)
+		delete(k.moved, r.dir)
 	}
 	close(k.closed)
 	k.closed = make(chan struct{})

@@ -121,7 +121,7 @@ func (k *Keeper) open(ctx context.Context, at *worker.Place) (*run, error) {
 		return nil, err
 	}
 	home = resolve(home)
-	r := &run{dir: resolve(cmp.Or(at.Dir, home)), moved: at.Moved}
+	r := &run{dir: resolve(cmp.Or(at.Dir, home)), moved: at.Moved, isExec: at.IsExec}
 	if err := k.o.Cluster.Sync(ctx); err != nil {
 		return nil, err
 	}

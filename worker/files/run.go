@@ -21,6 +21,7 @@ type run struct {
 	folder    *folder
 	dir       string                           // the copy's working directory
 	moved     []string                         // see worker.Place
+	isExec    bool                             // see worker.Place
 	processes atomic.Pointer[worker.Processes] // nil before Started
 }
 
@@ -42,7 +43,7 @@ func (r *run) Close(ctx context.Context, killed bool) {
 			err = errors.Join(err, f.finish(ctx, killed))
 			f.unlock() // before the cluster learns of the copy's end, and starts the next
 		} else {
-			f.watcher.mark(f.rewrites.doubted()...)
+			err = errors.Join(err, f.goOnWithout(r, killed))
 		}
 		if err != nil {
 			f.o.Logger.Warn("can't put the worker's files in order after its end; the next start tries again",
@@ -50,6 +51,21 @@ func (r *run) Close(ctx context.Context, killed bool) {
 		}
 		return nil
 	})
+}
+
+// goOnWithout has the next cut read what a run that has ended may have left, while other runs still use the folder.
+func (f *folder) goOnWithout(ended *run, killed bool) (err error) {
+	isCopy := func(r *run) bool { return !r.isExec }
+	wasLastCopy := isCopy(ended) && !slices.ContainsFunc(f.runs, isCopy)
+	if wasLastCopy && !f.claim.isLost() { // an operator's open shell must not keep a crash from being repaired
+		err = f.repair(killed)
+	}
+	if wasLastCopy || ended.isExec {
+		f.watcher.markAll() // as in finish
+	} else {
+		f.watcher.mark(f.rewrites.doubted()...)
+	}
+	return err
 }
 
 // addUser counts one more copy as a user of the folder. It fails if the folder is closing, or has lost its claim (the

@@ -137,7 +137,8 @@ func (x *install) takeBack() error {
 	written, err := x.loan.takeBack(x.dir)
 	if len(written) > 0 {
 		x.progress.print("writing " + someNames(written) + " has had no effect: an install or a build gets only " +
-			"copies of the bot's files. Let the bot make such changes when it starts")
+			"copies of the bot's files. Give a migration to `botnode deploy --migrate`, " +
+			"or run it with `botnode exec`")
 	}
 	return err
 }

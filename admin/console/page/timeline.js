@@ -13,6 +13,7 @@ const gaps = {
 const failures = {
   refused: 'was refused', install_failed: 'failed to install',
   start_failed: 'didn\'t get ready, and was rolled back', crashed: 'kept crashing, and was rolled back',
+  migration_failed: 'failed in its migration, and was rolled back',
 }
 
 const name = (text) => h('b', {}, text)

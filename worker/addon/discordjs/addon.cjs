@@ -7,7 +7,7 @@
 // loads it, since the program decides which installed copy of discord.js is loaded, and whether any is.
 'use strict';
 
-const { url } = require('./environment.cjs');
+const { url, isExec } = require('./environment.cjs');
 
 const modules = /** @type {any} */ (require('node:module')).prototype;
 
@@ -62,7 +62,7 @@ function watchModulesOfBun() {
   };
 }
 
-if (url) { // otherwise botnode hasn't started this process
+if (url && !isExec) {
   require('./sigterm.cjs').watchHandlers();
   require('./ports.cjs').watchPorts();
   require('./statefiles.cjs').watchFiles();
@@ -71,11 +71,13 @@ if (url) { // otherwise botnode hasn't started this process
   require('./caught.cjs').watchConsole();
   require('./printed.cjs').watchOutput();
   require('./deploy.cjs').watchDeploys();
+}
+if (url) { // otherwise botnode hasn't started this process
   require('./launchers.cjs').hookLaunchers();
   require('./https.cjs').hookHttps();
   require('./fetch.cjs').hookFetch();
   if (process.versions.bun) watchModulesOfBun();
   else watchModules();
   const isMain = require('./caller.cjs').isProgramProcess() && require('node:worker_threads').isMainThread;
-  if (isMain) require('./loading.cjs').watchProgram();
+  if (isMain && !isExec) require('./loading.cjs').watchProgram();
 }

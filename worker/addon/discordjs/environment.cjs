@@ -12,4 +12,6 @@ module.exports = {
   key: process.env.BOTNODE_WORKER_KEY ?? '',
   /** Whether the node talks to a simulated Discord. */
   simulated: Boolean(process.env.BOTNODE_WORKER_SIMULATED),
+  /** Whether the process is a command of `botnode exec` or a migration. It has no link to the node, and no events. */
+  isExec: Boolean(process.env.BOTNODE_WORKER_EXEC),
 };

@@ -3,7 +3,7 @@
 // of the bot's token. The hooks that follow events are added only if this version of discord.js has all they need.
 'use strict';
 
-const { key } = require('./environment.cjs');
+const { key, isExec } = require('./environment.cjs');
 const { current } = require('./events.cjs');
 const { hookGateway } = require('./gateway.cjs');
 const link = require('./link.cjs');
@@ -88,6 +88,7 @@ function hookLibrary(library, file) {
   let welcome = {};
   const open = async () => {
     if (major < MAJOR) throw new Error(`botnode can't run ${name}: install discord.js ${MAJOR}`);
+    if (isExec) return;
     for (const warning of warnings.splice(0)) link.say(warning);
     welcome = await link.open({ library: name, lacks });
     if (welcome.keeps_output) copyOutput();
@@ -96,7 +97,7 @@ function hookLibrary(library, file) {
   hookLogin(library, open);
   hookManager(library, open);
   Object.assign(globalThis, { botnode: { eventKey: () => current()?.key } });
-  if (lacks) return;
+  if (lacks || isExec) return;
   hookListeners(library);
   hookGateway(library, () => welcome);
 }

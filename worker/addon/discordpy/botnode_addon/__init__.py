@@ -16,11 +16,12 @@ HTTP_CLIENTS = ("aiohttp", "http.client", "httpx", "urllib3")
 
 def install() -> None:
     """Installs the general hooks, and arranges for each library to be hooked when the program imports it."""
-    audit.watch()
     environment.hook_launchers()
-    after_import("asyncio", _hook_asyncio)
-    after_import("http.server", _hook_http_server)
-    after_import("uvloop", databases.watch_uvloop)
+    if not environment.IS_EXEC:
+        audit.watch()
+        after_import("asyncio", _hook_asyncio)
+        after_import("http.server", _hook_http_server)
+        after_import("uvloop", databases.watch_uvloop)
     for name in HTTP_CLIENTS:
         after_import(name, _hook_http_client)
     for name in LIBRARIES:

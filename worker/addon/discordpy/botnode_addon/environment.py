@@ -20,6 +20,8 @@ URL = os.environ.get("BOTNODE_WORKER_URL", "").rstrip("/")
 KEY = os.environ.get("BOTNODE_WORKER_KEY", "")
 # Whether the node talks to a simulated Discord.
 SIMULATED = bool(os.environ.get("BOTNODE_WORKER_SIMULATED"))
+# Whether the process is a command of `botnode exec` or a migration. It has no link to the node, and no events.
+IS_EXEC = bool(os.environ.get("BOTNODE_WORKER_EXEC"))
 
 _FOLDER = os.path.dirname(os.path.dirname(__file__))
 

@@ -15,7 +15,7 @@ from typing import Any
 from . import caught, names, program, ready, redirect, reruns, schedulers, waits
 from .connection import Connection
 from .deploy import Deploy
-from .environment import KEY, URL
+from .environment import IS_EXEC, KEY, URL
 from .events import current
 from .follow import count_failure, follow_listeners, follow_requests
 from .gateway import Gateway
@@ -56,6 +56,9 @@ def hook(package: Any) -> None:
     aiohttp = importlib.import_module("aiohttp")
     if find(aiohttp, "ClientSession._request") is None:
         fail(f"aiohttp {aiohttp.__version__} is not supported: use aiohttp 3, or upgrade botnode")
+    if IS_EXEC:
+        _hook_for_exec(package)
+        return
     # They never count as the program's own code, wherever they are installed, so that a pause doesn't hold their
     # timers.
     for module in (package, aiohttp):
@@ -82,6 +85,14 @@ def hook(package: Any) -> None:
     _follow_events(package, link, can_pause)
     _count_failures(package)
     caught.watch(link)
+    package.Client.before_identify_hook = _identify_at_once
+
+
+def _hook_for_exec(package: Any) -> None:
+    """Hooks only the login, for a command that has no link to the node and gets no events."""
+    redirect.open_link = lambda: None
+    if find(package, "Client.login"):
+        around(package.Client, "login")(redirect.login)
     package.Client.before_identify_hook = _identify_at_once
 
 

@@ -1,0 +1,178 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/access"
+	"github.com/botnode/botnode/internal/errs"
+)
+
+// execCommand returns `botnode exec`.
+func (a *app) execCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "exec [--stop] -- COMMAND", Short: "Run a command once, where the bot's code and files are",
+		Long: "Run COMMAND on the node that has the bot's files, in the current release, with the bot's environment. " +
+			"It reaches Discord as the bot does, but gets no events. " +
+			"What it writes to the replicated files is committed before exec returns. " +
+			"Ctrl-C or a lost connection ends it. " +
+			"Needs a token with the deploy right, and --accept-deploys on the node.\n\n" +
+			"Exits with the command's exit code, or with 3 if the command or its writes may have been lost.",
+		Example: "  botnode exec -- node deploy-commands.js\n" +
+			"  botnode exec -- sqlite3 data/bot.db\n" +
+			"  botnode exec --stop -- sh -c 'node cleanup.js && node import.js'",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return usagef("exec needs a command after --, as in -- node deploy-commands.js")
+			}
+			return nil
+		},
+	}
+	c.Flags().SetInterspersed(false) // without --, the flags after the program are still the program's
+	stop := c.Flags().Bool("stop", false, "stop the bot while the command runs; its events wait")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
+		signals, stopSignals := a.start.signals()
+		defer stopSignals()
+		s := execSession{caller: a.caller, execs: client.Execs()}
+		if err := s.start(ctx, api.ExecOptions{Command: args, Stop: *stop}); err != nil {
+			return err
+		}
+		end, err := s.follow(ctx, signals)
+		if err != nil {
+			return s.lost(err)
+		}
+		return s.outcome(end)
+	})
+}
+
+// execSession connects this process's streams and signals with a command on a node.
+type execSession struct {
+	*caller
+	execs    api.ExecClient
+	exec     api.Exec
+	terminal *localTerminal // nil unless the command has a terminal
+}
+
+func (s *execSession) start(ctx context.Context, o api.ExecOptions) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	terminal := s.localTerminal()
+	if terminal != nil {
+		o.Terminal = terminal.size()
+		o.Term, _ = s.env("TERM")
+	}
+	s.exec, err = s.execs.Start(ctx, o)
+	if errors.Is(err, errs.ErrUnauthorized) {
+		return errs.WithHint(fmt.Errorf("%w; this command needs one with the deploy right", errs.ErrUnauthorized),
+			access.HintDeploy)
+	}
+	if err != nil {
+		return err
+	}
+	if o.Stop {
+		s.warnf("the bot is stopped until the command on %s has ended\n", visible(s.exec.Node))
+	}
+	if s.exec.Terminal {
+		s.terminal = terminal
+	}
+	return nil
+}
+
+// follow carries input, output and signals until the command has ended. It fails if it loses sight of the command.
+func (s *execSession) follow(ctx context.Context, signals <-chan os.Signal) (api.ExecEnd, error) {
+	if s.terminal != nil {
+		defer s.terminal.makeRaw()()
+	}
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	go s.sendInput(ctx) // it may wait in a read of standard input, which nothing interrupts
+	go s.renewLease(ctx)
+	go s.passSignals(ctx, signals, giveUp)
+
+	printable := true
+	for after := uint64(0); ; {
+		once, cancel := context.WithTimeout(ctx, readTimeout)
+		out, err := s.execs.Output(once, s.exec, after, true)
+		cancel()
+		if cause := context.Cause(ctx); cause != nil {
+			return api.ExecEnd{}, cause
+		}
+		if err != nil {
+			return api.ExecEnd{}, err
+		}
+		if printable && s.print(out.Chunks) != nil { // the reader has gone, as in `| head`
+			printable = false
+			s.end(ctx)
+		}
+		if out.End != nil {
+			return *out.End, nil
+		}
+		after = out.Next
+	}
+}
+
+func (s *execSession) print(chunks []api.ExecChunk) error {
+	for _, chunk := range chunks {
+		to := s.out
+		if chunk.Stream == api.ExecStderr {
+			to = s.errOut
+		}
+		if _, err := to.Write(chunk.Data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// passSignals ends the command at the first signal, and gives up waiting for its end at the second.
+func (s *execSession) passSignals(ctx context.Context, signals <-chan os.Signal, giveUp context.CancelCauseFunc) {
+	var first time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-signals:
+		}
+		if first.IsZero() {
+			first = time.Now()
+			go s.end(ctx)
+		} else if time.Since(first) >= duplicateSignal {
+			giveUp(errors.New("interrupted again"))
+		}
+	}
+}
+
+// end asks the node to end the command. If that fails, so does the next request for output.
+func (s *execSession) end(ctx context.Context) { _ = s.execs.End(ctx, s.exec) }
+
+// lost returns the error for a command whose end this process won't learn of.
+func (s *execSession) lost(err error) error {
+	err = fmt.Errorf("lost sight of the command on %s (%w); it is ended if it still runs, "+
+		"and its last writes may not be committed", s.exec.Node, err)
+	return errs.WithHint(codedError{err, errs.ExitUnknown}, "check what it has done before you run it again")
+}
+
+// outcome returns the error with which `botnode exec` ends.
+func (s *execSession) outcome(end api.ExecEnd) error {
+	node := s.exec.Node
+	switch {
+	case end.Uncommitted != "":
+		err := fmt.Errorf("the command on %s has ended with %d, but its writes may not be committed: %s",
+			node, end.ExitCode, end.Uncommitted)
+		return errs.WithHint(codedError{err, errs.ExitUnknown}, "check what it has done before you run it again")
+	case !end.Started:
+		return codedError{fmt.Errorf("the command didn't run on %s: %s", node, end.Why), end.ExitCode}
+	case end.Why != "":
+		// A command that was cut short hasn't succeeded, even if it exits with 0 at SIGTERM.
+		return codedError{fmt.Errorf("the command on %s was ended: %s", node, end.Why), max(end.ExitCode, 1)}
+	case end.ExitCode != 0:
+		return exitError{end.ExitCode}
+	}
+	return nil
+}

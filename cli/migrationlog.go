@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"context"
+	"regexp"
+	"strings"
+
+	"github.com/botnode/botnode/admin/api"
+)
+
+// migrationLog prints what the migration of a deploy prints. The deploy calls show again and again.
+type migrationLog struct {
+	*printer
+	node   string // the node that was last seen to have the migration
+	after  uint64 // see api.ExecOutput.Next
+	isOver bool
+}
+
+// show prints the new output of a release's migration. Output that can't be fetched is left out: the node may be dead,
+// and the release's state tells the outcome.
+func (l *migrationLog) show(ctx context.Context, c *api.Client, r api.Release) {
+	if r.MigrationNode != l.node {
+		*l = migrationLog{printer: l.printer, node: r.MigrationNode}
+		if l.node != "" {
+			l.printf("%s: migrating; the bot's events wait\n", visible(l.node))
+		}
+	}
+	if l.node == "" || l.isOver {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	if out, err := c.Execs().Output(ctx, api.Exec{Node: l.node, ID: r.ID}, l.after, false); err == nil {
+		for _, chunk := range out.Chunks {
+			l.printf("%s | %s\n", visible(l.node), visibleLines(strings.TrimSuffix(string(chunk.Data), "\n")))
+		}
+		l.after = out.Next
+	}
+	if r.Migration == api.MigrationDone {
+		l.printf("%s: the migration has succeeded\n", visible(l.node))
+		l.isOver = true
+	}
+}
+
+// looksLikeMigration matches the commands with which scripts and the usual tools change a database's schema.
+var looksLikeMigration = regexp.MustCompile(`(?i)migrat|\b(alembic|aerich) upgrade\b|\b(db|drizzle-kit)[ :]push\b`)
+
+// warnOfMigration points to --migrate if the value of another flag looks like a migration. There it would succeed,
+// and change nothing.
+func (r *rollout) warnOfMigration(flag, command string) {
+	if looksLikeMigration.MatchString(command) {
+		r.warnf("--%s runs on every node, beside the bot, and on duplicates of its files that are thrown away; "+
+			"give a migration to --migrate\n", flag)
+	}
+}
+
+// warnOfMigratedFiles says that the release which is to run finds the data as a newer release's migration has left it.
+func (r *rollout) warnOfMigratedFiles(toRun uint64) {
+	for _, release := range r.list.Releases {
+		if release.Number > toRun && release.Migration == api.MigrationDone {
+			r.warnf("the migration of release %d isn't undone; `botnode exec --stop -- COMMAND` can run its reverse\n",
+				release.Number)
+		}
+	}
+}

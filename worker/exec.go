@@ -1,0 +1,141 @@
+package worker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+)
+
+// envExec tells the add-ons that the process is no copy of the worker. They then only lead its requests and its login
+// to the node.
+const envExec = "BOTNODE_WORKER_EXEC"
+
+// The exit codes that a shell has for a command that it can't start, and for one that a signal has ended.
+const (
+	exitNotRunnable = 126
+	exitNotFound    = 127
+	exitSignalBase  = 128
+)
+
+// Exec is a command of an operator that runs once, in the same folder and environment as the worker's program.
+type Exec struct {
+	Command []string
+	// Release and Files are as in Place.
+	Release uint64
+	Files   []string
+	// Key authenticates the command at the supervisor's own node.
+	Key string
+	// Env are further variables, as NAME=value.
+	Env []string
+	// Stdin, Stdout and Stderr are the command's streams. A terminal becomes the command's controlling terminal. If all
+	// three are nil, the command has no input, and Output gets its lines, without secrets.
+	Stdin, Stdout, Stderr *os.File
+	Output                func(Line)
+	// Begin is called when the folder is ready. If it fails, the command isn't started.
+	Begin func(context.Context) error
+	// Started is called when the command has started.
+	Started func(Processes)
+}
+
+// ExecResult says how the command of an Exec has ended.
+type ExecResult struct {
+	// Code is the exit code as a shell has it, also after a signal or a failed start.
+	Code int
+	// Why is the same in words, with the lines that name the error if Exec.Output has got them.
+	Why     string
+	Started bool
+}
+
+// Exec runs a command, and returns when none of its processes is left and the keepers have closed its place. The end of
+// stop sends SIGTERM to the processes. The end of ctx kills them, and doesn't wait for the keepers. Exec fails if the
+// place can't be prepared, and the command hasn't run then.
+func (s *Supervisor) Exec(ctx, stop context.Context, e Exec) (ExecResult, error) {
+	p := s.newProcess()
+	defer p.kill()
+	defer context.AfterFunc(ctx, p.kill)()
+	defer context.AfterFunc(stop, p.stop)()
+
+	at, err := s.prepare(p.stopping, Place{Release: e.Release, Files: e.Files, IsExec: true})
+	defer func() { at.close(ctx, p.exitCode != 0) }()
+	if err = cmp.Or(err, s.addons.write()); err == nil {
+		err = e.Begin(p.stopping)
+	}
+	if err = cmp.Or(context.Cause(ctx), context.Cause(stop), err); err != nil {
+		return ExecResult{}, err
+	}
+
+	cmd := s.execCommand(&at.Place, &e)
+	var printed errorFinder
+	o := s.o
+	o.Output = func(l Line) {
+		if at.Hide != nil {
+			l.Text = at.Hide(l.Text)
+		}
+		printed.add(l)
+		s.o.Output(l)
+		e.Output(l)
+	}
+	if p.program, err = launchCommand(cmd, &o, &at.Place, e.Key); err != nil {
+		return failedStart(e.Command[0], err), nil
+	}
+	p.setRunning(true)
+	for _, run := range at.runs {
+		run.Started(p)
+	}
+	e.Started(p)
+	why := p.wait()
+	return resultOf(p, cmd, why, printed.cause()), nil
+}
+
+// execCommand returns the command of an exec in a place.
+func (s *Supervisor) execCommand(at *Place, e *Exec) *exec.Cmd {
+	cmd := s.command(e.Command, at, s.nodes[0].url, e.Key)
+	cmd.Env = append(append(cmd.Env, e.Env...), envExec+"=1")
+	if e.Stdin != nil {
+		cmd.Stdin = e.Stdin
+		cmd.Stdout = e.Stdout
+		cmd.Stderr = e.Stderr
+	}
+	return cmd
+}
+
+// failedStart describes a command that couldn't be started.
+func failedStart(name string, err error) ExecResult {
+	isMissing := errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist)
+	switch {
+	case isMissing && strings.ContainsAny(name, " ="):
+		return ExecResult{Code: exitNotFound, Why: "the command's first word is no program: " +
+			"leave out the quotes around the whole line, or run it with sh -c"}
+	case isMissing:
+		return ExecResult{Code: exitNotFound, Why: fmt.Sprintf("%q isn't installed, and isn't in the bot's folder", name)}
+	}
+	return ExecResult{Code: exitNotRunnable, Why: fmt.Sprintf("can't start %q: %v", name, err)}
+}
+
+// resultOf describes the end of a command that has run. why is what process.wait has returned, and cause has the lines
+// of the output that name an error.
+func resultOf(p *process, cmd *exec.Cmd, why, cause string) ExecResult {
+	res := ExecResult{Code: p.exitCode, Why: why, Started: true}
+	if res.Code > 0 && cause != "" {
+		res.Why = fmt.Sprintf("exit status %d: %s", res.Code, cause)
+	}
+	if res.Code >= 0 {
+		return res
+	}
+	res.Code = exitSignalBase + int(syscall.SIGKILL)
+	select {
+	case <-p.program.Exited():
+		if cmd.ProcessState != nil {
+			status, _ := cmd.ProcessState.Sys().(syscall.WaitStatus)
+			res.Code = exitSignalBase + int(status.Signal())
+		}
+	default: // the process has outlived SIGKILL
+	}
+	return res
+}
