@@ -27,6 +27,7 @@ type Backend struct {
 	Origins  Origins
 	History  History
 	Errors   ErrorList
+	Logs     LogReader
 	// Explainer tells what became of events; nil for a node that keeps no stories.
 	Explainer Explainer
 	// Flush, if set, returns when the events that the cluster has read from Discord are committed.

@@ -182,6 +182,7 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/releases/sums", "", 403, "--right admin --out ops-token", ""},
 		{"POST /v1/releases", "", 403, "--right deploy", ""},
 		{"POST /v1/releases/rollback", "", 403, "--right deploy", ""},
+		{"GET /v1/logs?grep=(", "", 400, "grep", ""},
 		{"GET /v1/env", "", 200, `"variables":[]`, "sync"},
 		{"POST /v1/env", `{"set":{"A":"1"}}`, 403, "--right deploy", ""},
 		{"GET /v1/files/sums", "", 403, "--right deploy", ""},
@@ -314,7 +315,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 102 {
+	if n := len(s.routes()); n != 103 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

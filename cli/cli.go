@@ -220,6 +220,7 @@ func (a *app) command() *cobra.Command {
 	files := fileCommands{a.caller}
 	for _, c := range []*cobra.Command{
 		deploys.deploy(), deploys.rollback(), deploys.releases(), files.command(), errorsCommand(a.caller),
+		logsCommand(a.caller),
 		envCommands{a.caller}.command(),
 		snapshots.unhold(),
 		workerCommands{a.caller}.stop(), workerCommands{a.caller}.resume(), workerCommands{a.caller}.restart(),

@@ -3,6 +3,7 @@ package cli
 import (
 	"time"
 
+	"github.com/botnode/botnode/internal/botlog"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/status"
@@ -233,6 +234,11 @@ var logFlags = []flagDef{
 			"Use it on all nodes"},
 	{scope: scopeStart, name: "alert-error-text", def: false,
 		usage: "send the text of errors to the webhook too, although it may quote users' messages"},
+	{scope: scopeStart, name: "logs-keep", value: "DURATION", def: botlog.DefaultLimits().Keep,
+		usage: "how long to keep the worker's output that botnode logs shows; at most 720h. 0 keeps none"},
+	{scope: scopeStart, name: "logs-size", value: "SIZE", def: mebibytes(botlog.DefaultLimits().Bytes),
+		usage: "disk space limit for the worker's output that botnode logs shows, in MiB or with a unit; " +
+			"at least 1 MiB, or 0 to keep none"},
 	{scope: scopeStart, name: "stories-keep", value: "DURATION", def: story.DefaultLimits().Keep,
 		usage: "how long to keep the records (stories) that botnode why shows, for events that the bot acted on " +
 			"or failed on; at most 720h. 0 turns recording off and deletes all records"},

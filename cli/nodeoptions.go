@@ -68,6 +68,9 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 	if o.Stories, err = storyLimits(fs); err != nil {
 		return o, err
 	}
+	if o.Logs, err = logLimits(fs); err != nil {
+		return o, err
+	}
 	if o.HoldRules, err = heldRules(count(fs, "hold-rules")); err != nil {
 		return o, err
 	}

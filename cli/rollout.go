@@ -31,7 +31,7 @@ const (
 	// startingWait is how long a command waits for a node that may have just started.
 	startingWait = 5 * time.Second
 
-	hintWorkerOutput = "the worker's output is in the log of the node that started it"
+	hintWorkerOutput = "`botnode logs` shows the worker's output"
 )
 
 // deployFailures describe the states in which a deploy has failed.

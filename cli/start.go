@@ -24,6 +24,7 @@ import (
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/forget"
 	"github.com/botnode/botnode/node/keys"
+	"github.com/botnode/botnode/node/logs"
 	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/node/why"
 	"github.com/botnode/botnode/proxy"
@@ -334,7 +335,7 @@ func (r *running) shutdown(signals <-chan os.Signal, stop func(context.Context) 
 var stateFiles = []string{
 	"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding",
 	trust.FileName, datakey.FileName, redirectFile,
-	report.AnsweredFile, report.SeriesFile, why.StoriesDir, forget.PurgedFile, survey.ProvenFile,
+	report.AnsweredFile, report.SeriesFile, why.StoriesDir, logs.Dir, forget.PurgedFile, survey.ProvenFile,
 }
 
 // wipe clears the data directory of a node that has left its cluster. It removes only the files

@@ -89,6 +89,7 @@ func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 	}
 	own.Secrets = append(own.Secrets, webhook)
 	c.node.Hide = redact.New(own.Secrets)
+	c.node.Secrets = []string{c.adminToken, c.node.JoinToken}
 	c.self = newInspector(c, fs)
 	c.self.secrets = slices.Concat(c.self.secrets, own.Secrets, own.Others)
 	if err := c.findCredentials(); err != nil {

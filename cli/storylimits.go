@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/botnode/botnode/internal/botlog"
 	"github.com/botnode/botnode/internal/story"
 )
 
@@ -14,20 +15,37 @@ const maxStoryAge = 30 * 24 * time.Hour
 // storyLimits reads the flags that limit the node's stories: its records of what became of each event, which `botnode
 // why` shows.
 func storyLimits(fs *pflag.FlagSet) (l *story.Limits, err error) {
-	l = &story.Limits{Bytes: size(fs, "stories-size"), Text: boolFlag(fs, "stories-text")}
-	sizeInRange := l.Bytes >= 1<<20 && l.Bytes <= maxCount<<20
-	if l.Bytes != 0 && !sizeInRange {
-		return nil, usagef("--stories-size must be between 1 and %d MiB, "+
-			"or 0 to keep no `botnode why` records", maxCount)
-	}
-	if l.Keep, err = storyTime(fs, "stories-keep"); err != nil {
+	l = &story.Limits{Text: boolFlag(fs, "stories-text")}
+	if l.Bytes, err = keptSize(fs, "stories-size", "`botnode why` records"); err != nil {
 		return nil, err
 	}
-	l.KeepSeen, err = storyTime(fs, "stories-keep-seen")
+	if l.Keep, err = keptTime(fs, "stories-keep"); err != nil {
+		return nil, err
+	}
+	l.KeepSeen, err = keptTime(fs, "stories-keep-seen")
 	return l, err
 }
 
-func storyTime(fs *pflag.FlagSet, flag string) (time.Duration, error) {
+// logLimits reads the flags that limit the worker's output that the node keeps for `botnode logs`.
+func logLimits(fs *pflag.FlagSet) (l *botlog.Limits, err error) {
+	l = new(botlog.Limits)
+	if l.Bytes, err = keptSize(fs, "logs-size", "output"); err != nil {
+		return nil, err
+	}
+	l.Keep, err = keptTime(fs, "logs-keep")
+	return l, err
+}
+
+func keptSize(fs *pflag.FlagSet, flag, what string) (int64, error) {
+	bytes := size(fs, flag)
+	inRange := bytes >= 1<<20 && bytes <= maxCount<<20
+	if bytes != 0 && !inRange {
+		return 0, usagef("--%s must be between 1 and %d MiB, or 0 to keep no %s", flag, maxCount, what)
+	}
+	return bytes, nil
+}
+
+func keptTime(fs *pflag.FlagSet, flag string) (time.Duration, error) {
 	d, err := time.ParseDuration(text(fs, flag))
 	inRange := d >= time.Minute && d <= maxStoryAge
 	allowed := d == 0 || inRange

@@ -222,5 +222,5 @@ func restartFailed(w *api.Worker) error {
 		now = "no worker process is active, and botnode will try to start one again"
 	}
 	return errs.WithHint(fmt.Errorf("the new worker process didn't get ready (on %s); %s", w.Why, now),
-		"the worker's output is in the log of the node or `botnode run` process that started it")
+		hintWorkerOutput)
 }

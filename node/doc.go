@@ -25,6 +25,7 @@
 //	report     collects status, history, diagnostics and state hashes from all nodes
 //	errorlist  groups the bot's errors, and has the cluster replicate them
 //	alert      tells a Discord webhook of new errors and of the cluster's health
+//	logs       keeps what the node's workers print, and merges that of all nodes
 //	why        keeps the stories of events, and explains what became of one
 //
 // Package lab is no part of a node: it runs several in one process, for tests and `botnode dev`.

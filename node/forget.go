@@ -26,6 +26,7 @@ func (n *Node) newEraser() *forget.Eraser {
 				n.errorList.Expire(upTo)
 			}
 		},
+		EraseOutput: n.logs.Erase, ExpireOutput: n.logs.Expire,
 		Tail: n.o.ForgetLog, StoodDown: n.StripStoodDown,
 	}
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/recordfile"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/trust"
 )
@@ -17,7 +17,8 @@ type Memory struct {
 	identity *membership.Memory
 	raft     *store.Memory
 	trust    *trust.Memory
-	stories  *story.Memory
+	stories  *recordfile.Memory
+	logs     *recordfile.Memory
 	dataKey  *datakey.Key
 }
 
@@ -25,7 +26,7 @@ type Memory struct {
 func NewMemory() *Memory {
 	return &Memory{
 		identity: new(membership.Memory), raft: store.NewMemory(), trust: new(trust.Memory), dataKey: datakey.New(),
-		stories: new(story.Memory),
+		stories: new(recordfile.Memory), logs: new(recordfile.Memory),
 	}
 }
 
@@ -35,7 +36,7 @@ func (m *Memory) Clone() *Memory {
 	// Copy the identity first: an identity that is ahead of its log would look like a lost log.
 	return &Memory{
 		identity: m.identity.Clone(), raft: m.raft.Clone(), trust: m.trust.Clone(), dataKey: m.dataKey,
-		stories: m.stories.Clone(),
+		stories: m.stories.Clone(), logs: m.logs.Clone(),
 	}
 }
 

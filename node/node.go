@@ -25,6 +25,7 @@ import (
 	"github.com/botnode/botnode/node/errorlist"
 	"github.com/botnode/botnode/node/intents"
 	"github.com/botnode/botnode/node/keys"
+	"github.com/botnode/botnode/node/logs"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/node/status"
@@ -62,6 +63,7 @@ type Node struct {
 	hashes    *report.HashChecker
 	recorder  *status.Recorder // data for the console
 	stories   *why.Stories
+	logs      *logs.Logs
 	record    story.Recorder // takes the records of events, for stories, errors and tracing
 	errorList *errorlist.Collector
 	backlog   backlogWatch
@@ -119,6 +121,7 @@ func New(o Options) (_ *Node, err error) {
 		return nil, err
 	}
 	n.openStories()
+	n.openLogs()
 	n.openErrorList()
 	n.openTracing()
 	n.openBots()
@@ -203,7 +206,7 @@ func (n *Node) Start() error {
 		n.bots.FollowConfigs, n.bots.FollowTokens, n.bots.CheckDiscord, n.followEnv,
 		eraser.Follow, eraser.FollowAges,
 		n.backups.Run, n.warnIfNotHeld, n.encryptExisting,
-		n.stories.Write, n.stories.FollowBots,
+		n.stories.Write, n.stories.FollowBots, n.logs.Write,
 		n.errorList.Run, n.newAlerter().Run,
 		n.keys.Follow, n.keys.CloseRemoved,
 	} {

@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/botlog"
 	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/internal/story"
@@ -183,6 +184,10 @@ type Options struct {
 	Backup backup.Schedule
 	// Stories says what the node keeps of what became of events; nil for the defaults.
 	Stories *story.Limits
+	// Logs says what the node keeps of its workers' output; nil for the defaults.
+	Logs *botlog.Limits
+	// Secrets are hidden in that output, besides the bots' tokens and those of Hide.
+	Secrets []string
 	// Alerts says where the node tells of new errors, and of a cluster that isn't ok.
 	Alerts alert.Options
 	// TracingEnv reads the variables that say where OpenTelemetry spans go, as os.Getenv does; nil for no spans.
@@ -248,6 +253,9 @@ func (o *Options) validate() error {
 	}
 	if o.Hide == nil {
 		o.Hide = redact.New(nil)
+	}
+	if o.Logs == nil {
+		o.Logs = new(botlog.DefaultLimits())
 	}
 	if o.Stories == nil {
 		o.Stories = new(story.DefaultLimits())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/node/logs"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/node/shardops"
@@ -47,6 +48,7 @@ func (n *Node) openReports() {
 func (n *Node) peerHandlers() map[string]peers.Handler {
 	all := n.member.PeerHandlers()
 	all[why.SearchKind] = n.stories.Answer
+	all[logs.SearchKind] = n.logs.Answer
 	all[peers.StopKind] = n.peers.AnswerStop
 	maps.Copy(all, n.history.Handlers())
 	return all
@@ -63,9 +65,10 @@ func (n *Node) Admin() admin.Backend {
 		Nodes:  n.member.Nodes(),
 		Placer: shards, Sessions: shards, Accounts: n.bots, Secrets: n.keys, Tokens: n.bots, Backups: n.backups,
 		Upgrades: n.member.Leader(), Bots: n.bots, Origins: n.backups, History: n.history, Flush: n.manager.Flush,
-		Errors: n.errorList,
+		Errors: n.errorList, Logs: n.logs,
 		Explainer: &why.Explainer{
 			State: n.Replica, Search: n.stories.Search, Status: n.Status, Outages: n.history.Outages, Now: n.Wall,
+			Printed: n.logs.Printed,
 		},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/botnode/botnode/internal/recordfile"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/node/why"
@@ -13,7 +14,7 @@ import (
 // parts that write to it.
 func (n *Node) openStories() {
 	o := story.Options{
-		Limits: *n.o.Stories, Folder: story.Dir(filepath.Join(n.o.DataDir, why.StoriesDir)),
+		Limits: *n.o.Stories, Folder: recordfile.Dir(filepath.Join(n.o.DataDir, why.StoriesDir)),
 		Cipher: n.dataKey.AEAD("stories"), Node: n.o.ID, Version: n.o.Version, Log: n.log,
 	}
 	if n.o.Memory != nil {

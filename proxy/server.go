@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/botlog"
 	"github.com/botnode/botnode/internal/connlimit"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
@@ -48,6 +49,8 @@ type Options struct {
 	Errors story.Recorder
 	// Hide removes secrets from the errors of workers. May be nil.
 	Hide func(string) string
+	// Output takes what the workers print, and botnode's own lines about them. May be nil.
+	Output func(bot string, lines ...botlog.Line)
 	// Logger may be nil.
 	Logger *zap.Logger
 
@@ -125,7 +128,7 @@ func New(o Options) (*Server, error) {
 	s.keys = clients.New(s.ctx, o.Backend)
 	s.host = controller.New(controller.Options{
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
-		CommitFiles: o.CommitFiles, Stories: o.Stories, Errors: o.Errors, Hide: o.Hide, Logger: s.log,
+		CommitFiles: o.CommitFiles, Stories: o.Stories, Errors: o.Errors, Hide: o.Hide, Output: o.Output, Logger: s.log,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,
@@ -255,6 +258,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		})
 	case r.URL.Path == link.PathAddon:
 		s.host.ServeAddon(w, r)
+	case r.URL.Path == link.PathOutput:
+		s.host.ServeOutput(w, r)
 	default:
 		s.serveGateway(w, r)
 	}

@@ -38,6 +38,7 @@ func launchCommand(cmd *exec.Cmd, o *Options, at *Place, key string) (_ Program,
 		return nil, err
 	}
 	p.output.hideCause = at.Hide
+	p.output.everyLine = at.Output
 	if p.temp, err = isolatePM2(cmd); err != nil {
 		return nil, errors.Join(err, p.output.discard())
 	}

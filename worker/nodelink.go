@@ -71,7 +71,7 @@ func (l *nodeLink) await(ctx context.Context) *link.Conn {
 	begun := time.Now()
 	loggedCause := ""
 	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
-		conn, err := l.connect(ctx)
+		conn, err := l.connect(ctx, link.PathSupervisor, l.s.o.Key)
 		status := 0
 		if refusal, ok := errors.AsType[*link.RefusedError](err); ok {
 			status = refusal.Status
@@ -114,8 +114,8 @@ func (s *Supervisor) noteRefusal(err error) {
 	}
 }
 
-// connect opens a link, and waits for the node's welcome.
-func (l *nodeLink) connect(ctx context.Context) (*link.Conn, error) {
+// connect opens a link at a path with a key, and waits for the node's welcome.
+func (l *nodeLink) connect(ctx context.Context, path, key string) (*link.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	raw, err := l.dial(ctx)
@@ -123,7 +123,7 @@ func (l *nodeLink) connect(ctx context.Context) (*link.Conn, error) {
 		return nil, err
 	}
 	stopWatching := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn, err := l.sendHello(raw)
+	conn, err := l.sendHello(raw, path, key)
 	if closedByContext := !stopWatching(); closedByContext {
 		err = fmt.Errorf("the node didn't respond: %w", ctx.Err())
 	}
@@ -142,8 +142,8 @@ func (l *nodeLink) dial(ctx context.Context) (net.Conn, error) {
 }
 
 // sendHello upgrades a connection to a link, sends the supervisor's settings, and reads the node's welcome.
-func (l *nodeLink) sendHello(raw net.Conn) (*link.Conn, error) {
-	conn, err := link.Open(raw, l.node.Addr, link.PathSupervisor, l.s.o.Key)
+func (l *nodeLink) sendHello(raw net.Conn, path, key string) (*link.Conn, error) {
+	conn, err := link.Open(raw, l.node.Addr, path, key)
 	if err != nil {
 		return nil, err
 	}

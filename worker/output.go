@@ -11,8 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unicode"
 
+	"github.com/botnode/botnode/internal/botlog"
 	"github.com/botnode/botnode/internal/redact"
 )
 
@@ -39,8 +39,6 @@ const (
 )
 
 var (
-	// colour matches a terminal's escape sequences.
-	colour = regexp.MustCompile(`\x1b\[[0-9;?]*[A-Za-z]`)
 	// noCause matches the lines that Node.js, npm and Python print around an error's message, and that don't name the
 	// error's cause: the frames of a stack, which are indented, and headings and trailers.
 	noCause = regexp.MustCompile(`^(\s|\W*$|(/|node:|file:)\S*:\d+$|Node\.js v\d|Emitted '|Require stack:|- /|` +
@@ -56,6 +54,7 @@ type output struct {
 	reads, writes [2]*os.File         // the ends of the pipes of stdout and stderr
 	hide          func(string) string // removes botnode's secrets from every line
 	hideCause     func(string) string // removes the program's own secrets from the kept lines; may be nil
+	everyLine     func(Line)          // is Place.Output
 	closed        chan struct{}       // closed when both pipes were read to their ends
 	lastLocation  string              // file:line of the error that is being printed; the reader of stderr owns it
 	tail          tail
@@ -86,19 +85,27 @@ func (o *output) discard() error {
 	return errors.Join(o.reads[0].Close(), o.writes[0].Close(), o.reads[1].Close(), o.writes[1].Close())
 }
 
-// read starts the goroutines that read both pipes of a copy that has started, and that call to with each line.
+// read starts the goroutines that read both pipes of a copy that has started, and that call to with each line that
+// isn't blank.
 func (o *output) read(pid int, to func(Line)) {
 	var wg sync.WaitGroup
 	for i, stream := range []string{"stdout", "stderr"} {
 		_ = o.writes[i].Close() // the copy has its own descriptor for this end
 		wg.Go(func() {
 			o.scan(o.reads[i], func(text string) {
+				line := Line{PID: pid, Stream: stream, Text: text}
+				if o.everyLine != nil {
+					o.everyLine(line)
+				}
+				if strings.TrimSpace(text) == "" {
+					return
+				}
 				if stream == "stderr" {
 					o.keepIfCause(text)
 					o.tail.add(text)
 				}
 				o.keepPrinted(text)
-				to(Line{PID: pid, Stream: stream, Text: text})
+				to(line)
 			})
 		})
 	}
@@ -108,7 +115,7 @@ func (o *output) read(pid int, to func(Line)) {
 	}()
 }
 
-// scan calls f with each line that isn't blank. Of a line that is longer than maxLine, f gets only the beginning.
+// scan calls f with each line. Of a line that is longer than maxLine, f gets only the beginning.
 func (o *output) scan(r io.Reader, f func(string)) {
 	lines := bufio.NewReaderSize(r, maxLine)
 	inRestOfLine := false
@@ -118,9 +125,7 @@ func (o *output) scan(r io.Reader, f func(string)) {
 			return
 		}
 		if !inRestOfLine {
-			if text := o.clean(string(raw), truncated); strings.TrimSpace(text) != "" {
-				f(text)
-			}
+			f(o.clean(string(raw), truncated))
 		}
 		inRestOfLine = truncated
 	}
@@ -128,16 +133,11 @@ func (o *output) scan(r io.Reader, f func(string)) {
 
 // clean removes secrets from a line, and the characters that a terminal would interpret.
 func (o *output) clean(text string, truncated bool) string {
-	text = o.hide(colour.ReplaceAllString(text, ""))
+	text = o.hide(botlog.WithoutColours(text))
 	if truncated {
 		text = text[:max(0, len(text)-maxSecret)] + "..."
 	}
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) && r != '\t' {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, text)
+	return botlog.Harmless(text)
 }
 
 // keepIfCause keeps a line of stderr if it may name the cause of a crash. A syntax error gets its file and line number

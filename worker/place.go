@@ -39,6 +39,8 @@ type Place struct {
 	Moved []string
 	// Hide removes the program's own secrets from the lines that say why the copy has ended. May be nil.
 	Hide func(string) string
+	// Output takes each line that the copy prints, even a blank one, and never waits. May be nil.
+	Output func(Line)
 }
 
 // Keeper is a hook that the supervisor calls before each copy starts, and whose Run it calls after that copy has ended.

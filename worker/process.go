@@ -46,13 +46,21 @@ func (s *Supervisor) newProcess() *process {
 }
 
 // run prepares the folder in which the copy runs, starts the program there, and waits for its end. It returns how the
-// copy has ended, in words. url is the node's address, and ctx ends with the link to that node.
-func (p *process) run(ctx context.Context, url string, order link.Message, log *zap.Logger) (why string) {
+// copy has ended, in words. ctx ends with the link to the node.
+func (p *process) run(ctx context.Context, node *nodeLink, order link.Message) (why string) {
+	log := node.log
 	defer func() { log.Info("worker ended", zap.String("why", why)) }()
 	at, err := p.s.prepare(p.stopping, &order)
 	defer func() { at.close(ctx, p.exitCode != 0) }()
+	if order.KeepsOutput {
+		add, finish := startRelay(ctx, func(ctx context.Context) (*link.Conn, error) {
+			return node.connect(ctx, link.PathOutput, order.Key)
+		})
+		defer finish()
+		at.Output = add
+	}
 	if err = cmp.Or(err, p.stopping.Err()); err == nil {
-		p.program, err = p.s.o.System.Launch(&at.Place, url, order.Key)
+		p.program, err = p.s.o.System.Launch(&at.Place, node.url, order.Key)
 	}
 	if err != nil {
 		return fmt.Sprintf("can't start: %v", err)

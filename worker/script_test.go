@@ -80,7 +80,8 @@ func TestAScriptFromWindowsIsNamed(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Close()
-		if why := s.newProcess().run(t.Context(), "", link.Message{}, s.log); !strings.Contains(why, "(CR LF)") {
+		why := s.newProcess().run(t.Context(), &nodeLink{log: s.log}, link.Message{})
+		if !strings.Contains(why, "(CR LF)") {
 			t.Errorf("%q: %s", command, why)
 		}
 	}

@@ -162,7 +162,7 @@ func (x *session) start(ctx context.Context, m link.Message) {
 		p.Pause()
 	}
 	go func() {
-		why := p.run(ctx, x.url, m, x.log)
+		why := p.run(ctx, x.nodeLink, m)
 		x.ended <- link.Message{
 			Op:        link.OpEnded,
 			Copy:      m.Copy,

@@ -96,7 +96,7 @@ type Story struct {
 
 // Step is one thing that happened to an event. Fields that don't apply to its kind are omitted.
 type Step struct {
-	// Kind is arrived, skipped, run, request, caught, committed, timer, pending or dead_letter.
+	// Kind is arrived, skipped, run, request, printed, caught, committed, timer, pending or dead_letter.
 	Kind string `json:"kind"`
 	AtMS int64  `json:"at_ms"`
 	// Message describes the whole step in one line.

@@ -105,7 +105,7 @@ tests:
           - exp_labels: {severity: page, job: botnode, bot: default}
             exp_annotations:
               summary: Bot default has no active worker, so its events are not being handled
-              action: "`botnode status` shows why the last worker process exited. The worker's output is in the log of the node that ran it"
+              action: "`botnode status` shows why the last worker process exited. `botnode logs` shows the worker's output"
       - eval_time: 9m
         alertname: BotnodeWorkerCrashes
         exp_alerts:

@@ -38,7 +38,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: Bot {{ $labels.bot }} has no active worker, so its events are not being handled
-          action: "`botnode status` shows why the last worker process exited. The worker's output is in the log of the node that ran it"
+          action: "`botnode status` shows why the last worker process exited. `botnode logs` shows the worker's output"
       - alert: BotnodeFilesUnreplicated
         expr: max by (job, bot) (botnode_worker_files_unreplicated{job="botnode"} and on (instance) (botnode_stale == 0)) == 1
         for: 1m

@@ -16,7 +16,7 @@ func (p *Process) openProxy() error {
 	p.proxyOptions = proxy.Options{
 		Listener: p.proxyPort.listener, TLS: p.proxyPort.cert != nil, PublicURL: p.o.ProxyURL,
 		Backend: p.node, Stories: p.node.Recorder(), Errors: p.node.ErrorRecorder(), Hide: p.node.Hide,
-		Logger: p.o.Node.Logger.Named("proxy"),
+		Output: p.node.OutputRecorder(), Logger: p.o.Node.Logger.Named("proxy"),
 	}
 	if p.meter != nil {
 		p.proxyOptions.Metrics = p.meter

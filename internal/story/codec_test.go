@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"github.com/botnode/botnode/internal/recordfile"
 )
 
 // fill gives each stored field a value of its own. flag is that of the switches.
@@ -115,7 +117,7 @@ func (plain) Seal(dst, _, b, _ []byte) []byte          { return append(dst, b...
 func (plain) Open(dst, _, b, _ []byte) ([]byte, error) { return append(dst, b...), nil }
 
 func FuzzSegment(f *testing.F) {
-	folder := new(Memory)
+	folder := new(recordfile.Memory)
 	o := optionsOf(folder)
 	o.Cipher = plain{}
 	s := Open(o)
@@ -123,12 +125,13 @@ func FuzzSegment(f *testing.F) {
 	s.Record(answered(message(2)))
 	s.flush()
 	name := s.segments[0].name
-	f.Add(bytes.Clone(folder.files[name]))
+	f.Add(contentOf(folder, name))
 	s.Close()
-	f.Add(folder.files[name])
+	f.Add(contentOf(folder, name))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		o := o
-		o.Folder = &Memory{files: map[string][]byte{name: bytes.Clone(b)}}
+		o.Folder = new(recordfile.Memory)
+		_ = o.Folder.Replace(name, b)
 		s := again(o)
 		for _, r := range find(t, s, Query{User: firstUser + 1}).Records {
 			if r.Event.User != firstUser+1 {

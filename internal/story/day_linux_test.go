@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"runtime"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/recordfile"
 )
 
 var day = flag.Bool("day", false, "measure searches in a day of 200 events a second, in 2 GB of temporary files")
@@ -60,7 +62,7 @@ func cpuTime() time.Duration {
 
 // BenchmarkRecord measures a record's whole way to the disk, in blocks of 200.
 func BenchmarkRecord(b *testing.B) {
-	s, tr := Open(optionsOf(Dir(b.TempDir()))), traffic{rand: rand.New(rand.NewPCG(1, 2))}
+	s, tr := Open(optionsOf(recordfile.Dir(b.TempDir()))), traffic{rand: rand.New(rand.NewPCG(1, 2))}
 	all := make([]*Record, 2000)
 	for i := range all {
 		_, all[i] = tr.next()
@@ -98,10 +100,10 @@ func writeDay(t *testing.T, o Options) (early Event) {
 }
 
 // uncache takes a folder's files out of the page cache, and returns their size.
-func uncache(t *testing.T, dir Dir) (bytes int64) {
-	names, _ := dir.names()
+func uncache(t *testing.T, dir recordfile.Dir) (bytes int64) {
+	names, _ := dir.Names()
 	for _, name := range names {
-		f, err := os.Open(dir.path(name))
+		f, err := os.Open(filepath.Join(string(dir), name))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +133,7 @@ func TestADay(t *testing.T) {
 	if !*day {
 		t.Skip("takes minutes and 2 GB of disk: run it with -day")
 	}
-	dir := Dir(t.TempDir())
+	dir := recordfile.Dir(t.TempDir())
 	o := optionsOf(dir)
 	var ev Event
 	var s *Store

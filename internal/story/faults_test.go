@@ -10,6 +10,8 @@ import (
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/botnode/botnode/internal/recordfile"
 )
 
 // minutes writes the positions from 1 to n, each in a block of its own, and returns their times.
@@ -25,7 +27,7 @@ func minutes(s *Store, n int) (at []time.Time) {
 
 func TestAKilledNodeSaysWhatItMayLack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := optionsOf(Dir(t.TempDir()))
+		o := optionsOf(recordfile.Dir(t.TempDir()))
 		s := Open(o)
 		at := minutes(s, 2)
 		time.Sleep(time.Minute)
@@ -47,17 +49,18 @@ func TestAKilledNodeSaysWhatItMayLack(t *testing.T) {
 // gap.
 func TestNoDamageIsSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		folder := new(Memory)
+		folder := new(recordfile.Memory)
 		o := optionsOf(folder)
 		s := Open(o)
 		at := minutes(s, 3)
 		name, blocks := s.segments[0].name, int(s.segments[0].size)
 		killed := folder.Clone()
 		s.Close()
-		check := func(from *Memory, content []byte, least int) {
+		check := func(from *recordfile.Memory, content []byte, least int) {
 			t.Helper()
 			damaged := from.Clone()
-			damaged.files[name], o.Folder = content, damaged
+			_ = damaged.Replace(name, content)
+			o.Folder = damaged
 			s, found := again(o), 0
 			for i := range at {
 				res := find(t, s, Query{Message: message(i + 1).Message, Since: at[i], Until: at[i]})
@@ -69,8 +72,8 @@ func TestNoDamageIsSilent(t *testing.T) {
 				t.Fatalf("%d records are left, want %d and a new one", found, least)
 			}
 		}
-		for _, from := range []*Memory{killed, folder} {
-			whole := from.files[name]
+		for _, from := range []*recordfile.Memory{killed, folder} {
+			whole := contentOf(from, name)
 			for i := range whole {
 				if i > blocks && i < len(whole)-400 && i%97 != 0 || i%3 != 0 {
 					continue
@@ -86,21 +89,25 @@ func TestNoDamageIsSilent(t *testing.T) {
 
 func TestLostFilesAndKeys(t *testing.T) {
 	for name, tt := range map[string]struct {
-		change func(*Options, *Memory)
+		change func(*Options, *recordfile.Memory)
 		left   []uint64
 		gaps   []Cause
 	}{
-		"another key": {func(o *Options, m *Memory) { o.Cipher = optionsOf(m).Cipher }, nil, []Cause{Damaged}},
-		"bad state":   {func(_ *Options, m *Memory) { m.files[stateFile] = nil }, []uint64{1}, []Cause{Damaged}},
-		"no folder":   {func(_ *Options, m *Memory) { clear(m.files) }, nil, []Cause{Off}},
-		"no cluster":  {func(o *Options, _ *Memory) { o.Ran = time.Time{} }, nil, nil},
+		"another key": {
+			func(o *Options, m *recordfile.Memory) { o.Cipher = optionsOf(m).Cipher }, nil, []Cause{Damaged},
+		},
+		"bad state": {
+			func(_ *Options, m *recordfile.Memory) { _ = m.Replace(stateFile, nil) }, []uint64{1}, []Cause{Damaged},
+		},
+		"no folder":  {func(_ *Options, m *recordfile.Memory) { _ = m.Clear() }, nil, []Cause{Off}},
+		"no cluster": {func(o *Options, _ *recordfile.Memory) { o.Ran = time.Time{} }, nil, nil},
 		"a version without stories has run": {
-			func(o *Options, _ *Memory) { o.Ran = time.Now().Add(time.Second) }, []uint64{1}, []Cause{Off},
+			func(o *Options, _ *recordfile.Memory) { o.Ran = time.Now().Add(time.Second) }, []uint64{1}, []Cause{Off},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				folder := new(Memory)
+				folder := new(recordfile.Memory)
 				o := optionsOf(folder)
 				s := Open(o)
 				o.Ran = minutes(s, 1)[0]
@@ -144,7 +151,7 @@ func TestAFolderThatCantBeMade(t *testing.T) {
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, ev := Open(optionsOf(Dir(filepath.Join(path, "stories")))), message(1)
+	s, ev := Open(optionsOf(recordfile.Dir(filepath.Join(path, "stories")))), message(1)
 	s.Record(answered(ev))
 	expectGaps(t, s, ev.At, WriteFailed)
 	s.Close()
@@ -152,7 +159,7 @@ func TestAFolderThatCantBeMade(t *testing.T) {
 
 func TestRecordDoesntWaitForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, r := Open(optionsOf(new(Memory))), answered(message(1))
+		s, r := Open(optionsOf(new(recordfile.Memory))), answered(message(1))
 		r.Runs[0].Err = string(make([]byte, maxText))
 		s.mu.Lock() // as a write that hangs
 		for range maxQueue / maxText {

@@ -48,7 +48,7 @@ func (s *Store) forgetIn(seg *segment, want *head) (int, error) {
 	}
 	r := &reader{cipher: s.o.Cipher}
 	if blocks, err := s.lookUp(r, seg, want); err == nil {
-		r.close()
+		r.Close()
 		if len(blocks) == 0 {
 			return 0, nil
 		}
@@ -61,14 +61,14 @@ func (s *Store) forgetIn(seg *segment, want *head) (int, error) {
 // rewrite replaces a segment by a finished segment that lacks the records matching drop, and lacks whatever can't be
 // read. drop may be nil. If the rewrite fails, the whole segment is removed.
 func (s *Store) rewrite(seg *segment, drop *head) (removed int, err error) {
-	f, err := s.o.Folder.open(seg.name)
+	f, err := s.o.Folder.Open(seg.name)
 	if err != nil {
 		s.recordGap(seg.span.gap(Damaged, seg.class))
 		return 0, s.remove(seg)
 	}
 	b := &builder{table: table{written: seg.written}}
 	var out, kept []byte
-	s.eachBlock(&reader{file: f, cipher: s.o.Cipher}, seg, func(block []byte) {
+	s.eachBlock(&reader{File: f, cipher: s.o.Cipher}, seg, func(block []byte) {
 		kept = kept[:0]
 		for r := range records(block) {
 			if h := parseHead(r[lengthSize:]); drop != nil && h.has(drop) {
@@ -83,12 +83,12 @@ func (s *Store) rewrite(seg *segment, drop *head) (removed int, err error) {
 			out = append(out, frame...)
 		}
 	})
-	f.close()
+	f.Close()
 	if len(out) == 0 {
 		return removed, s.remove(seg)
 	}
 	out = append(out, b.footer(s.o.Cipher)...)
-	if err := s.o.Folder.replace(seg.name, out); err != nil {
+	if err := s.o.Folder.Replace(seg.name, out); err != nil {
 		s.report(err)
 		s.recordGap(b.span().gap(WriteFailed, seg.class))
 		return removed, s.remove(seg)

@@ -4,35 +4,38 @@ import (
 	"bytes"
 	"encoding/binary"
 	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/internal/recordfile"
 )
 
 // stored counts a user's records in the files, without the index.
 func stored(t *testing.T, o Options, of Subject) (n int) {
 	t.Helper()
-	names, _ := o.Folder.names()
+	names, _ := o.Folder.Names()
 	for _, name := range names {
-		f, err := o.Folder.open(name)
+		f, err := o.Folder.Open(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := &reader{file: f, cipher: o.Cipher}
+		r := &reader{File: f, cipher: o.Cipher}
 		blocks, _ := r.walk()
 		for _, at := range blocks {
 			block, _ := r.block(at.frameRef)
 			n += bytes.Count(block, binary.BigEndian.AppendUint64(nil, uint64(of.User|of.Guild)))
 		}
-		f.close()
+		f.Close()
 	}
 	return n
 }
 
 func TestForget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := optionsOf(Dir(t.TempDir()))
+		o := optionsOf(recordfile.Dir(t.TempDir()))
 		s := Open(o)
 		minutes(s, 90) // a finished segment and a current one
 		user, guild := Subject{User: firstUser + 1}, Subject{Guild: firstGuild}
@@ -77,7 +80,7 @@ func TestForgetOnAFullDiskDropsTheSegment(t *testing.T) {
 }
 
 func TestForgetAmidRecordsAndSearches(t *testing.T) {
-	s := running(t, Open(optionsOf(new(Memory))))
+	s := running(t, Open(optionsOf(new(recordfile.Memory))))
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for range 30 {
@@ -97,19 +100,19 @@ func TestForgetAmidRecordsAndSearches(t *testing.T) {
 }
 
 func TestTheFilesShowNothing(t *testing.T) {
-	dir := Dir(t.TempDir())
+	dir := recordfile.Dir(t.TempDir())
 	o := optionsOf(dir)
 	o.Text = true
 	s, r := Open(o), answered(message(0))
 	r.Event.Text, r.Event.Name = "a secret", "some name"
 	s.Record(r)
 	s.Close()
-	names, _ := dir.names()
+	names, _ := dir.Names()
 	if len(names) != 2 {
 		t.Fatalf("files: %v", names)
 	}
 	for _, name := range names {
-		b, _ := os.ReadFile(dir.path(name))
+		b, _ := os.ReadFile(filepath.Join(string(dir), name))
 		id := binary.BigEndian.AppendUint64(nil, uint64(firstUser))
 		for _, text := range []string{r.Event.Text, r.Event.Name, firstUser.String(), string(id)} {
 			if bytes.Contains(b, []byte(text)) {
@@ -120,7 +123,7 @@ func TestTheFilesShowNothing(t *testing.T) {
 }
 
 func TestARemovedBotLeavesNoStories(t *testing.T) {
-	o := optionsOf(new(Memory))
+	o := optionsOf(new(recordfile.Memory))
 	s := Open(o)
 	kept := message(100)
 	kept.Bot = "music"

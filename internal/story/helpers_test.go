@@ -12,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/recordfile"
 )
 
 // Ids of events, which look like Discord's.
@@ -22,7 +23,7 @@ const (
 	firstMessage discord.Snowflake = 1686140739522265089
 )
 
-func optionsOf(f Folder) Options {
+func optionsOf(f recordfile.Folder) Options {
 	return Options{
 		Limits: DefaultLimits(), Folder: f, Cipher: datakey.New().AEAD("stories"), Node: "joe", Version: "v1",
 		Log: zap.NewNop(),
@@ -104,40 +105,51 @@ func expectGaps(t *testing.T, s *Store, at time.Time, want ...Cause) {
 	}
 }
 
+// contentOf returns a copy of a file's bytes; nil if the file is missing.
+func contentOf(m *recordfile.Memory, name string) []byte {
+	f, err := m.Open(name)
+	if err != nil {
+		return nil
+	}
+	b := make([]byte, f.Size)
+	_, _ = f.ReadAt(b, 0)
+	return b
+}
+
 // watched is a Memory that counts its uses, and can be full.
 type watched struct {
-	Memory
+	recordfile.Memory
 	uses, bytesRead atomic.Int64
 	full            atomic.Bool
 }
 
 var errFull = errors.New("no space left on device")
 
-func (w *watched) write(name string, offset int64, b []byte) error {
+func (w *watched) Write(name string, offset int64, b []byte) error {
 	if w.uses.Add(1); w.full.Load() {
 		return errFull
 	}
-	return w.Memory.write(name, offset, b)
+	return w.Memory.Write(name, offset, b)
 }
 
-func (w *watched) replace(name string, b []byte) error { return w.write(name, 0, b) }
+func (w *watched) Replace(name string, b []byte) error { return w.Write(name, 0, b) }
 
-func (w *watched) free() int64 {
+func (w *watched) Free() int64 {
 	w.uses.Add(1)
-	return w.Memory.free()
+	return w.Memory.Free()
 }
 
-func (w *watched) open(name string) (file, error) {
-	f, err := w.Memory.open(name)
-	return file{counted{f, &w.bytesRead}, f.size, f.close}, err
+func (w *watched) Open(name string) (recordfile.File, error) {
+	f, err := w.Memory.Open(name)
+	return recordfile.File{ReaderAt: counted{f, &w.bytesRead}, Size: f.Size, Close: f.Close}, err
 }
 
 type counted struct {
-	file
+	recordfile.File
 	n *atomic.Int64
 }
 
 func (c counted) ReadAt(b []byte, offset int64) (int, error) {
 	c.n.Add(int64(len(b)))
-	return c.file.ReadAt(b, offset)
+	return c.File.ReadAt(b, offset)
 }

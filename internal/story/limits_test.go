@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/recordfile"
 )
 
 func TestWhatIsKeptForADay(t *testing.T) {
@@ -46,7 +47,7 @@ func TestRecordsExpireByThemselves(t *testing.T) {
 			t.Helper()
 			time.Sleep(time.Until(begun.Add(after)))
 			synctest.Wait() // for a flush that is due at the same instant
-			if names, _ := folder.names(); len(names) != want+1 {
+			if names, _ := folder.Names(); len(names) != want+1 {
 				t.Errorf("after %v: %v", after, names)
 			}
 		}
@@ -69,7 +70,7 @@ func TestRecordsExpireByThemselves(t *testing.T) {
 
 func TestLongerLimitsDontBringRecordsBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := optionsOf(new(Memory))
+		o := optionsOf(new(recordfile.Memory))
 		o.KeepSeen = 0
 		s, begun := Open(o), time.Now()
 		s.Record(arrival(message(1)))
@@ -84,7 +85,7 @@ func TestLongerLimitsDontBringRecordsBack(t *testing.T) {
 
 func TestBytesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		folder := new(Memory)
+		folder := new(recordfile.Memory)
 		o := optionsOf(folder)
 		o.Bytes = 256 << 10
 		s, begun := Open(o), time.Now()
@@ -95,7 +96,8 @@ func TestBytesAreBounded(t *testing.T) {
 					time.Sleep(time.Second)
 					s.flush()
 				}
-				if used := memorySize - folder.free() - int64(len(folder.files[stateFile])); used > o.Bytes {
+				used := recordfile.MemorySize - folder.Free() - int64(len(contentOf(folder, stateFile)))
+				if used > o.Bytes {
 					t.Fatalf("%d bytes are used", used)
 				}
 			}
@@ -110,17 +112,17 @@ func TestBytesAreBounded(t *testing.T) {
 }
 
 // small is a disk of 128 KiB.
-type small struct{ Memory }
+type small struct{ recordfile.Memory }
 
-func (s *small) free() int64 { return s.Memory.free() - memorySize + 128<<10 }
+func (s *small) Free() int64 { return s.Memory.Free() - recordfile.MemorySize + 128<<10 }
 
 func TestHalfOfTheDiskStaysFree(t *testing.T) {
 	folder := new(small)
 	s := Open(optionsOf(folder))
 	for pos := 1; pos <= 5000; pos++ {
 		if s.Record(answered(message(pos))); pos%200 == 0 {
-			if s.flush(); folder.free() < 63<<10 {
-				t.Fatalf("%d bytes are free", folder.free())
+			if s.flush(); folder.Free() < 63<<10 {
+				t.Fatalf("%d bytes are free", folder.Free())
 			}
 		}
 	}
@@ -128,7 +130,7 @@ func TestHalfOfTheDiskStaysFree(t *testing.T) {
 
 func TestTextIsKeptOnlyOnRequest(t *testing.T) {
 	for keep, want := range map[bool]string{false: "", true: "hello"} {
-		o := optionsOf(new(Memory))
+		o := optionsOf(new(recordfile.Memory))
 		o.Text = keep
 		s, r := Open(o), arrival(message(1))
 		r.Event.Text = "hello"

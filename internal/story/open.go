@@ -65,13 +65,13 @@ func Open(o Options) *Store {
 }
 
 func (s *Store) load() error {
-	f, err := s.o.Folder.open(stateFile)
+	f, err := s.o.Folder.Open(stateFile)
 	if err != nil {
 		return err
 	}
-	defer f.close()
+	defer f.Close()
 	var st state
-	if err := json.NewDecoder(io.NewSectionReader(f, 0, f.size)).Decode(&st); err != nil {
+	if err := json.NewDecoder(io.NewSectionReader(f, 0, f.Size)).Decode(&st); err != nil {
 		return err
 	}
 	s.state = st
@@ -86,7 +86,7 @@ func (s *Store) save() error {
 	s.state.Gaps = slices.DeleteFunc(s.state.Gaps, func(g Gap) bool { return g.Until.Before(oldest) })
 	b, err := json.Marshal(s.state)
 	if err == nil {
-		err = s.o.Folder.replace(stateFile, b)
+		err = s.o.Folder.Replace(stateFile, b)
 	}
 	s.unsaved = err != nil
 	return err
@@ -123,14 +123,14 @@ func parseName(name string) (*segment, bool) {
 
 // openSegments lists the segments, and removes what an interrupted rewrite has left.
 func (s *Store) openSegments(now time.Time) error {
-	names, err := s.o.Folder.names()
+	names, err := s.o.Folder.Names()
 	errs := []error{err}
 	for _, name := range names {
 		if seg, ok := parseName(name); ok {
 			s.segments = append(s.segments, seg)
 			errs = append(errs, s.openSegment(seg, now))
 		} else if strings.HasSuffix(name, ".tmp") {
-			errs = append(errs, s.o.Folder.remove(name))
+			errs = append(errs, s.o.Folder.Remove(name))
 		}
 	}
 	return errors.Join(errs...)
@@ -140,13 +140,13 @@ func (s *Store) openSegment(seg *segment, now time.Time) error {
 	// These times are estimates, for the case that the segment has no table. A table replaces them below.
 	seg.written = seg.begun.Add(min(s.o.segmentTime(seg.class), now.Sub(seg.begun)))
 	seg.span = span{seg.begun.Add(-flushAfter).UnixNano(), seg.written.UnixNano()}
-	f, err := s.o.Folder.open(seg.name)
+	f, err := s.o.Folder.Open(seg.name)
 	if err != nil {
 		return err
 	}
-	seg.size = f.size
-	t, err := (&reader{file: f, cipher: s.o.Cipher}).table()
-	f.close()
+	seg.size = f.Size
+	t, err := (&reader{File: f, cipher: s.o.Cipher}).table()
+	f.Close()
 	if err != nil {
 		if !s.state.Open { // Close finishes every segment, so this file was truncated
 			s.recordGap(seg.span.gap(Damaged, seg.class))

@@ -37,7 +37,7 @@ func (s *Store) Search(ctx context.Context, q Query) (Result, error) {
 		}
 		if blocks, ok := s.blocksFor(se, seg); ok {
 			se.read(blocks, seg.class)
-			se.reader.close()
+			se.reader.Close()
 		}
 	}
 	res := Result{Records: se.found.records()}
@@ -101,7 +101,7 @@ func (s *Store) blocksFor(se *search, seg *segment) (blocks []blockRef, ok bool)
 // lookUp opens a segment's file in r, and returns the blocks that may have a record with want's fields. After an error,
 // the file isn't open.
 func (s *Store) lookUp(r *reader, seg *segment, want *head) (_ []blockRef, err error) {
-	if r.file, err = s.o.Folder.open(seg.name); err != nil {
+	if r.File, err = s.o.Folder.Open(seg.name); err != nil {
 		return nil, err
 	}
 	if b := seg.builder; b != nil {
@@ -109,7 +109,7 @@ func (s *Store) lookUp(r *reader, seg *segment, want *head) (_ []blockRef, err e
 	}
 	t, err := r.table()
 	if err != nil {
-		r.close()
+		r.Close()
 		return nil, err
 	}
 	return candidates(t.blocks, want, func(i int) ([]byte, error) { return r.frame(bucketFrame, t.buckets[i]) }), nil

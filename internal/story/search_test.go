@@ -8,11 +8,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/internal/recordfile"
 )
 
 func TestSearch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := optionsOf(new(Memory))
+		o := optionsOf(new(recordfile.Memory))
 		s := Open(o)
 		events := make([]Event, 31)
 		for pos := 1; pos <= 30; pos++ { // in several segments
@@ -80,7 +82,7 @@ func TestASearchReadsLittle(t *testing.T) {
 				s.flush()
 			}
 		}
-		stored := memorySize - folder.free()
+		stored := recordfile.MemorySize - folder.Free()
 		queries := []Query{{Message: firstMessage + 77}, {Pos: 77}, {User: 1}, {Name: "x"}, {Guild: firstGuild}, {}}
 		for _, q := range queries {
 			folder.bytesRead.Store(0)
@@ -92,7 +94,7 @@ func TestASearchReadsLittle(t *testing.T) {
 }
 
 func TestAnAnswerIsBounded(t *testing.T) {
-	s := Open(optionsOf(new(Memory)))
+	s := Open(optionsOf(new(recordfile.Memory)))
 	for pos := 1; pos <= 1000; pos++ {
 		r := answered(message(pos))
 		r.Runs[0].Err = strings.Repeat("x", maxText)

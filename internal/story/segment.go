@@ -9,18 +9,18 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
+	"github.com/botnode/botnode/internal/recordfile"
 	"github.com/botnode/botnode/internal/varint"
 )
 
-// A segment is a file of records. It consists of frames, each with a byte for its kind, a length of 4 bytes, and that
-// many encrypted bytes. The frames with blocks of records come first. When a segment is finished, three things are
-// appended: the buckets of its index, a table that locates all frames, and 4 bytes with the table's offset.
+// A segment is a file of records. It consists of encrypted frames (package recordfile), of which those with blocks of
+// records come first. When a segment is finished, three things are appended: the buckets of its index, a table that
+// locates all frames, and 4 bytes with the table's offset.
 const (
 	blockFrame  = 'b' // records, compressed with S2
 	bucketFrame = 'i'
 	tableFrame  = 't'
 
-	frameHeader = 5
 	trailerSize = 4
 )
 
@@ -53,13 +53,6 @@ func (t *table) span() span {
 	return s
 }
 
-func appendFrame(dst []byte, c cipher.AEAD, kind byte, plain []byte) []byte {
-	start := len(dst)
-	dst = c.Seal(append(dst, kind, 0, 0, 0, 0), nil, plain, []byte{kind})
-	binary.LittleEndian.PutUint32(dst[start+1:], uint32(len(dst)-start-frameHeader))
-	return dst
-}
-
 // builder makes the bytes of a segment. Its caller writes them.
 type builder struct {
 	table
@@ -86,22 +79,22 @@ func (b *builder) footer(c cipher.AEAD) (out []byte) {
 	}
 	for _, bucket := range &b.index {
 		start := len(out)
-		out = appendFrame(out, c, bucketFrame, bucket)
+		out = recordfile.AppendFrame(out, c, bucketFrame, bucket)
 		e.int(len(out) - start)
 	}
 	offset := b.size + int64(len(out))
-	return binary.LittleEndian.AppendUint32(appendFrame(out, c, tableFrame, e.b), uint32(offset))
+	return binary.LittleEndian.AppendUint32(recordfile.AppendFrame(out, c, tableFrame, e.b), uint32(offset))
 }
 
 // reader reads a segment. What a method returns is valid until the next call.
 type reader struct {
-	file
+	recordfile.File
 	cipher              cipher.AEAD
 	sealed, plain, wide []byte // buffers
 }
 
 func (r *reader) read(at frameRef) ([]byte, error) {
-	if at.offset < 0 || at.size < 0 || at.size > r.size-at.offset {
+	if at.offset < 0 || at.size < 0 || at.size > r.Size-at.offset {
 		return nil, errDamaged
 	}
 	if int64(cap(r.sealed)) < at.size {
@@ -119,10 +112,7 @@ func (r *reader) frame(kind byte, at frameRef) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(b) < frameHeader {
-		return nil, errDamaged
-	}
-	if r.plain, err = r.cipher.Open(r.plain[:0], nil, b[frameHeader:], []byte{kind}); err != nil {
+	if r.plain, err = recordfile.OpenFrame(r.plain[:0], r.cipher, kind, b); err != nil {
 		return nil, errDamaged
 	}
 	return r.plain, nil
@@ -145,12 +135,12 @@ func (r *reader) block(at frameRef) ([]byte, error) {
 
 // table reads the table of a finished segment.
 func (r *reader) table() (*table, error) {
-	b, err := r.read(frameRef{r.size - trailerSize, trailerSize})
+	b, err := r.read(frameRef{r.Size - trailerSize, trailerSize})
 	if err != nil {
 		return nil, err
 	}
 	offset := int64(binary.LittleEndian.Uint32(b))
-	if b, err = r.frame(tableFrame, frameRef{offset, r.size - trailerSize - offset}); err != nil {
+	if b, err = r.frame(tableFrame, frameRef{offset, r.Size - trailerSize - offset}); err != nil {
 		return nil, err
 	}
 	return decodeTable(b)
@@ -182,12 +172,12 @@ func decodeTable(b []byte) (*table, error) {
 // walk finds the blocks of a segment that has no table, by following the frames' headers. whole is false if the blocks
 // are followed by anything but the index or the end of the file.
 func (r *reader) walk() (blocks []blockRef, whole bool) {
-	for offset := int64(0); offset < r.size; {
-		b, err := r.read(frameRef{offset, frameHeader})
+	for offset := int64(0); offset < r.Size; {
+		b, err := r.read(frameRef{offset, recordfile.HeaderSize})
 		if err != nil || b[0] != blockFrame {
 			return blocks, err == nil && b[0] == bucketFrame
 		}
-		at := frameRef{offset, frameHeader + int64(binary.LittleEndian.Uint32(b[1:]))}
+		at := frameRef{offset, recordfile.FrameSize(b)}
 		blocks = append(blocks, blockRef{frameRef: at})
 		offset += at.size
 	}

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/recordfile"
 )
 
 // Options configure a store.
 type Options struct {
 	Limits
-	Folder Folder
+	Folder recordfile.Folder
 	// Cipher encrypts the files. It draws its own nonces.
 	Cipher cipher.AEAD
 	// Node and Version are set in the records that lack them.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/s2"
+
+	"github.com/botnode/botnode/internal/recordfile"
 )
 
 // blockBytes is the size at which a block ends, before compression. A search reads a whole block for a record.
@@ -58,7 +60,7 @@ func firstBlock(waiting []byte) []byte {
 // pack returns a block's frame, which is valid until the next call.
 func (s *Store) pack(block []byte) []byte {
 	s.packed = s2.Encode(s.packed[:cap(s.packed)], block)
-	s.frame = appendFrame(s.frame[:0], s.o.Cipher, blockFrame, s.packed)
+	s.frame = recordfile.AppendFrame(s.frame[:0], s.o.Cipher, blockFrame, s.packed)
 	return s.frame
 }
 
@@ -73,7 +75,7 @@ func (s *Store) append(c class, block []byte, now time.Time) error {
 	}
 	seg := s.current[c]
 	frame := s.pack(block)
-	if err := s.o.Folder.write(seg.name, seg.size, frame); err != nil {
+	if err := s.o.Folder.Write(seg.name, seg.size, frame); err != nil {
 		if seg.size == 0 {
 			err = errors.Join(err, s.remove(seg))
 		}
@@ -116,7 +118,7 @@ func (s *Store) finish(c class) error {
 		return nil
 	}
 	footer := seg.builder.footer(s.o.Cipher)
-	if err := s.o.Folder.write(seg.name, seg.size, footer); err != nil {
+	if err := s.o.Folder.Write(seg.name, seg.size, footer); err != nil {
 		return err
 	}
 	seg.size += int64(len(footer))
@@ -126,7 +128,7 @@ func (s *Store) finish(c class) error {
 }
 
 func (s *Store) remove(seg *segment) error {
-	if err := s.o.Folder.remove(seg.name); err != nil {
+	if err := s.o.Folder.Remove(seg.name); err != nil {
 		return err
 	}
 	s.segments = slices.DeleteFunc(s.segments, func(o *segment) bool { return o == seg })
@@ -159,7 +161,7 @@ func (s *Store) trim(now time.Time) error {
 	}
 	// The Raft log needs the disk more than stories do. So stories take at most half of the space that they could have:
 	// half of what they use plus what is free.
-	limit := min(s.o.Bytes, (used[acted]+used[seen])/2+max(s.o.Folder.free(), 0)/2)
+	limit := min(s.o.Bytes, (used[acted]+used[seen])/2+max(s.o.Folder.Free(), 0)/2)
 	for used[acted]+used[seen] > limit {
 		c := acted
 		if used[seen] > limit/4 {

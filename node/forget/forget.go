@@ -35,6 +35,9 @@ type Eraser struct {
 	Stories func(context.Context, fsm.Subject) error
 	// Errors drops the texts of the errors up to a time that this node has in memory.
 	Errors func(upTo time.Time, erasure bool)
+	// EraseOutput drops all that this node's workers have printed, and ExpireOutput what they printed before a time.
+	EraseOutput  func() error
+	ExpireOutput func(before time.Time)
 	// Tail drops the last lines of the node's log output, which it keeps in memory.
 	Tail func()
 	// StoodDown drops the events of the clusters that this node has given up.
@@ -101,6 +104,7 @@ func (e *Eraser) erase(ctx context.Context) error {
 	if len(waiting) == 0 {
 		if now, sure := e.Reached(); sure {
 			e.Errors(now.Add(-dueAfter*every), false)
+			e.ExpireOutput(now.Add(-dueAfter * every))
 		}
 		return e.purge(ctx)
 	}
@@ -111,6 +115,9 @@ func (e *Eraser) erase(ctx context.Context) error {
 		if err := e.Stories(ctx, x.Subject); err != nil {
 			return fmt.Errorf("stories: %w", err)
 		}
+	}
+	if err := e.EraseOutput(); err != nil {
+		return fmt.Errorf("the worker's output: %w", err)
 	}
 	if err := e.purge(ctx); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/botlog"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node/status"
@@ -34,6 +35,7 @@ type Request struct {
 
 	After *status.Cursor `json:"after,omitempty"` // watch, ledger: return what came after this cursor
 	Query *story.Query   `json:"query,omitempty"` // stories
+	Logs  *botlog.Query  `json:"logs,omitempty"`  // logs
 }
 
 // Answer answers a Request. A refusal is an answer, too.
@@ -52,6 +54,7 @@ type Answer struct {
 	Periods   *status.Periods `json:"periods,omitempty"`
 	Debug     []byte          `json:"debug,omitempty"`
 	Stories   *story.Result   `json:"stories,omitempty"`
+	Logs      *botlog.Result  `json:"logs,omitempty"`
 }
 
 // Examination is an api.Examination with the node's clock.

@@ -20,7 +20,7 @@ const (
 )
 
 // hintWorkerOutput says where the cause of a worker's failure is.
-const hintWorkerOutput = "see the worker's output in the log of its node, or of `botnode run`"
+const hintWorkerOutput = "see the worker's output with `botnode logs`"
 
 // worker finds the problems of a bot's worker.
 func (f *finder) worker(b *api.Bot) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -36,74 +35,28 @@ type MissingNode struct {
 	Err string
 }
 
-// nodeResult is a node's part of a search.
-type nodeResult struct {
-	node string
-	story.Result
-	err error
-}
-
 // Search asks all nodes for the records that match a query. It needs no quorum, and fails only if ctx ends. If the
 // query has a position and no generation, the current generation is meant.
 func (s *Stories) Search(ctx context.Context, q story.Query) (Found, error) {
 	if q.Pos != 0 && q.Generation == 0 {
 		s.state.View(func(st *fsm.State) { q.Generation = st.Generation })
 	}
+	asking, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	request := func(string) peers.Request { return peers.Request{Kind: SearchKind, Query: &q} }
 	var found Found
-	for _, a := range s.askAll(ctx, q) {
-		if a.err != nil {
-			found.Missing = append(found.Missing, MissingNode{a.node, peers.UnknownKind(a.err), a.err.Error()})
+	for _, r := range s.peers.AskAll(asking, s.peers.Nodes(), s.Answer, request) {
+		if r.Err != nil || r.Stories == nil {
+			err := cmp.Or(r.Err, errors.New("empty response"))
+			found.Missing = append(found.Missing, MissingNode{r.Node, peers.UnknownKind(err), err.Error()})
+			continue
 		}
-		found.Records = append(found.Records, a.Records...)
-		found.Gaps = append(found.Gaps, a.Gaps...)
+		found.Records = append(found.Records, r.Stories.Records...)
+		found.Gaps = append(found.Gaps, r.Stories.Gaps...)
 	}
 	found.Records = story.Merge(found.Records, q.Limit)
 	return found, ctx.Err()
 }
-
-// askAll returns an answer for each node, sorted by node. After askTimeout it returns without waiting for the searches
-// that are late, even for this node's own, whose disk may hang.
-func (s *Stories) askAll(ctx context.Context, q story.Query) []nodeResult {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	ids := append(s.peers.Others(), s.id)
-	arrived := make(chan nodeResult, len(ids))
-	all := make([]nodeResult, len(ids))
-	for i, id := range ids {
-		all[i] = nodeResult{node: id, err: errors.New("request timed out")}
-		go func() {
-			res, err := s.ask(ctx, id, q)
-			arrived <- nodeResult{id, res, err}
-		}()
-	}
-	for range ids {
-		select {
-		case a := <-arrived:
-			all[slices.Index(ids, a.node)] = a
-		case <-ctx.Done():
-		}
-	}
-	slices.SortFunc(all, func(a, b nodeResult) int { return cmp.Compare(a.node, b.node) })
-	return all
-}
-
-func (s *Stories) ask(ctx context.Context, id string, q story.Query) (story.Result, error) {
-	if id == s.id {
-		return s.searchLocal(ctx, q)
-	}
-	addr, ok := s.peers.Reach(id)
-	if !ok || s.isDown(id) {
-		return story.Result{}, errors.New("the node is down")
-	}
-	a, err := s.peers.Ask(ctx, addr, peers.Request{Kind: SearchKind, Query: &q})
-	if err != nil || a.Stories == nil {
-		return story.Result{}, cmp.Or(err, errors.New("empty response"))
-	}
-	return *a.Stories, nil
-}
-
-// isDown reports whether a node counts as dead, and has no link to this one either.
-func (s *Stories) isDown(id string) bool { return s.peers.Dead(id) && !s.peers.Links(id) }
 
 func (s *Stories) searchLocal(ctx context.Context, q story.Query) (story.Result, error) {
 	if s.store == nil {

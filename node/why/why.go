@@ -29,6 +29,10 @@ type Explainer struct {
 	Search  func(context.Context, story.Query) (Found, error)
 	Status  func(context.Context) (api.Status, error)
 	Outages func(context.Context) []api.Happening
+	// Printed is logs.Logs.Printed.
+	Printed func(
+		ctx context.Context, bot string, nodes []string, events []uint64, since time.Time,
+	) (lines map[uint64][]api.LogLine, complete bool)
 	// Now reads the clock by which events get their times.
 	Now func() time.Time
 }
@@ -82,6 +86,9 @@ func (e *Explainer) Why(ctx context.Context, bot string, q api.WhyQuery) (api.Wh
 	}
 	why := env.explain(&s, q)
 	why.More = why.More || s.full
+	if !q.NoText {
+		e.addPrinted(ctx, &why)
+	}
 	return why, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/trust"
 	"github.com/botnode/botnode/worker/link"
@@ -32,8 +33,11 @@ type Copy struct {
 	worker     *protocol.WorkerCopy // the same as protocol; nil for a client
 	supervisor *peer                // the link to the supervisor that runs the copy's processes; nil for a client
 	keyHash    [32]byte             // of the copy's key; zero for a client, which has a key of its own
+	hideKey    func(string) string  // removes that key from a text; nil for a client
 	runs       *runs                // records what the copy does with its events; nil if the node records no stories
 
+	listed      context.Context //nolint:containedctx // it ends when the copy is gone
+	unlist      context.CancelFunc
 	serving     context.Context //nolint:containedctx // it ends when the copy begins to stop
 	stopServing context.CancelFunc
 	identifying sync.Mutex // held while one of the copy's gateway connections identifies
@@ -64,6 +68,7 @@ func (h *Host) addCopy(decisions protocol.Copy, ref fsm.ConsumerRef, id, release
 		host: h, ref: ref, id: id, protocol: decisions, runs: h.newRuns(ref, release),
 		attempts: map[uint64]*rest.Attempt{}, addedAt: time.Now(),
 	}
+	c.listed, c.unlist = context.WithCancel(h.ctx)
 	c.serving, c.stopServing = context.WithCancel(h.ctx)
 	h.copies[id] = c
 	return c
@@ -79,11 +84,14 @@ func (h *Host) startWorker(a protocol.Start) {
 	c.supervisor = a.Supervisor.(*peer)
 	key, hash := trust.NewClientKey(a.User)
 	c.keyHash = hash
+	c.hideKey = redact.New([]string{key})
+	c.noteStart()
 	h.o.Keys.Add(clients.Client{
 		Bot: ref.Bot, Name: fsm.WorkerConsumer, Rights: fsm.RightEvents | fsm.RightREST, Hash: hash, Copy: id,
 	})
 	c.supervisor.send(link.Message{
 		Op: link.OpStart, Copy: id, Key: key, Standby: a.Copy.Standby, Release: a.Copy.Release, Files: a.Copy.Files,
+		KeepsOutput: h.o.Output != nil,
 	})
 }
 
@@ -132,9 +140,10 @@ func rememberAnswers(ctx context.Context, attempts []*rest.Attempt) {
 	wg.Wait()
 }
 
-// recordExit records the events that were unfinished when the copy's processes ended. Host.mu is held.
+// recordExit records the end of the copy's processes, and the events that were unfinished then. Host.mu is held.
 func (c *Copy) recordExit(a protocol.Exited) {
 	c.runs.stop(c.haltedAt, a)
+	c.noteEnd(a.Why)
 }
 
 // remove takes the copy and its key out of the host. why is empty if the copy's end was planned. Host.mu is held.
@@ -144,6 +153,7 @@ func (c *Copy) remove(why string) {
 		h.o.Logger.Warn("a worker exited unexpectedly", zap.String("code", "worker_ended"),
 			zap.String("bot", c.ref.Bot), zap.String("why", why))
 	}
+	c.unlist()
 	h.o.Keys.Remove(c.keyHash)
 	delete(h.copies, c.id)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/botlog"
 	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
@@ -63,7 +64,9 @@ type Options struct {
 	// Errors records those errors of the copies that belong in no event's story. It may be nil.
 	Errors story.Recorder
 	// Hide removes the secrets that the node knows from the text of an error. It may be nil.
-	Hide   func(string) string
+	Hide func(string) string
+	// Output takes the workers' lines, and botnode's own about them. It must not wait for I/O, and may be nil.
+	Output func(bot string, lines ...botlog.Line)
 	Logger *zap.Logger
 }
 
@@ -83,7 +86,8 @@ type Host struct {
 	// mu guards the fields below. It is taken before a view of the state, and never held across I/O.
 	mu       sync.Mutex
 	protocol *protocol.Host
-	copies   map[uint64]*Copy // by id
+	copies   map[uint64]*Copy    // by id
+	lineages map[string]*lineage // by bot
 	// calls has the actions that are under way in goroutines, each with the function that cancels it.
 	calls map[*protocol.Call]context.CancelFunc
 }
@@ -103,7 +107,10 @@ func New(o Options) *Host {
 	lastBeat := now.Add(-time.Duration(now.UnixNano()) % pause.Beat)
 	h := &Host{
 		o: o, wake: newSignal(), timeZero: lastBeat,
-		protocol: &protocol.Host{Self: o.Backend.Self(), Warmup: o.Warmup, Rand: rand.Uint64},
+		protocol: &protocol.Host{
+			Self: o.Backend.Self(), Warmup: o.Warmup, Rand: rand.Uint64, KeepsOutput: o.Output != nil,
+		},
+		lineages: map[string]*lineage{},
 		copies:   map[uint64]*Copy{},
 		calls:    map[*protocol.Call]context.CancelFunc{},
 	}

@@ -112,10 +112,8 @@ func (h *Host) authenticateSupervisor(
 // ServeAddon serves the link to the add-on in one of a worker's processes, until the link ends. A POST opens no link,
 // and carries a single message.
 func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
-	client, _ := h.o.Keys.Lookup(r.Header.Get("Authorization"))
-	c := h.Copy(client)
+	c := h.authenticateCopy(w, r)
 	if c == nil {
-		http.Error(w, "the key doesn't belong to a worker running on this node", http.StatusUnauthorized)
 		return
 	}
 	if r.Method == http.MethodPost {
@@ -132,10 +130,25 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 	}
 	defer h.wg.Done()
 	p.serve(0, func(m link.Message) {
+		if m.Op == link.OpPrinted { // the protocol has no use for it
+			c.keepPrinted(&m)
+			return
+		}
 		c.runs.noteMessage(&m)
 		h.input(func() { c.worker.Handle(p, m) })
 	})
 	h.input(func() { c.worker.DropLink(p) })
+}
+
+// authenticateCopy returns the copy whose key a request has. If it returns nil, the request has been answered with an
+// error.
+func (h *Host) authenticateCopy(w http.ResponseWriter, r *http.Request) *Copy {
+	client, _ := h.o.Keys.Lookup(r.Header.Get("Authorization"))
+	c := h.Copy(client)
+	if c == nil {
+		http.Error(w, "the key doesn't belong to a worker running on this node", http.StatusUnauthorized)
+	}
+	return c
 }
 
 // serveFinding takes one message that reports what the program does: a link.OpFinding or a link.OpHazard. It comes as a

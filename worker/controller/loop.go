@@ -21,6 +21,7 @@ func (h *Host) loop() {
 		h.locked(func() {
 			at := h.moment()
 			h.o.Backend.View(func(s *fsm.State) { next = h.protocol.Step(at, s) })
+			h.noteChanges()
 			for _, c := range h.copies {
 				if c.haltedAt.IsZero() {
 					c.runs.recordSlow()

@@ -45,7 +45,7 @@ type RefusedError struct {
 // Error implements error.
 func (e *RefusedError) Error() string { return fmt.Sprintf("%s (status %d)", e.Text, e.Status) }
 
-// Open asks a node for a link, on a connection to the node's proxy port. path is PathSupervisor or PathAddon, and key
+// Open asks a node for a link, on a connection to the node's proxy port. path is one of the paths of links, and key
 // authenticates the caller. After an error, the caller has to close conn.
 func Open(conn net.Conn, host, path, key string) (*Conn, error) {
 	req := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: path}, Host: host, Header: http.Header{

@@ -10,7 +10,7 @@ package link
 
 import "strings"
 
-// The paths of the two kinds of link.
+// The paths of the links.
 const (
 	// PathSupervisor is where a supervisor opens its link. It authenticates with a client key, or with the node's
 	// secret if it runs in the node's own process.
@@ -18,6 +18,8 @@ const (
 	// PathAddon is where the add-on of one process opens its link, with the key of its copy. A POST to this path opens
 	// no link, and carries a single OpHazard or OpFinding.
 	PathAddon = "/botnode/addon"
+	// PathOutput is where a supervisor opens a further link for the output of one copy, with the key of that copy.
+	PathOutput = "/botnode/output"
 )
 
 // Protocol is the value of the Upgrade header.
@@ -52,6 +54,16 @@ const (
 	OpEnded = "ended" // to the node: no process of the copy is left
 	OpBeat  = "beat"  // both ways, every BeatMS: the sender is alive. The node's beat says whether copies may run
 )
+
+// OpOutput is the only message on a link at PathOutput after the welcome. The supervisor's has Lines. The node answers
+// with an empty one when it has taken them.
+const OpOutput = "output"
+
+// OutputLine is a line that a copy has printed to its "stdout" or "stderr".
+type OutputLine struct {
+	Stream string `json:"stream"`
+	Text   string `json:"text"`
+}
 
 // The values of Message.Op that an add-on sends.
 const (
@@ -152,6 +164,9 @@ type Message struct {
 	Stream  string `json:"stream,omitempty"`
 	Text    string `json:"text,omitempty"`
 	Dropped int    `json:"dropped,omitempty"`
+	// Lines, in output, follow the Dropped lines. PID is the id of the copy's first process.
+	Lines []OutputLine `json:"lines,omitempty"`
+	PID   int          `json:"pid,omitempty"`
 
 	// Fresh, in the node's beat, means that the node is in contact with its cluster. Otherwise the supervisor pauses
 	// the copies.

@@ -35,6 +35,8 @@ type Host struct {
 	Self fsm.NodeRef
 	// Warmup is how long a library without an add-on gets to take in its guilds, before events follow.
 	Warmup time.Duration
+	// KeepsOutput makes the add-ons repeat what the programs' listeners print.
+	KeepsOutput bool
 	// Rand returns a random number.
 	Rand func() uint64
 

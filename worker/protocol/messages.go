@@ -17,7 +17,7 @@ func (c *WorkerCopy) AddLink(conn Conn, hello link.Message) bool {
 	c.processes.noteContact()
 	c.host.emit(Send{conn, link.Message{
 		Op: link.OpWelcome, Standby: c.isWaitingStandby(), TimeoutMS: c.settings.EventTimeoutMS,
-		LoadTimeoutMS: c.settings.LoadTimeoutMS, Process: hello.Process,
+		LoadTimeoutMS: c.settings.LoadTimeoutMS, Process: hello.Process, KeepsOutput: c.host.KeepsOutput,
 	}})
 	return true
 }

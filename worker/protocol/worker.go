@@ -19,6 +19,8 @@ type WorkerCopy struct {
 	Files []string
 	// MatchByOrder is link.Settings.MatchByOrder.
 	MatchByOrder bool
+	// RemoteHost names the copy's supervisor if that is a `botnode run`, and is empty for the node's own.
+	RemoteHost string
 
 	supervisor *Supervisor
 	settings   link.Settings
@@ -63,6 +65,9 @@ func (h *Host) startWorker(s *Supervisor, record *fsm.Copy, files []string) {
 		settings:     s.settings,
 		processes:    processes{state: processesStarted},
 		startup:      startup{beganAt: h.at.Now},
+	}
+	if s.isRemote() {
+		c.RemoteHost = s.settings.Name
 	}
 	h.workers = append(h.workers, c)
 	s.copies = append(s.copies, c)

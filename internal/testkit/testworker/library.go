@@ -27,6 +27,7 @@ type Event struct {
 	// Key is the same in each run of the event.
 	Key      string
 	position uint64
+	library  *library
 }
 
 // Listener handles an event, on a goroutine of its own. An error stands for an exception that the library catches.
@@ -93,6 +94,12 @@ func (l *library) openLink() error {
 		}
 	})
 	return nil
+}
+
+// PrintFor is Print in the listener of an event.
+func (p *Process) PrintFor(e *Event, stream, text string) {
+	p.Print(stream, text)
+	e.library.report(link.Message{Op: link.OpPrinted, Event: e.position, Stream: stream, Text: text})
 }
 
 // report sends a message on the link. The link's reader notices a failure.
@@ -206,6 +213,7 @@ func (l *library) receive(m payload) {
 }
 
 func (l *library) run(e *Event) {
+	e.library = l
 	if l.confirm[e.position] {
 		l.report(link.Message{Op: link.OpBegan, Event: e.position})
 	}

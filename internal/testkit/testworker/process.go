@@ -24,6 +24,7 @@ type Process struct {
 	Release uint64
 
 	system     *system
+	output     func(worker.Line) // may be nil
 	url, key   string
 	client     *http.Client
 	life       context.Context // ends with the process
@@ -36,7 +37,7 @@ type Process struct {
 }
 
 func newProcess(s *system, at *worker.Place, url, key string) *Process {
-	p := &Process{PID: nextPID(), Dir: at.Dir, Release: at.Release, system: s, url: url, key: key}
+	p := &Process{PID: nextPID(), Dir: at.Dir, Release: at.Release, system: s, output: at.Output, url: url, key: key}
 	p.life, p.cancel = context.WithCancel(s.node)
 	p.exit = worker.Exit{Code: -1, Status: "signal: killed"}
 	p.client = &http.Client{Transport: &http.Transport{DialContext: p.dial}}
@@ -91,6 +92,15 @@ func (p *Process) Sleep(d time.Duration) {
 	case <-p.life.Done():
 	}
 	p.awaitTurn()
+}
+
+// Print prints a line to "stdout" or "stderr". It reaches `botnode logs`, and not the node's log.
+func (p *Process) Print(stream, text string) {
+	p.Do(func() {
+		if p.output != nil {
+			p.output(worker.Line{PID: p.PID, Stream: stream, Text: text})
+		}
+	})
 }
 
 // Exit ends the process. It doesn't return.

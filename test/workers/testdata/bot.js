@@ -51,6 +51,7 @@ client.on(Events.MessageCreate, async (m) => {
   const [word, argument] = m.content.split(' ');
   if (word === '!crash') process.kill(process.pid, 'SIGKILL');
   if (word === '!exit') process.exit(0);
+  if (word === '!print') console.log(argument, 'with', DISCORD_TOKEN);
   if (word === '!throw') throw new RangeError('on purpose');
   if (word === '!later') setTimeout(() => m.channel.send('later'), 100);
   if (word === '!echo' && !QUIET) await m.channel.send(`echo ${argument}`);

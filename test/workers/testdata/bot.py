@@ -94,6 +94,8 @@ class Bot(discord.Client):
         words = m.content.split()
         if words == ["!crash"]:
             os.kill(os.getpid(), signal.SIGKILL)
+        if words[:1] == ["!print"]:
+            print(words[1], "with", os.environ["DISCORD_TOKEN"])
         if words == ["!throw"]:
             raise ValueError("on purpose")
         if words == ["!later"]:

@@ -1,4 +1,6 @@
-package story
+// Package recordfile has what a node's stores of stories and of a worker's output share: a folder whose files are only
+// appended to, and the encrypted frames that those files consist of. It doesn't know what a frame contains.
+package recordfile
 
 import (
 	"bytes"
@@ -21,23 +23,24 @@ type Folder interface {
 	// Clear removes all files.
 	Clear() error
 
-	names() ([]string, error)
-	open(name string) (file, error)
-	// write appends b to a file whose current size is offset, without syncing. If write fails, the file is unchanged.
-	write(name string, offset int64, b []byte) error
-	// replace sets a file's content atomically and durably. A reader that has the file open keeps seeing the old
+	// Names lists the files, sorted.
+	Names() ([]string, error)
+	Open(name string) (File, error)
+	// Write appends b to a file whose current size is offset, without syncing. If Write fails, the file is unchanged.
+	Write(name string, offset int64, b []byte) error
+	// Replace sets a file's content atomically and durably. A reader that has the file open keeps seeing the old
 	// content.
-	replace(name string, b []byte) error
-	remove(name string) error
-	// free returns how many more bytes fit.
-	free() int64
+	Replace(name string, b []byte) error
+	Remove(name string) error
+	// Free returns how many more bytes fit.
+	Free() int64
 }
 
-// file is an open file, with the size that it had when it was opened.
-type file struct {
+// File is an open file, with the size that it had when it was opened.
+type File struct {
 	io.ReaderAt
-	size  int64
-	close func()
+	Size  int64
+	Close func()
 }
 
 // Dir is a directory, which is made when it is needed.
@@ -48,7 +51,8 @@ func (d Dir) path(name string) string { return filepath.Join(string(d), name) }
 // Clear implements Folder.
 func (d Dir) Clear() error { return os.RemoveAll(string(d)) }
 
-func (d Dir) names() (names []string, err error) {
+// Names implements Folder.
+func (d Dir) Names() (names []string, err error) {
 	entries, err := os.ReadDir(string(d))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -59,19 +63,21 @@ func (d Dir) names() (names []string, err error) {
 	return names, err
 }
 
-func (d Dir) open(name string) (file, error) {
+// Open implements Folder.
+func (d Dir) Open(name string) (File, error) {
 	f, err := os.Open(d.path(name))
 	if err != nil {
-		return file{}, err
+		return File{}, err
 	}
 	info, err := f.Stat()
 	if err != nil {
-		return file{}, errors.Join(err, f.Close())
+		return File{}, errors.Join(err, f.Close())
 	}
-	return file{f, info.Size(), func() { _ = f.Close() }}, nil
+	return File{f, info.Size(), func() { _ = f.Close() }}, nil
 }
 
-func (d Dir) write(name string, offset int64, b []byte) error {
+// Write implements Folder.
+func (d Dir) Write(name string, offset int64, b []byte) error {
 	if offset == 0 {
 		if err := os.MkdirAll(string(d), 0o700); err != nil {
 			return err
@@ -87,29 +93,32 @@ func (d Dir) write(name string, offset int64, b []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-func (d Dir) replace(name string, b []byte) error {
+// Replace implements Folder.
+func (d Dir) Replace(name string, b []byte) error {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
 		return err
 	}
 	return durable.WriteFile(string(d), name, b)
 }
 
-func (d Dir) remove(name string) error {
+// Remove implements Folder.
+func (d Dir) Remove(name string) error {
 	if err := durable.Remove(string(d), name); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
 }
 
-func (d Dir) free() int64 {
+// Free implements Folder.
+func (d Dir) Free() int64 {
 	if space, ok := disk.SpaceOf(string(d)); ok {
 		return int64(min(space.Free, math.MaxInt64))
 	}
 	return math.MaxInt64
 }
 
-// memorySize is the capacity of a Memory.
-const memorySize = 64 << 20
+// MemorySize is the capacity of a Memory.
+const MemorySize = 64 << 20
 
 // Memory is a Folder for nodes without a data directory. The zero Memory is empty.
 type Memory struct {
@@ -136,23 +145,26 @@ func (m *Memory) Clear() error {
 	return nil
 }
 
-func (m *Memory) names() ([]string, error) {
+// Names implements Folder.
+func (m *Memory) Names() ([]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Sorted(maps.Keys(m.files)), nil
 }
 
-func (m *Memory) open(name string) (file, error) {
+// Open implements Folder.
+func (m *Memory) Open(name string) (File, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b, ok := m.files[name]
 	if !ok {
-		return file{}, fs.ErrNotExist
+		return File{}, fs.ErrNotExist
 	}
-	return file{bytes.NewReader(b), int64(len(b)), func() {}}, nil
+	return File{bytes.NewReader(b), int64(len(b)), func() {}}, nil
 }
 
-func (m *Memory) write(name string, offset int64, b []byte) error {
+// Write implements Folder.
+func (m *Memory) Write(name string, offset int64, b []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.files == nil {
@@ -165,19 +177,22 @@ func (m *Memory) write(name string, offset int64, b []byte) error {
 	return nil
 }
 
-func (m *Memory) replace(name string, b []byte) error { return m.write(name, 0, b) }
+// Replace implements Folder.
+func (m *Memory) Replace(name string, b []byte) error { return m.Write(name, 0, b) }
 
-func (m *Memory) remove(name string) error {
+// Remove implements Folder.
+func (m *Memory) Remove(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.files, name)
 	return nil
 }
 
-func (m *Memory) free() int64 {
+// Free implements Folder.
+func (m *Memory) Free() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	free := int64(memorySize)
+	free := int64(MemorySize)
 	for _, b := range m.files {
 		free -= int64(len(b))
 	}

@@ -1,0 +1,58 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+)
+
+// noLogs has no line.
+type noLogs struct{}
+
+func (noLogs) Read(context.Context, string, api.LogsQuery) (api.Logs, error) { return api.Logs{}, nil }
+
+func TestLogsNeedTheRightOperator(t *testing.T) {
+	t.Parallel()
+	backend := withTokens(t).backend()
+	backend.Logs = noLogs{}
+	base := serve(t, ServerOptions{Backend: backend})
+	for token, want := range map[string]error{"r": errs.ErrForbidden, "o": nil} {
+		_, err := (&api.Client{BaseURL: base, Token: ofCluster(token)}).Logs(t.Context(), api.LogsQuery{})
+		if !errors.Is(err, want) {
+			t.Errorf("token %s: got %v, want %v", token, err, want)
+		}
+	}
+}
+
+func TestLogsQuery(t *testing.T) {
+	t.Parallel()
+	parse := func(query string) (api.LogsQuery, error) {
+		q := request{Request: httptest.NewRequest(http.MethodGet, "/v1/logs?"+query, nil)}
+		return q.logsQuery()
+	}
+	for query, want := range map[string]api.LogsQuery{
+		"cursor=&grep=":   {Last: api.DefaultLogLines},
+		"since=1ns":       {Since: time.Nanosecond},
+		"since=2d":        {Since: 48 * time.Hour},
+		"cursor=c&grep=x": {Cursor: "c", Grep: "x"},
+	} {
+		if got, err := parse(query); err != nil || got != want {
+			t.Errorf("%s: got %+v, %v", query, got, err)
+		}
+	}
+	for _, query := range []string{
+		"last=0", "last=10001", "last=x", "since=-1h", "since=today", "cursor=c&last=1", "grep=(",
+		"grep=" + strings.Repeat("x", maxGrep+1),
+	} {
+		if _, err := parse(query); !errors.Is(err, errs.ErrBadRequest) {
+			t.Errorf("%.20s: got %v", query, err)
+		}
+	}
+}

@@ -1,0 +1,177 @@
+package botlog
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	// A page ends at PageLines lines, or at a Cost of pageCost, so that it fits a message between nodes.
+	PageLines = 2000
+	pageCost  = 512 << 10
+	// pageSegments bounds the segments that are read for a page, so that a rare pattern doesn't delay the answer.
+	pageSegments = 16
+	// A Query with Events finds at most eventLines lines of each event, and the first eventLineBytes bytes of each.
+	eventLines     = 20
+	eventLineBytes = 500
+)
+
+// Query selects lines.
+type Query struct {
+	Bot string `json:"bot"`
+	// After leaves out the lines up to that time, in Unix nanoseconds.
+	After int64 `json:"after,omitempty"`
+	// Grep is a regular expression that a line's text has to match.
+	Grep string `json:"grep,omitempty"`
+	// Last asks only for the times of that many of the newest lines.
+	Last int `json:"last,omitempty"`
+	// Events asks for the lines that the listeners of these events have printed, in place of the program's output.
+	Events []uint64 `json:"events,omitempty"`
+}
+
+// Result is a store's answer to a Query.
+type Result struct {
+	// Lines are a page of the oldest lines that match. They are all matches up to the time Through. More says that
+	// later lines haven't been looked at.
+	Lines   []Line `json:"lines,omitempty"`
+	Through int64  `json:"through,omitempty"`
+	More    bool   `json:"more,omitempty"`
+	// Times answers Query.Last, in no order.
+	Times []int64 `json:"times,omitempty"`
+	// Damaged says that some lines couldn't be read. Off says that the node has no store.
+	Damaged bool `json:"damaged,omitempty"`
+	Off     bool `json:"off,omitempty"`
+}
+
+// search is a Query that is being answered.
+type search struct {
+	Query
+	Result
+	store    *Store
+	segments []segment // those that may have lines after Query.After
+	pattern  *regexp.Regexp
+	found    map[uint64]int // counts the lines of each of Query.Events
+	cost     int            // of Result.Lines
+}
+
+// Search answers a query. It finds all lines that were added before the call.
+func (s *Store) Search(ctx context.Context, q Query) (_ Result, err error) {
+	se := &search{Query: q, store: s, found: make(map[uint64]int)}
+	if se.pattern, err = regexp.Compile(q.Grep); err != nil {
+		return Result{}, err
+	}
+	for _, event := range q.Events {
+		se.found[event] = 0
+	}
+	s.flush()
+	se.segments, se.Through = s.segmentsAfter(q.After)
+	if q.Last > 0 {
+		se.readTimes(ctx)
+	} else {
+		se.readPage(ctx)
+	}
+	return se.Result, ctx.Err()
+}
+
+// segmentsAfter returns the segments that may have lines after a time. No later line than through is in them.
+func (s *Store) segmentsAfter(after int64) (segments []segment, through int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.written <= after {
+		return nil, after
+	}
+	segments = s.segments
+	for len(segments) > 1 && segments[1].first <= after {
+		segments = segments[1:]
+	}
+	return slices.Clone(segments), s.written
+}
+
+// read calls f with a segment's lines that match.
+func (se *search) read(seg segment, f func(Line)) {
+	err := se.store.read(seg, func(l Line) {
+		if se.matches(&l) {
+			f(l)
+		}
+	})
+	if err != nil {
+		se.Damaged = true
+	}
+}
+
+func (se *search) matches(l *Line) bool {
+	ofOtherBot := l.Bot != "" && l.Bot != se.Bot
+	if se.More || l.At <= se.After || ofOtherBot {
+		return false
+	}
+	if len(se.Events) > 0 {
+		count, wanted := se.found[l.Event]
+		return wanted && count <= eventLines
+	}
+	if l.Event != 0 {
+		return false
+	}
+	return se.Grep == "" || se.pattern.MatchString(l.Text)
+}
+
+func (se *search) readTimes(ctx context.Context) {
+	for _, seg := range slices.Backward(se.segments) {
+		lacking := se.Last - len(se.Times)
+		if lacking == 0 || ctx.Err() != nil {
+			return
+		}
+		var times []int64
+		se.read(seg, func(l Line) { times = append(times, l.At) })
+		se.Times = append(se.Times, times[max(len(times)-lacking, 0):]...)
+	}
+}
+
+func (se *search) readPage(ctx context.Context) {
+	for i, seg := range se.segments {
+		if se.More || ctx.Err() != nil {
+			return
+		}
+		if i == pageSegments && len(se.Events) == 0 {
+			se.endPageBefore(seg.first)
+			return
+		}
+		se.read(seg, se.addToPage)
+	}
+}
+
+func (se *search) endPageBefore(at int64) {
+	se.More = true
+	se.Through = at - 1
+}
+
+func (se *search) addToPage(l Line) {
+	if len(se.Lines) == PageLines || se.cost >= pageCost {
+		se.endPageBefore(l.At)
+		return
+	}
+	if l.Event != 0 {
+		se.shorten(&l)
+	}
+	// The copies let go of the line's frame, so that a page of rare lines doesn't keep all frames in memory.
+	l.Bot = ""
+	l.Kind = strings.Clone(l.Kind)
+	l.Host = strings.Clone(l.Host)
+	l.Text = strings.Clone(l.Text)
+	se.Lines = append(se.Lines, l)
+	se.cost += Cost(l.Text)
+}
+
+// shorten applies the limits for the lines of an event. The first line that is too many becomes one of kind Dropped.
+func (se *search) shorten(l *Line) {
+	se.found[l.Event]++
+	if l.Kind == Dropped || se.found[l.Event] > eventLines {
+		se.found[l.Event] = eventLines + 1
+		l.Kind = Dropped
+		l.Text = ""
+	}
+	if len(l.Text) > eventLineBytes {
+		l.Text = strings.ToValidUTF8(l.Text[:eventLineBytes], "") + "..."
+	}
+}

@@ -1,0 +1,148 @@
+package controller
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/botlog"
+	"github.com/botnode/botnode/internal/errpattern"
+)
+
+// This file writes botnode's own lines among a worker's output. Each is written by the node of the copy that it
+// concerns. Host.mu is held in all functions.
+
+// lineage follows a bot's copies on all nodes, to tell how each differs from the one before it.
+type lineage struct {
+	last fsm.Copy        // the newest copy that was to serve; zero until the node has seen one
+	seen map[uint64]bool // the ids of such copies, while the state lists them
+}
+
+// noteChanges writes a line for each deploy and each move that has brought a copy to this node.
+func (h *Host) noteChanges() {
+	if h.o.Output == nil || h.protocol.Idle() {
+		return
+	}
+	self := h.o.Backend.Self()
+	for bot, lines := range h.findChanges(self) {
+		h.o.Output(bot, lines...)
+	}
+}
+
+func (h *Host) findChanges(self fsm.NodeRef) (lines map[string][]botlog.Line) {
+	h.o.Backend.View(func(s *fsm.State) {
+		for _, bot := range s.BotNames() {
+			b := s.Bot(bot)
+			worker, ok := b.Consumer(fsm.WorkerConsumer)
+			if !ok {
+				continue
+			}
+			if h.lineages[bot] == nil {
+				h.lineages[bot] = &lineage{seen: make(map[uint64]bool)}
+			}
+			if found := h.lineages[bot].follow(b, &worker, self); len(found) > 0 {
+				if lines == nil {
+					lines = make(map[string][]botlog.Line)
+				}
+				lines[bot] = found
+			}
+		}
+	})
+	return lines
+}
+
+// follow takes note of the worker's new copies, and returns the lines about those at the node self.
+func (l *lineage) follow(b *fsm.Bot, worker *fsm.Consumer, self fsm.NodeRef) (lines []botlog.Line) {
+	for i := range worker.Copies {
+		next := &worker.Copies[i]
+		waitsAsStandby := next.Standby && !next.Serves()
+		if next.State == fsm.CopyOffered || waitsAsStandby || l.seen[next.ID] {
+			continue
+		}
+		if next.Node == self && l.last.ID != 0 {
+			lines = append(lines, describeChange(b, &l.last, next)...)
+		}
+		l.last = *next
+		l.seen[next.ID] = true
+		maps.DeleteFunc(l.seen, func(id uint64, _ bool) bool {
+			_, listed := worker.Copy(id)
+			return !listed
+		})
+	}
+	return lines
+}
+
+func describeChange(b *fsm.Bot, last, next *fsm.Copy) (lines []botlog.Line) {
+	note := func(kind, text string) {
+		lines = append(lines, botlog.Line{Kind: kind, Release: next.Release, Text: text})
+	}
+	if next.Release > last.Release {
+		note(api.LogDeploy, "deploying "+releaseName(b, next.Release))
+	} else if next.Release < last.Release {
+		note(api.LogDeploy, "rolling back to "+releaseName(b, next.Release))
+	}
+	if next.Where != last.Where {
+		note(api.LogMove, fmt.Sprintf("the bot moves from %s to %s", last.Where, next.Where))
+	} else if next.Standby {
+		note(api.LogStart, "the standby takes over")
+	}
+	return lines
+}
+
+func releaseName(b *fsm.Bot, number uint64) string {
+	if number == 0 {
+		return "the code in the node's own folder"
+	}
+	release, _ := b.Releases.Get(number) // a release that is gone has no commit
+	return api.WorkerRelease{Number: number, Commit: release.Commit}.String()
+}
+
+// noteStart writes the line for the start of a worker's copy.
+func (c *Copy) noteStart() {
+	text := "starting the bot"
+	if c.worker.Standby {
+		text = "starting a standby"
+	}
+	if c.worker.Release != 0 {
+		text += fmt.Sprintf(" with release %d", c.worker.Release)
+	}
+	c.keep(botlog.Line{Kind: api.LogStart, Text: text})
+}
+
+// noteEnd writes the line for the end of a copy's processes. why is empty if that was planned.
+func (c *Copy) noteEnd(why string) {
+	if why != "" { // the program's last lines stand just above, and don't belong in a line of botnode's own
+		why, _, _ = strings.Cut(why, errpattern.LastLines)
+		why = strings.TrimSpace(errpattern.WithoutOutput(why, ""))
+		c.keep(botlog.Line{Kind: api.LogCrash, Text: "the bot has crashed: " + why})
+		return
+	}
+	text := "the bot has stopped"
+	c.host.o.Backend.View(func(s *fsm.State) {
+		if b := s.Bot(c.ref.Bot); b != nil {
+			text += whyStopped(b, c.id)
+		}
+	})
+	c.keep(botlog.Line{Kind: api.LogStop, Text: text})
+}
+
+// whyStopped ends the sentence about a copy's planned end. It returns "" if the state doesn't tell.
+func whyStopped(b *fsm.Bot, id uint64) string {
+	worker, _ := b.Consumer(fsm.WorkerConsumer) // a missing one lists no copy
+	record, listed := worker.Copy(id)
+	switch {
+	case worker.Stop.InForce:
+		return ", and stays stopped until `botnode resume`"
+	case !listed:
+		return ""
+	case record.Leaving:
+		return ", because it has to leave " + record.Where
+	case record.Release != b.Releases.Current:
+		return " for another release"
+	case record.Version != worker.Version:
+		return " for a restart"
+	}
+	return ""
+}
