@@ -27,6 +27,7 @@ type Backend struct {
 	Origins  Origins
 	History  History
 	Errors   ErrorList
+	Logs     LogReader
 	// Explainer tells what became of events; nil for a node that keeps no stories.
 	Explainer Explainer
 	// Execs runs the commands of `botnode exec`; nil for a node that offers none.

@@ -186,6 +186,7 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/exec/joe/1/input", "{}", 403, "--right deploy", ""},
 		{"GET /v1/exec/joe/1/output", "", 403, "--right deploy", ""},
 		{"DELETE /v1/exec/joe/1", "", 403, "--right deploy", ""},
+		{"GET /v1/logs?grep=(", "", 400, "grep", ""},
 		{"GET /v1/env", "", 200, `"variables":[]`, "sync"},
 		{"POST /v1/env", `{"set":{"A":"1"}}`, 403, "--right deploy", ""},
 		{"GET /v1/files/sums", "", 403, "--right deploy", ""},
@@ -318,7 +319,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 106 {
+	if n := len(s.routes()); n != 107 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }
