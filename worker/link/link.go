@@ -95,7 +95,7 @@ const (
 	OpUsed = "used"
 	// OpFinding says that the program keeps state which a second process wouldn't share. It is sent once for each Kind.
 	OpFinding = "finding"
-	// OpPrinted repeats Text, which a listener of Event has printed to Stream. It is sent only if the node keeps output.
+	// OpPrinted repeats Text, which a listener of Event has printed to Stream. Only a node that keeps output gets it.
 	OpPrinted = "printed"
 )
 
