@@ -11,9 +11,12 @@ export class Refused extends Error {
 
 export const session = { right: 'read', token: false, pass: '' }
 
-const rights = ['read', 'deploy', 'operator', 'admin'] // the console doesn't deploy, so that right only reads here
+// covered has the rights that a token with each right has.
+const covered = {
+  read: ['read'], deploy: ['read', 'deploy'], operator: ['read', 'operator'], admin: ['read', 'operator', 'admin'],
+}
 // may reports whether the user's token covers a right.
-export const may = (right) => rights.indexOf(session.right) >= rights.indexOf(right)
+export const may = (right) => covered[session.right]?.includes(right) ?? false
 
 // request returns the answer's object, its text and its headers.
 export async function request(method, path, body, patience = 50000) {

@@ -36,12 +36,12 @@ export const span = () => chosen('span', spans)
 export const spanChoice = () => choice('Time span', 'span', spans)
 
 /**
- * readSeries reads the series of the address's span, for the bot or one of its handlers.
+ * readSeries reads the series of the bot or one of its handlers, by default for the address's span.
  * @param {Overview} overview
  * @param {() => void} draw
- * @param {{ bot: string, handler?: string }} params
+ * @param {{ bot: string, handler?: string, span?: string }} params
  */
-export const readSeries = (overview, draw, params) => read(overview, draw, '/series', { ...params, span: span() })
+export const readSeries = (overview, draw, params) => read(overview, draw, '/series', { span: span(), ...params })
 
 /**
  * area outlines values as steps, each one unit wide.

@@ -11,7 +11,7 @@ import { number, plural } from './text.js'
 /**
  * @typedef {object} ErrorGroup
  * @property {string} id
- * @property {'failed' | 'panicked' | 'crashed' | 'refused'} kind
+ * @property {'failed' | 'panicked' | 'crashed' | 'refused' | 'caught'} kind
  * @property {string} [place]
  * @property {boolean} [mixed]
  * @property {number} count
@@ -30,6 +30,7 @@ const read = reader(2)
 const readNames = namer()
 
 const pageSize = 10
+const caught = 'The bot\'s own code caught this error, and printed it'
 
 /** @param {ErrorGroup} group */
 function broughtBy({ release, commit, version }) {
@@ -50,7 +51,8 @@ function errorGroup(group, names) {
     h('b', { class: 'count' }, number(count)),
     h('div', {},
       h('p', { class: 'title' }, h('b', {}, message), place && [' at ', h('code', {}, place)],
-        handler && [' in ', commandLink(handler)]),
+        handler && [' in ', commandLink(handler)],
+        kind === 'caught' && [' ', h('span', { class: 'tag', title: caught }, 'caught')]),
       line && h('pre', {}, line),
       h('p', { class: 'facts' }, joined([
         mixed && 'various causes',

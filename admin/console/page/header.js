@@ -6,25 +6,27 @@ import { number, plural } from './text.js'
 /** @import { Bot, Status } from './types.js' */
 
 const top = /** @type {HTMLElement} */ (document.getElementById('top'))
-const tabs = { now: 'Now', bot: 'Bot', search: 'Events', errors: 'Errors', store: 'Store' }
+const tabs = { now: 'Now', output: 'Output', bot: 'Bot', search: 'Events', errors: 'Errors', store: 'Store' }
 
 /** @type {Record<string, string>} */
 const rights = {
   read: 'Your token has read-only access',
   operator: 'Your token can operate the cluster, but not manage its secrets',
   admin: 'Your token can do everything but deploy',
-  deploy: 'Your token can deploy, and has read-only access here',
+  deploy: 'Your token can roll back, restart and stop the bot, and has read-only access otherwise',
 }
 
 /**
  * @param {Status} status
  * @param {boolean} lost
  * @param {number} errors
+ * @param {Bot} [bot]
  */
-function health(status, lost, errors) {
+function health(status, lost, errors, bot) {
   if (lost) return `${status.id} is unreachable`
   if (status.health === 'down') return 'The cluster is down'
   if (status.health !== 'ok') return plural(status.problems.length, 'problem')
+  if (bot?.worker?.state === 'stopped') return 'Stopped'
   return errors > 0 ? `Up, ${plural(errors, 'error')} in 24 h` : 'All is well'
 }
 
@@ -59,7 +61,8 @@ function identity(status, bot) {
  */
 function navigation(current, bot) {
   const letters = bot?.dead_letters ?? 0
-  return h('nav', { key: 'nav' }, Object.entries(tabs).map(([page, name]) =>
+  const shown = Object.entries(tabs).filter(([page]) => page !== 'output' || bot?.worker)
+  return h('nav', { key: 'nav' }, shown.map(([page, name]) =>
     h('a', { href: href(page), 'aria-current': page === current && 'page' }, name,
       page === 'errors' && letters > 0 && h('sup', { title: plural(letters, 'dead letter') }, number(letters)))))
 }
@@ -106,7 +109,7 @@ export function showHeader({ status, bot, errors, lost, tab, logout }) {
     return
   }
   const state = lost ? 'lost' : status.health
-  const summary = health(status, lost, (bot && errors?.[bot.name]) ?? 0)
+  const summary = health(status, lost, (bot && errors?.[bot.name]) ?? 0, bot)
   const title = [summary, bot?.user_name || bot?.name, clusterName(status)].filter(Boolean).join(' · ')
   document.title = `${state === 'ok' ? '✓' : '⚠'} ${title}`
   top.style.setProperty('--hue', String(hue(status)))

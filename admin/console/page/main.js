@@ -8,7 +8,9 @@ import { errorsPage } from './errors.js'
 import { guildPage } from './guild.js'
 import { showHeader } from './header.js'
 import { groupPage, letterPage } from './letter.js'
-import { command, now } from './now.js'
+import { command } from './hints.js'
+import { now } from './now.js'
+import { outputPage } from './output.js'
 import { came, peers, find, go } from './next.js'
 import { empty } from './parts.js'
 import { address } from './route.js'
@@ -21,6 +23,7 @@ const everyHidden = 30000 // a hidden tab shows only the health in its title
 // pages has each page's function, and the header's tab that it belongs to.
 const pages = {
   now: [now, 'now'],
+  output: [outputPage, 'output'],
   bot: [bot, 'bot'], command: [commandPage, 'bot'],
   search: [searchPage, 'search'], story: [storyPage, 'search'], guild: [guildPage, 'search'],
   errors: [errorsPage, 'errors'], letters: [groupPage, 'errors'], letter: [letterPage, 'errors'],

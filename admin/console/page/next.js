@@ -16,9 +16,13 @@ function split(addr) {
   return [addr.slice(0, at), addr.slice(at + 1)]
 }
 
+// onlyAtItsMachine reports whether a node's console is at the loopback address of another machine. In the browser,
+// that address would lead to whatever runs on the user's own.
+const onlyAtItsMachine = (n) => loopback(split(n.http_addr)[0]) && !loopback(split(n.cluster_addr)[0])
+
 // peers lists where the other nodes' consoles are, those of living nodes first.
 export function peers(st) {
-  return st.nodes.filter((n) => n.id !== st.id && n.http_addr)
+  return st.nodes.filter((n) => n.id !== st.id && n.http_addr && !onlyAtItsMachine(n))
     .sort((a, b) => b.alive - a.alive)
     .map((n) => {
       let [host, port] = split(n.http_addr)

@@ -31,6 +31,16 @@ export function loaded({ value, error, status }, show) {
  */
 export const row = (name, value, bad) => [h('dt', {}, name), h('dd', { class: bad && 'bad' }, value)]
 
+/**
+ * figure is a large value above its label.
+ * @param {string} name
+ * @param {Content} value
+ * @param {string} label
+ * @param {string} [title]
+ */
+export const figure = (name, value, label, title) =>
+  h('div', { 'data-figure': name, title }, h('b', {}, value), h('span', {}, label))
+
 const dateFormat = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' })
 
 /**

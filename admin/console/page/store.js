@@ -2,7 +2,7 @@
 // The keys of the bot's store.
 import { h } from './dom.js'
 import { items, path, polled, refresh } from './api.js'
-import { command } from './now.js'
+import { command } from './hints.js'
 import { href } from './route.js'
 import { bytes, full, plural } from './text.js'
 

@@ -2,7 +2,7 @@
 import { h } from './dom.js'
 import { refresh } from './api.js'
 import { ofWorker } from './letters.js'
-import { hint } from './now.js'
+import { hint } from './hints.js'
 import { commandLink, empty, joined, link, loaded, origin, time } from './parts.js'
 import { reader } from './read.js'
 import { address, choice, chosen, here } from './route.js'
@@ -62,7 +62,7 @@ const mostStories = 200
 /** @type {Record<string, string>} */
 const stepNames = {
   arrived: 'Arrival', skipped: 'Skipped', run: 'Run', request: 'Request', committed: 'Commit', timer: 'Timer',
-  pending: 'Pending', dead_letter: 'Dead letter',
+  pending: 'Pending', dead_letter: 'Dead letter', caught: 'Caught', printed: 'Printed',
 }
 
 /** @param {string} text */

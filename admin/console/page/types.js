@@ -15,6 +15,8 @@
  * @property {string} [cluster_name]
  * @property {'ok' | 'degraded' | 'down'} health
  * @property {unknown[]} problems
+ * @property {{ id: string } | null} leader
+ * @property {boolean} stale
  * @property {{ id: string, backups?: { every_ms: number, last_ms?: number, failed?: string } }[]} nodes
  * @property {Bot[]} bots
  * @property {{ bot: string, id: number, total: number, owner: string, state: string }[]} shards
@@ -24,6 +26,23 @@
  * @property {string} [user_name]
  * @property {number} dead_letters
  * @property {number} [refused]
+ * @property {Record<string, number>} shards_by_state
+ * @property {Worker} [worker]
+ *
+ * @typedef {object} Worker
+ * @property {string} bot
+ * @property {string} state
+ * @property {string} where
+ * @property {{ state: string, release?: number, commit?: string, usage?: Usage }[]} copies
+ * @property {{ number: number, commit?: string }} [release]
+ * @property {{ step: string, for?: string, left_ms?: number }} [restart]
+ * @property {{ since_ms: number, by?: string, drops_events?: boolean, ending?: boolean, lost: number }} [stop]
+ * @property {number} unfinished
+ * @property {number} crashes
+ * @property {number} recent_crashes
+ * @property {string} why
+ *
+ * @typedef {{ uptime_s: number, processes: number, memory_bytes: number, cpu_percent: number }} Usage
  *
  * @typedef {HappeningFields & Origin} Happening
  * @typedef {object} HappeningFields

@@ -1,28 +1,14 @@
 // @ts-nocheck: older than the checks of tools/lint-js
-// The program that the cluster runs for a bot.
-import { ask, h, say } from './dom.js'
-import { may, path, request } from './api.js'
+// The details of the program that the cluster runs for a bot.
+import { ask, h } from './dom.js'
+import { act } from './act.js'
+import { may, path } from './api.js'
 import { row } from './parts.js'
 import { bytes, ms, number, plural, release } from './text.js'
 
-async function act(method, route, done) {
-  try {
-    await request(method, route)
-    say(done)
-  } catch (e) {
-    say(e.message + (e.hint ? `: ${e.hint}` : ''), true)
-  }
-}
-
-async function restart(w) {
-  const detail = 'A new worker process takes over at a quiet moment. No event is lost.'
-  if (!await ask('Restart the worker?', detail, 'Restart')) return
-  await act('POST', path`/worker/restart?bot=${w.bot}`, 'Restart requested')
-}
-
 async function endLingering(w) {
   if (!await ask('End the old processes?', 'Their open menus, timers and voice connections end too.', 'End')) return
-  await act('DELETE', path`/worker/lingering?bot=${w.bot}`, 'The old processes are ending')
+  await act('DELETE', path`/worker/lingering?bot=${w.bot}`, null, 'The old processes are ending')
 }
 
 const count = (name, n) => n > 0 && row(name, number(n), true)
@@ -55,8 +41,6 @@ export function worker(w) {
     h('dl', { class: 'limits', 'data-worker': w.state },
       row('State', state(w), w.state === 'down'),
       others.map((c) => c.lingers ? row('Old process', `lingers ${at(c)} for ${c.lingers}`) : copy(c)),
-      w.restart?.step === 'waiting' &&
-        row('Restart', `waits for a quiet moment, at most ${ms(w.restart.left_ms ?? 0)}: ${w.restart.for}`),
       code('Code', w.release), code('Next', w.next_release), code('Rolled back', w.rolled_back, true),
       w.files && files(w.files),
       w.state !== 'waiting' && obstacles(w),
@@ -64,13 +48,10 @@ export function worker(w) {
         w.waiting_ms > 60000),
       w.overlap && row('Overlap at a deploy', `${w.overlap}: ${w.overlap_why}`),
       row('Restarts', number(w.version)),
-      row('Crashes', number(w.crashes), w.recent_crashes > 0),
       count('Lost events', w.lost), count('Interactions too old to answer', w.stale),
       count('Interactions that botnode deferred', w.deferred), count('Errors in listeners', w.thrown),
       count('Events that timed out', w.timed_out), count('Requests after their event\'s end', w.late)),
-    w.why && h('p', { class: 'empty' }, `Last crash: ${w.why}`),
-    may('operator') && w.state !== 'waiting' && h('p', { class: 'buttons' },
-      h('button', { onclick: () => restart(w) }, 'Restart'),
-      others.some((c) => c.lingers) && h('button', { onclick: () => endLingering(w) }, 'End old processes')),
+    may('operator') && others.some((c) => c.lingers) && h('p', { class: 'buttons' },
+      h('button', { onclick: () => endLingering(w) }, 'End old processes')),
   ]
 }

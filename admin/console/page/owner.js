@@ -1,0 +1,129 @@
+// What the owner of a worker asks first: is my bot up, where, with which release, since when, how much does it take,
+// and what has failed.
+import { ask, h } from './dom.js'
+import { act } from './act.js'
+import { may, path } from './api.js'
+import { figure, time } from './parts.js'
+import { href } from './route.js'
+import { bytes, ms, number, plural, rate, release, since } from './text.js'
+/** @import { Bot, Content, Overview, Status, Worker } from './types.js' */
+
+/** @type {Record<string, string>} */
+const conditions = {
+  waiting: 'is waiting for its first deploy', replacing: 'is restarting', starting: 'is starting', down: 'is down',
+  stopped: 'is stopped',
+}
+
+/**
+ * condition completes the sentence that begins with the bot's name. A bot is up only if users can reach it, which takes
+ * more than a running process.
+ * @param {Status} status
+ * @param {Bot} bot
+ * @param {Worker} worker
+ * @returns {{ state: string, text: string }}
+ */
+function condition(status, bot, worker) {
+  if (!status.leader || status.stale) return { state: 'down', text: 'is down, or out of this node\'s reach' }
+  if (worker.state !== 'active') return { state: worker.state, text: conditions[worker.state] ?? `is ${worker.state}` }
+  const { ready = 0, moving = 0 } = bot.shards_by_state
+  if (ready + moving === 0) {
+    return { state: 'down', text: `is running on ${worker.where}, but not connected to Discord` }
+  }
+  return { state: 'up', text: `is up on ${worker.where}` }
+}
+
+const questions = {
+  restart: {
+    label: 'Restart', done: 'Restart requested',
+    detail: 'A new process takes over at a quiet moment. No event is lost.',
+  },
+  stop: {
+    label: 'Stop', done: 'The bot is stopping',
+    detail: 'It stays stopped until you resume it. Events wait for it. A command gets a short notice, and never runs.',
+  },
+  resume: {
+    label: 'Resume', done: 'The bot is starting',
+    detail: 'It starts again, and gets the events that have waited for it.',
+  },
+}
+
+/**
+ * @param {string} bot
+ * @param {keyof typeof questions} action
+ */
+function button(bot, action) {
+  const { label, detail, done } = questions[action]
+  const onclick = async () => {
+    if (await ask(`${label} the bot?`, detail, label)) await act('POST', path`/worker/${action}?bot=${bot}`, {}, done)
+  }
+  return h('button', { key: action, 'data-action': action, class: action === 'resume' && 'main', onclick }, label)
+}
+
+/** @param {Worker} worker */
+function controls({ bot, state }) {
+  const allowed = may('operator') || may('deploy')
+  if (!allowed || state === 'waiting') return null
+  return h('p', { class: 'buttons' },
+    state === 'stopped' ? button(bot, 'resume') : [button(bot, 'restart'), button(bot, 'stop')])
+}
+
+/**
+ * @param {Worker} worker
+ * @param {number} errors
+ */
+function figures(worker, errors) {
+  const active = worker.copies.find((c) => c.state === 'active')
+  const usage = active?.usage
+  const measured = usage && usage.processes > 0 && usage
+  const running = active ? active.release : worker.release?.number
+  const commit = active ? active.commit : worker.release?.commit
+  const memory = measured && measured.processes > 1 ? `memory, ${measured.processes} processes` : 'memory'
+  return h('div', { key: 'figures', class: 'figures' },
+    figure('uptime', usage ? since(usage.uptime_s) : '–', 'since its start'),
+    figure('release', running ? number(running) : '–', commit ? `release, ${commit.slice(0, 7)}` : 'release',
+      running ? release(running, commit) : 'The bot has no release, and runs from the nodes\' own folders'),
+    figure('memory', measured ? bytes(measured.memory_bytes) : '–', memory),
+    figure('cpu', measured ? `${rate(measured.cpu_percent)} %` : '–', 'CPU', '100 % is one busy core'),
+    figure('crashes', number(worker.crashes), worker.crashes === 1 ? 'crash' : 'crashes'),
+    figure('errors', h('a', { href: href('errors'), class: errors > 0 && 'bad' }, number(errors)),
+      errors === 1 ? 'error in 24 h' : 'errors in 24 h', 'Errors with the same cause count as one'))
+}
+
+/**
+ * @param {Worker} worker
+ * @returns {Content}
+ */
+function stopped({ stop, unfinished }) {
+  if (!stop) return null
+  const events = stop.drops_events ? 'Events are dropped.' : `${plural(unfinished, 'event')} kept for it.`
+  return h('p', { key: 'stop', 'data-stop': true },
+    'Stopped at ', time(stop.since_ms), stop.by && ` by ${stop.by}`, '. ',
+    stop.ending && 'Its last process is still ending. ',
+    events,
+    stop.lost > 0 && h('span', { class: 'bad' }, ` ${plural(stop.lost, 'event')} lost at the backlog's limit.`))
+}
+
+/**
+ * @param {Worker} worker
+ * @returns {Content}
+ */
+const news = ({ restart, why, recent_crashes: recentCrashes }) => [
+  restart?.step === 'waiting' && h('p', { key: 'restart' },
+    `A restart waits for a quiet moment, at most ${ms(restart.left_ms ?? 0)}: ${restart.for}`),
+  why && h('p', { key: 'crash', class: recentCrashes > 0 ? 'facts bad' : 'facts' }, `Last crash: ${why}`),
+]
+
+/**
+ * @param {Overview} overview
+ * @param {Bot} bot
+ * @param {Worker} worker
+ */
+export function summary(overview, bot, worker) {
+  const { state, text } = condition(overview.status, bot, worker)
+  return h('section', { key: 'summary', class: 'summary spaced', 'data-bot': state },
+    h('div', { key: 'heading', class: 'heading' },
+      h('h1', {}, h('i', {}), h('bdi', {}, bot.user_name || bot.name), ` ${text}`), controls(worker)),
+    stopped(worker),
+    figures(worker, overview.errors?.[bot.name] ?? 0),
+    news(worker))
+}

@@ -1,0 +1,63 @@
+// The releases of a worker's code, and the way back to an earlier one.
+import { ask, h } from './dom.js'
+import { act } from './act.js'
+import { may, path, refresh } from './api.js'
+import { command } from './hints.js'
+import { empty, joined, loaded, time } from './parts.js'
+import { reader } from './read.js'
+import { release } from './text.js'
+/** @import { Reader } from './read.js' */
+/** @import { Page } from './types.js' */
+
+/**
+ * @typedef {{ number: number, state: string, why?: string, commit: string, by: string, created_ms: number }} Release
+ * @typedef {{ revision: number, current: number, releases: Release[] }} ReleaseList
+ */
+
+/** @type {Reader<ReleaseList>} */
+const read = reader(2)
+
+const failures = ['refused', 'install_failed', 'start_failed', 'crashed']
+
+/**
+ * rollBack is refused if somebody else has deployed since the list was read.
+ * @param {string} bot
+ * @param {ReleaseList} list
+ * @param {Release} to
+ */
+async function rollBack(bot, { revision }, to) {
+  const name = release(to.number, to.commit)
+  const detail = 'The bot restarts at once with that code. Its files stay as they are.'
+  if (!await ask(`Go back to ${name}?`, detail, 'Roll back')) return
+  await act('POST', path`/releases/rollback?bot=${bot}`, { release: to.number, revision }, `Going back to ${name}`)
+  refresh()
+}
+
+/** @param {Release} r */
+const hasServed = (r) => r.state === 'replaced'
+
+/**
+ * @param {string} bot
+ * @param {ReleaseList} list
+ * @param {Release} r
+ */
+function item(bot, list, r) {
+  const failed = failures.includes(r.state)
+  const isCurrent = r.number === list.current
+  return h('li', { key: r.number, class: 'head', 'data-release': r.number, 'data-state': r.state },
+    h('b', {}, `Release ${r.number}`),
+    h('span', { class: failed ? 'bad' : isCurrent && 'current' }, r.state.replace('_', ' ')),
+    h('span', { class: 'facts' }, joined([r.commit && h('code', {}, r.commit), time(r.created_ms), r.by])),
+    may('deploy') && hasServed(r) && h('button', { onclick: () => rollBack(bot, list, r) }, 'Roll back'),
+    r.why && h('small', {}, r.why))
+}
+
+/** @type {Page} */
+export const releases = (overview, bot, draw) => loaded(read(overview, draw, '/releases', { bot }), (list) => {
+  if (list.releases.length === 0) return empty('None yet. ', command('botnode deploy'), ' makes one.')
+  return [
+    h('ul', { class: 'releases' }, list.releases.toReversed().map((r) => item(bot, list, r))),
+    !may('deploy') && list.releases.some(hasServed) &&
+      h('p', { class: 'facts' }, 'To roll back here, log in with a token that has the right deploy.'),
+  ]
+})

@@ -1,0 +1,150 @@
+package browser
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/testproc"
+)
+
+// shop is a cluster that runs the second release of testdata/shop.py, and its owner's browser.
+type shop struct {
+	cluster
+	b      *tab
+	tokens map[string]string // by right
+}
+
+func newShop(t *testing.T) shop {
+	s := shop{newCluster(t, testcluster.FewGuilds(1)), open(t), make(map[string]string)}
+	n := s.New("joe", "--bootstrap", "--accept-deploys", "--", testproc.DiscordPy(t), "shop.py")
+	n.Home = t.TempDir()
+	s.Launch(n)
+	s.WaitServing("joe")
+	s.OK("joe", "wait", "--for", "ready")
+	for _, right := range []string{"admin", "read", "deploy"} {
+		file := filepath.Join(s.Dir, right)
+		s.OK("joe", "admin-token", "create", right, "--right", right, "--out", file)
+		s.tokens[right] = strings.TrimSpace(s.contents(file))
+		s.Admin = s.tokens["admin"]
+	}
+	s.Admin = s.tokens["deploy"]
+	dir := t.TempDir()
+	for _, name := range []string{"first", "second"} {
+		code := strings.Replace(s.contents("testdata/shop.py"), "unnamed", name, 1)
+		s.Must(os.WriteFile(filepath.Join(dir, "shop.py"), []byte(code), 0o644))
+		s.OK("joe", "deploy", dir)
+	}
+	s.b.visit(s.url("joe"))
+	return s
+}
+
+func (s shop) contents(file string) string {
+	text, err := os.ReadFile(file)
+	s.Must(err)
+	return string(text)
+}
+
+func (s shop) logIn(right string) {
+	s.b.see(`input[type=password]`)
+	run(s.b, "the token", chromedp.SendKeys(chromedp.CSS(`input[type=password]`), s.tokens[right]))
+	s.b.click(`.login button`)
+	s.b.see(`[data-right=` + right + `]`)
+}
+
+func (s shop) switchTo(right string) {
+	s.b.click(`.via button`)
+	s.logIn(right)
+}
+
+func (s shop) use(command string) {
+	_, err := s.Sim.Interact(sim.Interact{Name: command})
+	s.Must(err)
+}
+
+// confirm presses a button, and answers its question with yes.
+func (s shop) confirm(selector string) {
+	s.b.click(selector)
+	s.b.click(`dialog button.main`)
+}
+
+func TestOwnerOfAWorker(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.use("balance")
+	s.use("buy")
+	s.logIn("read")
+	s.seesHisBotFirst()
+	s.switchTo("admin")
+	s.seesCommandsAndErrors()
+	s.followsTheOutput()
+	s.switchTo("deploy")
+	s.rollsBack()
+	s.stopsAndResumes()
+}
+
+func (s shop) seesHisBotFirst() {
+	b := s.b
+	b.says(`.view > :first-child h1`, "is up on joe")
+	b.shows(`[data-figure=release] b`, "2")
+	b.says(`[data-figure=memory] b`, "MiB")
+	b.says(`[data-figure=cpu] b`, "%")
+	b.shows(`[data-figure=errors] b`, "1")
+	b.count(`[data-release]`, 2)
+	b.count(`[data-release] button, [data-action]`, 0)
+}
+
+func (s shop) seesCommandsAndErrors() {
+	b := s.b
+	b.click(`nav a[href="#errors"]`)
+	b.says(`[data-kind=caught] .tag`, "caught")
+	b.look("owner-errors")
+	b.click(`nav a[href="#bot"]`)
+	b.shows(`[data-command=buy] .bad`, "1")
+	b.see(`[data-command=balance]`)
+	b.until(`[...document.querySelectorAll('figcaption b')].filter((e) => parseFloat(e.textContent) > 0).length === 4`)
+	b.look("owner-bot")
+}
+
+func (s shop) followsTheOutput() {
+	b := s.b
+	b.click(`nav a[href="#output"]`)
+	b.says(`[data-stream=stdout]`, "the first release opens")
+	b.says(`[data-stream=stderr]`, "KeyError")
+	b.see(`[data-stream=botnode]`)
+	b.look("owner-output")
+	run(b, "a filter", chromedp.SendKeys(chromedp.CSS(`.output input`), "</U> (GOLD"))
+	b.click(`.output button`)
+	b.count(`.lines li`, 1)
+	s.use("balance")
+	b.count(`.lines li`, 2)
+	b.says(`.lines samp`, "<u>alice</u>")
+}
+
+func (s shop) rollsBack() {
+	b := s.b
+	b.click(`nav a[href="#now"]`)
+	b.see(`[data-command=buy]`)
+	b.count(`[data-release] button`, 1)
+	b.look("console-worker")
+	s.confirm(`[data-release="1"] button`)
+	b.shows(`[data-figure=release] b`, "1")
+	b.see(`[data-kind=rolled_back]`)
+}
+
+func (s shop) stopsAndResumes() {
+	b := s.b
+	s.confirm(`[data-action=stop]`)
+	b.says(`[data-bot=stopped] [data-stop]`, "by deploy")
+	b.says(`[data-health=ok]`, "Stopped")
+	b.look("owner-stopped")
+	s.confirm(`[data-action=resume]`)
+	b.see(`[data-bot=up]`)
+	s.confirm(`[data-action=restart]`)
+	b.says(`#said`, "Restart requested")
+}
