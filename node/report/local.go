@@ -41,9 +41,10 @@ type Local struct {
 	// ClusterName is this node's name for its cluster; may be "".
 	ClusterName string
 
-	proxy atomic.Pointer[proxy]                   // nil without one
-	rates atomic.Pointer[rates]                   // nil in the first second
-	usage atomic.Pointer[func() status.CopyUsage] // nil if the node can serve no worker
+	proxy   atomic.Pointer[proxy]                   // nil without one
+	rates   atomic.Pointer[rates]                   // nil in the first second
+	command atomic.Pointer[workerCommand]           // nil without a worker
+	usage   atomic.Pointer[func() status.CopyUsage] // nil if the node can serve no worker
 }
 
 // proxy is what the node knows of its proxy.
@@ -106,6 +107,7 @@ func (l *Local) Report() status.Report {
 		Followers:   l.followers(),
 		ClusterName: l.ClusterName,
 		StoodDown:   l.StoodDown(),
+		Readiness:   l.readiness(),
 	}
 	if p := l.proxy.Load(); p != nil {
 		rep.ProxyAddr = p.addr
