@@ -11,7 +11,7 @@ import (
 )
 
 func (a workerCommands) show(w api.Worker) {
-	a.printf("%s", workerTable(a.style, []api.Worker{w}))
+	a.printf("%s", workerTable(a.style, &w))
 	for _, line := range workerFacts(a.style, &w) {
 		a.printf("%s\n", line)
 	}
@@ -132,22 +132,20 @@ func copyState(s style, c api.WorkerCopy) painted {
 	return s.grade(c.State)
 }
 
-func workerTable(s style, workers []api.Worker) *table {
+func workerTable(s style, w *api.Worker) *table {
 	t := newTable(s, "bot", "state", "where", "standby", ">restarts", ">crashes", ">unfinished", ">oldest", ">lost")
-	for _, w := range workers {
-		var standbys []string
-		for _, c := range w.Copies {
-			if c.Standby && c.State == "ready" {
-				standbys = append(standbys, c.Where)
-			}
+	var standbys []string
+	for _, c := range w.Copies {
+		if c.Standby && c.State == "ready" {
+			standbys = append(standbys, c.Where)
 		}
-		oldest := "-"
-		if w.Unfinished > 0 {
-			oldest = durationText(time.Duration(w.OldestMS) * time.Millisecond)
-		}
-		t.add(w.Bot, s.grade(w.State), orDash(w.Where), orDash(strings.Join(standbys, ", ")),
-			w.Version, w.Crashes, w.Unfinished, oldest, w.Lost)
 	}
+	oldest := "-"
+	if w.Unfinished > 0 {
+		oldest = durationText(time.Duration(w.OldestMS) * time.Millisecond)
+	}
+	t.add(w.Bot, s.grade(w.State), orDash(w.Where), orDash(strings.Join(standbys, ", ")),
+		w.Version, w.Crashes, w.Unfinished, oldest, w.Lost)
 	return t
 }
 

@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -118,12 +119,32 @@ func (s shop) followsTheOutput() {
 	b.says(`[data-stream=stderr]`, "KeyError")
 	b.see(`[data-stream=botnode]`)
 	b.look("owner-output")
+	s.staysWhereTheReaderIs()
 	run(b, "a filter", chromedp.SendKeys(chromedp.CSS(`.output input`), "</U> (GOLD"))
 	b.click(`.output button`)
-	b.count(`.lines li`, 1)
+	b.count(`.lines li`, 3)
 	s.use("balance")
-	b.count(`.lines li`, 2)
+	b.count(`.lines li`, 4)
 	b.says(`.lines samp`, "<u>alice</u>")
+}
+
+// staysWhereTheReaderIs checks that the view follows new lines, except while the reader has scrolled up.
+func (s shop) staysWhereTheReaderIs() {
+	const (
+		box      = `document.querySelector('.lines')`
+		edges    = `.getBoundingClientRect()`
+		balances = box + `.textContent.split('balance of').length - 1`
+		firstTop = `Math.round(` + box + `.querySelector('li')` + edges + `.top)`
+		below    = `(` + box + `.querySelector('ol')` + edges + `.bottom - ` + box + edges + `.bottom)`
+	)
+	b := s.b
+	s.use("balance")
+	b.until(balances + ` === 2 && Math.abs(` + below + `) < 2`)
+	eval[bool](b, `(`+box+`.scrollBy(0, -300), true)`)
+	before := eval[int](b, firstTop)
+	s.use("balance")
+	b.until(balances + ` === 3`)
+	b.until(fmt.Sprintf("Math.abs(%s - (%d)) < 2 && %s > 300", firstTop, before, below))
 }
 
 func (s shop) rollsBack() {
@@ -142,6 +163,7 @@ func (s shop) stopsAndResumes() {
 	s.confirm(`[data-action=stop]`)
 	b.says(`[data-bot=stopped] [data-stop]`, "by deploy")
 	b.says(`[data-health=ok]`, "Stopped")
+	b.says(`.timeline`, "The bot was stopped")
 	b.look("owner-stopped")
 	s.confirm(`[data-action=resume]`)
 	b.see(`[data-bot=up]`)

@@ -95,7 +95,8 @@ function figures(worker, errors) {
  */
 function stopped({ stop, unfinished }) {
   if (!stop) return null
-  const events = stop.drops_events ? 'Events are dropped.' : `${plural(unfinished, 'event')} kept for it.`
+  const waiting = Math.max(unfinished - stop.notices, 0) // a command that got the notice never runs
+  const events = stop.drops_events ? 'Events are dropped.' : `Events wait for it: ${number(waiting)} so far.`
   return h('p', { key: 'stop', 'data-stop': true },
     'Stopped at ', time(stop.since_ms), stop.by && ` by ${stop.by}`, '. ',
     stop.ending && 'Its last process is still ending. ',
@@ -110,6 +111,8 @@ function stopped({ stop, unfinished }) {
 const news = ({ restart, why, recent_crashes: recentCrashes }) => [
   restart?.step === 'waiting' && h('p', { key: 'restart' },
     `A restart waits for a quiet moment, at most ${ms(restart.left_ms ?? 0)}: ${restart.for}`),
+  restart?.step === 'migrating' && h('p', { key: 'migration' }, `The deploy's migration runs on ${restart.for}.`),
+  restart?.step === 'exec' && h('p', { key: 'exec' }, `It waits for a command of botnode exec on ${restart.for}.`),
   why && h('p', { key: 'crash', class: recentCrashes > 0 ? 'facts bad' : 'facts' }, `Last crash: ${why}`),
 ]
 

@@ -17,7 +17,13 @@ import { release } from './text.js'
 /** @type {Reader<ReleaseList>} */
 const read = reader(2)
 
-const failures = ['refused', 'install_failed', 'start_failed', 'crashed']
+const failures = ['refused', 'install_failed', 'migration_failed', 'start_failed', 'crashed']
+
+/**
+ * @param {ReleaseList} list
+ * @param {Release} to
+ */
+const action = (list, to) => (to.number < list.current ? 'Roll back' : 'Deploy again')
 
 /**
  * rollBack is refused if somebody else has deployed since the list was read.
@@ -25,11 +31,12 @@ const failures = ['refused', 'install_failed', 'start_failed', 'crashed']
  * @param {ReleaseList} list
  * @param {Release} to
  */
-async function rollBack(bot, { revision }, to) {
+async function rollBack(bot, list, to) {
   const name = release(to.number, to.commit)
   const detail = 'The bot restarts at once with that code. Its files stay as they are.'
-  if (!await ask(`Go back to ${name}?`, detail, 'Roll back')) return
-  await act('POST', path`/releases/rollback?bot=${bot}`, { release: to.number, revision }, `Going back to ${name}`)
+  if (!await ask(`Go back to ${name}?`, detail, action(list, to))) return
+  const body = { release: to.number, revision: list.revision }
+  await act('POST', path`/releases/rollback?bot=${bot}`, body, `Going back to ${name}`)
   refresh()
 }
 
@@ -47,8 +54,8 @@ function item(bot, list, r) {
   return h('li', { key: r.number, class: 'head', 'data-release': r.number, 'data-state': r.state },
     h('b', {}, `Release ${r.number}`),
     h('span', { class: failed ? 'bad' : isCurrent && 'current' }, r.state.replace('_', ' ')),
-    h('span', { class: 'facts' }, joined([r.commit && h('code', {}, r.commit), time(r.created_ms), r.by])),
-    may('deploy') && hasServed(r) && h('button', { onclick: () => rollBack(bot, list, r) }, 'Roll back'),
+    h('span', { class: 'facts' }, joined([r.commit && h('code', {}, r.commit), time(r.created_ms), `by ${r.by}`])),
+    may('deploy') && hasServed(r) && h('button', { onclick: () => rollBack(bot, list, r) }, action(list, r)),
     r.why && h('small', {}, r.why))
 }
 

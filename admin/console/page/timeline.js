@@ -11,7 +11,7 @@ const gaps = {
 }
 
 const failures = {
-  refused: 'was refused', install_failed: 'failed to install',
+  refused: 'was refused', install_failed: 'failed to install', migration_failed: 'failed to migrate',
   start_failed: 'didn\'t get ready, and was rolled back', crashed: 'kept crashing, and was rolled back',
 }
 

@@ -36,11 +36,19 @@
  * @property {{ state: string, release?: number, commit?: string, usage?: Usage }[]} copies
  * @property {{ number: number, commit?: string }} [release]
  * @property {{ step: string, for?: string, left_ms?: number }} [restart]
- * @property {{ since_ms: number, by?: string, drops_events?: boolean, ending?: boolean, lost: number }} [stop]
+ * @property {Stop} [stop]
  * @property {number} unfinished
  * @property {number} crashes
  * @property {number} recent_crashes
  * @property {string} why
+ *
+ * @typedef {object} Stop
+ * @property {number} since_ms
+ * @property {string} by
+ * @property {boolean} ending
+ * @property {boolean} drops_events
+ * @property {number} notices
+ * @property {number} lost
  *
  * @typedef {{ uptime_s: number, processes: number, memory_bytes: number, cpu_percent: number }} Usage
  *

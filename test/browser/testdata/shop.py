@@ -28,4 +28,6 @@ async def buy(interaction: discord.Interaction) -> None:
 
 
 print(f"the {RELEASE} release opens the shop", flush=True)
+for shelf in range(50):  # more lines than a screen has
+    print(f"shelf {shelf} is filled", flush=True)
 client.run(os.environ["DISCORD_TOKEN"])
