@@ -2,7 +2,6 @@ package cli
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -69,10 +68,10 @@ type helpAllValue struct {
 }
 
 func (v *helpAllValue) Set(text string) error {
-	if err := v.boolValue.Set(text); err != nil {
+	if err := v.boolValue.Set(text); err != nil || !v.yes {
 		return err
 	}
-	return v.flags.Set("help", strconv.FormatBool(v.yes))
+	return v.flags.Set("help", "true")
 }
 
 // wantsShortHelp reports whether c has a short help, and the user hasn't asked for the whole.

@@ -6,7 +6,7 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// A copy is measured soon after its start, and then seldom, because each measurement reads the whole table of processes.
+// A copy is measured soon after its start, and then seldom, because a measurement reads the whole table of processes.
 const (
 	firstMeasurement = time.Second
 	measureEvery     = 5 * time.Second

@@ -63,7 +63,8 @@ func (p *Process) workerUsage() status.CopyUsage {
 	all := make(status.CopyUsage)
 	for id, u := range p.proxy.WorkerUsage() {
 		all[id] = api.WorkerUsage{
-			UptimeS: int64(u.Age.Seconds()), Processes: u.Processes, MemoryBytes: u.MemoryBytes, CPUPercent: u.CPUPercent,
+			UptimeS: int64(u.Age.Seconds()), Processes: u.Processes,
+			MemoryBytes: u.MemoryBytes, CPUPercent: u.CPUPercent,
 		}
 	}
 	return all

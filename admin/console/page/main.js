@@ -75,10 +75,11 @@ function navigated(e) {
 // silence says where to look while no node answers.
 function silence() {
   const list = peers(seen.status)
+  const alone = seen.status.nodes.length > 1 ? 'The other nodes serve their consoles only on their own machines.' : 'It is the only node.'
   return h('section', { key: 'lost', class: 'problems down', 'data-lost': true },
     h('h2', {}, `${seen.status.id} has been unreachable since ${clock(lost.at)}`),
     !lost.searched ? h('p', {}, 'Looking for another node …')
-      : list.length === 0 ? h('p', {}, 'It is the only node. This is the last known state. Restart the node, and this page will reconnect.')
+      : list.length === 0 ? h('p', {}, `${alone} This is the last known state. Restart the node, and this page will reconnect.`)
         : [h('p', {}, 'This browser can\'t reach the other nodes either. This is the last known state. Try them yourself:'),
           h('ul', {}, list.map((d) => h('li', { key: d.id }, h('a', { href: d.url }, d.id), ' ', command(`botnode status --http ${d.url}`))))])
 }

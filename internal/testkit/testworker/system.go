@@ -51,7 +51,9 @@ func (g program) Pause()                  { g.p.pause() }
 func (g program) Resume()                 { g.p.resume() }
 func (program) LastLines() string         { return "" }
 
-func (program) Consumption() worker.Consumption { return worker.Consumption{Processes: 1, Memory: 64 << 20} }
+func (program) Consumption() worker.Consumption {
+	return worker.Consumption{Processes: 1, Memory: 64 << 20}
+}
 
 // Terminate ends the process at once, like a program without a handler of SIGTERM.
 func (g program) Terminate(context.Context) error {
