@@ -87,7 +87,8 @@ func TestHelpGroups(t *testing.T) {
 	}
 	succeeds(t, "mybot --help-all", []*cobra.Command{ownCommand("migrate", "Migrate")},
 		`This bot's commands:\n  migrate +Migrate\n\nRun a bot:`)
-	succeeds(t, "botnode start --help-all", nil, `Backup flags:\n +--backup-dir `, `Other flags:\n  -h, .*\n.*\n\nGlobal`)
+	succeeds(t, "botnode start --help-all", nil,
+		`Backup flags:\n +--backup-dir `, `Other flags:\n  -h, .*\n.*\n\nGlobal`)
 	succeeds(t, "botnode help recover", nil, `\nFlags:\n +--data-dir `)
 }
 
