@@ -40,7 +40,7 @@ func (at *Place) lookPath(name string) (string, error) {
 	}
 	found, err := exec.LookPath(path)
 	if err != nil {
-		return "", fmt.Errorf("%w %q: %w", ErrNotRunnable, name, errors.Unwrap(err))
+		return "", fmt.Errorf("program %q: %w", name, errors.Unwrap(err))
 	}
 	return found, nil
 }

@@ -34,11 +34,11 @@ func TestCheckRuntime(t *testing.T) {
 	}
 	for program, want := range map[string]string{
 		"sh": "", "own-runtime": "", "tool": "", "./start": "", "./options": "", "./empty": "", home + "/start": "",
-		"no-such-runtime": `can't run "no-such-runtime": executable file not found`,
+		"no-such-runtime": `program "no-such-runtime": executable file not found`,
 		"orphan":          `"no-such-runtime": executable file not found in $PATH; orphan needs it`,
-		"./moved":         `can't run "/no/such/python"`,
+		"./moved":         `program "/no/such/python"`,
 		"./plain":         "permission denied",
-		"./missing":       `can't run "./missing"`,
+		"./missing":       `program "./missing"`,
 	} {
 		o := Options{Command: []string{program, "bot.js"}, Dir: home}
 		err := o.CheckRuntime(&Place{Release: 1, Dir: release, Bin: []string{filepath.Join(release, "bin")}})
