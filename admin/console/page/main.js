@@ -8,7 +8,9 @@ import { errorsPage } from './errors.js'
 import { guildPage } from './guild.js'
 import { showHeader } from './header.js'
 import { groupPage, letterPage } from './letter.js'
-import { command, now } from './now.js'
+import { command } from './hints.js'
+import { now } from './now.js'
+import { outputPage } from './output.js'
 import { came, peers, find, go } from './next.js'
 import { empty } from './parts.js'
 import { address } from './route.js'
@@ -21,6 +23,7 @@ const everyHidden = 30000 // a hidden tab shows only the health in its title
 // pages has each page's function, and the header's tab that it belongs to.
 const pages = {
   now: [now, 'now'],
+  output: [outputPage, 'output'],
   bot: [bot, 'bot'], command: [commandPage, 'bot'],
   search: [searchPage, 'search'], story: [storyPage, 'search'], guild: [guildPage, 'search'],
   errors: [errorsPage, 'errors'], letters: [groupPage, 'errors'], letter: [letterPage, 'errors'],
@@ -72,10 +75,11 @@ function navigated(e) {
 // silence says where to look while no node answers.
 function silence() {
   const list = peers(seen.status)
+  const alone = seen.status.nodes.length > 1 ? 'The other nodes serve their consoles only on their own machines.' : 'It is the only node.'
   return h('section', { key: 'lost', class: 'problems down', 'data-lost': true },
     h('h2', {}, `${seen.status.id} has been unreachable since ${clock(lost.at)}`),
     !lost.searched ? h('p', {}, 'Looking for another node …')
-      : list.length === 0 ? h('p', {}, 'It is the only node. This is the last known state. Restart the node, and this page will reconnect.')
+      : list.length === 0 ? h('p', {}, `${alone} This is the last known state. Restart the node, and this page will reconnect.`)
         : [h('p', {}, 'This browser can\'t reach the other nodes either. This is the last known state. Try them yourself:'),
           h('ul', {}, list.map((d) => h('li', { key: d.id }, h('a', { href: d.url }, d.id), ' ', command(`botnode status --http ${d.url}`))))])
 }

@@ -15,6 +15,8 @@
  * @property {string} [cluster_name]
  * @property {'ok' | 'degraded' | 'down'} health
  * @property {unknown[]} problems
+ * @property {{ id: string } | null} leader
+ * @property {boolean} stale
  * @property {{ id: string, backups?: { every_ms: number, last_ms?: number, failed?: string } }[]} nodes
  * @property {Bot[]} bots
  * @property {{ bot: string, id: number, total: number, owner: string, state: string }[]} shards
@@ -24,6 +26,31 @@
  * @property {string} [user_name]
  * @property {number} dead_letters
  * @property {number} [refused]
+ * @property {Record<string, number>} shards_by_state
+ * @property {Worker} [worker]
+ *
+ * @typedef {object} Worker
+ * @property {string} bot
+ * @property {string} state
+ * @property {string} where
+ * @property {{ state: string, release?: number, commit?: string, usage?: Usage }[]} copies
+ * @property {{ number: number, commit?: string }} [release]
+ * @property {{ step: string, for?: string, left_ms?: number }} [restart]
+ * @property {Stop} [stop]
+ * @property {number} unfinished
+ * @property {number} crashes
+ * @property {number} recent_crashes
+ * @property {string} why
+ *
+ * @typedef {object} Stop
+ * @property {number} since_ms
+ * @property {string} by
+ * @property {boolean} ending
+ * @property {boolean} drops_events
+ * @property {number} notices
+ * @property {number} lost
+ *
+ * @typedef {{ uptime_s: number, processes: number, memory_bytes: number, cpu_percent: number }} Usage
  *
  * @typedef {HappeningFields & Origin} Happening
  * @typedef {object} HappeningFields
