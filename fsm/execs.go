@@ -88,7 +88,7 @@ func (b *Bot) ExecNode(mode ExecMode) (NodeRef, Result) {
 		return NodeRef{}, refused(why)
 	}
 	worker, _ := b.Consumer(WorkerConsumer)
-	n := b.idleExecNode(worker.Supervisor)
+	n := b.idleExecNode(&worker)
 	if len(b.execs) > 0 {
 		n, _ = b.WorkerNode(b.execs[0].Node)
 	}
@@ -131,9 +131,10 @@ func (b *Bot) whyNoExec(mode ExecMode) string {
 	return ""
 }
 
-// idleExecNode returns the node for an exec while no copy has been started, or an empty record. It prefers the node of
-// the last supervisor, which also has the files that aren't replicated.
-func (b *Bot) idleExecNode(last uint64) (best WorkerNode) {
+// idleExecNode returns the node for an exec while no copy has been started, or an empty record. It prefers a node with
+// an offer, since a silent node has none. Next it prefers that of the last supervisor, which also has the files that
+// aren't replicated.
+func (b *Bot) idleExecNode(worker *Consumer) (best WorkerNode) {
 	bestRank := 0
 	for _, n := range b.WorkerNodes() {
 		filesObstacle, _ := b.Files.obstacle(&n)
@@ -142,12 +143,15 @@ func (b *Bot) idleExecNode(last uint64) (best WorkerNode) {
 		switch {
 		case filesObstacle != NoObstacle || codeObstacle != NoObstacle:
 			continue
-		case n.Supervisor == last:
+		case n.Supervisor == worker.Supervisor:
 			rank = 4
 		case n.Node.ID == b.Files.Node:
 			rank = 3
 		case n.AcceptsDeploys:
 			rank = 2
+		}
+		if nil != worker.find(func(cp *Copy) bool { return cp.Node == n.Node }) {
+			rank += 4
 		}
 		if rank > bestRank {
 			best = n
@@ -270,7 +274,7 @@ func (c *StartExec) apply(s *State) Result {
 }
 
 // EndExec records that no process of an exec is left, and that its writes are committed. For a migration it decides
-// whether the deploy goes on.
+// whether the deploy goes on. The leader proposes it with a Failure for a node that has stopped responding.
 //
 // Guard: the state has the exec at that node.
 type EndExec struct {

@@ -138,6 +138,17 @@ func TestExecAloneStopsTheWorker(t *testing.T) {
 	b.wantStarted("2 starting")
 }
 
+func TestExecOfAStoppedWorkerAvoidsASilentNode(t *testing.T) {
+	b := execBench(t)
+	b.must(stopWorker(0), raise(1, CopyGone))
+	for _, want := range []NodeRef{joe, mike} {
+		if got, res := b.bot().ExecNode(ExecBeside); got != want {
+			t.Fatalf("%v, %+v, want %v", got, res, want)
+		}
+		b.do(raise(3, CopyGone)) // the leader removes the offers of a silent node
+	}
+}
+
 func TestExecNeedsAcceptDeploys(t *testing.T) {
 	b := filesBench(t)
 	if res := b.do(&StartExec{ExecRef{testBot, 7, joe}, false})[0]; !strings.Contains(res.Msg, "--accept-deploys") {

@@ -20,7 +20,8 @@ func (p *Process) openRunner(o *worker.Options) {
 	}
 	runner := execs.New(execs.Options{
 		Cluster: p.node, Bot: o.Settings.Bot, Run: p.supervisor.Exec, CommitFiles: p.files.Commit, Logger: o.Logger,
-		NewKey: func(ctx context.Context, bot string) (string, func()) { return p.proxy.NewExecKey(ctx, bot) },
+		KeepOutput: p.node.OutputRecorder(),
+		NewKey:     func(ctx context.Context, bot string) (string, func()) { return p.proxy.NewExecKey(ctx, bot) },
 	})
 	p.router.Runner = runner
 	p.keeperLoops = append(p.keeperLoops, runner.Run)

@@ -216,6 +216,7 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 		l.planPermits(now, s, b)
 		l.planLocks(now, s, b, live)
 		l.planCopies(now, s, b, live)
+		l.planExecs(now, s, b, live)
 		l.planSweep(now, s, b)
 	}
 	return l.out

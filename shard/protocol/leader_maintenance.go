@@ -49,6 +49,20 @@ func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 	}
 }
 
+// planExecs removes the execs (the commands of an operator) that are on silent nodes, so that the worker can start
+// elsewhere. It follows planCopies, which removes those nodes' offers to start it.
+func (l *Leader) planExecs(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
+	for _, e := range b.Execs() {
+		if isLive(live, e.Node) || now <= l.unheardAfter(e.Node) {
+			continue
+		}
+		l.propose(now, s, fmt.Sprintf("exec %d", e.ID), &fsm.EndExec{
+			ExecRef: fsm.ExecRef{Bot: b.Name, ID: e.ID, Node: e.Node},
+			Failure: "interrupted: the node stopped responding",
+		})
+	}
+}
+
 // sweepObjects is how many cached objects one Sweep examines, which takes each node a few milliseconds.
 const sweepObjects = 400
 

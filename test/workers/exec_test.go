@@ -302,6 +302,7 @@ func migrationFails(p *project) {
 	p.fails("three", 7, "exit status 5: Error: no such column", "--migrate",
 		migration(3)+"; rm data/log; echo 'Error: no such column' >&2; exit 5")
 	p.isAsBefore(3)
+	wait.For(p.T, "the output is kept", func() error { return p.says("added 3", "logs") })
 	p.Wants("a rollback to it", 1, 1, p.run(1, "rollback", "3"), "hasn't succeeded")
 }
 

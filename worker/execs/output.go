@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/worker"
 )
 
 const (
@@ -77,8 +76,6 @@ func (o *output) add(stream string, data []byte) {
 		}
 	})
 }
-
-func (o *output) addLine(l worker.Line) { o.add(l.Stream, []byte(l.Text+"\n")) }
 
 // dropFirst drops the oldest chunk. The lock is held.
 func (o *output) dropFirst() {

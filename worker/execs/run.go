@@ -12,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/botlog"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/worker"
 )
@@ -145,7 +146,10 @@ func (x *run) launch(e worker.Exec) (worker.ExecResult, error) {
 	e.Key, revoke = x.r.o.NewKey(x.stopped, x.r.o.Bot)
 	defer revoke()
 	e.Begin = x.begin
-	e.Output = x.output.addLine
+	e.Output = func(l worker.Line) {
+		x.output.add(l.Stream, []byte(l.Text+"\n"))
+		x.r.keep(botlog.Line{Kind: l.Stream, PID: l.PID, Release: e.Release, Text: l.Text})
+	}
 	e.Started = func(p worker.Processes) { x.processes.Store(&p) }
 	if x.streams != nil {
 		defer x.streams.connect(x.stopped, &e, x.output)()

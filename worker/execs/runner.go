@@ -18,6 +18,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/botlog"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/worker"
@@ -38,7 +39,7 @@ type Cluster interface {
 	Fresh() bool
 }
 
-// Options configure a Runner. All are required.
+// Options configure a Runner. All but KeepOutput are required.
 type Options struct {
 	Cluster Cluster
 	Bot     string
@@ -48,7 +49,9 @@ type Options struct {
 	NewKey func(ctx context.Context, bot string) (key string, revoke func())
 	// CommitFiles returns when all writes to the replicated files are committed.
 	CommitFiles func(context.Context) error
-	Logger      *zap.Logger
+	// KeepOutput takes the lines of a migration for `botnode logs`. It is nil if the node keeps no output.
+	KeepOutput func(bot string, lines ...botlog.Line)
+	Logger     *zap.Logger
 }
 
 // Runner runs the execs of a node that has --accept-deploys. Its methods are safe for concurrent use.
@@ -123,6 +126,7 @@ func (r *Runner) startMigration(e fsm.Exec) bool {
 		return false
 	}
 	r.o.Logger.Info("running the migration", zap.Uint64("release", e.Release))
+	r.keep(botlog.Line{Kind: api.LogDeploy, Release: e.Release, Text: fmt.Sprint("migrating for release ", e.Release)})
 	go x.execute()
 	return true
 }
@@ -215,6 +219,12 @@ func (r *Runner) Close() error {
 	}
 	r.wg.Wait()
 	return nil
+}
+
+func (r *Runner) keep(line botlog.Line) {
+	if r.o.KeepOutput != nil {
+		r.o.KeepOutput(r.o.Bot, line)
+	}
 }
 
 func (r *Runner) ref(id uint64) fsm.ExecRef {
