@@ -165,7 +165,7 @@ func (rs *Releases) obstacle(n *WorkerNode) (ObstacleKind, string) {
 func (b *Bot) addRelease(r Release, wait WaitLimit) Result {
 	rs := &b.Releases
 	if b.isMigrating() {
-		return refused("the migration of another deploy is running; wait for its end, or end it with `botnode rollback`")
+		return refused("the migration of another deploy is running; wait, or end it with `botnode rollback`")
 	}
 	if err := r.Set.Check(); err != nil {
 		return refused(err.Error())

@@ -113,7 +113,7 @@ func failedStart(name string, err error) ExecResult {
 		return ExecResult{Code: exitNotFound, Why: "the command's first word is no program: " +
 			"leave out the quotes around the whole line, or run it with sh -c"}
 	case isMissing:
-		return ExecResult{Code: exitNotFound, Why: fmt.Sprintf("%q isn't installed, and isn't in the bot's folder", name)}
+		return ExecResult{Code: exitNotFound, Why: fmt.Sprintf("%q isn't installed on that node", name)}
 	}
 	return ExecResult{Code: exitNotRunnable, Why: fmt.Sprintf("can't start %q: %v", name, err)}
 }
