@@ -354,7 +354,7 @@ func migrationSucceedsTooLate(p *project) {
 	p.awaitGone(pid)
 	p.Signal(host, syscall.SIGCONT)
 	p.isAsBefore(6)
-	p.moveTo(p.Other(host))
+	p.run(0, "restart", "--now") // a bot with files goes back to its preferred node only at a restart
 	p.moveTo(host)
 	p.isAsBefore(6)
 	p.atGate("late")
