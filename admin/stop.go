@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -14,10 +15,19 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 )
 
-// hintOnlyWorkersStop is the cure for the bots that botnode doesn't start, and so can't stop.
-const hintOnlyWorkersStop = "only a program that was started with `botnode start ... -- COMMAND` or `botnode run` " +
-	"can be stopped. A bot in Go is part of its nodes: `botnode shard disconnect` takes a shard of it offline. " +
-	"Stop a client of the proxy where it runs"
+// hintOnlyWorkers is the cure for the bots that botnode doesn't start, and so can't stop or restart.
+const hintOnlyWorkers = "this works only for a program that `botnode start ... -- COMMAND` or `botnode run` starts. " +
+	"A bot in Go is part of its nodes: restart those one at a time, or take its shards offline with " +
+	"`botnode shard disconnect`. Stop or restart a client of the proxy where it runs"
+
+// workerToControl is currentWorker for a request that stops or starts the worker.
+func (q *request) workerToControl(ctx context.Context) (fsm.ConsumerRef, fsm.Consumer, error) {
+	ref, c, err := q.currentWorker(ctx)
+	if errors.Is(err, errs.ErrNotFound) {
+		err = errs.WithHint(fmt.Errorf("%w: bot %s has no worker", errs.ErrNotFound, ref.Bot), hintOnlyWorkers)
+	}
+	return ref, c, err
+}
 
 func (r workerRoutes) stop(q *request) error {
 	var body api.StopOptions
@@ -30,10 +40,7 @@ func (r workerRoutes) stop(q *request) error {
 	}
 	ctx, cancel := q.command()
 	defer cancel()
-	ref, c, err := q.currentWorker(ctx)
-	if errors.Is(err, errs.ErrNotFound) {
-		return errs.WithHint(fmt.Errorf("%w: bot %s has no worker", errs.ErrNotFound, ref.Bot), hintOnlyWorkersStop)
-	}
+	ref, c, err := q.workerToControl(ctx)
 	if err != nil {
 		return err
 	}
@@ -57,7 +64,7 @@ func (r workerRoutes) stop(q *request) error {
 func (r workerRoutes) resume(q *request) error {
 	ctx, cancel := q.command()
 	defer cancel()
-	ref, c, err := q.currentWorker(ctx)
+	ref, c, err := q.workerToControl(ctx)
 	if err != nil {
 		return err
 	}

@@ -111,7 +111,7 @@ func (r workerRoutes) restart(q *request) error {
 	}
 	ctx, cancel := q.command()
 	defer cancel()
-	ref, c, err := q.currentWorker(ctx)
+	ref, c, err := q.workerToControl(ctx)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ func (a workerCommands) stop() *cobra.Command {
 	}
 	var o api.StopOptions
 	c.Flags().StringVar(&o.Notice, "notice", api.DefaultNotice, "the `TEXT` with which commands are answered")
-	c.Flags().BoolVar(&o.DropEvents, "drop-events", false, "don't give the bot the events that come while it is stopped")
+	c.Flags().BoolVar(&o.DropEvents, "drop-events", false, "drop the events that come while the bot is stopped")
 	c.Flags().Duration("timeout", 10*time.Minute, "how long to wait in all")
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		if strings.TrimSpace(o.Notice) == "" || len(o.Notice) > fsm.MaxNotice || !utf8.ValidString(o.Notice) {
@@ -56,7 +57,8 @@ func (a workerCommands) stop() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		for _, line := range stopLines(a.style, &w) {
+		a.printf("the bot is stopped; %s\n", hintResume)
+		for _, line := range stopEffects(a.style, &w) {
 			a.printf("%s\n", line)
 		}
 		if f := w.Files; f != nil && f.Unreplicated != "" {
@@ -93,7 +95,8 @@ func (a workerCommands) resume() *cobra.Command {
 		Long: "Start the bot that `botnode stop` has stopped. It first gets the events that have waited for it. " +
 			"A release that was deployed meanwhile begins its trial now.\n\n" +
 			"Returns when the new process is active. Exits with 1 if the new process exits first, " +
-			"or with 3 on timeout. The start continues if the command is interrupted.",
+			"with 5 if its release is rolled back, or with 3 on timeout. " +
+			"The start continues if the command is interrupted.",
 	}
 	c.Flags().Duration("timeout", 10*time.Minute, "how long to wait in all")
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
@@ -112,8 +115,21 @@ func (a workerCommands) resume() *cobra.Command {
 		if before.Stop != nil {
 			a.printf("%s\n", visible(resumeText(&before)))
 		}
-		return a.followStart(ctx, client, asked.Version, begun)
+		err = a.followStart(ctx, client, asked.Version, begun)
+		return cmp.Or(rolledBackSince(ctx, client, &before), err)
 	})
+}
+
+// rolledBackSince returns an error if the release that was current at an earlier status has been rolled back. Nobody
+// follows the deploy of such a release any more, so the resume has to tell.
+func rolledBackSince(ctx context.Context, c *api.Client, before *api.Worker) error {
+	now, _ := c.Worker().Status(ctx) // without a status, the outcome of the start has to do
+	failed := now.RolledBack
+	if failed == nil || before.Release == nil || failed.Number != before.Release.Number {
+		return nil
+	}
+	err := fmt.Errorf("%s has failed, and is rolled back: %s", failed, failed.Why)
+	return errs.WithHint(codedError{err, exitStartFailed}, "`botnode status` shows whether the earlier code is up")
 }
 
 // resumeText says what a stopped worker gets when it resumes.
@@ -134,25 +150,29 @@ func resumeText(w *api.Worker) string {
 func waitingEvents(w *api.Worker) uint64 { return w.Unfinished - min(w.Stop.Notices, w.Unfinished) }
 
 func stoppedFor(stop *api.WorkerStop) string {
-	return durationText(max(0, time.Since(time.UnixMilli(stop.SinceMS))).Round(time.Second))
+	return durationText(max(0, time.Since(time.UnixMilli(stop.SinceMS))))
 }
 
-// stopLines say that a worker is stopped, and what becomes of its commands and events. There are none if it isn't.
+// stopLines say since when a worker is stopped, and what that means. There are none if it isn't stopped.
 func stopLines(s style, w *api.Worker) []painted {
 	stop := w.Stop
 	if stop == nil {
 		return nil
 	}
-	state := "the bot is stopped"
-	if stop.Ending {
-		state = "the bot is stopping"
-	}
-	state += " (since " + time.UnixMilli(stop.SinceMS).Format("2006-01-02 15:04 MST")
+	text := "stopped " + stoppedFor(stop) + " ago"
 	if stop.By != "" {
-		state += ", by " + stop.By
+		text += " by " + stop.By
 	}
+	if stop.Ending {
+		text += ", and its process is still ending"
+	}
+	return append([]painted{visible(text + "; " + hintResume)}, stopEffects(s, w)...)
+}
+
+// stopEffects say what becomes of a stopped worker's commands and events.
+func stopEffects(s style, w *api.Worker) []painted {
+	stop := w.Stop
 	lines := []painted{
-		visible(state + "); " + hintResume),
 		visible(fmt.Sprintf("commands aren't run, and get the notice %q (%d so far)", stop.Notice, stop.Notices)),
 	}
 	if stop.DropsEvents {

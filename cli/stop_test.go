@@ -25,7 +25,9 @@ func (b *workerBed) endsAtStop(id uint64) func() {
 
 func TestStopAndResume(t *testing.T) {
 	onWorkerBed(t, 0, func(b *workerBed) {
-		b.run("stop", 1, "bot default has no worker", "A bot in Go", "client of the proxy")
+		for _, verb := range []string{"stop", "resume", "restart"} {
+			b.run(verb, 1, "bot default has no worker", "A bot in Go", "client of the proxy")
+		}
 		b.offer(1)
 		b.ready(1)
 		b.offer(2)
@@ -34,10 +36,10 @@ func TestStopAndResume(t *testing.T) {
 		b.run("stop --notice="+strings.Repeat("a", fsm.MaxNotice+1), 2, "2000 bytes")
 
 		b.run("stop --timeout 1s", 3, "the stop continues")
-		b.run("status --check", 0, "the bot is stopping")
-		b.during(b.endsAtStop(1), "stop --notice Later\x1b", 0, "the bot is stopped .*`botnode resume`",
+		b.run("status --check", 0, "is stopped\n.* its process is still ending")
+		b.during(b.endsAtStop(1), "stop --notice Later\x1b", 0, "the bot is stopped; `botnode resume`",
 			`notice "Later\\x1b"`, `the newest are kept, up to 1d00h or 128(\.0)? MiB`)
-		b.run("status --check", 0, "the bot is stopped")
+		b.run("status --check", 0, "is stopped\n +stopped .* ago; `botnode resume`")
 		b.run("doctor", 1, "ok +the worker of bot default is stopped", "1 failed check") // too few voters
 		b.run("wait --for worker --timeout 1s", 1, "is stopped; `botnode resume`")
 		b.run("restart", 1, "bot default is stopped", "botnode resume")
@@ -88,7 +90,8 @@ func TestDeployToAStoppedBot(t *testing.T) {
 		deploy := "deploy " + b.dir
 		b.during(b.serves(1, 0), deploy, 0, "release 1 serves")
 		b.offer(2)
-		b.during(b.endsAtStop(1), "stop", 0, "by ci")
+		b.during(b.endsAtStop(1), "stop", 0)
+		b.run("status", 0, "ago by ci")
 		b.during(func() { b.install(fsm.InstallFailed) }, deploy, 4, "stopped; `botnode resume` starts release 1")
 		b.during(func() { b.install(fsm.InstallDone) }, deploy+" --watch 1m", 0,
 			"release 3 is installed\nthe bot is stopped; `botnode resume` starts release 3")
@@ -98,5 +101,14 @@ func TestDeployToAStoppedBot(t *testing.T) {
 		b.run("releases", 0, `3 +trial`)
 		b.offer(3)
 		b.during(func() { b.ready(3) }, "restart", 0)
+
+		b.end(2, fsm.CopyGone, "")
+		b.offer(4)
+		b.during(b.endsAtStop(3), "stop", 0)
+		b.during(func() { b.install(fsm.InstallDone) }, deploy, 0, "release 4 is installed")
+		b.during(func() {
+			b.awaitStart(4)
+			b.commit(&fsm.UpdateCopy{ConsumerRef: theWorker, ID: 4, State: fsm.CopyGone, Why: "exit 1", Failed: true})
+		}, "resume", 5, "release 4 has failed, and is rolled back: joe: exit 1")
 	})
 }

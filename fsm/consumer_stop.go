@@ -70,7 +70,7 @@ func (c *Consumer) dropUpTo(pos uint64) {
 
 var stopChanged = Result{Code: Conflict, Msg: "somebody else has just stopped or resumed the bot; see `botnode status`"}
 
-// StopWorker stops a bot's worker. Its copies finish the events that the journal has by now, and end. If the worker is
+// StopWorker stops a bot's worker. Its copies finish the events that they have, get no later ones, and end. If it is
 // stopped already, the command only replaces the notice and the choice about events. The result's Version is
 // Consumer.Version.
 //

@@ -129,11 +129,19 @@ func (env *environment) cameDuringStop(f *facts) (api.Verdict, bool) {
 		hint = "`botnode resume` starts the bot"
 	}
 	if len(f.skippedFor(story.BotStopped)) > 0 {
-		return stopped.say(hint, "the bot was stopped, so the user got the notice, and %s doesn't run", f.subject()), true
+		return stopped.say(hint, "the bot was stopped, so the user got the notice, and %s doesn't run",
+			f.subject()), true
+	}
+	hasOtherHandler := slices.ContainsFunc(f.Wanted, func(handler string) bool { return handler != workerHandler })
+	if len(f.runs) > 0 || hasOtherHandler || f.Pos <= stop.From {
+		return api.Verdict{}, false
+	}
+	cameBeforeResume := stop.InForce || f.At.UnixMilli() < stop.ResumedAt
+	if f.isInteraction() && cameBeforeResume { // autocomplete gets no notice, and a notice may fail
+		return stopped.say(hint, "the bot was stopped, so %s doesn't run", f.subject()), true
 	}
 	willBeDropped := stop.InForce && stop.DropsEvents
-	isDropped := f.Pos > stop.From && (f.Pos <= stop.DroppedTo || willBeDropped)
-	if isDropped && len(f.runs) == 0 {
+	if f.Pos <= stop.DroppedTo || willBeDropped {
 		return stopped.say(hint, "the bot was stopped with --drop-events, so it doesn't get the event"), true
 	}
 	return api.Verdict{}, false

@@ -211,11 +211,15 @@ func TestVerdict(t *testing.T) {
 			func(env *environment) { env.bot.Worker = &api.Worker{State: api.WorkerDown} },
 			"worker_down: the event has waited for 1 min: the bot has no active worker"},
 		{"stopped worker", message().waitingFor(workerHandler),
-			func(env *environment) { env.bot.Worker = &api.Worker{State: api.WorkerStopped, Stop: &api.WorkerStop{}} },
+			func(env *environment) {
+				env.bot.Worker = &api.Worker{State: api.WorkerStopped, Stop: &api.WorkerStop{}}
+			},
 			"stopped: the event has waited for 1 min: the bot is stopped"},
 		{"notice", command().skipping(workerHandler, story.BotStopped).waitingFor(workerHandler), nil,
 			"stopped: the bot was stopped, so the user got the notice"},
-		{"dropped at a resume", message().with(func(f *facts) { f.Pos = 5 }),
+		{"no notice", command().with(forWorkerAt5), func(env *environment) { env.lastStop.InForce = true },
+			"stopped: the bot was stopped, so /"},
+		{"dropped at a resume", message().with(forWorkerAt5),
 			func(env *environment) { env.lastStop = fsm.Stop{From: 4, DroppedTo: 5} },
 			"stopped: the bot was stopped with --drop-events"},
 		{"too old for a new worker", command().skipping(workerHandler, story.WorkerDown), nil,
@@ -300,4 +304,9 @@ func TestRunNamesItsRelease(t *testing.T) {
 	if s.Release != 3 || s.Commit != "abc" || !strings.Contains(s.Message, "with release 3 (commit abc) succeeded") {
 		t.Errorf("%+v", s)
 	}
+}
+
+func forWorkerAt5(f *facts) {
+	f.Pos = 5
+	f.Wanted = []string{workerHandler}
 }

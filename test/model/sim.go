@@ -55,7 +55,7 @@ type Stats struct {
 	Renewed                                                        int // sessions that were ended for other intents
 	Succeeded, Unsure                                              int // successions, and those without agreement
 	Copies, Deploys, Lingered                                      int // of a worker
-	Stops, Notices                                                 int // of a worker, and the notices that nodes have sent meanwhile
+	Stops, Notices                                                 int // of a worker
 	ProcessDeaths, NodeDeaths                                      [stages]int
 	End                                                            Time
 }

@@ -47,6 +47,9 @@ func (w *workerJudge) judgeAnswer(x *interaction, taken bool) {
 
 // judgeSkipped checks that a deferred interaction isn't left out as too old, even by a node that lags (W13).
 func (w *workerJudge) judgeSkipped(a protocol.Skipped) {
+	if w.fenced(w.byID[a.Copy]) { // the state refuses its reports, so the event stays for another copy
+		return
+	}
 	x := w.users.of(a.Entry)
 	w.handled[eventKey{w.generation, x.pos}] = true
 	var committed deferral.Record

@@ -44,11 +44,11 @@ func TestStopAndResume(t *testing.T) {
 		c.end(syscall.SIGKILL, w.node)
 		c.refusedCommand()
 		c.launch(w.node)
-		c.restart(syscall.SIGTERM, nodes...)
+		c.restart(syscall.SIGKILL, nodes...)
 		c.refusedCommand()
 		wait.For(t, "the status has no alarm", func() error {
 			res := c.CLI("joe", "status", "--check")
-			return wait.That(res.Code == 0 && strings.Contains(res.Stdout, "bot is stopped"), "%s", res.Stdout)
+			return wait.That(res.Code == 0 && strings.Contains(res.Stdout, "is stopped"), "%s", res.Stdout)
 		})
 		t.Log(c.OK("joe", "status"))
 
