@@ -52,7 +52,7 @@ func (a secretCommands) createAdminToken() *cobra.Command {
 			"  read      view everything that isn't secret\n" +
 			"  operator  also move shards, drain nodes, change the configuration and use the key-value store\n" +
 			"  admin     also create keys and tokens, rotate secrets and remove nodes\n" +
-			"  deploy    read, restart and stop the bot, and run code on the nodes, as by a deploy; not part of admin\n\n" +
+			"  deploy    read, restart and stop the bot, and run code on the nodes; not part of admin\n\n" +
 			"Once a token exists, every request to any node requires one, even on loopback. " +
 			"The first token must therefore have the admin right and no expiry.",
 		Example: "  botnode admin-token create ops --right admin --out ops-token\n" +
