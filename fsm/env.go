@@ -59,7 +59,7 @@ func CheckEnvName(name string) error {
 			"and begins with a letter or _", MaxEnvName)
 	}
 	if strings.HasPrefix(strings.ToUpper(name), "BOTNODE_") {
-		return fmt.Errorf("%s is a setting of botnode, which the bot doesn't get; set it where the node is started", name)
+		return fmt.Errorf("%s is a setting of botnode, which the bot doesn't get; set it for the node itself", name)
 	}
 	return nil
 }

@@ -29,9 +29,9 @@ var (
 )
 
 // hider returns a function that removes secrets from the output of a release's install and program. That output is
-// shown to people who aren't allowed to read the bot's files. The secrets are the node's tokens, the values of `botnode env` and in .env
-// files, the values with telling names in variables and in the bot's small files, and whatever looks like a credential
-// in a URL or an assignment.
+// shown to people who aren't allowed to read the bot's files. The secrets are the node's tokens, the values of `botnode
+// env` and in .env files, the values with telling names in variables and in the bot's small files, and whatever looks
+// like a credential in a URL or an assignment.
 func (in *Installer) hider(release, small fileset.Set) func(string) string {
 	env := &in.o.Worker.Environment
 	secrets := slices.Concat(env.Secrets, []string{env.Token}, secretsIn(small), redact.ValuesOf(in.variables()))
