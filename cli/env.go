@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
 )
 
 // envCommands manage the environment variables of a bot's worker.
@@ -85,6 +83,7 @@ func (a envCommands) change(
 func (a envCommands) send(ctx context.Context, client *api.Client, change api.EnvChange, flags *pflag.FlagSet) error {
 	ctx, cancel := context.WithTimeout(ctx, timeoutAfterWait(flags))
 	defer cancel()
+	begun := time.Now()
 	changed, err := client.ChangeEnv(ctx, change)
 	if err != nil {
 		return err
@@ -105,22 +104,9 @@ func (a envCommands) send(ctx context.Context, client *api.Client, change api.En
 		a.printf("the bot gets the change at its next start\n")
 		return nil
 	}
-	return a.awaitRestart(ctx, client, changed.Version)
-}
-
-func (a envCommands) awaitRestart(ctx context.Context, client *api.Client, version uint64) error {
-	progress := restartProgress{printer: a.printer}
-	w, err := workerCommands(a).awaitRestart(ctx, client, version, func(w *api.Worker) { progress.show(w.Restart) })
-	switch {
-	case err != nil && ctx.Err() != nil:
-		err := fmt.Errorf("no new worker process is active yet; the restart continues: %w", ctx.Err())
-		return errs.WithHint(err, "`botnode status` shows the progress")
-	case err != nil:
+	if err := workerCommands(a).followStart(ctx, client, changed.Version, begun); err != nil {
+		a.warnf("the change stays; `botnode env set` or `botnode env unset` corrects it\n")
 		return err
-	case w.Started < version:
-		a.warnf("the change stays; correct it with `botnode env set` or `botnode env unset`\n")
-		return restartFailed(&w)
 	}
-	a.printf("the bot has restarted with the change on %s\n", visible(orDash(w.Where)))
 	return nil
 }

@@ -45,7 +45,7 @@ func TestEnvIsSetListedAndRemoved(t *testing.T) {
 		b.runWithInput("", "env list --json", 0, `"by": "ci"`)
 
 		b.offer(2)
-		b.during(func() { b.ready(2) }, "env set KEY=another-value EMPTY=", 0, "has restarted with the change on joe")
+		b.during(func() { b.ready(2) }, "env set KEY=another-value EMPTY=", 0, "process is active on joe")
 		b.end(1, fsm.CopyGone, "")
 		b.wantEnv("EMPTY=", "KEY=another-value", "TZ=UTC")
 		wait.Until(b, "the old and the new value are hidden", func() bool {

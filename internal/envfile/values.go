@@ -67,7 +67,7 @@ func cutVariable(text string) (name, value, after, why string) {
 	}
 	tail, after, _ := strings.Cut(text[len(inQuotes):], "\n")
 	if tail = strings.TrimSpace(tail); tail != "" && !strings.HasPrefix(tail, "#") {
-		return "", "", "", "the value goes on after its closing quote; put it in quotes of a kind that it doesn't contain"
+		return "", "", "", "the value goes on after its closing quote; put it in another kind of quotes"
 	}
 	value = inQuotes[1 : len(inQuotes)-1]
 	if inQuotes[0] == '"' {

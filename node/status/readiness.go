@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/fsm"
 )
 
 // This file finds the nodes that couldn't run a bot if they had to take it over now. Each node checks itself, and says
@@ -46,11 +45,12 @@ func (f *finder) readiness(bot string) map[string]Readiness {
 	return all
 }
 
-// unreadyNodes reports the nodes that can't run a bot, in one problem for each cause. A node that the owner doesn't
-// mean to run the bot gets a note instead.
+// unreadyNodes reports the nodes that can't run a bot, in one problem for each cause. A node that was given no
+// command gets a note instead. A placement excludes no node, since the bot runs on the others when the preferred ones
+// are down.
 func (f *finder) unreadyNodes(b *api.Bot) {
 	all := f.readiness(b.Name)
-	var meant, outside groups
+	var unready groups
 	var commandless []string
 	cures := make(map[string]string)
 	for _, id := range slices.Sorted(maps.Keys(all)) {
@@ -58,21 +58,13 @@ func (f *finder) unreadyNodes(b *api.Bot) {
 			commandless = append(commandless, id)
 			continue
 		}
-		list := &meant
-		if isOutside(b.Placement, id) {
-			list = &outside
-		}
 		for _, fault := range f.faults(b, all[id]) {
-			list.add(fault.why, id)
+			unready.add(fault.why, id)
 			cures[fault.why] = fault.cure
 		}
 	}
-	for _, g := range meant {
+	for _, g := range unready {
 		f.add("node_cannot_run_bot", cures[g.key], "bot %s can't run on %s: %s", b.Name, g, g.key)
-	}
-	for _, g := range outside {
-		f.note("node_cannot_run_bot", cures[g.key], "bot %s can't run on %s, outside its placement: %s",
-			b.Name, g, g.key)
 	}
 	if len(commandless) > 0 {
 		f.note("node_without_command", "to change that, start the node with `botnode start ... -- COMMAND`",
@@ -142,30 +134,11 @@ func lacksCommand(w *api.Worker, id string, all map[string]Readiness) bool {
 	return len(w.Folders) > 0 && !servesCopy
 }
 
-// isOutside reports whether a placement prefers certain nodes, and a node isn't among them.
-func isOutside(placement, id string) bool {
-	p, _ := fsm.ParsePlacement(placement) // the syntax of a newer version prefers no node
-	names := p.Names()
-	return len(names) > 0 && !slices.Contains(names, id)
-}
-
 // cannotTakeOver reports the nodes on which the worker couldn't start if it had to. It leaves out obstacles that pass
 // by themselves, and those that are reported as a problem of their own.
 func (f *finder) cannotTakeOver(b *api.Bot) {
-	var meant, outside []api.WorkerCopy
-	for _, c := range b.Worker.Copies {
-		if isOutside(b.Placement, c.Node) {
-			outside = append(outside, c)
-		} else {
-			meant = append(meant, c)
-		}
-	}
 	passing := []string{api.WorkerInstalling, api.WorkerLacksWrites, api.WorkerNodeDraining}
-	if where, hint := obstacles(meant, passing...); where != "" {
+	if where, hint := obstacles(b.Worker.Copies, passing...); where != "" {
 		f.add("worker_cannot_take_over", hint, "the worker of bot %s can't take over %s", b.Name, where)
-	}
-	if where, hint := obstacles(outside, passing...); where != "" {
-		f.note("worker_cannot_take_over", hint, "outside its placement, the worker of bot %s can't take over %s",
-			b.Name, where)
 	}
 }

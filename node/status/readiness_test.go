@@ -62,7 +62,7 @@ func TestNodesThatCannotRunTheBot(t *testing.T) {
 		"an older version": {change: func(f *Facts, _ *api.Bot) { f.Reports["c"] = Report{} }},
 		"outside the placement": {
 			nodes: reported{"c": noToken}, change: func(_ *Facts, b *api.Bot) { b.Placement = "prefer:a,b" },
-			notes: "cannot", words: "on c, outside its placement",
+			problems: "cannot",
 		},
 		"last in the placement": {
 			nodes: reported{"c": noToken}, change: func(_ *Facts, b *api.Bot) { b.Placement = "prefer:a,b+c" },
@@ -77,7 +77,7 @@ func TestNodesThatCannotRunTheBot(t *testing.T) {
 				b.Worker.Copies = failedInstall
 				b.Placement = "prefer:a+b"
 			},
-			notes: "worker_cannot_take_over",
+			problems: "worker_cannot_take_over",
 		},
 		"no command": {nodes: reported{"c": {NoToken: true}}, notes: "node_without_command", words: "given to c, so"},
 		"no command, but a botnode run": {
