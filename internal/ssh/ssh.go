@@ -1,0 +1,102 @@
+// Package ssh runs scripts on other machines, and connects to their ports, through the system's ssh program. So the
+// user's keys, agent, jump hosts and known hosts apply.
+//
+// Only Greet lets ssh ask the user a question, and Greet sends no data. Everything else requires a host key that is
+// already known, whatever the user's configuration says.
+package ssh
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+// commonOptions undo the settings that are meant for a login at a terminal, and end a connection to a silent host.
+var commonOptions = []string{
+	"-T", "-a", "-x",
+	"-o", "RemoteCommand=none",
+	"-o", "ClearAllForwardings=yes",
+	"-o", "ConnectTimeout=10",
+	"-o", "ServerAliveInterval=3",
+	"-o", "ServerAliveCountMax=4",
+}
+
+// strictOptions make ssh fail where it would otherwise ask, or accept an unknown host key.
+var strictOptions = []string{"-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=yes"}
+
+// outputWait is how long the output of an ssh that has ended is still read. The process of a jump host, or of a shared
+// connection, may keep the output open.
+const outputWait = time.Second
+
+// asRoot is a script that runs its arguments as root.
+const asRoot = `if [ "$(id -u)" -eq 0 ]; then exec "$@"; fi; ` +
+	`sudo -n true || { echo ` + sudoRefused + ` >&2; exit 1; }; exec sudo -n -- "$@"`
+
+// Script is a program for a host's sh.
+type Script struct {
+	// Text and Args are visible in the list of processes on both machines, so they must not contain a secret.
+	Text string
+	Args []string // the script's $1, $2 and so on; each arrives unchanged
+	// Root runs the script as root: directly if the login is root's, and otherwise by sudo without a password.
+	Root   bool
+	Stdin  io.Reader // the only way for secrets; may be nil
+	Stdout io.Writer // may be nil
+}
+
+// Greet logs in to a host and does nothing there. If the user's configuration says so, ssh asks at the terminal
+// whether to accept a new host's key. So call Greet for one host at a time.
+func Greet(ctx context.Context, h Host) error {
+	return run(ctx, h, nil, "true", Script{})
+}
+
+// Run runs a script on a host. The error is an *ExitError if the script has failed. It matches ErrUnreachable if ssh
+// has failed, and ErrNoRoot if the script needs root and didn't get it. A script must not exit with 255, which is ssh's
+// own code for a failure.
+func Run(ctx context.Context, h Host, s Script) error {
+	words := append([]string{"sh", "-c", s.Text, "sh"}, s.Args...)
+	if s.Root {
+		words = append([]string{"sh", "-c", asRoot, "sh"}, words...)
+	}
+	for i, word := range words {
+		words[i] = quote(word)
+	}
+	return run(ctx, h, strictOptions, strings.Join(words, " "), s)
+}
+
+// run gives a line to the login shell of a host, with the input and output of s.
+func run(ctx context.Context, h Host, options []string, line string, s Script) error {
+	cmd, stderr, err := command(ctx, h, options)
+	if err != nil {
+		return err
+	}
+	cmd.Args = append(cmd.Args, line)
+	cmd.Stdin = s.Stdin
+	cmd.Stdout = s.Stdout
+	err = cmd.Run()
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%s: %w", h, context.Cause(ctx))
+	}
+	return explain(h, err, stderr.String())
+}
+
+// command returns an ssh that isn't started yet, and the end of what that ssh will write to its standard error.
+func command(ctx context.Context, h Host, options []string) (*exec.Cmd, *tail, error) {
+	if err := h.check(); err != nil {
+		return nil, nil, fmt.Errorf("invalid host %q: %w", h, err)
+	}
+	stderr := new(tail)
+	cmd := exec.CommandContext(ctx, "ssh", slices.Concat(commonOptions, options, h.arguments())...)
+	cmd.Stderr = stderr
+	cmd.WaitDelay = outputWait
+	return cmd, stderr, nil
+}
+
+// unquotable moves out of single quotes the two characters that sh or fish would interpret inside of them.
+var unquotable = strings.NewReplacer(`'`, `'\''`, `\`, `'\\'`)
+
+// quote makes a text one word for the login shell of a host.
+func quote(text string) string { return "'" + unquotable.Replace(text) + "'" }
