@@ -1,0 +1,79 @@
+# shellcheck shell=sh
+# Process 1 of a machine, in new namespaces. The arguments are the lab's folder, the machine's name, and a folder of
+# node modules or nothing. The file "booted" tells the lab that the machine is up, and has this process's id outside.
+set -eu
+lab=$1
+name=$2
+modules=$3
+disk=$lab/$name
+read -r pid _ </proc/self/stat
+umask 022
+
+mkdir -p "$disk/etc" "$disk/work"
+cd "$disk"
+mount -t overlay -o "lowerdir=/etc,upperdir=$disk/etc,workdir=$disk/work" overlay /etc
+echo "$name" >/proc/sys/kernel/hostname
+rm -f /etc/hosts
+cat "$lab/hosts" >/etc/hosts
+
+if [ "$name" = laptop ]; then
+	# ssh takes the home folder from /etc/passwd, not from the environment.
+	sed -i "s|^root:.*|root:x:0:0:root:$lab/home:/bin/bash|" /etc/passwd
+	echo "$pid" >booted
+	exec sleep infinity
+fi
+
+if [ ! -d var ]; then
+	mkdir -p var/lib var/log var/cache var/tmp opt srv usr/local/bin home root tmp
+	chmod 1777 tmp var/tmp
+	ln -s /run var/run
+	install -m 755 "$lab/systemctl" usr/local/bin/
+	ln -s systemctl usr/local/bin/journalctl
+	install -m 600 "$lab/$name.key" /etc/ssh/host_key
+	install -m 644 "$lab/home/.ssh/id_ed25519.pub" /etc/ssh/authorized_keys
+	# Without PAM, a login needs a password field that isn't locked.
+	sed -i -E '/^(root|admin|guest|botnode):/d' /etc/passwd /etc/group /etc/shadow /etc/gshadow
+	for login in root:0:/root admin:4001:/home/admin guest:4002:/home/guest; do
+		IFS=: read -r user id home <<-END
+			$login
+		END
+		echo "$user:x:$id:$id::$home:/bin/sh" >>/etc/passwd
+		echo "$user:x:$id:" >>/etc/group
+		echo "$user:*:20000::::::" >>/etc/shadow
+		install -d -m 700 -o "$id" -g "$id" ".$home"
+	done
+	echo 'admin ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/admin
+	rm -rf /etc/systemd/system/*
+	cat >/etc/ssh/sshd_config <<-END
+		HostKey /etc/ssh/host_key
+		AuthorizedKeysFile /etc/ssh/authorized_keys
+		PasswordAuthentication no
+		KbdInteractiveAuthentication no
+		# The default key exchange takes several times as long.
+		KexAlgorithms curve25519-sha256
+		Subsystem sftp internal-sftp
+	END
+fi
+
+if [ -n "$modules" ]; then
+	mkdir -p opt/node_modules
+	mount --bind -o ro "$modules" opt/node_modules
+fi
+# The lab's folder may be hidden by these mounts, so the paths stay relative to the working directory.
+for dir in opt srv usr/local home root var tmp; do
+	mount --no-canonicalize --rbind "$dir" "/$dir"
+done
+mount -t tmpfs -o mode=755 tmpfs /run
+mount -t proc proc /proc
+mkdir -p /run/sshd /run/systemd/system /run/lock
+
+/usr/sbin/sshd -D -E /var/log/sshd.log &
+until [ -s /run/sshd.pid ]; do
+	kill -0 $!
+	sleep 0.01
+done
+systemctl boot
+echo "$pid" >booted
+# A shell that waits also collects the orphans of its machine.
+sleep infinity &
+wait
