@@ -220,7 +220,7 @@ func (a *app) command() *cobra.Command {
 	files := fileCommands{a.caller}
 	for _, c := range []*cobra.Command{
 		deploys.deploy(), deploys.rollback(), deploys.releases(), files.command(), errorsCommand(a.caller),
-		snapshots.unhold(),
+		snapshots.unhold(), consoleCommand(a.caller),
 	} {
 		if !a.o.hasExtra(c.Name()) { // an author's command may have had the name first
 			root.AddCommand(c)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,10 +80,11 @@ func (a deployCommands) deploy() *cobra.Command {
 			"and to run the build script of package.json.\n\n" +
 			"Returns when the release serves. Exits with 4 if it fails to install, with 5 if it doesn't get ready, " +
 			"and with 6 if it keeps crashing during --watch. The deploy continues if the command is interrupted.",
-		Example: "  BOTNODE_ADMIN_TOKEN_FILE=deploy-token botnode deploy --build 'npm run build' --watch 1m",
+		Example:     "  BOTNODE_ADMIN_TOKEN_FILE=deploy-token botnode deploy --build 'npm run build' --watch 1m",
+		Annotations: map[string]string{takesBotFolder: ""},
 	}
 	var o api.DeployOptions
-	from := pack.Options{Dir: ".", MaxBytes: fsm.MaxReleaseBytes}
+	from := pack.Options{MaxBytes: fsm.MaxReleaseBytes}
 	fs := c.Flags()
 	fs.String("install", "",
 		"shell `COMMAND` that installs the dependencies; '' goes by the lock file (default: as in the last release)")
@@ -101,6 +103,7 @@ func (a deployCommands) deploy() *cobra.Command {
 		if o.Wait, err = waitFlags(fs); err != nil {
 			return nil, err
 		}
+		from.Dir = cmp.Or(a.target.botFolder, ".") // in a subfolder of a project, the whole project is meant
 		if len(args) > 0 {
 			from.Dir = args[0]
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -105,7 +106,7 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 	if err != nil {
 		return err
 	}
-	d.ok("reachable", "node %s answers at %s", st.ID, client.BaseURL)
+	d.ok("reachable", "node %s answers at %s", st.ID, d.a.target)
 	if st.Version == d.a.version {
 		d.ok("version", "the node runs the same version as this command, %s", orDash(st.Version))
 	} else {
@@ -130,7 +131,7 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 		}
 	}
 	d.versions(&st)
-	d.digests(ctx, client, &st)
+	d.digests(ctx, &st)
 	if st.StateHash.AppliedIndex > 0 {
 		d.ok("state", "a majority of the nodes agreed on the state at Raft log index %d", st.StateHash.AppliedIndex)
 	}
@@ -177,26 +178,20 @@ func withSameScheme(own, addr string) string {
 
 // digests asks every node for the digest of its replicated state, and compares the digests. Only digests that were
 // taken at the same log index can be compared, so on a busy cluster there may be nothing to compare.
-func (d *doctor) digests(ctx context.Context, client *api.Client, st *api.Status) {
+func (d *doctor) digests(ctx context.Context, st *api.Status) {
 	byIndex := make(map[uint64]map[string]string)
-	for _, n := range st.Nodes {
-		if !n.Alive || n.HTTPAddr == "" {
-			continue
-		}
-		other := *client
-		if n.ID != st.ID {
-			other.BaseURL = withSameScheme(client.BaseURL, n.HTTPAddr)
-		}
-		got, err := other.Digest(ctx)
+	targets := d.a.target.eachNode(st)
+	for _, name := range slices.Sorted(maps.Keys(targets)) {
+		got, err := d.digest(ctx, targets[name])
 		if err != nil {
 			d.fail("reachable", "check that the node's --http-addr is reachable from this machine",
-				"node %s does not answer at %s: %s", n.ID, n.HTTPAddr, err)
+				"node %s does not answer at %s: %s", name, targets[name], err)
 			continue
 		}
 		if byIndex[got.AppliedIndex] == nil {
 			byIndex[got.AppliedIndex] = make(map[string]string)
 		}
-		byIndex[got.AppliedIndex][n.ID] = got.Digest
+		byIndex[got.AppliedIndex][name] = got.Digest
 	}
 	for index, nodes := range byIndex {
 		digests := make(map[string]bool)
@@ -211,4 +206,14 @@ func (d *doctor) digests(ctx context.Context, client *api.Client, st *api.Status
 			d.ok("state", "%s have the same state at Raft log index %d", plural.Of(len(nodes), "node"), index)
 		}
 	}
+}
+
+// digest asks one node for the digest of its state.
+func (d *doctor) digest(ctx context.Context, to target) (api.Digest, error) {
+	client, release, err := d.a.client(to)
+	if err != nil {
+		return api.Digest{}, err
+	}
+	defer release()
+	return client.Digest(ctx)
 }

@@ -248,7 +248,8 @@ var logFlags = []flagDef{
 
 var globalFlags = []flagDef{
 	{scope: scopeGlobal, name: "http", value: "URL", def: "http://127.0.0.1:7201",
-		usage: "admin API address of the node to connect to"},
+		usage: "admin API address of the node to connect to, or ssh://HOST,HOST,... for any of several; " +
+			"in a folder that botnode setup has set up, its hosts are the default"},
 	{scope: scopeGlobal, name: "http-ca", value: "FILE", def: "",
 		usage: "CA certificates to trust for HTTPS, in PEM, such as the output of botnode tls ca " +
 			"(default: the system's)"},

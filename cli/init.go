@@ -24,6 +24,7 @@ func (a nodeCommands) init() *cobra.Command {
 			"You need this only once per cluster, but it is safe to repeat: a member stays in its cluster, " +
 			"and a node that has lost its disk rejoins the others. " +
 			"The command waits up to ten seconds for the node to start.",
+		Annotations: map[string]string{actsOnItsNode: ""},
 	}
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		ctx, cancel := context.WithTimeout(ctx, commandTimeout)

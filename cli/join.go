@@ -16,7 +16,8 @@ func (a nodeCommands) join() *cobra.Command {
 		Long: "Add the node at --http to a cluster. PEER is the cluster address of any member. " +
 			"The node copies the state first, and becomes a voter once it has caught up. " +
 			"If it is already a member, nothing changes.",
-		Example: "  botnode join 127.0.0.1:7101\n  botnode join --http http://127.0.0.1:7202 127.0.0.1:7101",
+		Annotations: map[string]string{actsOnItsNode: ""},
+		Example:     "  botnode join 127.0.0.1:7101\n  botnode join --http http://127.0.0.1:7202 127.0.0.1:7101",
 	}
 	tokenFile := c.Flags().String("join-token-file", "", "`FILE` with a join token; required if the cluster uses TLS")
 	wait := c.Flags().Duration("wait", startupWait,
@@ -70,6 +71,7 @@ func (a nodeCommands) leave() *cobra.Command {
 		Use: "leave", Short: "Gracefully remove a node from its cluster and stop it", Args: exactly(),
 		Long: "Tell the node at --http to hand over its shards and leadership, leave the cluster, " +
 			"clear its data directory and stop.",
+		Annotations: map[string]string{actsOnItsNode: ""},
 	}
 	return a.act(c, "left the cluster",
 		func(ctx context.Context, client *api.Client, _ []string) error { return client.Leave(ctx) })

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/tunnel"
 )
 
 // Timeouts of requests to a node.
@@ -27,36 +28,44 @@ type caller struct {
 	environ func() []string
 	flags   func() *pflag.FlagSet // the global flags
 	http    *http.Client
+	target  target // set when the command begins
 }
 
-// client speaks to the node that --http names.
-func (a *caller) client() (*api.Client, error) {
-	a.noteMistyped()
+// client returns a client for a target. The client lasts until release is called.
+func (a *caller) client(to target) (c *api.Client, release func(), err error) {
 	fs := a.flags()
-	token, err := a.env.adminToken()
-	if err != nil {
-		return nil, err
-	}
-	c := &api.Client{BaseURL: text(fs, "http"), Bot: text(fs, "bot"), Token: token, HTTP: a.http}
-	if ca := text(fs, "http-ca"); ca != "" {
+	c = &api.Client{BaseURL: to.url, Bot: text(fs, "bot"), Token: to.token, HTTP: a.http}
+	release = func() {}
+	if len(to.hosts) > 0 {
+		t := tunnel.New(to.hosts...)
+		release = t.Close
+		c.BaseURL = tunnel.URL
+		c.HTTP = &http.Client{Transport: withDeployToken(t, to.deployToken)}
+	} else if ca := text(fs, "http-ca"); ca != "" {
 		if c.HTTP, err = clientWithCA(ca); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	c.HTTP = a.notingStale(c.HTTP)
-	return c, nil
+	return c, release, nil
 }
 
-// remote makes run the body of c, and returns c. run gets a client for the node at --http, and a context that ends
+// remote makes run the body of c, and returns c. run gets a client for the command's target, and a context that ends
 // after timeout, unless timeout is 0.
 func (a *caller) remote(
 	c *cobra.Command, timeout time.Duration, run func(ctx context.Context, c *api.Client, args []string) error,
 ) *cobra.Command {
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		client, err := a.client()
+		a.noteMistyped()
+		var err error
+		if a.target, err = a.findTarget(cmd, args); err != nil {
+			return err
+		}
+		client, release, err := a.client(a.target)
 		if err != nil {
 			return err
 		}
+		defer release()
 		ctx := cmd.Context()
 		if timeout > 0 {
 			var cancel context.CancelFunc

@@ -119,6 +119,8 @@ func (c *Client) transportError(r call, err error) error {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err
+	case errors.Is(err, ErrUnreachable): // a transport that goes through ssh has said where it tried, and why it failed
+		return err
 	case tlsHint(err) != "":
 		return WithHint(fmt.Errorf("%w at %s: %w", ErrUnreachable, c.BaseURL, err), tlsHint(err))
 	case reading || notSent:

@@ -2,8 +2,6 @@ package demo
 
 import (
 	"context"
-	"os/exec"
-	"runtime"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
@@ -15,25 +13,6 @@ const (
 	// looking is how long the cluster keeps running after the last scene, so that the user can explore the console.
 	looking = 15 * time.Second
 )
-
-// browse opens an address in the user's browser.
-func browse(url string) error {
-	name := "xdg-open"
-	args := []string{url}
-	switch runtime.GOOS {
-	case "darwin":
-		name = "open"
-	case "windows":
-		name = "rundll32"
-		args = []string{"url.dll,FileProtocolHandler", url}
-	}
-	cmd := exec.Command(name, args...) //nolint:noctx // the browser outlives the demo
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	go func() { _ = cmd.Wait() }() // it ends as soon as the browser has the address
-	return nil
-}
 
 // open shows the console of the node that is about to be killed.
 func (s *show) open(ctx context.Context) error {

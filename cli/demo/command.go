@@ -5,6 +5,8 @@ import (
 	"os/signal"
 
 	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/internal/browser"
 )
 
 // Command is `botnode demo`. On a terminal it uses colors and redraws live; elsewhere, or with
@@ -36,7 +38,7 @@ The exit code is 0 only if nothing was lost or duplicated and every gateway sess
 			defer stop()
 			o := Options{Stdout: cmd.OutOrStdout(), Worker: worker}
 			if open {
-				o.Browse = browse
+				o.Browse = browser.Open
 			}
 			if f, ok := o.Stdout.(*os.File); ok && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" {
 				if width := terminalWidth(f); width > 0 {

@@ -59,7 +59,7 @@ func New(dir string) *File { return &File{Dir: dir, ID: strings.ToLower(rand.Tex
 func Find(dir string) (*File, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
-		return nil, err
+		return nil, ErrNoFile // the working directory has been removed
 	}
 	for {
 		f, err := Read(dir)

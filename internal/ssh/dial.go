@@ -21,6 +21,7 @@ func Dial(ctx context.Context, h Host, address string) (net.Conn, error) {
 		return nil, err
 	}
 	cmd.Stdout = far
+	cmd.SysProcAttr = ownGroup()
 	stdin, err := cmd.StdinPipe()
 	if err == nil {
 		err = cmd.Start()

@@ -1,0 +1,153 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync/atomic"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/browser"
+	"github.com/botnode/botnode/internal/tunnel"
+)
+
+// consoleCommand returns `botnode console`.
+func consoleCommand(a *caller) *cobra.Command {
+	c := &cobra.Command{
+		Use: "console", Short: "Open the web console in your browser", Args: exactly(),
+		Long: "Open the cluster's web console in your browser. If the cluster is reached through ssh, " +
+			"this command passes the console on to a port of this computer until it is interrupted, " +
+			"and its link logs you in, once.",
+	}
+	noBrowser := c.Flags().Bool("no-browser", false, "only print the link")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
+		once, cancel := context.WithTimeout(ctx, readTimeout)
+		defer cancel()
+		if _, err := client.Ready(once); err != nil {
+			return err
+		}
+		show := func(link string) {
+			a.printf("%s\n", link)
+			if !*noBrowser && browser.Open(link) != nil {
+				a.warnf("no browser could be started: open the link yourself\n")
+			}
+		}
+		if len(a.target.hosts) > 0 {
+			return a.relayConsole(ctx, show)
+		}
+		link := client.BaseURL
+		if !strings.Contains(link, "://") {
+			link = "http://" + link
+		}
+		show(link)
+		return nil
+	})
+}
+
+// relayConsole serves the console of the target's hosts on loopback until ctx ends. It passes the link to show.
+func (a *caller) relayConsole(ctx context.Context, show func(link string)) error {
+	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	nodes := tunnel.New(a.target.hosts...) // the transport of the command's client would add the deploy token
+	defer nodes.Close()
+	relay := newConsoleRelay(nodes, a.target.token)
+	server := &http.Server{Handler: relay, ReadHeaderTimeout: readTimeout}
+	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
+	show(fmt.Sprintf("http://%s%s%s", ln.Addr(), consoleLoginPath, relay.code))
+	a.warnf("the link logs in once; the console works until you press Ctrl-C\n")
+	if err := server.Serve(ln); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+// consoleLoginPath is followed by the code of a consoleRelay.
+const consoleLoginPath = "/login/"
+
+// consoleRelay passes a browser's requests on to the nodes. It adds no token to them, because other users of this
+// computer can reach its port too. Instead, the first browser that shows the code gets the nodes' own login cookie.
+// The code works only once, because it is visible in the browser's argument list.
+type consoleRelay struct {
+	nodes *httputil.ReverseProxy
+	token string
+	code  string
+	used  atomic.Bool
+}
+
+func newConsoleRelay(nodes http.RoundTripper, token string) *consoleRelay {
+	return &consoleRelay{token: token, code: rand.Text(), nodes: &httputil.ReverseProxy{
+		// The Host header stays the browser's, since a node compares it with the origin of a request.
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL = &url.URL{
+				Scheme: "http", Host: tunnel.Address,
+				Path: r.In.URL.Path, RawPath: r.In.URL.RawPath, RawQuery: r.In.URL.RawQuery,
+			}
+		},
+		Transport: nodes,
+		ErrorLog:  log.New(io.Discard, "", 0), // the page shows that it has lost its node
+	}}
+}
+
+// ServeHTTP implements http.Handler.
+func (c *consoleRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	code, isLogin := strings.CutPrefix(r.URL.Path, consoleLoginPath)
+	if !isLogin {
+		c.nodes.ServeHTTP(w, r)
+		return
+	}
+	isRight := subtle.ConstantTimeCompare([]byte(code), []byte(c.code)) == 1
+	if !isRight || c.used.Swap(true) {
+		http.Error(w, "This link has been used. Run `botnode console` again for a new one.", http.StatusForbidden)
+		return
+	}
+	if err := c.logIn(w, r); err != nil {
+		c.used.Store(false)
+		http.Error(w, "The login has failed: "+err.Error(), http.StatusBadGateway)
+		return
+	}
+	http.Redirect(w, r, "/", http.StatusSeeOther)
+}
+
+// logIn shows the token to a node in the browser's name, and gives the node's cookie to the browser.
+func (c *consoleRelay) logIn(w http.ResponseWriter, r *http.Request) error {
+	if c.token == "" {
+		return nil
+	}
+	body, err := json.Marshal(map[string]string{"token": c.token})
+	if err != nil {
+		return err
+	}
+	req, err := http.NewRequestWithContext(r.Context(), http.MethodPost, tunnel.URL+"/v1/session", bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Host = r.Host // the cookie's name has the port
+	res, err := c.nodes.Transport.RoundTrip(req)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = res.Body.Close() }()
+	if res.StatusCode != http.StatusOK {
+		return fmt.Errorf("the node responded with %s; `botnode status` says more", res.Status)
+	}
+	for _, cookie := range res.Cookies() {
+		cookie.MaxAge = 0 // the next run has another port, so the browser needn't store the cookie
+		http.SetCookie(w, cookie)
+	}
+	return nil
+}

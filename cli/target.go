@@ -1,0 +1,202 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/ssh"
+)
+
+// sshScheme begins a value of --http that lists hosts.
+const sshScheme = "ssh://"
+
+// The annotations of commands that findTarget treats in a special way.
+const (
+	// actsOnItsNode marks a command that changes the very node which it calls, so that any node won't do.
+	actsOnItsNode = "acts-on-its-node"
+	// takesBotFolder marks a command whose argument is a bot's folder. That folder's project counts.
+	takesBotFolder = "takes-bot-folder"
+)
+
+// target is where a command sends its requests, and with which tokens. It has either url or hosts.
+type target struct {
+	url         string
+	hosts       []ssh.Host // any of them will do
+	token       string
+	deployToken string // if set, it replaces token for the routes that need the deploy right
+	botFolder   string // the folder of the project file that the tokens were found by; may be ""
+}
+
+// String returns the target as --http takes it.
+func (t target) String() string {
+	if len(t.hosts) == 0 {
+		return t.url
+	}
+	return sshScheme + strings.Join(ssh.Texts(t.hosts), ",")
+}
+
+// eachNode returns a target for each single node, by the name of its host, or without ssh by the node's id.
+func (t target) eachNode(st *api.Status) map[string]target {
+	nodes := make(map[string]target)
+	for _, h := range t.hosts {
+		nodes[h.String()] = target{hosts: []ssh.Host{h}, token: t.token}
+	}
+	if len(t.hosts) > 0 {
+		return nodes
+	}
+	for _, n := range st.Nodes {
+		if n.ID == st.ID {
+			nodes[n.ID] = t
+		} else if n.Alive && n.HTTPAddr != "" {
+			nodes[n.ID] = target{url: withSameScheme(t.url, n.HTTPAddr), token: t.token}
+		}
+	}
+	return nodes
+}
+
+// findTarget decides where a command sends its requests.
+func (a *caller) findTarget(cmd *cobra.Command, args []string) (target, error) {
+	dir := "."
+	if _, isFolder := cmd.Annotations[takesBotFolder]; isFolder && len(args) > 0 {
+		dir = args[0]
+	}
+	token, err := a.env.adminToken()
+	if err != nil {
+		return target{}, err
+	}
+	to := target{url: text(a.flags(), "http"), token: token}
+	if list, isSSH := strings.CutPrefix(to.url, sshScheme); isSSH {
+		to, err = a.namedHosts(list, token, dir)
+	} else if token == "" && !a.flags().Changed("http") {
+		// A project file may be a stranger's, so it doesn't decide where a token from the environment goes.
+		to, err = a.projectHosts(dir, to)
+	}
+	_, oneNode := cmd.Annotations[actsOnItsNode]
+	namesOneHost := len(to.hosts) == 1 && a.flags().Changed("http")
+	if oneNode && len(to.hosts) > 0 && !namesOneHost {
+		return target{}, errs.WithHint(usagef("%s acts on one node, which you have to choose", cmd.CommandPath()),
+			"name its host, as in --http "+sshScheme+to.hosts[0].String())
+	}
+	return to, err
+}
+
+// namedHosts returns the target for the hosts that --http lists. If token is "", the target gets the tokens of the
+// project that dir is in, provided that they were made for all of these hosts.
+func (a *caller) namedHosts(list, token, dir string) (target, error) {
+	texts := strings.Split(list, ",")
+	for i, text := range texts {
+		texts[i] = strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(text), sshScheme), "/")
+	}
+	hosts, err := ssh.ParseHosts(texts)
+	if err != nil {
+		return target{}, usagef("--http: %w", err)
+	}
+	to := target{hosts: hosts, token: token}
+	if token != "" {
+		return to, nil
+	}
+	file, secrets, err := a.findProject(dir)
+	if errors.Is(err, project.ErrNoFile) {
+		return to, nil
+	}
+	if err != nil {
+		return target{}, err
+	}
+	if !slices.ContainsFunc(hosts, func(h ssh.Host) bool { return !secrets.MadeFor(h) }) {
+		to.token = secrets.AdminToken
+		to.deployToken = secrets.DeployToken
+		to.botFolder = file.Dir
+	}
+	return to, nil
+}
+
+// projectHosts returns the target of the project that dir is in, or otherwise if there is no project. It leaves out
+// the hosts for which the project's tokens weren't made, so ssh never even logs in to them.
+func (a *caller) projectHosts(dir string, otherwise target) (target, error) {
+	file, secrets, err := a.findProject(dir)
+	if errors.Is(err, project.ErrNoFile) {
+		return otherwise, nil
+	}
+	if err != nil {
+		return target{}, err
+	}
+	if len(secrets.Hosts) == 0 {
+		return target{}, errs.WithHint(usagef("%s names a cluster for which this computer has no tokens", file.Path()),
+			fmt.Sprintf("if the cluster is yours, copy the folder %s from the computer that set it up; "+
+				"for another node, pass --http", secrets.Dir))
+	}
+	to := target{token: secrets.AdminToken, deployToken: secrets.DeployToken, botFolder: file.Dir}
+	var strangers []ssh.Host
+	for _, h := range file.Hosts {
+		if secrets.MadeFor(h) {
+			to.hosts = append(to.hosts, h)
+		} else {
+			strangers = append(strangers, h)
+		}
+	}
+	if len(strangers) == 0 {
+		return to, nil
+	}
+	problem := fmt.Sprintf("%s lists %s, for which your tokens weren't made",
+		file.Path(), strings.Join(ssh.Texts(strangers), ", "))
+	const cure = "if the hosts are yours, name them all in `botnode setup HOST...`"
+	if len(to.hosts) == 0 {
+		return target{}, errs.WithHint(usagef("%s", problem), cure)
+	}
+	a.warnf("%s; only the other hosts are used; %s\n", visible(problem), cure)
+	return to, nil
+}
+
+// findProject reads the project that dir is in, and its secrets. It may return project.ErrNoFile.
+func (a *caller) findProject(dir string) (*project.File, *project.Secrets, error) {
+	file, err := project.Find(dir)
+	if err != nil {
+		return nil, nil, &usageError{err}
+	}
+	secrets, err := file.Secrets(a.env)
+	if err != nil {
+		return nil, nil, &usageError{err}
+	}
+	return file, secrets, nil
+}
+
+// deployTransport sends a token of its own to the routes that need the deploy right, which the admin right lacks.
+type deployTransport struct {
+	http.RoundTripper
+	token  string
+	routes *http.ServeMux // only matches requests, and serves none
+}
+
+// withDeployToken returns a transport like next that uses token for the routes that need the deploy right. It returns
+// next if token is "".
+func withDeployToken(next http.RoundTripper, token string) http.RoundTripper {
+	if token == "" {
+		return next
+	}
+	routes := http.NewServeMux()
+	for _, r := range admin.Routes() {
+		if r.Right == fsm.AdminDeploy {
+			routes.Handle(strings.Replace(r.Pattern, " ", " /v1", 1), http.NotFoundHandler())
+		}
+	}
+	return deployTransport{RoundTripper: next, token: token, routes: routes}
+}
+
+// RoundTrip implements http.RoundTripper.
+func (d deployTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if _, pattern := d.routes.Handler(req); pattern != "" {
+		req = req.Clone(req.Context())
+		req.Header.Set("Authorization", "Bearer "+d.token)
+	}
+	return d.RoundTripper.RoundTrip(req)
+}
