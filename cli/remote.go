@@ -56,7 +56,6 @@ func (a *caller) remote(
 	c *cobra.Command, timeout time.Duration, run func(ctx context.Context, c *api.Client, args []string) error,
 ) *cobra.Command {
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		a.noteMistyped()
 		var err error
 		if a.target, err = a.findTarget(cmd, args); err != nil {
 			return err
