@@ -40,7 +40,7 @@ func (a *caller) client(to target) (c *api.Client, release func(), err error) {
 		t := tunnel.New(to.hosts...)
 		release = t.Close
 		c.BaseURL = tunnel.URL
-		c.HTTP = &http.Client{Transport: withDeployToken(t, to.deployToken)}
+		c.HTTP = &http.Client{Transport: newDeployTransport(t, to.deployToken)}
 	} else if ca := text(fs, "http-ca"); ca != "" {
 		if c.HTTP, err = clientWithCA(ca); err != nil {
 			return nil, nil, err

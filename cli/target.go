@@ -178,9 +178,9 @@ type deployTransport struct {
 	routes *http.ServeMux // only matches requests, and serves none
 }
 
-// withDeployToken returns a transport like next that uses token for the routes that need the deploy right. It returns
-// next if token is "".
-func withDeployToken(next http.RoundTripper, token string) http.RoundTripper {
+// newDeployTransport returns a transport like next that uses token for the routes that need the deploy right. It
+// returns next if token is "".
+func newDeployTransport(next http.RoundTripper, token string) http.RoundTripper {
 	if token == "" {
 		return next
 	}

@@ -115,7 +115,7 @@ func (echoToken) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 func TestOnlyTheRoutesOfADeployGetTheDeployToken(t *testing.T) {
-	transport := withDeployToken(echoToken{}, "deploy")
+	transport := newDeployTransport(echoToken{}, "deploy")
 	for route, want := range map[string]string{
 		"POST /v1/releases":          "deploy",
 		"POST /v1/releases/rollback": "deploy",

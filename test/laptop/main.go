@@ -1,0 +1,144 @@
+// Command laptop runs a lab of package sshlab until it is interrupted, to try `botnode setup` and the commands after it
+// by hand. Run it as root, from the repository's root:
+//
+//	go run ./test/laptop
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/sshlab"
+	"github.com/botnode/botnode/internal/testkit/testproc"
+)
+
+// controlAddr is where the laptop's script `server` reaches this program.
+const controlAddr = "127.0.0.1:7399"
+
+const instructions = `The lab is up until this program is interrupted.
+
+  %[1]s                 a shell on the laptop, which has botnode and sees this machine's files
+  %[1]s -c 'COMMAND'    one command there, in your working directory
+
+The servers are %[2]s. Log in to them as root, as admin (with sudo) or as guest (without). On the laptop:
+
+  botnode setup root@a root@b root@c --node-env BOTNODE_DISCORD_API=%[3]s -- node bot.js
+  curl -d '{"content":"!ping","wait_ms":5000}' %[4]s/_sim/say    # a user writes in the simulated Discord
+  server kill|poweroff|boot|wipe a
+
+Discord accepts any token. No package registry can be reached: the servers have Debian's Python packages, and the node
+modules of -node-modules. So for a bot with dependencies, add --install true to the setup.
+`
+
+func main() {
+	var o sshlab.Options
+	flag.IntVar(&o.Servers, "servers", 4, "the `number` of servers")
+	flag.StringVar(&o.NodeModules, "node-modules", "", "absolute `path` of a node_modules folder for the servers")
+	flag.Parse()
+	if err := run(o); err != nil {
+		_, _ = fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func run(o sshlab.Options) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	dir, err := os.MkdirTemp("", "lab")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	lab, err := sshlab.Open(ctx, dir, o)
+	if err != nil {
+		return err
+	}
+	defer lab.Close()
+	shell := filepath.Join(dir, "shell")
+	if err := install(ctx, lab, shell); err != nil {
+		return err
+	}
+	ln, err := lab.Laptop.Listen("tcp", netip.AddrPortFrom(lab.Laptop.Addr, 7400).String())
+	if err != nil {
+		return err
+	}
+	discord := sim.New(sim.Options{Listener: ln})
+	if err := discord.Start(); err != nil {
+		return err
+	}
+	defer discord.Close()
+	last := lab.Servers[len(lab.Servers)-1].Name
+	_, _ = fmt.Fprintf(os.Stdout, instructions, shell, "a to "+last, discord.APIURL(), discord.URL())
+	return serveControl(ctx, lab)
+}
+
+// install gives the laptop its programs, and writes the script that opens a shell there.
+func install(ctx context.Context, lab *sshlab.Lab, shell string) error {
+	bin := filepath.Join(lab.Home, "bin")
+	if _, err := testproc.Build(ctx, ".", "./cmd/botnode", bin); err != nil {
+		return err
+	}
+	bash := lab.Laptop.Command(testproc.Options{Path: "sh", Args: []string{"-c", `cd "$0" && exec bash "$@"`}})
+	words := slices.Concat([]string{"env"}, bash.Env, []string{bash.Path}, bash.Args)
+	return errors.Join(
+		writeScript(shell, "exec '"+strings.Join(words, "' '")+`' "$PWD" "$@"`),
+		writeScript(filepath.Join(bin, "server"), `exec curl -sS --fail-with-body -X POST "`+controlAddr+`/$1/$2"`),
+	)
+}
+
+func writeScript(path, line string) error {
+	return os.WriteFile(path, []byte("#!/bin/sh\n"+line+"\n"), 0o700) //nolint:gosec // it has to be executable
+}
+
+// serveControl carries out the requests of the script `server` until ctx ends.
+func serveControl(ctx context.Context, lab *sshlab.Lab) error {
+	ln, err := lab.Laptop.Listen("tcp", controlAddr)
+	if err != nil {
+		return err
+	}
+	var oneAtATime sync.Mutex
+	mux := http.NewServeMux()
+	for _, m := range lab.Servers {
+		mux.HandleFunc("POST /{verb}/"+m.Name, func(w http.ResponseWriter, r *http.Request) {
+			oneAtATime.Lock()
+			defer oneAtATime.Unlock()
+			if err := control(m, r.PathValue("verb")); err != nil {
+				http.Error(w, err.Error(), http.StatusBadRequest)
+			}
+		})
+	}
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute}
+	go func() { _ = server.Serve(ln) }()
+	<-ctx.Done()
+	return server.Shutdown(context.WithoutCancel(ctx))
+}
+
+func control(m *sshlab.Machine, verb string) error {
+	switch verb {
+	case "kill":
+		m.Kill()
+	case "poweroff":
+		m.PowerOff()
+	case "boot":
+		m.Kill()
+		return m.Boot()
+	case "wipe":
+		return m.Wipe()
+	default:
+		return errors.New("usage: server kill|poweroff|boot|wipe NAME")
+	}
+	return nil
+}
