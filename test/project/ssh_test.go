@@ -80,7 +80,7 @@ func TestScriptsThroughSSH(t *testing.T) {
 		hint string
 	}{
 		{"guest@a", ssh.ErrNoRoot, "NOPASSWD"},
-		{"nobody@a", ssh.ErrUnreachable, "ssh-copy-id"},
+		{"unknown@a", ssh.ErrUnreachable, "ssh-copy-id"},
 		{"careless", ssh.ErrUnreachable, "known_hosts"},
 	} {
 		out, err := run(c.host, ssh.Script{Text: "echo ran", Root: true})
