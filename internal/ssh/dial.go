@@ -7,6 +7,9 @@ import (
 	"slices"
 )
 
+// impatient gives up on a host after ten seconds of silence, while a request still has time to try another host.
+var impatient = []string{"-o", "ServerAliveInterval=2"}
+
 // Dial returns a connection to an address as a host sees it, such as a port on the host's loopback. It opens no port
 // on this machine. The connection lasts until it is closed or ctx ends.
 //
@@ -15,7 +18,7 @@ func Dial(ctx context.Context, h Host, address string) (net.Conn, error) {
 	ctx, kill := context.WithCancel(ctx)
 	near, far := net.Pipe()
 	c := &conn{Conn: near, kill: kill, ended: make(chan struct{})}
-	cmd, stderr, err := command(ctx, h, slices.Concat(strictOptions, []string{"-W", address}))
+	cmd, stderr, err := command(ctx, h, slices.Concat(strictOptions, impatient, []string{"-W", address}))
 	if err != nil {
 		kill()
 		return nil, err

@@ -21,7 +21,7 @@ var commonOptions = []string{
 	"-o", "RemoteCommand=none",
 	"-o", "ClearAllForwardings=yes",
 	"-o", "ConnectTimeout=10",
-	"-o", "ServerAliveInterval=3",
+	"-o", "ServerAliveInterval=10",
 	"-o", "ServerAliveCountMax=4",
 }
 
@@ -84,12 +84,13 @@ func run(ctx context.Context, h Host, options []string, line string, s Script) e
 }
 
 // command returns an ssh that isn't started yet, and the end of what that ssh will write to its standard error.
+// Of two values for one option ssh takes the first, so options win over commonOptions.
 func command(ctx context.Context, h Host, options []string) (*exec.Cmd, *tail, error) {
 	if err := h.check(); err != nil {
 		return nil, nil, fmt.Errorf("invalid host %q: %w", h, err)
 	}
 	stderr := new(tail)
-	cmd := exec.CommandContext(ctx, "ssh", slices.Concat(commonOptions, options, h.arguments())...)
+	cmd := exec.CommandContext(ctx, "ssh", slices.Concat(options, commonOptions, h.arguments())...)
 	cmd.Stderr = stderr
 	cmd.WaitDelay = outputWait
 	return cmd, stderr, nil

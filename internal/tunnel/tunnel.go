@@ -66,8 +66,18 @@ func (t *Tunnel) Close() {
 // CloseIdleConnections ends the connections that no request uses. The Tunnel can still be used.
 func (t *Tunnel) CloseIdleConnections() { t.transport.CloseIdleConnections() }
 
-// RoundTrip implements http.RoundTripper.
+// RoundTrip implements http.RoundTripper. It repeats a read whose host has failed, because a read changes nothing.
 func (t *Tunnel) RoundTrip(req *http.Request) (*http.Response, error) {
+	res, err := t.send(req)
+	hostFailed := err != nil && !errors.Is(err, errs.ErrUnreachable) && req.Context().Err() == nil
+	if hostFailed && req.Method == http.MethodGet {
+		return t.send(req)
+	}
+	return res, err
+}
+
+// send sends a request. If its host fails or is of no use, send makes the next request begin with another.
+func (t *Tunnel) send(req *http.Request) (*http.Response, error) {
 	var used atomic.Pointer[hostConn]
 	trace := &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
 		conn, _ := got.Conn.(*hostConn)

@@ -24,6 +24,7 @@ const (
 	leaderless = "leaderless"
 	down       = "down"
 	silent     = "silent"
+	dying      = "dying" // answers only the probe
 )
 
 // fakeHosts stands in for ssh and for the nodes a, b and c. A node answers with its host's name.
@@ -65,20 +66,26 @@ func (f *fakeHosts) dial(_ context.Context, h ssh.Host, _ string) (net.Conn, err
 func (f *fakeHosts) serve(h ssh.Host, conn net.Conn) {
 	defer conn.Close()
 	for requests := bufio.NewReader(conn); ; {
-		if _, err := http.ReadRequest(requests); err != nil || f.state(h) == down {
+		req, err := http.ReadRequest(requests)
+		if err != nil || f.state(h) == down {
 			return
 		}
-		if status, answers := map[string]int{ready: 200, leaderless: 503}[f.state(h)]; answers {
+		if f.state(h) == dying && req.URL.Path != "/readyz" {
+			return
+		}
+		if status, answers := map[string]int{ready: 200, dying: 200, leaderless: 503}[f.state(h)]; answers {
 			_, _ = fmt.Fprintf(conn, "HTTP/1.1 %d\r\nContent-Length: 1\r\n\r\n%s", status, h.Name)
 		}
 	}
 }
 
 // post returns the name of the host that answers a request which must not be repeated.
-func post(t *testing.T, tunnel *Tunnel) (string, error) {
+func post(t *testing.T, tunnel *Tunnel) (string, error) { return request(t, tunnel, http.MethodPost) }
+
+func request(t *testing.T, tunnel *Tunnel, method string) (string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	req, _ := http.NewRequestWithContext(ctx, http.MethodPost, URL, nil)
+	req, _ := http.NewRequestWithContext(ctx, method, URL, nil)
 	res, err := tunnel.RoundTrip(req)
 	if err != nil {
 		return "", err
@@ -148,6 +155,17 @@ func TestAfterAHostFailsTheNextRequestGoesToAnother(t *testing.T) {
 					t.Errorf("%q, %v after %s", got, err, time.Since(begun))
 				}
 			})
+		})
+	}
+}
+
+func TestOnlyAReadIsRepeatedAtAnotherHost(t *testing.T) {
+	for method, want := range map[string]string{http.MethodGet: "b", http.MethodPost: "", http.MethodDelete: ""} {
+		synctest.Test(t, func(t *testing.T) {
+			tunnel, _ := newTunnel(t, dying, ready, ready)
+			if got, err := request(t, tunnel, method); got != want {
+				t.Errorf("%s: %q, %v", method, got, err)
+			}
 		})
 	}
 }

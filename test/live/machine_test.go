@@ -22,6 +22,9 @@ func TestSystemd(t *testing.T) { boot(t, "systemd") }
 // TestWorker runs a bot in discord.js under the unit, and kills and stops it.
 func TestWorker(t *testing.T) { boot(t, "worker") }
 
+// TestSetup runs `botnode setup` against the machine's own sshd, and then the commands of every day.
+func TestSetup(t *testing.T) { boot(t, "setup") }
+
 // TestDocker runs the containers of deploy/docker and one of the image alone.
 func TestDocker(t *testing.T) { boot(t, "docker") }
 

@@ -100,3 +100,24 @@ func TestExecThroughSSH(t *testing.T) {
 	s.ends(waiting, 3)
 	s.run(0, "botnode wait --for worker --timeout 2m; botnode exec -- true")
 }
+
+func TestExecGoesOnWhenAHostOnItsWayLosesPower(t *testing.T) {
+	s := newWorkerSite(t)
+	runsOn := s.run(0, "botnode exec -- uname -n")
+	onTheWay := s.Servers[0]
+	home := s.Servers[1]
+	for _, m := range s.Servers {
+		if strings.Contains(runsOn, m.Name+"\n") {
+			home = m
+		} else {
+			onTheWay = m
+		}
+	}
+	waiting := s.begin(fmt.Sprintf("exec botnode exec --http ssh://guest@%s,guest@%s -- sh -c '%s'",
+		onTheWay.Name, home.Name, "echo begun; until [ -e /tmp/go ]; do sleep 0.1; done; echo ended"))
+	s.prints(waiting, "begun")
+	onTheWay.PowerOff()
+	s.on(home, "touch /tmp/go")
+	s.ends(waiting, 0)
+	s.contains(waiting.Log(), "begun\nended\n")
+}
