@@ -2,7 +2,6 @@ package ssh
 
 import (
 	"context"
-	"io"
 	"net"
 	"slices"
 )
@@ -14,40 +13,27 @@ var impatient = []string{"-o", "ServerAliveInterval=2"}
 // on this machine. The connection lasts until it is closed or ctx ends.
 //
 // ssh doesn't report that it has connected, so Dial doesn't wait for that. If ssh fails, Read and Write return why.
-func Dial(ctx context.Context, h Host, address string) (net.Conn, error) {
+func Dial(ctx context.Context, h Host, address string) net.Conn {
 	ctx, kill := context.WithCancel(ctx)
 	near, far := net.Pipe()
 	c := &conn{Conn: near, kill: kill, ended: make(chan struct{})}
-	cmd, stderr, err := command(ctx, h, slices.Concat(strictOptions, impatient, []string{"-W", address}))
-	if err != nil {
-		kill()
-		return nil, err
-	}
-	cmd.Stdout = far
-	cmd.SysProcAttr = ownGroup()
-	stdin, err := cmd.StdinPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		kill()
-		return nil, explain(h, err, "")
+	p := process{
+		host:    h,
+		options: slices.Concat(strictOptions, impatient, []string{"-W", address}),
+		stdin:   far,
+		stdout:  far,
+		group:   ownGroup(),
 	}
 	// Closing the pipe ends both directions of copying, also one that waits for this connection's reader.
 	context.AfterFunc(ctx, func() { _ = far.Close() })
 	go func() {
-		_, _ = io.Copy(stdin, far) // if ssh has ended, Wait says why
-		_ = stdin.Close()
-	}()
-	go func() {
 		defer kill()
 		defer close(c.ended)
-		err := cmd.Wait()
-		if ctx.Err() == nil {
-			c.failure = explain(h, err, stderr.String())
+		if err := p.run(ctx); ctx.Err() == nil {
+			c.failure = err
 		}
 	}()
-	return c, nil
+	return c
 }
 
 // conn is a connection through the standard input and output of an ssh process.

@@ -7,12 +7,8 @@ package ssh
 
 import (
 	"context"
-	"fmt"
 	"io"
-	"os/exec"
-	"slices"
 	"strings"
-	"time"
 )
 
 // commonOptions undo the settings that are meant for a login at a terminal, and end a connection to a silent host.
@@ -27,10 +23,6 @@ var commonOptions = []string{
 
 // strictOptions make ssh fail where it would otherwise ask, or accept an unknown host key.
 var strictOptions = []string{"-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=yes"}
-
-// outputWait is how long the output of an ssh that has ended is still read. The process of a jump host, or of a shared
-// connection, may keep the output open.
-const outputWait = time.Second
 
 // asRoot is a script that runs its arguments as root.
 const asRoot = `if [ "$(id -u)" -eq 0 ]; then exec "$@"; fi; ` +
@@ -50,7 +42,7 @@ type Script struct {
 // Greet logs in to a host and does nothing there. If the user's configuration says so, ssh asks at the terminal
 // whether to accept a new host's key. So call Greet for one host at a time.
 func Greet(ctx context.Context, h Host) error {
-	return run(ctx, h, nil, "true", Script{})
+	return process{host: h, line: []string{"true"}}.run(ctx)
 }
 
 // Run runs a script on a host. The error is an *ExitError if the script has failed. It matches ErrUnreachable if ssh
@@ -64,36 +56,8 @@ func Run(ctx context.Context, h Host, s Script) error {
 	for i, word := range words {
 		words[i] = quote(word)
 	}
-	return run(ctx, h, strictOptions, strings.Join(words, " "), s)
-}
-
-// run gives a line to the login shell of a host, with the input and output of s.
-func run(ctx context.Context, h Host, options []string, line string, s Script) error {
-	cmd, stderr, err := command(ctx, h, options)
-	if err != nil {
-		return err
-	}
-	cmd.Args = append(cmd.Args, line)
-	cmd.Stdin = s.Stdin
-	cmd.Stdout = s.Stdout
-	err = cmd.Run()
-	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("%s: %w", h, context.Cause(ctx))
-	}
-	return explain(h, err, stderr.String())
-}
-
-// command returns an ssh that isn't started yet, and the end of what that ssh will write to its standard error.
-// Of two values for one option ssh takes the first, so options win over commonOptions.
-func command(ctx context.Context, h Host, options []string) (*exec.Cmd, *tail, error) {
-	if err := h.check(); err != nil {
-		return nil, nil, fmt.Errorf("invalid host %q: %w", h, err)
-	}
-	stderr := new(tail)
-	cmd := exec.CommandContext(ctx, "ssh", slices.Concat(options, commonOptions, h.arguments())...)
-	cmd.Stderr = stderr
-	cmd.WaitDelay = outputWait
-	return cmd, stderr, nil
+	line := []string{strings.Join(words, " ")}
+	return process{host: h, options: strictOptions, line: line, stdin: s.Stdin, stdout: s.Stdout}.run(ctx)
 }
 
 // unquotable moves out of single quotes the two characters that sh or fish would interpret inside of them.

@@ -97,10 +97,7 @@ func (t *Tunnel) tryAll(ctx context.Context) <-chan attempt {
 
 // try connects to a host, and asks its node whether it is ready.
 func (t *Tunnel) try(ctx context.Context, h ssh.Host) attempt {
-	conn, err := t.dial(t.life, h, Address)
-	if err != nil {
-		return attempt{err: err}
-	}
+	conn := t.dial(t.life, h, Address)
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	keep := context.AfterFunc(ctx, func() { _ = conn.Close() })

@@ -34,7 +34,7 @@ const stayFor = 3 * time.Second
 // fails during a request, or its node has lost the leader, the next request begins with another host.
 type Tunnel struct {
 	transport *http.Transport
-	dial      func(context.Context, ssh.Host, string) (net.Conn, error)
+	dial      func(context.Context, ssh.Host, string) net.Conn
 	life      context.Context //nolint:containedctx // connections outlive the requests that have opened them
 	close     context.CancelFunc
 

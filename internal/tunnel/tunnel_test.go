@@ -54,13 +54,13 @@ func (f *fakeHosts) state(h ssh.Host) string {
 	return f.states[h.Name[0]-'a']
 }
 
-func (f *fakeHosts) dial(_ context.Context, h ssh.Host, _ string) (net.Conn, error) {
+func (f *fakeHosts) dial(_ context.Context, h ssh.Host, _ string) net.Conn {
 	f.mu.Lock()
 	f.logins++
 	f.mu.Unlock()
 	near, far := net.Pipe()
 	go f.serve(h, far)
-	return near, nil
+	return near
 }
 
 func (f *fakeHosts) serve(h ssh.Host, conn net.Conn) {

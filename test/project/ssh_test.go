@@ -4,10 +4,12 @@ package project
 
 import (
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/ssh"
@@ -74,6 +76,11 @@ func TestScriptsThroughSSH(t *testing.T) {
 		t.Errorf("a script that fails: %v", err)
 	}
 
+	broken := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(io.ErrNoProgress))
+	if _, err := run("root@a", ssh.Script{Text: "cat", Stdin: broken}); !errors.Is(err, io.ErrNoProgress) {
+		t.Errorf("input that can't be read: %v", err)
+	}
+
 	for _, c := range []struct {
 		host string
 		is   error
@@ -83,7 +90,9 @@ func TestScriptsThroughSSH(t *testing.T) {
 		{"unknown@a", ssh.ErrUnreachable, "ssh-copy-id"},
 		{"careless", ssh.ErrUnreachable, "known_hosts"},
 	} {
-		out, err := run(c.host, ssh.Script{Text: "echo ran", Root: true})
+		endless, writer := io.Pipe() // a failure must not wait for the input's end
+		out, err := run(c.host, ssh.Script{Text: "echo ran", Root: true, Stdin: endless})
+		_ = writer.Close()
 		if out != "" || !errors.Is(err, c.is) || !strings.Contains(errs.Hint(err), c.hint) {
 			t.Errorf("%s: got %q, %v, with the hint %q", c.host, out, err, errs.Hint(err))
 		}
