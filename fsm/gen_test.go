@@ -453,6 +453,8 @@ func (g *gen) consumer(b *Bot) Command {
 			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version, For: "a menu", Until: 9},
 			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version},
 			&ReportFindings{ConsumerRef: ref, ID: cp.ID, Findings: Findings{StateFile: "/a", Job: "runs a timer"}},
+			&StopWorker{Bot: ref.Bot, Rev: c.Stop.Rev, StopOptions: StopOptions{Notice: "a", DropsEvents: cp.ID%2 == 0}},
+			&ResumeWorker{Bot: ref.Bot, Rev: c.Stop.Rev},
 			&AddHistory{Bot: ref.Bot, Command: cp.ID, History: deferral.OpenedModal},
 			&PutDeferral{Bot: ref.Bot, Name: DeferralName("t"), Record: deferral.Record{
 				Type: deferral.Deferred, Outcome: deferral.Accepted, Stub: 7,
@@ -506,6 +508,8 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 		&ResetFiles{b.Name, g.near(b.Files.Rev), g.n("forget", 0, 1) == 1},
 		&ChangePaths{b.Name, b.Files.Wanted, []string{"data", "more"}[:g.n("paths", 0, 2)]},
 		&ReportFileLimits{b.Name, cp.Node, FileLimits{Private: []string{"more"}}},
+		&ChangeEnv{b.Name, g.near(b.Env.Rev), []EnvVariable{{"A", "v", "ci", int64(g.requests)}}, nil, true, head.Wait},
+		&ChangeEnv{Bot: b.Name, Rev: b.Env.Rev, Unset: []string{"A"}},
 		&ReportFolder{b.Name, cp.Node, Folder{"code", dataPaths}},
 		&EndTrial{ConsumerRef{b.Name, WorkerConsumer}, cp.ID},
 	}).Draw(g.t, "files")

@@ -112,6 +112,8 @@ func samples() map[Kind]Command {
 		KindEndLingering:    &EndLingering{ConsumerRef: theWorker, ID: 7},
 		KindReportUse:       &ReportUse{ConsumerRef: theWorker, ID: 7, Version: 2, For: "a menu", Until: 9},
 		KindReportFindings:  &ReportFindings{ConsumerRef: theWorker, ID: 7, Findings: Findings{"a", "b", "c", "d"}},
+		KindStopWorker:      &StopWorker{Bot: "b", Rev: 2, StopOptions: StopOptions{"ci", 9, "Back soon", true}},
+		KindResumeWorker:    &ResumeWorker{Bot: "b", Rev: 3},
 		KindAddHistory:      &AddHistory{Bot: "b", Command: 7, History: deferral.OpenedModal},
 		KindPutDeferral: &PutDeferral{Bot: "b", Name: DeferralName("t"), Now: 9, Record: deferral.Record{
 			Rev: 1, Type: 5, Private: true, Outcome: deferral.Accepted, ClaimedAt: 8, Sum: 2, FillSum: 3, Original: 6,
@@ -126,6 +128,7 @@ func samples() map[Kind]Command {
 		KindResetFiles:       &ResetFiles{Bot: "b", Rev: 2, Forget: true},
 		KindChangePaths:      &ChangePaths{Bot: "b", Old: dataPaths, New: []string{"a", "b"}},
 		KindReportFileLimits: &ReportFileLimits{Bot: "b", Node: joe, FileLimits: FileLimits{"u", dataPaths}},
+		KindChangeEnv:        &ChangeEnv{"b", 1, []EnvVariable{{"A", "v", "ci", 2}}, []string{"B"}, true, 3},
 		KindRollback:         &Rollback{Bot: "b", Rev: 1, Release: 2},
 		KindEndTrial:         &EndTrial{ConsumerRef: theWorker, ID: 7},
 		KindWriteFiles: slices.Collect((&WriteFiles{

@@ -37,6 +37,8 @@ var rulesOf = map[Kind]uint64{
 	KindEndLingering:    rulesLinger,
 	KindReportUse:       RulesQuietWait,
 	KindReportFindings:  rulesFindings,
+	KindStopWorker:      rulesStop,
+	KindResumeWorker:    rulesStop,
 	KindPutDeferral:     rulesDefer,
 	KindAddHistory:      rulesDefer,
 
@@ -53,6 +55,8 @@ var rulesOf = map[Kind]uint64{
 	KindReportFileLimits: RulesClusterPaths,
 
 	KindReportErrors: rulesErrors,
+
+	KindChangeEnv: rulesEnv,
 
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
@@ -129,7 +133,9 @@ const (
 	rulesFiles    = 8 // a worker's files and releases, and AdminDeploy
 
 	rulesFindings  = 9 // what the add-ons of copies have seen
+	rulesEnv       = 9 // a worker's environment variables
 	rulesFallback  = 9 // a trial goes back to the code in the nodes' own folders only if every node has such code
+	rulesStop      = 9 // a worker can be stopped
 	rulesStepNames = 9 // the requests inside a step are named by it
 )
 
