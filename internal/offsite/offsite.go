@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"time"
@@ -155,15 +154,9 @@ func (c *Copier) copy(ctx context.Context, sent progress) error {
 
 // list returns the cluster's backups in the bucket, the newest first.
 func (c *Copier) list(ctx context.Context, client *minio.Client, scheme backupfile.Names) ([]backup, error) {
-	var names []string
-	opts := minio.ListObjectsOptions{Prefix: c.o.Target.key("botnode-" + c.o.Cluster() + "-")}
-	for o := range client.ListObjects(ctx, c.o.Target.Bucket, opts) {
-		if o.Err != nil {
-			return nil, o.Err
-		}
-		names = append(names, path.Base(o.Key))
-	}
-	return newest(scheme, names), ctx.Err() // a list that is cancelled may just end
+	bucket := Bucket{target: c.o.Target, client: client}
+	names, err := bucket.Names(ctx, c.o.Cluster())
+	return newest(scheme, names), err
 }
 
 // prune removes all but the newest Keep backups. It never removes a file with another kind of name.

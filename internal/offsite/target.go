@@ -75,12 +75,16 @@ func (t *Target) client(ctx context.Context) (*minio.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	keys := credentials.NewStaticV4(v.AccessKeyID, v.SecretAccessKey, v.SessionToken)
+	return t.clientWith(keys, os.Getenv("AWS_REGION"))
+}
+
+func (t *Target) clientWith(keys *credentials.Credentials, region string) (*minio.Client, error) {
 	settings, err := minio.DefaultTransport(!t.Plain)
 	if err != nil {
 		return nil, err
 	}
 	return minio.New(t.Host, &minio.Options{
-		Creds: credentials.NewStaticV4(v.AccessKeyID, v.SecretAccessKey, v.SessionToken), Secure: !t.Plain,
-		Region: os.Getenv("AWS_REGION"), MaxRetries: 3, Transport: outbound.NewTransport(settings),
+		Creds: keys, Secure: !t.Plain, Region: region, MaxRetries: 3, Transport: outbound.NewTransport(settings),
 	})
 }

@@ -26,6 +26,9 @@ type Secrets struct {
 	Cluster     string   `json:"cluster,omitempty"` // the cluster's id
 	AdminToken  string   `json:"admin_token,omitempty"`
 	DeployToken string   `json:"deploy_token,omitempty"`
+	// BotToken and NodeSettings are what `botnode setup` needs for a restore, when no host has them any more.
+	BotToken     string            `json:"bot_token,omitempty"`
+	NodeSettings map[string]string `json:"node_settings,omitempty"`
 }
 
 // Secrets reads the project's private folder. If there is none yet, the result has only its Dir. env reads the

@@ -1,0 +1,148 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/offsite"
+	"github.com/botnode/botnode/internal/project"
+)
+
+// This file has the backups leave the hosts: to this computer, and to S3.
+
+// keptBackups is how many backups of a cluster stay on this computer.
+const keptBackups = 5
+
+// The settings with which the nodes copy backups to S3.
+const (
+	s3Variable     = "BOTNODE_BACKUP_S3"
+	keyIDVariable  = "AWS_ACCESS_KEY_ID"
+	secretVariable = "AWS_SECRET_ACCESS_KEY" //nolint:gosec // only a name
+	regionVariable = "AWS_REGION"
+)
+
+func (r *run) saveBackup(ctx context.Context, s step) error {
+	return SaveBackup(ctx, r.client(s.via), r.secrets)
+}
+
+// SaveBackup saves a backup of a cluster, and its key, in a project's private folder. The client needs the right admin.
+func SaveBackup(ctx context.Context, client *api.Client, secrets *project.Secrets) error {
+	dir := secrets.BackupDir()
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	key, err := client.BackupKey(ctx)
+	if err != nil {
+		return err
+	}
+	if err := addKey(secrets.BackupKeyFile(), key); err != nil {
+		return err
+	}
+	var saved backupfile.Header
+	err = durable.Create(dir, "incomplete-*", func(f *os.File) (string, error) {
+		if _, err := client.SaveSnapshot(ctx, f); err != nil {
+			return "", err
+		}
+		saved, err = verified(f)
+		return saved.FileName(), err
+	})
+	if err != nil {
+		return err
+	}
+	old, _ := filepath.Glob(filepath.Join(dir, "incomplete-*")) // of runs that were killed
+	names := backupsIn(dir, saved.Cluster)
+	for _, name := range names[min(len(names), keptBackups):] {
+		old = append(old, filepath.Join(dir, name))
+	}
+	for _, file := range old {
+		_ = os.Remove(file) // the next backup tries again
+	}
+	return nil
+}
+
+// addKey adds a key to a file of keys. The old keys stay, because old backups need them.
+func addKey(file, key string) error {
+	old, err := os.ReadFile(file) //nolint:gosec // the project's own file
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	keys := strings.Fields(string(old))
+	if slices.Contains(keys, key) {
+		return nil
+	}
+	return durable.WriteFile(filepath.Dir(file), filepath.Base(file), []byte(strings.Join(append(keys, key), "\n")+"\n"))
+}
+
+// verified checks a whole backup, and returns its header.
+func verified(f io.ReadSeeker) (backupfile.Header, error) {
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return backupfile.Header{}, err
+	}
+	reader, err := backupfile.NewReader(f, nil)
+	if err != nil {
+		return backupfile.Header{}, err
+	}
+	return reader.Header, reader.Verify()
+}
+
+// backupsIn returns the names of a cluster's backups in a folder, the newest first.
+func backupsIn(dir, cluster string) []string {
+	entries, _ := os.ReadDir(dir) // a missing folder has no backups
+	var names []string
+	for _, entry := range entries {
+		names = append(names, entry.Name())
+	}
+	return offsite.NewestFirst(cluster, names)
+}
+
+// addS3 turns --backup-s3 into settings of the nodes, with this computer's keys for S3. It tries those keys first.
+func (r *run) addS3(ctx context.Context) error {
+	if r.BackupS3 == "" {
+		return nil
+	}
+	source, err := offsite.FindSource()
+	if err != nil {
+		return badRequest("the nodes get those keys, so use some that are only for this bucket", "--backup-s3: %v", err)
+	}
+	keys, err := source.Read(ctx)
+	if err != nil {
+		return fmt.Errorf("--backup-s3: %w", err)
+	}
+	if keys.SessionToken != "" {
+		return badRequest("set "+keyIDVariable+" and "+secretVariable+" to keys that last, and are only for this bucket",
+			"--backup-s3: the keys from %s expire", source.Name)
+	}
+	settings := map[string]string{
+		s3Variable: r.BackupS3, keyIDVariable: keys.AccessKeyID, secretVariable: keys.SecretAccessKey,
+	}
+	if region, _ := r.Env(regionVariable); region != "" {
+		settings[regionVariable] = region
+	}
+	bucket, err := bucketOf(settings)
+	if err != nil {
+		return badRequest("for example https://s3.eu-central-1.amazonaws.com/my-bucket/botnode", "--backup-s3: %v", err)
+	}
+	if _, err := bucket.Names(ctx, "none"); err != nil {
+		return fmt.Errorf("--backup-s3: can't list %s with the keys from %s: %w", r.BackupS3, source.Name, err)
+	}
+	r.printf("the nodes get the keys for S3 from %s\n", source.Name)
+	maps.Copy(settings, r.Settings)
+	r.Settings = settings
+	return checkText(r.Command, settings)
+}
+
+func bucketOf(settings map[string]string) (*offsite.Bucket, error) {
+	return offsite.OpenBucket(settings[s3Variable], settings[keyIDVariable], settings[secretVariable],
+		settings[regionVariable])
+}

@@ -1,0 +1,108 @@
+package setup
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/ssh"
+)
+
+// facts are all that a plan is made from.
+type facts struct {
+	request Options
+	own     build // this program
+	// binaries says where this program's version can be had for Linux, by Go's name of the processor.
+	binaries map[string]binarySource
+
+	bot         *botFolder
+	botID       string // see botOf
+	hasToken    bool
+	tokenIsNew  bool // the bot's token has changed since setup has stored it
+	localRivals []rival
+
+	known       project.Secrets
+	fileHosts   []ssh.Host // of the project file; none if there is no such file
+	fileCommand []string
+
+	machines []*machine
+	// cluster is nil if no member has answered that has a leader. clusterErr says why, if any member is running.
+	cluster    *cluster
+	clusterErr error
+
+	// backup is the backup that --restore has found, and backupErr says why there is none.
+	backup    *backup
+	backupErr error
+}
+
+// backup describes a backup that can be restored.
+type backup struct {
+	backupfile.Header
+	where string
+}
+
+func (f *facts) machinesThat(are func(*machine) bool) []*machine {
+	return slices.DeleteFunc(slices.Clone(f.machines), func(m *machine) bool { return !are(m) })
+}
+
+// wanted returns the hosts that the cluster is to have.
+func (f *facts) wanted() []*machine { return f.machinesThat(func(m *machine) bool { return m.wanted }) }
+
+// members returns the machines that have a cluster's data, wanted or not.
+func (f *facts) members() []*machine {
+	return f.machinesThat(func(m *machine) bool { return m.cluster() != "" })
+}
+
+// dropStrangers forgets the former hosts that have nothing to do with the cluster any more: those that run another bot
+// now, and those that are only another name of a wanted host.
+func (f *facts) dropStrangers() {
+	wanted := f.wanted()
+	f.machines = slices.DeleteFunc(f.machines, func(m *machine) bool {
+		if m.wanted || m.record == nil {
+			return false
+		}
+		isAlias := slices.ContainsFunc(wanted, func(other *machine) bool { return other.token == m.token })
+		return isAlias || f.isOfAnotherBot(m)
+	})
+}
+
+// isOfAnotherBot reports whether setup has installed a machine's node for another bot.
+func (f *facts) isOfAnotherBot(m *machine) bool {
+	return m.record != nil && m.record.Bot != "" && f.botID != "" && m.record.Bot != f.botID
+}
+
+// isEmpty reports whether the hosts have no cluster, or one to which nothing has been deployed.
+func (f *facts) isEmpty() bool {
+	if f.cluster != nil {
+		return !f.cluster.hasReleases
+	}
+	return len(f.members()) == 0
+}
+
+// hasServed reports whether the bot has run in the hosts' cluster.
+func (f *facts) hasServed() bool { return f.cluster != nil && f.cluster.served }
+
+// firstRecord returns what setup has installed on the first member, or nil.
+func (f *facts) firstRecord() *record {
+	for _, m := range f.members() {
+		if m.record != nil {
+			return m.record
+		}
+	}
+	return nil
+}
+
+// settings returns the variables that all nodes are to have. The members know them best, since somebody else may have
+// changed them. The project's copy is for the day on which no member is left.
+func (f *facts) settings() map[string]string {
+	settings := map[string]string{}
+	if first := f.firstRecord(); first != nil {
+		maps.Copy(settings, first.Settings)
+	} else {
+		maps.Copy(settings, f.known.NodeSettings)
+	}
+	maps.Copy(settings, f.request.Settings)
+	maps.DeleteFunc(settings, func(_, value string) bool { return value == "" })
+	return settings
+}

@@ -1,0 +1,187 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/configfile"
+	"github.com/botnode/botnode/internal/envfile"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/releases"
+	"github.com/botnode/botnode/worker/survey"
+)
+
+const dotEnv = ".env"
+
+// botFolder is what setup makes of the bot's folder, and of the one on its old server.
+type botFolder struct {
+	needs needs
+	// err says why the folder can't be deployed. That matters only for a first deploy.
+	err   error
+	build *string // the value for the deploy's --build, or nil
+	notes []string
+
+	source source   // has the data and the secrets
+	data   []string // the paths to replicate; the source may lack some
+	// secretFiles are replicated too. The variables are those of a .env that isn't among them.
+	secretFiles []string
+	variables   map[string]string
+
+	// serverToken and rivals are the bot's token and its processes on the old server.
+	serverToken string
+	rivals      []rival
+}
+
+// readBotFolder returns an error only if it can't read the old server, or if --files is wrong.
+func readBotFolder(ctx context.Context, o *Options) (b *botFolder, err error) {
+	b = &botFolder{source: localFolder(o.Dir), build: o.Build}
+	if o.From != nil {
+		b.source = o.From
+	}
+	for _, given := range o.Files {
+		if fileset.HasWildcard(given) {
+			return nil, badRequest("name its folder instead", "--files: %s is a pattern", given)
+		}
+		name, err := pack.CleanPath(given)
+		if err != nil {
+			return nil, badRequest("name a file or a folder inside the bot's folder", "--files: %v", err)
+		}
+		b.data = append(b.data, name)
+	}
+	packed := b.readCode(ctx, o)
+	if packed == nil {
+		return b, nil
+	}
+	files, rivals, err := b.source.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	b.rivals = rivals
+	b.secretFiles = secretsAmong(files, packed)
+	for _, name := range packed.Secrets() {
+		if !slices.Contains(files, name) {
+			b.notes = append(b.notes, fmt.Sprintf("%s has no %s, and this folder's isn't sent", b.source, name))
+		}
+	}
+	if o.Files == nil {
+		b.data = proposeData(files, packed.Set, b.secretFiles)
+	}
+	b.data = fileset.Roots(b.data)
+	return b, b.readSecrets(ctx, o, packed.Set)
+}
+
+// readCode finds out what a deploy would send, and what that needs. It returns nil if the folder can't be packed.
+func (b *botFolder) readCode(ctx context.Context, o *Options) *pack.Packed {
+	var install string
+	if o.Install != nil {
+		install = *o.Install
+	}
+	packed, err := pack.Release(ctx, pack.Options{
+		Dir: o.Dir, Include: o.Include, Replicated: b.data, MaxBytes: fsm.MaxReleaseBytes,
+	})
+	if err != nil {
+		b.needs, _ = needsOf(fileset.Set{}, o.Command, install) // without files, nothing can be wrong with them
+		b.err = err
+		return nil
+	}
+	b.needs, b.err = needsOf(packed.Set, o.Command, install)
+	if install == "" {
+		b.err = cmp.Or(b.err, packed.CheckWorkspace())
+	}
+	if script, found := packed.Build(); found && script.Lacks != "" && b.build == nil {
+		b.build = new(releases.PackageManager(packed.Set) + " run build")
+	}
+	mayMakeProgram := install != "" || b.build != nil
+	if b.err == nil && !mayMakeProgram && !survey.HasProgram(o.Dir, o.Command) {
+		b.err = errs.WithHint(fmt.Errorf("this folder has no program for `%s`", strings.Join(o.Command, " ")),
+			"run this command in the bot's folder, and check the command after --; --build COMMAND builds the bot")
+	}
+	return packed
+}
+
+// secretsAmong returns those files of a source that look like the bot's settings, and that a release leaves out.
+func secretsAmong(files []string, packed *pack.Packed) []string {
+	known := packed.Secrets()
+	return slices.DeleteFunc(slices.Clone(files), func(name string) bool {
+		inUsualFolder := slices.Contains([]string{".", "config", "src"}, path.Dir(name))
+		hasUsualName := name == dotEnv || configfile.HasUsualName(name)
+		isCompiled := packed.Set.Get(strings.TrimSuffix(name, ".js")+".ts") != nil
+		isLeftOut := packed.Set.Get(name) == nil && !isCompiled
+		looksSecret := inUsualFolder && hasUsualName && isLeftOut
+		return !looksSecret && !slices.Contains(known, name)
+	})
+}
+
+// tokenCandidate matches the words of a file that may be a Discord token.
+var tokenCandidate = regexp.MustCompile(`[\w.-]{50,}`)
+
+// readSecrets turns .env into variables where that is safe, and looks for the token of the old server.
+func (b *botFolder) readSecrets(ctx context.Context, o *Options, code fileset.Set) error {
+	set, err := b.source.load(ctx, b.secretFiles)
+	if err != nil {
+		return err
+	}
+	if set.Get(dotEnv) != nil && !fileset.Covers(b.data, dotEnv) && !needsEnvFile(code, o.Command) {
+		if variables, ok := variablesOf(textOf(set, dotEnv)); ok {
+			b.variables = variables
+			b.secretFiles = slices.DeleteFunc(b.secretFiles, func(name string) bool { return name == dotEnv })
+		}
+	}
+	if o.From == nil {
+		return nil
+	}
+	tokens := map[string]bool{}
+	for f := range set.All() {
+		for _, word := range tokenCandidate.FindAllString(withoutComments(textOf(set, f.Path)), -1) {
+			if configfile.IsToken(word) {
+				tokens[word] = true
+			}
+		}
+	}
+	if len(tokens) == 1 {
+		b.serverToken = slices.Collect(maps.Keys(tokens))[0]
+	}
+	return nil
+}
+
+// readsEnvFile matches the ways to load .env that fail without the file, or that ignore the environment.
+var readsEnvFile = regexp.MustCompile(`--env-file\b|loadEnvFile|dotenv_values|\.parsed\b|env-cmd|["'/]\.env["']`)
+
+// needsEnvFile reports whether the bot needs .env as a file.
+func needsEnvFile(code fileset.Set, command []string) bool {
+	for f := range code.All() {
+		mayRead := pack.IsCode(f.Path) || f.Path == "package.json"
+		if mayRead && readsEnvFile.MatchString(textOf(code, f.Path)) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(command, readsEnvFile.MatchString)
+}
+
+// variablesOf returns the variables of a .env file that are for the bot. ok is false if the bot's own library might
+// read the file in another way, as by expanding ${NAME}.
+func variablesOf(text string) (variables map[string]string, ok bool) {
+	variables, err := envfile.Values(text)
+	if err != nil {
+		return nil, false
+	}
+	maps.DeleteFunc(variables, func(name, _ string) bool {
+		return name == link.EnvToken || strings.HasPrefix(strings.ToUpper(name), "BOTNODE_")
+	})
+	for name, value := range variables {
+		if strings.Contains(value, "$") || fsm.CheckEnvVariable(name, value) != nil {
+			return nil, false
+		}
+	}
+	return variables, true
+}

@@ -1,0 +1,131 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/internal/ssh"
+)
+
+// lookTimeout bounds the look at one host.
+const lookTimeout = 2 * time.Minute
+
+// look gathers all that a plan is made from. It changes nothing.
+func (r *run) look(ctx context.Context) (*facts, error) {
+	f := &facts{
+		request: r.Options, own: ownBuild(r.Version), bot: r.bot, botID: botOf(r.token), hasToken: r.token != "",
+		tokenIsNew: r.secrets.BotToken != "" && r.token != r.secrets.BotToken,
+		known:      *r.secrets, fileHosts: r.file.Hosts, fileCommand: r.file.Command,
+		machines: r.machines(), binaries: map[string]binarySource{},
+	}
+	for _, m := range f.wanted() {
+		m.err = ssh.Greet(ctx, m.host)
+	}
+	var all sync.WaitGroup
+	all.Go(func() { f.localRivals = r.localRivals(ctx) })
+	for _, m := range f.machines {
+		if m.err == nil {
+			all.Go(func() { m.err = r.lookAt(ctx, m) })
+		}
+	}
+	all.Wait()
+	for _, m := range f.machines {
+		m.name(r.Addrs[m.host.Name])
+		f.binaries[m.arch()] = r.binaries.find(m.arch(), r.Version)
+	}
+	f.dropStrangers()
+	probePorts(ctx, f.wanted())
+	r.lookAtCluster(ctx, f)
+	if r.Restore && f.isEmpty() {
+		f.backup, f.backupErr = r.openBackup(ctx, f.settings())
+	}
+	return f, ctx.Err()
+}
+
+// machines returns the hosts to look at: the wanted ones, those that had the cluster so far, and those of --remove.
+func (r *run) machines() (all []*machine) {
+	for _, h := range r.Hosts {
+		all = append(all, &machine{host: h, wanted: true})
+	}
+	former, _ := ssh.ParseHosts(r.secrets.Hosts) // setup has written them
+	for _, h := range slices.Concat(former, r.Remove) {
+		if !slices.ContainsFunc(all, func(m *machine) bool { return nodeName(m.host) == nodeName(h) }) {
+			all = append(all, &machine{host: h})
+		}
+	}
+	return all
+}
+
+// lookAt fills in what a host says about itself.
+func (r *run) lookAt(ctx context.Context, m *machine) error {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	// sudo would drop the variable in which sshd names the host's address.
+	before := time.Now()
+	out, err := output(ctx, m.host, ssh.Script{Text: `echo; echo "$(date +%s)" $SSH_CONNECTION`})
+	if err != nil {
+		return err
+	}
+	if err := m.readLogin(out, before, time.Now()); err != nil {
+		return err
+	}
+	settings := map[string]string{}
+	maps.Copy(settings, r.secrets.NodeSettings)
+	maps.Copy(settings, r.Settings)
+	out, err = output(ctx, m.host, ssh.Script{
+		Text: script("rivals", "look"), Root: true, Stdin: r.mark(),
+		Args: append([]string{cmp.Or(settings["PATH"], unitPath)}, r.bot.needs.programs...),
+	})
+	if err != nil {
+		return err
+	}
+	return m.read(out)
+}
+
+// readLogin reads a last line with the host's time and $SSH_CONNECTION, which was printed between two moments.
+func (m *machine) readLogin(output string, before, after time.Time) error {
+	output = strings.TrimSpace(output)
+	words := strings.Fields(output[strings.LastIndexByte(output, '\n')+1:])
+	words = append(words, "", "", "", "")
+	seconds, err := strconv.ParseInt(words[0], 10, 64)
+	if err != nil {
+		return fmt.Errorf("%s doesn't tell its time: is it a Linux with a shell?", m.host)
+	}
+	m.minAhead = time.Unix(seconds, 0).Sub(after)
+	m.maxAhead = time.Unix(seconds+1, 0).Sub(before)
+	m.loginAddr = words[3]
+	return nil
+}
+
+// minMark is the length of the shortest bot's id in a token. A shorter text would be found in any file.
+const minMark = 20
+
+// mark returns the input of scripts/rivals.sh.
+func (r *run) mark() *strings.Reader {
+	if id := botOf(r.token); len(id) >= minMark {
+		return strings.NewReader(id + ".\n")
+	}
+	return strings.NewReader("\n")
+}
+
+// localRivals looks for the bot on this computer. Editors run Node.js and Python in the bot's folder too, so only a
+// process that has the last word of the bot's command counts.
+func (r *run) localRivals(ctx context.Context) []rival {
+	if runtime.GOOS != "linux" {
+		return nil
+	}
+	text := script("rivals") + `rivals "" "$1"`
+	cmd := exec.CommandContext(ctx, "sh", "-c", text, "sh", r.Command[len(r.Command)-1]) //nolint:gosec // it stays text
+	cmd.Stdin = r.mark()
+	out, _ := cmd.Output() // without a shell, nothing is found
+	return rivalsIn(string(out))
+}

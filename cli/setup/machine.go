@@ -1,0 +1,153 @@
+package setup
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/internal/ssh"
+)
+
+// machine is what a look has found at one host.
+type machine struct {
+	host ssh.Host
+	// wanted says that the host is to be in the cluster. The others were in it earlier, or are named by --remove.
+	wanted bool
+	// err says why the look has failed. The fields below are then empty.
+	err error
+
+	system, processor string // as uname prints them
+	systemd           bool
+	installer         string            // the system's package manager, or ""
+	lacks             []string          // programs
+	runtimes          map[string]string // versions, by the name of the program
+	freeBytes         int64             // on the fullest disk that botnode uses; 0 if unknown
+	// The host's clock is ahead of this computer's by at least minAhead, and by at most maxAhead.
+	minAhead, maxAhead time.Duration
+	loginAddr          string   // the host's own address that ssh has arrived at
+	addrs              []string // of its network interfaces
+	listeners          []string // those of the node's ports on which a program listens
+	rivals             []rival
+	unreached          []*machine // the wanted hosts whose port 7101 it can't reach
+
+	identity        identity
+	record          *record // nil if setup has never installed a node here
+	active, enabled bool    // the state of the unit
+	version         string  // of the installed botnode
+	token           string  // the node's own admin token
+
+	// id and addr are the name and the IP address that the host's node has, or is going to get.
+	id, addr string
+}
+
+// identity is the part of a node's file node.json that says where the node belongs.
+type identity struct {
+	Node    string `json:"node_id"`
+	Cluster string `json:"cluster_id"`
+	// Founding is the cluster's id until the node has finished creating that cluster.
+	Founding string `json:"bootstrapping"`
+}
+
+// cluster returns the id of the cluster whose data the machine has, or "".
+func (m *machine) cluster() string { return cmp.Or(m.identity.Cluster, m.identity.Founding) }
+
+// rival is a process that seems to run the bot outside of the cluster.
+type rival struct {
+	pid, folder string
+	underPM2    bool
+}
+
+// read takes in the output of scripts/look.sh.
+func (m *machine) read(output string) error {
+	m.runtimes = map[string]string{}
+	for line := range strings.Lines(output) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if err := m.readLine(key, value); err != nil {
+			return fmt.Errorf("%s: %w", m.host, err)
+		}
+	}
+	m.rivals = rivalsIn(output)
+	return nil
+}
+
+// readLine takes in one fact. It ignores other lines, such as those that a login's scripts print.
+func (m *machine) readLine(key, value string) error {
+	texts := map[string]*string{
+		"system": &m.system, "processor": &m.processor, "installer": &m.installer, "token": &m.token,
+	}
+	lists := map[string]*[]string{"lacks": &m.lacks, "address": &m.addrs, "listener": &m.listeners}
+	flags := map[string]*bool{"systemd": &m.systemd, "active": &m.active, "enabled": &m.enabled}
+	switch {
+	case texts[key] != nil:
+		*texts[key] = value
+	case lists[key] != nil:
+		*lists[key] = append(*lists[key], value)
+	case flags[key] != nil:
+		*flags[key] = true
+	case key == "version":
+		_, m.version, _ = strings.Cut(value, " ")
+	case key == "runtime":
+		name, version, _ := strings.Cut(value, " ")
+		m.runtimes[name] = version
+	case key == "free":
+		if kib, err := strconv.ParseInt(value, 10, 64); err == nil {
+			free := kib<<10 + 1 // a full disk isn't an unknown one
+			m.freeBytes = min(free, cmp.Or(m.freeBytes, free))
+		}
+	case key == "identity" && json.Unmarshal([]byte(value), &m.identity) != nil:
+		return fmt.Errorf("%s/node.json is damaged; move that folder aside, and the node is replaced", dataDir)
+	case key == "record" && json.Unmarshal([]byte(value), &m.record) != nil:
+		return fmt.Errorf("%s is damaged; copy it from another host, and correct its id and addr", recordFile)
+	}
+	return nil
+}
+
+// rivalsIn reads the lines of scripts/rivals.sh.
+func rivalsIn(output string) (rivals []rival) {
+	for line := range strings.Lines(output) {
+		if words := strings.SplitN(strings.TrimSpace(line), " ", 4); len(words) == 4 && words[0] == "rival" {
+			rivals = append(rivals, rival{pid: words[1], underPM2: words[2] == "pm2", folder: words[3]})
+		}
+	}
+	return rivals
+}
+
+// arch returns Go's name for the machine's processor, or "" if botnode has no release for it.
+func (m *machine) arch() string {
+	return map[string]string{"x86_64": "amd64", "amd64": "amd64", "aarch64": "arm64", "arm64": "arm64"}[m.processor]
+}
+
+// name chooses the id and the address of the machine's node. given is the value of --addr, or "".
+func (m *machine) name(given string) {
+	m.id = cmp.Or(m.identity.Node, nodeName(m.host))
+	candidates := slices.Concat([]string{m.loginAddr}, m.addrs)
+	if m.record != nil && m.cluster() != "" {
+		candidates = []string{m.record.Addr}
+	}
+	m.addr = given
+	for _, text := range candidates {
+		// A login through a tunnel arrives at loopback, which is of no use to the other hosts.
+		if addr, err := netip.ParseAddr(text); m.addr == "" && err == nil && addr.IsGlobalUnicast() {
+			m.addr = addr.Unmap().String()
+		}
+	}
+}
+
+// maxName is below the length that membership.ValidID allows.
+const maxName = 64
+
+// nodeName returns the id of a new node on a host. The id is the host's name as the user types it, so that it is the
+// same for a machine that takes the place of a lost one.
+func nodeName(h ssh.Host) string {
+	name := strings.ReplaceAll(h.Name, ":", "-")
+	name = name[:min(len(name), maxName)]
+	if h.Port != 0 {
+		name += "-" + strconv.Itoa(h.Port)
+	}
+	return name
+}

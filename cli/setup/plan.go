@@ -1,0 +1,179 @@
+package setup
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/ssh"
+)
+
+// action is a kind of step.
+type action string
+
+// The actions, in the order in which a plan has them.
+const (
+	getBinary  action = "binary"   // reads or builds botnode for one processor
+	startNode  action = "start"    // starts a member that is down
+	install    action = "install"  // installs a node that isn't a member yet
+	create     action = "create"   // creates the cluster
+	dropNode   action = "drop"     // removes a member that is gone
+	join       action = "join"     // makes a node a voter
+	leave      action = "leave"    // has a running member leave
+	retire     action = "retire"   // turns off the node of a host that has left
+	restart    action = "restart"  // restarts a member with other files, while all others are up
+	storeToken action = "token"    // stores the bot's token
+	restore    action = "restore"  // restores a backup
+	remember   action = "remember" // makes the project's tokens, and writes its files
+	bringData  action = "data"     // brings in the bot's data and secrets
+	deployCode action = "deploy"   // deploys for the first time
+	saveBackup action = "backup"   // saves a backup on this computer
+	verify     action = "verify"   // waits for the bot and its spare nodes
+)
+
+// step is one step of a plan.
+type step struct {
+	action action
+	text   string
+	on     *machine // the host that the step is about, or nil
+	via    *machine // the member at which the step talks to the cluster, or nil
+	node   string   // the id of the node that is dropped
+	// record is what an install, a start or a restart puts on the host.
+	record *record
+	// binary is installed with the record. It is nil if the host keeps its binary.
+	binary *binarySource
+}
+
+// problem is something that keeps a plan from being carried out.
+type problem struct{ what, cure string }
+
+// plan is what a run does. It is carried out only if it has no problems.
+type plan struct {
+	steps    []step
+	notes    []string
+	problems []problem
+	// partial says that the steps only start nodes, and that the rest can be planned when those answer.
+	partial bool
+}
+
+// changesCluster reports whether the plan does anything that the user has to agree to.
+func (p *plan) changesCluster() bool {
+	return slices.ContainsFunc(p.steps, func(s step) bool { return s.action != saveBackup && s.action != verify })
+}
+
+// planner builds a plan.
+type planner struct {
+	*facts
+	plan
+	// via is a wanted host that is a member by the time of the next step, or else any running member.
+	via *machine
+}
+
+// makePlan decides what to do. It is pure.
+func makePlan(f *facts) *plan {
+	p := &planner{facts: f}
+	p.checkHosts()
+	if !p.knowsEnough() {
+		return &p.plan
+	}
+	if p.cluster == nil && len(p.members()) > 0 {
+		p.planStart()
+		return &p.plan
+	}
+	p.checkFirstCluster()
+	p.planNodes()
+	p.planBot()
+	p.checkRivals()
+	p.steps = slices.Concat(p.binarySteps(), p.steps)
+	return &p.plan
+}
+
+func (p *planner) add(s step, format string, args ...any) {
+	s.text = fmt.Sprintf(format, args...)
+	s.via = p.via
+	p.steps = append(p.steps, s)
+}
+
+func (p *planner) note(format string, args ...any) {
+	p.notes = append(p.notes, fmt.Sprintf(format, args...))
+}
+
+func (p *planner) refuse(cure, format string, args ...any) {
+	p.problems = append(p.problems, problem{what: fmt.Sprintf(format, args...), cure: cure})
+}
+
+// knowsEnough reports whether all wanted hosts have answered, and have at most one cluster, which is this bot's.
+// Otherwise any plan would be a guess.
+func (p *planner) knowsEnough() bool {
+	before := len(p.problems)
+	members := p.members()
+	for _, m := range members {
+		switch {
+		case m.record == nil:
+			p.refuse("go on with that cluster by hand (docs/cluster.md), or save a backup of it, "+
+				"stop it, move its data aside, and use --restore",
+				"%s has a node that `botnode setup` didn't install, in %s", m.host, dataDir)
+		case p.isOfAnotherBot(m):
+			p.refuse("each bot needs machines of its own; if it is the same bot, "+
+				"check which token this folder or DISCORD_TOKEN has", "%s runs another bot", m.host)
+		case m.cluster() != members[0].cluster():
+			p.refuse("on the host whose data you don't want, run `systemctl stop botnode`, and move "+dataDir+" aside",
+				"%s and %s are in different clusters", members[0].host, m.host)
+		}
+	}
+	isUnknownBot := !p.hasToken && len(p.fileHosts) == 0
+	if len(members) > 0 && isUnknownBot {
+		p.refuse(cureNoToken, "%s runs a bot, and nothing shows that it is this one", members[0].host)
+	}
+	answered := !slices.ContainsFunc(p.wanted(), func(m *machine) bool { return m.err != nil })
+	return answered && len(p.problems) == before
+}
+
+// planStart handles members that have no leader.
+func (p *planner) planStart() {
+	for _, m := range p.members() {
+		if !m.active {
+			record := p.recordOf(m)
+			if !m.wanted {
+				record = m.record
+			}
+			p.add(step{action: startNode, on: m, record: record}, "start the node on %s", m.host)
+			p.partial = true
+		}
+	}
+	if p.partial {
+		p.note("the rest of the plan follows when the cluster has a leader")
+		return
+	}
+	p.refuse("bring a majority of the nodes back. If they are lost for good, run `systemctl stop botnode` and "+
+		"`sudo -u botnode botnode recover --data-dir "+dataDir+"` on one host that is left, and then this command "+
+		"again (docs/recovery.md)", "the cluster doesn't work: %v", p.clusterErr)
+}
+
+// checkFirstCluster keeps the bot from getting a second cluster, and from beginning anew without its data.
+func (p *planner) checkFirstCluster() {
+	hadCluster := p.known.Cluster != "" || len(p.fileHosts) > 0
+	if p.cluster != nil {
+		// An interrupted run has made this cluster. If the project knows another, that run was a restore.
+		hadCluster = p.known.Cluster != "" && p.known.Cluster != p.cluster.status.ClusterID
+	}
+	if !p.isEmpty() || !hadCluster {
+		return
+	}
+	if !p.request.Restore {
+		former := p.known.Hosts
+		if len(former) == 0 {
+			former = ssh.Texts(p.fileHosts)
+		}
+		p.refuse(fmt.Sprintf("if it still runs, name its hosts too. If it is lost, add --restore. "+
+			"To begin anew without its data, stop it, and delete %s and %s", project.FileName, p.known.Dir),
+			"this bot already had a cluster, on %s, and none of these hosts has its data", strings.Join(former, ", "))
+		return
+	}
+	for _, m := range p.machines {
+		if !m.wanted && m.err != nil {
+			p.note("%s can't be reached. Make sure that it stays off, or two clusters will answer each command", m.host)
+		}
+	}
+}

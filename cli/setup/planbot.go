@@ -1,0 +1,148 @@
+package setup
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/ssh"
+)
+
+// This file plans what happens once the cluster has its members.
+
+const cureNoToken = "put DISCORD_TOKEN=... into the file .env, or set that variable for this command"
+
+func (p *planner) planBot() {
+	p.planToken()
+	restores := p.request.Restore && p.isEmpty()
+	if restores {
+		p.planRestore()
+	} else if p.request.Restore {
+		p.note("nothing is restored, since the cluster has its data; `botnode backup restore FILE` replaces that")
+	}
+	// The project learns of a new cluster only after the restore. Until then a run without --restore is refused.
+	if !p.isRemembered() {
+		p.add(step{action: remember}, "write %s, and keep the tokens and the backup key in %s",
+			project.FileName, p.known.Dir)
+	}
+	if p.startsBot() && !restores {
+		p.planFirstDeploy()
+	} else if p.request.From != nil || p.request.Files != nil {
+		p.note("--from and --files are only for the bot's first start; " +
+			"`botnode files add` and `botnode files put` change the cluster's files")
+	}
+	p.add(step{action: saveBackup}, "save a backup in %s", p.known.BackupDir())
+	p.add(step{action: verify}, "wait until the bot runs, and each node could take it over")
+}
+
+// startsBot reports whether the bot begins to run in the cluster with this plan.
+func (p *planner) startsBot() bool { return !p.hasServed() }
+
+func (p *planner) planToken() {
+	stored := p.cluster != nil && p.cluster.hasBotToken
+	switch {
+	case !stored && !p.hasToken:
+		p.refuse(cureNoToken, "the bot's Discord token is neither in this folder nor in the environment")
+	case !stored:
+		p.add(step{action: storeToken}, "store the bot's Discord token in the cluster, encrypted")
+	case p.tokenIsNew:
+		p.add(step{action: storeToken}, "replace the bot's Discord token in the cluster with the new one")
+	}
+}
+
+func (p *planner) planRestore() {
+	if p.backup == nil {
+		p.refuse(cmp.Or(errs.Hint(p.backupErr), "--backup FILE and --key-file FILE name another backup and its key"),
+			"there is no backup to restore: %v", p.backupErr)
+		return
+	}
+	if p.own.isOlderThan(build{Version: p.backup.Version}) {
+		p.refuse("install that version or a newer one on this computer",
+			"the backup is of botnode %s, which is newer than this one, %s", p.backup.Version, p.own.Version)
+	}
+	saved := p.backup.Created.UTC().Format(time.DateTime) + " UTC"
+	p.add(step{action: restore}, "restore the backup of %s from %s", saved, p.backup.where)
+	p.note("the restore brings back the bot's code, its replicated files and its variables as of %s. It doesn't bring "+
+		"back what has happened since, the messages that were sent meanwhile, files that weren't replicated, "+
+		"the logs, or the old admin tokens: a CI needs a new one", saved)
+}
+
+// isRemembered reports whether the project's files and tokens are up to date.
+func (p *planner) isRemembered() bool {
+	hasTokens := p.cluster != nil && p.cluster.knowsProject && p.known.Cluster == p.cluster.status.ClusterID
+	hasFile := slices.Equal(p.fileHosts, p.request.Hosts) && slices.Equal(p.fileCommand, p.request.Command)
+	hasHosts := slices.Equal(p.known.Hosts, ssh.Texts(p.request.Hosts))
+	return hasTokens && hasFile && hasHosts && !p.tokenIsNew && maps.Equal(p.known.NodeSettings, p.settings())
+}
+
+func (p *planner) planFirstDeploy() {
+	b := p.bot
+	if b.err != nil {
+		p.refuse(cmp.Or(errs.Hint(b.err), "run this command in the bot's folder"), "%v", b.err)
+		return
+	}
+	var parts []string
+	if len(b.data) > 0 {
+		parts = append(parts, "replicate "+strings.Join(b.data, ", "))
+	}
+	if len(b.secretFiles) > 0 {
+		parts = append(parts, "send "+strings.Join(b.secretFiles, ", ")+" as secrets")
+	}
+	if len(b.variables) > 0 {
+		parts = append(parts, "set the variables of .env")
+	}
+	if len(parts) > 0 {
+		p.add(step{action: bringData}, "from %s: %s", b.source, strings.Join(parts, "; "))
+	}
+	if p.request.Files == nil && len(b.data) == 0 {
+		p.note("no file looks like the bot's data; if it has any, name each path with --files PATH")
+	} else if p.request.Files == nil {
+		p.note("the paths to replicate are a guess; --files PATH names others")
+	}
+	p.notes = append(p.notes, b.notes...)
+	building := ""
+	if b.build != nil && *b.build != "" {
+		building = fmt.Sprintf(", and build it with `%s`", *b.build)
+	}
+	p.add(step{action: deployCode}, "deploy this folder%s", building)
+}
+
+// checkRivals refuses to start a bot that still runs elsewhere.
+func (p *planner) checkRivals() {
+	seen := map[string]bool{}
+	report := func(where string, rivals []rival) {
+		if len(rivals) == 0 || seen[rivals[0].pid+rivals[0].folder] {
+			return
+		}
+		first := rivals[0]
+		seen[first.pid+first.folder] = true // the old server may be one of the hosts
+		what := fmt.Sprintf("the bot still runs on %s, as process %s in %s", where, first.pid, first.folder)
+		if p.startsBot() {
+			p.refuse(first.cure(), "%s, and both would answer each command", what)
+		} else {
+			p.note("%s; %s", what, first.cure())
+		}
+	}
+	if from := p.request.From; from != nil {
+		report(from.Host.String(), p.bot.rivals)
+	}
+	for _, m := range p.machines {
+		report(m.host.String(), m.rivals)
+		if len(m.rivals) > 0 && p.request.From == nil && p.startsBot() {
+			p.note("to take the bot's data from there, add --from %s:%s", m.host, m.rivals[0].folder)
+		}
+	}
+	report("this computer", p.localRivals)
+}
+
+func (r rival) cure() string {
+	if r.underPM2 {
+		return "stop it there, also for the next boot: pm2 delete NAME && pm2 save --force"
+	}
+	return "stop it there, also for the next boot; `systemctl status " + r.pid + "` shows what has started it"
+}

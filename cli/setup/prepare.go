@@ -1,0 +1,128 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/ssh"
+)
+
+// This file completes the command line from the project file, the project's secrets and the bot's folder.
+
+const example = "botnode setup root@a root@b root@c -- node bot.js"
+
+func badRequest(hint, format string, args ...any) error {
+	return errs.WithHint(fmt.Errorf("%w: %s", errs.ErrBadRequest, fmt.Sprintf(format, args...)), hint)
+}
+
+func (r *run) prepare(ctx context.Context) (err error) {
+	if err := r.readProject(); err != nil {
+		return err
+	}
+	if err := r.completeRequest(); err != nil {
+		return err
+	}
+	if err := r.addS3(ctx); err != nil {
+		return err
+	}
+	if r.binaries, err = newBinaries(r.Binary); err != nil {
+		return err
+	}
+	if r.bot, err = readBotFolder(ctx, &r.Options); err != nil {
+		return err
+	}
+	if err := r.findToken(); err != nil {
+		return err
+	}
+	return r.adoptEarlierProject()
+}
+
+func (r *run) readProject() (err error) {
+	r.file, err = project.Read(r.Dir)
+	if errors.Is(err, project.ErrNoFile) {
+		r.file = project.New(r.Dir)
+	} else if err != nil {
+		return err
+	}
+	r.secrets, err = r.file.Secrets(r.Env)
+	return err
+}
+
+// completeRequest takes the hosts and the command from the project file, unless the command line has them.
+func (r *run) completeRequest() error {
+	isRemoved := func(h ssh.Host) bool {
+		return slices.ContainsFunc(r.Remove, func(removed ssh.Host) bool { return nodeName(removed) == nodeName(h) })
+	}
+	if i := slices.IndexFunc(r.Hosts, isRemoved); i >= 0 {
+		return badRequest("a machine that was wiped needs no --remove", "%s is both among the hosts and in --remove",
+			r.Hosts[i])
+	}
+	if len(r.Hosts) == 0 {
+		r.Hosts = slices.DeleteFunc(slices.Clone(r.file.Hosts), isRemoved)
+		// The file may be a stranger's, and its hosts would get the bot's token.
+		if i := slices.IndexFunc(r.Hosts, func(h ssh.Host) bool { return !r.secrets.MadeFor(h) }); i >= 0 {
+			return badRequest("if the hosts are yours, name them: botnode setup "+strings.Join(ssh.Texts(r.Hosts), " "),
+				"%s lists %s, which you have never set up from this computer", project.FileName, r.Hosts[i])
+		}
+	}
+	if len(r.Hosts) == 0 {
+		return badRequest("for example: "+example, "name the machines that are to run the bot")
+	}
+	if len(r.Command) == 0 {
+		r.Command = r.file.Command
+	}
+	if len(r.Command) == 0 {
+		return badRequest("for example: "+example, "put the command that starts the bot after --")
+	}
+	for name := range r.Addrs {
+		if !slices.ContainsFunc(r.Hosts, func(h ssh.Host) bool { return h.Name == name }) {
+			return badRequest("write it as --addr HOST=IP, without the user", "--addr: %s isn't among the hosts", name)
+		}
+	}
+	return checkText(r.Command, r.Settings)
+}
+
+// findToken chooses the bot's Discord token. The one of the old server comes first, because the folder on a laptop
+// often has that of a bot for tests. For the same reason a project keeps its token if the folder has another bot's.
+func (r *run) findToken() (err error) {
+	r.token = r.bot.serverToken
+	if r.token == "" {
+		r.token, err = r.BotToken()
+	}
+	kept := r.secrets.BotToken
+	if kept != "" && botOf(r.token) != botOf(kept) {
+		r.token = kept
+		return nil
+	}
+	return err
+}
+
+// adoptEarlierProject continues this computer's project for the same bot, if the folder has lost its project file or is
+// another copy. A new project would know nothing of the bot's cluster, and might make a second one.
+func (r *run) adoptEarlierProject() (err error) {
+	if len(r.file.Hosts) > 0 || r.token == "" {
+		return nil
+	}
+	for id, other := range r.secrets.OfAllProjects() {
+		if botOf(other.BotToken) == botOf(r.token) {
+			r.file.ID = id
+			r.secrets = other
+		}
+	}
+	return nil
+}
+
+// botOf returns the first part of a Discord token. That part is the bot's id, which is public, and stays when the token
+// is reset. botOf returns "" for a text that has no such part.
+func botOf(token string) string {
+	id, _, found := strings.Cut(token, ".")
+	if !found {
+		return ""
+	}
+	return id
+}

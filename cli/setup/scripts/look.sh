@@ -1,0 +1,66 @@
+# Describes a host, in lines of the form "key value". It changes nothing. $1 is the PATH of the node, and the other
+# arguments are the programs that the bot needs.
+export LC_ALL=C
+export PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH"
+node_path=$1
+shift
+cd /
+
+# show prints a file as one line, if it exists.
+show() {
+	if [ -f "$2" ]; then
+		printf '%s %s\n' "$1" "$(tr -d '\n' <"$2")"
+	fi
+}
+
+# as_node finds a program as the node does, which can't look into the users' homes.
+as_node() {
+	found=$(PATH=$node_path command -v "$1") || return 1
+	case $(readlink -f "$found") in
+	/home/* | /root/* | "") return 1 ;;
+	esac
+	echo "$found"
+}
+
+echo "system $(uname -s)"
+echo "processor $(uname -m)"
+if [ -d /run/systemd/system ]; then
+	echo systemd
+	systemctl is-active --quiet botnode && echo active
+	systemctl is-enabled --quiet botnode 2>/dev/null && echo enabled
+fi
+for installer in apt-get dnf zypper pacman; do
+	command -v $installer >/dev/null && echo "installer $installer" && break
+done
+for program in bash gzip tar timeout useradd; do
+	command -v $program >/dev/null || echo "lacks $program"
+done
+for program; do
+	if ! found=$(as_node "$program"); then
+		echo "lacks $program"
+		continue
+	fi
+	case $program in
+	node) echo "runtime node $("$found" --version)" ;;
+	python*)
+		echo "runtime $program $("$found" -c 'import sys; print("%d.%d.%d" % sys.version_info[:3])')"
+		"$found" -c 'import ensurepip' 2>/dev/null || echo "lacks python3-venv"
+		;;
+	esac
+done
+df -Pk /var/lib /opt /usr/local 2>/dev/null | while read -r _ _ _ free _; do
+	echo "free $free"
+done
+ip -o addr show scope global 2>/dev/null | while read -r _ _ _ address _; do
+	echo "address ${address%/*}"
+done
+# The kernel lists ports in hexadecimal, and 0A is the state of a listener.
+grep -qs ':1BBD [0-9A-F:]* 0A' /proc/net/tcp /proc/net/tcp6 && echo "listener 7101"
+grep -qs ':1C21 [0-9A-F:]* 0A' /proc/net/tcp /proc/net/tcp6 && echo "listener 7201"
+show identity /var/lib/botnode/node.json
+show record /etc/botnode/setup.json
+show token /etc/botnode/admin-token
+if [ -x /usr/local/bin/botnode ]; then
+	echo "version $(/usr/local/bin/botnode version)"
+fi
+rivals "" ""

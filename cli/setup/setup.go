@@ -1,0 +1,151 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/tunnel"
+)
+
+// Options are the command line of a run, and what the run needs of the program around it.
+type Options struct {
+	Dir     string     // the bot's folder
+	Hosts   []ssh.Host // all hosts that the cluster is to have; none for those of the project file
+	Command []string   // the bot's command; none for that of the project file
+	Remove  []ssh.Host
+	// Addrs has the IP address at which the others reach a host, by the host's Name.
+	Addrs map[string]string
+	// Settings change the nodes' environment. An empty value removes a variable.
+	Settings map[string]string
+	BackupS3 string
+	Binary   string // a binary for the hosts, a folder with a release's files, or a checkout
+	Upgrade  bool
+	DryRun   bool
+
+	// Files are the paths to replicate. If it is nil, setup proposes some.
+	Files []string
+	// From is the folder on the server that has run the bot so far, or nil.
+	From *Folder
+	// Install, Build and Include are for the first deploy, as its flags are.
+	Install, Build *string
+	Include        []string
+
+	Restore bool
+	// Backup and KeyFile name the backup to restore and its key, if they aren't the project's own.
+	Backup, KeyFile string
+
+	Version string // the program's version
+	Env     func(name string) (string, bool)
+	Out     io.Writer
+	// Confirm asks whether the plan may be carried out, and returns an error if not.
+	Confirm func(ctx context.Context) error
+	// BotToken finds the bot's Discord token on this machine. It returns "" if there is none.
+	BotToken func() (string, error)
+	// Deploy runs `botnode deploy` with flags, through a client that has the right to.
+	Deploy func(ctx context.Context, c *api.Client, flags []string) error
+	// Decrypt verifies a backup, and returns it in clear.
+	Decrypt func(backup io.ReadSeeker, keyFile string) (io.ReadSeekCloser, error)
+}
+
+// run is the state of one call of Run.
+type run struct {
+	Options
+	file    *project.File
+	secrets *project.Secrets
+	bot     *botFolder
+	token   string // the bot's Discord token, or ""
+	// backup is the backup to restore, in clear. It is nil until the look has found one.
+	backup   io.ReadSeekCloser
+	binaries *binaries
+	tunnels  map[ssh.Host]*tunnel.Tunnel
+	found    *facts
+}
+
+// Run makes the hosts a cluster that runs the bot, or brings their cluster to what the options say.
+func Run(ctx context.Context, o Options) error {
+	r := &run{Options: o, tunnels: map[ssh.Host]*tunnel.Tunnel{}}
+	defer r.close()
+	if err := r.prepare(ctx); err != nil {
+		return err
+	}
+	p, err := r.round(ctx)
+	if err == nil && p.partial && !r.DryRun {
+		p, err = r.round(ctx)
+		if err == nil && p.partial {
+			return errs.WithHint(fmt.Errorf("%w: the nodes don't stay up", errs.ErrNotHealthy), hintJournal)
+		}
+	}
+	if err == nil && !r.DryRun {
+		r.printOutcome()
+	}
+	return err
+}
+
+// round looks, plans, asks and acts.
+func (r *run) round(ctx context.Context) (p *plan, err error) {
+	r.printf("looking at %s\n", strings.Join(ssh.Texts(r.Hosts), ", "))
+	if r.found, err = r.look(ctx); err != nil {
+		return nil, err
+	}
+	p = makePlan(r.found)
+	r.printPlan(p)
+	if len(p.problems) > 0 {
+		return p, fmt.Errorf("%w: %s to mend first", errs.ErrRefused, plural.Of(len(p.problems), "problem"))
+	}
+	if r.DryRun {
+		r.printf("this was a dry run: nothing was changed\n")
+		return p, nil
+	}
+	if p.changesCluster() {
+		if err := r.Confirm(ctx); err != nil {
+			return p, err
+		}
+	}
+	for i, s := range p.steps {
+		r.printf("[%d/%d] %s\n", i+1, len(p.steps), s.text)
+		if err := r.take(ctx, s); err != nil {
+			return p, withRetryHint(err)
+		}
+	}
+	return p, nil
+}
+
+// withRetryHint tells the user that a failed step can be taken up again.
+func withRetryHint(err error) error {
+	const again = "run the same command again, and it goes on from here"
+	if hint := errs.Hint(err); hint != "" {
+		return errs.WithHint(err, hint+"; then "+again)
+	}
+	if errors.Is(err, context.Canceled) {
+		return errs.WithHint(err, again)
+	}
+	return errs.WithHint(err, "when that is mended, "+again)
+}
+
+// client returns a client for the node of one host. It uses that node's own admin token, which the host itself has
+// told. So a run sends no token of the project to a host that has only claimed to be a member.
+func (r *run) client(m *machine) *api.Client {
+	if r.tunnels[m.host] == nil {
+		r.tunnels[m.host] = tunnel.New(m.host)
+	}
+	return clientOf(r.tunnels[m.host], m.token)
+}
+
+func (r *run) close() {
+	for _, t := range r.tunnels {
+		t.Close()
+	}
+	if r.backup != nil {
+		_ = r.backup.Close() // it is a temporary file
+	}
+}
+
+func (r *run) printf(format string, args ...any) { _, _ = fmt.Fprintf(r.Out, format, args...) }

@@ -1,0 +1,33 @@
+package setup
+
+import "github.com/botnode/botnode/internal/project"
+
+func (r *run) printPlan(p *plan) {
+	if len(p.steps) > 0 {
+		r.printf("\nthe plan:\n")
+	}
+	for i, s := range p.steps {
+		r.printf("%3d. %s\n", i+1, s.text)
+	}
+	r.printf("\n")
+	for _, note := range p.notes {
+		r.printf("note: %s\n", note)
+	}
+	for _, each := range p.problems {
+		r.printf("problem: %s\n  cure: %s\n", each.what, each.cure)
+	}
+}
+
+// printOutcome says where the backups are, and what the user has to keep.
+func (r *run) printOutcome() {
+	r.printf("\n")
+	if bucket := r.found.settings()[s3Variable]; bucket != "" {
+		r.printf("The cluster copies its backups to %s.\n", bucket)
+	} else {
+		r.printf("The cluster's hourly backups don't leave its machines; --backup-s3 URL copies them to S3.\n" +
+			"This computer gets a backup only at each `botnode setup` and `botnode deploy`.\n")
+	}
+	r.printf("Keep a copy of %s elsewhere: without that key, no backup can be restored.\n", r.secrets.BackupKeyFile())
+	r.printf("Commit %s. In this folder, `botnode deploy`, `botnode logs -f` and `botnode status` find the cluster.\n",
+		project.FileName)
+}

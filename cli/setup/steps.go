@@ -1,0 +1,212 @@
+package setup
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/ssh"
+)
+
+// This file takes the steps that concern hosts and members. Each step waits for its own effect.
+
+const (
+	// startWait is how long a node may take to answer after its start, and a cluster to take a command.
+	startWait = time.Minute
+	// catchUpWait is how long a node may take to get the cluster's state.
+	catchUpWait = 10 * time.Minute
+
+	hintJournal = "`journalctl -u botnode` on the host says why"
+)
+
+func (r *run) take(ctx context.Context, s step) error {
+	actions := map[action]func(context.Context, step) error{
+		getBinary: r.getBinary, startNode: r.install, install: r.install, create: r.create,
+		dropNode: r.dropNode, join: r.join, leave: r.leave, retire: r.retire, restart: r.restart,
+		storeToken: r.storeToken, restore: r.restore, remember: r.remember,
+		bringData: r.bringData, deployCode: r.deploy, saveBackup: r.saveBackup, verify: r.verify,
+	}
+	return actions[s.action](ctx, s)
+}
+
+func (r *run) getBinary(ctx context.Context, s step) error {
+	_, err := r.binaries.get(ctx, s.binary)
+	return err
+}
+
+// install puts a node's files on its host, starts the node anew, and waits until it answers.
+func (r *run) install(ctx context.Context, s step) (err error) {
+	files := s.record.files()
+	if s.binary != nil {
+		if files["botnode"], err = r.binaries.get(ctx, s.binary); err != nil {
+			return err
+		}
+	}
+	archive, err := archiveOf(files)
+	if err != nil {
+		return err
+	}
+	out, err := output(ctx, s.on.host, ssh.Script{Text: script("install"), Root: true, Stdin: archive})
+	if err != nil {
+		return err
+	}
+	out = strings.TrimSpace(out)
+	s.on.token = out[strings.LastIndexByte(out, '\n')+1:]
+	err = try(ctx, startWait, func(ctx context.Context) error {
+		_, err := r.client(s.on).Status(ctx, false)
+		return err
+	})
+	if err != nil {
+		return errs.WithHint(fmt.Errorf("the node on %s doesn't start: %w", s.on.host, err), hintJournal)
+	}
+	return nil
+}
+
+func archiveOf(files map[string][]byte) (*bytes.Buffer, error) {
+	var archive bytes.Buffer
+	zipped, _ := gzip.NewWriterLevel(&archive, gzip.BestSpeed) // the level is valid
+	w := tar.NewWriter(zipped)
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o700, Size: int64(len(files[name]))}); err != nil {
+			return nil, err
+		}
+		if _, err := w.Write(files[name]); err != nil {
+			return nil, err
+		}
+	}
+	return &archive, errors.Join(w.Close(), zipped.Close())
+}
+
+func (r *run) create(ctx context.Context, s step) error {
+	return try(ctx, startWait, func(ctx context.Context) error {
+		_, err := r.client(s.on).Init(ctx)
+		return err
+	})
+}
+
+// dropNode removes a member. The cluster refuses that while it takes the member for alive.
+func (r *run) dropNode(ctx context.Context, s step) error {
+	return try(ctx, startWait, func(ctx context.Context) error {
+		members, err := r.client(s.via).Nodes(ctx)
+		if err != nil || !slices.ContainsFunc(members, func(n api.Node) bool { return n.ID == s.node }) {
+			return err
+		}
+		return r.client(s.via).RemoveNode(ctx, s.node, false)
+	})
+}
+
+func (r *run) join(ctx context.Context, s step) error {
+	member := r.client(s.via)
+	var token api.JoinToken
+	err := try(ctx, startWait, func(ctx context.Context) (err error) {
+		token, err = member.CreateJoinToken(ctx, catchUpWait+startWait)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = member.RevokeJoinToken(ctx, token.ID) }() // otherwise it expires
+	joining, cancel := context.WithTimeout(ctx, catchUpWait)
+	defer cancel()
+	// An attempt may take long, but none begins after startWait.
+	err = try(ctx, startWait, func(context.Context) error { //nolint:contextcheck // see above
+		_, err := r.client(s.on).Join(joining, s.via.joinAddr(), token.Token, nil)
+		return err
+	})
+	if errors.Is(err, errs.ErrUnreachable) {
+		return errs.WithHint(err, "open port "+clusterPort+" between the hosts, for TCP and UDP")
+	}
+	if err != nil {
+		return err
+	}
+	return r.awaitVoters(ctx, s.on, func(n api.Node) bool { return n.ID == s.on.id })
+}
+
+// joinAddr returns where a member listens now. With --addr, that changes only at its restart.
+func (m *machine) joinAddr() string {
+	if m.record == nil || m.cluster() == "" {
+		return m.clusterAddr()
+	}
+	return (&machine{addr: m.record.Addr}).clusterAddr()
+}
+
+// awaitVoters waits until one node sees that the chosen members vote, and have caught up.
+func (r *run) awaitVoters(ctx context.Context, at *machine, chosen func(api.Node) bool) error {
+	err := try(ctx, catchUpWait, func(ctx context.Context) error {
+		st, err := r.client(at).Status(ctx, false)
+		if err != nil {
+			return err
+		}
+		if st.Leader == nil || !slices.ContainsFunc(st.Nodes, chosen) {
+			return fmt.Errorf("%w: the node on %s has no leader", errs.ErrNotHealthy, at.host)
+		}
+		for _, n := range st.Nodes {
+			isReady := n.Alive && n.Voter && !n.CatchingUp && !n.Lagging && n.State != "unknown"
+			if chosen(n) && !isReady {
+				return fmt.Errorf("%w: the node %s is down, or hasn't caught up", errs.ErrNotHealthy, n.ID)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return errs.WithHint(err, hintJournal)
+	}
+	return nil
+}
+
+// awaitAll waits until all members are up, so that the cluster can do without one.
+func (r *run) awaitAll(ctx context.Context, at *machine) error {
+	return r.awaitVoters(ctx, at, func(api.Node) bool { return true })
+}
+
+// awaitSpares waits until another node could take over the bot.
+func (r *run) awaitSpares(ctx context.Context, at *machine) error {
+	if err := r.awaitAll(ctx, at); err != nil {
+		return err
+	}
+	return try(ctx, installWait, func(ctx context.Context) error {
+		w, err := r.client(at).Worker().Status(ctx)
+		if err != nil && !errors.Is(err, errs.ErrNotFound) {
+			return err
+		}
+		for _, c := range w.Copies {
+			if c.Obstacle == api.WorkerInstalling {
+				return fmt.Errorf("%w: the node %s is still installing the bot", errs.ErrNotHealthy, c.Node)
+			}
+		}
+		return nil
+	})
+}
+
+func (r *run) leave(ctx context.Context, s step) error {
+	if err := r.awaitSpares(ctx, s.via); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
+	defer cancel()
+	return r.client(s.on).Leave(ctx)
+}
+
+func (r *run) retire(ctx context.Context, s step) error {
+	return ssh.Run(ctx, s.on.host, ssh.Script{Text: script("retire"), Root: true})
+}
+
+// restart is an install while all other members are up. The next step begins only when this member is back.
+func (r *run) restart(ctx context.Context, s step) error {
+	if err := r.awaitSpares(ctx, s.on); err != nil {
+		return err
+	}
+	if err := r.install(ctx, s); err != nil {
+		return err
+	}
+	return r.awaitAll(ctx, s.on)
+}

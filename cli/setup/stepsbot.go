@@ -1,0 +1,275 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	mathrand "math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/filetar"
+	"github.com/botnode/botnode/internal/ssh"
+)
+
+// This file takes the steps that bring the bot into its cluster.
+
+const (
+	// installWait is how long the nodes may take to install a release.
+	installWait = 30 * time.Minute
+	// workerWait is how long the bot may take to start, once its release is installed.
+	workerWait = 3 * time.Minute
+)
+
+func (r *run) storeToken(ctx context.Context, s step) error {
+	return try(ctx, startWait, func(ctx context.Context) error { return r.client(s.via).SetBotToken(ctx, r.token) })
+}
+
+// remember writes the project's files. The project file comes first, because its id is the only way to the secrets.
+func (r *run) remember(ctx context.Context, s step) error {
+	client := r.client(s.via)
+	st, err := client.Status(ctx, false)
+	if err != nil {
+		return err
+	}
+	if known := r.found.cluster; known == nil || !known.knowsProject {
+		// The cluster takes a token for deploys only when it has one for admins.
+		if r.secrets.AdminToken, err = createToken(ctx, client, api.AdminAll); err != nil {
+			return err
+		}
+		if r.secrets.DeployToken, err = createToken(ctx, client, api.AdminDeploy); err != nil {
+			return err
+		}
+	}
+	r.file.Hosts = r.Hosts
+	r.file.Command = r.Command
+	if err := r.file.Save(); err != nil {
+		return err
+	}
+	r.secrets.Cluster = st.ClusterID
+	r.secrets.Hosts = ssh.Texts(r.Hosts)
+	r.secrets.BotToken = r.token
+	r.secrets.NodeSettings = r.found.settings()
+	return r.secrets.Save()
+}
+
+// createToken makes a token with a new name, since a killed run may have made one whose secret nobody has.
+func createToken(ctx context.Context, client *api.Client, right api.AdminRight) (string, error) {
+	var token api.Token
+	err := try(ctx, startWait, func(ctx context.Context) (err error) {
+		name := "setup-" + right.String() + "-" + strings.ToLower(rand.Text()[:6])
+		token, err = client.CreateAdminToken(ctx, name, right, 0)
+		return err
+	})
+	return token.Token, err
+}
+
+// deployer returns a client with the right to deploy, which a node's own token lacks.
+func (r *run) deployer(m *machine) *api.Client {
+	client := r.client(m)
+	client.Token = r.secrets.DeployToken
+	return client
+}
+
+// bringData sends the bot's data and secrets before its first deploy.
+//
+// What the cluster has is never replaced with this folder's. It is replaced with the old server's, because the bot
+// hasn't run in the cluster yet, and may have run on there since an earlier attempt.
+func (r *run) bringData(ctx context.Context, s step) error {
+	var have api.FileList
+	err := try(ctx, startWait, func(ctx context.Context) (err error) { // a new node has yet to say that it takes files
+		have, err = r.deployer(s.via).Files().Sums(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	paths := fileset.Roots(r.bot.data, r.bot.secretFiles)
+	if r.From == nil {
+		paths = slices.DeleteFunc(paths, func(name string) bool {
+			kept := slices.ContainsFunc(have.Files, func(f api.File) bool { return fileset.Within(f.Path, name) })
+			if kept {
+				r.printf("the cluster keeps its own %s; `botnode files put %[1]s` replaces it\n", name)
+			}
+			return kept
+		})
+	}
+	set, err := r.loadData(ctx, paths)
+	if err != nil {
+		return err
+	}
+	if err := putFiles(ctx, r.deployer(s.via), set); err != nil {
+		return err
+	}
+	if err := addPaths(ctx, r.client(s.via), fileset.Roots(r.bot.data, r.bot.secretFiles)); err != nil {
+		return err
+	}
+	return r.setVariables(ctx, r.deployer(s.via))
+}
+
+// loadData reads the source, unless the bot has been started there again since the look.
+func (r *run) loadData(ctx context.Context, paths []string) (fileset.Set, error) {
+	_, rivals, err := r.bot.source.list(ctx)
+	if err != nil {
+		return fileset.Set{}, err
+	}
+	if len(rivals) > 0 {
+		err := fmt.Errorf("%w: the bot runs again in %s, as process %s", errs.ErrRefused, r.bot.source, rivals[0].pid)
+		return fileset.Set{}, errs.WithHint(err, rivals[0].cure())
+	}
+	return r.bot.source.load(ctx, paths)
+}
+
+// putFiles adds files to the replicated ones, all at once.
+func putFiles(ctx context.Context, client *api.Client, set fileset.Set) error {
+	if set.Len() == 0 {
+		return nil
+	}
+	archive := filetar.Stream(set, nil)
+	defer func() { _ = archive.Close() }() // it was only read
+	number, err := client.Files().Put(ctx, archive, mathrand.Uint64()|1) //nolint:gosec // the id needn't be secret
+	if err != nil {
+		return err
+	}
+	var now api.FileList
+	err = try(ctx, workerWait, func(ctx context.Context) (err error) {
+		if now, err = client.Files().Summary(ctx); err == nil && now.PutWaits {
+			err = fmt.Errorf("%w: the files wait for the end of the bot's process", errs.ErrNotReady)
+		}
+		return err
+	})
+	if err == nil && now.DroppedPut == number {
+		return fmt.Errorf("%w: the files weren't taken: %s", errs.ErrRefused, cmp.Or(now.Unreplicated, "too large"))
+	}
+	return err
+}
+
+// addPaths has the cluster replicate those paths too that had no files to send.
+func addPaths(ctx context.Context, client *api.Client, paths []string) error {
+	now, err := client.Files().Summary(ctx)
+	if missing := fileset.Uncovered(now.Paths, paths); err == nil && len(missing) > 0 {
+		return client.Files().Add(ctx, missing...)
+	}
+	return err
+}
+
+func (r *run) setVariables(ctx context.Context, client *api.Client) error {
+	if len(r.bot.variables) == 0 {
+		return nil
+	}
+	have, err := client.Env(ctx)
+	if err != nil {
+		return err
+	}
+	variables := maps.Clone(r.bot.variables)
+	if r.From == nil {
+		for _, v := range have.Variables {
+			delete(variables, v.Name)
+		}
+	}
+	if len(variables) < len(r.bot.variables) {
+		r.printf("the cluster keeps the variables that it has; `botnode env import .env` replaces them\n")
+	}
+	if len(variables) > 0 {
+		_, err = client.ChangeEnv(ctx, api.EnvChange{Set: variables, NoRestart: true})
+	}
+	return err
+}
+
+func (r *run) deploy(ctx context.Context, s step) error {
+	flags := []string{"--secrets=false", "--now"}
+	if r.Install != nil {
+		flags = append(flags, "--install="+*r.Install)
+	}
+	if r.bot.build != nil {
+		flags = append(flags, "--build="+*r.bot.build)
+	}
+	for _, name := range r.Include {
+		flags = append(flags, "--include="+name)
+	}
+	return r.Deploy(ctx, r.deployer(s.via), flags)
+}
+
+// verify waits for the bot and for its spare nodes, and shows what the cluster still complains of.
+func (r *run) verify(ctx context.Context, s step) error {
+	if err := r.awaitSpares(ctx, s.via); err != nil {
+		return err
+	}
+	var st api.Status
+	err := try(ctx, workerWait, func(ctx context.Context) (err error) {
+		if st, err = r.client(s.via).Status(ctx, false); err != nil {
+			return err
+		}
+		return notRunning(&st)
+	})
+	if err == nil {
+		// A node's installs may have begun only now. A problem that passes by itself gets the time to.
+		err = r.awaitSpares(ctx, s.via)
+		st = r.calmStatus(ctx, s.via)
+	}
+	for _, p := range st.Problems {
+		r.printf("note: %s\n  %s\n", p.Message, p.Hint)
+	}
+	if err != nil {
+		return errs.WithHint(err, "`botnode status` and `botnode logs` say why")
+	}
+	for _, b := range st.Bots {
+		if b.Worker != nil && b.Worker.Node != "" {
+			r.printf("the bot runs on %s\n", b.Worker.Node)
+		}
+	}
+	return unfitSpares(&st)
+}
+
+// calmWait is how long verify waits for the problems of a cluster that has just changed to pass.
+const calmWait = 10 * time.Second
+
+// calmStatus returns the first status without a problem, or else the last one.
+func (r *run) calmStatus(ctx context.Context, at *machine) (last api.Status) {
+	_ = try(ctx, calmWait, func(ctx context.Context) error { // the caller shows the problems that are left
+		st, err := r.client(at).Status(ctx, false)
+		if err != nil {
+			return err
+		}
+		last = st
+		if len(st.Problems) > 0 {
+			return errs.ErrNotHealthy
+		}
+		return nil
+	})
+	return last
+}
+
+// notRunning returns an error unless the bot runs, or somebody has told it not to.
+func notRunning(st *api.Status) error {
+	unsettled := []string{api.WorkerStarting, api.WorkerReplacing, api.WorkerDown, api.WorkerWaiting}
+	for _, b := range st.Bots {
+		if st.BotsHeld != "" || (b.Worker != nil && !slices.Contains(unsettled, b.Worker.State)) {
+			return nil
+		}
+	}
+	return fmt.Errorf("%w: the bot doesn't run", errs.ErrNotHealthy)
+}
+
+// unfitSpares returns an error for each node that has failed to install the bot.
+func unfitSpares(st *api.Status) (err error) {
+	for _, b := range st.Bots {
+		if b.Worker == nil {
+			continue
+		}
+		for _, c := range b.Worker.Copies {
+			if c.Obstacle == api.WorkerInstallFailed {
+				err = errors.Join(err, fmt.Errorf("%w: the node %s can't take over: %s", errs.ErrNotHealthy, c.Node,
+					c.ObstacleWhy))
+			}
+		}
+	}
+	return err
+}

@@ -1,0 +1,156 @@
+package setup
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"maps"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/botnode/botnode/deploy"
+)
+
+// The places and the port of a node. The scripts have them too.
+const (
+	clusterPort = "7101"
+	dataDir     = "/var/lib/botnode"
+	backupDir   = "/var/backups/botnode"
+	recordFile  = "/etc/botnode/setup.json"
+	// unitPath is where systemd lets a unit find programs.
+	unitPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"
+)
+
+// record is all that a node's files are made from. A host keeps it in recordFile once the node has been started with
+// those files. So the host needs a restart exactly if its record differs from the one that it should have.
+type record struct {
+	Bot      string            `json:"bot"` // see botOf
+	ID       string            `json:"id"`
+	Addr     string            `json:"addr"`   // the IP address at which the others reach the node
+	Listen   string            `json:"listen"` // the IP address on which it listens
+	Command  []string          `json:"command"`
+	Settings map[string]string `json:"settings,omitempty"`
+	// HoldRules is the value of --hold-rules, or 0. It is no reason for a restart, since it loses its effect by itself.
+	HoldRules uint64 `json:"hold_rules,omitempty"`
+	// Version and Committed describe the binary that setup has installed.
+	Version   string    `json:"version"`
+	Committed time.Time `json:"committed,omitzero"`
+}
+
+// changesFrom names what a node with the record old would get by a restart.
+func (c *record) changesFrom(old *record) (changes []string) {
+	if c.Addr != old.Addr {
+		changes = append(changes, "the address "+c.Addr)
+	}
+	if !slices.Equal(c.Command, old.Command) {
+		changes = append(changes, "the command `"+strings.Join(c.Command, " ")+"`")
+	}
+	names := slices.Concat(slices.Collect(maps.Keys(c.Settings)), slices.Collect(maps.Keys(old.Settings)))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		if c.Settings[name] != old.Settings[name] {
+			changes = append(changes, "a change of "+name) // the value may be a secret
+		}
+	}
+	return changes
+}
+
+// files returns what scripts/install.sh installs, but for the binary.
+func (c *record) files() map[string][]byte {
+	text, _ := json.Marshal(c) // all fields can be encoded
+	return map[string][]byte{
+		"botnode.service": []byte(deploy.Service),
+		"worker.conf":     []byte(c.dropIn()),
+		"botnode.env":     []byte(c.environment()),
+		"admin-token":     []byte(rand.Text() + "\n"), // for a host that has none yet
+		"setup.json":      text,
+	}
+}
+
+const overwritten = "# Written by `botnode setup`, which overwrites any change here.\n"
+
+// dropIn returns the packaged drop-in, with the bot's command and the folders that the node writes to.
+func (c *record) dropIn() string {
+	words := make([]string, 0, len(c.Command))
+	for _, word := range c.Command {
+		words = append(words, unitWord(word))
+	}
+	text := overwritten
+	for line := range strings.Lines(withoutComments(deploy.WorkerDropIn)) {
+		if strings.HasPrefix(line, "ExecStart=botnode") {
+			line = "ExecStart=/usr/local/bin/botnode start -- " + strings.Join(words, " ") + "\n"
+		}
+		text += line
+	}
+	return text + "ReadWritePaths=/opt/bot " + backupDir + "\n"
+}
+
+// unitWord makes a text one word of a unit's command line, in which systemd expands nothing.
+func unitWord(text string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`, `$`, `$$`).Replace(text) + `"`
+}
+
+// environment returns the unit's EnvironmentFile.
+func (c *record) environment() string {
+	vars := map[string]string{}
+	maps.Copy(vars, c.Settings)
+	maps.Copy(vars, c.ownVariables())
+	if c.HoldRules != 0 {
+		vars["BOTNODE_HOLD_RULES"] = strconv.FormatUint(c.HoldRules, 10)
+	}
+	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+	text := overwritten + "# To set a variable on all nodes, run `botnode setup --node-env NAME=VALUE`.\n"
+	for _, name := range slices.Sorted(maps.Keys(vars)) {
+		text += name + `="` + quote.Replace(vars[name]) + "\"\n"
+	}
+	return text
+}
+
+// ownVariables are the settings that setup decides. There is no --join and no --bootstrap among them: a node that has
+// lost its disk waits for setup, and never makes a cluster by itself.
+func (c *record) ownVariables() map[string]string {
+	return map[string]string{
+		"BOTNODE_ID":               c.ID,
+		"BOTNODE_CLUSTER_ADDR":     net.JoinHostPort(c.Listen, clusterPort),
+		"BOTNODE_ADVERTISE_ADDR":   net.JoinHostPort(c.Addr, clusterPort),
+		"BOTNODE_CLUSTER_TLS":      "true",
+		"BOTNODE_ACCEPT_DEPLOYS":   "true",
+		"BOTNODE_ADMIN_TOKEN_FILE": "/etc/botnode/admin-token",
+		"BOTNODE_BACKUP_DIR":       backupDir,
+	}
+}
+
+var (
+	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+	// reservedName matches the further variables that would undo what setup relies on, or that hold a token.
+	reservedName = regexp.MustCompile(
+		`^(DISCORD_TOKEN|BOTNODE_(HTTP_ADDR|HTTP_TLS_.*|DATA_DIR|INSECURE|JOIN|BOOTSTRAP.*|HOLD_.*|.*TOKEN.*))$`)
+)
+
+// checkText refuses a command or settings that don't fit into a node's files.
+func checkText(command []string, settings map[string]string) error {
+	isUnfit := func(text string) bool { return !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) }
+	if slices.ContainsFunc(command, isUnfit) || command[0] == "" {
+		return badRequest("put a longer command into a script of the bot's",
+			"the bot's command is empty, or has a line break or another control character")
+	}
+	for name, value := range settings {
+		_, isOwn := new(record).ownVariables()[name]
+		switch {
+		case !variableName.MatchString(name):
+			return badRequest("a name has only letters, digits and _", "--node-env: expected NAME=VALUE")
+		case isOwn || reservedName.MatchString(name):
+			return badRequest("to decide it yourself, install the nodes by hand (docs/install.md)",
+				"--node-env: %s is decided by setup", name)
+		case isUnfit(value):
+			return badRequest("the bot's own variables belong in `botnode env set`",
+				"--node-env: the value of %s has a line break or another control character", name)
+		}
+	}
+	return nil
+}

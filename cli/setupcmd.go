@@ -1,0 +1,228 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/setup"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/ssh"
+)
+
+// setupCommand returns `botnode setup`. This file reads its command line, and package setup does the work.
+func (a *app) setupCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "setup [HOST...] [-- COMMAND [ARG...]]", Short: "Set up the bot on one machine or three, over ssh",
+		Args: cobra.ArbitraryArgs,
+		Long: "Run the bot of this folder on the HOSTs, which are [USER@]HOST[:PORT] and have Linux with systemd. " +
+			"setup looks at them, shows its plan, and asks. Then it installs botnode, makes the cluster, " +
+			"brings in the bot's token, data and secrets, deploys, and saves a backup.\n\n" +
+			"It is safe to interrupt and to run again. Name all hosts that the cluster is to have: " +
+			"new ones join, and wiped ones are replaced. Without HOSTs or a COMMAND, those of the last run count.",
+		Example: "  botnode setup root@a root@b root@c -- node bot.js\n" +
+			"  botnode setup root@a --from me@old:bot -- python bot.py\n" +
+			"  botnode setup root@a root@b root@d --remove c\n" +
+			"  botnode setup root@d root@e root@f --restore",
+	}
+	var o setup.Options
+	fs := c.Flags()
+	fs.Bool("yes", false, "don't ask; it implies none of --remove, --upgrade and --restore")
+	fs.BoolVar(&o.DryRun, "dry-run", false, "show the plan and the problems, and change nothing")
+	fs.String("from", "", "take the bot's data and secrets from `HOST:DIR`, where it has run so far")
+	fs.StringArray("files", nil, "`PATH` of the bot's data, to replicate; may be repeated; '' for none (default: a guess)")
+	fs.String("install", "", "shell `COMMAND` that installs the dependencies, as in botnode deploy")
+	fs.String("build", "", "shell `COMMAND` to run after the install, as in botnode deploy")
+	fs.StringArrayVar(&o.Include, "include", nil, "`PATH` to deploy although git ignores it; may be repeated")
+	fs.StringVar(&o.BackupS3, "backup-s3", "",
+		"have the nodes copy their backups to `URL`, https://HOST/BUCKET/PREFIX, with this computer's keys for S3")
+	fs.StringArray("remove", nil, "take `HOST` out of the cluster; may be repeated")
+	fs.BoolVar(&o.Upgrade, "upgrade", false, "bring the hosts to this version of botnode, one at a time")
+	fs.BoolVar(&o.Restore, "restore", false, "restore the newest backup onto hosts that have no cluster")
+	fs.StringVar(&o.Backup, "backup", "", "with --restore, the `FILE` to restore instead")
+	fs.StringVar(&o.KeyFile, "key-file", "", "with --restore, the `FILE` with the backup's key (default: the project's)")
+	fs.StringArray("addr", nil,
+		"`HOST=IP`: where the other hosts reach HOST; may be repeated (default: where ssh arrives)")
+	fs.StringArray("node-env", nil,
+		"`NAME=VALUE` for all nodes, such as BOTNODE_WORKER_RERUNS=never; NAME= removes it; may be repeated")
+	fs.StringVar(&o.Binary, "binary", "",
+		"`PATH` of a release's files, or of a checkout, for hosts with another system or processor")
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := readSetupFlags(&o, cmd, args); err != nil {
+			return err
+		}
+		return a.runSetup(cmd.Context(), o, boolFlag(fs, "yes"))
+	}
+	return c
+}
+
+func readSetupFlags(o *setup.Options, cmd *cobra.Command, args []string) (err error) {
+	fs := cmd.Flags()
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+		o.Command = args[dash:]
+		args = args[:dash]
+	}
+	if o.Hosts, err = ssh.ParseHosts(args); err != nil {
+		return &usageError{err}
+	}
+	if o.Remove, err = ssh.ParseHosts(repeated(fs, "remove")); err != nil {
+		return usagef("--remove: %w", err)
+	}
+	if fs.Changed("from") {
+		if o.From, err = setup.ParseFolder(text(fs, "from")); err != nil {
+			return usagef("--from: %w", err)
+		}
+	}
+	if fs.Changed("files") {
+		o.Files = slices.DeleteFunc(repeated(fs, "files"), func(path string) bool { return path == "" })
+		o.Files = append([]string{}, o.Files...) // nil would ask for a guess
+	}
+	if fs.Changed("install") {
+		o.Install = new(text(fs, "install"))
+	}
+	if fs.Changed("build") {
+		o.Build = new(text(fs, "build"))
+	}
+	if !o.Restore && o.Backup+o.KeyFile != "" {
+		return usagef("--backup and --key-file need --restore")
+	}
+	if o.Addrs, err = readAddrs(repeated(fs, "addr")); err != nil {
+		return err
+	}
+	o.Settings, err = readNodeEnv(repeated(fs, "node-env"))
+	return err
+}
+
+// repeated returns the values of a flag that may be repeated.
+func repeated(fs *pflag.FlagSet, name string) []string {
+	values, _ := fs.GetStringArray(name) // the flag has that type
+	return values
+}
+
+func readAddrs(pairs []string) (map[string]string, error) {
+	addrs := map[string]string{}
+	for _, pair := range pairs {
+		name, ip, _ := strings.Cut(pair, "=")
+		host, hostErr := ssh.ParseHost(name)
+		addr, err := netip.ParseAddr(ip)
+		if hostErr != nil || err != nil || !addr.IsGlobalUnicast() || addr.Zone() != "" {
+			return nil, usagef("--addr %s: expected HOST=IP, with an address that other machines can reach", pair)
+		}
+		addrs[host.Name] = addr.String()
+	}
+	return addrs, nil
+}
+
+// readNodeEnv refuses the settings that a node wouldn't start with, or wouldn't know.
+func readNodeEnv(pairs []string) (map[string]string, error) {
+	settings := map[string]string{}
+	for _, pair := range pairs {
+		name, value, ok := strings.Cut(pair, "=")
+		if !ok {
+			return nil, usagef("--node-env: expected NAME=VALUE")
+		}
+		settings[name] = value
+	}
+	if unknown := unknownVariables(pairs, nil); len(unknown) > 0 {
+		return nil, usagef("--node-env: %s", unknown[0])
+	}
+	start := pflag.NewFlagSet("start", pflag.ContinueOnError)
+	addFlags(start, scopeStart, scopeSeed)
+	if err := environOf(settings, nil).fill(start, scopeStart, scopeSeed); err != nil {
+		return nil, usagef("--node-env %w", err)
+	}
+	return settings, nil
+}
+
+// environOf returns an environment that has some variables of its own, and the others of rest, which may be nil.
+func environOf(own map[string]string, rest environ) environ {
+	return func(name string) (string, bool) {
+		if value, ok := own[name]; ok || rest == nil {
+			return value, ok
+		}
+		return rest(name)
+	}
+}
+
+func (a *app) runSetup(ctx context.Context, o setup.Options, yes bool) (err error) {
+	if o.Dir, err = os.Getwd(); err != nil {
+		return err
+	}
+	o.Version = a.version
+	o.Env = a.env
+	o.Out = visibleWriter{a.out}
+	o.BotToken = a.localBotToken
+	o.Decrypt = func(backup io.ReadSeeker, keyFile string) (io.ReadSeekCloser, error) {
+		plain, err := decryptToTemp(backup, keyFile)
+		if err != nil {
+			return nil, err
+		}
+		return plain, nil
+	}
+	o.Confirm = a.confirmPlan
+	input := a.stdin
+	if yes {
+		o.Confirm = func(context.Context) error { return nil }
+		input = nil
+	}
+	o.Deploy = func(ctx context.Context, c *api.Client, flags []string) error {
+		return a.deployThrough(ctx, c, flags, input)
+	}
+	return setup.Run(ctx, o)
+}
+
+// visibleWriter escapes what a terminal would interpret, since the text has the words of hosts and the names of files.
+type visibleWriter struct{ w io.Writer }
+
+// Write implements io.Writer.
+func (v visibleWriter) Write(text []byte) (int, error) {
+	_, err := io.WriteString(v.w, visibleLines(string(text)))
+	return len(text), err
+}
+
+// localBotToken finds the bot's token as `botnode start` does. It returns "" if there is none.
+func (a *app) localBotToken() (string, error) {
+	token, err := a.env.botToken("", "BOTNODE_TOKEN", "DISCORD_TOKEN")
+	if errors.Is(err, errNoToken) {
+		token, _, err = a.env.workerToken()
+	}
+	if errors.Is(err, errNoToken) {
+		return "", nil
+	}
+	return token, err
+}
+
+func (a *app) confirmPlan(ctx context.Context) error {
+	asker := deployPlan{printer: a.printer, answers: a.answers()}
+	yes, answered := asker.ask(ctx, "Go on?")
+	switch {
+	case !answered:
+		return errs.WithHint(usagef("confirmation is required"), "pass --yes, or run the command in a terminal")
+	case !yes:
+		return fmt.Errorf("%w: not confirmed; nothing was changed", errs.ErrRefused)
+	}
+	return nil
+}
+
+// deployThrough runs `botnode deploy` at the node of a client, whatever the user's variables say.
+func (a *app) deployThrough(ctx context.Context, c *api.Client, flags []string, input io.Reader) error {
+	o := a.o
+	o.Args = append([]string{"deploy"}, flags...)
+	o.Stdin = input
+	o.Extra = nil
+	o.LookupEnv = environOf(map[string]string{
+		"BOTNODE_HTTP": c.BaseURL, "BOTNODE_ADMIN_TOKEN": c.Token, "BOTNODE_HTTP_CA": "", "BOTNODE_BOT": "",
+	}, a.env)
+	inner := newApp(o)
+	inner.http = c.HTTP
+	return inner.root.ExecuteContext(ctx)
+}
