@@ -227,6 +227,9 @@ func (a *app) command() *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
+	if len(a.o.Programs) == 0 && !a.o.hasExtra("setup") { // a bot in Go isn't a worker
+		root.AddCommand(a.setupCommand())
+	}
 	a.versionFlag(root)
 	normalizeFlagValues(root)
 	root.AddCommand(a.o.Extra...)

@@ -133,7 +133,7 @@ func putFiles(ctx context.Context, client *api.Client, set fileset.Set) error {
 		return nil
 	}
 	archive := filetar.Stream(set, nil)
-	defer func() { _ = archive.Close() }() // it was only read
+	defer func() { _ = archive.Close() }()                               // it was only read
 	number, err := client.Files().Put(ctx, archive, mathrand.Uint64()|1) //nolint:gosec // the id needn't be secret
 	if err != nil {
 		return err

@@ -134,7 +134,9 @@ var (
 
 // checkText refuses a command or settings that don't fit into a node's files.
 func checkText(command []string, settings map[string]string) error {
-	isUnfit := func(text string) bool { return !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) }
+	isUnfit := func(text string) bool {
+		return !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl)
+	}
 	if slices.ContainsFunc(command, isUnfit) || command[0] == "" {
 		return badRequest("put a longer command into a script of the bot's",
 			"the bot's command is empty, or has a line break or another control character")
