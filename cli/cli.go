@@ -219,8 +219,10 @@ func (a *app) command() *cobra.Command {
 	deploys := deployCommands{a.caller}
 	files := fileCommands{a.caller}
 	for _, c := range []*cobra.Command{
+		consoleCommand(a.caller),
 		deploys.deploy(), deploys.rollback(), deploys.releases(), files.command(), errorsCommand(a.caller),
-		snapshots.unhold(), consoleCommand(a.caller),
+		envCommands{a.caller}.command(),
+		snapshots.unhold(),
 	} {
 		if !a.o.hasExtra(c.Name()) { // an author's command may have had the name first
 			root.AddCommand(c)

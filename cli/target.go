@@ -66,6 +66,7 @@ func (t target) eachNode(st *api.Status) map[string]target {
 
 // findTarget decides where a command sends its requests.
 func (a *caller) findTarget(cmd *cobra.Command, args []string) (target, error) {
+	a.noteMistyped()
 	dir := "."
 	if _, isFolder := cmd.Annotations[takesBotFolder]; isFolder && len(args) > 0 {
 		dir = args[0]

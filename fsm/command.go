@@ -86,6 +86,8 @@ const (
 	KindEndLingering    Kind = 99
 	KindReportUse       Kind = 120
 	KindReportFindings  Kind = 121
+	KindStopWorker      Kind = 122
+	KindResumeWorker    Kind = 123
 
 	// Interactions that the nodes defer.
 	KindPutDeferral Kind = 110
@@ -104,6 +106,9 @@ const (
 	// The list of a worker's replicated paths.
 	KindChangePaths      Kind = 124
 	KindReportFileLimits Kind = 125
+
+	// A worker's environment variables.
+	KindChangeEnv Kind = 56
 
 	// Erasing what is old, or a user's or a guild's.
 	KindErase        Kind = 100
@@ -210,11 +215,15 @@ var table = map[Kind]func() Command{
 	KindEndLingering:    func() Command { return new(EndLingering) },
 	KindReportUse:       func() Command { return new(ReportUse) },
 	KindReportFindings:  func() Command { return new(ReportFindings) },
+	KindStopWorker:      func() Command { return new(StopWorker) },
+	KindResumeWorker:    func() Command { return new(ResumeWorker) },
 	KindPutDeferral:     func() Command { return new(PutDeferral) },
 	KindAddHistory:      func() Command { return new(AddHistory) },
 
 	KindChangePaths:      func() Command { return new(ChangePaths) },
 	KindReportFileLimits: func() Command { return new(ReportFileLimits) },
+
+	KindChangeEnv: func() Command { return new(ChangeEnv) },
 
 	KindSetUpWorker:   func() Command { return new(SetUpWorker) },
 	KindReportFolder:  func() Command { return new(ReportFolder) },
