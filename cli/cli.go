@@ -219,6 +219,7 @@ func (a *app) command() *cobra.Command {
 	deploys := deployCommands{a.caller}
 	files := fileCommands{a.caller}
 	for _, c := range []*cobra.Command{
+		consoleCommand(a.caller),
 		deploys.deploy(), deploys.rollback(), deploys.releases(), files.command(), errorsCommand(a.caller),
 		envCommands{a.caller}.command(),
 		snapshots.unhold(),
