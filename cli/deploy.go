@@ -122,7 +122,11 @@ func (a deployCommands) deploy() *cobra.Command {
 			return nil, err
 		}
 		r.restart.cure = "; `botnode rollback` goes back now"
-		return r.follow(ctx, *watch)
+		result, err := r.follow(ctx, *watch)
+		if err == nil {
+			a.backUpProject(ctx, n)
+		}
+		return result, err
 	})
 }
 

@@ -226,3 +226,20 @@ func (a *app) deployThrough(ctx context.Context, c *api.Client, flags []string, 
 	inner.http = c.HTTP
 	return inner.root.ExecuteContext(ctx)
 }
+
+// backUpProject saves a backup on this computer after a deploy, if that is the only way in which the project's backups
+// leave its hosts. A failure doesn't undo the deploy, so it is only a note.
+func (a *caller) backUpProject(ctx context.Context, n *anyNode) {
+	if a.target.botFolder == "" {
+		return
+	}
+	_, secrets, err := a.findProject(a.target.botFolder)
+	if err != nil || !setup.KeepsBackupsHere(secrets) {
+		return
+	}
+	if err := setup.SaveBackup(ctx, &n.client, secrets); err != nil {
+		n.warnf("no backup was saved on this computer: %s; `botnode setup` tries again\n", visible(err.Error()))
+		return
+	}
+	n.printf("saved a backup in %s\n", visible(secrets.BackupDir()))
+}

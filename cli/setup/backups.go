@@ -36,6 +36,11 @@ func (r *run) saveBackup(ctx context.Context, s step) error {
 	return SaveBackup(ctx, r.client(s.via), r.secrets)
 }
 
+// KeepsBackupsHere reports whether setup has made a project's cluster, and has not had it copy its backups to S3.
+func KeepsBackupsHere(secrets *project.Secrets) bool {
+	return secrets.Cluster != "" && secrets.NodeSettings[s3Variable] == ""
+}
+
 // SaveBackup saves a backup of a cluster, and its key, in a project's private folder. The client needs the right admin.
 func SaveBackup(ctx context.Context, client *api.Client, secrets *project.Secrets) error {
 	dir := secrets.BackupDir()

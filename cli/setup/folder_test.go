@@ -1,0 +1,164 @@
+package setup
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func folderWith(t *testing.T, files map[string]string) string {
+	dir := t.TempDir()
+	for name, text := range files {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestWhatAFolderHas(t *testing.T) {
+	type files = map[string]string
+	for name, tt := range map[string]struct {
+		files   files
+		command string
+		want    string // data | secret files | variables | programs
+	}{
+		"discord.js's guide": {files{
+			"bot.js": "new Sequelize({ storage: 'database.sqlite' })", "config.json": "{}", ".gitignore": "config.json",
+			"package.json": `{"dependencies": {"discord.js": "14"}}`, "node_modules/x/test.db": "",
+		}, "node bot.js", "[database.sqlite] | [config.json] | [] | [node npm]"},
+		"a folder of data": {files{
+			"bot.py": "", "data/bot.db": "", "data/bot.db-wal": "", "data/.gitkeep": "", "requirements.txt": "", ".env": "A=1\nDISCORD_TOKEN=t",
+		}, "python bot.py", "[data] | [] | [A] | [python3]"},
+		"data beside code": {files{
+			"bot.py": "", "database/schema.sql": "", "database/bot.db": "", "database/bot.db-wal": "", "database/bot.db-shm": "",
+			".gitignore": "*.db*\n*.log", "bot.log": "",
+		}, "python bot.py", "[database/bot.db] | [] | [] | [python]"},
+		"a path that the code puts together": {files{
+			"bot.js": "open(path.join(__dirname, 'store', 'a.db'))", "b.js": "new Database('b.db')", "store/b.db": "",
+		}, "node bot.js", "[store/b.db] | [] | [] | [node]"},
+		"JSON": {files{
+			"bot.js": "fs.writeFileSync('./coins.json', x)", "coins.json": "", "words.json": "", "levels.json": "", ".gitignore": "levels.json",
+		}, "node bot.js", "[coins.json levels.json] | [] | [] | [node]"},
+		".env that the command names": {files{"bot.js": "", ".env": "A=1"}, "node --env-file=.env bot.js", "[] | [.env] | [] | [node]"},
+		".env that is expanded":       {files{"bot.js": "", ".env": "A=1\nB=${A}"}, "node bot.js", "[] | [.env] | [] | [node]"},
+		"pnpm": {files{
+			"bot.js": "", "package.json": `{"dependencies": {"a": "1"}}`, "pnpm-lock.yaml": "",
+		}, "pnpm start", "[] | [] | [] | [node pnpm]"},
+	} {
+		b, err := readBotFolder(t.Context(), &Options{Dir: folderWith(t, tt.files), Command: strings.Fields(tt.command)})
+		if err != nil || b.err != nil {
+			t.Fatalf("%s: %v, %+v", name, err, b)
+		}
+		got := fmt.Sprint(b.data, " | ", b.secretFiles, " | ", slices.Sorted(maps.Keys(b.variables)), " | ", b.needs.programs)
+		if got != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestVersionRanges(t *testing.T) {
+	for _, tt := range []struct {
+		text, version string
+		accepted      bool
+	}{
+		{"", "v12.0.0", true}, {"nonsense", "v12.0.0", true}, {">=16.11.0", "v12.22.9", false}, {"^18 || >=20", "v22.1.0", true},
+		{"20.x", "v22.1.0", false}, {">=3.9,<3.12", "3.11.2", true}, {">=3.9, <3.12", "3.12.0", false}, {"~=3.9", "3.12.0", true},
+		{"~=3.9.1", "3.12.0", false}, {"==3.11.*", "3.11.2", true}, {"==3.11.*", "3.12.2", false}, {"^3.12", "3.11.2", false},
+	} {
+		n := needs{versions: []versionRange{{program: "python", text: tt.text}}}
+		if _, unmet := n.unmetBy("python3", tt.version); unmet == tt.accepted {
+			t.Errorf("%q accepts %s: %v", tt.text, tt.version, !unmet)
+		}
+	}
+}
+
+func TestParseFolder(t *testing.T) {
+	for text, want := range map[string]string{
+		"me@old:bot": "me@old bot", "old:2222:/srv/a:b": "old:2222 /srv/a:b", "[::1]:~/bot": "::1 bot", "old:22": "old 22",
+		"old": "", "old:": "", "-oX=y:bot": "", "$(x):bot": "",
+	} {
+		got := ""
+		if f, err := ParseFolder(text); err == nil {
+			got = f.Host.String() + " " + f.Dir
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestANodesFiles(t *testing.T) {
+	c := record{
+		ID: "a", Addr: "2001:db8::1", Listen: "::", Command: []string{"node", `a "b" \ %h $X`, ";"},
+		Settings: map[string]string{"A": `x"\`}, HoldRules: 8,
+	}
+	files := c.files()
+	for name, lines := range map[string][]string{
+		"worker.conf": {`ExecStart=/usr/local/bin/botnode start -- "node" "a \"b\" \\ %%h $$X" ";"`, "KillMode=mixed"},
+		"botnode.env": {`A="x\"\\"`, `BOTNODE_ADVERTISE_ADDR="[2001:db8::1]:7101"`, `BOTNODE_HOLD_RULES="8"`},
+	} {
+		for _, line := range lines {
+			if !strings.Contains(string(files[name]), "\n"+line+"\n") {
+				t.Errorf("%s lacks %s:\n%s", name, line, files[name])
+			}
+		}
+	}
+	for _, settings := range []map[string]string{{"BOTNODE_ID": "b"}, {"BOTNODE_BOOTSTRAP": "true"}, {"A": "\n"}, {"A B": "c"}} {
+		if checkText(botCommand, settings) == nil {
+			t.Errorf("%q is accepted", settings)
+		}
+	}
+}
+
+func TestBinariesForAnotherProcessor(t *testing.T) {
+	var archive bytes.Buffer
+	zipped := gzip.NewWriter(&archive)
+	w := tar.NewWriter(zipped)
+	_ = w.WriteHeader(&tar.Header{Name: "botnode_1.2.3_linux_riscv64/botnode", Size: 4})
+	_, _ = w.Write([]byte("text"))
+	_, _ = w.Close(), zipped.Close()
+	const name = "botnode_1.2.3_linux_riscv64.tar.gz"
+	for want, files := range map[string]map[string]string{
+		"isn't a binary of botnode": {name: archive.String()},
+		"checksum":                  {name: archive.String(), "SHA256SUMS": "00  " + name + "\n"},
+	} {
+		b, _ := newBinaries(folderWith(t, files))
+		source := b.find("riscv64", "1.2.3+abc")
+		if _, err := b.get(t.Context(), &source); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		if other := b.find("arm64", "1.2.3"); other.exists() {
+			t.Errorf("found %+v", other)
+		}
+	}
+}
+
+func TestABinaryIsBuiltInACheckout(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form")
+	}
+	b, _ := newBinaries(folderWith(t, map[string]string{
+		"go.mod": "module " + module + "\n", "cmd/botnode/main.go": "package main\nfunc main() {}\n",
+	}))
+	source := b.find("arm64", "1.2.3")
+	binary, err := b.get(t.Context(), &source)
+	if err != nil {
+		t.Fatal(err)
+	}
+	source.arch = "amd64"
+	if err := source.check(binary); err == nil || !strings.Contains(err.Error(), "is for linux/arm64") {
+		t.Errorf("got %v", err)
+	}
+}

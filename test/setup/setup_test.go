@@ -1,0 +1,245 @@
+//go:build linux
+
+package setup
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/testkit/sshlab"
+	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+const (
+	three  = "root@a admin@b root@c"
+	python = " -- python3 bot.py"
+)
+
+// TestOneMachine is the short form.
+func TestOneMachine(t *testing.T) {
+	s := newSite(t, 1).withPythonBot()
+	s.run(0, s.firstSetup("admin@a"+python), "replicate data", "don't leave its machines", "Keep a copy of")
+	s.counts()
+}
+
+// readmeSetup returns README's first `botnode setup`.
+func readmeSetup(t *testing.T) string {
+	readme, err := os.ReadFile("../../README.md")
+	must(t, err)
+	_, rest, found := strings.Cut(string(readme), "\nbotnode setup ")
+	if !found {
+		t.Fatal("README has no line with botnode setup")
+	}
+	line, _, _ := strings.Cut(rest, "\n")
+	line, _, _ = strings.Cut(line, "#")
+	return line
+}
+
+func TestTheGuidesBotGetsToThreeMachines(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 3).withJavaScriptBot()
+	must(t, os.Rename(filepath.Join(s.dir, "index.js"), filepath.Join(s.dir, "bot.js")))
+	s.run(0, s.firstSetup(readmeSetup(t)), "replicate database.sqlite; send config.json as secrets")
+	s.counts()
+	s.run(0, "botnode status --check; botnode deploy --now")
+	s.counts()
+
+	lost := s.active()
+	lost.PowerOff()
+	s.run(0, "until botnode worker status --json | grep -m1 '\"node\"' | grep -v '\""+lost.Name+"\"'; do sleep 1; done")
+	s.counts()
+	must(t, lost.Boot())
+	s.hasNodes("a", "b", "c")
+}
+
+func TestGrowReplaceAndShrink(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 4).withPythonBot()
+	s.run(0, s.firstSetup("root@a"+python))
+	s.counts()
+	s.run(0, "botnode setup --yes "+three)
+	s.hasNodes("a", "b", "c")
+	s.counts()
+	if out := s.run(0, "botnode setup"); strings.Contains(out, "[3/") {
+		t.Error("a run with nothing to do has done more than a backup and a check")
+	}
+
+	must(t, s.active().Wipe())
+	s.run(0, "botnode setup --yes", "drop the lost node a")
+	s.hasNodes("a", "b", "c")
+	s.counts()
+
+	s.Servers[2].PowerOff()
+	s.run(1, "botnode setup --yes", "--remove c")
+	s.run(1, "botnode setup --yes root@a admin@b root@d", "--remove c")
+	s.run(0, "botnode setup --yes root@a admin@b root@d --remove c")
+	s.hasNodes("a", "b", "d")
+	s.counts()
+
+	s.run(0, "botnode setup --yes --remove a --remove b", "leave the cluster")
+	s.hasNodes("d")
+	s.counts()
+	s.on(s.Servers[0], "! systemctl is-enabled --quiet botnode")
+}
+
+func TestAllMachinesAreWipedAndRestored(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 3).withPythonBot()
+	s.run(0, s.firstSetup(three+python))
+	s.counts()
+	s.run(0, "botnode deploy --now; rm -r .env data")
+	s.wipeAll()
+	s.run(1, "botnode setup --yes", "already had a cluster", "--restore")
+	s.run(0, "botnode setup --yes --restore", "It doesn't bring back")
+	s.hasNodes("a", "b", "c")
+	s.counts()
+	s.run(0, "botnode setup --yes --restore", "nothing is restored")
+	s.counts()
+}
+
+func (s *site) wipeAll() {
+	for _, m := range s.Servers {
+		m.Kill()
+	}
+	for _, m := range s.Servers {
+		must(s.t, m.Wipe())
+	}
+}
+
+func TestRestoreFromS3OntoAnotherMachine(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 2).withPythonBot()
+	bucket := s.serveS3()
+	s.env = []string{"AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=" + s3Secret, "AWS_REGION=here"}
+	s.run(0, s.firstSetup("--backup-s3 "+s3URL+" --node-env BOTNODE_BACKUP_EVERY=2s root@a"+python), "copies its backups")
+	s.env = nil
+	s.counts()
+	// A backup that is being copied now may be from before the answer.
+	enough := bucket.count() + 2
+	wait.For(t, "a later backup", func() error { return wait.That(bucket.count() >= enough, "%d", bucket.count()) })
+	s.run(1, "botnode setup --yes root@b --restore", "the cluster has the node a")
+	s.Servers[0].PowerOff()
+	s.run(0, "botnode setup --yes root@b --restore", "from "+s3URL, "Make sure that it stays off")
+	s.counts()
+}
+
+func TestMoveFromTheOldServer(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 2).withPythonBot()
+	old := s.Servers[1]
+	must(t, os.CopyFS(old.Path("/home/guest/my bot"), os.DirFS(s.dir)))
+	s.write(".env", "GREETING=only-for-tests\n")
+	s.on(old, "cd '/home/guest/my bot'; "+fillDatabase("data/bot.db", 1000)+"; chown -R guest: .")
+	s.counted = 1000
+	before := s.on(old, "cd /home/guest; tar -c --sort=name . | sha256sum")
+	bot, err := testproc.Start(old.Command(testproc.Options{
+		Path: "setpriv", Args: []string{"--reuid=guest", "python3", "-c", "import signal; print(1, flush=True); signal.pause()"},
+		Dir: "/home/guest/my bot", Env: []string{"pm_id=0"}, Log: filepath.Join(t.TempDir(), "log"),
+	}))
+	must(t, err)
+	t.Cleanup(bot.Close)
+	wait.For(t, "the old bot", func() error { return wait.That(bot.Logged("1"), "%s", bot.Log()) })
+
+	line := s.firstSetup("--from 'admin@b:/home/guest/my bot' root@a" + python)
+	s.run(1, line, "the bot still runs on admin@b", "pm2 delete")
+	old.Kill()
+	must(t, old.Boot())
+	s.run(0, s.firstSetup("--from 'guest@b:my bot' root@a"+python))
+	s.counts()
+	if after := s.on(old, "cd /home/guest; tar -c --sort=name . | sha256sum"); after != before {
+		t.Error("the old server's folder has changed")
+	}
+	s.run(0, line, "only for the bot's first start")
+	s.counts()
+}
+
+func TestProblemsAreFoundBeforeAnyChange(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 3).withPythonBot()
+	s.run(2, "botnode setup root@a"+python+" </dev/null", "the plan:", "--yes")
+	s.run(0, "botnode setup --dry-run "+three+python, "join root@c", "nothing was changed")
+	s.run(1, "botnode setup --yes guest@a"+python, "can't become root", "NOPASSWD")
+	s.run(1, "botnode setup --yes root@a -- uv run bot.py", "root@a lacks uv", "pipx install uv")
+	s.write("pyproject.toml", "[project]\nrequires-python = '>=4'\n")
+	s.run(1, "botnode setup --yes root@a"+python+"; rm pyproject.toml", "pyproject.toml asks for >=4")
+	s.run(0, "rm pyproject.toml")
+	mend := s.Net.Break(netlab.Fault{From: []int{1}, To: []int{3}, Link: netlab.Link{Cut: true}})
+	s.run(1, "botnode setup --yes "+three+python, "root@c can't be reached at", "ufw allow from")
+	mend()
+	for _, m := range s.Servers {
+		s.on(m, "! ls /etc/botnode && ! ls /usr/local/bin/botnode && ! grep ':1BBD .* 0A ' /proc/net/tcp")
+	}
+	s.run(0, "! ls botnode-project.yaml ~/.config/botnode/*")
+}
+
+func TestNoSecondCluster(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 2).withPythonBot()
+	s.run(0, s.firstSetup("root@a"+python))
+	s.run(1, "botnode setup --yes root@b", "the cluster has the node a")
+	s.run(1, "mv botnode-project.yaml ..; botnode setup --yes root@b"+python, "the cluster has the node a")
+	s.run(1, "DISCORD_TOKEN=another.bots.token botnode setup --yes root@a"+python, "runs another bot")
+
+	// A colleague has the project file, and no secrets.
+	s.run(2, "mv ../botnode-project.yaml .; rm -r ~/.config .env; botnode setup --yes", "name them: botnode setup root@a")
+	s.run(1, "DISCORD_TOKEN=a.b.c botnode setup --yes root@b", "already had a cluster, on root@a")
+	s.run(0, "botnode setup --yes root@a")
+	s.counts()
+}
+
+func TestWordsOfTheCommandStayText(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 1).withPythonBot()
+	s.run(0, s.firstSetup("root@a"+python+` '$HOME %h "x" \n' ';' "it's"`))
+	s.counts()
+	got := s.on(s.Servers[0], `tr '\0' '|' </proc/$(pgrep -f '^[/a-z]*python3 bot.py')/cmdline`)
+	if want := `bot.py|$HOME %h "x" \n|;|it's|`; !strings.HasSuffix(got, want) {
+		t.Errorf("the bot runs as %s, want ...%s", got, want)
+	}
+}
+
+// useVersion makes the laptop's botnode call itself another version, whose text is as long.
+func (s *site) useVersion(from, to string) {
+	path := filepath.Join(s.Home, "bin", "botnode")
+	binary, err := os.ReadFile(path)
+	must(s.t, err)
+	must(s.t, os.Remove(path))
+	must(s.t, os.WriteFile(path, bytes.ReplaceAll(binary, []byte(from), []byte(to)), 0o700)) //nolint:gosec // a program
+}
+
+// versions returns this version of botnode, and a later one.
+func (s *site) versions() (now, later string) {
+	now = strings.Fields(s.run(0, "botnode version"))[1]
+	now, _, _ = strings.Cut(now, "+")
+	return now, "9" + now[1:]
+}
+
+func (s *site) hasVersion(m *sshlab.Machine, want string) {
+	s.t.Helper()
+	s.run(0, "botnode node show "+m.Name, want)
+}
+
+func TestUpgrade(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 3).withPythonBot()
+	s.run(0, s.firstSetup(three+python))
+	now, later := s.versions()
+	s.useVersion(now, later)
+	must(t, s.Servers[2].Wipe())
+	s.run(0, "botnode setup --yes", "--upgrade brings", "take botnode "+now)
+	s.hasVersion(s.Servers[2], now)
+	s.counts()
+
+	s.run(0, "botnode setup --yes --upgrade", "before the upgrade")
+	for _, m := range s.Servers {
+		s.hasVersion(m, later)
+	}
+	s.counts()
+	s.useVersion(later, now)
+	s.run(1, "botnode setup --yes --upgrade", "newer than this one")
+}
