@@ -39,10 +39,10 @@ func TestWhatAFolderHas(t *testing.T) {
 			"package.json": `{"dependencies": {"discord.js": "14"}}`, "node_modules/x/test.db": "",
 		}, "node bot.js", "[database.sqlite] | [config.json] | [] | [node npm]"},
 		"a folder of data": {files{
-			"bot.py": "", "data/bot.db": "", "data/bot.db-wal": "", "data/.gitkeep": "", "requirements.txt": "", ".env": "A=1\nDISCORD_TOKEN=t",
+			"bot.py": "code", "data/bot.db": "", "data/bot.db-wal": "", "data/.gitkeep": "", "requirements.txt": "", ".env": "A=1\nDISCORD_TOKEN=t",
 		}, "python bot.py", "[data] | [] | [A] | [python3]"},
 		"data beside code": {files{
-			"bot.py": "", "database/schema.sql": "", "database/bot.db": "", "database/bot.db-wal": "", "database/bot.db-shm": "",
+			"bot.py": "code", "database/schema.sql": "", "database/bot.db": "", "database/bot.db-wal": "", "database/bot.db-shm": "",
 			".gitignore": "*.db*\n*.log", "bot.log": "",
 		}, "python bot.py", "[database/bot.db] | [] | [] | [python]"},
 		"a path that the code puts together": {files{
@@ -51,15 +51,16 @@ func TestWhatAFolderHas(t *testing.T) {
 		"JSON": {files{
 			"bot.js": "fs.writeFileSync('./coins.json', x)", "coins.json": "", "words.json": "", "levels.json": "", ".gitignore": "levels.json",
 		}, "node bot.js", "[coins.json levels.json] | [] | [] | [node]"},
-		".env that the command names": {files{"bot.js": "", ".env": "A=1"}, "node --env-file=.env bot.js", "[] | [.env] | [] | [node]"},
-		".env that is expanded":       {files{"bot.js": "", ".env": "A=1\nB=${A}"}, "node bot.js", "[] | [.env] | [] | [node]"},
+		".env that the command names": {files{"bot.js": "code", ".env": "A=1"}, "node --env-file=.env bot.js", "[] | [.env] | [] | [node]"},
+		".env that is expanded":       {files{"bot.js": "code", ".env": "A=1\nB=${A}"}, "node bot.js", "[] | [.env] | [] | [node]"},
 		"pnpm": {files{
-			"bot.js": "", "package.json": `{"dependencies": {"a": "1"}}`, "pnpm-lock.yaml": "",
+			"bot.js": "code", "package.json": `{"dependencies": {"a": "1"}}`, "pnpm-lock.yaml": "",
 		}, "pnpm start", "[] | [] | [] | [node pnpm]"},
 	} {
 		b, err := readBotFolder(t.Context(), &Options{Dir: folderWith(t, tt.files), Command: strings.Fields(tt.command)})
 		if err != nil || b.err != nil {
-			t.Fatalf("%s: %v, %+v", name, err, b)
+			t.Errorf("%s: %v, %v", name, err, b.err)
+			continue
 		}
 		got := fmt.Sprint(b.data, " | ", b.secretFiles, " | ", slices.Sorted(maps.Keys(b.variables)), " | ", b.needs.programs)
 		if got != tt.want {

@@ -48,7 +48,7 @@ func newSite(t *testing.T, servers int) *site {
 	s.discord = sim.New(sim.Options{Listener: ln, Latency: -1, Token: token})
 	must(t, s.discord.Start())
 	t.Cleanup(func() {
-		_ = s.discord.Close()
+		s.discord.Close()
 		for _, m := range s.Servers {
 			if journal := m.Journal(); t.Failed() {
 				t.Logf("the end of the journal of %s:\n%s", m.Name, journal[max(0, len(journal)-6000):])

@@ -1,8 +1,7 @@
 # Installs the files of the archive on standard input, and starts the node anew. Each file is replaced at once.
-# setup.json comes last, so a host that has it has had all the rest, and the restart.
+# setup.json comes last, so a host that has it has had all the rest, and the restart. The last line of the output is
+# the node's admin token.
 set -eu
-# Only the node's admin token goes to standard output.
-exec 3>&1 >&2
 export PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH"
 cd /
 install -d -m 755 /etc/botnode /usr/local/bin /etc/systemd/system/botnode.service.d
@@ -40,4 +39,4 @@ systemctl daemon-reload
 systemctl enable botnode
 systemctl restart botnode
 put setup.json 600 root /etc/botnode
-cat /etc/botnode/admin-token >&3
+cat /etc/botnode/admin-token
