@@ -82,11 +82,15 @@ func (m *machine) faults() (faults []problem) {
 
 // lacksFor returns the programs that a machine lacks for the bot, or has in a wrong version.
 func (m *machine) lacksFor(n *needs) (faults []problem) {
-	if len(m.lacks) > 0 {
+	lacks := slices.Clone(m.lacks)
+	if n.venv && len(m.withoutVenv) > 0 {
+		lacks = append(lacks, m.withoutVenv[0]+"-venv")
+	}
+	if len(lacks) > 0 {
 		faults = append(faults, problem{
 			what: fmt.Sprintf("%s lacks %s (a service can't use a program in a user's home, as those of nvm are)",
-				m.host, strings.Join(m.lacks, ", ")),
-			cure: "run there, as root: " + installCommands(m.installer, m.lacks),
+				m.host, strings.Join(lacks, ", ")),
+			cure: "run there, as root: " + installCommands(m.installer, lacks),
 		})
 	}
 	for _, program := range slices.Sorted(maps.Keys(m.runtimes)) {
@@ -113,9 +117,14 @@ func installCommands(installer string, programs []string) string {
 		"apt-get": "apt-get update && apt-get install -y", "dnf": "dnf install -y",
 		"zypper": "zypper install -y", "pacman": "pacman -S",
 	}
-	packageOf := map[string]string{"node": "nodejs", "npx": "npm", "timeout": "coreutils", "useradd": "shadow-utils"}
+	packageOf := map[string]string{
+		"node": "nodejs", "npx": "npm",
+		"find": "findutils", "flock": "util-linux", "timeout": "coreutils", "useradd": "shadow-utils",
+	}
 	if installer == "apt-get" {
-		maps.Copy(packageOf, map[string]string{"useradd": "passwd", "python3": "python3-venv", "python": "python-is-python3"})
+		packageOf["useradd"] = "passwd"
+		packageOf["python3"] = "python3-venv"
+		packageOf["python"] = "python-is-python3"
 	}
 	var packages, later []string
 	for _, program := range programs {

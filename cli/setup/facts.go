@@ -19,7 +19,6 @@ type facts struct {
 	bot         *botFolder
 	botID       string // see botOf
 	hasToken    bool
-	tokenIsNew  bool // the bot's token has changed since setup has stored it
 	localRivals []rival
 
 	known       project.Secrets

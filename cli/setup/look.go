@@ -17,14 +17,13 @@ import (
 )
 
 // lookTimeout bounds the look at one host.
-const lookTimeout = 2 * time.Minute
+const lookTimeout = 4 * time.Minute
 
 // look gathers all that a plan is made from. It changes nothing.
 func (r *run) look(ctx context.Context) (*facts, error) {
 	f := &facts{
 		request: r.Options, own: ownBuild(r.Version), bot: r.bot, botID: botOf(r.token), hasToken: r.token != "",
-		tokenIsNew: r.secrets.BotToken != "" && r.token != r.secrets.BotToken,
-		known:      *r.secrets, fileHosts: r.file.Hosts, fileCommand: r.file.Command,
+		known: *r.secrets, fileHosts: r.file.Hosts, fileCommand: r.file.Command,
 		machines: r.machines(), binaries: map[string]binarySource{},
 	}
 	for _, m := range f.wanted() {

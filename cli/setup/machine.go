@@ -25,6 +25,7 @@ type machine struct {
 	systemd           bool
 	installer         string            // the system's package manager, or ""
 	lacks             []string          // programs
+	withoutVenv       []string          // the Pythons that can't make a virtual environment
 	runtimes          map[string]string // versions, by the name of the program
 	freeBytes         int64             // on the fullest disk that botnode uses; 0 if unknown
 	// The host's clock is ahead of this computer's by at least minAhead, and by at most maxAhead.
@@ -80,7 +81,9 @@ func (m *machine) readLine(key, value string) error {
 	texts := map[string]*string{
 		"system": &m.system, "processor": &m.processor, "installer": &m.installer, "token": &m.token,
 	}
-	lists := map[string]*[]string{"lacks": &m.lacks, "address": &m.addrs, "listener": &m.listeners}
+	lists := map[string]*[]string{
+		"lacks": &m.lacks, "no-venv": &m.withoutVenv, "address": &m.addrs, "listener": &m.listeners,
+	}
 	flags := map[string]*bool{"systemd": &m.systemd, "active": &m.active, "enabled": &m.enabled}
 	switch {
 	case texts[key] != nil:

@@ -18,6 +18,7 @@ import (
 // needs are what the bot needs of a host.
 type needs struct {
 	programs []string
+	venv     bool // Python has to make a virtual environment
 	versions []versionRange
 }
 
@@ -36,9 +37,12 @@ func needsOf(code fileset.Set, command []string, install string) (n needs, err e
 	n.programs, err = releases.Programs(code, command, install)
 	first := command[0]
 	isPython := strings.HasPrefix(first, "python")
-	hasVenv := slices.Contains(n.programs, "python3")
+	n.venv = slices.Contains(n.programs, "python3")
+	if n.venv && strings.HasPrefix(first, "python3.") { // the environment is made with the Python that the command names
+		n.programs[slices.Index(n.programs, "python3")] = first
+	}
 	isOfSystem := slices.Contains(systemPrograms, first) || path.IsAbs(first)
-	if isOfSystem || (isPython && !hasVenv) {
+	if isOfSystem || (isPython && !n.venv) {
 		n.programs = append(n.programs, first)
 	}
 	if slices.Contains([]string{"npm", "npx", "pnpm", "yarn"}, first) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/project"
 	"github.com/botnode/botnode/internal/ssh"
@@ -43,15 +44,16 @@ func (p *planner) planBot() {
 // startsBot reports whether the bot begins to run in the cluster with this plan.
 func (p *planner) startsBot() bool { return !p.hasServed() }
 
+// planToken never replaces a token that works, because the one in the folder may be older.
 func (p *planner) planToken() {
 	stored := p.cluster != nil && p.cluster.hasBotToken
-	switch {
-	case !stored && !p.hasToken:
-		p.refuse(cureNoToken, "the bot's Discord token is neither in this folder nor in the environment")
-	case !stored:
+	isRefused := func(b api.Bot) bool { return b.Fatal != "" }
+	works := stored && p.hasServed() && !slices.ContainsFunc(p.cluster.status.Bots, isRefused)
+	if p.hasToken && !works {
 		p.add(step{action: storeToken}, "store the bot's Discord token in the cluster, encrypted")
-	case p.tokenIsNew:
-		p.add(step{action: storeToken}, "replace the bot's Discord token in the cluster with the new one")
+	}
+	if !p.hasToken && !stored {
+		p.refuse(cureNoToken, "the bot's Discord token is neither in this folder nor in the environment")
 	}
 }
 
@@ -77,7 +79,7 @@ func (p *planner) isRemembered() bool {
 	hasTokens := p.cluster != nil && p.cluster.knowsProject && p.known.Cluster == p.cluster.status.ClusterID
 	hasFile := slices.Equal(p.fileHosts, p.request.Hosts) && slices.Equal(p.fileCommand, p.request.Command)
 	hasHosts := slices.Equal(p.known.Hosts, ssh.Texts(p.request.Hosts))
-	return hasTokens && hasFile && hasHosts && !p.tokenIsNew && maps.Equal(p.known.NodeSettings, p.settings())
+	return hasTokens && hasFile && hasHosts && maps.Equal(p.known.NodeSettings, p.settings())
 }
 
 func (p *planner) planFirstDeploy() {

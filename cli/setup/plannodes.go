@@ -15,7 +15,8 @@ import (
 
 func (p *planner) planNodes() {
 	p.checkVersions()
-	if running := p.machinesThat(p.isRunningMember); len(running) > 0 {
+	answering := p.machinesThat(func(m *machine) bool { return m.active && m.cluster() != "" })
+	if running := append(p.machinesThat(p.isRunningMember), answering...); len(running) > 0 {
 		p.via = running[0]
 	}
 	var joining, restarting []*machine
@@ -44,8 +45,8 @@ func (p *planner) planNodes() {
 	p.via = p.wanted()[0]
 	p.planDepartures(leaving)
 	p.planRestarts(restarting)
-	if len(p.wanted()) == 2 {
-		p.note("with two machines, the bot stops if either fails; three survive the loss of one")
+	if len(p.wanted()) < 3 {
+		p.note("with fewer than three machines, the bot stops if any of them fails; a later run can add more")
 	}
 }
 
@@ -67,13 +68,10 @@ func (p *planner) recordOf(m *machine) *record {
 	want := &record{
 		Bot: p.botID, ID: m.id, Addr: m.addr, Listen: m.listenAddr(),
 		Command: p.request.Command, Settings: p.settings(), HoldRules: p.heldRules(),
+		Version: m.version, Committed: p.buildOf(m).Committed,
 	}
 	if first := p.firstRecord(); first != nil {
 		want.Bot = cmp.Or(first.Bot, want.Bot)
-	}
-	if m.record != nil {
-		want.Version = m.record.Version
-		want.Committed = m.record.Committed
 	}
 	return want
 }
@@ -91,11 +89,8 @@ func (p *planner) stepFor(a action, m *machine) step {
 // changes names what a step changes on a host that setup has installed before.
 func (s *step) changes() []string {
 	changes := s.record.changesFrom(s.on.record)
-	if s.binary != nil {
-		changes = append(changes, "botnode "+s.binary.Version)
-	} else if s.on.record.Version != s.on.version {
-		s.record.Version = s.on.version // a run was killed after it had put the binary there
-		changes = append(changes, "botnode "+s.on.version)
+	if s.binary != nil || s.record.Version != s.on.record.Version {
+		changes = append(changes, "botnode "+s.record.Version)
 	}
 	if !s.on.enabled {
 		changes = append(changes, "a start at boot")
@@ -117,7 +112,7 @@ func (p *planner) planInstall(m *machine) {
 	if m.active && hasDataDir && m.record != nil && m.record.Bot == s.record.Bot && len(s.changes()) == 0 {
 		return
 	}
-	p.add(s, "install botnode %s on %s, as a service that runs `%s`", cmp.Or(s.record.Version, m.version), m.host,
+	p.add(s, "install botnode %s on %s, as a service that runs `%s`", s.record.Version, m.host,
 		strings.Join(p.request.Command, " "))
 }
 
@@ -136,7 +131,8 @@ func (p *planner) planDrops(joining []*machine) (leaving []*machine) {
 		isReplaced := m == nil && i >= 0
 		switch {
 		case isReplaced:
-			p.add(step{action: dropNode, node: n.ID}, "drop the lost node %s, whose place %s takes", n.ID, joining[i].host)
+			p.add(step{action: dropNode, node: n.ID, on: joining[i]},
+				"drop the lost node %s, whose place %s takes", n.ID, joining[i].host)
 		case !p.isRemoved(n, m):
 			p.refuse("name its host too, or take it out of the cluster with --remove "+n.ID,
 				"the cluster has the node %s (%s), which is on none of these hosts", n.ID, n.ClusterAddr)

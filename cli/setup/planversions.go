@@ -32,10 +32,12 @@ func (b build) isOlderThan(other build) bool {
 	return b.rules < other.rules || committedBefore
 }
 
-// buildOf describes the botnode of a member.
+// buildOf describes the botnode that a host has.
 func (p *planner) buildOf(m *machine) build {
 	b := build{Version: m.version}
-	if m.record.Version == m.version {
+	if m.version == p.own.Version {
+		b.Committed = p.own.Committed
+	} else if m.record != nil && m.record.Version == m.version {
 		b.Committed = m.record.Committed
 	}
 	if p.cluster != nil {
@@ -49,7 +51,12 @@ func (p *planner) differing() []*machine {
 	return slices.DeleteFunc(p.members(), func(m *machine) bool { return m.version == p.own.Version || m.version == "" })
 }
 
-func (p *planner) isUpgrade() bool { return p.request.Upgrade && len(p.differing()) > 0 }
+// isUpgrade goes by the members' records too, because a killed run may have left a binary that hasn't been started.
+func (p *planner) isUpgrade() bool {
+	runsAnother := func(m *machine) bool { return m.record.Version != p.own.Version }
+	hasWork := len(p.differing()) > 0 || slices.ContainsFunc(p.members(), runsAnother)
+	return p.request.Upgrade && hasWork
+}
 
 func (p *planner) checkVersions() {
 	differing := p.differing()

@@ -83,7 +83,8 @@ func widen(name string, code fileset.Set) string {
 	}
 	for f := range code.All() {
 		isPlaceholder := f.Kind == fileset.Folder || strings.HasPrefix(path.Base(f.Path), ".")
-		if fileset.Within(f.Path, top) && !isPlaceholder && f.Path != name && !databaseName.MatchString(f.Path) {
+		isData := f.Path == name || databaseName.MatchString(f.Path) || isJournal(f.Path, []string{name})
+		if fileset.Within(f.Path, top) && !isPlaceholder && !isData {
 			return name
 		}
 	}

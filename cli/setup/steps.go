@@ -100,6 +100,12 @@ func (r *run) dropNode(ctx context.Context, s step) error {
 		if err != nil || !slices.ContainsFunc(members, func(n api.Node) bool { return n.ID == s.node }) {
 			return err
 		}
+		// The join of a run that was killed may have gone on since the look.
+		if s.on != nil && s.on.id == s.node {
+			if st, err := r.client(s.on).Status(ctx, false); err != nil || st.ClusterID != "" {
+				return err
+			}
+		}
 		return r.client(s.via).RemoveNode(ctx, s.node, false)
 	})
 }
@@ -119,7 +125,10 @@ func (r *run) join(ctx context.Context, s step) error {
 	defer cancel()
 	// An attempt may take long, but none begins after startWait.
 	err = try(ctx, startWait, func(context.Context) error { //nolint:contextcheck // see above
-		_, err := r.client(s.on).Join(joining, s.via.joinAddr(), token.Token, nil)
+		result, err := r.client(s.on).Join(joining, s.via.joinAddr(), token.Token, nil)
+		if err == nil && result.Already {
+			return member.SetVoter(joining, s.on.id, true) // somebody may have demoted it
+		}
 		return err
 	})
 	if errors.Is(err, errs.ErrUnreachable) {
@@ -173,14 +182,19 @@ func (r *run) awaitSpares(ctx context.Context, at *machine) error {
 	if err := r.awaitAll(ctx, at); err != nil {
 		return err
 	}
+	begun := time.Now()
 	return try(ctx, installWait, func(ctx context.Context) error {
-		w, err := r.client(at).Worker().Status(ctx)
-		if err != nil && !errors.Is(err, errs.ErrNotFound) {
+		st, err := r.client(at).Status(ctx, false)
+		if err != nil || len(st.Bots) == 0 || st.Bots[0].Worker == nil {
 			return err
 		}
-		for _, c := range w.Copies {
-			if c.Obstacle == api.WorkerInstalling {
-				return fmt.Errorf("%w: the node %s is still installing the bot", errs.ErrNotHealthy, c.Node)
+		copies := st.Bots[0].Worker.Copies
+		for _, n := range st.Nodes {
+			i := slices.IndexFunc(copies, func(c api.WorkerCopy) bool { return c.Node == n.ID })
+			isInstalling := i >= 0 && copies[i].Obstacle == api.WorkerInstalling
+			mayYetOffer := i < 0 && time.Since(begun) < startWait // a node that has just started offers a copy soon
+			if isInstalling || mayYetOffer {
+				return fmt.Errorf("%w: the node %s is still installing the bot", errs.ErrNotHealthy, n.ID)
 			}
 		}
 		return nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"maps"
 	mathrand "math/rand/v2"
@@ -178,6 +177,7 @@ func (r *run) setVariables(ctx context.Context, client *api.Client) error {
 		r.printf("the cluster keeps the variables that it has; `botnode env import .env` replaces them\n")
 	}
 	if len(variables) > 0 {
+		r.printf("the bot gets .env as variables, so a deploy rightly leaves that file out\n")
 		_, err = client.ChangeEnv(ctx, api.EnvChange{Set: variables, NoRestart: true})
 	}
 	return err
@@ -195,81 +195,4 @@ func (r *run) deploy(ctx context.Context, s step) error {
 		flags = append(flags, "--include="+name)
 	}
 	return r.Deploy(ctx, r.deployer(s.via), flags)
-}
-
-// verify waits for the bot and for its spare nodes, and shows what the cluster still complains of.
-func (r *run) verify(ctx context.Context, s step) error {
-	if err := r.awaitSpares(ctx, s.via); err != nil {
-		return err
-	}
-	var st api.Status
-	err := try(ctx, workerWait, func(ctx context.Context) (err error) {
-		if st, err = r.client(s.via).Status(ctx, false); err != nil {
-			return err
-		}
-		return notRunning(&st)
-	})
-	if err == nil {
-		// A node's installs may have begun only now. A problem that passes by itself gets the time to.
-		err = r.awaitSpares(ctx, s.via)
-		st = r.calmStatus(ctx, s.via)
-	}
-	for _, p := range st.Problems {
-		r.printf("note: %s\n  %s\n", p.Message, p.Hint)
-	}
-	if err != nil {
-		return errs.WithHint(err, "`botnode status` and `botnode logs` say why")
-	}
-	for _, b := range st.Bots {
-		if b.Worker != nil && b.Worker.Node != "" {
-			r.printf("the bot runs on %s\n", b.Worker.Node)
-		}
-	}
-	return unfitSpares(&st)
-}
-
-// calmWait is how long verify waits for the problems of a cluster that has just changed to pass.
-const calmWait = 10 * time.Second
-
-// calmStatus returns the first status without a problem, or else the last one.
-func (r *run) calmStatus(ctx context.Context, at *machine) (last api.Status) {
-	_ = try(ctx, calmWait, func(ctx context.Context) error { // the caller shows the problems that are left
-		st, err := r.client(at).Status(ctx, false)
-		if err != nil {
-			return err
-		}
-		last = st
-		if len(st.Problems) > 0 {
-			return errs.ErrNotHealthy
-		}
-		return nil
-	})
-	return last
-}
-
-// notRunning returns an error unless the bot runs, or somebody has told it not to.
-func notRunning(st *api.Status) error {
-	unsettled := []string{api.WorkerStarting, api.WorkerReplacing, api.WorkerDown, api.WorkerWaiting}
-	for _, b := range st.Bots {
-		if st.BotsHeld != "" || (b.Worker != nil && !slices.Contains(unsettled, b.Worker.State)) {
-			return nil
-		}
-	}
-	return fmt.Errorf("%w: the bot doesn't run", errs.ErrNotHealthy)
-}
-
-// unfitSpares returns an error for each node that has failed to install the bot.
-func unfitSpares(st *api.Status) (err error) {
-	for _, b := range st.Bots {
-		if b.Worker == nil {
-			continue
-		}
-		for _, c := range b.Worker.Copies {
-			if c.Obstacle == api.WorkerInstallFailed {
-				err = errors.Join(err, fmt.Errorf("%w: the node %s can't take over: %s", errs.ErrNotHealthy, c.Node,
-					c.ObstacleWhy))
-			}
-		}
-	}
-	return err
 }

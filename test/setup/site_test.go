@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,6 +26,17 @@ const (
 	runTimeout = 10 * time.Minute
 )
 
+// build returns the path of botnode, which it builds at its first call.
+var build func() (string, error)
+
+func TestMain(m *testing.M) {
+	os.Exit(testproc.Main(m, "setup", func(dir string) {
+		build = sync.OnceValues(func() (string, error) {
+			return testproc.Build(context.Background(), "../..", "./cmd/botnode", dir)
+		})
+	}))
+}
+
 // site is a laptop with a bot's folder, and servers that have nothing yet.
 type site struct {
 	*sshlab.Lab
@@ -39,8 +51,9 @@ func newSite(t *testing.T, servers int) *site {
 	t.Parallel()
 	lab := sshlab.New(t, sshlab.Options{Servers: servers, NodeModules: os.Getenv("NODE_PATH")})
 	s := &site{Lab: lab, t: t, dir: t.TempDir()}
-	_, err := testproc.Build(t.Context(), "../..", "./cmd/botnode", filepath.Join(s.Home, "bin"))
+	binary, err := build()
 	must(t, err)
+	must(t, os.Link(binary, filepath.Join(s.Home, "bin", "botnode")))
 	ln, err := s.Laptop.Listen("tcp", netip.AddrPortFrom(s.Laptop.Addr, 7400).String())
 	must(t, err)
 	// Each site has a bot of its own, since the laptops see each other's processes.

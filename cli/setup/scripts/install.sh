@@ -2,14 +2,18 @@
 # setup.json comes last, so a host that has it has had all the rest, and the restart. The last line of the output is
 # the node's admin token.
 set -eu
+trap "" HUP PIPE
 export PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH"
 cd /
 install -d -m 755 /etc/botnode /usr/local/bin /etc/systemd/system/botnode.service.d
 # A run that was killed may have left its files.
-rm -rf /etc/botnode/incoming.*
+find /etc/botnode -maxdepth 1 -name 'incoming.*' -mmin +60 -exec rm -rf {} +
 work=$(mktemp -d /etc/botnode/incoming.XXXXXX)
 trap 'rm -rf "$work"' EXIT
 tar -xzf - -C "$work"
+# From here on the script outlives a run that is killed. The next run's look waits for this lock.
+exec 9</etc/botnode
+flock 9
 
 # put NAME MODE OWNER FOLDER
 put() {
@@ -37,6 +41,6 @@ put botnode.service 644 root /etc/systemd/system
 put worker.conf 644 root /etc/systemd/system/botnode.service.d
 systemctl daemon-reload
 systemctl enable botnode
-systemctl restart botnode
+systemctl restart botnode 9<&-
 put setup.json 600 root /etc/botnode
 cat /etc/botnode/admin-token

@@ -22,6 +22,9 @@ as_node() {
 	echo "$found"
 }
 
+if [ -d /etc/botnode ]; then
+	flock -w 150 /etc/botnode true
+fi
 echo "system $(uname -s)"
 echo "processor $(uname -m)"
 if [ -d /run/systemd/system ]; then
@@ -32,7 +35,7 @@ fi
 for installer in apt-get dnf zypper pacman; do
 	command -v $installer >/dev/null && echo "installer $installer" && break
 done
-for program in bash gzip tar timeout useradd; do
+for program in bash find flock gzip tar timeout useradd; do
 	command -v $program >/dev/null || echo "lacks $program"
 done
 for program; do
@@ -44,7 +47,7 @@ for program; do
 	node) echo "runtime node $("$found" --version)" ;;
 	python*)
 		echo "runtime $program $("$found" -c 'import sys; print("%d.%d.%d" % sys.version_info[:3])')"
-		"$found" -c 'import ensurepip' 2>/dev/null || echo "lacks python3-venv"
+		"$found" -c 'import ensurepip' 2>/dev/null || echo "no-venv $program"
 		;;
 	esac
 done
