@@ -79,7 +79,7 @@ func run(o sshlab.Options) error {
 	if err := discord.Start(); err != nil {
 		return err
 	}
-	defer func() { _ = discord.Close() }()
+	defer discord.Close()
 	last := lab.Servers[len(lab.Servers)-1].Name
 	_, _ = fmt.Fprintf(os.Stdout, instructions, shell, "a to "+last, discord.APIURL(), discord.URL())
 	return serveControl(ctx, lab)

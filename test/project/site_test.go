@@ -36,7 +36,7 @@ func newSite(t *testing.T, nodeFlags ...string) *site {
 	must(t, err)
 	discord := sim.New(sim.Options{Listener: ln, Latency: -1})
 	must(t, discord.Start())
-	t.Cleanup(func() { _ = discord.Close() })
+	t.Cleanup(discord.Close)
 
 	file := project.New(s.dir)
 	a := s.Servers[0]
