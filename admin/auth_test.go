@@ -53,7 +53,7 @@ func TestRights(t *testing.T) {
 	base := serve(t, ServerOptions{Backend: withTokens(t).backend()})
 	wildcard := regexp.MustCompile(`\{[^}]*\}`)
 	for _, route := range (&Server{}).routes() {
-		if route.right < fsm.AdminRead || route.right > fsm.AdminDeploy {
+		if route.right < fsm.AdminRead || route.right > fsm.AdminOperateOrDeploy {
 			t.Errorf("%s has no right", route.pattern)
 		}
 		method, path, _ := strings.Cut(route.pattern, " ")
@@ -80,7 +80,7 @@ func TestRightsOfRoutes(t *testing.T) {
 	t.Parallel()
 	secret := map[string]bool{"GET /snapshot": true, "GET /tls/backup-key": true, "GET /shards/{id}/state": true, "GET /events": true,
 		"GET /debug/bundle": true, "GET /debug/pprof/{profile}": true, "GET /releases/sums": true, "GET /files/archive": true,
-		"GET /files/sums": true}
+		"GET /files/sums": true, "GET /logs": true}
 	admin := regexp.MustCompile(`^(POST|DELETE) /(client-keys|join-tokens|admin-tokens|tls|bot-token|leave|restore)|^POST /files/|^GET /files/archive|^DELETE /nodes/\{id\}$`)
 	for _, r := range (&Server{}).routes() {
 		reads := strings.HasPrefix(r.pattern, "GET ")

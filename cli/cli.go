@@ -221,8 +221,10 @@ func (a *app) command() *cobra.Command {
 	for _, c := range []*cobra.Command{
 		consoleCommand(a.caller),
 		deploys.deploy(), deploys.rollback(), deploys.releases(), files.command(), errorsCommand(a.caller),
+		logsCommand(a.caller),
 		envCommands{a.caller}.command(),
 		snapshots.unhold(),
+		workerCommands{a.caller}.stop(), workerCommands{a.caller}.resume(), workerCommands{a.caller}.restart(),
 	} {
 		if !a.o.hasExtra(c.Name()) { // an author's command may have had the name first
 			root.AddCommand(c)

@@ -116,6 +116,9 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 	for _, p := range st.Problems { // listed before the readiness, because problems explain it
 		d.fail(p.Code, p.Hint, "%s", p.Message)
 	}
+	for _, n := range st.Notes {
+		d.record(d.a.style.dim("note"), doctorCheck{Name: n.Code, OK: true, Message: n.Message, Hint: n.Hint})
+	}
 	missing, err := client.Ready(ctx)
 	switch {
 	case err != nil:
@@ -128,6 +131,9 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 	for _, b := range st.Bots {
 		if w := b.Worker; w != nil && w.State == api.WorkerActive {
 			d.ok("worker", "the worker of bot %s is active on %s", b.Name, visible(w.Where))
+		}
+		if w := b.Worker; w != nil && w.State == api.WorkerStopped {
+			d.ok("worker", "the worker of bot %s is stopped; %s", b.Name, hintResume)
 		}
 	}
 	d.versions(&st)

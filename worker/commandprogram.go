@@ -38,6 +38,7 @@ func launchCommand(cmd *exec.Cmd, o *Options, at *Place, key string) (_ Program,
 		return nil, err
 	}
 	p.output.hideCause = at.Hide
+	p.output.everyLine = at.Output
 	if p.temp, err = isolatePM2(cmd); err != nil {
 		return nil, errors.Join(err, p.output.discard())
 	}
@@ -70,6 +71,8 @@ func (p *commandProgram) Exited() <-chan struct{} { return p.exited }
 func (p *commandProgram) Pause()                  { p.tree.pause() }
 func (p *commandProgram) Resume()                 { p.tree.resume() }
 func (p *commandProgram) LastLines() string       { return p.output.lastLines() }
+
+func (p *commandProgram) Consumption() Consumption { return p.tree.consumption() }
 
 // Terminate sends SIGTERM, and waits for all processes, not only for the first: a shell or npm ends at once, while the
 // program below it is still closing its files.

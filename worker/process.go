@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -29,6 +30,8 @@ type process struct {
 	lastOutput string // what the copy printed just before it failed
 	lastLines  string // what the copy printed last before it was told to stop
 
+	unreported atomic.Pointer[link.Usage] // the last measurement, until a beat has taken it to the node
+
 	mu         sync.Mutex // guards what follows
 	pauses     int        // the calls of Pause that haven't had their Resume
 	running    bool
@@ -43,13 +46,21 @@ func (s *Supervisor) newProcess() *process {
 }
 
 // run prepares the folder in which the copy runs, starts the program there, and waits for its end. It returns how the
-// copy has ended, in words. url is the node's address, and ctx ends with the link to that node.
-func (p *process) run(ctx context.Context, url string, order link.Message, log *zap.Logger) (why string) {
+// copy has ended, in words. ctx ends with the link to the node.
+func (p *process) run(ctx context.Context, node *nodeLink, order link.Message) (why string) {
+	log := node.log
 	defer func() { log.Info("worker ended", zap.String("why", why)) }()
 	at, err := p.s.prepare(p.stopping, &order)
 	defer func() { at.close(ctx, p.exitCode != 0) }()
+	if order.KeepsOutput {
+		add, finish := startRelay(ctx, func(ctx context.Context) (*link.Conn, error) {
+			return node.connect(ctx, link.PathOutput, order.Key)
+		})
+		defer finish()
+		at.Output = add
+	}
 	if err = cmp.Or(err, p.stopping.Err()); err == nil {
-		p.program, err = p.s.o.System.Launch(&at.Place, url, order.Key)
+		p.program, err = p.s.o.System.Launch(&at.Place, node.url, order.Key)
 	}
 	if err != nil {
 		return fmt.Sprintf("can't start: %v", err)
@@ -106,6 +117,7 @@ func (p *process) setRunning(running bool) {
 // returns how the copy has ended, in words.
 func (p *process) wait() string {
 	began := time.Now()
+	p.measureWhileRunning()
 	select {
 	case <-p.program.Exited():
 	case <-p.stopping.Done():

@@ -162,7 +162,7 @@ func (x *session) start(ctx context.Context, m link.Message) {
 		p.Pause()
 	}
 	go func() {
-		why := p.run(ctx, x.url, m, x.log)
+		why := p.run(ctx, x.nodeLink, m)
 		x.ended <- link.Message{
 			Op:        link.OpEnded,
 			Copy:      m.Copy,
@@ -192,7 +192,7 @@ func (x *session) beat() error {
 	if x.waitsInVainToLeave() {
 		return errStale
 	}
-	return x.conn.Send(link.Message{Op: link.OpBeat})
+	return x.conn.Send(link.Message{Op: link.OpBeat, Usage: x.newUsage()})
 }
 
 // waitsInVainToLeave reports whether a supervisor that is leaving should stop waiting for its node. A node that is out

@@ -10,7 +10,7 @@ package link
 
 import "strings"
 
-// The paths of the two kinds of link.
+// The paths of the links.
 const (
 	// PathSupervisor is where a supervisor opens its link. It authenticates with a client key, or with the node's
 	// secret if it runs in the node's own process.
@@ -18,6 +18,8 @@ const (
 	// PathAddon is where the add-on of one process opens its link, with the key of its copy. A POST to this path opens
 	// no link, and carries a single OpHazard or OpFinding.
 	PathAddon = "/botnode/addon"
+	// PathOutput is where a supervisor opens a further link for the output of one copy, with the key of that copy.
+	PathOutput = "/botnode/output"
 )
 
 // Protocol is the value of the Upgrade header.
@@ -53,6 +55,16 @@ const (
 	OpBeat  = "beat"  // both ways, every BeatMS: the sender is alive. The node's beat says whether copies may run
 )
 
+// OpOutput is the only message on a link at PathOutput after the welcome. The supervisor's has Lines. The node answers
+// with an empty one when it has taken them.
+const OpOutput = "output"
+
+// OutputLine is a line that a copy has printed to its "stdout" or "stderr".
+type OutputLine struct {
+	Stream string `json:"stream"`
+	Text   string `json:"text"`
+}
+
 // The values of Message.Op that an add-on sends.
 const (
 	// OpReady says that the library has received all guilds of Shards.
@@ -61,6 +73,9 @@ const (
 	OpDone = "done"
 	// OpError says that a listener of Event has failed. Why is its error.
 	OpError = "error"
+	// OpCaught says that a listener of Event has printed or logged an error, whose text is Why. The error is only
+	// recorded, and changes nothing about the event.
+	OpCaught = "caught"
 	// OpBegan says that the listeners of Event are about to be called. It is sent only if the node has asked for it.
 	OpBegan = "began"
 	// OpFinal says that Event must not run again after a crash, because it has begun to wait for a user, or is ending
@@ -130,13 +145,14 @@ type Message struct {
 	// Exits, in final, means that the event ends the process with an error.
 	Exits bool `json:"exits,omitempty"`
 	// Why is a text for people. In stop it is the reason, if the stop wasn't planned. In ended it says how the copy has
-	// ended, such as "exit status 1". In error and final it is the error, and in hazard the job or the port.
+	// ended, such as "exit status 1". In error, caught and final it is the error, and in hazard the job or the
+	// port.
 	Why string `json:"why,omitempty"`
 	// ExitCode, in OpEnded, is the program's exit code, or -1 after a signal or a failed start. It is nil only from the
 	// `botnode run` of an earlier version.
 	ExitCode *int `json:"exit_code,omitempty"`
-	// Stack, in error and in a final with Exits, is the stack trace as the runtime prints it. In ended it is the copy's
-	// last output, which may contain a stack trace.
+	// Stack, in error, in caught and in a final with Exits, is the stack trace as the runtime prints it. In ended it is
+	// the copy's last output, which may contain a stack trace.
 	Stack string `json:"stack,omitempty"`
 	// LastLines, in ended, are the last few lines that the copy had printed, to stdout or stderr, when it was told to
 	// stop.
@@ -148,10 +164,15 @@ type Message struct {
 	Stream  string `json:"stream,omitempty"`
 	Text    string `json:"text,omitempty"`
 	Dropped int    `json:"dropped,omitempty"`
+	// Lines, in output, follow the Dropped lines. PID is the id of the copy's first process.
+	Lines []OutputLine `json:"lines,omitempty"`
+	PID   int          `json:"pid,omitempty"`
 
 	// Fresh, in the node's beat, means that the node is in contact with its cluster. Otherwise the supervisor pauses
 	// the copies.
 	Fresh bool `json:"fresh,omitempty"`
+	// Usage, in the supervisor's beat, has the measurements since its previous beat, by copy.
+	Usage map[uint64]Usage `json:"usage,omitempty"`
 
 	// Library, in an add-on's hello, names the program's library, such as "discord.js 14.28.1".
 	Library string `json:"library,omitempty"`
@@ -195,6 +216,13 @@ type Message struct {
 	Failed   uint64 `json:"failed,omitempty"`    // listeners that have thrown an error
 	Late     uint64 `json:"late,omitempty"`      // requests for an event that was finished already
 	TimedOut uint64 `json:"timed_out,omitempty"` // events that were reported as finished because of TimeoutMS
+}
+
+// Usage is what all processes of a copy take together.
+type Usage struct {
+	Processes   int     `json:"processes"`
+	MemoryBytes uint64  `json:"memory_bytes"`
+	CPUPercent  float64 `json:"cpu_percent"` // of one core, since the previous measurement
 }
 
 // ExitedWithZero reports whether an OpEnded says that the program's exit code was 0.
