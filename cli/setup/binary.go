@@ -127,7 +127,7 @@ func (s *binarySource) findAt(place string) {
 	_, noGo := exec.LookPath("go")
 	isCheckout := strings.HasPrefix(string(goMod), "module "+module+"\n")
 	switch {
-	case isFile(place) && strings.HasSuffix(place, ".tar.gz"):
+	case isFile(place) && strings.HasSuffix(place, "gz"):
 		s.archive = place
 	case isFile(place):
 		s.file = place

@@ -30,4 +30,9 @@ func (r *run) printOutcome() {
 	r.printf("Keep a copy of %s elsewhere: without that key, no backup can be restored.\n", r.secrets.BackupKeyFile())
 	r.printf("Commit %s. In this folder, `botnode deploy`, `botnode logs -f` and `botnode status` find the cluster.\n",
 		project.FileName)
+	for _, name := range []string{"BOTNODE_HTTP", "BOTNODE_ADMIN_TOKEN", "BOTNODE_ADMIN_TOKEN_FILE"} {
+		if value, _ := r.Env(name); value != "" {
+			r.printf("First unset %s, with which commands ignore the project.\n", name)
+		}
+	}
 }

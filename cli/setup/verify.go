@@ -36,12 +36,27 @@ func (r *run) verify(ctx context.Context, s step) error {
 	if err != nil {
 		return errs.WithHint(err, "`botnode status` and `botnode logs` say why")
 	}
+	if len(st.Nodes) > 1 {
+		r.noteBlockedUDP(ctx, client)
+	}
 	for _, b := range st.Bots {
 		if b.Worker != nil && b.Worker.Node != "" {
 			r.printf("the bot runs on %s\n", b.Worker.Node)
 		}
 	}
 	return unfitSpares(&st)
+}
+
+// noteBlockedUDP names the nodes that don't reach all others by UDP. The look has only tried TCP.
+func (r *run) noteBlockedUDP(ctx context.Context, client *api.Client) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	nodes, _ := client.Examine(ctx) // `botnode doctor` checks the same
+	for _, n := range nodes {
+		if n.Error == "" && len(n.Gossips) < len(n.Linked) {
+			r.printf("note: %s doesn't reach all others by UDP; open port %s for UDP too\n", n.ID, clusterPort)
+		}
+	}
 }
 
 // lastingProblems reads the status into st until it has no problem, or calmWait is over. A cluster of fewer than three
