@@ -9,9 +9,12 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/botnode/botnode/internal/backupfile"
 )
 
 const (
@@ -24,7 +27,6 @@ const (
 type bucket struct {
 	mu      sync.Mutex
 	objects map[string][]byte
-	stored  int
 }
 
 func (s *site) serveS3() *bucket {
@@ -39,10 +41,15 @@ func (s *site) serveS3() *bucket {
 	return b
 }
 
-func (b *bucket) count() int {
+// newest returns the index of a cluster's newest backup.
+func (b *bucket) newest(cluster string) (newest uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.stored
+	for key := range b.objects {
+		index, _, _ := backupfile.NamesOf(cluster).Parse(path.Base(key))
+		newest = max(newest, index)
+	}
+	return newest
 }
 
 func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -53,7 +60,6 @@ func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Method == http.MethodPut:
 		b.objects[key] = body
-		b.stored++
 	case r.Method == http.MethodDelete:
 		delete(b.objects, key)
 	case key != "":

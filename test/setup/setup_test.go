@@ -4,11 +4,13 @@ package setup
 
 import (
 	"bytes"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/testkit/netlab"
 	"github.com/botnode/botnode/internal/testkit/sshlab"
 	"github.com/botnode/botnode/internal/testkit/testproc"
@@ -119,9 +121,11 @@ func TestRestoreFromS3OntoAnotherMachine(t *testing.T) {
 	s.run(0, s.firstSetup("--backup-s3 "+s3URL+" --node-env BOTNODE_BACKUP_EVERY=2s root@a"+python), "copies its backups")
 	s.env = nil
 	s.counts()
-	// A backup that is being copied now may be from before the answer.
-	enough := bucket.count() + 2
-	wait.For(t, "a later backup", func() error { return wait.That(bucket.count() >= enough, "%d", bucket.count()) })
+	var now api.Status
+	must(t, json.Unmarshal([]byte(s.run(0, "botnode status --json")), &now))
+	wait.For(t, "a backup with the answer", func() error {
+		return wait.That(bucket.newest(now.ClusterID) >= now.AppliedIndex, "none has the index %d", now.AppliedIndex)
+	})
 	s.run(1, "botnode setup --yes root@b --restore", "the cluster has the node a")
 	s.Servers[0].PowerOff()
 	s.run(0, "botnode setup --yes root@b --restore", "from "+s3URL, "Make sure that it stays off")
@@ -133,7 +137,6 @@ func TestMoveFromTheOldServer(t *testing.T) {
 	s := newSite(t, 2).withPythonBot()
 	old := s.Servers[1]
 	must(t, os.CopyFS(old.Path("/home/guest/my bot"), os.DirFS(s.dir)))
-	s.write(".env", "GREETING=only-for-tests\n")
 	s.on(old, "cd '/home/guest/my bot'; "+fillDatabase("data/bot.db", 1000)+"; chown -R guest: .")
 	s.counted = 1000
 	before := s.on(old, "cd /home/guest; tar -c --sort=name . | sha256sum")
@@ -145,6 +148,8 @@ func TestMoveFromTheOldServer(t *testing.T) {
 	t.Cleanup(bot.Close)
 	wait.For(t, "the old bot", func() error { return wait.That(bot.Logged("1"), "%s", bot.Log()) })
 
+	s.run(1, s.firstSetup("root@b"+python), "the bot still runs on root@b", "--from root@b:/home/guest/my bot")
+	s.write(".env", "GREETING=only-for-tests\n")
 	line := s.firstSetup("--from 'admin@b:/home/guest/my bot' root@a" + python)
 	s.run(1, line, "the bot still runs on admin@b", "pm2 delete")
 	old.Kill()
@@ -166,7 +171,7 @@ func TestProblemsAreFoundBeforeAnyChange(t *testing.T) {
 	s.run(1, "botnode setup --yes guest@a"+python, "can't become root", "NOPASSWD")
 	s.run(1, "botnode setup --yes root@a -- uv run bot.py", "root@a lacks uv", "pipx install uv")
 	s.write("pyproject.toml", "[project]\nrequires-python = '>=4'\n")
-	s.run(1, "botnode setup --yes root@a"+python+"; rm pyproject.toml", "pyproject.toml asks for >=4")
+	s.run(1, "botnode setup --yes root@a"+python, "pyproject.toml asks for >=4")
 	s.run(0, "rm pyproject.toml")
 	mend := s.Net.Break(netlab.Fault{From: []int{1}, To: []int{3}, Link: netlab.Link{Cut: true}})
 	s.run(1, "botnode setup --yes "+three+python, "root@c can't be reached at", "ufw allow from")
@@ -192,10 +197,12 @@ func TestNoSecondCluster(t *testing.T) {
 	s.counts()
 }
 
-func TestWordsOfTheCommandStayText(t *testing.T) {
+func TestOwnBinaryAddressAndOddWords(t *testing.T) {
 	longForm(t)
 	s := newSite(t, 1).withPythonBot()
-	s.run(0, s.firstSetup("root@a"+python+` '$HOME %h "x" \n' ';' "it's"`))
+	// The address isn't one of the server's own, as behind a NAT.
+	flags := "--binary ~/bin/botnode --addr a=" + s.Servers[0].Addr.Next().String()
+	s.run(0, s.firstSetup(flags+" root@a"+python+` '$HOME %h "x" \n' ';' "it's"`))
 	s.counts()
 	got := s.on(s.Servers[0], `tr '\0' '|' </proc/$(pgrep -f '^[/a-z]*python3 bot.py')/cmdline`)
 	if want := `bot.py|$HOME %h "x" \n|;|it's|`; !strings.HasSuffix(got, want) {
