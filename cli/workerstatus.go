@@ -88,6 +88,7 @@ func whyNoStart(w *api.Worker) string {
 
 // workerFacts has a line for each release that matters now, one for a restart that is under way, and one for the files.
 func workerFacts(s style, w *api.Worker) (lines []painted) {
+	lines = stopLines(s, w)
 	for _, r := range []*api.WorkerRelease{w.Release, w.NextRelease} {
 		if r != nil {
 			lines = append(lines, visible(r.String()+": "+r.State))
@@ -129,30 +130,6 @@ func copyState(s style, c api.WorkerCopy) painted {
 		return s.grade(c.State) + " (standby)"
 	}
 	return s.grade(c.State)
-}
-
-// workersText is the status's section about workers, "" if no bot has one.
-func workersText(s style, st *api.Status) string {
-	var workers []api.Worker
-	for _, b := range st.Bots {
-		if b.Worker != nil {
-			workers = append(workers, *b.Worker)
-		}
-	}
-	if len(workers) == 0 {
-		return ""
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "\n%s\n%s", s.bold("workers"), workerTable(s, workers).indent("  "))
-	for _, w := range workers {
-		for _, line := range workerFacts(s, &w) {
-			if len(workers) > 1 {
-				line = visible(w.Bot+": ") + line
-			}
-			fmt.Fprintf(&b, "  %s\n", line)
-		}
-	}
-	return b.String()
 }
 
 func workerTable(s style, workers []api.Worker) *table {
@@ -198,6 +175,9 @@ func noActiveWorker(st *api.Status) string {
 
 func whyInactive(w *api.Worker) string {
 	text := "the worker of bot " + w.Bot + " is " + w.State
+	if w.Stop != nil {
+		return text + "; " + hintResume
+	}
 	if w.State == api.WorkerWaiting && w.NextRelease == nil {
 		return text + " for its first `botnode deploy`"
 	}

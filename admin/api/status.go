@@ -39,6 +39,9 @@ type Status struct {
 	Nodes     []Node  `json:"nodes"`
 	Bots      []Bot   `json:"bots"`
 	Shards    []Shard `json:"shards"`
+	// Notes name what follows from the owner's choices, such as a node without the bot's command. They are no problems,
+	// and don't change Health.
+	Notes []Problem `json:"notes,omitempty"`
 }
 
 // Problem is something that an operator should know, with the command to run.
@@ -46,6 +49,8 @@ type Problem struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
 	Hint    string `json:"hint"`
+	// Node is set in the problem node_draining, and names that node.
+	Node string `json:"node,omitempty"`
 }
 
 // LeaderID names the leader.

@@ -15,6 +15,7 @@ const (
 	WorkerStarting  = "starting"  // a copy is starting, and it doesn't directly replace another
 	WorkerDown      = "down"      // no copy runs
 	WorkerWaiting   = "waiting"   // no copy has ever run, because nothing is deployed yet
+	WorkerStopped   = "stopped"   // an operator has stopped the worker; its last copy may still be ending
 )
 
 // How far the processes of a worker overlap at a deploy.
@@ -49,7 +50,7 @@ type RestartStep struct {
 // Worker is the program that the cluster runs for a bot, and the answer to GET /v1/worker.
 type Worker struct {
 	Bot   string `json:"bot"`
-	State string `json:"state"` // active, replacing, starting, down, waiting
+	State string `json:"state"` // active, replacing, starting, down, waiting, stopped
 	// Node and Where say where the active copy runs, as in WorkerCopy. Both are "" if no copy is active.
 	Node  string `json:"node"`
 	Where string `json:"where"`
@@ -70,6 +71,9 @@ type Worker struct {
 	// Restart says how far a restart has got. It is nil unless a restart is waiting for a quiet moment, or users are
 	// waiting for the next process.
 	Restart *RestartStep `json:"restart,omitempty"`
+	// Stop is nil unless the worker is stopped. SinceResumeMS is the time since its last stop has ended, or 0.
+	Stop          *WorkerStop `json:"stop,omitempty"`
+	SinceResumeMS int64       `json:"since_resume_ms,omitempty"`
 
 	// Release is the release that new copies run, or nil if they run the code in the nodes' own folders. NextRelease is
 	// the release that is being installed. RolledBack is the release of the last deploy, if the cluster has rolled that
@@ -131,6 +135,8 @@ type WorkerCopy struct {
 	// explains the reason to people.
 	Obstacle    string `json:"obstacle,omitempty"`
 	ObstacleWhy string `json:"obstacle_why,omitempty"`
+	// Usage is nil for an offer, and if the copy's node is older or doesn't answer.
+	Usage *WorkerUsage `json:"usage,omitempty"`
 
 	// The remaining fields are observations by botnode's add-on, which is loaded into the program. Each names something
 	// that a second process wouldn't share, or would repeat. A field has the first observation of its kind, or "".
@@ -145,7 +151,16 @@ type WorkerCopy struct {
 	Job string `json:"job,omitempty"`
 }
 
-// WorkerRestart is the answer to POST /v1/worker/restart.
+// WorkerUsage says for how long a copy has run, and what all of its processes take together. They are measured every
+// five seconds, and only on Linux: Processes is 0 while there is no measurement.
+type WorkerUsage struct {
+	UptimeS     int64   `json:"uptime_s"`
+	Processes   int     `json:"processes"`
+	MemoryBytes uint64  `json:"memory_bytes"` // resident
+	CPUPercent  float64 `json:"cpu_percent"`  // 100 is one busy core
+}
+
+// WorkerRestart is the answer to POST /v1/worker/restart, /v1/worker/stop and /v1/worker/resume.
 type WorkerRestart struct {
 	Version uint64 `json:"version"` // see Worker.Version
 }

@@ -39,12 +39,16 @@ type Report struct {
 	RESTPerSOf map[string]float64 `json:"rest_per_s_of,omitempty"`
 	// Followers is what a leader knows of the other nodes, by id.
 	Followers map[string]Follower `json:"followers,omitempty"`
+	// Copies is nil from older versions.
+	Copies CopyUsage `json:"copies,omitempty"`
 	// Refused says by bot why Discord's REST API refuses it.
 	Refused map[string]string `json:"refused,omitempty"`
 	// StoodDown is as in api.Node.
 	StoodDown []api.StoodDownFolder `json:"stood_down,omitempty"`
 	// Problems are those that the node's programs have reported.
 	Problems []api.Problem `json:"problems,omitempty"`
+	// Readiness says by bot what would keep the node from running it; nil from older versions.
+	Readiness map[string]Readiness `json:"readiness,omitempty"`
 }
 
 // ShardReport is one shard in a report of its owner.

@@ -26,6 +26,7 @@ var (
 	running   = cause{"running", levelInfo}
 	waiting   = cause{"waiting", levelInfo}
 	scheduled = cause{"scheduled", levelInfo}
+	stopped   = cause{"stopped", levelInfo}
 	unknown   = cause{"unknown", levelInfo}
 
 	noAnswer          = cause{"no_answer", levelError}
@@ -34,6 +35,7 @@ var (
 	tooSlow           = cause{"too_slow", levelError}
 	panicked          = cause{"panicked", levelError}
 	failed            = cause{"failed", levelError}
+	caught            = cause{"caught", levelError}
 	missingPermission = cause{"missing_permission", levelError}
 	channelDeleted    = cause{"channel_deleted", levelError}
 	rateLimited       = cause{"rate_limited", levelError}
