@@ -39,7 +39,8 @@ func (a *app) setupCommand() *cobra.Command {
 	fs.Bool("yes", false, "don't ask; it implies none of --remove, --upgrade and --restore")
 	fs.BoolVar(&o.DryRun, "dry-run", false, "show the plan and the problems, and change nothing")
 	fs.String("from", "", "take the bot's data and secrets from `HOST:DIR`, where it has run so far")
-	fs.StringArray("files", nil, "`PATH` of the bot's data, to replicate; may be repeated; '' for none (default: a guess)")
+	fs.StringArray("files", nil,
+		"`PATH` of the bot's data, to replicate; may be repeated; '' for none (default: a guess)")
 	fs.String("install", "", "shell `COMMAND` that installs the dependencies, as in botnode deploy")
 	fs.String("build", "", "shell `COMMAND` to run after the install, as in botnode deploy")
 	fs.StringArrayVar(&o.Include, "include", nil, "`PATH` to deploy although git ignores it; may be repeated")
@@ -49,7 +50,8 @@ func (a *app) setupCommand() *cobra.Command {
 	fs.BoolVar(&o.Upgrade, "upgrade", false, "bring the hosts to this version of botnode, one at a time")
 	fs.BoolVar(&o.Restore, "restore", false, "restore the newest backup onto hosts that have no cluster")
 	fs.StringVar(&o.Backup, "backup", "", "with --restore, the `FILE` to restore instead")
-	fs.StringVar(&o.KeyFile, "key-file", "", "with --restore, the `FILE` with the backup's key (default: the project's)")
+	fs.StringVar(&o.KeyFile, "key-file", "",
+		"with --restore, the `FILE` with the backup's key (default: the project's)")
 	fs.StringArray("addr", nil,
 		"`HOST=IP`: where the other hosts reach HOST; may be repeated (default: where ssh arrives)")
 	fs.StringArray("node-env", nil,

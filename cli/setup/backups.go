@@ -86,7 +86,8 @@ func addKey(file, key string) error {
 	if slices.Contains(keys, key) {
 		return nil
 	}
-	return durable.WriteFile(filepath.Dir(file), filepath.Base(file), []byte(strings.Join(append(keys, key), "\n")+"\n"))
+	text := strings.Join(append(keys, key), "\n") + "\n"
+	return durable.WriteFile(filepath.Dir(file), filepath.Base(file), []byte(text))
 }
 
 // verified checks a whole backup, and returns its header.
@@ -125,7 +126,7 @@ func (r *run) addS3(ctx context.Context) error {
 		return fmt.Errorf("--backup-s3: %w", err)
 	}
 	if keys.SessionToken != "" {
-		return badRequest("set "+keyIDVariable+" and "+secretVariable+" to keys that last, and are only for this bucket",
+		return badRequest("set "+keyIDVariable+" and "+secretVariable+" to lasting keys for just this bucket",
 			"--backup-s3: the keys from %s expire", source.Name)
 	}
 	settings := map[string]string{

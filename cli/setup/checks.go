@@ -107,8 +107,9 @@ func (m *machine) lacksFor(n *needs) (faults []problem) {
 }
 
 var runtimeSources = map[string]string{
-	"node":   "https://nodejs.org/en/download has archives to unpack into /usr/local",
-	"python": "`UV_PYTHON_INSTALL_DIR=/opt/python UV_PYTHON_BIN_DIR=/usr/local/bin uv python install --default` does it",
+	"node": "https://nodejs.org/en/download has archives to unpack into /usr/local",
+	"python": "with uv: UV_PYTHON_INSTALL_DIR=/opt/python UV_PYTHON_BIN_DIR=/usr/local/bin " +
+		"uv python install --default VERSION",
 }
 
 // installCommands returns a command line that installs programs, for the system with the given package manager.

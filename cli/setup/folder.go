@@ -160,7 +160,7 @@ var readsEnvFile = regexp.MustCompile(`--env-file\b|loadEnvFile|dotenv_values|\.
 // needsEnvFile reports whether the bot needs .env as a file.
 func needsEnvFile(code fileset.Set, command []string) bool {
 	for f := range code.All() {
-		mayRead := pack.IsCode(f.Path) || f.Path == "package.json"
+		mayRead := fileset.IsSource(f.Path) || f.Path == "package.json"
 		if mayRead && readsEnvFile.MatchString(textOf(code, f.Path)) {
 			return true
 		}

@@ -38,7 +38,8 @@ func needsOf(code fileset.Set, command []string, install string) (n needs, err e
 	first := command[0]
 	isPython := strings.HasPrefix(first, "python")
 	n.venv = slices.Contains(n.programs, "python3")
-	if n.venv && strings.HasPrefix(first, "python3.") { // the environment is made with the Python that the command names
+	// The virtual environment is made with the Python that the command names.
+	if n.venv && strings.HasPrefix(first, "python3.") {
 		n.programs[slices.Index(n.programs, "python3")] = first
 	}
 	isOfSystem := slices.Contains(systemPrograms, first) || path.IsAbs(first)

@@ -127,7 +127,8 @@ func (p *planner) planDrops(joining []*machine) (leaving []*machine) {
 		if m != nil && m.wanted {
 			continue
 		}
-		i := slices.IndexFunc(joining, func(m *machine) bool { return m.id == n.ID || m.clusterAddr() == n.ClusterAddr })
+		takesItsPlace := func(m *machine) bool { return m.id == n.ID || m.clusterAddr() == n.ClusterAddr }
+		i := slices.IndexFunc(joining, takesItsPlace)
 		isReplaced := m == nil && i >= 0
 		switch {
 		case isReplaced:

@@ -48,7 +48,8 @@ func (p *planner) buildOf(m *machine) build {
 
 // differing returns the members that have another version than this program.
 func (p *planner) differing() []*machine {
-	return slices.DeleteFunc(p.members(), func(m *machine) bool { return m.version == p.own.Version || m.version == "" })
+	hasOwnOrNone := func(m *machine) bool { return m.version == p.own.Version || m.version == "" }
+	return slices.DeleteFunc(p.members(), hasOwnOrNone)
 }
 
 // isUpgrade goes by the members' records too, because a killed run may have left a binary that hasn't been started.
@@ -114,7 +115,8 @@ func (p *planner) binaryFor(m *machine) *binarySource {
 		source = binarySource{build: p.buildOf(differing[i]), arch: m.arch(), member: differing[i]}
 	} else if !source.exists() {
 		p.refuse("give --binary a folder with "+archiveName(p.own.Version, m.arch())+" from botnode's release, "+
-			"or a checkout of botnode, which needs Go", "there is no botnode for %s, which is linux/%s", m.host, m.arch())
+			"or a checkout of botnode, which needs Go",
+			"there is no botnode for %s, which is linux/%s", m.host, m.arch())
 		return nil
 	}
 	if m.version == source.Version {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/pack"
 	"github.com/botnode/botnode/worker/survey"
 )
 
@@ -35,15 +34,15 @@ func proposeData(files []string, code fileset.Set, secrets []string) (paths []st
 			continue
 		case databaseName.MatchString(name):
 			paths = append(paths, name)
-		case isInDataFolder && isLeftOut && !survey.IsSource(name):
+		case isInDataFolder && isLeftOut && !fileset.IsSource(name):
 			paths = append(paths, name)
 		case !isInFolder && isLeftOut && isJSON && !survey.BelongsToCode(name):
 			paths = append(paths, name)
 		}
 	}
 	for _, name := range namedByCode(code) {
-		isFoundElsewhere := slices.ContainsFunc(paths, func(found string) bool { return path.Base(found) == path.Base(name) })
-		if !isFoundElsewhere && !slices.Contains(secrets, name) {
+		hasItsName := func(found string) bool { return path.Base(found) == path.Base(name) }
+		if !slices.ContainsFunc(paths, hasItsName) && !slices.Contains(secrets, name) {
 			paths = append(paths, name)
 		}
 	}
@@ -59,11 +58,12 @@ func proposeData(files []string, code fileset.Set, secrets []string) (paths []st
 func namedByCode(code fileset.Set) (names []string) {
 	for f := range code.All() {
 		isTest := strings.Contains(f.Path, "test")
-		if !pack.IsCode(f.Path) || isTest {
+		if !fileset.IsSource(f.Path) || isTest {
 			continue
 		}
 		text := textOf(code, f.Path)
-		found := slices.Concat(namedDatabase.FindAllStringSubmatch(text, -1), writtenJSON.FindAllStringSubmatch(text, -1))
+		found := namedDatabase.FindAllStringSubmatch(text, -1)
+		found = append(found, writtenJSON.FindAllStringSubmatch(text, -1)...)
 		for _, groups := range found {
 			name := path.Clean(strings.Join(groups[1:], ""))
 			if fileset.CheckPath(name) == nil && !survey.IsDisposable(name) && !survey.BelongsToCode(name) {

@@ -1,5 +1,5 @@
-# Stops the node of a host that is no longer in the cluster, for good. A node that couldn't leave by itself still has its
-# data, which is moved aside, so that the host can join again later.
+# Stops the node of a host that is no longer in the cluster, for good. A node that couldn't leave by itself still has
+# its data, which is moved aside, so that the host can join again later.
 set -eu
 systemctl disable --now botnode
 if [ -f /var/lib/botnode/node.json ]; then
