@@ -132,7 +132,8 @@ func (c *consoleRelay) logIn(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	req, err := http.NewRequestWithContext(r.Context(), http.MethodPost, tunnel.URL+"/v1/session", bytes.NewReader(body))
+	const session = tunnel.URL + "/v1/session"
+	req, err := http.NewRequestWithContext(r.Context(), http.MethodPost, session, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	// ErrUnreachable means that ssh couldn't log in, or has lost its connection. A script may have run, or a part of it.
+	// ErrUnreachable means that ssh couldn't log in, or has lost its connection. A script may have run in part.
 	ErrUnreachable = errors.New("ssh failed")
 	// ErrNoRoot means that a script didn't run, because the login is not root's and sudo refused it.
 	ErrNoRoot = errors.New("can't become root")
@@ -44,7 +44,8 @@ func (e *ExitError) Error() string {
 var cures = []struct{ message, hint string }{
 	{"HOST IDENTIFICATION HAS CHANGED", "the host's key has changed. If you have reinstalled the machine, " +
 		"remove the old key with `ssh-keygen -R HOST`, and log in once with ssh to accept the new one"},
-	{"Host key verification failed", "log in once with ssh to accept the host's key, or add the key to ~/.ssh/known_hosts"},
+	{"Host key verification failed", "log in once with ssh to accept the host's key, " +
+		"or add the key to ~/.ssh/known_hosts"},
 	{"Permission denied", "ssh has to log in without asking for a password: " +
 		"install your key with `ssh-copy-id`, and unlock it with `ssh-add`"},
 	{"administratively prohibited", "set `AllowTcpForwarding local` in the host's /etc/ssh/sshd_config"},
