@@ -103,7 +103,7 @@ func (s *site) withJavaScriptBot() *site {
 // fillDatabase returns a command that makes the database of a bot that has counted to n.
 func fillDatabase(file string, n int) string {
 	return fmt.Sprintf(`/usr/bin/python3 -c 'import sqlite3; sqlite3.connect("%s").executescript(`+
-		`"CREATE TABLE IF NOT EXISTS calls (n); INSERT INTO calls (rowid) VALUES (%d)")'`, file, n)
+		`"CREATE TABLE IF NOT EXISTS calls (event UNIQUE); INSERT INTO calls (rowid) VALUES (%d)")'`, file, n)
 }
 
 func (s *site) write(name, text string) {

@@ -9,14 +9,16 @@ intents = discord.Intents.default()
 intents.message_content = True
 client = discord.Client(intents=intents)
 db = sqlite3.connect("data/bot.db")
-db.execute("CREATE TABLE IF NOT EXISTS calls (n)")
+db.execute("CREATE TABLE IF NOT EXISTS calls (event UNIQUE)")
 
 
 @client.event
 async def on_message(message: discord.Message) -> None:
     if message.content == "!count":
+        # The listener runs again if its machine is lost just after the answer.
         with db:
-            n = db.execute("INSERT INTO calls VALUES (1)").lastrowid
+            db.execute("INSERT OR IGNORE INTO calls VALUES (?)", (message.id,))
+        (n,) = db.execute("SELECT max(rowid) FROM calls").fetchone()
         await message.reply(f"{os.environ['GREETING']} {n}")
 
 
