@@ -138,7 +138,7 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 		err = plan.decide(ctx)
 	}
 	if r.packed != nil {
-		r.showLeftOut(&base, slices.Concat(plan.secrets, plan.offered))
+		r.showLeftOut(&base, slices.Concat(plan.secrets, plan.offered, r.replacedByVariables(ctx)))
 	}
 	if err != nil {
 		return err
@@ -148,6 +148,20 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 		return err
 	}
 	return r.send(ctx, &base, *plan.options)
+}
+
+// replacedByVariables returns .env if the release leaves it out and the cluster has variables for the bot. That file is
+// then missing on purpose.
+func (r *rollout) replacedByVariables(ctx context.Context) []string {
+	if !slices.ContainsFunc(r.packed.Omitted, func(o pack.Omission) bool { return o.Path == envFile }) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	if env, err := r.client.Env(ctx); err != nil || len(env.Variables) == 0 { // an older node has no such route
+		return nil
+	}
+	return []string{envFile}
 }
 
 // shellCommands returns the values of --install and --build, or nil for a flag that wasn't given. The new release then

@@ -177,7 +177,6 @@ func (r *run) setVariables(ctx context.Context, client *api.Client) error {
 		r.printf("the cluster keeps the variables that it has; `botnode env import .env` replaces them\n")
 	}
 	if len(variables) > 0 {
-		r.printf("the bot gets .env as variables, so a deploy rightly leaves that file out\n")
 		_, err = client.ChangeEnv(ctx, api.EnvChange{Set: variables, NoRestart: true})
 	}
 	return err

@@ -25,7 +25,10 @@ const (
 // TestOneMachine is the short form.
 func TestOneMachine(t *testing.T) {
 	s := newSite(t, 1).withPythonBot()
-	s.run(0, s.firstSetup("admin@a"+python), "replicate data", "don't leave its machines", "Keep a copy of")
+	out := s.run(0, s.firstSetup("admin@a"+python), "replicate data", "don't leave its machines", "Keep a copy of")
+	if strings.Contains(out, "left out .env") {
+		t.Error("the deploy misses .env, although the cluster has its variables")
+	}
 	s.counts()
 }
 
@@ -101,6 +104,38 @@ func TestAllMachinesAreWipedAndRestored(t *testing.T) {
 	s.hasNodes("a", "b", "c")
 	s.counts()
 	s.run(0, "botnode setup --yes --restore", "nothing is restored")
+	s.counts()
+}
+
+func TestRestoreOnAnotherComputer(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 1).withPythonBot()
+	s.run(0, s.firstSetup("root@a"+python))
+	s.run(0, "cd ~; cp .config/botnode/*/backups/* saved; cp .config/botnode/*/backup.key key; rm -r .config")
+	s.wipeAll()
+	s.run(1, s.firstSetup("root@a --restore --backup ~/saved"), "--key-file")
+	s.run(0, s.firstSetup("root@a --restore --backup ~/saved --key-file ~/key"))
+	s.counts()
+}
+
+func TestAMajorityIsStoppedAndThenLost(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 3).withPythonBot()
+	s.run(0, s.firstSetup(three+python))
+	for _, m := range s.Servers[1:] {
+		s.on(m, "systemctl stop botnode")
+	}
+	s.run(0, "botnode setup --yes", "start the node on root@c", "the bot runs on")
+	s.counts()
+
+	for _, m := range s.Servers[1:] {
+		must(t, m.Wipe())
+	}
+	const recovery = "sudo -u botnode botnode recover --data-dir /var/lib/botnode"
+	s.run(1, "botnode setup --yes", recovery)
+	s.on(s.Servers[0], "systemctl stop botnode; "+recovery+" --yes")
+	s.run(0, "botnode setup --yes")
+	s.hasNodes("a", "b", "c")
 	s.counts()
 }
 
