@@ -219,6 +219,7 @@ func (a *app) command() *cobra.Command {
 	deploys := deployCommands{a.caller}
 	files := fileCommands{a.caller}
 	for _, c := range []*cobra.Command{
+		consoleCommand(a.caller),
 		deploys.deploy(), deploys.rollback(), deploys.releases(), files.command(), errorsCommand(a.caller),
 		logsCommand(a.caller),
 		envCommands{a.caller}.command(),
@@ -229,6 +230,9 @@ func (a *app) command() *cobra.Command {
 		if !a.o.hasExtra(c.Name()) { // an author's command may have had the name first
 			root.AddCommand(c)
 		}
+	}
+	if len(a.o.Programs) == 0 && !a.o.hasExtra("setup") { // a bot in Go isn't a worker
+		root.AddCommand(a.setupCommand())
 	}
 	a.versionFlag(root)
 	normalizeFlagValues(root)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,10 +81,11 @@ func (a deployCommands) deploy() *cobra.Command {
 			"Returns when the release serves. Exits with 4 if it fails to install, with 5 if it doesn't get ready, " +
 			"with 6 if it keeps crashing during --watch, and with 7 if its migration fails. " +
 			"The deploy continues if the command is interrupted.",
-		Example: "  BOTNODE_ADMIN_TOKEN_FILE=deploy-token botnode deploy --build 'npm run build' --watch 1m",
+		Example:     "  BOTNODE_ADMIN_TOKEN_FILE=deploy-token botnode deploy --build 'npm run build' --watch 1m",
+		Annotations: map[string]string{takesBotFolder: ""},
 	}
 	var o api.DeployOptions
-	from := pack.Options{Dir: ".", MaxBytes: fsm.MaxReleaseBytes}
+	from := pack.Options{MaxBytes: fsm.MaxReleaseBytes}
 	fs := c.Flags()
 	fs.String("install", "",
 		"shell `COMMAND` that installs the dependencies; '' goes by the lock file (default: as in the last release)")
@@ -105,6 +107,7 @@ func (a deployCommands) deploy() *cobra.Command {
 		if o.Wait, err = waitFlags(fs); err != nil {
 			return nil, err
 		}
+		from.Dir = cmp.Or(a.target.botFolder, ".") // in a subfolder of a project, the whole project is meant
 		if len(args) > 0 {
 			from.Dir = args[0]
 		}
@@ -126,7 +129,11 @@ func (a deployCommands) deploy() *cobra.Command {
 			r.migration = &migrationLog{printer: n.printer}
 		}
 		r.restart.cure = "; `botnode rollback` goes back now"
-		return r.follow(ctx, *watch)
+		result, err := r.follow(ctx, *watch)
+		if err == nil {
+			a.backUpProject(ctx, n)
+		}
+		return result, err
 	})
 }
 
@@ -138,7 +145,7 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 		err = plan.decide(ctx)
 	}
 	if r.packed != nil {
-		r.showLeftOut(&base, slices.Concat(plan.secrets, plan.offered))
+		r.showLeftOut(&base, slices.Concat(plan.secrets, plan.offered, r.replacedByVariables(ctx)))
 	}
 	if err != nil {
 		return err
@@ -148,6 +155,20 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 		return err
 	}
 	return r.send(ctx, &base, *plan.options)
+}
+
+// replacedByVariables returns .env if the release leaves it out and the cluster has variables for the bot. That file is
+// then missing on purpose.
+func (r *rollout) replacedByVariables(ctx context.Context) []string {
+	if !slices.ContainsFunc(r.packed.Omitted, func(o pack.Omission) bool { return o.Path == envFile }) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	if env, err := r.client.Env(ctx); err != nil || len(env.Variables) == 0 { // an older node has no such route
+		return nil
+	}
+	return []string{envFile}
 }
 
 // shellCommands returns the values of --install and --build, or nil for a flag that wasn't given. The new release then

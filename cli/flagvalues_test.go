@@ -121,7 +121,8 @@ func TestUnknownVariables(t *testing.T) {
 	}
 	var errs output
 	o.Stderr, o.LookupEnv = &errs, env(nil)
-	if _, err := newApp(o).client(); err != nil || errs.String() != "note: "+want[2]+"\n" {
+	a := newApp(o)
+	if _, err := a.findTarget(a.root, nil); err != nil || errs.String() != "note: "+want[2]+"\n" {
 		t.Errorf("a command says %q, %v", errs.String(), err)
 	}
 }
