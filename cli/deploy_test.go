@@ -156,6 +156,15 @@ func TestDeployAndRollback(t *testing.T) {
 	})
 }
 
+func TestRollbackEndsTheMigrationOfAFirstDeploy(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		b.during(func() {
+			b.install(fsm.InstallDone)
+			b.run("rollback", 0, "the deploy is cancelled")
+		}, "deploy "+b.dir+" --migrate hang", 1, "release 1 was cancelled", "the bot doesn't run")
+	})
+}
+
 func TestFilesCommands(t *testing.T) {
 	onDeployBed(t, func(b *deployBed) {
 		from, out := " --from "+b.dir+"/a.db", b.TempDir()

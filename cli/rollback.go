@@ -36,6 +36,11 @@ func (a deployCommands) rollback() *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
+		if r.number == 0 && !r.list.OwnCode { // the migration of a first deploy is ended, and no start follows
+			err := r.ask(ctx, r.readList)
+			r.printf("the deploy is cancelled, and the bot doesn't run until another succeeds\n")
+			return rolloutResult{Current: r.list.Current, Worker: r.list.Worker}, err
+		}
 		r.warnOfMigratedFiles(r.number)
 		return r.follow(ctx, 0)
 	})
@@ -64,6 +69,9 @@ func rollbackTarget(list *api.ReleaseList, args []string) (uint64, error) {
 		if r.Number < from && usable {
 			return r.Number, nil
 		}
+	}
+	if findRelease(list, list.Current).Migration == api.MigrationDue {
+		return 0, nil // this ends the migration, even if no node has code in its own folder
 	}
 	if from == 0 || !list.OwnCode {
 		return 0, errs.WithHint(fmt.Errorf("%w: there is no older release that has served", errs.ErrRefused),

@@ -59,6 +59,7 @@ func (b *Bot) ExecWaits(e Exec) bool {
 func (s *State) WhyExecEnds(b *Bot, e Exec) string {
 	isOutdated := e.Release != b.Releases.Current
 	node, _ := s.Node(e.Node.ID)
+	worker, _ := b.Consumer(WorkerConsumer)
 	switch {
 	case e.Mode == ExecMigration && isOutdated:
 		return "its deploy was cancelled"
@@ -68,7 +69,7 @@ func (s *State) WhyExecEnds(b *Bot, e Exec) string {
 		return "another release has become the current one"
 	case b.filesChangeWaits():
 		return "the replicated files or their paths are being changed"
-	case node.Draining:
+	case node.Draining && !worker.Stop.InForce: // a stopped worker doesn't move, so each new exec would come here
 		return "its node is being drained"
 	}
 	return ""

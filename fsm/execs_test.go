@@ -149,6 +149,55 @@ func TestExecOfAStoppedWorkerAvoidsASilentNode(t *testing.T) {
 	}
 }
 
+func TestDrainEndsNoExecOfAStoppedWorker(t *testing.T) {
+	b := execBench(t)
+	b.must(stopWorker(0), raise(1, CopyGone), &Drain{joe.ID, true}, &StartExec{ExecRef{testBot, 7, joe}, false})
+	why := func() string { return b.state.WhyExecEnds(b.bot(), b.bot().Execs()[0]) }
+	if why() != "" {
+		t.Errorf("the exec ends as soon as it starts: %s", why())
+	}
+	b.must(resumeWorker(1))
+	if why() == "" {
+		t.Error("the exec keeps the resumed worker from starting elsewhere")
+	}
+}
+
+func TestMigrationOfAStoppedWorker(t *testing.T) {
+	for _, c := range []struct{ failure, releases string }{{"", "replaced starting"}, {"no", "live migration_failed"}} {
+		b := execBench(t)
+		b.must(stopWorker(0), raise(1, CopyGone), b.deployWithMigration())
+		b.install(2, InstallDone, joe, mike)
+		ref := b.migration()
+		b.must(b.claim(joe, 11, ""), &BeginMigration{ref}, resumeWorker(1))
+		b.must(&ChangeEnv{Bot: testBot, Set: []EnvVariable{{Name: "A"}}, Restart: true, Wait: DefaultWait})
+		b.wantStarted("")
+		b.throughSnapshot()
+		b.must(stopWorker(2), &EndExec{ref, c.failure})
+		b.wantStarted("")
+		b.wantReleases(c.releases)
+		b.must(resumeWorker(3))
+		b.wantStarted("3 starting")
+	}
+}
+
+func TestRollbackEndsTheMigrationOfAFirstDeploy(t *testing.T) {
+	b := workerBench(t, "")
+	b.must(setUp(joe, deploysWithFiles), offer(1, joe), b.deployWithMigration())
+	b.install(1, InstallDone, joe)
+	b.must(&BeginMigration{b.migration()}, &Rollback{testBot, b.bot().Releases.Rev, 0})
+	if b.state.WhyExecEnds(b.bot(), b.bot().Execs()[0]) == "" {
+		t.Error("the migration goes on")
+	}
+	b.must(&EndExec{b.migration(), "ended"})
+	b.deploy()
+	b.wantReleases("cancelled installing")
+
+	b = migrationBench(t)
+	if res := b.do(&Rollback{testBot, b.bot().Releases.Rev, 0})[0]; res.Code == OK {
+		t.Error("a later deploy's migration lets the worker go back to code that no node has")
+	}
+}
+
 func TestExecNeedsAcceptDeploys(t *testing.T) {
 	b := filesBench(t)
 	if res := b.do(&StartExec{ExecRef{testBot, 7, joe}, false})[0]; !strings.Contains(res.Msg, "--accept-deploys") {

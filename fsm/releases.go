@@ -241,12 +241,14 @@ func (c *Rollback) apply(s *State) Result {
 		if rs.Next != 0 {
 			lastDeployed = rs.Next
 		}
+		// A first deploy has no code to go back to, but nothing else could end its migration if that hangs.
+		endsFirstMigration := rs.awaitsMigration() && rs.Previous == 0
 		switch {
 		case c.Rev+1 == rs.Rev && c.Release == lastDeployed:
 			return Result{} // a repeat
 		case c.Rev != rs.Rev:
 			return errFilesChanged
-		case c.Release == 0 && !b.canRun(0):
+		case c.Release == 0 && !b.canRun(0) && !endsFirstMigration:
 			return refused("no node has a program in its own folder")
 		case c.Release != 0 && rs.find(c.Release) == nil:
 			return refused("no such release; `botnode releases` lists those that are kept")

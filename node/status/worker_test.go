@@ -96,6 +96,14 @@ func TestWorkerProblems(t *testing.T) {
 			api.Worker{State: api.WorkerActive, Unfinished: 900, OldestMS: 62_000, WaitingMS: 61_000},
 			"worker_lags", "900 events unfinished, the oldest for 1m2s",
 		},
+		"hung migration": {
+			api.Worker{WaitingMS: 61_000, Restart: &api.RestartStep{Step: api.StepMigrating}},
+			"worker_lags", "`botnode rollback`",
+		},
+		"forgotten exec --stop": {
+			api.Worker{WaitingMS: 61_000, Restart: &api.RestartStep{Step: api.StepExec}},
+			"worker_lags", "`botnode exec --stop`",
+		},
 		"stopped": {api.Worker{State: api.WorkerStopped, Stop: &api.WorkerStop{}, WaitingMS: 8_000_000}, "", ""},
 		"resumed": {api.Worker{State: api.WorkerActive, SinceResumeMS: 5000, WaitingMS: 8_000_000}, "", ""},
 		"behind since the resume": {

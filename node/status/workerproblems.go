@@ -35,8 +35,7 @@ func (f *finder) worker(b *api.Bot) {
 	case w.State == api.WorkerDown || w.State == api.WorkerStarting:
 		f.workerDown(w)
 	case lags(w):
-		f.add("worker_lags", "`botnode worker status` shows whether the worker is catching up; if not, "+
-			hintWorkerOutput,
+		f.add("worker_lags", lagHint(w),
 			"the worker of bot %s has %s unfinished, the oldest for %s", b.Name, events(w.Unfinished), age(w.OldestMS))
 	}
 	if w.RecentCrashes >= crashLoop {
@@ -68,6 +67,17 @@ func lags(w *api.Worker) bool {
 	waitsTooLong := min(w.WaitingMS, mayHaveRunMS) > waitingLimitMS
 	runsTooLong := min(w.OldestMS, mayHaveRunMS) > fsm.InteractionLife+waitingLimitMS
 	return waitsTooLong || runsTooLong
+}
+
+// lagHint says what to do about a worker that lags. An operator's command has no time limit, so it may be the cause.
+func lagHint(w *api.Worker) string {
+	switch step := cmp.Or(w.Restart, &api.RestartStep{}); step.Step {
+	case api.StepMigrating:
+		return "the bot waits for a deploy's migration; `botnode logs` shows its output, and `botnode rollback` ends it"
+	case api.StepExec:
+		return "the bot waits for the end of a `botnode exec --stop`, which runs on node " + step.For
+	}
+	return "`botnode worker status` shows whether the worker is catching up; if not, " + hintWorkerOutput
 }
 
 // deployCommand returns the command that brings changed code into service.
