@@ -173,7 +173,7 @@ func (a *app) runSetup(ctx context.Context, o setup.Options, yes bool) (err erro
 	o.Confirm = a.confirmPlan
 	input := a.stdin
 	if yes {
-		o.Confirm = func(context.Context) error { return nil }
+		o.Confirm = nil
 		input = nil
 	}
 	o.Deploy = func(ctx context.Context, c *api.Client, flags []string) error {

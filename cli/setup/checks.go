@@ -74,6 +74,11 @@ func (m *machine) faults() (faults []problem) {
 	if m.addr == "" {
 		add("give its address with --addr "+m.host.Name+"=IP", "has no address at which other machines could reach it")
 	}
+	hasUnit := m.active || m.enabled
+	if hasUnit && m.record == nil && !m.managed {
+		add("if that node has nothing that you need, run `systemctl disable --now botnode` there",
+			"has a service botnode that `botnode setup` didn't install")
+	}
 	if len(m.listeners) > 0 && !m.active {
 		add("stop the program that `ss -ltnp` shows there", "already has a program on port %s", m.listeners[0])
 	}

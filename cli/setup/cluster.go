@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/tunnel"
 	"github.com/botnode/botnode/trust"
@@ -108,6 +109,19 @@ func (r *run) readCluster(ctx context.Context, client *api.Client) (*cluster, er
 		served:       slices.ContainsFunc(releases.Releases, hasServed),
 		knowsProject: issued(r.secrets.AdminToken) && issued(r.secrets.DeployToken),
 	}, nil
+}
+
+// checkNeverServed keeps a step from replacing the data of a bot that another run has started since the look.
+func checkNeverServed(ctx context.Context, client *api.Client) error {
+	var list api.ReleaseList
+	err := try(ctx, startWait, func(ctx context.Context) (err error) {
+		list, err = client.Releases().Progress(ctx, 0)
+		return err
+	})
+	if err == nil && slices.ContainsFunc(list.Releases, hasServed) {
+		return fmt.Errorf("%w: the bot has begun to run in the cluster meanwhile, and keeps its data", errs.ErrRefused)
+	}
+	return err
 }
 
 func hasServed(release api.Release) bool {

@@ -39,6 +39,7 @@ type machine struct {
 	identity        identity
 	record          *record // nil if setup has never installed a node here
 	active, enabled bool    // the state of the unit
+	managed         bool    // setup has written the unit's settings
 	version         string  // of the installed botnode
 	token           string  // the node's own admin token
 
@@ -84,7 +85,7 @@ func (m *machine) readLine(key, value string) error {
 	lists := map[string]*[]string{
 		"lacks": &m.lacks, "no-venv": &m.withoutVenv, "address": &m.addrs, "listener": &m.listeners,
 	}
-	flags := map[string]*bool{"systemd": &m.systemd, "active": &m.active, "enabled": &m.enabled}
+	flags := map[string]*bool{"systemd": &m.systemd, "active": &m.active, "enabled": &m.enabled, "managed": &m.managed}
 	switch {
 	case texts[key] != nil:
 		*texts[key] = value

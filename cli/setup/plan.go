@@ -77,8 +77,10 @@ func makePlan(f *facts) *plan {
 	if !p.knowsEnough() {
 		return &p.plan
 	}
+	p.checkUnstartedBinaries()
 	if p.cluster == nil && len(p.members()) > 0 {
 		p.planStart()
+		p.checkRivals()
 		return &p.plan
 	}
 	p.checkFirstCluster()
@@ -122,8 +124,7 @@ func (p *planner) knowsEnough() bool {
 				"%s and %s are in different clusters", members[0].host, m.host)
 		}
 	}
-	isUnknownBot := !p.hasToken && len(p.fileHosts) == 0
-	if len(members) > 0 && isUnknownBot {
+	if len(members) > 0 && !p.hasToken && p.known.Cluster != members[0].cluster() {
 		p.refuse(cureNoToken, "%s runs a bot, and nothing shows that it is this one", members[0].host)
 	}
 	answered := !slices.ContainsFunc(p.wanted(), func(m *machine) bool { return m.err != nil })
@@ -142,6 +143,10 @@ func (p *planner) planStart() {
 			p.partial = true
 		}
 	}
+	if p.partial && p.request.Restore {
+		p.refuse("leave out --restore to start that cluster again. To give up its data, move "+dataDir+" aside there",
+			"%s still has the data of a cluster that is stopped", p.steps[0].on.host)
+	}
 	if p.partial {
 		p.note("the rest of the plan follows when the cluster has a leader")
 		return
@@ -155,8 +160,8 @@ func (p *planner) planStart() {
 func (p *planner) checkFirstCluster() {
 	hadCluster := p.known.Cluster != "" || len(p.fileHosts) > 0
 	if p.cluster != nil {
-		// An interrupted run has made this cluster. If the project knows another, that run was a restore.
-		hadCluster = p.known.Cluster != "" && p.known.Cluster != p.cluster.status.ClusterID
+		// An interrupted run has made this cluster. If the project is older than that, the run was a restore.
+		hadCluster = hadCluster && p.known.Cluster != p.cluster.status.ClusterID
 	}
 	if !p.isEmpty() || !hadCluster {
 		return
@@ -170,6 +175,12 @@ func (p *planner) checkFirstCluster() {
 			"To begin anew without its data, stop it, and delete %s and %s", project.FileName, p.known.Dir),
 			"this bot already had a cluster, on %s, and none of these hosts has its data", strings.Join(former, ", "))
 		return
+	}
+	for _, h := range p.fileHosts {
+		if !slices.ContainsFunc(p.machines, func(m *machine) bool { return nodeName(m.host) == nodeName(h) }) {
+			p.refuse("add --remove "+h.String()+", with which setup looks there first",
+				"%s lists %s, where the bot may still run", project.FileName, h)
+		}
 	}
 	for _, m := range p.machines {
 		if !m.wanted && m.err != nil {

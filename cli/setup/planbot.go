@@ -79,7 +79,8 @@ func (p *planner) isRemembered() bool {
 	hasTokens := p.cluster != nil && p.cluster.knowsProject && p.known.Cluster == p.cluster.status.ClusterID
 	hasFile := slices.Equal(p.fileHosts, p.request.Hosts) && slices.Equal(p.fileCommand, p.request.Command)
 	hasHosts := slices.Equal(p.known.Hosts, ssh.Texts(p.request.Hosts))
-	return hasTokens && hasFile && hasHosts && maps.Equal(p.known.NodeSettings, p.settings())
+	lacksFrom := p.request.From != nil && p.known.From != p.request.From.String()
+	return hasTokens && hasFile && hasHosts && !lacksFrom && maps.Equal(p.known.NodeSettings, p.settings())
 }
 
 func (p *planner) planFirstDeploy() {
@@ -87,6 +88,9 @@ func (p *planner) planFirstDeploy() {
 	if b.err != nil {
 		p.refuse(cmp.Or(errs.Hint(b.err), "run this command in the bot's folder"), "%v", b.err)
 		return
+	}
+	if p.known.From != "" && p.request.From == nil {
+		p.refuse("add --from "+p.known.From, "an earlier run was to take the bot's data from %s", p.known.From)
 	}
 	var parts []string
 	if len(b.data) > 0 {

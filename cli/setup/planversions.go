@@ -81,6 +81,16 @@ func (p *planner) checkVersions() {
 	}
 }
 
+// checkUnstartedBinaries keeps a run without --upgrade from starting a binary that an interrupted upgrade has left.
+func (p *planner) checkUnstartedBinaries() {
+	for _, m := range p.members() {
+		if !p.request.Upgrade && m.version != "" && m.version != m.record.Version {
+			p.refuse("add --upgrade to finish that change", "%s has botnode %s, but was set up with %s",
+				m.host, m.version, m.record.Version)
+		}
+	}
+}
+
 // heldRules returns the value of --hold-rules for the nodes, or 0. An upgrade holds the rules that are in force, and
 // later runs keep that until the upgrade is finalized.
 func (p *planner) heldRules() (held uint64) {

@@ -95,6 +95,9 @@ func (r *run) restore(ctx context.Context, s step) error {
 			errs.ErrRefused, origin.Addr)
 		return errs.WithHint(err, "run `systemctl disable --now botnode` on its machines")
 	}
+	if err := checkNeverServed(ctx, client); err != nil {
+		return err
+	}
 	size, err := r.backup.Seek(0, io.SeekEnd)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
@@ -45,7 +46,7 @@ type Options struct {
 	Version string // the program's version
 	Env     func(name string) (string, bool)
 	Out     io.Writer
-	// Confirm asks whether the plan may be carried out, and returns an error if not.
+	// Confirm asks whether the plan may be carried out, and returns an error if not. It is nil with --yes.
 	Confirm func(ctx context.Context) error
 	// BotToken finds the bot's Discord token on this machine. It returns "" if there is none.
 	BotToken func() (string, error)
@@ -105,8 +106,8 @@ func (r *run) round(ctx context.Context) (p *plan, err error) {
 		return p, nil
 	}
 	if p.changesCluster() {
-		if err := r.Confirm(ctx); err != nil {
-			return p, err
+		if p, err = r.confirm(ctx, p); err != nil {
+			return nil, err
 		}
 	}
 	for i, s := range p.steps {
@@ -116,6 +117,26 @@ func (r *run) round(ctx context.Context) (p *plan, err error) {
 		}
 	}
 	return p, nil
+}
+
+// confirm asks the user. The answer may take hours, so it then looks again, and returns the plan as it is now.
+func (r *run) confirm(ctx context.Context, shown *plan) (now *plan, err error) {
+	if r.Confirm == nil {
+		return shown, nil
+	}
+	if err := r.Confirm(ctx); err != nil {
+		return nil, err
+	}
+	if r.found, err = r.look(ctx); err != nil {
+		return nil, err
+	}
+	now = makePlan(r.found)
+	isSame := slices.EqualFunc(shown.steps, now.steps, func(a, b step) bool { return a.text == b.text })
+	if !isSame || len(now.problems) > 0 {
+		err := fmt.Errorf("%w: the hosts have changed since the plan was made", errs.ErrRefused)
+		return nil, errs.WithHint(err, "run the same command again for a new plan")
+	}
+	return now, nil
 }
 
 // withRetryHint tells the user that a failed step can be taken up again.

@@ -31,7 +31,8 @@ func (r *run) storeToken(ctx context.Context, s step) error {
 	return try(ctx, startWait, func(ctx context.Context) error { return r.client(s.via).SetBotToken(ctx, r.token) })
 }
 
-// remember writes the project's files. The project file comes first, because its id is the only way to the secrets.
+// remember writes the project's files. The secrets come first, because a project file without them looks like a
+// colleague's, whose cluster is lost.
 func (r *run) remember(ctx context.Context, s step) error {
 	client := r.client(s.via)
 	st, err := client.Status(ctx, false)
@@ -47,16 +48,19 @@ func (r *run) remember(ctx context.Context, s step) error {
 			return err
 		}
 	}
-	r.file.Hosts = r.Hosts
-	r.file.Command = r.Command
-	if err := r.file.Save(); err != nil {
-		return err
-	}
 	r.secrets.Cluster = st.ClusterID
 	r.secrets.Hosts = ssh.Texts(r.Hosts)
 	r.secrets.BotToken = r.token
 	r.secrets.NodeSettings = r.found.settings()
-	return r.secrets.Save()
+	if r.From != nil {
+		r.secrets.From = r.From.String()
+	}
+	if err := r.secrets.Save(); err != nil {
+		return err
+	}
+	r.file.Hosts = r.Hosts
+	r.file.Command = r.Command
+	return r.file.Save()
 }
 
 // createToken makes a token with a new name, since a killed run may have made one whose secret nobody has.
@@ -102,6 +106,9 @@ func (r *run) bringData(ctx context.Context, s step) error {
 	}
 	set, err := r.loadData(ctx, paths)
 	if err != nil {
+		return err
+	}
+	if err := checkNeverServed(ctx, r.client(s.via)); err != nil {
 		return err
 	}
 	if err := putFiles(ctx, r.deployer(s.via), set); err != nil {

@@ -29,6 +29,8 @@ type Secrets struct {
 	// BotToken and NodeSettings are what `botnode setup` needs for a restore, when no host has them any more.
 	BotToken     string            `json:"bot_token,omitempty"`
 	NodeSettings map[string]string `json:"node_settings,omitempty"`
+	// From is the folder of `botnode setup --from`, which has the bot's data until the bot has run in the cluster.
+	From string `json:"from,omitempty"`
 }
 
 // Secrets reads the project's private folder. If there is none yet, the result has only its Dir. env reads the

@@ -220,15 +220,17 @@ func TestProblemsAreFoundBeforeAnyChange(t *testing.T) {
 func TestNoSecondCluster(t *testing.T) {
 	longForm(t)
 	s := newSite(t, 2).withPythonBot()
-	s.run(0, s.firstSetup("root@a"+python))
+	// script gives the command a terminal, at which it gets its answer.
+	s.run(0, "echo y | script -qec '"+strings.Replace(s.firstSetup("root@a"+python), " --yes", "", 1)+"' /dev/null", "Go on?")
 	s.run(1, "botnode setup --yes root@b", "the cluster has the node a")
 	s.run(1, "mv botnode-project.yaml ..; botnode setup --yes root@b"+python, "the cluster has the node a")
 	s.run(1, "DISCORD_TOKEN=another.bots.token botnode setup --yes root@a"+python, "runs another bot")
 
 	// A colleague has the project file, and no secrets.
-	s.run(2, "mv ../botnode-project.yaml .; rm -r ~/.config .env; botnode setup --yes", "name them: botnode setup root@a")
+	s.run(2, "mv ../botnode-project.yaml .; rm -r ~/.config; mv .env ..; botnode setup --yes", "name them: botnode setup root@a")
 	s.run(1, "DISCORD_TOKEN=a.b.c botnode setup --yes root@b", "already had a cluster, on root@a")
-	s.run(0, "botnode setup --yes root@a")
+	s.run(1, "botnode setup --yes root@a", "nothing shows that it is this one")
+	s.run(0, "mv ../.env .; botnode setup --yes root@a")
 	s.counts()
 }
 

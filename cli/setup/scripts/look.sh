@@ -60,6 +60,7 @@ done
 # The kernel lists ports in hexadecimal, and 0A is the state of a listener.
 grep -qs ':1BBD [0-9A-F:]* 0A' /proc/net/tcp /proc/net/tcp6 && echo "listener 7101"
 grep -qs ':1C21 [0-9A-F:]* 0A' /proc/net/tcp /proc/net/tcp6 && echo "listener 7201"
+grep -qs 'Written by .botnode setup' /etc/botnode/botnode.env && echo managed
 show identity /var/lib/botnode/node.json
 show record /etc/botnode/setup.json
 show token /etc/botnode/admin-token
