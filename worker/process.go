@@ -50,7 +50,7 @@ func (s *Supervisor) newProcess() *process {
 func (p *process) run(ctx context.Context, node *nodeLink, order link.Message) (why string) {
 	log := node.log
 	defer func() { log.Info("worker ended", zap.String("why", why)) }()
-	at, err := p.s.prepare(p.stopping, &order)
+	at, err := p.s.prepare(p.stopping, Place{Release: order.Release, Files: order.Files})
 	defer func() { at.close(ctx, p.exitCode != 0) }()
 	if order.KeepsOutput {
 		add, finish := startRelay(ctx, func(ctx context.Context) (*link.Conn, error) {
