@@ -21,6 +21,8 @@ const (
 	healLimit = 60 * time.Second
 	// drainLimit is how long the healthy cluster may then take to handle the events that are left.
 	drainLimit = 90 * time.Second
+	// moveLimit is how long a planned move may leave a session without a connection, when all faults are over.
+	moveLimit = 100 * time.Millisecond
 )
 
 // result has the figures of a run.
@@ -248,15 +250,24 @@ func (r *run) sessions() {
 				o.shard, r.since(o.begun), o)
 		}
 	}
-	live := r.cluster.Sim.LiveSessions()
-	for _, s := range live {
-		if !s.Connected && !lost[s.ID] {
-			r.violate("the session of shard %d has no connection", s.Shard[0])
-		}
+	// A healthy cluster still moves shards to a node that has come back, and a session has no connection for a moment
+	// of such a move.
+	if err := wait.Try(moveLimit, func() error { return r.allConnected(lost) }); err != nil {
+		r.violate("%v", err)
 	}
-	if renewed == 0 && len(live) != r.o.shards {
+	if live := r.cluster.Sim.LiveSessions(); renewed == 0 && len(live) != r.o.shards {
 		r.violate("%d live sessions for %d shards", len(live), r.o.shards)
 	}
+}
+
+// allConnected returns an error if a live session has no connection, and isn't among the lost ones.
+func (r *run) allConnected(lost map[string]bool) error {
+	for _, s := range r.cluster.Sim.LiveSessions() {
+		if !s.Connected && !lost[s.ID] {
+			return fmt.Errorf("the session of shard %d has no connection", s.Shard[0])
+		}
+	}
+	return nil
 }
 
 // gaps checks the gaps that the nodes have recorded. There must be a gap if Discord has withheld messages. There may be
