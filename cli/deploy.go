@@ -116,6 +116,11 @@ func (a deployCommands) deploy() *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
+		if last := newestRelease(&r.list); last.State == api.ReleaseMigrationFailed && !fs.Changed("migrate") {
+			err := fmt.Errorf("%w: nothing was changed, because the migration of release %d has failed, "+
+				"and the code may need it", errs.ErrRefused, last.Number)
+			return nil, errs.WithHint(err, "give --migrate COMMAND again, or --migrate '' to deploy without one")
+		}
 		r.warnOfOverlap(r.before.Worker.OverlapUnsafe)
 		o.Install, o.Build = r.shellCommands(fs)
 		plan := deployPlan{printer: n.printer, answers: a.answers(), list: &r.list, options: &o}
@@ -145,7 +150,7 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 		err = plan.decide(ctx)
 	}
 	if r.packed != nil {
-		r.showLeftOut(&base, slices.Concat(plan.secrets, plan.offered, r.replacedByVariables(ctx)))
+		r.showLeftOut(&base, slices.Concat(plan.secrets, plan.offered, r.replacedByVariables(ctx, plan)))
 	}
 	if err != nil {
 		return err
@@ -155,20 +160,6 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 		return err
 	}
 	return r.send(ctx, &base, *plan.options)
-}
-
-// replacedByVariables returns .env if the release leaves it out and the cluster has variables for the bot. That file is
-// then missing on purpose.
-func (r *rollout) replacedByVariables(ctx context.Context) []string {
-	if !slices.ContainsFunc(r.packed.Omitted, func(o pack.Omission) bool { return o.Path == envFile }) {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, answerWait)
-	defer cancel()
-	if env, err := r.client.Env(ctx); err != nil || len(env.Variables) == 0 { // an older node has no such route
-		return nil
-	}
-	return []string{envFile}
 }
 
 // shellCommands returns the values of --install and --build, or nil for a flag that wasn't given. The new release then

@@ -113,6 +113,8 @@ func (p *deployPlan) decideSecrets(ctx context.Context) (needs []string) {
 		}
 		if *p.sendsSecrets && len(files) == 0 {
 			p.warnf("--secrets has found no file that the cluster lacks; `botnode files put FILE` sends any file\n")
+		} else if *p.sendsSecrets && !isFirstDeploy(p.list) {
+			p.warnf("--secrets replaces no file that the cluster has; `botnode files put FILE` does\n")
 		}
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -72,6 +73,15 @@ func TestEnvImport(t *testing.T) {
 		b.run("env import --no-restart "+file, 0, "set: A, B", "DISCORD_TOKEN is left out")
 		b.runWithInput("B=3", "env import --no-restart", 0, "set: B")
 		b.wantEnv("A=one\ntwo", "B=3")
+	})
+}
+
+func TestDeploySaysThatAChangedEnvFileStaysBehind(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		b.run("env set A=1 --no-restart", 0)
+		changed := time.Now().Add(time.Minute)
+		b.must(os.Chtimes(filepath.Join(b.dir, ".env"), changed, changed))
+		b.during(b.serves(1, 0), "deploy "+b.dir, 0, "has changed since .* `botnode env import .env` sends it")
 	})
 }
 

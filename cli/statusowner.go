@@ -124,7 +124,7 @@ func consumptionText(u *api.WorkerUsage) string {
 
 func failureFacts(s style, b *api.Bot) []painted {
 	w := b.Worker
-	counts := fmt.Sprintf("restarts: %d, crashes: %d", w.Version, w.Crashes)
+	counts := fmt.Sprintf("restarts and deploys: %d, crashes: %d", w.Version, w.Crashes)
 	if w.Lost > 0 {
 		counts += fmt.Sprintf(", lost events: %d", w.Lost)
 	}

@@ -143,7 +143,7 @@ func TestWorkerCommands(t *testing.T) {
 		b.run("status --check", 1, "no active worker: a worker process is starting on joe")
 		b.ready(1)
 		b.run("wait --for worker", 0)
-		b.run("status --check", 0, `^bot simbot is up on joe\n  restarts: 0, crashes: 0\n`)
+		b.run("status --check", 0, `^bot simbot is up on joe\n  restarts and deploys: 0, crashes: 0\n`)
 		b.run("worker remove", 1, "in use: joe is still running the worker")
 
 		b.offer(2)

@@ -96,6 +96,9 @@ func (r *run) findToken() (err error) {
 	}
 	kept := r.secrets.BotToken
 	if kept != "" && botOf(r.token) != botOf(kept) {
+		if r.token != "" {
+			r.printf("this folder has the Discord token of another bot; the project keeps the token that it has\n")
+		}
 		r.token = kept
 		return nil
 	}

@@ -62,7 +62,8 @@ func (f *finder) stateFiles(w *api.Worker) {
 	isDeployed := w.Release != nil || w.NextRelease != nil
 	expectsReplication := len(w.Folders) > 1 || isDeployed
 	if len(paths) > 0 && expectsReplication {
-		f.add("worker_state_files", "replicate those that matter: `botnode files add "+asArguments(paths)+"`",
+		f.add("worker_state_files",
+			"replicate those that matter: `botnode files add "+asArguments(paths)+"`; delete the others on that node",
 			"the worker of bot %s has files that aren't replicated, and would be lost with their machine: %s on %s",
 			w.Bot, strings.Join(paths, ", "), strings.Join(nodes, ", "))
 	}

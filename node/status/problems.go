@@ -266,7 +266,8 @@ func (f *finder) nodes() {
 				"node %s is %s",
 				node.ID, node.Condition())
 		case !node.Alive:
-			f.add("node_down", "restart the node, or remove it with `botnode node remove "+node.ID+"`",
+			f.add("node_down", "restart the node, or remove it with `botnode node remove "+node.ID+"`; "+
+				"if `botnode setup` has made the cluster, run that again",
 				"node %s is %s", node.ID, node.Condition())
 		case node.Lagging && node.Voter && !noQuorum(f.Status):
 			f.lagging(&node)

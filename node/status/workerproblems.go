@@ -102,12 +102,14 @@ func (f *finder) notDeployed(w *api.Worker) {
 func (f *finder) failedDeploy(w *api.Worker) {
 	if r := w.RolledBack; r != nil {
 		how := "didn't get ready"
+		hint := "see `botnode logs` and `botnode errors`; fix the bot, then run `botnode deploy`"
 		if r.State == fsm.ReleaseCrashed.String() {
 			how = "kept crashing"
 		} else if r.State == fsm.ReleaseMigrationFailed.String() {
 			how = "failed in its migration"
+			hint = "`botnode logs` has its output; fix it, then run `botnode deploy --migrate COMMAND` again"
 		}
-		f.add("worker_rolled_back", "see `botnode errors` or the node's log; fix the bot, then run `botnode deploy`",
+		f.add("worker_rolled_back", hint,
 			"%s of bot %s %s, and was rolled back to %s: %s", r, w.Bot, how, codeName(w.Release), r.Why)
 	}
 	// A rollback begins a version of its own. So after one, Failed is below Version, unless the code that was rolled

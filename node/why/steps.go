@@ -73,7 +73,8 @@ func (env *environment) steps(f *facts) []api.Step {
 			Message: fmt.Sprintf("became dead letter %d of %s", f.Pos, list(d.Entry.Handlers, who)),
 		})
 	}
-	if len(f.pending) > 0 {
+	gotNotice := len(f.skippedFor(story.BotStopped)) > 0 // the worker has yet to pass the event, but won't run it
+	if len(f.pending) > 0 && !gotNotice {
 		steps = append(steps, api.Step{
 			Kind: "pending", AtMS: env.now.UnixMilli(), Message: "still waiting for " + list(f.pending, who),
 		})
@@ -175,6 +176,16 @@ func (f *facts) attempt(r *run) string {
 	return ""
 }
 
+// repeatsFinishedRun reports whether a worker has run an event that it had finished before.
+func (f *facts) repeatsFinishedRun(r *run) bool {
+	if r.Handler != workerHandler || r.End != story.Done {
+		return false
+	}
+	return slices.ContainsFunc(f.runs, func(earlier *run) bool {
+		return earlier.Handler == workerHandler && earlier.End == story.Done && earlier.Began.Before(r.Began)
+	})
+}
+
 func (f *facts) runStep(r *run) api.Step {
 	s := api.Step{
 		Kind: "run", AtMS: r.Began.UnixMilli(), Failed: r.hasFailed(), Node: r.node, Version: r.version,
@@ -198,6 +209,10 @@ func (f *facts) runStep(r *run) api.Step {
 		s.Message = "node " + r.node + " deferred the interaction, since the bot hadn't answered yet"
 	default:
 		s.Message += fmt.Sprintf(" %s after %s", r.endWords(), formatDuration(r.Took))
+	}
+	if f.repeatsFinishedRun(r) {
+		s.Message += "; it ran again because the earlier process ended before its success was committed, " +
+			"so it may have repeated its writes"
 	}
 	if r.Omitted > 0 {
 		s.Message += fmt.Sprintf(", with %d more requests not listed", r.Omitted)

@@ -288,6 +288,9 @@ func (env *environment) unanswered(f *facts) api.Verdict {
 	case len(filters) > 0:
 		return filtered.say("", "the filter of %s rejected the event", list(filters, f.handlerNameOrAny))
 	case f.isInteraction():
+		if v, down := env.noWorker(); down { // a worker that has never run hasn't asked for any event
+			return v
+		}
 		return noCommand.say(hintCommand, "the program has no interaction handler")
 	}
 	return noHandler.say("", "no handler listens to %s", f.Type)

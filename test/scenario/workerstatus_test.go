@@ -49,7 +49,7 @@ func TestStatusAnswersAWorkersOwnerFirst(t *testing.T) {
 		first := c.Bot().Worker.Node
 		other := c.Other(first)
 		c.statusMatches(other, `^bot \S+ is up on `+first+`, for .*\n  uses: 64 MiB of memory, 0.0% CPU\n`+
-			`  restarts: 0, crashes: 0\n  errors in the last 24 hours: none\n\ncluster ok`)
+			`  restarts and deploys: 0, crashes: 0\n  errors in the last 24 hours: none\n\ncluster ok`)
 
 		c.Say(0, "buy")
 		c.statusMatches(other, `24 hours: 1 kind; .*\n    \w+  1x  .* ago  TypeError: no \S+ such item\n`)

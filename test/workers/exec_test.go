@@ -304,6 +304,7 @@ func migrationFails(p *project) {
 	p.isAsBefore(3)
 	wait.For(p.T, "the output is kept", func() error { return p.says("added 3", "logs") })
 	p.Wants("a rollback to it", 1, 1, p.run(1, "rollback", "3"), "hasn't succeeded")
+	p.Wants("a deploy without the migration", 1, 1, p.run(1, "deploy"), "--migrate '' to deploy without one")
 }
 
 // isAsBefore asserts that version "two" serves, and that nothing is left of the migration that adds a row.
