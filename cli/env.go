@@ -76,7 +76,11 @@ func (a envCommands) change(
 		if wait != nil {
 			change.WaitMS = new(wait.Milliseconds())
 		}
-		return a.send(ctx, client, change, c.Flags())
+		if err := a.send(ctx, client, change, c.Flags()); err != nil {
+			return err
+		}
+		a.backUpProject(ctx, client, a.printer) // or a restore would bring a replaced secret back
+		return nil
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/envfile"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/textfile"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -106,7 +107,7 @@ func (a *caller) promptHidden(ctx context.Context, terminal int, prompt string) 
 	select {
 	case got := <-done:
 		if got.err != nil {
-			return "", fmt.Errorf("nothing was changed: %w", context.Canceled)
+			return "", fmt.Errorf("%w: no value was typed, so nothing was changed", errs.ErrRefused)
 		}
 		if utf8.RuneCountInString(got.line) >= maxPromptLine {
 			return "", usagef("the value is too long for the prompt; give it on standard input, as with `< FILE`")

@@ -28,7 +28,7 @@ func (a *app) setupCommand() *cobra.Command {
 			"setup looks at them, shows its plan, and asks. Then it installs botnode, makes the cluster, " +
 			"brings in the bot's token, data and secrets, deploys, and saves a backup.\n\n" +
 			"It is safe to interrupt and to run again. Name all hosts that the cluster is to have: " +
-			"new ones join, and wiped ones are replaced. Without HOSTs or a COMMAND, those of the last run count.",
+			"new ones join, and wiped ones are replaced. Without HOSTs or a COMMAND, those of the project file count.",
 		Example: "  botnode setup root@a root@b root@c -- node bot.js\n" +
 			"  botnode setup root@a --from me@old:bot -- python bot.py\n" +
 			"  botnode setup root@a root@b root@d --remove c\n" +
@@ -229,9 +229,9 @@ func (a *app) deployThrough(ctx context.Context, c *api.Client, flags []string, 
 	return inner.root.ExecuteContext(ctx)
 }
 
-// backUpProject saves a backup on this computer after a deploy, if that is the only way in which the project's backups
-// leave its hosts. A failure doesn't undo the deploy, so it is only a note.
-func (a *caller) backUpProject(ctx context.Context, n *anyNode) {
+// backUpProject saves a backup on this computer after a deploy or a change of the variables, if that is the only way
+// in which the project's backups leave its hosts. A failure doesn't undo the change, so it is only a note.
+func (a *caller) backUpProject(ctx context.Context, c *api.Client, p *printer) {
 	if a.target.botFolder == "" {
 		return
 	}
@@ -239,9 +239,9 @@ func (a *caller) backUpProject(ctx context.Context, n *anyNode) {
 	if err != nil || !setup.KeepsBackupsHere(secrets) {
 		return
 	}
-	if err := setup.SaveBackup(ctx, &n.client, secrets); err != nil {
-		n.warnf("no backup was saved on this computer: %s; `botnode setup` tries again\n", visible(err.Error()))
+	if err := setup.SaveBackup(ctx, c, secrets); err != nil {
+		p.warnf("no backup was saved on this computer: %s; `botnode setup` tries again\n", visible(err.Error()))
 		return
 	}
-	n.printf("saved a backup in %s\n", visible(secrets.BackupDir()))
+	p.printf("saved a backup in %s\n", visible(secrets.BackupDir()))
 }
