@@ -29,6 +29,7 @@ var badValues = map[string][]string{
 	"standby_stateless": {"maybe"},
 	"cluster_name":      {strings.Repeat("x", 65), `"a\tb"`},
 	"pause_routes":      {"maybe"}, "require_intents": {"maybe"},
+	"logs_keep": {"1", "-1h"}, "logs_size": {"-1"},
 	"stories_keep": {"1", "1s", "721h"}, "stories_keep_seen": {"-1h"}, "stories_size": {"-1", "2_000_000"},
 	"stories_text": {"maybe"}, "alert_error_text": {"maybe"},
 	"join": {"joe", "[joe:1, 'mike:x']", "joe:0", "127.0.0.1:7101"}, "bootstrap_expect": {"3", "-1", "three"}, "sync_nodes": {`"a b"`},

@@ -35,5 +35,6 @@ func isNewerThanVariables(file string, variables []api.EnvVariable) bool {
 	if err != nil {
 		return false
 	}
-	return !slices.ContainsFunc(variables, func(v api.EnvVariable) bool { return v.SetMS >= info.ModTime().UnixMilli() })
+	changedMS := info.ModTime().UnixMilli()
+	return !slices.ContainsFunc(variables, func(v api.EnvVariable) bool { return v.SetMS >= changedMS })
 }

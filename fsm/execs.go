@@ -151,7 +151,8 @@ func (b *Bot) idleExecNode(worker *Consumer) (best WorkerNode) {
 		case n.AcceptsDeploys:
 			rank = 2
 		}
-		if nil != worker.find(func(cp *Copy) bool { return cp.Node == n.Node }) {
+		hasOffer := worker.find(func(cp *Copy) bool { return cp.Node == n.Node }) != nil
+		if hasOffer {
 			rank += 4
 		}
 		if rank > bestRank {

@@ -34,7 +34,7 @@ type site struct {
 
 var (
 	startsNode = regexp.MustCompile(`^(\./)?(botnode|mybot) start `)
-	endless    = regexp.MustCompile(` (status --watch|events -f|wait --for|dev)\b`)
+	endless    = regexp.MustCompile(` (status --watch|events -f|logs -f|wait --for|dev)\b`)
 	// loses are the lines that take events away, as their pages say: they are run when none is under way.
 	loses = regexp.MustCompile(` (shard renew|backup restore) `)
 	// unready are the words of those who lack a file, or a person who says yes.
