@@ -39,7 +39,7 @@ func world(members, wanted string) *facts {
 		binaries: map[string]binarySource{"amd64": {build: own, arch: "amd64", file: "self", isOwn: true}},
 		bot:      &botFolder{source: localFolder("."), data: []string{"data"}}, botID: "bot", hasToken: true,
 	}
-	for _, name := range strings.Fields(wanted + " " + members) {
+	for name := range strings.FieldsSeq(wanted + " " + members) {
 		if f.at(name) == nil {
 			f.machines = append(f.machines, emptyMachine(name))
 			f.at(name).wanted = strings.Contains(wanted, name)

@@ -80,14 +80,14 @@ func (c *record) dropIn() string {
 	for _, word := range c.Command {
 		words = append(words, unitWord(word))
 	}
-	text := overwritten
+	var text strings.Builder
 	for line := range strings.Lines(withoutComments(deploy.WorkerDropIn)) {
 		if strings.HasPrefix(line, "ExecStart=botnode") {
 			line = "ExecStart=/usr/local/bin/botnode start -- " + strings.Join(words, " ") + "\n"
 		}
-		text += line
+		text.WriteString(line)
 	}
-	return text + "ReadWritePaths=/opt/bot " + backupDir + "\n"
+	return overwritten + text.String() + "ReadWritePaths=/opt/bot " + backupDir + "\n"
 }
 
 // unitWord makes a text one word of a unit's command line, in which systemd expands nothing.
@@ -104,11 +104,12 @@ func (c *record) environment() string {
 		vars["BOTNODE_HOLD_RULES"] = strconv.FormatUint(c.HoldRules, 10)
 	}
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
-	text := overwritten + "# To set a variable on all nodes, run `botnode setup --node-env NAME=VALUE`.\n"
+	var text strings.Builder
+	text.WriteString(overwritten + "# To set a variable on all nodes, run `botnode setup --node-env NAME=VALUE`.\n")
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
-		text += name + `="` + quote.Replace(vars[name]) + "\"\n"
+		text.WriteString(name + `="` + quote.Replace(vars[name]) + "\"\n")
 	}
-	return text
+	return text.String()
 }
 
 // ownVariables are the settings that setup decides. There is no --join and no --bootstrap among them: a node that has

@@ -21,7 +21,7 @@ func (p *Proposer) LinearizableIndex(ctx context.Context) (uint64, error) {
 		case leader.ID == p.o.Raft.ID():
 			return p.o.Raft.LinearizableIndex(ctx)
 		}
-		answer, err := p.askForIndex(ctx, leader, term)
+		answer, err := p.askForIndex(ctx, term, leader)
 		if err == nil {
 			index, _, err := decodeOutcome(answer)
 			return index, err
@@ -33,7 +33,7 @@ func (p *Proposer) LinearizableIndex(ctx context.Context) (uint64, error) {
 }
 
 // askForIndex calls the leader, and gives up when ctx or the leader's term ends.
-func (p *Proposer) askForIndex(ctx context.Context, leader consensus.Leader, term context.Context) ([]byte, error) {
+func (p *Proposer) askForIndex(ctx, term context.Context, leader consensus.Leader) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(term, cancel)()

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// A page ends at PageLines lines, or at a Cost of pageCost, so that it fits a message between nodes.
+	// PageLines bounds the lines of a page, and pageCost their Cost, so that a page fits a message between nodes.
 	PageLines = 2000
 	pageCost  = 512 << 10
 	// pageSegments bounds the segments that are read for a page, so that a rare pattern doesn't delay the answer.

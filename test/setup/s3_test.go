@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -31,7 +32,7 @@ type bucket struct {
 
 func (s *site) serveS3() *bucket {
 	b := &bucket{objects: map[string][]byte{}}
-	for _, m := range append(s.Servers[:len(s.Servers):len(s.Servers)], s.Laptop) {
+	for _, m := range append(slices.Clip(s.Servers), s.Laptop) {
 		ln, err := m.Listen("tcp", "127.0.0.1:9000")
 		must(s.t, err)
 		server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: b, ReadHeaderTimeout: time.Minute}}

@@ -130,7 +130,7 @@ func (x *run) runCommand() (end api.ExecEnd, files []string) {
 func (x *run) awaitTurn() (e worker.Exec, err error) {
 	self := x.r.o.Cluster.Self()
 	err = pause.Poll(x.stopped, watchEvery, func() (mayStart bool) {
-		x.r.withBot(func(s *fsm.State, b *fsm.Bot) {
+		x.r.withBot(func(_ *fsm.State, b *fsm.Bot) {
 			record, listed := b.Exec(x.id, self)
 			mayStart = listed && !b.ExecWaits(record)
 			e = worker.Exec{Command: x.command, Release: record.Release, Files: b.Files.InForce}
