@@ -89,24 +89,40 @@ func (o *Owner) proposeEvents(sid string, epoch uint64) {
 }
 
 // batchLength returns how many events of the buffer, which isn't empty, go into the next batch. The first event always
-// does, however large it is. The batch ends when it is full, or before an event that is marked as a jump.
+// does, however large it is. The batch ends when it is full, before an event that is marked as a jump, or before an
+// interaction that would seem too old in it.
 func (o *Owner) batchLength() int {
 	size := o.buf[0].size()
+	batchAt := o.readAt(o.buf)
 	for n := 1; n < len(o.buf); n++ {
 		size += o.buf[n].size()
-		if o.buf[n].jump || size > fsm.MaxBatch {
+		if o.buf[n].jump || size > fsm.MaxBatch || o.wouldSeemOld(&o.buf[n], batchAt) {
 			return n
 		}
 	}
 	return len(o.buf)
 }
 
+// wouldSeemOld reports whether an event is an interaction that may still be answered, and that was read well after the
+// time that its batch carries. After a wait for a leader, such an interaction would pass for one that has expired.
+// Interactions that really have expired share a batch, so that a long wait doesn't cost many commits.
+func (o *Owner) wouldSeemOld(e *bufEvent, batchAt int64) bool {
+	if e.Type != discord.EventInteractionCreate {
+		return false
+	}
+	newestAt := o.buf[len(o.buf)-1].at
+	mayBeAnswered := newestAt-e.at < answerWindowMS
+	return mayBeAnswered && e.at-batchAt > seemOlderMS
+}
+
 const (
 	// overtakeBytes bounds the size of the events that are proposed twice so that an interaction needn't wait.
 	overtakeBytes = 32 << 10
-	// overtakeMS bounds how much older an overtaking interaction may seem than it is. It seems older if its batch has
-	// an earlier interaction, because all events of a batch carry the time of the first one.
-	overtakeMS = 100
+	// seemOlderMS bounds how much older an interaction may seem than it is. It seems older if its batch has an earlier
+	// interaction, because all events of a batch carry the time of the first one.
+	seemOlderMS = 100
+	// answerWindowMS is how long Discord waits for the first answer to an interaction.
+	answerWindowMS = 3000
 )
 
 // mayOvertake reports whether an interaction waits behind the batch in flight, and a longer batch that includes the
@@ -121,5 +137,5 @@ func (o *Owner) mayOvertake() bool {
 	i := slices.IndexFunc(o.buf, func(e bufEvent) bool {
 		return e.S > f.lastSeq && e.Type == discord.EventInteractionCreate
 	})
-	return i >= 0 && o.buf[i].at-o.readAt(o.buf) <= overtakeMS
+	return i >= 0 && o.buf[i].at-o.readAt(o.buf) <= seemOlderMS
 }

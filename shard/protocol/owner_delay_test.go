@@ -177,3 +177,20 @@ func TestInteractionDoesNotInheritTheAgeOfAStalledOne(t *testing.T) {
 		t.Errorf("it seems %d ms old", b.now.Milliseconds()-at)
 	}
 }
+
+func TestInteractionDoesNotInheritTheAgeOfOnesThatWaitedForALeader(t *testing.T) {
+	const command = discord.EventInteractionCreate
+	b := busyBench(t)
+	b.want(b.hear(12, command, ""), "Events(11..12)")
+	for _, s := range []int64{13, 14} {
+		b.now += 200 * ms
+		b.want(b.hear(s, command, ""), "")
+	}
+	b.now += 5000 * ms
+	b.want(b.hear(15, command, ""), "")
+	b.want(b.answer(fsm.Result{C: 12}), "Events(12..14)") // these two have expired
+	b.want(b.answer(fsm.Result{C: 14}), "Events(14..15)")
+	if at := b.last().Cmd.(*fsm.Events).At; at != b.now.Milliseconds() {
+		t.Errorf("it seems %d ms old", b.now.Milliseconds()-at)
+	}
+}
