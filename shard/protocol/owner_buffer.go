@@ -5,6 +5,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 )
 
 // The owner of a shard keeps the events that it has read from Discord in o.buf, until they are committed. It proposes
@@ -111,7 +112,7 @@ func (o *Owner) wouldSeemOld(e *bufEvent, batchAt int64) bool {
 		return false
 	}
 	newestAt := o.buf[len(o.buf)-1].at
-	mayBeAnswered := newestAt-e.at < answerWindowMS
+	mayBeAnswered := newestAt-e.at < deferral.AnswerWindow.Milliseconds()
 	return mayBeAnswered && e.at-batchAt > seemOlderMS
 }
 
@@ -121,8 +122,6 @@ const (
 	// seemOlderMS bounds how much older an interaction may seem than it is. It seems older if its batch has an earlier
 	// interaction, because all events of a batch carry the time of the first one.
 	seemOlderMS = 100
-	// answerWindowMS is how long Discord waits for the first answer to an interaction.
-	answerWindowMS = 3000
 )
 
 // mayOvertake reports whether an interaction waits behind the batch in flight, and a longer batch that includes the
