@@ -104,6 +104,11 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 			return 0, err
 		}
 	}
+	if c.WorkerParts != "" {
+		if err := q.needsRules(fsm.KindLaunchPart, "the parts of a worker"); err != nil {
+			return 0, err
+		}
+	}
 	if c.RetainMS != 0 {
 		if err := q.needsRules(fsm.KindOffer, "non-default values of retain_time"); err != nil {
 			return 0, err

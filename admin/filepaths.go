@@ -152,7 +152,7 @@ func checkNewPaths(b *fsm.Bot, paths []string) error {
 	if len(f.InForce) > 0 {
 		return nil
 	}
-	worker, _ := b.Consumer(fsm.WorkerConsumer)
+	worker, _ := b.WholeWorker()
 	for _, cp := range worker.Copies {
 		if why := b.CannotReplicate(&cp, next); why != "" {
 			return errs.WithHint(refuse(cp.Where, why), "stop it, and run the bot with `botnode start ... -- COMMAND`")

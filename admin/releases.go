@@ -56,12 +56,12 @@ func listReleases(q *request) error {
 }
 
 func serving(b *fsm.Bot) api.Serving {
-	worker, _ := b.Consumer(fsm.WorkerConsumer)
+	worker, _ := b.WholeWorker()
 	active, _ := worker.Active()
 	out := api.Serving{Where: active.Where, Release: active.Release, Crashes: worker.Crashes, Why: worker.LastCrash()}
 	out.Stopped = worker.Stop.InForce
 	out.OverlapUnsafe = worker.UnsafeOverlap()
-	out.Restart = restartstep.Of(&worker, time.Now())
+	out.Restart = restartstep.Of(b, time.Now())
 	for _, cp := range worker.Copies {
 		out.Crashing = out.Crashing || cp.Crashed
 		out.Starting = out.Starting || cp.State == fsm.CopyStarting

@@ -46,6 +46,10 @@ func statusWithoutOutput(st api.Status) api.Status {
 		}
 		w := *b.Worker
 		hideOutput(&w.Why)
+		w.Parts = slices.Clone(w.Parts)
+		for j := range w.Parts {
+			hideOutput(&w.Parts[j].Why)
+		}
 		w.Release = releaseWithoutOutput(w.Release)
 		w.RolledBack = releaseWithoutOutput(w.RolledBack)
 		st.Bots[i].Worker = &w

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 
 	"go.uber.org/zap"
 
@@ -123,6 +125,12 @@ func (r workerRoutes) restart(q *request) error {
 	if err != nil {
 		return err
 	}
+	if body.Part != "" {
+		if c, err = q.findPart(ref.Bot, body.Part); err != nil {
+			return err
+		}
+		ref.Consumer = c.Name
+	}
 	res, err := q.state.Command(ctx, &fsm.RestartConsumer{ConsumerRef: ref, Version: c.Version + 1, Wait: wait})
 	switch {
 	case err != nil:
@@ -131,23 +139,64 @@ func (r workerRoutes) restart(q *request) error {
 		return q.noWorker(ref.Bot)
 	}
 	r.log.Info("worker restart requested by an operator", zap.String("bot", ref.Bot))
-	return q.json(api.WorkerRestart{Version: res.Version})
+	return q.json(api.WorkerRestart{Version: res.Version, Part: c.Shards.String()})
+}
+
+// findPart returns the part of a bot's worker that has a name or a shard.
+func (q *request) findPart(bot, name string) (fsm.Consumer, error) {
+	var parts []fsm.Consumer
+	if err := q.viewBot(bot, func(b *fsm.Bot) { parts = b.PartsInUse() }); err != nil {
+		return fsm.Consumer{}, err
+	}
+	shard, err := strconv.Atoi(name)
+	isNumber := err == nil
+	var names []string
+	for _, part := range parts {
+		hasShard := isNumber && part.Shards.HasShard(shard)
+		if hasShard || part.Shards.String() == name {
+			return part, nil
+		}
+		names = append(names, part.Shards.String())
+	}
+	hint := "its parts are " + strings.Join(names, ", ")
+	if len(names) == 0 {
+		hint = "it has no parts, since one process has all its shards"
+	}
+	return fsm.Consumer{}, errs.WithHint(
+		fmt.Errorf("%w: the worker of bot %s has no part %q", errs.ErrNotFound, bot, name), hint)
 }
 
 func (r workerRoutes) endLingering(q *request) error {
 	ctx, cancel := q.command()
 	defer cancel()
-	ref, c, err := q.currentWorker(ctx)
+	ref, _, err := q.currentWorker(ctx)
 	if err == nil {
 		err = q.needsRules(fsm.KindEndLingering, "lingering processes")
 	}
-	for _, cp := range c.Copies {
-		if cp.State == fsm.CopyDraining && err == nil {
+	var commands []*fsm.EndLingering
+	if err == nil {
+		err = q.viewBot(ref.Bot, func(b *fsm.Bot) { commands = endsOfLingering(b) })
+	}
+	for _, cmd := range commands {
+		if err == nil {
 			r.log.Info("an operator ends a lingering worker process", zap.String("bot", ref.Bot))
-			_, err = q.state.Command(ctx, &fsm.EndLingering{ConsumerRef: ref, ID: cp.ID})
+			_, err = q.state.Command(ctx, cmd)
 		}
 	}
 	return q.done(err)
+}
+
+// endsOfLingering returns a command for each draining copy of a bot's worker.
+func endsOfLingering(b *fsm.Bot) (commands []*fsm.EndLingering) {
+	b.WorkerConsumers(func(c *fsm.Consumer) {
+		for _, cp := range c.Copies {
+			if cp.State == fsm.CopyDraining {
+				ref := fsm.ConsumerRef{Bot: b.Name, Consumer: c.Name}
+				commands = append(commands, &fsm.EndLingering{ConsumerRef: ref, ID: cp.ID})
+			}
+		}
+	})
+	return commands
 }
 
 func (r workerRoutes) remove(q *request) error {

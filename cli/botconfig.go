@@ -73,6 +73,9 @@ var botKeyTable = []botKey{
 		set: setSize(func(c *fsm.Config, n int64) { c.CatchUpBytes = n }), effect: effectImmediate},
 	{name: "catch_up_time", usage: "how long unhandled events stay queued for a worker; 0 means the default, 24h",
 		set: setCatchUpTime, effect: effectImmediate},
+	{name: "worker_parts", set: setWorkerParts, effect: "the worker is restarted",
+		usage: "run a sharded worker on all nodes: manager (spread the children of its sharding manager), " +
+			"PARTS or PARTS/SHARDS (start the program once for each range of shards), or off"},
 	{name: "event_delay", set: setEventDelay, effect: effectImmediate,
 		usage: "how long an event may wait to be batched with others: up to 1s, off, or default " +
 			"(100ms, and no wait for a message that the bot is likely to answer)"},
@@ -328,4 +331,15 @@ func decodePresence(c *fsm.Config, n ast.Node) error {
 		c.Presence, err = discord.CompletePresence(raw)
 	}
 	return err
+}
+
+func setWorkerParts(c botConfig, value string) error {
+	if value == "off" || value == "false" { // tools for YAML 1.1 turn off into false
+		value = ""
+	}
+	c.WorkerParts = value
+	if _, err := fsm.ParseRanges(value); err != nil {
+		return fmt.Errorf("invalid value %q: %w; off turns it off", value, err)
+	}
+	return nil
 }

@@ -106,6 +106,9 @@ func configLines(c fsm.Config) []configLine {
 	if c.CatchUpMS != 0 {
 		lines = append(lines, configLine{"catch_up_time", (time.Duration(c.CatchUpMS) * time.Millisecond).String()})
 	}
+	if c.WorkerParts != "" {
+		lines = append(lines, configLine{"worker_parts", c.WorkerParts})
+	}
 	if ms := c.EventDelayMS; ms != nil && *ms == 0 {
 		lines = append(lines, configLine{"event_delay", "off"})
 	} else if ms != nil {

@@ -94,7 +94,7 @@ func (p *printer) printErrorGroup(g *api.ErrorGroup) {
 	p.printFields([][2]any{
 		{"error", caughtMark(g) + g.Latest.Message}, {"bot", g.Latest.Bot}, {"handler", orDash(g.Latest.Handler)},
 		{"place", orDash(g.Place)}, {"count", count}, {"first", at(g.FirstMS) + broughtBy(g)},
-		{"last", at(g.Latest.AtMS) + " on " + g.Latest.Node},
+		{"last", at(g.Latest.AtMS) + " on " + placeOf(&g.Latest)},
 	})
 	for _, text := range []string{g.Latest.Error, g.Latest.Stack} {
 		if text != "" {
@@ -116,4 +116,12 @@ func broughtBy(g *api.ErrorGroup) string {
 		return " with version " + g.Version
 	}
 	return ""
+}
+
+// placeOf names the node of an error, and the worker's part if there is one.
+func placeOf(h *api.Happening) string {
+	if h.Part == "" {
+		return h.Node
+	}
+	return h.Node + ", in part " + h.Part
 }

@@ -195,6 +195,8 @@ var workerFlags = []flagDef{
 		usage: "how long events wait for a new worker process that has logged in and is still loading; 0 for no wait"},
 	{scope: scopeStart | scopeRun, name: "worker-pace", def: true,
 		usage: "keep events apart that have waited for the worker, so that commands don't run at the same time"},
+	{scope: scopeStart | scopeRun, name: "worker-canary", value: "DURATION", def: worker.DefaultCanary,
+		usage: "with the setting worker_parts, how long one part runs a new release before the other parts follow"},
 	{scope: scopeStart | scopeRun, name: "worker-quiet-timeout", value: "DURATION", def: worker.DefaultQuietTimeout,
 		usage: "how long a deploy or a restart waits at most until no menu, form or question has been used for 30s, " +
 			"and the bot is in no voice channel; 0 for no wait"},

@@ -127,6 +127,9 @@ func (r *logsRun) printLines(lines []api.LogLine) error {
 // bar, so none of its lines looks like one of botnode's own.
 func formatLogLine(s style, l *api.LogLine) painted {
 	origin := s.dim(time.UnixMilli(l.AtMS).Local().Format(time.DateTime) + " " + cmp.Or(l.Host, l.Node))
+	if l.Part != "" {
+		origin += s.dim(" [" + l.Part + "]")
+	}
 	// The text doesn't go through visible, which would spell out tabs and the parts of emojis.
 	text := painted(botlog.Harmless(l.Text))
 	switch {

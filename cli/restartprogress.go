@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -61,6 +62,10 @@ func (p *restartProgress) show(step *api.RestartStep) {
 	if step == nil {
 		return
 	}
+	if step.Parts > 0 {
+		p.showParts(step)
+		return
+	}
 	if p.told.Step == api.StepWaiting && step.Step != api.StepWaiting && time.Until(p.waitEndsAt) < time.Second {
 		p.printf("no quiet moment has come in time, so the restart goes ahead: %s\n", visible(p.told.For))
 	}
@@ -83,6 +88,19 @@ func (p *restartProgress) show(step *api.RestartStep) {
 	p.toldAt = time.Now()
 }
 
+// showParts is show for a worker with parts. It prints one line for each part, and one for each wait.
+func (p *restartProgress) showParts(step *api.RestartStep) {
+	isWait := step.Step == api.StepWaiting || step.Step == api.StepCanary
+	isNews := step.Part != p.told.Part || p.told.Parts == 0 || (isWait && step.Step != p.told.Step)
+	if isNews && step.Step != api.StepRolling {
+		p.printf("%s\n", stepText(step))
+		p.told = *step
+	}
+}
+
+// hasPartsToGo reports whether a worker has parts that are yet to be restarted, or to serve. step may be nil.
+func hasPartsToGo(step *api.RestartStep) bool { return step != nil && step.Parts > 0 }
+
 // warnOfOverlap warns that the old and the new process can't safely run at the same time. unsafe is the reason, from
 // api.Worker.OverlapUnsafe; with "" there is no warning.
 func (p *printer) warnOfOverlap(unsafe string) {
@@ -98,7 +116,24 @@ func unsafeOverlapText(unsafe string) string {
 
 // stepText says how far a restart has got.
 func stepText(step *api.RestartStep) string {
+	if step.Parts == 0 {
+		return processStepText(step)
+	}
+	text := fmt.Sprintf("%d of %d parts are done", step.Done, step.Parts)
+	switch {
+	case step.Step == api.StepRolling:
+		return text
+	case step.Part == "":
+		return text + "; the manager: " + processStepText(step)
+	}
+	return text + "; part " + string(visible(step.Part)) + ": " + processStepText(step)
+}
+
+// processStepText says how far the restart of one process has got.
+func processStepText(step *api.RestartStep) string {
 	switch step.Step {
+	case api.StepCanary:
+		return "it is the canary, and alone runs the new release for --worker-canary"
 	case api.StepWaiting:
 		left := (time.Duration(step.LeftMS) * time.Millisecond).Round(time.Second)
 		return "waiting for a quiet moment, at most " + left.String() + ": " + string(visible(step.For)) +

@@ -45,8 +45,9 @@ var deployFailures = map[string]struct {
 	api.ReleaseInstallFailed: {
 		"failed to install", "the node's output is above; --install and --build set the commands", exitInstallFailed,
 	},
-	api.ReleaseStartFailed: {"didn't get ready", hintWorkerOutput, exitStartFailed},
-	api.ReleaseCrashed:     {"kept crashing", hintWorkerOutput, exitCrashed},
+	api.ReleaseStartFailed:  {"didn't get ready", hintWorkerOutput, exitStartFailed},
+	api.ReleaseCrashed:      {"kept crashing", hintWorkerOutput, exitCrashed},
+	api.ReleaseCanaryFailed: {"failed in its first part", "`botnode errors` shows the errors", exitCrashed},
 	api.ReleaseMigrationFailed: {
 		"failed in its migration",
 		"the replicated files are as before; check other data that the migration changes, and deploy again",
@@ -195,6 +196,10 @@ func (r *rollout) awaitStart(ctx context.Context) error {
 		// The rollout then waits for a new process, unless that keeps crashing.
 		keepsCrashing := r.list.Worker.Crashes >= r.before.Worker.Crashes+startCrashes
 		awaitsProcess := r.serves() && r.list.Worker.Where == "" && !keepsCrashing
+		// Parts that keep crashing end a trial by themselves.
+		mayGiveUp := keepsCrashing && (!r.is(api.ReleaseTrial) || r.staysDespiteCrashes())
+		awaitsParts := r.serves() && hasPartsToGo(r.list.Worker.Restart) && !mayGiveUp
+		awaitsProcess = awaitsProcess || awaitsParts
 		starting := now.State == api.ReleaseStarting || awaitsProcess
 		if starting && usersWait {
 			r.restart.show(r.list.Worker.Restart)
@@ -234,7 +239,7 @@ func (r *rollout) outcome(ctx context.Context) error {
 		if r.list.Worker.Crashing {
 			return false
 		}
-		active := r.list.Worker.Where != ""
+		active := r.list.Worker.Where != "" && !hasPartsToGo(r.list.Worker.Restart)
 		nothingToRun := r.list.Current == 0 && !r.list.OwnCode
 		return active || nothingToRun || r.list.Worker.Stopped
 	})

@@ -74,6 +74,7 @@ func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
 		{"worker-drain-timeout", time.Millisecond, &s.DrainTimeoutMS},
 		{"worker-load-timeout", 0, &s.LoadTimeoutMS},
 		{"worker-quiet-timeout", 0, &s.QuietTimeoutMS},
+		{"worker-canary", 0, &s.CanaryMS},
 		{"worker-linger", 0, &s.LingerMS},
 		{"worker-linger-voice", 0, &s.VoiceLingerMS},
 	} {

@@ -79,6 +79,7 @@ func (a workerCommands) restart() *cobra.Command {
 			"or with 3 on timeout. The restart continues if the command is interrupted.",
 	}
 	c.Flags().Duration("timeout", 10*time.Minute, "how long to wait in all")
+	part := c.Flags().String("part", "", "restart only the process that has these `SHARDS`, such as 3 or 0-2")
 	addWaitFlags(c.Flags())
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		wait, err := waitFlags(c.Flags())
@@ -88,6 +89,9 @@ func (a workerCommands) restart() *cobra.Command {
 		ctx, cancel := context.WithTimeout(ctx, timeoutAfterWait(c.Flags()))
 		defer cancel()
 		begun := time.Now()
+		if c.Flags().Changed("part") {
+			return a.restartPart(ctx, client, *part, wait)
+		}
 		before, _ := client.Worker().Status(ctx) // the restart reports the error
 		a.warnOfOverlap(before.OverlapUnsafe)
 		asked, err := askForRestart(ctx, client, wait)
@@ -117,6 +121,10 @@ func (a workerCommands) followStart(ctx context.Context, client *api.Client, ver
 	case w.Started < version:
 		return restartFailed(&w)
 	}
+	if len(w.Parts) > 0 {
+		a.printf("the new processes of all %d parts are active after %s\n", len(w.Parts), durationText(time.Since(begun)))
+		return nil
+	}
 	a.printf("the new worker process is active on %s after %s\n",
 		visible(orDash(w.Where)), durationText(time.Since(begun)))
 	return nil
@@ -142,8 +150,8 @@ func (a workerCommands) awaitRestart(
 		}
 		// The reason for a crash is known only when the crashed process is gone, so a failure waits for that.
 		ending := slices.ContainsFunc(w.Copies, func(c api.WorkerCopy) bool { return c.Crashed })
-		succeeded := w.Started >= version
-		failed := w.Failed >= version && !ending
+		succeeded := w.Started >= version && !hasPartsToGo(w.Restart)
+		failed := w.Failed >= version && w.Started < version && !ending
 		if succeeded || failed {
 			return w, nil
 		}
@@ -218,7 +226,9 @@ func overlapText(w *api.Worker) string {
 // restartFailed says why the new copy has ended, and what runs now.
 func restartFailed(w *api.Worker) error {
 	now := "the old process keeps running on " + w.Where
-	if w.State != api.WorkerActive {
+	if w.Unserved != "" {
+		now = "shards " + w.Unserved + " have no active process, and botnode will try to start one again"
+	} else if w.State != api.WorkerActive {
 		now = "no worker process is active, and botnode will try to start one again"
 	}
 	return errs.WithHint(fmt.Errorf("the new worker process didn't get ready (on %s); %s", w.Why, now),

@@ -15,6 +15,9 @@ func (a workerCommands) show(w api.Worker) {
 	for _, line := range workerFacts(a.style, &w) {
 		a.printf("%s\n", line)
 	}
+	if len(w.Parts) > 0 {
+		a.printf("\n%s", partsTable(a.style, &w))
+	}
 	a.showProcesses(&w)
 	for _, c := range w.Copies {
 		if c.Lingers != "" {
@@ -38,7 +41,10 @@ func (a workerCommands) show(w api.Worker) {
 }
 
 func (a workerCommands) showProcesses(w *api.Worker) {
-	started := slices.DeleteFunc(slices.Clone(w.Copies), func(c api.WorkerCopy) bool { return c.State == "offered" })
+	started := slices.DeleteFunc(slices.Clone(w.Copies), func(c api.WorkerCopy) bool {
+		isInTableOfParts := c.Part != "" && c.State == "active"
+		return c.State == "offered" || isInTableOfParts
+	})
 	if len(started) == 0 {
 		return
 	}
@@ -100,6 +106,12 @@ func workerFacts(s style, w *api.Worker) (lines []painted) {
 	if r := w.RolledBack; r != nil {
 		lines = append(lines, s.yellow(r.String()+": "+r.State+", rolled back"))
 	}
+	if len(w.Parts) > 0 {
+		lines = append(lines, visible(partsText(w)))
+	}
+	if w.NotSpread != "" {
+		lines = append(lines, s.yellow("worker_parts is set, but all parts run on one node: "+w.NotSpread))
+	}
 	if step := w.Restart; step != nil {
 		lines = append(lines, painted(stepText(step)))
 	}
@@ -121,6 +133,11 @@ func workerFacts(s style, w *api.Worker) (lines []painted) {
 }
 
 func copyState(s style, c api.WorkerCopy) painted {
+	if c.Part != "" {
+		part := c.Part
+		c.Part = ""
+		return copyState(s, c) + visible(", part "+part)
+	}
 	switch {
 	case c.Crashed:
 		return s.red("crashed")
@@ -178,6 +195,9 @@ func whyInactive(w *api.Worker) string {
 	}
 	if w.State == api.WorkerWaiting && w.NextRelease == nil {
 		return text + " for its first `botnode deploy`"
+	}
+	if w.Unserved != "" {
+		text += "; shards " + w.Unserved + " have no active process"
 	}
 	if _, unable := workerOffers(w); len(unable) > 0 {
 		text += "; it can't start on " + strings.Join(unable, "; nor on ")

@@ -5,14 +5,18 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // withDelays returns a cluster in which the requests of a node take as long as delay says.
-func withDelays(t *testing.T, delay func(id string) time.Duration) *cluster {
+func withDelays(t *testing.T, log *zap.Logger, delay func(id string) time.Duration) *cluster {
 	return newCluster(t, 3, func(o *Options) {
 		id := o.ID
+		o.Logger = log
 		o.Layer = &line{StreamLayer: o.Layer, sent: func([]byte) { time.Sleep(delay(id)) }}
 	})
 }
@@ -20,9 +24,11 @@ func withDelays(t *testing.T, delay func(id string) time.Duration) *cluster {
 func TestLeaderWithASlowLineHandsOver(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		var slow atomic.Value
-		c := withDelays(t, func(id string) time.Duration {
+		const trip = 260 * time.Millisecond
+		core, logs := observer.New(zap.WarnLevel)
+		c := withDelays(t, zap.New(core), func(id string) time.Duration {
 			if slow.Load() == id {
-				return 260 * time.Millisecond
+				return trip
 			}
 			return 0
 		})
@@ -30,8 +36,19 @@ func TestLeaderWithASlowLineHandsOver(t *testing.T) {
 		slow.Store(first.id)
 		start := time.Now()
 		wait.Until(t, "another leader", func() bool { return c.Leader() != first })
-		if took := time.Since(start); took > 4*time.Second {
-			t.Errorf("it has led for %v", took)
+		// The followers may also elect another leader by themselves, before this one has decided anything.
+		decided := time.Now()
+		if warnings := logs.FilterField(zap.String("code", "leader_line_slow")).All(); len(warnings) > 0 {
+			decided = warnings[0].Time
+		}
+		if took := decided.Sub(start); took > 3*time.Second {
+			t.Errorf("it has noticed its slow line after %v", took)
+		}
+		// The transfer needs three requests one after the other: the one that is under way, the empty entry, and the
+		// order to stand for election. Each takes a second trip if it needs a new connection. The seventh trip is for
+		// the polling, of the leader and of this test.
+		if took := time.Since(decided); took > 7*trip {
+			t.Errorf("the transfer has taken %v", took)
 		}
 		term := c.Leader().Term()
 		time.Sleep(time.Minute)
@@ -47,7 +64,7 @@ func TestLeadershipSettlesIfAllLinesAreSlow(t *testing.T) {
 	for delay, mostTerms := range map[time.Duration]uint64{120 * time.Millisecond: 0, 260 * time.Millisecond: 3 * 8} {
 		simtest.Sub(t, delay.String(), func(t *testing.T) {
 			var isSlow atomic.Bool
-			c := withDelays(t, func(string) time.Duration {
+			c := withDelays(t, zap.NewNop(), func(string) time.Duration {
 				if isSlow.Load() {
 					return delay
 				}

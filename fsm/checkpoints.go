@@ -109,6 +109,9 @@ func (cs *consumers) QueuedBytes(c *Consumer) int64 {
 // skipTo gives up the events up to a position, for all consumers. If a client's consumer loses events and has no copy,
 // the consumer is removed, because its key may use another number of shards by now.
 func (b *Bot) skipTo(pos uint64, at int64) {
+	if b.HasParts() {
+		b.skipPartsTo(pos, at)
+	}
 	for _, c := range sortedValues(b.consumers.byName) {
 		for i := range c.Copies {
 			c.Copies[i].Pinned = c.Copies[i].Pinned && c.Copies[i].From >= pos
@@ -118,23 +121,27 @@ func (b *Bot) skipTo(pos uint64, at int64) {
 			continue
 		}
 		if c.dropsEvents() {
-			c.dropUpTo(pos)
+			b.dropUpTo(pos)
 			continue
 		}
 		open := len(c.Open)
 		read := c.Read
 		c.merge(Progress{Read: pos})
-		lost := uint64(open-len(c.Open)) + c.Read - read
-		c.Lost += lost
-		if c.Stop.InForce {
-			c.Stop.Lost += lost
-		}
+		c.countLost(uint64(open-len(c.Open)) + c.Read - read)
 		b.recordGap(consumerGap(from, pos, at))
 		if c.Name != WorkerConsumer && len(c.Copies) == 0 {
 			delete(b.consumers.byName, c.Name)
 		}
 	}
 	b.trimConsumers()
+}
+
+// countLost counts events that were dropped unfinished.
+func (c *Consumer) countLost(events uint64) {
+	c.Lost += events
+	if c.Stop.InForce {
+		c.Stop.Lost += events
+	}
 }
 
 // trimCheckpoints drops the checkpoints that no consumer needs.
@@ -211,9 +218,16 @@ func (p Past) Cache() *cache.Cache {
 // renewConsumers gives up the events that wait for the consumers when a new generation begins, because that generation
 // has other positions.
 func (b *Bot) renewConsumers() {
+	slowest := b.slowestOfWorker()
 	for _, c := range sortedValues(b.consumers.byName) {
-		if from := c.Watermark(); c.Begun && from < b.LastPos && !c.dropsEvents() {
-			c.Lost += uint64(len(c.Open)) + b.LastPos - c.Read
+		// Of a worker's consumers only the slowest counts, since the events that the others lack are among its own.
+		counter := c
+		if c == slowest {
+			counter = b.mainConsumer()
+		}
+		counts := c == slowest || !IsOfWorker(c.Name)
+		if from := c.Watermark(); counts && c.Begun && from < b.LastPos && !counter.dropsEvents() {
+			counter.Lost += uint64(len(c.Open)) + b.LastPos - c.Read
 			at := b.consumers.checkpoints[len(b.consumers.checkpoints)-1].at
 			b.recordGap(consumerGap(from, b.LastPos, at))
 		}

@@ -115,6 +115,10 @@ const (
 	// A worker's environment variables.
 	KindChangeEnv Kind = 56
 
+	// The parts of a worker.
+	KindLaunchPart  Kind = 57
+	KindJudgeCanary Kind = 58
+
 	// Erasing what is old, or a user's or a guild's.
 	KindErase        Kind = 100
 	KindErased       Kind = 101
@@ -229,6 +233,9 @@ var table = map[Kind]func() Command{
 	KindReportFileLimits: func() Command { return new(ReportFileLimits) },
 
 	KindChangeEnv: func() Command { return new(ChangeEnv) },
+
+	KindLaunchPart:  func() Command { return new(LaunchPart) },
+	KindJudgeCanary: func() Command { return new(JudgeCanary) },
 
 	KindSetUpWorker:   func() Command { return new(SetUpWorker) },
 	KindReportFolder:  func() Command { return new(ReportFolder) },

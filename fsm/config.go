@@ -40,6 +40,8 @@ type Config struct {
 	// CatchUpBytes and CatchUpMS bound the events that wait for a consumer; 0 stands for the default.
 	CatchUpBytes int64 `json:"catch_up_bytes,omitempty"`
 	CatchUpMS    int64 `json:"catch_up_ms,omitempty"`
+	// WorkerParts spreads the worker over the nodes. It is "", PartsOfManager, or what ParseRanges reads.
+	WorkerParts string `json:"worker_parts,omitempty"`
 	// EventDelayMS is how long an event may wait to share an entry of the log with others; nil stands for the default.
 	EventDelayMS *int64 `json:"event_delay_ms,omitempty"`
 	// MaxAttempts is how often an entry is started before it is a dead letter.
@@ -134,6 +136,9 @@ func ParseConfig(raw []byte) (Config, error) {
 	if _, err := ParseShards(c.Shards); err != nil {
 		return c, fmt.Errorf("shards: %w", err)
 	}
+	if _, err := ParseRanges(c.WorkerParts); err != nil {
+		return c, fmt.Errorf("worker_parts: %w", err)
+	}
 	_, err := c.Policies()
 	return c, err
 }
@@ -183,6 +188,9 @@ func (c *Configure) apply(s *State) Result {
 	if !s.hasRules(RulesEventDelay) {
 		cfg.EventDelayMS = nil
 	}
+	if !s.hasRules(RulesParts) {
+		cfg.WorkerParts = ""
+	}
 	policies, err := cfg.Policies()
 	if err != nil {
 		return refused(err.Error())
@@ -217,7 +225,11 @@ func (c *Configure) apply(s *State) Result {
 			s.changes.touch(b.Name, sh.Key)
 		}
 	}
+	partsChange := cfg.WorkerParts != b.Config.WorkerParts
 	b.Config = cfg
+	if partsChange {
+		b.changePartsSetting()
+	}
 	b.ConfigRev++
 	b.cache.SetPolicies(policies)
 	s.reconcileConsumers()

@@ -57,6 +57,9 @@ type Consumer struct {
 	deployWait WaitLimit
 	// Stop keeps a worker from running while it is in force.
 	Stop Stop
+	// WorkerPart and Rollout are used only if the worker has parts.
+	WorkerPart
+	Rollout Rollout
 
 	Crashes uint64 // copies that have ended unplanned
 	Lost    uint64 // events that were dropped unfinished, because they had waited too long
@@ -177,6 +180,11 @@ type Copy struct {
 	Findings   Findings
 	Lingering
 	Counters
+	// Parent is the id of the main consumer's copy whose program has started this copy's process, or 0 if a supervisor
+	// has. IsManager means that the copy gets no events itself, and leaves them to the parts.
+	Parent    uint64
+	IsManager bool
+	Runs      Runs // counted only for a part
 }
 
 // Serves reports whether the copy may run events.
@@ -199,6 +207,14 @@ func (c *Consumer) Copy(id uint64) (Copy, bool) {
 		return *cp, true
 	}
 	return Copy{}, false
+}
+
+// placeOf says, for people, where a copy of the consumer runs, and which part it is.
+func (c *Consumer) placeOf(cp *Copy) string {
+	if c.IsPart() {
+		return cp.Where + ", part " + c.Shards.String()
+	}
+	return cp.Where
 }
 
 // Active returns the active copy.
@@ -241,6 +257,7 @@ func (c *Consumer) remove(match func(*Copy) bool) {
 // consumers are a bot's consumers, with what the journal keeps for them.
 type consumers struct {
 	byName      map[string]*Consumer
+	ofWorker    []*Consumer  // the worker's main consumer, followed by its parts
 	checkpoints []checkpoint // the oldest first; empty while no consumer has begun
 }
 
@@ -266,9 +283,15 @@ func (cs *consumers) wants(event string) bool {
 }
 
 // Awaited reports whether any consumer has yet to finish the event at a position.
-func (cs *consumers) Awaited(pos uint64) bool {
-	for _, c := range cs.byName {
-		if c.Begun && !c.Finished(pos) {
+func (b *Bot) Awaited(pos uint64) bool {
+	for _, c := range b.consumers.byName {
+		if !c.Begun || c.Finished(pos) {
+			continue
+		}
+		if !b.HasParts() || !IsOfWorker(c.Name) {
+			return true
+		}
+		if e, isRetained := b.journal.retained.Get(pos); !isRetained || !b.WorkerHasFinished(e.Guild, pos) {
 			return true
 		}
 	}

@@ -13,6 +13,8 @@ type Ack struct {
 	CaughtUp bool
 	// Last means that a draining copy runs no event after Read. The copy's drain limit is lowered to Read.
 	Last bool
+	// Runs are the copy's totals since its start. Only the copy of a part reports them.
+	Runs Runs
 }
 
 // Kind implements Command.
@@ -25,6 +27,9 @@ func (c *Ack) encode(w *writer) {
 	c.Counters.encode(w)
 	w.bool(c.CaughtUp)
 	w.bool(c.Last)
+	if c.Runs != (Runs{}) { // any other report has the bytes that nodes of older rules can read
+		c.Runs.encode(w)
+	}
 }
 
 func (c *Ack) decode(r *reader) {
@@ -34,35 +39,64 @@ func (c *Ack) decode(r *reader) {
 	c.Counters.decode(r)
 	c.CaughtUp = r.bool()
 	c.Last = r.bool()
+	if len(r.b) == 0 {
+		return
+	}
+	c.Runs.decode(r)
+	if c.Runs == (Runs{}) {
+		r.fail("a report has empty counts of runs")
+	}
 }
 
 func (c *Ack) apply(s *State) Result {
-	return c.change(s, func(b *Bot, consumer *Consumer) Result {
-		cp := consumer.find(func(cp *Copy) bool { return cp.ID == c.ID })
-		switch {
-		case cp == nil || cp.State >= CopyStopping || !consumer.Begun:
-			return noCopy
-		case c.Read > b.LastPos:
-			return refused("can't acknowledge an event that doesn't exist yet")
+	b := s.bots[c.Bot]
+	if b == nil || b.byName[c.Consumer] == nil || !b.byName[c.Consumer].IsPart() {
+		return c.change(s, c.record)
+	}
+	// A report starts and stops no copy, and there are too many reports of parts to look at all parts for each.
+	res := c.record(b, b.byName[c.Consumer])
+	b.dropReplacedParts()
+	b.trimConsumers()
+	return res
+}
+
+func (c *Ack) record(b *Bot, consumer *Consumer) Result {
+	cp := consumer.find(func(cp *Copy) bool { return cp.ID == c.ID })
+	switch {
+	case cp == nil || cp.State >= CopyStopping || !consumer.Begun:
+		return noCopy
+	case c.Read > b.LastPos:
+		return refused("can't acknowledge an event that doesn't exist yet")
+	}
+	if c.CaughtUp {
+		cp.Pinned = false
+	}
+	if cp.Serves() {
+		consumer.merge(c.Progress)
+	}
+	if c.Last && cp.State == CopyDraining {
+		cp.DrainLimit = min(cp.DrainLimit, c.Read)
+	}
+	ofCopy := cp.fields()
+	ofConsumer := consumer.fields()
+	for i, reported := range c.Counters.fields() {
+		raiseTotals(ofCopy[i], ofConsumer[i], *reported)
+	}
+	if consumer.IsPart() {
+		raiseTotals(&cp.Runs.Ended, &consumer.Runs.Ended, c.Runs.Ended)
+		raiseTotals(&cp.Runs.Failed, &consumer.Runs.Failed, c.Runs.Failed)
+		if cp.State == CopyActive && !b.IsCanary(consumer, cp) {
+			consumer.EarlierRuns = cp.Runs
 		}
-		if c.CaughtUp {
-			cp.Pinned = false
-		}
-		if cp.Serves() {
-			consumer.merge(c.Progress)
-		}
-		if c.Last && cp.State == CopyDraining {
-			cp.DrainLimit = min(cp.DrainLimit, c.Read)
-		}
-		// The consumer's counters rise by as much as the copy's have risen since its last report.
-		ofCopy := cp.fields()
-		ofConsumer := consumer.fields()
-		for i, reported := range c.Counters.fields() {
-			if *reported > *ofCopy[i] {
-				*ofConsumer[i] += *reported - *ofCopy[i]
-				*ofCopy[i] = *reported
-			}
-		}
-		return Result{}
-	})
+	}
+	return Result{}
+}
+
+// raiseTotals sets a copy's total to the reported one, and raises its consumer's total by as much. It ignores a report
+// that comes late.
+func raiseTotals(ofCopy, ofConsumer *uint64, reported uint64) {
+	if reported > *ofCopy {
+		*ofConsumer += reported - *ofCopy
+		*ofCopy = reported
+	}
 }

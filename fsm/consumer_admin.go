@@ -27,8 +27,11 @@ func (c *RestartConsumer) decode(r *reader) {
 }
 
 func (c *RestartConsumer) apply(s *State) Result {
-	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
-		if c.Version == consumer.Version+1 {
+	return c.change(s, func(b *Bot, consumer *Consumer) Result {
+		isNew := c.Version == consumer.Version+1
+		if isNew && consumer.Name == WorkerConsumer {
+			b.restartAll(c.Wait)
+		} else if isNew {
 			consumer.Version++
 			consumer.beginQuietWait(c.Wait)
 		}
@@ -36,7 +39,7 @@ func (c *RestartConsumer) apply(s *State) Result {
 	})
 }
 
-// DropConsumer removes a consumer, so that the journal no longer keeps events for it.
+// DropConsumer removes a consumer, so that the journal no longer keeps events for it. A worker goes with all its parts.
 //
 // Guard: the consumer has no copy, not even an offered one. So a late repeat doesn't remove a consumer that is in use
 // again.
@@ -47,13 +50,22 @@ func (*DropConsumer) Kind() Kind { return KindDropConsumer }
 
 func (c *DropConsumer) apply(s *State) Result {
 	return c.change(s, func(b *Bot, consumer *Consumer) Result {
-		if len(consumer.Copies) > 0 {
-			return Result{
-				Code: Conflict,
-				Msg:  consumer.Copies[0].Where + " is still running the worker, or is waiting to start it",
+		dropped := []*Consumer{consumer}
+		if IsOfWorker(c.Consumer) {
+			dropped = b.ofWorker
+		}
+		for _, d := range dropped {
+			if len(d.Copies) > 0 {
+				return Result{
+					Code: Conflict,
+					Msg:  d.Copies[0].Where + " is still running the worker, or is waiting to start it",
+				}
 			}
 		}
-		delete(b.consumers.byName, c.Consumer)
+		for _, d := range dropped {
+			delete(b.consumers.byName, d.Name)
+		}
+		b.indexWorker()
 		return Result{}
 	})
 }

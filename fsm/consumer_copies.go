@@ -50,6 +50,10 @@ type Offer struct {
 	// Running is set for a client that is running already, without a supervisor. Such a copy replaces the active copy
 	// at once.
 	Running bool
+	// Shards are set if the offer may create a part of the worker. With Parent, the copy is a child: the program of the
+	// main consumer's copy with that id has started its process already.
+	Shards ShardList
+	Parent uint64
 }
 
 // Kind implements Command.
@@ -59,12 +63,24 @@ func (c *Offer) encode(w *writer) {
 	c.ConsumerRef.encode(w)
 	c.Copy.encodeOffer(w)
 	w.bool(c.Running)
+	if !c.Shards.IsZero() { // any other offer has the bytes that nodes of older rules can read
+		c.Shards.encode(w)
+		w.uint(c.Parent)
+	}
 }
 
 func (c *Offer) decode(r *reader) {
 	c.ConsumerRef.decode(r)
 	c.Copy.decodeOffer(r)
 	c.Running = r.bool()
+	if len(r.b) == 0 {
+		return
+	}
+	c.Shards.decode(r)
+	c.Parent = r.uint()
+	if c.Shards.IsZero() {
+		r.fail("the offer for a part names no shards")
+	}
 }
 
 func (c *Offer) apply(s *State) Result {
@@ -78,11 +94,8 @@ func (c *Offer) apply(s *State) Result {
 		return refused("can't register the worker process: " +
 			"an id and a name are required, and the name and the host's name must each be at most 512 bytes")
 	}
-	if b.consumers.byName[c.Consumer] == nil {
-		if len(b.consumers.byName) >= MaxConsumers {
-			return refused("all \"catchup\" keys together are limited to 256 shards; revoke a key, or use fewer shards")
-		}
-		b.consumers.byName[c.Consumer] = &Consumer{Name: c.Consumer}
+	if res := c.admit(s, b); res.Code != OK {
+		return res
 	}
 	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
 		if _, repeat := consumer.Copy(c.Copy.ID); repeat {
@@ -98,9 +111,45 @@ func (c *Offer) apply(s *State) Result {
 			cp.State = CopyReady
 			cp.Version = consumer.Version
 		}
+		if parent, isChild := b.parentOf(c); isChild {
+			cp.State = CopyStarting
+			cp.Version = consumer.Version
+			cp.Parent = parent.ID
+			cp.Release = parent.Release
+			cp.Standby = parent.Standby
+		}
 		consumer.Copies = append(consumer.Copies, cp)
 		return Result{}
 	})
+}
+
+// admit creates the offer's consumer if it is new, and says why the offer is refused.
+func (c *Offer) admit(s *State, b *Bot) Result {
+	consumer := b.byName[c.Consumer]
+	switch {
+	case !c.Shards.IsZero():
+		return c.admitToPart(s, b)
+	case c.Consumer != WorkerConsumer && IsOfWorker(c.Consumer):
+		if consumer == nil || !consumer.IsSupervised() {
+			return noCopy
+		}
+	case consumer == nil:
+		if b.addConsumer(c.Consumer, ShardList{}) == nil {
+			return refused("all \"catchup\" keys together are limited to 256 shards; revoke a key, or use fewer shards")
+		}
+		if c.Consumer == WorkerConsumer {
+			b.addRanges()
+		}
+	}
+	return Result{}
+}
+
+// parentOf returns the parent of the copy that an offer names, if that copy is a child.
+func (b *Bot) parentOf(c *Offer) (parent Copy, isChild bool) {
+	if c.Shards.IsZero() || c.Parent == 0 {
+		return Copy{}, false
+	}
+	return b.mainConsumer().Copy(c.Parent)
 }
 
 // BeginCopy records that a copy has sent IDENTIFY. The result's Version is the journal position as of which the copy
@@ -139,8 +188,7 @@ func (c *BeginCopy) apply(s *State) Result {
 			return noCopy
 		}
 		if !consumer.Begun {
-			consumer.Begun = true
-			consumer.Read = b.LastPos
+			b.begin(consumer)
 		}
 		if cs := &b.consumers; len(cs.checkpoints) == 0 {
 			cs.checkpoints = []checkpoint{b.checkpoint(c.Now)}
@@ -169,6 +217,8 @@ type UpdateCopy struct {
 	Failed bool
 	// Suspects are the open events that a crash counts against.
 	Suspects []uint64
+	// IsManager, with CopyReady, sets Copy.IsManager.
+	IsManager bool
 }
 
 // Kind implements Command.
@@ -184,6 +234,9 @@ func (c *UpdateCopy) encode(w *writer) {
 	for _, pos := range c.Suspects {
 		w.uint(pos)
 	}
+	if c.IsManager { // any other command has the bytes that nodes of older rules can read
+		w.bool(true)
+	}
 }
 
 func (c *UpdateCopy) decode(r *reader) {
@@ -195,6 +248,10 @@ func (c *UpdateCopy) decode(r *reader) {
 	for range r.count(1) {
 		c.Suspects = append(c.Suspects, r.uint())
 	}
+	c.IsManager = len(r.b) > 0
+	if c.IsManager && !r.bool() {
+		r.fail("a copy is marked as no manager")
+	}
 }
 
 func (c *UpdateCopy) apply(s *State) Result {
@@ -205,6 +262,8 @@ func (c *UpdateCopy) apply(s *State) Result {
 			return noCopy
 		case c.State == CopyReady && cp.State == CopyStarting:
 			cp.State = CopyReady
+			cp.IsManager = c.IsManager && consumer.Name == WorkerConsumer && s.hasRules(RulesParts)
+			cp.Pinned = cp.Pinned && !cp.IsManager // a script may have logged in before the manager
 		case c.State == CopyDraining && cp.State == CopyActive:
 			cp.State = CopyDraining
 			cp.DrainLimit = b.LastPos
@@ -225,14 +284,19 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 	dropOffers := c.Failed && running
 	switch {
 	case why != "" && running:
-		consumer.crash(cp, why)
-		if b.blameRelease(s, consumer, cp, c.Failed) {
+		b.recordCrash(consumer, cp, why)
+		if c.Failed && consumer.IsSupervised() && !cp.Serves() {
+			consumer.failedAt = supervisor
+		}
+		_, wantedRelease := b.WantedOf(consumer)
+		if b.blameRelease(s, consumer, cp, c) {
 			dropOffers = false // the release was at fault, not the supervisor
-		} else if consumer.Name != WorkerConsumer || cp.Release == b.Releases.Current {
+			consumer.failedAt = 0
+		} else if !IsOfWorker(consumer.Name) || cp.Release == wantedRelease {
 			b.countCrash(consumer, c.Suspects)
 		}
 	case why != "" && cp.Crashed: // a better reason for a crash that is recorded already
-		consumer.Why = cp.Where + ": " + why
+		b.explainCrash(consumer, cp, why)
 		b.Releases.explainFailure(cp.Release, consumer.Why)
 	}
 	cp.State = c.State
@@ -261,7 +325,7 @@ func (b *Bot) countCrash(c *Consumer, suspects []uint64) {
 			continue
 		}
 		letter := *entry
-		letter.Handlers = []string{ConsumerHandler + c.Name}
+		letter.Handlers = []string{HandlerOf(c.Name)}
 		letter.Deaths = e.Deaths
 		letter.Attempts = e.Deaths
 		b.journal.mergeDeadLetter(&letter, reasonWorkerCrashed)
@@ -301,15 +365,24 @@ func (c *Leave) decode(r *reader) {
 }
 
 func (c *Leave) apply(s *State) Result {
-	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
-		for i := range consumer.Copies {
-			cp := &consumer.Copies[i]
-			atNode := c.Node.None() || cp.Node == c.Node
-			if cp.Supervisor == c.Supervisor && atNode {
-				cp.Leaving = true
+	return c.change(s, func(b *Bot, consumer *Consumer) Result {
+		c.leave(consumer)
+		if consumer.Name == WorkerConsumer {
+			for _, part := range b.workerParts() {
+				c.leave(part)
 			}
 		}
-		consumer.remove(func(cp *Copy) bool { return cp.Leaving && cp.State == CopyOffered })
 		return Result{}
 	})
+}
+
+func (c *Leave) leave(consumer *Consumer) {
+	for i := range consumer.Copies {
+		cp := &consumer.Copies[i]
+		atNode := c.Node.None() || cp.Node == c.Node
+		if cp.Supervisor == c.Supervisor && atNode {
+			cp.Leaving = true
+		}
+	}
+	consumer.remove(func(cp *Copy) bool { return cp.Leaving && cp.State == CopyOffered })
 }

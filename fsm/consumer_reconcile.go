@@ -10,7 +10,12 @@ import (
 func (s *State) reconcileConsumers() {
 	for _, b := range s.bots {
 		for _, c := range b.consumers.byName {
-			c.reconcile(s, b)
+			if !IsOfWorker(c.Name) {
+				c.reconcile(s, b)
+			}
+		}
+		if main := b.mainConsumer(); main != nil {
+			main.reconcile(s, b)
 		}
 	}
 }
@@ -25,20 +30,33 @@ type reconciler struct {
 	placement Placement
 }
 
-// reconcile takes the next steps towards the goal that one copy is active and needs no replacement.
-func (c *Consumer) reconcile(s *State, b *Bot) {
+func newReconciler(s *State, b *Bot, c *Consumer) reconciler {
 	placement, _ := ParsePlacement(b.Config.Placement) // a placement that can't be parsed prefers no node
-	x := reconciler{c, s, b, placement}
-	if x.isWorker() {
-		b.followInstalls(c)
+	return reconciler{c, s, b, placement}
+}
+
+// reconcile takes the next steps towards the goal that one copy is active and needs no replacement. For a consumer of
+// the worker, it does so for all of them.
+func (c *Consumer) reconcile(s *State, b *Bot) {
+	if !IsOfWorker(c.Name) {
+		x := newReconciler(s, b, c)
+		x.prepareStep()
+		x.step(false)
+	} else if b.mainConsumer() != nil {
+		b.reconcileWorker(s)
 	}
+}
+
+// prepareStep gives up what has lost its purpose.
+func (x reconciler) prepareStep() {
 	x.dropNeedlessWait()
 	x.stopNeedless()
-	pathsWait := x.settlePaths()
-	putWaits := x.settlePut()
-	execWaits := x.settleExecs()
-	if active := c.inState(CopyActive); pathsWait || putWaits || execWaits || c.Stop.InForce {
-		x.endAll(active)
+}
+
+// step starts, promotes and drains the consumer's copies. With mustEnd, it ends all of them.
+func (x reconciler) step(mustEnd bool) {
+	if active := x.inState(CopyActive); mustEnd {
+		x.endAll()
 	} else if active == nil || x.mustLeave(active) || x.outdated(active) {
 		x.replace(active)
 		x.stopNeedless()
@@ -49,47 +67,59 @@ func (c *Consumer) reconcile(s *State, b *Bot) {
 		stillHasJobs := cp.State == CopyStopping && cp.Handover != ""
 		return x.awaitsPromotion(cp) || stillHasJobs
 	}
-	replacing := c.find(pending) != nil || c.WaitsForQuiet()
-	if active := c.inState(CopyActive); active != nil && active.WantsStandby && !replacing {
+	replacing := x.find(pending) != nil || x.WaitsForQuiet()
+	if active := x.inState(CopyActive); active != nil && active.WantsStandby && !replacing {
 		x.start(x.bestOffer(active, true), true)
 	}
+	x.noteIntents()
+}
+
+func (x reconciler) noteIntents() {
 	var intents uint64
-	for _, cp := range c.Copies {
+	for _, cp := range x.Copies {
 		if cp.State < CopyStopping {
 			intents |= cp.Intents
 		}
 	}
-	c.Intents = cmp.Or(intents, c.Intents)
+	x.Intents = cmp.Or(intents, x.Intents)
 }
 
-func (x reconciler) isWorker() bool { return x.Name == WorkerConsumer }
+func (x reconciler) isWorker() bool { return IsOfWorker(x.Name) }
 
-// isOld reports whether a copy was started before the last restart, or runs another release than the current one.
+// isOld reports whether a copy was started before the last restart, or runs another release than it should.
 func (x reconciler) isOld(cp *Copy) bool {
-	if cp.Version < x.Version {
+	version, release := x.wanted()
+	if cp.Version < version {
 		return true
 	}
-	return x.isWorker() && cp.Release != x.b.Releases.Current
+	return x.isWorker() && cp.Release != release
 }
 
 // mayStart reports whether a copy may stay at its node, and the node has the files and the code that the program needs.
 func (x reconciler) mayStart(cp *Copy) bool {
-	obstacle, _ := x.b.ObstacleOf(cp)
+	_, release := x.wanted()
+	obstacle, _ := x.b.obstacleFor(cp, release)
 	nodeIsPrepared := !x.isWorker() || obstacle == NoObstacle
 	return !x.mustLeave(cp) && nodeIsPrepared && !x.execHasFilesElsewhere(cp)
 }
 
-// endAll ends all copies that have been started. active may be nil.
-func (x reconciler) endAll(active *Copy) {
-	x.endFirst(active)
+// endAll ends all copies that have been started.
+func (x reconciler) endAll() {
 	for i := range x.Copies {
-		cp := &x.Copies[i]
-		if cp.State == CopyDraining {
-			cp.Dismissed = true
-		}
-		if x.awaitsPromotion(cp) {
-			cp.State = CopyStopping
-		}
+		x.end(&x.Copies[i])
+	}
+}
+
+// end makes a copy end without a successor, if it has been started.
+func (x reconciler) end(cp *Copy) {
+	if cp.State == CopyActive {
+		x.endFirst(cp)
+	}
+	if cp.State == CopyDraining {
+		cp.Dismissed = true
+	}
+	if x.awaitsPromotion(cp) {
+		cp.State = CopyStopping
 	}
 }
 
@@ -109,6 +139,9 @@ func (x reconciler) mustLeave(cp *Copy) bool {
 func (x reconciler) outdated(active *Copy) bool {
 	if x.isOld(active) {
 		return !x.WaitsForQuiet()
+	}
+	if x.IsPart() { // parts move one at a time: see rebalance
+		return false
 	}
 	// A fail-back is a move back to a preferred node. There is none if the active copy would have to end before its
 	// successor starts. If the preferred node couldn't start the program, each new try would end the running copy
@@ -175,6 +208,12 @@ func (x reconciler) replace(active *Copy) {
 		return
 	case next != nil && x.jobsRemain(next):
 		return
+	case next != nil && !next.IsManager && x.anotherConsumerServes():
+		if !x.IsPart() { // the program has all shards in one process now
+			x.b.unsupervise(FromManager)
+		}
+		x.endFirst(active)
+		return
 	case next != nil:
 		x.drain(active)
 		x.promote(next)
@@ -193,11 +232,15 @@ func (x reconciler) replace(active *Copy) {
 		// supervisor can start the successor, the files needn't move, so wait for that supervisor's offer. It makes a
 		// new offer a moment after each start. Otherwise end all copies, so that the files can move.
 		if urgent || x.group(offer) < x.group(active) || !x.mayStart(active) || !x.hasFiles(active) {
-			x.endAll(active)
+			x.endAll()
 		}
 	case x.hindered(offer, HazardExclusive), x.mustNotOverlap(offer):
 		x.endFirst(active)
-	case !x.jobsRemain(offer):
+	case x.awaitsOtherConsumers(offer):
+		if active != nil && x.IsPart() { // the other parts may wait for this one's end, too
+			x.endFirst(active)
+		}
+	case !x.jobsRemain(offer) && !x.awaitsMoreOffers():
 		x.start(offer, false)
 	}
 }
@@ -275,6 +318,11 @@ func (x reconciler) promote(cp *Copy) {
 	next.State = CopyActive
 	x.Started = max(x.Started, next.Version)
 	x.Supervisor = next.Supervisor
+	for _, part := range x.b.workerParts() {
+		if part.failedAt == next.Supervisor {
+			part.failedAt = 0
+		}
+	}
 	x.remove(func(o *Copy) bool { return o.ID == next.ID })
 	x.Copies = append(x.Copies, next)
 	x.b.releaseServes(next.Release)
@@ -284,12 +332,13 @@ func (x reconciler) promote(cp *Copy) {
 // start accepts an offer, so that its supervisor starts the copy. If offer is nil, start does nothing.
 func (x reconciler) start(offer *Copy, standby bool) {
 	if offer != nil {
+		version, release := x.wanted()
 		offer.State = CopyStarting
 		offer.Standby = standby
-		offer.Version = x.Version
+		offer.Version = version
 		offer.Placement = x.b.Config.Placement
 		if x.isWorker() {
-			offer.Release = x.b.Releases.Current
+			offer.Release = release
 		}
 	}
 }
@@ -324,7 +373,10 @@ func (x reconciler) bestOffer(active *Copy, standby bool) *Copy {
 		return cmp.Or(
 			lastIf(standby && a.Node == active.Node, standby && b.Node == active.Node),
 			lastIf(!x.bringsFiles(a), !x.bringsFiles(b)),
+			lastIf(!x.isWithFiles(a), !x.isWithFiles(b)),
 			x.group(a)-x.group(b),
+			lastIf(x.hasFailedToStart(a), x.hasFailedToStart(b)),
+			x.load(a.Supervisor)-x.load(b.Supervisor),
 			// The program's own files are where the last active copy ran.
 			lastIf(a.Supervisor != x.Supervisor, b.Supervisor != x.Supervisor),
 			cmp.Compare(a.Node.ID, b.Node.ID),
@@ -342,26 +394,39 @@ func (x reconciler) mayStandBy(cp, active *Copy) bool {
 func (b *Bot) dropCopies(gone func(NodeRef) bool, why string) {
 	maps.DeleteFunc(b.workerNodes, func(_ string, n WorkerNode) bool { return gone(n.Node) })
 	b.dropExecs(gone, why)
-	for _, c := range b.consumers.byName {
+	for _, c := range sortedValues(b.consumers.byName) {
 		for i := range c.Copies {
 			if cp := &c.Copies[i]; gone(cp.Node) && cp.isRunning() {
-				c.crash(cp, why)
+				b.recordCrash(c, cp, why)
 			}
 		}
 		c.remove(func(cp *Copy) bool { return gone(cp.Node) })
 	}
 }
 
-// crash records that a copy ends unplanned. If the copy was starting as a new version, the restart is called off: the
-// other copies get that version, so that they are no longer old.
-func (c *Consumer) crash(cp *Copy, why string) {
+// explainCrash records why a copy has crashed. The main consumer has the last crash of all parts too, so a late
+// explanation doesn't replace another part's crash there.
+func (b *Bot) explainCrash(c *Consumer, cp *Copy, why string) {
+	earlier := c.Why
+	c.Why = c.placeOf(cp) + ": " + why
+	if main := b.mainConsumer(); c.IsPart() && (cp.isRunning() || main.Why == earlier) {
+		main.Why = c.Why
+	}
+}
+
+// recordCrash records that a copy ends unplanned. If the copy was starting as a new version, the restart is called off:
+// the other copies get that version, so that they are no longer old.
+func (b *Bot) recordCrash(c *Consumer, cp *Copy, why string) {
 	cp.Crashed = true
 	c.Crashes++
-	c.Why = cp.Where + ": " + why
+	b.explainCrash(c, cp, why)
 	if cp.Standby || cp.State >= CopyActive {
 		return
 	}
 	c.Failed = max(c.Failed, cp.Version)
+	if main := b.mainConsumer(); c.IsSupervised() && c.Started < cp.Version {
+		main.Failed = max(main.Failed, c.Turn.Version)
+	}
 	for i := range c.Copies {
 		if other := &c.Copies[i]; other.State > CopyOffered {
 			other.Version = max(other.Version, cp.Version)

@@ -63,9 +63,9 @@ func (s *Stop) numbers() []*uint64 {
 func (c *Consumer) dropsEvents() bool { return c.Stop.InForce && c.Stop.DropsEvents }
 
 // dropUpTo gives up the events up to a position, as the operator has asked. That counts as no loss.
-func (c *Consumer) dropUpTo(pos uint64) {
-	c.merge(Progress{Read: pos})
-	c.Stop.DroppedTo = pos
+func (b *Bot) dropUpTo(pos uint64) {
+	b.finishUpTo(pos)
+	b.mainConsumer().Stop.DroppedTo = pos
 }
 
 var stopChanged = Result{Code: Conflict, Msg: "somebody else has just stopped or resumed the bot; see `botnode status`"}
@@ -111,7 +111,9 @@ func (c *StopWorker) apply(s *State) Result {
 		}
 		if !stop.InForce {
 			*stop = Stop{Rev: stop.Rev, InForce: true, StopOptions: c.StopOptions, From: b.LastPos}
-			worker.drainAllAt(b.LastPos)
+			for _, c := range b.ofWorker {
+				c.drainAllAt(b.LastPos)
+			}
 		}
 		stop.Rev++
 		stop.Notice = c.Notice
@@ -165,8 +167,8 @@ func (c *ResumeWorker) apply(s *State) Result {
 		if c.Rev != stop.Rev || !stop.InForce {
 			return stopChanged
 		}
-		if stop.DropsEvents && worker.Begun {
-			worker.dropUpTo(b.LastPos)
+		if stop.DropsEvents && b.slowestOfWorker() != nil {
+			b.dropUpTo(b.LastPos)
 		}
 		stop.Rev++
 		stop.InForce = false
@@ -180,7 +182,7 @@ func (c *ResumeWorker) apply(s *State) Result {
 // stopped. The decision is the interaction's record. It is made in the log entry that commits the interaction, so no
 // copy can have seen the interaction without it, whenever the worker resumes.
 func (b *Bot) refuseIfStopped(e *Entry) {
-	worker := b.consumers.byName[WorkerConsumer]
+	worker := b.mainConsumer()
 	if e.Type != discord.EventInteractionCreate || worker == nil || !worker.Stop.InForce {
 		return
 	}

@@ -166,6 +166,7 @@ func (s *State) decodeConsumers(r *reader) {
 			cs.byName[c.Name] = c
 			begun = begun || c.Begun
 		}
+		cs.indexWorker()
 		for range r.count(3) {
 			// The bot's cache, which is still empty, is a placeholder until loader.checkpoints reads the real one.
 			cp := checkpoint{pos: r.uint(), at: r.int(), bytes: r.int(), frozen: b.cache.FreezeWithoutMessages()}

@@ -128,7 +128,7 @@ func (c *ChangeEnv) apply(s *State) Result {
 		if err != nil {
 			return refused(err.Error())
 		}
-		worker := b.consumers.byName[WorkerConsumer]
+		worker := b.mainConsumer()
 		isRepeat := b.Env.Rev > c.Rev && maps.Equal(next, b.Env.byName)
 		if !isRepeat {
 			if b.Env.Rev != c.Rev {
@@ -140,8 +140,7 @@ func (c *ChangeEnv) apply(s *State) Result {
 			return Result{}
 		}
 		if !isRepeat {
-			worker.Version++
-			worker.beginQuietWait(c.Wait)
+			b.restartAll(c.Wait)
 		}
 		return Result{Version: worker.Version}
 	})

@@ -120,7 +120,7 @@ func (x *scanStep) events() bool {
 	j := &x.b.journal
 	entries, more := nextObjects(x, j.retained, &x.pos, func(e *Entry) int { return int(e.Weight()) })
 	for _, e := range entries {
-		if x.b.consumers.needs(e) {
+		if x.b.consumersNeed(e) {
 			continue
 		}
 		if e.At < x.before && e.Pos == j.RetainedFirst() && !x.b.consumers.replays(e.Pos) {
@@ -145,13 +145,13 @@ func (cs *consumers) replays(pos uint64) bool {
 	return len(cs.checkpoints) > 0 && pos > cs.checkpoints[0].pos
 }
 
-// needs reports whether a consumer has yet to finish an entry, or needs it for the guilds that a new copy is shown.
-func (cs *consumers) needs(e *Entry) bool {
+// consumersNeed reports whether a consumer has yet to finish an entry, or needs it for the guilds that a new copy is shown.
+func (b *Bot) consumersNeed(e *Entry) bool {
 	changesGuilds := !strings.HasPrefix(e.Type, "MESSAGE_") && e.Type != discord.EventInteractionCreate
-	if !cs.replays(e.Pos) {
+	if !b.replays(e.Pos) {
 		return false
 	}
-	return changesGuilds || cs.Awaited(e.Pos)
+	return changesGuilds || b.Awaited(e.Pos)
 }
 
 // letters drops the subject's dead letters, since a blanked letter couldn't be retried. Letters that only quote the

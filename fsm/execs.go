@@ -50,8 +50,7 @@ func (b *Bot) findExec(match func(Exec) bool) (Exec, bool) {
 
 // ExecWaits reports whether an exec has to wait for the end of the worker's copies.
 func (b *Bot) ExecWaits(e Exec) bool {
-	worker, _ := b.Consumer(WorkerConsumer)
-	return e.Mode != ExecBeside && worker.find(hasBeenStarted) != nil
+	return e.Mode != ExecBeside && b.AnyWorkerCopy(hasBeenStarted)
 }
 
 // WhyExecEnds says why an exec's node has to end it now, or returns "". An exec beside the worker gives way to all that
@@ -93,7 +92,8 @@ func (b *Bot) ExecNode(mode ExecMode) (NodeRef, Result) {
 	if len(b.execs) > 0 {
 		n, _ = b.WorkerNode(b.execs[0].Node)
 	}
-	if cp := cmp.Or(worker.inState(CopyActive), worker.find(hasBeenStarted)); cp != nil {
+	isActive := func(cp *Copy) bool { return cp.State == CopyActive }
+	if cp := cmp.Or(b.findWorkerCopy(isActive), b.findWorkerCopy(hasBeenStarted)); cp != nil {
 		n = b.nodeOf(cp)
 		if n.Node.None() {
 			return NodeRef{}, refused("the bot runs under `botnode run` on " + cp.Where + "; run the command there")
@@ -108,7 +108,7 @@ func (b *Bot) ExecNode(mode ExecMode) (NodeRef, Result) {
 	if !n.AcceptsDeploys {
 		return NodeRef{}, refused("node " + n.Node.ID + " has the bot's files, and lacks --accept-deploys")
 	}
-	if _, why := b.Releases.obstacle(&n); why != "" {
+	if _, why := n.obstacleFor(b.Releases.Current); why != "" {
 		return NodeRef{}, refused("node " + n.Node.ID + " has the bot's files, but " + why)
 	}
 	return n.Node, Result{}
@@ -139,7 +139,7 @@ func (b *Bot) idleExecNode(worker *Consumer) (best WorkerNode) {
 	bestRank := 0
 	for _, n := range b.WorkerNodes() {
 		filesObstacle, _ := b.Files.obstacle(&n)
-		codeObstacle, _ := b.Releases.obstacle(&n)
+		codeObstacle, _ := n.obstacleFor(b.Releases.Current)
 		rank := 1
 		switch {
 		case filesObstacle != NoObstacle || codeObstacle != NoObstacle:
@@ -151,7 +151,7 @@ func (b *Bot) idleExecNode(worker *Consumer) (best WorkerNode) {
 		case n.AcceptsDeploys:
 			rank = 2
 		}
-		hasOffer := worker.find(func(cp *Copy) bool { return cp.Node == n.Node }) != nil
+		hasOffer := b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Node == n.Node })
 		if hasOffer {
 			rank += 4
 		}
@@ -164,7 +164,9 @@ func (b *Bot) idleExecNode(worker *Consumer) (best WorkerNode) {
 }
 
 // filesAreInUse reports whether a copy or an exec may have the worker's files open.
-func (x reconciler) filesAreInUse() bool { return x.find(hasBeenStarted) != nil || len(x.b.execs) > 0 }
+func (x reconciler) filesAreInUse() bool {
+	return x.b.AnyWorkerCopy(hasBeenStarted) || len(x.b.execs) > 0
+}
 
 // execHasFilesElsewhere reports whether an exec keeps a copy from starting, by using the replicated files at another
 // node.
@@ -176,9 +178,6 @@ func (x reconciler) execHasFilesElsewhere(cp *Copy) bool {
 // settleExecs gives a migration that is due to a node, once nothing uses the files. It reports whether the worker has
 // to be stopped, for that migration or for another exec. Changes of the files have been settled before.
 func (x reconciler) settleExecs() (stops bool) {
-	if !x.isWorker() {
-		return false
-	}
 	if _, hasLone := x.b.LoneExec(); hasLone {
 		return true
 	}

@@ -29,6 +29,7 @@ const (
 	extensionStops       uint64 = 21
 	extensionExecs       uint64 = 22
 	extensionEnv         uint64 = 23
+	extensionParts       uint64 = 24
 )
 
 // extensions lists the state's extensions by number.
@@ -57,6 +58,7 @@ func (s *State) extensions() []extension {
 		{extensionStops, s.anyStop(), s.encodeStops, s.decodeStops},
 		{extensionExecs, s.anyExecs(), s.encodeExecs, s.decodeExecs},
 		{extensionEnv, s.anyEnv(), s.encodeEnv, s.decodeEnv},
+		{extensionParts, s.anyParts(), s.encodeParts, s.decodeParts},
 	}
 }
 

@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"slices"
-
 	"github.com/botnode/botnode/internal/fileset"
 )
 
@@ -92,7 +90,7 @@ func (f *Files) withPut(put fileset.Set) fileset.Set {
 // wait for that. The files are dropped instead if they no longer fit, or if the newest files aren't replicated.
 func (x reconciler) settlePut() (waits bool) {
 	f := &x.b.Files
-	if !x.isWorker() || f.Put.Len() == 0 {
+	if f.Put.Len() == 0 {
 		return false
 	}
 	if x.filesAreInUse() {
@@ -174,10 +172,7 @@ func (c *ClaimFiles) decode(r *reader) {
 func (c *ClaimFiles) apply(s *State) Result {
 	return s.changeWorker(c.Bot, func(b *Bot) Result {
 		f := &b.Files
-		worker, _ := b.Consumer(WorkerConsumer)
-		runs := slices.ContainsFunc(worker.Copies, func(cp Copy) bool {
-			return cp.Node == c.Node && cp.State > CopyOffered
-		})
+		runs := b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Node == c.Node && hasBeenStarted(cp) })
 		_, hasExec := b.findExec(func(e Exec) bool { return e.Node == c.Node })
 		runs = runs || hasExec
 		switch {
@@ -230,13 +225,13 @@ func (c *ResetFiles) decode(r *reader) {
 func (c *ResetFiles) apply(s *State) Result {
 	return s.changeWorker(c.Bot, func(b *Bot) Result {
 		f := &b.Files
-		worker, _ := b.Consumer(WorkerConsumer)
-		for _, cp := range worker.Copies {
-			n := b.nodeOf(&cp)
+		usesFiles := b.findWorkerCopy(func(cp *Copy) bool {
+			n := b.nodeOf(cp)
 			mayBeStopped := c.Forget && len(n.Paths) == 0
-			if hasBeenStarted(&cp) && len(f.pathsAt(&n)) > 0 && !mayBeStopped {
-				return refused("the worker is running with its files on " + cp.Where)
-			}
+			return hasBeenStarted(cp) && len(f.pathsAt(&n)) > 0 && !mayBeStopped
+		})
+		if usesFiles != nil {
+			return refused("the worker is running with its files on " + usesFiles.Where)
 		}
 		awaitsNewPath := len(f.NewPaths()) > 0 && f.Node != ""
 		switch {
@@ -244,7 +239,7 @@ func (c *ResetFiles) apply(s *State) Result {
 			return errFilesChanged
 		case len(b.execs) > 0:
 			return refused("a command of `botnode exec` or a migration is using the files on " + b.execs[0].Node.ID)
-		case c.Forget && len(f.InForce) > 0 && worker.find(hasBeenStarted) != nil:
+		case c.Forget && len(f.InForce) > 0 && b.AnyWorkerCopy(hasBeenStarted):
 			b.wantOnly(b.flaggedPaths()) // the files of the other paths are dropped when the worker has ended
 			return Result{}
 		case c.Forget:

@@ -151,9 +151,8 @@ func (s *State) adoptPaths() {
 
 func (b *Bot) adoptPaths() Result {
 	f := &b.Files
-	worker, _ := b.Consumer(WorkerConsumer)
 	b.wantAllFiles()
-	if cp := worker.find(hasBeenStarted); cp != nil {
+	if cp := b.findWorkerCopy(hasBeenStarted); cp != nil {
 		f.InForce = b.nodeOf(cp).Paths // a copy keeps the paths of its start
 	}
 	mayBeFromBackup := f.Claim == 0 || f.Unreplicated != ""
@@ -170,8 +169,7 @@ func (b *Bot) PathsBlocked() (where, why string) {
 	if !f.PathsWait() {
 		return "", ""
 	}
-	worker, _ := b.Consumer(WorkerConsumer)
-	if cp := worker.find(hasBeenStarted); cp != nil {
+	if cp := b.findWorkerCopy(hasBeenStarted); cp != nil {
 		return cp.Where, b.CannotReplicate(cp, f.Wanted)
 	}
 	if last, isUp := b.workerNodes[f.Node]; isUp {
@@ -184,7 +182,7 @@ func (b *Bot) PathsBlocked() (where, why string) {
 // for that.
 func (x reconciler) settlePaths() (waits bool) {
 	f := &x.b.Files
-	if !x.isWorker() || !f.PathsWait() {
+	if !f.PathsWait() {
 		return false
 	}
 	if _, why := x.b.PathsBlocked(); why != "" {

@@ -107,7 +107,7 @@ func (b *Bot) fileNumbers() []*uint64 {
 	for i := range rs.all {
 		all = append(all, &rs.all[i].Number, &rs.all[i].ID, &rs.all[i].Crashes)
 	}
-	if c := b.consumers.byName[WorkerConsumer]; c != nil {
+	if c := b.mainConsumer(); c != nil {
 		for i := range c.Copies {
 			all = append(all, &c.Copies[i].Release)
 		}

@@ -10,17 +10,17 @@ import (
 const ProxyClients = "proxy clients"
 
 // Readers returns the sorted names of those who will read an event of a type from the journal, besides the handlers.
-// Each consumer whose intents include the type is named by ConsumerHandler followed by its name. The proxy's clients
+// Each consumer whose intents include the type is named by HandlerOf. The proxy's clients
 // together are named ProxyClients.
 func (b *Bot) Readers(event string) (names []string) {
 	for name, c := range b.consumers.byName {
 		if c.Begun && discord.Intents(c.Intents).BringsAny(event) {
-			names = append(names, ConsumerHandler+name)
+			names = append(names, HandlerOf(name))
 		}
 	}
 	if b.clients.wants(event) {
 		names = append(names, ProxyClients)
 	}
 	slices.Sort(names)
-	return names
+	return slices.Compact(names)
 }

@@ -33,14 +33,15 @@ const (
 	ReleaseStartFailed                         // the release's first copy didn't get ready
 	ReleaseCrashed                             // the release has crashed too often on trial
 	ReleaseMigrationFailed                     // the release's migration has failed, or was interrupted
+	ReleaseCanaryFailed                        // the listeners of the first part that ran the release have failed
 )
 
 // String returns the state's name.
 func (s ReleaseState) String() string {
 	return [...]string{
 		"installing", "starting", "trial", "live", "replaced", "cancelled", "refused", "install_failed",
-		"start_failed", "crashed", "migration_failed",
-	}[min(s, ReleaseMigrationFailed)]
+		"start_failed", "crashed", "migration_failed", "canary_failed",
+	}[min(s, ReleaseCanaryFailed)]
 }
 
 // ReleaseInfo is what a deploy says of its release.
@@ -146,19 +147,19 @@ func (rs *Releases) setState(number uint64, state ReleaseState, why string) {
 	}
 }
 
-// obstacle says why a node can't run the current release, or returns NoObstacle.
-func (rs *Releases) obstacle(n *WorkerNode) (ObstacleKind, string) {
-	switch in := n.Installs[rs.Current]; {
-	case rs.Current == 0 && n.NeedsRelease:
+// obstacleFor says why a node can't run a release, or returns NoObstacle.
+func (n *WorkerNode) obstacleFor(release uint64) (ObstacleKind, string) {
+	switch in := n.Installs[release]; {
+	case release == 0 && n.NeedsRelease:
 		return LacksProgram, "its folder has no program, and nothing is deployed"
-	case rs.Current == 0, in.State == InstallDone:
+	case release == 0, in.State == InstallDone:
 		return NoObstacle, ""
 	case !n.AcceptsDeploys:
 		return RefusesDeploys, "it lacks --accept-deploys"
 	case in.State > InstallDone:
-		return FailedToInstall, fmt.Sprintf("it has failed to install release %d: %s", rs.Current, in.Why)
+		return FailedToInstall, fmt.Sprintf("it has failed to install release %d: %s", release, in.Why)
 	}
-	return StillInstalls, fmt.Sprintf("it is installing release %d", rs.Current)
+	return StillInstalls, fmt.Sprintf("it is installing release %d", release)
 }
 
 // addRelease checks a new release, gives it the next number, and begins to deploy it.
@@ -195,10 +196,9 @@ func (b *Bot) dropOldReleases() {
 	for _, r := range rs.all {
 		size += r.Set.Size()
 	}
-	worker, _ := b.Consumer(WorkerConsumer)
 	for _, from := range []ReleaseState{ReleaseCancelled, ReleaseReplaced} {
 		rs.all = slices.DeleteFunc(rs.all, func(r Release) bool {
-			used := r.Number == rs.Previous || nil != worker.find(func(cp *Copy) bool { return cp.Release == r.Number })
+			used := r.Number == rs.Previous || b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Release == r.Number })
 			withinLimits := count <= MaxReleases && size <= keptReleaseBytes
 			if r.State < from || used || withinLimits {
 				return false
@@ -288,7 +288,9 @@ func (c *EndTrial) apply(s *State) Result {
 		if cp.ID != c.ID || !b.Releases.OnTrial(cp.Release) {
 			return noCopy
 		}
-		b.Releases.setState(cp.Release, ReleaseLive, "")
+		if !slices.ContainsFunc(b.ofWorker, b.AwaitsTurn) { // the trial lasts until all parts run the release
+			b.Releases.setState(cp.Release, ReleaseLive, "")
+		}
 		return Result{}
 	})
 }

@@ -13,10 +13,12 @@ import (
 // release may wait for a quiet moment.
 func (b *Bot) deploy(number uint64, wait WaitLimit) {
 	const why = "another deploy or a rollback took its place"
-	if worker := b.consumers.byName[WorkerConsumer]; worker != nil {
+	if worker := b.mainConsumer(); worker != nil {
 		worker.deployWait = wait
+	}
+	for _, c := range b.ofWorker {
 		if wait == NoWait {
-			worker.Quiet = QuietWait{}
+			c.Quiet = QuietWait{}
 		}
 	}
 	rs := &b.Releases
@@ -56,7 +58,6 @@ func (b *Bot) followInstalls(worker *Consumer) {
 		return
 	}
 	goesBack := rs.Next < rs.Current
-	active, _ := worker.Active()
 	var anyDone, anyBusy, mustWait bool
 	var failed *WorkerNode
 	for _, n := range b.WorkerNodes() {
@@ -65,9 +66,10 @@ func (b *Bot) followInstalls(worker *Consumer) {
 			failed = cmp.Or(failed, &n)
 		case state == InstallDone:
 			anyDone = true
-		case n.AcceptsDeploys && nil != worker.find(func(cp *Copy) bool { return cp.Node == n.Node }):
+		case n.AcceptsDeploys && b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Node == n.Node }):
 			anyBusy = true
-			if !goesBack || n.Node == active.Node {
+			serves := b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Node == n.Node && cp.State == CopyActive })
+			if !goesBack || serves {
 				mustWait = true
 			}
 		}
@@ -77,7 +79,7 @@ func (b *Bot) followInstalls(worker *Consumer) {
 		rs.failInstall(failed)
 	} else if anyDone && !mustWait {
 		b.switchTo(rs.Next)
-		worker.beginQuietWait(worker.deployWait)
+		b.waitForQuiet(worker.deployWait)
 		worker.deployWait = NoWait
 	}
 }
@@ -131,24 +133,27 @@ func (b *Bot) rollBack(state ReleaseState, why string) {
 // stay. The crashes that were counted against open events are forgotten, because crashes of other code say nothing
 // about an event.
 func (b *Bot) restartWorker() {
-	c := b.consumers.byName[WorkerConsumer]
+	c := b.mainConsumer()
 	if c == nil {
 		return
 	}
 	c.Version++
+	b.keepTurns()
 	for i := range c.Copies {
 		cp := &c.Copies[i]
 		if cp.State > CopyOffered && cp.Release == b.Releases.Current {
 			cp.Version = c.Version
 		}
-		if cp.State == CopyActive && cp.Version == c.Version {
+		if cp.State == CopyActive && cp.Version == c.Version && !b.takesTurns(c) {
 			c.Started = c.Version
 			b.releaseServes(cp.Release)
 		}
 	}
-	c.Open = slices.Clone(c.Open)
-	for i := range c.Open {
-		c.Open[i].Deaths = 0
+	for _, c := range b.ofWorker {
+		c.Open = slices.Clone(c.Open)
+		for i := range c.Open {
+			c.Open[i].Deaths = 0
+		}
 	}
 }
 
@@ -171,9 +176,8 @@ func (b *Bot) releaseServes(number uint64) {
 // HasOwnCode reports whether any supervisor can run the worker without a release. A supervisor on another host than a
 // node's always can.
 func (b *Bot) HasOwnCode() bool {
-	worker, _ := b.Consumer(WorkerConsumer)
 	return slices.ContainsFunc(b.WorkerNodes(), func(n WorkerNode) bool { return !n.NeedsRelease }) ||
-		nil != worker.find(func(cp *Copy) bool { return !b.nodeOf(cp).NeedsRelease })
+		b.AnyWorkerCopy(func(cp *Copy) bool { return !b.nodeOf(cp).NeedsRelease })
 }
 
 // canRun reports whether there is a supervisor that has a release, or may get it.
@@ -213,7 +217,7 @@ func (b *Bot) whyNoFallback(rules uint64) string {
 }
 
 // blameRelease counts a copy's crash against the copy's release, and reports whether the release is rolled back now.
-func (b *Bot) blameRelease(s *State, c *Consumer, cp *Copy, failed bool) bool {
+func (b *Bot) blameRelease(s *State, c *Consumer, cp *Copy, report *UpdateCopy) bool {
 	r := b.Releases.find(cp.Release)
 	if r == nil {
 		return false
@@ -226,12 +230,21 @@ func (b *Bot) blameRelease(s *State, c *Consumer, cp *Copy, failed bool) bool {
 		}
 	}
 	switch {
-	case r.State == ReleaseStarting && failed:
+	case r.State == ReleaseStarting && report.Failed:
 		b.rollBack(ReleaseStartFailed, c.Why)
 		return true
 	case r.State == ReleaseTrial:
-		r.Crashes++
-		if r.Crashes >= TrialCrashes && b.whyNoFallback(s.Rules) == "" {
+		// The crashes of each part are counted apart, since the end of one node or manager ends many parts at once.
+		if b.HasParts() {
+			c.trialCrashes++
+			r.Crashes = max(r.Crashes, c.trialCrashes)
+		} else {
+			r.Crashes++
+		}
+		// A copy that goes without having stopped was on a silent node.
+		canaryHasCrashed := b.IsCanary(c, cp) && report.State == CopyStopping
+		crashedTooOften := r.Crashes >= TrialCrashes || canaryHasCrashed
+		if crashedTooOften && b.whyNoFallback(s.Rules) == "" {
 			b.rollBack(ReleaseCrashed, c.Why)
 			return true
 		}

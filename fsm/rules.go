@@ -62,6 +62,9 @@ var rulesOf = map[Kind]uint64{
 
 	KindChangeEnv: rulesEnv,
 
+	KindLaunchPart:  RulesParts,
+	KindJudgeCanary: RulesParts,
+
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
 	KindExpireEvents: rulesErasure,
@@ -100,6 +103,9 @@ const RulesQuietWait = 9
 
 // RulesClusterPaths are the first rules under which the replicated paths are the cluster's, and not each node's.
 const RulesClusterPaths = 9
+
+// RulesParts are the first rules under which a worker may have parts.
+const RulesParts = 9
 
 // Effects that later rules added to existing commands.
 const (

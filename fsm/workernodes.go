@@ -104,11 +104,16 @@ const (
 
 // ObstacleOf says why an offered copy of the worker can't start, also in words for people.
 func (b *Bot) ObstacleOf(cp *Copy) (ObstacleKind, string) {
+	return b.obstacleFor(cp, b.Releases.Current)
+}
+
+// obstacleFor is ObstacleOf for a copy that is to run a certain release.
+func (b *Bot) obstacleFor(cp *Copy, release uint64) (ObstacleKind, string) {
 	n := b.nodeOf(cp)
 	if kind, why := b.Files.obstacle(&n); kind != NoObstacle {
 		return kind, why
 	}
-	if kind, why := b.Releases.obstacle(&n); kind != NoObstacle {
+	if kind, why := n.obstacleFor(release); kind != NoObstacle {
 		return kind, why
 	}
 	return b.Env.obstacle(&n)
@@ -122,7 +127,7 @@ func (s *State) changeWorker(bot string, f func(*Bot) Result) Result {
 		return noBot
 	}
 	res := f(b)
-	if c := b.consumers.byName[WorkerConsumer]; c != nil && res.Code == OK {
+	if c := b.mainConsumer(); c != nil && res.Code == OK {
 		c.reconcile(s, b)
 	}
 	return res

@@ -16,6 +16,7 @@ const (
 	methodREST     transport.Method = 5 // for limiters of the previous version; see package bots
 	methodLimits   transport.Method = 6 // a length-prefixed bot name, then a message of package rest
 	methodExecs    transport.Method = 8 // a message of package worker/execs
+	methodWorkers  transport.Method = 9 // a piece of the messages between a worker's processes; see worker/controller
 )
 
 // peerOf returns the id of the node that opened a transport connection.

@@ -32,8 +32,9 @@ type Options struct {
 	Local net.Listener
 	// LocalSecret is the key of the supervisor that runs that worker.
 	LocalSecret string
-	// CommitFiles is passed on as controller.Options.CommitFiles.
+	// CommitFiles and CallNode are passed on in controller.Options.
 	CommitFiles func(context.Context) error
+	CallNode    func(ctx context.Context, node string, request []byte) error
 	Backend     Backend
 	// PublicURL is the address advertised to clients in resume_gateway_url and by Get Gateway, such as
 	// wss://bots.example.org. It is the same for all nodes. If empty, each client is told the address at
@@ -129,6 +130,7 @@ func New(o Options) (*Server, error) {
 	s.host = controller.New(controller.Options{
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
 		CommitFiles: o.CommitFiles, Stories: o.Stories, Errors: o.Errors, Hide: o.Hide, Output: o.Output, Logger: s.log,
+		CallNode: o.CallNode,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,
@@ -260,6 +262,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.host.ServeAddon(w, r)
 	case r.URL.Path == link.PathOutput:
 		s.host.ServeOutput(w, r)
+	case r.URL.Path == link.PathChannel:
+		s.host.ServeChannel(w, r)
 	default:
 		s.serveGateway(w, r)
 	}

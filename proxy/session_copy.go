@@ -173,6 +173,9 @@ func (c *conn) pong(text string) error {
 // Call it while the node is still in its cluster.
 func (s *Server) HandOver(ctx context.Context) { s.host.HandOver(ctx) }
 
+// Deliver takes what another node's server has sent with Options.CallNode.
+func (s *Server) Deliver(request []byte) error { return s.host.Deliver(request) }
+
 // contact returns nil while the node is in contact with its cluster. Unlike Backend.Serving, it also does so for a node
 // that is preparing to stop, because workers go on there.
 func (s *Server) contact() error {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // Cluster is a node's access to the replicated state, as the packages below worker/ use it. proxy.Backend describes the
@@ -36,6 +37,9 @@ type Place struct {
 	Variables []string
 	// Moved are the replicated paths that were moved from the node's working directory into Dir for this copy.
 	Moved []string
+	// Part and Spreads are those of the node's link.OpStart.
+	Part    *link.Part
+	Spreads bool
 	// IsExec says that the place is for an operator's command, which may share it with a copy. Keepers don't change it.
 	IsExec bool
 	// Hide removes the program's own secrets from the lines that say why the copy has ended. May be nil.

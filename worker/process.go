@@ -49,8 +49,13 @@ func (s *Supervisor) newProcess() *process {
 // copy has ended, in words. ctx ends with the link to the node.
 func (p *process) run(ctx context.Context, node *nodeLink, order link.Message) (why string) {
 	log := node.log
+	if order.Part != nil {
+		log = log.With(zap.Ints("shards", order.Part.Shards))
+	}
 	defer func() { log.Info("worker ended", zap.String("why", why)) }()
-	at, err := p.s.prepare(p.stopping, Place{Release: order.Release, Files: order.Files})
+	at, err := p.s.prepare(p.stopping, Place{
+		Release: order.Release, Files: order.Files, Part: order.Part, Spreads: order.Spreads,
+	})
 	defer func() { at.close(ctx, p.exitCode != 0) }()
 	if order.KeepsOutput {
 		add, finish := startRelay(ctx, func(ctx context.Context) (*link.Conn, error) {

@@ -21,6 +21,7 @@ const (
 	DefaultQuietTimeout = 2 * time.Minute
 	DefaultEventTimeout = 5 * time.Minute
 	DefaultDrainTimeout = 30 * time.Second
+	DefaultCanary       = time.Minute
 	DefaultLinger       = 15 * time.Minute
 	DefaultVoiceLinger  = 6 * time.Hour
 )
@@ -134,6 +135,8 @@ func (o *Options) fill() {
 	set := &o.Settings
 	set.Supervisor = rand.Uint64() | 1 // a random ID, but never 0, which means no supervisor
 	set.Exclusive = !set.Overlap
+	set.RunsParts = true
+	set.Shards, set.TotalShards = o.Environment.ownShards()
 	set.StartTimeoutMS = cmp.Or(set.StartTimeoutMS, DefaultStartTimeout.Milliseconds())
 	set.EventTimeoutMS = cmp.Or(set.EventTimeoutMS, DefaultEventTimeout.Milliseconds())
 	set.DrainTimeoutMS = cmp.Or(set.DrainTimeoutMS, DefaultDrainTimeout.Milliseconds())

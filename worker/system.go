@@ -73,5 +73,9 @@ func (o *operatingSystem) Launch(at *Place, url, key string) (Program, error) {
 	if err := o.s.addons.write(); err != nil {
 		return nil, err
 	}
-	return launchCommand(o.s.command(o.s.o.Command, at, url, key), &o.s.o, at, key)
+	cmd, err := o.s.copyCommand(at, url, key)
+	if err != nil {
+		return nil, err
+	}
+	return launchCommand(cmd, &o.s.o, at, key)
 }

@@ -61,7 +61,9 @@ type LogLine struct {
 	AtMS int64  `json:"at_ms"`
 	Node string `json:"node"`
 	// Host names the `botnode run` that has started the program. It is empty for a node's own worker.
-	Host   string `json:"host,omitempty"`
+	Host string `json:"host,omitempty"`
+	// Part is the WorkerPart.Name of the process, if the line is known to belong to one part.
+	Part   string `json:"part,omitempty"`
 	Stream string `json:"stream"`
 	// Kind is set if Stream is LogBotnode.
 	Kind string `json:"kind,omitempty"`

@@ -97,6 +97,8 @@ type Happening struct {
 	// Release and Commit name a worker's code.
 	Release uint64 `json:"release,omitempty"`
 	Commit  string `json:"commit,omitempty"`
+	// Part is the WorkerPart.Name of the process that had an error, if the error belongs to an event.
+	Part string `json:"part,omitempty"`
 }
 
 // Series is the answer to GET /v1/series: what all nodes did for a bot, or for one of its handlers.

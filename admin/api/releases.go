@@ -26,6 +26,9 @@ const (
 	// ReleaseMigrationFailed means that the release's migration has failed or was interrupted. The replicated files are
 	// as they were before it.
 	ReleaseMigrationFailed = "migration_failed"
+	// ReleaseCanaryFailed means that listeners have failed too often in the first part that ran the release. No other
+	// part has run it.
+	ReleaseCanaryFailed = "canary_failed"
 )
 
 // The values of Release.Migration.

@@ -107,6 +107,8 @@ type Step struct {
 	Version string `json:"version,omitempty"`
 	Handler string `json:"handler,omitempty"`
 	Attempt int    `json:"attempt,omitempty"`
+	// Part is the WorkerPart.Name of a worker's run, if the worker has parts.
+	Part string `json:"part,omitempty"`
 	// Release and Commit name the code of a worker's run, if that was deployed.
 	Release uint64 `json:"release,omitempty"`
 	Commit  string `json:"commit,omitempty"`

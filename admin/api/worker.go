@@ -36,6 +36,9 @@ const (
 	// In these two steps the worker is stopped for a command, which runs on the node that RestartStep.For names.
 	StepMigrating = "migrating" // the migration of a deploy
 	StepExec      = "exec"      // `botnode exec --stop`
+	// These two occur only if the worker has parts.
+	StepCanary  = "canary"  // one part runs the new release, and the other parts wait for the verdict
+	StepRolling = "rolling" // some parts have yet to be started or restarted
 )
 
 // MaxQuietWait is the longest wait for a quiet moment that can be asked for.
@@ -43,11 +46,16 @@ const MaxQuietWait = 24 * time.Hour
 
 // RestartStep says how far the replacement of a worker's process has got.
 type RestartStep struct {
-	Step string `json:"step"` // waiting, draining, migrating, exec, starting, loading
+	Step string `json:"step"` // waiting, draining, migrating, exec, starting, loading, canary, rolling
 	// For and LeftMS are set in StepWaiting. For describes, for people, what is still in use, such as an open menu.
 	// LeftMS is the longest that the restart will still wait.
 	For    string `json:"for,omitempty"`
 	LeftMS int64  `json:"left_ms,omitempty"`
+	// If the worker has parts, Parts counts them, and Done counts those that serve and need no restart. Part is the name
+	// of the part that the step is about, and "" for a manager.
+	Part  string `json:"part,omitempty"`
+	Done  int    `json:"done,omitempty"`
+	Parts int    `json:"parts,omitempty"`
 }
 
 // Worker is the program that the cluster runs for a bot, and the answer to GET /v1/worker.
@@ -60,6 +68,12 @@ type Worker struct {
 	// Copies lists the program's processes. It also has an item in the state "offered" for each supervisor that offers
 	// to start a process.
 	Copies []WorkerCopy `json:"copies"`
+	// Parts lists the processes that each have some of the program's shards, and is empty for a program with one process.
+	// State is then the worst of their states. Unserved names the shards without an active process, as in "2-3 of 4".
+	Parts    []WorkerPart `json:"parts,omitempty"`
+	Unserved string       `json:"unserved,omitempty"`
+	// NotSpread says why all parts run on one node although the setting worker_parts is set, or is "".
+	NotSpread string `json:"not_spread,omitempty"`
 	// Intents is the bit set that the program asks for.
 	Intents uint64 `json:"intents"`
 	// Overlap says how the current copy will be replaced, or is being replaced, and OverlapWhy says why. Both are "" if
@@ -117,6 +131,28 @@ type Worker struct {
 	Deferred uint64 `json:"deferred"`  // interactions that a node has deferred
 }
 
+// WorkerPart is the process for some of a worker's shards. It starts, crashes and catches up by itself.
+type WorkerPart struct {
+	Name        string `json:"name"` // its shards, such as "0-2"
+	Shards      []int  `json:"shards"`
+	TotalShards int    `json:"total_shards"`
+	// Canary is set while the part is the only one that runs a new release.
+	Canary bool `json:"canary,omitempty"`
+	// Release is the release of the active copy. The other fields are as in Worker, for this part alone. Unfinished is an
+	// estimate if the part is thousands of events behind.
+	Release    uint64 `json:"release,omitempty"`
+	State      string `json:"state"`
+	Node       string `json:"node"`
+	Where      string `json:"where"`
+	Version    uint64 `json:"version"`
+	Started    uint64 `json:"started"`
+	Failed     uint64 `json:"failed"`
+	Crashes    uint64 `json:"crashes"`
+	Why        string `json:"why"`
+	Unfinished uint64 `json:"unfinished"`
+	OldestMS   int64  `json:"oldest_ms"`
+}
+
 // WorkerCopy is one process of a worker's program, or a supervisor's offer to start a process. A supervisor is a node
 // with the worker's command, or a `botnode run` process.
 type WorkerCopy struct {
@@ -124,6 +160,8 @@ type WorkerCopy struct {
 	Node  string `json:"node"`  // the node that serves it
 	Where string `json:"where"` // names its supervisor
 	State string `json:"state"` // offered, starting, ready, active, draining, stopping
+	// Part is the WorkerPart.Name of the copy's part, or "".
+	Part string `json:"part,omitempty"`
 	// Standby is set while the copy waits to take over from one that fails.
 	Standby bool `json:"standby,omitempty"`
 	// Crashed is set while a copy is stopping without having been asked to.
@@ -166,6 +204,8 @@ type WorkerUsage struct {
 // WorkerRestart is the answer to POST /v1/worker/restart, /v1/worker/stop and /v1/worker/resume.
 type WorkerRestart struct {
 	Version uint64 `json:"version"` // see Worker.Version
+	// Part is the WorkerPart.Name if one part is restarted.
+	Part string `json:"part,omitempty"`
 }
 
 // Worker returns the client of the bot's worker.
@@ -187,6 +227,16 @@ func (w WorkerClient) Restart(ctx context.Context) (out WorkerRestart, err error
 // RestartWithin is Restart with another bound on the wait for a quiet moment. With 0 the restart doesn't wait.
 func (w WorkerClient) RestartWithin(ctx context.Context, wait time.Duration) (out WorkerRestart, err error) {
 	return out, w.c.post(ctx, "/worker/restart", wire.RestartRequest{WaitMS: new(wait.Milliseconds())}, &out)
+}
+
+// RestartPart restarts the part that has a name or a shard, such as "0-2" or "1". wait is as in RestartWithin, and nil
+// for the nodes' setting. The result's Version is that of the WorkerPart.
+func (w WorkerClient) RestartPart(ctx context.Context, part string, wait *time.Duration) (out WorkerRestart, err error) {
+	body := wire.RestartRequest{Part: part}
+	if wait != nil {
+		body.WaitMS = new(wait.Milliseconds())
+	}
+	return out, w.c.post(ctx, "/worker/restart", body, &out)
 }
 
 // EndLingering ends the replaced copies that are still running because of open conversations. It doesn't wait until

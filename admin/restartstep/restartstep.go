@@ -12,7 +12,43 @@ import (
 
 // Of returns the step that the replacement of a worker's process has reached. It returns nil if nothing is being
 // replaced: either a process serves and no restart is waiting, or no process runs at all, or the worker is stopped.
-func Of(worker *fsm.Consumer, now time.Time) *api.RestartStep {
+// For a worker with parts, it is the step of one part that doesn't serve yet, or of the whole rollout.
+func Of(b *fsm.Bot, now time.Time) *api.RestartStep {
+	worker, _ := b.Consumer(fsm.WorkerConsumer)
+	step := ofConsumer(&worker, now)
+	parts := b.PartsInUse()
+	if len(parts) == 0 || worker.Stop.InForce {
+		return step
+	}
+	done := 0
+	isRolling := worker.Version > max(worker.Started, worker.Failed)
+	for i := range parts {
+		part := &parts[i]
+		active, serves := part.Active()
+		version, _ := b.WantedOf(part)
+		if serves && active.Version >= version && !b.AwaitsTurn(part) {
+			done++
+		}
+		ofPart := ofConsumer(part, now)
+		if ofPart == nil && serves && b.IsCanary(part, &active) {
+			ofPart = &api.RestartStep{Step: api.StepCanary}
+		}
+		if step == nil && ofPart != nil {
+			step = ofPart
+			step.Part = part.Shards.String()
+		}
+	}
+	if step == nil && (done < len(parts) || isRolling) {
+		step = &api.RestartStep{Step: api.StepRolling}
+	}
+	if step != nil {
+		step.Done = done
+		step.Parts = len(parts)
+	}
+	return step
+}
+
+func ofConsumer(worker *fsm.Consumer, now time.Time) *api.RestartStep {
 	if wait := worker.Quiet; wait.For != "" {
 		return &api.RestartStep{Step: api.StepWaiting, For: wait.For, LeftMS: max(0, wait.Until-now.UnixMilli())}
 	}

@@ -36,7 +36,7 @@ func (s *session) workerOptions() *worker.Options {
 // consumer returns the worker's progress, and the journal's last position.
 func (s *session) consumer() (c fsm.Consumer, last uint64) {
 	_ = s.lab.View(func(b *fsm.Bot) { // without the bot there is no consumer
-		c, _ = b.Consumer(fsm.WorkerConsumer)
+		c, _ = b.WholeWorker()
 		last = b.LastPos
 	})
 	return c, last

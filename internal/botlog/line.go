@@ -21,8 +21,10 @@ type Line struct {
 	// Kind is a Stream or, for a line of botnode's own, a Kind of api.LogLine.
 	Kind string `json:"kind"`
 	// Host names the `botnode run` of the program; "" for the node's own worker.
-	Host    string `json:"host,omitempty"`
-	PID     int    `json:"pid,omitempty"`
+	Host string `json:"host,omitempty"`
+	PID  int    `json:"pid,omitempty"`
+	// Part has the shards of the worker's part that the line belongs to, or is "".
+	Part    string `json:"part,omitempty"`
 	Release uint64 `json:"release,omitempty"`
 	// Event is set in the second record of a line that a listener has printed: it is the position of the listener's
 	// event. Only a Query with Events finds such a record.
@@ -46,7 +48,7 @@ func appendLine(b []byte, l *Line) []byte {
 	for _, number := range []uint64{uint64(l.At), uint64(l.PID), l.Release, l.Event} {
 		b = binary.AppendUvarint(b, number)
 	}
-	for _, text := range []string{l.Bot, l.Kind, l.Host, l.Text} {
+	for _, text := range []string{l.Bot, l.Kind, l.Host, l.Part, l.Text} {
 		b = binary.AppendUvarint(b, uint64(len(text)))
 		b = append(b, text...)
 	}
@@ -70,7 +72,7 @@ func eachLine(content []byte, f func(Line)) {
 	for len(r.Rest) > 0 {
 		l := Line{
 			At: int64(r.Uint(64)), PID: int(r.Uint(64)), Release: r.Uint(64), Event: r.Uint(64),
-			Bot: text(), Kind: text(), Host: text(), Text: text(),
+			Bot: text(), Kind: text(), Host: text(), Part: text(), Text: text(),
 		}
 		if r.Bad {
 			return

@@ -158,6 +158,7 @@ func (se *search) addToPage(l Line) {
 	l.Bot = ""
 	l.Kind = strings.Clone(l.Kind)
 	l.Host = strings.Clone(l.Host)
+	l.Part = strings.Clone(l.Part)
 	l.Text = strings.Clone(l.Text)
 	se.Lines = append(se.Lines, l)
 	se.cost += Cost(l.Text)

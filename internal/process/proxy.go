@@ -16,7 +16,7 @@ func (p *Process) openProxy() error {
 	p.proxyOptions = proxy.Options{
 		Listener: p.proxyPort.listener, TLS: p.proxyPort.cert != nil, PublicURL: p.o.ProxyURL,
 		Backend: p.node, Stories: p.node.Recorder(), Errors: p.node.ErrorRecorder(), Hide: p.node.Hide,
-		Output: p.node.OutputRecorder(), Logger: p.o.Node.Logger.Named("proxy"),
+		Output: p.node.OutputRecorder(), CallNode: p.node.SendWorkerMessages, Logger: p.o.Node.Logger.Named("proxy"),
 	}
 	if p.meter != nil {
 		p.proxyOptions.Metrics = p.meter
@@ -52,6 +52,7 @@ func (p *Process) startProxy() (err error) {
 		return err
 	}
 	p.node.SetWorkers(p.Drain)
+	p.node.ServeWorkerMessages(p.proxy.Deliver)
 	p.node.MeasuresWorkers(p.workerUsage)
 	if o.Listener != nil {
 		p.node.ServesProxy(p.ProxyAddr(), p.proxy.Clients)

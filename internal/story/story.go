@@ -95,6 +95,8 @@ type Run struct {
 	// Release and Commit name a worker's code. Release is 0 if the code wasn't deployed with `botnode deploy`.
 	Release uint64 `json:",omitempty"`
 	Commit  string `json:",omitempty"`
+	// Part has the shards of the worker's part that has made the run, or is "".
+	Part string `json:",omitempty"`
 	// Began minus the event's At is the run's wait.
 	Began time.Time
 	Took  time.Duration

@@ -56,6 +56,9 @@ func describe(bot string, g *fsm.ErrorGroup, generation uint64) api.ErrorGroup {
 	}
 	if n := len(g.Events); n > 0 {
 		r, _ := story.Decode(g.Events[n-1].Record) // the node that reported it has encoded it
+		if len(r.Runs) > 0 {
+			latest.Part = r.Runs[0].Part
+		}
 		latest.Guild = id(r.Event.Guild)
 		latest.Channel = id(r.Event.Channel)
 		latest.User = id(r.Event.User)

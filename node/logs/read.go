@@ -178,7 +178,7 @@ func page(parts []part, at cursor) (lines []nodeLine, more bool) {
 func (l nodeLine) forAPI() api.LogLine {
 	out := api.LogLine{
 		AtMS: time.Unix(0, l.At).UnixMilli(), Node: l.node, Host: l.Host, Stream: l.Kind, PID: l.PID,
-		Release: l.Release, Text: l.Text,
+		Release: l.Release, Part: l.Part, Text: l.Text,
 	}
 	if l.Kind != api.LogStdout && l.Kind != api.LogStderr {
 		out.Stream = api.LogBotnode

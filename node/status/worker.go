@@ -34,6 +34,17 @@ type workerHistory struct {
 	crashed []time.Time // when the recent crashes were seen
 	// served is when a copy was last seen active, or the worker stopped. It is zero after a crash.
 	served time.Time
+	// parts has the history of each part of the worker, by the name of its consumer.
+	parts map[string]*workerHistory
+}
+
+// noteIn updates a history, which may be nil, with a consumer's present state.
+func noteIn(past *workerHistory, c *fsm.Consumer, now time.Time) *workerHistory {
+	if past == nil || c.Crashes < past.crashes { // a restore turns the count back
+		past = &workerHistory{crashes: c.Crashes, started: c.Started}
+	}
+	past.note(c, now)
+	return past
 }
 
 // note updates the history with the worker's present state.
@@ -84,25 +95,23 @@ func (ws *Workers) Observe(s *fsm.State, b *fsm.Bot, now time.Time, live bool) *
 		delete(ws.seen, b.Name)
 		return nil
 	}
-	past := ws.seen[b.Name]
-	if past == nil || c.Crashes < past.crashes { // a restore turns the count back
-		past = &workerHistory{crashes: c.Crashes, started: c.Started}
-	}
+	past := noteIn(ws.seen[b.Name], &c, now)
 	if ws.seen == nil {
 		ws.seen = make(map[string]*workerHistory)
 	}
 	if live {
 		ws.seen[b.Name] = past
 	}
-	past.note(&c, now)
-	w := describeWorker(s, b, &c, now)
+	whole, _ := b.WholeWorker()
+	w := describeWorker(s, b, &whole, now)
 	w.State = past.state(&c, now)
+	w.RecentCrashes = len(past.crashed)
+	describeParts(w, b, past, now)
 	if e, isAlone := b.LoneExec(); isAlone && !c.Stop.InForce {
 		past.served = now // the start that follows is a planned one
 		describeExec(w, e)
 	}
-	w.RecentCrashes = len(past.crashed)
-	if w.State == api.WorkerDown && awaitsDeploy(b, &c) {
+	if w.State == api.WorkerDown && awaitsDeploy(b, &whole) {
 		w.State = api.WorkerWaiting
 	}
 	return w
@@ -129,16 +138,21 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 		w.Where = active.Where
 		w.Handover = handover(&active)
 	}
-	for _, cp := range c.Copies {
-		w.Copies = append(w.Copies, describeCopy(s, b, &cp))
-	}
+	b.WorkerConsumers(func(consumer *fsm.Consumer) {
+		for _, cp := range consumer.Copies {
+			if _, isShown := c.Copy(cp.ID); isShown {
+				w.Copies = append(w.Copies, describeCopy(s, b, &cp))
+				w.Copies[len(w.Copies)-1].Part = consumer.Shards.String()
+			}
+		}
+	})
 	describeFiles(w, b)
 	describeStop(w, b, c, now)
 	w.NoFallback = b.NoFallback(s.Rules)
 	w.Overlap, w.OverlapWhy = overlap(c)
 	w.OverlapUnsafe = c.UnsafeOverlap()
-	w.Restart = restartstep.Of(c, now)
-	if c.Begun {
+	w.Restart = restartstep.Of(b, now)
+	if c.Begun && len(b.PartsInUse()) == 0 {
 		w.Unfinished = uint64(len(c.Open)) + b.LastPos - c.Read
 		w.OldestMS = ageAfter(b, c.Watermark(), now)
 		w.WaitingMS = ageAfter(b, c.Read, now)
@@ -168,7 +182,7 @@ func overlap(c *fsm.Consumer) (how, why string) {
 	cp, found := c.Active()
 	for _, other := range c.Copies {
 		stricter := cp.State != fsm.CopyActive && other.Hazard.Level >= cp.Hazard.Level
-		if other.State > fsm.CopyActive && stricter {
+		if other.State > fsm.CopyActive && stricter && other.Parent == 0 {
 			cp = other
 			found = true
 		}

@@ -33,7 +33,9 @@ func (f *finder) worker(b *api.Bot) {
 	case w.State == api.WorkerWaiting:
 		f.notDeployed(w)
 	case w.State == api.WorkerDown || w.State == api.WorkerStarting:
-		f.workerDown(w)
+		if !f.partsDown(w) {
+			f.workerDown(w)
+		}
 	case lags(w):
 		f.add("worker_lags", lagHint(w),
 			"the worker of bot %s has %s unfinished, the oldest for %s", b.Name, events(w.Unfinished), age(w.OldestMS))
@@ -105,6 +107,8 @@ func (f *finder) failedDeploy(w *api.Worker) {
 		hint := "see `botnode logs` and `botnode errors`; fix the bot, then run `botnode deploy`"
 		if r.State == fsm.ReleaseCrashed.String() {
 			how = "kept crashing"
+		} else if r.State == fsm.ReleaseCanaryFailed.String() {
+			how = "failed in its first part"
 		} else if r.State == fsm.ReleaseMigrationFailed.String() {
 			how = "failed in its migration"
 			hint = "`botnode logs` has its output; fix it, then run `botnode deploy --migrate COMMAND` again"

@@ -55,13 +55,18 @@ func newWorkerWatch(b *fsm.Bot, generation uint64) *workerWatch {
 // look returns the happenings since the previous look. Recorder.happened still has to put the kind before each id.
 func (w *workerWatch) look(b *fsm.Bot) []api.Happening {
 	news := w.replication(&b.Files)
-	c, _ := b.Consumer(fsm.WorkerConsumer)
+	c, _ := b.WholeWorker()
 	news = append(news, w.stops(&c.Stop)...)
 	// How a crashed copy has ended is known only once its processes are gone, so wait for that.
 	if !slices.ContainsFunc(c.Copies, func(cp fsm.Copy) bool { return cp.Crashed }) {
 		news = append(news, w.failures(&b.Releases)...)
 	}
-	if active, ok := c.Active(); ok {
+	// The last process to get a new release stands for the worker: the main consumer's, or else that of the first part.
+	last, _ := b.Consumer(fsm.WorkerConsumer)
+	if parts := b.PartsInUse(); len(parts) > 0 && parts[0].IsSupervised() && parts[0].Source != fsm.FromManager {
+		last = parts[0]
+	}
+	if active, ok := last.Active(); ok {
 		news = append(news, w.deploys(&b.Releases, active)...)
 	}
 	return news

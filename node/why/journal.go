@@ -87,10 +87,14 @@ func (f *facts) readProgress(b *fsm.Bot, shards []fsm.Shard) {
 	}
 	for _, name := range b.ConsumerNames() {
 		c, _ := b.Consumer(name)
+		isPending := c.Begun && !c.Finished(f.Pos)
+		if name == fsm.WorkerConsumer {
+			isPending = b.WorkerAwaits(f.Guild, f.Pos)
+		}
 		// If the record of the arrival is missing, the worker is taken to have wanted the event.
 		presumed := f.reader == "" && name == fsm.WorkerConsumer
 		wanted := slices.Contains(f.Wanted, fsm.ConsumerHandler+name) || presumed
-		if wanted && c.Begun && !c.Finished(f.Pos) {
+		if wanted && isPending {
 			f.pending = append(f.pending, fsm.ConsumerHandler+name)
 		}
 	}

@@ -191,8 +191,12 @@ func (f *facts) runStep(r *run) api.Step {
 		Kind: "run", AtMS: r.Began.UnixMilli(), Failed: r.hasFailed(), Node: r.node, Version: r.version,
 		Handler: r.Handler, Attempt: r.Attempt, Outcome: string(r.End), WaitedMS: milliseconds(r.Began.Sub(f.At)),
 		TookMS: milliseconds(r.Took), Error: r.Err, ErrorID: r.ErrorID, Release: r.Release, Commit: r.Commit,
+		Part: r.Part,
 	}
 	s.Message = fmt.Sprintf("%s on %s", who(r.Handler), r.node)
+	if r.Part != "" {
+		s.Message = "part " + r.Part + " of " + s.Message
+	}
 	if r.version != "" {
 		s.Message += fmt.Sprintf(" (node version %s)", r.version)
 	}

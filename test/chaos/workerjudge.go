@@ -153,6 +153,11 @@ func (r *run) requestMayFail(s span, err error) bool {
 	if strings.Contains(strings.ReplaceAll(err.Error(), " ", ""), unknownInteraction) {
 		return true
 	}
+	// A restore ends the worker's requests and kills its process at the same moment, and either may come first.
+	endedByRestore := func(x *restoration) bool { return !s.to.Before(x.restored.from) && !s.to.After(x.restored.to) }
+	if slices.ContainsFunc(r.restorations(), endedByRestore) {
+		return true
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(r.records, func(x record) bool {

@@ -133,14 +133,21 @@ func (k *Keeper) dirOf(at *worker.Place) string {
 	return at.Dir
 }
 
-// mayJoin reports whether a program may start beside those that are running. Without an overlap, it may if all of them
-// are in its own folder, and no two copies meet there.
+// mayJoin reports whether a program may start beside those that are running. Unless releases may meet, it may if all of
+// them are in its own folder, and no two copies meet there that aren't parts.
 func (k *Keeper) mayJoin(at *worker.Place) bool {
 	dir := k.dirOf(at)
 	allAreThere := len(k.running) == 1 && k.running[dir] > 0
-	copiesMeet := !at.IsExec && k.running[dir] > k.execs[dir]
+	copiesMeet := !at.IsExec && at.Part == nil && k.running[dir] > k.execs[dir]
 	sharesFolder := allAreThere && !copiesMeet
-	return k.o.Settings.Overlap || sharesFolder
+	return k.releasesMayMeet(at) || sharesFolder
+}
+
+// releasesMayMeet reports whether a program of another release may run on this node beside the one of a place. Parts
+// are deployed one after the other, unless they have replicated files.
+func (k *Keeper) releasesMayMeet(at *worker.Place) bool {
+	isSpread := at.Part != nil || at.Spreads
+	return k.o.Settings.Overlap || (isSpread && len(at.Files) == 0)
 }
 
 // lockForStart takes the lock when files may be moved. A program that can't join the others first waits for their end.
@@ -234,7 +241,7 @@ func (k *Keeper) describe(at *worker.Place) start {
 		isKnown := func(name string) bool { return fileset.Covers(b.Files.Paths, name) }
 		s.added = slices.DeleteFunc(slices.Clone(s.replicated), isKnown)
 		s.rulesAreHeld = state.Rules < fsm.RulesMovedFiles
-		s.exclusive = !k.o.Settings.Overlap && !s.rulesAreHeld
+		s.exclusive = !k.releasesMayMeet(at) && !s.rulesAreHeld
 	})
 	return s
 }

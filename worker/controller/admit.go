@@ -30,6 +30,9 @@ func (x *request) admit(r Request) (err error) {
 	if err != nil {
 		return err
 	}
+	if attempt := c.attemptOnBehalf(x.out.Context(), r.Event); attempt != nil {
+		t.attempt = attempt
+	}
 	x.event = t.event
 	x.transport = t
 	if x.event != nil {
@@ -63,7 +66,7 @@ func (c *Copy) attemptFor(e *protocol.Event, gate func() error) *rest.Attempt {
 	}
 	if c.attempts[e.Pos] == nil {
 		c.attempts[e.Pos] = rest.NewAttempt(rest.AttemptOptions{
-			Bot: ref.Bot, SID: e.Stream(), Seq: uint64(e.S), Handler: fsm.ConsumerHandler + ref.Consumer,
+			Bot: ref.Bot, SID: e.Stream(), Seq: uint64(e.S), Handler: fsm.HandlerOf(ref.Consumer),
 			Event: e.Pos, Gate: gate, ReplaceNonces: true, ByContent: c.matchesByContent(), Data: e.Raw,
 		})
 	}

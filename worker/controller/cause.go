@@ -15,7 +15,6 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/story"
-	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/protocol"
 )
 
@@ -105,7 +104,8 @@ func (o *storyObserver) endedRequests() []story.Request {
 // names the event whose listener makes the request. subject (see subjectOf) names the message or interaction that the
 // request responds to, which may be a later event that the listener has waited for. The later of the two counts.
 func (r *runs) causeOf(eventHeader, subject string) uint64 {
-	named, _ := strconv.ParseUint(strings.TrimSuffix(eventHeader, link.Late), 10, 64) // 0 without the header
+	position, _, _ := strings.Cut(eventHeader, ";")
+	named, _ := strconv.ParseUint(position, 10, 64) // 0 without the header
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return max(named, r.subjects.find(subject))

@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -35,6 +36,8 @@ type Copy struct {
 	keyHash    [32]byte             // of the copy's key; zero for a client, which has a key of its own
 	hideKey    func(string) string  // removes that key from a text; nil for a client
 	runs       *runs                // records what the copy does with its events; nil if the node records no stories
+	mailbox    *mailbox             // has the messages between a spread manager and its children
+	launches   atomic.Uint64        // counts a manager's wishes for children
 
 	listed      context.Context //nolint:containedctx // it ends when the copy is gone
 	unlist      context.CancelFunc
@@ -50,6 +53,7 @@ type Copy struct {
 	startGuilds *cache.Cache
 	// attempts has the rest.Attempt of each running event that has made a request, by the event's position.
 	attempts map[uint64]*rest.Attempt
+	foreign  map[foreignRun]foreignAttempt
 	// haltedAt is when the copy began to stop, and zero until then.
 	haltedAt time.Time
 	addedAt  time.Time
@@ -66,7 +70,8 @@ func (c *Copy) Fail(why string) { c.host.input(func() { c.protocol.Fail(why) }) 
 func (h *Host) addCopy(decisions protocol.Copy, ref fsm.ConsumerRef, id, release uint64) *Copy {
 	c := &Copy{
 		host: h, ref: ref, id: id, protocol: decisions, runs: h.newRuns(ref, release),
-		attempts: map[uint64]*rest.Attempt{}, addedAt: time.Now(),
+		attempts: map[uint64]*rest.Attempt{}, foreign: map[foreignRun]foreignAttempt{}, mailbox: newMailbox(),
+		addedAt: time.Now(),
 	}
 	c.listed, c.unlist = context.WithCancel(h.ctx)
 	c.serving, c.stopServing = context.WithCancel(h.ctx)
@@ -74,25 +79,32 @@ func (h *Host) addCopy(decisions protocol.Copy, ref fsm.ConsumerRef, id, release
 	return c
 }
 
-// startWorker adds a worker's new copy, and tells its supervisor to start it, with a new key. That key is valid only at
-// this node, and only until the copy is gone. Host.mu is held.
+// startWorker adds a worker's new copy, and tells its supervisor to start it, with a new key. Host.mu is held.
 func (h *Host) startWorker(a protocol.Start) {
-	id := a.Copy.ID
-	ref := a.Copy.Ref
-	c := h.addCopy(a.Copy, ref, id, a.Copy.Release)
-	c.worker = a.Copy
-	c.supervisor = a.Supervisor.(*peer)
 	key, hash := trust.NewClientKey(a.User)
+	c := h.addWorker(a.Copy, a.Supervisor.(*peer), key, hash)
+	c.supervisor.send(link.Message{
+		Op: link.OpStart, Copy: c.id, Key: key, Standby: a.Copy.Standby, Release: a.Copy.Release, Files: a.Copy.Files,
+		KeepsOutput: h.o.Output != nil, Part: a.Part, Spreads: a.Copy.Spreads,
+	})
+}
+
+// addWorker adds a worker's new copy. Its key is valid only at this node, and only until the copy is gone. Host.mu is
+// held.
+func (h *Host) addWorker(decisions *protocol.WorkerCopy, supervisor *peer, key string, hash [32]byte) *Copy {
+	c := h.addCopy(decisions, decisions.Ref, decisions.ID, decisions.Release)
+	c.worker = decisions
+	c.supervisor = supervisor
 	c.keyHash = hash
 	c.hideKey = redact.New([]string{key})
+	if c.runs != nil {
+		c.runs.part = decisions.Shards.String()
+	}
 	c.noteStart()
 	h.o.Keys.Add(clients.Client{
-		Bot: ref.Bot, Name: fsm.WorkerConsumer, Rights: fsm.RightEvents | fsm.RightREST, Hash: hash, Copy: id,
+		Bot: c.ref.Bot, Name: fsm.WorkerConsumer, Rights: fsm.RightEvents | fsm.RightREST, Hash: hash, Copy: c.id,
 	})
-	c.supervisor.send(link.Message{
-		Op: link.OpStart, Copy: id, Key: key, Standby: a.Copy.Standby, Release: a.Copy.Release, Files: a.Copy.Files,
-		KeepsOutput: h.o.Output != nil,
-	})
+	return c
 }
 
 // logSlowLoad logs that events have waited long for a program to load its data. The operator would otherwise see a
@@ -118,7 +130,7 @@ func (c *Copy) finishEvent(a protocol.Finished) {
 func (c *Copy) logBlocked(d time.Duration) {
 	c.host.o.Logger.Warn("the worker's program is blocked, and events wait for it: "+
 		"move slow synchronous calls off its event loop", zap.String("code", "worker_blocked"),
-		zap.String("bot", c.ref.Bot), zap.Duration("for", d))
+		zap.String("bot", c.ref.Bot), zap.Duration("for", d), c.partField())
 }
 
 // beginToStop cancels the copy's requests and IDENTIFYs that are still waiting. Host.mu is held.
@@ -151,9 +163,17 @@ func (c *Copy) remove(why string) {
 	h := c.host
 	if why != "" {
 		h.o.Logger.Warn("a worker exited unexpectedly", zap.String("code", "worker_ended"),
-			zap.String("bot", c.ref.Bot), zap.String("why", why))
+			zap.String("bot", c.ref.Bot), zap.String("why", why), c.partField())
 	}
 	c.unlist()
 	h.o.Keys.Remove(c.keyHash)
 	delete(h.copies, c.id)
+}
+
+// partField names the copy's part in a line of the node's log, if the copy belongs to a part.
+func (c *Copy) partField() zap.Field {
+	if c.worker == nil || c.worker.Shards.IsZero() {
+		return zap.Skip()
+	}
+	return zap.Stringer("part", c.worker.Shards)
 }

@@ -39,6 +39,7 @@ func (r *runs) addToErrorList(e story.Event, run story.Run) {
 	run.Handler = r.handler
 	run.Release = r.release
 	run.Commit = r.gitCommit
+	run.Part = r.part
 	run.Began = time.Now()
 	run.Took = 0
 	r.errors.Record(&story.Record{Event: e, Runs: []story.Run{run}})
@@ -56,7 +57,7 @@ func (r *runs) noteMessage(m *link.Message) {
 	case m.Op == link.OpCaught:
 		frames, _ := parseStack(m.Stack)
 		r.noteCaught(m.Event, story.CaughtError{At: time.Now(), Text: r.errorText(m.Why), Stack: frames})
-	case m.Op == link.OpEnded: // from the supervisor, with the process's last output
+	case m.Op == link.OpEnded: // from the supervisor, with the process's last output, or from a child
 		r.noteExit(m)
 	case m.Op == link.OpFinal && m.Exits: // from the add-on, with the error that is ending the process
 		r.noteExit(m)

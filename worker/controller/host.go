@@ -57,6 +57,8 @@ type Options struct {
 	// CommitFiles returns when the files that the node's own worker has written so far are committed. It is nil if the
 	// node has no worker.
 	CommitFiles func(context.Context) error
+	// CallNode passes a request to Host.Deliver at another node.
+	CallNode func(ctx context.Context, node string, request []byte) error
 	// Warmup is how long a library without an add-on gets to handle its guilds, before it is sent events.
 	Warmup time.Duration
 	// Stories records what the copies do with their events. It may be nil.
@@ -86,8 +88,8 @@ type Host struct {
 	// mu guards the fields below. It is taken before a view of the state, and never held across I/O.
 	mu       sync.Mutex
 	protocol *protocol.Host
-	copies   map[uint64]*Copy    // by id
-	lineages map[string]*lineage // by bot
+	copies   map[uint64]*Copy // by id
+	lineages map[fsm.ConsumerRef]*lineage
 	// calls has the actions that are under way in goroutines, each with the function that cancels it.
 	calls map[*protocol.Call]context.CancelFunc
 }
@@ -110,7 +112,7 @@ func New(o Options) *Host {
 		protocol: &protocol.Host{
 			Self: o.Backend.Self(), Warmup: o.Warmup, Rand: rand.Uint64, KeepsOutput: o.Output != nil,
 		},
-		lineages: map[string]*lineage{},
+		lineages: map[fsm.ConsumerRef]*lineage{},
 		copies:   map[uint64]*Copy{},
 		calls:    map[*protocol.Call]context.CancelFunc{},
 	}

@@ -119,8 +119,7 @@ func (x *request) readRecord() {
 		answeredHere = found != nil && found.Answered()
 		wasDeferred = found != nil && found.WasDeferred()
 		if b := s.Bot(x.bot); b != nil {
-			worker, _ := b.Consumer(fsm.WorkerConsumer)
-			x.interaction.nodesDefer = worker.Defers || b.AnyClientKey(fsm.RightDefer)
+			x.interaction.nodesDefer = b.WorkerDefers() || b.AnyClientKey(fsm.RightDefer)
 		}
 	})
 	record := x.host.deferralRecord(x.bot, x.late.Token)

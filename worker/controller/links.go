@@ -125,6 +125,9 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer p.close()
+	if c = c.copyFor(hello, r.Header.Get("Authorization")); c == nil {
+		return
+	}
 	if !h.registerLink(func() bool { return c.worker.AddLink(p, hello) }) {
 		return
 	}
@@ -133,6 +136,9 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 		if m.Op == link.OpPrinted { // the protocol has no use for it
 			c.keepPrinted(&m)
 			return
+		}
+		if m.Op == link.OpEnded {
+			c.hideSecrets(&m)
 		}
 		c.runs.noteMessage(&m)
 		h.input(func() { c.worker.Handle(p, m) })

@@ -2,8 +2,6 @@ package controller
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -20,7 +18,12 @@ func (h *Host) loop() {
 		var next protocol.Time
 		h.locked(func() {
 			at := h.moment()
-			h.o.Backend.View(func(s *fsm.State) { next = h.protocol.Step(at, s) })
+			h.o.Backend.View(func(s *fsm.State) {
+				next = h.protocol.Step(at, s)
+				for _, c := range h.copies {
+					c.dropFinishedForeignRuns(s)
+				}
+			})
 			h.noteChanges()
 			for _, c := range h.copies {
 				if c.haltedAt.IsZero() {
@@ -83,7 +86,7 @@ func (h *Host) carryOut(action protocol.Action) {
 			return fsm.Result{}, nil
 		})
 	case protocol.Remember:
-		attempts := slices.Collect(maps.Values(h.copies[a.Copy].attempts))
+		attempts := h.copies[a.Copy].openAttempts()
 		h.startCall(a.Call, requestsWait, func(ctx context.Context) (fsm.Result, error) {
 			rememberAnswers(ctx, attempts)
 			return fsm.Result{}, nil
@@ -108,6 +111,8 @@ func (h *Host) carryOut(action protocol.Action) {
 		h.startWorker(a)
 	case protocol.ClientStarted:
 		h.addCopy(a.Copy, a.Copy.Ref, a.Copy.ID, 0)
+	case protocol.PartsGivenUp:
+		h.logPartsGivenUp(a)
 	case protocol.Loaded:
 		h.logSlowLoad(a)
 	case protocol.Skipped:

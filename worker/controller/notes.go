@@ -14,7 +14,7 @@ import (
 // This file writes botnode's own lines among a worker's output. Each is written by the node of the copy that it
 // concerns. Host.mu is held in all functions.
 
-// lineage follows a bot's copies on all nodes, to tell how each differs from the one before it.
+// lineage follows the copies of a worker or of a part on all nodes, to tell how each differs from the one before it.
 type lineage struct {
 	last fsm.Copy        // the newest copy that was to serve; zero until the node has seen one
 	seen map[uint64]bool // the ids of such copies, while the state lists them
@@ -35,19 +35,19 @@ func (h *Host) findChanges(self fsm.NodeRef) (lines map[string][]botlog.Line) {
 	h.o.Backend.View(func(s *fsm.State) {
 		for _, bot := range s.BotNames() {
 			b := s.Bot(bot)
-			worker, ok := b.Consumer(fsm.WorkerConsumer)
-			if !ok {
-				continue
-			}
-			if h.lineages[bot] == nil {
-				h.lineages[bot] = &lineage{seen: make(map[uint64]bool)}
-			}
-			if found := h.lineages[bot].follow(b, &worker, self); len(found) > 0 {
-				if lines == nil {
-					lines = make(map[string][]botlog.Line)
+			b.WorkerConsumers(func(consumer *fsm.Consumer) {
+				ref := fsm.ConsumerRef{Bot: bot, Consumer: consumer.Name}
+				if h.lineages[ref] == nil {
+					h.lineages[ref] = &lineage{seen: make(map[uint64]bool)}
 				}
-				lines[bot] = found
-			}
+				for _, line := range h.lineages[ref].follow(b, consumer, self) {
+					if lines == nil {
+						lines = make(map[string][]botlog.Line)
+					}
+					line.Part = consumer.Shards.String()
+					lines[bot] = append(lines[bot], line)
+				}
+			})
 		}
 	})
 	return lines
@@ -61,8 +61,8 @@ func (l *lineage) follow(b *fsm.Bot, worker *fsm.Consumer, self fsm.NodeRef) (li
 		if next.State == fsm.CopyOffered || waitsAsStandby || l.seen[next.ID] {
 			continue
 		}
-		if next.Node == self && l.last.ID != 0 {
-			lines = append(lines, describeChange(b, &l.last, next)...)
+		if next.Node == self && l.last.ID != 0 && next.Parent == 0 { // a child goes with its parent
+			lines = append(lines, describeChange(b, subjectOfNote(worker.Shards), &l.last, next)...)
 		}
 		l.last = *next
 		l.seen[next.ID] = true
@@ -74,7 +74,7 @@ func (l *lineage) follow(b *fsm.Bot, worker *fsm.Consumer, self fsm.NodeRef) (li
 	return lines
 }
 
-func describeChange(b *fsm.Bot, last, next *fsm.Copy) (lines []botlog.Line) {
+func describeChange(b *fsm.Bot, subject string, last, next *fsm.Copy) (lines []botlog.Line) {
 	note := func(kind, text string) {
 		lines = append(lines, botlog.Line{Kind: kind, Release: next.Release, Text: text})
 	}
@@ -84,11 +84,19 @@ func describeChange(b *fsm.Bot, last, next *fsm.Copy) (lines []botlog.Line) {
 		note(api.LogDeploy, "rolling back to "+releaseName(b, next.Release))
 	}
 	if next.Where != last.Where {
-		note(api.LogMove, fmt.Sprintf("the bot moves from %s to %s", last.Where, next.Where))
+		note(api.LogMove, fmt.Sprintf("%s moves from %s to %s", subject, last.Where, next.Where))
 	} else if next.Standby {
 		note(api.LogStart, "the standby takes over")
 	}
 	return lines
+}
+
+// subjectOfNote names what a line is about: the bot, or the part with some shards.
+func subjectOfNote(shards fsm.ShardList) string {
+	if shards.IsZero() {
+		return "the bot"
+	}
+	return "part " + shards.String()
 }
 
 func releaseName(b *fsm.Bot, number uint64) string {
@@ -101,7 +109,7 @@ func releaseName(b *fsm.Bot, number uint64) string {
 
 // noteStart writes the line for the start of a worker's copy.
 func (c *Copy) noteStart() {
-	text := "starting the bot"
+	text := "starting " + subjectOfNote(c.worker.Shards)
 	if c.worker.Standby {
 		text = "starting a standby"
 	}
@@ -113,25 +121,29 @@ func (c *Copy) noteStart() {
 
 // noteEnd writes the line for the end of a copy's processes. why is empty if that was planned.
 func (c *Copy) noteEnd(why string) {
+	if c.worker == nil {
+		return
+	}
 	if why != "" { // the program's last lines stand just above, and don't belong in a line of botnode's own
 		why, _, _ = strings.Cut(why, errpattern.LastLines)
 		why = strings.TrimSpace(errpattern.WithoutOutput(why, ""))
-		c.keep(botlog.Line{Kind: api.LogCrash, Text: "the bot has crashed: " + why})
+		c.keep(botlog.Line{Kind: api.LogCrash, Text: subjectOfNote(c.worker.Shards) + " has crashed: " + why})
 		return
 	}
-	text := "the bot has stopped"
+	text := subjectOfNote(c.worker.Shards) + " has stopped"
 	c.host.o.Backend.View(func(s *fsm.State) {
 		if b := s.Bot(c.ref.Bot); b != nil {
-			text += whyStopped(b, c.id)
+			text += whyStopped(b, c.ref.Consumer, c.id)
 		}
 	})
 	c.keep(botlog.Line{Kind: api.LogStop, Text: text})
 }
 
 // whyStopped ends the sentence about a copy's planned end. It returns "" if the state doesn't tell.
-func whyStopped(b *fsm.Bot, id uint64) string {
-	worker, _ := b.Consumer(fsm.WorkerConsumer) // a missing one lists no copy
-	record, listed := worker.Copy(id)
+func whyStopped(b *fsm.Bot, name string, id uint64) string {
+	worker, _ := b.Consumer(fsm.WorkerConsumer)
+	consumer, _ := b.Consumer(name) // a missing one lists no copy
+	record, listed := consumer.Copy(id)
 	switch {
 	case worker.Stop.InForce:
 		return ", and stays stopped until `botnode resume`"
@@ -141,7 +153,7 @@ func whyStopped(b *fsm.Bot, id uint64) string {
 		return ", because it has to leave " + record.Where
 	case record.Release != b.Releases.Current:
 		return " for another release"
-	case record.Version != worker.Version:
+	case record.Version != consumer.Version:
 		return " for a restart"
 	}
 	return ""

@@ -89,6 +89,7 @@ func (c *Copy) keep(lines ...botlog.Line) {
 	for i := range lines {
 		lines[i].Host = c.worker.RemoteHost
 		lines[i].Release = c.worker.Release
+		lines[i].Part = c.worker.Shards.String()
 	}
 	c.host.o.Output(c.ref.Bot, lines...)
 }

@@ -44,6 +44,7 @@ type runs struct {
 	generation uint64 // of the cluster's state. It changes only with a restore, which ends all copies
 	release    uint64 // the number of the deployed version of the worker's code, or 0
 	gitCommit  string // of that release
+	part       string // the shards of the copy's part, or ""
 
 	// refusedRequest means that the node has refused one of the copy's requests because the copy is stopping.
 	refusedRequest atomic.Bool
@@ -76,7 +77,7 @@ func (h *Host) newRuns(ref fsm.ConsumerRef, release uint64) *runs {
 		return nil
 	}
 	r := &runs{
-		recorder: h.o.Stories, errors: h.o.Errors, bot: ref.Bot, handler: fsm.ConsumerHandler + ref.Consumer,
+		recorder: h.o.Stories, errors: h.o.Errors, bot: ref.Bot, handler: fsm.HandlerOf(ref.Consumer),
 		hide: h.o.Hide, running: map[uint64]*run{},
 	}
 	r.recentEvent = func(pos uint64) *fsm.Entry { return h.recentEvent(ref.Bot, pos) }
@@ -128,6 +129,7 @@ func (r *runs) begin(e *fsm.Entry, crashes uint32) {
 	x.Began = time.Now()
 	x.Release = r.release
 	x.Commit = r.gitCommit
+	x.Part = r.part
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	isMessage := e.Type == discord.EventMessageCreate || e.Type == discord.EventMessageUpdate
@@ -260,5 +262,6 @@ func (r *runs) recordLate(e *fsm.Entry, late story.Run) {
 	late.End = story.Late
 	late.Release = r.release
 	late.Commit = r.gitCommit
+	late.Part = r.part
 	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Runs: []story.Run{late}})
 }

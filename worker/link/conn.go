@@ -88,14 +88,19 @@ func Accept(w http.ResponseWriter, r *http.Request) (*Conn, error) {
 }
 
 // Send writes a message.
-func (c *Conn) Send(m Message) error {
+func (c *Conn) Send(m Message) error { return c.send(m, time.Now().Add(writeTimeout)) }
+
+// SendWithoutTimeout is Send for a peer that may be blocked for long, and still has to get the message.
+func (c *Conn) SendWithoutTimeout(m Message) error { return c.send(m, time.Time{}) }
+
+func (c *Conn) send(m Message, deadline time.Time) error {
 	line, err := json.Marshal(m)
 	if err != nil {
 		return err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // if this fails, so does the write
+	_ = c.conn.SetWriteDeadline(deadline) // if this fails, so does the write
 	_, err = c.conn.Write(append(line, '\n'))
 	return err
 }

@@ -20,16 +20,22 @@ const (
 	PathAddon = "/botnode/addon"
 	// PathOutput is where a supervisor opens a further link for the output of one copy, with the key of that copy.
 	PathOutput = "/botnode/output"
+	// PathChannel is where a spread manager and each of its children open a further link, for their messages to each
+	// other. See channel.go.
+	PathChannel = "/botnode/channel"
 )
 
 // Protocol is the value of the Upgrade header.
 const Protocol = "botnode"
 
 // HeaderEvent is a header of a worker's REST requests. Its value is the position of the event whose listener makes the
-// request. Late is appended to that position if the add-on has already reported the event as finished.
+// request. Late is appended to that position if the add-on has already reported the event as finished. OnBehalf
+// and a name for the event's run are appended if the listener runs elsewhere, and has asked for the request through
+// broadcastEval.
 const (
 	HeaderEvent = "Botnode-Event"
 	Late        = ";late"
+	OnBehalf    = ";for="
 )
 
 // The environment variables that a supervisor sets for a worker's process.
@@ -47,7 +53,8 @@ const (
 	OpLeft    = "left"    // from the node: the answer to OpLeave, when the sender may stop
 )
 
-// The values of Message.Op on a supervisor's link.
+// The values of Message.Op on a supervisor's link. The add-on of a child, which is a process that the program has
+// started for some of its shards, also gets OpStop, and sends OpEnded just before its end.
 const (
 	OpStart = "start" // from the node: start the copy with the id Copy, and give it Key
 	OpStop  = "stop"  // from the node: signal the copy's processes to end, or with Kill end them at once
@@ -134,7 +141,9 @@ type Message struct {
 	// Settings, in a supervisor's hello, say how its copies are to be run.
 	Settings *Settings `json:"settings,omitempty"`
 
-	Copy uint64 `json:"copy,omitempty"` // in start, stop and ended: the copy's id
+	// Copy, in start, stop and ended, is the copy's id. In the welcome of an add-on it is set if the process is a child,
+	// and then has to go on with ChildKey. In data it is the other end.
+	Copy uint64 `json:"copy,omitempty"`
 	Key  string `json:"key,omitempty"`  // in start: the key with which the copy authenticates at this node
 	Kill bool   `json:"kill,omitempty"` // in stop: end the processes at once
 	// Release, in start, is the number of the deployed version of the code to run. It is 0 for the code in the
@@ -142,6 +151,15 @@ type Message struct {
 	Release uint64 `json:"release,omitempty"`
 	// Files, in start, are the paths that are replicated while the copy runs.
 	Files []string `json:"files,omitempty"`
+	// Part, in start, is set for the copy of a part, and in launch names the part that is asked for.
+	Part *Part `json:"part,omitempty"`
+	// Spreads, in start, means that a manager is to have the nodes start its children.
+	Spreads bool `json:"spreads,omitempty"`
+	// Replaces, in launch, restarts a part that runs already.
+	Replaces bool `json:"replaces,omitempty"`
+	// Peers are those of OpPeers, and Data the bytes of OpData.
+	Peers []Peer `json:"peers,omitempty"`
+	Data  []byte `json:"data,omitempty"`
 	// Exits, in final, means that the event ends the process with an error.
 	Exits bool `json:"exits,omitempty"`
 	// Why is a text for people. In stop it is the reason, if the stop wasn't planned. In ended it says how the copy has
@@ -193,7 +211,10 @@ type Message struct {
 	// program's start for ten seconds.
 	LoadTimeoutMS int64 `json:"load_timeout_ms,omitempty"`
 
-	Shards []int `json:"shards,omitempty"` // in ready: the shards that are ready
+	// Shards, in ready, are the shards that are ready. In an add-on's hello they are set together with TotalShards, if
+	// the process has only some of the program's shards, or is the child of a manager.
+	Shards      []int `json:"shards,omitempty"`
+	TotalShards int   `json:"total_shards,omitempty"`
 	// Busy, in ready, means that the program is still loading. Another ready follows.
 	Busy bool `json:"busy,omitempty"`
 
@@ -259,6 +280,13 @@ type Settings struct {
 	// NoFiles and PrivatePaths are explained at fsm.FileLimits, as Unable and Private.
 	NoFiles      string   `json:"no_files,omitempty"`
 	PrivatePaths []string `json:"private_paths,omitempty"`
+	// RunsParts is false only for the `botnode run` of an earlier version, which doesn't understand Message.Part.
+	RunsParts bool `json:"runs_parts,omitempty"`
+	// Shards and TotalShards are set if the supervisor's environment gives the program only some shards.
+	Shards      []int `json:"shards,omitempty"`
+	TotalShards int   `json:"total_shards,omitempty"`
+	// CanaryMS is how long one part runs a new release before the other parts follow.
+	CanaryMS int64 `json:"canary_ms,omitempty"`
 	// Standby asks for a second copy, which waits under another supervisor and takes over when the active copy fails.
 	Standby bool `json:"standby,omitempty"`
 	// StandbyStateless is the owner's assurance that a standby keeps no data in memory from a database that it has

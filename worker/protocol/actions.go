@@ -90,6 +90,13 @@ type (
 		Copy       *WorkerCopy
 		Supervisor Conn
 		User       discord.Snowflake
+		Part       *link.Part // nil unless the copy belongs to a part
+	}
+	// PartsGivenUp says that the copy is restarted, and that the processes of its supervisor's next copies will share
+	// one position in the journal.
+	PartsGivenUp struct {
+		Copy uint64
+		Why  string
 	}
 	// ClientStarted announces the copy that Host.StartClient has made.
 	ClientStarted struct{ Copy *ClientCopy }

@@ -52,7 +52,7 @@ func (s *Supervisor) sendBeat(state *fsm.State) {
 	if b.sync != nil {
 		caughtUp := b.sync.succeeded()
 		if caughtUp {
-			s.killReplacedCopies(consumerOf(state, s.ref))
+			s.killReplacedCopies(state)
 		}
 		s.finishBeat(state, caughtUp)
 		return
@@ -85,9 +85,9 @@ func (s *Supervisor) finishBeat(state *fsm.State, fresh bool) {
 }
 
 // killReplacedCopies kills the copies that the replicated state has dropped, before a fresh beat would resume them.
-func (s *Supervisor) killReplacedCopies(consumer *fsm.Consumer) {
+func (s *Supervisor) killReplacedCopies(state *fsm.State) {
 	for _, c := range s.copies {
-		if _, listed := consumer.Copy(c.ID); !listed {
+		if _, listed := consumerOf(state, c.Ref).Copy(c.ID); !listed {
 			s.send(link.Message{Op: link.OpStop, Copy: c.ID, Kill: true, Why: whyRemoved})
 		}
 	}

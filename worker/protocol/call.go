@@ -16,7 +16,7 @@ const (
 	callFailed
 )
 
-// Call stands for an action that takes time. The part that has asked for the action keeps the Call, and looks at it in
+// Call stands for an action that takes time. The code that has asked for the action keeps the Call, and looks at it in
 // later steps. A nil *Call stands for no action: it is neither pending, nor failed, nor succeeded.
 type Call struct {
 	// User is the result of FetchUser.

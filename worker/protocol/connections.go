@@ -13,6 +13,8 @@ type connections struct {
 	streams []*Stream // ordered by shard
 	// shards is the total of shards that the program has named in its IDENTIFYs; 0 before the first.
 	shards int
+	// ofPart are the shards of the copy's part; the zero value if the copy has to connect for all shards.
+	ofPart fsm.ShardList
 	// lastPing is the number of the last ping that was queued. Each ping goes to all connections.
 	lastPing uint64
 }
@@ -60,7 +62,17 @@ func (c *connections) forEvent(e *fsm.Entry) *Stream {
 }
 
 // expected is the number of connections that the copy needs before it gets events.
-func (c *connections) expected() int { return max(c.shards, 1) }
+func (c *connections) expected() int {
+	if !c.ofPart.IsZero() {
+		return len(c.ofPart.IDs)
+	}
+	return max(c.shards, 1)
+}
+
+// belongsToPart reports whether an IDENTIFY is for one of the copy's shards. That is always so outside of a part.
+func (c *connections) belongsToPart(id Identify) bool {
+	return c.ofPart.IsZero() || (id.Shards == c.ofPart.Total && c.ofPart.HasShard(id.Shard))
+}
 
 // allAreReady reports whether each of the copy's shards has a connection that is ready for events.
 func (c *connections) allAreReady(now Time, warmup time.Duration) bool {

@@ -36,7 +36,7 @@ type Copy interface {
 	Fail(why string)
 }
 
-// copyBase has the parts that both kinds of copy have, and the methods that need no others.
+// copyBase has the components that both kinds of copy have, and the methods that need no others.
 type copyBase struct {
 	// Ref names the consumer whose events the copy runs, and ID the copy itself. Neither changes.
 	Ref fsm.ConsumerRef

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -29,6 +30,8 @@ type cursor struct {
 	keyPrefix string
 	// history has the earlier events that the copy gets first, muted, so that its library knows recent messages.
 	history []*fsm.Entry
+	// unread has the events after read, until the copy has caught up: see keepUnread.
+	unread []*fsm.Entry
 
 	// read is the position of the last event that the copy was given, or has passed over.
 	read uint64
@@ -54,6 +57,7 @@ type Origin struct {
 func (c *cursor) set(o Origin) {
 	c.stage = max(c.stage, awaitingShards)
 	c.read = o.From
+	c.unread = nil
 	c.answersRead = o.Last
 	c.keyPrefix = o.KeyPrefix
 	c.history = o.History
@@ -80,8 +84,9 @@ func (c *cursor) isFollowing() bool { return c.stage == following }
 type page struct {
 	// from is the cursor's position before the step.
 	from uint64
-	// lost means that the journal has already dropped the event after from.
-	lost bool
+	// lost means that the event after from is gone. dropped are the events after from that only the cursor still has.
+	lost    bool
+	dropped []*fsm.Entry
 	// entries are the next events, PageSize at most.
 	entries []*fsm.Entry
 }
@@ -89,13 +94,42 @@ type page struct {
 // isFull reports whether the journal may have more events after those of the page.
 func (p *page) isFull() bool { return len(p.entries) == PageSize }
 
+// maxDropped bounds the events that a cursor keeps after the journal has dropped them.
+const maxDropped = 250_000
+
+// keepUnread keeps the events that a starting copy has yet to read. More of them may come during the start than the
+// journal holds. The state then counts the oldest as lost, but the copy still needs them for its library's cache. If it
+// were restarted instead, each start would end in the same way.
+func (c *cursor) keepUnread(b *fsm.Bot) {
+	for len(c.unread) > 0 && c.unread[0].Pos <= c.read {
+		c.unread[0] = nil // or the slice's array would keep it in memory
+		c.unread = c.unread[1:]
+	}
+	next := c.read + uint64(len(c.unread)) + 1
+	if !c.isSet() || c.caughtUp || !b.HasFrom(next) || b.RetainedFirst() > c.read+maxDropped {
+		c.unread = nil
+		return
+	}
+	c.unread = slices.AppendSeq(c.unread, b.RetainedFrom(next))
+}
+
 // emptyPage returns a page that begins at the cursor, and has no entries yet.
 func (c *cursor) emptyPage(b *fsm.Bot) page {
-	return page{from: c.read, lost: c.isSet() && !b.HasFrom(c.read+1)}
+	p := page{from: c.read}
+	if !c.isSet() || b.HasFrom(c.read+1) {
+		return p
+	}
+	p.lost = len(c.unread) == 0
+	p.dropped = c.unread
+	if first := b.RetainedFirst(); first > c.read && !p.lost { // an erasure may have changed the journal's own events
+		p.dropped = c.unread[:first-c.read-1]
+	}
+	return p
 }
 
 // fill reads the page's entries from the journal.
 func (p *page) fill(b *fsm.Bot) {
+	p.entries = slices.Clone(p.dropped[:min(len(p.dropped), PageSize)])
 	for e := range b.RetainedFrom(p.from + 1) {
 		if p.isFull() {
 			return

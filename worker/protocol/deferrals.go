@@ -240,12 +240,12 @@ func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time
 func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, needed bool) {
 	// deferral.After is the early limit, for an answer that is unlikely to come in time. deferral.Latest gives the
 	// program as much time as possible. beatEvery serves as a short least time.
-	w := d.worker
-	if !w.Defers { // the worker wants no deferrals, but a client of the proxy may
+	if !d.bot.WorkerDefers() { // the worker wants no deferrals, but a client of the proxy may
 		return deferral.Latest, beatEvery, d.list.defersForClients
 	}
 	// The owner is the copy, or running instance of the worker, that has to run the event. w.Read is the position up to
 	// which the copies have reported events as read.
+	w := d.bot.WorkerConsumerOf(in.guild)
 	owner, hasOwner := w.Copy(w.Owner(in.Pos))
 	progress, _ := w.Opened(in.Pos)
 	runsHere := in.runner != nil && in.runner.isServing() && in.expectsAnswer
@@ -255,7 +255,7 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 		return deferral.After, beatEvery, true
 	case runsHere:
 		return deferral.Latest, beatEvery, true
-	case w.Finished(in.Pos):
+	case d.bot.WorkerHasFinished(in.guild, in.Pos):
 		return deferral.Latest, beatEvery, d.list.defersForClients
 	case runsElsewhere: // the owner's node would defer it, but may be cut off
 		return deferral.Latest, beatEvery, !progress.Answered
@@ -290,5 +290,5 @@ func (d deferrer) isStillOpen(in *Interaction) bool {
 	if !d.bot.Awaited(in.Pos) {
 		return false
 	}
-	return d.list.defersForClients || !d.worker.Finished(in.Pos)
+	return d.list.defersForClients || !d.bot.WorkerHasFinished(in.guild, in.Pos)
 }

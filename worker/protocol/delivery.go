@@ -20,6 +20,7 @@ import (
 
 // readPage puts the copy's next events into the view, if the copy can use any.
 func (c *WorkerCopy) readPage(v *view) {
+	c.cursor.keepUnread(v.bot)
 	v.page = c.cursor.emptyPage(v.bot)
 	if !c.cursor.isFollowing() || c.isFull() {
 		return
@@ -55,14 +56,14 @@ func (c *WorkerCopy) follow(v *view) (more bool) {
 	// Only a draining copy that has to end before its successor serves has the limit fsm.NoDrainLimit. No other copy
 	// can run new events yet, so this copy takes them as long as it has to wait for a slow event anyway (servesOn).
 	// After that, new events are left to the successor, so that this copy can finish and stop.
-	if v.me.DrainLimit == fsm.NoDrainLimit && !c.drain().servesOn() {
+	if v.me.DrainLimit == fsm.NoDrainLimit && !c.servesOn() {
 		waits = true
 	}
 	if !waits {
 		waits = c.takePage(v, c.take)
 	}
 	// A lingering copy reads on, but owns none of those events, so its reading is no progress to report.
-	if c.cursor.read > v.page.from && v.me.Serves() && !c.lingering.hasBegun() {
+	if v.me.Serves() && !c.lingering.hasBegun() && c.hasProgressToReport(v) {
 		c.reports.progressChanged = true
 	}
 	if c.cursor.read == v.bot.LastPos && !waits {
@@ -74,6 +75,23 @@ func (c *WorkerCopy) follow(v *view) (more bool) {
 	}
 	c.pingIfNeeded()
 	return !waits && v.page.isFull()
+}
+
+// hasProgressToReport reports whether this step's reading is worth a report. Each part reads all events. If all parts
+// reported each of them, the reports would grow with the number of parts. So a part reports only once a second that it
+// has passed over the events of other parts.
+func (c *WorkerCopy) hasProgressToReport(v *view) bool {
+	hasReadOwnEvent := slices.ContainsFunc(v.page.entries, func(e *fsm.Entry) bool {
+		return e.Pos <= c.cursor.read && c.Shards.HasGuild(e.Guild)
+	})
+	if hasReadOwnEvent || c.Shards.IsZero() {
+		return hasReadOwnEvent
+	}
+	if c.cursor.read <= v.consumer.Read || !c.host.due(c.reports.passedReportAt) {
+		return false
+	}
+	c.reports.passedReportAt = nextPeriod(c.now(), sweepEvery)
+	return true
 }
 
 // take sends the copy the next event of the journal, or passes over it. It reports false if the event has to wait.
@@ -197,7 +215,7 @@ func (c *WorkerCopy) settleHeldEvents(v *view) (waits bool) {
 
 // settleHeld decides on one held event. earlierWaits means that an event before it has to wait.
 func (c *WorkerCopy) settleHeld(v *view, e *Event, earlierWaits bool) heldOutcome {
-	if v.consumer.Finished(e.Pos) || c.settleDelegated(e) {
+	if v.isFinished(e.Entry) || c.settleDelegated(e) {
 		return heldDropped
 	}
 	if earlierWaits || e.isDelegated() || !v.owns(e.Pos) {
@@ -261,6 +279,7 @@ func (c *WorkerCopy) begin(v *view, e *Event) bool {
 // finish ends a running event. If timeout isn't 0, the add-on may have given the event up after that time.
 func (c *WorkerCopy) finish(pos uint64, timeout time.Duration) {
 	if e := c.markFinished(pos, timeout); e != nil {
+		c.reports.runs.Ended++
 		c.endInteraction(e)
 	}
 }

@@ -10,10 +10,10 @@
 //
 // A copy is one run of a program. There are two kinds. A WorkerCopy is started and stopped by a Supervisor, and usually
 // has botnode's add-on in its library. A ClientCopy is a client that has connected with a key of its own. Each copy is
-// made of parts. A part has its own fields and methods, and a decision that needs several parts is a method of the
-// copy.
+// made of components. A component has its own fields and methods, and a decision that needs several components is a
+// method of the copy.
 //
-// Both kinds have these parts:
+// Both kinds have these components:
 //
 //	status       what the replicated state says: starting -> ready -> active -> draining
 //	connections  the gateway connections, one Stream for each shard
@@ -37,11 +37,13 @@
 //	voice        the voice channels that the copy has joined
 //	findings     what the add-ons have seen that the status should warn of
 //	trial        whether the copy's release may still be rolled back
+//	canary       whether the copy's release fails more often than the one before
+//	family       the parent of a process that the program has started for some shards, or a parent's children
 //	verdict      what the cluster is told about the copy's end
 //
 // Two more, drain and rerunPolicy, keep no state. They are made from the others when a decision needs them.
 //
-// A consumer is a reader of a bot's events, whose progress the replicated state keeps. No part assumes that a copy
-// belongs to the consumer of the bot's worker. So a process that has only some of the shards can be the copy of a
-// separate consumer, with its own position in the journal.
+// A consumer is a reader of a bot's events, whose progress the replicated state keeps. A process that has only some of
+// the program's shards is the copy of a separate consumer, with its own position in the journal. The manual and
+// docs/design/parts.md call such a consumer a part of the worker.
 package protocol

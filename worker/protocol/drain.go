@@ -27,7 +27,9 @@ func (c *WorkerCopy) checkDrain(v *view, more bool) {
 		return
 	}
 	if c.status.isDraining() {
-		c.stopIfDrained(v, more)
+		if !c.anyChild((*WorkerCopy).runsEvents) {
+			c.stopIfDrained(v, more)
+		}
 		return
 	}
 	if !c.isAskedToStop() {
@@ -50,6 +52,8 @@ func (c *WorkerCopy) stopIfDrained(v *view, more bool) {
 	couldNotLinger := !c.lingering.hasBegun() && v.hasActiveCopy()
 	mayGiveUpOnUsers := !c.lingering.isLingering() && !couldNotLinger
 	switch {
+	case c.isChild() && v.me.DrainLimit == fsm.NoDrainLimit && c.servesOn() && !d.servesOn():
+		return // it serves on while another child has to wait
 	case d.hasFinishedAll() && !more:
 		c.halt(causePlanned, "")
 	case mayGiveUpOnUsers && d.waitsForUsersInVain(), d.hasTimedOut():
@@ -73,7 +77,7 @@ type drain struct {
 func (c *WorkerCopy) drain() drain {
 	return drain{
 		events: &c.events, now: c.now(), beganAt: c.status.since, timeout: millis(c.settings.DrainTimeoutMS),
-		takesNoMore: c.cursor.takesNoMore, hurried: c.quietWait.hurried,
+		takesNoMore: c.cursor.takesNoMore, hurried: cmp.Or(c.family.parent, c).quietWait.hurried,
 	}
 }
 

@@ -54,6 +54,8 @@ type Event struct {
 	// refused means that one of the event's requests was refused because the copy stops. The event is then left to the
 	// next copy, whatever the add-on reports.
 	refused bool
+	// hasFailed means that a listener has thrown or logged an error.
+	hasFailed bool
 
 	// interaction is set while a worker runs the event, if the event is an interaction.
 	interaction *Interaction

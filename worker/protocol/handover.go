@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -46,6 +47,9 @@ func (c *WorkerCopy) checkHandover(v *view) {
 
 // hasSuccessor reports whether a newer copy is about to start, is running, or has failed and still has processes.
 func (c *WorkerCopy) hasSuccessor(v *view) bool {
+	if c.isChild() {
+		return c.family.parent.handover.paused
+	}
 	// A copy that drains, that is, finishes its last events, stays paused even if its successor is gone again.
 	wasReplaced := c.status.isDraining() && (c.handover.paused || v.hasActiveCopy())
 	if wasReplaced {
@@ -62,7 +66,9 @@ func (c *WorkerCopy) hasSuccessor(v *view) bool {
 
 // mayStartCopy reports whether a consumer's next copy may start at this node.
 func (h *Host) mayStartCopy(ref fsm.ConsumerRef) bool {
-	return !slices.ContainsFunc(h.workers, func(c *WorkerCopy) bool { return c.Ref == ref && c.delaysNextStart() })
+	return !slices.ContainsFunc(h.workers, func(c *WorkerCopy) bool {
+		return cmp.Or(c.family.parent, c).Ref == ref && c.delaysNextStart()
+	})
 }
 
 // delaysNextStart reports whether the copy may have jobs or ports that a new copy at this node would collide with.

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/botnode/botnode/fsm"
@@ -14,6 +15,10 @@ import (
 
 // Identify implements Copy. The first IDENTIFY settles whether the copy has an add-on that reports on events.
 func (c *WorkerCopy) Identify() (first, withoutAddon bool, err error) {
+	if c.family.isManager {
+		c.keepOneCursor("one process has logged in for all shards, and others for some")
+		return false, false, ErrStopped
+	}
 	if c.cursor.isSet() {
 		return false, !c.addons.reportEvents(), nil
 	}
@@ -76,6 +81,10 @@ func (c *WorkerCopy) forgetLastLogin() {
 
 // AddStream implements Copy.
 func (c *WorkerCopy) AddStream(now Time, conn Conn, id Identify) (*Stream, error) {
+	if !c.connections.belongsToPart(id) {
+		c.refuseOtherShard(id)
+		return nil, ErrStopped
+	}
 	if c.cursor.isFollowing() || !c.connections.acceptsTotal(id.Shards) {
 		c.Fail("the worker logged in (IDENTIFY) twice; it must run only one Discord client, or one set of shards")
 	}
@@ -88,6 +97,18 @@ func (c *WorkerCopy) AddStream(now Time, conn Conn, id Identify) (*Stream, error
 	}
 	c.connections.add(s, id.Shards)
 	return s, nil
+}
+
+// refuseOtherShard acts on an IDENTIFY for a shard that isn't one of the copy's part.
+func (c *WorkerCopy) refuseOtherShard(id Identify) {
+	what := fmt.Sprintf("the process for shards %v of %d has logged in for shard %d of %d",
+		c.Shards, c.Shards.Total, id.Shard, id.Shards)
+	if c.isChild() {
+		c.keepOneCursor(what)
+		return
+	}
+	c.Fail(what + "; let the program read SHARDS and SHARD_COUNT, " +
+		"or put {first}, {last}, {shards} and {total} into its command or its variables")
 }
 
 // streamClosed stops a copy that is getting events, since a worker has no session that it could resume. A copy that

@@ -19,6 +19,7 @@ type Interaction struct {
 	Pos uint64
 
 	shard fsm.ShardKey
+	guild discord.Snowflake
 	// readAt is when the cluster read the interaction from Discord, in Unix milliseconds.
 	readAt int64
 	// recordName is the name of the interaction's deferral record in the replicated state.
@@ -105,6 +106,7 @@ func (list *botInteractions) addNew(b *fsm.Bot, oldestValid int64) {
 			continue
 		}
 		in := &Interaction{Interaction: deferral.Parse(e.Raw), Bot: list.bot, Pos: e.Pos, shard: e.Shard, readAt: e.At}
+		in.guild = e.Guild
 		in.recordName = fsm.DeferralName(in.Token)
 		list.all = append(list.all, in)
 		list.byToken[in.Token] = in

@@ -58,8 +58,11 @@ func (l *leave) isWanted() bool { return l.wanted() != noNode }
 func (l *leave) isUrgent() bool { return l.requests > 1 }
 
 // stepLeave has the supervisor's copies replaced, and tells the supervisor when they have ended.
-func (s *Supervisor) stepLeave(consumer *fsm.Consumer) {
+func (s *Supervisor) stepLeave(state *fsm.State) {
 	l := &s.leave
+	if slices.ContainsFunc(s.offerers, (*offerer).awaitsCall) { // an offer must not commit after the fsm.Leave
+		return
+	}
 	if l.committed < l.wanted() { // the cluster hasn't been told yet, or only of a narrower scope
 		if s.host.due(l.retryAt) {
 			s.proposeLeave()
@@ -71,7 +74,8 @@ func (s *Supervisor) stepLeave(consumer *fsm.Consumer) {
 			c.askedToDrain = true
 		}
 	}
-	if len(s.copies) > 0 || s.offer.id != 0 || s.nodeIsNeededForDrain(consumer) {
+	hasOffer := slices.ContainsFunc(s.offerers, func(o *offerer) bool { return o.offer.id != 0 })
+	if len(s.copies) > 0 || hasOffer || s.nodeIsNeededForDrain(state) {
 		return
 	}
 	l.done = true
@@ -91,11 +95,12 @@ func (s *Supervisor) proposeLeave() {
 
 // nodeIsNeededForDrain reports whether this node should stay up for a copy at another node. If all nodes are stopped at
 // once, the node with the active copy needs the others' votes until that copy has drained.
-func (s *Supervisor) nodeIsNeededForDrain(consumer *fsm.Consumer) bool {
-	if s.isRemote() || s.leave.isUrgent() {
+func (s *Supervisor) nodeIsNeededForDrain(state *fsm.State) bool {
+	b := state.Bot(s.ref.Bot)
+	if s.isRemote() || s.leave.isUrgent() || b == nil {
 		return false
 	}
-	return slices.ContainsFunc(consumer.Copies, func(cp fsm.Copy) bool { return cp.Leaving && cp.Serves() })
+	return b.AnyWorkerCopy(func(cp *fsm.Copy) bool { return cp.Leaving && cp.Serves() })
 }
 
 // takeLeaveResult acts on the end of the proposal of an fsm.Leave.
@@ -104,9 +109,11 @@ func (s *Supervisor) takeLeaveResult(cmd *fsm.Leave, committed bool) {
 		s.leave.retryAt = s.host.at.Now + RetryAfter
 		return
 	}
-	if s.offer.id != 0 && !s.offer.recorded { // if this offer commits after all, the host's sweep removes it
-		s.host.Forget(s.offer.id)
-		s.offer.id = 0
+	for _, o := range s.offerers {
+		if o.offer.id != 0 && !o.offer.recorded { // if this offer commits after all, the host's sweep removes it
+			s.host.Forget(o.offer.id)
+			o.offer.id = 0
+		}
 	}
 	s.leave.committed = thisNode
 	if cmd.Node.None() {

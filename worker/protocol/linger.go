@@ -152,9 +152,12 @@ func (c *WorkerCopy) successorCanDelegate(v *view) bool {
 	if c.anyOther(func(other *WorkerCopy) bool { return !other.addons.reportEvents() }) {
 		return false
 	}
+	if c.isChild() && !v.hasActiveCopy() { // the new program may have other parts, which wait for this copy's end
+		return false
+	}
 	return !slices.ContainsFunc(v.consumer.Copies, func(other fsm.Copy) bool {
 		servesElsewhere := other.State == fsm.CopyActive && other.Node != v.me.Node
-		return servesElsewhere || other.Exclusive // an exclusive copy would wait for this one's end
+		return servesElsewhere || other.IsManager || other.Exclusive // an exclusive copy would wait for this one's end
 	})
 }
 

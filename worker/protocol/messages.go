@@ -15,10 +15,14 @@ func (c *WorkerCopy) AddLink(conn Conn, hello link.Message) bool {
 	}
 	c.addons.add(conn, hello)
 	c.processes.noteContact()
-	c.host.emit(Send{conn, link.Message{
+	welcome := link.Message{
 		Op: link.OpWelcome, Standby: c.isWaitingStandby(), TimeoutMS: c.settings.EventTimeoutMS,
 		LoadTimeoutMS: c.settings.LoadTimeoutMS, Process: hello.Process, KeepsOutput: c.host.KeepsOutput,
-	}})
+	}
+	if c.isChild() {
+		welcome.Copy = c.ID
+	}
+	c.host.emit(Send{conn, welcome})
 	return true
 }
 
@@ -27,6 +31,10 @@ func (c *WorkerCopy) AddLink(conn Conn, hello link.Message) bool {
 func (c *WorkerCopy) DropLink(conn Conn) {
 	dropped := c.addons.link(conn)
 	c.addons.remove(conn)
+	if c.isChild() {
+		c.childLinkEnded()
+		return
+	}
 	if !c.cursor.isFollowing() || dropped.loggedOut {
 		return
 	}
@@ -46,8 +54,15 @@ func (c *WorkerCopy) Handle(conn Conn, m link.Message) {
 		c.handleReady(c.addons.link(conn), m)
 	case link.OpDone:
 		c.handleDone(m)
-	case link.OpBegan, link.OpFinal, link.OpError:
+	case link.OpBegan, link.OpFinal:
 		c.handleRunReport(m)
+	case link.OpError:
+		c.handleRunReport(m)
+		c.noteFailure(m.Event)
+	case link.OpCaught:
+		c.noteFailure(m.Event)
+	case link.OpEnded:
+		c.family.lastWords = exitOf(&m)
 	case link.OpQuit:
 		c.handleLogout(c.addons.link(conn), m)
 	case link.OpIdle:

@@ -1,7 +1,7 @@
 package protocol
 
 import (
-	"cmp"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -9,7 +9,8 @@ import (
 
 // A worker is started by way of an offer. Each supervisor keeps one copy offered in the replicated state, which means
 // "I would start this copy". The state picks an offered copy whenever it needs a new one: at the first start, after a
-// crash, or for a deploy. The supervisor then starts that copy, and makes a new offer.
+// crash, or for a deploy. The supervisor then starts that copy, and makes a new offer. If supervisors start
+// the parts of the worker, each supervisor also keeps a copy offered for each part.
 
 const (
 	// After a copy has failed, the next offer waits for firstBackoff. The wait doubles with each failure, up to
@@ -21,6 +22,19 @@ const (
 	// offerAgainAfter is the wait after an offer that couldn't be made.
 	offerAgainAfter = time.Second
 )
+
+// offerer keeps one copy of a supervisor offered for one consumer.
+type offerer struct {
+	supervisor *Supervisor
+	ref        fsm.ConsumerRef
+	// ownShards are set if the consumer is the part that the supervisor's environment names.
+	ownShards fsm.ShardList
+
+	offer   offer
+	backoff backoff
+	// call is the proposal of the offer or of its withdrawal, and hazardCall the last proposal of reportHazard.
+	call, hazardCall *Call
+}
 
 // offer is the copy that a supervisor offers.
 type offer struct {
@@ -61,21 +75,92 @@ func (b *backoff) noteVersion(version uint64) {
 	}
 }
 
+// chooseOfferers gives the supervisor an offerer for each consumer that it can run, and drops the others.
+func (s *Supervisor) chooseOfferers(state *fsm.State) {
+	names, ownShards := s.consumersToOffer(state)
+	s.offerers = slices.DeleteFunc(s.offerers, func(o *offerer) bool {
+		isNeedless := !slices.Contains(names, o.ref.Consumer)
+		if isNeedless && o.offer.id != 0 {
+			s.host.Forget(o.offer.id) // if the state still has the offer, the host's sweep removes it
+		}
+		return isNeedless
+	})
+	for _, name := range names {
+		ref := fsm.ConsumerRef{Bot: s.ref.Bot, Consumer: name}
+		if s.offererOf(ref) == nil {
+			s.offerers = append(s.offerers, &offerer{supervisor: s, ref: ref, ownShards: ownShards})
+		}
+	}
+}
+
+// consumersToOffer returns the names of the consumers that the supervisor can run. If its environment names shards,
+// that is only their part.
+func (s *Supervisor) consumersToOffer(state *fsm.State) (names []string, ownShards fsm.ShardList) {
+	b := state.Bot(s.ref.Bot)
+	if b == nil || state.Rules < fsm.RulesParts {
+		return []string{fsm.WorkerConsumer}, ownShards
+	}
+	if b.Config.WorkerParts != "" && !s.settings.RunsParts {
+		return nil, ownShards
+	}
+	if shards, err := fsm.NewShardList(s.settings.Shards, s.settings.TotalShards); err == nil && !b.Config.HasRanges() {
+		return []string{fsm.PartConsumer(shards)}, shards
+	}
+	names = []string{fsm.WorkerConsumer}
+	b.WorkerConsumers(func(part *fsm.Consumer) {
+		if part.Source == fsm.FromSetting || part.Source == fsm.FromManager {
+			names = append(names, part.Name)
+		}
+	})
+	return names, ownShards
+}
+
+// offererOf returns the supervisor's offerer for a consumer, or nil.
+func (s *Supervisor) offererOf(ref fsm.ConsumerRef) *offerer {
+	if i := slices.IndexFunc(s.offerers, func(o *offerer) bool { return o.ref == ref }); i >= 0 {
+		return s.offerers[i]
+	}
+	return nil
+}
+
+// follow acts on what has become of the offer.
+func (o *offerer) follow(state *fsm.State) {
+	if o.call.pending() {
+		return
+	}
+	if o.call != nil {
+		o.offer.recorded = o.call.succeeded()
+		o.call = nil
+		if !o.offer.recorded {
+			o.backoff.nextOfferAt = o.supervisor.host.at.Now + offerAgainAfter
+		}
+	}
+	consumer := consumerOf(state, o.ref)
+	if active, ok := consumer.Active(); ok && o.supervisor.runs(&active) && active.Parent == 0 {
+		o.reportHazard(state, &active) // the copy may have started before the cluster's rules had hazards
+	}
+	if o.offer.recorded {
+		o.followOffer(state, consumer)
+	}
+	o.backoff.noteVersion(consumer.Version)
+}
+
 // followOffer starts the offered copy when the replicated state says so, and notices when the offer is taken away.
-func (s *Supervisor) followOffer(state *fsm.State, consumer *fsm.Consumer) {
-	record, listed := consumer.Copy(s.offer.id)
+func (o *offerer) followOffer(state *fsm.State, consumer *fsm.Consumer) {
+	h := o.supervisor.host
+	record, listed := consumer.Copy(o.offer.id)
 	switch {
 	case !listed: // the state takes a supervisor's offers away when one of its copies fails
-		s.host.Forget(s.offer.id)
-		s.backoff.noteFailure(s.host.at.Now)
+		h.Forget(o.offer.id)
+		o.backoff.noteFailure(h.at.Now)
 	case record.State >= fsm.CopyStopping: // the start was called off
-		s.host.Forget(s.offer.id)
-	case s.mayStart(state, &record):
-		s.host.startWorker(s, &record, s.replicatedPaths(state))
+		h.Forget(o.offer.id)
+	case o.mayStart(state, &record):
+		h.startWorker(o, state, &record)
 	default:
 		return
 	}
-	s.offer = offer{}
+	o.offer = offer{}
 }
 
 // replicatedPaths returns the paths that are replicated for a copy that starts now.
@@ -87,91 +172,53 @@ func (s *Supervisor) replicatedPaths(state *fsm.State) []string {
 }
 
 // mayStart reports whether the processes of an offered copy are to be started now.
-func (s *Supervisor) mayStart(state *fsm.State, record *fsm.Copy) bool {
+func (o *offerer) mayStart(state *fsm.State, record *fsm.Copy) bool {
 	// The hazard tells the state whether another copy may serve beside this one. It has to be recorded before the
 	// start.
-	if hazardIsRecorded := s.reportHazard(state, record); !hazardIsRecorded {
+	if hazardIsRecorded := o.reportHazard(state, record); !hazardIsRecorded {
 		return false
 	}
 	if record.State == fsm.CopyOffered { // the state hasn't picked the offer yet
 		return false
 	}
 	if record.State == fsm.CopyStarting && !record.Standby {
-		return s.host.mayStartCopy(s.ref) // an older copy at this node may still have its jobs and ports
+		return o.supervisor.host.mayStartCopy(o.ref) // an older copy at this node may still have its jobs and ports
 	}
 	return true
 }
 
-// needsSetUp reports whether the replicated state has yet to learn how this node runs the worker: which files are
-// replicated, and whether it accepts deploys. The state has to learn that again after a restore.
-func (s *Supervisor) needsSetUp(state *fsm.State) bool {
-	b := state.Bot(s.ref.Bot)
-	if b == nil || s.isRemote() || !state.Allows(fsm.KindSetUpWorker) {
-		return false
+// makeOffer proposes an offer, if there is none and one is due.
+func (o *offerer) makeOffer() {
+	h := o.supervisor.host
+	if o.offer.recorded || o.call != nil || !h.due(o.backoff.nextOfferAt) {
+		return
 	}
-	_, known := b.WorkerNode(s.host.Self)
-	return !known
-}
-
-func (s *Supervisor) proposeSetUp() {
-	settings := &s.settings
-	s.call = s.host.propose(&fsm.SetUpWorker{Bot: s.ref.Bot, WorkerSetup: fsm.WorkerSetup{
-		Node: s.host.Self, Supervisor: settings.Supervisor, Paths: settings.Files, HasFiles: settings.HasFiles,
-		AcceptsDeploys: settings.AcceptsDeploys, NeedsRelease: settings.NeedsRelease,
+	if o.offer.id == 0 {
+		o.offer.id = h.NewID()
+	}
+	settings := &o.supervisor.settings
+	o.call = h.propose(&fsm.Offer{ConsumerRef: o.ref, Shards: o.ownShards, Copy: fsm.Copy{
+		ID: o.offer.id, Node: h.Self, Supervisor: settings.Supervisor, Where: settings.Name,
+		WantsStandby: settings.Standby, Exclusive: !settings.Overlap && !settings.Standby,
 	}})
 }
 
-func (s *Supervisor) fileLimits() fsm.FileLimits {
-	return fsm.FileLimits{Unable: s.settings.NoFiles, Private: s.settings.PrivatePaths}
-}
+func (o *offerer) awaitsCall() bool { return o.call.pending() }
 
-// needsFileLimits reports whether the replicated state has yet to learn which paths this node can't replicate.
-func (s *Supervisor) needsFileLimits(state *fsm.State) bool {
-	b := state.Bot(s.ref.Bot)
-	if b == nil || s.isRemote() || !state.Allows(fsm.KindReportFileLimits) {
-		return false
-	}
-	n, _ := b.WorkerNode(s.host.Self)
-	return !n.Limits.Equal(s.fileLimits())
-}
-
-// makeOffer proposes an offer. It first finds out the bot's user id, because programs read that id from their token,
-// and so the key that a copy gets in place of the token has to contain it.
-func (s *Supervisor) makeOffer(state *fsm.State) {
-	h := s.host
-	b := state.Bot(s.ref.Bot)
-	usesFilesOrReleases := len(s.settings.Files) > 0 || s.settings.NeedsRelease
-	rulesAreTooOld := usesFilesOrReleases && !state.Allows(fsm.KindSetUpWorker)
-	if b == nil || rulesAreTooOld {
-		s.botUser = 0
-		s.backoff.nextOfferAt = h.at.Now + offerAgainAfter
-		return
-	}
-	s.botUser = cmp.Or(b.Cache().SelfID(), s.botUser)
-	if s.botUser == 0 { // a new bot has no session yet, since it waits for the intents that the program will ask for
-		s.call = &Call{}
-		h.emit(FetchUser{s.call, s.ref.Bot})
-		return
-	}
-	if s.offer.id == 0 {
-		s.offer.id = h.NewID()
-	}
-	s.call = h.propose(&fsm.Offer{ConsumerRef: s.ref, Copy: fsm.Copy{
-		ID: s.offer.id, Node: h.Self, Supervisor: s.settings.Supervisor, Where: s.settings.Name,
-		WantsStandby: s.settings.Standby, Exclusive: !s.settings.Overlap && !s.settings.Standby,
-	}})
-}
-
-// withdraw is the step of a supervisor whose link has ended. It removes the supervisor's offer first, and only then
-// reports its copies as ended. In the other order, the replicated state would pick this offer to replace those copies.
+// withdraw is the step of a supervisor whose link has ended. It removes the supervisor's offers first, and only then
+// reports its copies as ended. In the other order, the replicated state would pick these offers to replace those copies.
 func (s *Supervisor) withdraw() {
-	if s.offer.id != 0 && s.call == nil {
-		s.call = s.host.propose(&fsm.UpdateCopy{ConsumerRef: s.ref, ID: s.offer.id, State: fsm.CopyGone})
+	for _, o := range s.offerers {
+		if o.offer.id != 0 && o.call == nil {
+			o.call = s.host.propose(&fsm.UpdateCopy{ConsumerRef: o.ref, ID: o.offer.id, State: fsm.CopyGone})
+		}
 	}
-	if s.call.pending() {
+	if slices.ContainsFunc(s.offerers, (*offerer).awaitsCall) {
 		return
 	}
-	s.host.Forget(s.offer.id) // if the proposal has failed, the host's sweep removes the offer
+	for _, o := range s.offerers {
+		s.host.Forget(o.offer.id) // if the proposal has failed, the host's sweep removes the offer
+	}
 	lost := exit{description: "lost the connection to the botnode process that supervises the worker"}
 	for _, c := range s.copies {
 		c.processesExited(lost, causeOutside)

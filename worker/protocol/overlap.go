@@ -16,7 +16,8 @@ import (
 
 // reportHazard proposes the hazard of a copy that has none yet, and reports whether the state has the hazard. No copy
 // is started before its hazard is recorded, because its successor would otherwise not wait for its end.
-func (s *Supervisor) reportHazard(state *fsm.State, record *fsm.Copy) (recorded bool) {
+func (o *offerer) reportHazard(state *fsm.State, record *fsm.Copy) (recorded bool) {
+	s := o.supervisor
 	if record.Hazard != (fsm.Hazard{}) || !state.Allows(fsm.KindReportHazard) {
 		return true
 	}
@@ -24,8 +25,8 @@ func (s *Supervisor) reportHazard(state *fsm.State, record *fsm.Copy) (recorded 
 	if s.settings.Overlap {
 		hazard = fsm.Hazard{Level: fsm.HazardNone, Why: "--worker-overlap is set"}
 	}
-	if s.host.committed(s.hazardCall) {
-		s.hazardCall = s.host.propose(&fsm.ReportHazard{ConsumerRef: s.ref, ID: record.ID, Hazard: hazard})
+	if s.host.committed(o.hazardCall) {
+		o.hazardCall = s.host.propose(&fsm.ReportHazard{ConsumerRef: o.ref, ID: record.ID, Hazard: hazard})
 	}
 	return false
 }
@@ -44,5 +45,8 @@ func (c *WorkerCopy) noteServingPredecessor(state *fsm.State) {
 // nothing. Many programs save their data when they end. A copy that has only waited while another copy served would
 // overwrite the other copy's data with the older data that it loaded at its start.
 func (c *WorkerCopy) mustNotSave() bool {
+	if c.isChild() {
+		return c.family.parent.mustNotSave()
+	}
 	return c.startup.sawPredecessorServe && !c.status.hasServed && !c.settings.Overlap
 }

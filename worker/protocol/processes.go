@@ -1,6 +1,11 @@
 package protocol
 
-import "regexp"
+import (
+	"cmp"
+	"regexp"
+
+	"github.com/botnode/botnode/worker/link"
+)
 
 // processState is what the node knows of the processes of a worker's copy. It only rises.
 type processState uint8
@@ -34,6 +39,11 @@ type exit struct {
 	withZero bool
 	// lastLines is what the program had printed last when it was told to stop.
 	lastLines string
+}
+
+// exitOf reads a link.OpEnded.
+func exitOf(m *link.Message) exit {
+	return exit{description: cmp.Or(m.Why, "the worker exited"), withZero: m.ExitedWithZero(), lastLines: m.LastLines}
 }
 
 func (p *processes) noteContact() { p.state = max(p.state, processesInContact) }

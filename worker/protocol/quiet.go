@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -65,7 +66,10 @@ func longestQuietWait(limit fsm.WaitLimit, settings *link.Settings) time.Duratio
 }
 
 // NoteUse records that a user has got, or has used, a menu, a form or a question.
-func (c *WorkerCopy) NoteUse() { c.quietWait.inUseUntil = c.now() + QuietAfter }
+// A child's restart is decided by its parent.
+func (c *WorkerCopy) NoteUse() {
+	cmp.Or(c.family.parent, c).quietWait.inUseUntil = c.now() + QuietAfter
+}
 
 // checkQuietWait tells the replicated state what a restart waits for, and when the wait is over.
 func (c *WorkerCopy) checkQuietWait(v *view) {
@@ -83,7 +87,11 @@ func (c *WorkerCopy) checkQuietWait(v *view) {
 		return
 	}
 	w.begin(recorded.Version, c.now(), longestQuietWait(recorded.Limit, &c.settings))
-	waitsFor := w.waitsFor(c.host, c.voice.countGuilds(c.now()))
+	voiceGuilds := c.voice.countGuilds(c.now())
+	for _, child := range c.family.children {
+		voiceGuilds += child.voice.countGuilds(c.now())
+	}
+	waitsFor := w.waitsFor(c.host, voiceGuilds)
 	if waitsFor == "" || waitsFor != recorded.For { // the wait is over, or its reason has changed
 		w.call = c.host.propose(&fsm.ReportUse{
 			ConsumerRef: c.Ref, ID: c.ID, Version: recorded.Version,

@@ -12,12 +12,17 @@ const ackAfter = 20 * time.Millisecond
 // reports keeps track of what a copy has yet to tell the cluster: its progress (fsm.Ack) and its state.
 type reports struct {
 	counters fsm.Counters
+	// runs are those of a worker. lastLateFailure is the position of the last event that was counted as failed.
+	runs            fsm.Runs
+	lastLateFailure uint64
 
 	// progressChanged asks for a lazy report, which costs no entry of the log of its own.
 	progressChanged bool
 	// lazyAt is when the next lazy report is due; 0 while there is nothing to report.
 	lazyAt  Time
 	lazyAck *Call
+	// passedReportAt is when a part may next report that it has only passed over the events of other parts.
+	passedReportAt Time
 
 	// progressIsAwaited asks for a report at once, because another copy waits for it, or a crash must not lose it.
 	progressIsAwaited bool

@@ -67,7 +67,7 @@ func (c *WorkerCopy) skipIfStale(v *view, e *fsm.Entry) bool {
 // event. If they did, a steady stream of commands could keep the copy three seconds behind for good.
 func (c *WorkerCopy) mayHaveUnseenDeferral(v *view, e *fsm.Entry) bool {
 	in := c.interaction(e)
-	if in == nil || !c.addons.reportEvents() || !v.consumer.Defers {
+	if in == nil || !c.addons.reportEvents() || !v.bot.WorkerDefers() {
 		return false
 	}
 	hasRecord := v.bot.Deferral(in.recordName).Type != 0

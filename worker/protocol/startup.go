@@ -9,8 +9,10 @@ import (
 
 // startup follows a worker's copy from the start of its program until it takes over the events.
 type startup struct {
-	// beganAt is when the program was started, or last logged out. The start timeout counts from then.
+	// beganAt is when the program was started, last logged out, or last advanced. The start timeout counts from then.
 	beganAt Time
+	// mostSteps is the highest result of startSteps so far.
+	mostSteps int
 	// catchUpPing is the number of the ping whose pong shows that the copy has caught up. It is sent after the events
 	// that the copy must have read before it replaces an active copy, and is 0 until then.
 	catchUpPing uint64
@@ -23,6 +25,7 @@ type startup struct {
 
 // forgetConnections is called when the program logs in again, with new connections.
 func (s *startup) forgetConnections() {
+	s.mostSteps = 0
 	s.catchUpPing = 0
 	s.announcedTakeover = false
 }
@@ -42,11 +45,18 @@ func (s *startup) isOverdue(now Time, settings *link.Settings, hasLoggedIn bool)
 
 // checkStartup proposes fsm.CopyReady for a copy that can take over, and stops a copy whose start takes too long.
 func (c *WorkerCopy) checkStartup(v *view) {
-	loggedIn := c.cursor.isFollowing()
+	if c.family.isManager {
+		c.checkChildren(v)
+	}
+	loggedIn := c.cursor.isFollowing() || c.family.isManager
 	if loggedIn && c.status.state > fsm.CopyStarting {
 		return
 	}
-	loaded := loggedIn && !c.isLoading()
+	if steps := c.startSteps(); steps > c.startup.mostSteps {
+		c.startup.mostSteps = steps
+		c.startup.beganAt = c.now()
+	}
+	loaded := c.cursor.isFollowing() && !c.isLoading()
 	// A copy that replaces an active one first has to catch up with the events, so that the takeover causes no pause.
 	mayTakeOver := !v.hasActiveCopy() || c.hasCaughtUp()
 	if c.status.state == fsm.CopyStarting && loaded && mayTakeOver {
@@ -56,6 +66,18 @@ func (c *WorkerCopy) checkStartup(v *view) {
 	if c.startup.isOverdue(c.now(), &c.settings, loggedIn) {
 		c.haltOverdueStart()
 	}
+}
+
+// startSteps is a number that rises as a start advances: with each shard that logs in, and each child that gets ready.
+func (c *WorkerCopy) startSteps() int {
+	steps := len(c.connections.streams)
+	for _, child := range c.family.children {
+		steps += child.startSteps()
+		if child.status.state >= fsm.CopyReady {
+			steps++
+		}
+	}
+	return steps
 }
 
 // hasCaughtUp reports whether the program has loaded, and its library has read the events before the catch-up ping.
@@ -73,6 +95,9 @@ func (c *WorkerCopy) haltOverdueStart() {
 		c.halt(causeStartTimeout, fmt.Sprintf("the worker didn't connect to the node within %v: it hasn't logged in, "+
 			"or not through botnode. It needs discord.js 14, or discord.py 2 or a fork, "+
 			"and has to keep NODE_OPTIONS and PYTHONPATH; other libraries use %s", limit, link.EnvURL))
+	case c.family.isManager:
+		c.halt(causeStartTimeout, fmt.Sprintf("none of the worker's processes has got further for %v, and "+
+			"not all shards are ready; check its output, or raise --worker-start-timeout", limit))
 	default:
 		c.halt(causeStartTimeout, fmt.Sprintf("the worker wasn't ready within %v (%d of %d shards have identified); "+
 			"check its output, or raise --worker-start-timeout",

@@ -30,8 +30,8 @@ const (
 )
 
 // Supervisor is the node's side of the link to a worker.Supervisor, the code that starts and signals a worker's
-// processes. It keeps one copy offered to the cluster (offer.go), starts that copy when the replicated state says so,
-// sends the beats that let the copies run (beats.go), and has them replaced when the supervisor stops (leave.go).
+// processes. It keeps a copy offered for the worker and for each of its parts (offer.go), starts such a copy when the
+// replicated state says so, sends the beats that let the copies run (beats.go), and has them replaced when the supervisor stops (leave.go).
 type Supervisor struct {
 	host      *Host
 	conn      Conn
@@ -43,15 +43,15 @@ type Supervisor struct {
 	copies []*WorkerCopy
 	// botUser is the bot's user id; 0 while it isn't known.
 	botUser discord.Snowflake
-	// call is the one action that the offer or the leave waits for.
-	call *Call
-	// hazardCall is the last proposal of reportHazard.
-	hazardCall *Call
+	// call is the one action that the set-up or the leave waits for. After a failed set-up the next is due at retryAt.
+	call    *Call
+	retryAt Time
+	// keepsOneCursor means that the program's processes don't fit the parts: see WorkerCopy.keepOneCursor.
+	keepsOneCursor bool
 
-	beats   beats
-	offer   offer
-	backoff backoff
-	leave   leave
+	beats    beats
+	offerers []*offerer
+	leave    leave
 }
 
 // Connect takes a supervisor's link after its hello. It returns nil if the host is closed.
@@ -71,9 +71,7 @@ func (s *Supervisor) Handle(m link.Message) {
 	switch m.Op {
 	case link.OpEnded:
 		if i := slices.IndexFunc(s.copies, func(c *WorkerCopy) bool { return c.ID == m.Copy }); i >= 0 {
-			s.copies[i].processesExited(exit{
-				description: cmp.Or(m.Why, "the worker exited"), withZero: m.ExitedWithZero(), lastLines: m.LastLines,
-			}, causeFault)
+			s.copies[i].processesExited(exitOf(&m), causeFault)
 		}
 	case link.OpLeave:
 		s.leave.requests++
@@ -82,7 +80,11 @@ func (s *Supervisor) Handle(m link.Message) {
 
 // Disconnected records that the link has ended. The supervisor kills its copies when it notices that.
 func (s *Supervisor) Disconnected() {
-	s.host.cancel(s.call, s.beats.sync, s.hazardCall)
+	s.host.cancel(s.call, s.beats.sync)
+	for _, o := range s.offerers {
+		s.host.cancel(o.call, o.hazardCall)
+		o.call = nil
+	}
 	s.linkState = linkClosed
 	s.call = nil
 }
@@ -102,19 +104,15 @@ func (s *Supervisor) step(state *fsm.State) {
 		return
 	}
 	s.takeResult()
-	consumer := consumerOf(state, s.ref)
-	if active, ok := consumer.Active(); ok && s.runs(&active) {
-		s.reportHazard(state, &active) // the copy may have started before the cluster's rules had hazards
+	s.chooseOfferers(state)
+	for _, o := range s.offerers {
+		o.follow(state)
 	}
-	if s.offer.recorded {
-		s.followOffer(state, consumer)
-	}
-	s.backoff.noteVersion(consumer.Version)
 	if s.leave.isWanted() {
-		s.stepLeave(consumer)
+		s.stepLeave(state)
 		return
 	}
-	if !s.isFresh(s.host.at) || !s.host.due(s.backoff.nextOfferAt) {
+	if !s.isFresh(s.host.at) || !s.host.due(s.retryAt) {
 		return
 	}
 	switch {
@@ -122,8 +120,10 @@ func (s *Supervisor) step(state *fsm.State) {
 		s.proposeSetUp()
 	case s.needsFileLimits(state):
 		s.call = s.host.propose(&fsm.ReportFileLimits{Bot: s.ref.Bot, Node: s.host.Self, FileLimits: s.fileLimits()})
-	case !s.offer.recorded:
-		s.makeOffer(state)
+	case s.mayOffer(state):
+		for _, o := range s.offerers {
+			o.makeOffer()
+		}
 	}
 }
 
@@ -144,13 +144,11 @@ func (s *Supervisor) takeResult() {
 	case *fsm.Leave:
 		s.takeLeaveResult(cmd, call.completed())
 		return
-	case *fsm.Offer:
-		s.offer.recorded = succeeded
 	case nil: // FetchUser proposes nothing
 		s.botUser = call.User
 		succeeded = call.User != 0
 	}
 	if !succeeded {
-		s.backoff.nextOfferAt = s.host.at.Now + offerAgainAfter
+		s.retryAt = s.host.at.Now + offerAgainAfter
 	}
 }

@@ -32,7 +32,15 @@ func (v *view) owns(pos uint64) bool { return v.consumer.Owner(pos) == v.me.ID }
 
 // needsNoRun reports whether no listener should be called for an event.
 func (v *view) needsNoRun(e *fsm.Entry) bool {
-	return v.consumer.Finished(e.Pos) || v.deletesStub(e) || v.bot.IsRefused(e)
+	return v.isFinished(e) || v.deletesStub(e) || v.bot.IsRefused(e)
+}
+
+// isFinished reports whether the consumer has finished an event, or another part that had the event's guild before.
+func (v *view) isFinished(e *fsm.Entry) bool {
+	if v.consumer.Finished(e.Pos) {
+		return true
+	}
+	return v.bot.HasParts() && fsm.IsOfWorker(v.consumer.Name) && v.bot.WorkerHasFinished(e.Guild, e.Pos)
 }
 
 // deletesStub reports whether an event is the deletion of a stub: the message that a deferral left behind when the

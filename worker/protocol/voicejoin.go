@@ -88,7 +88,7 @@ func (c *WorkerCopy) sendVoiceAhead(v *view) {
 			continue
 		}
 		item := Item{Entry: e, Ahead: true}
-		if v.consumer.Finished(e.Pos) { // no listener may run for it again, so it only updates the library's cache
+		if v.isFinished(e) { // no listener may run for it again, so it only updates the library's cache
 			item.Tag = mutedTag
 		}
 		stream.push(item)

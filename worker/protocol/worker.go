@@ -8,7 +8,7 @@ import (
 )
 
 // WorkerCopy is one run of a worker's program: a tree of processes that a Supervisor has started. Its exported fields
-// never change. The package comment lists its parts.
+// never change. The package comment lists its components.
 type WorkerCopy struct {
 	copyBase
 	// Standby means that the copy was started as a standby. It stays true after the copy has taken over.
@@ -17,6 +17,10 @@ type WorkerCopy struct {
 	Release uint64
 	// Files are the paths that are replicated while the copy runs.
 	Files []string
+	// Shards are those of the copy's part, and the zero value if the copy belongs to no part.
+	Shards fsm.ShardList
+	// Spreads means that the program's manager, if it has one, is to have the nodes start its children.
+	Spreads bool
 	// MatchByOrder is link.Settings.MatchByOrder.
 	MatchByOrder bool
 	// RemoteHost names the copy's supervisor if that is a `botnode run`, and is empty for the node's own.
@@ -38,6 +42,8 @@ type WorkerCopy struct {
 	voice     voice
 	findings  findings
 	trial     trial
+	canary    canary
+	family    family
 	verdict   verdict
 
 	// askedToDrain means that the copy has to drain and stop, without waiting for a successor.
@@ -48,18 +54,29 @@ type WorkerCopy struct {
 
 var _ Copy = (*WorkerCopy)(nil)
 
-// startWorker starts the copy that a supervisor has offered. record is the copy's record in the replicated state, and
-// files are its replicated paths.
-func (h *Host) startWorker(s *Supervisor, record *fsm.Copy, files []string) {
+// startWorker starts the copy that an offerer has offered. record is the copy's record in the replicated state.
+func (h *Host) startWorker(o *offerer, state *fsm.State, record *fsm.Copy) {
 	if h.closed {
 		h.Forget(record.ID)
 		return
 	}
+	s := o.supervisor
+	b := state.Bot(o.ref.Bot)
+	consumer := consumerOf(state, o.ref)
+	c := h.newWorker(s, o.ref, record.ID)
+	c.Standby = record.Standby
+	c.Release = record.Release
+	c.Files = s.replicatedPaths(state)
+	c.Spreads = !consumer.IsPart() && b.SpreadsManager() && !s.keepsOneCursor
+	c.setShards(consumer.Shards)
+	s.copies = append(s.copies, c)
+	h.emit(Start{Copy: c, Supervisor: s.conn, User: s.botUser, Part: describePart(b, consumer)})
+}
+
+// newWorker adds a copy whose processes a supervisor has, or is about to start.
+func (h *Host) newWorker(s *Supervisor, ref fsm.ConsumerRef, id uint64) *WorkerCopy {
 	c := &WorkerCopy{
-		copyBase:     newCopyBase(h, s.ref, record.ID),
-		Standby:      record.Standby,
-		Release:      record.Release,
-		Files:        files,
+		copyBase:     newCopyBase(h, ref, id),
 		MatchByOrder: s.settings.MatchByOrder,
 		supervisor:   s,
 		settings:     s.settings,
@@ -70,11 +87,30 @@ func (h *Host) startWorker(s *Supervisor, record *fsm.Copy, files []string) {
 		c.RemoteHost = s.settings.Name
 	}
 	h.workers = append(h.workers, c)
-	s.copies = append(s.copies, c)
-	h.emit(Start{Copy: c, Supervisor: s.conn, User: s.botUser})
+	return c
+}
+
+func (c *WorkerCopy) setShards(shards fsm.ShardList) {
+	c.Shards = shards
+	c.connections.ofPart = shards
+}
+
+// describePart returns what a supervisor has to know to start a consumer's copy, or nil if the consumer is no part.
+func describePart(b *fsm.Bot, consumer *fsm.Consumer) *link.Part {
+	if !consumer.IsPart() {
+		return nil
+	}
+	part := &link.Part{Shards: consumer.Shards.IDs, Total: consumer.Shards.Total, Launch: consumer.Launch}
+	if consumer.Source == fsm.FromSetting {
+		ranges, _ := fsm.ParseRanges(b.Config.WorkerParts) // the part exists because the setting was parsed
+		part.Count = len(ranges)
+		part.Number = slices.IndexFunc(ranges, consumer.Shards.Overlaps)
+	}
+	return part
 }
 
 func (c *WorkerCopy) step(state *fsm.State) {
+	c.followParent()
 	c.noteServingPredecessor(state)
 	if c.isServing() {
 		c.serve(state)
@@ -100,6 +136,7 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 		c.sendWaitingJoins()
 	}
 	c.checkTrial(&v)
+	c.checkCanary(&v)
 	c.checkHandover(&v)
 	c.checkLoading()
 	c.checkQuietWait(&v)
@@ -121,7 +158,11 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 // ack returns the copy's progress.
 func (c *WorkerCopy) ack() *fsm.Ack {
 	policy := c.rerunPolicy()
-	return c.progress(c.readAsOwner(), func(e *Event) bool { return policy.isLastRun(e) || c.leavesToDelegate(e) })
+	ack := c.progress(c.readAsOwner(), func(e *Event) bool { return policy.isLastRun(e) || c.leavesToDelegate(e) })
+	if !c.Shards.IsZero() {
+		ack.Runs = c.reports.runs
+	}
+	return ack
 }
 
 // reportDescription keeps two facts in the replicated state up to date: what the copy lingers for, which the status

@@ -45,6 +45,9 @@ func (c *WorkerCopy) staysInPhase(state *fsm.State) bool {
 	s := &c.shutdown
 	switch s.phase {
 	case closingLinks: // the wait is bounded, since other processes of the copy may live on and keep their links
+		if c.anyChild(func(child *WorkerCopy) bool { return child.shutdown.phase < exiting }) {
+			return true // the children have to report their last progress first
+		}
 		return s.isUnplanned() && len(c.addons.links) > 0 && !c.host.due(s.since+linksWait)
 	case remembering:
 		return s.call.pending()
@@ -66,7 +69,7 @@ func (c *WorkerCopy) nextPhase(state *fsm.State) {
 	switch s.phase {
 	case halted:
 		s.enter(closingLinks, c.now())
-		if s.cause == causeRemoved { // another copy may be running already
+		if s.cause == causeRemoved && !c.isChild() { // another copy may be running already
 			c.supervisor.send(link.Message{Op: link.OpStop, Copy: c.ID, Kill: true, Why: s.why})
 		}
 	case closingLinks:
@@ -78,7 +81,7 @@ func (c *WorkerCopy) nextPhase(state *fsm.State) {
 		s.enter(acking, c.now())
 		c.verdict.suspects = c.suspects()
 		c.verdict.lastRuns = c.rerunPolicy().lastRuns(&c.events)
-		if c.status.hasServed {
+		if c.status.hasServed && !c.family.isManager {
 			s.call = h.propose(c.ack())
 		}
 	case acking:
@@ -90,6 +93,9 @@ func (c *WorkerCopy) nextPhase(state *fsm.State) {
 	case stopping:
 		s.enter(exiting, c.now())
 		c.releaseSIGTERMs()
+		if c.isChild() {
+			h.stepAgain() // the parent may have waited for this
+		}
 	case exiting:
 		s.enter(removing, c.now())
 		c.releaseVoice(state)
@@ -99,6 +105,9 @@ func (c *WorkerCopy) nextPhase(state *fsm.State) {
 		h.emit(Gone{Copy: c.ID, Why: c.explainEnd()})
 		h.Forget(c.ID)
 		c.supervisor.copies = slices.DeleteFunc(c.supervisor.copies, func(other *WorkerCopy) bool { return other == c })
+		if c.isChild() {
+			c.leaveFamily()
+		}
 		h.stepAgain() // the supervisor may have waited for this copy's end
 		c.disconnect()
 	}
@@ -113,8 +122,8 @@ func (c *WorkerCopy) judgeEnd() {
 	// The crash of a lingering copy must not take the supervisor's offer away: that would send a deploy to another
 	// node.
 	c.verdict.failedStart = c.shutdown.blamesProgram() && endedEarly && !c.lingering.hasBegun()
-	if c.status.hasServed && !c.verdict.failedStart {
-		c.supervisor.backoff.noteHealthyCopy()
+	if o := c.supervisor.offererOf(c.Ref); o != nil && c.status.hasServed && !c.verdict.failedStart {
+		o.backoff.noteHealthyCopy()
 	}
 }
 
@@ -136,6 +145,10 @@ func (c *WorkerCopy) releaseSIGTERMs() {
 
 // endProcesses tells the supervisor, once, to end the copy's processes.
 func (c *WorkerCopy) endProcesses() {
+	if c.isChild() && !c.processes.haveEnded() {
+		c.endChild()
+		return
+	}
 	if c.processes.haveEnded() || c.processes.toldToStop {
 		return
 	}

@@ -121,7 +121,7 @@ func (s *Survey) view() (now situation, recorded fsm.Folder) {
 			return
 		}
 		n, known := b.WorkerNode(self)
-		c, _ := b.Consumer(fsm.WorkerConsumer)
+		c, _ := b.WholeWorker()
 		active, _ := c.Active()
 		now = situation{known: known, release: b.Releases.Current, version: c.Version, active: active.ID}
 		recorded = n.Folder

@@ -17,7 +17,7 @@ import { release } from './text.js'
 /** @type {Reader<ReleaseList>} */
 const read = reader(2)
 
-const failures = ['refused', 'install_failed', 'migration_failed', 'start_failed', 'crashed']
+const failures = ['refused', 'install_failed', 'migration_failed', 'start_failed', 'crashed', 'canary_failed']
 
 /**
  * @param {ReleaseList} list

@@ -14,6 +14,7 @@ const failures = {
   refused: 'was refused', install_failed: 'failed to install', migration_failed: 'failed to migrate',
   start_failed: 'didn\'t get ready, and was rolled back', crashed: 'kept crashing, and was rolled back',
   migration_failed: 'failed in its migration, and was rolled back',
+  canary_failed: 'failed in its first part, and was rolled back',
 }
 
 const name = (text) => h('b', {}, text)

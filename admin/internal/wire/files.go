@@ -3,6 +3,7 @@ package wire
 // RestartRequest is the body of POST /v1/worker/restart.
 type RestartRequest struct {
 	WaitMS *int64 `json:"wait_ms"`
+	Part   string `json:"part,omitempty"`
 }
 
 // RollbackRequest is the body of POST /v1/releases/rollback.

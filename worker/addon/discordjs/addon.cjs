@@ -7,7 +7,7 @@
 // loads it, since the program decides which installed copy of discord.js is loaded, and whether any is.
 'use strict';
 
-const { url, isExec } = require('./environment.cjs');
+const { url, isExec, isSpreadChild } = require('./environment.cjs');
 
 const modules = /** @type {any} */ (require('node:module')).prototype;
 
@@ -71,6 +71,7 @@ if (url && !isExec) {
   require('./caught.cjs').watchConsole();
   require('./printed.cjs').watchOutput();
   require('./deploy.cjs').watchDeploys();
+  if (isSpreadChild) require('./spreadchild.cjs').connectToManager();
 }
 if (url) { // otherwise botnode hasn't started this process
   require('./launchers.cjs').hookLaunchers();

@@ -103,6 +103,8 @@ class RunningEvent {
   fed = false;
   /** A listener that waits for a user has seen the event. If a request follows, the event was the awaited answer. */
   seenByWait = false;
+  /** Names the event of another process, if this one only runs code that the event's listener has sent. */
+  onBehalf = '';
   /** Is called when the event is finished. */
   onFinish = () => {};
   /** How many of the listeners' promises and of the requests haven't settled. */
@@ -212,9 +214,9 @@ function cause() {
 }
 
 /**
- * Runs code that no event has caused, and records what has caused it.
+ * Runs code that no event of this process has caused, and records what has caused it.
  * @template T
- * @param {'job' | 'input'} what
+ * @param {RunningEvent | 'job' | 'input'} what
  * @param {() => T} code
  */
 function runAs(what, code) {

@@ -2,11 +2,15 @@
 // child processes, which it calls clusters. It may never load discord.js, and so needs hooks of its own.
 'use strict';
 
-const { key } = require('./environment.cjs');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { hookBroadcasts } = require('./broadcast.cjs');
+const { key, spread } = require('./environment.cjs');
 const link = require('./link.cjs');
+const { hookSlot, prepareManager, waitAWhile } = require('./managers.cjs');
 const { checkLogin } = require('./tokens.cjs');
 
 const NAME = 'discord-hybrid-sharding';
+const POLL_MS = 20;
 
 /**
  * Removes the manager's wait of seven seconds for each shard between the starts of two clusters. The wait is for
@@ -23,13 +27,40 @@ function skipPauses(queue) {
 }
 
 /**
+ * Hooks the clusters that a manager makes, and has a request for all clusters wait until all of them exist. The package
+ * would ask only those that it has made so far.
+ * @param {any} prototype
+ */
+function hookClusters(prototype) {
+  const { createCluster, broadcastEval } = prototype;
+  if (!createCluster || !broadcastEval) return;
+  prototype.createCluster = function (/** @type {unknown[]} */ ...args) {
+    this.prependOnceListener('clusterCreate', (/** @type {any} */ cluster) => {
+      hookSlot(cluster, () => cluster.thread?.process, cluster.shardList, cluster.totalShards);
+    });
+    return createCluster.apply(this, args);
+  };
+  prototype.broadcastEval = async function (/** @type {unknown[]} */ ...args) {
+    // With a manual queue, the program may be waiting for this answer before it starts the next cluster.
+    const isStarting = () => this.queue?.options?.auto && this.queue.queue.length > 0 && !this.recluster?.onProgress;
+    const allExist = async () => {
+      while (isStarting()) await sleep(POLL_MS, undefined, { ref: false });
+    };
+    if (isStarting()) await waitAWhile(allExist());
+    return broadcastEval.apply(this, args);
+  };
+}
+
+/**
  * Makes the manager log in with the node's key, and connect to the node before it starts its clusters.
  * @param {any} exported the package's exports
  */
-function hookHybrid({ ClusterManager, Manager }) {
+function hookHybrid({ ClusterManager, Manager, ClusterClient }) {
+  hookBroadcasts(ClusterClient?.prototype, true);
   const prototype = (ClusterManager ?? Manager)?.prototype; // version 1 calls the class Manager
   const spawn = prototype?.spawn;
   if (!spawn) return link.say(`${NAME} lacks ClusterManager.spawn, so a stop may interrupt events: upgrade botnode`);
+  hookClusters(prototype);
   /** @this {any} */
   prototype.spawn = async function (/** @type {unknown[]} */ ...args) {
     checkLogin(this.token);
@@ -37,6 +68,7 @@ function hookHybrid({ ClusterManager, Manager }) {
     // With a link of its own, the manager ends when the node does, and puts off SIGTERM until its clusters have
     // finished their events.
     link.open({ library: NAME });
+    if (spread.dir) await prepareManager(this);
     if (this.queue?.add && Array.isArray(this.queue.queue)) skipPauses(this.queue);
     else link.say(`${NAME} lacks ClusterManager.queue, so its clusters start slowly: raise --worker-start-timeout`);
     return spawn.apply(this, args);

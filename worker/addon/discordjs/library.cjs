@@ -3,11 +3,14 @@
 // of the bot's token. The hooks that follow events are added only if this version of discord.js has all they need.
 'use strict';
 
+const { hookBroadcasts, hookEval } = require('./broadcast.cjs');
+const { shardsOf, watchChild } = require('./child.cjs');
 const { key, isExec } = require('./environment.cjs');
 const { current } = require('./events.cjs');
 const { hookGateway } = require('./gateway.cjs');
 const link = require('./link.cjs');
 const { hookListeners } = require('./listeners.cjs');
+const { hookSlot, prepareManager, waitAWhile } = require('./managers.cjs');
 const { findLacking, findLimits } = require('./names.cjs');
 const { copyOutput } = require('./printed.cjs');
 const { addClient } = require('./redirect.cjs');
@@ -20,7 +23,7 @@ const MAJOR = 14;
 /**
  * Makes Client.login wait for the link to the node, and log in with the key.
  * @param {any} library
- * @param {() => Promise<void>} open opens the link
+ * @param {(client: any) => Promise<void>} open opens the link
  */
 function hookLogin({ Client }, open) {
   const login = Client?.prototype.login;
@@ -34,8 +37,8 @@ function hookLogin({ Client }, open) {
     this.token = key;
     this.rest?.setToken?.(key); // the program may send requests without waiting for the login
     addClient(this);
-    await open();
-    return login.call(this, key);
+    await open(this);
+    return login.call(this, link.keyOfProcess());
   };
 }
 
@@ -46,13 +49,30 @@ function hookLogin({ Client }, open) {
  * @param {() => Promise<void>} open
  */
 function hookManager({ ShardingManager }, open) {
-  const spawn = ShardingManager?.prototype.spawn;
+  const { spawn, createShard, _performOnShards: perform } = ShardingManager?.prototype ?? {};
   if (!spawn) return;
+  /** @type {Promise<unknown> | undefined} is set while the manager starts its shards */
+  let spawning;
   ShardingManager.prototype.spawn = async function (/** @type {object | undefined} */ options) {
     checkLogin(this.token);
     this.token = key;
     await open();
-    return spawn.call(this, { ...options, delay: 0 });
+    await prepareManager(this);
+    spawning = spawn.call(this, { ...options, delay: 0 });
+    return spawning?.finally(() => (spawning = undefined));
+  };
+  if (!createShard || !perform) return;
+  ShardingManager.prototype.createShard = function (/** @type {unknown[]} */ ...args) {
+    // This listener comes before the program's, which may start the shard.
+    this.prependOnceListener('shardCreate', (/** @type {any} */ shard) => {
+      hookSlot(shard, () => shard.process, [shard.id], this.totalShards);
+    });
+    return createShard.apply(this, args);
+  };
+  // The first shards have events while the others still start. discord.js would refuse their requests for all shards.
+  ShardingManager.prototype._performOnShards = async function (/** @type {unknown[]} */ ...args) {
+    if (spawning && !this.shards.has(args[2])) await waitAWhile(spawning);
+    return perform.apply(this, args);
   };
 }
 
@@ -86,11 +106,12 @@ function hookLibrary(library, file) {
   const warnings = findWarnings(library, name);
   /** @type {import('./link.cjs').Welcome} */
   let welcome = {};
-  const open = async () => {
+  const open = async (/** @type {any} */ client = {}) => {
     if (major < MAJOR) throw new Error(`botnode can't run ${name}: install discord.js ${MAJOR}`);
     if (isExec) return;
     for (const warning of warnings.splice(0)) link.say(warning);
-    welcome = await link.open({ library: name, lacks });
+    welcome = await link.open({ library: name, lacks, ...shardsOf(client) });
+    if (welcome.copy) watchChild();
     if (welcome.keeps_output) copyOutput();
   };
   hookRest(library, file); // in case the loading of @discordjs/rest itself wasn't seen
@@ -99,6 +120,8 @@ function hookLibrary(library, file) {
   Object.assign(globalThis, { botnode: { eventKey: () => current()?.key } });
   if (lacks || isExec) return;
   hookListeners(library);
+  hookBroadcasts(library.ShardClientUtil?.prototype, false);
+  hookEval(library);
   hookGateway(library, () => welcome);
 }
 

@@ -29,15 +29,18 @@ const PROCESS = `${process.pid}.${threadId}.${Date.now()}`;
  * @property {number} [load_timeout_ms]
  * @property {string} [process]
  * @property {boolean} [keeps_output]
+ * @property {number} [copy] is set if the node has made this process a child: see child.cjs
  */
 
 /** @type {import('node:net').Socket | undefined} */
 let socket;
 /** @type {Promise<Welcome> | undefined} */
 let welcome;
+/** The key of this process. A child gets one of its own. */
+let ownKey = key;
 /** @type {Map<string, object>} the reports that wait for the link to open: the last hazard, and findings by kind */
 const unsent = new Map();
-/** Emits the node's orders during a deploy (pause, resume and linger), each under its name. */
+/** Emits the node's orders (pause, resume, linger and stop), each under its name. */
 const orders = new EventEmitter();
 
 /**
@@ -109,15 +112,16 @@ function post(message) {
 
 /**
  * Asks the node to upgrade a connection to a link, and asks again for as long as the node says that it isn't ready.
+ * @param {string} path
  * @param {(upgraded: import('node:net').Socket) => void} opened
  */
-function connect(opened) {
+function connect(path, opened) {
   const headers = { Authorization: `Bot ${key}`, Connection: 'Upgrade', Upgrade: 'botnode' };
-  const request = http.get(`${url}/botnode/addon`, { headers, agent: new http.Agent() });
+  const request = http.get(url + path, { headers, agent: new http.Agent() });
   request.on('error', (error) => end(`can't connect to the node (${error.message})`));
   request.on('response', (response) => {
     response.resume();
-    if (response.statusCode === 503) setTimeout(connect, RETRY_MS, opened);
+    if (response.statusCode === 503) setTimeout(connect, RETRY_MS, path, opened);
     else end(`the node rejected the connection with status ${response.statusCode}`);
   });
   request.on('upgrade', (_, upgraded, head) => {
@@ -145,6 +149,7 @@ function serve(link, welcomed) {
     if (message.op === 'welcome') {
       link.unref(); // the link alone must not keep alive a program that has nothing left to do
       for (const report of unsent.values()) send(report);
+      if (message.copy) ownKey = `${key}-${message.copy}`;
       welcomed(message);
     } else if (message.op === 'left' && !left) {
       left = true;
@@ -164,12 +169,13 @@ function serve(link, welcomed) {
 
 /**
  * Opens the link, unless it is open. If that fails, the process ends.
- * @param {{ library: string, lacks?: string }} hello the library's version, and a needed name that it lacks
+ * @param {{ library: string, lacks?: string, shards?: number[], total_shards?: number }} hello the library's version, a
+ *   needed name that it lacks, and the shards of a process that may become a child
  * @returns {Promise<Welcome>}
  */
 function open(hello) {
   welcome ??= new Promise((resolve) => {
-    connect((upgraded) => {
+    connect('/botnode/addon', (upgraded) => {
       socket = upgraded.setNoDelay();
       // Only a process that names itself gets the orders of a deploy.
       const canPause = !hello.lacks && !process.versions.bun;
@@ -180,4 +186,9 @@ function open(hello) {
   return welcome;
 }
 
-module.exports = { open, orders, say, send, sendFinding, sendHazard };
+/** Returns the key with which this process logs in and makes its requests. */
+function keyOfProcess() {
+  return ownKey;
+}
+
+module.exports = { connect, end, keyOfProcess, open, orders, say, send, sendFinding, sendHazard };

@@ -11,6 +11,7 @@ const { findCaches } = require('./findings.cjs');
 const { checkTimeouts } = require('./jobs.cjs');
 const link = require('./link.cjs');
 const { joinStart, runStart, whenLoaded } = require('./loading.cjs');
+const { noteClientReady } = require('./spreadchild.cjs');
 const { NO_EVENT } = require('./waits.cjs');
 
 /** The events in whose listeners programs start their own work. */
@@ -67,6 +68,7 @@ class Readiness {
    */
   libraryReady(emitReady) {
     this.#callListeners([emitReady]);
+    noteClientReady();
     setImmediate(whenListening, this.#client, () => {
       if (this.#putOff) this.#reportStandby();
       else this.#reportLoading(this.#shards());

@@ -2,9 +2,9 @@
 // that the node needs. The bot's own requests to Discord's API go to the node. All others go out as usual.
 'use strict';
 
-const { url: nodeUrl, key } = require('./environment.cjs');
+const { url: nodeUrl } = require('./environment.cjs');
 const { count, current } = require('./events.cjs');
-const { say } = require('./link.cjs');
+const { keyOfProcess, say } = require('./link.cjs');
 const { isOwn } = require('./tokens.cjs');
 
 const DISCORD = /^https?:\/\/(?:[\w-]+\.)?discord(?:app)?\.(?:com|net|gg)(?::443)?(?:[/?]|$)/i;
@@ -69,8 +69,9 @@ function readHeaders(given) {
  * @param {Record<string, string>} headers
  */
 function forNode(headers) {
-  headers.Authorization = `Bot ${key}`;
+  headers.Authorization = `Bot ${keyOfProcess()}`;
   const event = current();
+  if (event?.onBehalf) headers['Botnode-Event'] = event.onBehalf;
   if (!event?.position) return headers;
   headers['Botnode-Event'] = event.open ? String(event.position) : `${event.position};late`;
   if (!event.open) count('late');

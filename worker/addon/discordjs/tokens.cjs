@@ -56,6 +56,15 @@ function isOwn(authorization) {
 }
 
 /**
+ * Reports whether a value is a token of botnode's bot.
+ * @param {unknown} value
+ */
+function isOwnToken(value) {
+  const user = userOf(value);
+  return Boolean(user) && (user === own || user === played);
+}
+
+/**
  * Reports whether an Authorization header must not reach the real Discord: it has the key, or any bot's token during a
  * simulation.
  * @param {unknown} authorization
@@ -65,4 +74,4 @@ function isPrivate(authorization) {
   return simulated && BOT.test(String(authorization));
 }
 
-module.exports = { checkLogin, isOwn, isPrivate };
+module.exports = { checkLogin, isOwn, isOwnToken, isPrivate };

@@ -137,6 +137,10 @@ class Tracker:
     def exit(self, event: Event, error: SystemExit) -> None:
         """Is called when an event ends the process. The event must not run again, or it would end the next one too."""
         if error.code:
+            if isinstance(error.code, int):
+                self._link.announce_exit(error.code, stack=_calls_of(error))
+            else:
+                self._link.announce_exit(1, str(error)[:ERROR_LENGTH], _calls_of(error))
             self.make_final(event, exits=True, why=f"SystemExit: {error}"[:ERROR_LENGTH], stack=_calls_of(error))
         else:
             self.quit(event)
@@ -144,6 +148,7 @@ class Tracker:
     def quit(self, cause: Event | None) -> None:
         """Tells the node that the program logs out on purpose, which finishes the events that it has begun."""
         if not self.stopped:
+            self._link.announce_exit(0)
             self._link.send("quit", event=cause.pos if cause else 0, events=[*self._finished, *self._running])
         self.stopped = True
 
@@ -157,6 +162,8 @@ class Tracker:
         error = sys.exc_info()[1]
         if event is not None or error is None:
             self.quit(event)
+        elif isinstance(error, Exception):
+            self._link.announce_exit(1, f"{type(error).__name__}: {error}"[:ERROR_LENGTH], _calls_of(error))
         self.stopped = True
 
     def _report_soon(self) -> None:

@@ -69,6 +69,7 @@ def hook(package: Any) -> None:
     lacks = names.lacking(package)
     link = Link(URL, KEY, name, lacks)
     redirect.open_link = link.open
+    redirect.key_of_process = lambda: link.key
     if find(package, "Client.login"):
         around(package.Client, "login")(redirect.login)
     if lacks:
@@ -123,7 +124,8 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
 
     @functools.wraps(from_client)
     async def connect(cls: type, client: Any, **options: Any) -> Any:
-        link.open()
+        link.open(**_shards_of(client))
+        client.http.token = link.key
         if link.keeps_output:
             copier.hook_streams()
         ws = await from_client(cls, client, **options)  # so far the connection has read only HELLO
@@ -162,6 +164,17 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
     around(package.Client, "close")(close)
     around(package.AutoShardedClient, "close")(close)
     package.Client.botnode_event_key = property(lambda _: getattr(current.get(), "key", None))
+
+
+def _shards_of(client: Any) -> dict[str, Any]:
+    """Returns the fields of the link's first message that name a client's shards. They are empty if it has all."""
+    total = getattr(client, "shard_count", None)
+    single = getattr(client, "shard_id", None)
+    shards = list(getattr(client, "shard_ids", None) or ([] if single is None else [single]))
+    are_numbers = all(isinstance(number, int) for number in [total, *shards])
+    if not shards or not are_numbers or len(shards) >= (total or 0):
+        return {}
+    return {"shards": shards, "total_shards": total}
 
 
 def _count_failures(package: Any) -> None:

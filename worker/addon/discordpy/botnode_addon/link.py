@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import signal
 import socket
 import threading
 import time
@@ -46,7 +47,7 @@ class Link:
     def __init__(self, url: str, key: str, library: str, lacks: str) -> None:
         """library names the Discord library with its version. lacks is a needed name that it doesn't have, or ""."""
         self.url = url.rstrip("/")
-        self.key = key
+        self._parent_key = key
         # Is called when the node has answered "leave" with "left": the process has no events left, and may stop.
         self.on_left: Callable[[], None] = lambda: None
         # Takes the orders pause, resume and linger during a deploy. It is None if the process can't obey them.
@@ -58,6 +59,10 @@ class Link:
         os.register_at_fork(after_in_child=self._forked)
 
     def _reset(self) -> None:
+        # A child is a process that has only some of the bot's shards. It starts and crashes by itself, and has a key of
+        # its own.
+        self.is_child = False
+        self.key = self._parent_key
         self.standby = False  # this is a spare process that waits to take over
         self.event_timeout = 0.0  # how long an event may take, in seconds; 0 is no limit
         self.load_timeout = 0.0  # how long the program may take to load, in seconds; 0 if the node has named none
@@ -78,15 +83,18 @@ class Link:
     def is_open(self) -> bool:
         return self._socket is not None
 
-    def open(self) -> None:
-        """Opens the link unless it is open, and waits for the welcome. If that fails, the process ends."""
+    def open(self, **shards: Any) -> None:
+        """Opens the link unless it is open, and waits for the welcome. If that fails, the process ends.
+
+        shards are the fields of the first message that name the shards of a process that may become a child.
+        """
         with self._lock:
             if self._socket is not None:
                 return
             try:
                 conn, lines = self._upgrade()
                 process = {"process": reports.process()} if self.on_order else {}
-                conn.sendall(_line("hello", {**self._hello, **process}))
+                conn.sendall(_line("hello", {**self._hello, **process, **shards}))
                 welcome = json.loads(lines.readline() or "{}")
                 if welcome.get("op") != "welcome":
                     raise ConnectionError("the node didn't complete the handshake")
@@ -97,6 +105,9 @@ class Link:
             self.event_timeout = welcome.get("timeout_ms", 0) / 1000
             self.load_timeout = welcome.get("load_timeout_ms", 0) / 1000
             self.keeps_output = welcome.get("keeps_output", False)
+            self.is_child = "copy" in welcome
+            if self.is_child:
+                self.key = f"{self._parent_key}-{welcome['copy']}"
             self._socket = conn
         if not self.standby:
             databases.stop_watching()
@@ -105,6 +116,12 @@ class Link:
     def send(self, op: str, **fields: Any) -> None:
         self._unsent.append(_line(op, fields))
         self._flush()
+
+    def announce_exit(self, code: int, error: str = "", stack: str = "") -> None:
+        """Tells the node how a child is about to end, since no supervisor sees that."""
+        if self.is_child:
+            why = f"exit status {code}: {error}" if error else f"exit status {code}"
+            self.send("ended", exit_code=code, why=why, stack=stack)
 
     def send_unless_busy(self, op: str, **fields: Any) -> None:
         """Sends a message at once, or after the message that is being written.
@@ -157,6 +174,8 @@ class Link:
                 op = json.loads(line).get("op")
                 if op == "left":
                     self.on_left()
+                elif op == "stop":  # no supervisor can signal a child alone
+                    os.kill(os.getpid(), signal.SIGTERM)
                 elif op in ("pause", "resume", "linger") and self.on_order:
                     self.on_order(op)
         except (OSError, ValueError):

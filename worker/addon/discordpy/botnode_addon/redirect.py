@@ -28,6 +28,8 @@ _GATEWAY = re.compile(r"wss?://[^?]*(?P<query>\?(?:.*&)?encoding=json.*)")
 _clients: weakref.WeakSet[Any] = weakref.WeakSet()
 # Opens the link to the node. It is None until a Discord library has been hooked.
 open_link: Callable[[], None] | None = None
+# Returns the key of this process.
+key_of_process: Callable[[], str] = lambda: KEY
 
 
 class Change(NamedTuple):
@@ -52,7 +54,7 @@ def request(url: str, fields: Iterable[tuple[Any, Any]]) -> Change | None:
     authorization = _text(headers.get("Authorization", ""))
     api = _API.match(url)
     if api and _is_own(api["route"], authorization):
-        headers["Authorization"] = "Bot " + KEY
+        headers["Authorization"] = "Bot " + key_of_process()
         if open_link:
             _name_event(headers)
         return Change(api["path"], headers)

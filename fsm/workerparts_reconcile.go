@@ -1,0 +1,199 @@
+package fsm
+
+import "slices"
+
+// This file has the decisions about a worker's copies that involve several of its consumers.
+
+// reconcileWorker is reconcile for the main consumer and all parts together.
+func (b *Bot) reconcileWorker(s *State) {
+	main := newReconciler(s, b, b.mainConsumer())
+	b.followInstalls(main.Consumer)
+	b.dropLapsedSources()
+	main.roll()
+	main.stepAll()
+	if b.HasParts() { // a step of one consumer may be what another consumer, or the next turn, has waited for
+		main.roll()
+		main.rebalance()
+		main.stepAll()
+		b.dropReplacedParts()
+	}
+}
+
+// stepAll takes a step for each consumer of the worker. x is the main consumer.
+func (x reconciler) stepAll() {
+	x.prepareStep()
+	pathsWait := x.settlePaths()
+	putWaits := x.settlePut()
+	execWaits := x.settleExecs()
+	allMustEnd := pathsWait || putWaits || execWaits || x.Stop.InForce
+	x.step(allMustEnd || x.b.Config.HasRanges())
+	for _, c := range x.b.workerParts() {
+		part := x
+		part.Consumer = c
+		if c.find(isChild) != nil {
+			part.followParents()
+			continue
+		}
+		part.prepareStep()
+		part.step(allMustEnd || !c.IsSupervised())
+	}
+}
+
+// isChild reports whether the program has started a copy's process, and no supervisor has.
+func isChild(cp *Copy) bool { return cp.Parent != 0 }
+
+// followParents is the step of a part that has children. A child serves while its parent is active, and drains with
+// it. Of two children of one parent, the newer one serves when the program has begun to end the older one.
+func (x reconciler) followParents() {
+	main := x.b.mainConsumer()
+	x.remove(func(cp *Copy) bool {
+		_, hasParent := main.Copy(cp.Parent)
+		return isChild(cp) && !hasParent
+	})
+	for i := range x.Copies {
+		if cp := &x.Copies[i]; isChild(cp) {
+			parent, _ := main.Copy(cp.Parent)
+			x.followParent(cp, &parent)
+		} else if hasBeenStarted(cp) {
+			x.end(cp)
+		}
+	}
+	activeParent, _ := main.Active()
+	next := x.find(func(cp *Copy) bool { return cp.State == CopyReady && isChild(cp) && cp.Parent == activeParent.ID })
+	if next != nil && x.inState(CopyActive) == nil && !x.anotherConsumerServes() {
+		x.promote(next)
+	}
+	x.noteIntents()
+}
+
+func (x reconciler) followParent(child, parent *Copy) {
+	child.Leaving = parent.Leaving
+	child.Dismissed = child.Dismissed || parent.Dismissed
+	switch {
+	case child.State == CopyActive && parent.State >= CopyDraining:
+		x.drain(child)
+		if parent.State == CopyDraining {
+			child.DrainLimit = parent.DrainLimit
+		}
+	case child.State == CopyActive && child.Version < x.Version: // an operator restarts this part alone
+		x.endFirst(child)
+	case child.State == CopyDraining && parent.State == CopyDraining:
+		child.DrainLimit = min(child.DrainLimit, parent.DrainLimit)
+	}
+}
+
+// anyOverlapping reports whether match is true for a copy of another consumer of the worker that shares guilds with x.
+func (x reconciler) anyOverlapping(match func(*Consumer, *Copy) bool) bool {
+	return x.isWorker() && slices.ContainsFunc(x.b.ofWorker, func(other *Consumer) bool {
+		hasMatch := other != x.Consumer && other.find(func(cp *Copy) bool { return match(other, cp) }) != nil
+		return hasMatch && other.Shards.Overlaps(x.Shards)
+	})
+}
+
+// anotherConsumerServes reports whether a copy of another consumer may run events of the guilds of x. No copy of x is
+// promoted meanwhile, since only the copies of one consumer can divide events between them.
+func (x reconciler) anotherConsumerServes() bool {
+	return x.anyOverlapping(func(_ *Consumer, cp *Copy) bool { return cp.Serves() && !cp.IsManager })
+}
+
+// awaitsOtherConsumers reports whether an offer can't start because of a copy of another consumer of the worker.
+func (x reconciler) awaitsOtherConsumers(offer *Copy) bool {
+	if !x.isWorker() {
+		return false
+	}
+	// A manager and the parts that it has asked for belong together, as do a copy and its children.
+	hasOurShards := func(other *Consumer, cp *Copy) bool {
+		isOurManager := x.Source == FromManager && !other.IsPart()
+		isOurPart := !x.IsPart() && (isChild(cp) || other.Source == FromManager)
+		return hasBeenStarted(cp) && !isOurManager && !isOurPart
+	}
+	// Replicated files are in one folder, of one release, on one node.
+	_, release := x.wanted()
+	hasFilesElsewhere := func(cp *Copy) bool {
+		isElsewhere := cp.Supervisor != offer.Supervisor || cp.Release != release
+		return hasBeenStarted(cp) && isElsewhere && x.hasFiles(cp)
+	}
+	return x.anyOverlapping(hasOurShards) || (x.IsPart() && x.b.AnyWorkerCopy(hasFilesElsewhere))
+}
+
+// load counts the parts other than x that a supervisor runs. It is 0 unless x is a part.
+func (x reconciler) load(supervisor uint64) (parts int) {
+	if !x.IsPart() {
+		return 0
+	}
+	for _, other := range x.b.workerParts() {
+		runsThere := other.find(func(cp *Copy) bool { return cp.isRunning() && cp.Supervisor == supervisor }) != nil
+		if other != x.Consumer && runsThere {
+			parts++
+		}
+	}
+	return parts
+}
+
+// isWithFiles reports whether x is a part, and the supervisor of a copy runs a part with replicated files.
+func (x reconciler) isWithFiles(cp *Copy) bool {
+	return x.IsPart() && x.b.AnyWorkerCopy(func(other *Copy) bool {
+		return hasBeenStarted(other) && other.Supervisor == cp.Supervisor && x.hasFiles(other)
+	})
+}
+
+// awaitsMoreOffers reports whether x is a new part for which a supervisor has yet to make its offer. Without this wait
+// the quickest supervisor would get all parts.
+func (x reconciler) awaitsMoreOffers() bool {
+	isNew := x.Supervisor == 0 && x.Crashes == 0
+	if !x.IsPart() || !isNew || x.Source == FromSupervisor {
+		return false
+	}
+	return nil != x.b.mainConsumer().find(func(offer *Copy) bool {
+		offersHere := x.find(func(cp *Copy) bool { return cp.Supervisor == offer.Supervisor }) != nil
+		return offer.State == CopyOffered && x.mayStart(offer) && !offersHere
+	})
+}
+
+// hasFailedToStart reports whether x is a part, and any part has failed to start under the supervisor of a copy.
+func (x reconciler) hasFailedToStart(cp *Copy) bool {
+	failedThere := func(part *Consumer) bool { return part.failedAt == cp.Supervisor }
+	return x.IsPart() && slices.ContainsFunc(x.b.workerParts(), failedThere)
+}
+
+// rebalance restarts one part if its next copy would start on a node that is preferred, or that has at least two parts
+// less. It does so only while all parts serve. x is the main consumer.
+func (x reconciler) rebalance() {
+	members := x.b.rollingOrder()
+	isBusy := func(c *Consumer) bool { return x.isBehind(c) || !x.isSettled(c) }
+	if x.Stop.InForce || x.b.HasReplicatedPaths() || slices.ContainsFunc(members, isBusy) {
+		return
+	}
+	var chosen *Consumer
+	mostGain := 0
+	for _, c := range members {
+		part := x
+		part.Consumer = c
+		if gain := part.gainOfMove(); gain > mostGain {
+			chosen = c
+			mostGain = gain
+		}
+	}
+	if chosen != nil {
+		chosen.Version++
+		chosen.beginQuietWait(DefaultWait)
+	}
+}
+
+// gainOfMove says how much better the best offer of a part is than the place of its active copy; 0 if it isn't better.
+func (x reconciler) gainOfMove() int {
+	active := x.inState(CopyActive)
+	if !x.IsPart() || active == nil {
+		return 0
+	}
+	offer := x.bestOffer(active, false)
+	switch {
+	case offer == nil || x.hasFailedToStart(offer) || x.group(offer) > x.group(active):
+		return 0
+	case x.group(offer) == x.group(active):
+		return max(x.load(active.Supervisor)-x.load(offer.Supervisor), 0)
+	case x.b.Config.Failback:
+		return MaxConsumers
+	}
+	return 0
+}

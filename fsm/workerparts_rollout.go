@@ -1,0 +1,202 @@
+package fsm
+
+import "slices"
+
+// A restart or a deploy of a worker whose parts supervisors start is rolling: the parts get their turns one after the
+// other, and a manager gets its turn last. The first part that runs a new release is the canary. No other part follows
+// until the canary's node has judged the release.
+
+// Turn is what a part or a manager has last been switched to.
+type Turn struct {
+	// Version is that of the main consumer. Release is the release that new copies run.
+	Version, Release uint64
+	// Again means that the part needs another turn, whatever its Version is.
+	Again bool
+}
+
+// Rollout is what the main consumer knows of a rolling restart or deploy.
+type Rollout struct {
+	// Canary is the name of the part that tries the current release, or "".
+	Canary string
+	// wait is how long each part's restart may wait for a quiet moment.
+	wait WaitLimit
+}
+
+// takesTurns reports whether a consumer of the worker is restarted only when its turn has come.
+func (cs *consumers) takesTurns(c *Consumer) bool {
+	return c.IsSupervised() || (c.Name == WorkerConsumer && cs.hasSource(FromManager))
+}
+
+// rollingOrder returns the consumers that take turns, in the order of their turns. The part with shard 0 is the last
+// part, since it gets the direct messages, and many bots run their jobs there.
+func (cs *consumers) rollingOrder() (members []*Consumer) {
+	for _, c := range slices.Backward(cs.ofWorker) {
+		if cs.takesTurns(c) {
+			members = append(members, c)
+		}
+	}
+	return members
+}
+
+// AwaitsTurn reports whether a consumer has yet to get its turn in a rolling restart or deploy.
+func (cs *consumers) AwaitsTurn(c *Consumer) bool {
+	return cs.takesTurns(c) && (c.Turn.Again || c.Turn.Version < cs.mainConsumer().Version)
+}
+
+// WantedOf returns the lowest Copy.Version that a consumer's copies should have, and the release that they should run.
+func (b *Bot) WantedOf(c *Consumer) (version, release uint64) {
+	if !b.takesTurns(c) {
+		return c.Version, b.Releases.Current
+	}
+	if c.IsPart() {
+		return c.Version, c.Turn.Release
+	}
+	return c.Turn.Version, c.Turn.Release
+}
+
+func (x reconciler) wanted() (version, release uint64) { return x.b.WantedOf(x.Consumer) }
+
+func (x reconciler) isBehind(c *Consumer) bool { return x.b.AwaitsTurn(c) }
+
+// isSettled reports whether a consumer has an active copy that needs no replacement.
+func (x reconciler) isSettled(c *Consumer) bool {
+	x.Consumer = c
+	active := c.inState(CopyActive)
+	return active != nil && !x.isOld(active) && !x.mustLeave(active)
+}
+
+// restartAll asks for a restart of the whole worker. wait is how long it may wait for a quiet moment.
+func (b *Bot) restartAll(wait WaitLimit) {
+	b.mainConsumer().Version++
+	b.waitForQuiet(wait)
+}
+
+// waitForQuiet makes the restart of the whole worker that was just asked for wait for a quiet moment.
+func (b *Bot) waitForQuiet(limit WaitLimit) {
+	main := b.mainConsumer()
+	main.beginQuietWait(limit)
+	if len(b.rollingOrder()) > 0 {
+		main.Rollout.wait = limit
+	}
+}
+
+// roll gives the next consumer its turn, if all that have had theirs serve. x is the main consumer.
+func (x reconciler) roll() {
+	rs := &x.b.Releases
+	x.switchThoseThatCannotWait()
+	members := x.b.rollingOrder()
+	canary := x.b.byName[x.Rollout.Canary]
+	isTried := rs.inState(rs.Current, ReleaseStarting) != nil || rs.OnTrial(rs.Current)
+	if !isTried || !slices.Contains(members, canary) {
+		x.Rollout.Canary = ""
+	}
+	if len(members) == 0 {
+		x.Rollout = Rollout{}
+		return
+	}
+	isStarting := func(c *Consumer) bool { return !x.isBehind(c) && !x.isSettled(c) }
+	if x.Rollout.Canary != "" || slices.ContainsFunc(members, isStarting) {
+		return
+	}
+	waiting := slices.DeleteFunc(members, func(c *Consumer) bool { return !x.isBehind(c) })
+	if len(waiting) == 0 {
+		x.Started = x.Version
+		return
+	}
+	// A part that is down goes first: the deploy may be its cure, and its users have nothing to lose.
+	isDown := func(c *Consumer) bool { return c.IsPart() && c.inState(CopyActive) == nil }
+	next := waiting[max(slices.IndexFunc(waiting, isDown), 0)]
+	if next.IsPart() && rs.inState(rs.Current, ReleaseStarting) != nil {
+		x.Rollout.Canary = next.Name
+	}
+	x.giveTurn(next, x.Rollout.wait)
+}
+
+// switchThoseThatCannotWait gives consumers their turns ahead of the order. x is the main consumer.
+func (x reconciler) switchThoseThatCannotWait() {
+	rs := &x.b.Releases
+	current, _ := rs.Get(rs.Current)
+	noneRuns := !x.b.AnyWorkerCopy(hasBeenStarted)
+	for _, c := range x.b.rollingOrder() {
+		if !x.isBehind(c) {
+			continue
+		}
+		changesCode := c.Turn.Release != rs.Current
+		isStopped := c.find(hasBeenStarted) == nil
+		codeMustNotMix := x.Stop.InForce || current.Migration.IsDue() || x.b.HasReplicatedPaths()
+		// The nodes keep only the current and the previous release installed.
+		codeIsGone := rs.hasFailed(c.Turn.Release) || (isStopped && c.Turn.Release != rs.Previous)
+		switch {
+		case changesCode && codeMustNotMix && c.Source == FromManager:
+			c.unsupervise() // the new manager asks for its own children, whose file may have another name by now
+		case noneRuns, changesCode && (codeMustNotMix || codeIsGone), !changesCode && isStopped:
+			x.giveTurn(c, NoWait)
+		}
+	}
+}
+
+// giveTurn switches a consumer to the worker's version and the current release. x is the main consumer.
+func (x reconciler) giveTurn(c *Consumer, wait WaitLimit) {
+	c.Turn = Turn{Version: x.Version, Release: x.b.Releases.Current}
+	if c.IsPart() {
+		c.Version++
+		c.beginQuietWait(wait)
+	}
+}
+
+// keepTurns is called when the current release has changed, and the worker's version was raised for that. The consumers
+// that run that release already need no turn.
+func (b *Bot) keepTurns() {
+	main := b.mainConsumer()
+	main.Rollout = Rollout{}
+	for _, c := range b.ofWorker {
+		c.trialCrashes = 0
+		if b.takesTurns(c) && c.Turn.Release == b.Releases.Current {
+			c.Turn.Version = main.Version
+		}
+	}
+}
+
+// IsCanary reports whether a copy of a part is the first that runs the current release, and has yet to be judged.
+func (b *Bot) IsCanary(part *Consumer, cp *Copy) bool {
+	return part.IsPart() && b.mainConsumer().Rollout.Canary == part.Name && cp.Release == b.Releases.Current
+}
+
+// JudgeCanary ends the time in which only one part runs a new release.
+//
+// Guard: the copy is active, and is the canary.
+type JudgeCanary struct {
+	ConsumerRef
+	ID uint64
+	// Failure says why the release is to be rolled back, and is "" if the other parts may follow.
+	Failure string
+}
+
+// Kind implements Command.
+func (*JudgeCanary) Kind() Kind { return KindJudgeCanary }
+
+func (c *JudgeCanary) encode(w *writer) {
+	c.ConsumerRef.encode(w)
+	w.uint(c.ID)
+	w.string(c.Failure)
+}
+
+func (c *JudgeCanary) decode(r *reader) {
+	c.ConsumerRef.decode(r)
+	c.ID = r.uint()
+	c.Failure = r.string()
+}
+
+func (c *JudgeCanary) apply(s *State) Result {
+	return c.change(s, func(b *Bot, part *Consumer) Result {
+		cp, _ := part.Active()
+		if cp.ID != c.ID || !b.IsCanary(part, &cp) {
+			return noCopy
+		}
+		b.mainConsumer().Rollout.Canary = ""
+		if c.Failure != "" && b.whyNoFallback(s.Rules) == "" {
+			b.rollBack(ReleaseCanaryFailed, part.placeOf(&cp)+": "+c.Failure)
+		}
+		return Result{}
+	})
+}

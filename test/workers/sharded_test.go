@@ -1,0 +1,382 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// shardedKind is a way to run a bot's shards in several processes.
+type shardedKind struct {
+	name string
+	library
+	// manager is the command of a manager. Without one, the bot is a program for each two shards.
+	manager []string
+	// apart gives each of those programs a `botnode run` of its own. Otherwise one shell starts and restarts them.
+	apart bool
+	long  bool // the short form leaves it out
+}
+
+var shardedKinds = []shardedKind{
+	{name: "ShardingManager", library: discordJS, manager: []string{"node", "shards.js"}},
+	{name: "hybrid", library: discordJS, manager: []string{"node", "shards.js", "hybrid"}},
+	{name: "ranges-discordjs", library: discordJS, apart: true},
+	{name: "ranges-discordpy", library: discordPy},
+	{name: "ranges-discordjs-in-one-command", library: discordJS, long: true},
+	{name: "ranges-discordpy-apart", library: discordPy, apart: true, long: true},
+}
+
+// shardedRun is a sharded bot under botnode, or under a plain supervisor.
+type shardedRun struct {
+	*botRun
+	kind  shardedKind
+	total int
+	pings int
+}
+
+// newShardedSite has guilds in each of twelve shards.
+func newShardedSite(t *testing.T) *site {
+	t.Helper()
+	o := discordOptions(1)
+	o.Guilds, o.MaxConcurrency = 48, 16
+	s := newSiteWith(t, o)
+	s.Env = append(s.Env, "GATES="+s.Dir)
+	return s
+}
+
+// channelOf returns a channel in a shard.
+func (s *site) channelOf(shard, total int) sim.ID {
+	s.T.Helper()
+	for _, channel := range s.channels {
+		if s.shardOf(channel, total) == shard {
+			return channel
+		}
+	}
+	s.T.Fatalf("shard %d of %d has no guild", shard, total)
+	return 0
+}
+
+func (s *site) shardOf(channel sim.ID, total int) int {
+	guild, _ := s.Sim.ChannelGuild(channel)
+	return discord.ShardOf(discord.Snowflake(guild), total)
+}
+
+// perProcess is the number of shards of each process.
+func (k shardedKind) perProcess() int {
+	if k.name == "ShardingManager" {
+		return 1
+	}
+	return 2
+}
+
+// commands returns the programs that a supervisor has to start, each with its variables.
+func (k shardedKind) commands(total int, botnode bool) (commands, variables [][]string) {
+	if k.manager != nil {
+		return [][]string{k.manager}, [][]string{nil}
+	}
+	program := []string{k.runtime, strings.Replace(k.file, "bot", "shard", 1)}
+	script := ""
+	for first := 0; first < total; first += 2 {
+		shards := fmt.Sprintf("SHARDS=[%d,%d]", first, first+1)
+		commands, variables = append(commands, program), append(variables, []string{shards})
+		script += fmt.Sprintf("while :; do %s %s; done & ", shards, strings.Join(program, " "))
+	}
+	if k.apart && botnode {
+		return commands, variables
+	}
+	return [][]string{{"sh", "-c", script + "wait"}}, [][]string{nil}
+}
+
+// startSharded starts the bot on a site whose gates the caller has set.
+func startSharded(s *site, k shardedKind, total int, botnode bool, flags ...string) *shardedRun {
+	x := &shardedRun{botRun: &botRun{site: s}, kind: k, total: total}
+	s.Env = append(s.Env, fmt.Sprint("TOTAL=", total), fmt.Sprint("SHARD_COUNT=", total))
+	commands, variables := k.commands(total, botnode)
+	switch {
+	case !botnode:
+		x.calls = &recording{path: s.path("worker.calls")}
+		options := testproc.Options{Path: commands[0][0], Args: commands[0][1:], Env: s.directEnv(x.calls)}
+		first := s.spawn("plain", testcluster.Discord, options)
+		s.T.Cleanup(func() { killEach(descendants(first.PID())) })
+	case !k.apart:
+		x.startNodes(setup{command: commands[0], flags: flags, oneNode: true})
+	default:
+		x.startNodes(setup{oneNode: true})
+		s.OK("joe", "client-key", "create", "bot", "--rights", "events,rest,catchup", "--out", "key")
+		for i, command := range commands {
+			run := []string{"run", "--proxy", s.Nodes["joe"].Proxy, "--client-key-file", "key"}
+			s.spawn(fmt.Sprint("run-", i), s.Nodes["joe"].Machine, testproc.Options{
+				Args: slices.Concat(run, flags, []string{"--"}, command), Env: append(variables[i], "CALLS="+x.calls.path),
+			})
+		}
+	}
+	return x
+}
+
+func killEach(pids []int) {
+	for _, pid := range pids {
+		_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+	}
+}
+
+func (x *shardedRun) processes() int { return x.total / x.kind.perProcess() }
+
+func (x *shardedRun) writeIn(shard int, text string) {
+	x.T.Helper()
+	_, err := x.say(sim.Say{Channel: x.channelOf(shard, x.total), Content: text})
+	x.Must(err)
+}
+
+// ask writes to a shard, and returns how the answer begins.
+func (x *shardedRun) ask(shard int) string {
+	x.pings++
+	x.writeIn(shard, fmt.Sprintf("!echo %d.", x.pings))
+	return fmt.Sprintf("echo %d.", x.pings)
+}
+
+func (x *shardedRun) pingAll() {
+	x.T.Helper()
+	for shard := range x.total {
+		x.awaitMessage(x.ask(shard))
+	}
+}
+
+// pidOf returns the newest process whose first shard is the given one.
+func pidOf(calls *recording, shard int) int {
+	for _, c := range slices.Backward(calls.read()) {
+		if c.text == fmt.Sprintf("started 0 [%d]", shard) {
+			return c.pid
+		}
+	}
+	return 0
+}
+
+// shardedHarms are what can happen to a sharded bot that runs. Each returns the harm that it has done.
+var shardedHarms = []struct {
+	counts       string
+	needsManager bool
+	harm         func(*shardedRun) int
+}{
+	{"processes that a crash restarts", false, crashOneProcess},
+	{"processes that are renewed before an earlier one is ready", true, renewAllProcesses},
+	{"processes that a blocked one keeps from answering", false, blockOneProcess},
+	{"repeats of a request in broadcastEval", true, crashAfterBroadcast},
+}
+
+// TestShardedBotIsNoWorse compares with a plain supervisor. The short form takes that supervisor's harm as known.
+func TestShardedBotIsNoWorse(t *testing.T) {
+	t.Parallel()
+	for _, k := range shardedKinds {
+		if k.long && testing.Short() {
+			continue
+		}
+		t.Run(k.name, func(t *testing.T) {
+			t.Parallel()
+			k.command(t)
+			plain := map[string]int{shardedHarms[0].counts: 1}
+			if !testing.Short() {
+				plain = harmsOf(t, k, false)
+			}
+			for counts, harm := range harmsOf(t, k, true) {
+				t.Logf("FIGURE %s: %d under a plain supervisor, %d under botnode", counts, plain[counts], harm)
+				if harm > plain[counts] {
+					t.Errorf("%s: %d, and at most %d are allowed", counts, harm, plain[counts])
+				}
+			}
+		})
+	}
+}
+
+// harmsOf starts a bot of four shards whose last process is slow to start, and then harms it in each way.
+func harmsOf(t *testing.T, k shardedKind, botnode bool) map[string]int {
+	s := newShardedSite(t)
+	last := 4 - k.perProcess()
+	release := (&botRun{site: s}).hold(fmt.Sprint("shard-", last))
+	x := startSharded(s, k, 4, botnode)
+	wait.Until(t, "the first process is ready", func() bool { return x.calls.mentions("ready 0 [0]") == nil })
+	x.awaitMessage(x.ask(0))
+	early := x.ask(last)
+	release()
+	x.await("ready", x.processes())
+	if botnode {
+		x.awaitMessage(early)
+	}
+	x.pingAll()
+
+	harms := map[string]int{}
+	for _, h := range shardedHarms {
+		if k.manager != nil || !h.needsManager {
+			harms[h.counts] = h.harm(x)
+		}
+	}
+	if managers := len(x.records("manager")); managers > 1 {
+		t.Errorf("the manager was started %d times", managers)
+	}
+	for i := range x.pings {
+		if n := len(x.Visible(fmt.Sprintf("echo %d.", i+1))); botnode && n != 1 {
+			t.Errorf("message %d has %d answers", i+1, n)
+		}
+	}
+	return harms
+}
+
+func crashOneProcess(x *shardedRun) int {
+	before := len(x.records("started"))
+	release := x.hold("shard-2")
+	x.writeIn(2, "!crash")
+	x.await("started", before+1)
+	x.ask(2) // without botnode it is lost
+	x.awaitMessage(x.ask(0))
+	if x.node != nil {
+		for _, text := range []string{"part 2", "on purpose"} {
+			wait.For(x.T, "the status explains the crash", func() error { return x.node.says(text, "worker", "status") })
+		}
+	}
+	release()
+	x.await("ready", before+1)
+	x.pingAll()
+	return len(x.records("started")) - before
+}
+
+func renewAllProcesses(x *shardedRun) (tooEarly int) {
+	before := len(x.calls.read())
+	ready := len(x.records("ready"))
+	x.writeIn(0, "!renew")
+	x.await("ready", ready+x.processes())
+	starting := 0
+	for _, c := range x.calls.read()[before:] {
+		if c.kind == "started" {
+			starting++
+		}
+		if c.kind == "ready" {
+			tooEarly += starting - 1 // the manager may hear of a ready process before that has written its record
+			starting--
+		}
+	}
+	wait.Until(x.T, "only the new processes are left", func() bool {
+		old := x.records("started")[:ready]
+		return !slices.ContainsFunc(old, func(c call) bool { return ended(c.pid) != nil })
+	})
+	x.pingAll()
+	return tooEarly / x.processes()
+}
+
+// blockOneProcess sends a blocked process more events than a copy may have open.
+func blockOneProcess(x *shardedRun) (silent int) {
+	const events = 3000
+	release := x.hold("block")
+	x.writeIn(2, "!block")
+	x.await("blocks", 1)
+	for range events {
+		x.writeIn(2, "chatter")
+	}
+	answer := x.ask(0)
+	if wait.Try(wait.Patience, func() error { return wait.That(len(x.Visible(answer)) > 0, "no answer") }) != nil {
+		silent++
+	}
+	release()
+	x.pingAll()
+	return silent
+}
+
+// crashAfterBroadcast kills a process whose listener has had another process send a message.
+func crashAfterBroadcast(x *shardedRun) int {
+	pid := pidOf(x.calls, 0)
+	ready := len(x.records("ready"))
+	x.hold(pid)
+	x.writeIn(0, fmt.Sprint("!relay ", x.channelOf(2, x.total)))
+	x.await("relayed", 1)
+	x.Must(syscall.Kill(pid, syscall.SIGKILL))
+	x.await("ready", ready+1)
+	if x.node != nil {
+		x.awaitMessage("relay done")
+	}
+	return len(x.Visible("relayed")) - 1
+}
+
+// The start of all shards takes longer than the start timeout, and each shard's start doesn't.
+func TestSlowShardsComeUp(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: twelve shards that need five seconds each")
+	}
+	discordJS.command(t)
+	s := newShardedSite(t)
+	s.Env = append(s.Env, "START_MS=5000")
+	x := startSharded(s, shardedKinds[0], 12, true)
+	for shard := range x.total {
+		x.awaitMessage(x.ask(shard))
+		if ready := len(x.records("ready")); ready > shard+2 {
+			t.Errorf("shard %d has answered only when %d were ready", shard, ready)
+		}
+	}
+	if started := len(x.records("started")); started != x.total {
+		t.Errorf("%d processes were started", started)
+	}
+}
+
+func TestStartOutlastsTheBacklog(t *testing.T) {
+	t.Parallel()
+	for _, k := range []shardedKind{shardedKinds[0], shardedKinds[1], shardedKinds[3], shardedKinds[4]} {
+		if testing.Short() && k.name != "ShardingManager" {
+			continue
+		}
+		t.Run(k.name, func(t *testing.T) {
+			t.Parallel()
+			k.command(t)
+			s := newShardedSite(t)
+			s.File("hold-loading.log", "")
+			x := startSharded(s, k, 2*k.perProcess(), true)
+			s.OK("joe", "config", "set", "catch_up_bytes=64KiB")
+			x.await("ready", 2)
+			for range 1000 {
+				x.writeIn(0, "chatter")
+			}
+			wait.For(t, "the backlog has overflowed", func() error {
+				w, err := x.node.worker()
+				return wait.That(err == nil && w.Lost > 0, "%+v, %v", w, err)
+			})
+			s.Must(os.Remove(s.path("hold-loading.log")))
+			x.pingAll()
+			if started := len(x.records("started")); started != 2 {
+				t.Errorf("%d processes were started", started)
+			}
+		})
+	}
+}
+
+func TestProgramWithSomeShardsServesThem(t *testing.T) {
+	t.Parallel()
+	discordPy.command(t)
+	s := newShardedSite(t)
+	s.Env = append(s.Env, "SHARD_COUNT=4")
+	x := &shardedRun{botRun: &botRun{site: s}, total: 4}
+	x.startNodes(setup{command: []string{discordPy.runtime, "shard.py", "0", "1"}, oneNode: true})
+	x.await("ready", 1)
+	x.awaitMessage(x.ask(1))
+	late := x.ask(3)
+	for _, text := range []string{"shards 2-3 of 4", "worker_parts"} {
+		wait.For(t, "the status names the missing shards", func() error { return x.node.says(text, "status") })
+	}
+
+	// The program ignores the range that it is given.
+	s.OK("joe", "config", "set", "worker_parts=2/4")
+	wait.For(t, "the status names the cure", func() error { return x.node.says("{first}", "worker", "status") })
+	x.node.end(syscall.SIGTERM, "joe")
+	node := s.Nodes["joe"]
+	node.Args = append(node.Args[:len(node.Args)-2], "{first}", "{last}")
+	x.node.launch("joe")
+	x.awaitMessage(late)
+	x.pingAll()
+}

@@ -1,0 +1,326 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+var canaryTime = flag.Duration("canary", 3*time.Second, "--worker-canary of the tests that deploy bad releases")
+
+// spreadBot is a deployed bot whose parts run on three nodes.
+type spreadBot struct {
+	*project
+	total, parts int
+	hasManager   bool
+	deploys      int
+}
+
+// newSpreadBot deploys shard.js with a value of the setting worker_parts, and returns when all its parts serve.
+func newSpreadBot(t *testing.T, command []string, setting string, total, parts int, flags ...string) *spreadBot {
+	t.Helper()
+	discordJS.command(t)
+	s := newShardedSite(t)
+	p := &project{dir: t.TempDir(), cluster: newCluster(s, setup{
+		command: command, homes: true, flags: append([]string{acceptDeploys}, flags...),
+		env: []string{fmt.Sprint("TOTAL=", total), "PORT=8080"},
+	})}
+	p.createTokens()
+	for _, name := range []string{"shard.js", "shards.js"} {
+		p.write(name, s.contents(s.path(name)))
+	}
+	p.OK("joe", "config", "set", "worker_parts="+setting)
+	p.deploy("first")
+	b := &spreadBot{project: p, total: total, parts: parts, hasManager: setting == "manager"}
+	b.awaitBalance()
+	return b
+}
+
+// awaitBalance returns when all nodes see that all parts serve, and that no node has more than its share.
+func (b *spreadBot) awaitBalance() (w api.Worker) {
+	b.T.Helper()
+	wait.Within(b.T, "all parts serve, on all nodes", 3*wait.Patience, func() (err error) {
+		w, err = b.worker()
+		loads := make([]int, len(nodes))
+		for _, part := range w.Parts {
+			if i := slices.Index(nodes, part.Node); i >= 0 {
+				loads[i]++
+			}
+		}
+		isBalanced := len(w.Parts) == b.parts && slices.Max(loads)-slices.Min(loads) <= 1 && w.Restart == nil
+		return cmp.Or(err, wait.That(isBalanced, "%+v, %+v", w.Parts, w.Restart), b.well())
+	})
+	return w
+}
+
+// countsAllGuilds asks the manager for all processes' guilds.
+func (b *spreadBot) countsAllGuilds() {
+	b.T.Helper()
+	if b.hasManager {
+		b.answers("!count guilds", fmt.Sprint(len(b.Sim.GuildIDs())))
+	}
+}
+
+// spreadFault is something that happens to a spread bot. It returns the node whose parts may pause, or the shard.
+type spreadFault struct {
+	name string
+	// losesNode means that Discord's answers to the requests in flight go with a node.
+	losesNode bool
+	do        func(b *spreadBot, round int, l *load) (mayPause func(api.WorkerPart) bool)
+}
+
+func onNode(id string) func(api.WorkerPart) bool {
+	return func(part api.WorkerPart) bool { return part.Node == id }
+}
+
+// servedInAllShards waits until each shard has answered a question that was asked from now on.
+func (b *spreadBot) servedInAllShards(l *load) {
+	b.T.Helper()
+	from := time.Now()
+	wait.Within(b.T, "each shard answers", 2*wait.Patience, func() error {
+		answered := map[int]bool{}
+		for _, q := range l.read() {
+			if q.at.After(from) && len(q.answers) > 0 {
+				answered[b.shardOf(q.channel, b.total)] = true
+			}
+		}
+		return wait.That(len(answered) == b.total, "only %v", answered)
+	})
+}
+
+var spreadFaults = []spreadFault{
+	{"kill-part", false, func(b *spreadBot, round int, _ *load) func(api.WorkerPart) bool {
+		first := round % b.parts * b.total / b.parts
+		pid := pidOf(b.calls, first)
+		b.Must(syscall.Kill(pid, syscall.SIGKILL))
+		wait.Until(b.T, "the part has another process", func() bool { return pidOf(b.calls, first) != pid })
+		return func(part api.WorkerPart) bool { return part.Shards[0] == first }
+	}},
+	{"kill-manager", false, func(b *spreadBot, _ int, _ *load) func(api.WorkerPart) bool {
+		managers := func() []call {
+			return slices.DeleteFunc(slices.Clone(b.calls.read()), func(c call) bool { return c.kind != "manager" })
+		}
+		if before := managers(); b.hasManager {
+			b.Must(syscall.Kill(before[len(before)-1].pid, syscall.SIGKILL))
+			b.countsAllGuilds() // the question is asked while there is no manager
+		}
+		return onNode("none")
+	}},
+	{"kill-node", true, func(b *spreadBot, round int, l *load) func(api.WorkerPart) bool {
+		id := nodes[round%len(nodes)]
+		b.kill(id)
+		b.servedInAllShards(l)
+		return onNode(id)
+	}},
+	{"cut-node", true, func(b *spreadBot, round int, l *load) func(api.WorkerPart) bool {
+		id := nodes[round%len(nodes)]
+		one, all := []int{b.Nodes[id].Machine}, []int{1, 2, 3}
+		defer b.System.Break(netlab.Fault{From: one, To: all, Link: netlab.Link{Cut: true}})()
+		defer b.System.Break(netlab.Fault{From: all, To: one, Link: netlab.Link{Cut: true}})()
+		l.served(time.Second)
+		b.servedInAllShards(l)
+		return onNode(id)
+	}},
+	{"deploy", false, func(b *spreadBot, _ int, _ *load) func(api.WorkerPart) bool {
+		b.deploys++
+		b.deploy(fmt.Sprint("good-", b.deploys), "--now")
+		return func(api.WorkerPart) bool { return true } // oneAtATime judges these pauses
+	}},
+}
+
+// slowestAnswer returns how long the questions of a span of time have waited at most, in the shards of some parts.
+func (b *spreadBot) slowestAnswer(l *load, from, to time.Time, parts []api.WorkerPart) (slowest time.Duration) {
+	for _, q := range l.read() {
+		shard := b.shardOf(q.channel, b.total)
+		counts := slices.ContainsFunc(parts, func(p api.WorkerPart) bool { return slices.Contains(p.Shards, shard) })
+		if counts && q.at.After(from) && q.at.Before(to) && len(q.answers) > 0 {
+			slowest = max(slowest, q.answers[0].At.Sub(q.at))
+		}
+	}
+	return slowest
+}
+
+// restartedSince returns the first shards of the processes that have started after the first n calls, in order. It
+// reports an error if one of them has started before the one before it was ready.
+func (b *spreadBot) restartedSince(n int, oneAtATime bool) (shards []string) {
+	starting := 0
+	for _, c := range b.calls.read()[n:] {
+		if c.kind == "ready" {
+			starting--
+		}
+		if c.kind != "started" {
+			continue
+		}
+		shards = append(shards, strings.Trim(strings.Fields(c.text)[2], "[]"))
+		starting++
+		if starting > 1 && oneAtATime {
+			b.T.Errorf("%s, while another process was starting", c.text)
+		}
+	}
+	return shards
+}
+
+// TestSpreadBot makes each fault as often as -times says. The short form has fewer shards, and only a manager.
+func TestSpreadBot(t *testing.T) {
+	total := 12
+	if testing.Short() {
+		total = 3
+	}
+	if !long() {
+		t.Parallel()
+	}
+	const canary = "--worker-canary=1s"
+	t.Run("ShardingManager", func(t *testing.T) {
+		newSpreadBot(t, []string{"node", "shards.js"}, "manager", total, total, canary).withstandFaults()
+	})
+	if testing.Short() {
+		return
+	}
+	t.Run("hybrid", func(t *testing.T) {
+		newSpreadBot(t, []string{"node", "shards.js", "hybrid"}, "manager", total, total/2, canary).withstandFaults()
+	})
+	t.Run("ranges", func(t *testing.T) {
+		newSpreadBot(t, []string{"node", "shard.js"}, "3/12", total, 3, canary).withstandFaults()
+	})
+}
+
+func (b *spreadBot) withstandFaults() {
+	// Beyond the cluster's own failover, the other parts may pause for a second. A cut-off node is noticed after 2 s.
+	allowed := map[string]time.Duration{"kill-node": 1300 * time.Millisecond, "cut-node": 3 * time.Second}
+	messages, commands := b.messages(), b.commands(10, "work")
+	var lossesOfNodes []outage
+	for _, fault := range spreadFaults {
+		var pauses []time.Duration
+		for round := 0; round < *times && isChosen(fault.name); round++ {
+			before := b.awaitBalance()
+			calls, from := len(b.calls.read()), messages.settle()
+			mayPause := fault.do(b, round, messages)
+			b.servedInAllShards(messages)
+			to := time.Now()
+			others := slices.DeleteFunc(slices.Clone(before.Parts), mayPause)
+			restarted := b.restartedSince(calls, fault.name == "deploy")
+			if want := b.parts - len(others); len(restarted) != want && fault.name != "cut-node" {
+				b.T.Errorf("%s: the processes of shards %v were started, want %d", fault.name, restarted, want)
+			}
+			if len(b.Alive()) < len(nodes) {
+				b.launch(nodes[round%len(nodes)])
+			}
+			b.awaitBalance()
+			b.countsAllGuilds()
+			pauses = append(pauses, b.slowestAnswer(messages, from, to, others).Round(time.Millisecond))
+			if fault.losesNode {
+				lossesOfNodes = append(lossesOfNodes, outage{firstAsked: from, lastAsked: to})
+			}
+		}
+		if len(pauses) == 0 || fault.name == "deploy" {
+			continue
+		}
+		b.T.Logf("FIGURE %s: the slowest answer of the other parts took %v, at most %v",
+			fault.name, median(pauses), slices.Max(pauses))
+		if limit := cmp.Or(allowed[fault.name], time.Second); long() && slices.Max(pauses) > limit {
+			b.T.Errorf("%s: the other parts have paused for %v, and %v is allowed", fault.name, pauses, limit)
+		}
+	}
+	commands.stop()
+	messages.finish()
+	b.judgeCommands(commands, lossesOfNodes)
+	b.noDeadLetters()
+}
+
+// judgeCommands checks that each command has one answer. One that came while a node was lost may have none, since no
+// node may have been connected for its shard within Discord's three seconds.
+func (b *spreadBot) judgeCommands(commands *load, lossesOfNodes []outage) {
+	b.T.Helper()
+	wait.For(b.T, "each command has one answer", func() error {
+		var others []question
+		for _, q := range commands.read() {
+			q.answers = slices.DeleteFunc(slices.Clone(q.answers), func(p sim.Posted) bool { return p.Content == "" })
+			isExcused := slices.ContainsFunc(lossesOfNodes, func(o outage) bool { return o.hits(q) })
+			if len(q.answers) > 0 || !isExcused {
+				others = append(others, q)
+			}
+		}
+		b.T.Logf("FIGURE %d messages and commands", len(others))
+		return shown(others, 1)
+	})
+}
+
+// TestMessagesBetweenSpreadProcesses runs both managers' own means of communication across machines.
+func TestMessagesBetweenSpreadProcesses(t *testing.T) {
+	t.Parallel()
+	for _, k := range shardedKinds[:2] {
+		if testing.Short() && k.name != "hybrid" {
+			continue
+		}
+		t.Run(k.name, func(t *testing.T) {
+			t.Parallel()
+			const total = 4
+			b := newSpreadBot(t, k.manager, "manager", total, total/k.perProcess())
+			x := &shardedRun{botRun: &botRun{site: b.site, node: b.cluster, calls: b.calls}, kind: k, total: total}
+			b.countsAllGuilds()
+
+			const size = 700_000
+			x.writeIn(0, fmt.Sprint("!shout ", size))
+			x.await("heard", b.parts)
+			for _, c := range x.records("heard") {
+				if !strings.HasSuffix(c.text, fmt.Sprint(size, "]")) {
+					t.Errorf("%s, want %d characters", c.text, size)
+				}
+			}
+			if repeats := crashAfterBroadcast(x); repeats != 0 {
+				t.Errorf("a request in broadcastEval was repeated %d times", repeats)
+			}
+			renewAllProcesses(x)
+			b.countsAllGuilds()
+
+			before := len(b.calls.read())
+			b.Wants("restart", 0, 0, b.OK("joe", "worker", "restart", "--now", "--part", "2"), "is active")
+			if restarted := b.restartedSince(before, true); !slices.Equal(restarted, []string{"2"}) {
+				t.Errorf("the processes of shards %v were restarted", restarted)
+			}
+			for _, command := range [][]string{{"logs"}, {"why", "--last", "1h"}} {
+				wait.For(t, command[0]+" names the part", func() error { return b.says("part ", command...) })
+			}
+		})
+	}
+}
+
+// TestCanary deploys a release that fails in one command of three, and then a good one, as often as -times says.
+func TestCanary(t *testing.T) {
+	t.Parallel()
+	total, perSecond := 12, 10
+	if testing.Short() {
+		total, perSecond = 2, 40
+	}
+	b := newSpreadBot(t, []string{"node", "shards.js"}, "manager", total, total,
+		fmt.Sprint("--worker-canary=", *canaryTime))
+	messages := b.messages()
+	b.commands(perSecond, "work")
+	var rollbacks []time.Duration
+	for round := range *times {
+		bad := fmt.Sprint([]string{"throws-", "catches-"}[round%2], round)
+		before, began := len(b.calls.read()), time.Now()
+		b.fails(bad, exitCrashed, "failed in its first part", "--now")
+		rollbacks = append(rollbacks, time.Since(began).Round(time.Second))
+		lastShard := fmt.Sprint(total - 1)
+		if restarted := b.restartedSince(before, true); !slices.Equal(restarted, []string{lastShard, lastShard}) {
+			t.Errorf("%s: the processes of shards %v were restarted", bad, restarted)
+		}
+		b.deploy(fmt.Sprint("good-", round), "--now")
+	}
+	t.Logf("FIGURE %d bad releases were rolled back after %v, at most %v; as many good ones were not",
+		*times, median(rollbacks), slices.Max(rollbacks))
+	messages.finish()
+}

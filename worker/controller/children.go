@@ -1,0 +1,65 @@
+package controller
+
+import (
+	"context"
+	"crypto/sha256"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/protocol"
+)
+
+// A child is a process that a worker's program has started for some of its shards. It opens its link with its parent's
+// key, and then becomes a copy with a key of its own.
+
+// copyFor returns the copy to which the process of a hello belongs: c itself, or a new child of c. It returns nil if
+// the process has to end. authorization is the header with which the process has opened its link.
+func (c *Copy) copyFor(hello link.Message, authorization string) *Copy {
+	h := c.host
+	var offer *fsm.Offer
+	h.viewLocked(func(s *fsm.State) { offer = c.worker.OfferChild(s, hello) })
+	if offer == nil {
+		return c
+	}
+	result, err := h.commit(c.serving, offer)
+	if err != nil { // the parent has begun to stop
+		result.Code = fsm.Old
+	}
+	var child *Copy
+	h.input(func() {
+		if decisions := c.worker.StartChild(offer, result); decisions != nil {
+			_, parentKey, _ := strings.Cut(authorization, " ")
+			key := link.ChildKey(parentKey, decisions.ID)
+			child = h.addWorker(decisions, c.supervisor, key, sha256.Sum256([]byte(key)))
+		}
+	})
+	return child
+}
+
+// hideSecrets removes the secrets that the node knows from what a child says about its own end. A supervisor does that
+// for any other copy.
+func (c *Copy) hideSecrets(m *link.Message) {
+	m.Why = c.hideKey(m.Why)
+	if hide := c.host.o.Hide; hide != nil {
+		m.Why = hide(m.Why)
+	}
+}
+
+func (h *Host) logPartsGivenUp(a protocol.PartsGivenUp) {
+	h.o.Logger.Warn("the worker's processes can't be run as separate parts, so the worker is restarted, "+
+		"and from now on a crash of one process restarts all of them",
+		zap.String("code", "worker_parts_given_up"), zap.String("bot", h.copies[a.Copy].ref.Bot),
+		zap.String("why", a.Why))
+}
+
+// syncTo returns when this node has applied the event at a position, or when ctx has ended.
+func (h *Host) syncTo(ctx context.Context, bot string, pos uint64) {
+	isBehind := false
+	h.o.Backend.View(func(s *fsm.State) { isBehind = s.Bot(bot) != nil && s.Bot(bot).LastPos < pos })
+	if isBehind {
+		_ = retry(ctx, h.o.Backend.Sync) // if ctx has ended, the request fails anyway
+	}
+}
