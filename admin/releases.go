@@ -2,6 +2,7 @@ package admin
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
@@ -59,6 +60,9 @@ func serving(b *fsm.Bot) api.Serving {
 	worker, _ := b.WholeWorker()
 	active, _ := worker.Active()
 	out := api.Serving{Where: active.Where, Release: active.Release, Crashes: worker.Crashes, Why: worker.LastCrash()}
+	if b.HasParts() {
+		out.Where = placesOf(&worker)
+	}
 	out.Stopped = worker.Stop.InForce
 	out.OverlapUnsafe = worker.UnsafeOverlap()
 	out.Restart = restartstep.Of(b, time.Now())
@@ -67,6 +71,18 @@ func serving(b *fsm.Bot) api.Serving {
 		out.Starting = out.Starting || cp.State == fsm.CopyStarting
 	}
 	return out
+}
+
+// placesOf names the supervisors of a worker's active copies.
+func placesOf(worker *fsm.Consumer) string {
+	var places []string
+	for _, cp := range worker.Copies {
+		if cp.State == fsm.CopyActive {
+			places = append(places, cp.Where)
+		}
+	}
+	slices.Sort(places)
+	return strings.Join(slices.Compact(places), ", ")
 }
 
 func describeRelease(r *fsm.Release) api.Release {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -65,10 +66,12 @@ func workerCondition(s style, st *api.Status, b *api.Bot) painted {
 		return "is " + s.grade(w.State) + " for its first deploy"
 	case w.State == api.WorkerReplacing:
 		return "is " + s.yellow("restarting")
+	case w.Unserved != "" && slices.ContainsFunc(w.Parts, func(p api.WorkerPart) bool { return p.Where != "" }):
+		return "is " + s.yellow("partly up") + ": shards " + visible(w.Unserved) + " have no active process"
 	case w.State != api.WorkerActive:
 		return "is " + s.grade(w.State)
 	}
-	where := " on " + visible(w.Where)
+	where := " on " + visible(placesOf(w))
 	if usage := activeUsage(w); usage != nil {
 		where += painted(", for " + durationText(time.Duration(max(usage.UptimeS, 1))*time.Second))
 	}
@@ -78,14 +81,30 @@ func workerCondition(s style, st *api.Status, b *api.Bot) painted {
 	return "is " + s.green("up") + where
 }
 
-// activeUsage returns nil if no process is active, or if its node hasn't answered.
-func activeUsage(w *api.Worker) *api.WorkerUsage {
-	for _, c := range w.Copies {
-		if c.State == api.WorkerActive {
-			return c.Usage
-		}
+// placesOf names the supervisors of a worker's active processes.
+func placesOf(w *api.Worker) string {
+	places := []string{w.Where}
+	for _, part := range w.Parts {
+		places = append(places, part.Where)
 	}
-	return nil
+	slices.Sort(places)
+	return strings.Join(slices.Compact(places), ", ")
+}
+
+// activeUsage adds up what the active processes take, and has the age of the oldest. It returns nil if no process is
+// active, or if no such process's node has answered.
+func activeUsage(w *api.Worker) (sum *api.WorkerUsage) {
+	for _, c := range w.Copies {
+		if c.State != api.WorkerActive || c.Usage == nil {
+			continue
+		}
+		sum = cmp.Or(sum, &api.WorkerUsage{})
+		sum.UptimeS = max(sum.UptimeS, c.Usage.UptimeS)
+		sum.Processes += c.Usage.Processes
+		sum.MemoryBytes += c.Usage.MemoryBytes
+		sum.CPUPercent += c.Usage.CPUPercent
+	}
+	return sum
 }
 
 // processFacts says what the worker's processes take, and what waits for them.

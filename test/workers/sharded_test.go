@@ -17,6 +17,9 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
+// shardIntents are those of the sharded bots. A cluster that has them from its start needs no new sessions for them.
+const shardIntents = "--intents=guilds,guild_messages,message_content"
+
 // shardedKind is a way to run a bot's shards in several processes.
 type shardedKind struct {
 	name string
@@ -110,9 +113,9 @@ func startSharded(s *site, k shardedKind, total int, botnode bool, flags ...stri
 		first := s.spawn("plain", testcluster.Discord, options)
 		s.T.Cleanup(func() { killEach(descendants(first.PID())) })
 	case !k.apart:
-		x.startNodes(setup{command: commands[0], flags: flags, oneNode: true})
+		x.startNodes(setup{command: commands[0], flags: append(flags, shardIntents), oneNode: true})
 	default:
-		x.startNodes(setup{oneNode: true})
+		x.startNodes(setup{flags: []string{shardIntents}, oneNode: true})
 		s.OK("joe", "client-key", "create", "bot", "--rights", "events,rest,catchup", "--out", "key")
 		for i, command := range commands {
 			run := []string{"run", "--proxy", s.Nodes["joe"].Proxy, "--client-key-file", "key"}

@@ -34,7 +34,7 @@ func newSpreadBot(t *testing.T, command []string, setting string, total, parts i
 	discordJS.command(t)
 	s := newShardedSite(t)
 	p := &project{dir: t.TempDir(), cluster: newCluster(s, setup{
-		command: command, homes: true, flags: append([]string{acceptDeploys}, flags...),
+		command: command, homes: true, flags: append([]string{acceptDeploys, shardIntents}, flags...),
 		env: []string{fmt.Sprint("TOTAL=", total), "PORT=8080"},
 	})}
 	p.createTokens()
@@ -290,7 +290,7 @@ func TestMessagesBetweenSpreadProcesses(t *testing.T) {
 			if restarted := b.restartedSince(before, true); !slices.Equal(restarted, []string{"2"}) {
 				t.Errorf("the processes of shards %v were restarted", restarted)
 			}
-			for _, command := range [][]string{{"logs"}, {"why", "--last", "1h"}} {
+			for _, command := range [][]string{{"logs"}, {"why"}} {
 				wait.For(t, command[0]+" names the part", func() error { return b.says("part ", command...) })
 			}
 		})

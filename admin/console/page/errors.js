@@ -59,7 +59,7 @@ function errorGroup(group, names) {
         users > 0 && plural(users, 'user'),
         guilds > 0 && plural(guilds, 'guild'),
         ['first ', time(group.first_ms), broughtBy(group)],
-        ['last ', time(latest.at_ms)],
+        ['last ', time(latest.at_ms), latest.part && ` in part ${latest.part}`],
         pos && link('story', { ref: pos }, 'Story'),
       ])),
       h('details', {},

@@ -7,7 +7,7 @@ import { address, here, query } from './route.js'
 /** @import { Page } from './types.js' */
 
 /**
- * @typedef {{ at_ms: number, node: string, stream: string, text: string, kind?: string }} Line
+ * @typedef {{ at_ms: number, node: string, stream: string, text: string, kind?: string, part?: string }} Line
  * @typedef {{ lines: Line[], cursor: string, more?: boolean, missing: { message: string }[] }} Answer
  *
  * What has been read for one bot and one filter.
@@ -57,9 +57,11 @@ const read = polled(follow)
  * Only `stream` tells botnode's own lines apart, so a program can't imitate one.
  * @param {Followed['lines'][number]} line
  */
-const item = ({ key, at_ms: at, node, stream, kind, text }) =>
+const item = ({ key, at_ms: at, node, stream, kind, part, text }) =>
   h('li', { key, 'data-stream': stream, 'data-kind': kind },
-    time(at), h('span', { class: 'from' }, stream === 'botnode' ? 'botnode' : node), h('samp', {}, text))
+    time(at),
+    h('span', { class: 'from' }, stream === 'botnode' ? 'botnode' : node, part && ` [${part}]`),
+    h('samp', {}, text))
 
 /** @param {string} filter */
 function filterField(filter) {

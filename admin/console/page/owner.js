@@ -6,6 +6,7 @@ import { may, path } from './api.js'
 import { figure, time } from './parts.js'
 import { href } from './route.js'
 import { bytes, ms, number, plural, rate, release, since } from './text.js'
+import { workerParts } from './workerparts.js'
 /** @import { Bot, Content, Overview, Status, Worker } from './types.js' */
 
 /** @type {Record<string, string>} */
@@ -24,12 +25,16 @@ const conditions = {
  */
 function condition(status, bot, worker) {
   if (!status.leader || status.stale) return { state: 'down', text: 'is down, or out of this node\'s reach' }
+  const places = [...new Set([worker, ...worker.parts ?? []].map(({ where }) => where))].sort().join(', ')
+  if (worker.unserved && worker.state !== 'stopped' && worker.parts?.some((part) => part.where)) {
+    return { state: worker.state, text: `is up, but for shards ${worker.unserved}` }
+  }
   if (worker.state !== 'active') return { state: worker.state, text: conditions[worker.state] ?? `is ${worker.state}` }
   const { ready = 0, moving = 0 } = bot.shards_by_state
   if (ready + moving === 0) {
-    return { state: 'down', text: `is running on ${worker.where}, but not connected to Discord` }
+    return { state: 'down', text: `is running on ${places}, but not connected to Discord` }
   }
-  return { state: 'up', text: `is up on ${worker.where}` }
+  return { state: 'up', text: `is up on ${places}` }
 }
 
 const questions = {
@@ -68,12 +73,27 @@ function controls({ bot, state }) {
 }
 
 /**
+ * usageOfActive adds up what the active processes take, and has the age of the oldest.
+ * @param {Worker} worker
+ */
+function usageOfActive({ copies }) {
+  const all = copies.flatMap((c) => (c.state === 'active' && c.usage ? [c.usage] : []))
+  if (all.length === 0) return undefined
+  return all.reduce((sum, usage) => ({
+    uptime_s: Math.max(sum.uptime_s, usage.uptime_s),
+    processes: sum.processes + usage.processes,
+    memory_bytes: sum.memory_bytes + usage.memory_bytes,
+    cpu_percent: sum.cpu_percent + usage.cpu_percent,
+  }))
+}
+
+/**
  * @param {Worker} worker
  * @param {number} errors
  */
 function figures(worker, errors) {
   const active = worker.copies.find((c) => c.state === 'active')
-  const usage = active?.usage
+  const usage = usageOfActive(worker)
   const measured = usage && usage.processes > 0 && usage
   const running = active ? active.release : worker.release?.number
   const commit = active ? active.commit : worker.release?.commit
@@ -113,6 +133,7 @@ const news = ({ restart, why, recent_crashes: recentCrashes }) => [
     `A restart waits for a quiet moment, at most ${ms(restart.left_ms ?? 0)}: ${restart.for}`),
   restart?.step === 'migrating' && h('p', { key: 'migration' }, `The deploy's migration runs on ${restart.for}.`),
   restart?.step === 'exec' && h('p', { key: 'exec' }, `It waits for a command of botnode exec on ${restart.for}.`),
+  restart?.parts && h('p', { key: 'rolling' }, `${restart.done ?? 0} of ${restart.parts} parts are done.`),
   why && h('p', { key: 'crash', class: recentCrashes > 0 ? 'facts bad' : 'facts' }, `Last crash: ${why}`),
 ]
 
@@ -128,5 +149,6 @@ export function summary(overview, bot, worker) {
       h('h1', {}, h('i', {}), h('bdi', {}, bot.user_name || bot.name), ` ${text}`), controls(worker)),
     stopped(worker),
     figures(worker, overview.errors?.[bot.name] ?? 0),
-    news(worker))
+    news(worker),
+    workerParts(worker))
 }

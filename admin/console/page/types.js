@@ -34,13 +34,25 @@
  * @property {string} state
  * @property {string} where
  * @property {{ state: string, release?: number, commit?: string, usage?: Usage }[]} copies
+ * @property {Part[]} [parts]
+ * @property {string} [unserved]
+ * @property {string} [not_spread]
  * @property {{ number: number, commit?: string }} [release]
- * @property {{ step: string, for?: string, left_ms?: number }} [restart]
+ * @property {{ step: string, for?: string, left_ms?: number, done?: number, parts?: number }} [restart]
  * @property {Stop} [stop]
  * @property {number} unfinished
  * @property {number} crashes
  * @property {number} recent_crashes
  * @property {string} why
+ *
+ * @typedef {object} Part
+ * @property {string} name
+ * @property {string} state
+ * @property {string} where
+ * @property {number} [release]
+ * @property {boolean} [canary]
+ * @property {number} crashes
+ * @property {number} unfinished
  *
  * @typedef {object} Stop
  * @property {number} since_ms
@@ -62,6 +74,7 @@
  * @property {string} [error]
  * @property {string} [stack]
  * @property {number} [pos] of its event
+ * @property {string} [part] of the worker
  *
  * @typedef {{ name: string, count: number, failed: number, p50_ms: number, p95_ms: number }} HandlerActivity
  * @typedef {'at_ms' | 'events' | 'runs' | 'failures' | 'p50_ms' | 'p95_ms' | 'requests' | 'limited'} PointField
