@@ -122,7 +122,8 @@ func (a workerCommands) followStart(ctx context.Context, client *api.Client, ver
 		return restartFailed(&w)
 	}
 	if len(w.Parts) > 0 {
-		a.printf("the new processes of all %d parts are active after %s\n", len(w.Parts), durationText(time.Since(begun)))
+		a.printf("the new processes of all %d parts are active after %s\n",
+			len(w.Parts), durationText(time.Since(begun)))
 		return nil
 	}
 	a.printf("the new worker process is active on %s after %s\n",

@@ -40,7 +40,8 @@ func (a workerCommands) restartPart(ctx context.Context, client *api.Client, nam
 				visible(asked.Part), visible(orDash(w.Parts[i].Where)), durationText(time.Since(begun)))
 			return nil
 		case w.Parts[i].Failed >= asked.Version:
-			return errs.WithHint(fmt.Errorf("the new process didn't get ready (on %s)", w.Parts[i].Why), hintWorkerOutput)
+			err := fmt.Errorf("the new process didn't get ready (on %s)", w.Parts[i].Why)
+			return errs.WithHint(err, hintWorkerOutput)
 		}
 		progress.show(w.Restart)
 		if err := pause.For(ctx, restartEvery); err != nil {

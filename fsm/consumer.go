@@ -282,20 +282,28 @@ func (cs *consumers) wants(event string) bool {
 	return len(cs.checkpoints) > 0 && event != discord.EventResumed
 }
 
-// Awaited reports whether any consumer has yet to finish the event at a position.
-func (b *Bot) Awaited(pos uint64) bool {
-	for _, c := range b.consumers.byName {
-		if !c.Begun || c.Finished(pos) {
-			continue
-		}
-		if !b.HasParts() || !IsOfWorker(c.Name) {
-			return true
-		}
-		if e, isRetained := b.journal.retained.Get(pos); !isRetained || !b.WorkerHasFinished(e.Guild, pos) {
+// Awaited reports whether any consumer has yet to pass the event at a position, even one that lacks the event's guild.
+func (cs *consumers) Awaited(pos uint64) bool {
+	for _, c := range cs.byName {
+		if c.Begun && !c.Finished(pos) {
 			return true
 		}
 	}
 	return false
+}
+
+// NeedsRun reports whether the worker or a client that catches up has yet to finish the event at a position.
+func (b *Bot) NeedsRun(pos uint64) bool {
+	e, isRetained := b.journal.retained.Get(pos)
+	if !b.HasParts() || !isRetained {
+		return b.Awaited(pos)
+	}
+	for _, c := range b.consumers.byName {
+		if !IsOfWorker(c.Name) && c.Begun && !c.Finished(pos) {
+			return true
+		}
+	}
+	return b.WorkerAwaits(e.Guild, pos)
 }
 
 // dropKeyConsumers removes the consumers of a client key.

@@ -285,13 +285,12 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 	switch {
 	case why != "" && running:
 		b.recordCrash(consumer, cp, why)
-		if c.Failed && consumer.IsSupervised() && !cp.Serves() {
-			consumer.failedAt = supervisor
+		if c.Failed && consumer.IsSupervised() {
+			b.noteFailedStart(supervisor)
 		}
 		_, wantedRelease := b.WantedOf(consumer)
 		if b.blameRelease(s, consumer, cp, c) {
 			dropOffers = false // the release was at fault, not the supervisor
-			consumer.failedAt = 0
 		} else if !IsOfWorker(consumer.Name) || cp.Release == wantedRelease {
 			b.countCrash(consumer, c.Suspects)
 		}

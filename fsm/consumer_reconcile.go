@@ -202,16 +202,17 @@ func (x reconciler) replace(active *Copy) {
 		}
 		return x.awaitsPromotion(cp)
 	}
-	switch next := x.nextReady(fits); {
+	next := x.nextReady(fits)
+	if next != nil && !next.IsManager && x.Name == WorkerConsumer { // the program has all shards in one process now
+		x.b.unsupervise(FromManager)
+	}
+	switch {
 	case next != nil && x.hindered(next, HazardReads):
 		x.endFirst(active)
 		return
 	case next != nil && x.jobsRemain(next):
 		return
 	case next != nil && !next.IsManager && x.anotherConsumerServes():
-		if !x.IsPart() { // the program has all shards in one process now
-			x.b.unsupervise(FromManager)
-		}
 		x.endFirst(active)
 		return
 	case next != nil:
@@ -318,11 +319,6 @@ func (x reconciler) promote(cp *Copy) {
 	next.State = CopyActive
 	x.Started = max(x.Started, next.Version)
 	x.Supervisor = next.Supervisor
-	for _, part := range x.b.workerParts() {
-		if part.failedAt == next.Supervisor {
-			part.failedAt = 0
-		}
-	}
 	x.remove(func(o *Copy) bool { return o.ID == next.ID })
 	x.Copies = append(x.Copies, next)
 	x.b.releaseServes(next.Release)

@@ -145,13 +145,14 @@ func (cs *consumers) replays(pos uint64) bool {
 	return len(cs.checkpoints) > 0 && pos > cs.checkpoints[0].pos
 }
 
-// consumersNeed reports whether a consumer has yet to finish an entry, or needs it for the guilds that a new copy is shown.
+// consumersNeed reports whether a consumer has yet to finish an entry, or needs it for the guilds that a new copy is
+// shown.
 func (b *Bot) consumersNeed(e *Entry) bool {
 	changesGuilds := !strings.HasPrefix(e.Type, "MESSAGE_") && e.Type != discord.EventInteractionCreate
 	if !b.replays(e.Pos) {
 		return false
 	}
-	return changesGuilds || b.Awaited(e.Pos)
+	return changesGuilds || b.NeedsRun(e.Pos)
 }
 
 // letters drops the subject's dead letters, since a blanked letter couldn't be retried. Letters that only quote the

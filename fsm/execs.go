@@ -185,7 +185,10 @@ func (x reconciler) settleExecs() (stops bool) {
 		return false
 	}
 	// The migration runs where the new copy would start. If there is no such place yet, the old copy serves on.
-	offer := x.bestOffer(nil, false)
+	var offer *Copy
+	for _, c := range x.b.ofWorker { // a supervisor that has shards of its own makes offers only for their part
+		offer = cmp.Or(offer, newReconciler(x.s, x.b, c).bestOffer(nil, false))
+	}
 	if offer != nil && !x.filesAreInUse() {
 		x.b.assignMigration(offer.Node)
 	}

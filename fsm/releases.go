@@ -288,7 +288,7 @@ func (c *EndTrial) apply(s *State) Result {
 		if cp.ID != c.ID || !b.Releases.OnTrial(cp.Release) {
 			return noCopy
 		}
-		if !slices.ContainsFunc(b.ofWorker, b.AwaitsTurn) { // the trial lasts until all parts run the release
+		if !b.IsRolling() { // the trial lasts until all parts run the release
 			b.Releases.setState(cp.Release, ReleaseLive, "")
 		}
 		return Result{}

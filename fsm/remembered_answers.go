@@ -172,7 +172,7 @@ func (b *Bot) Unfinished(pos uint64) bool {
 		}
 	}
 	_, dead := b.journal.dead.Get(pos)
-	return dead || b.Awaited(pos)
+	return dead || b.NeedsRun(pos)
 }
 
 // Answer returns the answer to the request of that name, unless it has expired by now, in Unix milliseconds. Its

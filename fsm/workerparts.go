@@ -63,8 +63,9 @@ type WorkerPart struct {
 	launchedBy, launchSeq uint64
 	// Turn is set while supervisors start the part.
 	Turn Turn
-	// failedAt is the supervisor under which the part has last failed to start. No part is moved there.
-	failedAt uint64
+	// failedStarts has, in the main consumer, the supervisor of each failed start of a part since the last restart of
+	// the worker. It is never changed in place.
+	failedStarts []uint64
 	// trialCrashes counts the part's crashes since the current release has changed.
 	trialCrashes uint64
 	// Runs are those of all copies. EarlierRuns are those of the last copy that was no canary.

@@ -150,10 +150,22 @@ func (x reconciler) awaitsMoreOffers() bool {
 	})
 }
 
-// hasFailedToStart reports whether x is a part, and any part has failed to start under the supervisor of a copy.
+// noteFailedStart records that a part has failed under a supervisor, before it had served for long.
+func (b *Bot) noteFailedStart(supervisor uint64) {
+	main := b.mainConsumer()
+	newest := main.failedStarts[max(len(main.failedStarts)+1-MaxCopies, 0):]
+	main.failedStarts = append(slices.Clip(newest), supervisor)
+}
+
+// hasFailedToStart reports whether x is a part, and the starts of parts have failed twice under the supervisor of a
+// copy. A single failure may have had any cause.
 func (x reconciler) hasFailedToStart(cp *Copy) bool {
-	failedThere := func(part *Consumer) bool { return part.failedAt == cp.Supervisor }
-	return x.IsPart() && slices.ContainsFunc(x.b.workerParts(), failedThere)
+	if !x.IsPart() {
+		return false
+	}
+	failures := x.b.mainConsumer().failedStarts
+	first := slices.Index(failures, cp.Supervisor)
+	return first >= 0 && slices.Contains(failures[first+1:], cp.Supervisor)
 }
 
 // rebalance restarts one part if its next copy would start on a node that is preferred, or that has at least two parts
@@ -192,7 +204,7 @@ func (x reconciler) gainOfMove() int {
 		return 0
 	case x.group(offer) == x.group(active):
 		return max(x.load(active.Supervisor)-x.load(offer.Supervisor), 0)
-	case x.b.Config.Failback:
+	case x.b.Config.Failback || active.Placement != x.b.Config.Placement:
 		return MaxConsumers
 	}
 	return 0

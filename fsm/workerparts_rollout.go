@@ -43,6 +43,9 @@ func (cs *consumers) AwaitsTurn(c *Consumer) bool {
 	return cs.takesTurns(c) && (c.Turn.Again || c.Turn.Version < cs.mainConsumer().Version)
 }
 
+// IsRolling reports whether any consumer has yet to get its turn.
+func (cs *consumers) IsRolling() bool { return slices.ContainsFunc(cs.ofWorker, cs.AwaitsTurn) }
+
 // WantedOf returns the lowest Copy.Version that a consumer's copies should have, and the release that they should run.
 func (b *Bot) WantedOf(c *Consumer) (version, release uint64) {
 	if !b.takesTurns(c) {
@@ -68,6 +71,7 @@ func (x reconciler) isSettled(c *Consumer) bool {
 // restartAll asks for a restart of the whole worker. wait is how long it may wait for a quiet moment.
 func (b *Bot) restartAll(wait WaitLimit) {
 	b.mainConsumer().Version++
+	b.mainConsumer().failedStarts = nil
 	b.waitForQuiet(wait)
 }
 
@@ -149,6 +153,7 @@ func (x reconciler) giveTurn(c *Consumer, wait WaitLimit) {
 func (b *Bot) keepTurns() {
 	main := b.mainConsumer()
 	main.Rollout = Rollout{}
+	main.failedStarts = nil
 	for _, c := range b.ofWorker {
 		c.trialCrashes = 0
 		if b.takesTurns(c) && c.Turn.Release == b.Releases.Current {

@@ -110,8 +110,9 @@ func (cs *consumers) hasSource(source PartSource) bool {
 
 // dropLapsedSources ends the parts whose source is gone.
 func (b *Bot) dropLapsedSources() {
-	if !b.SpreadsManager() {
+	if !b.SpreadsManager() && b.hasSource(FromManager) {
 		b.unsupervise(FromManager)
+		b.mainConsumer().Version++ // the next manager forks its children itself
 	}
 	for _, part := range b.workerParts() {
 		if part.Source == FromSupervisor && len(part.Copies) == 0 {
@@ -128,8 +129,8 @@ type LaunchPart struct {
 	Bot          string
 	Manager, Seq uint64
 	Shards       ShardList
-	// Launch becomes WorkerPart.Launch. If it is "", the part is ended. A part that runs with another launch is restarted when
-	// its turn comes.
+	// Launch becomes WorkerPart.Launch. If it is "", the part is ended. A part that runs with another launch is
+	// restarted when its turn comes.
 	Launch string
 	// Replaces restarts the part at once.
 	Replaces bool

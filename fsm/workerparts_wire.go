@@ -16,7 +16,7 @@ func (n *Runs) decode(r *reader) {
 
 func (p *WorkerPart) numbers() []*uint64 {
 	return []*uint64{
-		&p.launchedBy, &p.launchSeq, &p.Turn.Version, &p.Turn.Release, &p.failedAt, &p.trialCrashes,
+		&p.launchedBy, &p.launchSeq, &p.Turn.Version, &p.Turn.Release, &p.trialCrashes,
 		&p.Runs.Ended, &p.Runs.Failed, &p.EarlierRuns.Ended, &p.EarlierRuns.Failed,
 	}
 }
@@ -24,7 +24,7 @@ func (p *WorkerPart) numbers() []*uint64 {
 func (s *State) anyParts() bool {
 	return slices.ContainsFunc(s.allConsumers(), func(c *Consumer) bool {
 		isManager := func(cp *Copy) bool { return cp.IsManager }
-		hasHadParts := c.Turn != Turn{} || c.Rollout != Rollout{} || c.trialCrashes > 0
+		hasHadParts := c.Turn != Turn{} || c.Rollout != Rollout{} || c.trialCrashes > 0 || c.failedStarts != nil
 		return c.IsPart() || hasHadParts || c.find(isManager) != nil
 	})
 }
@@ -37,6 +37,10 @@ func (s *State) encodeParts(w *writer) {
 		w.bool(c.Turn.Again)
 		for _, n := range c.WorkerPart.numbers() {
 			w.uint(*n)
+		}
+		w.uint(uint64(len(c.failedStarts)))
+		for _, supervisor := range c.failedStarts {
+			w.uint(supervisor)
 		}
 		w.string(c.Rollout.Canary)
 		w.int(int64(c.Rollout.wait))
@@ -57,6 +61,9 @@ func (s *State) decodeParts(r *reader) {
 		c.Turn.Again = r.bool()
 		for _, n := range c.WorkerPart.numbers() {
 			*n = r.uint()
+		}
+		for range r.count(1) {
+			c.failedStarts = append(c.failedStarts, r.uint())
 		}
 		c.Rollout = Rollout{Canary: r.string(), wait: WaitLimit(r.int())}
 		for i := range c.Copies {

@@ -51,8 +51,8 @@ type RestartStep struct {
 	// LeftMS is the longest that the restart will still wait.
 	For    string `json:"for,omitempty"`
 	LeftMS int64  `json:"left_ms,omitempty"`
-	// If the worker has parts, Parts counts them, and Done counts those that serve and need no restart. Part is the name
-	// of the part that the step is about, and "" for a manager.
+	// If the worker has parts, Parts counts them, and Done counts those that serve and need no restart. Part is the
+	// name of the part that the step is about, and "" for a manager.
 	Part  string `json:"part,omitempty"`
 	Done  int    `json:"done,omitempty"`
 	Parts int    `json:"parts,omitempty"`
@@ -68,8 +68,9 @@ type Worker struct {
 	// Copies lists the program's processes. It also has an item in the state "offered" for each supervisor that offers
 	// to start a process.
 	Copies []WorkerCopy `json:"copies"`
-	// Parts lists the processes that each have some of the program's shards, and is empty for a program with one process.
-	// State is then the worst of their states. Unserved names the shards without an active process, as in "2-3 of 4".
+	// Parts lists the processes that each have some of the program's shards, and is empty for a program with one
+	// process. State is then the worst of their states. Unserved names the shards without an active process, as in "2-3
+	// of 4".
 	Parts    []WorkerPart `json:"parts,omitempty"`
 	Unserved string       `json:"unserved,omitempty"`
 	// NotSpread says why all parts run on one node although the setting worker_parts is set, or is "".
@@ -138,8 +139,8 @@ type WorkerPart struct {
 	TotalShards int    `json:"total_shards"`
 	// Canary is set while the part is the only one that runs a new release.
 	Canary bool `json:"canary,omitempty"`
-	// Release is the release of the active copy. The other fields are as in Worker, for this part alone. Unfinished is an
-	// estimate if the part is thousands of events behind.
+	// Release is the release of the active copy. The other fields are as in Worker, for this part alone. Unfinished is
+	// an estimate if the part is thousands of events behind.
 	Release    uint64 `json:"release,omitempty"`
 	State      string `json:"state"`
 	Node       string `json:"node"`
@@ -231,7 +232,9 @@ func (w WorkerClient) RestartWithin(ctx context.Context, wait time.Duration) (ou
 
 // RestartPart restarts the part that has a name or a shard, such as "0-2" or "1". wait is as in RestartWithin, and nil
 // for the nodes' setting. The result's Version is that of the WorkerPart.
-func (w WorkerClient) RestartPart(ctx context.Context, part string, wait *time.Duration) (out WorkerRestart, err error) {
+func (w WorkerClient) RestartPart(
+	ctx context.Context, part string, wait *time.Duration,
+) (out WorkerRestart, err error) {
 	body := wire.RestartRequest{Part: part}
 	if wait != nil {
 		body.WaitMS = new(wait.Milliseconds())

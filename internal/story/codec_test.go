@@ -72,6 +72,7 @@ func TestReleasesOnlyExtendARecord(t *testing.T) {
 	for i := range old.Runs {
 		old.Runs[i].Release, old.Runs[i].Commit = 0, ""
 		old.Runs[i].Caught = nil
+		old.Runs[i].Part = ""
 	}
 	eachRequest(old.Runs, func(q *Request) { q.Field = "" })
 	short := appendRecord(nil, &old)

@@ -18,7 +18,8 @@ const maxScanned = 2000
 func describeParts(w *api.Worker, b *fsm.Bot, past *workerHistory, now time.Time) {
 	parts := b.PartsInUse()
 	if b.Config.WorkerParts != "" && b.HasReplicatedPaths() {
-		w.NotSpread = "the bot has replicated files, which only one node can use"
+		w.NotSpread = "only one node can use the bot's replicated files. If they are only secrets or configuration, " +
+			"move them to `botnode env` or into the deployed code, and run `botnode files remove PATH`"
 	}
 	if len(parts) == 0 {
 		past.parts = nil

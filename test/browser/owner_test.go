@@ -87,6 +87,17 @@ func TestOwnerOfAWorker(t *testing.T) {
 	s.switchTo("deploy")
 	s.rollsBack()
 	s.stopsAndResumes()
+	s.restartsAPart()
+}
+
+func (s shop) restartsAPart() {
+	s.Admin = s.tokens["admin"]
+	s.OK("joe", "config", "set", "worker_parts=1")
+	s.b.click(`nav a[href="#bot"]`)
+	s.b.says(`[data-part="0"]`, "active")
+	s.b.look("owner-parts")
+	s.confirm(`[data-part="0"] button`)
+	s.b.says(`.view`, "part 0 has stopped for a restart")
 }
 
 func (s shop) seesHisBotFirst() {

@@ -120,7 +120,8 @@ func startSharded(s *site, k shardedKind, total int, botnode bool, flags ...stri
 		for i, command := range commands {
 			run := []string{"run", "--proxy", s.Nodes["joe"].Proxy, "--client-key-file", "key"}
 			s.spawn(fmt.Sprint("run-", i), s.Nodes["joe"].Machine, testproc.Options{
-				Args: slices.Concat(run, flags, []string{"--"}, command), Env: append(variables[i], "CALLS="+x.calls.path),
+				Args: slices.Concat(run, flags, []string{"--"}, command),
+				Env:  append(variables[i], "CALLS="+x.calls.path),
 			})
 		}
 	}
@@ -243,7 +244,9 @@ func crashOneProcess(x *shardedRun) int {
 	x.awaitMessage(x.ask(0))
 	if x.node != nil {
 		for _, text := range []string{"part 2", "on purpose"} {
-			wait.For(x.T, "the status explains the crash", func() error { return x.node.says(text, "worker", "status") })
+			wait.For(x.T, "the status explains the crash", func() error {
+				return x.node.says(text, "worker", "status")
+			})
 		}
 	}
 	release()

@@ -123,15 +123,11 @@ func (c *Copy) peers(s *fsm.State) (peers []link.Peer, ok bool) {
 	return peers, ok
 }
 
-// presentCopy returns the id of the copy that stands for a part, or 0: the active copy, or else one that drains, or
-// else one that is about to serve.
+// presentCopy returns the id of the copy that a supervisor runs for a part, or 0. There is at most one.
 func presentCopy(part *fsm.Consumer) uint64 {
-	for _, state := range []fsm.CopyState{fsm.CopyActive, fsm.CopyDraining, fsm.CopyReady, fsm.CopyStarting} {
-		for _, cp := range part.Copies {
-			waitsAsStandby := cp.Standby && !cp.Serves()
-			if cp.State == state && cp.Parent == 0 && !waitsAsStandby {
-				return cp.ID
-			}
+	for _, cp := range part.Copies {
+		if cp.State > fsm.CopyOffered && cp.State < fsm.CopyStopping && cp.Parent == 0 {
+			return cp.ID
 		}
 	}
 	return 0

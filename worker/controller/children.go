@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/bundle"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/protocol"
 )
@@ -34,18 +35,20 @@ func (c *Copy) copyFor(hello link.Message, authorization string) *Copy {
 			_, parentKey, _ := strings.Cut(authorization, " ")
 			key := link.ChildKey(parentKey, decisions.ID)
 			child = h.addWorker(decisions, c.supervisor, key, sha256.Sum256([]byte(key)))
+			child.hideKey = c.hideKey // the child has the parent's key too, and its own begins with that
 		}
 	})
 	return child
 }
 
-// hideSecrets removes the secrets that the node knows from what a child says about its own end. A supervisor does that
-// for any other copy.
+// hideSecrets removes secrets from what a child says about its own end, as errorText does for a listener's error. A
+// supervisor does that for any other copy.
 func (c *Copy) hideSecrets(m *link.Message) {
 	m.Why = c.hideKey(m.Why)
 	if hide := c.host.o.Hide; hide != nil {
 		m.Why = hide(m.Why)
 	}
+	m.Why = string(bundle.Redact([]byte(m.Why), nil))
 }
 
 func (h *Host) logPartsGivenUp(a protocol.PartsGivenUp) {

@@ -141,8 +141,8 @@ type Message struct {
 	// Settings, in a supervisor's hello, say how its copies are to be run.
 	Settings *Settings `json:"settings,omitempty"`
 
-	// Copy, in start, stop and ended, is the copy's id. In the welcome of an add-on it is set if the process is a child,
-	// and then has to go on with ChildKey. In data it is the other end.
+	// Copy, in start, stop and ended, is the copy's id. In the welcome of an add-on it is set if the process is a
+	// child, and then has to go on with ChildKey. In data it is the other end.
 	Copy uint64 `json:"copy,omitempty"`
 	Key  string `json:"key,omitempty"`  // in start: the key with which the copy authenticates at this node
 	Kill bool   `json:"kill,omitempty"` // in stop: end the processes at once

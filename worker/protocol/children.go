@@ -54,7 +54,9 @@ func (c *WorkerCopy) OfferChild(state *fsm.State, hello link.Message) *fsm.Offer
 	c.becomeManager()
 	return &fsm.Offer{
 		ConsumerRef: fsm.ConsumerRef{Bot: c.Ref.Bot, Consumer: fsm.PartConsumer(shards)}, Shards: shards, Parent: c.ID,
-		Copy: fsm.Copy{ID: c.host.NewID(), Node: c.host.Self, Supervisor: c.settings.Supervisor, Where: c.settings.Name},
+		Copy: fsm.Copy{
+			ID: c.host.NewID(), Node: c.host.Self, Supervisor: c.settings.Supervisor, Where: c.settings.Name,
+		},
 	}
 }
 
@@ -128,20 +130,34 @@ func (c *WorkerCopy) followParent() {
 // doesn't replace a child that has ended, as a shell doesn't: only a new start brings that child's shards back.
 func (c *WorkerCopy) checkChildren(v *view) {
 	if c.status.state == fsm.CopyStarting && c.childrenCanTakeOver(v) {
+		c.expectEarlierParts(v)
 		c.proposeManagerReady()
 	}
 	limit := millis(c.settings.StartTimeoutMS)
 	for _, p := range c.family.abandoned {
-		if limit > 0 && c.status.state != fsm.CopyDraining && c.host.due(p.since+limit) {
-			c.halt(causeOutside, fmt.Sprintf("the process of shards %v has ended, "+
-				"and the program hasn't started another within %v", p.shards, limit))
+		if limit > 0 && c.status.state != fsm.CopyDraining && c.host.due(max(p.since, c.startup.beganAt)+limit) {
+			c.halt(causeOutside, fmt.Sprintf("the program has had no process for shards %v for %v", p.shards, limit))
+		}
+	}
+}
+
+// expectEarlierParts is called when a parent gets ready. A new release has to start a process for each part that the
+// worker has had, or it fails its trial. Any other program may have only some shards on purpose.
+func (c *WorkerCopy) expectEarlierParts(v *view) {
+	if !c.trial.releaseInDoubt || c.reports.wantedState >= fsm.CopyReady {
+		return
+	}
+	for _, part := range v.bot.PartsInUse() {
+		if !c.anyChild(func(child *WorkerCopy) bool { return child.Shards.Overlaps(part.Shards) }) {
+			c.family.abandoned = append(c.family.abandoned, abandonedPart{part.Shards, c.now()})
 		}
 	}
 }
 
 func (c *WorkerCopy) proposeManagerReady() {
 	if c.isServing() {
-		c.reports.raiseState(c.host, &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyReady, IsManager: true})
+		ready := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyReady, IsManager: true}
+		c.reports.raiseState(c.host, ready)
 	}
 }
 
@@ -201,7 +217,8 @@ func (c *WorkerCopy) endChild() {
 func (c *WorkerCopy) leaveFamily() {
 	f := &c.family.parent.family
 	f.children = slices.DeleteFunc(f.children, func(other *WorkerCopy) bool { return other == c })
-	programHasEndedIt := c.processes.gotSIGTERM && !c.processes.toldToStop
+	hasManager := len(c.family.parent.addons.links) > 0
+	programHasEndedIt := hasManager && c.processes.gotSIGTERM && !c.processes.toldToStop
 	isReplaced := c.family.parent.anyChild(func(other *WorkerCopy) bool { return other.Shards.Overlaps(c.Shards) })
 	if !programHasEndedIt && !isReplaced {
 		f.abandoned = append(f.abandoned, abandonedPart{c.Shards, c.now()})

@@ -287,7 +287,7 @@ func (d deferrer) isAbandoned(in *Interaction, r *deferral.Record, age time.Dura
 
 // isStillOpen reports whether a consumer for which the nodes defer has yet to finish an interaction's event.
 func (d deferrer) isStillOpen(in *Interaction) bool {
-	if !d.bot.Awaited(in.Pos) {
+	if !d.bot.NeedsRun(in.Pos) {
 		return false
 	}
 	return d.list.defersForClients || !d.bot.WorkerHasFinished(in.guild, in.Pos)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // A worker is started by way of an offer. Each supervisor keeps one copy offered in the replicated state, which means
@@ -29,6 +30,8 @@ type offerer struct {
 	ref        fsm.ConsumerRef
 	// ownShards are set if the consumer is the part that the supervisor's environment names.
 	ownShards fsm.ShardList
+	// settings are those of the copies.
+	settings link.Settings
 
 	offer   offer
 	backoff backoff
@@ -88,9 +91,22 @@ func (s *Supervisor) chooseOfferers(state *fsm.State) {
 	for _, name := range names {
 		ref := fsm.ConsumerRef{Bot: s.ref.Bot, Consumer: name}
 		if s.offererOf(ref) == nil {
-			s.offerers = append(s.offerers, &offerer{supervisor: s, ref: ref, ownShards: ownShards})
+			s.offerers = append(s.offerers, &offerer{
+				supervisor: s, ref: ref, ownShards: ownShards, settings: s.settingsFor(consumerOf(state, ref)),
+			})
 		}
 	}
+}
+
+// settingsFor returns the settings of a consumer's copies. A manager talks to one process for each of its children, so
+// such a part has neither an overlap nor a standby.
+func (s *Supervisor) settingsFor(consumer *fsm.Consumer) link.Settings {
+	settings := s.settings
+	if consumer.Source == fsm.FromManager {
+		settings.Overlap = false
+		settings.Standby = false
+	}
+	return settings
 }
 
 // consumersToOffer returns the names of the consumers that the supervisor can run. If its environment names shards,
@@ -141,6 +157,9 @@ func (o *offerer) follow(state *fsm.State) {
 	}
 	if o.offer.recorded {
 		o.followOffer(state, consumer)
+	}
+	if !o.ownShards.IsZero() { // such a part is made anew after each failed start, which is no operator's restart
+		consumer = consumerOf(state, o.supervisor.ref)
 	}
 	o.backoff.noteVersion(consumer.Version)
 }
@@ -196,7 +215,7 @@ func (o *offerer) makeOffer() {
 	if o.offer.id == 0 {
 		o.offer.id = h.NewID()
 	}
-	settings := &o.supervisor.settings
+	settings := &o.settings
 	o.call = h.propose(&fsm.Offer{ConsumerRef: o.ref, Shards: o.ownShards, Copy: fsm.Copy{
 		ID: o.offer.id, Node: h.Self, Supervisor: settings.Supervisor, Where: settings.Name,
 		WantsStandby: settings.Standby, Exclusive: !settings.Overlap && !settings.Standby,
@@ -206,7 +225,8 @@ func (o *offerer) makeOffer() {
 func (o *offerer) awaitsCall() bool { return o.call.pending() }
 
 // withdraw is the step of a supervisor whose link has ended. It removes the supervisor's offers first, and only then
-// reports its copies as ended. In the other order, the replicated state would pick these offers to replace those copies.
+// reports its copies as ended. In the other order, the replicated state would pick these offers to replace those
+// copies.
 func (s *Supervisor) withdraw() {
 	for _, o := range s.offerers {
 		if o.offer.id != 0 && o.call == nil {

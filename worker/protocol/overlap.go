@@ -22,7 +22,7 @@ func (o *offerer) reportHazard(state *fsm.State, record *fsm.Copy) (recorded boo
 		return true
 	}
 	hazard := fsm.Hazard{Level: fsm.HazardExclusive, Why: "--worker-overlap is not set"}
-	if s.settings.Overlap {
+	if o.settings.Overlap {
 		hazard = fsm.Hazard{Level: fsm.HazardNone, Why: "--worker-overlap is set"}
 	}
 	if s.host.committed(o.hazardCall) {

@@ -45,16 +45,16 @@ func (s *startup) isOverdue(now Time, settings *link.Settings, hasLoggedIn bool)
 
 // checkStartup proposes fsm.CopyReady for a copy that can take over, and stops a copy whose start takes too long.
 func (c *WorkerCopy) checkStartup(v *view) {
+	if steps := c.startSteps(); steps > c.startup.mostSteps {
+		c.startup.mostSteps = steps
+		c.startup.beganAt = c.now()
+	}
 	if c.family.isManager {
 		c.checkChildren(v)
 	}
 	loggedIn := c.cursor.isFollowing() || c.family.isManager
 	if loggedIn && c.status.state > fsm.CopyStarting {
 		return
-	}
-	if steps := c.startSteps(); steps > c.startup.mostSteps {
-		c.startup.mostSteps = steps
-		c.startup.beganAt = c.now()
 	}
 	loaded := c.cursor.isFollowing() && !c.isLoading()
 	// A copy that replaces an active one first has to catch up with the events, so that the takeover causes no pause.

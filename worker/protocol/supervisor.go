@@ -31,7 +31,8 @@ const (
 
 // Supervisor is the node's side of the link to a worker.Supervisor, the code that starts and signals a worker's
 // processes. It keeps a copy offered for the worker and for each of its parts (offer.go), starts such a copy when the
-// replicated state says so, sends the beats that let the copies run (beats.go), and has them replaced when the supervisor stops (leave.go).
+// replicated state says so, sends the beats that let the copies run (beats.go), and has them replaced when the
+// supervisor stops (leave.go).
 type Supervisor struct {
 	host      *Host
 	conn      Conn

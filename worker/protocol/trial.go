@@ -25,7 +25,7 @@ func (c *WorkerCopy) checkTrial(v *view) {
 	releases := &v.bot.Releases
 	c.trial.releaseInDoubt = releases.InDoubt(c.Release)
 	passed := c.status.state == fsm.CopyActive && c.status.hasServedFor(TrialTime, c.now()) && !c.isBlocked()
-	if passed && releases.OnTrial(c.Release) && c.host.committed(c.trial.passedCall) {
+	if passed && releases.OnTrial(c.Release) && !v.bot.IsRolling() && c.host.committed(c.trial.passedCall) {
 		c.trial.passedCall = c.host.propose(&fsm.EndTrial{ConsumerRef: c.Ref, ID: c.ID})
 	}
 }

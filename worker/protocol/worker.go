@@ -64,6 +64,7 @@ func (h *Host) startWorker(o *offerer, state *fsm.State, record *fsm.Copy) {
 	b := state.Bot(o.ref.Bot)
 	consumer := consumerOf(state, o.ref)
 	c := h.newWorker(s, o.ref, record.ID)
+	c.settings = o.settings
 	c.Standby = record.Standby
 	c.Release = record.Release
 	c.Files = s.replicatedPaths(state)

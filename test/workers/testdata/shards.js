@@ -1,5 +1,5 @@
-// The manager of shard.js, with TOTAL shards. With the argument "hybrid" it is discord-hybrid-sharding's, and gives each
-// process two shards. It has a port, as the managers of real bots have for their statistics.
+// The manager of shard.js, with TOTAL shards. With the argument "hybrid" it is discord-hybrid-sharding's, and gives
+// each process two shards. It has a port, as the managers of real bots have for their statistics.
 'use strict';
 
 const fs = require('node:fs');

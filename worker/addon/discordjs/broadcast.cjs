@@ -7,10 +7,10 @@
 const { randomUUID } = require('node:crypto');
 const { once } = require('node:events');
 const { repeatAfterLoss } = require('./channel.cjs');
-const { RunningEvent, current, runAs, track } = require('./events.cjs');
+const { RunningEvent, current, runAs } = require('./events.cjs');
 const { watchManager } = require('./spreadchild.cjs');
 
-/** Matches the comment. It has the event's key, which ends with the event's position, and a name for the event's run. */
+/** Matches the comment. It has the event's key, which ends with its position, and a name for the event's run. */
 const COMMENT = /^\(?\/\*botnode (\w+-(\d+)) ([\w-]+)\*\//;
 
 /** @type {WeakMap<RunningEvent, string>} */
@@ -41,8 +41,12 @@ function hookBroadcasts(prototype, fetchesByEval) {
   prototype.broadcastEval = function (/** @type {unknown} */ script, /** @type {any} */ options) {
     if (options?._type) return broadcastEval.call(this, script, options); // the manager itself is to run the script
     const event = current();
-    const ask = (/** @type {number} */ repeats) => broadcastEval.call(this, withComment(script, event, repeats), options);
-    return event?.position ? track(repeatAfterLoss(watchManager, ask)) : repeatAfterLoss(watchManager, ask);
+    const answers = repeatAfterLoss(watchManager, async (repeats) =>
+      broadcastEval.call(this, withComment(script, event, repeats), options));
+    if (!event?.position || !event.open) return answers;
+    // It counts as a listener, whose time is limited: the libraries wait for ever for a child that has died.
+    event.retain('listeners');
+    return answers.finally(() => event.release('listeners'));
   };
   if (fetchesByEval) return;
   prototype.fetchClientValues = function (/** @type {unknown[]} */ ...args) {

@@ -14,10 +14,15 @@ const LOCAL = /^(?:BOTNODE_\w+|PATH|PWD|OLDPWD|SHLVL|_|NODE|COLOR|EDITOR|npm_con
 /** Matches the option that loads the add-on. */
 const PRELOAD = /(?:--require ["']|"--preload=)[^"']*\/discordjs\/addon\.cjs["'] ?/g;
 
+/** Matches the bot's folder where it begins a path, and not inside another path or an address. */
+const FOLDER = new RegExp(
+  `(?<=^|[=:\\s"']|file://)${spread.dir.replace(/[^\w/]/g, '\\$&')}(?=$|[/:\\s"'])`, 'g');
+
 /** @param {unknown} text */
 function portable(text) {
   if (isOwnToken(text)) return String(text).replace(/\S+\s*$/, KEY);
-  return String(text).replaceAll(key, KEY).replaceAll(spread.dir, DIR);
+  const withoutKey = String(text).replaceAll(key, KEY);
+  return spread.dir === '/' ? withoutKey : withoutKey.replace(FOLDER, DIR);
 }
 
 /**
