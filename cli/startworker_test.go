@@ -152,7 +152,7 @@ func TestWorkerSettings(t *testing.T) {
 	want := link.Settings{
 		Standby: true, StartTimeoutMS: 60_000, EventTimeoutMS: 3_600_000, DrainTimeoutMS: 2000,
 		Defer: true, LingerMS: 900_000, VoiceLingerMS: 21_600_000,
-		LoadTimeoutMS: 30_000, Pace: true, QuietTimeoutMS: 120_000,
+		LoadTimeoutMS: 30_000, Pace: true, QuietTimeoutMS: 120_000, CanaryMS: 60_000,
 	}
 	want.Reruns = link.RerunsCrash
 	if err != nil || !reflect.DeepEqual(c.settings, want) {

@@ -218,16 +218,12 @@ func (p Past) Cache() *cache.Cache {
 // renewConsumers gives up the events that wait for the consumers when a new generation begins, because that generation
 // has other positions.
 func (b *Bot) renewConsumers() {
-	slowest := b.slowestOfWorker()
+	if checkpoints := b.consumers.checkpoints; b.HasParts() && len(checkpoints) > 0 {
+		b.skipPartsTo(b.LastPos, checkpoints[len(checkpoints)-1].at)
+	}
 	for _, c := range sortedValues(b.consumers.byName) {
-		// Of a worker's consumers only the slowest counts, since the events that the others lack are among its own.
-		counter := c
-		if c == slowest {
-			counter = b.mainConsumer()
-		}
-		counts := c == slowest || !IsOfWorker(c.Name)
-		if from := c.Watermark(); counts && c.Begun && from < b.LastPos && !counter.dropsEvents() {
-			counter.Lost += uint64(len(c.Open)) + b.LastPos - c.Read
+		if from := c.Watermark(); c.Begun && from < b.LastPos && !c.dropsEvents() {
+			c.Lost += uint64(len(c.Open)) + b.LastPos - c.Read
 			at := b.consumers.checkpoints[len(b.consumers.checkpoints)-1].at
 			b.recordGap(consumerGap(from, b.LastPos, at))
 		}
