@@ -321,7 +321,9 @@ func (x reconciler) promote(cp *Copy) {
 	x.Supervisor = next.Supervisor
 	x.remove(func(o *Copy) bool { return o.ID == next.ID })
 	x.Copies = append(x.Copies, next)
-	x.b.releaseServes(next.Release)
+	if !next.IsManager { // a manager runs no events, so its release serves only when one of its parts does
+		x.b.releaseServes(next.Release)
+	}
 	x.noteFolder(&next)
 }
 

@@ -62,6 +62,7 @@ func (b *Bot) HasReplicatedPaths() bool { return len(b.Files.Wanted) > 0 || len(
 func (b *Bot) changePartsSetting() {
 	if main := b.mainConsumer(); main != nil {
 		main.Version++
+		main.failedStarts = nil
 		b.unsupervise(FromSetting)
 		b.unsupervise(FromManager)
 		b.addRanges()

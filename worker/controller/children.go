@@ -29,6 +29,10 @@ func (c *Copy) copyFor(hello link.Message, authorization string) *Copy {
 	if err != nil { // the parent has begun to stop
 		result.Code = fsm.Old
 	}
+	if result.Code == fsm.Old {
+		// The parent drains. If the process ended now, its manager would start another one, again and again.
+		<-c.serving.Done()
+	}
 	var child *Copy
 	h.input(func() {
 		if decisions := c.worker.StartChild(offer, result); decisions != nil {

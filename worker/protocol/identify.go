@@ -107,8 +107,8 @@ func (c *WorkerCopy) refuseOtherShard(id Identify) {
 		c.keepOneCursor(what)
 		return
 	}
-	c.Fail(what + "; let the program read SHARDS and SHARD_COUNT, " +
-		"or put {first}, {last}, {shards} and {total} into its command or its variables")
+	c.Fail(what + "; a program with a ShardingManager needs `botnode config set worker_parts=manager`, and any other " +
+		"has to read SHARDS and SHARD_COUNT, or have {first}, {last}, {shards} and {total} in its command or variables")
 }
 
 // streamClosed stops a copy that is getting events, since a worker has no session that it could resume. A copy that
