@@ -99,7 +99,8 @@ func virtualOptions(t *testing.T, seed uint64, length time.Duration) options {
 	if *nodesFlag == 0 && seed%4 == 0 {
 		o.nodes = 5
 	}
-	o.worker = seed%3 == 0
+	o.parts = seed%13 >= 10
+	o.worker = seed%3 == 0 || o.parts
 	o.http2 = seed%5 < 2
 	return o
 }
@@ -113,6 +114,7 @@ func realOptions(t *testing.T, seed uint64, length time.Duration) options {
 	o := virtualOptions(t, seed, length)
 	o.virtual, o.rate, o.network, o.disks = false, cmp.Or(*rateFlag, 60), network(t), disks(t, *timeFlag > 0)
 	o.worker = false
+	o.parts = false
 	var err error
 	if o.bin, err = built(); err != nil {
 		t.Fatal(err)
@@ -130,7 +132,7 @@ var built = sync.OnceValues(func() (string, error) {
 func try(t *testing.T, o options, faults []fault) *result {
 	t.Helper()
 	if *listFlag {
-		t.Logf("%d nodes, worker: %v, HTTP/2: %v", o.nodes, o.worker, o.http2)
+		t.Logf("%d nodes, worker: %v, parts: %v, HTTP/2: %v", o.nodes, o.worker, o.parts, o.http2)
 		for _, f := range faults {
 			t.Log(f)
 		}
@@ -197,8 +199,11 @@ func schedule(t *testing.T, o options) []fault {
 	if len(chosen(o)) == 0 {
 		withWorker := o
 		withWorker.worker = true
-		if len(chosen(withWorker)) > 0 {
-			t.Skipf("seed %d has no worker for %q: only multiples of 3 have one, in TestSearch", o.seed, o.kinds)
+		withWorker.parts = false
+		withParts := withWorker
+		withParts.parts = true
+		if len(chosen(withWorker))+len(chosen(withParts)) > 0 {
+			t.Skipf("seed %d has no worker for %q: docs/testing.md says which seeds have one", o.seed, o.kinds)
 		}
 		t.Fatalf("no kind of fault begins with one of %q here", o.kinds)
 	}

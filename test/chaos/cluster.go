@@ -148,7 +148,11 @@ func (c *cluster) workerArgs() []string {
 	if !c.r.o.worker {
 		return nil
 	}
-	return []string{"--files", dataFolder, "--accept-deploys", "--", "scripted", codeFile}
+	args := []string{"--files", dataFolder}
+	if c.r.o.parts { // files would keep all parts on one node
+		args = []string{"--worker-canary", canaryTime.String()}
+	}
+	return append(args, "--accept-deploys", "--", "scripted", codeFile)
 }
 
 // joinArgs returns the flags of a node that joins. The third node keeps its log in bbolt, the others in a WAL.

@@ -25,6 +25,8 @@ type kind struct {
 	nodes       int  // it needs at least this many nodes
 	renews      bool // Discord ends a session
 	ofWorker    bool // it needs a worker, and touches nothing else
+	ofParts     bool // it needs a worker with parts
+	ofWhole     bool // it needs a worker without parts
 	idles       bool // nobody uses the cluster meanwhile
 	// then lists groups of kinds. One fault of each group follows this fault within moments. A random schedule would
 	// hardly ever put them so close together.
@@ -122,13 +124,20 @@ var kinds = []kind{
 
 	{name: "idle", weight: 5, least: 5 * second, most: 100 * second, idles: true, begin: idle},
 
-	{name: "worker-kill", weight: 16, most: 3 * second, ofWorker: true, begin: killWorker},
+	{name: "worker-kill", weight: 16, most: 3 * second, ofWorker: true, ofWhole: true, begin: killWorker},
 	{name: "worker-restart", weight: 8, most: 3 * second, ofWorker: true, begin: restartWorker},
 	{name: "worker-deploy", weight: 14, most: 3 * second, ofWorker: true, begin: deploy(codeWorks)},
 	{name: "worker-deploy-exits", weight: 6, most: 3 * second, ofWorker: true, begin: deploy(codeExits)},
 	{name: "worker-deploy-crashes", weight: 6, most: 3 * second, ofWorker: true, begin: deploy(codeCrashes)},
 	{name: "worker-rollback", weight: 4, most: 3 * second, ofWorker: true, begin: rollBack},
-	{name: "worker-put", weight: 6, most: 3 * second, ofWorker: true, begin: putSettings},
+	{name: "worker-put", weight: 6, most: 3 * second, ofWorker: true, ofWhole: true, begin: putSettings},
+	{name: "worker-part-kill", weight: 16, most: 3 * second, ofWorker: true, ofParts: true, begin: killPart},
+	{name: "worker-part-restart", weight: 6, most: 3 * second, ofWorker: true, ofParts: true, begin: restartPart},
+	{name: "worker-parts", weight: 16, most: 3 * second, ofWorker: true, ofParts: true, begin: changeParts},
+	{ // the guilds change their parts while one part is behind the others
+		name: "worker-part-behind", weight: 12, most: 3 * second, ofWorker: true, ofParts: true,
+		then: []string{"worker-parts"}, begin: killPart,
+	},
 }
 
 // chooser finds a victim.

@@ -26,6 +26,10 @@ func (r *run) deployFirst(t *testing.T) {
 	for _, n := range r.cluster.nodes {
 		n.deployer = &api.Client{BaseURL: n.client.BaseURL, HTTP: n.client.HTTP, Token: strings.TrimSpace(token)}
 	}
+	if r.o.parts {
+		setting := partsSettings[r.o.seed%uint64(len(partsSettings))]
+		wait.For(t, "the parts are set", func() error { return first.setParts(t.Context(), setting) })
+	}
 	wait.For(t, "the first deploy", func() error {
 		_, err := first.deploy(t.Context(), codeWorks, 1)
 		return err

@@ -134,7 +134,7 @@ func (o options) has(k *kind) bool {
 	canShiftClocks := clocksJump && o.bin != ""
 	lacksClocks := k.clock && !canShiftClocks
 	lacksProcesses := k.pauses && o.virtual
-	lacksWorker := k.ofWorker && !o.worker
+	lacksWorker := (k.ofWorker && !o.worker) || (k.ofParts && !o.parts) || (k.ofWhole && o.parts)
 	lacksAnything := lacksNetwork || lacksDisks || lacksClocks || lacksProcesses || lacksWorker
 	return !lacksAnything && o.nodes >= k.nodes
 }

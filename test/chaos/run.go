@@ -39,6 +39,7 @@ type options struct {
 	soak          bool
 	beat          time.Duration // Discord's interval of heartbeats; 5 s where zero
 	worker        bool          // the nodes run a scripted worker beside their handlers; it needs the virtual clock
+	parts         bool          // the worker runs as parts, and has no replicated files
 	http2         bool          // Discord speaks HTTP/2 over TLS, and compresses its answers
 	idleTime      time.Duration // of the schedule, which comes on top of length
 	nonceOff      bool          // Discord forgets nonces: a planted fault that must be found
@@ -187,7 +188,7 @@ func begin(t *testing.T, o options) *run {
 	if o.virtual {
 		virtual := testcluster.NewVirtual(t)
 		if o.worker {
-			r.worker = &workerBooks{r: r, runs: map[string][]*listenerRun{}}
+			r.worker = newWorkerBooks(r)
 			virtual.Worker = r.worker.script
 		}
 		system = virtual
@@ -211,8 +212,9 @@ func begin(t *testing.T, o options) *run {
 	r.books = newBooks(r)
 	r.seen = newSeen(r)
 	r.history = newHistory(r)
-	o.logf("seed %d: %d nodes, %d shards, %d messages/s for %v, network that breaks: %v, worker: %v, HTTP/2: %v, "+
-		"Discord %+v", o.seed, o.nodes, o.shards, o.rate, o.length, o.network, o.worker, o.http2, discord.Switches)
+	o.logf("seed %d: %d nodes, %d shards, %d messages/s for %v, network that breaks: %v, worker: %v, parts: %v, "+
+		"HTTP/2: %v, Discord %+v",
+		o.seed, o.nodes, o.shards, o.rate, o.length, o.network, o.worker, o.parts, o.http2, discord.Switches)
 	if o.worker {
 		r.deployFirst(t)
 	}

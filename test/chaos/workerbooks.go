@@ -6,20 +6,25 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/testkit/testworker"
 )
 
 // workerBooks record what the worker's processes have done, by their own account. A job is the work that one event asks
 // of the worker.
 type workerBooks struct {
-	r *run
+	r        *run
+	launches atomic.Uint64 // counts the processes, even those that have ended before they loaded
 
-	mu       sync.Mutex // guards what follows, and the fields of the runs
-	starts   []*workerStart
-	runs     map[string][]*listenerRun // by job
-	newest   int                       // the index in starts of the newest process that has begun a job
+	mu     sync.Mutex // guards what follows, and the fields of the runs
+	starts []*workerStart
+	runs   map[string][]*listenerRun // by job
+	// newest has, for each guild, the index in starts of the newest process that has begun one of its jobs. A worker
+	// without parts counts all jobs for the guild 0.
+	newest   map[discord.Snowflake]int
 	settings []settingsPut
 }
 
@@ -30,19 +35,20 @@ type workerStart struct {
 	code     string
 	jobs     []string // the jobs that its state file had
 	settings string
+	killed   bool // by killPart, which may have killed its manager instead
 }
 
 // listenerRun is one run of a job. A time is zero if the run hasn't got that far.
 type listenerRun struct {
 	start               *workerStart
+	guild               discord.Snowflake // as in workerBooks.newest
+	key                 string            // of the event
 	began, saved, ended time.Time
 	err                 error
 }
 
-func (w *workerBooks) processCount() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.starts)
+func newWorkerBooks(r *run) *workerBooks {
+	return &workerBooks{r: r, runs: map[string][]*listenerRun{}, newest: map[discord.Snowflake]int{}}
 }
 
 func (w *workerBooks) noteStart(p *workerProgram, settings string) {
@@ -52,19 +58,24 @@ func (w *workerBooks) noteStart(p *workerProgram, settings string) {
 		Process: p.Process, at: time.Now(), code: p.code, settings: settings,
 		jobs: slices.Collect(maps.Keys(p.state.Keys)),
 	})
-	w.r.o.logf("%7.1fs  the worker's process %d starts: release %d, which %s, in %s",
-		w.r.since(time.Now()), len(w.starts), p.Release, p.code, p.Dir)
+	w.r.o.logf("%7.1fs  the worker's process %d starts%s: release %d, which %s, in %s",
+		w.r.since(time.Now()), len(w.starts), describePart(p.Process), p.Release, p.code, p.Dir)
 }
 
-func (w *workerBooks) noteRun(p *workerProgram, job string) *listenerRun {
+func (w *workerBooks) noteRun(p *workerProgram, e *testworker.Event, job string) *listenerRun {
+	var guild discord.Snowflake
+	if w.r.o.parts {
+		guild = w.guildOf(p, e)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	i := slices.IndexFunc(w.starts, func(s *workerStart) bool { return s.Process == p.Process })
-	if i < w.newest {
-		w.r.violate("the worker's process %d begins %s after its successor %d has begun to work", i+1, job, w.newest+1)
+	newest := w.newest[guild]
+	if i < newest {
+		w.r.violate("the worker's process %d begins %s after its successor %d has begun to work", i+1, job, newest+1)
 	}
-	w.newest = max(w.newest, i)
-	run := &listenerRun{start: w.starts[i], began: time.Now()}
+	w.newest[guild] = max(newest, i)
+	run := &listenerRun{start: w.starts[i], guild: guild, key: e.Key, began: time.Now()}
 	w.runs[job] = append(w.runs[job], run)
 	return run
 }
@@ -136,7 +147,7 @@ func (w *workerBooks) wasInterruptedAtOnce(job string) bool {
 	if len(runs) != 1 || runs[0].saved.IsZero() || !runs[0].ended.IsZero() {
 		return false
 	}
-	return w.r.mayInterruptWorker(span{runs[0].saved, runs[0].saved.Add(reportTime)})
+	return runs[0].start.killed || w.r.mayInterruptWorker(span{runs[0].saved, runs[0].saved.Add(reportTime)})
 }
 
 // logRuns writes a job's runs to the test's log. w may be nil.

@@ -33,6 +33,8 @@ func (w *workerBooks) settled(ctx context.Context) error {
 			status.State, status.Unfinished, status, releases)
 	case running.Release != releases.Current:
 		return fmt.Errorf("the worker runs release %d, and %d is current", running.Release, releases.Current)
+	case w.r.o.parts:
+		return w.partsSettled(ctx, status, releases.Current)
 	}
 	return w.hasNewestSettings(running)
 }
@@ -58,15 +60,23 @@ func (w *workerBooks) judge(ctx context.Context, fates []fate) (effects map[stri
 	defer w.mu.Unlock()
 	for job, runs := range w.runs {
 		w.judgeRuns(job, runs)
-		w.judgeStarts(job, runs)
+		if !w.r.o.parts {
+			w.judgeStarts(job, runs)
+		}
 		w.r.result.listeners += len(runs)
+	}
+	if w.r.o.parts {
+		w.judgeOverlaps()
 	}
 	w.r.result.processes = len(w.starts)
 	return effects
 }
 
-// effects reads the worker's file from the cluster.
+// effects reads the worker's file from the cluster, unless the worker has parts.
 func (w *workerBooks) effects(ctx context.Context) (map[string]int, error) {
+	if w.r.o.parts {
+		return w.effectsInDatabase(), nil
+	}
 	time.Sleep(2 * second) // writes that no request has followed are committed within about a second
 	var state workerState
 	err := wait.Try(answerLimit, func() error {
@@ -120,7 +130,8 @@ func (w *workerBooks) judgeRuns(job string, runs []*listenerRun) {
 		if earlier.start == run.start {
 			w.r.violate("one process of the worker has run %s twice", job)
 		}
-		if earlier.start.code == codeWorks && !w.r.mayInterruptWorker(span{earlier.began, run.began}) {
+		hasCrashed := earlier.start.code != codeWorks || earlier.start.killed
+		if !hasCrashed && !w.r.mayInterruptWorker(span{earlier.began, run.began}) {
 			w.r.violate("the worker has run %s at %.1fs and again at %.1fs, though nothing has crashed",
 				job, w.r.since(earlier.began), w.r.since(run.began))
 		}

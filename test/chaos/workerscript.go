@@ -53,11 +53,14 @@ type workerProgram struct {
 // script is the worker's main function.
 func (w *workerBooks) script(process *testworker.Process) {
 	p := &workerProgram{Process: process, books: w, state: workerState{Keys: map[string][]string{}}}
-	rng := rand.New(rand.NewPCG(w.r.o.seed, uint64(w.processCount())))
+	rng := rand.New(rand.NewPCG(w.r.o.seed, w.launches.Add(1)-1))
 	p.Sleep(between(rng, 50*time.Millisecond, 800*time.Millisecond))
 	p.Do(p.load)
 	if p.code == codeExits {
 		p.Exit(1)
+	}
+	if children := w.chooseChildren(process, rng); len(children) > 0 {
+		p.Manage(children, w.script)
 	}
 	p.Serve(discord.IntentGuilds|discord.IntentGuildMessages|discord.IntentMessageContent, p.listen)
 }
@@ -187,10 +190,11 @@ func (p *workerProgram) onCommand(e *testworker.Event) error {
 // then answers.
 func (p *workerProgram) work(e *testworker.Event, job string, takes time.Duration, answer func() error) error {
 	var run *listenerRun
-	p.Do(func() { run = p.books.noteRun(p, job) })
+	p.Do(func() { run = p.books.noteRun(p, e, job) })
 	p.Sleep(takes)
 	p.Do(func() {
-		if !slices.Contains(p.state.Keys[job], e.Key) {
+		usesFile := !p.books.r.o.parts // the books stand for the database that parts share
+		if usesFile && !slices.Contains(p.state.Keys[job], e.Key) {
 			p.state.Keys[job] = append(p.state.Keys[job], e.Key)
 			p.save()
 		}

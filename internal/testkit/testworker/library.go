@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gorilla/websocket"
-
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -38,31 +36,30 @@ type library struct {
 	*Process
 	listener Listener
 	link     *link.Conn
-	gateway  *websocket.Conn
-
-	// The node wants to be told when an event in confirm begins, and when an event in pace is idle.
-	confirm, pace map[uint64]bool
-	held          map[uint64]*Event
-}
-
-// payload is a message of the gateway, with what the node adds for an add-on.
-type payload struct {
-	Op int             `json:"op"`
-	T  string          `json:"t"`
-	D  json.RawMessage `json:"d"`
 }
 
 // Serve logs in, and has the listener handle the events. As an add-on does, it ends the process with the code 1 when
 // a connection to the node ends. It doesn't return.
 func (p *Process) Serve(intents discord.Intents, listener Listener) {
-	l := &library{
-		Process: p, listener: listener,
-		confirm: map[uint64]bool{}, pace: map[uint64]bool{}, held: map[uint64]*Event{},
+	l := &library{Process: p, listener: listener}
+	if l.openLink() != nil {
+		p.Exit(1)
 	}
-	if l.openLink() == nil && l.logIn(intents) == nil {
-		l.readGateway()
+	ids := p.Shards.IDs
+	if p.Shards.IsZero() {
+		ids = []int{0}
 	}
-	p.Exit(1)
+	// The shards log in one after the other. A second IDENTIFY would wait for a mutex in the node, which would stop the
+	// virtual clock.
+	for _, id := range ids {
+		s := newShard(l, id)
+		p.Go(func() { s.serve(intents) })
+		select {
+		case <-s.loggedIn:
+		case <-p.life.Done():
+		}
+	}
+	p.awaitEnd()
 }
 
 func (l *library) host() string { return strings.TrimPrefix(l.url, "http://") }
@@ -82,18 +79,34 @@ func (l *library) openLink() error {
 			return err
 		}
 	}
-	l.report(link.Message{Op: link.OpHello, Library: "script", Confirms: true})
-	if _, err := l.link.Receive(0); err != nil {
+	l.report(link.Message{
+		Op: link.OpHello, Library: "script", Confirms: true, Shards: l.Shards.IDs, TotalShards: l.Shards.Total,
+	})
+	welcome, err := l.link.Receive(0)
+	if err != nil {
 		return err
 	}
-	l.Go(func() {
-		for {
-			if _, err := l.link.Receive(0); err != nil {
-				l.Exit(1)
-			}
-		}
-	})
+	if welcome.Copy != 0 {
+		l.becomeChild(welcome.Copy)
+	}
+	l.Go(l.readLink)
 	return nil
+}
+
+// readLink ends the process when the link ends. A child that is told to stop does what an add-on does at SIGTERM.
+func (l *library) readLink() {
+	for {
+		m, err := l.link.Receive(0)
+		switch {
+		case err != nil:
+			l.Exit(1)
+		case m.Op == link.OpStop:
+			l.report(link.Message{Op: link.OpLeave})
+		case m.Op == link.OpLeft:
+			l.awaitTurn() // a paused process doesn't get its signal
+			l.end(terminated)
+		}
+	}
 }
 
 // PrintFor is Print in the listener of an event.
@@ -106,129 +119,6 @@ func (p *Process) PrintFor(e *Event, stream, text string) {
 func (l *library) report(m link.Message) {
 	l.awaitTurn()
 	_ = l.link.Send(m)
-}
-
-func (l *library) logIn(intents discord.Intents) (err error) {
-	l.awaitTurn()
-	dialer := websocket.Dialer{NetDialContext: l.dial}
-	var response *http.Response
-	l.gateway, response, err = dialer.DialContext(l.life, "ws://"+l.host()+"/?v=10", nil)
-	if err != nil {
-		return err
-	}
-	_ = response.Body.Close() // it is empty
-	var hello struct {
-		D struct {
-			IntervalMS int64 `json:"heartbeat_interval"`
-		} `json:"d"`
-	}
-	if err := l.gateway.ReadJSON(&hello); err != nil {
-		return err
-	}
-	l.awaitTurn()
-	identify := map[string]any{"token": l.key, "intents": intents}
-	if err := l.gateway.WriteJSON(map[string]any{"op": discord.OpIdentify, "d": identify}); err != nil {
-		return err
-	}
-	l.Go(func() {
-		for {
-			l.Sleep(time.Duration(hello.D.IntervalMS) * time.Millisecond)
-			_ = l.gateway.WriteJSON(map[string]any{"op": discord.OpHeartbeat, "d": nil}) // the reader notices a failure
-		}
-	})
-	return nil
-}
-
-// readGateway returns when the connection has ended.
-func (l *library) readGateway() {
-	missingGuilds := 0
-	for {
-		var m payload
-		if l.gateway.ReadJSON(&m) != nil || m.Op == int(discord.OpReconnect) || m.Op == int(discord.OpInvalidSession) {
-			return
-		}
-		l.awaitTurn()
-		isAboutGuild := m.T == discord.EventGuildCreate || m.T == discord.EventGuildDelete
-		switch {
-		case m.T == discord.EventReady:
-			var ready struct{ Guilds []struct{} }
-			_ = json.Unmarshal(m.D, &ready) // the node has encoded it
-			missingGuilds = len(ready.Guilds)
-			l.reportReadyIf(missingGuilds == 0)
-		case missingGuilds > 0 && isAboutGuild:
-			// A guild that is unavailable comes as its deletion.
-			missingGuilds--
-			l.reportReadyIf(missingGuilds == 0)
-		case m.T == "BOTNODE":
-			l.obey(m.D)
-		case m.T != "":
-			l.receive(m)
-		}
-	}
-}
-
-func (l *library) reportReadyIf(hasAllGuilds bool) {
-	if hasAllGuilds {
-		l.report(link.Message{Op: link.OpReady, Shards: []int{0}})
-	}
-}
-
-// obey carries out an order that has come among the events.
-func (l *library) obey(data json.RawMessage) {
-	var order struct{ Run, Drop, Confirm, Pace []uint64 }
-	_ = json.Unmarshal(data, &order) // the node has encoded it
-	for _, position := range order.Confirm {
-		l.confirm[position] = true
-	}
-	for _, position := range order.Pace {
-		l.pace[position] = true
-	}
-	for _, position := range order.Drop {
-		delete(l.held, position)
-	}
-	for _, position := range order.Run {
-		if e := l.held[position]; e != nil {
-			delete(l.held, position)
-			l.run(e)
-		}
-	}
-}
-
-func (l *library) receive(m payload) {
-	var marked struct {
-		Botnode struct {
-			Pos       uint64
-			Key, Mode string
-		}
-	}
-	_ = json.Unmarshal(m.D, &marked) // what isn't an object has no mark
-	mark := marked.Botnode
-	e := &Event{Type: m.T, Data: m.D, Key: mark.Key, position: mark.Pos}
-	switch mark.Mode {
-	case "run":
-		l.run(e)
-	case "hold":
-		l.held[e.position] = e
-	}
-}
-
-func (l *library) run(e *Event) {
-	e.library = l
-	if l.confirm[e.position] {
-		l.report(link.Message{Op: link.OpBegan, Event: e.position})
-	}
-	paced := l.pace[e.position]
-	l.Go(func() {
-		done := link.Message{Op: link.OpDone, Events: []uint64{e.position}}
-		if err := l.listener(e); err != nil {
-			l.report(link.Message{Op: link.OpError, Event: e.position, Why: err.Error()})
-			done.Failed = 1
-		}
-		if paced {
-			l.report(link.Message{Op: link.OpIdle, Events: done.Events})
-		}
-		l.report(done)
-	})
 }
 
 // Request sends a request of an event's listener to Discord's API, once. Any status but a success is an error.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker"
 )
 
@@ -22,26 +23,45 @@ type Process struct {
 	// Dir is its working directory, and Release the number of its release.
 	Dir     string
 	Release uint64
+	// Shards are those for which it logs in. They are the zero value unless it is a part or a child.
+	Shards fsm.ShardList
+	// Parent is nil unless a manager has started the process.
+	Parent *Process
 
 	system     *system
 	output     func(worker.Line) // may be nil
 	url, key   string
+	atExit     func(code int) // may be nil
 	client     *http.Client
 	life       context.Context // ends with the process
 	cancel     context.CancelFunc
 	goroutines sync.WaitGroup
 
-	mu      sync.Mutex    // guards what follows, and is held during Do
-	resumed chan struct{} // nil unless it is paused
-	exit    worker.Exit
+	mu       sync.Mutex    // guards what follows, and is held during Do
+	resumed  chan struct{} // nil unless it is paused
+	exit     worker.Exit
+	children []*Process
 }
+
+// terminated is how a process ends that has no handler of SIGTERM.
+var terminated = worker.Exit{Code: -1, Status: "signal: terminated"}
 
 func newProcess(s *system, at *worker.Place, url, key string) *Process {
 	p := &Process{PID: nextPID(), Dir: at.Dir, Release: at.Release, system: s, output: at.Output, url: url, key: key}
 	p.life, p.cancel = context.WithCancel(s.node)
 	p.exit = worker.Exit{Code: -1, Status: "signal: killed"}
 	p.client = &http.Client{Transport: &http.Transport{DialContext: p.dial}}
+	if at.Part != nil {
+		p.Shards = fsm.ShardList{IDs: at.Part.Shards, Total: at.Part.Total}
+	}
 	return p
+}
+
+func (p *Process) run(script Script) {
+	p.Go(func() {
+		script(p)
+		p.Exit(0)
+	})
 }
 
 // dial opens a connection that ends with the process.
@@ -85,6 +105,12 @@ func (p *Process) doUnlessPaused(f func()) (resumed <-chan struct{}) {
 // awaitTurn returns when the process is running.
 func (p *Process) awaitTurn() { p.Do(func() {}) }
 
+// awaitEnd ends the calling goroutine when the process has ended.
+func (p *Process) awaitEnd() {
+	<-p.life.Done()
+	runtime.Goexit()
+}
+
 // Sleep waits for d, and beyond that while the process is paused.
 func (p *Process) Sleep(d time.Duration) {
 	select {
@@ -106,6 +132,9 @@ func (p *Process) Print(stream, text string) {
 // Exit ends the process. It doesn't return.
 func (p *Process) Exit(code int) {
 	p.awaitTurn()
+	if p.atExit != nil {
+		p.atExit(code)
+	}
 	p.end(worker.Exit{Code: code, Status: fmt.Sprint("exit status ", code)})
 	runtime.Goexit()
 }

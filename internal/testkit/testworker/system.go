@@ -35,35 +35,32 @@ func NewSystem(node context.Context, host *memnet.Host, script Script) worker.Sy
 // Launch implements worker.System.
 func (s *system) Launch(at *worker.Place, url, key string) (worker.Program, error) {
 	p := newProcess(s, at, url, key)
-	p.Go(func() {
-		s.script(p)
-		p.Exit(0)
-	})
+	p.run(s.script)
 	return program{p}, nil
 }
 
-// program is a Process as its supervisor sees it.
+// program is a Process with its children, as its supervisor sees it.
 type program struct{ p *Process }
 
 func (g program) PID() int                { return g.p.PID }
 func (g program) Exited() <-chan struct{} { return g.p.life.Done() }
-func (g program) Pause()                  { g.p.pause() }
-func (g program) Resume()                 { g.p.resume() }
+func (g program) Pause()                  { g.p.signalGroup((*Process).pause) }
+func (g program) Resume()                 { g.p.signalGroup((*Process).resume) }
 func (program) LastLines() string         { return "" }
 
 func (program) Consumption() worker.Consumption {
 	return worker.Consumption{Processes: 1, Memory: 64 << 20}
 }
 
-// Terminate ends the process at once, like a program without a handler of SIGTERM.
+// Terminate ends the processes at once, like a program without a handler of SIGTERM.
 func (g program) Terminate(context.Context) error {
-	g.p.end(worker.Exit{Code: -1, Status: "signal: terminated"})
+	g.p.signalGroup(func(p *Process) { p.end(terminated) })
 	return nil
 }
 
 func (g program) Kill(context.Context) (worker.Exit, error) {
-	g.p.Kill()
-	g.p.goroutines.Wait()
+	g.p.signalGroup((*Process).Kill)
+	g.p.signalGroup(func(p *Process) { p.goroutines.Wait() })
 	g.p.mu.Lock()
 	defer g.p.mu.Unlock()
 	return g.p.exit, nil

@@ -1,0 +1,148 @@
+//go:build unix
+
+package chaos
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/testworker"
+)
+
+// This file has the checks that only a worker with parts needs.
+
+// describePart returns the words that follow "process" in the test's log.
+func describePart(p *testworker.Process) string {
+	switch {
+	case p.Shards.IsZero():
+		return ""
+	case p.Parent != nil:
+		return fmt.Sprintf(" as the child %v/%d", p.Shards, p.Shards.Total)
+	}
+	return fmt.Sprintf(" as the part %v/%d", p.Shards, p.Shards.Total)
+}
+
+// guildOf returns an event's guild, and checks that the guild is one of the process's own.
+func (w *workerBooks) guildOf(p *workerProgram, e *testworker.Event) discord.Snowflake {
+	var event struct {
+		Guild discord.Snowflake `json:"guild_id"`
+	}
+	if err := json.Unmarshal(e.Data, &event); err != nil {
+		w.r.violate("the worker can't read an event's guild: %v", err)
+	}
+	if !p.Shards.HasGuild(event.Guild) {
+		w.r.violate("the worker's process%s runs an event of another shard", describePart(p.Process))
+	}
+	return event.Guild
+}
+
+// alive returns the processes that have loaded, and haven't ended.
+func (w *workerBooks) alive() []*workerStart {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(w.starts), func(s *workerStart) bool { return !s.Alive() })
+}
+
+// partsSettled returns nil once all processes run the current release, and are those that the setting asks for.
+func (w *workerBooks) partsSettled(ctx context.Context, status api.Worker, release uint64) error {
+	config, _, err := w.r.cluster.nodes[0].config(ctx)
+	if err != nil {
+		return err
+	}
+	var supervised []fsm.ShardList
+	for _, s := range w.alive() {
+		if s.Release != release {
+			return fmt.Errorf("the worker's process%s runs release %d, and %d is current",
+				describePart(s.Process), s.Release, release)
+		}
+		if s.Parent == nil {
+			supervised = append(supervised, s.Shards)
+		}
+	}
+	if status.Restart != nil || status.Unserved != "" || status.Lost > 0 {
+		return fmt.Errorf("the worker is restarting, or has left out shards or events: %+v, %+v", status.Restart, status)
+	}
+	wanted, err := fsm.ParseRanges(config.WorkerParts)
+	if err != nil {
+		return err
+	}
+	if !config.HasRanges() {
+		wanted = []fsm.ShardList{{}}
+	}
+	if !slices.Equal(partNames(supervised), partNames(wanted)) {
+		return fmt.Errorf("worker_parts is %q, and the nodes run %q", config.WorkerParts, partNames(supervised))
+	}
+	if config.HasRanges() {
+		return w.balanced(status)
+	}
+	return nil
+}
+
+func partNames(parts []fsm.ShardList) (names []string) {
+	for _, shards := range parts {
+		names = append(names, fsm.PartConsumer(shards))
+	}
+	slices.Sort(names)
+	return names
+}
+
+// balanced returns nil if no node has two parts more than another.
+func (w *workerBooks) balanced(status api.Worker) error {
+	parts := map[string]int{}
+	for _, n := range w.r.cluster.nodes {
+		parts[n.ID] = 0
+	}
+	for _, part := range status.Parts {
+		parts[part.Node]++
+	}
+	counts := slices.Collect(maps.Values(parts))
+	if slices.Max(counts)-slices.Min(counts) > 1 {
+		return fmt.Errorf("the worker's parts aren't balanced: %v", parts)
+	}
+	return nil
+}
+
+// effectsInDatabase returns under how many keys each job was saved. A restore doesn't reach the worker's database, and
+// an event that Discord sends again after a restore has a new key. So such a key isn't counted.
+func (w *workerBooks) effectsInDatabase() map[string]int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	effects := map[string]int{}
+	for job, runs := range w.runs {
+		saved := slices.DeleteFunc(slices.Clone(runs), func(run *listenerRun) bool { return run.saved.IsZero() })
+		for i, run := range saved {
+			if i == 0 || (run.key != saved[i-1].key && !w.r.restoredBetween(saved[i-1], run)) {
+				effects[job]++
+			}
+		}
+	}
+	return effects
+}
+
+func (r *run) restoredBetween(earlier, later *listenerRun) bool {
+	return slices.ContainsFunc(r.restorations(), func(x *restoration) bool {
+		return x.saved.from.Before(later.began) && x.restored.to.After(earlier.began)
+	})
+}
+
+// judgeOverlaps checks that no process begins a listener while another process has one running for the same guild. Only
+// a fault excuses that, since a process that was cut off may yet end its listeners. The caller holds w.mu.
+func (w *workerBooks) judgeOverlaps() {
+	all := slices.Concat(slices.Collect(maps.Values(w.runs))...)
+	for _, earlier := range all {
+		for _, later := range all {
+			isOfOtherProcess := later.guild == earlier.guild && later.start != earlier.start
+			overlaps := later.began.After(earlier.began) && later.began.Before(earlier.ended)
+			if isOfOtherProcess && overlaps && !w.r.mayInterruptWorker(span{earlier.began, later.began}) {
+				w.r.violate("two processes of the worker run events of guild %v at %.1fs",
+					later.guild, w.r.since(later.began))
+			}
+		}
+	}
+}
