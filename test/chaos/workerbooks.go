@@ -38,6 +38,8 @@ type workerStart struct {
 	killed   bool // by killPart, which may have killed its manager instead
 }
 
+func (s *workerStart) mayHaveCrashed() bool { return s.killed || s.code != codeWorks }
+
 // listenerRun is one run of a job. A time is zero if the run hasn't got that far.
 type listenerRun struct {
 	start               *workerStart

@@ -130,8 +130,7 @@ func (w *workerBooks) judgeRuns(job string, runs []*listenerRun) {
 		if earlier.start == run.start {
 			w.r.violate("one process of the worker has run %s twice", job)
 		}
-		hasCrashed := earlier.start.code != codeWorks || earlier.start.killed
-		if !hasCrashed && !w.r.mayInterruptWorker(span{earlier.began, run.began}) {
+		if !earlier.start.mayHaveCrashed() && !w.r.mayInterruptWorker(span{earlier.began, run.began}) {
 			w.r.violate("the worker has run %s at %.1fs and again at %.1fs, though nothing has crashed",
 				job, w.r.since(earlier.began), w.r.since(run.began))
 		}

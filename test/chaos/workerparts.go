@@ -5,9 +5,12 @@ package chaos
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
@@ -65,8 +68,11 @@ func (w *workerBooks) partsSettled(ctx context.Context, status api.Worker, relea
 			supervised = append(supervised, s.Shards)
 		}
 	}
-	if status.Restart != nil || status.Unserved != "" || status.Lost > 0 {
-		return fmt.Errorf("the worker is restarting, or has left out shards or events: %+v, %+v", status.Restart, status)
+	if status.Restart != nil || status.Unserved != "" {
+		return fmt.Errorf("the worker is restarting, or leaves out shards: %+v, %+v", status.Restart, status)
+	}
+	if status.Lost > 0 && len(w.r.restorations()) == 0 { // a restore gives up the events that wait in its backup
+		return fmt.Errorf("the worker has lost %d events", status.Lost)
 	}
 	wanted, err := fsm.ParseRanges(config.WorkerParts)
 	if err != nil {
@@ -92,20 +98,35 @@ func partNames(parts []fsm.ShardList) (names []string) {
 	return names
 }
 
-// balanced returns nil if no node has two parts more than another.
+// balanced returns nil if no node has two parts more than another. A node at which two processes have failed may have
+// too few, since no part is moved there.
 func (w *workerBooks) balanced(status api.Worker) error {
-	parts := map[string]int{}
-	for _, n := range w.r.cluster.nodes {
-		parts[n.ID] = 0
+	if len(status.Parts) == 0 {
+		return errors.New("the status has none of the worker's parts")
 	}
+	parts := map[string]int{}
 	for _, part := range status.Parts {
 		parts[part.Node]++
 	}
-	counts := slices.Collect(maps.Values(parts))
-	if slices.Max(counts)-slices.Min(counts) > 1 {
-		return fmt.Errorf("the worker's parts aren't balanced: %v", parts)
+	most := slices.Max(slices.Collect(maps.Values(parts)))
+	for _, n := range w.r.cluster.nodes {
+		if most-parts[n.ID] > 1 && w.failuresAt(n) < 2 {
+			return fmt.Errorf("the worker's parts aren't balanced: %s has too few of %v", n.ID, parts)
+		}
 	}
 	return nil
+}
+
+// failuresAt counts a node's processes that were killed, or whose release doesn't work.
+func (w *workerBooks) failuresAt(n *node) (failures int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, s := range w.starts {
+		if s.mayHaveCrashed() && strings.Contains(s.Dir, filepath.Base(n.Home)) {
+			failures++
+		}
+	}
+	return failures
 }
 
 // effectsInDatabase returns under how many keys each job was saved. A restore doesn't reach the worker's database, and
