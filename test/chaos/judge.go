@@ -148,7 +148,7 @@ func (r *run) drained(ctx context.Context) error {
 }
 
 // revive retries the dead letters, as an operator does. A dead letter is allowed only if the fourth node in a row was
-// killed while it ran the entry.
+// killed while it ran the entry, or the third part in a row. A worker's dead letter can only be dropped.
 func (r *run) revive(ctx context.Context) error {
 	for _, n := range r.cluster.nodes {
 		dead, err := n.client.DeadLetters(ctx)
@@ -156,13 +156,14 @@ func (r *run) revive(ctx context.Context) error {
 			return err
 		}
 		for _, d := range dead {
-			if err := n.client.DeadLetter(ctx, d.Pos, true); errors.Is(err, errs.ErrNotFound) {
+			isOfWorker := r.worker.excuseDeadLetter(d.Pos)
+			if err := n.client.DeadLetter(ctx, d.Pos, !isOfWorker); errors.Is(err, errs.ErrNotFound) {
 				continue // this node is behind
 			} else if err != nil {
 				return err
 			}
 			r.result.blamed++
-			if !strings.Contains(d.Error, "even when it ran alone") {
+			if !isOfWorker && !strings.Contains(d.Error, "even when it ran alone") {
 				r.violate("given up: %+v", d)
 			}
 		}

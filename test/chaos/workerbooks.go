@@ -26,6 +26,7 @@ type workerBooks struct {
 	// without parts counts all jobs for the guild 0.
 	newest   map[discord.Snowflake]int
 	settings []settingsPut
+	deadJobs map[string]bool // those that excuseDeadLetter has excused
 }
 
 // workerStart is a process that has loaded its files.
@@ -45,12 +46,15 @@ type listenerRun struct {
 	start               *workerStart
 	guild               discord.Snowflake // as in workerBooks.newest
 	key                 string            // of the event
+	position            uint64            // of the event
 	began, saved, ended time.Time
 	err                 error
 }
 
 func newWorkerBooks(r *run) *workerBooks {
-	return &workerBooks{r: r, runs: map[string][]*listenerRun{}, newest: map[discord.Snowflake]int{}}
+	return &workerBooks{
+		r: r, runs: map[string][]*listenerRun{}, newest: map[discord.Snowflake]int{}, deadJobs: map[string]bool{},
+	}
 }
 
 func (w *workerBooks) noteStart(p *workerProgram, settings string) {
@@ -77,7 +81,7 @@ func (w *workerBooks) noteRun(p *workerProgram, e *testworker.Event, job string)
 		w.r.violate("the worker's process %d begins %s after its successor %d has begun to work", i+1, job, newest+1)
 	}
 	w.newest[guild] = max(newest, i)
-	run := &listenerRun{start: w.starts[i], guild: guild, key: e.Key, began: time.Now()}
+	run := &listenerRun{start: w.starts[i], guild: guild, key: e.Key, position: e.Position, began: time.Now()}
 	w.runs[job] = append(w.runs[job], run)
 	return run
 }
@@ -124,14 +128,15 @@ func (w *workerBooks) signsOfLife() (moments []span) {
 	return moments
 }
 
-// hasGivenUp reports whether a listener of a job has ended with an error, which finishes its event. w may be nil.
+// hasGivenUp reports whether a listener of a job has ended with an error, which finishes its event, or whether the job
+// is an excused dead letter. w may be nil.
 func (w *workerBooks) hasGivenUp(job string) bool {
 	if w == nil {
 		return false
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.ContainsFunc(w.runs[job], func(run *listenerRun) bool { return run.err != nil })
+	return w.deadJobs[job] || slices.ContainsFunc(w.runs[job], func(run *listenerRun) bool { return run.err != nil })
 }
 
 // reportTime is generous for a worker's request and for the commit of the report that it was made.

@@ -110,7 +110,7 @@ func (w *workerBooks) problemsOf(m fate, answers []time.Time, effects int) (prob
 	if len(answers) > 1 || lacksAnswer {
 		problems = append(problems, fmt.Sprintf("its answer is shown %d times", len(answers)))
 	}
-	mustHaveEffect := m.counts || len(answers) > 0
+	mustHaveEffect := (m.counts && !w.isDead(messageJob(m.n))) || len(answers) > 0
 	if mustHaveEffect && effects == 0 {
 		problems = append(problems, "the file lacks it")
 	}

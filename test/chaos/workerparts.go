@@ -167,3 +167,31 @@ func (w *workerBooks) judgeOverlaps() {
 		}
 	}
 }
+
+// crashLimit is the number of crashes after which an event that was running in all of them is given up.
+const crashLimit = 3
+
+// excuseDeadLetter reports whether kills of parts explain why the event at a position was given up. If so, its job is
+// no longer owed. A bad release alone explains nothing, since it has to be rolled back in time. w may be nil.
+func (w *workerBooks) excuseDeadLetter(position uint64) bool {
+	if w == nil {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for job, runs := range w.runs {
+		last := runs[len(runs)-1]
+		wasKilled := slices.ContainsFunc(runs, func(run *listenerRun) bool { return run.start.killed })
+		if last.position == position && len(runs) >= crashLimit && wasKilled && last.start.mayHaveCrashed() {
+			w.deadJobs[job] = true
+			return true
+		}
+	}
+	return false
+}
+
+func (w *workerBooks) isDead(job string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.deadJobs[job]
+}

@@ -23,8 +23,9 @@ type Event struct {
 	Type string
 	Data json.RawMessage
 	// Key is the same in each run of the event.
-	Key      string
-	position uint64
+	Key string
+	// Position is its place in the journal.
+	Position uint64
 	library  *library
 }
 
@@ -112,7 +113,7 @@ func (l *library) readLink() {
 // PrintFor is Print in the listener of an event.
 func (p *Process) PrintFor(e *Event, stream, text string) {
 	p.Print(stream, text)
-	e.library.report(link.Message{Op: link.OpPrinted, Event: e.position, Stream: stream, Text: text})
+	e.library.report(link.Message{Op: link.OpPrinted, Event: e.Position, Stream: stream, Text: text})
 }
 
 // report sends a message on the link. The link's reader notices a failure.
@@ -133,7 +134,7 @@ func (p *Process) Request(e *Event, method, path string, body any) error {
 	}
 	request.Header.Set("Authorization", "Bot "+p.key)
 	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set(link.HeaderEvent, strconv.FormatUint(e.position, 10))
+	request.Header.Set(link.HeaderEvent, strconv.FormatUint(e.Position, 10))
 	p.awaitTurn()
 	defer p.awaitTurn()
 	response, err := p.client.Do(request)

@@ -144,25 +144,25 @@ func (s *shard) receive(m payload) {
 	}
 	_ = json.Unmarshal(m.D, &marked) // what isn't an object has no mark
 	mark := marked.Botnode
-	e := &Event{Type: m.T, Data: m.D, Key: mark.Key, position: mark.Pos}
+	e := &Event{Type: m.T, Data: m.D, Key: mark.Key, Position: mark.Pos}
 	switch mark.Mode {
 	case "run":
 		s.run(e)
 	case "hold":
-		s.held[e.position] = e
+		s.held[e.Position] = e
 	}
 }
 
 func (s *shard) run(e *Event) {
 	e.library = s.library
-	if s.confirm[e.position] {
-		s.report(link.Message{Op: link.OpBegan, Event: e.position})
+	if s.confirm[e.Position] {
+		s.report(link.Message{Op: link.OpBegan, Event: e.Position})
 	}
-	paced := s.pace[e.position]
+	paced := s.pace[e.Position]
 	s.Go(func() {
-		done := link.Message{Op: link.OpDone, Events: []uint64{e.position}}
+		done := link.Message{Op: link.OpDone, Events: []uint64{e.Position}}
 		if err := s.listener(e); err != nil {
-			s.report(link.Message{Op: link.OpError, Event: e.position, Why: err.Error()})
+			s.report(link.Message{Op: link.OpError, Event: e.Position, Why: err.Error()})
 			done.Failed = 1
 		}
 		if paced {
