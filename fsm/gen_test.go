@@ -33,7 +33,7 @@ func (g *gen) begun() []byte {
 	var raws [][]byte
 	for _, c := range []Command{
 		&Init{ClusterID: "c"}, &Rules{N: KnownRules}, &Up{Node: joe},
-		&Configure{Bot: testBot, Config: []byte(`{"max_attempts":2,"catch_up_bytes":1600}`)},
+		&Configure{Bot: testBot, Config: []byte(`{"max_attempts":2,"catch_up_bytes":1600,` + g.partsSetting() + `}`)},
 		&Layout{Bot: testBot, Total: 2, From: 0, To: 1}, &Grant{Bot: testBot, Shard: shard0, To: joe}, &Grant{Bot: testBot, Shard: shard1, To: joe},
 		&RegisterHandlers{Node: joe, Bots: []BotHandlers{{Bot: testBot, Handlers: []Interest{
 			{Type: "MESSAGE_CREATE", Handlers: []string{"log", "ping"}}, {Type: EventTimer, Handlers: []string{"x", "y"}},
@@ -146,6 +146,7 @@ func (g *gen) rare(s *State) Command {
 		}
 		return &Configure{Bot: bot, Rev: rev, Config: fmt.Appendf(nil,
 			`{"retain_bytes":%d,"catch_up_bytes":1600,"max_attempts":3,"intents":%d,"presence":{"x":%d},`+
+				g.partsSetting()+`,`+
 				`"caches":{"messages":{"mode":"bounded","max_count":%d,"filter":%q}}}`,
 			rapid.SampledFrom([]int{0, 600, 1 << 20}).Draw(g.t, "retain"), g.n("intents", 0, 1), g.n("presence", 0, 1), g.n("messages", 1, 3),
 			rapid.SampledFrom([]string{"", "id > 3", "author.bot == false"}).Draw(g.t, "filter"))}
@@ -432,15 +433,15 @@ func (g *gen) ranges(b *Bot) []KVRange {
 // consumer draws what becomes of a worker's copies. Mostly it is the next step of one.
 func (g *gen) consumer(b *Bot) Command {
 	ref := ConsumerRef{Bot: b.Name, Consumer: WorkerConsumer}
-	c, _ := b.Consumer(WorkerConsumer)
+	if b.HasParts() {
+		ref.Consumer = b.ofWorker[g.n("consumer", 0, len(b.ofWorker)-1)].Name
+	}
+	c, _ := b.Consumer(ref.Consumer)
+	if g.n("parts", 0, 7) == 7 {
+		return g.part(b)
+	}
 	if len(c.Copies) == 0 || g.n("offer", 0, 4) == 0 {
-		g.requests++
-		cp := Copy{
-			ID: g.requests, Node: rapid.SampledFrom([]NodeRef{joe, joe, mike}).Draw(g.t, "node"), Where: "here",
-			Supervisor: uint64(g.n("supervisor", 1, 2)), WantsStandby: g.n("standby", 0, 1) == 1,
-			Exclusive: g.n("alone", 0, 5) == 5,
-		}
-		return &Offer{ConsumerRef: ref, Copy: cp, Running: g.n("running", 0, 3) == 3}
+		return &Offer{ConsumerRef: ref, Copy: g.offeredCopy(), Running: g.n("running", 0, 3) == 3 && !c.IsPart()}
 	}
 	cp := rapid.SampledFrom(c.Copies).Draw(g.t, "copy")
 	switch what := g.n("step", 0, 19); {
@@ -450,6 +451,7 @@ func (g *gen) consumer(b *Bot) Command {
 		return rapid.SampledFrom([]Command{
 			&DescribeCopy{ConsumerRef: ref, ID: cp.ID, Handover: "a port", Lingers: "a menu", Defers: true},
 			&EndLingering{ConsumerRef: ref, ID: cp.ID},
+			&JudgeCanary{ConsumerRef: ref, ID: cp.ID, Failure: "failure"[:cp.ID%2]},
 			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version, For: "a menu", Until: 9},
 			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version},
 			&ReportFindings{ConsumerRef: ref, ID: cp.ID, Findings: Findings{StateFile: "/a", Job: "runs a timer"}},
@@ -474,6 +476,8 @@ func (g *gen) consumer(b *Bot) Command {
 			Why:    []string{"", "crash"}[g.n("why", 0, 1)],
 			Failed: g.n("failed", 0, 1) == 1, Suspects: []uint64{c.Watermark() + 1},
 		}
+	case cp.State == CopyStarting && b.Config.WorkerParts == PartsOfManager:
+		return &UpdateCopy{ConsumerRef: ref, ID: cp.ID, State: CopyReady, IsManager: !c.IsPart()}
 	case cp.Intents == 0:
 		return &BeginCopy{ConsumerRef: ref, ID: cp.ID, Intents: uint64(discord.IntentsDefault), Now: 5}
 	case cp.State == CopyStarting:
@@ -481,12 +485,49 @@ func (g *gen) consumer(b *Bot) Command {
 	}
 	ack := &Ack{ConsumerRef: ref, ID: cp.ID, CaughtUp: g.n("caught up", 0, 1) == 1, Last: g.n("last", 0, 3) == 3}
 	ack.Read, ack.Counters.Late = g.near(b.LastPos), uint64(g.n("late", 0, 2))
+	ack.Runs = Runs{Ended: uint64(g.n("ended", 0, 2)), Failed: uint64(g.n("failed", 0, 1))}
 	for pos := c.Watermark() + 1; pos <= ack.Read; pos++ {
 		if g.n("open", 0, 2) == 2 {
 			ack.Open = append(ack.Open, OpenEvent{Pos: pos, Answered: g.n("answered", 0, 1) == 1})
 		}
 	}
 	return ack
+}
+
+func (g *gen) offeredCopy() Copy {
+	g.requests++
+	return Copy{
+		ID: g.requests, Node: rapid.SampledFrom([]NodeRef{joe, joe, mike}).Draw(g.t, "node"), Where: "here",
+		Supervisor: uint64(g.n("supervisor", 1, 2)), WantsStandby: g.n("standby", 0, 1) == 1,
+		Exclusive: g.n("alone", 0, 5) == 5,
+	}
+}
+
+// partsSetting draws the member worker_parts of a configuration.
+func (g *gen) partsSetting() string {
+	value := rapid.SampledFrom([]string{"", "", PartsOfManager, "2", "2/3"}).Draw(g.t, "worker_parts")
+	return fmt.Sprintf(`"worker_parts":%q`, value)
+}
+
+// part draws what creates a part: a manager's launch, a child, or the offer of a supervisor that has its own shards.
+func (g *gen) part(b *Bot) Command {
+	total := g.n("total", 1, 3)
+	shards := ShardList{Total: total, IDs: []int{g.n("id", 0, total-1)}}
+	main, _ := b.Consumer(WorkerConsumer)
+	if manager, _ := main.Active(); manager.IsManager && g.n("launches", 0, 3) < 3 {
+		g.requests++
+		return &LaunchPart{
+			Bot: b.Name, Manager: manager.ID, Seq: g.requests, Shards: shards,
+			Launch: []string{"a", "b", ""}[g.n("launch", 0, 2)], Replaces: g.n("replaces", 0, 3) == 3,
+		}
+	}
+	offer := &Offer{ConsumerRef: ConsumerRef{b.Name, PartConsumer(shards)}, Copy: g.offeredCopy(), Shards: shards}
+	if parent := main.find(hasBeenStarted); parent != nil && g.n("child", 0, 3) < 3 {
+		offer.Parent = parent.ID
+		offer.Copy.Node = parent.Node
+		offer.Copy.Supervisor = parent.Supervisor
+	}
+	return offer
 }
 
 // files draws what becomes of a worker's files and releases.

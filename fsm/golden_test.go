@@ -120,6 +120,8 @@ func samples() map[Kind]Command {
 			Stub: 7, Unfilled: true, Withdrawn: true,
 		}},
 		KindDropConsumer: &DropConsumer{ConsumerRef: theWorker},
+		KindLaunchPart:   &LaunchPart{"b", 7, 2, ShardList{300, []int{1, 299}}, "{}", true},
+		KindJudgeCanary:  &JudgeCanary{ConsumerRef{"b", "worker 1/2"}, 7, "why"},
 
 		KindSetUpWorker:      setUp(joe, WorkerSetup{Paths: dataPaths, HasFiles: true, NeedsRelease: true}),
 		KindReportFolder:     &ReportFolder{Bot: "b", Node: joe, Folder: Folder{"c", dataPaths}},
@@ -217,6 +219,9 @@ func TestGoldenAdditions(t *testing.T) {
 			Ranges: []KVRange{{Prefix: "p/", Sum: 1}, {Prefix: "q/", From: "q/a", To: "q/b", Sum: 300}},
 			Writes: []KVChange{{Key: "p/", DeletePrefix: true, Value: []byte{}}},
 		},
+		&Offer{ConsumerRef: theWorker, Copy: Copy{ID: 7, Node: joe}, Shards: ShardList{4, []int{2, 3}}, Parent: 300},
+		&UpdateCopy{ConsumerRef: theWorker, ID: 7, State: CopyReady, IsManager: true},
+		&Ack{ConsumerRef: theWorker, ID: 7, Runs: Runs{Ended: 300, Failed: 2}},
 	} {
 		b := Encode(300, cmd)
 		if _, back, err := Decode(b); err != nil || !reflect.DeepEqual(cmd, back) {
