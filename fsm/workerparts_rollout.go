@@ -155,6 +155,20 @@ func (b *Bot) keepTurns() {
 			c.Turn.Version = main.Version
 		}
 	}
+	b.resumeCanary()
+}
+
+// resumeCanary handles a rollback to a release that is on trial, and hasn't reached all parts. A part that comes back
+// from the failed release is the canary, since the deploy of that release may have cut the first canary's time short.
+func (b *Bot) resumeCanary() {
+	rs := &b.Releases
+	members := b.rollingOrder()
+	isOlder := func(c *Consumer) bool { return c.IsPart() && c.Turn.Release < rs.Current }
+	comesBack := func(c *Consumer) bool { return c.IsPart() && rs.hasFailed(c.Turn.Release) }
+	first := slices.IndexFunc(members, comesBack)
+	if rs.OnTrial(rs.Current) && first >= 0 && slices.ContainsFunc(members, isOlder) {
+		b.mainConsumer().Rollout.Canary = members[first].Name
+	}
 }
 
 // IsCanary reports whether a copy of a part is the first that runs the current release, and has yet to be judged.
