@@ -7,8 +7,9 @@ import "slices"
 // reconcileWorker is reconcile for the main consumer and all parts together.
 func (b *Bot) reconcileWorker(s *State) {
 	main := newReconciler(s, b, b.mainConsumer())
-	b.followInstalls(main.Consumer)
+	b.dropOrphans()
 	b.dropLapsedSources()
+	b.followInstalls(main.Consumer) // it waits for the nodes that still have copies
 	main.roll()
 	main.stepAll()
 	if b.HasParts() { // a step of one consumer may be what another consumer, or the next turn, has waited for
@@ -42,14 +43,20 @@ func (x reconciler) stepAll() {
 // isChild reports whether the program has started a copy's process, and no supervisor has.
 func isChild(cp *Copy) bool { return cp.Parent != 0 }
 
+// dropOrphans removes the children whose parent is gone. Its supervisor has ended all their processes.
+func (cs *consumers) dropOrphans() {
+	for _, part := range cs.workerParts() {
+		part.remove(func(cp *Copy) bool {
+			_, hasParent := cs.mainConsumer().Copy(cp.Parent)
+			return isChild(cp) && !hasParent
+		})
+	}
+}
+
 // followParents is the step of a part that has children. A child serves while its parent is active, and drains with
 // it. Of two children of one parent, the newer one serves when the program has begun to end the older one.
 func (x reconciler) followParents() {
 	main := x.b.mainConsumer()
-	x.remove(func(cp *Copy) bool {
-		_, hasParent := main.Copy(cp.Parent)
-		return isChild(cp) && !hasParent
-	})
 	for i := range x.Copies {
 		if cp := &x.Copies[i]; isChild(cp) {
 			parent, _ := main.Copy(cp.Parent)
