@@ -321,9 +321,6 @@ func (x reconciler) promote(cp *Copy) {
 	x.Supervisor = next.Supervisor
 	x.remove(func(o *Copy) bool { return o.ID == next.ID })
 	x.Copies = append(x.Copies, next)
-	if x.Name == WorkerConsumer && !next.IsManager {
-		x.b.unsupervise(FromManager) // parts that are still starting would wait for this copy's end for ever
-	}
 	x.b.releaseServes(next.Release)
 	x.noteFolder(&next)
 }
