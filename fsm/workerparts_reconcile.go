@@ -7,17 +7,36 @@ import "slices"
 // reconcileWorker is reconcile for the main consumer and all parts together.
 func (b *Bot) reconcileWorker(s *State) {
 	main := newReconciler(s, b, b.mainConsumer())
-	b.dropOrphans()
-	b.dropLapsedSources()
-	b.followInstalls(main.Consumer) // it waits for the nodes that still have copies
-	main.roll()
-	main.stepAll()
-	if b.HasParts() { // a step of one consumer may be what another consumer, or the next turn, has waited for
-		main.roll()
-		main.rebalance()
-		main.stepAll()
-		b.dropReplacedParts()
+	main.takeRound()
+	// A step of one consumer may be what another consumer, or the next turn, has waited for. The rounds end, since a
+	// copy's state only rises, and a version rises once for each cause.
+	for hasMoved := b.HasParts(); hasMoved; {
+		before := b.stages()
+		main.takeRound()
+		hasMoved = !slices.Equal(before, b.stages())
 	}
+	b.dropReplacedParts()
+}
+
+// takeRound makes each decision about the worker once. x is the main consumer.
+func (x reconciler) takeRound() {
+	x.b.dropOrphans()
+	x.b.dropLapsedSources()
+	x.b.followInstalls(x.Consumer) // it waits for the nodes that still have copies
+	x.roll()
+	x.rebalance()
+	x.stepAll()
+}
+
+// stages returns the versions of the worker's consumers and the states of their copies.
+func (cs *consumers) stages() (numbers []uint64) {
+	for _, c := range cs.ofWorker {
+		numbers = append(numbers, c.Version, c.Turn.Version)
+		for i := range c.Copies {
+			numbers = append(numbers, uint64(c.Copies[i].State))
+		}
+	}
+	return numbers
 }
 
 // stepAll takes a step for each consumer of the worker. x is the main consumer.
