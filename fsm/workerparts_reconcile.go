@@ -42,6 +42,7 @@ func (cs *consumers) stages() (numbers []uint64) {
 // stepAll takes a step for each consumer of the worker. x is the main consumer.
 func (x reconciler) stepAll() {
 	x.prepareStep()
+	x.endIdleManager()
 	pathsWait := x.settlePaths()
 	putWaits := x.settlePut()
 	execWaits := x.settleExecs()
@@ -56,6 +57,18 @@ func (x reconciler) stepAll() {
 		}
 		part.prepareStep()
 		part.step(allMustEnd || !c.IsSupervised())
+	}
+}
+
+// endIdleManager ends a manager that is to be replaced and has lost all its parts. It doesn't ask for them again, so no
+// shard would be served if it stayed active because its successor fails to start. x is the main consumer.
+func (x reconciler) endIdleManager() {
+	active := x.inState(CopyActive)
+	if active == nil || !active.IsManager || !x.isOld(active) || x.b.hasSource(FromManager) {
+		return
+	}
+	if !x.b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Parent == active.ID }) {
+		x.endFirst(active)
 	}
 }
 
