@@ -60,7 +60,8 @@ func wantVariables(t *testing.T, cmd *exec.Cmd, want ...string) {
 func TestPlaceholdersOfARange(t *testing.T) {
 	part := link.Part{Shards: []int{3, 4, 5}, Total: 12, Number: 1, Count: 4}
 	cmd, err := commandOfPart(t, part, "SHARDS=auto", "PORT=300{part}", "STATUS=in {total} servers")
-	if want := []string{"1/4", "--shards=3-5", "3,4,5 of 12", "{other}"}; err != nil || !slices.Equal(cmd.Args[1:], want) {
+	want := []string{"1/4", "--shards=3-5", "3,4,5 of 12", "{other}"}
+	if err != nil || !slices.Equal(cmd.Args[1:], want) {
 		t.Fatalf("%v, %v", cmd, err)
 	}
 	wantVariables(t, cmd, "SHARDS=[3,4,5]", "SHARD_COUNT=12", "PORT=3001", "STATUS=in {total} servers")

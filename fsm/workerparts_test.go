@@ -1,0 +1,177 @@
+package fsm
+
+import (
+	"bytes"
+	"testing"
+)
+
+func TestPartsAreSpreadEvenly(t *testing.T) {
+	for _, c := range []struct{ setting, children, want string }{
+		{"3", "", "joe mike robert"},
+		{"7/20", "", "joe mike robert joe mike robert joe"},
+		{PartsOfManager, "3/6", "joe joe mike robert"},
+		{"", "3", "joe joe joe joe"},
+	} {
+		t.Run(c.setting, func(t *testing.T) {
+			b := newPartsBench(t, c.setting, c.children, emptyFolder)
+			b.wantActive(placeOfCopy, c.want)
+			if active := len(b.bot().PartsInUse()); len(b.starts) > active+1 {
+				t.Errorf("a part was moved after its first start: %v", b.starts)
+			}
+		})
+	}
+}
+
+func TestOnlyTheShareOfADeadNodeMoves(t *testing.T) {
+	b := runningParts(t, "6", "")
+	b.down(mike)
+	b.wantStarts("1 4")
+	b.wantActive(placeOfCopy, "joe joe robert joe robert robert")
+	b.up(NodeRef{ID: "mike", Inc: 2})
+	b.settle()
+	load := map[string]int{}
+	b.eachCopy(func(_ *Consumer, cp Copy) { load[cp.Where]++ })
+	if load["joe"] != 2 || load["mike"] != 2 || load["robert"] != 2 || len(b.starts) != 2 {
+		t.Errorf("after the node's return: %v, by the starts of %v", load, b.starts)
+	}
+}
+
+func TestReplicatedFilesKeepPartsTogether(t *testing.T) {
+	b := newPartsBench(t, "3", "", deploysWithFiles)
+	b.wantActive(placeOfCopy, "joe joe joe")
+	b.must(b.claim(joe, 11, ""))
+	b.must(b.parts(ToFiles, firstFiles)...)
+	b.deploy()
+	b.wantActive(releaseOfCopy, "2 2 2")
+	b.down(joe)
+	b.wantActive(placeOfCopy, "mike mike mike")
+}
+
+func TestOrderOfARollingRestart(t *testing.T) {
+	for _, c := range []struct{ setting, children, want string }{
+		{"3/6", "", "4-5 2-3 0-1"},
+		{PartsOfManager, "3", "2 1 0 main"},
+	} {
+		b := runningParts(t, c.setting, c.children)
+		b.restartAll()
+		b.wantStarts(c.want)
+		if w := b.worker(); w.Started != w.Version {
+			t.Errorf("%s: version %d of %d has started", c.setting, w.Started, w.Version)
+		}
+	}
+}
+
+func TestHowACanaryEnds(t *testing.T) {
+	for name, c := range map[string]struct {
+		end          func(*partsBench)
+		starts, runs string
+		state        ReleaseState
+	}{
+		"the others wait":        {func(*partsBench) {}, "", "1 1 2", ReleaseTrial},
+		"it passes":              {func(b *partsBench) { b.judge("") }, "1 0", "2 2 2", ReleaseTrial},
+		"it fails":               {func(b *partsBench) { b.judge("errors") }, "2", "1 1 1", ReleaseCanaryFailed},
+		"it crashes":             {func(b *partsBench) { b.crashPart("2") }, "2", "1 1 1", ReleaseCrashed},
+		"another part crashes":   {func(b *partsBench) { b.crashPart("0") }, "0", "1 1 2", ReleaseTrial},
+		"its node dies":          {func(b *partsBench) { b.down(robert) }, "2", "1 1 2", ReleaseTrial},
+		"a restart is asked for": {(*partsBench).restartAll, "", "1 1 2", ReleaseTrial},
+		"a rollback": {
+			func(b *partsBench) { b.must(&Rollback{testBot, b.bot().Releases.Rev, 1}) }, "2", "1 1 1", ReleaseReplaced,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := runningParts(t, "3", "")
+			b.deploy()
+			b.wantStarts("2")
+			c.end(b)
+			b.wantStarts(c.starts)
+			b.wantActive(releaseOfCopy, c.runs)
+			if r, _ := b.bot().Releases.Get(2); r.State != c.state {
+				t.Errorf("the release is %v, want %v", r.State, c.state)
+			}
+		})
+	}
+}
+
+func TestAProgramWithOneProcessEndsAllParts(t *testing.T) {
+	b := runningParts(t, PartsOfManager, "2")
+	b.wantedChildren = nil
+	b.restartAll()
+	b.wantActive(releaseOfCopy, "1")
+	if b.bot().HasParts() {
+		t.Errorf("parts are left\n%s", b.describe())
+	}
+}
+
+// TestDeployDuringACanary: a release that nobody has judged doesn't reach all parts because its successor has failed.
+func TestDeployDuringACanary(t *testing.T) {
+	b := runningParts(t, "3", "")
+	b.deploy()
+	b.wantActive(releaseOfCopy, "1 1 2")
+	b.deploy()
+	b.wantActive(releaseOfCopy, "1 1 3")
+	b.judge("errors")
+	b.wantActive(releaseOfCopy, "1 1 2")
+	b.judge("errors")
+	b.wantActive(releaseOfCopy, "1 1 1")
+}
+
+func TestAManagerWithoutItsPartsIsNoFallback(t *testing.T) {
+	b := runningParts(t, PartsOfManager, "2")
+	b.configure("")
+	b.eachCopy(b.advance) // the successor starts when the parts have ended
+	b.must(crash(new(b.worker()).inState(CopyStarting).ID, true))
+	b.wantActive(releaseOfCopy, "1 1 1")
+}
+
+func TestAStopSwitchesAllPartsAtOnce(t *testing.T) {
+	b := runningParts(t, "3", "")
+	b.must(stopWorker(0))
+	b.deploy()
+	b.wantActive(releaseOfCopy, "")
+	b.must(resumeWorker(b.worker().Stop.Rev))
+	b.wantActive(releaseOfCopy, "2 2 2")
+}
+
+func TestAMigrationSwitchesAllPartsAtOnce(t *testing.T) {
+	for _, c := range []struct{ setting, children, failure, want string }{
+		{"3", "", "", "2 2 2"},
+		{"3", "", "no such table", "1 1 1"},
+		{PartsOfManager, "2", "", "2 2 2"},
+		{PartsOfManager, "2", "no such table", "1 1 1"},
+	} {
+		b := runningParts(t, c.setting, c.children)
+		b.must(b.deployWithMigration())
+		b.wantActive(releaseOfCopy, "")
+		b.must(&BeginMigration{b.migration()}, &EndExec{b.migration(), c.failure})
+		b.wantActive(releaseOfCopy, c.want)
+	}
+}
+
+func TestNoPartsWhileTheRulesAreHeld(t *testing.T) {
+	run := func(setting string, isManager bool) *bench {
+		b := setup(t)
+		config := []byte(`{"worker_parts":"` + setting + `"}`)
+		b.must(&Rules{N: RulesParts - 1}, &Configure{Bot: testBot, Rev: b.bot().ConfigRev, Config: config})
+		ready := raise(1, CopyReady)
+		ready.IsManager = isManager
+		report := ack(1, b.bot().LastPos)
+		report.Runs = Runs{Ended: uint64(len(setting))}
+		b.must(offer(1, joe), identify(1), ready, report)
+
+		child := offer(2, joe)
+		child.Shards = ShardList{Total: 2, IDs: []int{0}}
+		child.Consumer = PartConsumer(child.Shards)
+		child.Parent = 1
+		b.wantCode(Refused, child)
+		b.wantCode(Refused, &LaunchPart{Bot: testBot, Manager: 1, Seq: 1, Shards: child.Shards, Launch: "{}"})
+		b.must(&RestartConsumer{ConsumerRef: theWorker, Version: 1, Wait: DefaultWait})
+		return b
+	}
+	plain := run("", false)
+	for _, setting := range []string{"2", PartsOfManager} {
+		b := run(setting, true)
+		if b.state.anyParts() || !bytes.Equal(b.snapshot(), plain.snapshot()) {
+			t.Errorf("%s: the state differs from that of a node that knows no parts", setting)
+		}
+	}
+}
