@@ -77,7 +77,7 @@ func (x reconciler) step(mustEnd bool) {
 func (x reconciler) noteIntents() {
 	var intents uint64
 	for _, cp := range x.Copies {
-		if cp.State < CopyStopping {
+		if cp.State < CopyStopping && !cp.IsManager {
 			intents |= cp.Intents
 		}
 	}
