@@ -16,6 +16,8 @@ type gen struct {
 	t        *rapid.T
 	sessions int
 	requests uint64
+	// favoursWorker makes most commands those of the worker. Otherwise hardly any log would get as far as parts.
+	favoursWorker bool
 }
 
 func (g *gen) n(name string, lo, hi int) int { return rapid.IntRange(lo, hi).Draw(g.t, name) }
@@ -30,6 +32,7 @@ func (g *gen) begun() []byte {
 	if g.n("begun", 0, 1) == 0 {
 		return EncodeBatch(nil)
 	}
+	g.favoursWorker = rapid.Bool().Draw(g.t, "worker")
 	var raws [][]byte
 	for _, c := range []Command{
 		&Init{ClusterID: "c"}, &Rules{N: KnownRules}, &Up{Node: joe},
@@ -54,6 +57,9 @@ func (g *gen) botName(s *State) string {
 }
 
 func (g *gen) command(s *State) Command {
+	if b := s.bots[testBot]; b != nil && g.favoursWorker && g.n("worker", 0, 3) < 3 {
+		return g.consumer(b)
+	}
 	b := s.bots[g.botName(s)]
 	if b == nil || g.n("what", 0, 5) == 0 {
 		return g.rare(s)
@@ -437,7 +443,7 @@ func (g *gen) consumer(b *Bot) Command {
 		ref.Consumer = b.ofWorker[g.n("consumer", 0, len(b.ofWorker)-1)].Name
 	}
 	c, _ := b.Consumer(ref.Consumer)
-	if g.n("parts", 0, 7) == 7 {
+	if active, _ := c.Active(); g.n("parts", 0, 7) == 7 || (active.IsManager && g.n("manages", 0, 1) == 1) {
 		return g.part(b)
 	}
 	if len(c.Copies) == 0 || g.n("offer", 0, 4) == 0 {

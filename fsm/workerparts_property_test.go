@@ -33,7 +33,7 @@ func TestEventsThroughAnyChangeOfParts(t *testing.T) {
 				m.step()
 				m.check()
 			}
-			m.throughSnapshot()
+			m.checkReplica()
 			m.checkRecovery()
 		})
 	}
@@ -137,6 +137,20 @@ func (m *partsModel) owners(guild discord.Snowflake, pos uint64) (owners int) {
 		}
 	}
 	return owners
+}
+
+// checkReplica applies the same log to a machine that is restored from its own snapshot now and then.
+func (m *partsModel) checkReplica() {
+	replica := newBench(m.t)
+	replica.Strict = false
+	for i, entry := range m.log {
+		if replica.entry(entry); i%100 == 99 {
+			replica.throughSnapshot()
+		}
+	}
+	if replica.state.Digest() != m.state.Digest() {
+		m.t.Fatal("a replica has come to another state")
+	}
 }
 
 func (m *partsModel) checkRecovery() {
