@@ -32,7 +32,6 @@ func (g *gen) begun() []byte {
 	if g.n("begun", 0, 1) == 0 {
 		return EncodeBatch(nil)
 	}
-	g.favoursWorker = rapid.Bool().Draw(g.t, "worker")
 	var raws [][]byte
 	for _, c := range []Command{
 		&Init{ClusterID: "c"}, &Rules{N: KnownRules}, &Up{Node: joe},

@@ -145,7 +145,7 @@ func epochs(s *State) map[string]uint64 {
 func TestReplicasAgree(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		one, two := newReplica(), newReplica()
-		g := &gen{t: t}
+		g := &gen{t: t, favoursWorker: rapid.Bool().Draw(t, "favours worker")}
 		begun := g.begun()
 		one.Apply(1, begun)
 		two.Apply(1, begun)
