@@ -7,21 +7,42 @@ import "slices"
 // reconcileWorker is reconcile for the main consumer and all parts together.
 func (b *Bot) reconcileWorker(s *State) {
 	main := newReconciler(s, b, b.mainConsumer())
-	b.followInstalls(main.Consumer)
-	b.dropLapsedSources()
-	main.roll()
-	main.stepAll()
-	if b.HasParts() { // a step of one consumer may be what another consumer, or the next turn, has waited for
-		main.roll()
-		main.rebalance()
-		main.stepAll()
-		b.dropReplacedParts()
+	main.takeRound()
+	// A step of one consumer may be what another consumer, or the next turn, has waited for. The rounds end, since a
+	// copy's state only rises, and a version rises once for each cause.
+	for hasMoved := b.HasParts(); hasMoved; {
+		before := b.stages()
+		main.takeRound()
+		hasMoved = !slices.Equal(before, b.stages())
 	}
+	b.dropReplacedParts()
+}
+
+// takeRound makes each decision about the worker once. x is the main consumer.
+func (x reconciler) takeRound() {
+	x.b.dropOrphans()
+	x.b.dropLapsedSources()
+	x.b.followInstalls(x.Consumer) // it waits for the nodes that still have copies
+	x.roll()
+	x.rebalance()
+	x.stepAll()
+}
+
+// stages returns the versions of the worker's consumers and the states of their copies.
+func (cs *consumers) stages() (numbers []uint64) {
+	for _, c := range cs.ofWorker {
+		numbers = append(numbers, c.Version, c.Turn.Version)
+		for i := range c.Copies {
+			numbers = append(numbers, uint64(c.Copies[i].State))
+		}
+	}
+	return numbers
 }
 
 // stepAll takes a step for each consumer of the worker. x is the main consumer.
 func (x reconciler) stepAll() {
 	x.prepareStep()
+	x.endIdleManager()
 	pathsWait := x.settlePaths()
 	putWaits := x.settlePut()
 	execWaits := x.settleExecs()
@@ -39,17 +60,35 @@ func (x reconciler) stepAll() {
 	}
 }
 
+// endIdleManager ends a manager that is to be replaced and has lost all its parts. It doesn't ask for them again, so no
+// shard would be served if it stayed active because its successor fails to start. x is the main consumer.
+func (x reconciler) endIdleManager() {
+	active := x.inState(CopyActive)
+	if active == nil || !active.IsManager || !x.isOld(active) || x.b.hasSource(FromManager) {
+		return
+	}
+	if !x.b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Parent == active.ID }) {
+		x.endFirst(active)
+	}
+}
+
 // isChild reports whether the program has started a copy's process, and no supervisor has.
 func isChild(cp *Copy) bool { return cp.Parent != 0 }
+
+// dropOrphans removes the children whose parent is gone. Its supervisor has ended all their processes.
+func (cs *consumers) dropOrphans() {
+	for _, part := range cs.workerParts() {
+		part.remove(func(cp *Copy) bool {
+			_, hasParent := cs.mainConsumer().Copy(cp.Parent)
+			return isChild(cp) && !hasParent
+		})
+	}
+}
 
 // followParents is the step of a part that has children. A child serves while its parent is active, and drains with
 // it. Of two children of one parent, the newer one serves when the program has begun to end the older one.
 func (x reconciler) followParents() {
 	main := x.b.mainConsumer()
-	x.remove(func(cp *Copy) bool {
-		_, hasParent := main.Copy(cp.Parent)
-		return isChild(cp) && !hasParent
-	})
 	for i := range x.Copies {
 		if cp := &x.Copies[i]; isChild(cp) {
 			parent, _ := main.Copy(cp.Parent)
