@@ -79,7 +79,11 @@ func partsText(w *api.Worker) string {
 		if names[place] == nil {
 			places = append(places, place)
 		}
-		names[place] = append(names[place], p.Name)
+		name := p.Name
+		if p.TotalShards != w.Parts[0].TotalShards { // the program is changing its number of shards
+			name = fmt.Sprintf("%s of %d", name, p.TotalShards)
+		}
+		names[place] = append(names[place], name)
 	}
 	slices.Sort(places)
 	for i, place := range places {

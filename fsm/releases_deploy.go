@@ -229,8 +229,9 @@ func (b *Bot) blameRelease(s *State, c *Consumer, cp *Copy, report *UpdateCopy) 
 			return false
 		}
 	}
+	managerHasCrashed := cp.IsManager && report.State == CopyStopping
 	switch {
-	case r.State == ReleaseStarting && report.Failed:
+	case r.State == ReleaseStarting && (report.Failed || managerHasCrashed):
 		b.rollBack(ReleaseStartFailed, c.Why)
 		return true
 	case r.State == ReleaseTrial:

@@ -123,6 +123,26 @@ func TestAManagerWithoutItsPartsIsNoFallback(t *testing.T) {
 	b.wantActive(releaseOfCopy, "1 1 1")
 }
 
+func TestAReleaseServesOnlyWhenAPartDoes(t *testing.T) {
+	b := newPartsBench(t, PartsOfManager, "2", emptyFolder)
+	for range 20 {
+		if _, isActive := new(b.worker()).Active(); !isActive {
+			b.supervise(joe)
+			b.supervise(mike)
+			b.supervise(robert)
+			b.eachCopy(b.advance)
+		}
+	}
+	manager, isActive := new(b.worker()).Active()
+	if release, _ := b.bot().Releases.Get(1); !isActive || release.State != ReleaseStarting {
+		t.Fatalf("with only a manager, the release is %v\n%s", release.State, b.describe())
+	}
+	b.must(crash(manager.ID, false))
+	if release, _ := b.bot().Releases.Get(1); release.State != ReleaseStartFailed {
+		t.Errorf("after the manager's crash, the release is %v", release.State)
+	}
+}
+
 func TestAStopSwitchesAllPartsAtOnce(t *testing.T) {
 	b := runningParts(t, "3", "")
 	b.must(stopWorker(0))

@@ -36,6 +36,17 @@ func (cs *consumers) PartsInUse() (parts []Consumer) {
 	return parts
 }
 
+// AwaitsLaunches reports whether a new manager has yet to ask for a child, while the parts of its predecessor run. It
+// may ask for other shards, and that ends those parts.
+func (cs *consumers) AwaitsLaunches() bool {
+	if !cs.hasSource(FromManager) {
+		return false
+	}
+	manager, isActive := cs.mainConsumer().Active()
+	isLaunched := func(part *Consumer) bool { return part.launchedBy == manager.ID }
+	return isActive && !slices.ContainsFunc(cs.workerParts(), isLaunched)
+}
+
 // UnservedShards returns the shards for which no part has an active copy. It has no ids if all guilds are served, or if
 // the worker has no parts. If the parts differ in their totals, it goes by the highest.
 func (cs *consumers) UnservedShards() ShardList {

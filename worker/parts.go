@@ -32,6 +32,8 @@ func (e *Environment) ownShards() (shards []int, total int) {
 	if err != nil || json.Unmarshal([]byte(list), &shards) != nil {
 		return nil, 0
 	}
+	slices.Sort(shards)
+	shards = slices.Compact(shards)
 	isOutside := func(id int) bool { return id < 0 || id >= total }
 	if len(shards) == 0 || len(shards) >= total || slices.ContainsFunc(shards, isOutside) {
 		return nil, 0

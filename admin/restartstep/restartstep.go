@@ -21,7 +21,7 @@ func Of(b *fsm.Bot, now time.Time) *api.RestartStep {
 		return step
 	}
 	done := 0
-	isRolling := worker.Version > max(worker.Started, worker.Failed)
+	isRolling := worker.Version > max(worker.Started, worker.Failed) || b.AwaitsLaunches()
 	for i := range parts {
 		part := &parts[i]
 		active, serves := part.Active()

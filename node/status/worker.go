@@ -36,6 +36,8 @@ type workerHistory struct {
 	served time.Time
 	// parts has the history of each part of the worker, by the name of its consumer.
 	parts map[string]*workerHistory
+	// crashesOfParts is the sum of the parts' Consumer.Crashes at the last call of Observe.
+	crashesOfParts uint64
 }
 
 // noteIn updates a history, which may be nil, with a consumer's present state.
@@ -95,14 +97,21 @@ func (ws *Workers) Observe(s *fsm.State, b *fsm.Bot, now time.Time, live bool) *
 		delete(ws.seen, b.Name)
 		return nil
 	}
-	past := noteIn(ws.seen[b.Name], &c, now)
+	whole, _ := b.WholeWorker()
+	crashesOfParts := whole.Crashes - c.Crashes
+	past := ws.seen[b.Name]
+	if past != nil && crashesOfParts < past.crashesOfParts {
+		// The main consumer has taken over the counts of removed parts, which are no new crashes.
+		past.crashes += past.crashesOfParts - crashesOfParts
+	}
+	past = noteIn(past, &c, now)
+	past.crashesOfParts = crashesOfParts
 	if ws.seen == nil {
 		ws.seen = make(map[string]*workerHistory)
 	}
 	if live {
 		ws.seen[b.Name] = past
 	}
-	whole, _ := b.WholeWorker()
 	w := describeWorker(s, b, &whole, now)
 	w.State = past.state(&c, now)
 	w.RecentCrashes = len(past.crashed)

@@ -297,6 +297,30 @@ func TestMessagesBetweenSpreadProcesses(t *testing.T) {
 	}
 }
 
+// The old processes ask for all guilds while a manager with another number of shards replaces them.
+func TestSpreadBotGetsAnotherShard(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: it starts each process three times")
+	}
+	for _, k := range shardedKinds[:2] {
+		t.Run(k.name, func(t *testing.T) {
+			t.Parallel()
+			const total = 4
+			b := newSpreadBot(t, k.manager, "manager", total, total/k.perProcess(),
+				"--worker-canary=1s", "--worker-drain-timeout=10m")
+			messages, counts := b.messages(), b.numbered(20, "count")
+			b.deploy("one-more-shard", "--now")
+			b.total++
+			b.parts++
+			b.awaitBalance()
+			counts.stop()
+			b.countsAllGuilds()
+			messages.finish()
+		})
+	}
+}
+
 // TestCanary deploys a release that fails in one command of three, and then a good one, as often as -times says.
 func TestCanary(t *testing.T) {
 	t.Parallel()

@@ -17,8 +17,9 @@ const LINE_FEED = 10;
  * @typedef {{ copy: number, shards?: number[], total?: number }} Peer
  */
 /**
- * What one process sends to another: a message of the program or its library, or the sender's exit code.
- * @typedef {{ message?: unknown, exit?: number }} Envelope
+ * What one process sends to another: a message of the program or its library, the sender's exit code, or a manager's
+ * word that it no longer answers the receiver.
+ * @typedef {{ message?: unknown, exit?: number, dismissed?: boolean }} Envelope
  */
 
 /** Emits "peers" with the list of peers whenever that changes, and "envelope" with a peer's id and its Envelope. */

@@ -31,7 +31,13 @@ function connectToManager() {
   let isClientReady = false;
   /** @type {unknown} is repeated for each new manager */
   let readyMessage;
+  /** @type {number | undefined} the manager that has ended this process. Its word may come before it is the peer. */
+  let dismissedBy;
 
+  // The successor of this process starts only when the events here are finished, so those must not wait for it.
+  const failIfDismissed = () => {
+    if (dismissedBy === outbox.peer) losses.emit('lost', new Error('the manager is ending this process'));
+  };
   const deliver = () => {
     if (emitter.listenerCount('message') === 0) return;
     const mustWait = (/** @type {unknown} */ message) => !isClientReady && readsClient(message);
@@ -47,7 +53,12 @@ function connectToManager() {
   emitter.on('newListener', (name) => {
     if (name === 'message') process.nextTick(deliver);
   });
-  channel.on('envelope', (_, /** @type {import('./channel.cjs').Envelope} */ { message }) => {
+  channel.on('envelope', (sender, /** @type {import('./channel.cjs').Envelope} */ { message, dismissed }) => {
+    if (dismissed) {
+      dismissedBy = sender;
+      failIfDismissed();
+      return;
+    }
     unread.push(message);
     deliver();
   });
@@ -56,6 +67,7 @@ function connectToManager() {
     outbox.peer = manager?.copy ?? 0;
     if (outbox.peer && readyMessage) channel.send(outbox.peer, JSON.stringify({ message: readyMessage }));
     outbox.flush();
+    failIfDismissed();
     if (earlier) losses.emit('lost');
   });
   process.on('exit', (code) => {
@@ -63,6 +75,7 @@ function connectToManager() {
   });
 
   const send = (/** @type {unknown} */ message, /** @type {unknown[]} */ ...more) => {
+    process.nextTick(failIfDismissed);
     if (!saysReady(message)) return outbox.send(message, more);
     readyMessage = message;
     // Without a manager the message is left out of the outbox, since the next manager gets it anyway.

@@ -207,14 +207,29 @@ class SpreadManager {
 
   /** @param {RemoteChild} child */
   release(child) {
-    if (child.peer) this.#released.add(child.peer);
+    if (child.peer) this.#dismiss(child.peer);
     child.detach();
     this.#children.delete(child);
     this.channel.keepAlive(this.#children.size > 0);
   }
 
+  /**
+   * Stops listening to a process that is to end, and tells it so.
+   * @param {number} copy
+   */
+  #dismiss(copy) {
+    if (this.#released.has(copy)) return;
+    this.#released.add(copy);
+    const isRunning = this.#peers.some((peer) => peer.copy === copy);
+    if (isRunning) this.channel.send(copy, JSON.stringify({ dismissed: true }));
+  }
+
   #followPeers() {
     for (const child of [...this.#children]) {
+      for (const other of this.#peers) {
+        const otherPart = { shards: other.shards ?? [], total: other.total ?? 1 };
+        if (shareGuilds(child.part, otherPart) && !isSamePart(child.part, otherPart)) this.#dismiss(other.copy);
+      }
       const peer = this.#peers.find((other) => isSamePart(child.part, other) && !this.#released.has(other.copy));
       child.follow(peer?.copy ?? 0);
     }
