@@ -79,6 +79,9 @@ var seedFlags = []flagDef{
 		usage: "after a failover, move shards back to their preferred node once it has stayed up for --failback-after"},
 	{scope: scopeSeed, name: "failback-after", value: "DURATION", def: "10s",
 		usage: "how long a preferred node must stay up before shards move back to it; doubles if it keeps failing"},
+	{scope: scopeSeed, name: "worker-parts", value: "manager|N|N/TOTAL|off", def: "off",
+		usage: "run a sharded worker on all nodes: manager spreads the children of its sharding manager, " +
+			"and N or N/TOTAL starts the program once for each of N ranges of shards"},
 	{scope: scopeSeed, name: "discord-api", value: "URL", def: "https://discord.com/api/v10",
 		usage: "base URL of Discord's REST API"},
 }

@@ -59,6 +59,7 @@ func botTitle(b *api.Bot) string {
 // takes more than a running process.
 func workerCondition(s style, st *api.Status, b *api.Bot) painted {
 	w := b.Worker
+	isUnplaced := func(p api.WorkerPart) bool { return p.Where == "" }
 	switch {
 	case st.Leader == nil || st.Stale:
 		return "is " + s.red("down, or out of this node's reach") + ": " + visible(st.ID) + " has no leader"
@@ -68,6 +69,8 @@ func workerCondition(s style, st *api.Status, b *api.Bot) painted {
 		return "is " + s.yellow("restarting")
 	case w.Unserved != "" && slices.ContainsFunc(w.Parts, func(p api.WorkerPart) bool { return p.Where != "" }):
 		return "is " + s.yellow("partly up") + ": shards " + visible(w.Unserved) + " have no active process"
+	case w.State != api.WorkerActive && w.Stop == nil && len(w.Parts) > 0 && !slices.ContainsFunc(w.Parts, isUnplaced):
+		return "is " + s.yellow("partly up") + ": its manager has no active process"
 	case w.State != api.WorkerActive:
 		return "is " + s.grade(w.State)
 	}

@@ -288,6 +288,9 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 		if c.Failed && consumer.IsSupervised() {
 			b.noteFailedStart(supervisor)
 		}
+		if c.State == CopyStopping && b.awaitsRelease(consumer) {
+			consumer.trialCrashes++
+		}
 		_, wantedRelease := b.WantedOf(consumer)
 		if b.blameRelease(s, consumer, cp, c) {
 			dropOffers = false // the release was at fault, not the supervisor

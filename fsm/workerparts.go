@@ -66,7 +66,7 @@ type WorkerPart struct {
 	// failedStarts has, in the main consumer, the supervisor of each failed start of a part since the last restart of
 	// the worker. It is never changed in place.
 	failedStarts []uint64
-	// trialCrashes counts the part's crashes since the current release has changed.
+	// trialCrashes counts the part's crashes since the current release, or that of its turn, has changed.
 	trialCrashes uint64
 	// Runs are those of all copies. EarlierRuns are those of the last copy that was no canary.
 	Runs, EarlierRuns Runs

@@ -43,6 +43,11 @@ func (cs *consumers) AwaitsTurn(c *Consumer) bool {
 	return cs.takesTurns(c) && (c.Turn.Again || c.Turn.Version < cs.mainConsumer().Version)
 }
 
+// awaitsRelease reports whether c is a part that has yet to be switched to the current release.
+func (b *Bot) awaitsRelease(c *Consumer) bool {
+	return c.IsPart() && b.AwaitsTurn(c) && c.Turn.Release != b.Releases.Current
+}
+
 // IsRolling reports whether any consumer has yet to get its turn.
 func (cs *consumers) IsRolling() bool { return slices.ContainsFunc(cs.ofWorker, cs.AwaitsTurn) }
 
@@ -130,10 +135,11 @@ func (x reconciler) switchThoseThatCannotWait() {
 		codeMustNotMix := x.Stop.InForce || current.Migration.IsDue() || x.b.HasReplicatedPaths()
 		// The nodes keep only the current and the previous release installed.
 		codeIsGone := rs.hasFailed(c.Turn.Release) || (isStopped && c.Turn.Release != rs.Previous)
+		keepsCrashing := x.b.awaitsRelease(c) && c.trialCrashes >= 2 // the deploy may be its cure
 		switch {
 		case changesCode && codeMustNotMix && c.Source == FromManager:
 			c.unsupervise() // the new manager asks for its own children, whose file may have another name by now
-		case noneRuns, changesCode && (codeMustNotMix || codeIsGone), !changesCode && isStopped:
+		case noneRuns, changesCode && (codeMustNotMix || codeIsGone), !changesCode && isStopped, keepsCrashing:
 			x.giveTurn(c, NoWait)
 		}
 	}
@@ -141,6 +147,9 @@ func (x reconciler) switchThoseThatCannotWait() {
 
 // giveTurn switches a consumer to the worker's version and the current release. x is the main consumer.
 func (x reconciler) giveTurn(c *Consumer, wait WaitLimit) {
+	if x.b.awaitsRelease(c) {
+		c.trialCrashes = 0
+	}
 	c.Turn = Turn{Version: x.Version, Release: x.b.Releases.Current}
 	if c.IsPart() {
 		c.Version++

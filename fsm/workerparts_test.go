@@ -115,6 +115,18 @@ func TestDeployDuringACanary(t *testing.T) {
 	b.wantActive(releaseOfCopy, "1 1 1")
 }
 
+func TestAPartThatKeepsCrashingDoesNotWaitForTheCanary(t *testing.T) {
+	b := runningParts(t, "3", "")
+	b.deploy()
+	b.wantActive(releaseOfCopy, "1 1 2")
+	b.crashPart("0")
+	b.wantActive(releaseOfCopy, "1 1 2")
+	b.crashPart("0")
+	b.wantActive(releaseOfCopy, "2 1 2")
+	b.judge("errors")
+	b.wantActive(releaseOfCopy, "1 1 1")
+}
+
 func TestAManagerWithoutItsPartsIsNoFallback(t *testing.T) {
 	b := runningParts(t, PartsOfManager, "2")
 	b.configure("")
@@ -137,7 +149,7 @@ func TestAReleaseServesOnlyWhenAPartDoes(t *testing.T) {
 	if release, _ := b.bot().Releases.Get(1); !isActive || release.State != ReleaseStarting {
 		t.Fatalf("with only a manager, the release is %v\n%s", release.State, b.describe())
 	}
-	b.must(crash(manager.ID, false))
+	b.must(&UpdateCopy{ConsumerRef: theWorker, ID: manager.ID, State: CopyStopping, Why: "exit status 1"})
 	if release, _ := b.bot().Releases.Get(1); release.State != ReleaseStartFailed {
 		t.Errorf("after the manager's crash, the release is %v", release.State)
 	}

@@ -33,15 +33,15 @@ func newSpreadBot(t *testing.T, command []string, setting string, total, parts i
 	t.Helper()
 	discordJS.command(t)
 	s := newShardedSite(t)
+	flags = append(flags, acceptDeploys, shardIntents, "--worker-parts="+setting)
 	p := &project{dir: t.TempDir(), cluster: newCluster(s, setup{
-		command: command, homes: true, flags: append([]string{acceptDeploys, shardIntents}, flags...),
+		command: command, homes: true, flags: flags,
 		env: []string{fmt.Sprint("TOTAL=", total), "PORT=8080"},
 	})}
 	p.createTokens()
 	for _, name := range []string{"shard.js", "shards.js"} {
 		p.write(name, s.contents(s.path(name)))
 	}
-	p.OK("joe", "config", "set", "worker_parts="+setting)
 	p.deploy("first")
 	b := &spreadBot{project: p, total: total, parts: parts, hasManager: setting == "manager"}
 	b.awaitBalance()
