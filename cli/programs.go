@@ -126,11 +126,6 @@ func checkSections(programs []Program, f *file) error {
 // seed puts the values of the seed flags, such as --shards, into a new bot's initial configuration. seeded says which
 // of these flags were set on the command line or in the environment.
 func seed(c botConfig, fs *pflag.FlagSet, seeded map[string]bool, bots int) error {
-	set := map[string]func(botConfig, string) error{
-		"discord-api": setAPI, "shards": setShards, "intents": setIntents,
-		"placement": setPlacement, "failback": setFailback,
-		"failback-after": setFailbackAfter,
-	}
 	for _, d := range flags(scopeSeed) {
 		if !seeded[d.name] {
 			continue
@@ -139,7 +134,8 @@ func seed(c botConfig, fs *pflag.FlagSet, seeded map[string]bool, bots int) erro
 			return usagef("--%s can't be used with %d bots: set it for each bot in the configuration file",
 				d.name, bots)
 		}
-		if err := set[d.name](c, text(fs, d.name)); err != nil {
+		i := slices.IndexFunc(botKeyTable, func(k botKey) bool { return k.name == d.key() })
+		if err := botKeyTable[i].set(c, text(fs, d.name)); err != nil {
 			return usagef("--%s: %w", d.name, err)
 		}
 	}

@@ -164,7 +164,16 @@ func TestShardingManager(t *testing.T) {
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()
 	tr := s.begin(undisturbed)
-	tr.judge(c.calls, c.disturb(tr.load, killWorker, deploy))
+	// The other child answers on, so its answers don't show that the killed one is back.
+	killChild := killWorker
+	killChild.do = func(c *cluster, w worker, l *load) {
+		before := len(c.calls.read())
+		killWorker.do(c, w, l)
+		wait.Until(t, "the next child is ready", func() bool {
+			return slices.ContainsFunc(c.calls.read()[before:], func(later call) bool { return later.kind == "ready" })
+		})
+	}
+	tr.judge(c.calls, c.disturb(tr.load, killChild, deploy))
 }
 
 // No copy can start while 20,000 events come. Then all nodes are restarted.
