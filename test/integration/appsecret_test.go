@@ -17,7 +17,7 @@ import (
 func TestSecretsOfTheProgram(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, testcluster.Options(1))
-	c.Config = c.File("bot.yaml", fmt.Sprintf("app: {password: 'canary \"one\"', weather: unnamed-two}\n"+
+	c.Config = c.File("bot.yaml", fmt.Sprintf("app: {password: 'swordfish \"one\"', weather: unnamed-two}\n"+
 		"bots: {default: {discord_api: %q, max_attempts: 1}}\n", c.Sim.APIURL()))
 	c.Program.Bot = testbot.Talk
 	joe := c.Start("joe", "--bootstrap")
@@ -32,14 +32,14 @@ func TestSecretsOfTheProgram(t *testing.T) {
 		"log": joe.Proc.Log(), "dead letters": c.OK("joe", "dead-letter", "list", "--json"),
 		"console": c.Get("joe", "/v1/overview"),
 	} {
-		if strings.Contains(text, "canary") || !strings.Contains(text, "[hidden]") {
+		if strings.Contains(text, "swordfish") || !strings.Contains(text, "[hidden]") {
 			t.Errorf("%s: %s", name, text)
 		}
 	}
 	path := filepath.Join(c.Dir, "bundle.zip")
 	c.OK("joe", "debug", "bundle", "--seconds", "0", path)
 	for name, text := range unzip(t, path) {
-		if strings.Contains(string(text), "canary") || strings.Contains(string(text), "unnamed-two") {
+		if strings.Contains(string(text), "swordfish") || strings.Contains(string(text), "unnamed-two") {
 			t.Errorf("%s has a setting", name)
 		}
 	}
