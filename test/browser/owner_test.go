@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // shop is a cluster that runs the second release of testdata/shop.py, and its owner's browser.
@@ -93,11 +94,14 @@ func TestOwnerOfAWorker(t *testing.T) {
 func (s shop) restartsAPart() {
 	s.Admin = s.tokens["admin"]
 	s.OK("joe", "config", "set", "worker_parts=1")
-	s.b.click(`nav a[href="#bot"]`)
 	s.b.says(`[data-part="0"]`, "active")
 	s.b.look("owner-parts")
 	s.confirm(`[data-part="0"] button`)
-	s.b.says(`.view`, "part 0 has stopped for a restart")
+	s.b.says(`#said`, "Restart of part 0 requested")
+	wait.For(s.T, "the part has restarted", func() error {
+		logs := s.OK("joe", "logs")
+		return wait.That(strings.Contains(logs, "part 0 has stopped for a restart"), "%s", logs)
+	})
 }
 
 func (s shop) seesHisBotFirst() {
