@@ -321,6 +321,7 @@ func TestSlowShardsComeUp(t *testing.T) {
 	s := newShardedSite(t)
 	s.Env = append(s.Env, "START_MS=5000")
 	x := startSharded(s, shardedKinds[0], 12, true)
+	x.await("ready", 1) // before its first login, a bot has no session with Discord
 	for shard := range x.total {
 		x.awaitMessage(x.ask(shard))
 		if ready := len(x.records("ready")); ready > shard+2 {
