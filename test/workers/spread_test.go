@@ -252,7 +252,7 @@ func (b *spreadBot) judgeCommands(commands *load, lossesOfNodes []outage) {
 				others = append(others, q)
 			}
 		}
-		b.T.Logf("FIGURE %d messages and commands", len(others))
+		b.T.Logf("FIGURE %d commands", len(others))
 		return shown(others, 1)
 	})
 }
