@@ -91,7 +91,9 @@ func (p *restartProgress) show(step *api.RestartStep) {
 // showParts is show for a worker with parts. It prints one line for each part, and one for each wait.
 func (p *restartProgress) showParts(step *api.RestartStep) {
 	isWait := step.Step == api.StepWaiting || step.Step == api.StepCanary
-	isNews := step.Part != p.told.Part || p.told.Parts == 0 || (isWait && step.Step != p.told.Step)
+	isAnotherPart := step.Part != p.told.Part || p.told.Parts == 0
+	isNewWait := isWait && step.Step != p.told.Step
+	isNews := isAnotherPart || isNewWait
 	if isNews && step.Step != api.StepRolling {
 		p.printf("%s\n", stepText(step))
 		p.told = *step

@@ -136,10 +136,12 @@ func (x reconciler) switchThoseThatCannotWait() {
 		// The nodes keep only the current and the previous release installed.
 		codeIsGone := rs.hasFailed(c.Turn.Release) || (isStopped && c.Turn.Release != rs.Previous)
 		keepsCrashing := x.b.awaitsRelease(c) && c.trialCrashes >= 2 // the deploy may be its cure
+		oldCodeMustEnd := changesCode && (codeMustNotMix || codeIsGone)
+		onlyNeedsAStart := !changesCode && isStopped
 		switch {
 		case changesCode && codeMustNotMix && c.Source == FromManager:
 			c.unsupervise() // the new manager asks for its own children, whose file may have another name by now
-		case noneRuns, changesCode && (codeMustNotMix || codeIsGone), !changesCode && isStopped, keepsCrashing:
+		case noneRuns, oldCodeMustEnd, onlyNeedsAStart, keepsCrashing:
 			x.giveTurn(c, NoWait)
 		}
 	}
