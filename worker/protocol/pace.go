@@ -52,6 +52,30 @@ type pace struct {
 	// readAt is when the cluster read the last message or interaction, whose id tells when Discord first sent it.
 	// readDelay is how long after that sending the cluster read it. Both are in milliseconds.
 	readAt, readDelay int64
+	// last is the last event that has begun.
+	last backlogTime
+}
+
+// backlogTime says when an event came. The journal isn't in the order of sending: if one shard lags, its events
+// alternate with newer ones of other shards. Waiting for the whole difference at each such switch would make the
+// catch-up many times slower than the events came. So the waits that have no deadline are measured in elapsed, which
+// counts each span of time once. All times are in milliseconds.
+type backlogTime struct {
+	shard fsm.ShardKey
+	// sentAt is when Discord first sent the event, and newest the highest sentAt of all events up to this one.
+	sentAt, newest int64
+	// elapsed grows with newest. It also grows from one event to the next of the same shard, since Discord's replay of
+	// each shard begins at the start of the outage.
+	elapsed int64
+}
+
+// next returns the time of the event that follows.
+func (t backlogTime) next(shard fsm.ShardKey, sentAt int64) backlogTime {
+	step := max(sentAt-t.newest, 0)
+	if shard == t.shard {
+		step = max(step, sentAt-t.sentAt)
+	}
+	return backlogTime{shard: shard, sentAt: sentAt, newest: max(t.newest, sentAt), elapsed: t.elapsed + step}
 }
 
 // catchUp lasts from a late event until the copy is in time again.
@@ -67,9 +91,9 @@ type catchUp struct {
 
 // pacedEvent is an event that later events may have to wait for.
 type pacedEvent struct {
-	pos    uint64
-	sentAt int64 // when Discord first sent it, in Unix milliseconds
-	began  Time
+	pos   uint64
+	came  backlogTime
+	began Time
 	// limitedUntil is until when the event's requests may have to wait for a rate limit.
 	limitedUntil Time
 }
@@ -81,19 +105,20 @@ func (c *WorkerCopy) beginPaced(e *Event) bool {
 	}
 	p := &c.pace
 	at := c.host.at
-	sentAt := p.sentAt(e.Entry)
-	delay := millis(at.Wall - sentAt)
+	came := p.last.next(e.Shard, p.sentAt(e.Entry))
+	delay := millis(at.Wall - came.sentAt)
 	// A standby takes over so quickly that the events which have waited for it are still in time.
 	waitedForStart := c.status.cameBeforeTakeover(e.Pos) && !c.Standby
 	if delay >= lateAfter || waitedForStart {
 		p.noteLate(delay, at.Now)
 	}
-	if earliest := p.earliestBeginning(sentAt, delay, at.Now); !c.host.due(earliest) {
+	if earliest := p.earliestBeginning(came, delay, at.Now); !c.host.due(earliest) {
 		p.beginCatchUp(at.Now) // the events behind this one get late too
 		return false
 	}
+	p.last = came
 	if p.isCatchingUp() && p.halvings(at.Now) < maxHalvings {
-		paced := pacedEvent{pos: e.Pos, sentAt: sentAt, began: at.Now, limitedUntil: p.catchUp.limitedUntil}
+		paced := pacedEvent{pos: e.Pos, came: came, began: at.Now, limitedUntil: p.catchUp.limitedUntil}
 		p.working = append(p.working, paced)
 		e.stream.order(orders{Pace: []uint64{e.Pos}}) // the add-on is to report when the event has no work left
 	}
@@ -162,13 +187,13 @@ func (p *pace) sentAt(e *fsm.Entry) int64 {
 }
 
 // earliestBeginning returns when an event may begin, unless the events before it run out of work sooner. Discord first
-// sent the event at sentAt, which is delay ago.
-func (p *pace) earliestBeginning(sentAt int64, delay time.Duration, now Time) (earliest Time) {
+// sent the event delay ago.
+func (p *pace) earliestBeginning(came backlogTime, delay time.Duration, now Time) (earliest Time) {
 	p.working = slices.DeleteFunc(p.working, func(e pacedEvent) bool {
 		return now-max(e.began, e.limitedUntil) >= longestPaceWait
 	})
 	halvings := p.halvings(now)
-	// An event may always wait for half of the time that lay between it and the earlier event at Discord. Longer waits
+	// An event may always wait for half of the backlog's time that has elapsed since the earlier event. Longer waits
 	// have a deadline: the time at which the event would be due if the backlog were replayed at a steady speed. That
 	// speed is twice the original one for the whole wait, and the original one for a wait for a rate limit.
 	var atTwiceTheSpeed, atTheOriginalSpeed Time
@@ -181,7 +206,7 @@ func (p *pace) earliestBeginning(sentAt int64, delay time.Duration, now Time) (e
 	}
 	for _, earlier := range p.working {
 		// The later event may have been sent first, since the replay of each shard begins at the start of the outage.
-		apart := millis(sentAt - earlier.sentAt).Abs()
+		apart := millis(came.sentAt - earlier.came.sentAt).Abs()
 		apart >>= halvings
 		half := min(apart/2, longestPaceWait)
 		if half < shortestPaceWait {
@@ -191,7 +216,8 @@ func (p *pace) earliestBeginning(sentAt int64, delay time.Duration, now Time) (e
 		// a wait after the earlier event's rate limit has reset. The last two are cut off at their deadlines.
 		afterWhole := min(earlier.began+min(apart, longestPaceWait), atTwiceTheSpeed)
 		afterLimit := min(earlier.limitedUntil+half, atTheOriginalSpeed)
-		earliest = max(earliest, earlier.began+half, afterWhole, afterLimit)
+		afterHalf := earlier.began + min(half, millis(came.elapsed-earlier.came.elapsed)>>halvings/2)
+		earliest = max(earliest, afterHalf, afterWhole, afterLimit)
 	}
 	return earliest
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -128,6 +129,27 @@ func TestBacklogIsCaughtUpWith(t *testing.T) {
 			}
 			t.Logf("caught up after %v", r.now-back)
 		})
+	}
+}
+
+// The journal has the events of a shard that lagged between the newer events of another shard.
+func TestLaggingShardDoesNotSlowTheCatchUp(t *testing.T) {
+	const outage, every, lag = 10 * time.Second, 50 * ms, 1500 * ms
+	r := newOutage(link.Settings{Pace: true})
+	first := r.wall()
+	r.run(outage)
+	c := r.login(link.Message{}, time.Minute).copy
+	back := r.now
+	for i := range uint32(outage / every) {
+		sentAt := first + (Time(i)*every - Time(i%2)*lag).Milliseconds()
+		entry := &fsm.Entry{Pos: uint64(i), Shard: fsm.ShardKey{Index: i % 2}, At: sentAt}
+		for r.at.Now = r.now; !c.beginPaced(&Event{Entry: entry, stream: &Stream{}}); r.at.Now = r.now {
+			r.now += ms
+			r.at.Wall = r.wall()
+		}
+	}
+	if took, limit := r.now-back, paceSlack+(outage+lag)/2; took < outage/2-every || took > limit {
+		t.Errorf("the backlog took %v, want half of the outage and at most %v", took, limit)
 	}
 }
 
