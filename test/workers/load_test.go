@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"sync"
@@ -128,7 +129,11 @@ func (s *site) user(i int, channel sim.ID) sim.ID {
 }
 
 // read returns the questions so far, with their answers.
-func (l *load) read() []question {
+func (l *load) read() []question { return l.askedAfter(time.Time{}) }
+
+// askedAfter is read for the recent questions. A wait that copied all questions at each poll would take ever more of
+// the processors from the bot.
+func (l *load) askedAfter(from time.Time) []question {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, p := range l.Sim.Ledger().PostedFrom(l.posted) {
@@ -137,7 +142,8 @@ func (l *load) read() []question {
 			l.questions[i].answers = append(l.questions[i].answers, p)
 		}
 	}
-	return slices.Clone(l.questions)
+	first := sort.Search(len(l.questions), func(i int) bool { return l.questions[i].at.After(from) })
+	return slices.Clone(l.questions[first:])
 }
 
 // take returns a question that at least so many have followed, and each only once. It is zero if there is none.
@@ -158,8 +164,8 @@ func (l *load) served(after time.Duration) {
 	l.T.Helper()
 	from := time.Now().Add(after)
 	wait.Within(l.T, "the bot answers", wait.Patience+after, func() error {
-		for _, q := range slices.Backward(l.read()) {
-			if q.at.After(from) && len(q.answers) > 0 {
+		for _, q := range l.askedAfter(from) {
+			if len(q.answers) > 0 {
 				return nil
 			}
 		}

@@ -91,8 +91,8 @@ func (b *spreadBot) servedInAllShards(l *load) {
 	from := time.Now()
 	wait.Within(b.T, "each shard answers", 2*wait.Patience, func() error {
 		answered := map[int]bool{}
-		for _, q := range l.read() {
-			if q.at.After(from) && len(q.answers) > 0 {
+		for _, q := range l.askedAfter(from) {
+			if len(q.answers) > 0 {
 				answered[b.shardOf(q.channel, b.total)] = true
 			}
 		}
@@ -142,10 +142,10 @@ var spreadFaults = []spreadFault{
 
 // slowestAnswer returns how long the questions of a span of time have waited at most, in the shards of some parts.
 func (b *spreadBot) slowestAnswer(l *load, from, to time.Time, parts []api.WorkerPart) (slowest time.Duration) {
-	for _, q := range l.read() {
+	for _, q := range l.askedAfter(from) {
 		shard := b.shardOf(q.channel, b.total)
 		counts := slices.ContainsFunc(parts, func(p api.WorkerPart) bool { return slices.Contains(p.Shards, shard) })
-		if counts && q.at.After(from) && q.at.Before(to) && len(q.answers) > 0 {
+		if counts && q.at.Before(to) && len(q.answers) > 0 {
 			slowest = max(slowest, q.answers[0].At.Sub(q.at))
 		}
 	}

@@ -69,13 +69,19 @@ func (c *Copy) messageEvents(upTo uint64) (entries []*fsm.Entry) {
 				}
 				read++
 				next = e.Pos + 1
-				if strings.HasPrefix(e.Type, "MESSAGE_") && !e.Blanked() { // a blanked event's data was erased
+				if isHistoryOf(c.worker.Shards, e) {
 					entries = append(entries, e)
 				}
 			}
 		})
 	}
 	return entries
+}
+
+// isHistoryOf reports whether an event is about a message of a part's guilds, and its data wasn't erased. The messages
+// of other parts would use up the part's limits, and cost time at each start.
+func isHistoryOf(part fsm.ShardList, e *fsm.Entry) bool {
+	return strings.HasPrefix(e.Type, "MESSAGE_") && part.HasGuild(e.Guild) && !e.Blanked()
 }
 
 // cachedMessages returns the ids of the messages that a library would still have in its cache after these events.
