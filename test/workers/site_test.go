@@ -54,6 +54,7 @@ func discordOptions(channels int) sim.Options {
 func newSiteWith(t *testing.T, o sim.Options) *site {
 	t.Helper()
 	machines := testcluster.InNamespaces(t, len(nodes))
+	machines.OwnSessions = true
 	machines.Dir = simtest.Dir(t)
 	if long() {
 		machines.Dir = t.TempDir() // the figures include the time of a disk

@@ -87,6 +87,10 @@ type Real struct {
 	Net *netlab.Lab
 	// Dir is the working directory of the processes whose options name none; "" for the test's.
 	Dir string
+	// OwnSessions gives each process a session of its own. Linux may share the processors among sessions rather than
+	// threads (autogroup), and each process of a worker has one. In the test's session, all nodes, the network and
+	// Discord together would get only as much as one starting worker.
+	OwnSessions bool
 }
 
 // InNamespaces returns a System with Discord's machine and the given number of further machines, in a network that ends
@@ -109,6 +113,7 @@ func (r Real) Start(machine int, bot testbot.Bot, o testproc.Options) (Process, 
 	if bot.Name != "" {
 		o.Env = append([]string{testbot.Variable + "=" + bot.Name}, o.Env...)
 	}
+	o.OwnSession = r.OwnSessions
 	p, err := testproc.Start(r.on(machine, o))
 	if err != nil {
 		return nil, err

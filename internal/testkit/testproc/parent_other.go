@@ -4,4 +4,4 @@ package testproc
 
 import "syscall"
 
-func dieWithParent() *syscall.SysProcAttr { return nil }
+func attributes(Options) *syscall.SysProcAttr { return nil }

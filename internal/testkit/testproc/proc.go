@@ -29,6 +29,8 @@ type Options struct {
 	// Enter, if set, is called on the thread that starts the process. The process inherits what Enter changes in that
 	// thread, such as the network namespace.
 	Enter func() error
+	// OwnSession starts the process in a session of its own, as a service manager does. Only Start on Linux heeds it.
+	OwnSession bool
 	// Log is the file that standard output and error are appended to.
 	Log string
 	// Stdin is the standard input of Run.
@@ -57,7 +59,7 @@ func Start(o Options) (*Proc, error) {
 	cmd.Stdout = log
 	cmd.Stderr = log
 	cmd.Env = append(baseEnv(), o.Env...)
-	cmd.SysProcAttr = dieWithParent()
+	cmd.SysProcAttr = attributes(o)
 	p := &Proc{o: o, cmd: cmd, done: make(chan struct{})}
 	started := make(chan error)
 	go p.run(log, started)
