@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -53,6 +54,7 @@ func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
 		Overlap: boolFlag(fs, "worker-overlap"), Reruns: text(fs, "worker-reruns"),
 		MatchByOrder: boolFlag(fs, "worker-match-by-order"), Defer: boolFlag(fs, "worker-defer"),
 		Pace: boolFlag(fs, "worker-pace"), StandbyStateless: boolFlag(fs, "standby-stateless"),
+		StartsAtOnce: max(1, runtime.GOMAXPROCS(0)-1), // one core is left to the node, and to the parts that serve
 	}
 	if !slices.Contains([]string{link.RerunsCrash, link.RerunsNever, link.RerunsAlways}, s.Reruns) {
 		return s, usagef("--worker-reruns: invalid value %q: must be crash, never or always", s.Reruns)

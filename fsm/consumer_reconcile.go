@@ -318,6 +318,7 @@ func (x reconciler) promote(cp *Copy) {
 	next := *cp
 	next.State = CopyActive
 	x.Started = max(x.Started, next.Version)
+	x.noteArrival(next.Supervisor)
 	x.Supervisor = next.Supervisor
 	x.remove(func(o *Copy) bool { return o.ID == next.ID })
 	x.Copies = append(x.Copies, next)

@@ -68,6 +68,8 @@ type WorkerPart struct {
 	failedStarts []uint64
 	// trialCrashes counts the part's crashes since the current release, or that of its turn, has changed.
 	trialCrashes uint64
+	// arrival orders the parts by when they last came to another supervisor. It is highest for the latest.
+	arrival uint64
 	// Runs are those of all copies. EarlierRuns are those of the last copy that was no canary.
 	Runs, EarlierRuns Runs
 }

@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // This file has the decisions about a worker's copies that involve several of its consumers.
 
@@ -207,8 +210,25 @@ func (x reconciler) hasFailedToStart(cp *Copy) bool {
 	return first >= 0 && slices.Contains(failures[first+1:], cp.Supervisor)
 }
 
+// noteArrival records that a part becomes active under a supervisor, if that is another one than before.
+func (x reconciler) noteArrival(supervisor uint64) {
+	if !x.IsPart() || supervisor == x.Supervisor {
+		return
+	}
+	latest := slices.MaxFunc(x.b.workerParts(), func(a, b *Consumer) int { return cmp.Compare(a.arrival, b.arrival) })
+	x.arrival = latest.arrival + 1
+}
+
+// hasArrivedLast reports whether none of some parts has come to the supervisor of x after x.
+func (x reconciler) hasArrivedLast(parts []*Consumer) bool {
+	return !slices.ContainsFunc(parts, func(other *Consumer) bool {
+		return other.Supervisor == x.Supervisor && other.arrival > x.arrival
+	})
+}
+
 // rebalance restarts one part if its next copy would start on a node that is preferred, or that has at least two parts
-// less. It does so only while all parts serve. x is the main consumer.
+// less. It does so only while all parts serve. A supervisor gives up the part that has arrived last. So a node that
+// returns gets its own share back, and no other part's users have a pause. x is the main consumer.
 func (x reconciler) rebalance() {
 	members := x.b.rollingOrder()
 	isBusy := func(c *Consumer) bool { return x.isBehind(c) || !x.isSettled(c) }
@@ -220,7 +240,7 @@ func (x reconciler) rebalance() {
 	for _, c := range members {
 		part := x
 		part.Consumer = c
-		if gain := part.gainOfMove(); gain > mostGain {
+		if gain := part.gainOfMove(); gain > mostGain && part.hasArrivedLast(members) {
 			chosen = c
 			mostGain = gain
 		}

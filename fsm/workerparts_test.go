@@ -29,11 +29,8 @@ func TestOnlyTheShareOfADeadNodeMoves(t *testing.T) {
 	b.wantActive(placeOfCopy, "joe joe robert joe robert robert")
 	b.up(NodeRef{ID: "mike", Inc: 2})
 	b.settle()
-	load := map[string]int{}
-	b.eachCopy(func(_ *Consumer, cp Copy) { load[cp.Where]++ })
-	if load["joe"] != 2 || load["mike"] != 2 || load["robert"] != 2 || len(b.starts) != 2 {
-		t.Errorf("after the node's return: %v, by the starts of %v", load, b.starts)
-	}
+	b.wantStarts("1 4")
+	b.wantActive(placeOfCopy, "joe mike robert joe mike robert")
 }
 
 func TestReplicatedFilesKeepPartsTogether(t *testing.T) {

@@ -16,7 +16,7 @@ func (n *Runs) decode(r *reader) {
 
 func (p *WorkerPart) numbers() []*uint64 {
 	return []*uint64{
-		&p.launchedBy, &p.launchSeq, &p.Turn.Version, &p.Turn.Release, &p.trialCrashes,
+		&p.launchedBy, &p.launchSeq, &p.Turn.Version, &p.Turn.Release, &p.trialCrashes, &p.arrival,
 		&p.Runs.Ended, &p.Runs.Failed, &p.EarlierRuns.Ended, &p.EarlierRuns.Failed,
 	}
 }

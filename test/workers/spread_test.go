@@ -205,6 +205,7 @@ func (b *spreadBot) withstandFaults() {
 		var pauses []time.Duration
 		for round := 0; round < *times && isChosen(fault.name); round++ {
 			before := b.awaitBalance()
+			b.servedInAllShards(messages) // a part that has just moved may still be catching up
 			calls, from := len(b.calls.read()), messages.settle()
 			mayPause := fault.do(b, round, messages)
 			b.servedInAllShards(messages)

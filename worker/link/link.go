@@ -285,6 +285,8 @@ type Settings struct {
 	// Shards and TotalShards are set if the supervisor's environment gives the program only some shards.
 	Shards      []int `json:"shards,omitempty"`
 	TotalShards int   `json:"total_shards,omitempty"`
+	// StartsAtOnce is how many processes may load their code at once while other parts serve; 0 for any number.
+	StartsAtOnce int `json:"starts_at_once,omitempty"`
 	// CanaryMS is how long one part runs a new release before the other parts follow.
 	CanaryMS int64 `json:"canary_ms,omitempty"`
 	// Standby asks for a second copy, which waits under another supervisor and takes over when the active copy fails.

@@ -22,6 +22,9 @@ const (
 	backoffMemory = 5 * time.Minute
 	// offerAgainAfter is the wait after an offer that couldn't be made.
 	offerAgainAfter = time.Second
+	// longestCodeLoad is how long a process counts as loading its code, unless it contacts the node sooner. A program
+	// that takes longer to log in is probably waiting for something, and leaves the processors free.
+	longestCodeLoad = 2 * time.Second
 )
 
 // offerer keeps one copy of a supervisor offered for one consumer.
@@ -200,10 +203,29 @@ func (o *offerer) mayStart(state *fsm.State, record *fsm.Copy) bool {
 	if record.State == fsm.CopyOffered { // the state hasn't picked the offer yet
 		return false
 	}
+	if consumerOf(state, o.ref).IsPart() && !o.supervisor.hasRoomForAStart() {
+		return false
+	}
 	if record.State == fsm.CopyStarting && !record.Standby {
 		return o.supervisor.host.mayStartCopy(o.ref) // an older copy at this node may still have its jobs and ports
 	}
 	return true
+}
+
+// hasRoomForAStart reports whether another part may start now. The parts of a lost machine would otherwise start all at
+// once, and take the processors from the node and from the parts that serve.
+func (s *Supervisor) hasRoomForAStart() bool {
+	serves := func(c *WorkerCopy) bool { return c.status.state == fsm.CopyActive && !c.Shards.IsZero() }
+	if s.settings.StartsAtOnce == 0 || !slices.ContainsFunc(s.copies, serves) {
+		return true
+	}
+	loading := 0
+	for _, c := range s.copies {
+		if !c.processes.haveMadeContact() && !s.host.due(c.startup.beganAt+longestCodeLoad) {
+			loading++
+		}
+	}
+	return loading < s.settings.StartsAtOnce
 }
 
 // makeOffer proposes an offer, if there is none and one is due.

@@ -236,6 +236,41 @@ func TestFindingsKeepTheFirstOfEachKind(t *testing.T) {
 	}
 }
 
+func TestPartsLeaveRoomForThoseThatServe(t *testing.T) {
+	part, err := fsm.NewShardList([]int{0}, 4)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, tc := range map[string]struct {
+		atOnce            int
+		serves, hasLoaded bool
+		after             time.Duration
+		want              bool
+	}{
+		"one is loading":    {1, true, false, time.Second, false},
+		"it has loaded":     {1, true, true, time.Second, true},
+		"it takes too long": {1, true, false, longestCodeLoad, true},
+		"there are cores":   {2, true, false, time.Second, true},
+		"nothing serves":    {1, false, false, time.Second, true},
+		"an older version":  {0, true, false, time.Second, true},
+	} {
+		s := &Supervisor{host: &Host{at: Moment{Now: tc.after}}, settings: link.Settings{StartsAtOnce: tc.atOnce}}
+		older, newer := &WorkerCopy{}, &WorkerCopy{}
+		older.setShards(part)
+		older.Contacted()
+		if tc.serves {
+			older.status.state = fsm.CopyActive
+		}
+		if tc.hasLoaded {
+			newer.Contacted()
+		}
+		s.copies = []*WorkerCopy{older, newer}
+		if got := s.hasRoomForAStart(); got != tc.want {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
 func TestBackoffStartsOver(t *testing.T) {
 	for name, tc := range map[string]struct {
 		between func(*backoff)
