@@ -115,6 +115,7 @@ func (r *Raft) install(rpc raft.RPC) {
 	defer r.snapshots.exclusive.Unlock()
 	r.wire.deliver(rpc)
 	r.wire.flush()
+	r.snapshots.scheduleNext()
 }
 
 var errSnapshotBusy = errors.New("the follower was busy with its own snapshot, and needs this one again")

@@ -142,8 +142,9 @@ type Options struct {
 	// longer than a request or a write may take).
 	StallTimeout time.Duration
 
-	// SnapshotBytes is the most new log between two snapshots (default 256 MiB). A snapshot is due earlier once the new
-	// log is four times the size of the last snapshot, and at least 16 MiB.
+	// SnapshotBytes is the most new log between two snapshots (default 256 MiB), unless the last snapshot has more than
+	// half of that size. A snapshot is due earlier once the new log is four times the size of the last snapshot, and at
+	// least 16 MiB.
 	//
 	// The bound keeps restarts short. A node that starts has to apply all entries above its snapshot, and until then it
 	// doesn't help the others to form a majority.
@@ -153,8 +154,8 @@ type Options struct {
 	// Joining reports whether the node has been admitted, and has no vote yet. Nil means never.
 	Joining func() bool
 	// Effort estimates how many nanoseconds it would take to apply again all entries that Machine has applied. A
-	// snapshot is also due when that estimate has grown by two seconds. Effort is called on any goroutine, and must not
-	// block. It may be nil.
+	// snapshot is also due when that estimate has grown by two seconds, or by more after a large snapshot. Effort is
+	// called on any goroutine, and must not block. It may be nil.
 	Effort func() int64
 	// TrailingBytes is how much log is kept behind a snapshot (default 128 MiB). A node that receives a snapshot
 	// continues from this log, so the log must reach back to the start of the transfer.

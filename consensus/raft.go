@@ -146,7 +146,7 @@ func (r *Raft) newRaft(stable raft.StableStore) (_ *raft.Raft, err error) {
 func (r *Raft) run(rf *raft.Raft) error {
 	r.raft = rf
 	r.fsm.applied.advance(rf.AppliedIndex())
-	r.sizes.setLimit(r.snapshotAfter())
+	r.snapshots.scheduleNext()
 	pieces, err := r.store.Pieces()
 	r.sizes.opened(pieces)
 	if err = errors.Join(err, r.checkLog()); err != nil {

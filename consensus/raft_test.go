@@ -349,9 +349,14 @@ func TestSnapshotsFollowTheState(t *testing.T) {
 		if got := l.snapshotAfter(); got < 240<<10 || got >= 256<<10 {
 			t.Errorf("after a snapshot of 60 KiB the next is due after %d bytes", got)
 		}
-		c.propose(l, "huge "+strings.Repeat("h", 600<<10))
+		c.propose(l, "larger "+strings.Repeat("l", 100<<10))
 		must(t, l.Snapshot(t.Context()))
 		if got := l.snapshotAfter(); got != 256<<10 {
+			t.Errorf("after a snapshot of 100 KiB the next is due after %d bytes", got)
+		}
+		c.propose(l, "huge "+strings.Repeat("h", 600<<10))
+		must(t, l.Snapshot(t.Context()))
+		if got := l.snapshotAfter(); got < 1200<<10 || got > 1210<<10 {
 			t.Errorf("after a snapshot of 600 KiB the next is due after %d bytes", got)
 		}
 	})

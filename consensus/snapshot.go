@@ -21,6 +21,8 @@ type snapshotter struct {
 	due, slow chan struct{}
 	// effort is Options.Effort when the last snapshot began.
 	effort atomic.Int64
+	// lastSize is the size of the newest snapshot.
+	lastSize atomic.Int64
 	// exclusive serializes snapshots, installations, purges and restores, so that each knows which snapshot is the
 	// newest.
 	exclusive pause.Mutex
@@ -49,8 +51,11 @@ func notify(in chan<- struct{}) {
 }
 
 const (
-	// mostEffort is the longest that a starting node should need to apply the log above its snapshot.
+	// mostEffort is the longest that a starting node should need to apply the log above a small snapshot.
 	mostEffort = 2 * time.Second
+	// effortPerSnapshotByte lets that time grow with a large snapshot, to about twice the time for loading it. With a
+	// fixed time, a state of ten times the size would write ten times as many bytes for each event.
+	effortPerSnapshotByte = 32 * time.Nanosecond
 	// pauseTimes sets the pause after a snapshot, during which the time to replay the log calls for no further
 	// snapshot. The pause lasts this many times as long as the snapshot took. Without it, one snapshot would follow the
 	// other while all of a bot's guilds arrive.
@@ -68,7 +73,14 @@ func behindMembers(err error) bool {
 }
 
 func (s *snapshotter) isSlow() bool {
-	return time.Duration(s.r.opts.Effort()-s.effort.Load()) >= mostEffort
+	allowed := max(mostEffort, time.Duration(s.lastSize.Load())*effortPerSnapshotByte)
+	return time.Duration(s.r.opts.Effort()-s.effort.Load()) >= allowed
+}
+
+// scheduleNext sets when the next snapshot is due, from the size of the newest one.
+func (s *snapshotter) scheduleNext() {
+	s.lastSize.Store(s.r.lastSnapshot())
+	s.r.sizes.setLimit(s.r.snapshotAfter())
 }
 
 func (s *snapshotter) start() { s.r.wg.Go(s.run) }
@@ -136,7 +148,7 @@ func (r *Raft) Snapshot(ctx context.Context) error {
 		} else {
 			r.snapshots.effort.Store(effort)
 		}
-		r.sizes.setLimit(r.snapshotAfter())
+		r.snapshots.scheduleNext()
 		return err
 	})
 	if !errors.Is(err, ErrNothingToSnapshot) && !behindMembers(err) { // these are no failures
@@ -151,7 +163,7 @@ const leastRest = 8 << 20
 
 // Rest takes a snapshot before a shutdown if that is quicker than replaying the log at the next start.
 func (r *Raft) Rest(ctx context.Context) error {
-	if r.sizes.above() < max(leastRest, r.lastSnapshot()/8) {
+	if r.sizes.above() < max(leastRest, r.snapshots.lastSize.Load()/8) {
 		return nil
 	}
 	if err := r.Snapshot(ctx); err != nil && !errors.Is(err, ErrNothingToSnapshot) {
@@ -161,9 +173,11 @@ func (r *Raft) Rest(ctx context.Context) error {
 }
 
 // snapshotAfter returns how many bytes of new log trigger the next snapshot: four times the size of the last one,
-// within bounds. So the snapshots write about a quarter as many bytes to the disk as the log does.
+// within bounds, and never less than twice that size. So the snapshots that the log's size calls for write between a
+// quarter and half as many bytes to the disk as the log does.
 func (r *Raft) snapshotAfter() int64 {
-	return min(max(4*r.lastSnapshot(), r.opts.leastLog), r.opts.SnapshotBytes)
+	last := r.snapshots.lastSize.Load()
+	return max(min(max(4*last, r.opts.leastLog), r.opts.SnapshotBytes), 2*last)
 }
 
 // lastSnapshot returns the size of the newest snapshot, 0 if there is none.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/testkit/simtest"
@@ -52,6 +53,32 @@ func TestSnapshotIsDueByEffort(t *testing.T) {
 			effort.Add(1)
 			c.propose(l, fmt.Sprintf("heavy%d x", round))
 			wait.Until(t, "a snapshot", func() bool { return l.snapshotIndex() > before && !l.snapshots.isSlow() })
+		}
+	})
+}
+
+// A node that has got a large snapshot from the leader knows its size too.
+func TestLargeSnapshotAllowsMoreEffort(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		var effort atomic.Int64
+		c := newCluster(t, 1, func(o *Options) { o.Effort, o.TrailingBytes = effort.Load, 1 })
+		l := c.Leader()
+		c.propose(l, "first x")
+		c.propose(l, "large "+strings.Repeat("l", 100<<10))
+		must(t, l.Snapshot(t.Context()))
+		joiner := c.Start("n2")
+		c.Add(joiner)
+		c.EnsureSame()
+		wait.Until(t, "the joiner knows the size", func() bool { return joiner.snapshots.lastSize.Load() >= 100<<10 })
+
+		l.snapshots.lastSize.Store(1e9)
+		effort.Store(int64(32*time.Second) - 1)
+		if l.snapshots.isSlow() {
+			t.Error("after a snapshot of a gigabyte, the next is due too early")
+		}
+		effort.Add(1)
+		if !l.snapshots.isSlow() {
+			t.Error("after a snapshot of a gigabyte, the next isn't due")
 		}
 	})
 }
