@@ -103,7 +103,7 @@ func (c *cluster) start(ctx context.Context, what program) (err error) {
 			return fmt.Errorf("%s did not join: %w", id, err)
 		}
 	}
-	if err := c.until(ctx, 3*time.Minute, c.healthy); err != nil {
+	if err := c.until(ctx, longestLoad, c.healthy); err != nil {
 		return fmt.Errorf("the cluster isn't healthy: %w", err)
 	}
 	if setting == "" {
@@ -121,7 +121,7 @@ func (c *cluster) add(ctx context.Context, id string, what program) error {
 	}
 	args := []string{
 		c.bin, "start", "--id", id, "--data-dir", p.dir, "--cluster-addr", p.addr, "--http-addr", p.http,
-		"--discord-api", c.sim.APIURL(), "--intents", "all", "--log-level", "warn",
+		"--discord-api", c.sim.APIURL(), "--intents", fmt.Sprint(int(intents)), "--log-level", "warn",
 	}
 	args = slices.Concat(what.wrapper, args, joining, what.args)
 	o := &p.options
@@ -222,7 +222,10 @@ type status struct {
 	Stale  bool
 	Leader *struct{ ID string }
 	Nodes  []struct{ ID string }
-	Bots   []struct{ Unacked int }
+	Bots   []struct {
+		Unacked int
+		Worker  *struct{ Crashes, Lost int }
+	}
 	Shards []struct {
 		ID    int
 		Owner string

@@ -30,9 +30,11 @@ var libraries = []library{discordJS, "discordgo", "disgo"}
 // peers names the sides that are measured in this run.
 var peers string
 
-// everyIntent has a library's bot ask for all events, as the nodes do. Without the intent for presences Discord
-// doesn't send a guild's members.
-var everyIntent = fmt.Sprint("INTENTS=", int(discord.IntentsAll))
+// intents are those of the nodes. Without the intent for presences Discord doesn't send a guild's members.
+var intents discord.Intents
+
+// sameIntents has a library's bot ask for the events that the nodes ask for.
+func sameIntents() string { return fmt.Sprint("INTENTS=", int(intents)) }
 
 // errSlow says that a library hasn't taken its guilds in time. That is a result, and ends no run.
 var errSlow = errors.New("it hasn't taken all guilds within 4 minutes")
@@ -73,7 +75,7 @@ func alone(ctx context.Context, l library, o sim.Options) (_ *cluster, err error
 	p.options.Log = filepath.Join(c.dir, "log")
 	p.options.Env = append(c.discordEnv(), "SHARD_TOTAL="+strconv.Itoa(max(1, o.Shards)))
 	if o.Varied || o.Presences > 0 {
-		p.options.Env = append(p.options.Env, everyIntent)
+		p.options.Env = append(p.options.Env, sameIntents())
 	}
 	c.begun = time.Now()
 	if err := p.start(); err != nil {

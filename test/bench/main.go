@@ -21,6 +21,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/botnode/botnode/discord"
 )
 
 func main() { os.Exit(run()) }
@@ -28,7 +30,7 @@ func main() { os.Exit(run()) }
 // goalParts make the table of goals, and otherParts are the rest of what can be measured.
 const (
 	goalParts  = "ordinary,handlers,slow,silence,kill,restart"
-	otherParts = "rates,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
+	otherParts = "rates,scale,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
 )
 
 // allSides are the names of all ways to run the ordinary bot.
@@ -52,11 +54,13 @@ func parseFlags() (o options, err error) {
 	seconds := flag.Int("seconds", 6, "how long each rate is measured, at least 2")
 	flag.IntVar(&worldGuilds, "guilds", 2000, "guilds of the ordinary bot")
 	flag.IntVar(&worldShards, "shards", 2, "its shards")
+	asked := flag.String("intents", "all", "its intents, as for botnode start")
 	flag.StringVar(&stockBinary, "bin", "", "a botnode binary to measure instead of building one")
 	bots := flag.String("bot", "", "a binary of test/bench/bot instead of building one; rates takes several in turn")
 	flag.StringVar(&setting, "set", "", "KEY=VALUE of the bot's configuration, as for botnode config set")
 	flag.BoolVar(&clusterTLS, "tls", false, "have the nodes speak TLS to each other")
-	rates := flag.String("rates", "50,0,200,2000,2000p", "rates: events a second; with p, nine of ten are presences")
+	rates := flag.String("rates", "50,0,200,2000,2000p",
+		"rates: events a second; with p, nine of ten are presences. scale takes the first")
 	further := flag.Int("further", 0, "rates: handlers of messages that the bot has beyond its four")
 	flag.StringVar(&profiles, "profile", "", "rates: a folder for a CPU profile of each node, taken after each rate")
 	flag.IntVar(&o.events, "events", 400_000, "firehose, kv: how many events")
@@ -71,6 +75,9 @@ func parseFlags() (o options, err error) {
 	}
 	if *seconds < 2 {
 		return o, errors.New("-seconds: a measurement needs at least 2")
+	}
+	if intents, err = discord.ParseIntents(*asked); err != nil {
+		return o, fmt.Errorf("-intents: %w", err)
 	}
 	o.span = time.Duration(*seconds) * time.Second
 	botBinary, _, _ = strings.Cut(*bots, ",")
@@ -97,6 +104,7 @@ func (o options) parts(ctx context.Context, g *goals, t *table) []part {
 		{"kill", func() error { return g.kill(ctx) }},
 		{"restart", func() error { return g.restart(ctx) }},
 		{"rates", func() error { return rates(ctx, o.sides, o.traffic, o.span) }},
+		{"scale", func() error { return scale(ctx, t, o.sides, o.traffic[0], o.span) }},
 		{"firehose", func() error {
 			return errors.Join(throughput(ctx, t, stockBinary, o.builtin, o.events), foreign(ctx, t, o.events))
 		}},

@@ -101,13 +101,16 @@ func worker(ctx context.Context) (program, error) {
 	bot, err := discordJS.program(ctx)
 	return program{
 		bin: stockBinary, pkg: "./cmd/botnode", args: slices.Concat([]string{"--", bot.Path}, bot.Args), dir: bot.Dir,
-		env: []string{everyIntent},
+		env: []string{sameIntents()},
 	}, err
 }
 
 // warmUp is how long a bot works before it is measured, so that it isn't charged for its first connections or for what
 // its runtime compiles.
 const warmUp = 3 * time.Second
+
+// longestLoad bounds the time that a node takes to get all guilds, from Discord, from its disk or from the leader.
+const longestLoad = 15 * time.Minute
 
 // warm returns the cluster once its bot has taken all guilds, and then each kind of event. After an error it closes the
 // cluster.
@@ -116,7 +119,7 @@ func (c *cluster) warm(ctx context.Context) (*cluster, error) {
 		return c.library || !slices.ContainsFunc(c.nodes, func(p *proc) bool { return !c.caughtUp(p) })
 	}
 	for _, step := range []func() error{
-		func() error { return c.until(ctx, 4*time.Minute, cached) },
+		func() error { return c.until(ctx, longestLoad, cached) },
 		func() error { return c.answered(ctx, 20) },
 		func() error { return c.send(ctx, busy, warmUp) },
 		func() error { return c.allAnswered(ctx) },
