@@ -69,7 +69,7 @@ var botKeyTable = []botKey{
 		usage: "how long events, dead letters and cached messages are kept at most: " +
 			"1d or more, off (no limit), or default (30d)"},
 	{name: "catch_up_bytes", usage: "maximum total size of the events that each node queues for a worker; " +
-		"0 means the default, 128MiB",
+		"0 means the default, 128MiB or five minutes of events, whichever is more",
 		set: setSize(func(c *fsm.Config, n int64) { c.CatchUpBytes = n }), effect: effectImmediate},
 	{name: "catch_up_time", usage: "how long unhandled events stay queued for a worker; 0 means the default, 24h",
 		set: setCatchUpTime, effect: effectImmediate},

@@ -15,6 +15,10 @@ const (
 	DefaultCatchUpMS    = 24 * 60 * 60 * 1000
 )
 
+// LeastCatchUpMS is how long events may wait for a consumer whatever they weigh, unless the operator has set a bound on
+// their size. A large bot fills DefaultCatchUpBytes sooner than its worker starts.
+const LeastCatchUpMS = 5 * 60 * 1000
+
 // checkpointShare is the number of stretches into which checkpoints divide the events that may wait. When a bound is
 // exceeded, the oldest stretch is dropped, which leaves a gap.
 const checkpointShare = 8
@@ -54,7 +58,7 @@ func (b *Bot) append(s *State, sh *Shard, e *Entry) {
 	e.Pos = b.LastPos
 	keep := uint64(math.MaxUint64)
 	if cs := &b.consumers; len(cs.checkpoints) > 0 {
-		b.countForConsumers(e)
+		b.countForConsumers(s, e)
 		if len(cs.checkpoints) > 0 {
 			keep = cs.checkpoints[0].pos
 		}
@@ -64,15 +68,22 @@ func (b *Bot) append(s *State, sh *Shard, e *Entry) {
 
 // countForConsumers counts a new entry among the events that wait for consumers. It takes a checkpoint if one is due,
 // and drops the oldest events if too many wait.
-func (b *Bot) countForConsumers(e *Entry) {
+func (b *Bot) countForConsumers(s *State, e *Entry) {
 	cs := &b.consumers
 	bytes, ms := b.Config.CatchUpBounds()
 	last := &cs.checkpoints[len(cs.checkpoints)-1]
 	if last.bytes == 0 {
 		last.at = e.At
 	}
-	last.bytes += e.Weight()
-	if last.bytes < bytes/checkpointShare && e.At-last.at < ms/checkpointShare {
+	last.bytes += b.weightForConsumers(s, e)
+	stretchBytes := bytes / checkpointShare
+	var leastMS int64
+	if b.Config.CatchUpBytes == 0 && s.hasRules(rulesLargeBacklog) {
+		leastMS = LeastCatchUpMS
+		// Each checkpoint keeps the pages of the cache that have changed since, so their number must stay small.
+		stretchBytes = max(bytes, cs.waiting(0)) / checkpointShare
+	}
+	if last.bytes < stretchBytes && e.At-last.at < ms/checkpointShare {
 		return
 	}
 	cs.checkpoints = append(cs.checkpoints, b.checkpoint(e.At))
@@ -80,11 +91,26 @@ func (b *Bot) countForConsumers(e *Entry) {
 	// The oldest stretch is dropped only when the later stretches alone fill a bound. So no event within the bounds is
 	// lost.
 	for len(cs.checkpoints) > 1 {
-		if cs.waiting(1) < bytes && e.At-cs.checkpoints[1].at < ms {
+		spanMS := e.At - cs.checkpoints[1].at
+		isTooLarge := cs.waiting(1) >= bytes && (leastMS == 0 || spanMS >= leastMS)
+		if !isTooLarge && spanMS < ms {
 			break
 		}
 		b.skipTo(cs.checkpoints[1].pos, e.At)
 	}
+}
+
+// weightForConsumers returns what an entry counts against the bound on the events that wait. In a new session Discord
+// sends all guilds again, which may weigh many times that bound. So all guilds together count as one stretch at most.
+// If they counted as nothing, sessions that keep ending would fill the memory while a worker is stopped.
+func (b *Bot) weightForConsumers(s *State, e *Entry) int64 {
+	if e.Join != JoinOld || !s.hasRules(rulesLargeBacklog) {
+		return e.Weight()
+	}
+	bytes, _ := b.Config.CatchUpBounds()
+	shards := int64(e.Shard.Layout)
+	guilds := shards * int64(b.cache.GuildsSeenBy(int(e.Shard.Index), int(shards)))
+	return min(e.Weight(), 1+bytes/checkpointShare/max(guilds, 1))
 }
 
 // waiting returns the weight of the events after the i-th checkpoint.

@@ -212,6 +212,60 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 	}
 }
 
+func TestFiveMinutesOfEventsWait(t *testing.T) {
+	const size, perMinute = 1 << 20, 60 // 128 MiB last two minutes
+	for name, tc := range map[string]struct {
+		config      string
+		least, most uint64 // events that wait in the end
+	}{
+		"by default":                {"", 5 * perMinute, 7 * perMinute},
+		"a bound of size is kept":   {`,"catch_up_bytes":134217728`, 127, 160},
+		"a bound of time is kept":   {`,"catch_up_ms":180000`, 3 * perMinute, 4 * perMinute},
+		"a higher bound is applied": {`,"catch_up_bytes":471859200`, 449, 480},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := workerBench(t, tc.config)
+			b.must(offer(1, joe), identify(1), crash(1, true))
+			raw := []byte(`"` + strings.Repeat("x", size) + `"`)
+			for i := range int64(8 * perMinute) {
+				c := b.shard(shard0).C
+				batch := events(1, c, Event{S: c + 1, Type: "TYPING_START", Guild: 40, Raw: raw})
+				batch.At += i * 60_000 / perMinute
+				b.must(batch)
+			}
+			waiting, checkpoints := b.bot().LastPos-b.worker().Read, len(b.bot().consumers.checkpoints)
+			if waiting < tc.least || waiting > tc.most || checkpoints > 2*checkpointShare {
+				t.Errorf("%d events wait, with %d checkpoints", waiting, checkpoints)
+			}
+		})
+	}
+}
+
+func TestGuildsThatArriveAreNoBacklog(t *testing.T) {
+	const guilds = 50
+	b := workerBench(t, `,"catch_up_bytes":28000`)
+	sendGuilds := func() {
+		for i := range discord.Snowflake(guilds) {
+			c, id := b.shard(shard0).C, (i+1)<<23
+			raw := fmt.Appendf(nil, `{"id":"%d","unavailable":false,"name":"%s"}`, id, strings.Repeat("n", 5000))
+			b.must(events(1, c, Event{S: c + 1, Type: "GUILD_CREATE", Guild: id, Raw: raw}))
+		}
+	}
+	sendGuilds()
+	b.must(offer(1, joe), identify(1), crash(1, true))
+	b.messages(50)
+	sendGuilds()
+	if lost := b.worker().Lost; lost != 0 {
+		t.Errorf("%d events are lost to guilds of ten times the bound", lost)
+	}
+	for range 30 {
+		sendGuilds()
+	}
+	if waiting := b.bot().LastPos - b.worker().Read; waiting > 25*guilds {
+		t.Errorf("%d events wait after 31 sessions", waiting)
+	}
+}
+
 // change draws an event that changes the cache.
 func change(t *rapid.T) (kind string, guild discord.Snowflake, raw string) {
 	guild = discord.Snowflake(rapid.IntRange(1, 2).Draw(t, "guild") << 23)

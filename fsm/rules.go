@@ -148,6 +148,8 @@ const (
 	rulesExecs     = 9 // `botnode exec`, and the migrations of deploys
 	rulesStop      = 9 // a worker can be stopped
 	rulesStepNames = 9 // the requests inside a step are named by it
+
+	rulesLargeBacklog = 9 // five minutes of events may wait for a consumer, and guilds that arrive count for little
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

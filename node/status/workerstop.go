@@ -19,6 +19,10 @@ func describeStop(w *api.Worker, b *fsm.Bot, c *fsm.Consumer, now time.Time) {
 		return
 	}
 	limitBytes, limitMS := b.Config.CatchUpBounds()
+	queued := b.QueuedBytes(c)
+	if b.Config.CatchUpBytes == 0 { // the default grows with the bot's rate of events
+		limitBytes = max(limitBytes, queued)
+	}
 	if kept, bounded := forget.KeptAtLeast(b); bounded {
 		limitMS = min(limitMS, kept.Milliseconds())
 	}
@@ -26,6 +30,6 @@ func describeStop(w *api.Worker, b *fsm.Bot, c *fsm.Consumer, now time.Time) {
 		SinceMS: stop.At, By: stop.By, Notice: stop.Notice, Notices: stop.Notices,
 		Ending:      slices.ContainsFunc(c.Copies, func(cp fsm.Copy) bool { return cp.State != fsm.CopyOffered }),
 		DropsEvents: stop.DropsEvents, Lost: stop.Lost,
-		QueueBytes: b.QueuedBytes(c), LimitBytes: limitBytes, LimitMS: limitMS,
+		QueueBytes: queued, LimitBytes: limitBytes, LimitMS: limitMS,
 	}
 }
