@@ -40,6 +40,10 @@ type Entry struct {
 // that follow from a READY share its number.
 func (e *Entry) Stream() string { return e.SID + "/" + e.Guild.String() }
 
+// MayHaveRun reports whether a handler may have run for the entry before. A retried dead letter has, although its
+// attempts are counted anew.
+func (e *Entry) MayHaveRun() bool { return e.Attempts > 0 || e.Retries > 0 }
+
 // flags returns Alone and Join as one byte. Before rules 7 it is 0 or 1.
 func (e *Entry) flags() byte {
 	if e.Alone {

@@ -97,7 +97,7 @@ func (d *dispatcher) expired(e *fsm.Entry, handler string) bool {
 	if e.Type != discord.EventInteractionCreate {
 		return false
 	}
-	if e.Attempts > 0 {
+	if e.MayHaveRun() {
 		return false // an earlier attempt may have deferred its answer, which gives it more time
 	}
 	window := d.m.policyFor(e, handler).Window

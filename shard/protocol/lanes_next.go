@@ -224,7 +224,7 @@ func (l *Lanes) startRun(t *pendingRun, p *slotPool, now Time) *Run {
 	e := t.job.entry
 	t.run = &Run{
 		Entry: e, Handler: t.handler, Attempt: t.attempts + 1, Excused: t.excused, Promoted: t.promoted,
-		Repeat: t.everStarted || e.Attempts > 0, pending: t, pool: p,
+		Repeat: t.everStarted || e.MayHaveRun(), pending: t, pool: p,
 	}
 	t.phase = running
 	t.queued = false

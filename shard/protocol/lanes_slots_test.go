@@ -80,6 +80,15 @@ func TestLanesOfAnOrderTakeBackALetterInTurn(t *testing.T) {
 	expectStart(t, l, 3, "1")
 }
 
+// An interaction that was deferred before its runners died would otherwise be skipped as too old.
+func TestLanesKnowThatARetriedLetterHasRun(t *testing.T) {
+	l := NewLanes(laneSelf)
+	l.Apply(fsm.Changes{Added: []*fsm.Entry{altered(entryAt(1, 7, laneSelf), func(e *fsm.Entry) { e.Retries = 1 })}})
+	if r := expectStart(t, l, 1, "1")["1"]; r.Attempt != 1 || !r.Repeat {
+		t.Errorf("attempt %d, repeat %v", r.Attempt, r.Repeat)
+	}
+}
+
 // An operator's retry of a dead letter begins anew, also while another handler
 // still wants the event.
 func TestLanesCountARetriedLetterAnew(t *testing.T) {
