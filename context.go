@@ -130,7 +130,8 @@ func (c *Context) Age() time.Duration {
 func (c *Context) Attempt() int { return int(c.attempt) }
 
 // Replayed reports whether an earlier run of the handler for this event may have had an effect outside of the store.
-// That is the case if the earlier run failed, if its process died, or if it waited for a Discord rate limit.
+// That is the case if the earlier run failed, if its process died, or if it waited for a Discord rate limit. It is also
+// the case for a dead letter that is retried.
 func (c *Context) Replayed() bool { return c.repeat }
 
 // Key identifies this handler and this event, and is the same in every attempt. It has 24 characters that are safe in a

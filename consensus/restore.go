@@ -65,6 +65,7 @@ func (r *Raft) RestoreSnapshot(ctx context.Context, to Restoration) error {
 		defer r.tenure.Unlock()
 		r.snapshots.exclusive.Lock()
 		defer r.snapshots.exclusive.Unlock()
+		defer r.snapshots.scheduleNext()
 		return r.restore(to, b)
 	})
 	if err != nil && !b.giveUp() {

@@ -67,7 +67,7 @@ func (b *Bot) append(s *State, sh *Shard, e *Entry) {
 }
 
 // countForConsumers counts a new entry among the events that wait for consumers. It takes a checkpoint if one is due,
-// and drops the oldest events if too many wait.
+// and only then drops the oldest events if too many wait.
 func (b *Bot) countForConsumers(s *State, e *Entry) {
 	cs := &b.consumers
 	bytes, ms := b.Config.CatchUpBounds()
@@ -75,11 +75,14 @@ func (b *Bot) countForConsumers(s *State, e *Entry) {
 	if last.bytes == 0 {
 		last.at = e.At
 	}
-	last.bytes += b.weightForConsumers(s, e)
+	boundGrows := b.Config.CatchUpBytes == 0 && s.hasRules(rulesLargeBacklog)
+	if boundGrows && e.Join == JoinOld {
+		last.bytes += b.weightOfArrivingGuild(e)
+	} else {
+		last.bytes += e.Weight()
+	}
 	stretchBytes := bytes / checkpointShare
-	var leastMS int64
-	if b.Config.CatchUpBytes == 0 && s.hasRules(rulesLargeBacklog) {
-		leastMS = LeastCatchUpMS
+	if boundGrows {
 		// Each checkpoint keeps the pages of the cache that have changed since, so their number must stay small.
 		stretchBytes = max(bytes, cs.waiting(0)) / checkpointShare
 	}
@@ -92,7 +95,9 @@ func (b *Bot) countForConsumers(s *State, e *Entry) {
 	// lost.
 	for len(cs.checkpoints) > 1 {
 		spanMS := e.At - cs.checkpoints[1].at
-		isTooLarge := cs.waiting(1) >= bytes && (leastMS == 0 || spanMS >= leastMS)
+		// The span is negative if the clock of an earlier owner was ahead. That must not suspend the bound.
+		isRecent := boundGrows && max(spanMS, -spanMS) < LeastCatchUpMS
+		isTooLarge := cs.waiting(1) >= bytes && !isRecent
 		if !isTooLarge && spanMS < ms {
 			break
 		}
@@ -100,17 +105,15 @@ func (b *Bot) countForConsumers(s *State, e *Entry) {
 	}
 }
 
-// weightForConsumers returns what an entry counts against the bound on the events that wait. In a new session Discord
-// sends all guilds again, which may weigh many times that bound. So all guilds together count as one stretch at most.
-// If they counted as nothing, sessions that keep ending would fill the memory while a worker is stopped.
-func (b *Bot) weightForConsumers(s *State, e *Entry) int64 {
-	if e.Join != JoinOld || !s.hasRules(rulesLargeBacklog) {
-		return e.Weight()
-	}
-	bytes, _ := b.Config.CatchUpBounds()
+// weightOfArrivingGuild returns what a guild that Discord sends again counts against the default bound. All guilds of a
+// new session may weigh many times that bound, so together they count as half of it. If they counted as nothing,
+// sessions that keep ending would fill the memory while a worker is stopped.
+func (b *Bot) weightOfArrivingGuild(e *Entry) int64 {
+	const mostDiscount = 64 // for a very large guild that has one outage after the other
 	shards := int64(e.Shard.Layout)
 	guilds := shards * int64(b.cache.GuildsSeenBy(int(e.Shard.Index), int(shards)))
-	return min(e.Weight(), 1+bytes/checkpointShare/max(guilds, 1))
+	share := DefaultCatchUpBytes / 2 / max(guilds, 1)
+	return min(e.Weight(), max(share, e.Weight()/mostDiscount))
 }
 
 // waiting returns the weight of the events after the i-th checkpoint.

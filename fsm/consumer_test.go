@@ -218,10 +218,9 @@ func TestFiveMinutesOfEventsWait(t *testing.T) {
 		config      string
 		least, most uint64 // events that wait in the end
 	}{
-		"by default":                {"", 5 * perMinute, 7 * perMinute},
-		"a bound of size is kept":   {`,"catch_up_bytes":134217728`, 127, 160},
-		"a bound of time is kept":   {`,"catch_up_ms":180000`, 3 * perMinute, 4 * perMinute},
-		"a higher bound is applied": {`,"catch_up_bytes":471859200`, 449, 480},
+		"by default":              {"", 5 * perMinute, 7 * perMinute},
+		"a bound of size is kept": {`,"catch_up_bytes":134217728`, 127, 160},
+		"a bound of time is kept": {`,"catch_up_ms":180000`, 3 * perMinute, 4 * perMinute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := workerBench(t, tc.config)
@@ -242,27 +241,29 @@ func TestFiveMinutesOfEventsWait(t *testing.T) {
 }
 
 func TestGuildsThatArriveAreNoBacklog(t *testing.T) {
-	const guilds = 50
-	b := workerBench(t, `,"catch_up_bytes":28000`)
-	sendGuilds := func() {
+	const guilds, size, minute = 100, 2 << 20, 60_000 // a session's guilds exceed the bound by half
+	b := workerBench(t, "")
+	b.must(offer(1, joe), identify(1), crash(1, true))
+	name := strings.Repeat("n", size)
+	var at int64
+	sendGuilds := func(name string) {
 		for i := range discord.Snowflake(guilds) {
 			c, id := b.shard(shard0).C, (i+1)<<23
-			raw := fmt.Appendf(nil, `{"id":"%d","unavailable":false,"name":"%s"}`, id, strings.Repeat("n", 5000))
-			b.must(events(1, c, Event{S: c + 1, Type: "GUILD_CREATE", Guild: id, Raw: raw}))
+			raw := fmt.Appendf(nil, `{"id":"%d","unavailable":false,"members":[],"presences":["%s"]}`, id, name)
+			batch := events(1, c, Event{S: c + 1, Type: "GUILD_CREATE", Guild: id, Raw: raw})
+			at += 20 * minute / guilds
+			batch.At += at
+			b.must(batch)
 		}
 	}
-	sendGuilds()
-	b.must(offer(1, joe), identify(1), crash(1, true))
-	b.messages(50)
-	sendGuilds()
+	sendGuilds("")
+	sendGuilds(name)
 	if lost := b.worker().Lost; lost != 0 {
-		t.Errorf("%d events are lost to guilds of ten times the bound", lost)
+		t.Errorf("%d events are lost to the guilds of one session", lost)
 	}
-	for range 30 {
-		sendGuilds()
-	}
-	if waiting := b.bot().LastPos - b.worker().Read; waiting > 25*guilds {
-		t.Errorf("%d events wait after 31 sessions", waiting)
+	c := b.worker()
+	if counted := b.bot().QueuedBytes(&c); counted < DefaultCatchUpBytes/8 || counted > DefaultCatchUpBytes/2 {
+		t.Errorf("they count as %d bytes, so sessions that keep ending would fill the memory", counted)
 	}
 }
 

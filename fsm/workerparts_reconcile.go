@@ -240,7 +240,9 @@ func (x reconciler) rebalance() {
 	for _, c := range members {
 		part := x
 		part.Consumer = c
-		if gain := part.gainOfMove(); gain > mostGain && part.hasArrivedLast(members) {
+		gain := part.gainOfMove()
+		isForPlacement := gain == MaxConsumers
+		if gain > mostGain && (isForPlacement || part.hasArrivedLast(members)) {
 			chosen = c
 			mostGain = gain
 		}

@@ -49,33 +49,31 @@ const (
 type pace struct {
 	catchUp *catchUp     // nil while the copy is in time
 	working []pacedEvent // the paced events that may have work left, the oldest first
-	// readAt is when the cluster read the last message or interaction, whose id tells when Discord first sent it.
-	// readDelay is how long after that sending the cluster read it. Both are in milliseconds.
-	readAt, readDelay int64
-	// last is the last event that has begun.
-	last backlogTime
+	// lastRead has the last message or interaction of each shard, whose id tells when Discord first sent it.
+	lastRead map[fsm.ShardKey]readTime
+	// newest is the latest time at which Discord has sent an event that has begun.
+	newest int64
 }
 
-// backlogTime says when an event came. The journal isn't in the order of sending: if one shard lags, its events
-// alternate with newer ones of other shards. Waiting for the whole difference at each such switch would make the
-// catch-up many times slower than the events came. So the waits that have no deadline are measured in elapsed, which
-// counts each span of time once. All times are in milliseconds.
-type backlogTime struct {
-	shard fsm.ShardKey
-	// sentAt is when Discord first sent the event, and newest the highest sentAt of all events up to this one.
+// readTime says when the cluster read an event, and how long after Discord had sent it. Both are in milliseconds.
+type readTime struct{ at, delay int64 }
+
+// sendTime says when Discord first sent an event of a shard. newest is the latest such time of all events up to this
+// one. Both are in Unix milliseconds.
+type sendTime struct {
+	shard          fsm.ShardKey
 	sentAt, newest int64
-	// elapsed grows with newest. It also grows from one event to the next of the same shard, since Discord's replay of
-	// each shard begins at the start of the outage.
-	elapsed int64
 }
 
-// next returns the time of the event that follows.
-func (t backlogTime) next(shard fsm.ShardKey, sentAt int64) backlogTime {
-	step := max(sentAt-t.newest, 0)
-	if shard == t.shard {
-		step = max(step, sentAt-t.sentAt)
+// countedSince returns how much of the time between an earlier event and this one always counts for a wait. The journal
+// isn't in the order of sending: if one shard lags, its events alternate with newer ones of other shards. Waiting for
+// that lag at each such switch would make the catch-up many times slower than the events came. So between shards, only
+// time counts that no event has reached before.
+func (t sendTime) countedSince(earlier sendTime) time.Duration {
+	if t.shard == earlier.shard {
+		return millis(t.sentAt - earlier.sentAt).Abs()
 	}
-	return backlogTime{shard: shard, sentAt: sentAt, newest: max(t.newest, sentAt), elapsed: t.elapsed + step}
+	return millis(t.newest - earlier.newest)
 }
 
 // catchUp lasts from a late event until the copy is in time again.
@@ -92,7 +90,7 @@ type catchUp struct {
 // pacedEvent is an event that later events may have to wait for.
 type pacedEvent struct {
 	pos   uint64
-	came  backlogTime
+	came  sendTime
 	began Time
 	// limitedUntil is until when the event's requests may have to wait for a rate limit.
 	limitedUntil Time
@@ -105,8 +103,9 @@ func (c *WorkerCopy) beginPaced(e *Event) bool {
 	}
 	p := &c.pace
 	at := c.host.at
-	came := p.last.next(e.Shard, p.sentAt(e.Entry))
-	delay := millis(at.Wall - came.sentAt)
+	sentAt := p.sentAt(e.Entry)
+	came := sendTime{shard: e.Shard, sentAt: sentAt, newest: max(p.newest, sentAt)}
+	delay := millis(at.Wall - sentAt)
 	// A standby takes over so quickly that the events which have waited for it are still in time.
 	waitedForStart := c.status.cameBeforeTakeover(e.Pos) && !c.Standby
 	if delay >= lateAfter || waitedForStart {
@@ -116,7 +115,7 @@ func (c *WorkerCopy) beginPaced(e *Event) bool {
 		p.beginCatchUp(at.Now) // the events behind this one get late too
 		return false
 	}
-	p.last = came
+	p.newest = came.newest
 	if p.isCatchingUp() && p.halvings(at.Now) < maxHalvings {
 		paced := pacedEvent{pos: e.Pos, came: came, began: at.Now, limitedUntil: p.catchUp.limitedUntil}
 		p.working = append(p.working, paced)
@@ -176,24 +175,26 @@ func (p *pace) noteRateLimit(resetAfter time.Duration, now Time) {
 func (p *pace) sentAt(e *fsm.Entry) int64 {
 	if e.Type == discord.EventMessageCreate || e.Type == discord.EventInteractionCreate {
 		if id := discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "id"))); id != 0 {
-			p.readAt = e.At
-			p.readDelay = e.At - id.Time().UnixMilli()
+			if p.lastRead == nil {
+				p.lastRead = map[fsm.ShardKey]readTime{}
+			}
+			p.lastRead[e.Shard] = readTime{at: e.At, delay: e.At - id.Time().UnixMilli()}
 		}
 	}
-	if millis(e.At-p.readAt).Abs() < sameBurst {
-		return e.At - p.readDelay
+	if last := p.lastRead[e.Shard]; millis(e.At-last.at).Abs() < sameBurst {
+		return e.At - last.delay
 	}
 	return e.At
 }
 
 // earliestBeginning returns when an event may begin, unless the events before it run out of work sooner. Discord first
 // sent the event delay ago.
-func (p *pace) earliestBeginning(came backlogTime, delay time.Duration, now Time) (earliest Time) {
+func (p *pace) earliestBeginning(came sendTime, delay time.Duration, now Time) (earliest Time) {
 	p.working = slices.DeleteFunc(p.working, func(e pacedEvent) bool {
 		return now-max(e.began, e.limitedUntil) >= longestPaceWait
 	})
 	halvings := p.halvings(now)
-	// An event may always wait for half of the backlog's time that has elapsed since the earlier event. Longer waits
+	// An event may always wait for half of the time that counts since the earlier event (countedSince). Longer waits
 	// have a deadline: the time at which the event would be due if the backlog were replayed at a steady speed. That
 	// speed is twice the original one for the whole wait, and the original one for a wait for a rate limit.
 	var atTwiceTheSpeed, atTheOriginalSpeed Time
@@ -216,7 +217,7 @@ func (p *pace) earliestBeginning(came backlogTime, delay time.Duration, now Time
 		// a wait after the earlier event's rate limit has reset. The last two are cut off at their deadlines.
 		afterWhole := min(earlier.began+min(apart, longestPaceWait), atTwiceTheSpeed)
 		afterLimit := min(earlier.limitedUntil+half, atTheOriginalSpeed)
-		afterHalf := earlier.began + min(half, millis(came.elapsed-earlier.came.elapsed)>>halvings/2)
+		afterHalf := earlier.began + min(half, (came.countedSince(earlier.came)>>halvings)/2)
 		earliest = max(earliest, afterHalf, afterWhole, afterLimit)
 	}
 	return earliest

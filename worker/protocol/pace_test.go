@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -132,24 +133,56 @@ func TestBacklogIsCaughtUpWith(t *testing.T) {
 	}
 }
 
-// The journal has the events of a shard that lagged between the newer events of another shard.
-func TestLaggingShardDoesNotSlowTheCatchUp(t *testing.T) {
-	const outage, every, lag = 10 * time.Second, 50 * ms, 1500 * ms
+// paceEntries returns when each entry of a backlog begins, if none of them ever runs out of work.
+func paceEntries(outage time.Duration, entries func(firstSentAt int64) []*fsm.Entry) (began []time.Duration) {
 	r := newOutage(link.Settings{Pace: true})
 	first := r.wall()
 	r.run(outage)
 	c := r.login(link.Message{}, time.Minute).copy
 	back := r.now
-	for i := range uint32(outage / every) {
-		sentAt := first + (Time(i)*every - Time(i%2)*lag).Milliseconds()
-		entry := &fsm.Entry{Pos: uint64(i), Shard: fsm.ShardKey{Index: i % 2}, At: sentAt}
+	for _, entry := range entries(first) {
 		for r.at.Now = r.now; !c.beginPaced(&Event{Entry: entry, stream: &Stream{}}); r.at.Now = r.now {
 			r.now += ms
 			r.at.Wall = r.wall()
 		}
+		began = append(began, r.now-back)
 	}
-	if took, limit := r.now-back, paceSlack+(outage+lag)/2; took < outage/2-every || took > limit {
+	return began
+}
+
+func messageOfShard(shard uint32, sentAt, readAt int64) *fsm.Entry {
+	id := (sentAt - discord.Snowflake(0).Time().UnixMilli()) << 22
+	raw := fmt.Appendf(nil, `{"id":"%d"}`, id)
+	return &fsm.Entry{Type: discord.EventMessageCreate, Shard: fsm.ShardKey{Index: shard}, At: readAt, Raw: raw}
+}
+
+// The journal has the events of a shard that lagged between the newer events of another shard.
+func TestLaggingShardDoesNotSlowTheCatchUp(t *testing.T) {
+	const outage, everyMS, lagMS = 10 * time.Second, 100, 1500
+	began := paceEntries(outage, func(first int64) (entries []*fsm.Entry) {
+		for at := first; at < first+outage.Milliseconds(); at += everyMS {
+			typing := &fsm.Entry{Type: discord.EventTypingStart, At: at}
+			entries = append(entries, messageOfShard(1, at-lagMS, at), typing, messageOfShard(0, at, at))
+		}
+		return entries
+	})
+	took, limit := began[len(began)-1], paceSlack+(outage+lagMS*ms)/2
+	if took < outage/2-everyMS*ms || took > limit {
 		t.Errorf("the backlog took %v, want half of the outage and at most %v", took, limit)
+	}
+}
+
+// One shard's replay has reached the end of the outage, and those of two others follow in turns.
+func TestCommandsOfAShardStayApartInAMixedReplay(t *testing.T) {
+	began := paceEntries(10*time.Second, func(first int64) []*fsm.Entry {
+		back := first + 10_000
+		return []*fsm.Entry{
+			messageOfShard(0, first, back), messageOfShard(0, first+3000, back), messageOfShard(0, first+6000, back),
+			messageOfShard(1, first, back), messageOfShard(2, first, back), messageOfShard(1, first+400, back),
+		}
+	})
+	if apart := began[5] - began[3]; apart < 200*ms {
+		t.Errorf("commands that were sent 400 ms apart begin %v apart", apart)
 	}
 }
 
