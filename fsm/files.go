@@ -102,8 +102,10 @@ func (x reconciler) settlePut() (waits bool) {
 		return false
 	}
 	f.takePut()
-	// A trial ends here, because from now on the new files are a likelier cause of a crash than the release.
-	if rs := &x.b.Releases; rs.OnTrial(rs.Current) {
+	// A trial ends here, because from now on the new files are a likelier cause of a crash than the release. That
+	// isn't so if the release has crashed without them.
+	rs := &x.b.Releases
+	if r := rs.inState(rs.Current, ReleaseTrial); r != nil && (r.Crashes == 0 || !x.s.hasRules(rulesPutOnTrial)) {
 		rs.setState(rs.Current, ReleaseLive, "")
 	}
 	return false

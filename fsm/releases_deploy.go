@@ -150,10 +150,15 @@ func (b *Bot) restartWorker() {
 		}
 	}
 	for _, c := range b.ofWorker {
-		c.Open = slices.Clone(c.Open)
-		for i := range c.Open {
-			c.Open[i].Deaths = 0
-		}
+		c.forgetDeaths()
+	}
+}
+
+// forgetDeaths forgets the crashes that were counted against open events.
+func (p *Progress) forgetDeaths() {
+	p.Open = slices.Clone(p.Open)
+	for i := range p.Open {
+		p.Open[i].Deaths = 0
 	}
 }
 

@@ -119,6 +119,15 @@ func TestOldReleasesGoAndTheOthersShare(t *testing.T) {
 	}
 }
 
+func TestPutLeavesACrashingReleaseOnTrial(t *testing.T) {
+	b := deployBench(t)
+	b.install(2, InstallDone, mike)
+	b.must(raise(3, CopyReady), raise(1, CopyGone))
+	b.must(b.parts(ToPut, filesOf("data/a.json", "{}"))...)
+	b.must(crash(3, false))
+	b.wantReleases("replaced trial")
+}
+
 func TestPutEndsATrial(t *testing.T) {
 	b := deployBench(t)
 	b.install(2, InstallDone, mike)

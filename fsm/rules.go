@@ -150,6 +150,7 @@ const (
 	rulesStepNames = 9 // the requests inside a step are named by it
 
 	rulesLargeBacklog = 9 // five minutes of events may wait for a consumer, and guilds that arrive count for little
+	rulesPutOnTrial   = 9 // a put of files doesn't end the trial of a release that has crashed
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

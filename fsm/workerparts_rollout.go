@@ -149,8 +149,9 @@ func (x reconciler) switchThoseThatCannotWait() {
 
 // giveTurn switches a consumer to the worker's version and the current release. x is the main consumer.
 func (x reconciler) giveTurn(c *Consumer, wait WaitLimit) {
-	if x.b.awaitsRelease(c) {
+	if x.b.awaitsRelease(c) { // the crashes of the old code say nothing about the new code, nor about an event
 		c.trialCrashes = 0
+		c.forgetDeaths()
 	}
 	c.Turn = Turn{Version: x.Version, Release: x.b.Releases.Current}
 	if c.IsPart() {

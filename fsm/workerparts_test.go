@@ -124,6 +124,31 @@ func TestAPartThatKeepsCrashingDoesNotWaitForTheCanary(t *testing.T) {
 	b.wantActive(releaseOfCopy, "1 1 1")
 }
 
+func TestCrashesOfAPartsOldCodeDoNotCountAgainstAnEvent(t *testing.T) {
+	b := runningParts(t, "3", "")
+	b.deploy()
+	b.wantActive(releaseOfCopy, "1 1 2")
+	b.messages(1)
+	pos := b.bot().LastPos
+	for range AloneAfter + 1 { // the last crash is the first of the new code
+		part := b.bot().workerParts()[0]
+		cp, _ := part.Active()
+		b.propose(&Ack{ConsumerRef: refOf(part), ID: cp.ID, Progress: Progress{Read: pos, Open: []OpenEvent{{Pos: pos}}}})
+		b.propose(&UpdateCopy{
+			ConsumerRef: refOf(part), ID: cp.ID, State: CopyStopping, Why: "killed", Suspects: []uint64{pos},
+		})
+		for b.bot().workerParts()[0].inState(CopyActive) == nil {
+			for _, node := range []NodeRef{joe, mike, robert} {
+				b.supervise(node)
+			}
+			b.eachCopy(b.advance)
+		}
+	}
+	if event, _ := b.bot().workerParts()[0].Opened(pos); event.Deaths != 1 || b.bot().DeadCount() != 0 {
+		t.Errorf("the event has seen %d crashes, and there are %d dead letters", event.Deaths, b.bot().DeadCount())
+	}
+}
+
 func TestAManagerWithoutItsPartsIsNoFallback(t *testing.T) {
 	b := runningParts(t, PartsOfManager, "2")
 	b.configure("")

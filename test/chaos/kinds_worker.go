@@ -62,6 +62,9 @@ func restartWorker(r *run, f fault) (string, func(), error) {
 // doesn't work.
 func deploy(code string) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
+		if code == codeCrashes {
+			r.worker.crashingDeploys.Store(f.seed, true)
+		}
 		var number uint64
 		err := r.operate(f, func(ctx context.Context, n *node) (err error) {
 			number, err = n.deploy(ctx, code, f.seed)
@@ -108,8 +111,24 @@ type settingsPut struct {
 	accepted bool // else the outcome is unknown
 }
 
+// noCrashingReleaseIsTried returns an error while a release that crashes has yet to be rolled back. A put before its
+// first crash would end its trial, as it is meant to, and an operator would have to roll it back.
+func (r *run) noCrashingReleaseIsTried(ctx context.Context, n *node) error {
+	list, err := n.client.Releases().Progress(ctx, 0)
+	for _, release := range list.Releases {
+		_, crashes := r.worker.crashingDeploys.Load(release.ID)
+		if crashes && slices.Contains([]uint64{list.Current, list.Next}, release.Number) {
+			return fmt.Errorf("release %d, which crashes, is being tried", release.Number)
+		}
+	}
+	return err
+}
+
 // putSettings replaces one of the worker's files, for which the worker is stopped.
 func putSettings(r *run, f fault) (string, func(), error) {
+	if err := r.operate(f, r.noCrashingReleaseIsTried); err != nil {
+		return "", nil, err
+	}
 	put := settingsPut{content: fmt.Sprint("settings ", f.n), span: span{from: time.Now()}}
 	err := r.operate(f, func(ctx context.Context, n *node) error {
 		archive := archiveOf(settingsFile, put.content)

@@ -18,6 +18,8 @@ import (
 type workerBooks struct {
 	r        *run
 	launches atomic.Uint64 // counts the processes, even those that have ended before they loaded
+	// crashingDeploys has the ids of the deploys whose code crashes.
+	crashingDeploys sync.Map
 
 	mu     sync.Mutex // guards what follows, and the fields of the runs
 	starts []*workerStart
