@@ -62,6 +62,10 @@ func (c *conn) sendGuilds() {
 			c.dispatch(name, b.number(s), &body{d: d})
 		}
 	})
+	if c.supervised.Load() { // a worker may take as long as it likes, while it advances
+		c.stream.Load().NoteGuildsWritten()
+		b.deadline = time.Now().Add(c.s.o.times.begin)
+	}
 	if c.ending == nil && b.sent == len(b.guilds) {
 		c.burst = nil
 		c.phase = live

@@ -76,6 +76,9 @@ func (s *Stream) Serves() (serves, standby bool) {
 	return serves, standby
 }
 
+// NoteGuildsWritten records that the program has taken another batch of the guilds that follow its READY.
+func (s *Stream) NoteGuildsWritten() { s.copy.host.locked(s.protocol.NoteGuildsWritten) }
+
 // Pong records that the program has answered the WebSocket ping with this number, and so has read everything before it.
 func (s *Stream) Pong(ping uint64) { s.copy.host.input(func() { s.protocol.Pong(ping) }) }
 

@@ -98,6 +98,26 @@ func TestSuccessorStartsWhenTheOldProcessHasEnded(t *testing.T) {
 	}
 }
 
+func TestStartThatTakesItsGuildsDoesNotTimeOut(t *testing.T) {
+	r := newRig()
+	c := r.identify()
+	stream, err := c.AddStream(r.now, nil, Identify{Shards: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 5 {
+		stream.NoteGuildsWritten()
+		r.run(50 * time.Second)
+	}
+	if !c.isServing() {
+		t.Fatal("the copy was stopped while it took its guilds")
+	}
+	r.run(11 * time.Second)
+	if c.isServing() {
+		t.Error("the copy has taken nothing for a minute, and isn't stopped")
+	}
+}
+
 func TestStartTimeoutTellsTheLastLines(t *testing.T) {
 	r := newRig()
 	r.run(time.Minute)

@@ -68,9 +68,13 @@ func (c *WorkerCopy) checkStartup(v *view) {
 	}
 }
 
-// startSteps is a number that rises as a start advances: with each shard that logs in, and each child that gets ready.
+// startSteps is a number that rises as a start advances: with each shard that logs in, each batch of guilds that it
+// takes, and each child that gets ready.
 func (c *WorkerCopy) startSteps() int {
 	steps := len(c.connections.streams)
+	for _, s := range c.connections.streams {
+		steps += s.guildBatches
+	}
 	for _, child := range c.family.children {
 		steps += child.startSteps()
 		if child.status.state >= fsm.CopyReady {

@@ -45,6 +45,8 @@ type Stream struct {
 	// withAddon means that an add-on reads the connection. Only an add-on understands tags and orders.
 	withAddon    bool
 	identifiedAt Time
+	// guildBatches counts the batches of guilds that were written to the connection after its READY.
+	guildBatches int
 
 	// link is the link of the process that has the connection. It is nil until that process's add-on says that the
 	// library has all guilds of the shard.
@@ -81,6 +83,10 @@ func (s *Stream) Take() (items []Item, over bool) {
 
 // CaughtUp reports whether the connection has taken all items, and its copy has reached the journal's end once.
 func (s *Stream) CaughtUp() bool { return len(s.queue) == 0 && s.copy.cursor.caughtUp }
+
+// NoteGuildsWritten records that the connection has taken another batch of its guilds. A large bot may need minutes for
+// all of them, and its start advances meanwhile.
+func (s *Stream) NoteGuildsWritten() { s.guildBatches++ }
 
 // Pong records that the client has answered a ping, and so has read everything before it.
 func (s *Stream) Pong(ping uint64) {
