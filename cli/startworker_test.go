@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -155,6 +156,7 @@ func TestWorkerSettings(t *testing.T) {
 		LoadTimeoutMS: 30_000, Pace: true, QuietTimeoutMS: 120_000, CanaryMS: 60_000,
 	}
 	want.Reruns = link.RerunsCrash
+	want.StartsAtOnce = max(1, runtime.GOMAXPROCS(0)-1)
 	if err != nil || !reflect.DeepEqual(c.settings, want) {
 		t.Errorf("%+v, %v", c, err)
 	}

@@ -128,7 +128,7 @@ func workerGuards() []guard {
 		{
 			name: "workers/pace", protects: "Commands that came apart stay apart in Discord's replay.",
 			file: "worker/protocol/pace.go",
-			cut:  "return e.At - p.readDelay",
+			cut:  "return e.At - last.delay",
 			with: "return e.At",
 			test: "TestBacklogIsPaced",
 		},
