@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/logthrottle"
 	"github.com/botnode/botnode/internal/redact"
@@ -37,6 +38,7 @@ type Manager struct {
 	disp    *dispatcher
 	locks   *lockTable
 	silence *silenceMonitor
+	spares  spares
 
 	stories     *stories
 	handlerLogs logthrottle.Log[handlerLogKey] // rate-limits log lines about handlers
@@ -97,6 +99,7 @@ func NewManager(o Options) *Manager {
 	m.disp = newDispatcher(m)
 	m.locks = newLockTable(m)
 	m.silence = newSilenceMonitor()
+	m.spares.byShard = make(map[fsm.ShardRef]*gateway.Spare)
 	m.stories = newStories(&m.o)
 	o.Machine.Observe(m)
 	return m
@@ -110,6 +113,7 @@ func (m *Manager) Start() {
 	m.wg.Go(m.locks.run)
 	m.wg.Go(m.watchSilence)
 	m.wg.Go(m.watchBacklog)
+	m.wg.Go(m.keepSpares)
 	m.wg.Go(func() { m.stories.run(m.ctx) })
 	m.started.Store(true)
 	m.Restored(0)

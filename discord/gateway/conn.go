@@ -4,9 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"net"
-	"net/http"
 	"sync"
 	"time"
 
@@ -14,7 +12,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/outbound"
 )
 
 // Errors of Send. After ErrClosed the payload may have been sent; after the others it wasn't.
@@ -78,7 +75,7 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	ws, err := handshake(ctx, o, addr)
+	ws, err := openWebSocket(ctx, o, addr)
 	if err != nil {
 		inf.close()
 		return nil, err
@@ -98,51 +95,6 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 	}
 	c.opts.Token = ""
 	return c, nil
-}
-
-func handshake(ctx context.Context, o Options, addr string) (*websocket.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, o.HandshakeTimeout)
-	defer cancel()
-	var stop func() bool
-	d := websocket.Dialer{
-		TLSClientConfig: o.TLS, ReadBufferSize: 64 << 10, WriteBufferSize: MaxPayload + 64,
-		NetDialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
-			// Heartbeats would notice a dropped connection only after 41 to 82 s. A false alarm costs a RESUME.
-			nc, err := outbound.Dialer(o.NetDial)(ctx, network, addr)
-			if err == nil {
-				// The dialer honors the context's deadline, but not its cancellation.
-				stop = context.AfterFunc(ctx, func() { _ = nc.Close() })
-			}
-			return nc, err
-		},
-	}
-	if err := useProxy(&d, o, addr); err != nil {
-		return nil, fmt.Errorf("gateway handshake: %w", err)
-	}
-	ws, resp, err := d.DialContext(ctx, addr, http.Header{"User-Agent": {o.UserAgent}})
-	if stop != nil && !stop() && err == nil {
-		_ = ws.NetConn().Close()
-		err = ctx.Err()
-	}
-	if err != nil {
-		return nil, handshakeError(ctx, resp, err)
-	}
-	// The default handler echoes the code that was received. An echoed 1000 or
-	// 1001 would end the session.
-	ws.SetCloseHandler(func(int, string) error { return nil })
-	ws.SetReadLimit(o.MaxMessage)
-	return ws, nil
-}
-
-// handshakeError explains a failed handshake. resp is the server's HTTP response, or nil.
-func handshakeError(ctx context.Context, resp *http.Response, err error) error {
-	if ctx.Err() != nil {
-		return fmt.Errorf("gateway handshake: %w", ctx.Err())
-	}
-	if resp != nil {
-		return fmt.Errorf("gateway handshake: http status %d: %w", resp.StatusCode, err)
-	}
-	return fmt.Errorf("gateway handshake: %w", err)
 }
 
 // Run serves the connection until it ends. It returns after Closed was reported
@@ -203,9 +155,11 @@ func (c *Conn) State() State {
 	return c.machine.State()
 }
 
-// endTCP closes the socket without a close frame, and without a TLS alert, whose write could block.
-func (c *Conn) endTCP() {
-	nc := c.ws.NetConn()
+// endTCP closes the socket without a close frame.
+func (c *Conn) endTCP() { closeSocket(c.ws.NetConn()) }
+
+// closeSocket closes a connection without a TLS alert, whose write could block.
+func closeSocket(nc net.Conn) {
 	if t, ok := nc.(*tls.Conn); ok {
 		nc = t.NetConn()
 	}

@@ -49,6 +49,8 @@ type Options struct {
 	MaxMessage int64
 	// NetDial replaces the TCP dial; for tests and proxies.
 	NetDial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Spare may have an open connection to the gateway, which Dial then tries first. It may be nil.
+	Spare *Spare
 	// Proxy chooses a proxy, as in http.Transport. Default http.ProxyFromEnvironment.
 	Proxy func(*http.Request) (*url.URL, error)
 	// TLS is the client's configuration for wss; nil for the default one.
@@ -97,12 +99,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Seq == nil {
 		o.Seq = func() (int64, bool) { return 0, false }
 	}
-	if o.NetDial == nil {
-		o.NetDial = dialTCP
-	}
-	if o.Proxy == nil {
-		o.Proxy = http.ProxyFromEnvironment
-	}
+	o.fillNetwork()
 	if o.UserAgent == "" {
 		o.UserAgent = discord.UserAgent("")
 	}
@@ -113,6 +110,16 @@ func (o Options) withDefaults() (Options, error) {
 		o.Logger = zap.NewNop()
 	}
 	return o, nil
+}
+
+// fillNetwork fills the empty options that say how the gateway is reached.
+func (o *Options) fillNetwork() {
+	if o.NetDial == nil {
+		o.NetDial = dialTCP
+	}
+	if o.Proxy == nil {
+		o.Proxy = http.ProxyFromEnvironment
+	}
 }
 
 // address completes the query of the URL. A resume must use the same version,

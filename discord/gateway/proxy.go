@@ -23,12 +23,7 @@ const maxProxyAnswer = 64 << 10
 // WebSocket dialer's own support for proxies isn't enough: it knows neither https nor socks5h, and panics at a refusal
 // without a reason phrase.
 func useProxy(d *websocket.Dialer, o Options, addr string) error {
-	u, err := url.Parse(addr)
-	if err != nil {
-		return err
-	}
-	u.Scheme = strings.Replace(u.Scheme, "ws", "http", 1)
-	proxy, err := o.Proxy(&http.Request{URL: u})
+	proxy, err := proxyFor(o, addr)
 	if err != nil || proxy == nil {
 		return err
 	}
@@ -58,6 +53,16 @@ func useProxy(d *websocket.Dialer, o Options, addr string) error {
 		return nc, nil
 	}
 	return nil
+}
+
+// proxyFor returns the proxy that leads to addr, or nil.
+func proxyFor(o Options, addr string) (*url.URL, error) {
+	u, err := url.Parse(addr)
+	if err != nil {
+		return nil, err
+	}
+	u.Scheme = strings.Replace(u.Scheme, "ws", "http", 1)
+	return o.Proxy(&http.Request{URL: u})
 }
 
 func hostPort(u *url.URL, port string) string {

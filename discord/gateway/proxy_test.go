@@ -129,7 +129,7 @@ func TestProxiesServeTheGatewayAsTheyDoRequests(t *testing.T) {
 		}
 		_ = res.Body.Close()
 
-		ws, err := handshake(t.Context(), o, "wss://"+behind)
+		ws, err := openWebSocket(t.Context(), o, "wss://"+behind)
 		if err != nil {
 			t.Errorf("%s: %v", scheme, err)
 			continue
@@ -140,7 +140,7 @@ func TestProxiesServeTheGatewayAsTheyDoRequests(t *testing.T) {
 		_ = ws.Close()
 
 		proxy.User = url.UserPassword("joe", "canary")
-		if _, err := handshake(t.Context(), o, "wss://"+behind); err == nil || strings.Contains(err.Error(), "canary") {
+		if _, err := openWebSocket(t.Context(), o, "wss://"+behind); err == nil || strings.Contains(err.Error(), "canary") {
 			t.Errorf("%s with a wrong password: %v", scheme, err)
 		}
 	}
@@ -153,7 +153,7 @@ func TestProxyThatIsSilent(t *testing.T) {
 		for _, scheme := range []string{"http", "https", "socks5h"} {
 			proxy := &url.URL{Scheme: scheme, Host: ln.Addr().String()}
 			o := Options{Proxy: http.ProxyURL(proxy), NetDial: host.DialContext, HandshakeTimeout: 10 * time.Second}
-			_, err := handshake(t.Context(), o, "wss://"+behind)
+			_, err := openWebSocket(t.Context(), o, "wss://"+behind)
 			if !errors.Is(err, context.DeadlineExceeded) && !strings.HasSuffix(fmt.Sprint(err), "i/o timeout") {
 				t.Errorf("%s: %v", scheme, err)
 			}

@@ -33,7 +33,7 @@ func connectionGuards() []guard {
 		},
 		{
 			name: "connections/gateway", protects: "The gateway's connection is probed, too.",
-			file: "discord/gateway/conn.go",
+			file: "discord/gateway/handshake.go",
 			cut:  "outbound.Dialer(o.NetDial)(ctx,",
 			with: "[]outbound.DialFunc{o.NetDial}[0](ctx,",
 			pkg:  "test/scenario",
