@@ -154,8 +154,12 @@ func (cs *consumers) WorkerHasFinished(guild discord.Snowflake, pos uint64) bool
 
 // WorkerAwaits reports whether the worker has yet to finish the event at a position, which belongs to a guild.
 func (cs *consumers) WorkerAwaits(guild discord.Snowflake, pos uint64) bool {
-	hasBegun := slices.ContainsFunc(cs.ofWorker, func(c *Consumer) bool { return c.Begun })
-	return hasBegun && !cs.WorkerHasFinished(guild, pos)
+	return cs.WorkerHasBegun() && !cs.WorkerHasFinished(guild, pos)
+}
+
+// WorkerHasBegun reports whether the journal keeps events for the worker, as it does from the worker's first login on.
+func (cs *consumers) WorkerHasBegun() bool {
+	return slices.ContainsFunc(cs.ofWorker, func(c *Consumer) bool { return c.Begun })
 }
 
 // WorkerConsumerOf returns the consumer whose copies run a guild's events now. If no copy does, that is the main
@@ -176,8 +180,8 @@ func (cs *consumers) WorkerConsumerOf(guild discord.Snowflake) Consumer {
 // other consumer of its guilds hasn't finished.
 func (b *Bot) begin(c *Consumer) {
 	main := b.mainConsumer()
-	isFirst := !slices.ContainsFunc(b.ofWorker, func(other *Consumer) bool { return other.Begun })
-	if c.IsPart() && isFirst { // the main consumer keeps the events of the shards whose processes are yet to come
+	// The main consumer keeps the events of the shards whose processes are yet to come.
+	if c.IsPart() && !b.WorkerHasBegun() {
 		b.begin(main)
 	}
 	c.Read = b.LastPos

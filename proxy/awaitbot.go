@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
@@ -59,6 +60,27 @@ func whyNotReady(b *fsm.Bot, f *filter) (err error) {
 		}
 	}
 	return err
+}
+
+// awaitAllGuilds makes a worker's first login wait for the guilds of all shards, for as long as they keep arriving. All
+// of the worker's shards begin at the same position of the journal. A guild that arrived after that position would be
+// unavailable to the program's ready listener, and would wait in the journal, at several times its size in the cache.
+func (c *conn) awaitAllGuilds(bot string) {
+	mostArrived := 0
+	for since := time.Now(); time.Since(since) < c.s.o.times.pause; {
+		isOver := true
+		c.viewState(bot, func(_ *fsm.State, b *fsm.Bot) {
+			arrived, _ := b.Cache().Count(cache.Guilds)
+			isOver = b.WorkerHasBegun() || arrived >= b.Cache().GuildsIn()
+			if arrived > mostArrived {
+				mostArrived = arrived
+				since = time.Now()
+			}
+		})
+		if isOver || pause.For(c.ctx, pollEvery) != nil {
+			return
+		}
+	}
 }
 
 // awaitGuilds waits for guilds that Discord has listed but not sent yet, so that the client gets them all right after

@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // silent asserts that a client is sent nothing for a while.
@@ -50,6 +51,39 @@ func TestReadyWaitsForTheBotsShards(t *testing.T) {
 		}
 		if r := quarter.isReady(); len(r.Guilds) != 1 {
 			t.Errorf("READY of [1, 4] names %+v", r.Guilds)
+		}
+	})
+}
+
+// TestWorkersFirstLoginWaitsForAllGuilds: also for those of other shards, and for longer than a client would wait.
+func TestWorkersFirstLoginWaitsForAllGuilds(t *testing.T) {
+	onBed(t, bedOptions{shards: 2, begun: 1, guilds: 1}, func(t *testing.T, b *bed) {
+		var late []discord.Snowflake
+		for i := range 8 {
+			late = append(late, guildID(2*i+1))
+		}
+		b.ready(1, late...)
+		n := b.nodes[0]
+		start := n.supervise(bedSecret, link.Settings{}).expect(link.OpStart)
+		n.greet(link.PathAddon, start.Key, link.Message{Library: "none"})
+		login := func(shard int) *client {
+			c := n.dial("v=10")
+			c.catchesUp = true
+			c.send(discord.OpIdentify, fmt.Sprintf(`{"token":%q,"intents":%d,"shard":[%d,2]}`, start.Key, bedIntents, shard))
+			return c
+		}
+		first := login(0)
+		for _, guild := range late {
+			first.silent(usualTimes.pause * 3 / 4)
+			b.guildOf(1, guild)
+		}
+		first.isReady()
+		second := login(1)
+		for range second.isReady().Guilds {
+			second.event(discord.EventGuildCreate)
+		}
+		if second.seq != int64(len(late))+1 {
+			t.Errorf("the second shard has got %d events", second.seq)
 		}
 	})
 }

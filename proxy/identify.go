@@ -59,6 +59,7 @@ func (c *conn) identify(d []byte) {
 			if refusal := c.followIntents(client, p.Intents); refusal != nil {
 				return c.refused(refusal)
 			}
+			c.awaitAllGuilds(client.Bot)
 			// That may have taken longer than actTimeout, so the next steps get a new timeout.
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(c.ctx, actTimeout)

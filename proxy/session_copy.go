@@ -35,7 +35,7 @@ func (c *conn) followIntents(client clients.Client, want *int64) *ending {
 	if cp == nil {
 		return nil
 	}
-	cp.Contacted()
+	cp.NoteLogin()
 	if want == nil || *want < 0 {
 		return nil
 	}

@@ -333,6 +333,25 @@ func TestSlowShardsComeUp(t *testing.T) {
 	}
 }
 
+// A first login waits for the sessions of all of the bot's shards, which may outlast what a manager allows one shard.
+func TestFirstStartOutlastsTheManagersTimeout(t *testing.T) {
+	t.Parallel()
+	for _, k := range shardedKinds[:2] {
+		t.Run(k.name, func(t *testing.T) {
+			t.Parallel()
+			k.command(t)
+			s := newShardedSite(t)
+			s.Env = append(s.Env, "SPAWN_TIMEOUT_MS=1")
+			x := startSharded(s, k, 2*k.perProcess(), true)
+			x.await("ready", 2)
+			x.pingAll()
+			if w, err := x.node.worker(); err != nil || w.Crashes > 0 {
+				t.Errorf("%+v, %v", w, err)
+			}
+		})
+	}
+}
+
 func TestStartOutlastsTheBacklog(t *testing.T) {
 	t.Parallel()
 	for _, k := range []shardedKind{shardedKinds[0], shardedKinds[1], shardedKinds[3], shardedKinds[4]} {

@@ -60,8 +60,8 @@ type Copy struct {
 	usage    link.Usage // zero until the supervisor has measured the copy
 }
 
-// Contacted records that the copy's program has connected to this node.
-func (c *Copy) Contacted() { c.host.input(c.worker.Contacted) }
+// NoteLogin records that the copy's program has sent an IDENTIFY, which may have to wait for the bot's sessions.
+func (c *Copy) NoteLogin() { c.host.input(c.worker.NoteLogin) }
 
 // Fail stops the copy. why is the reason, which the operator gets to see.
 func (c *Copy) Fail(why string) { c.host.input(func() { c.protocol.Fail(why) }) }

@@ -257,12 +257,12 @@ func TestPartsLeaveRoomForThoseThatServe(t *testing.T) {
 		s := &Supervisor{host: &Host{at: Moment{Now: tc.after}}, settings: link.Settings{StartsAtOnce: tc.atOnce}}
 		older, newer := &WorkerCopy{}, &WorkerCopy{}
 		older.setShards(part)
-		older.Contacted()
+		older.NoteLogin()
 		if tc.serves {
 			older.status.state = fsm.CopyActive
 		}
 		if tc.hasLoaded {
-			newer.Contacted()
+			newer.NoteLogin()
 		}
 		s.copies = []*WorkerCopy{older, newer}
 		if got := s.hasRoomForAStart(); got != tc.want {

@@ -118,6 +118,28 @@ func TestStartThatTakesItsGuildsDoesNotTimeOut(t *testing.T) {
 	}
 }
 
+func TestFirstLoginThatWaitsForGuildsDoesNotTimeOut(t *testing.T) {
+	for _, hasSentLogin := range []bool{true, false} {
+		r := newRig()
+		r.connectShard()
+		c := r.started[0]
+		if hasSentLogin {
+			c.NoteLogin()
+		}
+		for range 5 {
+			r.commit("GUILD_CREATE", r.now) // each has a new id
+			r.run(50 * time.Second)
+		}
+		if c.isServing() != hasSentLogin {
+			t.Fatalf("has sent IDENTIFY: %t, still runs: %t", hasSentLogin, c.isServing())
+		}
+		r.run(11 * time.Second)
+		if c.isServing() {
+			t.Error("no guild has come for a minute, and the copy isn't stopped")
+		}
+	}
+}
+
 func TestStartTimeoutTellsTheLastLines(t *testing.T) {
 	r := newRig()
 	r.run(time.Minute)

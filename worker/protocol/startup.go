@@ -3,6 +3,7 @@ package protocol
 import (
 	"fmt"
 
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -13,6 +14,10 @@ type startup struct {
 	beganAt Time
 	// mostSteps is the highest result of startSteps so far.
 	mostSteps int
+	// hasSentLogin means that the program has sent an IDENTIFY. The worker's first IDENTIFY waits for Discord to send
+	// the bot's guilds, and arrivedGuilds is the most that this copy has seen in the cache.
+	hasSentLogin  bool
+	arrivedGuilds int
 	// catchUpPing is the number of the ping whose pong shows that the copy has caught up. It is sent after the events
 	// that the copy must have read before it replaces an active copy, and is 0 until then.
 	catchUpPing uint64
@@ -45,6 +50,7 @@ func (s *startup) isOverdue(now Time, settings *link.Settings, hasLoggedIn bool)
 
 // checkStartup proposes fsm.CopyReady for a copy that can take over, and stops a copy whose start takes too long.
 func (c *WorkerCopy) checkStartup(v *view) {
+	c.noteArrivingGuilds(v)
 	if steps := c.startSteps(); steps > c.startup.mostSteps {
 		c.startup.mostSteps = steps
 		c.startup.beganAt = c.now()
@@ -65,6 +71,21 @@ func (c *WorkerCopy) checkStartup(v *view) {
 	}
 	if c.startup.isOverdue(c.now(), &c.settings, loggedIn) {
 		c.haltOverdueStart()
+	}
+}
+
+// noteArrivingGuilds restarts the start timeout, also that of the copy's manager, when a guild has arrived for which
+// the worker's first login waits.
+func (c *WorkerCopy) noteArrivingGuilds(v *view) {
+	if !c.startup.hasSentLogin || v.bot.WorkerHasBegun() {
+		return
+	}
+	if arrived, _ := v.bot.Cache().Count(cache.Guilds); arrived > c.startup.arrivedGuilds {
+		c.startup.arrivedGuilds = arrived
+		c.startup.beganAt = c.now()
+		if c.isChild() {
+			c.family.parent.startup.beganAt = c.now()
+		}
 	}
 }
 

@@ -188,8 +188,11 @@ func (c *WorkerCopy) anyOther(match func(*WorkerCopy) bool) bool {
 	})
 }
 
-// Contacted records that the program has connected to this node.
-func (c *WorkerCopy) Contacted() { c.processes.noteContact() }
+// NoteLogin records that the program has sent an IDENTIFY, which may have to wait for the bot's sessions.
+func (c *WorkerCopy) NoteLogin() {
+	c.processes.noteContact()
+	c.startup.hasSentLogin = true
+}
 
 // Serves implements Copy. A copy without an add-on gets its connections only when it has taken over.
 func (c *WorkerCopy) Serves() (serves, standby bool) {

@@ -28,10 +28,10 @@ if (process.argv[2] === 'hybrid') {
   const manager = new ClusterManager(file, { totalShards, shardsPerClusters: 2, mode: 'process', token });
   manager.extend(new ReClusterManager());
   serve(manager, 'clusterCreate', () => manager.recluster.start({ restartMode: 'rolling', delay: 1 }));
-  manager.spawn({ delay: 100, timeout: 600_000 });
+  manager.spawn({ delay: 100, timeout: Number(process.env.SPAWN_TIMEOUT_MS ?? 600_000) });
 } else {
   const { ShardingManager } = require('discord.js');
   const manager = new ShardingManager(file, { totalShards, token });
   serve(manager, 'shardCreate', () => manager.respawnAll({ shardDelay: 0, respawnDelay: 100 }));
-  manager.spawn({ delay: 0, timeout: 600_000 });
+  manager.spawn({ delay: 0, timeout: Number(process.env.SPAWN_TIMEOUT_MS ?? 600_000) });
 }

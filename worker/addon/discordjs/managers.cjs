@@ -46,6 +46,14 @@ async function waitAWhile(promise) {
 }
 
 /**
+ * Returns the timeout for a slot's spawn that never ends. A library doesn't wait at all if it is -1 or Infinity.
+ * @param {number | undefined} timeout
+ */
+function withoutEnd(timeout) {
+  return timeout === -1 || timeout === Infinity ? timeout : LONGEST_MS;
+}
+
+/**
  * Makes a slot start its next process only when its last one has ended. The add-on puts SIGTERM off until that process
  * has finished its events, and the next one must not load data that the last one has yet to save.
  * @param {any} slot
@@ -55,10 +63,13 @@ function hookLocalSlot(slot, childOf) {
   const spawn = slot.spawn;
   /** @type {any} */
   let last;
-  slot.spawn = async (/** @type {unknown[]} */ ...args) => {
+  let isFirst = true;
+  slot.spawn = async (/** @type {number | undefined} */ timeout) => {
     const isEnding = last?.killed && last.exitCode === null && last.signalCode === null;
     if (isEnding) await waitAWhile(once(last, 'exit'));
-    const started = spawn.apply(slot, args);
+    // The first login may wait for the sessions and guilds of all shards, for longer than a library allows one shard.
+    const started = spawn.call(slot, isFirst ? withoutEnd(timeout) : timeout);
+    isFirst = false;
     last = childOf();
     return started;
   };
@@ -103,7 +114,7 @@ function hookSpreadSlot(manager, slot, childOf, part) {
     };
     try {
       // The nodes decide how long a start may take, and try again. A timeout here would end the manager.
-      return spawn.call(slot, timeout === -1 || timeout === Infinity ? timeout : LONGEST_MS);
+      return spawn.call(slot, withoutEnd(timeout));
     } finally {
       children.fork = original;
     }
