@@ -94,6 +94,9 @@ type applier struct {
 	writer
 	ev      event
 	effects Effects // set by Follow; not part of the state
+	// selfID is the id in parsedSelf, which is the bot's own user as IsOwnMessage has last seen it.
+	parsedSelf string
+	selfID     uint64
 }
 
 // Apply applies a dispatch event. name and d are the fields t and d of its payload. shard is the index of the shard
@@ -112,11 +115,7 @@ func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
 	e := &c.by.ev
 	e.shard = shard
 	e.total = total
-	readable := len(slices) > 0 && e.fillFromSlices(d, slices)
-	if !readable {
-		readable = e.scan(d)
-	}
-	if readable && eff.appliesTo(c, e) {
+	if e.read(d, slices) && eff.appliesTo(c, e) {
 		eff.apply(c.by, e)
 	}
 	c.by.reset()

@@ -18,6 +18,18 @@ func (c *applier) messageCreate(e *event) {
 	}
 }
 
+// IsOwnMessage reports whether the bot itself is a message's author. Like ApplySliced, it takes the result of Slice,
+// and may be called only by the goroutine that applies events.
+func (c *Cache) IsOwnMessage(d, slices []byte) bool {
+	by := c.by
+	if by.parsedSelf != c.stores.self {
+		by.parsedSelf = c.stores.self
+		by.selfID = uint64(c.SelfID())
+	}
+	defer by.ev.clear()
+	return by.selfID != 0 && by.ev.read(d, slices) && by.ev.idOfAuthor() == by.selfID
+}
+
 // ephemeral reports whether a message is shown to one user only. Such messages
 // aren't in their channel, and name no guild whose removal would drop them
 // (developers/events/gateway-events.mdx, "Messages").
@@ -38,11 +50,7 @@ func (c *applier) messageUpdate(e *event) {
 
 // messageUsers stores the author and the mentioned members of a message.
 func (c *applier) messageUsers(e *event) {
-	id := e.authorID
-	if id == 0 {
-		id = idOf(e.author)
-	}
-	c.userSeen(e.guild, id, e.author, e.member)
+	c.userSeen(e.guild, e.idOfAuthor(), e.author, e.member)
 	if len(e.mentions) <= len("[]") {
 		return
 	}

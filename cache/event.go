@@ -97,6 +97,19 @@ func (e *event) set(f uint8, val []byte) {
 	}
 }
 
+// read fills the event from d, with the help of its slices if they fit. It returns false if d isn't an object.
+func (e *event) read(d, slices []byte) bool {
+	return (len(slices) > 0 && e.fillFromSlices(d, slices)) || e.scan(d)
+}
+
+// idOfAuthor returns the id of a message's author, or 0.
+func (e *event) idOfAuthor() uint64 {
+	if e.authorID != 0 {
+		return e.authorID
+	}
+	return idOf(e.author)
+}
+
 // scan fills the event from the JSON members of d. It returns false if d isn't an object.
 func (e *event) scan(d []byte) bool {
 	e.d = d

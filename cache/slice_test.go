@@ -75,3 +75,26 @@ func TestForeignSlices(t *testing.T) {
 		check(t, c)
 	})
 }
+
+func TestIsOwnMessage(t *testing.T) {
+	c := New(Policies{})
+	check := func(message string, want bool) {
+		t.Helper()
+		d := []byte(message)
+		for _, slices := range [][]byte{nil, Slice(d).Slices} {
+			if got := c.IsOwnMessage(d, slices); got != want {
+				t.Errorf("%s, slices %v: %t", message, slices, got)
+			}
+		}
+	}
+	check(`{"id":"1"}`, false) // the bot's user is unknown yet
+	c.Apply(0, 1, "READY", []byte(`{"user":{"id":"9"}}`))
+	check(`{"author":{"id":"9"}}`, true)
+	check(`{"id":"9"}`, false)
+	check(`{"author":{"id":"8"},"referenced_message":{"author":{"id":"9"}}}`, false)
+	check(`{"author":{"id":"9"},"author":{}}`, false)
+	check(`[]`, false)
+	c.Apply(0, 1, "READY", []byte(`{"user":{"id":"8"}}`))
+	check(`{"author":{"id":"9"}}`, false)
+	check(`{"author":{"id":"8"}}`, true)
+}

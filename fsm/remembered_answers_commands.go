@@ -80,7 +80,9 @@ const (
 func (b *Bot) rememberFromEvent(e *Event, at int64) {
 	switch e.Type {
 	case discord.EventMessageCreate:
-		b.rememberOwnMessage(e.Raw, at)
+		if b.cache.IsOwnMessage(e.Raw, e.Slices) {
+			b.rememberOwnMessage(e.Raw, at)
+		}
 	case discord.EventChannelDelete, discord.EventThreadDelete:
 		b.answers.markDeleted("/channels/" + jsonscan.String(jsonscan.Get(e.Raw, "id")))
 	case discord.EventGuildRoleDelete:
@@ -93,10 +95,6 @@ func (b *Bot) rememberFromEvent(e *Event, at int64) {
 func (b *Bot) rememberOwnMessage(message []byte, at int64) {
 	nonce := jsonscan.Get(message, "nonce")
 	if len(nonce) != nonceLength+len(`""`) {
-		return
-	}
-	author := jsonscan.ID(jsonscan.Get(jsonscan.Get(message, "author"), "id"))
-	if author == 0 || author != uint64(b.cache.SelfID()) {
 		return
 	}
 	b.answers.merge(storedAnswer{

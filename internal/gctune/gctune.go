@@ -17,7 +17,7 @@ const (
 	period = 5 * time.Second
 	// enough is the collector's budget, as a share of one core. If collections take more, they are made rarer. If they
 	// take less than half of the budget, they are made more frequent.
-	enough = 0.03
+	enough = 0.02
 	// idle is how much free memory a quiet program may keep, in percent of the memory in use. A
 	// burst leaves more, which the runtime returns only after further collections, minutes apart.
 	idle = 15
@@ -90,14 +90,15 @@ func adjust(percent int, share float64) int {
 	return percent
 }
 
-// spent returns the processor time that collections have taken so far, in seconds.
+// spent returns the processor time that collections have taken so far, in seconds. It includes the marking on cores
+// that the node left idle, since a worker or another program may have needed them.
 func spent() float64 {
-	s := []metrics.Sample{{Name: "/cpu/classes/gc/total:cpu-seconds"}, {Name: "/cpu/classes/gc/mark/idle:cpu-seconds"}}
+	s := []metrics.Sample{{Name: "/cpu/classes/gc/total:cpu-seconds"}}
 	metrics.Read(s)
-	if s[0].Value.Kind() != metrics.KindFloat64 || s[1].Value.Kind() != metrics.KindFloat64 {
+	if s[0].Value.Kind() != metrics.KindFloat64 {
 		return 0
 	}
-	return s[0].Value.Float64() - s[1].Value.Float64() // marking on idle cores costs nothing
+	return s[0].Value.Float64()
 }
 
 // inForce returns the current GC percentage.

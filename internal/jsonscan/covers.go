@@ -12,6 +12,10 @@ import "bytes"
 func Covers(base, patch []byte, skip func(key []byte) bool) bool {
 	p := enter(patch)
 	b := enter(base)
+	// Discord mostly keeps its fields in the same order, so that b passes each of them. If it can't, the members of
+	// base are listed once, and looked up by name from then on.
+	var inline [usualMembers]rawMember
+	var listed []rawMember
 	for {
 		raw, val, ok := p.next()
 		if !ok {
@@ -23,11 +27,13 @@ func Covers(base, patch []byte, skip func(key []byte) bool) bool {
 		if skip != nil && skip(raw) {
 			continue
 		}
-		if b.pass(raw, val) {
+		if listed == nil && b.pass(raw, val) {
 			continue
 		}
-		have, ok := b.seek(base, raw)
-		if !ok || !bytes.Equal(have, val) {
+		if listed == nil {
+			listed = listMembers(inline[:0], base)
+		}
+		if !hasMember(listed, raw, val) {
 			return false
 		}
 	}
@@ -57,23 +63,27 @@ func (m *members) pass(name, val []byte) bool {
 	return same
 }
 
-// seek returns the value of the next member with this name, wrapping around once. Discord keeps its
-// fields in the same order, so the match is usually the next member.
-func (m *members) seek(obj, name []byte) (val []byte, ok bool) {
-	for range 2 {
-		for {
-			raw, val, more := m.next()
-			if !more {
-				break
-			}
-			if bytes.Equal(raw, name) {
-				return val, true
-			}
-		}
-		if m.err != nil {
-			return nil, false
-		}
-		*m = enter(obj)
+// usualMembers is more than the members of a user or of a guild's member.
+const usualMembers = 24
+
+// rawMember is a member's name as it stands between its quotes, and its value.
+type rawMember struct{ name, val []byte }
+
+// listMembers appends the members of an object to list, as far as they are well-formed.
+func listMembers(list []rawMember, obj []byte) []rawMember {
+	m := enter(obj)
+	for name, val, ok := m.next(); ok; name, val, ok = m.next() {
+		list = append(list, rawMember{name, val})
 	}
-	return nil, false
+	return list
+}
+
+// hasMember reports whether the first member with this name has this value.
+func hasMember(list []rawMember, name, val []byte) bool {
+	for _, m := range list {
+		if bytes.Equal(m.name, name) {
+			return bytes.Equal(m.val, val)
+		}
+	}
+	return false
 }

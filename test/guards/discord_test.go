@@ -6,7 +6,7 @@ func discordGuards() []guard {
 	return []guard{
 		{
 			name: "close-codes/echo", protects: "A close frame of Discord's isn't echoed: its 1000 or 1001, sent back, would end the session.",
-			file: "discord/gateway/conn.go",
+			file: "discord/gateway/handshake.go",
 			cut:  "ws.SetCloseHandler(func(int, string) error { return nil })",
 			with: "ws.SetCloseHandler(nil)",
 			test: "TestAReceivedCloseIsNotEchoed",
@@ -35,8 +35,8 @@ func discordGuards() []guard {
 		{
 			name: "answers/author", protects: "A user's message doesn't pass for the bot's by its nonce.",
 			file: "fsm/remembered_answers_commands.go",
-			cut:  "author == 0 || author != uint64(b.cache.SelfID())",
-			with: "author == 0",
+			cut:  "b.cache.IsOwnMessage(e.Raw, e.Slices)",
+			with: "len(e.Raw) > 0",
 			test: "TestHowLongAnswersAreKept",
 		},
 		{
