@@ -286,8 +286,9 @@ func (c *cluster) caughtUp(p *proc) bool {
 func (c *cluster) until(ctx context.Context, limit time.Duration, ok func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for !ok() {
-		if err := pause(ctx, 20*time.Millisecond); err != nil {
+	// A long wait asks less often, so that its requests take no CPU time from what it waits for.
+	for begun := time.Now(); !ok(); {
+		if err := pause(ctx, max(20*time.Millisecond, time.Since(begun)/200)); err != nil {
 			return err
 		}
 	}

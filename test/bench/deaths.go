@@ -67,7 +67,7 @@ func (g *goals) silence(ctx context.Context) error {
 // which has the shard, and the single process of each library. A library's process is started again at once, as a
 // supervisor would do.
 func (g *goals) kill(ctx context.Context) error {
-	const most = 280 // milliseconds, of which TLS takes a round trip
+	const most = 200 // milliseconds
 	world, err := killWorld()
 	if err != nil {
 		return err
@@ -164,6 +164,10 @@ func (c *cluster) deaths(ctx context.Context, span time.Duration, f fault) (all 
 	for range deathRounds {
 		victim := c.leader()
 		if err := c.post(victim, "/v1/shards/0/move", `{"to":"`+victim.id+`"}`); err != nil {
+			return all, err
+		}
+		// A real death rarely comes right after a move, when the other nodes have yet to open their spare connections.
+		if err := pause(ctx, time.Second); err != nil {
 			return all, err
 		}
 		if err := c.death(ctx, &all, span, func() error { return f.begin(victim) }); err != nil {

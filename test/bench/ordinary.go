@@ -58,7 +58,7 @@ func (g *goals) ordinary(ctx context.Context, d time.Duration) (failed error) {
 			}
 		}
 	}
-	g.addCPU(threeNodes, "three nodes", map[traffic]float64{calm: 1.8, busy: 1.8})
+	g.addCPU(threeNodes, "three nodes", map[traffic]float64{calm: 1.8, busy: 1.5})
 	g.addCPU(oneNode, "one node", map[traffic]float64{calm: 0.9, busy: 0.9})
 	g.addCPU(withWorker, "three nodes and a discord.js worker", nil)
 	g.addCPU(oneWithWorker, "one node and its discord.js worker", map[traffic]float64{calm: 1.4, busy: 1.4})

@@ -17,7 +17,7 @@ func throughput(ctx context.Context, t *table, bin, only string, events int) err
 		runs           program
 	}{
 		{"none", noHandler, "15 us", stock(bin, "none")},
-		{"ping", oneFilter, "1.0 of discord.js, then 0.6", stock(bin, "ping")},
+		{"ping", oneFilter, "0.7 of discord.js", stock(bin, "ping")},
 		{"raw", oneHandler, "1.0 of discord.js, then 0.6", benchBot(1, "raw")},
 	} {
 		if only != "" && only != mode.bot {
