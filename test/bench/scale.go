@@ -18,12 +18,14 @@ type scaleRun struct {
 
 // scale loads a bot's guilds, sends traffic for a time, and then has a node come back from a crash.
 func scale(ctx context.Context, t *table, sides []side, load traffic, d time.Duration) error {
+	world := ordinaryWorld()
+	world.TrimOnHeartbeat = true // or the simulator would keep all guilds and events for a replay, and fill the memory
 	for _, s := range sides {
 		if slices.Contains(libraries, library(s.name)) {
 			continue
 		}
 		begun := time.Now()
-		c, err := s.warmed(ctx, ordinaryWorld())
+		c, err := s.warmed(ctx, world)
 		if err != nil {
 			return fmt.Errorf("%v: %w", s, err)
 		}
