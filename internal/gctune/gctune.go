@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/internal/pause"
@@ -15,9 +16,8 @@ import (
 const (
 	// period is the time between two adjustments.
 	period = 5 * time.Second
-	// enough is the collector's budget, as a share of one core. If collections take more, they are made rarer. If they
-	// take less than half of the budget, they are made more frequent.
-	enough = 0.02
+	// budget is the share of one core that collections may take.
+	budget = 0.015
 	// idle is how much free memory a quiet program may keep, in percent of the memory in use. A
 	// burst leaves more, which the runtime returns only after further collections, minutes apart.
 	idle = 15
@@ -34,7 +34,8 @@ func Tune(ctx context.Context) {
 		return
 	}
 	percent := most
-	used := spent()
+	var m meter
+	m.update(readTotals())
 	tick := pause.NewTicker(period)
 	defer tick.Stop()
 	for {
@@ -46,17 +47,17 @@ func Tune(ctx context.Context) {
 		if inForce() != percent {
 			return
 		}
-		now := spent()
+		m.update(readTotals())
 		objects, free := heap()
-		if next := max(adjust(percent, (now-used)/period.Seconds()), floor(objects)); next != percent {
+		needed := m.neededPercent()
+		// A lower percentage may start a collection at once, so a short lull must not lower it all the way.
+		if next := min(max(needed, percent/2, floor(objects)), most); next != percent {
 			debug.SetGCPercent(next)
 			percent = next
 		}
-		if percent == floor(objects) && now-used < enough/2*period.Seconds() && tooMuch(objects, free) {
+		if percent == floor(objects) && needed < percent/2 && tooMuch(objects, free) {
 			debug.FreeOSMemory()
-			now = spent() // don't count the forced collection against the budget
 		}
-		used = now
 	}
 }
 
@@ -77,28 +78,51 @@ func heap() (objects, free uint64) {
 	return s[0].Value.Uint64(), s[1].Value.Uint64()
 }
 
-// adjust returns the next percentage, after a period in which collections took a share of one core.
-func adjust(percent int, share float64) int {
-	switch {
-	case share > enough:
-		return min(percent*3, most)
-	case share < enough/8:
-		return max(percent/2, least)
-	case share < enough/2:
-		return max(percent*4/5, least)
-	}
-	return percent
+// totals are what the runtime has counted since the program's start.
+type totals struct {
+	collections, allocated uint64
+	// seconds is the processor time of all collections. It includes the marking on cores that the node left idle, since
+	// a worker or another program may have needed them.
+	seconds float64
+	live    uint64 // bytes that the last collection has kept
 }
 
-// spent returns the processor time that collections have taken so far, in seconds. It includes the marking on cores
-// that the node left idle, since a worker or another program may have needed them.
-func spent() float64 {
-	s := []metrics.Sample{{Name: "/cpu/classes/gc/total:cpu-seconds"}}
-	metrics.Read(s)
-	if s[0].Value.Kind() != metrics.KindFloat64 {
-		return 0
+func readTotals() totals {
+	s := []metrics.Sample{
+		{Name: "/gc/cycles/total:gc-cycles"}, {Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"},
+		{Name: "/cpu/classes/gc/total:cpu-seconds"},
 	}
-	return s[0].Value.Float64()
+	metrics.Read(s)
+	if slices.ContainsFunc(s, func(sample metrics.Sample) bool { return sample.Value.Kind() == metrics.KindBad }) {
+		return totals{}
+	}
+	return totals{
+		collections: s[0].Value.Uint64(), allocated: s[1].Value.Uint64(), live: s[2].Value.Uint64(),
+		seconds: s[3].Value.Float64(),
+	}
+}
+
+// meter predicts what collections will cost. Their time in the last period alone wouldn't tell that: a large heap is
+// collected less often than once a period, and would seem to cost nothing in between.
+type meter struct {
+	last           totals
+	secondsEach    float64 // of the latest collections
+	bytesPerSecond float64 // allocated in the last period
+}
+
+// update takes the totals at the end of a period.
+func (m *meter) update(now totals) {
+	if collections := now.collections - m.last.collections; collections > 0 {
+		m.secondsEach = (now.seconds - m.last.seconds) / float64(collections)
+	}
+	m.bytesPerSecond = float64(now.allocated-m.last.allocated) / period.Seconds()
+	m.last = now
+}
+
+// neededPercent returns the percentage at which collections take their budget, but no more than most.
+func (m *meter) neededPercent() int {
+	secondsApart := m.secondsEach / budget
+	return int(min(100*m.bytesPerSecond*secondsApart/float64(max(m.last.live, 1)), most))
 }
 
 // inForce returns the current GC percentage.

@@ -11,23 +11,30 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// What is free shrinks while collections are cheap, and grows again at once when they aren't.
-func TestAdjust(t *testing.T) {
-	percent := most
-	for range 20 {
-		percent = adjust(percent, 0)
-	}
-	if percent != least {
-		t.Errorf("%d percent where collections cost nothing", percent)
-	}
-	if next := adjust(percent, enough*0.7); next != percent {
-		t.Errorf("%d percent after a share that is as wanted, %d before", next, percent)
-	}
-	for range 3 {
-		percent = adjust(percent, enough*2)
-	}
-	if percent != most {
-		t.Errorf("%d percent under load", percent)
+func TestNeededPercent(t *testing.T) {
+	const gigabyte = 1 << 30
+	now := totals{live: gigabyte}
+	var m meter
+	for _, step := range []struct {
+		what                   string
+		collections, allocated uint64
+		seconds                float64
+		want                   int
+	}{
+		{"idle", 0, 0, 0, 0},
+		{"cheap collections", 2, gigabyte / 8, 2 * 10 * budget, 25},
+		{"a period between two collections", 0, gigabyte / 8, 0, 25},
+		{"twice the load", 0, gigabyte / 4, 0, 50},
+		{"a costly collection", 1, gigabyte / 4, 1, most},
+		{"idle again", 0, 0, 0, 0},
+	} {
+		now.collections += step.collections
+		now.allocated += step.allocated
+		now.seconds += step.seconds
+		m.update(now)
+		if got := m.neededPercent(); got != step.want {
+			t.Errorf("%s: %d percent, want %d", step.what, got, step.want)
+		}
 	}
 }
 
@@ -39,13 +46,14 @@ func TestSmallHeapsKeepSomeSlack(t *testing.T) {
 	}
 }
 
-func TestSpent(t *testing.T) {
-	before := spent()
+func TestReadTotals(t *testing.T) {
+	before := readTotals()
 	for range 50 {
 		runtime.GC()
 	}
-	if after := spent(); after <= before {
-		t.Errorf("collections took %v s, then %v s", before, after)
+	after := readTotals()
+	if after.seconds <= before.seconds || after.collections < before.collections+50 || after.live == 0 {
+		t.Errorf("%+v, then %+v", before, after)
 	}
 }
 

@@ -58,8 +58,8 @@ type cost struct {
 	disk, logged   float64 // bytes: by the device's count, and of the log's entries
 	syncs, entries float64
 
-	slowest time.Duration // of the answers
-	library bool          // it has no log
+	median, p99, slowest float64 // of the answers, in milliseconds
+	library              bool    // it has no log
 }
 
 func (c cost) String() string {
@@ -76,7 +76,7 @@ func (c cost) String() string {
 	}
 	return fmt.Sprintf("%s (%s); a node: %.3f MB/s to the device, %.3f of entries; %.0f syncs/s, "+
 		"%.0f entries/s; slowest answer %.0f ms", text, strings.Join(parts, " + "), c.disk/1e6,
-		c.logged/1e6, c.syncs, c.entries, ms(c.slowest))
+		c.logged/1e6, c.syncs, c.entries, c.slowest)
 }
 
 // readCPU notes the CPU time used so far.
@@ -138,7 +138,10 @@ func (c *cluster) costOf(ctx context.Context, t traffic, d time.Duration) (cost,
 	c.readDisk(&after)
 	used := after.since(before, took)
 	used.library = c.library
-	used.slowest = time.Duration(c.sim.Ledger().SummarySince(begun).MaxMS * float64(time.Millisecond))
+	answers := c.sim.Ledger().SummarySince(begun)
+	used.median = answers.P50MS
+	used.p99 = answers.P99MS
+	used.slowest = answers.MaxMS
 	return used, nil
 }
 

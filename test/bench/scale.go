@@ -55,7 +55,7 @@ func (r scaleRun) measure(ctx context.Context, load traffic, d time.Duration) er
 	r.figures.add(fmt.Sprintf("CPU at %v", load), "", "%s", percent(used.cpu))
 	r.figures.add("disk writes for each event", "", "%.0f B, %.0f of them entries",
 		used.disk/float64(load.rate), used.logged/float64(load.rate))
-	r.figures.add("slowest answer", "", "%.0f ms", ms(used.slowest))
+	r.figures.add("answers: p50, p99, slowest", "", "%.0f, %.0f, %.0f ms", used.median, used.p99, used.slowest)
 	r.figures.add("memory under load, and its peak", "", "%d, %d MB", node.rss()/1e6, node.peak()/1e6)
 	if w := r.status(node).Bots[0].Worker; w != nil {
 		r.figures.add("the worker's crashes, and lost events", "", "%d, %d", w.Crashes, w.Lost)
