@@ -10,6 +10,9 @@ func (c *Cache) GuildsSeenBy(shard, total int) int {
 // GuildsIn returns how many guilds the bot is in.
 func (c *Cache) GuildsIn() int { return c.stores.guildShards.len() }
 
+// GuildsCached returns how many guilds have their object in the cache. A guild that READY has only named has none.
+func (c *Cache) GuildsCached() int { return c.tables[Guilds].recs.len() }
+
 // addGuild counts a guild for the shard that sees it.
 func (x *index) addGuild(h guildShard) {
 	k := key{uint64(h.total), uint64(h.shard)}

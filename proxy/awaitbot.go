@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
@@ -70,7 +69,7 @@ func (c *conn) awaitAllGuilds(bot string) {
 	for since := time.Now(); time.Since(since) < c.s.o.times.pause; {
 		isOver := true
 		c.viewState(bot, func(_ *fsm.State, b *fsm.Bot) {
-			arrived, _ := b.Cache().Count(cache.Guilds)
+			arrived := b.Cache().GuildsCached()
 			isOver = b.WorkerHasBegun() || arrived >= b.Cache().GuildsIn()
 			if arrived > mostArrived {
 				mostArrived = arrived

@@ -3,7 +3,6 @@ package protocol
 import (
 	"fmt"
 
-	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -80,7 +79,7 @@ func (c *WorkerCopy) noteArrivingGuilds(v *view) {
 	if !c.startup.hasSentLogin || v.bot.WorkerHasBegun() {
 		return
 	}
-	if arrived, _ := v.bot.Cache().Count(cache.Guilds); arrived > c.startup.arrivedGuilds {
+	if arrived := v.bot.Cache().GuildsCached(); arrived > c.startup.arrivedGuilds {
 		c.startup.arrivedGuilds = arrived
 		c.startup.beganAt = c.now()
 		if c.isChild() {
