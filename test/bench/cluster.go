@@ -269,8 +269,10 @@ func (c *cluster) healthy() bool {
 }
 
 // caughtUp reports whether every guild has come, and a node has applied all that was sent.
-func (c *cluster) caughtUp(p *proc) bool {
-	live := c.sim.LiveSessions()
+func (c *cluster) caughtUp(p *proc) bool { return c.hasApplied(p, c.sim.LiveSessions()) }
+
+// hasApplied is like caughtUp for the sessions as they were at an earlier time.
+func (c *cluster) hasApplied(p *proc, live []sim.SessionState) bool {
 	seq := make(map[int]int64)
 	for _, sh := range c.status(p).Shards {
 		seq[sh.ID] = sh.Seq

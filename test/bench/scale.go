@@ -88,6 +88,10 @@ func (r scaleRun) comeBack(ctx context.Context, node *proc, what string, losesDi
 	if err := r.until(ctx, longestLoad, func() bool { return r.healthy() && node.members() >= members }); err != nil {
 		return fmt.Errorf("the node hasn't come back: %w", err)
 	}
+	sent := r.sim.LiveSessions()
+	if err := r.until(ctx, longestLoad, func() bool { return r.hasApplied(node, sent) }); err != nil {
+		return fmt.Errorf("the node hasn't caught up: %w", err)
+	}
 	if err := r.answered(ctx, 1); err != nil {
 		return err
 	}
@@ -107,5 +111,12 @@ func (r scaleRun) comeBackEmpty(ctx context.Context, node *proc, load traffic) e
 		stop()
 		<-ended
 	}()
-	return r.comeBack(ctx, node, "back from an empty disk, under load", true)
+	begun := time.Now()
+	if err := r.comeBack(ctx, node, "back from an empty disk, under load", true); err != nil {
+		return err
+	}
+	answers := r.sim.Ledger().SummarySince(begun)
+	r.figures.add("answers meanwhile: p50, p99, slowest", "", "%.0f, %.0f, %.0f ms",
+		answers.P50MS, answers.P99MS, answers.MaxMS)
+	return nil
 }
