@@ -224,7 +224,10 @@ type status struct {
 	Nodes  []struct{ ID string }
 	Bots   []struct {
 		Unacked int
-		Worker  *struct{ Crashes, Lost int }
+		Worker  *struct {
+			State         string
+			Crashes, Lost int
+		}
 	}
 	Shards []struct {
 		ID    int

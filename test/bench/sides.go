@@ -118,8 +118,17 @@ func (c *cluster) warm(ctx context.Context) (*cluster, error) {
 	cached := func() bool {
 		return c.library || !slices.ContainsFunc(c.nodes, func(p *proc) bool { return !c.caughtUp(p) })
 	}
+	// A worker gets no event from before its first login.
+	workerServes := func() bool {
+		if c.library {
+			return true
+		}
+		bots := c.status(c.nodes[0]).Bots
+		return len(bots) > 0 && (bots[0].Worker == nil || bots[0].Worker.State == "active")
+	}
 	for _, step := range []func() error{
 		func() error { return c.until(ctx, longestLoad, cached) },
+		func() error { return c.until(ctx, longestLoad, workerServes) },
 		func() error { return c.answered(ctx, 20) },
 		func() error { return c.send(ctx, busy, warmUp) },
 		func() error { return c.allAnswered(ctx) },
