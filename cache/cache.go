@@ -36,6 +36,7 @@ type index struct {
 	userGuilds    tree[struct{}] // {user, guild}: where the user is a cached member
 	messageCounts tree[uint64]   // {guild, channel} -> messages cached
 	shards        tree[uint64]   // {shard count, shard} -> guilds
+	available     int            // guilds that Discord has sent, and can serve now
 }
 
 // guildShard says which shard sees a guild, and whether Discord can't serve it now.

@@ -86,6 +86,7 @@ func ReadDiff(in *bufio.Reader, later *Cache) (*Cache, error) {
 			return nil, corrupt(err)
 		}
 		if tag == tagEnd {
+			c.recountAvailable()
 			return c.Freeze(), nil
 		}
 		var k key

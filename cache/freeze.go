@@ -24,14 +24,14 @@ func (s *stores) freeze() stores {
 func (x *index) freeze() index {
 	return index{
 		channels: x.channels.capture(), userGuilds: x.userGuilds.capture(),
-		messageCounts: x.messageCounts.capture(), shards: x.shards.capture(),
+		messageCounts: x.messageCounts.capture(), shards: x.shards.capture(), available: x.available,
 	}
 }
 
 // Thaw returns a copy of a frozen cache to which events can be applied. The copy shares whatever it doesn't write. It
 // evicts nothing, because a frozen cache doesn't know the order of its writes.
 func (c *Cache) Thaw() *Cache {
-	t := &Cache{seq: c.seq, sum: c.sum, stores: stores{self: c.stores.self}}
+	t := &Cache{seq: c.seq, sum: c.sum, stores: stores{self: c.stores.self}, index: index{available: c.index.available}}
 	t.by = &applier{writer: writer{Cache: t}}
 	for i := range c.tables {
 		from := &c.tables[i]

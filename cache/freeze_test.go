@@ -1,8 +1,11 @@
 package cache
 
 import (
+	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 
@@ -23,6 +26,25 @@ func frozenWorld(members int) *Cache {
 	c.Apply(0, 1, "GUILD_CREATE", fmt.Appendf(nil, `{"id":"7","name":"g","member_count":%d,"channels":[{"id":"71"}],"roles":[{"id":"7"}],"threads":[],`+
 		`"voice_states":[{"user_id":"101","channel_id":"71"}],"presences":[{"user":{"id":"102"},"status":"idle"}],"members":[%s]}`, members+1, list))
 	return c
+}
+
+func TestCopiesCountTheAvailableGuilds(t *testing.T) {
+	c := frozenWorld(1)
+	earlier := c.Freeze()
+	c.Apply(0, 1, "GUILD_CREATE", []byte(`{"id":"8"}`))
+	later := c.Freeze()
+	var diff bytes.Buffer
+	if err := earlier.WriteDiff(&diff, later); err != nil {
+		t.Fatal(err)
+	}
+	read, err := ReadDiff(bufio.NewReader(&diff), later)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := []int{earlier.GuildsAvailable(), read.GuildsAvailable(), later.Thaw().GuildsAvailable()}
+	if want := []int{1, 1, 2}; !slices.Equal(got, want) {
+		t.Errorf("the frozen, the read and the thawed copy count %v, want %v", got, want)
+	}
 }
 
 // What is frozen stays as it was, under readers that freeze at the same time and

@@ -39,6 +39,9 @@ func check(t fataler, c *Cache) {
 	sameTree(t, "userGuilds", &c.index.userGuilds, &want.userGuilds)
 	sameTree(t, "talks", &c.index.messageCounts, &want.messageCounts)
 	sameTree(t, "shards", &c.index.shards, &want.shards)
+	if c.GuildsAvailable() != want.available {
+		t.Fatalf("%d guilds count as available, and %d are", c.GuildsAvailable(), want.available)
+	}
 	for i := range c.tables {
 		tb := &c.tables[i]
 		var bytes int64
@@ -101,6 +104,9 @@ func indexOf(c *Cache) index {
 		at := key{uint64(h.total), uint64(h.shard)}
 		n, _ := x.shards.get(at)
 		x.shards.set(at, n+1)
+		if !h.unavailable {
+			x.available++
+		}
 		return true
 	})
 	return x

@@ -10,11 +10,26 @@ func (c *Cache) GuildsSeenBy(shard, total int) int {
 // GuildsIn returns how many guilds the bot is in.
 func (c *Cache) GuildsIn() int { return c.stores.guildShards.len() }
 
-// GuildsCached returns how many guilds have their object in the cache. A guild that READY has only named has none.
-func (c *Cache) GuildsCached() int { return c.tables[Guilds].recs.len() }
+// GuildsAvailable returns how many of the bot's guilds have arrived since the READY that named them, and aren't in an
+// outage. It doesn't depend on the caches' policies.
+func (c *Cache) GuildsAvailable() int { return c.index.available }
+
+// recountAvailable counts the available guilds anew, after guildShards was changed without addGuild and removeGuild.
+func (c *Cache) recountAvailable() {
+	c.index.available = 0
+	c.stores.guildShards.ascend(key{}, func(_ key, h guildShard) bool {
+		if !h.unavailable {
+			c.index.available++
+		}
+		return true
+	})
+}
 
 // addGuild counts a guild for the shard that sees it.
 func (x *index) addGuild(h guildShard) {
+	if !h.unavailable {
+		x.available++
+	}
 	k := key{uint64(h.total), uint64(h.shard)}
 	n, _ := x.shards.get(k)
 	x.shards.set(k, n+1)
@@ -22,6 +37,9 @@ func (x *index) addGuild(h guildShard) {
 
 // removeGuild undoes addGuild.
 func (x *index) removeGuild(h guildShard) {
+	if !h.unavailable {
+		x.available--
+	}
 	k := key{uint64(h.total), uint64(h.shard)}
 	if n, _ := x.shards.get(k); n > 1 {
 		x.shards.set(k, n-1)

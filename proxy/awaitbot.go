@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/discord"
@@ -65,21 +66,14 @@ func whyNotReady(b *fsm.Bot, f *filter) (err error) {
 // of the worker's shards begin at the same position of the journal. A guild that arrived after that position would be
 // unavailable to the program's ready listener, and would wait in the journal, at several times its size in the cache.
 func (c *conn) awaitAllGuilds(bot string) {
-	mostArrived := 0
-	for since := time.Now(); time.Since(since) < c.s.o.times.pause; {
-		isOver := true
+	c.awaitArrivals(c.ctx, func() (missing int) {
 		c.viewState(bot, func(_ *fsm.State, b *fsm.Bot) {
-			arrived := b.Cache().GuildsCached()
-			isOver = b.WorkerHasBegun() || arrived >= b.Cache().GuildsIn()
-			if arrived > mostArrived {
-				mostArrived = arrived
-				since = time.Now()
+			if !b.WorkerHasBegun() {
+				missing = b.Cache().GuildsIn() - b.Cache().GuildsAvailable()
 			}
 		})
-		if isOver || pause.For(c.ctx, pollEvery) != nil {
-			return
-		}
-	}
+		return missing
+	})
 }
 
 // awaitGuilds waits for guilds that Discord has listed but not sent yet, so that the client gets them all right after
@@ -98,22 +92,28 @@ func (c *conn) awaitGuilds(ctx context.Context, sess *session) {
 			return true
 		})
 	})
-	for since := time.Now(); len(missing) > 0 && time.Since(since) < c.s.o.times.pause; {
+	c.awaitArrivals(ctx, func() int {
+		c.viewBot(sess, func(b *fsm.Bot) {
+			missing = slices.DeleteFunc(missing, func(guild discord.Snowflake) bool {
+				unavailable, in := b.Cache().Home(guild)
+				return !unavailable || !in
+			})
+		})
+		return len(missing)
+	})
+}
+
+// awaitArrivals polls the number of missing guilds until it is zero, or has stopped falling. Only a new minimum counts,
+// so that guilds which keep entering and leaving an outage can't prolong the wait.
+func (c *conn) awaitArrivals(ctx context.Context, countMissing func() int) {
+	fewest := countMissing()
+	for fellAt := time.Now(); fewest > 0 && time.Since(fellAt) < c.s.o.times.pause; {
 		if pause.For(ctx, pollEvery) != nil {
 			return
 		}
-		before := len(missing)
-		c.viewBot(sess, func(b *fsm.Bot) {
-			left := missing[:0]
-			for _, guild := range missing {
-				if unavailable, in := b.Cache().Home(guild); unavailable && in {
-					left = append(left, guild)
-				}
-			}
-			missing = left
-		})
-		if len(missing) < before {
-			since = time.Now()
+		if missing := countMissing(); missing < fewest {
+			fewest = missing
+			fellAt = time.Now()
 		}
 	}
 }

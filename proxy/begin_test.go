@@ -57,12 +57,25 @@ func TestReadyWaitsForTheBotsShards(t *testing.T) {
 
 // TestWorkersFirstLoginWaitsForAllGuilds: also for those of other shards, and for longer than a client would wait.
 func TestWorkersFirstLoginWaitsForAllGuilds(t *testing.T) {
+	t.Run("by default", func(t *testing.T) { checkFirstLoginWaitsForAllGuilds(t, false) })
+	t.Run("the late guilds were cached before they became unavailable", func(t *testing.T) {
+		checkFirstLoginWaitsForAllGuilds(t, true)
+	})
+}
+
+func checkFirstLoginWaitsForAllGuilds(t *testing.T, wereCached bool) {
 	onBed(t, bedOptions{shards: 2, begun: 1, guilds: 1}, func(t *testing.T, b *bed) {
 		var late []discord.Snowflake
 		for i := range 8 {
 			late = append(late, guildID(2*i+1))
 		}
 		b.ready(1, late...)
+		if wereCached {
+			for _, guild := range late {
+				b.guildOf(1, guild)
+				b.emitOn(1, discord.EventGuildDelete, guild, fmt.Appendf(nil, `{"id":"%d","unavailable":true}`, guild))
+			}
+		}
 		n := b.nodes[0]
 		start := n.supervise(bedSecret, link.Settings{}).expect(link.OpStart)
 		n.greet(link.PathAddon, start.Key, link.Message{Library: "none"})

@@ -22,8 +22,10 @@ func openWebSocket(ctx context.Context, o Options, addr string) (*websocket.Conn
 	if spare == nil {
 		return handshake(ctx, o, addr, nil)
 	}
+	// cancel stops both handshakes. It is called when the one on the spare has succeeded, or the other one has ended.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	// The second handshake begins when headStart is done: after its time, or when the first one has failed.
 	headStart, endHeadStart := context.WithTimeout(ctx, spareHeadStart)
 	defer endHeadStart()
 	onSpare := make(chan *websocket.Conn, 1) // nil after a failure

@@ -14,9 +14,9 @@ type startup struct {
 	// mostSteps is the highest result of startSteps so far.
 	mostSteps int
 	// hasSentLogin means that the program has sent an IDENTIFY. The worker's first IDENTIFY waits for Discord to send
-	// the bot's guilds, and arrivedGuilds is the most that this copy has seen in the cache.
-	hasSentLogin  bool
-	arrivedGuilds int
+	// the bot's guilds. availableGuilds is how many of them had arrived at the last check.
+	hasSentLogin    bool
+	availableGuilds int
 	// catchUpPing is the number of the ping whose pong shows that the copy has caught up. It is sent after the events
 	// that the copy must have read before it replaces an active copy, and is 0 until then.
 	catchUpPing uint64
@@ -79,8 +79,9 @@ func (c *WorkerCopy) noteArrivingGuilds(v *view) {
 	if !c.startup.hasSentLogin || v.bot.WorkerHasBegun() {
 		return
 	}
-	if arrived := v.bot.Cache().GuildsCached(); arrived > c.startup.arrivedGuilds {
-		c.startup.arrivedGuilds = arrived
+	before := c.startup.availableGuilds
+	c.startup.availableGuilds = v.bot.Cache().GuildsAvailable()
+	if c.startup.availableGuilds > before {
 		c.startup.beganAt = c.now()
 		if c.isChild() {
 			c.family.parent.startup.beganAt = c.now()
