@@ -20,15 +20,21 @@ func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 	for tries := 0; ; {
 		changed := t.d.changed()
 		out, first, ok := t.prepareCommit() // first is a transaction that t has to wait for
-		switch {
-		case ok:
+		if ok {
 			return out, true
-		case first != nil:
+		}
+		var err error
+		if first != nil {
 			wait.begin(t, t.awaitedCommit)
-			if err := t.d.await(ctx, first, changed, wait.overdue); err != nil {
-				t.withdraw()
-				return shard.Outcome{Err: err}, true
-			}
+			err = t.d.await(ctx, first, changed, wait.overdue)
+		} else {
+			err = t.awaitTurn(ctx)
+		}
+		switch {
+		case err != nil:
+			t.withdraw()
+			return shard.Outcome{Err: err}, true
+		case first != nil: // it may be able to commit now
 		case tries == maxRecomputes || !t.recompute():
 			stop() // rerun has timers of its own
 			wait.end()

@@ -41,6 +41,7 @@ type Drafts struct {
 	locks   map[string]*keyLock // locks in use
 	ended   []*Txn              // committed, and perhaps not applied here yet
 	reruns  reruns
+	turns   map[string]*recomputeTurns // by key, while a transaction has a turn
 	// rangeTxns are the transactions that have read a range or deleted a prefix. When a queue is created for a key in
 	// that range or under that prefix, they join it.
 	rangeTxns []*Txn
@@ -66,6 +67,7 @@ func New(n Node) *Drafts {
 		state: n.State, changed: n.Changed, rules: n.Rules, generation: n.Generation,
 		now: time.Now, wall: n.Wall, blockLimit: blockLimit,
 		queues: make(map[string]*keyQueue), index: newKeySet(), locks: make(map[string]*keyLock), reruns: newReruns(),
+		turns: make(map[string]*recomputeTurns),
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 func (d *Drafts) end(t *Txn, committed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	t.endTurn(committed)
 	if committed {
 		d.release(t)
 	}

@@ -192,6 +192,7 @@ func (t *Txn) withdraw() {
 	defer t.d.mu.Unlock()
 	t.markReturned()
 	t.d.drop(t)
+	t.endTurn(false)
 }
 
 // abort ends a transaction that commits nothing.

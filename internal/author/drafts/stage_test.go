@@ -134,6 +134,9 @@ func (s *stage) empty(what string) {
 		s.t.Errorf("%s: left behind: %d lines, %d listers, %d turns, %d claims, %d gates",
 			what, len(d.queues), len(d.rangeTxns), len(d.ended), len(d.reruns.owners), len(d.locks))
 	}
+	if len(d.turns) > 0 {
+		s.t.Errorf("%s: a turn to recompute has not ended: %+v", what, d.turns)
+	}
 }
 
 // errDropped is the end of a transaction whose entry somebody else has settled.

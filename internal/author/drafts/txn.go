@@ -160,6 +160,7 @@ type Txn struct {
 	log          []writeOp           // the handler's writes, in order
 	locks        map[string]*keyLock // the locks that it holds
 	lockTimedOut bool                // after a timeout, it waits for no other lock
+	turn         turn
 	writeSet
 }
 
