@@ -35,7 +35,7 @@ let start;
 
 /** The program's start, while it is being watched. */
 class Start {
-  work = new Work();
+  work = new Work({ needsStacks: true });
   sleeps = new Sleeps();
   /** A ready listener may never return, since something awaits an event or sleeps in the background. */
   mayNeverReturn = false;

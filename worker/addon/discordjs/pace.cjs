@@ -47,7 +47,7 @@ function scheduleReport() {
 function runPaced(position, dispatch) {
   forget(position); // after a new login, the same event may come again
   const timer = setTimeout(forget, WATCH_MS, position).unref();
-  const work = new Work(scheduleReport);
+  const work = new Work({ onCallback: scheduleReport });
   watched.set(position, { work, timer });
   scheduleReport();
   work.run(dispatch);

@@ -6,6 +6,7 @@
 // that it waits for is its parent.
 'use strict';
 
+const { runningRace } = require('./races.cjs');
 const { awaitsSubscription, makesEndlessPromise } = require('./source.cjs');
 const { Stack } = require('./stacks.cjs');
 
@@ -19,7 +20,6 @@ const DEPTH = 12;
  */
 const THEN = /(?:^|\.)(?:then|catch|finally)$/;
 const COMBINES = /^(?:all|allSettled|race|any)$/;
-const RACES = /^(?:race|any)$/;
 /**
  * Limits how many stacks are captured. Each takes some 30 µs and 1 KiB, and a program may make a promise for each row
  * of its database.
@@ -41,9 +41,6 @@ function mayCaptureStack(now) {
 
 class PromiseRecord {
   madeAt = performance.now();
-  /** Without a stack, it is unknown which code has made the promise. */
-  hasStack = mayCaptureStack(this.madeAt);
-  stack = new Stack(this.hasStack ? DEPTH : 0);
   settled = false;
   /** The promise's callback has begun. If that returns another promise, V8 calls back once more to wait for that. */
   called = false;
@@ -63,12 +60,19 @@ class PromiseRecord {
   resolves;
   /** @type {boolean | undefined} the cached result of neverGoesOn */
   #neverGoesOn;
-  /** @type {PromiseRecord | undefined} the cached result of findRace */
-  #race;
+  /** The call of Promise.race or Promise.any that has made the promise. */
+  #race = runningRace();
 
-  /** @param {boolean} continues the promise is a continuation, and so has a parent */
-  constructor(continues) {
+  /**
+   * @param {boolean} continues the promise is a continuation, and so has a parent
+   * @param {boolean} needsStack someone may ask which code has made the promise
+   */
+  constructor(continues, needsStack) {
     this.continues = continues;
+    /** Without a stack, it is unknown which code has made the promise. */
+    this.hasStack = needsStack && mayCaptureStack(this.madeAt);
+    this.stack = new Stack(this.hasStack ? DEPTH : 0);
+    if (this.#race) this.#race.result ??= this; // a race first makes the promise that it returns
   }
 
   /**
@@ -77,22 +81,7 @@ class PromiseRecord {
    * @returns {boolean}
    */
   hasLostRace() {
-    if (!this.#madeBy(RACES)) return Boolean(this.resolves?.hasLostRace());
-    this.#race ??= this.#findRace();
-    return this.#race.settled;
-  }
-
-  /**
-   * Returns the promise that the call of Promise.race has returned. That is the first promise which the call has made.
-   */
-  #findRace() {
-    const place = this.#maker()?.place;
-    /** @type {PromiseRecord} */
-    let first = this;
-    while (first.previous && first.previous.#madeBy(RACES) && first.previous.#maker()?.place === place) {
-      first = first.previous.#race ?? first.previous;
-    }
-    return first;
+    return Boolean(this.#race ? this.#race.result?.settled : this.resolves?.hasLostRace());
   }
 
   /**

@@ -19,6 +19,8 @@ const { isProgram } = require('./caller.cjs');
  */
 
 const HOOKS = /^node:internal\/(?:async|promise)_hooks$/;
+/** The file whose functions stand between Promise.race and its caller. */
+const RACE_WRAPPERS = require.resolve('./races.cjs');
 
 class Stack {
   /** @type {Error | undefined} */
@@ -68,7 +70,8 @@ function readFrames(error) {
   Error.prepareStackTrace = prepare;
   if (!Array.isArray(sites)) return [];
   const first = sites.findIndex((site) => !isHook(site.getFileName() ?? ''));
-  return first < 0 ? [] : sites.slice(first).map(describe);
+  if (first < 0) return [];
+  return sites.slice(first).map(describe).filter((frame) => frame.file !== RACE_WRAPPERS);
 }
 
 /**

@@ -9,6 +9,7 @@ const hooks = require('node:async_hooks');
 const { Socket } = require('node:net');
 const { nodePort } = require('./environment.cjs');
 const { PromiseRecord } = require('./promises.cjs');
+const { watchRaces } = require('./races.cjs');
 
 /** Bun has the functions of node:async_hooks, but they do nothing. */
 const CAN_WATCH = !process.versions.bun;
@@ -64,8 +65,14 @@ class Work {
   /** When the work last had a callback for input or output. */
   lastInputAt = -Infinity;
 
-  /** @param {() => void} [onCallback] is called before each callback that belongs to the work */
-  constructor(onCallback = () => {}) {
+  /**
+   * @param {object} options
+   * @param {boolean} [options.needsStacks] the records of the work's promises are to tell which code has made them.
+   *   That takes more time than a typical listener does.
+   * @param {() => void} [options.onCallback] is called before each callback that belongs to the work
+   */
+  constructor({ needsStacks = false, onCallback = () => {} }) {
+    this.needsStacks = needsStacks;
     this.onCallback = onCallback;
     watched.add(this);
     if (CAN_WATCH) removeHooks ??= addHooks();
@@ -162,7 +169,7 @@ function newestPromise() {
 function notePromise(promise, parent) {
   const work = currentWork();
   if (!work) return;
-  const record = new PromiseRecord(Boolean(parent));
+  const record = new PromiseRecord(Boolean(parent), work.needsStacks);
   record.parent = parent && records.get(parent);
   record.previous = newest;
   record.resolves = resolving;
@@ -275,6 +282,7 @@ function addHooks() {
   const { promiseHooks } = require('node:v8');
   const stopPromises = promiseHooks.createHook({ init: notePromise, settled: noteSettled });
   const resources = hooks.createHook({ init: noteResource, before: noteCallback }).enable();
+  const stopWatchingRaces = watchRaces();
   const sockets = /** @type {any} */ (Socket.prototype);
   const write = sockets.write;
   /** @this {Socket} */
@@ -286,6 +294,7 @@ function addHooks() {
   return () => {
     stopPromises();
     resources.disable();
+    stopWatchingRaces();
     if (sockets.write === watchedWrite) sockets.write = write; // unless a package has wrapped it meanwhile
   };
 }

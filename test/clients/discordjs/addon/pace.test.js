@@ -8,6 +8,12 @@ const WORKING = {
   'an awaited query': `async () => { await db.query(50); saved(); }`,
   'an unawaited function': `() => { (async () => { await db.query(20); await db.find(20); saved(); })(); }`,
   'a chain': `() => { db.query(20).then(() => sleep(20)).then(saved); }`,
+  'a race with a wait for ever': `() => { Promise.race([db.query(20), new Promise(() => {})]).then(saved); }`,
+  'the loser of a race': `() => { Promise.any([sleep(1), db.query(50).then(saved)]); }`,
+  'a loser that an iterator has begun': `() => {
+    const late = new Promise((resolve) => setTimeout(resolve, 1100));
+    Promise.race((function* () { yield 1; yield (async () => { await late; saved(); })(); })());
+  }`,
   'a request': `(m) => { m.reply('a').then(saved); }`,
   'a short timer': `() => { setTimeout(saved, 50); }`,
   'callbacks of a connection': `() => { db.call(20, () => db.call(20, saved)); }`,
@@ -49,7 +55,8 @@ async function run(t, listeners, beforeLibrary = WATCH_LONGER) {
   return node;
 }
 
-let position = 0;
+// The position is also the message's id. The library would ignore a message with the id of the fake node's replies.
+let position = 100;
 
 /** Runs a paced event to its end, and returns its position and the ops that have come for it. */
 async function pace(node, name, ended) {
@@ -77,6 +84,21 @@ test('an event that is ignored is idle at once', async (t) => {
   for (const name of Object.keys(IGNORING)) {
     await t.test(name, async () => assert.deepEqual(await pace(node, name, () => true), ['idle']));
   }
+});
+
+// A stack for each promise would slow the bot just when it has a backlog to work off.
+test('a paced event captures no stacks', async (t) => {
+  const countErrors = `${WATCH_LONGER}
+    let errors = 0;
+    globalThis.Error = new Proxy(Error, { construct: (...args) => ++errors && Reflect.construct(...args) });`;
+  const node = await run(t, {
+    awaits: `async () => {
+      const before = errors;
+      for (let i = 0; i < 100; i++) await Promise.race([i]);
+      if (errors === before) saved();
+    }`,
+  }, countErrors);
+  assert.deepEqual(await pace(node, 'awaits', (sent) => sent.includes('idle')), ['saved', 'idle']);
 });
 
 test('only a paced event is reported, also a held one', async (t) => {

@@ -1,0 +1,62 @@
+// Tells which call of Promise.race or Promise.any is running. Such a call waits for each of the promises that it is
+// given, and some of those may never settle, such as a time limit that has been cleared. These waits are no work once
+// the race has ended.
+'use strict';
+
+/**
+ * One call of Promise.race or Promise.any.
+ * @typedef {object} Race
+ * @property {{ settled: boolean }} [result] the record of the promise that the call returns
+ */
+
+/** @type {Race | undefined} */
+let running;
+
+/** Returns the race whose call is running, if there is one. */
+function runningRace() {
+  return running;
+}
+
+/**
+ * Hands a race its promises. An iterator may run the program's code for each of them, which is no part of the race.
+ * @param {Iterable<unknown>} promises
+ * @param {Race} race
+ */
+function* iterateOutside(promises, race) {
+  running = undefined;
+  for (const promise of promises) {
+    running = race;
+    yield promise;
+    running = undefined;
+  }
+}
+
+/**
+ * Wraps one of the two functions, and returns a function that restores it.
+ * @param {'race' | 'any'} name
+ */
+function watch(name) {
+  const original = Promise[name];
+  /** @this {unknown} */
+  function watched(/** @type {Iterable<unknown>} */ promises) {
+    const outer = running;
+    running = {};
+    try {
+      return Reflect.apply(original, this, [iterateOutside(promises, running)]);
+    } finally {
+      running = outer;
+    }
+  }
+  Reflect.set(Promise, name, watched);
+  return () => {
+    if (Promise[name] === watched) Reflect.set(Promise, name, original); // unless a package has wrapped it meanwhile
+  };
+}
+
+/** Begins to watch for races, and returns a function that ends that. */
+function watchRaces() {
+  const restorers = [watch('race'), watch('any')];
+  return () => restorers.forEach((restore) => restore());
+}
+
+module.exports = { runningRace, watchRaces };
