@@ -141,7 +141,7 @@ func processStepText(step *api.RestartStep) string {
 		return "waiting for a quiet moment, at most " + left.String() + ": " + string(visible(step.For)) +
 			" (to end the wait, deploy or restart with --now)"
 	case api.StepDraining:
-		return "the old process finishes its events, for --worker-drain-timeout at most"
+		return "the old process finishes its events (see --worker-drain-timeout)"
 	case api.StepMigrating:
 		return "the deploy's migration runs on " + string(visible(step.For)) + "; `botnode rollback` ends it"
 	case api.StepExec:

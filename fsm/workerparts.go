@@ -162,18 +162,33 @@ func (cs *consumers) WorkerHasBegun() bool {
 	return slices.ContainsFunc(cs.ofWorker, func(c *Consumer) bool { return c.Begun })
 }
 
-// WorkerConsumerOf returns the consumer whose copies run a guild's events now. If no copy does, that is the main
-// consumer. The result is empty if the bot has no worker.
-func (cs *consumers) WorkerConsumerOf(guild discord.Snowflake) Consumer {
-	name := WorkerConsumer
+// WorkerRun is what the state knows about the worker's run of one event.
+type WorkerRun struct {
+	// Node is where the copy is that has to run the event. HasOwner is false if there is no such copy.
+	Node     NodeRef
+	HasOwner bool
+	// IsRead means that the copy has reported the event as read, and IsAnswered that it has answered the interaction.
+	IsRead, IsAnswered bool
+}
+
+// WorkerRunOf tells who runs the event of a guild at a position. It copies no consumer, since a node asks for each
+// young interaction at each of its steps.
+func (cs *consumers) WorkerRunOf(guild discord.Snowflake, pos uint64) WorkerRun {
+	c := cs.byName[WorkerConsumer]
 	for _, part := range cs.workerParts() {
 		if part.Shards.HasGuild(guild) && part.find((*Copy).Serves) != nil {
-			name = part.Name
+			c = part
 		}
 	}
-	c, _ := cs.Consumer(name)
-	c.Copies = slices.DeleteFunc(c.Copies, func(cp Copy) bool { return cp.IsManager })
-	return c
+	if c == nil {
+		return WorkerRun{}
+	}
+	owner := c.find(func(cp *Copy) bool { return !cp.IsManager && cp.mayRun(pos) })
+	if owner == nil {
+		return WorkerRun{}
+	}
+	progress, _ := c.Opened(pos)
+	return WorkerRun{Node: owner.Node, HasOwner: true, IsRead: pos <= c.Read, IsAnswered: progress.Answered}
 }
 
 // begin makes the journal keep events for a consumer. A consumer of the worker begins before the first event that any

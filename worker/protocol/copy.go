@@ -188,7 +188,7 @@ func (c *copyBase) send(e *Event, mode string) {
 
 // markFinished finishes the running event at a position, and returns it; nil if there is none that may be finished.
 func (c *copyBase) markFinished(pos uint64, timeout time.Duration) *Event {
-	e := c.events.finish(pos)
+	e := c.events.finish(pos, c.now())
 	if e != nil {
 		c.host.emit(Finished{Copy: c.ID, Pos: pos, Timeout: timeout})
 	}

@@ -243,13 +243,10 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 	if !d.bot.WorkerDefers() { // the worker wants no deferrals, but a client of the proxy may
 		return deferral.Latest, beatEvery, d.list.defersForClients
 	}
-	// The owner is the copy, or running instance of the worker, that has to run the event. w.Read is the position up to
-	// which the copies have reported events as read.
-	w := d.bot.WorkerConsumerOf(in.guild)
-	owner, hasOwner := w.Copy(w.Owner(in.Pos))
-	progress, _ := w.Opened(in.Pos)
+	// The owner is the copy, or running instance of the worker, that has to run the event.
+	run := d.bot.WorkerRunOf(in.guild, in.Pos)
 	runsHere := in.runner != nil && in.runner.isServing() && in.expectsAnswer
-	runsElsewhere := hasOwner && owner.Node != d.host.Self && in.Pos <= w.Read
+	runsElsewhere := run.HasOwner && run.Node != d.host.Self && run.IsRead
 	switch {
 	case runsHere && in.runner.events.anyRunning((*Event).isBacklog): // a backlog slows the node too, so defer earlier
 		return deferral.After, beatEvery, true
@@ -258,8 +255,8 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 	case d.bot.WorkerHasFinished(in.guild, in.Pos):
 		return deferral.Latest, beatEvery, d.list.defersForClients
 	case runsElsewhere: // the owner's node would defer it, but may be cut off
-		return deferral.Latest, beatEvery, !progress.Answered
-	case hasOwner: // the owner is about to begin it, unless it is busy
+		return deferral.Latest, beatEvery, !run.IsAnswered
+	case run.HasOwner: // the owner is about to begin it, unless it is busy
 		return deferral.After, beatEvery, true
 	}
 	return deferral.After, 0, true // no copy serves

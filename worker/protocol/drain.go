@@ -47,6 +47,7 @@ func (c *WorkerCopy) isAskedToStop() bool { return c.processes.gotSIGTERM || c.a
 
 func (c *WorkerCopy) stopIfDrained(v *view, more bool) {
 	d := c.drain()
+	d.isLeaving = v.me.Leaving || c.isAskedToStop()
 	// Two kinds of copy go on waiting for events that wait for users. A lingering copy does, because it still gets the
 	// users' answers. A copy that could not linger, and whose successor is active, may use the whole drain timeout.
 	couldNotLinger := !c.lingering.hasBegun() && v.hasActiveCopy()
@@ -72,6 +73,8 @@ type drain struct {
 	takesNoMore bool
 	// hurried means that the restart was told not to wait, so the copy doesn't wait for users either.
 	hurried bool
+	// isLeaving means that the copy's supervisor or node is stopping, and has a deadline of its own.
+	isLeaving bool
 }
 
 func (c *WorkerCopy) drain() drain {
@@ -87,12 +90,25 @@ func (d drain) hasTimeLeft() bool { return d.now-d.beganAt < d.timeout }
 
 // hasTimedOut reports whether the copy has to stop although events are running. A copy that has taken new events during
 // its drain (servesOn) may have begun one just before the timeout. It then goes on while that event is expected to end
-// soon.
+// soon, or while it works off a queue of such events.
 func (d drain) hasTimedOut() bool {
 	if d.hasTimeLeft() {
 		return false
 	}
-	return d.takesNoMore || !d.events.anyRunning(d.expectsToEndSoon)
+	isAboutToFinish := d.events.anyRunning(d.expectsToEndSoon) || d.worksOffAQueue()
+	return d.takesNoMore || !isAboutToFinish
+}
+
+// worksOffAQueue reports whether the copy keeps finishing events, and still runs some that it took during the drain. A
+// program that gets more events than it can handle queues them, so none of them ends soon. Stopping it at the timeout
+// would cut off the whole queue. At twice the timeout, each of its events has had a whole timeout to finish.
+func (d drain) worksOffAQueue() bool {
+	if d.isLeaving || d.now-d.beganAt >= 2*d.timeout {
+		return false
+	}
+	makesProgress := d.now-d.events.lastFinishedAt < longestPause // a rate limit lets events finish in bursts
+	isQueued := func(e *Event) bool { return e.begunAt > d.beganAt && !e.isFinal() }
+	return makesProgress && d.events.anyRunning(isQueued)
 }
 
 // waitsForUsersInVain reports whether each event that the copy still runs waits for a user, whose answer the copy

@@ -75,6 +75,8 @@ type openEvents struct {
 	// young has the events that began less than youngFor ago, and are suspects or may have run before (Event.Again).
 	// The oldest is first. Events that have ended or grown older stay until the next call of suspectRunsAlone.
 	young []*Event
+	// lastFinishedAt is when the program last finished an event.
+	lastFinishedAt Time
 }
 
 func (o *openEvents) add(e *Event) { o.all = append(o.all, e) }
@@ -139,7 +141,7 @@ func (o *openEvents) markRunning(e *Event, now Time) {
 
 // finish removes the running event at a position, and returns it. It returns nil if no event runs there, or if the
 // event is left to the next copy.
-func (o *openEvents) finish(pos uint64) *Event {
+func (o *openEvents) finish(pos uint64, now Time) *Event {
 	i, found := o.index(pos)
 	if !found || !o.all[i].isRunning() {
 		return nil
@@ -149,6 +151,7 @@ func (o *openEvents) finish(pos uint64) *Event {
 		return nil
 	}
 	e.state = eventFinished
+	o.lastFinishedAt = now
 	o.running--
 	o.all = slices.Delete(o.all, i, i+1)
 	return e

@@ -59,7 +59,7 @@ func TestOnlyARunningEventIsFinished(t *testing.T) {
 	} {
 		o := runningEvents(1, Event{stream: &Stream{}})
 		tc.prepare(o)
-		finished := o.finish(1) != nil
+		finished := o.finish(1, 0) != nil
 		if isOpen := o.at(1) != nil; finished != tc.want || isOpen == tc.want {
 			t.Errorf("%s: finished: %t, still open: %t", name, finished, isOpen)
 		}
@@ -122,6 +122,32 @@ func TestDrainWaitsForARunningEvent(t *testing.T) {
 		givesUp := d.hasTimedOut() || d.waitsForUsersInVain()
 		if d.servesOn() != tc.servesOn || givesUp != tc.givesUp {
 			t.Errorf("%s: serves on: %t, gives up: %t", name, d.servesOn(), givesUp)
+		}
+	}
+}
+
+func TestDrainGoesOnWhileAQueueIsWorkedOff(t *testing.T) {
+	const timeout = 30 * time.Second
+	for name, tc := range map[string]struct {
+		now, begunAt, lastFinishedAt Time // the drain began at 0
+		stage                        runStage
+		timedOut                     bool
+	}{
+		"events keep ending":         {timeout + 9*time.Second, 1, timeout + 9*time.Second, runBegun, false},
+		"no event ends any more":     {timeout + longestPause, 1, timeout, runBegun, true},
+		"it has had its own timeout": {2 * timeout, 1, 2 * timeout, runBegun, true},
+		"it began before the drain":  {timeout, 0, timeout, runBegun, true},
+		"it waits for a user":        {timeout, 1, timeout, runFinalAndReported, true},
+	} {
+		events := runningEvents(2, Event{rerun: rerun{stage: tc.stage}})
+		events.finish(events.all[0].Pos, tc.lastFinishedAt)
+		events.all[0].begunAt = tc.begunAt
+		d := drain{events: events, now: tc.now, timeout: timeout}
+		if d.hasTimedOut() != tc.timedOut || d.servesOn() {
+			t.Errorf("%s: timed out: %t, serves on: %t", name, d.hasTimedOut(), d.servesOn())
+		}
+		if d.isLeaving = true; !d.hasTimedOut() {
+			t.Errorf("%s: the drain goes on under a supervisor that is stopping", name)
 		}
 	}
 }

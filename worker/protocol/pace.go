@@ -31,7 +31,7 @@ const (
 	// shortestPaceWait lets events that came close together begin together, since each wait costs a step.
 	shortestPaceWait = 10 * time.Millisecond
 	// Catching up may take long after a long outage, or when Discord replays one shard after the other. So the waits
-	// are halved after each period that is as long as the outage was. These two constants bound that period.
+	// are halved after each period that is about as long as the outage was. These two constants bound that period.
 	shortestHalvingPeriod = 5 * time.Second
 	longestHalvingPeriod  = 2 * time.Minute
 	// maxHalvings is the number of halvings after which events are no longer paced, so that a slow program catches up.
@@ -228,7 +228,9 @@ func (p *pace) halvings(now Time) int64 {
 	if !p.isCatchingUp() {
 		return 0
 	}
-	period := min(max(p.catchUp.outage, shortestHalvingPeriod), longestHalvingPeriod)
+	// This is how long a catch-up at twice the original speed lasts, if it has used its slack and users go on.
+	plannedLength := p.catchUp.outage + 2*paceSlack
+	period := min(max(plannedLength, shortestHalvingPeriod), longestHalvingPeriod)
 	return int64((now - p.catchUp.began) / period)
 }
 

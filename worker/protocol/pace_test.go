@@ -89,16 +89,17 @@ func TestEventsInTimeAreNotPaced(t *testing.T) {
 	}
 }
 
-// In the worst case some command is always at work, and users go on as before.
+// In the worst case some command is always at work, and users go on as before. At twice their speed, a catch-up that
+// has used its slack lasts as long as the outage, plus twice the slack.
 func TestBacklogIsCaughtUpWith(t *testing.T) {
 	for name, tc := range map[string]struct {
 		outage, every, work time.Duration
 		shards              int // whose events Discord replays one shard after the other; 0 if the node wasn't away
 		within              time.Duration
 	}{
-		"a short outage":           {5 * time.Second, 50 * ms, time.Second, 0, 6 * time.Second},
-		"many events":              {5 * time.Second, 5 * ms, 100 * ms, 0, 6 * time.Second},
-		"replays of three shards":  {6 * time.Second, 50 * ms, time.Second, 3, 12*time.Second + paceSlack},
+		"a short outage":           {5 * time.Second, 50 * ms, time.Second, 0, 5*time.Second + 2*paceSlack},
+		"many events":              {5 * time.Second, 5 * ms, 100 * ms, 0, 5*time.Second + 2*paceSlack},
+		"replays of three shards":  {6 * time.Second, 50 * ms, time.Second, 3, 12*time.Second + 2*paceSlack},
 		"ten minutes":              {10 * time.Minute, 250 * ms, 2 * time.Second, 0, 5 * time.Minute},
 		"an hour of a slower chat": {time.Hour, 2 * time.Second, 2 * time.Second, 0, 9 * time.Minute},
 	} {
@@ -154,6 +155,23 @@ func messageOfShard(shard uint32, sentAt, readAt int64) *fsm.Entry {
 	id := (sentAt - discord.Snowflake(0).Time().UnixMilli()) << 22
 	raw := fmt.Appendf(nil, `{"id":"%d"}`, id)
 	return &fsm.Entry{Type: discord.EventMessageCreate, Shard: fsm.ShardKey{Index: shard}, At: readAt, Raw: raw}
+}
+
+// Users go on during the catch-up, so at twice their speed it lasts a little longer than the outage did.
+func TestCommandsStayApartUntilTheCatchUpEnds(t *testing.T) {
+	const outage, every = 12 * time.Second, 500 * ms
+	began := paceEntries(outage, func(first int64) (entries []*fsm.Entry) {
+		for sent := time.Duration(0); sent < 2*(outage+paceSlack); sent += every {
+			at := first + sent.Milliseconds()
+			entries = append(entries, messageOfShard(0, at, at))
+		}
+		return entries
+	})
+	for i := 1; i < len(began); i++ {
+		if apart := began[i] - began[i-1]; apart < every/2 {
+			t.Fatalf("after %v, commands that were sent %v apart begin %v apart", began[i], every, apart)
+		}
+	}
 }
 
 // The journal has the events of a shard that lagged between the newer events of another shard.
