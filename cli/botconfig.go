@@ -69,8 +69,8 @@ var botKeyTable = []botKey{
 		usage: "how long events, dead letters and cached messages are kept at most: " +
 			"1d or more, off (no limit), or default (30d)"},
 	{name: "catch_up_bytes", usage: "maximum total size of the events that each node queues for a worker; " +
-		"0 means the default, 128MiB or five minutes of events, whichever is more",
-		set: setSize(func(c *fsm.Config, n int64) { c.CatchUpBytes = n }), effect: effectImmediate},
+		"at least 64KiB. 0 means the default, 128MiB or five minutes of events, whichever is more",
+		set: setCatchUpBytes, effect: effectImmediate},
 	{name: "catch_up_time", usage: "how long unhandled events stay queued for a worker; 0 means the default, 24h",
 		set: setCatchUpTime, effect: effectImmediate},
 	{name: "worker_parts", set: setWorkerParts, effect: "the worker is restarted",
@@ -231,7 +231,17 @@ func setRetainTime(c botConfig, v string) error {
 	return nil
 }
 
+func setCatchUpBytes(c botConfig, v string) error {
+	if v == "default" {
+		v = "0"
+	}
+	return setSize(func(c *fsm.Config, n int64) { c.CatchUpBytes = n })(c, v)
+}
+
 func setCatchUpTime(c botConfig, v string) error {
+	if v == "default" {
+		v = "0"
+	}
 	d, err := userinput.Duration(v)
 	tooShort := d != 0 && d < time.Second
 	if err != nil || tooShort {

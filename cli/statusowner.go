@@ -127,7 +127,12 @@ func processFacts(w *api.Worker) (lines []painted) {
 	}
 	if w.Unfinished > 0 && w.Stop == nil { // the lines about a stop say what waits
 		oldest := durationText(time.Duration(w.OldestMS) * time.Millisecond)
-		lines = append(lines, visible(fmt.Sprintf("unfinished events: %d, the oldest for %s", w.Unfinished, oldest)))
+		line := fmt.Sprintf("unfinished events: %d, the oldest for %s", w.Unfinished, oldest)
+		if w.BacklogBytes > 0 && w.WaitingMS >= time.Second.Milliseconds() { // a worker that keeps up has no backlog
+			line += fmt.Sprintf("; %s, the backlog is %d %% full",
+				bytesText(uint64(w.BacklogBytes)), int(100*w.BacklogUsed))
+		}
+		lines = append(lines, visible(line))
 	}
 	return lines
 }

@@ -313,6 +313,7 @@ func TestCatchUpSettings(t *testing.T) {
 	onWorkerBed(t, 0, func(b *workerBed) {
 		b.run("config set catch_up_bytes=1MiB catch_up_time=2d", 0)
 		b.run("config show", 0, "catch_up_bytes: 1048576\n", "catch_up_time: 48h")
+		b.run("config set catch_up_bytes=default catch_up_time=default", 0)
 		b.run("config set catch_up_bytes=128", 2, "at least 64KiB")
 		b.run("client-key create plain", 0, `\(events,rest\)`)
 		b.run("client-key create more --rights events,rest,catchup", 0, `\(events,rest,catchup\)`)

@@ -51,6 +51,11 @@ func (c *Config) CatchUpBounds() (bytes, ms int64) {
 	return cmp.Or(c.CatchUpBytes, DefaultCatchUpBytes), cmp.Or(c.CatchUpMS, DefaultCatchUpMS)
 }
 
+// CatchUpBoundGrows reports whether the events of the last LeastCatchUpMS may wait even beyond the bound on their size.
+func (b *Bot) CatchUpBoundGrows(s *State) bool {
+	return b.Config.CatchUpBytes == 0 && s.hasRules(rulesLargeBacklog)
+}
+
 // append gives an entry the next position, and adds it to the journal. The entry's event has already been applied to
 // the cache.
 func (b *Bot) append(s *State, sh *Shard, e *Entry) {
@@ -75,7 +80,7 @@ func (b *Bot) countForConsumers(s *State, e *Entry) {
 	if last.bytes == 0 {
 		last.at = e.At
 	}
-	boundGrows := b.Config.CatchUpBytes == 0 && s.hasRules(rulesLargeBacklog)
+	boundGrows := b.CatchUpBoundGrows(s)
 	if boundGrows && e.Join == JoinOld {
 		last.bytes += b.weightOfArrivingGuild(e)
 	} else {
@@ -124,11 +129,17 @@ func (cs *consumers) waiting(i int) (bytes int64) {
 	return bytes
 }
 
-// QueuedBytes returns the weight that counts against the bound of a consumer's events. It may include a few events
-// that the consumer has finished.
-func (cs *consumers) QueuedBytes(c *Consumer) int64 {
+// QueuedBytes returns the weight of the events that wait to be given to the worker, or to its slowest part. It may
+// include a few events that the worker has had.
+func (cs *consumers) QueuedBytes() int64 {
+	read := uint64(math.MaxUint64)
+	for _, c := range cs.ofWorker {
+		if c.Begun {
+			read = min(read, c.Read)
+		}
+	}
 	for i, cp := range slices.Backward(cs.checkpoints) {
-		if cp.pos <= c.Watermark() {
+		if cp.pos <= read {
 			return cs.waiting(i)
 		}
 	}

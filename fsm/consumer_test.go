@@ -261,8 +261,7 @@ func TestGuildsThatArriveAreNoBacklog(t *testing.T) {
 	if lost := b.worker().Lost; lost != 0 {
 		t.Errorf("%d events are lost to the guilds of one session", lost)
 	}
-	c := b.worker()
-	if counted := b.bot().QueuedBytes(&c); counted < DefaultCatchUpBytes/8 || counted > DefaultCatchUpBytes/2 {
+	if counted := b.bot().QueuedBytes(); counted < DefaultCatchUpBytes/8 || counted > DefaultCatchUpBytes/2 {
 		t.Errorf("they count as %d bytes, so sessions that keep ending would fill the memory", counted)
 	}
 }

@@ -47,6 +47,8 @@ var workerMetrics = []metric[*api.Worker]{
 		func(w *api.Worker, out sample) { out(float64(w.Unfinished)) }},
 	{"worker_oldest_unfinished_seconds", "Age of the oldest event that the worker has not finished.", gauge, botLabels,
 		func(w *api.Worker, out sample) { out(float64(w.OldestMS) / 1000) }},
+	{"worker_backlog_used_ratio", "How full the worker's backlog is, from 0 to 1. At 1 its oldest events are lost.",
+		gauge, botLabels, func(w *api.Worker, out sample) { out(w.BacklogUsed) }},
 	{"worker_restarts_total", "Requested restarts of the worker.", counter, botLabels,
 		func(w *api.Worker, out sample) { out(float64(w.Version)) }},
 	{"worker_crashes_total", "Worker processes that exited unexpectedly.", counter, botLabels,

@@ -187,7 +187,8 @@ type Request struct {
 	Field string `json:",omitempty"`
 	// Err says why no response came, or why the request wasn't sent.
 	Err string
-	// Remembered says that nothing was sent: the node has repeated an earlier refusal, or an earlier response.
+	// Remembered says that the response is the node's: it has repeated an earlier refusal or response, or Discord has
+	// refused the request because an earlier one had its effect.
 	Remembered bool
 	// Answer says that the request shows the user something: a message, a reaction, or an interaction's response.
 	// Deferral says that it only tells Discord that a response will follow.

@@ -10,7 +10,7 @@ import (
 // hints would mislead.
 var followFromHold = []string{
 	"shards_not_ready", "no_room", "sessions_outdated", "handlers_lag", "timers_stuck", "backup_overdue",
-	"worker_down", "worker_lags",
+	"worker_down", "worker_lags", "worker_backlog_grows", "worker_backlog_full",
 }
 
 // held reports that the bots are held offline, as after a restore, and removes the problems that follow from that.

@@ -116,6 +116,7 @@ func (ws *Workers) Observe(s *fsm.State, b *fsm.Bot, now time.Time, live bool) *
 	w.State = past.state(&c, now)
 	w.RecentCrashes = len(past.crashed)
 	describeParts(w, b, past, now)
+	describeBacklog(w, s, b)
 	if e, isAlone := b.LoneExec(); isAlone && !c.Stop.InForce {
 		past.served = now // the start that follows is a planned one
 		describeExec(w, e)

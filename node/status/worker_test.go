@@ -96,6 +96,14 @@ func TestWorkerProblems(t *testing.T) {
 			api.Worker{State: api.WorkerActive, Unfinished: 900, OldestMS: 62_000, WaitingMS: 61_000},
 			"worker_lags", "900 events unfinished, the oldest for 1m2s",
 		},
+		"backlog under half": {api.Worker{State: api.WorkerActive, BacklogUsed: 0.49}, "", ""},
+		"backlog grows": {
+			api.Worker{State: api.WorkerStopped, Stop: &api.WorkerStop{}, BacklogUsed: 0.91},
+			"worker_backlog_grows", "91 % full",
+		},
+		"backlog full": {
+			api.Worker{State: api.WorkerDown, BacklogUsed: 1, Lost: 98}, "worker_down worker_backlog_full", "98 lost",
+		},
 		"hung migration": {
 			api.Worker{WaitingMS: 61_000, Restart: &api.RestartStep{Step: api.StepMigrating}},
 			"worker_lags", "`botnode rollback`",
@@ -121,6 +129,27 @@ func TestWorkerProblems(t *testing.T) {
 		}
 		if strings.Join(codes, " ") != tt.codes || !strings.Contains(strings.Join(text, " "), tt.words) {
 			t.Errorf("%s: %+v", name, f.out)
+		}
+	}
+}
+
+func TestBacklogUsed(t *testing.T) {
+	const limitBytes, limitMS, minute = 1000, 100 * 60_000, 60_000
+	for name, tt := range map[string]struct {
+		bytes, waitingMS int64
+		sizeGrows        bool
+		used             float64
+	}{
+		"by size":                    {500, minute, false, 0.5},
+		"by age":                     {10, 75 * minute, true, 0.75},
+		"past a limit that was set":  {1100, minute, false, 1},
+		"a busy bot's first minute":  {9000, minute, true, 0.2},
+		"a quiet bot's first minute": {100, minute, true, 0.1},
+		"a busy bot's fifth minute":  {9000, 5 * minute, true, 1},
+	} {
+		w := api.Worker{BacklogBytes: tt.bytes, WaitingMS: tt.waitingMS}
+		if used := backlogUsed(&w, limitBytes, limitMS, tt.sizeGrows); used != tt.used {
+			t.Errorf("%s: %v, want %v", name, used, tt.used)
 		}
 	}
 }

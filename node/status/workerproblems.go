@@ -40,6 +40,7 @@ func (f *finder) worker(b *api.Bot) {
 		f.add("worker_lags", lagHint(w),
 			"the worker of bot %s has %s unfinished, the oldest for %s", b.Name, events(w.Unfinished), age(w.OldestMS))
 	}
+	f.workerBacklog(w)
 	if w.RecentCrashes >= crashLoop {
 		f.add("worker_crashing", hintWorkerOutput+"; fix the crash, then run "+deployCommand(w),
 			"the worker of bot %s has crashed %d times in five minutes; last crash: %s",

@@ -6,7 +6,6 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/node/forget"
 )
 
 // describeStop adds the stop of a worker that is stopped, or the end of its last stop.
@@ -18,13 +17,10 @@ func describeStop(w *api.Worker, b *fsm.Bot, c *fsm.Consumer, now time.Time) {
 	if !stop.InForce {
 		return
 	}
-	limitBytes, limitMS := b.Config.CatchUpBounds()
-	queued := b.QueuedBytes(c)
+	limitBytes, limitMS := backlogLimits(b)
+	queued := b.QueuedBytes()
 	if b.Config.CatchUpBytes == 0 { // the default grows with the bot's rate of events
 		limitBytes = max(limitBytes, queued)
-	}
-	if kept, bounded := forget.KeptAtLeast(b); bounded {
-		limitMS = min(limitMS, kept.Milliseconds())
 	}
 	w.Stop = &api.WorkerStop{
 		SinceMS: stop.At, By: stop.By, Notice: stop.Notice, Notices: stop.Notices,

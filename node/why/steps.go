@@ -255,7 +255,7 @@ func (r *run) requestStep(q *story.Request) api.Step {
 		s.Message += " (deferred the answer)"
 	}
 	if q.Remembered {
-		s.Message += " (not sent: Discord's response to an earlier request was reused)"
+		s.Message += " (no effect at Discord: botnode gave this response, from what it knew of an earlier request)"
 	}
 	if q.Err != "" {
 		s.Message += ": " + brief(q.Err)

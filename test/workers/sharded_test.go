@@ -373,6 +373,7 @@ func TestStartOutlastsTheBacklog(t *testing.T) {
 				w, err := x.node.worker()
 				return wait.That(err == nil && w.Lost > 0, "%+v, %v", w, err)
 			})
+			wait.For(t, "the status says so", func() error { return x.node.says("events are being lost", "status") })
 			s.Must(os.Remove(s.path("hold-loading.log")))
 			x.pingAll()
 			if started := len(x.records("started")); started != 2 {
