@@ -179,6 +179,7 @@ func (s *Server) load(sess *session, guilds []ID) {
 		}
 		s.world.mu.Unlock()
 	}
+	sess.log.markLoaded()
 }
 
 func (s *session) view() guildView { return guildView{s.intents, s.threshold} }

@@ -48,6 +48,9 @@ type SessionRecord struct {
 	Notes     []Note `json:"notes,omitempty"`
 	// Made lists the events of the session's stream, up to Options.KeepSent.
 	Made []Made `json:"-"`
+	// Loaded is when the last guild of the session's READY entered the stream, and zero until then. A session gets no
+	// events of a guild before that guild.
+	Loaded time.Time `json:"-"`
 }
 
 // sessionLog is the part of the ledger that a connection's writer fills. It has its own lock: at
@@ -65,6 +68,14 @@ type sessionLog struct {
 	beats    []Beat
 	notes    []Note
 	stream   []Made
+	loaded   time.Time
+}
+
+// markLoaded records that all guilds of the READY have come into the stream.
+func (l *sessionLog) markLoaded() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.loaded = time.Now()
 }
 
 // made records that an event has come into the stream.
@@ -114,6 +125,6 @@ func (l *sessionLog) record() SessionRecord {
 	return SessionRecord{
 		ID: l.id, Shard: l.shard, SentCount: l.count, Replayed: l.replayed, LastSeq: l.last,
 		Sent: slices.Clone(l.sent), Beats: slices.Clone(l.beats), Notes: slices.Clone(l.notes),
-		Made: slices.Clone(l.stream),
+		Made: slices.Clone(l.stream), Loaded: l.loaded,
 	}
 }

@@ -48,10 +48,13 @@ func (r scaleRun) measure(ctx context.Context, load traffic, d time.Duration) er
 	r.figures.add("peak memory at the first start", "", "%d MB", node.peak()/1e6)
 	r.figures.add("settled memory", "", "%d MB", node.settled(ctx)/1e6)
 
+	snapshots := func() float64 { return node.metrics().sum("botnode_snapshot_seconds_count", "") }
+	snapshotsBefore := snapshots()
 	used, err := r.costOf(ctx, load, d)
 	if err != nil {
 		return err
 	}
+	r.figures.add("snapshots under that load", "", "%.0f", snapshots()-snapshotsBefore)
 	r.figures.add(fmt.Sprintf("CPU at %v", load), "", "%s", percent(used.cpu))
 	r.figures.add("disk writes for each event", "", "%.0f B, %.0f of them entries",
 		used.disk/float64(load.rate), used.logged/float64(load.rate))

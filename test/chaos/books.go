@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -155,7 +156,9 @@ func (b *books) withheldBy(l *sim.Ledger) (out []withheld) {
 		out = append(out, withheld{e.shard, from, nextSession(ids, e.shard, e.at)})
 	}
 	for _, o := range b.orphans(l) {
-		out = append(out, withheld{shard: o.shard, from: o.lostFrom, to: o.replaced})
+		// An orphan still takes the messages of a guild that its successor hasn't got yet, so they seem delivered.
+		to := cmp.Or(sessions[o.successor].Loaded, o.replaced)
+		out = append(out, withheld{shard: o.shard, from: o.lostFrom, to: to})
 	}
 	for _, x := range b.r.restorations() {
 		for shard := range b.guilds {
@@ -228,7 +231,7 @@ func (b *books) endings() []ended {
 // another session began in its place. That happens if the node that began the session ended, or lost the shard, before
 // the READY was committed. The events of an orphan are lost, and count as a gap.
 type orphan struct {
-	sid             string
+	sid, successor  string
 	shard           int
 	begun, replaced time.Time
 	// dropped says that a restore made the cluster forget the session. Then only the events that the backup lacks are
@@ -264,7 +267,10 @@ func (b *books) orphans(l *sim.Ledger) (out []orphan) {
 }
 
 func (b *books) orphan(old, next sim.Identify) orphan {
-	o := orphan{sid: old.Session, shard: int(old.Shard[0]), begun: old.At, replaced: next.At, lostFrom: old.At}
+	o := orphan{
+		sid: old.Session, successor: next.Session, shard: int(old.Shard[0]),
+		begun: old.At, replaced: next.At, lostFrom: old.At,
+	}
 	for _, x := range b.r.restorations() {
 		if o.begun.Before(x.restored.to) && o.replaced.After(x.restored.from) && !o.dropped {
 			from := b.afterBackup(x, o.shard).from

@@ -22,6 +22,7 @@ type kind struct {
 	disk        bool // it needs disks that fail
 	clock       bool // it needs clocks that jump
 	pauses      bool // it needs processes that can be stopped
+	alsoKills   bool // it ends a process, although it is a fault of the network
 	nodes       int  // it needs at least this many nodes
 	renews      bool // Discord ends a session
 	ofWorker    bool // it needs a worker, and touches nothing else
@@ -117,7 +118,10 @@ var kinds = []kind{
 	{name: "net-slow", weight: 3, least: 2 * second, most: 15 * second, network: true, begin: slow},
 	{name: "net-slow-one", weight: 3, least: 2 * second, most: 15 * second, network: true, begin: slowOne},
 	{name: "net-discord", weight: 3, least: second, most: 40 * second, network: true, begin: offDiscord},
-	{name: "net-thin", weight: 1, least: 11 * second, most: 15 * second, network: true, begin: thinLine},
+	{
+		name: "net-thin", weight: 1, least: 11 * second, most: 15 * second, network: true, alsoKills: true,
+		begin: thinLine,
+	},
 	{name: "net-split", weight: 3, least: 2 * second, most: 15 * second, network: true, nodes: 5, begin: split},
 	{name: "net-drop-discord", weight: 4, network: true, begin: dropDiscordConnections},
 	{name: "net-drop-peers", weight: 4, network: true, begin: dropPeerConnections},

@@ -120,7 +120,8 @@ func chosen(o options) []*kind {
 		wanted := o.kinds == "" || slices.ContainsFunc(strings.Split(o.kinds, ","), func(n string) bool {
 			return strings.HasPrefix(k.name, n)
 		})
-		if wanted && o.has(k) {
+		spoilsSoak := o.soak && k.alsoKills // a soak compares a process's memory with what it had earlier
+		if wanted && o.has(k) && !spoilsSoak {
 			out = append(out, k)
 		}
 	}

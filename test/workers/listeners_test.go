@@ -123,10 +123,10 @@ var shortStops = map[string][]stop{
 	discordPy.file: {termWorker, deploy, killNode, termAll},
 }
 
+// No other test runs beside this one. After each stop the bot must work off its backlog while the load goes on, and
+// that takes most of two slow cores.
 func TestListenersAreCalledAsIfTheBotNeverStopped(t *testing.T) {
-	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
-		t.Parallel()
 		s := newSite(t, 4)
 		c := newCluster(s, setup{command: command, standby: *standby})
 		_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
@@ -156,8 +156,8 @@ func TestListenersAreCalledOnceWithOverlap(t *testing.T) {
 	})
 }
 
+// This test has the load of TestListenersAreCalledAsIfTheBotNeverStopped, and so runs alone too.
 func TestShardingManager(t *testing.T) {
-	t.Parallel()
 	command := discordJS.command(t)
 	s := newSite(t, 4)
 	c := newCluster(s, setup{command: []string{"node", "manager.js"}, oneHost: true})

@@ -14,14 +14,13 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
+// Discord allows three seconds for a deferral, so no other test runs beside this one.
 func TestSlowStartFailsNoInteraction(t *testing.T) {
 	start, stops := 10*time.Second, []stop{deployNow, killWorker, killNode, cutNode}
 	if testing.Short() {
-		t.Parallel()
 		start, stops = 4*time.Second, []stop{killWorker}
 	}
 	inEachLibrary(t, func(t *testing.T, command []string) {
-		t.Parallel()
 		s := newSite(t, 8) // enough channels that none forgets a message
 		env := []string{fmt.Sprint("START_SECONDS=", start.Seconds())}
 		c := newCluster(s, setup{command: withProgram(command, "slow"), env: env})
@@ -47,7 +46,7 @@ func (g *usage) disturb(c *cluster, start time.Duration, stops []stop, made func
 	settled := g.settle()
 	for _, s := range chosen(stops...) {
 		o := c.interrupt(g.load, s)
-		if g.clickCollected(g.between(o.from, o.to), o.from.Add(start)) == 0 {
+		if g.clickCollected(c.calls, g.between(o.from, o.to), o.from.Add(start)) == 0 {
 			g.T.Errorf("%s: no command was answered late", s.name)
 		}
 		o.firstAsked, o.lastAsked = settled, g.settle()

@@ -101,7 +101,12 @@ func (b *spreadBot) servedInAllShards(l *load) {
 }
 
 var spreadFaults = []spreadFault{
-	{"kill-part", false, func(b *spreadBot, round int, _ *load) func(api.WorkerPart) bool {
+	{"kill-part", false, func(b *spreadBot, round int, l *load) func(api.WorkerPart) bool {
+		if round == 0 {
+			// A crash in a process's first five seconds counts as a failed start. The part would then start on another
+			// node, and start once more to move back.
+			l.served(5 * time.Second)
+		}
 		first := round % b.parts * b.total / b.parts
 		pid := pidOf(b.calls, first)
 		b.Must(syscall.Kill(pid, syscall.SIGKILL))
@@ -173,13 +178,11 @@ func (b *spreadBot) restartedSince(n int, oneAtATime bool) (shards []string) {
 }
 
 // TestSpreadBot makes each fault as often as -times says. The short form has fewer shards, and only a manager.
+// Like TestCanary it can fill two cores, so no other test runs beside it.
 func TestSpreadBot(t *testing.T) {
 	total := 12
 	if testing.Short() {
 		total = 3
-	}
-	if !long() {
-		t.Parallel()
 	}
 	const canary = "--worker-canary=1s"
 	t.Run("ShardingManager", func(t *testing.T) {
@@ -324,7 +327,6 @@ func TestSpreadBotGetsAnotherShard(t *testing.T) {
 
 // TestCanary deploys a release that fails in one command of three, and then a good one, as often as -times says.
 func TestCanary(t *testing.T) {
-	t.Parallel()
 	total, perSecond := 12, 10
 	if testing.Short() {
 		total, perSecond = 2, 40

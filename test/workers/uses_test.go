@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // The commands and buttons of slow.js and slow.py, whose names say how they answer.
@@ -143,20 +144,20 @@ func (g *usage) between(from, to time.Time) (uses []use) {
 
 // clickCollected clicks the button that only the answer's own collector or view knows, on some commands that were
 // answered late and after a time. It returns how many those are.
-func (g *usage) clickCollected(uses []use, after time.Time) (clicks int) {
+func (g *usage) clickCollected(calls *recording, uses []use, after time.Time) (clicks int) {
 	const enough = 14
-	g.mu.Lock()
-	defer g.mu.Unlock()
 	for _, u := range slices.Backward(uses) {
-		if u.clicked != 0 || !u.late() || clicks == enough {
+		if u.clicked != 0 || !u.late() || clicks == enough || !u.answers[0].At.After(after) {
 			continue
 		}
-		if u.answers[0].At.After(after) {
-			_, err := g.send(clickOn(u.channel, u.answers[0].Message, "collected"), "collected")
-			g.Must(err)
-			g.uses[len(g.uses)-1].command = &u
-			clicks++
-		}
+		// Discord shows an answer before the bot has the response. Only then does the bot begin to collect clicks.
+		wait.For(g.T, "the bot collects clicks", func() error { return calls.mentions(fmt.Sprint("collects ", u.id)) })
+		g.mu.Lock()
+		_, err := g.send(clickOn(u.channel, u.answers[0].Message, "collected"), "collected")
+		g.uses[len(g.uses)-1].command = &u
+		g.mu.Unlock()
+		g.Must(err)
+		clicks++
 	}
 	return clicks
 }

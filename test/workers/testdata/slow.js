@@ -45,7 +45,10 @@ async function answer(interaction, how) {
   return interaction.editReply(message);
 }
 
-client.once(Events.ClientReady, () => fs.appendFileSync(CALLS, `${process.pid} ${Date.now()}000 ready 0 []\n`));
+/** @param {string} text */
+const record = (text) => fs.appendFileSync(CALLS, `${process.pid} ${Date.now()}000 ${text}\n`);
+
+client.once(Events.ClientReady, () => record('ready 0 []'));
 client.on(Events.Error, console.error);
 client.on(Events.InteractionCreate, async (interaction) => {
   if (interaction.isButton()) {
@@ -57,6 +60,7 @@ client.on(Events.InteractionCreate, async (interaction) => {
   const filter = (click) => click.customId === 'collected' && click.message.interaction.id === interaction.id;
   response.createMessageComponentCollector({ filter, time: 60_000 })
     .on('collect', (click) => answer(click, 'public').catch(console.error));
+  record(`collects ${interaction.id}`);
 });
 
 setTimeout(() => client.login(DISCORD_TOKEN), Math.max(0, Number(START_SECONDS) - process.uptime()) * 1000);

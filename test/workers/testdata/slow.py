@@ -41,14 +41,19 @@ async def answer(interaction: discord.Interaction, how: str) -> None:
         await interaction.response.send_message(content, **message)
 
 
+def record(text: str) -> None:
+    with open(os.environ["CALLS"], "a") as calls:
+        calls.write(f"{os.getpid()} {time.time_ns() // 1000} {text}\n")
+
+
 async def command(interaction: discord.Interaction, how: str = "") -> None:
     await answer(interaction, how or interaction.data["name"])
+    record(f"collects {interaction.id}")
 
 
 @bot.event
 async def on_ready() -> None:
-    with open(os.environ["CALLS"], "a") as calls:
-        calls.write(f"{os.getpid()} {time.time_ns() // 1000} ready 0 []\n")
+    record("ready 0 []")
 
 
 @bot.event
