@@ -187,6 +187,7 @@ func (b *bucket) mergeReport(now time.Time, k bucketReport) {
 	b.window.mergeReport(now, k)
 	b.refill.bound(k.Limit, k.Least, k.Most)
 	b.refill.noteWholeAt(now.Add(k.WholeIn))
+	b.refill.fewestLeft = 0
 	for range min(k.Unseen, k.Limit) {
 		b.refill.lost = append(b.refill.lost, now)
 	}

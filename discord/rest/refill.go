@@ -21,6 +21,9 @@ type refill struct {
 	wholeAt time.Time
 	// minPerSlot and maxPerSlot bound the time that one slot takes to come back.
 	minPerSlot, maxPerSlot time.Duration
+	// fewestLeft is the lowest number of slots that an answer has reported since the bucket was last whole. It is 0 if
+	// other requests may have taken slots too, such as a lost one.
+	fewestLeft int
 	// lost has a time for each lost request that no answer includes yet: when Discord has counted it at the latest.
 	lost []time.Time
 }
@@ -31,8 +34,8 @@ func (r *refill) slots(now time.Time) int {
 	switch {
 	case left <= 0:
 		return r.limit
-	case r.minPerSlot <= 0:
-		return 0
+	case r.minPerSlot <= 0: // the slots come back faster than Discord's headers can tell
+		return r.fewestLeft
 	}
 	return r.limit - int(min((left+r.minPerSlot-1)/r.minPerSlot, math.MaxInt32))
 }
@@ -49,10 +52,14 @@ func (r *refill) countLost(by time.Time) {
 	}
 	r.wholeAt = r.wholeAt.Add(r.maxPerSlot)
 	r.lost = append(r.lost, by)
+	r.fewestLeft = 0
 }
 
 // count records an answer that has the bucket's headers. Its request was sent no earlier than sent.
 func (r *refill) count(now, sent time.Time, a Answer) {
+	if wasWhole := !now.Before(r.wholeAt); wasWhole || a.Remaining < r.fewestLeft {
+		r.fewestLeft = a.Remaining
+	}
 	least, most := a.refillTimeBounds()
 	r.bound(max(a.Limit, 1), least, most)
 	r.lost = slices.DeleteFunc(r.lost, func(by time.Time) bool { return by.Before(sent) })

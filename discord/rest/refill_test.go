@@ -157,3 +157,30 @@ func TestPlacesComeBackOneByOne(t *testing.T) {
 		t.Errorf("%d places after 2.5 s, with one lost", got)
 	}
 }
+
+// With 1,000 requests a second, the time until the bucket is whole is too short to tell how many slots are left.
+func TestBucketThatRefillsWithinAMillisecond(t *testing.T) {
+	var r refill
+	now := time.Now()
+	answer := func(remaining int) func() {
+		return func() { r.count(now, now, Answer{Limit: 1000, Remaining: remaining, ResetAfter: time.Millisecond}) }
+	}
+	for _, step := range []struct {
+		name  string
+		do    func()
+		slots int
+	}{
+		{"an answer", answer(998), 998},
+		{"an earlier answer that comes late", answer(999), 998},
+		{"a lost request", func() { r.countLost(now) }, 0},
+		{"an answer that may not include it", answer(999), 0},
+		{"a pause", func() { now = now.Add(time.Second) }, 1000},
+		{"the next answer", answer(999), 999},
+		{"the last slot", answer(0), 0},
+	} {
+		step.do()
+		if slots := r.slots(now); slots != step.slots {
+			t.Errorf("after %s: %d slots, want %d", step.name, slots, step.slots)
+		}
+	}
+}
