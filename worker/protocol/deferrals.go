@@ -44,6 +44,8 @@ const (
 type watch struct {
 	// listed means that the interaction is in botInteractions.watched.
 	listed bool
+	// awaitsContact means that the interaction is to be watched again when the node is in contact with its cluster.
+	awaitsContact bool
 	// call is the proposal or request that is under way, and nextAt the time before which there is nothing to do.
 	call   *Call
 	nextAt Time
@@ -65,6 +67,17 @@ func (list *botInteractions) startWatching(in *Interaction) {
 	}
 }
 
+// resumeWatching watches those interactions again that have waited for the node's contact with its cluster.
+func (list *botInteractions) resumeWatching() {
+	list.anyAwaitsContact = false
+	for _, in := range list.all {
+		if in.watch.awaitsContact {
+			in.watch.awaitsContact = false
+			list.startWatching(in)
+		}
+	}
+}
+
 // SetDistance takes the result of a Measure.
 func (h *Host) SetDistance(bot string, distance deferral.Distance) {
 	if list := h.interactionsOf(bot); list != nil {
@@ -75,6 +88,9 @@ func (h *Host) SetDistance(bot string, distance deferral.Distance) {
 // watchInteractions takes a step for each watched interaction, and stops watching those that need nothing more.
 func (h *Host) watchInteractions(state *fsm.State) {
 	for _, list := range h.interactions {
+		if list.anyAwaitsContact && h.at.Contact {
+			list.resumeWatching()
+		}
 		if len(list.watched) == 0 {
 			continue
 		}
@@ -119,6 +135,13 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 	// Only a proposal has a cmd. If it has just succeeded, this host has made the last change of the record.
 	changedByThisHost := lastCall.succeeded() && lastCall.cmd != nil
 	mayAct := d.host.at.Contact || changedByThisHost
+	if !mayAct && age >= answerWindow {
+		// A node that replays its log reads thousands of old interactions, and takes a step after each entry. If each
+		// step visited them all, the replay could become slower than the log grows.
+		w.awaitsContact = true
+		d.list.anyAwaitsContact = true
+		return false
+	}
 	if lastCall.failed() || !mayAct {
 		w.nextAt = d.now() + RetryAfter
 		d.host.due(w.nextAt)

@@ -67,6 +67,8 @@ type botInteractions struct {
 	byToken map[string]*Interaction
 	// watched are those that may yet need a deferral, or its withdrawal.
 	watched []*Interaction
+	// anyAwaitsContact means that watch.awaitsContact may be set in one of all.
+	anyAwaitsContact bool
 
 	// defersForClients means that one of the bot's client keys has fsm.RightDefer.
 	defersForClients bool

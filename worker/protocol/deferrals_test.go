@@ -1,0 +1,49 @@
+package protocol
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// A node replays a log with many old commands. The node that was to withdraw the first one's deferral has died.
+func TestOldInteractionsAreNotWatchedDuringAReplay(t *testing.T) {
+	r := newRigWith(link.Settings{Defer: true})
+	r.connectShard()
+	r.login(link.Message{}, 0).pass(time.Second)
+	returning := &Host{}
+	step := func(now Time, contact bool) []Action {
+		r.m.View(func(_ uint64, s *fsm.State) {
+			returning.Step(Moment{Now: now, Wall: r.wall(), Contact: contact}, s)
+		})
+		return returning.Actions()
+	}
+	for i := range 100 {
+		raw := fmt.Appendf(nil, `{"id":"%d","application_id":"7","type":2,"token":"t%d","data":{"name":"x"}}`, i+1, i)
+		r.apply(&fsm.Events{
+			Bot: "default", Shard: fsm.ShardKey{Layout: 1}, Epoch: 1, SID: "s", Prev: r.seq, At: r.wall() - 60_000,
+			Evs: []fsm.Event{{S: r.seq + 1, Type: discord.EventInteractionCreate, Guild: rigGuild, Raw: raw}},
+		})
+		r.seq++
+		step(0, false)
+	}
+	if list := returning.interactionsOf("default"); len(list.all) != 100 || len(list.watched) > 0 {
+		t.Fatalf("each step visits %d of %d interactions", len(list.watched), len(list.all))
+	}
+
+	record := deferral.Record{Type: deferral.Deferred, Outcome: deferral.Accepted, Withdrawn: true}
+	r.apply(&fsm.PutDeferral{Bot: "default", Name: fsm.DeferralName("t0"), Now: r.wall(), Record: record})
+	step(time.Second, true)
+	actions := step(time.Second+withdrawAgainAfter, true)
+	if len(actions) != 1 {
+		t.Fatalf("with contact, the node does %+v", actions)
+	}
+	if withdrawal, ok := actions[0].(Withdraw); !ok || withdrawal.Interaction.Token != "t0" {
+		t.Errorf("with contact, the node does %+v", actions[0])
+	}
+}
