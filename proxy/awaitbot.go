@@ -66,13 +66,14 @@ func whyNotReady(b *fsm.Bot, f *filter) (err error) {
 // of the worker's shards begin at the same position of the journal. A guild that arrived after that position would be
 // unavailable to the program's ready listener, and would wait in the journal, at several times its size in the cache.
 func (c *conn) awaitAllGuilds(bot string) {
-	c.awaitArrivals(c.ctx, func() (missing int) {
+	c.awaitArrivals(c.ctx, func() (arrived, missing int) {
 		c.viewState(bot, func(_ *fsm.State, b *fsm.Bot) {
 			if !b.WorkerHasBegun() {
-				missing = b.Cache().GuildsIn() - b.Cache().GuildsAvailable()
+				arrived = b.Cache().GuildsAvailable()
+				missing = b.Cache().GuildsIn() - arrived
 			}
 		})
-		return missing
+		return arrived, missing
 	})
 }
 
@@ -92,28 +93,32 @@ func (c *conn) awaitGuilds(ctx context.Context, sess *session) {
 			return true
 		})
 	})
-	c.awaitArrivals(ctx, func() int {
+	awaited := len(missing)
+	c.awaitArrivals(ctx, func() (int, int) {
 		c.viewBot(sess, func(b *fsm.Bot) {
 			missing = slices.DeleteFunc(missing, func(guild discord.Snowflake) bool {
 				unavailable, in := b.Cache().Home(guild)
 				return !unavailable || !in
 			})
 		})
-		return len(missing)
+		return awaited - len(missing), len(missing)
 	})
 }
 
-// awaitArrivals polls the number of missing guilds until it is zero, or has stopped falling. Only a new minimum counts,
-// so that guilds which keep entering and leaving an outage can't prolong the wait.
-func (c *conn) awaitArrivals(ctx context.Context, countMissing func() int) {
-	fewest := countMissing()
-	for fellAt := time.Now(); fewest > 0 && time.Since(fellAt) < c.s.o.times.pause; {
-		if pause.For(ctx, pollEvery) != nil {
-			return
+// awaitArrivals polls until no guild is missing, or no more arrive. Only a new maximum of arrived guilds counts as
+// progress, so that guilds which keep entering and leaving an outage can't prolong the wait. The number of missing
+// guilds doesn't show progress, since the READY of a further shard raises it.
+func (c *conn) awaitArrivals(ctx context.Context, count func() (arrived, missing int)) {
+	mostArrived := 0
+	for roseAt := time.Now(); ; {
+		arrived, missing := count()
+		if arrived > mostArrived {
+			mostArrived = arrived
+			roseAt = time.Now()
 		}
-		if missing := countMissing(); missing < fewest {
-			fewest = missing
-			fellAt = time.Now()
+		isOver := missing == 0 || time.Since(roseAt) >= c.s.o.times.pause
+		if isOver || pause.For(ctx, pollEvery) != nil {
+			return
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -97,6 +98,23 @@ func checkFirstLoginWaitsForAllGuilds(t *testing.T, wereCached bool) {
 		}
 		if second.seq != int64(len(late))+1 {
 			t.Errorf("the second shard has got %d events", second.seq)
+		}
+	})
+}
+
+func TestWaitForGuildsGoesOnWhenAnotherShardListsMore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &conn{s: &Server{o: Options{times: usualTimes}}}
+		arrived, listed := 0, 10
+		c.awaitArrivals(t.Context(), func() (int, int) {
+			arrived++
+			if arrived == 5 {
+				listed += 2000
+			}
+			return arrived, listed - arrived
+		})
+		if arrived != listed {
+			t.Errorf("the wait has ended after %d of %d guilds", arrived, listed)
 		}
 	})
 }
