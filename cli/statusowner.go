@@ -129,7 +129,7 @@ func processFacts(w *api.Worker) (lines []painted) {
 		oldest := durationText(time.Duration(w.OldestMS) * time.Millisecond)
 		line := fmt.Sprintf("unfinished events: %d, the oldest for %s", w.Unfinished, oldest)
 		if w.BacklogBytes > 0 && w.WaitingMS >= time.Second.Milliseconds() { // a worker that keeps up has no backlog
-			line += fmt.Sprintf("; %s, the backlog is %d %% full",
+			line += fmt.Sprintf("; at most %s, the backlog is %d %% full",
 				bytesText(uint64(w.BacklogBytes)), int(100*w.BacklogUsed))
 		}
 		lines = append(lines, visible(line))

@@ -130,7 +130,7 @@ func (cs *consumers) waiting(i int) (bytes int64) {
 }
 
 // QueuedBytes returns the weight of the events that wait to be given to the worker, or to its slowest part. It may
-// include a few events that the worker has had.
+// include events that the worker has had, back to the last checkpoint.
 func (cs *consumers) QueuedBytes() int64 {
 	read := uint64(math.MaxUint64)
 	for _, c := range cs.ofWorker {

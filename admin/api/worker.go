@@ -123,7 +123,7 @@ type Worker struct {
 	Unfinished uint64 `json:"unfinished"`
 	OldestMS   int64  `json:"oldest_ms"`
 	WaitingMS  int64  `json:"waiting_ms"`
-	// BacklogBytes is the size of the events that wait, and may include a few earlier ones. BacklogUsed says how much
+	// BacklogBytes is an upper bound of the size of the events that wait for the worker. BacklogUsed says how much
 	// of the limits catch_up_bytes and catch_up_time they use, from 0 to 1. At 1 the oldest are dropped.
 	BacklogBytes int64   `json:"backlog_bytes,omitempty"`
 	BacklogUsed  float64 `json:"backlog_used,omitempty"`

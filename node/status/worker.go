@@ -157,7 +157,7 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 		}
 	})
 	describeFiles(w, b)
-	describeStop(w, b, c, now)
+	describeStop(w, s, b, c, now)
 	w.NoFallback = b.NoFallback(s.Rules)
 	w.Overlap, w.OverlapWhy = overlap(c)
 	w.OverlapUnsafe = c.UnsafeOverlap()

@@ -43,7 +43,7 @@ func (f *finder) workerBacklog(w *api.Worker) {
 		"catch_up_time=DURATION`; every node needs the memory for that size"
 	if w.BacklogUsed >= 1 {
 		f.add("worker_backlog_full", hint,
-			"the backlog of bot %s's worker is full, so its oldest events are being lost (%d lost in all)",
+			"the backlog of bot %s's worker is full, so new events will replace the oldest (%d lost in all)",
 			w.Bot, w.Lost)
 	} else if w.BacklogUsed >= 0.5 {
 		f.add("worker_backlog_grows", hint,

@@ -50,6 +50,10 @@ func describeParts(w *api.Worker, b *fsm.Bot, past *workerHistory, now time.Time
 	unserved := b.UnservedShards()
 	if len(unserved.IDs) > 0 {
 		w.Unserved = fmt.Sprintf("%v of %d", unserved, unserved.Total)
+		if main.Begun {
+			_, waitingMS := unfinishedAfter(b, unserved, main.Read, now)
+			w.WaitingMS = max(w.WaitingMS, waitingMS)
+		}
 	}
 	needsMain := parts[0].Source == fsm.NotSupervised || parts[0].Source == fsm.FromManager
 	w.State = stateOfParts(w, needsMain, len(unserved.IDs) > 0)

@@ -9,7 +9,7 @@ import (
 )
 
 // describeStop adds the stop of a worker that is stopped, or the end of its last stop.
-func describeStop(w *api.Worker, b *fsm.Bot, c *fsm.Consumer, now time.Time) {
+func describeStop(w *api.Worker, s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) {
 	stop := &c.Stop
 	if stop.ResumedAt != 0 {
 		w.SinceResumeMS = max(1, now.UnixMilli()-stop.ResumedAt)
@@ -19,7 +19,7 @@ func describeStop(w *api.Worker, b *fsm.Bot, c *fsm.Consumer, now time.Time) {
 	}
 	limitBytes, limitMS := backlogLimits(b)
 	queued := b.QueuedBytes()
-	if b.Config.CatchUpBytes == 0 { // the default grows with the bot's rate of events
+	if b.CatchUpBoundGrows(s) {
 		limitBytes = max(limitBytes, queued)
 	}
 	w.Stop = &api.WorkerStop{

@@ -373,7 +373,7 @@ func TestStartOutlastsTheBacklog(t *testing.T) {
 				w, err := x.node.worker()
 				return wait.That(err == nil && w.Lost > 0, "%+v, %v", w, err)
 			})
-			wait.For(t, "the status says so", func() error { return x.node.says("events are being lost", "status") })
+			wait.For(t, "the status says so", func() error { return x.node.says("is full, so new events", "status") })
 			s.Must(os.Remove(s.path("hold-loading.log")))
 			x.pingAll()
 			if started := len(x.records("started")); started != 2 {
@@ -396,6 +396,10 @@ func TestProgramWithSomeShardsServesThem(t *testing.T) {
 	for _, text := range []string{"shards 2-3 of 4", "worker_parts"} {
 		wait.For(t, "the status names the missing shards", func() error { return x.node.says(text, "status") })
 	}
+	wait.For(t, "the events of the missing shards count as a backlog", func() error {
+		w, err := x.node.worker()
+		return wait.That(err == nil && w.WaitingMS > 1000 && w.BacklogUsed > 0, "%+v, %v", w, err)
+	})
 
 	// The program ignores the range that it is given.
 	s.OK("joe", "config", "set", "worker_parts=2/4")
