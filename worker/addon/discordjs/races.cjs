@@ -9,6 +9,9 @@
  * @property {{ settled: boolean }} [result] the record of the promise that the call returns
  */
 
+/** A program may replace the global Promise with a package's, whose functions take other arguments. */
+const NativePromise = Promise;
+
 /** @type {Race | undefined} */
 let running;
 
@@ -36,7 +39,7 @@ function* iterateOutside(promises, race) {
  * @param {'race' | 'any'} name
  */
 function watch(name) {
-  const original = Promise[name];
+  const original = NativePromise[name];
   /** @this {unknown} */
   function watched(/** @type {Iterable<unknown>} */ promises) {
     const outer = running;
@@ -47,9 +50,10 @@ function watch(name) {
       running = outer;
     }
   }
-  Reflect.set(Promise, name, watched);
+  Reflect.set(NativePromise, name, watched);
   return () => {
-    if (Promise[name] === watched) Reflect.set(Promise, name, original); // unless a package has wrapped it meanwhile
+    // A package may have wrapped it meanwhile.
+    if (NativePromise[name] === watched) Reflect.set(NativePromise, name, original);
   };
 }
 

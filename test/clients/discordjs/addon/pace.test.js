@@ -101,6 +101,13 @@ test('a paced event captures no stacks', async (t) => {
   assert.deepEqual(await pace(node, 'awaits', (sent) => sent.includes('idle')), ['saved', 'idle']);
 });
 
+test("a package's Promise is left alone", async (t) => {
+  const replacePromise = `${WATCH_LONGER}
+    globalThis.Promise = class extends Promise { static any(value) { return value; } };`;
+  const node = await run(t, { any: '() => { if (Promise.any(7) === 7) saved(); }' }, replacePromise);
+  assert.deepEqual(await pace(node, 'any', (sent) => sent.includes('idle')), ['saved', 'idle']);
+});
+
 test('only a paced event is reported, also a held one', async (t) => {
   const node = await run(t, { ignored: '() => {}' });
   node.event('run', 901, 'MESSAGE_CREATE', message(1, 'ignored'));
