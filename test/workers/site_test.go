@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -58,6 +59,8 @@ func newSiteWith(t *testing.T, o sim.Options) *site {
 	machines.Dir = simtest.Dir(t)
 	if long() {
 		machines.Dir = t.TempDir() // the figures include the time of a disk
+		// The kernel would write the build's files up to half a minute later, and stall the nodes' syncs meanwhile.
+		syscall.Sync()
 	}
 	s := &site{speed: 1, Cluster: testcluster.New(t, machines, o)}
 	s.Dir, s.channels = machines.Dir, s.listChannels()

@@ -49,6 +49,13 @@ func (g *usage) disturb(c *cluster, start time.Duration, stops []stop, made func
 		if g.clickCollected(c.calls, g.between(o.from, o.to), o.from.Add(start)) == 0 {
 			g.T.Errorf("%s: no command was answered late", s.name)
 		}
+		// A collector ends with its process, so the next stop must not come before its answer.
+		wait.For(g.T, "the collectors have answered", func() error {
+			left := slices.DeleteFunc(g.between(o.to, time.Now()), func(u use) bool {
+				return u.command == nil || len(u.answers) > 0
+			})
+			return wait.That(len(left) == 0, "no answer to %v", left)
+		})
 		o.firstAsked, o.lastAsked = settled, g.settle()
 		settled = o.lastAsked
 		made(o)
