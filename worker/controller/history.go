@@ -32,7 +32,9 @@ const eventsPerView = 16 * protocol.PageSize
 // there. guilds is the cache at that position.
 func (c *Copy) history(guilds *cache.Cache, upTo uint64) []*fsm.Entry {
 	entries := c.messageEvents(upTo)
-	cached := cachedMessages(entries)
+	var cacheSize int
+	c.host.locked(func() { cacheSize = c.worker.MaxMessages() })
+	cached := cachedMessages(entries, cacheSize)
 	entries = slices.DeleteFunc(entries, func(e *fsm.Entry) bool {
 		id := jsonscan.Get(e.Raw, "message_id")
 		if id == nil {
@@ -85,20 +87,41 @@ func isHistoryOf(part fsm.ShardList, e *fsm.Entry) bool {
 }
 
 // cachedMessages returns the ids of the messages that a library would still have in its cache after these events.
-func cachedMessages(entries []*fsm.Entry) map[uint64]bool {
+// cacheSize is the library's limit for all channels together, or 0. Each further message would only delay the start.
+func cachedMessages(entries []*fsm.Entry, cacheSize int) map[uint64]bool {
 	cached := map[uint64]bool{}
 	inChannel := map[uint64]int{}
+	deleted := 0 // each deletion lets an older message stay in the cache
 	for _, e := range slices.Backward(entries) {
+		deleted += countDeleted(e)
 		if e.Type != discord.EventMessageCreate || len(cached) == maxMessages {
 			continue
 		}
 		channel := jsonscan.ID(jsonscan.Get(e.Raw, "channel_id"))
 		inChannel[channel]++
-		if inChannel[channel] <= messagesPerChannel || len(cached) < newestMessages {
+		isCached := inChannel[channel] <= messagesPerChannel || len(cached) < newestMessages
+		if cacheSize > 0 {
+			isCached = len(cached)-deleted < cacheSize
+		}
+		if isCached {
 			cached[jsonscan.ID(jsonscan.Get(e.Raw, "id"))] = true
 		}
 	}
 	return cached
+}
+
+// countDeleted returns how many messages an event deletes.
+func countDeleted(e *fsm.Entry) (count int) {
+	switch e.Type {
+	case discord.EventMessageDelete:
+		return 1
+	case discord.EventMessageDeleteBulk:
+		_ = jsonscan.Elements(jsonscan.Get(e.Raw, "ids"), func([]byte) bool {
+			count++
+			return true
+		})
+	}
+	return count
 }
 
 // refresh returns the payload d of an old message or reaction, with its users and members as guilds has them, and

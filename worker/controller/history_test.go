@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/botnode/botnode/discord"
@@ -27,6 +28,36 @@ func TestHistoryOfAPartHasOnlyItsGuilds(t *testing.T) {
 		entry := &fsm.Entry{Type: tc.event, Guild: tc.guild, Raw: []byte(`{"id":"1"}`)}
 		if got := isHistoryOf(tc.part, entry); got != tc.want {
 			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+func TestHistoryFitsTheLibrarysCache(t *testing.T) {
+	const messages = 12_000
+	deletions := []*fsm.Entry{
+		{Type: discord.EventMessageDelete, Raw: []byte(`{"id":"11990"}`)},
+		{Type: discord.EventMessageDeleteBulk, Raw: []byte(`{"ids":["11991","11992"]}`)},
+	}
+	for name, tc := range map[string]struct {
+		cacheSize, channels int
+		later               []*fsm.Entry
+		want                int
+	}{
+		"unknown size, one channel": {0, 1, nil, newestMessages},
+		"unknown size, 20 channels": {0, 20, nil, 20 * messagesPerChannel},
+		"discord.py's default":      {1000, 20, nil, 1000},
+		"a larger cache":            {5000, 1, nil, 5000},
+		"a huge cache":              {1 << 30, 1, nil, maxMessages},
+		"deletions make room":       {1000, 20, deletions, 1003},
+	} {
+		var entries []*fsm.Entry
+		for id := 1; id <= messages; id++ {
+			raw := fmt.Appendf(nil, `{"id":"%d","channel_id":"%d"}`, id, 1+id%tc.channels)
+			entries = append(entries, &fsm.Entry{Type: discord.EventMessageCreate, Raw: raw})
+		}
+		cached := cachedMessages(append(entries, tc.later...), tc.cacheSize)
+		if len(cached) != tc.want || !cached[messages] || !cached[uint64(messages-tc.want+1)] {
+			t.Errorf("%s: %d messages, want the newest %d", name, len(cached), tc.want)
 		}
 	}
 }

@@ -194,6 +194,9 @@ type Message struct {
 
 	// Library, in an add-on's hello, names the program's library, such as "discord.js 14.28.1".
 	Library string `json:"library,omitempty"`
+	// MaxMessages, in an add-on's hello, is how many messages the library caches, of all channels together. It is 0 if
+	// there is no such limit, or the add-on doesn't know it.
+	MaxMessages int `json:"max_messages,omitempty"`
 	// Lacks, in an add-on's hello, names a hook that the add-on needs and hasn't found in the library. The add-on then
 	// only points the library at the node, and reports nothing about events.
 	Lacks string `json:"lacks,omitempty"`

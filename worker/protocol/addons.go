@@ -26,6 +26,8 @@ type addons struct {
 	// knowBeginsAndLogouts means that the add-on which connected last is new enough to report when an event's listeners
 	// begin (link.OpBegan), and when the program logs out (link.OpQuit).
 	knowBeginsAndLogouts bool
+	// maxMessages is how many messages the copy's library caches, or 0 if that is unknown.
+	maxMessages int
 }
 
 // addonLink is the link to the add-on of one process.

@@ -36,6 +36,9 @@ func (c *WorkerCopy) Identify() (first, withoutAddon bool, err error) {
 	return true, true, nil
 }
 
+// MaxMessages returns how many messages the copy's library caches, or 0 if that is unknown.
+func (c *WorkerCopy) MaxMessages() int { return c.addons.maxMessages }
+
 // MayBegin implements Copy.
 func (c *WorkerCopy) MayBegin(state *fsm.State) bool {
 	consumer := consumerOf(state, c.Ref)

@@ -14,6 +14,10 @@ func (c *WorkerCopy) AddLink(conn Conn, hello link.Message) bool {
 		return false
 	}
 	c.addons.add(conn, hello)
+	// If the copy's shards are spread over several clients, each of those has a cache of its own.
+	if hasAllShards := len(hello.Shards) == len(c.Shards.IDs); hasAllShards {
+		c.addons.maxMessages = hello.MaxMessages
+	}
 	c.processes.noteContact()
 	welcome := link.Message{
 		Op: link.OpWelcome, Standby: c.isWaitingStandby(), TimeoutMS: c.settings.EventTimeoutMS,

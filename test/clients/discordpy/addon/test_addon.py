@@ -100,6 +100,7 @@ class Worker(WithNode):
         await self.start()
         self.assertEqual(self.node.tokens, [KEY])
         self.assertRegex(self.node.hello["library"], r"^\S+ \d+\.\d+")
+        self.assertEqual(self.node.hello["max_messages"], 1000)
         self.node.answering.clear()
         await self.say(1, "!ping")
         await self.requests(SEND, "1")

@@ -124,7 +124,7 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
 
     @functools.wraps(from_client)
     async def connect(cls: type, client: Any, **options: Any) -> Any:
-        link.open(**_shards_of(client))
+        link.open(max_messages=_max_messages_of(client), **_shards_of(client))
         client.http.token = link.key
         if link.keeps_output:
             copier.hook_streams()
@@ -164,6 +164,12 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
     around(package.Client, "close")(close)
     around(package.AutoShardedClient, "close")(close)
     package.Client.botnode_event_key = property(lambda _: getattr(current.get(), "key", None))
+
+
+def _max_messages_of(client: Any) -> int:
+    """Returns the size of a client's cache of messages, or 0 if that is unknown."""
+    size = find(client, "_connection._messages.maxlen")
+    return size if isinstance(size, int) else 0
 
 
 def _shards_of(client: Any) -> dict[str, Any]:

@@ -83,10 +83,10 @@ class Link:
     def is_open(self) -> bool:
         return self._socket is not None
 
-    def open(self, **shards: Any) -> None:
+    def open(self, **of_client: Any) -> None:
         """Opens the link unless it is open, and waits for the welcome. If that fails, the process ends.
 
-        shards are the fields of the first message that name the shards of a process that may become a child.
+        of_client are the fields of the first message that describe the process's client, such as its shards.
         """
         with self._lock:
             if self._socket is not None:
@@ -94,7 +94,7 @@ class Link:
             try:
                 conn, lines = self._upgrade()
                 process = {"process": reports.process()} if self.on_order else {}
-                conn.sendall(_line("hello", {**self._hello, **process, **shards}))
+                conn.sendall(_line("hello", {**self._hello, **process, **of_client}))
                 welcome = json.loads(lines.readline() or "{}")
                 if welcome.get("op") != "welcome":
                     raise ConnectionError("the node didn't complete the handshake")
