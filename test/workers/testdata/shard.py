@@ -8,6 +8,7 @@ import time
 
 import discord
 import yarl
+from discord.ext import tasks
 
 if api := os.environ.get("DISCORD_API"):
     discord.http.Route.BASE = api + "/v10"
@@ -29,6 +30,13 @@ def is_held(name):
 
 
 class Bot(discord.AutoShardedClient):
+    async def setup_hook(self):
+        self.hourly.start()  # it runs before the first shard connects
+
+    @tasks.loop(hours=1)
+    async def hourly(self):
+        pass
+
     async def before_identify_hook(self, shard_id, *, initial=False):
         pass  # the simulator has no limit
 

@@ -124,7 +124,8 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
 
     @functools.wraps(from_client)
     async def connect(cls: type, client: Any, **options: Any) -> Any:
-        link.open(max_messages=_max_messages_of(client), **_shards_of(client))
+        link.describe_client = functools.partial(_describe, client)
+        link.open()
         client.http.token = link.key
         if link.keeps_output:
             copier.hook_streams()
@@ -135,6 +136,8 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
         return ws
 
     def login(original: Any, client: Any, /, *args: Any, **kwargs: Any) -> Any:
+        # A tasks.loop that starts in setup_hook opens the link before the client connects.
+        link.describe_client = functools.partial(_describe, client)
         home = type(client).__module__.partition(".")[0]
         # A subclass of the client may be in an installed package, as that of the bot Red is. That package is then the
         # program.
@@ -166,10 +169,10 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
     package.Client.botnode_event_key = property(lambda _: getattr(current.get(), "key", None))
 
 
-def _max_messages_of(client: Any) -> int:
-    """Returns the size of a client's cache of messages, or 0 if that is unknown."""
-    size = find(client, "_connection._messages.maxlen")
-    return size if isinstance(size, int) else 0
+def _describe(client: Any) -> dict[str, Any]:
+    """Returns the fields of the link's first message that describe a client."""
+    cache_size = find(client, "_connection._messages.maxlen")
+    return {"max_messages": cache_size if isinstance(cache_size, int) else 0, **_shards_of(client)}
 
 
 def _shards_of(client: Any) -> dict[str, Any]:

@@ -54,6 +54,8 @@ class Link:
         self.on_order: Callable[[str], None] | None = None
         # Is called before each report of finished events.
         self.before_done: Callable[[], None] | None = None
+        # Returns the fields of the first message that describe the process's client, such as its shards.
+        self.describe_client: Callable[[], dict[str, Any]] = dict
         self._hello = {"library": library, "lacks": lacks, "confirms": True}
         self._reset()
         os.register_at_fork(after_in_child=self._forked)
@@ -83,18 +85,15 @@ class Link:
     def is_open(self) -> bool:
         return self._socket is not None
 
-    def open(self, **of_client: Any) -> None:
-        """Opens the link unless it is open, and waits for the welcome. If that fails, the process ends.
-
-        of_client are the fields of the first message that describe the process's client, such as its shards.
-        """
+    def open(self) -> None:
+        """Opens the link unless it is open, and waits for the welcome. If that fails, the process ends."""
         with self._lock:
             if self._socket is not None:
                 return
             try:
                 conn, lines = self._upgrade()
                 process = {"process": reports.process()} if self.on_order else {}
-                conn.sendall(_line("hello", {**self._hello, **process, **of_client}))
+                conn.sendall(_line("hello", {**self._hello, **process, **self.describe_client()}))
                 welcome = json.loads(lines.readline() or "{}")
                 if welcome.get("op") != "welcome":
                     raise ConnectionError("the node didn't complete the handshake")
