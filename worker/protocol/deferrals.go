@@ -44,7 +44,7 @@ const (
 type watch struct {
 	// listed means that the interaction is in botInteractions.watched.
 	listed bool
-	// awaitsContact means that the interaction is to be watched again when the node is in contact with its cluster.
+	// awaitsContact means that the interaction is in botInteractions.awaitingContact.
 	awaitsContact bool
 	// call is the proposal or request that is under way, and nextAt the time before which there is nothing to do.
 	call   *Call
@@ -67,15 +67,20 @@ func (list *botInteractions) startWatching(in *Interaction) {
 	}
 }
 
-// resumeWatching watches those interactions again that have waited for the node's contact with its cluster.
-func (list *botInteractions) resumeWatching() {
-	list.anyAwaitsContact = false
-	for _, in := range list.all {
-		if in.watch.awaitsContact {
-			in.watch.awaitsContact = false
-			list.startWatching(in)
-		}
+// suspendWatching has an interaction watched again when the node is in contact with its cluster.
+func (list *botInteractions) suspendWatching(in *Interaction) {
+	if !in.watch.awaitsContact {
+		in.watch.awaitsContact = true
+		list.awaitingContact = append(list.awaitingContact, in)
 	}
+}
+
+func (list *botInteractions) resumeWatching() {
+	for _, in := range list.awaitingContact {
+		in.watch.awaitsContact = false
+		list.startWatching(in)
+	}
+	list.awaitingContact = nil
 }
 
 // SetDistance takes the result of a Measure.
@@ -88,7 +93,7 @@ func (h *Host) SetDistance(bot string, distance deferral.Distance) {
 // watchInteractions takes a step for each watched interaction, and stops watching those that need nothing more.
 func (h *Host) watchInteractions(state *fsm.State) {
 	for _, list := range h.interactions {
-		if list.anyAwaitsContact && h.at.Contact {
+		if h.at.Contact {
 			list.resumeWatching()
 		}
 		if len(list.watched) == 0 {
@@ -138,8 +143,7 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 	if !mayAct && age >= answerWindow {
 		// A node that replays its log reads thousands of old interactions, and takes a step after each entry. If each
 		// step visited them all, the replay could become slower than the log grows.
-		w.awaitsContact = true
-		d.list.anyAwaitsContact = true
+		d.list.suspendWatching(in)
 		return false
 	}
 	if lastCall.failed() || !mayAct {

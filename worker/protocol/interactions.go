@@ -67,8 +67,8 @@ type botInteractions struct {
 	byToken map[string]*Interaction
 	// watched are those that may yet need a deferral, or its withdrawal.
 	watched []*Interaction
-	// anyAwaitsContact means that watch.awaitsContact may be set in one of all.
-	anyAwaitsContact bool
+	// awaitingContact are those that are watched again when the node is in contact with its cluster.
+	awaitingContact []*Interaction
 
 	// defersForClients means that one of the bot's client keys has fsm.RightDefer.
 	defersForClients bool
@@ -119,6 +119,9 @@ func (list *botInteractions) addNew(b *fsm.Bot, oldestValid int64) {
 
 // dropOld drops the interactions whose token has expired, and the oldest ones if there are too many.
 func (list *botInteractions) dropOld(oldestValid int64) {
+	for len(list.awaitingContact) > 0 && list.awaitingContact[0].readAt < oldestValid {
+		list.awaitingContact = list.awaitingContact[1:]
+	}
 	for len(list.all) > 0 {
 		oldest := list.all[0]
 		if oldest.readAt >= oldestValid && len(list.all) <= fsm.MaxInteractions {
