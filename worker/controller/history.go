@@ -31,7 +31,10 @@ const eventsPerView = 16 * protocol.PageSize
 // history returns the journal's events up to the position upTo that put messages into a library's cache, or change them
 // there. guilds is the cache at that position.
 func (c *Copy) history(guilds *cache.Cache, upTo uint64) []*fsm.Entry {
-	entries := c.messageEvents(upTo)
+	entries := slices.DeleteFunc(c.messageEvents(upTo), func(e *fsm.Entry) bool {
+		_, isInGuild := guilds.Home(e.Guild)
+		return e.Guild != 0 && !isInGuild // libraries drop the messages of a guild that the bot has left
+	})
 	var cacheSize int
 	c.host.locked(func() { cacheSize = c.worker.MaxMessages() })
 	cached := cachedMessages(entries, cacheSize)
