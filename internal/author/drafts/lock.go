@@ -7,6 +7,10 @@ import "time"
 // many keys.
 const lockTimeout = 100 * time.Millisecond
 
+// longestLockWait bounds the wait for a lock that keeps passing from one holder to the next. None of those hangs, and
+// if all waiters of a long queue went on without the lock, each would compute its value many times.
+const longestLockWait = time.Second
+
 // keyLock lets one transaction at a time compute a key's new value. If many transactions did so concurrently, each
 // would find again and again that another was quicker.
 type keyLock struct {
@@ -15,7 +19,7 @@ type keyLock struct {
 	since time.Time     // when the holder acquired it
 }
 
-// lockKey acquires a key's lock, or gives up after lockTimeout. It reports whether this call acquired the lock. The
+// lockKey acquires a key's lock, or gives up after a timeout. It reports whether this call acquired the lock. The
 // drafts' mutex is released during the wait.
 func (t *Txn) lockKey(key string) bool {
 	if _, inside := t.locks[key]; inside {
@@ -45,9 +49,17 @@ func (t *Txn) acquire(l *keyLock) (passed bool) {
 		return true
 	default:
 	}
-	if t.lockTimedOut {
-		return false
+	for began := t.d.now(); !passed && !t.lockTimedOut; {
+		heldSince := l.since
+		passed = t.awaitLock(l)
+		hasSameHolder := l.since.Equal(heldSince) || t.d.now().Sub(l.since) >= lockTimeout
+		t.lockTimedOut = !passed && (hasSameHolder || t.d.now().Sub(began) >= longestLockWait)
 	}
+	return passed
+}
+
+// awaitLock waits for a lock for lockTimeout at most, and reports whether it has got it.
+func (t *Txn) awaitLock(l *keyLock) (passed bool) {
 	t.unlocked(func() {
 		timer := time.NewTimer(lockTimeout)
 		defer timer.Stop()
@@ -57,7 +69,6 @@ func (t *Txn) acquire(l *keyLock) (passed bool) {
 		case <-timer.C:
 		}
 	})
-	t.lockTimedOut = !passed
 	return passed
 }
 
