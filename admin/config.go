@@ -109,6 +109,11 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 			return 0, err
 		}
 	}
+	if c.InterruptedNotice != "" || c.DeadMenuNotice != "" {
+		if err := q.needsRules(fsm.KindAllow, "interrupted_notice and dead_menu_notice"); err != nil {
+			return 0, err
+		}
+	}
 	if c.RetainMS != 0 {
 		if err := q.needsRules(fsm.KindOffer, "non-default values of retain_time"); err != nil {
 			return 0, err

@@ -76,6 +76,14 @@ var botKeyTable = []botKey{
 	{name: "worker_parts", set: setWorkerParts, effect: "the worker is restarted",
 		usage: "run a sharded worker on all nodes: manager (spread the children of its sharding manager), " +
 			"PARTS or PARTS/SHARDS (start the program once for each range of shards), or off"},
+	{name: "interrupted_notice", effect: effectImmediate,
+		set: setNotice(func(c *fsm.Config, text string) { c.InterruptedNotice = text }),
+		usage: "what a user is told if the worker's process ends before it has answered the user's command: " +
+			"a text, off, or default"},
+	{name: "dead_menu_notice", effect: effectImmediate,
+		set: setNotice(func(c *fsm.Config, text string) { c.DeadMenuNotice = text }),
+		usage: "what a user is told if no listener answers a click on a menu from before the worker's restart: " +
+			"a text, off, or default"},
 	{name: "event_delay", set: setEventDelay, effect: effectImmediate,
 		usage: "how long an event may wait to be batched with others: up to 1s, off, or default " +
 			"(100ms, and no wait for a message that the bot is likely to answer)"},
@@ -352,4 +360,17 @@ func setWorkerParts(c botConfig, value string) error {
 		return fmt.Errorf("invalid value %q: %w; off turns it off", value, err)
 	}
 	return nil
+}
+
+func setNotice(assign func(*fsm.Config, string)) func(botConfig, string) error {
+	return func(c botConfig, value string) error {
+		switch value {
+		case "default":
+			value = ""
+		case "false": // tools for YAML 1.1 turn off into false
+			value = fsm.NoticeOff
+		}
+		assign(c.Config, value)
+		return fsm.CheckNoticeText(value)
+	}
 }

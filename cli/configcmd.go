@@ -109,6 +109,12 @@ func configLines(c fsm.Config) []configLine {
 	if c.WorkerParts != "" {
 		lines = append(lines, configLine{"worker_parts", c.WorkerParts})
 	}
+	if c.InterruptedNotice != "" {
+		lines = append(lines, configLine{"interrupted_notice", strconv.Quote(c.InterruptedNotice)})
+	}
+	if c.DeadMenuNotice != "" {
+		lines = append(lines, configLine{"dead_menu_notice", strconv.Quote(c.DeadMenuNotice)})
+	}
 	if ms := c.EventDelayMS; ms != nil && *ms == 0 {
 		lines = append(lines, configLine{"event_delay", "off"})
 	} else if ms != nil {

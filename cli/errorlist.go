@@ -11,7 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/internal/plural"
 )
 
@@ -58,7 +60,53 @@ func (p *printer) printErrorGroups(groups []api.ErrorGroup) {
 		where := orDash(cmp.Or(g.Place, g.Latest.Handler))
 		t.add(g.ID, g.Count, g.Guilds, g.Users, lastOccurred(&g), where, caughtMark(&g)+errorSummary(&g))
 	}
-	p.printf("%s\n`botnode errors ID` shows one with its stack\n", t)
+	heading, rows, _ := strings.Cut(t.String(), "\n")
+	p.printf("%s\n", heading)
+	for i, row := range strings.Split(strings.TrimSuffix(rows, "\n"), "\n") {
+		p.printf("%s\n", row)
+		p.printInterrupted(groups[i].Interrupted, interruptedInList)
+	}
+	p.printf("\n`botnode errors ID` shows one with its stack\n")
+}
+
+// interruptedInList is how many interrupted events the list of errors shows under one group.
+const interruptedInList = 5
+
+// printInterrupted prints the first of a group's interrupted events, under the time of the crash that each belongs to.
+func (p *printer) printInterrupted(events []api.InterruptedEvent, most int) {
+	var endedMS int64
+	for _, e := range events[:min(len(events), most)] {
+		if e.EndedMS != endedMS {
+			endedMS = e.EndedMS
+			p.printf("  interrupted at %s:\n", time.UnixMilli(endedMS).Local().Format(time.DateTime))
+		}
+		p.printf("    %s\n", visible(describeInterrupted(&e)))
+	}
+	if len(events) > most {
+		p.printf("  and %d more, which `botnode errors ID` shows\n", len(events)-most)
+	}
+}
+
+func describeInterrupted(e *api.InterruptedEvent) string {
+	text := e.Type
+	switch {
+	case e.Kind == string(origin.Command):
+		text = "/" + strings.ReplaceAll(e.Name, "/", " ")
+	case e.Kind != "":
+		text = fmt.Sprintf("%s %q", e.Kind, e.Name)
+	case e.Type == discord.EventMessageCreate:
+		text = "message " + e.Message
+	}
+	if e.User != "" {
+		text += " by user " + e.User
+	}
+	if e.Channel != "" {
+		text += " in channel " + e.Channel
+	}
+	if e.Pos != 0 {
+		text += fmt.Sprintf(" (`botnode why %d`)", e.Pos)
+	}
+	return text
 }
 
 func lastOccurred(g *api.ErrorGroup) string {
@@ -79,7 +127,7 @@ func errorSummary(g *api.ErrorGroup) string {
 	switch {
 	case text == "" || text == api.HiddenText || g.Kind == api.ErrorRefused:
 		return g.Latest.Message
-	case g.Kind == api.ErrorCrashed:
+	case g.Kind == api.ErrorCrashed, g.Kind == api.ErrorInterrupted:
 		text = g.Latest.Message + ": " + text
 	}
 	return shorten(text, 100)
@@ -100,6 +148,10 @@ func (p *printer) printErrorGroup(g *api.ErrorGroup) {
 		if text != "" {
 			p.printf("\n  %s\n", strings.ReplaceAll(visibleLines(strings.TrimSpace(text)), "\n", "\n  "))
 		}
+	}
+	if len(g.Interrupted) > 0 {
+		p.printf("\n")
+		p.printInterrupted(g.Interrupted, len(g.Interrupted))
 	}
 	if g.Latest.Pos != 0 {
 		p.printf("\n`botnode why %d` tells the story of its latest event\n", g.Latest.Pos)

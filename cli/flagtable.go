@@ -203,9 +203,9 @@ var workerFlags = []flagDef{
 	{scope: scopeStart | scopeRun, name: "worker-quiet-timeout", value: "DURATION", def: worker.DefaultQuietTimeout,
 		usage: "how long a deploy or a restart waits at most until no menu, form or question has been used for 30s, " +
 			"and the bot is in no voice channel; 0 for no wait"},
-	{scope: scopeStart | scopeRun, name: "worker-reruns", value: "WHEN", def: link.RerunsCrash,
-		usage: "when an interrupted listener runs again: crash (unless it waited for a user), never, " +
-			"or always (also then, and after the drain timeout)"},
+	{scope: scopeStart | scopeRun, name: "worker-reruns", value: "WHEN", def: link.RerunsAuto,
+		usage: "when an interrupted listener runs again: never, crash (unless it waited for a user), always (also " +
+			"then, and after the drain timeout), or auto (never, but crash if the bot asks for its events' keys)"},
 	{scope: scopeStart | scopeRun, name: "worker-match-by-order", def: false,
 		usage: "treat the requests of a listener that runs again as repeats by their order, even if they differ"},
 	{scope: scopeStart | scopeRun, name: "worker-start-timeout", value: "DURATION", def: worker.DefaultStartTimeout,

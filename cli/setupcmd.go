@@ -55,7 +55,7 @@ func (a *app) setupCommand() *cobra.Command {
 	fs.StringArray("addr", nil,
 		"`HOST=IP`: where the other hosts reach HOST; may be repeated (default: where ssh arrives)")
 	fs.StringArray("node-env", nil,
-		"`NAME=VALUE` for all nodes, such as BOTNODE_WORKER_RERUNS=never; NAME= removes it; may be repeated")
+		"`NAME=VALUE` for all nodes, such as BOTNODE_WORKER_RERUNS=crash; NAME= removes it; may be repeated")
 	fs.StringVar(&o.Binary, "binary", "",
 		"`PATH` of a release's files, or of a checkout, for hosts with another system or processor")
 	c.RunE = func(cmd *cobra.Command, args []string) error {

@@ -56,8 +56,8 @@ func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
 		Pace: boolFlag(fs, "worker-pace"), StandbyStateless: boolFlag(fs, "standby-stateless"),
 		StartsAtOnce: max(1, runtime.GOMAXPROCS(0)-1), // one core is left to the node, and to the parts that serve
 	}
-	if !slices.Contains([]string{link.RerunsCrash, link.RerunsNever, link.RerunsAlways}, s.Reruns) {
-		return s, usagef("--worker-reruns: invalid value %q: must be crash, never or always", s.Reruns)
+	if !slices.Contains([]string{link.RerunsAuto, link.RerunsCrash, link.RerunsNever, link.RerunsAlways}, s.Reruns) {
+		return s, usagef("--worker-reruns: invalid value %q: must be auto, never, crash or always", s.Reruns)
 	}
 	if s.Overlap && s.Exclusive {
 		return s, usagef("--worker-overlap and --worker-exclusive are opposites: remove one")

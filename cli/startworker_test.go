@@ -155,7 +155,7 @@ func TestWorkerSettings(t *testing.T) {
 		Defer: true, LingerMS: 900_000, VoiceLingerMS: 21_600_000,
 		LoadTimeoutMS: 30_000, Pace: true, QuietTimeoutMS: 120_000, CanaryMS: 60_000,
 	}
-	want.Reruns = link.RerunsCrash
+	want.Reruns = link.RerunsAuto
 	want.StartsAtOnce = max(1, runtime.GOMAXPROCS(0)-1)
 	if err != nil || !reflect.DeepEqual(c.settings, want) {
 		t.Errorf("%+v, %v", c, err)

@@ -152,6 +152,9 @@ func consumptionText(u *api.WorkerUsage) string {
 func failureFacts(s style, b *api.Bot) []painted {
 	w := b.Worker
 	counts := fmt.Sprintf("restarts and deploys: %d, crashes: %d", w.Version, w.Crashes)
+	if w.Interrupted > 0 {
+		counts += fmt.Sprintf(", interrupted events: %d", w.Interrupted)
+	}
 	if w.Lost > 0 {
 		counts += fmt.Sprintf(", lost events: %d", w.Lost)
 	}

@@ -35,6 +35,7 @@ func (a workerCommands) show(w api.Worker) {
 	a.printf("\nlisteners that ended with an error: %d\nevents that timed out:              %d\n", w.Thrown, w.TimedOut)
 	a.printf("requests after the event finished:  %d\ninteractions too old to answer:     %d\n", w.Late, w.Stale)
 	a.printf("interactions that botnode deferred: %d\n", w.Deferred)
+	a.printf("events that were interrupted:       %d\n", w.Interrupted)
 	if w.Why != "" {
 		a.printf("last crash: %s\n", visible(w.Why))
 	}

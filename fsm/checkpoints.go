@@ -269,6 +269,7 @@ func (b *Bot) renewConsumers() {
 		}
 		c.Copies = nil
 	}
+	b.losses = nil
 	b.moveConsumersToEnd()
 }
 

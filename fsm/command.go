@@ -88,6 +88,7 @@ const (
 	KindReportFindings  Kind = 121
 	KindStopWorker      Kind = 122
 	KindResumeWorker    Kind = 123
+	KindAllow           Kind = 126
 
 	// Interactions that the nodes defer.
 	KindPutDeferral Kind = 110
@@ -212,6 +213,7 @@ var table = map[Kind]func() Command{
 	KindExpireClients: func() Command { return new(ExpireClients) },
 	KindBeginClient:   func() Command { return new(BeginClient) },
 
+	KindAllow:           func() Command { return new(Allow) },
 	KindOffer:           func() Command { return new(Offer) },
 	KindBeginCopy:       func() Command { return new(BeginCopy) },
 	KindUpdateCopy:      func() Command { return new(UpdateCopy) },

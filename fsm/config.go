@@ -42,6 +42,10 @@ type Config struct {
 	CatchUpMS    int64 `json:"catch_up_ms,omitempty"`
 	// WorkerParts spreads the worker over the nodes. It is "", PartsOfManager, or what ParseRanges reads.
 	WorkerParts string `json:"worker_parts,omitempty"`
+	// InterruptedNotice and DeadMenuNotice are what a worker's users are told: see NoticeText. "" stands for the
+	// default text, and NoticeOff for no notice.
+	InterruptedNotice string `json:"interrupted_notice,omitempty"`
+	DeadMenuNotice    string `json:"dead_menu_notice,omitempty"`
 	// EventDelayMS is how long an event may wait to share an entry of the log with others; nil stands for the default.
 	EventDelayMS *int64 `json:"event_delay_ms,omitempty"`
 	// MaxAttempts is how often an entry is started before it is a dead letter.
@@ -139,6 +143,12 @@ func ParseConfig(raw []byte) (Config, error) {
 	if _, err := ParseRanges(c.WorkerParts); err != nil {
 		return c, fmt.Errorf("worker_parts: %w", err)
 	}
+	if err := CheckNoticeText(c.InterruptedNotice); err != nil {
+		return c, fmt.Errorf("interrupted_notice: %w", err)
+	}
+	if err := CheckNoticeText(c.DeadMenuNotice); err != nil {
+		return c, fmt.Errorf("dead_menu_notice: %w", err)
+	}
 	_, err := c.Policies()
 	return c, err
 }
@@ -190,6 +200,10 @@ func (c *Configure) apply(s *State) Result {
 	}
 	if !s.hasRules(RulesParts) {
 		cfg.WorkerParts = ""
+	}
+	if !s.hasRules(RulesInterruptions) {
+		cfg.InterruptedNotice = ""
+		cfg.DeadMenuNotice = ""
 	}
 	policies, err := cfg.Policies()
 	if err != nil {

@@ -185,6 +185,9 @@ type Copy struct {
 	Parent    uint64
 	IsManager bool
 	Runs      Runs // counted only for a part
+	// Allowance and Awaited are set only for a worker's copy.
+	Allowance Allowance
+	Awaited   AwaitedAnswers
 }
 
 // Serves reports whether the copy may run events.

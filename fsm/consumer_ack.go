@@ -15,6 +15,8 @@ type Ack struct {
 	Last bool
 	// Runs are the copy's totals since its start. Only the copy of a part reports them.
 	Runs Runs
+	// Awaited is reported by a worker's copy, from RulesInterruptions on.
+	Awaited AwaitedAnswers
 }
 
 // Kind implements Command.
@@ -27,8 +29,12 @@ func (c *Ack) encode(w *writer) {
 	c.Counters.encode(w)
 	w.bool(c.CaughtUp)
 	w.bool(c.Last)
-	if c.Runs != (Runs{}) { // any other report has the bytes that nodes of older rules can read
+	// A report without the later fields has the bytes that nodes of older rules can read.
+	if c.Runs != (Runs{}) || c.Awaited.Seq != 0 {
 		c.Runs.encode(w)
+	}
+	if c.Awaited.Seq != 0 {
+		c.Awaited.encode(w)
 	}
 }
 
@@ -43,12 +49,22 @@ func (c *Ack) decode(r *reader) {
 		return
 	}
 	c.Runs.decode(r)
-	if c.Runs == (Runs{}) {
-		r.fail("a report has empty counts of runs")
+	if len(r.b) == 0 {
+		if c.Runs == (Runs{}) {
+			r.fail("a report has empty counts of runs")
+		}
+		return
+	}
+	c.Awaited.decode(r)
+	if c.Awaited.Seq == 0 || len(c.Awaited.Interactions) > MaxAwaited {
+		r.fail("a report has an invalid list of unanswered interactions")
 	}
 }
 
 func (c *Ack) apply(s *State) Result {
+	if c.Awaited.Seq != 0 && !s.hasRules(RulesInterruptions) {
+		return needsRules(RulesInterruptions)
+	}
 	b := s.bots[c.Bot]
 	if b == nil || b.byName[c.Consumer] == nil || !b.byName[c.Consumer].IsPart() {
 		return c.change(s, c.record)
@@ -73,6 +89,9 @@ func (c *Ack) record(b *Bot, consumer *Consumer) Result {
 	}
 	if cp.Serves() {
 		consumer.merge(c.Progress)
+	}
+	if cp.Serves() && c.Awaited.Seq > cp.Awaited.Seq {
+		cp.Awaited = c.Awaited
 	}
 	if c.Last && cp.State == CopyDraining {
 		cp.DrainLimit = min(cp.DrainLimit, c.Read)

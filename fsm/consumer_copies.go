@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // This file holds the commands that take a copy through its life. A consumer is a program outside of the nodes that
 // reads a bot's events, such as a worker, and a copy is one run of that program. A supervisor starts and stops the
@@ -219,6 +222,16 @@ type UpdateCopy struct {
 	Suspects []uint64
 	// IsManager, with CopyReady, sets Copy.IsManager.
 	IsManager bool
+	// Ending is set only from RulesInterruptions on.
+	Ending Ending
+}
+
+// Ending says more about the end of a copy.
+type Ending struct {
+	// Interrupted counts the events that were running, and don't run again.
+	Interrupted uint64
+	// Blameless means that the program is not the cause of the crash, which then doesn't count against its release.
+	Blameless bool
 }
 
 // Kind implements Command.
@@ -234,8 +247,13 @@ func (c *UpdateCopy) encode(w *writer) {
 	for _, pos := range c.Suspects {
 		w.uint(pos)
 	}
-	if c.IsManager { // any other command has the bytes that nodes of older rules can read
-		w.bool(true)
+	// A command without the later fields has the bytes that nodes of older rules can read.
+	if c.IsManager || c.Ending != (Ending{}) {
+		w.bool(c.IsManager)
+	}
+	if c.Ending != (Ending{}) {
+		w.uint(c.Ending.Interrupted)
+		w.bool(c.Ending.Blameless)
 	}
 }
 
@@ -248,13 +266,26 @@ func (c *UpdateCopy) decode(r *reader) {
 	for range r.count(1) {
 		c.Suspects = append(c.Suspects, r.uint())
 	}
-	c.IsManager = len(r.b) > 0
-	if c.IsManager && !r.bool() {
-		r.fail("a copy is marked as no manager")
+	if len(r.b) == 0 {
+		return
+	}
+	c.IsManager = r.bool()
+	if len(r.b) == 0 {
+		if !c.IsManager {
+			r.fail("a copy is marked as no manager")
+		}
+		return
+	}
+	c.Ending = Ending{Interrupted: r.uint(), Blameless: r.bool()}
+	if c.Ending == (Ending{}) {
+		r.fail("a copy's end is reported with empty fields")
 	}
 }
 
 func (c *UpdateCopy) apply(s *State) Result {
+	if c.Ending != (Ending{}) && !s.hasRules(RulesInterruptions) {
+		return needsRules(RulesInterruptions)
+	}
 	return c.change(s, func(b *Bot, consumer *Consumer) Result {
 		cp := consumer.find(func(cp *Copy) bool { return cp.ID == c.ID })
 		switch {
@@ -282,7 +313,13 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 	supervisor := cp.Supervisor
 	running := cp.isRunning()
 	dropOffers := c.Failed && running
+	// A node reports CopyStopping after its copy's last progress. So a copy that goes without it was on a silent node.
+	if c.State == CopyGone {
+		b.loseCopy(consumer, cp, cmp.Or(why, reasonNodeEnded))
+	}
 	switch {
+	case why != "" && running && c.Ending.Blameless:
+		b.recordCrash(consumer, cp, why)
 	case why != "" && running:
 		b.recordCrash(consumer, cp, why)
 		if c.Failed && consumer.IsSupervised() {
@@ -301,6 +338,8 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 		b.explainCrash(consumer, cp, why)
 		b.Releases.explainFailure(cp.Release, consumer.Why)
 	}
+	b.Interrupted += c.Ending.Interrupted
+	b.noticeAwaitedAnswers(consumer, cp)
 	cp.State = c.State
 	cp.Pinned = false
 	consumer.remove(func(o *Copy) bool {

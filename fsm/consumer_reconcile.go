@@ -396,6 +396,7 @@ func (b *Bot) dropCopies(gone func(NodeRef) bool, why string) {
 	for _, c := range sortedValues(b.consumers.byName) {
 		for i := range c.Copies {
 			if cp := &c.Copies[i]; gone(cp.Node) && cp.isRunning() {
+				b.loseCopy(c, cp, why)
 				b.recordCrash(c, cp, why)
 			}
 		}

@@ -204,7 +204,7 @@ func (b *Bot) IsRefused(e *Entry) bool {
 		return false
 	}
 	record := b.Deferral(deferralNameOf(e))
-	return record.IsNotice()
+	return record.IsRefusal()
 }
 
 func (s *State) anyStop() bool {

@@ -27,10 +27,9 @@ const (
 )
 
 // DeferralName names the record of the interaction that has a token.
-func DeferralName(token string) string {
-	hash := hashToken(token)
-	return "deferral " + hex.EncodeToString(hash[:])
-}
+func DeferralName(token string) string { return hashToken(token).deferralName() }
+
+func (h tokenHash) deferralName() string { return "deferral " + hex.EncodeToString(h[:]) }
 
 // deferralNameOf names the record of the interaction in an entry. It returns "" if the entry has no token.
 func deferralNameOf(e *Entry) string {
@@ -82,6 +81,10 @@ func encodeDeferral(w *writer, d *deferral.Record) {
 	for _, flag := range flags {
 		w.bool(*flag)
 	}
+	if d.Notice != deferral.NoNotice { // any other record has the bytes that nodes of older rules can read
+		w.byte(byte(d.Notice))
+		w.byte(byte(d.NoticeStage))
+	}
 }
 
 func decodeDeferral(r *reader) deferral.Record {
@@ -92,6 +95,14 @@ func decodeDeferral(r *reader) deferral.Record {
 	}
 	for _, flag := range flags {
 		*flag = r.bool()
+	}
+	if len(r.b) == 0 {
+		return d
+	}
+	d.Notice = deferral.Notice(r.byte())
+	d.NoticeStage = deferral.NoticeStage(r.byte())
+	if d.Notice == deferral.NoNotice {
+		r.fail("an interaction's record has an empty notice")
 	}
 	return d
 }
@@ -128,6 +139,9 @@ func (c *PutDeferral) apply(s *State) Result {
 	if b == nil {
 		return noBot
 	}
+	if c.Record.Notice != deferral.NoNotice && !s.hasRules(RulesInterruptions) {
+		return needsRules(RulesInterruptions)
+	}
 	had := b.Deferral(c.Name)
 	next := c.Record
 	if had.Rev != next.Rev {
@@ -142,7 +156,8 @@ func (c *PutDeferral) apply(s *State) Result {
 	if next.Stub != had.Stub {
 		b.answers.put(storedAnswer{Answer: Answer{Name: stubName(next.Stub)}, expires: expires})
 	}
-	if next.Outcome == deferral.Accepted && had.Outcome != deferral.Accepted && !next.IsNotice() {
+	isForAnswer := !next.IsRefusal() && next.Notice == deferral.NoNotice
+	if next.Outcome == deferral.Accepted && had.Outcome != deferral.Accepted && isForAnswer {
 		b.Deferred++
 	}
 	return Result{}

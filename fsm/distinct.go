@@ -36,9 +36,9 @@ func hashID(id discord.Snowflake) uint32 {
 // Count returns the number of ids.
 func (d Distinct) Count() int { return len(d.hashes) << d.level }
 
-// with returns d with the ids of more added. It allocates nothing for ids that are known already or aren't sampled, as
+// With returns d with the ids of more added. It allocates nothing for ids that are known already or aren't sampled, as
 // most ids are in a flood of errors.
-func (d Distinct) with(more Distinct) Distinct {
+func (d Distinct) With(more Distinct) Distinct {
 	for d.level < more.level {
 		d = d.halved()
 	}

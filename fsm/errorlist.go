@@ -103,8 +103,8 @@ func (g *ErrorGroup) addEarlier(old *ErrorGroup) {
 	g.Release = old.Release
 	g.Commit = old.Commit
 	g.Alerted = old.Alerted
-	g.Guilds = old.Guilds.with(g.Guilds)
-	g.Users = old.Users.with(g.Users)
+	g.Guilds = old.Guilds.With(g.Guilds)
+	g.Users = old.Users.With(g.Users)
 	g.Events = slices.Concat(old.Events, g.Events)
 	nodes := slices.DeleteFunc(slices.Clone(old.Nodes), func(id string) bool { return slices.Contains(g.Nodes, id) })
 	nodes = append(nodes, g.Nodes...)

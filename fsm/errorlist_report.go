@@ -23,7 +23,7 @@ func (e *botErrors) set(list ErrorList) {
 // ReportErrors adds the errors that a node has seen to a bot's list of errors. It also marks the groups of which the
 // bot's owner was alerted.
 //
-// Guard: ID, a random number, isn't the ID of a recent report.
+// Guard: ID, a random number, isn't the ID of a recent report. With Loss, the state still has that loss.
 type ReportErrors struct {
 	Bot string
 	ID  uint64
@@ -32,6 +32,8 @@ type ReportErrors struct {
 	Erased  uint64
 	Groups  ErrorList
 	Alerted []string
+	// Loss is the Loss.Copy of the loss whose events Groups has, or 0. The command removes that loss.
+	Loss uint64
 }
 
 // Kind implements Command.
@@ -43,6 +45,9 @@ func (c *ReportErrors) encode(w *writer) {
 	w.uint(c.Erased)
 	c.Groups.encode(w)
 	w.strings(c.Alerted)
+	if c.Loss != 0 { // any other report has the bytes that nodes of older rules can read
+		w.uint(c.Loss)
+	}
 }
 
 func (c *ReportErrors) decode(r *reader) {
@@ -51,6 +56,13 @@ func (c *ReportErrors) decode(r *reader) {
 	c.Erased = r.uint()
 	c.Groups = decodeErrorList(r)
 	c.Alerted = r.strings()
+	if len(r.b) == 0 {
+		return
+	}
+	c.Loss = r.uint()
+	if c.Loss == 0 {
+		r.fail("a report of errors names an empty loss")
+	}
 }
 
 func (c *ReportErrors) apply(s *State) Result {
@@ -60,6 +72,9 @@ func (c *ReportErrors) apply(s *State) Result {
 	}
 	e := &b.errors
 	if slices.Contains(e.reports, c.ID) {
+		return Result{Code: Old}
+	}
+	if c.Loss != 0 && !b.dropLoss(c.Loss) {
 		return Result{Code: Old}
 	}
 	e.reports = append(slices.Clip(e.reports[max(len(e.reports)+1-maxErrorReports, 0):]), c.ID)

@@ -157,6 +157,7 @@ func (c *Events) apply(s *State) Result {
 	b.parts.drop(sh.Key, b.shards)
 	b.answers.expire(b.answersClock(c.At))
 	in := intake{at: c.At, sid: sh.session(s), handlers: s.handlersOf(sh.Owner, b)}
+	before := b.LastPos
 	for i := range c.Evs {
 		e := &c.Evs[i]
 		if e.S <= sh.C {
@@ -167,6 +168,7 @@ func (c *Events) apply(s *State) Result {
 		}
 		sh.C = max(sh.C, e.S) // per event, so that a number that doesn't rise has no effect
 	}
+	b.extendAllowances(sh.Owner, before)
 	return sh.ok()
 }
 

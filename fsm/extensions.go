@@ -30,6 +30,8 @@ const (
 	extensionExecs       uint64 = 22
 	extensionEnv         uint64 = 23
 	extensionParts       uint64 = 24
+
+	extensionInterruptions uint64 = 25
 )
 
 // extensions lists the state's extensions by number.
@@ -59,6 +61,7 @@ func (s *State) extensions() []extension {
 		{extensionExecs, s.anyExecs(), s.encodeExecs, s.decodeExecs},
 		{extensionEnv, s.anyEnv(), s.encodeEnv, s.decodeEnv},
 		{extensionParts, s.anyParts(), s.encodeParts, s.decodeParts},
+		{extensionInterruptions, s.anyInterruptions(), s.encodeInterruptions, s.decodeInterruptions},
 	}
 }
 

@@ -121,6 +121,7 @@ func samples() map[Kind]Command {
 		}},
 		KindDropConsumer: &DropConsumer{ConsumerRef: theWorker},
 		KindLaunchPart:   &LaunchPart{"b", 7, 2, ShardList{300, []int{1, 299}}, "{}", true},
+		KindAllow:        &Allow{ConsumerRef{"b", "worker"}, 7, Allowance{Seq: 2, UpTo: 300}},
 		KindJudgeCanary:  &JudgeCanary{ConsumerRef{"b", "worker 1/2"}, 7, "why"},
 
 		KindSetUpWorker:      setUp(joe, WorkerSetup{Paths: dataPaths, HasFiles: true, NeedsRelease: true}),

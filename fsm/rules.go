@@ -5,7 +5,7 @@ import "fmt"
 // KnownRules is the newest version of the rules that this code implements. The rules are a number in the state that
 // selects the effects of commands, so that nodes of two versions apply the log alike during an upgrade. A node that
 // meets newer rules in a log or a snapshot stops: see NewerRulesError.
-const KnownRules = 9
+const KnownRules = 10
 
 // rulesOf maps the later kinds of command to the rules that added them. An older node would stop at a kind that it
 // doesn't know. So such a command has no effect, and must not be proposed, until every node knows its kind.
@@ -65,6 +65,8 @@ var rulesOf = map[Kind]uint64{
 	KindLaunchPart:  RulesParts,
 	KindJudgeCanary: RulesParts,
 
+	KindAllow: RulesInterruptions,
+
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
 	KindExpireEvents: rulesErasure,
@@ -106,6 +108,10 @@ const RulesClusterPaths = 9
 
 // RulesParts are the first rules under which a worker may have parts.
 const RulesParts = 9
+
+// RulesInterruptions are the first rules under which the state knows which events a worker may have begun, and has the
+// users of interrupted interactions told.
+const RulesInterruptions = 10
 
 // Effects that later rules added to existing commands.
 const (

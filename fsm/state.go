@@ -188,6 +188,7 @@ type Bot struct {
 	firstEpoch uint64
 
 	botReaders
+	interruptions
 	journal       journal
 	kv            kv
 	cache         *cache.Cache

@@ -131,6 +131,9 @@ func (j *journal) RetainedFrom(pos uint64) iter.Seq[*Entry] {
 	}
 }
 
+// Retained returns the retained entry at a position, as RetainedFrom does.
+func (j *journal) Retained(pos uint64) (*Entry, bool) { return j.retained.Get(pos) }
+
 // RetainedFirst returns the lowest position that is retained; 0 if none is.
 func (j *journal) RetainedFirst() uint64 {
 	pos, _, _ := j.retained.Min()

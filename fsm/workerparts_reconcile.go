@@ -79,12 +79,18 @@ func (x reconciler) endIdleManager() {
 func isChild(cp *Copy) bool { return cp.Parent != 0 }
 
 // dropOrphans removes the children whose parent is gone. Its supervisor has ended all their processes.
-func (cs *consumers) dropOrphans() {
-	for _, part := range cs.workerParts() {
-		part.remove(func(cp *Copy) bool {
-			_, hasParent := cs.mainConsumer().Copy(cp.Parent)
-			return isChild(cp) && !hasParent
-		})
+func (b *Bot) dropOrphans() {
+	isOrphan := func(cp *Copy) bool {
+		_, hasParent := b.mainConsumer().Copy(cp.Parent)
+		return isChild(cp) && !hasParent
+	}
+	for _, part := range b.workerParts() {
+		for i := range part.Copies {
+			if cp := &part.Copies[i]; isOrphan(cp) {
+				b.loseCopy(part, cp, "the process that started it is gone")
+			}
+		}
+		part.remove(isOrphan)
 	}
 }
 

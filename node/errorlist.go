@@ -10,14 +10,14 @@ import (
 // openErrorList creates the collector for the list of errors, and has it get the node's records of events beside the
 // store of stories. The counts for the console get those records too.
 func (n *Node) openErrorList() {
-	n.errorList = &errorlist.Collector{
-		Node: n.o.ID, Version: n.o.Version, State: n.Replica, Hide: n.Hide, KeepEvents: n.record != nil,
-	}
-	all := recorders{n.errorList, n.recorder}
+	others := recorders{n.recorder}
 	if n.record != nil {
-		all = append(all, n.record)
+		others = append(others, n.record)
 	}
-	n.record = all
+	n.errorList = &errorlist.Collector{
+		Node: n.o.ID, Version: n.o.Version, State: n.Replica, Hide: n.Hide, KeepEvents: n.record != nil, Others: others,
+	}
+	n.record = append(recorders{n.errorList}, others...)
 }
 
 // recorders gives each record to several recorders, which must not modify it.

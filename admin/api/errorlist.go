@@ -12,6 +12,8 @@ const (
 	ErrorPanicked = "panicked" // a Go handler panicked
 	ErrorCrashed  = "crashed"  // a worker's process ended unplanned
 	ErrorRefused  = "refused"  // Discord refused a request
+	// ErrorInterrupted is an end of a worker's process that was no crash of the program, and has interrupted events.
+	ErrorInterrupted = "interrupted"
 )
 
 // ErrorGroup is an item of GET /v1/errors: a bot's errors that have the same cause and place in the code.
@@ -40,6 +42,24 @@ type ErrorGroup struct {
 	// Guilds and Users count the guilds and users that were affected. Above 256 the counts are estimates.
 	Guilds int `json:"guilds"`
 	Users  int `json:"users"`
+	// Interrupted has the newest events that the group's crashes or restarts have interrupted, the latest first.
+	Interrupted []InterruptedEvent `json:"interrupted,omitempty"`
+}
+
+// InterruptedEvent is an event that was running, or may have been, when a worker's process ended. It doesn't run again.
+type InterruptedEvent struct {
+	// EndedMS is when the process ended. It is the same for all events of one crash.
+	EndedMS int64 `json:"ended_ms"`
+	// Pos is the position with which Client.Why finds what became of the event. It is 0 after a restore.
+	Pos  uint64 `json:"pos,omitempty"`
+	Type string `json:"type"`
+	// Kind and Name are set for an interaction. Name is a command's path, or a custom id.
+	Kind    string `json:"kind,omitempty"`
+	Name    string `json:"name,omitempty"`
+	Guild   string `json:"guild,omitempty"`
+	Channel string `json:"channel,omitempty"`
+	User    string `json:"user,omitempty"`
+	Message string `json:"message,omitempty"`
 }
 
 // Errors lists the groups of errors, the latest first. If handler isn't "", it lists only the groups of that handler or

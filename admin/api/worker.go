@@ -134,6 +134,9 @@ type Worker struct {
 	Late     uint64 `json:"late"`      // requests for an event that was finished already
 	TimedOut uint64 `json:"timed_out"` // events that were closed after their timeout
 	Deferred uint64 `json:"deferred"`  // interactions that a node has deferred
+	// Interrupted counts the events that the end of a process has cut short, and that didn't run again. After the loss
+	// of a node it counts all events that may have been running there.
+	Interrupted uint64 `json:"interrupted"`
 }
 
 // WorkerPart is the process for some of a worker's shards. It starts, crashes and catches up by itself.

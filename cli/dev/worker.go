@@ -27,7 +27,7 @@ func (s *session) workerOptions() *worker.Options {
 		Command: s.o.Command, Dir: s.o.dir, Environment: worker.Environment{Variables: os.Environ(), Simulated: true},
 		Settings: link.Settings{
 			Name: nodeID, DrainTimeoutMS: listenerTime.Milliseconds(), KeepFinal: true, Defer: true,
-			LoadTimeoutMS: worker.DefaultLoadTimeout.Milliseconds(), Pace: true,
+			LoadTimeoutMS: worker.DefaultLoadTimeout.Milliseconds(), Pace: true, Reruns: link.RerunsAuto,
 		},
 		Output: func(l worker.Line) { _, _ = fmt.Fprintln(s.o.Stderr, l.Text) },
 	}

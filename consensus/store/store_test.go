@@ -70,7 +70,7 @@ func TestStoresOpenAgainInOneProcess(t *testing.T) {
 	}
 }
 
-func TestMissingFileIsNoticedWhateverTheDirectoryIsCalled(t *testing.T) {
+func TestMissingFileIsRefusaldWhateverTheDirectoryIsCalled(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"[prod] bot", "[prod", "b*t"} {
 		for _, missing := range []string{voteFile, filepath.Join(string(WAL), walListFile)} {

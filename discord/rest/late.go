@@ -122,7 +122,7 @@ func (l *Late) Defer(ctx context.Context, first bool) error {
 // firstAnswerOfNode returns the body of the deferral, or of the notice, that the record describes.
 func (l *Late) firstAnswerOfNode() []byte {
 	switch {
-	case l.Record.IsNotice():
+	case l.Record.IsRefusal():
 		text, _ := json.Marshal(l.Notice) // can't fail for a string
 		return fmt.Appendf(nil, `{"type":%d,"data":{"content":%s,"flags":%d,"allowed_mentions":{"parse":[]}}}`,
 			l.Record.Type, text, deferral.FlagPrivate)
@@ -145,9 +145,10 @@ func (l *Late) hasExpired(ctx context.Context) bool {
 //
 // The submission of a form (a modal) is the exception. If no node has begun to deliver an answer to it (ClaimedAt is
 // 0), and no delivery has left a stub, the program has never answered. The form's user then gets a message that says
-// so.
+// so, unless the user has had a notice.
 func (l *Late) Withdraw(ctx context.Context) error {
-	if l.Kind == origin.Modal && l.Record.ClaimedAt == 0 && l.Record.Stub == 0 {
+	wasNeverAnswered := l.Record.ClaimedAt == 0 && l.Record.Stub == 0 && l.Record.Notice == deferral.NoNotice
+	if l.Kind == origin.Modal && wasNeverAnswered {
 		return l.sayFormIsUnanswered(ctx)
 	}
 	err := l.deleteStub(ctx)

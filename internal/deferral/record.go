@@ -7,13 +7,14 @@ import (
 )
 
 // Record is what the cluster keeps of an interaction whose first answer at Discord isn't the one that the program has
-// given: a node has deferred the interaction in the program's place, or an earlier run of the event has answered it.
+// given: a node has deferred the interaction in the program's place, or an earlier run of the event has answered it. An
+// interaction whose user is to get a Notice has a record too.
 type Record struct {
 	// Rev counts the changes of the record. It is 0 if the cluster has no record.
 	Rev uint64
 
 	// Type, Private and Outcome describe the node's deferral. Type is 0 if no node has deferred the interaction.
-	// It is Message if the bot was stopped when the interaction came: see IsNotice.
+	// It is Message if the bot was stopped when the interaction came: see IsRefusal.
 	Type    uint8
 	Private bool
 	Outcome Outcome
@@ -39,6 +40,10 @@ type Record struct {
 	Stub discord.Snowflake
 	// Withdrawn means that the real @original is to be deleted, and Deleted that this is done.
 	Withdrawn, Deleted bool
+
+	// Notice is what the user is to be told in place of the program's answer, and NoticeStage how far that has got.
+	Notice      Notice
+	NoticeStage NoticeStage
 }
 
 // FormUnanswered is what the user of a deferred form is told if the program gives no answer.
@@ -69,8 +74,8 @@ func (r *Record) InDoubt() bool { return r.MayBeDeferred() && r.Outcome != Accep
 
 // MayBeDeferred reports whether Discord has the node's deferral, or may yet get it.
 func (r *Record) MayBeDeferred() bool {
-	return r.Type != 0 && !r.IsNotice() && r.Outcome != Preceded && r.Outcome != Expired
+	return r.Type != 0 && !r.IsRefusal() && r.Outcome != Preceded && r.Outcome != Expired
 }
 
-// IsNotice reports whether the node's first answer is no deferral, but the message that the bot is stopped.
-func (r *Record) IsNotice() bool { return r.Type == Message }
+// IsRefusal reports whether the node's first answer is no deferral, but the message that the bot is stopped.
+func (r *Record) IsRefusal() bool { return r.Type == Message }

@@ -59,6 +59,8 @@ var workerMetrics = []metric[*api.Worker]{
 		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Stale)) }},
 	{"worker_deferred_interactions_total", "Interactions that a node deferred because the worker hadn't answered yet.",
 		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Deferred)) }},
+	{"worker_interrupted_events_total", "Events that the end of a worker's process cut short, and that didn't run again.",
+		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Interrupted)) }},
 	{"worker_listener_errors_total", "Errors thrown by the worker's event listeners.", counter, botLabels,
 		func(w *api.Worker, out sample) { out(float64(w.Thrown)) }},
 	{"worker_late_requests_total",

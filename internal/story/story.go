@@ -129,6 +129,8 @@ type Run struct {
 	RefusedAt map[int]stack.Stack `json:"-"`
 	// Crash says how a worker's process ended, if it crashed during this run. Stack is then the stack of the crash.
 	Crash string `json:"-"`
+	// Interrupted has a record, with one run, of each other event that the same end of the process has interrupted.
+	Interrupted []Record `json:"-"`
 }
 
 // CaughtError is an error that a worker's listener has printed or logged.
@@ -158,6 +160,9 @@ const (
 	Deferred   End = "deferred"    // no run, but a node's deferral for a worker or a client
 	Queued     End = "queued"      // no run yet: it couldn't begin for a while. Any later run replaces it
 	Postponed  End = "postponed"   // it has given up waiting for a rate limit, and runs again when that is over
+
+	Interrupted End = "interrupted" // its worker's process ended, and it doesn't run again
+	Notified    End = "notified"    // no run, but a node's notice to the user that the worker has restarted
 )
 
 // Wait is what a run waits for. It is empty while the handler's own code runs.

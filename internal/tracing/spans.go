@@ -17,7 +17,9 @@ import (
 )
 
 // failures are the ends that make a run's span an error.
-var failures = []story.End{story.Failed, story.Panicked, story.TimedOut, story.Stopped, story.DeadLetter}
+var failures = []story.End{
+	story.Failed, story.Panicked, story.TimedOut, story.Stopped, story.Interrupted, story.DeadLetter,
+}
 
 // emit makes the spans of a record.
 func (t *Tracer) emit(r *story.Record) {
@@ -123,7 +125,7 @@ func (t *Tracer) emitRun(ctx context.Context, e *story.Event, run *story.Run) {
 	switch {
 	case run.End == story.Running, run.End == story.Queued:
 		return
-	case run.End == story.Late, run.End == story.Deferred:
+	case run.End == story.Late, run.End == story.Deferred, run.End == story.Notified:
 		t.emitRequests(ctx, run.Requests)
 		return
 	case !begun:

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
@@ -28,6 +29,8 @@ type Collector struct {
 	Hide func(string) string
 	// KeepEvents says that the node keeps stories, and may thus replicate those of failed events.
 	KeepEvents bool
+	// Others gets the records of the events that a lost node has interrupted, if this node has reported them.
+	Others story.Recorder
 
 	mu      sync.Mutex               // guards pending
 	pending map[string]fsm.ErrorList // by bot
@@ -53,16 +56,28 @@ func (c *Collector) groupOf(f failure, r *story.Record, run *story.Run) fsm.Erro
 	if !ofWorker(run) {
 		g.Version = c.Version
 	}
-	if e := &r.Event; c.KeepEvents && e.Pos != 0 {
-		g.Events = []fsm.FailedEvent{{At: e.At.UnixMilli(), Guild: e.Guild, User: e.User, Record: c.encode(r, *run)}}
+	if c.KeepEvents && r.Event.Pos != 0 {
+		g.Events = []fsm.FailedEvent{c.failedEvent(r, *run)}
+	}
+	if f.kind == api.ErrorCrashed || f.kind == api.ErrorInterrupted {
+		c.addInterrupted(&g, run.Interrupted)
 	}
 	return g
+}
+
+func (c *Collector) failedEvent(r *story.Record, run story.Run) fsm.FailedEvent {
+	e := &r.Event
+	return fsm.FailedEvent{At: e.At.UnixMilli(), Guild: e.Guild, User: e.User, Record: c.encode(r, run)}
 }
 
 // encode returns the record of a failed event that is replicated with its group. The record includes the run only if no
 // attempt follows it. A later success wouldn't be replicated, so `botnode why` would give a wrong verdict.
 func (c *Collector) encode(r *story.Record, run story.Run) []byte {
 	kept := story.Record{Event: r.Event, Node: c.Node, Version: c.Version}
+	if r.Node != "" && r.Node != c.Node { // the record is about a lost node
+		kept.Node = r.Node
+		kept.Version = ""
+	}
 	kept.Event.Text = ""
 	if run.Final || run.End == story.Done || run.End == story.Late {
 		run.Err = cut(c.Hide(run.Err), maxText)
@@ -99,18 +114,22 @@ func (c *Collector) Report(ctx context.Context) {
 	if len(c.unsent) == 0 && c.State.CaughtUp() {
 		c.take()
 		c.flush(ctx)
+		c.reportLosses(ctx)
 	}
 }
 
 func (c *Collector) flush(ctx context.Context) {
-	for len(c.unsent) > 0 && c.State.Freshness().Leader != "" && c.propose(ctx, c.unsent[0]) == nil {
+	for len(c.unsent) > 0 && c.State.Freshness().Leader != "" {
+		if _, err := c.propose(ctx, c.unsent[0]); err != nil {
+			return
+		}
 		c.unsent = c.unsent[1:]
 	}
 }
 
 // propose commits one report. It waits only briefly, since a node that stops waits for it. A refusal counts as done: a
 // report for a removed bot would be refused for good.
-func (c *Collector) propose(ctx context.Context, report *fsm.ReportErrors) error {
+func (c *Collector) propose(ctx context.Context, report *fsm.ReportErrors) (fsm.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, reportEvery)
 	defer cancel()
 	c.State.View(func(s *fsm.State) {
@@ -120,10 +139,11 @@ func (c *Collector) propose(ctx context.Context, report *fsm.ReportErrors) error
 			report.Groups = report.Groups.Anonymous()
 		}
 	})
-	if _, err := c.State.Command(ctx, report); !errors.Is(err, replica.ErrRefused) {
-		return err
+	result, err := c.State.Command(ctx, report)
+	if errors.Is(err, replica.ErrRefused) {
+		return result, nil
 	}
-	return nil
+	return result, err
 }
 
 // take turns the pending errors into reports. Under rules that are too old for reports, the errors stay pending, and

@@ -49,6 +49,10 @@ func failuresOf(r *story.Run) (all []failure) {
 	if r.Crash != "" {
 		return append(all, crash(r))
 	}
+	if len(r.Interrupted) > 0 {
+		const title = "A restart interrupted listeners"
+		return append(all, failure{kind: api.ErrorInterrupted, title: title, text: r.Err, cause: title})
+	}
 	failed := false
 	switch r.End {
 	case story.Failed, story.Panicked, story.TimedOut:
@@ -207,7 +211,7 @@ func causeOf(text string) string {
 // handlerOf names the command or the handler in whose run the failure has occurred.
 func (f *failure) handlerOf(e *story.Event, r *story.Run) string {
 	switch {
-	case f.kind == api.ErrorCrashed:
+	case f.kind == api.ErrorCrashed, f.kind == api.ErrorInterrupted:
 		return ""
 	case !ofWorker(r):
 		return cmp.Or(r.Command, r.Handler)

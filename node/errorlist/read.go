@@ -44,6 +44,7 @@ func (c *Collector) Recent(since time.Time) map[string]int {
 var logCodes = map[string]string{
 	api.ErrorFailed: "handler_failed", api.ErrorPanicked: "handler_panicked",
 	api.ErrorRefused: "handler_refused", api.ErrorCrashed: "worker_ended", api.ErrorCaught: "handler_failed",
+	api.ErrorInterrupted: "worker_ended",
 }
 
 func describe(bot string, g *fsm.ErrorGroup, generation uint64) api.ErrorGroup {
@@ -70,6 +71,7 @@ func describe(bot string, g *fsm.ErrorGroup, generation uint64) api.ErrorGroup {
 		ID: g.ID, Cause: causeOf(g.Text), Count: int(g.Count), Nodes: slices.Sorted(slices.Values(g.Nodes)),
 		Latest: latest, Kind: g.Kind, Place: g.Place, Mixed: g.ID == g.Site, FirstMS: g.First,
 		Release: g.Release, Commit: g.Commit, Version: g.Version, Guilds: g.Guilds.Count(), Users: g.Users.Count(),
+		Interrupted: interruptedIn(g, generation),
 	}
 }
 

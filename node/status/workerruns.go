@@ -30,6 +30,8 @@ func workerResult(e *story.Event, run *story.Run) (result string, counts bool) {
 		return shard.ResultFailed, true
 	case story.Stopped: // the event runs again
 		return shard.ResultFailed, run.Crash != ""
+	case story.Interrupted:
+		return shard.ResultFailed, e.Type == discord.EventInteractionCreate || len(run.Requests) > 0
 	case story.Done:
 		if len(run.Caught) > 0 {
 			return shard.ResultFailed, true

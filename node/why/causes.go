@@ -30,6 +30,7 @@ var (
 	unknown   = cause{"unknown", levelInfo}
 
 	noAnswer          = cause{"no_answer", levelError}
+	interrupted       = cause{"interrupted", levelError}
 	noCommand         = cause{"no_command", levelError}
 	tooOld            = cause{"too_old", levelError}
 	tooSlow           = cause{"too_slow", levelError}

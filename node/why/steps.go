@@ -124,13 +124,14 @@ func (f *facts) arrivalStep() api.Step {
 }
 
 var endWords = map[story.End]string{
-	story.Done:       "succeeded",
-	story.Rejected:   "rejected the user's request",
-	story.TimedOut:   "timed out",
-	story.Conflict:   "hit a write conflict in the store",
-	story.Postponed:  "was postponed by a rate limit",
-	story.Stopped:    "was stopped",
-	story.DeadLetter: "failed its final attempt",
+	story.Done:        "succeeded",
+	story.Rejected:    "rejected the user's request",
+	story.TimedOut:    "timed out",
+	story.Conflict:    "hit a write conflict in the store",
+	story.Postponed:   "was postponed by a rate limit",
+	story.Stopped:     "was stopped",
+	story.Interrupted: "was interrupted",
+	story.DeadLetter:  "failed its final attempt",
 }
 
 // endWords says how a run has ended.
@@ -188,7 +189,8 @@ func (f *facts) repeatsFinishedRun(r *run) bool {
 
 func (f *facts) runStep(r *run) api.Step {
 	s := api.Step{
-		Kind: "run", AtMS: r.Began.UnixMilli(), Failed: r.hasFailed(), Node: r.node, Version: r.version,
+		Kind: "run", AtMS: r.Began.UnixMilli(), Node: r.node, Version: r.version,
+		Failed:  r.hasFailed() || r.End == story.Interrupted,
 		Handler: r.Handler, Attempt: r.Attempt, Outcome: string(r.End), WaitedMS: milliseconds(r.Began.Sub(f.At)),
 		TookMS: milliseconds(r.Took), Error: r.Err, ErrorID: r.ErrorID, Release: r.Release, Commit: r.Commit,
 		Part: r.Part,
@@ -211,6 +213,8 @@ func (f *facts) runStep(r *run) api.Step {
 		s.Message += " " + r.lateWords() + " after it had returned"
 	case story.Deferred:
 		s.Message = "node " + r.node + " deferred the interaction, since the bot hadn't answered yet"
+	case story.Notified:
+		s.Message = "node " + r.node + " told the user that the bot had restarted"
 	default:
 		s.Message += fmt.Sprintf(" %s after %s", r.endWords(), formatDuration(r.Took))
 	}

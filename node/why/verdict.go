@@ -16,7 +16,8 @@ import (
 // verdict says how an event's story ends. The first rule that applies decides.
 func (env *environment) verdict(f *facts) api.Verdict {
 	rules := []func(*facts) (api.Verdict, bool){
-		env.failure, env.rejection, env.answer, env.cameDuringStop, env.unfinished, env.skip,
+		env.interruption, env.failure, env.rejection, env.answer, env.notification,
+		env.cameDuringStop, env.unfinished, env.skip,
 	}
 	for _, rule := range rules {
 		if v, ok := rule(f); ok {
@@ -36,7 +37,7 @@ type reply struct {
 }
 
 // firstReply finds the first reply in the event's runs, and in the timers and announcements that followed from them.
-// The notice of a failure or of an unknown command doesn't count as a reply.
+// The notice of a failure, of a restart or of an unknown command doesn't count as a reply.
 func (f *facts) firstReply() (first reply, ok bool) {
 	consider := func(r reply) {
 		if !ok || r.at.Before(first.at) {
@@ -46,7 +47,7 @@ func (f *facts) firstReply() (first reply, ok bool) {
 	}
 	for _, r := range f.runs {
 		sentFailureNotice := r.hasFailed() && r.ErrorID != ""
-		if sentFailureNotice || slices.Contains(f.skippedFor(story.NoCommand), r.Handler) {
+		if sentFailureNotice || r.End == story.Notified || slices.Contains(f.skippedFor(story.NoCommand), r.Handler) {
 			continue
 		}
 		for i := range r.Requests {

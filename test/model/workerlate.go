@@ -69,7 +69,7 @@ func (h *workerHost) postDeferral(a protocol.Defer, x *interaction) {
 	outcome := deferral.Unsent
 	h.s.tracef("%s defers event %d, first: %t", h.ref, x.pos, a.First)
 	w.judgeNotice(x, r)
-	if r.IsNotice() {
+	if r.IsRefusal() {
 		shows = showsNotice
 	} else {
 		w.judgeDeferral(x, r)

@@ -70,10 +70,10 @@ func (w *workerJudge) judgeRefusedRun(id uint64, e *fsm.Entry) {
 
 // judgeNotice checks that a node sends the notice for an interaction that came during a stop, and for no other (W17).
 func (w *workerJudge) judgeNotice(x *interaction, r deferral.Record) {
-	if r.IsNotice() != x.cameDuringStop {
+	if r.IsRefusal() != x.cameDuringStop {
 		w.s.fail("W17", "event %d gets the first answer %+v: %+v", x.pos, r, *x)
 	}
-	if r.IsNotice() {
+	if r.IsRefusal() {
 		w.s.stats.Notices++
 	}
 }

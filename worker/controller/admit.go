@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
@@ -44,6 +45,12 @@ func (x *request) admit(r Request) (err error) {
 		x.out = x.out.WithContext(ctx)
 	}
 	return nil
+}
+
+// endRequest tells the protocol that a request which admit has announced is over.
+func (c *Copy) endRequest() {
+	h := c.host
+	h.locked(func() { c.worker.EndRequest(time.Since(h.timeZero)) })
 }
 
 // detachFromCopy ends what admit has set up: a stop of the copy no longer cancels the request. The caller can then

@@ -25,7 +25,12 @@ func (h *Host) sendDeferral(a protocol.Defer) {
 			return fsm.Result{}, err
 		}
 		late.Notice = a.Notice
-		ctx = rest.WithObserver(ctx, deferralObserver{h, a.Interaction, late.Record.IsNotice()})
+		switch {
+		case late.Record.IsRefusal():
+			ctx = rest.WithObserver(ctx, nodeObserver{h, a.Interaction, story.Stopped})
+		case late.Record.Notice == deferral.NoNotice:
+			ctx = rest.WithObserver(ctx, nodeObserver{h, a.Interaction, story.Deferred})
+		}
 		return fsm.Result{}, late.Defer(ctx, a.First)
 	})
 }
@@ -38,6 +43,18 @@ func (h *Host) withdrawDeferral(a protocol.Withdraw) {
 			return fsm.Result{}, err
 		}
 		return fsm.Result{}, late.Withdraw(ctx)
+	})
+}
+
+// sendNotice starts to tell an interaction's user that the worker won't answer. Host.mu is held.
+func (h *Host) sendNotice(a protocol.SendNotice) {
+	h.startCall(a.Call, callbackTimeout, func(ctx context.Context) (fsm.Result, error) {
+		late, err := h.lateForNode(a.Interaction)
+		if err != nil {
+			return fsm.Result{}, err
+		}
+		ctx = rest.WithObserver(ctx, nodeObserver{h, a.Interaction, story.Notified})
+		return fsm.Result{}, late.SendNotice(ctx, a.Text)
 	})
 }
 
@@ -105,17 +122,17 @@ func (h *Host) measureDistance(bot string) {
 	report()
 }
 
-// deferralObserver adds a deferral that Discord has accepted to the story of its interaction. A story is the record of
-// what became of an event, which operators can look up.
-type deferralObserver struct {
+// nodeObserver adds a node's own request to the story of its interaction, if Discord has accepted it. A story is the
+// record of what became of an event, which operators can look up.
+type nodeObserver struct {
 	host        *Host
 	interaction *protocol.Interaction
-	// isNotice means that the request is the notice of a stopped bot.
-	isNotice bool
+	// end says what the request is. story.Stopped stands for the notice of a stopped bot.
+	end story.End
 }
 
 // Observe implements rest.Observer.
-func (o deferralObserver) Observe(r story.Request, waits story.Wait) {
+func (o nodeObserver) Observe(r story.Request, waits story.Wait) {
 	h := o.host
 	accepted := waits == "" && r.Status/100 == 2
 	if !accepted || h.o.Stories == nil {
@@ -128,11 +145,11 @@ func (o deferralObserver) Observe(r story.Request, waits story.Wait) {
 		return
 	}
 	record := &story.Record{Event: shard.StoryEvent(e, generation)}
-	if o.isNotice {
+	if o.end == story.Stopped {
 		skip := story.Skip{Handler: fsm.ConsumerHandler + fsm.WorkerConsumer, Reason: story.BotStopped}
 		record.Arrival = &story.Arrival{Skipped: []story.Skip{skip}}
 	} else {
-		record.Runs = []story.Run{{Began: r.Began, Took: r.Took, End: story.Deferred, Requests: []story.Request{r}}}
+		record.Runs = []story.Run{{Began: r.Began, Took: r.Took, End: o.end, Requests: []story.Request{r}}}
 	}
 	h.o.Stories.Record(record)
 }

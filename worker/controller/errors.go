@@ -122,8 +122,8 @@ func (r *runs) noteListenerError(pos uint64, text string, frames stack.Stack) {
 }
 
 // noteCrash notes a crash in the run that has caused it: the run that the add-on has named, or else the only one that
-// is suspected. Without such a run, the crash goes to the list of errors. r.mu is held.
-func (r *runs) noteCrash(a protocol.Exited) {
+// is suspected. It returns that run, or else a record of the crash for the list of errors. r.mu is held.
+func (r *runs) noteCrash(a protocol.Exited) (withoutEvent story.Run, culprit *run) {
 	why := a.Why
 	if r.exit.message != "" {
 		why = strings.TrimSpace(errpattern.WithoutOutput(why, "")) + ": " + r.exit.message
@@ -133,12 +133,12 @@ func (r *runs) noteCrash(a protocol.Exited) {
 		x = r.running[a.Suspects[0]]
 	}
 	if x == nil {
-		r.addToErrorList(r.exit.event, story.Run{Crash: r.errorText(why), Stack: r.exit.stack})
-		return
+		return story.Run{Crash: r.errorText(why), Stack: r.exit.stack}, nil
 	}
 	x.Crash = r.errorText(why)
 	x.dropCaught(func(caught string) bool { return caught == r.exit.message }) // it was thrown on, and is the crash
 	if x.Stack == nil {
 		x.Stack = r.exit.stack
 	}
+	return story.Run{}, x
 }

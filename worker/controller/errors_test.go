@@ -27,7 +27,7 @@ func TestWhoseCrash(t *testing.T) {
 		end   protocol.Exited
 		want  []string
 	}{
-		"of no event":     {end: protocol.Exited{Why: why}, want: []string{"0||" + crash, stopped}},
+		"of no event":     {end: protocol.Exited{Why: why}, want: []string{stopped, "0||" + crash}},
 		"of a suspect":    {end: protocol.Exited{Why: why, Suspects: []uint64{1}}, want: []string{"1|stopped|" + crash}},
 		"botnode's doing": {end: protocol.Exited{Why: why, Blameless: true}, want: []string{stopped}},
 		"of a last run": {

@@ -95,6 +95,14 @@ func (x *request) prepareWebhookRequest() (nextStep, error) {
 	return sendRequest, nil
 }
 
+// noteWebhookWrite tells the protocol if the request has succeeded, and has written to an interaction's webhook.
+func (x *request) noteWebhookWrite(succeeded bool) {
+	in := x.interaction.found
+	if succeeded && in != nil && !x.route.Callback() && !onlyReads(x.out) {
+		x.host.input(in.NoteWebhookWrite)
+	}
+}
+
 // recordMayBeStale reports whether another node may have changed the record in a way that this node hasn't applied yet.
 // A client may have sent its first answer to another node, which has delivered it as a follow-up. If this node didn't
 // know that, it would send an edit of @original to the message that the user has clicked, and a private text could

@@ -4,9 +4,12 @@ import (
 	"context"
 	"crypto/subtle"
 	"encoding/json"
+	"errors"
+	"io"
 	"net/http"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/botnode/botnode/proxy/clients"
@@ -63,7 +66,7 @@ func (h *Host) ServeSupervisor(w http.ResponseWriter, r *http.Request, wrongKey 
 	if client.Bot != "" {
 		silenceLimit = supervisorTimeout
 	}
-	p.serve(silenceLimit, func(m link.Message) {
+	_ = p.serve(silenceLimit, func(m link.Message) {
 		if m.Op == link.OpBeat { // a beat is no input of the protocol
 			h.noteUsage(p, m.Usage)
 			return
@@ -132,7 +135,11 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer h.wg.Done()
-	p.serve(0, func(m link.Message) {
+	err := p.serve(0, func(m link.Message) {
+		if m.Op == link.OpBegan { // there is one for each event, and no decision waits for it
+			h.locked(func() { c.worker.Handle(p, m) })
+			return
+		}
 		if m.Op == link.OpPrinted { // the protocol has no use for it
 			c.keepPrinted(&m)
 			return
@@ -143,7 +150,13 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 		c.runs.noteMessage(&m)
 		h.input(func() { c.worker.Handle(p, m) })
 	})
-	h.input(func() { c.worker.DropLink(p) })
+	h.input(func() {
+		// The kernel resets the connection of a process that ends with unread data, and delivers all before that.
+		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+			c.worker.NoteEndOfLink(p)
+		}
+		c.worker.DropLink(p)
+	})
 }
 
 // authenticateCopy returns the copy whose key a request has. If it returns nil, the request has been answered with an
@@ -217,8 +230,8 @@ func (p *peer) send(m link.Message) {
 }
 
 // serve passes the link's messages to handle, and writes the queued ones, until the link ends. It also ends the link
-// when no message has come for silenceLimit, unless that is 0.
-func (p *peer) serve(silenceLimit time.Duration, handle func(link.Message)) {
+// when no message has come for silenceLimit, unless that is 0. It returns the error that has ended the reading.
+func (p *peer) serve(silenceLimit time.Duration, handle func(link.Message)) error {
 	var writer sync.WaitGroup
 	writer.Go(p.write)
 	defer writer.Wait()
@@ -226,7 +239,7 @@ func (p *peer) serve(silenceLimit time.Duration, handle func(link.Message)) {
 	for {
 		m, err := p.conn.Receive(silenceLimit)
 		if err != nil {
-			return
+			return err
 		}
 		handle(m)
 	}

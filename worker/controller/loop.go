@@ -95,6 +95,8 @@ func (h *Host) carryOut(action protocol.Action) {
 		h.wg.Go(func() { h.measureDistance(a.Bot) })
 	case protocol.Defer:
 		h.sendDeferral(a)
+	case protocol.SendNotice:
+		h.sendNotice(a)
 	case protocol.Withdraw:
 		h.withdrawDeferral(a)
 	case protocol.UpdateVoice:

@@ -36,7 +36,7 @@ func (h *Host) ServeOutput(w http.ResponseWriter, r *http.Request) {
 	defer h.wg.Done()
 	defer context.AfterFunc(c.listed, p.close)()
 	p.send(link.Message{Op: link.OpWelcome})
-	p.serve(0, func(m link.Message) {
+	_ = p.serve(0, func(m link.Message) {
 		c.keepOutput(&m)
 		p.send(link.Message{Op: link.OpOutput})
 	})

@@ -171,30 +171,59 @@ func (r *runs) stop(at time.Time, a protocol.Exited) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if a.Why != "" && !a.Blameless { // the end wasn't planned, and the program may be the cause
-		r.noteCrash(a)
+	isCrash := a.Why != "" && !a.Blameless // the end wasn't planned, and the program may be the cause
+	// listed stands for the end of the process in the list of errors. culprit is the run that has caused the crash.
+	var listed story.Run
+	var culprit *run
+	if isCrash {
+		listed, culprit = r.noteCrash(a)
 	}
 	ended := "the worker's process ended: " + withoutOutput(cmp.Or(a.Why, "botnode stopped or replaced it"))
 	for pos, x := range r.running {
-		// Suspects are the events that this crash counts against. After AloneAfter crashes an event runs alone, and if
-		// the program crashes even then, the event is given up.
-		crashedTooOften := x.Attempt > fsm.AloneAfter && slices.Contains(a.Suspects, pos)
-		hasFailed := x.Err != "" || x.Crash != ""
-		end := story.Stopped // the event runs again in the next copy
-		switch {
-		case crashedTooOften:
-			end = story.DeadLetter
-		case hasFailed && slices.Contains(a.Last, pos): // Last has the events that don't run again
-			end = story.Failed
+		if x == culprit {
+			continue
 		}
-		x.Final = end != story.Stopped
-		if x.Err == "" {
-			x.Err = ended
-		} else if end != story.Failed {
-			x.Err += "; " + ended
+		run := r.recordUnfinished(x, a, ended, at)
+		if slices.Contains(a.Interrupted, pos) && !a.WasRemoved { // the cluster lists those of a removed copy
+			listed.Interrupted = append(listed.Interrupted, story.Record{Event: x.event, Runs: []story.Run{run}})
 		}
-		r.record(x, end, at)
 	}
+	switch {
+	case culprit != nil:
+		culprit.Interrupted = listed.Interrupted
+		r.recordUnfinished(culprit, a, ended, at)
+	case isCrash:
+		r.addToErrorList(r.exit.event, listed)
+	case len(listed.Interrupted) > 0:
+		listed.Err = ended
+		r.addToErrorList(story.Event{}, listed)
+	}
+}
+
+// recordUnfinished records a run that was unfinished when the copy ended, and returns it as recorded. ended says for
+// people why the copy has ended. r.mu is held.
+func (r *runs) recordUnfinished(x *run, a protocol.Exited, ended string, at time.Time) story.Run {
+	pos := x.event.Pos
+	// Suspects are the events that this crash counts against. After AloneAfter crashes an event runs alone, and if the
+	// program crashes even then, the event is given up.
+	crashedTooOften := x.Attempt > fsm.AloneAfter && slices.Contains(a.Suspects, pos)
+	hasFailed := x.Err != "" || x.Crash != ""
+	end := story.Stopped // the event runs again in the next copy, or was only waiting for a user
+	switch {
+	case crashedTooOften:
+		end = story.DeadLetter
+	case hasFailed && slices.Contains(a.Last, pos): // Last has the events that don't run again
+		end = story.Failed
+	case slices.Contains(a.Interrupted, pos):
+		end = story.Interrupted
+	}
+	x.Final = end != story.Stopped
+	if x.Err == "" {
+		x.Err = ended
+	} else if end != story.Failed {
+		x.Err += "; " + ended
+	}
+	return r.record(x, end, at)
 }
 
 // withoutOutput removes a process's last lines of output from the text that says why it has ended. Those lines may be
@@ -224,8 +253,8 @@ func (r *runs) recordSlow() {
 }
 
 // record adds a run to its event's story, as the run is at the time at. Unless end is story.Running, the run is over,
-// and is forgotten. r.mu is held.
-func (r *runs) record(x *run, end story.End, at time.Time) {
+// and is forgotten. It returns the run as recorded. r.mu is held.
+func (r *runs) record(x *run, end story.End, at time.Time) story.Run {
 	out := x.Run
 	out.End = end
 	out.Took = at.Sub(x.Began)
@@ -241,6 +270,7 @@ func (r *runs) record(x *run, end story.End, at time.Time) {
 		})
 	}
 	r.recorder.Record(&story.Record{Event: x.event, Arrival: x.arrival, Runs: []story.Run{out}})
+	return out
 }
 
 // addRequest adds a REST request to the run of the event at pos, or updates it there. waits is what the request is

@@ -48,6 +48,7 @@ func (h *Host) Send(r Request) (res *http.Response, err error) {
 
 		// 3. Admit the request, unless its copy is stopping. From here on, x.transport is a copyTransport.
 		err = x.admit(r)
+		defer x.copy.endRequest()
 
 		// 4. Before a write, commit the files that the worker has written.
 		if err == nil {
@@ -101,7 +102,8 @@ func (h *Host) Send(r Request) (res *http.Response, err error) {
 		res, err = rest.RefuseAsUnknownWebhook(x.out)
 	}
 
-	// 9. Tell the protocol how a first answer has ended, and let the next request with the same token go on.
+	// 9. Tell the protocol how an answer has ended, and let the next request with the same token go on.
+	x.noteWebhookWrite(err == nil && isSuccess(res))
 	x.endFirstAnswer(err == nil && isSuccess(res))
 	x.unlockInteraction()
 

@@ -88,6 +88,8 @@ const (
 	// OpFinal says that Event must not run again after a crash, because it has begun to wait for a user, or is ending
 	// the process.
 	OpFinal = "final"
+	// OpKeyed says that a listener has asked for its event's key. It is sent once, before the listener gets the key.
+	OpKeyed = "keyed"
 	// OpQuit says that the program logs out on purpose, and that Events are finished. Event has caused the logout,
 	// unless it is 0.
 	OpQuit = "quit"
@@ -260,6 +262,7 @@ func (m *Message) ExitedWithZero() bool {
 
 // The values of Settings.Reruns. They say which of a stopped copy's unfinished events run again in the next copy.
 const (
+	RerunsAuto   = "auto"   // as RerunsNever, but as RerunsCrash once the program has asked for an event's key
 	RerunsCrash  = "crash"  // events that a crash has interrupted, unless they are final (see OpFinal)
 	RerunsNever  = "never"  // only events whose listeners haven't been called yet
 	RerunsAlways = "always" // also final events, and events that are still running after DrainTimeoutMS
@@ -301,7 +304,7 @@ type Settings struct {
 	Exclusive bool `json:"exclusive,omitempty"`
 	// Overlap means that at a restart or a deploy the new copy starts and serves before the old copy has ended.
 	Overlap bool `json:"overlap,omitempty"`
-	// Reruns says which unfinished events run again. If it is empty, RerunsCrash applies.
+	// Reruns says which unfinished events run again. If it is empty or unknown to the node, RerunsCrash applies.
 	Reruns string `json:"reruns,omitempty"`
 	// MatchByOrder applies when an event runs again: its requests get the answers that are remembered from the earlier
 	// run in their order, whatever they contain. Otherwise requests are matched by their content.

@@ -52,6 +52,13 @@ type (
 		// Notice is the text to send in place of a deferral, if the record says that the bot was stopped.
 		Notice string
 	}
+	// SendNotice tells an interaction's user that the worker won't answer, unless Discord shows an answer. It saves in
+	// the interaction's record that this is over.
+	SendNotice struct {
+		*Call
+		Interaction *Interaction
+		Text        string
+	}
 	// Withdraw deletes the message that a deferral has left at Discord, and saves that in the interaction's record.
 	Withdraw struct {
 		*Call
@@ -140,8 +147,12 @@ type (
 		Suspects []uint64
 		// Last has the positions of the unfinished events that don't run again.
 		Last []uint64
+		// Interrupted has the positions of the events that were cut short, and that the bot's owner is to be told of.
+		Interrupted []uint64
 		// Blameless means that the program is not the cause.
 		Blameless bool
+		// WasRemoved means that the state had dropped the copy, and has itself decided what became of its events.
+		WasRemoved bool
 	}
 	// Gone says that the host is done with the copy. The caller revokes the copy's key.
 	Gone struct {

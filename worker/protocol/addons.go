@@ -26,6 +26,8 @@ type addons struct {
 	// knowBeginsAndLogouts means that the add-on which connected last is new enough to report when an event's listeners
 	// begin (link.OpBegan), and when the program logs out (link.OpQuit).
 	knowBeginsAndLogouts bool
+	// programUsesKeys means that a listener has asked for its event's key, and so was written to run again.
+	programUsesKeys bool
 	// maxMessages is how many messages the copy's library caches, or 0 if that is unknown.
 	maxMessages int
 }
@@ -39,6 +41,8 @@ type addonLink struct {
 	awaitsLeft bool
 	// loggedOut means that the process has closed its Discord client on purpose.
 	loggedOut bool
+	// wasReadToItsEnd means that the process has closed the link, and that all its messages have been handled.
+	wasReadToItsEnd bool
 	// paused means that the last order to the process was link.OpPause. unansweredPauses counts the orders to pause
 	// that the process has not confirmed yet.
 	paused           bool

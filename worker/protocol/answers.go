@@ -11,7 +11,7 @@ import (
 // the interaction, that is, tell Discord that the answer will come later.
 
 // beginInteraction records that the copy runs an event, if that event is an interaction.
-func (c *WorkerCopy) beginInteraction(e *Event) {
+func (c *WorkerCopy) beginInteraction(v *view, e *Event) {
 	in := c.interaction(e.Entry)
 	if in == nil {
 		return
@@ -21,6 +21,12 @@ func (c *WorkerCopy) beginInteraction(e *Event) {
 	in.expectsAnswer = true
 	in.again = e.Again
 	in.answers = 0
+	in.runBeganAt = c.now()
+	in.runEndedAt = 0
+	if v.state.Rules >= fsm.RulesInterruptions && in.Kind != origin.Autocomplete {
+		c.awaited.add(in)
+		c.watchForDeadMenu(v, in)
+	}
 	in.mayHaveReachedDiscord = in.mayHaveReachedDiscord || e.answered
 	if isClickOrForm := in.Source != 0 || in.Kind == origin.Modal; isClickOrForm {
 		c.NoteUse()
@@ -38,6 +44,7 @@ func (c *WorkerCopy) endInteraction(e *Event) {
 	if in == nil || in.runner != c {
 		return
 	}
+	in.runEndedAt = c.now()
 	// A command's listener may have left the work to a promise that it doesn't await. A click or a form is answered
 	// later only by another listener that waits for it, and a listener waits only for the menus of its own copy.
 	mayBeAnsweredLater := in.Kind == origin.Command || c.hasListenerWaitingFor(in)
@@ -45,6 +52,7 @@ func (c *WorkerCopy) endInteraction(e *Event) {
 	// a user. A wait for a user usually has the next stage, runFinalAndReported, so this stage is taken for a throw.
 	hasThrown := e.rerun.stage == runFinal
 	in.expectsAnswer = mayBeAnsweredLater && !hasThrown
+	in.mayBeDeadMenu = in.mayBeDeadMenu && (in.deferred || !hasThrown) // Discord tells the user of the failure
 }
 
 // hasListenerWaitingFor reports whether the copy wrote the menu of a click or a form, and runs an event that may be
@@ -97,6 +105,7 @@ type Answer struct {
 	Reached bool
 
 	runner *WorkerCopy
+	kind   int
 }
 
 // BeginAnswer records that a first answer is on its way. kind is the answer's type, and private means that only its
@@ -104,7 +113,7 @@ type Answer struct {
 func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int, private bool) Answer {
 	a := Answer{
 		Only: in.answers == 0, Repeated: in.again || in.mayHaveReachedDiscord, Reached: in.mayHaveReachedDiscord,
-		runner: in.runner,
+		runner: in.runner, kind: kind,
 	}
 	in.answers++
 	in.mayHaveReachedDiscord = true
@@ -134,6 +143,9 @@ func (h *Host) learnAnswerKind(state *fsm.State, in *Interaction, learned deferr
 // EndAnswer records the outcome of a first answer. taken means that the program is told that Discord has accepted it.
 func (h *Host) EndAnswer(in *Interaction, a Answer, taken bool) {
 	in.answered = in.answered || taken
+	if taken {
+		in.firstAnswer = a.kind
+	}
 	if !taken && in.runner == a.runner {
 		in.answers--
 	}
@@ -141,3 +153,7 @@ func (h *Host) EndAnswer(in *Interaction, a Answer, taken bool) {
 		list.startWatching(in) // if the answer became a follow-up, the deferral's message has to be deleted
 	}
 }
+
+// NoteWebhookWrite records that Discord has accepted an edit, a follow-up or a deletion for an interaction. That ends
+// the program's deferral, if there was one.
+func (in *Interaction) NoteWebhookWrite() { in.hasWebhookWrite = true }

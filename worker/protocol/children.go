@@ -136,7 +136,8 @@ func (c *WorkerCopy) checkChildren(v *view) {
 	limit := millis(c.settings.StartTimeoutMS)
 	for _, p := range c.family.abandoned {
 		if limit > 0 && c.status.state != fsm.CopyDraining && c.host.due(max(p.since, c.startup.beganAt)+limit) {
-			c.halt(causeOutside, fmt.Sprintf("the program has had no process for shards %v for %v", p.shards, limit))
+			why := fmt.Sprintf("the program has had no process for shards %v for %v", p.shards, limit)
+			c.halt(causeMissingChild, why)
 		}
 	}
 }

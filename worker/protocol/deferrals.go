@@ -55,8 +55,8 @@ type watch struct {
 	changedAt Time
 	// lastOpenAt is when the interaction's event was last seen unfinished.
 	lastOpenAt Time
-	// hasSentNotice means that this host has tried to send the notice of a stopped bot.
-	hasSentNotice bool
+	// hasSentRefusal means that this host has tried to send the notice of a stopped bot.
+	hasSentRefusal bool
 }
 
 func (list *botInteractions) startWatching(in *Interaction) {
@@ -96,6 +96,7 @@ func (h *Host) watchInteractions(state *fsm.State) {
 		if h.at.Contact {
 			list.resumeWatching()
 		}
+		list.watchDueNotices(state.Bot(list.bot))
 		if len(list.watched) == 0 {
 			continue
 		}
@@ -134,7 +135,7 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 	hasDeferral := r.Type != 0
 	in.deferred = in.deferred || hasDeferral
 	age := millis(d.host.at.Wall - in.readAt)
-	if age > millis(fsm.InteractionLife) || r.Deleted {
+	if age > millis(fsm.InteractionLife) || (r.Deleted && !r.AwaitsNotice()) {
 		return false
 	}
 	// Only a proposal has a cmd. If it has just succeeded, this host has made the last change of the record.
@@ -151,7 +152,16 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 		d.host.due(w.nextAt)
 		return true
 	}
-	return d.followRecord(in, r, age, changedByThisHost)
+	if r.AwaitsNotice() {
+		d.followNotice(in, r, age, lastCall)
+		return true
+	}
+	if d.isDeadMenu(in, &r, age) {
+		d.proposeDeadMenu(in, r)
+		return true
+	}
+	goOn = d.followRecord(in, r, age, changedByThisHost)
+	return goOn || in.awaitsMenuVerdict(&r, age)
 }
 
 // followRecord takes an interaction one step further, from what its record says. It reports whether more may follow.
@@ -161,8 +171,8 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 	// Without a deferral, a worker's answer needs no record: the other nodes learn of it from the worker's progress.
 	othersNeedRecord := hasDeferral || d.list.defersForClients
 	switch {
-	case r.IsNotice():
-		return d.sendNotice(in, r, age)
+	case r.IsRefusal():
+		return d.sendRefusal(in, r, age)
 	case r.Withdrawn: // the deferral's message is to be deleted, and isn't yet
 		if changedByThisHost || h.due(in.watch.changedAt+withdrawAgainAfter) {
 			h.emit(Withdraw{d.beginRequest(in), in})
@@ -181,9 +191,7 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 	case !r.MayBeDeferred(): // Discord has refused the deferral
 		return false
 	case r.Outcome == deferral.Unsent: // no response of Discord is recorded yet
-		if changedByThisHost || h.due(in.watch.changedAt+resendWait(age)) {
-			h.emit(Defer{Call: d.beginRequest(in), Interaction: in, First: changedByThisHost})
-		}
+		d.sendDeferral(in, age, changedByThisHost)
 	case r.Type == deferral.DeferredUpdate && in.Kind != origin.Modal: // users can't see it, so it needs no withdrawal
 		return false
 	case d.isAbandoned(in, &r, age):
@@ -195,20 +203,28 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 	return true
 }
 
-// sendNotice answers a command that came while the bot was stopped, and reports whether more may follow. The state has
+// sendRefusal answers a command that came while the bot was stopped, and reports whether more may follow. The state has
 // made the record, so no node has won it. The owner of the command's shard sends first, since it is the likeliest to be
 // alive and to reach Discord. The other nodes repeat the request as they repeat a deferral.
-func (d deferrer) sendNotice(in *Interaction, r deferral.Record, age time.Duration) bool {
+func (d deferrer) sendRefusal(in *Interaction, r deferral.Record, age time.Duration) bool {
 	if r.Outcome != deferral.Unsent {
 		return false
 	}
 	shard, _ := d.bot.Shard(in.shard)
-	first := shard.Owner == d.host.Self && !in.watch.hasSentNotice
+	first := shard.Owner == d.host.Self && !in.watch.hasSentRefusal
 	if first || d.host.due(in.watch.changedAt+resendWait(age)) {
-		in.watch.hasSentNotice = true
+		in.watch.hasSentRefusal = true
 		d.host.emit(Defer{Call: d.beginRequest(in), Interaction: in, First: first, Notice: d.worker.Stop.Notice})
 	}
 	return true
+}
+
+// sendDeferral sends the deferral of a record that has no outcome yet: at once if this host has decided on it, and
+// else when the host that has decided seems to have died.
+func (d deferrer) sendDeferral(in *Interaction, age time.Duration, decidedByThisHost bool) {
+	if decidedByThisHost || d.host.due(in.watch.changedAt+resendWait(age)) {
+		d.host.emit(Defer{Call: d.beginRequest(in), Interaction: in, First: decidedByThisHost})
+	}
 }
 
 // resendWait is how long to wait before a deferral is sent again. Once Discord's three seconds are over, a repeat only
@@ -242,15 +258,7 @@ func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time
 	if !needed || in.answers > 0 { // in.answers counts the program's answers that are on their way, or have succeeded
 		return
 	}
-	if d.now() >= d.list.measureAt {
-		d.list.measureAt = d.now() + measureEvery
-		d.host.emit(Measure{in.Bot})
-	}
-	after := max(d.list.distance.Wait(limit, in.ID, time.UnixMilli(in.readAt)), least)
-	if !d.host.due(d.now() + after - age) {
-		return
-	}
-	if _, hasGoHandler := d.bot.Entry(in.shard, in.Pos); hasGoHandler { // handlers in Go defer by themselves
+	if !d.deferralIsDue(in, age, limit, least) {
 		return
 	}
 	// Choose the kind of deferral by how the command has answered before. The type 0 means that none fits.
@@ -258,6 +266,20 @@ func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time
 	if r.Type != 0 {
 		d.proposeRecord(in, r)
 	}
+}
+
+// deferralIsDue reports whether a deferral has to be sent now, if at all. limit and least are as in deferAfter.
+func (d deferrer) deferralIsDue(in *Interaction, age, limit, least time.Duration) bool {
+	if d.now() >= d.list.measureAt {
+		d.list.measureAt = d.now() + measureEvery
+		d.host.emit(Measure{in.Bot})
+	}
+	after := max(d.list.distance.Wait(limit, in.ID, time.UnixMilli(in.readAt)), least)
+	if !d.host.due(d.now() + after - age) {
+		return false
+	}
+	_, hasGoHandler := d.bot.Entry(in.shard, in.Pos)
+	return !hasGoHandler // handlers in Go defer by themselves
 }
 
 // deferAfter says whether an interaction needs a deferral, and when. limit is the age at which it is deferred if

@@ -6,7 +6,6 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/worker/link"
 )
 
 // This file gives a worker's copy the events of the journal. A copy with an add-on gets every event, in order, so that
@@ -250,7 +249,9 @@ func (c *WorkerCopy) beginAndSend(v *view, e *Event) bool {
 //   - Too many events would run at once, and a crash couldn't be traced to one of them (mayBegin).
 //   - The event is a click on a message for whose clicks the program may not listen yet (isEarlyClick).
 //   - The program is still loading its data.
-//   - The event is part of a backlog, whose events are kept apart in time (beginPaced).
+//   - The program doesn't read its events. If it never did again, each event that it was sent would count as begun.
+//   - The event is part of a backlog, whose events are kept apart in time (isDueInPace).
+//   - The cluster doesn't know yet that the event may begin (isAllowed).
 func (c *WorkerCopy) begin(v *view, e *Event) bool {
 	earlier, _ := v.consumer.Opened(e.Pos) // what earlier copies have reported about this event
 	// Deaths counts the crashes in which the event was running. After several, it is a suspect, and has to run alone.
@@ -259,20 +260,25 @@ func (c *WorkerCopy) begin(v *view, e *Event) bool {
 	if !c.events.mayBegin(c.now(), again, suspect) || c.isEarlyClick(e) {
 		return false
 	}
-	if c.isLoading() || !c.beginPaced(e) {
+	if c.isLoading() || (c.runsEventsOnce() && c.hasStoppedReading()) {
 		return false
 	}
+	came, isDue := c.isDueInPace(e)
+	if !isDue || !c.isAllowed(v, e.Pos, again || c.pace.isCatchingUp()) {
+		return false
+	}
+	c.beginPaced(e, came)
 	e.Again = again
 	e.suspect = suspect
 	// The add-on can confirm that the event's listeners have begun, but that costs a message. So the node asks for it
 	// only if, after a crash, it would have to know whether the event had run or was still waiting in the program.
-	needsConfirmation := earlier.Deaths > 0 || c.settings.Reruns == link.RerunsNever
+	needsConfirmation := earlier.Deaths > 0 || c.runsEventsOnce()
 	e.rerun.askedToConfirm = needsConfirmation && c.addons.knowBeginsAndLogouts
 	if e.rerun.askedToConfirm {
 		e.stream.order(orders{Confirm: []uint64{e.Pos}})
 	}
 	c.markRunning(v, e)
-	c.beginInteraction(e)
+	c.beginInteraction(v, e)
 	return true
 }
 

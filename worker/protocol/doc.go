@@ -30,6 +30,9 @@
 //	login        logged in <-> logged out
 //	probe        whether the program's event loop is blocked
 //	pace         how far apart the events of a backlog begin
+//	allowance    which events the cluster has allowed the copy to begin
+//	awaited      the interactions whose users wait for the copy's answer
+//	requests     whether the program is making requests
 //	quietWait    a restart's wait for a quiet moment
 //	handover     whether jobs and ports are paused for a successor
 //	lingering    not lingering -> lingers -> has lingered

@@ -56,10 +56,36 @@ func (c *WorkerCopy) stopIfDrained(v *view, more bool) {
 	case c.isChild() && v.me.DrainLimit == fsm.NoDrainLimit && c.servesOn() && !d.servesOn():
 		return // it serves on while another child has to wait
 	case d.hasFinishedAll() && !more:
-		c.halt(causePlanned, "")
-	case mayGiveUpOnUsers && d.waitsForUsersInVain(), d.hasTimedOut():
+		if !c.waitsForLastRequests(d) {
+			c.halt(causePlanned, "")
+		}
+	case mayGiveUpOnUsers && d.waitsForUsersInVain():
+		if !c.waitsForLastRequests(d) {
+			c.giveUp("")
+		}
+	case d.hasTimedOut():
 		c.giveUp("")
+	default:
+		c.drainedAt = 0
 	}
+}
+
+// requestGap is how long a program must have made no request, and finished no event, to count as done with its work.
+const requestGap = 300 * time.Millisecond
+
+// waitsForLastRequests reports whether a copy that has finished its events stays for work that no listener has awaited,
+// such as that on a queue of the program's own. The node sees such work only by its requests, and by the users who wait
+// for an answer. The wait is short, since a periodic job may make requests for ever.
+func (c *WorkerCopy) waitsForLastRequests(d drain) bool {
+	c.drainedAt = cmp.Or(c.drainedAt, d.now)
+	if !d.hasTimeLeft() || c.host.due(c.drainedAt+longestPause) {
+		return false
+	}
+	if c.requests.underWay > 0 || c.awaited.anyIsAboutToBeAnswered(d.now) {
+		return true
+	}
+	lastActiveAt := max(c.requests.lastEndedAt, c.events.lastFinishedAt)
+	return lastActiveAt != 0 && !c.host.due(lastActiveAt+requestGap)
 }
 
 // drain has the facts about a draining copy that decide how long it goes on.

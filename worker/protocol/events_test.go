@@ -88,7 +88,8 @@ func TestWhichEventsRunAgain(t *testing.T) {
 	} {
 		events := runningEvents(1, Event{stream: &Stream{}, nextPing: 1, rerun: rerun{stage: tc.stage}})
 		p := rerunPolicy{
-			setting: tc.setting, addonReportsRuns: true, releaseInDoubt: tc.onTrial, shutdown: &tc.shutdown,
+			runsEventsOnce: tc.setting == link.RerunsNever, rerunsAlways: tc.setting == link.RerunsAlways,
+			addonReportsRuns: true, releaseInDoubt: tc.onTrial, shutdown: &tc.shutdown,
 		}
 		lastRun := len(p.lastRuns(events)) == 1
 		suspect := len(p.suspects(events, 0)) == 1

@@ -73,6 +73,10 @@ func (c *WorkerCopy) Begin(o Origin) {
 
 // forgetLastLogin resets all that refers to the events and pings of the connections before a logout.
 func (c *WorkerCopy) forgetLastLogin() {
+	for _, e := range c.login.unfinished { // the program lives on, and its listeners with it
+		c.host.emit(Finished{Copy: c.ID, Pos: e.Pos})
+		c.endInteraction(e)
+	}
 	c.login = login{}
 	c.cursor = cursor{}
 	c.events = openEvents{}

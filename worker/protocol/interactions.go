@@ -25,8 +25,8 @@ type Interaction struct {
 	// recordName is the name of the interaction's deferral record in the replicated state.
 	recordName string
 
-	// runner is the last copy at this node that has begun the interaction, or nil. The next three fields are about
-	// that run.
+	// runner is the last copy at this node that has begun the interaction, or nil. The fields below are about that
+	// run.
 	runner *WorkerCopy
 	// expectsAnswer means that the run goes on, or has ended in a way after which the program may still answer.
 	expectsAnswer bool
@@ -34,11 +34,18 @@ type Interaction struct {
 	again bool
 	// answers counts the run's first answers that are on their way, or have succeeded.
 	answers int
+	// runBeganAt and runEndedAt are when the event began and was finished. runEndedAt is 0 while it runs.
+	runBeganAt, runEndedAt Time
+	// mayBeDeadMenu means that the interaction is a click that gets a notice if no listener answers it.
+	mayBeDeadMenu bool
 
 	// mayHaveReachedDiscord means that some copy has sent a first answer, whatever became of it.
 	mayHaveReachedDiscord bool
 	// answered means that a first answer has succeeded at this node.
 	answered bool
+	// firstAnswer is the type of that answer. hasWebhookWrite is explained at NoteWebhookWrite.
+	firstAnswer     int
+	hasWebhookWrite bool
 	// answerUpdatesMessage means that the last first answer edits the message that was clicked.
 	answerUpdatesMessage bool
 	// deferred means that this node has seen a deferral in the interaction's record.
@@ -62,6 +69,8 @@ type botInteractions struct {
 	generation uint64
 	// read is the position up to which the journal has been read.
 	read uint64
+	// noticesDue is the bot's NoticesDue when the list was last searched for notices.
+	noticesDue uint64
 
 	all     []*Interaction // ordered by position
 	byToken map[string]*Interaction

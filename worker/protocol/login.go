@@ -30,6 +30,9 @@ type login struct {
 	state loginState
 	// closedAt is when a gateway connection closed without a logout; 0 if none has.
 	closedAt Time
+	// unfinished are the events that were running at the logout, besides the one that has caused it. They count as
+	// finished, and as interrupted if the program ends without another login.
+	unfinished []*Event
 }
 
 // logOut records a logout, which also explains a connection that has closed just before.
@@ -63,7 +66,11 @@ func (l *login) mayEnd(hasServedLongEnough bool) bool {
 // handleLogout takes the link.OpQuit of one process.
 func (c *WorkerCopy) handleLogout(from *addonLink, m link.Message) {
 	for _, pos := range m.Events { // the events that the add-on reports as finished with the logout
-		c.finish(pos, 0)
+		if e := c.events.runningAt(pos); e == nil || pos == m.Event || e.rerun.waitsForUser {
+			c.finish(pos, 0)
+		} else if c.events.finish(pos, c.now()) != nil {
+			c.login.unfinished = append(c.login.unfinished, e)
+		}
 	}
 	if from.loggedOut {
 		return

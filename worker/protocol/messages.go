@@ -30,6 +30,9 @@ func (c *WorkerCopy) AddLink(conn Conn, hello link.Message) bool {
 	return true
 }
 
+// NoteEndOfLink records that the process has closed its link, and that no message of it is lost. DropLink follows.
+func (c *WorkerCopy) NoteEndOfLink(conn Conn) { c.addons.link(conn).wasReadToItsEnd = true }
+
 // DropLink records that an add-on's link has ended, which means that its process has. If the copy has begun to get
 // events, and the program has not logged out, that stops the whole copy.
 func (c *WorkerCopy) DropLink(conn Conn) {
@@ -60,6 +63,8 @@ func (c *WorkerCopy) Handle(conn Conn, m link.Message) {
 		c.handleDone(m)
 	case link.OpBegan, link.OpFinal:
 		c.handleRunReport(m)
+	case link.OpKeyed:
+		c.addons.programUsesKeys = true
 	case link.OpError:
 		c.handleRunReport(m)
 		c.noteFailure(m.Event)

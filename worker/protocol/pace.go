@@ -96,15 +96,15 @@ type pacedEvent struct {
 	limitedUntil Time
 }
 
-// beginPaced reports whether the pace lets an event begin now. If so, it records that the event begins.
-func (c *WorkerCopy) beginPaced(e *Event) bool {
+// isDueInPace reports whether the pace lets an event begin now. came is for beginPaced.
+func (c *WorkerCopy) isDueInPace(e *Event) (came sendTime, isDue bool) {
 	if !c.settings.Pace {
-		return true
+		return came, true
 	}
 	p := &c.pace
 	at := c.host.at
 	sentAt := p.sentAt(e.Entry)
-	came := sendTime{shard: e.Shard, sentAt: sentAt, newest: max(p.newest, sentAt)}
+	came = sendTime{shard: e.Shard, sentAt: sentAt, newest: max(p.newest, sentAt)}
 	delay := millis(at.Wall - sentAt)
 	// A standby takes over so quickly that the events which have waited for it are still in time.
 	waitedForStart := c.status.cameBeforeTakeover(e.Pos) && !c.Standby
@@ -113,15 +113,20 @@ func (c *WorkerCopy) beginPaced(e *Event) bool {
 	}
 	if earliest := p.earliestBeginning(came, delay, at.Now); !c.host.due(earliest) {
 		p.beginCatchUp(at.Now) // the events behind this one get late too
-		return false
+		return came, false
 	}
+	return came, true
+}
+
+// beginPaced records that an event begins.
+func (c *WorkerCopy) beginPaced(e *Event, came sendTime) {
+	p := &c.pace
 	p.newest = came.newest
-	if p.isCatchingUp() && p.halvings(at.Now) < maxHalvings {
-		paced := pacedEvent{pos: e.Pos, came: came, began: at.Now, limitedUntil: p.catchUp.limitedUntil}
+	if p.isCatchingUp() && p.halvings(c.now()) < maxHalvings {
+		paced := pacedEvent{pos: e.Pos, came: came, began: c.now(), limitedUntil: p.catchUp.limitedUntil}
 		p.working = append(p.working, paced)
 		e.stream.order(orders{Pace: []uint64{e.Pos}}) // the add-on is to report when the event has no work left
 	}
-	return true
 }
 
 // NoteRateLimit records that one of the copy's requests has used up a rate limit, which resets after some time.

@@ -84,3 +84,8 @@ func (c *WorkerCopy) checkBlocked() {
 func (c *WorkerCopy) isBlocked() bool {
 	return c.probe.foundBlocked && !c.connections.allHaveAnswered(c.probe.ping)
 }
+
+// hasStoppedReading reports whether the program has left a ping unanswered for a second.
+func (c *WorkerCopy) hasStoppedReading() bool {
+	return c.now()-c.probe.sentAt >= youngFor && !c.connections.allHaveAnswered(c.probe.ping)
+}

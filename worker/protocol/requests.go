@@ -17,10 +17,23 @@ var (
 	ErrNotFresh = errors.New("the node isn't fresh")
 )
 
+// requests tells whether a program is making requests, also for no event.
+type requests struct {
+	underWay    int
+	lastEndedAt Time
+}
+
+// EndRequest is called once for each call of Admit, when the request has its response or has failed.
+func (c *WorkerCopy) EndRequest(now Time) {
+	c.requests.underWay--
+	c.requests.lastEndedAt = now
+}
+
 // Admit is called when a request arrives. pos is the position of the event that the request names. Admit returns that
-// event, or nil if the copy doesn't run it. It refuses the request if the event is left to the next copy.
+// event, or nil if the copy doesn't run it. It refuses the request of an event if the copy has begun to stop.
 func (c *WorkerCopy) Admit(pos uint64) (*Event, error) {
 	c.processes.noteContact()
+	c.requests.underWay++
 	c.lingering.busyAt = c.now()
 	e := c.events.runningAt(pos)
 	if e != nil && !c.isServing() {
@@ -51,7 +64,7 @@ func (c *WorkerCopy) Gate(at Moment, state *fsm.State, e *Event, standbyMaySend 
 }
 
 // Refuse records that a request of the event has failed because its copy stops, and returns the error for that request.
-// The event then stays unfinished, and runs again in the next copy.
+// The event then stays unfinished, whatever the add-on reports.
 func (e *Event) Refuse() error {
 	e.refused = true
 	return ErrStopped

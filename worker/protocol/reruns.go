@@ -2,13 +2,14 @@ package protocol
 
 import "github.com/botnode/botnode/worker/link"
 
-// An event that a copy (one run of a worker's program) leaves unfinished usually runs again in the next copy. This file
-// has the exceptions: the events that are reported as finished although they may still be running. For example, a
-// command has asked its user a question and waits for the reply. A second run would ask the question again.
+// This file decides which of the events that a copy (one run of a worker's program) leaves unfinished run again in the
+// next copy. By default those are only the events that haven't begun. With link.RerunsCrash, events that have begun run
+// again too, except those for which a second run would do harm: a command that waits for its user's reply, for example,
+// would ask its question again.
 //
-// Some exceptions depend on whether an event has begun, and the node has two ways to know that. It can ask the add-on,
-// botnode's code inside the program, to confirm the beginning. Or it goes by WebSocket pings. Pings are numbered, and
-// travel in order with the events. So when the program answers a ping, it has read all events that were sent before.
+// The node has two ways to know whether an event has begun. It can ask the add-on, botnode's code inside the program,
+// to confirm the beginning. Or it goes by WebSocket pings. Pings are numbered, and travel in order with the events. So
+// when the program answers a ping, it has read all events that were sent before.
 
 // runStage is what the add-on has reported about a running event. It only rises.
 type runStage uint8
@@ -16,7 +17,7 @@ type runStage uint8
 const (
 	// runUnreported means that the add-on has said nothing. The event may have begun, or may wait in the program.
 	runUnreported runStage = iota
-	// runBegun means that the event's listeners are known to have been called.
+	// runBegun means that the event's listeners have been called, or that the event counts as if they had.
 	runBegun
 	// runFinal means that a second run would do harm or fail again: a listener waits for a user, has thrown, or ends
 	// the process. The event is reported as finished when its copy stops.
@@ -32,6 +33,8 @@ type rerun struct {
 	stage runStage
 	// askedToConfirm means that the add-on was asked to report when the event begins.
 	askedToConfirm bool
+	// waitsForUser means that the add-on has last said that a listener has begun to wait for a user.
+	waitsForUser bool
 }
 
 func (r *rerun) raise(stage runStage) { r.stage = max(r.stage, stage) }
@@ -61,14 +64,16 @@ func (c *WorkerCopy) handleRunReport(m link.Message) {
 	if e == nil || e.refused {
 		return
 	}
-	c.reports.progressChanged = true
 	if m.Op == link.OpBegan {
 		e.rerun.raise(runBegun)
+		c.reports.progressChanged = c.reports.progressChanged || c.rerunPolicy().isLastRun(e)
 		return
 	}
+	c.reports.progressChanged = true
 	e.rerun.raise(runFinal)
-	// An event that crashes a newly deployed release isn't reported at once, since it is to run again: see isLastRun.
-	crashesOnTrial := m.Exits && c.trial.releaseInDoubt
+	e.rerun.waitsForUser = m.Op == link.OpFinal && !m.Exits
+	// With reruns, an event that crashes a newly deployed release is to run again: see isLastRun.
+	crashesOnTrial := m.Exits && c.trial.releaseInDoubt && !c.runsEventsOnce()
 	reportsAtOnce := m.Op == link.OpFinal && !c.settings.KeepFinal && !crashesOnTrial
 	if reportsAtOnce && e.rerun.stage != runFinalAndReported {
 		e.rerun.raise(runFinalAndReported)
@@ -76,11 +81,37 @@ func (c *WorkerCopy) handleRunReport(m link.Message) {
 	}
 }
 
+// runsEventsOnce reports whether no event that this copy has begun runs again.
+func (c *WorkerCopy) runsEventsOnce() bool {
+	if c.settings.Reruns == link.RerunsAuto {
+		return !c.addons.programUsesKeys
+	}
+	return c.settings.Reruns == link.RerunsNever
+}
+
+// countDoubtfulAsBegun is called when a copy that stops has had time for its last reports. If its events run only once,
+// each event that it was sent counts as begun, unless it is certain that the add-on would have confirmed that.
+func (c *WorkerCopy) countDoubtfulAsBegun() {
+	if !c.runsEventsOnce() {
+		return
+	}
+	for _, e := range c.events.all {
+		// A process that lives on may still begin the event. Between machines, a last message may have been lost.
+		hasSaidAll := e.stream.link != nil && e.stream.link.wasReadToItsEnd && !c.supervisor.isRemote()
+		hasNotBegun := e.rerun.askedToConfirm && hasSaidAll && !e.refused
+		if e.isRunning() && !hasNotBegun {
+			e.rerun.raise(runBegun)
+		}
+	}
+}
+
 // rerunPolicy has the facts about a copy that decide which of its unfinished events run again.
 type rerunPolicy struct {
-	// setting is link.Settings.Reruns.
-	setting string
-	// addonReportsRuns means that the add-on can say how far an event has got. Otherwise every event runs again.
+	// runsEventsOnce is as in WorkerCopy, and rerunsAlways stands for link.RerunsAlways.
+	runsEventsOnce, rerunsAlways bool
+	// hasAllowance means that the state knows which events may have begun, in case the node is lost.
+	hasAllowance bool
+	// addonReportsRuns means that the add-on can say how far an event has got.
 	addonReportsRuns bool
 	// releaseInDoubt means that the copy runs a newly deployed release, which hasn't passed its trial.
 	releaseInDoubt bool
@@ -89,7 +120,8 @@ type rerunPolicy struct {
 
 func (c *WorkerCopy) rerunPolicy() rerunPolicy {
 	return rerunPolicy{
-		setting: c.settings.Reruns, addonReportsRuns: c.addons.reportBeginsAndLogouts(),
+		runsEventsOnce: c.runsEventsOnce(), rerunsAlways: c.settings.Reruns == link.RerunsAlways,
+		hasAllowance: c.allowance.proposed.Seq > 0, addonReportsRuns: c.addons.reportBeginsAndLogouts(),
 		releaseInDoubt: c.trial.releaseInDoubt, shutdown: &c.shutdown,
 	}
 }
@@ -97,27 +129,33 @@ func (c *WorkerCopy) rerunPolicy() rerunPolicy {
 // isLastRun reports whether the cluster is told that an event is finished, although the event may still be running. No
 // other copy runs the event then.
 func (p rerunPolicy) isLastRun(e *Event) bool {
-	if p.setting == link.RerunsAlways || !p.addonReportsRuns {
+	if p.rerunsAlways {
 		return false
 	}
 	if e.rerun.stage == runFinalAndReported {
 		return true
 	}
 	copyStops := p.shutdown.phase != serving
+	if p.runsEventsOnce {
+		// Under rules that have no allowance, only an early report can keep a lost node's events from running again.
+		return e.rerun.stage >= runBegun && (copyStops || !p.hasAllowance)
+	}
+	if !p.addonReportsRuns {
+		return false
+	}
 	// If a newly deployed release crashes while it is on trial, its events run again. If it keeps crashing, they run in
 	// the previous release, to which the cluster goes back.
 	crashedOnTrial := p.releaseInDoubt && p.shutdown.isUnplanned()
 	if e.isFinal() && copyStops && !crashedOnTrial {
 		return true
 	}
-	noBegunEventRunsAgain := p.shutdown.cause == causeGivenUp || p.setting == link.RerunsNever
-	return noBegunEventRunsAgain && e.hasBegun()
+	return p.shutdown.cause == causeGivenUp && e.hasBegun()
 }
 
-// lastRuns returns the positions of the running events that no other copy will run again.
+// lastRuns returns the positions of the unfinished events that no other copy will run again.
 func (p rerunPolicy) lastRuns(events *openEvents) (positions []uint64) {
 	for _, e := range events.all {
-		if e.isRunning() && p.isLastRun(e) {
+		if p.isLastRun(e) {
 			positions = append(positions, e.Pos)
 		}
 	}

@@ -46,6 +46,8 @@ const (
 	causeRemoved
 	// causeOutside is a fault for which neither the program nor an event is to blame.
 	causeOutside
+	// causeMissingChild is a program that doesn't start a process for some of its shards. No event is to blame.
+	causeMissingChild
 )
 
 const (
@@ -87,7 +89,9 @@ func (s *shutdown) enter(p phase, now Time) {
 func (s *shutdown) isUnplanned() bool { return s.why != "" }
 
 // blamesProgram reports whether the program, or an event that it ran, may be what went wrong.
-func (s *shutdown) blamesProgram() bool { return s.isUnplanned() && s.cause != causeOutside }
+func (s *shutdown) blamesProgram() bool {
+	return s.isUnplanned() && s.cause != causeOutside && s.cause != causeMissingChild
+}
 
 // markPlanned records that what looked like a crash has turned out to be an exit on purpose.
 func (s *shutdown) markPlanned() {

@@ -14,7 +14,7 @@ const TrialTime = 5 * time.Minute
 // trial is what a copy knows about the trial of its release.
 type trial struct {
 	// releaseInDoubt means that the release is on trial, or was replaced without having passed. A crash is then blamed
-	// on the release, and the event that caused it runs again.
+	// on the release. If events may run again, so does the one that has caused the crash.
 	releaseInDoubt bool
 	// passedCall is the last proposal that the release has passed.
 	passedCall *Call

@@ -35,6 +35,9 @@ type WorkerCopy struct {
 	login     login
 	probe     probe
 	pace      pace
+	allowance allowance
+	awaited   awaitedAnswers
+	requests  requests
 	quietWait quietWait
 	handover  handover
 	lingering lingering
@@ -48,6 +51,8 @@ type WorkerCopy struct {
 
 	// askedToDrain means that the copy has to drain and stop, without waiting for a successor.
 	askedToDrain bool
+	// drainedAt is since when a draining copy has had no event to wait for; 0 while it has.
+	drainedAt Time
 	// describeCall is the last proposal of reportDescription.
 	describeCall *Call
 }
@@ -141,10 +146,13 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 	c.checkHandover(&v)
 	c.checkLoading()
 	c.checkQuietWait(&v)
+	c.followAllow(&v)
 	more := false
 	if !c.login.hasUnexplainedClose() {
 		more = c.follow(&v)
 	}
+	c.lowerUnusedAllowance(&v)
+	c.dropSettledAnswers()
 	c.checkUnexplainedClose()
 	c.checkBlocked()
 	c.checkLingering(&v)
@@ -163,6 +171,7 @@ func (c *WorkerCopy) ack() *fsm.Ack {
 	if !c.Shards.IsZero() {
 		ack.Runs = c.reports.runs
 	}
+	ack.Awaited = c.awaited.report()
 	return ack
 }
 

@@ -38,6 +38,8 @@ type verdict struct {
 	suspects []uint64
 	// lastRuns are the positions of the unfinished events that don't run again.
 	lastRuns []uint64
+	// interrupted are those of lastRuns that the bot's owner is told of, and the events that a logout has cut short.
+	interrupted []uint64
 }
 
 // staysInPhase reports whether a copy that stops has to wait in its current phase.
@@ -75,12 +77,15 @@ func (c *WorkerCopy) nextPhase(state *fsm.State) {
 	case closingLinks:
 		s.enter(remembering, c.now())
 		c.judgeEnd()
+		c.countDoubtfulAsBegun()
 		s.call = &Call{}
 		h.emit(Remember{s.call, c.ID})
 	case remembering:
 		s.enter(acking, c.now())
 		c.verdict.suspects = c.suspects()
 		c.verdict.lastRuns = c.rerunPolicy().lastRuns(&c.events)
+		c.verdict.interrupted = c.interruptedEvents()
+		c.dropSettledAnswers()
 		if c.status.hasServed && !c.family.isManager {
 			s.call = h.propose(c.ack())
 		}
@@ -88,7 +93,7 @@ func (c *WorkerCopy) nextPhase(state *fsm.State) {
 		s.enter(stopping, c.now())
 		s.call = h.propose(&fsm.UpdateCopy{
 			ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyStopping,
-			Why: s.why, Failed: c.verdict.failedStart, Suspects: c.verdict.suspects,
+			Why: s.why, Failed: c.verdict.failedStart, Suspects: c.verdict.suspects, Ending: c.ending(state),
 		})
 	case stopping:
 		s.enter(exiting, c.now())
@@ -135,6 +140,29 @@ func (c *WorkerCopy) suspects() []uint64 {
 	return c.rerunPolicy().suspects(&c.events, c.now())
 }
 
+// interruptedEvents returns the positions of the events whose listeners the copy's end cuts short for good. A planned
+// end doesn't count for a listener that waits for a user: each restart ends some menus that nobody uses.
+func (c *WorkerCopy) interruptedEvents() []uint64 {
+	positions := slices.DeleteFunc(slices.Clone(c.verdict.lastRuns), func(pos uint64) bool {
+		return c.events.at(pos).rerun.waitsForUser && !c.shutdown.isUnplanned()
+	})
+	for _, e := range c.login.unfinished {
+		positions = append(positions, e.Pos)
+	}
+	return positions
+}
+
+// ending returns what the cluster is told with fsm.CopyStopping, if its rules have that.
+func (c *WorkerCopy) ending(state *fsm.State) fsm.Ending {
+	if state.Rules < fsm.RulesInterruptions {
+		return fsm.Ending{}
+	}
+	return fsm.Ending{
+		Interrupted: uint64(len(c.verdict.interrupted)),
+		Blameless:   c.shutdown.isUnplanned() && c.shutdown.cause == causeOutside,
+	}
+}
+
 // releaseSIGTERMs lets the programs have the SIGTERMs that their add-ons have kept from them during the drain. It
 // doesn't if the copy has to be killed instead, so that its program can't save outdated data (mustNotSave).
 func (c *WorkerCopy) releaseSIGTERMs() {
@@ -167,7 +195,7 @@ func (c *WorkerCopy) reportExit() *Call {
 	cause := c.shutdown.cause
 	c.host.emit(Exited{
 		Copy: c.ID, Why: c.explainEnd(), Suspects: c.verdict.suspects, Last: c.verdict.lastRuns,
-		Blameless: cause == causeOutside,
+		Interrupted: c.verdict.interrupted, Blameless: cause == causeOutside, WasRemoved: cause == causeRemoved,
 	})
 	gone := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyGone}
 	// For these two causes, the processes' exit status or last output explains the end better than the reason that was

@@ -80,7 +80,7 @@ func TestALostFolderIsInstalledUntilItWorks(t *testing.T) {
 	b.expect(b.place(1).Dir, bot)
 }
 
-func TestALostFolderIsNoticedWithoutAStart(t *testing.T) {
+func TestALostFolderIsRefusaldWithoutAStart(t *testing.T) {
 	b := newBed(t)
 	dir := b.deploy(bot, plain)
 	at := worker.Place{Release: 1}

@@ -11,7 +11,7 @@ import { number, plural } from './text.js'
 /**
  * @typedef {object} ErrorGroup
  * @property {string} id
- * @property {'failed' | 'panicked' | 'crashed' | 'refused' | 'caught'} kind
+ * @property {'failed' | 'panicked' | 'crashed' | 'refused' | 'caught' | 'interrupted'} kind
  * @property {string} [place]
  * @property {boolean} [mixed]
  * @property {number} count
@@ -23,6 +23,7 @@ import { number, plural } from './text.js'
  * @property {string} [version]
  * @property {string[]} nodes
  * @property {Happening} latest
+ * @property {{ pos?: number, type: string, kind?: string, name?: string, user?: string }[]} [interrupted]
  */
 
 /** @type {Reader<ErrorGroup[]>} */
@@ -36,6 +37,15 @@ const caught = 'The bot\'s own code caught this error, and printed it'
 function broughtBy({ release, commit, version }) {
   if (release) return ` with release ${release}${commit ? ` (${commit.slice(0, 7)})` : ''}`
   return version && ` with version ${version}`
+}
+
+/** @param {ErrorGroup} group */
+function interruptedEvents({ interrupted = [] }) {
+  return interrupted.map(({ pos, type, kind, name, user }) => h('p', { class: 'facts' }, joined([
+    `interrupted ${kind === 'command' ? `/${name}` : kind || type}`,
+    user && `user ${user}`,
+    pos && link('story', { ref: pos }, 'Story'),
+  ])))
 }
 
 /**
@@ -65,6 +75,7 @@ function errorGroup(group, names) {
       h('details', {},
         h('summary', {}, stack ? 'Stack and details' : 'Details'),
         whole && h('pre', {}, whole),
+        interruptedEvents(group),
         h('p', { class: 'facts' }, joined([`id ${id}`, `on ${nodes.join(', ')}`, origin(latest, names)])))))
 }
 

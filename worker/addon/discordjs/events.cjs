@@ -1,6 +1,6 @@
 // Follows each event of Discord while the bot handles it, and tells the botnode node when it is finished. An event is
-// finished when its listeners' promises have settled and its requests have ended. The node gives an event that was
-// never reported as finished to the bot's next process.
+// finished when its listeners' promises have settled and its requests have ended. An event that has begun, and was
+// never reported as finished, counts as interrupted.
 //
 // An event's position is its number in the node's journal of events, by which the node knows it.
 'use strict';
@@ -268,6 +268,7 @@ function track(promise) {
 function quit() {
   // An exit after an exception is a crash, even with status 0.
   if (current()?.failed) return current()?.makeFinal(true);
+  report(); // or the node would take the events that have just finished for interrupted
   link.send({ op: 'quit', event: current()?.position, events: [...unreported] });
   unreported.clear();
 }

@@ -6,7 +6,6 @@
 const { hookBroadcasts, hookEval } = require('./broadcast.cjs');
 const { shardsOf, watchChild } = require('./child.cjs');
 const { key, isExec } = require('./environment.cjs');
-const { current } = require('./events.cjs');
 const { hookGateway } = require('./gateway.cjs');
 const link = require('./link.cjs');
 const { hookListeners } = require('./listeners.cjs');
@@ -14,6 +13,7 @@ const { hookSlot, prepareManager, waitAWhile } = require('./managers.cjs');
 const { findLacking, findLimits } = require('./names.cjs');
 const { copyOutput } = require('./printed.cjs');
 const { addClient } = require('./redirect.cjs');
+const { eventKey } = require('./reruns.cjs');
 const { hookRest } = require('./rest.cjs');
 const { checkLogin } = require('./tokens.cjs');
 
@@ -117,7 +117,7 @@ function hookLibrary(library, file) {
   hookRest(library, file); // in case the loading of @discordjs/rest itself wasn't seen
   hookLogin(library, open);
   hookManager(library, open);
-  Object.assign(globalThis, { botnode: { eventKey: () => current()?.key } });
+  Object.assign(globalThis, { botnode: { eventKey } });
   if (lacks || isExec) return;
   hookListeners(library);
   hookBroadcasts(library.ShardClientUtil?.prototype, false);

@@ -1,7 +1,7 @@
 """Follows each event of Discord while the bot handles it, and tells the botnode node when it is finished.
 
-An event is finished when its listeners, tasks and requests have ended, or when its time is up. The node gives an event
-that was never reported as finished to the bot's next process.
+An event is finished when its listeners, tasks and requests have ended, or when its time is up. An event that has begun,
+and was never reported as finished, counts as interrupted.
 """
 
 from __future__ import annotations
@@ -41,6 +41,7 @@ class Event:
 
     __slots__ = (
         "tracker", "pos", "key", "mode", "calls", "deadline", "overdue", "requests", "pending", "on_rest", "output",
+        "own_tasks", "serves_queue",
     )
 
     def __init__(self, tracker: Tracker, mark: dict[str, Any]) -> None:
@@ -56,6 +57,8 @@ class Event:
         self.pending = 0  # the listeners, tasks and requests that haven't ended, also after the event is finished
         self.on_rest: Callable[[Event], None] | None = None  # is called whenever pending becomes 0
         self.output: Any = None  # the Output of printed.py, once the event has printed something
+        self.own_tasks: set[asyncio.Future[Any]] | None = None  # the program's own tasks that keep the event open
+        self.serves_queue = False  # one of them has begun to wait for more work, so they keep it open no longer
 
     def enter(self) -> None:
         """Keeps the event open until the matching exit."""
@@ -92,6 +95,7 @@ class Tracker:
         self._reported_at = 0.0
         self._report_due = False
         self._expiry_due = False
+        self._uses_keys = False
         self.stopped = False  # the client is closed, and stays so until it logs in again
 
     def start(self, event: Event) -> None:
@@ -129,6 +133,12 @@ class Tracker:
         if event.mode in (RUN, DONE) and error is not None:
             self._link.send("error", event=event.pos, **describe_error(error))
 
+    def report_use_of_keys(self) -> None:
+        """Tells the node, once, that the program asks for the keys of its events. Any thread may call this."""
+        if not self._uses_keys:
+            self._uses_keys = True
+            self._link.send("keyed")
+
     def make_final(self, event: Event, exits: bool = False, **cause: str) -> None:
         """Tells the node that an event must not run again in the next process, however this run ends."""
         if event.mode == RUN:
@@ -148,8 +158,9 @@ class Tracker:
     def quit(self, cause: Event | None) -> None:
         """Tells the node that the program logs out on purpose, which finishes the events that it has begun."""
         if not self.stopped:
+            self._report()  # or the node would take the events that have just finished for interrupted
             self._link.announce_exit(0)
-            self._link.send("quit", event=cause.pos if cause else 0, events=[*self._finished, *self._running])
+            self._link.send("quit", event=cause.pos if cause else 0, events=[*self._running])
         self.stopped = True
 
     def stop(self) -> None:

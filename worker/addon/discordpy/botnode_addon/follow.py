@@ -1,6 +1,9 @@
 """Ties the program's listeners, tasks and requests to the event of Discord for which they work.
 
 Each of them keeps that event open. The botnode node is told that the event is finished only when all have ended.
+
+The exception is a task that the program starts to serve a queue, as for each ticket or each music player. Such a task
+outlives its event. So once it waits for more work, the program's own tasks no longer keep the event open.
 """
 
 from __future__ import annotations
@@ -11,7 +14,7 @@ from typing import Any
 
 from .events import Event, current, own_event
 from .origin import detached
-from .patch import find
+from .patch import around, find
 
 # The library's coroutines that a listener may start, but that are no part of its event's work: the timeouts of views
 # and modals, a tasks.loop, and a voice connection. They are recognised by how their names end.
@@ -21,6 +24,39 @@ BACKGROUND = (*VIEW_TIMEOUTS, "Loop._loop", "poll_voice_ws", "._poll_ws")
 # The commonest tasks get no done callback, which would cost a turn of the event loop. They are followed in other ways:
 # the first by follow_listeners, and the second as a part of a request of aiohttp.
 _FOLLOWED = frozenset(("Client._run_event", "ClientRequest.write_bytes"))
+
+
+# The packages whose tasks run the program's commands, views and forms.
+_LIBRARIES = ("discord", "disnake", "nextcord")
+
+
+def watch_queues() -> None:
+    """Hooks the ways in which a task waits for more work."""
+
+    @around(asyncio.Queue, "get")
+    def get(original: Any, queue: asyncio.Queue[Any]) -> Any:
+        if queue.empty():
+            _release_own_tasks()
+        return original(queue)
+
+    @around(asyncio.Event, "wait")
+    def wait(original: Any, flag: asyncio.Event) -> Any:
+        if not flag.is_set():
+            _release_own_tasks()
+        return original(flag)
+
+
+def _release_own_tasks() -> None:
+    """Lets the current event finish without the program's own tasks, if the caller is one of them."""
+    event = own_event()
+    if event is None or not event.own_tasks or asyncio.current_task() not in event.own_tasks:
+        return
+    tasks = event.own_tasks
+    event.own_tasks = None
+    event.serves_queue = True
+    for task in tasks:
+        if task.remove_done_callback(event.exit):
+            event.exit()
 
 
 def follow_tasks(loop: asyncio.AbstractEventLoop) -> None:
@@ -101,6 +137,11 @@ def count_failure(error: BaseException | None) -> None:
         event.tracker.fail(event, error)
 
 
+def _is_of_library(coro: Any) -> bool:
+    module: str = (find(coro, "cr_frame.f_globals") or {}).get("__name__", "")
+    return module.partition(".")[0] in _LIBRARIES
+
+
 class _TaskFactory:
     """Keeps an event open while a task runs that was made in its context."""
 
@@ -117,6 +158,12 @@ class _TaskFactory:
             with detached():
                 return self._create(loop, coro, options)
         task = self._create(loop, coro, options)
+        if not _is_of_library(coro):
+            if event.serves_queue:
+                return task
+            event.own_tasks = event.own_tasks or set()
+            event.own_tasks.add(task)
+            task.add_done_callback(event.own_tasks.discard)
         event.enter()
         task.add_done_callback(event.exit)
         return task

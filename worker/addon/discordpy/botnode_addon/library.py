@@ -16,8 +16,7 @@ from . import caught, names, program, ready, redirect, reruns, schedulers, waits
 from .connection import Connection
 from .deploy import Deploy
 from .environment import IS_EXEC, KEY, URL
-from .events import current
-from .follow import count_failure, follow_listeners, follow_requests
+from .follow import count_failure, follow_listeners, follow_requests, watch_queues
 from .gateway import Gateway
 from .imports import after_import
 from .link import Link, fail, warn
@@ -161,12 +160,13 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
         Deploy(link, gateways)
     around(package.Client, "login")(login)
     follow_listeners(package.Client)
+    watch_queues()
     # Requests are followed here and not in aiohttp, so that one counts while it still waits in the library's queue.
     follow_requests(package.http.HTTPClient)
     follow_requests(package.webhook.async_.AsyncWebhookAdapter)
     around(package.Client, "close")(close)
     around(package.AutoShardedClient, "close")(close)
-    package.Client.botnode_event_key = property(lambda _: getattr(current.get(), "key", None))
+    package.Client.botnode_event_key = property(reruns.event_key)
 
 
 def _describe(client: Any) -> dict[str, Any]:

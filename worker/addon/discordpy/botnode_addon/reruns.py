@@ -1,14 +1,16 @@
-"""Finds the events that must not run again.
+"""Tells the botnode node what it has to know about reruns.
 
-If the process ends in the middle of an event, the botnode node normally gives that event to the next process. That is
-wrong for an event that waits for a user, who would be asked a second time. It is also wrong for an event that has
-itself ended the process, such as a command to restart, which would end the next process too.
+If the process ends in the middle of an event, the node gives that event to the next process only if the owner or the
+program wants that. Even then it is wrong for an event that waits for a user, who would be asked a second time. It is
+also wrong for an event that has itself ended the process, such as a command to restart, which would end the next
+process too.
 """
 
 from __future__ import annotations
 
 import os
 import signal
+import sys
 from typing import Any
 
 from .events import current, own_event
@@ -36,6 +38,17 @@ def watch(package: Any) -> None:
     around(os, "execve")(_exec)
     # A child of fork works for no event, so its exit must not be taken for the end of one.
     os.register_at_fork(after_in_child=lambda: current.set(None))
+
+
+def event_key(client: Any) -> str | None:
+    """Returns the key of the current event, if there is one. A program that asks for it was written for reruns."""
+    event = current.get()
+    if event is None:
+        return None
+    # inspect.getmembers reads every attribute of the client, whatever the program was written for.
+    if event.key and sys._getframe(1).f_globals.get("__name__") != "inspect":
+        event.tracker.report_use_of_keys()
+    return event.key
 
 
 def _wait(original: Any, /, *args: Any, **kwargs: Any) -> Any:

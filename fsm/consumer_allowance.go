@@ -1,0 +1,88 @@
+package fsm
+
+// A worker's listener that has begun must not be called again, even if its node is lost and can't say which events had
+// begun. So a copy begins only events that a committed entry of the log has allowed it, and all of those count as begun
+// if the copy ends without a last report. docs/design/interruptions.md has the reasons.
+
+// Allowance says which events a copy may begin. It is the zero value for a copy whose events may run again.
+type Allowance struct {
+	// Seq is that of the last Allow.
+	Seq uint64
+	// UpTo is the position of the last event that the copy may begin, if the copy owns it.
+	UpTo uint64
+}
+
+// Allow sets the allowance of a copy. It may lower the allowance, but not below an event that the copy has begun.
+//
+// Guard: the copy serves, and Seq is higher than that of its last Allow.
+type Allow struct {
+	ConsumerRef
+	ID uint64
+	Allowance
+}
+
+// Kind implements Command.
+func (*Allow) Kind() Kind { return KindAllow }
+
+func (a *Allowance) encode(w *writer) {
+	w.uint(a.Seq)
+	w.uint(a.UpTo)
+}
+
+func (a *Allowance) decode(r *reader) {
+	a.Seq = r.uint()
+	a.UpTo = r.uint()
+}
+
+func (c *Allow) encode(w *writer) {
+	c.ConsumerRef.encode(w)
+	w.uint(c.ID)
+	c.Allowance.encode(w)
+}
+
+func (c *Allow) decode(r *reader) {
+	c.ConsumerRef.decode(r)
+	c.ID = r.uint()
+	c.Allowance.decode(r)
+}
+
+func (c *Allow) apply(s *State) Result {
+	b := s.bots[c.Bot]
+	if b == nil {
+		return noBot
+	}
+	consumer := b.byName[c.Consumer]
+	if consumer == nil || !IsOfWorker(c.Consumer) {
+		return noCopy
+	}
+	cp := consumer.find(func(cp *Copy) bool { return cp.ID == c.ID })
+	if cp == nil || !cp.Serves() || c.Seq <= cp.Allowance.Seq {
+		return noCopy
+	}
+	cp.Allowance = Allowance{Seq: c.Seq, UpTo: min(c.UpTo, b.LastPos)}
+	return Result{}
+}
+
+// extendAllowances is called when a batch from the node reader has added the events after the position from. It extends
+// the allowance of each active copy that was allowed all earlier events, so that such a copy needs no Allow.
+//
+// Only a copy at the reader is allowed the batch's events. Any other node may be dead already, and the events would then
+// count as begun for nothing.
+func (b *Bot) extendAllowances(reader NodeRef, from uint64) {
+	for _, c := range b.ofWorker {
+		active := c.inState(CopyActive)
+		if active == nil || active.Allowance.UpTo == 0 || active.Allowance.UpTo != from {
+			continue
+		}
+		if active.Node == reader {
+			active.Allowance.UpTo = b.LastPos
+			continue
+		}
+		for e := range b.RetainedFrom(from + 1) { // a part never begins the events of other parts
+			if c.Shards.HasGuild(e.Guild) {
+				break
+			}
+			active.Allowance.UpTo = e.Pos
+		}
+	}
+}

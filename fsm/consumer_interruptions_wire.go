@@ -1,0 +1,87 @@
+package fsm
+
+import "slices"
+
+// This file encodes allowances, awaited answers and losses for commands, snapshots and the digest.
+
+func (a *AwaitedAnswers) encode(w *writer) {
+	w.uint(a.Seq)
+	w.uint(uint64(len(a.Interactions)))
+	for _, in := range a.Interactions {
+		w.uint(in.Pos)
+		w.int(in.At)
+		w.bytes(in.token[:])
+	}
+}
+
+func (a *AwaitedAnswers) decode(r *reader) {
+	a.Seq = r.uint()
+	for range r.count(3) {
+		in := AwaitedAnswer{Pos: r.uint(), At: r.int()}
+		token := r.bytes()
+		if len(token) != len(in.token) {
+			r.fail("interaction token hash has the wrong length")
+			return
+		}
+		in.token = tokenHash(token)
+		a.Interactions = append(a.Interactions, in)
+	}
+}
+
+func (l *Loss) encode(w *writer) {
+	w.uint(l.Copy)
+	w.string(l.Node)
+	w.string(l.Part)
+	w.uint(l.Release)
+	w.string(l.Why)
+	w.uint(uint64(len(l.Events)))
+	for _, pos := range l.Events {
+		w.uint(pos)
+	}
+}
+
+func decodeLoss(r *reader) Loss {
+	l := Loss{Copy: r.uint(), Node: r.string(), Part: r.string(), Release: r.uint(), Why: r.string()}
+	for range r.count(1) {
+		l.Events = append(l.Events, r.uint())
+	}
+	return l
+}
+
+func (s *State) anyInterruptions() bool {
+	for _, b := range s.bots {
+		if b.Interrupted > 0 || b.NoticesDue > 0 {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.allCopies(), func(cp *Copy) bool { return cp.Allowance.Seq > 0 || cp.Awaited.Seq > 0 })
+}
+
+func (s *State) encodeInterruptions(w *writer) {
+	for _, b := range sortedValues(s.bots) {
+		w.uint(b.Interrupted)
+		w.uint(b.NoticesDue)
+		w.uint(uint64(len(b.losses)))
+		for i := range b.losses {
+			b.losses[i].encode(w)
+		}
+	}
+	for _, cp := range s.allCopies() {
+		cp.Allowance.encode(w)
+		cp.Awaited.encode(w)
+	}
+}
+
+func (s *State) decodeInterruptions(r *reader) {
+	for _, b := range sortedValues(s.bots) {
+		b.Interrupted = r.uint()
+		b.NoticesDue = r.uint()
+		for range r.count(6) {
+			b.losses = append(b.losses, decodeLoss(r))
+		}
+	}
+	for _, cp := range s.allCopies() {
+		cp.Allowance.decode(r)
+		cp.Awaited.decode(r)
+	}
+}
