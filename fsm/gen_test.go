@@ -435,6 +435,17 @@ func (g *gen) ranges(b *Bot) []KVRange {
 	return []KVRange{{Sum: sum.Sum(), From: rapid.SampledFrom([]string{"", "a"}).Draw(g.t, "from")}}
 }
 
+// interruption draws a command about the events that a copy may begin, or has left unanswered.
+func (g *gen) interruption(b *Bot, ref ConsumerRef, cp Copy) Command {
+	awaited := AwaitedAnswers{Seq: cp.Awaited.Seq + 1, Interactions: []AwaitedAnswer{NewAwaitedAnswer(1, 9, "t")}}
+	ending := Ending{Interrupted: 2, Blameless: cp.ID%2 == 0}
+	return rapid.SampledFrom([]Command{
+		&Allow{ConsumerRef: ref, ID: cp.ID, Allowance: Allowance{Seq: cp.Allowance.Seq + 1, UpTo: b.LastPos}},
+		&Ack{ConsumerRef: ref, ID: cp.ID, Progress: Progress{Read: b.LastPos}, Awaited: awaited},
+		&UpdateCopy{ConsumerRef: ref, ID: cp.ID, State: CopyStopping, Why: "killed", Ending: ending},
+	}).Draw(g.t, "interruption")
+}
+
 // consumer draws what becomes of a worker's copies. Mostly it is the next step of one.
 func (g *gen) consumer(b *Bot) Command {
 	ref := ConsumerRef{Bot: b.Name, Consumer: WorkerConsumer}
@@ -467,6 +478,8 @@ func (g *gen) consumer(b *Bot) Command {
 				Type: deferral.Deferred, Outcome: deferral.Accepted, Stub: 7,
 			}},
 		}).Draw(g.t, "conversation")
+	case what == 13 && g.n("allows", 0, 2) > 0:
+		return g.interruption(b, ref, cp)
 	case what == 13:
 		return &ReportHazard{ConsumerRef: ref, ID: cp.ID, Hazard: Hazard{HazardLevel(g.n("level", 0, 2)), "a file"}}
 	case what == 12:

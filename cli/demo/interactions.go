@@ -10,39 +10,39 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/deferral"
 )
 
 const (
-	// reportLead is how long /report has run when its process is killed. The next process runs /report again from its
-	// start. Both runs together use up the three seconds that Discord waits for an answer, however fast the next
-	// process starts.
+	// reportLead is how long /report has run when its process is killed.
 	reportLead = time.Second
 	// Discord's numbers for the type of an interaction with a component, and for the type of component that a button
 	// is.
 	typeClick, typeButton = 3, 2
 )
 
-// commandAcrossKill kills the bot in the middle of a slash command.
+// commandAcrossKill kills the bot in the middle of a slash command, whose user then gets the notice.
 func (w *workerShow) commandAcrossKill(ctx context.Context) error {
 	from := time.Now()
 	command, err := w.srv.Interact(sim.Interact{Name: "report"})
 	if err != nil {
 		return fmt.Errorf("/report: %w", err)
 	}
-	w.screen.event(from, "a user", "runs /report, which takes the bot 2 s; Discord waits 3 s for an answer")
+	w.screen.event(from, "a user", "runs /report, which takes the bot 2 s")
 	if err := w.wait(ctx, reportLead); err != nil {
 		return err
 	}
-	if err := w.killCopy(ctx); err != nil {
-		return err
-	}
-	answer, err := expectAnswer(ctx, command, "Your report")
-	if err != nil {
-		return fmt.Errorf("/report: %w", err)
-	}
-	w.screen.event(answer.At, "a user", "gets the report after %s: the node deferred it, and the new process answered",
-		short(answer.At.Sub(from)))
-	return nil
+	return w.incident(ctx, "kill -9 of the bot", func(n *node) error {
+		if err := w.killCopy(n); err != nil {
+			return err
+		}
+		notice, err := expectAnswer(ctx, command, deferral.Interrupted.DefaultText())
+		if err != nil {
+			return fmt.Errorf("/report: %w", err)
+		}
+		w.screen.event(notice.At, "a user", "is told: %q", notice.Content)
+		return nil
+	})
 }
 
 // deployDuringMenu deploys while a menu is in use. Only the process that wrote the menu knows its page.

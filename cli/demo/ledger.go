@@ -42,6 +42,8 @@ type result struct {
 	sum        sim.Summary
 	took       time.Duration
 	cpus       int
+	// interrupted counts a worker's pings that have no answer because a kill has cut them short. They aren't lost in sum.
+	interrupted int
 }
 
 // verdict prints the ledger, and returns ErrLedger if the ledger shows a fault.
@@ -160,7 +162,7 @@ func countLines(p palette, r *result, rate int) []string {
 	return []string{
 		"  " + p.bold("ledger") + p.dim("  (recorded by the simulated Discord, not by the nodes)"),
 		ledgerRow(p, "pings sent", thousands(sum.Sent+sum.Undeliverable), load, false),
-		ledgerRow(p, "answered once", thousands(sum.AnsweredOnce), times, sum.AnsweredOnce != sum.Sent),
+		ledgerRow(p, "answered once", thousands(sum.AnsweredOnce), times, sum.AnsweredOnce+r.interrupted != sum.Sent),
 		ledgerRow(p, "lost", thousands(lost), "", lost > 0),
 		ledgerRow(p, "duplicated", thousands(twice), surplus(sum.Deduped), twice > 0),
 		ledgerRow(p, "IDENTIFYs", thousands(sum.Identifies), identifyNote(sum), sum.Identifies > shards),
@@ -199,10 +201,11 @@ func identifyNote(sum *sim.Summary) string {
 func judgement(p palette, r *result) []string {
 	bad := r.problems()
 	if len(bad) == 0 {
-		return []string{
-			p.green("Nothing lost, nothing duplicated, every session resumed.") +
-				p.dim(fmt.Sprintf("  (%.1f s)", r.took.Seconds())),
+		text := "Nothing lost, nothing duplicated, every session resumed."
+		if r.interrupted > 0 {
+			text = count(r.interrupted, "ping") + " interrupted, no other lost, nothing duplicated, every session resumed."
 		}
+		return []string{p.green(text) + p.dim(fmt.Sprintf("  (%.1f s)", r.took.Seconds()))}
 	}
 	out := []string{p.red("Verification failed:")}
 	for _, b := range bad {

@@ -16,10 +16,11 @@ import (
 
 // The plan of the demo with a worker.
 const (
-	workerRate  = 30                      // pings a second; discord.js sends at most 50 requests a second
-	workerCalm  = 1500 * time.Millisecond // load before and after each incident
-	workerGrace = 30 * time.Second        // wait for late answers
-	workerLimit = 3 * time.Minute         // timeout of the whole demo, without npm
+	workerRate    = 30                      // pings a second; discord.js sends at most 50 requests a second
+	workerCalm    = 1500 * time.Millisecond // load before and after each incident
+	workerGrace   = 30 * time.Second        // wait for late answers
+	lastPingsWait = 3 * time.Second         // wait for the last pings' answers once the bot has caught up
+	workerLimit   = 3 * time.Minute         // timeout of the whole demo, without npm
 )
 
 // workerShow is the demo of a discord.js bot that the nodes run.
@@ -62,11 +63,36 @@ func runWorker(ctx context.Context, o Options) error {
 		if err != nil {
 			return err
 		}
-		if err := s.endLoad(ctx, workerGrace); err != nil {
+		if err := w.endPings(ctx); err != nil {
 			return err
 		}
-		return w.verdict()
+		return w.verdict(ctx)
 	})
+}
+
+// endPings ends the load, and waits until the bot has finished every event. An interrupted ping is never answered.
+func (w *workerShow) endPings(ctx context.Context) error {
+	_, err := w.c.waitStatus(ctx, w.c.running()[0], "the bot to catch up", func(st *api.Status) bool {
+		return st.Bots[0].Worker.OldestMS < time.Second.Milliseconds()
+	})
+	if err != nil {
+		return err
+	}
+	return w.endLoad(ctx, lastPingsWait)
+}
+
+// setInterruptedAside takes the unanswered pings out of the lost ones, if the cluster has counted as many interrupted
+// events besides /report.
+func (w *workerShow) setInterruptedAside(ctx context.Context) error {
+	worker, err := w.c.client(w.c.running()[0]).Worker().Status(ctx)
+	if err != nil {
+		return err
+	}
+	if unanswered := len(w.res.sum.Unanswered); uint64(unanswered) < worker.Interrupted {
+		w.res.interrupted = unanswered
+		w.res.sum.Unanswered = nil
+	}
+	return nil
 }
 
 // settle waits until the shards are connected and the bot serves.
@@ -121,15 +147,13 @@ func (w *workerShow) incident(ctx context.Context, name string, do func(*node) e
 	return w.wait(ctx, workerCalm)
 }
 
-func (w *workerShow) killCopy(ctx context.Context) error {
-	return w.incident(ctx, "kill -9 of the bot", func(n *node) error {
-		process, err := workerProcess(n)
-		if err != nil {
-			return err
-		}
-		w.screen.event(time.Now(), n.id, "%s %d: the bot's process", w.screen.p.red("kill -9"), process.Pid)
-		return process.Kill()
-	})
+func (w *workerShow) killCopy(n *node) error {
+	process, err := workerProcess(n)
+	if err != nil {
+		return err
+	}
+	w.screen.event(time.Now(), n.id, "%s %d: the bot's process", w.screen.p.red("kill -9"), process.Pid)
+	return process.Kill()
 }
 
 // beginDeploy asks for a restart of the worker, and returns once the restart is waiting for a quiet moment.
@@ -183,12 +207,17 @@ func workerIntro(p palette) []string {
 }
 
 // verdict prints the ledger, and returns ErrLedger if the ledger shows a fault.
-func (w *workerShow) verdict() error {
+func (w *workerShow) verdict(ctx context.Context) error {
 	w.res.sum = w.srv.Ledger().Summary()
+	if err := w.setInterruptedAside(ctx); err != nil {
+		return fmt.Errorf("can't read the worker's status: %w", err)
+	}
 	w.res.took = time.Since(w.screen.began)
 	p := w.screen.p
 	answers := w.answers()
 	lines := append([]string{""}, countLines(p, &w.res, workerRate)...)
+	lines = append(lines, ledgerRow(p, "interrupted", thousands(w.res.interrupted),
+		"running at a kill, and not run again; `botnode errors` lists them", false))
 	lines = append(lines, ledgerRow(p, "longest silence", millis(w.res.sum.LongestSilenceMS),
 		"pings wait in a queue until the new process has loaded", false))
 	for _, x := range w.incidents {

@@ -37,9 +37,9 @@ func TestWorkerDemo(t *testing.T) {
 	if !regexp.MustCompile(`answered once +[1-9].*\n +lost +0\n +duplicated +0`).MatchString(out.String()) {
 		t.Errorf("the ledger:\n%s", &out)
 	}
-	story := `(?s)runs /report.*kill -9.*gets the report.*"Page 1".*worker restart.*waits.*"Page 2".*is active`
+	story := `(?s)runs /report.*kill -9.*is told: "The bot restarted.*"Page 1".*worker restart.*waits.*"Page 2".*is active`
 	if !regexp.MustCompile(story).MatchString(out.String()) {
-		t.Errorf("want a command that outlives a kill, and a deploy that waits for a menu:\n%s", &out)
+		t.Errorf("want a notice after a kill, and a deploy that waits for a menu:\n%s", &out)
 	}
 	if left, _ := os.ReadDir(tmp); len(left) > 0 {
 		t.Errorf("left behind: %v", left)

@@ -142,10 +142,15 @@ func paceEntries(outage time.Duration, entries func(firstSentAt int64) []*fsm.En
 	c := r.login(link.Message{}, time.Minute).copy
 	back := r.now
 	for _, entry := range entries(first) {
-		for r.at.Now = r.now; !c.beginPaced(&Event{Entry: entry, stream: &Stream{}}); r.at.Now = r.now {
+		e := &Event{Entry: entry, stream: &Stream{}}
+		r.at.Now = r.now
+		came, isDue := c.isDueInPace(e)
+		for !isDue {
 			r.now += ms
-			r.at.Wall = r.wall()
+			r.at.Now, r.at.Wall = r.now, r.wall()
+			came, isDue = c.isDueInPace(e)
 		}
+		c.beginPaced(e, came)
 		began = append(began, r.now-back)
 	}
 	return began

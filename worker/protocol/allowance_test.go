@@ -1,0 +1,135 @@
+package protocol
+
+import (
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+var runsOnce = link.Settings{Reruns: link.RerunsAuto, Pace: true}
+
+// allowed returns how many of the rig's events the state allows the active copy.
+func (r *rig) allowed() int {
+	active, _ := r.worker().Active()
+	return int(active.Allowance.UpTo)
+}
+
+func TestAllowanceIsNotUsedWhileItMayBeLowered(t *testing.T) {
+	a := allowance{proposed: fsm.Allowance{Seq: 2, UpTo: 3}}
+	if before := (fsm.Allowance{Seq: 1, UpTo: 9}); !a.covers(before, 3) || a.covers(before, 4) {
+		t.Error("the proposal doesn't bound the allowance")
+	}
+	if extended := (fsm.Allowance{Seq: 2, UpTo: 5}); !a.covers(extended, 5) || a.covers(extended, 6) {
+		t.Error("the state doesn't bound the allowance")
+	}
+}
+
+func TestEventsInTimeCostOneAllow(t *testing.T) {
+	p := newOutage(runsOnce).login(link.Message{}, 10*time.Millisecond)
+	for range 50 {
+		p.say()
+		p.pass(100 * time.Millisecond)
+	}
+	if allows := p.copy.allowance.proposed.Seq; len(p.began) != 50 || allows != 1 {
+		t.Errorf("%d events have begun, with %d proposals", len(p.began), allows)
+	}
+}
+
+func TestAllowanceFollowsABacklog(t *testing.T) {
+	for name, c := range map[string]struct {
+		events              int
+		apart, work         time.Duration
+		mostAhead, mostCost int
+	}{
+		"slow commands":   {20, 500 * time.Millisecond, 300 * time.Millisecond, 0, 20},
+		"a flood of chat": {5000, 0, 0, maxOpen, 20},
+	} {
+		r := newOutage(runsOnce)
+		for range c.events {
+			r.say()
+			r.run(c.apart)
+		}
+		p := r.login(link.Message{}, c.work)
+		for len(p.began) < c.events && p.now < time.Minute {
+			if ahead := p.allowed() - len(p.began); ahead < 0 || ahead > c.mostAhead {
+				t.Fatalf("%s: %d events are allowed, and %d have begun", name, p.allowed(), len(p.began))
+			}
+			p.pass(time.Millisecond)
+		}
+		if cost := int(p.copy.allowance.proposed.Seq); len(p.began) != c.events || cost > c.mostCost {
+			t.Errorf("%s: %d events have begun, with %d proposals", name, len(p.began), cost)
+		}
+	}
+}
+
+func TestAllowanceIsLoweredWhileAReplayIsPaced(t *testing.T) {
+	p := newOutage(runsOnce).login(link.Message{}, time.Second)
+	p.say()
+	p.pass(10 * time.Second)
+	for ago := 5 * time.Second; ago > 0; ago -= time.Second {
+		p.commit(discord.EventMessageCreate, p.now-ago)
+	}
+	p.pass(2 * longestUnused)
+	if len(p.began) != 2 || p.allowed() != 2 {
+		t.Errorf("%d events are allowed, and %d have begun", p.allowed(), len(p.began))
+	}
+	p.pass(10 * time.Second)
+	if len(p.began) != 6 {
+		t.Errorf("%d events have begun in the end", len(p.began))
+	}
+}
+
+func TestEventsWaitAtTheNodeWhileTheProgramReadsNothing(t *testing.T) {
+	p := newOutage(runsOnce).login(link.Message{}, 0)
+	p.say()
+	p.run(3 * time.Second) // unlike pass, this reads nothing
+	p.say()
+	p.run(time.Second)
+	if len(p.began) != 1 || p.allowed() != 1 {
+		t.Errorf("%d events are allowed, and %d have begun", p.allowed(), len(p.began))
+	}
+	p.pass(time.Second)
+	if len(p.began) != 2 {
+		t.Errorf("%d events have begun in the end", len(p.began))
+	}
+}
+
+func TestUnconfirmedEventCountsAsBegunUnlessTheLinkWasReadToItsEnd(t *testing.T) {
+	for _, wasRead := range []bool{false, true} {
+		p := newOutage(runsOnce).login(link.Message{}, 0)
+		p.copy.addons.knowBeginsAndLogouts = true
+		p.say()
+		p.run(0)
+		if wasRead {
+			p.copy.NoteEndOfLink(nil)
+		}
+		p.exit(p.copy)
+		p.run(time.Second)
+		if p.worker().Finished(1) == wasRead || (p.stopping.Ending.Interrupted == 0) != wasRead {
+			t.Errorf("read to its end: %t; %+v, %+v", wasRead, p.worker().Progress, p.stopping.Ending)
+		}
+	}
+}
+
+func TestRestartWaitsBrieflyForRequests(t *testing.T) {
+	for busyFor, want := range map[time.Duration]time.Duration{
+		0: 0, 2 * time.Second: 2*time.Second + requestGap, time.Minute: longestPause,
+	} {
+		p := newOutage(runsOnce).login(link.Message{}, 0)
+		p.pass(time.Second)
+		asked := p.now
+		p.apply(&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1})
+		for p.now < asked+busyFor && len(p.stops) == 0 {
+			_, _ = p.copy.Admit(0)
+			p.pass(100 * time.Millisecond)
+			p.copy.EndRequest(p.now)
+		}
+		p.pass(time.Second)
+		if len(p.stops) != 1 || p.stops[0]-asked != want {
+			t.Errorf("busy for %v: asked at %v, stopped at %v", busyFor, asked, p.stops)
+		}
+	}
+}
