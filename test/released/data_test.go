@@ -41,25 +41,31 @@ func hasDeploys(folder string) bool { return !isEarly(folder) && filepath.Base(f
 func archives(t *testing.T) []string {
 	t.Helper()
 	all, err := filepath.Glob("testdata/*/released.tar.zst")
-	if err != nil || len(all) < 4 {
+	if err != nil || len(all) < 5 {
 		t.Fatalf("the releases are %q: %v", all, err)
 	}
 	return all
 }
 
-// eachRelease runs a test with the folder of each release. The clock shows a minute after its data were written, since
-// unfinished events wait only for a day.
+// eachRelease runs a test with the folder of each release.
 func eachRelease(t *testing.T, test func(t *testing.T, folder string)) {
 	t.Helper()
 	for _, archive := range archives(t) {
 		folder := filepath.Dir(archive)
-		simtest.Sub(t, filepath.Base(folder), func(t *testing.T) {
-			first, err := openArchive(t, folder).Next()
-			must(t, err)
-			time.Sleep(time.Until(first.ModTime.Add(time.Minute)))
-			test(t, folder)
-		})
+		atItsTime(t, filepath.Base(folder), folder, func(t *testing.T) { test(t, folder) })
 	}
+}
+
+// atItsTime runs a subtest whose clock shows a minute after a folder's data were written, since unfinished events wait
+// only for a day.
+func atItsTime(t *testing.T, name, folder string, test func(t *testing.T)) {
+	t.Helper()
+	simtest.Sub(t, name, func(t *testing.T) {
+		first, err := openArchive(t, folder).Next()
+		must(t, err)
+		time.Sleep(time.Until(first.ModTime.Add(time.Minute)))
+		test(t)
+	})
 }
 
 // openArchive opens a release's data directory, of node joe.
@@ -126,6 +132,9 @@ func holds(t *testing.T, n joe, folder string, all bool) {
 		holdsFiles(t, n, folder, all)
 		holdsReleases(t, n, all)
 	}
+	if hasVariables(folder) {
+		holdsVariables(t, n, all)
+	}
 	n.View(func(s *fsm.State) {
 		b := s.Bot("default")
 		c := b.Cache()
@@ -188,12 +197,19 @@ func encrypted(dir string) bool {
 // events, so the two that the worker hadn't finished are counted as lost.
 func TestReleasedBackupOpens(t *testing.T) { eachRelease(t, backupOpens) }
 
-func backupOpens(t *testing.T, folder string) {
+// restore starts joe as a new cluster, and restores a folder's backup.
+func restore(t *testing.T, folder string) joe {
+	t.Helper()
 	file, err := os.ReadFile(filepath.Join(folder, "released.backup"))
 	must(t, err)
 	n, ctx := start(t, "", "")
 	_, err = n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{Hold: new(false)})
 	must(t, err)
+	return n
+}
+
+func backupOpens(t *testing.T, folder string) {
+	n := restore(t, folder)
 	holds(t, n, folder, false)
 	if isEarly(folder) {
 		return

@@ -36,19 +36,28 @@ const (
 
 func deploysOfDirectoryRun(t *testing.T, folder string) {
 	c := newMachine(t)
-	c.Nodes["joe"].Dir = filepath.Join(unpack(t, folder), "joe")
 	c.Nodes["joe"].Addr = "127.0.0.1:17101" // as in write-data
-	token := func(name string) string {
-		text, err := os.ReadFile(filepath.Join(folder, name))
-		must(t, err)
-		return strings.TrimSpace(string(text))
-	}
-	c.Admin = token("admin-token")
+	c.startOn(unpack(t, folder), readToken(t, folder, "admin-token"))
+	c.runsAndRollsBack(readToken(t, folder, "deploy-token"), notesBefore+", "+notesAfter)
+}
+
+// readToken returns a token of a release's cluster.
+func readToken(t *testing.T, folder, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(folder, name))
+	must(t, err)
+	return strings.TrimSpace(string(text))
+}
+
+// startOn starts joe on his directory in dir, and connects his bot to this machine's Discord.
+func (c machine) startOn(dir, adminToken string) {
+	c.T.Helper()
+	c.Nodes["joe"].Dir = filepath.Join(dir, "joe")
+	c.Admin = adminToken
 	c.Restart("joe")
 	c.OK("joe", "wait", "--for", "nodes=1")
 	c.OK("joe", "config", "set", "discord_api="+c.Sim.APIURL())
 	c.OK("joe", "shard", "renew", "0")
-	c.runsAndRollsBack(token("deploy-token"), notesBefore+", "+notesAfter)
 }
 
 func deploysOfBackupRun(t *testing.T, folder string) {

@@ -8,8 +8,12 @@
 // testdata/bot.py. The folder then also has the sums of those files on the worker's disk, and the two tokens of that
 // throwaway cluster.
 //
-// A new release is added in a checkout of its commit. The lists are replaced only by ones that contain them:
+// From fdcbf547 on both have variables too, and there are two more folders. The folder parts has the directory and the
+// backup of a worker with two parts. The folder project has what `botnode setup` has left on a laptop and on a host.
+//
+// A new release is added as root, in a checkout of its commit, before Version is raised. The lists are replaced only
+// by ones that contain them:
 //
 //	test/released/write-data COMMIT
-//	go test ./test/released -release
+//	go test ./test/released -release -run 'GoAPI|Operators'
 package released

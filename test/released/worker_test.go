@@ -85,23 +85,33 @@ func (n joe) supervise(t *testing.T) string {
 	return <-starts
 }
 
-// admitOwnCode does what `botnode files forget` and `botnode rollback 0` do, if the bot has releases. Until then a
-// supervisor like `botnode run` gets no copy, since it has neither the files nor the release.
+// admitOwnCode does what `botnode files forget`, `botnode rollback 0` and `botnode env unset` do, if the bot has
+// releases. Until then a supervisor like `botnode run` gets no copy, since it has no files, release or variables.
 func (n joe) admitOwnCode(t *testing.T) {
 	t.Helper()
 	var files fsm.Files
 	var releases fsm.Releases
+	var env fsm.Env
 	n.View(func(s *fsm.State) {
 		files = s.Bot("default").Files
 		releases = s.Bot("default").Releases
+		env = s.Bot("default").Env
 	})
 	if releases.Current == 0 {
 		return
 	}
-	for _, cmd := range []fsm.Command{
+	cmds := []fsm.Command{
 		&fsm.ResetFiles{Bot: "default", Rev: files.Rev, Forget: true},
 		&fsm.Rollback{Bot: "default", Rev: releases.Rev},
-	} {
+	}
+	if env.Rev > 0 {
+		unset := &fsm.ChangeEnv{Bot: "default", Rev: env.Rev}
+		for _, v := range env.List() {
+			unset.Unset = append(unset.Unset, v.Name)
+		}
+		cmds = append(cmds, unset)
+	}
+	for _, cmd := range cmds {
 		wait.For(t, "the worker may run its own code", func() error { // not before the supervisor has offered a copy
 			res, err := n.Apply(t.Context(), func(*fsm.State) fsm.Command { return cmd })
 			return cmp.Or(err, wait.That(res.Code == fsm.OK, "%s", res.Msg))

@@ -48,6 +48,12 @@ type site struct {
 }
 
 func newSite(t *testing.T, servers int) *site {
+	// Each site has a bot of its own, since the laptops see each other's processes.
+	token := fmt.Sprintf("M%023d.Secret.%027d", time.Now().UnixNano(), 7)
+	return newSiteOfBot(t, servers, token)
+}
+
+func newSiteOfBot(t *testing.T, servers int, token string) *site {
 	t.Parallel()
 	lab := sshlab.New(t, sshlab.Options{Servers: servers, NodeModules: os.Getenv("NODE_PATH")})
 	s := &site{Lab: lab, t: t, dir: t.TempDir()}
@@ -56,8 +62,6 @@ func newSite(t *testing.T, servers int) *site {
 	must(t, os.Link(binary, filepath.Join(s.Home, "bin", "botnode")))
 	ln, err := s.Laptop.Listen("tcp", netip.AddrPortFrom(s.Laptop.Addr, 7400).String())
 	must(t, err)
-	// Each site has a bot of its own, since the laptops see each other's processes.
-	token := fmt.Sprintf("M%023d.Secret.%027d", time.Now().UnixNano(), 7)
 	s.discord = sim.New(sim.Options{Listener: ln, Latency: -1, Token: token})
 	must(t, s.discord.Start())
 	t.Cleanup(func() {

@@ -10,6 +10,7 @@ import discord
 from release import NAME
 
 bot = discord.Client(intents=discord.Intents(guilds=True, guild_messages=True, message_content=True))
+NEVER = asyncio.Event()  # global, since Python collects a task that waits for something that nothing refers to
 JSON = pathlib.Path("notes.json")
 DATABASE = "data/notes.db"
 
@@ -43,7 +44,7 @@ def save(note):
 async def on_message(m):
     verb, _, rest = m.content.partition(" ")
     if verb == "!hang" and "HANG" in os.environ:
-        await asyncio.Event().wait()
+        await NEVER.wait()
     elif verb == "!note":
         save(rest)
         await m.reply(f"noted {rest}")
