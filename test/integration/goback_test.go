@@ -20,11 +20,31 @@ const (
 	heldRules   = 6
 )
 
-// The newest release, and its rules. They may still be those of the present program.
-const (
-	lastRelease = "b21134f0"
-	lastRules   = 8
+// release is a released commit, and the newest rules that it knows.
+type release struct {
+	commit string
+	rules  uint64
+}
+
+// lastRelease is the newest release. Its rules may still be those of the present program.
+var lastRelease = release{"fdcbf547", 9}
+
+// The releases that have `botnode deploy`, and all to which a cluster can go back.
+var (
+	releasesWithDeploys = []release{{"b21134f0", 8}, lastRelease}
+	releasesToGoBackTo  = append([]release{{heldRelease, heldRules}, {"b27c8bef", 7}}, releasesWithDeploys...)
 )
+
+// eachRelease runs a test with the program of each release, in parallel.
+func eachRelease(t *testing.T, releases []release, test func(t *testing.T, old string, rules uint64)) {
+	t.Helper()
+	for _, r := range releases {
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, older(t, r.commit), r.rules)
+		})
+	}
+}
 
 // replace stops a node and starts it with another program, as docs/upgrade.md says.
 func (c *cluster) replace(id, bin string) {
@@ -68,12 +88,7 @@ func (c *cluster) waitSnapshots() {
 // the digest, and the released one restores the present one's backup.
 func TestGoBackWhileRulesAreHeld(t *testing.T) {
 	t.Parallel()
-	for release, rules := range map[string]uint64{heldRelease: heldRules, "b27c8bef": 7, lastRelease: lastRules} {
-		t.Run(release, func(t *testing.T) {
-			t.Parallel()
-			goBack(t, older(t, release), rules)
-		})
-	}
+	eachRelease(t, releasesToGoBackTo, goBack)
 }
 
 func goBack(t *testing.T, old string, rules uint64) {

@@ -12,11 +12,15 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// TestUpgradeWithADeployedWorker upgrades the newest release node by node under load, with no rules held. Its worker
+// TestUpgradeWithADeployedWorker upgrades a release node by node under load, with no rules held. Its worker
 // keeps its files, and the present program rolls back to code that the released one has deployed.
 func TestUpgradeWithADeployedWorker(t *testing.T) {
 	t.Parallel()
-	c := newDeployed(t, older(t, lastRelease))
+	eachRelease(t, releasesWithDeploys, upgradeWithADeployedWorker)
+}
+
+func upgradeWithADeployedWorker(t *testing.T, old string, _ uint64) {
+	c := newDeployed(t, old)
 	c.deploy("two")
 	c.replaceAll(present, "two")
 	c.waitKnownRules()
@@ -26,14 +30,17 @@ func TestUpgradeWithADeployedWorker(t *testing.T) {
 	c.Intact()
 }
 
-// TestGoBackWithADeployedWorker: while its rules are held, the newest release takes back the files, the releases and
+// TestGoBackWithADeployedWorker: while its rules are held, a release takes back the files, the releases and
 // the working directories that the present program has written.
 func TestGoBackWithADeployedWorker(t *testing.T) {
 	t.Parallel()
-	old := older(t, lastRelease)
-	c := newDeployed(t, old, fmt.Sprint("BOTNODE_HOLD_RULES=", lastRules))
+	eachRelease(t, releasesWithDeploys, goBackWithADeployedWorker)
+}
+
+func goBackWithADeployedWorker(t *testing.T, old string, rules uint64) {
+	c := newDeployed(t, old, fmt.Sprint("BOTNODE_HOLD_RULES=", rules))
 	c.replaceAll(present, "one")
-	c.rulesAreHeld(lastRules)
+	c.rulesAreHeld(rules)
 	c.deploy("two")
 	c.OK("joe", "forget", "--yes", "--user", "1") // nobody has this id: it only has each node write a snapshot
 	c.waitSnapshots()
