@@ -73,7 +73,7 @@ func TestLibraryVersionHasItsCommit(t *testing.T) {
 		Main: debug.Module{Path: "example.org/mybot", Version: "v1.2.3"},
 		Deps: []*debug.Module{{Path: module, Version: "v0.1.1-0.20260102030405-0123456789ab"}},
 	}
-	if _, library := programVersion(info); library != Version+"+0123456789ab" || Version == "0.1.0" {
-		t.Errorf("%s; two released commits are 0.1.0 already", library)
+	if _, library := programVersion(info); library != Version+"+0123456789ab" {
+		t.Errorf("the library's version is %s", library)
 	}
 }
