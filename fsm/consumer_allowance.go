@@ -10,6 +10,13 @@ type Allowance struct {
 	Seq uint64
 	// UpTo is the position of the last event that the copy may begin, if the copy owns it.
 	UpTo uint64
+	// IsLast means that the copy has begun to stop, so that no batch extends the allowance.
+	IsLast bool
+}
+
+// followsJournal reports whether the allowance has all events up to the position last, and may be extended.
+func (a *Allowance) followsJournal(last uint64) bool {
+	return a.UpTo > 0 && a.UpTo == last && !a.IsLast
 }
 
 // Allow sets the allowance of a copy. It may lower the allowance, but not below an event that the copy has begun.
@@ -27,11 +34,13 @@ func (*Allow) Kind() Kind { return KindAllow }
 func (a *Allowance) encode(w *writer) {
 	w.uint(a.Seq)
 	w.uint(a.UpTo)
+	w.bool(a.IsLast)
 }
 
 func (a *Allowance) decode(r *reader) {
 	a.Seq = r.uint()
 	a.UpTo = r.uint()
+	a.IsLast = r.bool()
 }
 
 func (c *Allow) encode(w *writer) {
@@ -59,7 +68,8 @@ func (c *Allow) apply(s *State) Result {
 	if cp == nil || !cp.Serves() || c.Seq <= cp.Allowance.Seq {
 		return noCopy
 	}
-	cp.Allowance = Allowance{Seq: c.Seq, UpTo: min(c.UpTo, b.LastPos)}
+	cp.Allowance = c.Allowance
+	cp.Allowance.UpTo = min(c.UpTo, b.LastPos)
 	return Result{}
 }
 
@@ -71,7 +81,7 @@ func (c *Allow) apply(s *State) Result {
 func (b *Bot) extendAllowances(reader NodeRef, from uint64) {
 	for _, c := range b.ofWorker {
 		active := c.inState(CopyActive)
-		if active == nil || active.Allowance.UpTo == 0 || active.Allowance.UpTo != from {
+		if active == nil || !active.Allowance.followsJournal(from) {
 			continue
 		}
 		if active.Node == reader {

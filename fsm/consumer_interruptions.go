@@ -28,14 +28,25 @@ type AwaitedAnswers struct {
 
 // AwaitedAnswer is an interaction. It names the interaction's record, since the journal may drop a finished event.
 type AwaitedAnswer struct {
-	Pos   uint64
-	At    int64 // when the cluster read it, in Unix milliseconds
-	token tokenHash
+	Pos uint64
+	At  int64 // when the cluster read it, in Unix milliseconds
+	// MayNeedDeferral means that the interaction has no first answer yet, and that the copy may still give one.
+	MayNeedDeferral bool
+	token           tokenHash
 }
 
 // NewAwaitedAnswer returns the AwaitedAnswer for the interaction with a token.
 func NewAwaitedAnswer(pos uint64, at int64, token string) AwaitedAnswer {
 	return AwaitedAnswer{Pos: pos, At: at, token: hashToken(token)}
+}
+
+// AwaitsFirstAnswerElsewhere reports whether a copy at another node than self may still give a first answer to the
+// interaction at a position.
+func (b *Bot) AwaitsFirstAnswerElsewhere(pos uint64, self NodeRef) bool {
+	isAwaited := func(in AwaitedAnswer) bool { return in.Pos == pos && in.MayNeedDeferral }
+	return b.AnyWorkerCopy(func(cp *Copy) bool {
+		return cp.Node != self && slices.ContainsFunc(cp.Awaited.Interactions, isAwaited)
+	})
 }
 
 // Loss has the events that a copy may have been running when it was removed without a last report. It stays in the
@@ -126,8 +137,10 @@ func (b *Bot) wouldRun(c *Consumer, cp *Copy, e *Entry) bool {
 // noticeAwaitedAnswers is called when a copy ceases to serve. The users who wait for its answers get the notice, unless
 // their events run again.
 func (b *Bot) noticeAwaitedAnswers(c *Consumer, cp *Copy) {
+	// An event that the copy has run for its successor may be unfinished until the successor's next report.
+	runsEventsOnce := cp.Allowance.UpTo > 0
 	for _, awaited := range cp.Awaited.Interactions {
-		if c.Finished(awaited.Pos) {
+		if runsEventsOnce || c.Finished(awaited.Pos) {
 			b.makeNoticeDue(awaited.token.deferralName(), awaited.At)
 		}
 	}

@@ -47,6 +47,28 @@ func TestWhichBatchesExtendAnAllowance(t *testing.T) {
 	}
 }
 
+func TestLastAllowanceIsNotExtended(t *testing.T) {
+	b := allowanceBench(t, joe)
+	last := allow(1, 1, 5)
+	last.IsLast = true
+	b.must(last)
+	b.throughSnapshot()
+	b.messages(1)
+	if b.allowed() != 5 {
+		t.Errorf("allowed up to %d", b.allowed())
+	}
+}
+
+func TestEventRunForASuccessorGetsItsNotice(t *testing.T) {
+	b := allowanceBench(t, joe)
+	report := ack(1, 2)
+	report.Awaited = AwaitedAnswers{Seq: 1, Interactions: []AwaitedAnswer{NewAwaitedAnswer(4, 2000, "token")}}
+	b.must(allow(1, 1, 2), report, raise(1, CopyStopping))
+	if record := b.bot().Deferral(DeferralName("token")); !record.AwaitsNotice() {
+		t.Errorf("%+v", record)
+	}
+}
+
 func TestLateAllowHasNoEffect(t *testing.T) {
 	b := allowanceBench(t, joe)
 	b.must(allow(1, 2, 4))

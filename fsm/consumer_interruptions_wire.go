@@ -10,14 +10,15 @@ func (a *AwaitedAnswers) encode(w *writer) {
 	for _, in := range a.Interactions {
 		w.uint(in.Pos)
 		w.int(in.At)
+		w.bool(in.MayNeedDeferral)
 		w.bytes(in.token[:])
 	}
 }
 
 func (a *AwaitedAnswers) decode(r *reader) {
 	a.Seq = r.uint()
-	for range r.count(3) {
-		in := AwaitedAnswer{Pos: r.uint(), At: r.int()}
+	for range r.count(4) {
+		in := AwaitedAnswer{Pos: r.uint(), At: r.int(), MayNeedDeferral: r.bool()}
 		token := r.bytes()
 		if len(token) != len(in.token) {
 			r.fail("interaction token hash has the wrong length")

@@ -105,14 +105,57 @@ func TestUserIsToldOfAnInterruption(t *testing.T) {
 }
 
 func TestNoticeSparesAnAnswerThatTheLostNodeHasNotReported(t *testing.T) {
-	for _, steps := range []string{"reply:a", "defer edit:a"} {
-		onLateBed(t, steps, defaultWorker, func(l *lateBed) {
-			l.use("command")
-			l.answer(steps)
+	for _, c := range []struct{ kind, steps, want string }{
+		{"command", "reply:a", "a"},
+		{"command", "defer edit:a", "a"},
+		{"command", "open:form", ""},
+		{"click", "update:a", "a"},
+		{"click", "ack edit:a", "a"},
+		{"click", "reply:a", "menu a"},
+	} {
+		onLateBed(t, c.kind+" "+c.steps, defaultWorker, func(l *lateBed) {
+			l.use(c.kind)
+			l.answer(c.steps)
 			l.endProcess("lost node")
-			l.wantTold("a")
+			l.wantTold(c.want)
 		})
 	}
+}
+
+func TestAcknowledgedClickThatWaitsForTheNextGetsNoNotice(t *testing.T) {
+	onLateBed(t, "", defaultWorker, func(l *lateBed) {
+		l.use("click")
+		l.answer("ack")
+		l.awaitUser()
+		l.endProcess("crash")
+		l.wantTold("menu")
+	})
+}
+
+func TestUnawaitedWorkOfASilentNodeIsDeferredForItsNotice(t *testing.T) {
+	onLateBed(t, "", defaultWorker, func(l *lateBed) {
+		l.use("command")
+		l.finish()
+		l.faulty[0].dead.Store(true)
+		l.pass(tooLate)
+		l.endProcess("lost node")
+		l.wantTold("(NOTICE)")
+	})
+}
+
+func TestInteractionThatHasNotBegunGetsNoNotice(t *testing.T) {
+	onLateBed(t, "", defaultWorker, func(l *lateBed) {
+		l.program.s.confirms = true
+		l.endProcess("crash")
+		l.arrive("command")
+		l.program.gets("confirm", "run INTERACTION_CREATE")
+		l.pass(200 * time.Millisecond)
+		l.endProcess("crash")
+		l.program.gets("confirm")
+		l.awaitRun()
+		l.answer("reply:a")
+		l.wantTold("a")
+	})
 }
 
 func TestNoticeDoesNotReplaceAnAnswerThatOvertakesIt(t *testing.T) {

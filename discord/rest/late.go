@@ -80,10 +80,10 @@ func (l *Late) save(ctx context.Context, change func(*deferral.Record)) (err err
 	return err
 }
 
-// Defer sends the deferral that the record describes, and commits the outcome. first means that no node has sent this
-// deferral before.
-func (l *Late) Defer(ctx context.Context, first bool) error {
-	if !first {
+// Defer sends the deferral that the record describes, and commits the outcome. decidedRev is the record's Rev
+// after this node's decision to defer, and 0 if another node may have sent this deferral before.
+func (l *Late) Defer(ctx context.Context, decidedRev uint64) error {
+	if decidedRev == 0 {
 		// This repeat may reach Discord before the first sender's request, which Discord would then refuse. The first
 		// sender has to know that a repeat exists. So commit a change that changes no field, but raises the record's
 		// Rev.
@@ -110,10 +110,10 @@ func (l *Late) Defer(ctx context.Context, first bool) error {
 		// Several nodes may have sent this deferral, and each saves its outcome. The outcomes are ordered by how sure
 		// it is that Discord has the deferral, from Unsent up to Accepted, and the record keeps the highest.
 		r.Outcome = max(r.Outcome, outcome)
-		// Preceded says that the program's own answer came first. But a Rev above 1 means that the record has changed
+		// Preceded says that the program's own answer came first. But a higher Rev means that the record has changed
 		// since the deferral was decided, as it does when a node repeats the deferral. The answer that came first may
 		// then be that repeat, so it is unclear whether Discord has the deferral.
-		if outcome == deferral.Preceded && r.Rev > 1 {
+		if outcome == deferral.Preceded && r.Rev > decidedRev {
 			r.Outcome = max(r.Outcome, deferral.Unclear)
 		}
 	})

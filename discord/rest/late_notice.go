@@ -44,8 +44,11 @@ func (l *Late) needsNotice(ctx context.Context) (bool, error) {
 	switch m.kind {
 	case loading:
 		return true, nil
-	case source: // the clicked message doesn't show whether the program has updated it
-		return true, nil
+	case source:
+		// An edit since the click may be the answer to somebody else's, unless the program has acknowledged this one.
+		wasNeverAcknowledged := r.Outcome == deferral.Accepted && !r.Answered
+		editedAt := gjson.GetBytes(m.raw, "edited_timestamp").Time()
+		return wasNeverAcknowledged || editedAt.Before(l.ID.Time()), nil
 	case placeholder: // the program may have filled it just before its end
 		return gjson.GetBytes(m.raw, "content").Str == deferral.Stub, nil
 	case stub, missing: // a node has ended its own deferral, or the program has deleted its answer

@@ -49,7 +49,7 @@ func (h *workerHost) pass(st stage, p *program, next func()) {
 
 func (h *workerHost) sendDeferral(a protocol.Defer) {
 	x := h.s.workers.users.byID[a.Interaction.ID]
-	if a.First {
+	if a.DecidedRev != 0 {
 		h.postDeferral(a, x)
 		return
 	}
@@ -67,7 +67,7 @@ func (h *workerHost) postDeferral(a protocol.Defer, x *interaction) {
 	r := h.record(x)
 	shows := showsThinking
 	outcome := deferral.Unsent
-	h.s.tracef("%s defers event %d, first: %t", h.ref, x.pos, a.First)
+	h.s.tracef("%s defers event %d, first: %t", h.ref, x.pos, a.DecidedRev != 0)
 	w.judgeNotice(x, r)
 	if r.IsRefusal() {
 		shows = showsNotice
@@ -79,7 +79,7 @@ func (h *workerHost) postDeferral(a protocol.Defer, x *interaction) {
 	}
 	record := func(r *deferral.Record) {
 		r.Outcome = max(r.Outcome, outcome)
-		if outcome == deferral.Preceded && r.Rev > 1 {
+		if outcome == deferral.Preceded && r.Rev > a.DecidedRev {
 			r.Outcome = max(r.Outcome, deferral.Unclear)
 		}
 	}

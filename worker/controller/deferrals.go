@@ -31,7 +31,7 @@ func (h *Host) sendDeferral(a protocol.Defer) {
 		case late.Record.Notice == deferral.NoNotice:
 			ctx = rest.WithObserver(ctx, nodeObserver{h, a.Interaction, story.Deferred})
 		}
-		return fsm.Result{}, late.Defer(ctx, a.First)
+		return fsm.Result{}, late.Defer(ctx, a.DecidedRev)
 	})
 }
 

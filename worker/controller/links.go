@@ -136,7 +136,7 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 	}
 	defer h.wg.Done()
 	err := p.serve(0, func(m link.Message) {
-		if m.Op == link.OpBegan { // there is one for each event, and no decision waits for it
+		if m.Op == link.OpBegan { // there is one for each event, so it causes a step only if the protocol asks
 			h.locked(func() { c.worker.Handle(p, m) })
 			return
 		}

@@ -109,6 +109,8 @@ func (h *Host) carryOut(action protocol.Action) {
 		a.Conn.(*peer).close()
 	case protocol.Wake:
 		a.Conn.(*Stream).wake.raise()
+	case protocol.StepSoon:
+		h.wake.raise()
 	case protocol.Start:
 		h.startWorker(a)
 	case protocol.ClientStarted:

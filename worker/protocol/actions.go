@@ -43,12 +43,12 @@ type (
 		*Call
 		Copy uint64
 	}
-	// Defer sends Discord the deferral that an interaction's record names, and saves the outcome in the record. First
-	// means that no node has sent this deferral before.
+	// Defer sends Discord the deferral that an interaction's record names, and saves the outcome in the record.
+	// DecidedRev is the record's Rev after the decision to defer if no node has sent this deferral before, and else 0.
 	Defer struct {
 		*Call
 		Interaction *Interaction
-		First       bool
+		DecidedRev  uint64
 		// Notice is the text to send in place of a deferral, if the record says that the bot was stopped.
 		Notice string
 	}
@@ -87,6 +87,9 @@ type (
 	// Wake tells a gateway connection to call Stream.Take.
 	Wake struct{ Conn Conn }
 )
+
+// StepSoon asks for a Step after a link.OpBegan, which is the one input that otherwise needs none.
+type StepSoon struct{}
 
 // These actions tell the caller what happens to a copy, in the order of the copy's life. A field Copy that is a number
 // is the copy's id.

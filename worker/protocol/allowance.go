@@ -88,8 +88,16 @@ func (c *WorkerCopy) needsAllowance(state *fsm.State) bool {
 
 func (c *WorkerCopy) proposeAllowance(upTo uint64) {
 	a := &c.allowance
-	a.proposed = fsm.Allowance{Seq: a.proposed.Seq + 1, UpTo: upTo}
+	a.proposed = fsm.Allowance{Seq: a.proposed.Seq + 1, UpTo: upTo, IsLast: !c.isServing()}
 	a.call = c.host.propose(&fsm.Allow{ConsumerRef: c.Ref, ID: c.ID, Allowance: a.proposed})
+}
+
+// closeAllowance is called when the copy begins to stop. Its last report may take long, and if the node were lost
+// meanwhile, the events that have come since would count as begun.
+func (c *WorkerCopy) closeAllowance() {
+	if c.allowance.proposed.UpTo > 0 && c.shutdown.cause != causeRemoved {
+		c.proposeAllowance(c.allowance.lastBegun)
+	}
 }
 
 // followAllow notices when the last fsm.Allow has committed, and repeats it if it has failed.

@@ -114,6 +114,21 @@ func TestUnconfirmedEventCountsAsBegunUnlessTheLinkWasReadToItsEnd(t *testing.T)
 	}
 }
 
+func TestEndOfASupervisorIsNoFaultOfTheProgram(t *testing.T) {
+	for _, supervisorEnds := range []bool{false, true} {
+		p := newOutage(runsOnce).login(link.Message{}, 0)
+		p.pass(time.Second)
+		p.copy.DropLink(nil)
+		if supervisorEnds {
+			p.supervisor.Disconnected()
+		}
+		p.run(time.Second)
+		if p.stopping.Why == "" || p.stopping.Ending.Blameless != supervisorEnds {
+			t.Errorf("the supervisor has ended: %t; %+v", supervisorEnds, p.stopping)
+		}
+	}
+}
+
 func TestRestartWaitsBrieflyForRequests(t *testing.T) {
 	for busyFor, want := range map[time.Duration]time.Duration{
 		0: 0, 2 * time.Second: 2*time.Second + requestGap, time.Minute: longestPause,

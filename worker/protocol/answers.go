@@ -23,6 +23,8 @@ func (c *WorkerCopy) beginInteraction(v *view, e *Event) {
 	in.answers = 0
 	in.runBeganAt = c.now()
 	in.runEndedAt = 0
+	in.runWaitsForUser = false
+	in.runHasThrown = false
 	if v.state.Rules >= fsm.RulesInterruptions && in.Kind != origin.Autocomplete {
 		c.awaited.add(in)
 		c.watchForDeadMenu(v, in)
@@ -50,9 +52,11 @@ func (c *WorkerCopy) endInteraction(e *Event) {
 	mayBeAnsweredLater := in.Kind == origin.Command || c.hasListenerWaitingFor(in)
 	// Two things make an event final, which means that it must not run again: its listener has thrown, or it waits for
 	// a user. A wait for a user usually has the next stage, runFinalAndReported, so this stage is taken for a throw.
-	hasThrown := e.rerun.stage == runFinal
-	in.expectsAnswer = mayBeAnsweredLater && !hasThrown
-	in.mayBeDeadMenu = in.mayBeDeadMenu && (in.deferred || !hasThrown) // Discord tells the user of the failure
+	in.runHasThrown = e.rerun.stage == runFinal
+	in.expectsAnswer = mayBeAnsweredLater && !in.runHasThrown
+	if in.runHasThrown && !in.deferred { // Discord tells the user of the failure
+		in.mayBeDeadMenu = false
+	}
 }
 
 // hasListenerWaitingFor reports whether the copy wrote the menu of a click or a form, and runs an event that may be

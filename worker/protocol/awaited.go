@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/internal/deferral"
 )
 
-// A copy tells the cluster, with each report of its progress, which users still wait for its answers. When the copy
+// A copy tells the cluster, with the reports of its progress, which users still wait for its answers. When the copy
 // ends, the state makes a notice due for each of them (notices.go). The list goes by interactions and not by events,
 // because an event may be finished long before the work that answers it.
 
@@ -19,8 +19,8 @@ const unansweredFor = answerWindow + withdrawAfter
 // awaitedAnswers are the interactions that a copy has begun, and whose users wait for an answer.
 type awaitedAnswers struct {
 	all []awaitedAnswer // in the order of their beginnings
-	// reports counts the reports that had the list. It stays 0 as long as the copy has begun no interaction.
-	reports uint64
+	// seq counts the changes of the list, and committedSeq is the seq of the list that the state has.
+	seq, committedSeq uint64
 }
 
 type awaitedAnswer struct {
@@ -33,16 +33,24 @@ func (a *awaitedAnswers) add(in *Interaction) {
 		a.all = slices.Delete(a.all, 0, 1)
 	}
 	a.all = append(a.all, awaitedAnswer{in, fsm.NewAwaitedAnswer(in.Pos, in.readAt, in.Token)})
-	a.reports = max(a.reports, 1)
+	a.seq++
 }
 
-// report returns the list for a report of the copy's progress.
+// drop takes the interactions that match off the list.
+func (a *awaitedAnswers) drop(match func(awaitedAnswer) bool) {
+	before := len(a.all)
+	a.all = slices.DeleteFunc(a.all, match)
+	if len(a.all) < before {
+		a.seq++
+	}
+}
+
+// report returns the list for a report of the copy's progress, unless the state has it.
 func (a *awaitedAnswers) report() (list fsm.AwaitedAnswers) {
-	if a.reports == 0 {
+	if a.seq == a.committedSeq {
 		return list
 	}
-	a.reports++
-	list.Seq = a.reports
+	list.Seq = a.seq
 	for _, awaited := range a.all {
 		list.Interactions = append(list.Interactions, awaited.reported)
 	}
@@ -57,28 +65,44 @@ func (a *awaitedAnswers) anyIsAboutToBeAnswered(now Time) bool {
 	})
 }
 
-// dropSettledAnswers takes the interactions off the list whose users wait no longer.
-func (c *WorkerCopy) dropSettledAnswers() {
-	before := len(c.awaited.all)
-	c.awaited.all = slices.DeleteFunc(c.awaited.all, func(in awaitedAnswer) bool {
-		return in.runner != c || !in.userWaits(c.host.at)
-	})
-	if len(c.awaited.all) < before {
+// updateAwaited brings the list up to date with the program's answers.
+func (c *WorkerCopy) updateAwaited() {
+	a := &c.awaited
+	before := a.seq
+	a.drop(func(in awaitedAnswer) bool { return in.runner != c || !in.userWaits(c.host.at) })
+	for i := range a.all {
+		in := &a.all[i]
+		if mayNeedDeferral := in.expectsAnswer && !in.answered; mayNeedDeferral != in.reported.MayNeedDeferral {
+			in.reported.MayNeedDeferral = mayNeedDeferral
+			a.seq++
+		}
+	}
+	if a.seq != before {
 		c.reports.progressChanged = true
 	}
+}
+
+// dropAwaitedOfNextCopy is called when the copy stops. The interactions that the next copy runs get no notice.
+func (c *WorkerCopy) dropAwaitedOfNextCopy() {
+	c.awaited.drop(func(in awaitedAnswer) bool {
+		return c.events.at(in.Pos) != nil && !slices.Contains(c.verdict.lastRuns, in.Pos)
+	})
 }
 
 // userWaits reports whether the user of an interaction that has begun has yet to see what has become of it.
 func (in *Interaction) userWaits(at Moment) bool {
 	hasExpired := millis(at.Wall-in.readAt) >= fsm.InteractionLife*time.Millisecond
 	isRunning := in.runEndedAt == 0
+	hasJustEnded := at.Now-in.runEndedAt < unansweredFor
 	switch {
 	case hasExpired || in.hasWebhookWrite:
 		return false
 	case !in.answered:
-		return isRunning || at.Now-in.runEndedAt < unansweredFor
+		return isRunning || hasJustEnded
 	case in.firstAnswer == deferral.DeferredUpdate: // it may be the whole answer, since it shows no "thinking"
-		return isRunning
+		return isRunning && !in.runWaitsForUser
+	case in.firstAnswer == deferral.Deferred: // after an error, only an end of the process that follows is to blame
+		return !in.runHasThrown || hasJustEnded
 	}
-	return in.firstAnswer == deferral.Deferred
+	return false
 }

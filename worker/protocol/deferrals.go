@@ -138,9 +138,8 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 	if age > millis(fsm.InteractionLife) || (r.Deleted && !r.AwaitsNotice()) {
 		return false
 	}
-	// Only a proposal has a cmd. If it has just succeeded, this host has made the last change of the record.
-	changedByThisHost := lastCall.succeeded() && lastCall.cmd != nil
-	mayAct := d.host.at.Contact || changedByThisHost
+	ownChange := recordMadeBy(lastCall)
+	mayAct := d.host.at.Contact || ownChange.Rev != 0
 	if !mayAct && age >= answerWindow {
 		// A node that replays its log reads thousands of old interactions, and takes a step after each entry. If each
 		// step visited them all, the replay could become slower than the log grows.
@@ -153,19 +152,32 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 		return true
 	}
 	if r.AwaitsNotice() {
-		d.followNotice(in, r, age, lastCall)
+		d.followNotice(in, r, age, ownChange)
 		return true
 	}
 	if d.isDeadMenu(in, &r, age) {
 		d.proposeDeadMenu(in, r)
 		return true
 	}
-	goOn = d.followRecord(in, r, age, changedByThisHost)
+	goOn = d.followRecord(in, r, age, ownChange.Rev)
 	return goOn || in.awaitsMenuVerdict(&r, age)
 }
 
+// recordMadeBy returns the record that a call has committed, or an empty one if the call was no successful proposal.
+func recordMadeBy(call *Call) (r deferral.Record) {
+	if !call.succeeded() {
+		return r
+	}
+	if put, isProposal := call.cmd.(*fsm.PutDeferral); isProposal {
+		r = put.Record
+		r.Rev++
+	}
+	return r
+}
+
 // followRecord takes an interaction one step further, from what its record says. It reports whether more may follow.
-func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Duration, changedByThisHost bool) bool {
+// ownRev is the Rev that this host has just given the record, or 0.
+func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Duration, ownRev uint64) bool {
 	h := d.host
 	hasDeferral := r.Type != 0
 	// Without a deferral, a worker's answer needs no record: the other nodes learn of it from the worker's progress.
@@ -174,7 +186,7 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 	case r.IsRefusal():
 		return d.sendRefusal(in, r, age)
 	case r.Withdrawn: // the deferral's message is to be deleted, and isn't yet
-		if changedByThisHost || h.due(in.watch.changedAt+withdrawAgainAfter) {
+		if ownRev != 0 || h.due(in.watch.changedAt+withdrawAgainAfter) {
 			h.emit(Withdraw{d.beginRequest(in), in})
 		}
 	case r.Stub != 0: // the answer became a follow-up, so the deferral's own message has to be deleted
@@ -191,7 +203,7 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 	case !r.MayBeDeferred(): // Discord has refused the deferral
 		return false
 	case r.Outcome == deferral.Unsent: // no response of Discord is recorded yet
-		d.sendDeferral(in, age, changedByThisHost)
+		d.sendDeferral(in, age, ownRev)
 	case r.Type == deferral.DeferredUpdate && in.Kind != origin.Modal: // users can't see it, so it needs no withdrawal
 		return false
 	case d.isAbandoned(in, &r, age):
@@ -214,16 +226,20 @@ func (d deferrer) sendRefusal(in *Interaction, r deferral.Record, age time.Durat
 	first := shard.Owner == d.host.Self && !in.watch.hasSentRefusal
 	if first || d.host.due(in.watch.changedAt+resendWait(age)) {
 		in.watch.hasSentRefusal = true
-		d.host.emit(Defer{Call: d.beginRequest(in), Interaction: in, First: first, Notice: d.worker.Stop.Notice})
+		send := Defer{Call: d.beginRequest(in), Interaction: in, Notice: d.worker.Stop.Notice}
+		if first {
+			send.DecidedRev = 1 // the state has made the record
+		}
+		d.host.emit(send)
 	}
 	return true
 }
 
 // sendDeferral sends the deferral of a record that has no outcome yet: at once if this host has decided on it, and
-// else when the host that has decided seems to have died.
-func (d deferrer) sendDeferral(in *Interaction, age time.Duration, decidedByThisHost bool) {
-	if decidedByThisHost || d.host.due(in.watch.changedAt+resendWait(age)) {
-		d.host.emit(Defer{Call: d.beginRequest(in), Interaction: in, First: decidedByThisHost})
+// else when the host that has decided seems to have died. decidedRev is as in Defer.
+func (d deferrer) sendDeferral(in *Interaction, age time.Duration, decidedRev uint64) {
+	if decidedRev != 0 || d.host.due(in.watch.changedAt+resendWait(age)) {
+		d.host.emit(Defer{Call: d.beginRequest(in), Interaction: in, DecidedRev: decidedRev})
 	}
 }
 
@@ -302,7 +318,9 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 	case runsHere:
 		return deferral.Latest, beatEvery, true
 	case d.bot.WorkerHasFinished(in.guild, in.Pos):
-		return deferral.Latest, beatEvery, d.list.defersForClients
+		// Work that no listener has awaited may yet answer. Its node would defer for it, but may be cut off.
+		isAwaitedElsewhere := d.bot.AwaitsFirstAnswerElsewhere(in.Pos, d.host.Self)
+		return deferral.Latest, beatEvery, d.list.defersForClients || isAwaitedElsewhere
 	case runsElsewhere: // the owner's node would defer it, but may be cut off
 		return deferral.Latest, beatEvery, !run.IsAnswered
 	case run.HasOwner: // the owner is about to begin it, unless it is busy

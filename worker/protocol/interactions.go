@@ -36,6 +36,8 @@ type Interaction struct {
 	answers int
 	// runBeganAt and runEndedAt are when the event began and was finished. runEndedAt is 0 while it runs.
 	runBeganAt, runEndedAt Time
+	// runWaitsForUser means that a listener has begun to wait for a user, and runHasThrown that one has thrown.
+	runWaitsForUser, runHasThrown bool
 	// mayBeDeadMenu means that the interaction is a click that gets a notice if no listener answers it.
 	mayBeDeadMenu bool
 

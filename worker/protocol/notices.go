@@ -32,20 +32,14 @@ func (list *botInteractions) watchDueNotices(b *fsm.Bot) {
 	}
 }
 
-// followNotice takes a notice one step further. lastCall is the host's last proposal or request for the interaction.
-func (d deferrer) followNotice(in *Interaction, r deferral.Record, age time.Duration, lastCall *Call) {
-	var ownChange deferral.Record // what this host has just made of the record, if anything
-	if lastCall.succeeded() {
-		if put, isProposal := lastCall.cmd.(*fsm.PutDeferral); isProposal {
-			ownChange = put.Record
-		}
-	}
+// followNotice takes a notice one step further. ownChange is what this host has just made of the record, if anything.
+func (d deferrer) followNotice(in *Interaction, r deferral.Record, age time.Duration, ownChange deferral.Record) {
 	isClaimedByOther := r.NoticeStage == deferral.NoticeClaimed && ownChange.NoticeStage != deferral.NoticeClaimed
 	switch {
 	case r.Type == 0 && !r.Answered && !in.answered && age < answerWindow:
 		d.proposeRecord(in, withDeferralForNotice(in, r))
 	case r.Type != 0 && r.Outcome == deferral.Unsent:
-		d.sendDeferral(in, age, ownChange.Type != 0)
+		d.sendDeferral(in, age, ownChange.Rev)
 	case ownChange.NoticeStage == deferral.NoticeClaimed:
 		d.host.emit(SendNotice{Call: d.beginRequest(in), Interaction: in, Text: d.bot.Config.NoticeText(r.Notice)})
 	case !isClaimedByOther || d.host.due(in.watch.changedAt+noticeAgainAfter):

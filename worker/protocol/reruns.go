@@ -66,12 +66,18 @@ func (c *WorkerCopy) handleRunReport(m link.Message) {
 	}
 	if m.Op == link.OpBegan {
 		e.rerun.raise(runBegun)
-		c.reports.progressChanged = c.reports.progressChanged || c.rerunPolicy().isLastRun(e)
+		if c.rerunPolicy().isLastRun(e) {
+			c.reports.progressIsAwaited = true
+			c.host.emit(StepSoon{})
+		}
 		return
 	}
 	c.reports.progressChanged = true
 	e.rerun.raise(runFinal)
 	e.rerun.waitsForUser = m.Op == link.OpFinal && !m.Exits
+	if e.interaction != nil && e.rerun.waitsForUser {
+		e.interaction.runWaitsForUser = true
+	}
 	// With reruns, an event that crashes a newly deployed release is to run again: see isLastRun.
 	crashesOnTrial := m.Exits && c.trial.releaseInDoubt && !c.runsEventsOnce()
 	reportsAtOnce := m.Op == link.OpFinal && !c.settings.KeepFinal && !crashesOnTrial

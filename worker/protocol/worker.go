@@ -152,7 +152,8 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 		more = c.follow(&v)
 	}
 	c.lowerUnusedAllowance(&v)
-	c.dropSettledAnswers()
+	c.awaited.committedSeq = v.me.Awaited.Seq
+	c.updateAwaited()
 	c.checkUnexplainedClose()
 	c.checkBlocked()
 	c.checkLingering(&v)

@@ -71,6 +71,7 @@ func (c *WorkerCopy) nextPhase(state *fsm.State) {
 	switch s.phase {
 	case halted:
 		s.enter(closingLinks, c.now())
+		c.closeAllowance()
 		if s.cause == causeRemoved && !c.isChild() { // another copy may be running already
 			c.supervisor.send(link.Message{Op: link.OpStop, Copy: c.ID, Kill: true, Why: s.why})
 		}
@@ -85,7 +86,8 @@ func (c *WorkerCopy) nextPhase(state *fsm.State) {
 		c.verdict.suspects = c.suspects()
 		c.verdict.lastRuns = c.rerunPolicy().lastRuns(&c.events)
 		c.verdict.interrupted = c.interruptedEvents()
-		c.dropSettledAnswers()
+		c.updateAwaited()
+		c.dropAwaitedOfNextCopy()
 		if c.status.hasServed && !c.family.isManager {
 			s.call = h.propose(c.ack())
 		}
@@ -157,9 +159,11 @@ func (c *WorkerCopy) ending(state *fsm.State) fsm.Ending {
 	if state.Rules < fsm.RulesInterruptions {
 		return fsm.Ending{}
 	}
+	// A supervisor that loses its link kills its copies, and the node may notice that first.
+	hasOutsideCause := c.shutdown.cause == causeOutside || c.supervisor.linkState != linkOpen
 	return fsm.Ending{
 		Interrupted: uint64(len(c.verdict.interrupted)),
-		Blameless:   c.shutdown.isUnplanned() && c.shutdown.cause == causeOutside,
+		Blameless:   c.shutdown.isUnplanned() && hasOutsideCause,
 	}
 }
 
