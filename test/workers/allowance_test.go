@@ -1,0 +1,72 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+)
+
+// maxLatencyOfRunningOnce is how much later an answer may come because its event must not run twice.
+const maxLatencyOfRunningOnce = 3 * time.Millisecond
+
+// A cluster with the default is measured beside one with reruns. The worker's node reads all shards in one case, and
+// none in the other, where each batch needs a further commit.
+func TestCostOfRunningOnce(t *testing.T) {
+	if !long() {
+		t.Skip("long form: it measures, on a quiet machine; `make workers` runs it")
+	}
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		once := newCluster(newSite(t, 4), setup{command: command, oneHost: true})
+		again := newCluster(newSite(t, 4), setup{command: command, oneHost: true, flags: []string{"--worker-reruns=crash"}})
+		for _, c := range []*cluster{once, again} {
+			c.OK("joe", "config", "set", "event_delay=off")
+			c.serving()
+		}
+		onceLoad := once.messages()
+		<-time.After(10 * time.Millisecond) // half the time between two messages, so that the bots take turns
+		againLoad := again.messages()
+		for _, readsShards := range []bool{true, false} {
+			once.placeShards(readsShards)
+			again.placeShards(readsShards)
+			againLoad.served(10 * time.Second)
+			first := len(againLoad.read())
+			onceBefore, againBefore := once.cpuOfAll(), again.cpuOfAll()
+			againLoad.served(20 * time.Second)
+			cpu := float64(once.cpuOfAll()-onceBefore) / float64(again.cpuOfAll()-againBefore)
+			last := len(againLoad.read())
+			onceLoad.served(time.Second)
+			slow := latencyOf(onceLoad.read()[first:last], once.calls).answer
+			fast := latencyOf(againLoad.read()[first:last], again.calls).answer
+			figure := fmt.Sprintf("the worker's node reads the shards: %t; to the answer %v, with reruns %v",
+				readsShards, slow, fast)
+			t.Logf("FIGURE %s; CPU of nodes and bot %.2f times as much", figure, cpu)
+			if slow-fast > maxLatencyOfRunningOnce {
+				t.Errorf("%s; want at most %v more", figure, maxLatencyOfRunningOnce)
+			}
+		}
+	})
+}
+
+// placeShards moves all shards to the worker's node, or to one other node.
+func (c *cluster) placeShards(atWorker bool) {
+	w, err := c.worker()
+	c.Must(err)
+	node := w.Node
+	if !atWorker {
+		node = c.Other(node)
+	}
+	for shard := range shards {
+		c.OK("joe", "shard", "move", strconv.Itoa(shard), "--to", node)
+	}
+}
+
+func (c *cluster) cpuOfAll() time.Duration {
+	sum := cpuTime(c.active().pid)
+	for _, id := range nodes {
+		sum += cpuTime(c.Nodes[id].Proc.PID())
+	}
+	return sum
+}
