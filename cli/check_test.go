@@ -53,6 +53,8 @@ var badBotValues = map[string][]string{
 	"presence": {"online", "{foo: bar}", "{activities: []}", "{status: asleep}", "{status: idle, activities: [{type: 0}]}", "{status: idle, actvities: []}",
 		"{status: idle, activities: [{name: " + strings.Repeat("x", 36_000) + "}]}", "{status: idle, activities: [{name: '" + strings.Repeat("<", 1000) + "'}]}"},
 	"caches": {"on", "{member: on}", "{members: {max: -1}}"},
+
+	"interrupted_notice": {strings.Repeat("x", 2001)}, "dead_menu_notice": {strings.Repeat("x", 2001)},
 }
 
 // TestCheckRefusesWhatStartDoes gives both the same files.

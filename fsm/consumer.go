@@ -185,9 +185,9 @@ type Copy struct {
 	Parent    uint64
 	IsManager bool
 	Runs      Runs // counted only for a part
-	// Allowance and Awaited are set only for a worker's copy.
+	// Allowance and awaited are set only for a worker's copy. awaited is a pointer, so that copies stay comparable.
 	Allowance Allowance
-	Awaited   AwaitedAnswers
+	awaited   *AwaitedAnswers
 }
 
 // Serves reports whether the copy may run events.

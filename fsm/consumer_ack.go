@@ -89,9 +89,7 @@ func (c *Ack) record(b *Bot, consumer *Consumer) Result {
 	}
 	if cp.Serves() {
 		consumer.merge(c.Progress)
-	}
-	if cp.Serves() && c.Awaited.Seq > cp.Awaited.Seq {
-		cp.Awaited = c.Awaited
+		cp.noteAwaited(c.Awaited)
 	}
 	if c.Last && cp.State == CopyDraining {
 		cp.DrainLimit = min(cp.DrainLimit, c.Read)

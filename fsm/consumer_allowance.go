@@ -76,8 +76,8 @@ func (c *Allow) apply(s *State) Result {
 // extendAllowances is called when a batch from the node reader has added the events after the position from. It extends
 // the allowance of each active copy that was allowed all earlier events, so that such a copy needs no Allow.
 //
-// Only a copy at the reader is allowed the batch's events. Any other node may be dead already, and the events would then
-// count as begun for nothing.
+// Only a copy at the reader is allowed the batch's events. Any other node may be dead already, and the events would
+// then count as begun for nothing.
 func (b *Bot) extendAllowances(reader NodeRef, from uint64) {
 	for _, c := range b.ofWorker {
 		active := c.inState(CopyActive)

@@ -26,6 +26,21 @@ type AwaitedAnswers struct {
 	Interactions []AwaitedAnswer // never changed in place
 }
 
+// Awaited returns the newest list that the copy has reported.
+func (c *Copy) Awaited() AwaitedAnswers {
+	if c.awaited == nil {
+		return AwaitedAnswers{}
+	}
+	return *c.awaited
+}
+
+// noteAwaited takes a list, unless the copy has a newer one.
+func (c *Copy) noteAwaited(list AwaitedAnswers) {
+	if list.Seq > c.Awaited().Seq {
+		c.awaited = &list
+	}
+}
+
 // AwaitedAnswer is an interaction. It names the interaction's record, since the journal may drop a finished event.
 type AwaitedAnswer struct {
 	Pos uint64
@@ -45,7 +60,7 @@ func NewAwaitedAnswer(pos uint64, at int64, token string) AwaitedAnswer {
 func (b *Bot) AwaitsFirstAnswerElsewhere(pos uint64, self NodeRef) bool {
 	isAwaited := func(in AwaitedAnswer) bool { return in.Pos == pos && in.MayNeedDeferral }
 	return b.AnyWorkerCopy(func(cp *Copy) bool {
-		return cp.Node != self && slices.ContainsFunc(cp.Awaited.Interactions, isAwaited)
+		return cp.Node != self && slices.ContainsFunc(cp.Awaited().Interactions, isAwaited)
 	})
 }
 
@@ -139,12 +154,12 @@ func (b *Bot) wouldRun(c *Consumer, cp *Copy, e *Entry) bool {
 func (b *Bot) noticeAwaitedAnswers(c *Consumer, cp *Copy) {
 	// An event that the copy has run for its successor may be unfinished until the successor's next report.
 	runsEventsOnce := cp.Allowance.UpTo > 0
-	for _, awaited := range cp.Awaited.Interactions {
+	for _, awaited := range cp.Awaited().Interactions {
 		if runsEventsOnce || c.Finished(awaited.Pos) {
 			b.makeNoticeDue(awaited.token.deferralName(), awaited.At)
 		}
 	}
-	cp.Awaited.Interactions = nil
+	cp.awaited = nil
 }
 
 // makeNoticeDue notes in an interaction's record that its user is to be told of the interruption. readAt is when the

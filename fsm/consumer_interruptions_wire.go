@@ -55,7 +55,7 @@ func (s *State) anyInterruptions() bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(s.allCopies(), func(cp *Copy) bool { return cp.Allowance.Seq > 0 || cp.Awaited.Seq > 0 })
+	return slices.ContainsFunc(s.allCopies(), func(cp *Copy) bool { return cp.Allowance.Seq > 0 || cp.awaited != nil })
 }
 
 func (s *State) encodeInterruptions(w *writer) {
@@ -69,7 +69,8 @@ func (s *State) encodeInterruptions(w *writer) {
 	}
 	for _, cp := range s.allCopies() {
 		cp.Allowance.encode(w)
-		cp.Awaited.encode(w)
+		awaited := cp.Awaited()
+		awaited.encode(w)
 	}
 }
 
@@ -83,6 +84,8 @@ func (s *State) decodeInterruptions(r *reader) {
 	}
 	for _, cp := range s.allCopies() {
 		cp.Allowance.decode(r)
-		cp.Awaited.decode(r)
+		var awaited AwaitedAnswers
+		awaited.decode(r)
+		cp.noteAwaited(awaited)
 	}
 }

@@ -42,7 +42,7 @@ type result struct {
 	sum        sim.Summary
 	took       time.Duration
 	cpus       int
-	// interrupted counts a worker's pings that have no answer because a kill has cut them short. They aren't lost in sum.
+	// interrupted counts a worker's pings that a kill has cut short. sum doesn't list them as unanswered.
 	interrupted int
 }
 

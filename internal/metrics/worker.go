@@ -59,7 +59,7 @@ var workerMetrics = []metric[*api.Worker]{
 		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Stale)) }},
 	{"worker_deferred_interactions_total", "Interactions that a node deferred because the worker hadn't answered yet.",
 		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Deferred)) }},
-	{"worker_interrupted_events_total", "Events that the end of a worker's process cut short, and that didn't run again.",
+	{"worker_interrupted_events_total", "Events that the end of a worker's process has cut short for good.",
 		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Interrupted)) }},
 	{"worker_listener_errors_total", "Errors thrown by the worker's event listeners.", counter, botLabels,
 		func(w *api.Worker, out sample) { out(float64(w.Thrown)) }},

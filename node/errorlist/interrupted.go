@@ -15,7 +15,7 @@ import (
 )
 
 // The events that the end of a worker's process has interrupted are listed with the group of that end. The process's
-// own node reports them with the crash. If that node was lost, the state has their positions, and any node reports them.
+// own node reports them with the crash. If that node was lost, any node reports them from the state's fsm.Loss.
 
 // addInterrupted adds the records of interrupted events to a group, before the record of the event that it has already.
 func (c *Collector) addInterrupted(g *fsm.ErrorGroup, records []story.Record) {

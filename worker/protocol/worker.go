@@ -152,7 +152,7 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 		more = c.follow(&v)
 	}
 	c.lowerUnusedAllowance(&v)
-	c.awaited.committedSeq = v.me.Awaited.Seq
+	c.awaited.committedSeq = v.me.Awaited().Seq
 	c.updateAwaited()
 	c.checkUnexplainedClose()
 	c.checkBlocked()
