@@ -26,7 +26,7 @@ func (r errorRoutes) list(q *request) error {
 	}
 	groups := slices.DeleteFunc(r.Groups(), func(g api.ErrorGroup) bool {
 		ofOtherBot := bot != "" && g.Latest.Bot != bot
-		ofOtherHandler := handler != "" && g.Latest.Handler != handler
+		ofOtherHandler := handler != "" && g.Latest.Handler != handler && !hasInterrupted(&g, handler)
 		return ofOtherBot || ofOtherHandler
 	})
 	if !q.seesText() {
@@ -36,4 +36,11 @@ func (r errorRoutes) list(q *request) error {
 		}
 	}
 	return q.json(groups)
+}
+
+// hasInterrupted reports whether a group lists an interrupted command with a name, or an event of such a type.
+func hasInterrupted(g *api.ErrorGroup, name string) bool {
+	return slices.ContainsFunc(g.Interrupted, func(e api.InterruptedEvent) bool {
+		return e.Name == name || e.Type == name
+	})
 }

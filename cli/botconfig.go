@@ -364,10 +364,14 @@ func setWorkerParts(c botConfig, value string) error {
 
 func setNotice(assign func(*fsm.Config, string)) func(botConfig, string) error {
 	return func(c botConfig, value string) error {
-		switch value {
-		case "default":
+		// Nobody wants users to be told "OFF" or "true".
+		isOn, err := userinput.Bool(value)
+		isSwitch := err == nil
+		word := strings.ToLower(strings.TrimSpace(value))
+		switch {
+		case isSwitch && isOn, word == "default":
 			value = ""
-		case "false": // tools for YAML 1.1 turn off into false
+		case isSwitch, word == "none":
 			value = fsm.NoticeOff
 		}
 		assign(c.Config, value)

@@ -175,3 +175,24 @@ func TestDifferencesAreNamedAsKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestWordsThatSwitchANotice(t *testing.T) {
+	for value, want := range map[string]string{
+		"off": "off", "OFF": "off", "no": "off", "false": "off", "none": "off", "off ": "off",
+		"default": "", "Default": "", "on": "", "true": "",
+		"Off we go": "Off we go",
+	} {
+		c := &fsm.Config{InterruptedNotice: "old"}
+		must(t, setKeys(botConfig{Config: c}, []string{"interrupted_notice=" + value}))
+		if c.InterruptedNotice != want {
+			t.Errorf("%q is stored as %q, want %q", value, c.InterruptedNotice, want)
+		}
+	}
+}
+
+func TestSettingANodesKeyNamesItsFlag(t *testing.T) {
+	err := setKeys(botConfig{Config: &fsm.Config{}}, []string{"worker_reruns=crash"})
+	if err == nil || !strings.Contains(err.Error(), "restart the nodes with --worker-reruns") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -232,6 +232,9 @@ func setKeys(c botConfig, pairs []string) error {
 		switch {
 		case !ok:
 			return usagef("invalid argument %q: expected KEY=VALUE, such as intents=default", pair)
+		case i < 0 && slices.ContainsFunc(flags(scopeStart), func(d flagDef) bool { return d.key() == name }):
+			return usagef("%s is a setting of each node, and not of the bot: restart the nodes with --%s",
+				name, strings.ReplaceAll(name, "_", "-"))
 		case i < 0:
 			return usagef("unknown key %q: %s", name, keyHint(name, botKeys()))
 		case botKeyTable[i].set == nil:

@@ -21,3 +21,6 @@ func (d *DeadLetter) Reason() string { return shownReasons.Replace(d.Err) }
 
 // LastCrash returns the cause of the last crash as it is shown to users, or "".
 func (c *Consumer) LastCrash() string { return shownReasons.Replace(c.Why) }
+
+// Reason returns the cause of the loss as it is shown to users.
+func (l *Loss) Reason() string { return shownReasons.Replace(l.Why) }

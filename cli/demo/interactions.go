@@ -36,7 +36,7 @@ func (w *workerShow) commandAcrossKill(ctx context.Context) error {
 		if err := w.killCopy(n); err != nil {
 			return err
 		}
-		notice, err := expectAnswer(ctx, command, deferral.Interrupted.DefaultText())
+		notice, err := w.expectAnswer(ctx, command, deferral.Interrupted.DefaultText())
 		if err != nil {
 			return fmt.Errorf("/report: %w", err)
 		}
@@ -51,7 +51,7 @@ func (w *workerShow) deployDuringMenu(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("/menu: %w", err)
 	}
-	menu, err := expectAnswer(ctx, command, "Page 1")
+	menu, err := w.expectAnswer(ctx, command, "Page 1")
 	if err != nil {
 		return fmt.Errorf("/menu: %w", err)
 	}
@@ -84,10 +84,13 @@ func (w *workerShow) clickNext(ctx context.Context, menu sim.Posted) error {
 }
 
 // expectAnswer waits for the answer to an interaction, and checks its text.
-func expectAnswer(ctx context.Context, sent *sim.Interacted, want string) (sim.Posted, error) {
+func (w *workerShow) expectAnswer(ctx context.Context, sent *sim.Interacted, want string) (sim.Posted, error) {
 	ctx, cancel := context.WithTimeout(ctx, workerGrace)
 	defer cancel()
-	answer, err := sent.Answer(ctx)
+	// On a slow machine, a node defers the interaction, and a stub comes before the bot's answer.
+	answer, err := w.srv.Ledger().WaitPosted(ctx, 0, func(p sim.Posted) bool {
+		return p.Interaction == sent.ID && p.Content != deferral.Stub
+	})
 	if err != nil {
 		return answer, fmt.Errorf("no answer: %w", err)
 	}

@@ -59,27 +59,24 @@ func runWorker(ctx context.Context, o Options) error {
 		s.c.env = append(s.c.env, "NODE_PATH="+modules)
 		w := &workerShow{show: s}
 		err := playAll(ctx, s.begin, s.join, w.settle, s.open, w.ping,
-			w.commandAcrossKill, w.deployDuringMenu, w.killNode)
+			w.commandAcrossKill, w.awaitCatchUp, w.deployDuringMenu, w.killNode, w.awaitCatchUp, w.endPings)
 		if err != nil {
-			return err
-		}
-		if err := w.endPings(ctx); err != nil {
 			return err
 		}
 		return w.verdict(ctx)
 	})
 }
 
-// endPings ends the load, and waits until the bot has finished every event. An interrupted ping is never answered.
-func (w *workerShow) endPings(ctx context.Context) error {
+// awaitCatchUp waits until the bot has worked off the pings that came while it was down.
+func (w *workerShow) awaitCatchUp(ctx context.Context) error {
 	_, err := w.c.waitStatus(ctx, w.c.running()[0], "the bot to catch up", func(st *api.Status) bool {
 		return st.Bots[0].Worker.OldestMS < time.Second.Milliseconds()
 	})
-	if err != nil {
-		return err
-	}
-	return w.endLoad(ctx, lastPingsWait)
+	return err
 }
+
+// endPings ends the load. It doesn't wait for each answer, since an interrupted ping is never answered.
+func (w *workerShow) endPings(ctx context.Context) error { return w.endLoad(ctx, lastPingsWait) }
 
 // setInterruptedAside takes the unanswered pings out of the lost ones, if the cluster has counted as many interrupted
 // events besides /report.

@@ -163,7 +163,11 @@ const (
 
 	Interrupted End = "interrupted" // its worker's process ended, and it doesn't run again
 	Notified    End = "notified"    // no run, but a node's notice to the user that the worker has restarted
+	DeadMenu    End = "dead_menu"   // no run, but a node's notice to the user that a menu has ended with its process
 )
+
+// IsNotice reports whether the end stands for a node's notice to the user.
+func (e End) IsNotice() bool { return e == Notified || e == DeadMenu }
 
 // Wait is what a run waits for. It is empty while the handler's own code runs.
 type Wait string

@@ -125,7 +125,7 @@ func (t *Tracer) emitRun(ctx context.Context, e *story.Event, run *story.Run) {
 	switch {
 	case run.End == story.Running, run.End == story.Queued:
 		return
-	case run.End == story.Late, run.End == story.Deferred, run.End == story.Notified:
+	case run.End == story.Late, run.End == story.Deferred, run.End.IsNotice():
 		t.emitRequests(ctx, run.Requests)
 		return
 	case !begun:

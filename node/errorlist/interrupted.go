@@ -53,7 +53,7 @@ func (c *Collector) reportLosses(ctx context.Context) {
 		run := story.Run{
 			Handler: fsm.HandlerOf(fsm.WorkerConsumer), Release: l.Release, Part: l.Part, Began: time.Now(),
 		}
-		f := failure{kind: api.ErrorCrashed, title: "The worker's node was lost", text: l.Why, cause: "lost node"}
+		f := failure{kind: api.ErrorCrashed, title: "The worker was lost", text: l.Reason(), cause: "lost node"}
 		g := f.group(&story.Event{Bot: l.bot}, &run)
 		g.Nodes = []string{l.Node}
 		records := l.records(run)
@@ -109,7 +109,7 @@ func (l *loss) records(loss story.Run) (records []story.Record) {
 		run.Took = loss.Began.Sub(event.At)
 		run.End = story.Interrupted
 		run.Final = true
-		run.Err = l.Why
+		run.Err = l.Reason()
 		records = append(records, story.Record{Event: event, Node: l.Node, Runs: []story.Run{run}})
 	}
 	return records

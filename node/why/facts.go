@@ -154,7 +154,7 @@ func (f *facts) sent() time.Time {
 // lastRuns returns the newest run of each handler.
 func (f *facts) lastRuns() (last []*run) {
 	for _, r := range f.runs {
-		if r.End == story.Late || r.End == story.Deferred || r.End == story.Notified {
+		if r.End == story.Late || r.End == story.Deferred || r.End.IsNotice() {
 			continue // these records stand for no run
 		}
 		i := slices.IndexFunc(last, func(o *run) bool { return o.Handler == r.Handler })

@@ -34,6 +34,11 @@ func (env *environment) interruption(f *facts) (api.Verdict, bool) {
 
 // notification gives the verdict on an interaction whose listeners had ended when its user got a notice.
 func (env *environment) notification(f *facts) (api.Verdict, bool) {
+	if slices.ContainsFunc(f.runs, func(r *run) bool { return r.End == story.DeadMenu }) {
+		return noAnswer.say("have the user run the command again",
+			"no listener answered %s, whose menu is older than the bot's process, so the user got the notice",
+			f.subject()), true
+	}
 	if !f.userWasNotified() {
 		return api.Verdict{}, false
 	}

@@ -215,6 +215,8 @@ func (f *facts) runStep(r *run) api.Step {
 		s.Message = "node " + r.node + " deferred the interaction, since the bot hadn't answered yet"
 	case story.Notified:
 		s.Message = "node " + r.node + " told the user that the bot had restarted"
+	case story.DeadMenu:
+		s.Message = "node " + r.node + " told the user that the menu had ended"
 	default:
 		s.Message += fmt.Sprintf(" %s after %s", r.endWords(), formatDuration(r.Took))
 	}

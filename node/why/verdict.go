@@ -47,7 +47,7 @@ func (f *facts) firstReply() (first reply, ok bool) {
 	}
 	for _, r := range f.runs {
 		sentFailureNotice := r.hasFailed() && r.ErrorID != ""
-		if sentFailureNotice || r.End == story.Notified || slices.Contains(f.skippedFor(story.NoCommand), r.Handler) {
+		if sentFailureNotice || r.End.IsNotice() || slices.Contains(f.skippedFor(story.NoCommand), r.Handler) {
 			continue
 		}
 		for i := range r.Requests {

@@ -31,7 +31,7 @@ func (c *cluster) outputMatches(id, pattern string, args ...string) (groups []st
 func TestOwnerSeesWhatWasInterrupted(t *testing.T) {
 	t.Parallel()
 	for how, title := range map[string]string{
-		"kill": "The worker crashed", "lost node": "The worker's node was lost", "restart": "A restart interrupted",
+		"kill": "The worker crashed", "lost node": "The worker was lost", "restart": "A restart interrupted",
 	} {
 		t.Run(how, func(t *testing.T) {
 			simtest.Run(t, func(t *testing.T) { interruptACommand(t, how, title) })
@@ -84,6 +84,8 @@ func interruptACommand(t *testing.T, how, title string) {
 	}
 	c.statusMatches(other, `interrupted events: 1\n`)
 	listed := c.outputMatches(other, title+`.*\n  interrupted at .*:\n    /pay by user (\d+) .*botnode why (\d+)`, "errors")
+	c.outputMatches(other, `/pay by user`, "errors", "--handler", "pay")
+	c.outputMatches(other, `no errors`, "errors", "--handler", "ping")
 	c.outputMatches(other, `=> the event was interrupted, .*; the user got the notice`, "why", listed[2])
 	c.outputMatches(other, `=> the event was interrupted`, "why", "--user", listed[1])
 	c.outputMatches(other, `interrupted_notice: +`+regexp.QuoteMeta(strconv.Quote(text)), "config", "show")

@@ -53,7 +53,11 @@ func (h *Host) sendNotice(a protocol.SendNotice) {
 		if err != nil {
 			return fsm.Result{}, err
 		}
-		ctx = rest.WithObserver(ctx, nodeObserver{h, a.Interaction, story.Notified})
+		end := story.Notified
+		if late.Record.Notice == deferral.DeadMenu {
+			end = story.DeadMenu
+		}
+		ctx = rest.WithObserver(ctx, nodeObserver{h, a.Interaction, end})
 		return fsm.Result{}, late.SendNotice(ctx, a.Text)
 	})
 }

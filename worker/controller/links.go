@@ -148,7 +148,12 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 			c.hideSecrets(&m)
 		}
 		c.runs.noteMessage(&m)
-		h.input(func() { c.worker.Handle(p, m) })
+		h.input(func() {
+			c.worker.Handle(p, m)
+			if m.Op == link.OpKeyed && c.worker.RerunsBecauseOfKeys() {
+				c.noteReruns()
+			}
+		})
 	})
 	h.input(func() {
 		// The kernel resets the connection of a process that ends with unread data, and delivers all before that.

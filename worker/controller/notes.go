@@ -119,6 +119,13 @@ func (c *Copy) noteStart() {
 	c.keep(botlog.Line{Kind: api.LogStart, Text: text})
 }
 
+// noteReruns writes the line for a copy that has turned reruns on by asking for an event's key.
+func (c *Copy) noteReruns() {
+	text := subjectOfNote(c.worker.Shards) + " has asked for an event's key, so its interrupted listeners run again; " +
+		"--worker-reruns never prevents that"
+	c.keep(botlog.Line{Kind: api.LogReruns, Text: text})
+}
+
 // noteEnd writes the line for the end of a copy's processes. why is empty if that was planned.
 func (c *Copy) noteEnd(why string) {
 	if c.worker == nil {

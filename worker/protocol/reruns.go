@@ -95,6 +95,11 @@ func (c *WorkerCopy) runsEventsOnce() bool {
 	return c.settings.Reruns == link.RerunsNever
 }
 
+// RerunsBecauseOfKeys reports whether the program has turned reruns on, and not its owner.
+func (c *WorkerCopy) RerunsBecauseOfKeys() bool {
+	return c.settings.Reruns == link.RerunsAuto && c.addons.programUsesKeys
+}
+
 // countDoubtfulAsBegun is called when a copy that stops has had time for its last reports. If its events run only once,
 // each event that it was sent counts as begun, unless it is certain that the add-on would have confirmed that.
 func (c *WorkerCopy) countDoubtfulAsBegun() {
