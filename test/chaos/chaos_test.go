@@ -101,6 +101,7 @@ func virtualOptions(t *testing.T, seed uint64, length time.Duration) options {
 	}
 	o.parts = seed%13 >= 10
 	o.worker = seed%3 == 0 || o.parts
+	o.reruns = o.worker && seed%7 < 2
 	o.http2 = seed%5 < 2
 	return o
 }
@@ -115,6 +116,7 @@ func realOptions(t *testing.T, seed uint64, length time.Duration) options {
 	o.virtual, o.rate, o.network, o.disks = false, cmp.Or(*rateFlag, 60), network(t), disks(t, *timeFlag > 0)
 	o.worker = false
 	o.parts = false
+	o.reruns = false
 	var err error
 	if o.bin, err = built(); err != nil {
 		t.Fatal(err)
@@ -132,7 +134,8 @@ var built = sync.OnceValues(func() (string, error) {
 func try(t *testing.T, o options, faults []fault) *result {
 	t.Helper()
 	if *listFlag {
-		t.Logf("%d nodes, worker: %v, parts: %v, HTTP/2: %v", o.nodes, o.worker, o.parts, o.http2)
+		t.Logf("%d nodes, worker: %v, parts: %v, reruns: %v, HTTP/2: %v",
+			o.nodes, o.worker, o.parts, o.reruns, o.http2)
 		for _, f := range faults {
 			t.Log(f)
 		}
@@ -292,6 +295,7 @@ func total(t *testing.T, all []*result) *result {
 			{&sum.blamed, &res.blamed}, {&sum.identifies, &res.identifies}, {&sum.resumes, &res.resumes}, {&sum.digests, &res.digests},
 			{&sum.undone, &res.undone}, {&sum.orders, &res.orders}, {&sum.calls, &res.calls},
 			{&sum.commands, &res.commands}, {&sum.processes, &res.processes}, {&sum.listeners, &res.listeners},
+			{&sum.interrupted, &res.interrupted}, {&sum.neverBegun, &res.neverBegun}, {&sum.notices, &res.notices},
 			{&sum.compared, &res.compared}, {&sum.epochs, &res.epochs}, {&sum.ops, &res.ops}, {&sum.unknown, &res.unknown}, {&sum.packets, &res.packets},
 		} {
 			*x.to += *x.from

@@ -152,6 +152,9 @@ func (c *cluster) workerArgs() []string {
 	if c.r.o.parts { // files would keep all parts on one node
 		args = []string{"--worker-canary", canaryTime.String()}
 	}
+	if c.r.o.reruns {
+		args = append(args, "--worker-reruns", "crash")
+	}
 	return append(args, "--accept-deploys", "--", "scripted", codeFile)
 }
 

@@ -48,8 +48,10 @@ func (c *commands) run(ctx context.Context) {
 		}
 		x := command{said: said{n: n, shard: rng.IntN(c.r.o.shards), at: time.Now()}, name: names[rng.IntN(len(names))]}
 		guilds := c.r.books.guilds[x.shard]
+		guild := guilds[rng.IntN(len(guilds))]
+		x.guild = guild.String()
 		sent, err := c.r.cluster.Sim.Interact(sim.Interact{
-			Guild: guilds[rng.IntN(len(guilds))], Name: x.name,
+			Guild: guild, Name: x.name,
 			Options: []map[string]any{{"name": "n", "type": 4, "value": n}},
 		})
 		if err != nil {
@@ -74,13 +76,18 @@ func (c *commands) acknowledged() map[sim.ID]bool {
 
 // judge compares what users were shown with how often each command has taken effect.
 func (c *commands) judge(effects map[string]int) {
+	runsOnce := c.r.o.runsListenersOnce()
+	if runsOnce {
+		c.awaitNotices()
+		c.judgeAnswersStay()
+	}
 	shown := c.r.posts()
 	acknowledged := c.acknowledged()
 	for _, x := range c.all {
 		if acknowledged[x.id] {
 			c.r.result.commands++
 		}
-		job := fmt.Sprint(commandPrefix, x.n)
+		job := commandJob(x.n)
 		for _, problem := range c.problemsOf(x, shown, acknowledged[x.id], effects[job]) {
 			c.r.violate("/%s %d of %.1fs, on shard %d: %s", x.name, x.n, c.r.since(x.at), x.shard, problem)
 			c.r.worker.logRuns(job)
@@ -89,7 +96,8 @@ func (c *commands) judge(effects map[string]int) {
 	}
 	for _, p := range c.r.cluster.Sim.Ledger().Posted() {
 		word, _, _ := strings.Cut(p.Content, " ")
-		if p.Interaction != 0 && !slices.Contains([]string{"answer", "follow-up", "…"}, word) {
+		isExpected := slices.Contains([]string{"answer", "follow-up", "…"}, word) || (runsOnce && isNotice(p))
+		if p.Interaction != 0 && !isExpected {
 			c.r.violate("a user is told at %.1fs: %q", c.r.since(p.At), p.Content)
 		}
 	}
@@ -118,10 +126,16 @@ func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects
 		problems = append(problems, "it was answered, and hasn't taken effect")
 	}
 	isComplete := len(answers) > 0 && len(last) > 0
-	job := fmt.Sprint(commandPrefix, x.n)
-	// The cluster learns of a worker's own deferral from its node's report, or from the refusal of another node's.
-	mayBeUnknown := c.r.worker.wasInterruptedAtOnce(job) && !c.couldBeAcknowledged(x)
-	if acknowledged && !isComplete && !mayBeUnknown && !c.r.worker.hasGivenUp(job) {
+	job := commandJob(x.n)
+	var mayBeIncomplete bool
+	if c.r.o.runsListenersOnce() {
+		problems = append(problems, c.problemsOfInterruption(x, answers, acknowledged)...)
+		mayBeIncomplete = !c.r.worker.hasEnded(job)
+	} else {
+		// The cluster learns of a worker's own deferral from its node's report, or from the refusal of another node's.
+		mayBeIncomplete = c.r.worker.wasInterruptedAtOnce(job) && !c.couldBeAcknowledged(x)
+	}
+	if acknowledged && !isComplete && !mayBeIncomplete && !c.r.worker.hasGivenUp(job) {
 		problems = append(problems, fmt.Sprintf("it was acknowledged, and then got %d answers and %d follow-ups",
 			len(answers), len(followUps)))
 	}

@@ -54,6 +54,11 @@ type result struct {
 	silent     time.Duration              // the longest silence of a shard while a majority could talk
 	silences   map[string][]time.Duration // by kind
 	violations []string
+
+	// Of a worker whose listeners run once.
+	interrupted int // runs that the end of their process has cut short
+	neverBegun  int // jobs that were lost with a node before they began
+	notices     int // commands whose users were told of an interruption
 }
 
 // judge waits until the cluster is healthy again, and then runs all checks.
@@ -105,6 +110,7 @@ func (r *run) judge(ctx context.Context) {
 	r.judgeOrders(ctx, fates)
 	if r.worker != nil {
 		r.commands.judge(r.worker.judge(ctx, fates))
+		r.worker.judgeCount(ctx)
 	} else {
 		r.commands.judge(r.commands.storedEffects(ctx))
 	}
@@ -374,12 +380,14 @@ func (res *result) String() string {
 	return fmt.Sprintf("%v: faults %v, %d left out; actions %v; %d messages, %d withheld by Discord, "+
 		"%d undone by restores, answers hidden by their nonce %d, retried dead letters %d; "+
 		"%d orders with %d paid calls; %d commands; %d processes of the worker with %d runs of listeners; "+
+		"%d runs interrupted for good, %d jobs lost before they began, %d notices; "+
 		"IDENTIFYs %d, RESUMEs %d; digests %d, compared at %d indexes; owners of %d epochs; "+
 		"%d requests to the store, %d of unknown outcome; "+
 		"%d packets lost; silent with a majority for %v at most; healed in %v; %d violations",
 		res.length, res.faults, res.skipped, res.actions, res.messages, res.withheld,
 		res.undone, res.hidden, res.blamed,
 		res.orders, res.calls, res.commands, res.processes, res.listeners,
+		res.interrupted, res.neverBegun, res.notices,
 		res.identifies, res.resumes, res.digests, res.compared, res.epochs, res.ops, res.unknown, res.packets,
 		res.silent.Round(time.Millisecond), res.heal.Round(time.Millisecond), len(res.violations))
 }

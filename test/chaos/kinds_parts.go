@@ -95,11 +95,15 @@ func (n *node) config(ctx context.Context) (config fsm.Config, revision uint64, 
 }
 
 func (n *node) setParts(ctx context.Context, setting string) error {
+	return n.configure(ctx, func(config *fsm.Config) { config.WorkerParts = setting })
+}
+
+func (n *node) configure(ctx context.Context, change func(*fsm.Config)) error {
 	config, revision, err := n.config(ctx)
 	if err != nil {
 		return err
 	}
-	config.WorkerParts = setting
+	change(&config)
 	text, err := json.Marshal(config)
 	if err != nil {
 		return err

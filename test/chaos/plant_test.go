@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -24,7 +25,7 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 	for name, tt := range map[string]struct {
 		plant  func(*run)
 		want   []string
-		worker bool
+		adjust func(*options) // may be nil
 	}{
 		"answers twice, a session's end, a process's end and silence": {func(r *run) {
 			r.inject(sim.Fault{Kind: "rest_error", Bucket: "messages.create", Status: 502, After: true, Count: 10})
@@ -37,29 +38,33 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 			defer r.around([]int{r.cluster.nodes[0].Machine}, r.others(nil), severed)() // a minority is no excuse
 			wait.Until(r.cluster.T, "mike is back, so that a majority can talk", r.majorityTalks)
 			time.Sleep(answerLimit + second)
-		}, []string{"doubled [", "a RESUME was refused", "mike has ended by itself", "shard 1 was silent"}, false},
+		}, []string{"doubled [", "a RESUME was refused", "mike has ended by itself", "shard 1 was silent"}, nil},
 		"a restore that undoes what was before its backup": {func(r *run) {
 			x := &restoration{witness: historyPrefix + "witness"}
 			r.insist("no backup can be saved", x.save)
 			time.Sleep(second)
 			x.saved = span{time.Now(), time.Now()}
 			r.restore(x, rand.New(rand.NewPCG(1, 1)), false)
-		}, []string{"joe: ", "is not linearizable"}, false},
-		"a worker that is killed, and loses its file": {func(r *run) {
-			time.Sleep(3 * second)
-			wait.Until(r.cluster.T, "a listener runs", r.worker.hasUnfinishedRun)
-			running := r.worker.running()
-			running.Do(func() {
-				r.cluster.Must(os.WriteFile(filepath.Join(running.Dir, stateFile), []byte(`{"Keys":{}}`), 0o600))
-			})
-			running.Kill()
-			time.Sleep(3 * second)
-		}, []string{"though nothing has crashed", "has started without message/4", "the file lacks it"}, true},
+		}, []string{"joe: ", "is not linearizable"}, nil},
+		"a worker with reruns that is killed, and loses its file": {func(r *run) {
+			killAndEmptyFile(r, r.worker.hasUnfinishedRun)
+		}, []string{"though nothing has crashed", "has started without message/4", "the file lacks it"}, withReruns},
+		"a worker that is killed without a notice, and loses its file": {func(r *run) {
+			turnOff := func(config *fsm.Config) { config.InterruptedNotice = fsm.NoticeOff }
+			r.cluster.Must(r.cluster.nodes[0].configure(r.cluster.T.Context(), turnOff))
+			killAndEmptyFile(r, r.worker.isThinking)
+		}, []string{"was cut short", "neither an answer nor the notice", "the file lacks it"}, withWorker},
+		"a listener that is called again": {func(r *run) {
+			r.worker.asksForKeys.Store(true)
+			killAndEmptyFile(r, r.worker.hasUnfinishedRun)
+		}, []string{"has begun twice", "the status counts 0 interrupted"}, withWorker},
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
 			o := virtualOptions(t, 1, 0)
 			o.nonceOff = true
-			o.worker = tt.worker
+			if tt.adjust != nil {
+				tt.adjust(&o)
+			}
 			r := begin(t, o)
 			r.during(t.Context(), func(context.Context) {
 				time.Sleep(calm)
@@ -76,11 +81,42 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 	}
 }
 
+func withWorker(o *options) { o.worker = true }
+
+func withReruns(o *options) {
+	o.worker = true
+	o.reruns = true
+}
+
+func killAndEmptyFile(r *run, isBusy func() bool) {
+	time.Sleep(3 * second)
+	wait.Until(r.cluster.T, "a listener runs", isBusy)
+	running := r.worker.running()
+	running.Do(func() {
+		r.cluster.Must(os.WriteFile(filepath.Join(running.Dir, stateFile), []byte(`{"Keys":{}}`), 0o600))
+	})
+	running.Kill()
+	time.Sleep(3 * second)
+}
+
 func (w *workerBooks) hasUnfinishedRun() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, runs := range w.runs {
-		if runs[len(runs)-1].saved.IsZero() {
+		if last := runs[len(runs)-1]; last.isAwaited && last.saved.IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
+// isThinking reports whether a command is between its deferral and its answer. No other job takes long after its save.
+func (w *workerBooks) isThinking() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, runs := range w.runs {
+		last := runs[len(runs)-1]
+		if pause := time.Since(last.saved); last.ended.IsZero() && pause > second/10 && pause < second/3 {
 			return true
 		}
 	}

@@ -40,6 +40,7 @@ type options struct {
 	beat          time.Duration // Discord's interval of heartbeats; 5 s where zero
 	worker        bool          // the nodes run a scripted worker beside their handlers; it needs the virtual clock
 	parts         bool          // the worker runs as parts, and has no replicated files
+	reruns        bool          // the worker has --worker-reruns crash, and not the default
 	http2         bool          // Discord speaks HTTP/2 over TLS, and compresses its answers
 	idleTime      time.Duration // of the schedule, which comes on top of length
 	nonceOff      bool          // Discord forgets nonces: a planted fault that must be found
@@ -53,6 +54,9 @@ func (o options) every(d time.Duration) time.Duration {
 	}
 	return d
 }
+
+// runsListenersOnce reports whether the run has a worker whose interrupted listeners aren't called again.
+func (o options) runsListenersOnce() bool { return o.worker && !o.reruns }
 
 // record is a fault that was done.
 type record struct {
@@ -213,8 +217,8 @@ func begin(t *testing.T, o options) *run {
 	r.seen = newSeen(r)
 	r.history = newHistory(r)
 	o.logf("seed %d: %d nodes, %d shards, %d messages/s for %v, network that breaks: %v, worker: %v, parts: %v, "+
-		"HTTP/2: %v, Discord %+v",
-		o.seed, o.nodes, o.shards, o.rate, o.length, o.network, o.worker, o.parts, o.http2, discord.Switches)
+		"reruns: %v, HTTP/2: %v, Discord %+v",
+		o.seed, o.nodes, o.shards, o.rate, o.length, o.network, o.worker, o.parts, o.reruns, o.http2, discord.Switches)
 	if o.worker {
 		r.deployFirst(t)
 	}

@@ -20,6 +20,8 @@ type workerBooks struct {
 	launches atomic.Uint64 // counts the processes, even those that have ended before they loaded
 	// crashingDeploys has the ids of the deploys whose code crashes.
 	crashingDeploys sync.Map
+	// asksForKeys brings reruns back without the judge's knowledge: a planted fault that must be found.
+	asksForKeys atomic.Bool
 
 	mu     sync.Mutex // guards what follows, and the fields of the runs
 	starts []*workerStart
@@ -38,7 +40,8 @@ type workerStart struct {
 	code     string
 	jobs     []string // the jobs that its state file had
 	settings string
-	killed   bool // by killPart, which may have killed its manager instead
+	killed   bool      // by killPart, which may have killed its manager instead
+	endedAt  time.Time // zero while it lives
 }
 
 func (s *workerStart) mayHaveCrashed() bool { return s.killed || s.code != codeWorks }
@@ -49,6 +52,7 @@ type listenerRun struct {
 	guild               discord.Snowflake // as in workerBooks.newest
 	key                 string            // of the event
 	position            uint64            // of the event
+	isAwaited           bool              // else the listener has returned at once, and left the job running
 	began, saved, ended time.Time
 	err                 error
 }
@@ -62,15 +66,21 @@ func newWorkerBooks(r *run) *workerBooks {
 func (w *workerBooks) noteStart(p *workerProgram, settings string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.starts = append(w.starts, &workerStart{
+	start := &workerStart{
 		Process: p.Process, at: time.Now(), code: p.code, settings: settings,
 		jobs: slices.Collect(maps.Keys(p.state.Keys)),
+	}
+	w.starts = append(w.starts, start)
+	p.AfterEnd(func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		start.endedAt = time.Now()
 	})
 	w.r.o.logf("%7.1fs  the worker's process %d starts%s: release %d, which %s, in %s",
 		w.r.since(time.Now()), len(w.starts), describePart(p.Process), p.Release, p.code, p.Dir)
 }
 
-func (w *workerBooks) noteRun(p *workerProgram, e *testworker.Event, job string) *listenerRun {
+func (w *workerBooks) noteRun(p *workerProgram, e *testworker.Event, job string, isAwaited bool) *listenerRun {
 	var guild discord.Snowflake
 	if w.r.o.parts {
 		guild = w.guildOf(p, e)
@@ -83,7 +93,9 @@ func (w *workerBooks) noteRun(p *workerProgram, e *testworker.Event, job string)
 		w.r.violate("the worker's process %d begins %s after its successor %d has begun to work", i+1, job, newest+1)
 	}
 	w.newest[guild] = max(newest, i)
-	run := &listenerRun{start: w.starts[i], guild: guild, key: e.Key, position: e.Position, began: time.Now()}
+	run := &listenerRun{
+		start: w.starts[i], guild: guild, key: e.Key, position: e.Position, isAwaited: isAwaited, began: time.Now(),
+	}
 	w.runs[job] = append(w.runs[job], run)
 	return run
 }

@@ -5,6 +5,7 @@ package chaos
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,6 +34,8 @@ func (w *workerBooks) settled(ctx context.Context) error {
 			status.State, status.Unfinished, status, releases)
 	case running.Release != releases.Current:
 		return fmt.Errorf("the worker runs release %d, and %d is current", running.Release, releases.Current)
+	case w.hasDetachedWork():
+		return errors.New("the worker still does work that no listener awaits")
 	case w.r.o.parts:
 		return w.partsSettled(ctx, status, releases.Current)
 	}
@@ -51,7 +54,11 @@ func (w *workerBooks) judge(ctx context.Context, fates []fate) (effects map[stri
 		if !isForWorker(m.n) {
 			continue
 		}
-		for _, problem := range w.problemsOf(m, shown.of("worker", m.n), effects[messageJob(m.n)]) {
+		problemsOf := w.problemsOf
+		if w.r.o.runsListenersOnce() {
+			problemsOf = w.problemsWithoutReruns
+		}
+		for _, problem := range problemsOf(m, shown.of("worker", m.n), effects[messageJob(m.n)]) {
 			w.r.violate("the worker's message %d of %.1fs: %s", m.n, w.r.since(m.at), problem)
 			w.logRuns(messageJob(m.n))
 		}
@@ -117,16 +124,24 @@ func (w *workerBooks) problemsOf(m fate, answers []time.Time, effects int) (prob
 	return problems
 }
 
-// judgeRuns checks that a listener runs again only after a crash, and fails only because of a fault at Discord.
+// judgeRuns checks that a listener runs again only with reruns and after a crash, and fails only because of a fault at
+// Discord.
 func (w *workerBooks) judgeRuns(job string, runs []*listenerRun) {
 	for i, run := range runs {
 		if run.err != nil && !w.r.requestMayFail(span{run.began, run.ended}, run.err) {
 			w.r.violate("the worker's listener of %s has failed at %.1fs: %v", job, w.r.since(run.ended), run.err)
 		}
+		if w.r.o.runsListenersOnce() {
+			w.judgeInterruption(job, run)
+		}
 		if i == 0 {
 			continue
 		}
 		earlier := runs[i-1]
+		if w.r.o.runsListenersOnce() && !w.r.restoreMayForget(earlier, run) {
+			w.r.violate("the worker's listener of %s has begun twice, at %.1fs and at %.1fs",
+				job, w.r.since(earlier.began), w.r.since(run.began))
+		}
 		if earlier.start == run.start {
 			w.r.violate("one process of the worker has run %s twice", job)
 		}
@@ -188,8 +203,11 @@ func (r *run) mayInterruptWorker(s span) bool {
 
 // interrupts reports whether a kind of fault may end a worker's process, or its contact with the cluster, without
 // notice.
-func (k *kind) interrupts() bool {
-	for _, prefix := range []string{"kill", "net", "member", "op-restore", "op-to", "op-forget-slow", "worker-kill"} {
+func (k *kind) interrupts() bool { return k.losesNode() || k.name == "worker-kill" }
+
+// losesNode reports whether a kind of fault may end a node, or its contact with the cluster, without notice.
+func (k *kind) losesNode() bool {
+	for _, prefix := range []string{"kill", "net", "member", "op-restore", "op-to", "op-forget-slow"} {
 		if strings.HasPrefix(k.name, prefix) {
 			return true
 		}

@@ -37,8 +37,8 @@ const (
 // workerState is what the worker loads at its start, keeps in memory, and saves as a whole after each change. Such a
 // bot loses data if it starts with old files, or beside another process.
 type workerState struct {
-	// Keys has the keys of the events that have taken effect, by the names of their jobs. A job has two if its event
-	// has changed its key, and has taken effect twice.
+	// Keys has the keys of the events that have taken effect, by the names of their jobs. A job has two if it has
+	// taken effect twice.
 	Keys map[string][]string
 }
 
@@ -114,6 +114,8 @@ func isForWorker(n int) bool { return n%4 == 0 }
 
 func messageJob(n int) string { return fmt.Sprint("message/", n) }
 
+func commandJob(n int) string { return fmt.Sprint(commandPrefix, n) }
+
 func (p *workerProgram) onMessage(e *testworker.Event) error {
 	var message struct {
 		Channel string `json:"channel_id"`
@@ -127,13 +129,14 @@ func (p *workerProgram) onMessage(e *testworker.Event) error {
 		return nil //nolint:nilerr // it is one of the bot's own messages, or not for the worker
 	}
 	takes := between(rand.New(rand.NewPCG(uint64(n), 0)), 0, 400*time.Millisecond)
-	return p.work(e, messageJob(n), takes, func() error {
+	answer := func() error {
 		if p.code == codeCrashes {
 			p.Exit(1)
 		}
 		body := map[string]any{"content": fmt.Sprint("worker ", n)}
 		return p.Request(e, http.MethodPost, "/channels/"+message.Channel+"/messages", body)
-	})
+	}
+	return p.work(e, workerJob{name: messageJob(n), takes: takes, answer: answer})
 }
 
 // Discord's numbers for an interaction's answers, and for a private message.
@@ -157,7 +160,6 @@ func (p *workerProgram) onCommand(e *testworker.Event) error {
 		return err
 	}
 	n := interaction.Data.Options[0].Value
-	job := fmt.Sprint(commandPrefix, interaction.Data.Options[0].Value)
 	private := func(word string) map[string]any {
 		return map[string]any{"content": fmt.Sprint(word, " ", n), "flags": flagEphemeral}
 	}
@@ -165,14 +167,7 @@ func (p *workerProgram) onCommand(e *testworker.Event) error {
 		path := "/interactions/" + interaction.ID + "/" + interaction.Token + "/callback"
 		return p.Request(e, http.MethodPost, path, map[string]any{"type": kind, "data": data})
 	}
-	answer := func() error { return callback(callbackMessage, private("answer")) }
-	switch interaction.Data.Name {
-	case testbot.QuickCommand:
-		return p.work(e, job, 0, answer)
-	case testbot.SlowCommand:
-		return p.work(e, job, testbot.SlowCommandTime, answer)
-	}
-	return p.work(e, job, 0, func() error {
+	draw := func() error {
 		if err := callback(callbackDeferral, map[string]any{"flags": flagEphemeral}); err != nil {
 			return err
 		}
@@ -183,24 +178,60 @@ func (p *workerProgram) onCommand(e *testworker.Event) error {
 			return err
 		}
 		return p.Request(e, http.MethodPost, webhook, private("follow-up"))
-	})
+	}
+	j := workerJob{
+		name:   commandJob(n),
+		answer: func() error { return callback(callbackMessage, private("answer")) },
+		// Reruns promise an answer only for work that a listener awaits.
+		isDetached: n%3 == 0 && !p.books.r.o.reruns,
+	}
+	switch interaction.Data.Name {
+	case testbot.SlowCommand:
+		j.takes = testbot.SlowCommandTime
+	case testbot.DrawCommand:
+		j.answer = draw
+	}
+	return p.work(e, j)
 }
 
-// work is a listener's run: it takes some time, saves its effect under the event's key as the manual advises, and
-// then answers.
-func (p *workerProgram) work(e *testworker.Event, job string, takes time.Duration, answer func() error) error {
+// workerJob is the work that one event asks of the worker.
+type workerJob struct {
+	name   string
+	takes  time.Duration
+	answer func() error
+	// isDetached means that the listener doesn't await the work, so the event is finished at once.
+	isDetached bool
+}
+
+// work is a listener's run.
+func (p *workerProgram) work(e *testworker.Event, j workerJob) error {
+	if p.books.asksForKeys.Load() {
+		e.AskForKey()
+	}
 	var run *listenerRun
-	p.Do(func() { run = p.books.noteRun(p, e, job) })
-	p.Sleep(takes)
+	p.Do(func() { run = p.books.noteRun(p, e, j.name, !j.isDetached) })
+	if !j.isDetached {
+		return p.finish(run, j)
+	}
+	p.Go(func() { _ = p.finish(run, j) }) // the books have the error
+	return nil
+}
+
+// finish takes the job's time, saves its effect, and then answers. With reruns it saves the effect only once for the
+// event's key, as the manual advises.
+func (p *workerProgram) finish(run *listenerRun, j workerJob) error {
+	o := p.books.r.o
+	p.Sleep(j.takes)
 	p.Do(func() {
-		usesFile := !p.books.r.o.parts // the books stand for the database that parts share
-		if usesFile && !slices.Contains(p.state.Keys[job], e.Key) {
-			p.state.Keys[job] = append(p.state.Keys[job], e.Key)
+		usesFile := !o.parts // the books stand for the database that parts share
+		isRepeat := o.reruns && slices.Contains(p.state.Keys[j.name], run.key)
+		if usesFile && !isRepeat {
+			p.state.Keys[j.name] = append(p.state.Keys[j.name], run.key)
 			p.save()
 		}
 		p.books.noteSave(run)
 	})
-	err := answer()
+	err := j.answer()
 	p.books.noteEnd(run, err)
 	return err
 }

@@ -22,7 +22,7 @@ const retryAfter = 200 * time.Millisecond
 type Event struct {
 	Type string
 	Data json.RawMessage
-	// Key is the same in each run of the event.
+	// Key is the same in each run of the event. Unlike AskForKey, reading it tells the node nothing.
 	Key string
 	// Position is its place in the journal.
 	Position uint64
@@ -114,6 +114,12 @@ func (l *library) readLink() {
 func (p *Process) PrintFor(e *Event, stream, text string) {
 	p.Print(stream, text)
 	e.library.report(link.Message{Op: link.OpPrinted, Event: e.Position, Stream: stream, Text: text})
+}
+
+// AskForKey returns the event's key as an add-on does, which tells the node that the program was written for reruns.
+func (e *Event) AskForKey() string {
+	e.library.report(link.Message{Op: link.OpKeyed})
+	return e.Key
 }
 
 // report sends a message on the link. The link's reader notices a failure.

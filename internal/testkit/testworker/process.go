@@ -145,6 +145,9 @@ func (p *Process) Kill() { p.end(worker.Exit{Code: -1, Status: "signal: killed"}
 // Alive reports whether the process hasn't ended.
 func (p *Process) Alive() bool { return p.life.Err() == nil }
 
+// AfterEnd has f called once the process has ended, for whatever reason.
+func (p *Process) AfterEnd(f func()) { context.AfterFunc(p.life, f) }
+
 func (p *Process) end(exit worker.Exit) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
