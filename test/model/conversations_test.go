@@ -64,6 +64,40 @@ func TestStops(t *testing.T) {
 	t.Logf("%d stops, %d notices", stats.Stops, stats.Notices)
 }
 
+// TestListenersRunOnce makes the histories of a worker again, with the default for reruns.
+func TestListenersRunOnce(t *testing.T) {
+	for name, tt := range map[string]struct {
+		tune func(*Knobs)
+		n    int
+	}{"workers": {tuneWorkers, 100}, "conversations": {tuneConversations, 60}} {
+		t.Run(name, func(t *testing.T) {
+			o := Options{Seed: *only, Tune: func(k *Knobs) {
+				tt.tune(k)
+				k.RunsOnce = true
+			}}
+			if o.Seed != 0 {
+				replay(t, o)
+				return
+			}
+			n := tt.n
+			if testing.Short() || raceEnabled {
+				n /= 4
+			}
+			v, stats := search(*first, cmp.Or(*seeds, n), o)
+			if v != nil {
+				o.Seed = v.Seed
+				replay(t, o)
+				return
+			}
+			if stats.Interrupted == 0 {
+				t.Errorf("no listener was interrupted: %+v", stats)
+			}
+			t.Logf("%d histories with %d events: %d interrupted, %d lost before they began, %d notices",
+				stats.Histories, stats.Events, stats.Interrupted, stats.LostUnbegun, stats.InterruptionNotices)
+		})
+	}
+}
+
 // spared returns the stages in which no process has died, or no node.
 func spared(stats *Stats) (list []stage) {
 	for st := range stages {

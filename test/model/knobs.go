@@ -83,6 +83,7 @@ type Knobs struct {
 	Worker           bool // each node has a supervisor of a worker
 	Standby, Overlap bool // their settings
 	Remote           bool // they have a client key, as those in other processes
+	RunsOnce         bool // they have the default for reruns, and not link.RerunsCrash
 	Conversations    bool // the worker has jobs, interactions and voice, and may linger
 	Stops            bool // operators stop and resume the worker; it needs Conversations
 	Calm             bool // nothing is lost or late, so that deadlines hold

@@ -56,6 +56,7 @@ type Stats struct {
 	Succeeded, Unsure                                              int // successions, and those without agreement
 	Copies, Deploys, Lingered                                      int // of a worker
 	Stops, Notices                                                 int // of a worker
+	Interrupted, LostUnbegun, InterruptionNotices                  int // of a worker whose listeners run once
 	ProcessDeaths, NodeDeaths                                      [stages]int
 	End                                                            Time
 }
@@ -92,6 +93,9 @@ func (s *Stats) add(o Stats) {
 	s.Lingered += o.Lingered
 	s.Stops += o.Stops
 	s.Notices += o.Notices
+	s.Interrupted += o.Interrupted
+	s.LostUnbegun += o.LostUnbegun
+	s.InterruptionNotices += o.InterruptionNotices
 	for st := range stages {
 		s.ProcessDeaths[st] += o.ProcessDeaths[st]
 		s.NodeDeaths[st] += o.NodeDeaths[st]

@@ -71,6 +71,10 @@ func (h *workerHost) connect(id uint64) {
 			Supervisor: id, Name: h.ref.ID, Standby: k.Standby, Overlap: k.Overlap,
 			StartTimeoutMS: startTimeout.Milliseconds(), DrainTimeoutMS: drainTimeout.Milliseconds(),
 			LoadTimeoutMS: loadTimeout.Milliseconds(), QuietTimeoutMS: quietTimeout.Milliseconds(), Pace: true,
+			Reruns: link.RerunsCrash,
+		}
+		if k.RunsOnce {
+			settings.Reruns = link.RerunsAuto
 		}
 		if k.Conversations {
 			settings.LingerMS = lingerFor.Milliseconds()
@@ -203,6 +207,8 @@ func (h *workerHost) carryOut() {
 			h.sendDeferral(a)
 		case protocol.Withdraw:
 			h.withdraw(a)
+		case protocol.SendNotice:
+			h.sendNotice(a)
 		case protocol.UpdateVoice:
 			s.workers.judgeVoice(h, a.D)
 			s.workers.users.updateVoice(a.D)

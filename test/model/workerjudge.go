@@ -15,7 +15,7 @@ import (
 // generation ends when the cluster is restored from a backup. With Knobs.Overlap, a new program starts while the old
 // one still serves.
 
-// workerJudge checks the worker's processes (copies) against the invariants W1 to W17 of docs/design/model.md.
+// workerJudge checks the worker's processes (copies) against the invariants W1 to W19 of docs/design/model.md.
 type workerJudge struct {
 	s        *Sim
 	programs []*program
@@ -27,7 +27,9 @@ type workerJudge struct {
 	seen       uint64          // the last position
 	waiting    []uint64        // the unfinished events
 	runner     map[eventKey]*program
+	reporter   map[eventKey]*program // whose copy owned the event at that run; not the runner if that was a delegate
 	handled    map[eventKey]bool
+	begunBy    map[eventKey]*program // the program that has called the event's listener; only with Knobs.RunsOnce
 
 	// Of histories with conversations, which have one generation.
 	users        *users
@@ -42,7 +44,8 @@ type eventKey struct{ generation, pos uint64 }
 func newWorkerJudge(s *Sim) *workerJudge {
 	return &workerJudge{
 		s: s, byID: map[uint64]*program{}, removed: map[uint64]bool{},
-		runner: map[eventKey]*program{}, handled: map[eventKey]bool{},
+		runner: map[eventKey]*program{}, reporter: map[eventKey]*program{},
+		handled: map[eventKey]bool{}, begunBy: map[eventKey]*program{},
 		users:   &users{s: s, byID: map[discord.Snowflake]*interaction{}},
 		givenUp: map[uint64]bool{},
 	}
@@ -84,13 +87,16 @@ func (w *workerJudge) judgeRun(id, pos uint64) {
 		w.s.fail("W15", "copy %d runs event %d before it has loaded", id, pos)
 	}
 	key := eventKey{p.generation, pos}
-	if old := w.runner[key]; old != nil && !w.fenced(old) {
+	// Only an event's owner reports it, so what a delegate has finished is forgotten if the owner's node is lost.
+	reportIsLost := w.reporter[key] != nil && w.fenced(w.reporter[key])
+	if old := w.runner[key]; old != nil && !w.fenced(old) && !reportIsLost {
 		leftUnfinished := old.halted && !old.finished[pos]
 		if !leftUnfinished {
 			w.s.fail("W2", "copy %d runs event %d, which %d is running or has finished", id, pos, old.copy.ID)
 		}
 	}
 	w.runner[key] = p
+	w.reporter[key] = w.byID[w.consumer.Owner(pos)]
 }
 
 // noteLogout frees the events that a program was given and hasn't begun.
@@ -136,7 +142,7 @@ func (w *workerJudge) judgeCommand(c command, st *fsm.State) {
 		w.judgeHandover(c, &before)
 		w.noteCopies(&before)
 		w.judgeStop(b, &before)
-		w.judgeFinished(b)
+		w.judgeFinished(b, &before)
 	}
 	w.generation = st.Generation
 }
@@ -178,7 +184,7 @@ func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer) {
 }
 
 // judgeFinished checks that an event counts as finished only if it was handled, or is a dead letter (W6).
-func (w *workerJudge) judgeFinished(b *fsm.Bot) {
+func (w *workerJudge) judgeFinished(b *fsm.Bot, before *fsm.Consumer) {
 	for e := range b.RetainedFrom(w.seen + 1) {
 		w.expectAnswer(e)
 		if isMessage(e) {
@@ -193,10 +199,15 @@ func (w *workerJudge) judgeFinished(b *fsm.Bot) {
 		finished := w.consumer.Finished(pos)
 		dead := func(d *fsm.DeadLetter) bool { return d.Entry.Pos == pos }
 		handled := w.handled[eventKey{w.generation, pos}] || w.givenUp[pos]
-		if finished && !handled && !slices.ContainsFunc(b.DeadLetters(), dead) {
+		if !finished || handled {
+			return finished
+		}
+		if w.s.knobs.RunsOnce {
+			w.judgeUnhandled(pos, before)
+		} else if !slices.ContainsFunc(b.DeadLetters(), dead) {
 			w.s.fail("W6", "event %d is finished, but no program has handled it", pos)
 		}
-		return finished
+		return true
 	})
 }
 

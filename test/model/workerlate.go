@@ -121,6 +121,21 @@ func (h *workerHost) withdraw(a protocol.Withdraw) {
 	})
 }
 
+// sendNotice tells the user that the worker won't answer, if the user still sees a deferral.
+func (h *workerHost) sendNotice(a protocol.SendNotice) {
+	x := h.s.workers.users.byID[a.Interaction.ID]
+	tell := func() {
+		if x.original == showsThinking {
+			x.original = showsInterruption
+			h.s.stats.InterruptionNotices++
+		}
+	}
+	markOver := func(r *deferral.Record) { r.NoticeStage = deferral.NoticeOver }
+	h.ask(tell, func() {
+		h.save(x, markOver, func() { h.end(a.Call)(fsm.Result{}, true) })
+	})
+}
+
 // answer sends a program's first answer, which outlasts the program.
 func (p *program) answer(x *interaction, back func()) {
 	h := p.h
@@ -195,7 +210,7 @@ func (p *program) deliver(x *interaction, end func(taken bool)) {
 		switch {
 		case x.original == showsSource, x.original == showsThinking && x.private == (x.asks == askPrivate):
 			x.original = showsAnswer
-		case x.original == showsDeleted:
+		case x.original == showsDeleted, x.original == showsInterruption:
 			x.followed = true
 		default:
 			x.original = showsStub

@@ -210,21 +210,42 @@ func (p *program) read() {
 			p.noteVoice(it.Entry)
 			p.h.s.workers.handled[eventKey{p.generation, it.Pos}] = true
 		case p.script == noAddon:
+			p.h.s.workers.judgeBeginning(p, it.Pos)
 			p.h.s.workers.handled[eventKey{p.generation, it.Pos}] = true
 		case bytes.HasSuffix(it.Tag, []byte(`"run"}`)):
-			p.run(it.Pos)
+			p.begin(it.Pos)
 		case it.Tag == nil:
 			var orders struct{ Run []uint64 }
 			_ = json.Unmarshal(it.Raw, &orders) // if it fails, the events stay unfinished
 			for _, pos := range orders.Run {
-				p.run(pos)
+				p.begin(pos)
 			}
 		}
 	}
 }
 
+// begin runs an event that the program has read. With Knobs.RunsOnce the program is sometimes busy first, so that its
+// copy may stop while the node can't know whether the event will begin.
+func (p *program) begin(pos uint64) {
+	s := p.h.s
+	if !s.knobs.RunsOnce || !s.fault(0.1) {
+		p.run(pos)
+		return
+	}
+	stream := p.stream
+	p.after(s.between(0, 3*drainTimeout), func() {
+		if p.stream == stream { // else it has logged out, and has dropped what it had read
+			p.run(pos)
+		}
+	})
+}
+
 // run calls an event's listener, which makes one request.
 func (p *program) run(pos uint64) {
+	p.h.s.workers.judgeBeginning(p, pos)
+	if p.h.s.knobs.RunsOnce {
+		p.send(link.Message{Op: link.OpBegan, Event: pos})
+	}
 	p.running = append(p.running, pos)
 	most := p.h.s.knobs.Run
 	if p.script == slowEvents {
@@ -242,6 +263,7 @@ func (p *program) request(pos uint64) {
 	}
 	h := p.h
 	e, err := p.copy.Admit(pos)
+	defer p.copy.EndRequest(h.local())
 	if at := h.moment(); err == nil {
 		h.view(func(s *fsm.State, _ *fsm.Bot) { err = p.copy.Gate(at, s, e, false) })
 	}
@@ -302,9 +324,15 @@ func (p *program) exit(why string) {
 	soon := func(f func()) { h.s.on(h.node, h.s.between(0, 30*time.Millisecond), f) }
 	soon(func() { h.tell(p.supervisor, link.Message{Op: link.OpEnded, Copy: p.copy.ID, Why: why}) })
 	if p.script != noAddon {
-		soon(func() { h.input(func() { p.copy.DropLink(p) }) })
+		soon(func() { h.input(p.endLink) })
 	}
 	if p.stream != nil {
 		soon(func() { h.input(p.stream.Close) })
 	}
+}
+
+// endLink tells the node that it has read the last message of the add-on's link.
+func (p *program) endLink() {
+	p.copy.NoteEndOfLink(p)
+	p.copy.DropLink(p)
 }

@@ -32,7 +32,7 @@ func (p *program) hello() link.Message {
 	if p.h.s.knobs.Conversations {
 		return link.Message{Confirms: true, Process: "main"}
 	}
-	return link.Message{Confirms: p.script == logsOut}
+	return link.Message{Confirms: p.script == logsOut || p.h.s.knobs.RunsOnce}
 }
 
 // startJobs gives most programs a periodic job or a port.

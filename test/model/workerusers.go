@@ -36,7 +36,8 @@ const (
 	showsStub
 	showsAnswer
 	showsDeleted
-	showsNotice // that the bot is stopped
+	showsNotice       // that the bot is stopped
+	showsInterruption // the notice that the bot has restarted
 )
 
 // interaction is one as Discord has it.
