@@ -121,8 +121,8 @@ func workerGuards() []guard {
 		{
 			name: "workers/loading", protects: "No event begins before the program has loaded.",
 			file: "worker/protocol/delivery.go",
-			cut:  "c.isLoading() || !c.beginPaced(e)",
-			with: "!c.beginPaced(e)",
+			cut:  "c.isLoading() || (",
+			with: "(",
 			test: "TestStandbyLoadsWhenItTakesOver",
 		},
 		{

@@ -9,7 +9,6 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/testkit/simtest"
-	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testworker"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -26,8 +25,7 @@ func (c *cluster) statusMatches(id, pattern string) {
 func TestStatusAnswersAWorkersOwnerFirst(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {
-		system := testcluster.NewVirtual(t)
-		system.Worker = func(p *testworker.Process) {
+		script := func(p *testworker.Process) {
 			p.Serve(discord.IntentGuilds|discord.IntentGuildMessages, func(e *testworker.Event) error {
 				if e.Type == "MESSAGE_CREATE" {
 					return errors.New("TypeError: no \x1b[2J such item")
@@ -35,17 +33,7 @@ func TestStatusAnswersAWorkersOwnerFirst(t *testing.T) {
 				return nil
 			})
 		}
-		c := &cluster{testcluster.New(t, system, testcluster.FewGuilds(1))}
-		for _, id := range []string{"joe", "mike", "robert"} {
-			n := c.New(id, "--", "true")
-			n.Home = t.TempDir() // the files in the test's own folder would count as the bot's
-			c.Launch(n)
-			c.WaitServing(id)
-		}
-		c.Join("mike", "joe")
-		c.Join("robert", "joe")
-		c.WaitReady()
-		c.OK("joe", "wait", "--for", "worker")
+		c := clusterWithWorker(t, script, nil)
 		first := c.Bot().Worker.Node
 		other := c.Other(first)
 		c.statusMatches(other, `^bot \S+ is up on `+first+`, for .*\n  uses: 64 MiB of memory, 0.0% CPU\n`+
