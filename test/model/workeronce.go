@@ -17,8 +17,8 @@ func (w *workerJudge) judgeBeginning(p *program, pos uint64) {
 	w.begunBy[key] = p
 }
 
-// judgeUnhandled checks why an event has just become finished that no program has handled (W19). Either it was sent to a
-// program that has stopped, or the cluster has removed a copy that was allowed to begin it.
+// judgeUnhandled checks why an event has just become finished that no program has handled (W19). Either it was sent to
+// a program that has stopped, or the cluster has removed a copy that was allowed to begin it.
 func (w *workerJudge) judgeUnhandled(pos uint64, before *fsm.Consumer) {
 	key := eventKey{w.generation, pos}
 	owner, _ := before.Copy(before.Owner(pos))

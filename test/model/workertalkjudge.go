@@ -107,7 +107,8 @@ func (w *workerJudge) noteLinger(p *program) {
 		consumer, _ := b.Consumer(fsm.WorkerConsumer)
 		me, _ := consumer.Copy(p.copy.ID)
 		p.lingerAt = w.s.now
-		p.drainLimit = me.DrainLimit
+		// A program that logs in again reads some of its own finished events once more, and may report a lower limit.
+		p.drainLimit = max(p.drainLimit, me.DrainLimit)
 	})
 }
 
