@@ -56,7 +56,7 @@ func (c *Ack) decode(r *reader) {
 		return
 	}
 	c.Awaited.decode(r)
-	if c.Awaited.Seq == 0 || len(c.Awaited.Interactions) > MaxAwaited {
+	if c.Awaited.Seq == 0 || max(len(c.Awaited.Interactions), len(c.Awaited.Interrupted)) > MaxAwaited {
 		r.fail("a report has an invalid list of unanswered interactions")
 	}
 }

@@ -11,7 +11,7 @@ import (
 // which events a lost copy has interrupted, and which interactions get a notice when a copy ends.
 
 const (
-	// MaxAwaited bounds the interactions in an AwaitedAnswers.
+	// MaxAwaited bounds each list in an AwaitedAnswers.
 	MaxAwaited = 2000
 	// maxLosses bounds a bot's losses that wait to be listed, and maxLossEvents the events that one of them names.
 	maxLosses     = MaxConsumers
@@ -24,6 +24,9 @@ type AwaitedAnswers struct {
 	// Seq numbers the copy's reports, which may commit in any order.
 	Seq          uint64
 	Interactions []AwaitedAnswer // never changed in place
+	// Interrupted is set only in a copy's last report. It has the positions of the events that this report finishes
+	// although they were still running, in case the copy's node is lost before it has reported the copy's end.
+	Interrupted []uint64
 }
 
 // Awaited returns the newest list that the copy has reported.
@@ -103,6 +106,10 @@ func (b *Bot) loseCopy(c *Consumer, cp *Copy, why string) {
 		return
 	}
 	loss := Loss{Copy: cp.ID, Node: cp.Node.ID, Part: c.Shards.String(), Release: cp.Release, Why: why}
+	// Those that the last report hasn't finished are counted below, or by their owner.
+	isUnfinished := func(pos uint64) bool { return !c.Finished(pos) }
+	loss.Events = slices.DeleteFunc(slices.Clone(cp.Awaited().Interrupted), isUnfinished)
+	b.Interrupted += uint64(len(loss.Events))
 	after := Progress{Read: cp.Allowance.UpTo}
 	for _, pos := range c.unfinishedUpTo(cp.Allowance.UpTo) {
 		if c.Owner(pos) != cp.ID {

@@ -108,6 +108,17 @@ func TestCopyThatReportsItsEndLeavesWhatItHasNotBegun(t *testing.T) {
 	}
 }
 
+func TestNodeIsLostJustAfterItsCopysLastReport(t *testing.T) {
+	b := allowanceBench(t, mike)
+	last := ack(1, 2)
+	last.Awaited = AwaitedAnswers{Seq: 1, Interrupted: []uint64{2}}
+	b.must(allow(1, 1, 2), last, &Down{Node: mike})
+	losses := b.bot().Losses()
+	if b.bot().Interrupted != 1 || len(losses) != 1 || !slices.Equal(losses[0].Events, []uint64{2}) {
+		t.Errorf("%d interrupted, %+v", b.bot().Interrupted, losses)
+	}
+}
+
 func TestLostCopyLeavesTheEventsOfADrainingCopy(t *testing.T) {
 	b := allowanceBench(t, joe)
 	b.must(offer(2, mike), &RestartConsumer{ConsumerRef: theWorker, Version: 1}, identify(2), raise(2, CopyReady))

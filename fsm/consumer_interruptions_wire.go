@@ -13,6 +13,10 @@ func (a *AwaitedAnswers) encode(w *writer) {
 		w.bool(in.MayNeedDeferral)
 		w.bytes(in.token[:])
 	}
+	w.uint(uint64(len(a.Interrupted)))
+	for _, pos := range a.Interrupted {
+		w.uint(pos)
+	}
 }
 
 func (a *AwaitedAnswers) decode(r *reader) {
@@ -26,6 +30,9 @@ func (a *AwaitedAnswers) decode(r *reader) {
 		}
 		in.token = tokenHash(token)
 		a.Interactions = append(a.Interactions, in)
+	}
+	for range r.count(1) {
+		a.Interrupted = append(a.Interrupted, r.uint())
 	}
 }
 

@@ -438,6 +438,7 @@ func (g *gen) ranges(b *Bot) []KVRange {
 // interruption draws a command about the events that a copy may begin, or has left unanswered.
 func (g *gen) interruption(b *Bot, ref ConsumerRef, cp Copy) Command {
 	awaited := AwaitedAnswers{Seq: cp.Awaited().Seq + 1, Interactions: []AwaitedAnswer{NewAwaitedAnswer(1, 9, "t")}}
+	awaited.Interrupted = []uint64{b.LastPos}
 	ending := Ending{Interrupted: 2, Blameless: cp.ID%2 == 0}
 	return rapid.SampledFrom([]Command{
 		&Allow{ConsumerRef: ref, ID: cp.ID, Allowance: Allowance{Seq: cp.Allowance.Seq + 1, UpTo: b.LastPos}},

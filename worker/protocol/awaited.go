@@ -21,6 +21,8 @@ type awaitedAnswers struct {
 	all []awaitedAnswer // in the order of their beginnings
 	// seq counts the changes of the list, and committedSeq is the seq of the list that the state has.
 	seq, committedSeq uint64
+	// interrupted is fsm.AwaitedAnswers.Interrupted.
+	interrupted []uint64
 }
 
 type awaitedAnswer struct {
@@ -45,12 +47,21 @@ func (a *awaitedAnswers) drop(match func(awaitedAnswer) bool) {
 	}
 }
 
+// noteInterrupted adds the positions of the interrupted events to the copy's last report.
+func (a *awaitedAnswers) noteInterrupted(positions []uint64) {
+	if len(positions) > 0 {
+		a.interrupted = positions[:min(len(positions), fsm.MaxAwaited)]
+		a.seq++
+	}
+}
+
 // report returns the list for a report of the copy's progress, unless the state has it.
 func (a *awaitedAnswers) report() (list fsm.AwaitedAnswers) {
 	if a.seq == a.committedSeq {
 		return list
 	}
 	list.Seq = a.seq
+	list.Interrupted = a.interrupted
 	for _, awaited := range a.all {
 		list.Interactions = append(list.Interactions, awaited.reported)
 	}

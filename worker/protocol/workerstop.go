@@ -88,6 +88,9 @@ func (c *WorkerCopy) nextPhase(state *fsm.State) {
 		c.verdict.interrupted = c.interruptedEvents()
 		c.updateAwaited()
 		c.dropAwaitedOfNextCopy()
+		if state.Rules >= fsm.RulesInterruptions {
+			c.awaited.noteInterrupted(c.verdict.interrupted)
+		}
 		if c.status.hasServed && !c.family.isManager {
 			s.call = h.propose(c.ack())
 		}
