@@ -129,6 +129,43 @@ test('a standby keeps its cache, and makes the held calls with the objects as th
   assert.deepEqual(node.done.slice(1), [2, 4, 5]);
 });
 
+test('the node is told once that the program asks for the keys of its events', async (t) => {
+  const node = await FakeNode.run(t, { 'bot.js': `${CLIENT}
+    client.once('ready', () => console.log('outside', botnode.eventKey()));
+    client.on('messageCreate', (m) => console.log(m.content === 'key' ? botnode.eventKey() : m.content));
+  ` });
+  const reports = () => node.messages.filter((m) => m.op === 'keyed').length;
+  await node.printed('outside undefined');
+  node.event('run', 1, 'MESSAGE_CREATE', message(1, 'other'));
+  await node.finished(1);
+  assert.equal(reports(), 0);
+
+  for (const n of [2, 3]) node.event('run', n, 'MESSAGE_CREATE', message(n, 'key'));
+  await node.printed('key-3');
+  await node.finished(3);
+  assert.equal(reports(), 1);
+});
+
+test('the events that have finished are reported before an exit on purpose', async (t) => {
+  const node = await FakeNode.run(t, { 'bot.js': `${CLIENT}
+    let finishSecond;
+    client.on('messageCreate', async (m) => {
+      if (m.content === 'for ever') await new Promise(() => {});
+      if (m.content === 'until the exit') await new Promise((resolve) => { finishSecond = resolve; });
+      if (m.content !== 'exit') return;
+      setImmediate(() => process.exit(0)); // before the report that the next line schedules
+      finishSecond();
+      await new Promise(() => {});
+    });
+  ` });
+  await node.received('ready');
+  for (const [i, content] of ['for ever', 'until the exit', 'exit'].entries()) {
+    node.event('run', i + 1, 'MESSAGE_CREATE', message(i + 1, content));
+  }
+  assert.deepEqual(await node.received('quit'), { op: 'quit', event: 3, events: [1, 3] });
+  assert.deepEqual((await node.received('done')).events, [2]);
+});
+
 test('an error whose message was changed has no stack', async (t) => {
   const node = await FakeNode.run(t, { 'bot.js': `${CLIENT}
     client.on('error', () => {});

@@ -53,6 +53,7 @@ class Node:
         self.hazards = []
         self.findings = []  # each a kind, and what it names
         self.final = set()  # the events that must not run again
+        self.keyed = 0  # how often the program has said that it asks for the keys of its events
         self.idle = asyncio.Queue()  # positions
         self.caught = []  # the messages with that op
         self.printed = []
@@ -107,6 +108,8 @@ class Node:
             report = json.loads(line)
             if report["op"] == "final":
                 self.final.add(report["event"])
+            elif report["op"] == "keyed":
+                self.keyed += 1
             elif report["op"] == "caught":
                 self.caught.append(report)
             elif report["op"] == "printed":
