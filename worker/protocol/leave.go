@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"slices"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
@@ -13,6 +14,10 @@ import (
 //
 // When a supervisor or its node is about to stop, the supervisor leaves: it proposes fsm.Leave, which has its copies
 // replaced elsewhere, and waits until they have ended.
+
+// othersLeaveWithin is how much later than its own a node expects the fsm.Leave of another node, if all nodes are
+// stopped at once. The node with the active copy is the busiest, and so is often the last.
+const othersLeaveWithin = 500 * time.Millisecond
 
 // leaveScope says at which nodes a supervisor's copies are to be replaced.
 type leaveScope uint8
@@ -34,8 +39,9 @@ type leave struct {
 
 	// committed is the widest scope for which an fsm.Leave has committed. If a proposal has failed, the next one is due
 	// at retryAt.
-	committed leaveScope
-	retryAt   Time
+	committed   leaveScope
+	committedAt Time
+	retryAt     Time
 	// done means that the supervisor has no copy or offer left, and toldDone that it has been sent link.OpLeft.
 	done     bool
 	toldDone bool
@@ -100,7 +106,8 @@ func (s *Supervisor) nodeIsNeededForDrain(state *fsm.State) bool {
 	if s.isRemote() || s.leave.isUrgent() || b == nil {
 		return false
 	}
-	return b.AnyWorkerCopy(func(cp *fsm.Copy) bool { return cp.Leaving && cp.Serves() })
+	mayYetLeave := !s.host.due(s.leave.committedAt + othersLeaveWithin)
+	return b.AnyWorkerCopy(func(cp *fsm.Copy) bool { return cp.Serves() && (cp.Leaving || mayYetLeave) })
 }
 
 // takeLeaveResult acts on the end of the proposal of an fsm.Leave.
@@ -116,6 +123,7 @@ func (s *Supervisor) takeLeaveResult(cmd *fsm.Leave, committed bool) {
 		}
 	}
 	s.leave.committed = thisNode
+	s.leave.committedAt = s.host.at.Now
 	if cmd.Node.None() {
 		s.leave.committed = allNodes
 	}
