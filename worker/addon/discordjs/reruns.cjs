@@ -1,7 +1,7 @@
-// Tells the botnode node what it has to know about reruns. If the process ends in the middle of an event, the node gives
-// that event to the next process only if the owner or the program wants that. Even then it is wrong for an event that
-// has itself ended the process, such as a command to restart: it would end the next process too. waits.cjs finds the
-// other case, events that wait for a user.
+// Tells the botnode node what it has to know about reruns. If the process ends in the middle of an event, the node
+// gives that event to the next process only if the owner or the program wants that. Even then it is wrong for an event
+// that has itself ended the process, such as a command to restart: it would end the next process too. waits.cjs finds
+// the other case, events that wait for a user.
 'use strict';
 
 const { current, quit } = require('./events.cjs');
