@@ -4,6 +4,7 @@ package workers
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -123,6 +124,28 @@ func (v verdict) err() error {
 	}
 	return fmt.Errorf("missing: %s\nwrong: %s\nout of order: %s",
 		describe(v.missing), describe(v.wrong), describe(v.early))
+}
+
+// undone counts the events whose listener wasn't called, or hasn't answered its question.
+func (v verdict) undone(questions []question) int {
+	events := len(v.missing)
+	for _, q := range questions {
+		isOfQuestion := func(c call) bool { return c.kind == "message" && strings.Contains(c.text, q.id.String()) }
+		if q.isUnanswered() && !slices.ContainsFunc(v.missing, isOfQuestion) {
+			events++
+		}
+	}
+	return events
+}
+
+// errBeyond is err for a bot of which so many events were interrupted. It also checks the answers to the questions.
+func (v verdict) errBeyond(interrupted int, questions []question) error {
+	if undone := v.undone(questions); undone > interrupted {
+		tooMany := fmt.Errorf("%d events were left undone, and %d may be", undone, interrupted)
+		return errors.Join(tooMany, v.err(), shown(questions, 1))
+	}
+	v.missing = nil
+	return errors.Join(v.err(), shownUnlessInterrupted(questions, 1, interrupted))
 }
 
 // describe counts calls by kind, and shows the first of each.

@@ -44,7 +44,8 @@ type cluster struct {
 	setup setup
 	calls *recording // of all copies of the worker
 	// supervisor is the process of `botnode run`, if the nodes have no command.
-	supervisor testcluster.Process
+	supervisor      testcluster.Process
+	supervisorFlags []string
 }
 
 // newCluster starts the nodes, and returns when they have joined.

@@ -16,7 +16,9 @@ const standbySilence = 300 * time.Millisecond
 // score is what became of the commands of some outages.
 type score struct {
 	asked, failed, doubled int
-	slowest                time.Duration // to the deferral
+	// cutShort counts the commands that lack their follow-up, and whose users have seen the edit or the notice.
+	cutShort int
+	slowest  time.Duration // to the deferral
 }
 
 // add counts a command. It has to be deferred in time, and to show its edit and its follow-up.
@@ -26,7 +28,10 @@ func (s *score) add(q question, r sim.InteractionRecord) {
 		count[p.Content]++
 	}
 	s.asked++
+	isToldOnce := len(q.answers) == 1 && (count["edit"] == 1 || isNotice(q.answers[0]))
 	switch {
+	case r.Acked && isToldOnce:
+		s.cutShort++
 	case !r.Acked || count["edit"] == 0 || count["follow-up"] == 0:
 		s.failed++
 	case len(q.answers) > 2:
@@ -53,11 +58,15 @@ func TestCommands(t *testing.T) {
 		t.Skip("long form: Discord's three seconds for a deferral need a quiet machine")
 	}
 	inEachLibrary(t, func(t *testing.T, command []string) {
-		t.Run("standby", func(t *testing.T) { testCommands(t, setup{command: command, standby: true}) })
-		t.Run("standby-with-overlap", func(t *testing.T) {
-			testCommands(t, setup{command: command, standby: true, flags: []string{workerOverlap}})
+		underEachPolicy(t, func(t *testing.T, flags []string) {
+			t.Run("standby", func(t *testing.T) {
+				testCommands(t, setup{command: command, standby: true, flags: flags})
+			})
+			t.Run("standby-with-overlap", func(t *testing.T) {
+				testCommands(t, setup{command: command, standby: true, flags: append(flags, workerOverlap)})
+			})
+			t.Run("alone", func(t *testing.T) { testCommands(t, setup{command: command, flags: flags}) })
 		})
-		t.Run("alone", func(t *testing.T) { testCommands(t, setup{command: command}) })
 	})
 }
 
@@ -82,14 +91,19 @@ func testCommands(t *testing.T, o setup) {
 	for _, group := range byStop(outages) {
 		kind, s := group[0].stop, scoreOf(questions, records, group)
 		typical, longest := silences(group, deferrals)
-		t.Logf("FIGURE %-11s %d times: of %d commands %d failed, %d have two follow-ups; slowest %v; "+
-			"silent for %v, at most %v",
-			kind.name, len(group), s.asked, s.failed, s.doubled, s.slowest, typical, longest)
+		t.Logf("FIGURE %-11s %d times: of %d commands %d failed, %d were cut short, %d have two follow-ups; "+
+			"slowest %v; silent for %v, at most %v",
+			kind.name, len(group), s.asked, s.failed, s.cutShort, s.doubled, s.slowest, typical, longest)
+		if c.hasReruns() || kind.planned {
+			s.failed += s.cutShort
+		} else if n := interruptedBy(group); s.cutShort > n {
+			t.Errorf("%s: %d commands were cut short, and %d events interrupted", kind.name, s.cutShort, n)
+		}
 		if s.failed > 0 && (kind.planned || o.standby) {
 			t.Errorf("%s: %d commands have failed", kind.name, s.failed)
 		}
-		if s.doubled > 0 && !kind.losesNode() {
-			t.Errorf("%s: %d follow-ups are shown twice, though their node lived", kind.name, s.doubled)
+		if mayDouble := kind.losesNode() && c.hasReruns(); s.doubled > 0 && !mayDouble {
+			t.Errorf("%s: %d follow-ups are shown twice", kind.name, s.doubled)
 		}
 		// A standby has the old code, so a deploy pauses the bot unless its processes overlap.
 		pauses := !o.standby || kind.planned && !slices.Contains(o.flags, workerOverlap)

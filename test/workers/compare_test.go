@@ -21,6 +21,10 @@ const (
 	byDeploy = "deploy"
 	byKill   = "kill"
 	byCtrlC  = "stop"
+	// byNodeLoss kills the process's node, which is one of three. Under a plain supervisor it is byKill.
+	byNodeLoss = "lose-node"
+	// byItself is for a harm in which the bot ends without the test's help.
+	byItself = "itself"
 )
 
 // TestNoWorseThanAPlainSupervisor runs each kind of bot under both. The short form makes only a kind's first stop.
@@ -47,12 +51,14 @@ func compareHarm(t *testing.T, k kind, line, how string) {
 	}
 	plain := k.harm(newBotRun(t, k, command, how, false))
 	botnode := k.harm(newBotRun(t, k, command, how, true))
-	t.Logf("FIGURE %s: %d under a plain supervisor, %d under botnode", k.counts, plain, botnode)
-	if k.repeats && how == byKill {
-		plain++
-	}
+	wantNoWorse(t, k.counts, plain, botnode)
+}
+
+func wantNoWorse(t *testing.T, counts string, plain, botnode int) {
+	t.Helper()
+	t.Logf("FIGURE %s: %d under a plain supervisor, %d under botnode", counts, plain, botnode)
 	if botnode > plain {
-		t.Errorf("%s: %d, and at most %d are allowed", k.counts, botnode, plain)
+		t.Errorf("%s: %d, and at most %d are allowed", counts, botnode, plain)
 	}
 }
 
@@ -60,11 +66,12 @@ func compareHarm(t *testing.T, k kind, line, how string) {
 // when it has ended.
 type botRun struct {
 	*site
-	node  *cluster // nil under the plain supervisor
-	calls *recording
-	how   string
-	start func() // of the plain supervisor
-	pid   int    // of the first process
+	node   *cluster // nil under the plain supervisor
+	calls  *recording
+	how    string
+	start  func() // of the plain supervisor
+	pid    int    // of the first process, or the one that findProcess has found
+	orders int    // counts the commands of the shop
 }
 
 func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool) *botRun {
@@ -78,14 +85,39 @@ func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool)
 		if k.overlap {
 			flags = append(flags, workerOverlap, "--worker-linger", "1s")
 		}
-		x.startNodes(setup{command: command, flags: flags, oneNode: true})
+		if k.reruns {
+			flags = append(flags, withReruns)
+		}
+		o := setup{command: command, flags: flags, oneNode: how != byNodeLoss}
+		if k.onTrial {
+			x.deployTwice(o)
+		} else {
+			x.startNodes(o)
+		}
 	} else {
 		x.startPlain(command)
 	}
 	x.await("ready", 1)
-	x.pid = x.records("ready")[0].pid
+	ready := x.records("ready")
+	x.pid = ready[len(ready)-1].pid
+	if botnode && how == byNodeLoss {
+		wait.For(t, "the cluster is well", x.node.well)
+	}
 	x.ping("first")
 	return x
+}
+
+// deployTwice starts the nodes, and deploys a release that is on trial, and has an earlier one to go back to.
+func (x *botRun) deployTwice(o setup) {
+	x.T.Helper()
+	o.homes = true
+	o.flags = append(o.flags, acceptDeploys)
+	x.startNodes(o)
+	p := &project{dir: x.T.TempDir(), cluster: x.node}
+	p.createTokens()
+	p.include("kinds.js", "kinds.py", "shop.js", "shop.py")
+	p.deploy("first")
+	p.deploy("second", "--now")
 }
 
 func (x *botRun) startNodes(o setup) {
@@ -102,6 +134,8 @@ func (x *botRun) startPlain(command []string) {
 	}
 	x.start()
 }
+
+func (x *botRun) hasReruns() bool { return x.node != nil && x.node.hasReruns() }
 
 // restart ends the bot's process, and returns when the next one answers.
 func (x *botRun) restart() {

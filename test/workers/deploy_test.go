@@ -18,9 +18,14 @@ const (
 	exitCrashed = 6
 )
 
-func TestDeployThatFailsLosesNoMessage(t *testing.T) {
+// With reruns the previous release answers even the messages at which a release has crashed.
+func TestDeployThatFailsLosesOnlyWhatItInterrupts(t *testing.T) {
 	t.Parallel()
-	p := newProject(t)
+	underEachPolicy(t, testDeployThatFails)
+}
+
+func testDeployThatFails(t *testing.T, flags []string) {
+	p := newProject(t, flags...)
 	p.deploy("good")
 	p.serving()
 	l := p.numbered(10, "echo")
@@ -30,8 +35,9 @@ func TestDeployThatFailsLosesNoMessage(t *testing.T) {
 		p.fails(version, exitCrashed, "crash", "--watch", "90s")
 		l.served(0)
 	}
-	l.finish()
-	for _, q := range l.read() {
+	p.finishAfterCrashes(l)
+	p.whyNamesTheLost(l, "interrupted", "the worker failed")
+	for _, q := range slices.DeleteFunc(l.read(), question.isUnanswered) {
 		if answer := q.answers[0].Content; !strings.HasSuffix(answer, " good") {
 			t.Errorf("a release that has failed has answered %q", answer)
 		}

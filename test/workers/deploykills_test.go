@@ -71,7 +71,11 @@ var victims = []func(*project) (killed []string, through string){
 
 func TestDeployEndsOnOneReleaseWhenNodesAreKilled(t *testing.T) {
 	t.Parallel()
-	p, serving := newProject(t, "--files", "data"), "first"
+	underEachPolicy(t, testDeployWithKills)
+}
+
+func testDeployWithKills(t *testing.T, flags []string) {
+	p, serving := newProject(t, append(flags, "--files", "data")...), "first"
 	p.deploy(serving)
 	p.serving()
 	l := p.numbered(10, "ping") // an answer with the version would be sent again if the next release repeats its event
@@ -105,7 +109,7 @@ func TestDeployEndsOnOneReleaseWhenNodesAreKilled(t *testing.T) {
 			break
 		}
 	}
-	l.finish()
+	p.finishAfterCrashes(l)
 	p.noDeadLetters()
 }
 

@@ -47,22 +47,40 @@ func TestBrokenVersionLeavesTheOldOneRunningWithOverlap(t *testing.T) {
 	wait.For(c.T, "the cluster is well", c.well)
 }
 
-func TestEventThatKillsThreeProcessesIsADeadLetter(t *testing.T) {
-	t.Parallel()
-	c := newCluster(newSite(t, 4), setup{command: discordJS.command(t), oneHost: true})
+// sendDeadlyMessage sends one among other messages. It returns those, and how many processes it has killed.
+func sendDeadlyMessage(t *testing.T, flags ...string) (c *cluster, others *load, killed int) {
+	t.Helper()
+	c = newCluster(newSite(t, 4), setup{command: discordJS.command(t), flags: flags, oneHost: true})
 	c.serving()
-	l := c.messages()
-	l.served(0)
+	others = c.messages()
+	others.served(0)
 
 	_, err := c.say(sim.Say{Content: "!crash"})
 	c.Must(err)
-	l.served(time.Second)
-	l.finish()
-	killed := slices.DeleteFunc(slices.Clone(c.calls.read()), func(c call) bool {
+	others.served(time.Second)
+	c.finishAfterCrashes(others)
+	calls := slices.DeleteFunc(slices.Clone(c.calls.read()), func(c call) bool {
 		return !strings.Contains(c.text, "!crash")
 	})
-	if len(killed) != 3 {
-		t.Errorf("the event has killed %d processes", len(killed))
+	return c, others, len(calls)
+}
+
+func TestEventKillsOnlyOneProcess(t *testing.T) {
+	t.Parallel()
+	c, others, killed := sendDeadlyMessage(t)
+	if killed != 1 {
+		t.Errorf("the event has killed %d processes", killed)
+	}
+	c.noDeadLetters()
+	c.whyNamesTheLost(others, "interrupted")
+	wait.For(t, "the list of errors has the events", func() error { return c.says("interrupted at", "errors") })
+}
+
+func TestEventThatKillsThreeProcessesIsADeadLetter(t *testing.T) {
+	t.Parallel()
+	c, _, killed := sendDeadlyMessage(t, withReruns)
+	if killed != 3 {
+		t.Errorf("the event has killed %d processes", killed)
 	}
 	if letters := c.OK("joe", "dead-letter", "list"); strings.Count(letters, "MESSAGE_CREATE") != 1 {
 		t.Errorf("want one dead letter, and none of the messages around it:\n%s", letters)
@@ -102,19 +120,25 @@ func TestProgramThatNeverComesIsStopped(t *testing.T) {
 
 func TestRunLeavesASilentNode(t *testing.T) {
 	t.Parallel()
+	underEachPolicy(t, testRunLeavesASilentNode)
+}
+
+func testRunLeavesASilentNode(t *testing.T, flags []string) {
 	command := discordJS.command(t)
 	s := newSite(t, 4)
 	c := newCluster(s, setup{oneHost: true})
 	c.OK("joe", "client-key", "create", "bot", "--rights", "events,rest,catchup", "--out", "key")
 	proxies := strings.Join([]string{c.Nodes["joe"].Proxy, c.Nodes["mike"].Proxy, c.Nodes["robert"].Proxy}, ",")
+	run := []string{"run", "--proxy", proxies, "--client-key-file", "key"}
+	c.supervisorFlags = flags
 	c.supervisor = s.spawn("run", c.Nodes["joe"].Machine, testproc.Options{
-		Args: append([]string{"run", "--proxy", proxies, "--client-key-file", "key", "--"}, command...),
+		Args: slices.Concat(run, flags, []string{"--"}, command),
 		Env:  []string{"CALLS=" + c.calls.path},
 	})
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()
 	tr := s.begin(undisturbed)
-	tr.judge(c.calls, c.disturb(tr.load, silentNode))
+	tr.judge(c, c.disturb(tr.load, silentNode))
 }
 
 // silentNode pauses the node of a copy that `botnode run` has started.

@@ -36,15 +36,17 @@ func TestFilesFollowTheBot(t *testing.T) {
 		} else {
 			stores = append(stores, "delete.db", "wal.db")
 		}
-		filesFollow(t, discordJS, stores)
+		t.Parallel()
+		underEachPolicy(t, func(t *testing.T, flags []string) { filesFollow(t, discordJS, stores, flags) })
 	})
 	t.Run(discordPy.name, func(t *testing.T) {
-		filesFollow(t, discordPy, []string{"in-place.json", "renamed.json", "delete.db", "wal.db"})
+		t.Parallel()
+		stores := []string{"in-place.json", "renamed.json", "delete.db", "wal.db"}
+		underEachPolicy(t, func(t *testing.T, flags []string) { filesFollow(t, discordPy, stores, flags) })
 	})
 }
 
-func filesFollow(t *testing.T, lib library, stores []string) {
-	t.Parallel()
+func filesFollow(t *testing.T, lib library, stores, flags []string) {
 	command := withProgram(lib.command(t), "stores")
 	if _, err := exec.LookPath(discordPy.runtime); err != nil {
 		t.Skipf("it needs Python to read the files: %v", err)
@@ -52,7 +54,7 @@ func filesFollow(t *testing.T, lib library, stores []string) {
 	s := newSite(t, 4)
 	c := newCluster(s, setup{
 		command: append([]string{"sh", "-c", copyThenRun, "sh"}, command...),
-		flags:   []string{"--files", "data"}, homes: true, copied: command[1:],
+		flags:   append(flags, "--files", "data"), homes: true, copied: command[1:],
 		env: []string{"SITE=" + s.Dir, "STORES=" + strings.Join(stores, " "), nodePathWithSQLite()},
 	})
 	c.serving()
@@ -65,20 +67,30 @@ func filesFollow(t *testing.T, lib library, stores []string) {
 		c.checkFound(pid, stores, receipts(l.read(), pid))
 	}
 
-	l.stop()
-	wait.Until(t, "each message has a receipt", func() bool { // a second run sends another
-		return !slices.ContainsFunc(l.read(), func(q question) bool { return len(q.answers) == 0 })
-	})
+	var finishedFrom time.Time // the listeners of later messages have all run to their end
+	if c.hasReruns() {
+		l.stop()
+		wait.Until(t, "each message has a receipt", func() bool { // a second run sends another
+			return !slices.ContainsFunc(l.read(), question.isUnanswered)
+		})
+	} else {
+		finishedFrom = l.settle()
+		c.finishAfterCrashes(l)
+	}
 	last := c.awaitWorker("all listeners have ended", func(w api.Worker) bool { return w.Unfinished == 0 })
 	c.kill(last.Node)
 	c.awaitWorker("another node takes over", func(w api.Worker) bool { return w.Node != "" && w.Node != last.Node })
 	pid, questions := c.active().pid, l.read()
 	want := receipts(questions, pid)
-	for i := range questions { // no request follows this write, so only the report of the listener's end waits for it
-		want = append(want, fmt.Sprint("finished ", i))
+	for i, q := range questions {
+		// No request follows this write, so only the report of the listener's end waits for it.
+		if q.at.After(finishedFrom) {
+			want = append(want, fmt.Sprint("finished ", i))
+		}
 	}
 	c.checkFound(pid, stores, want)
-	t.Logf("FIGURE %d faults; the writes of all %d messages are in each of %q", len(outages), len(questions), stores)
+	t.Logf("FIGURE %d faults; all %d writes that users were told of are in each of %q",
+		len(outages), len(receipts(questions, pid)), stores)
 	l.logSilences(outages)
 	if n := c.Logged("files_unreplicated"); n > 0 {
 		t.Errorf("the files were unreplicated %d times", n)
@@ -88,7 +100,7 @@ func filesFollow(t *testing.T, lib library, stores []string) {
 // logSilences prints for each kind of stop how long no answer came.
 func (l *load) logSilences(outages []outage) {
 	var answers []time.Time
-	for _, q := range l.read() {
+	for _, q := range slices.DeleteFunc(l.read(), question.isUnanswered) {
 		answers = append(answers, q.answers[0].At)
 	}
 	for _, group := range byStop(outages) {

@@ -40,8 +40,9 @@ func (s *site) triggers(perSecond int, trigger string) *load {
 	})
 }
 
-// Any bot is judged by its answers: each question gets as many as one got before the first stop. Commands are only
-// counted if no process ran within Discord's three seconds, or if their follow-up was in flight at a node's death.
+// Any bot is judged by its answers: each question gets as many as one got before the first stop, unless it was
+// interrupted. Commands are only counted if no process ran within Discord's three seconds, or if a rerun repeats a
+// follow-up that was in flight at a node's death.
 func TestForeignBot(t *testing.T) {
 	if *foreignCommand == "" {
 		t.Skip("it needs a bot of your own: -bot COMMAND")
@@ -72,7 +73,7 @@ func TestForeignBot(t *testing.T) {
 			switch {
 			case len(q.answers) == 0 && slices.ContainsFunc(outages, q.meets(stop.pauses)):
 				late++
-			case len(q.answers) > want && slices.ContainsFunc(outages, q.meets(stop.losesNode)):
+			case len(q.answers) > want && c.hasReruns() && slices.ContainsFunc(outages, q.meets(stop.losesNode)):
 				doubled++
 			default:
 				return false
@@ -82,7 +83,10 @@ func TestForeignBot(t *testing.T) {
 	}
 	t.Logf("FIGURE %d stops, %d questions with %d answers each; %d commands came too late, %d have two follow-ups",
 		len(outages), asked-first, want, late, doubled)
-	s.Must(shown(questions, want))
+	for i, q := range questions {
+		questions[i].answers = slices.DeleteFunc(slices.Clone(q.answers), isNotice)
+	}
+	s.Must(shownUnlessInterrupted(questions, want, c.mayBeMissing()))
 }
 
 // pauses reports whether the old process ends before the new one is ready.

@@ -223,8 +223,8 @@ func (b *foreignSharded) logPauses(fault string, from time.Time, parts []api.Wor
 	b.T.Logf("FIGURE %s: the slowest answers of the parts: %s", fault, strings.Join(pauses, ", "))
 }
 
-// judge checks that each command has one answer. While a node is lost, a command may come too late for Discord's three
-// seconds, and a follow-up that was in flight may be sent again.
+// judge checks that each command has one answer, which may be the notice. While a node is lost, a command may come too
+// late for Discord's three seconds, and a rerun may repeat a follow-up that was in flight.
 func (b *foreignSharded) judge(lossesOfNodes []outage) {
 	b.T.Helper()
 	b.commands.stop()
@@ -233,7 +233,7 @@ func (b *foreignSharded) judge(lossesOfNodes []outage) {
 		clear(excused)
 		return shown(slices.DeleteFunc(b.commands.read(), func(q question) bool {
 			meetsLoss := slices.ContainsFunc(lossesOfNodes, func(o outage) bool { return o.hits(q) })
-			isExcused := meetsLoss && len(q.answers) <= 2
+			isExcused := meetsLoss && (len(q.answers) < 2 || len(q.answers) == 2 && b.hasReruns())
 			if isExcused {
 				excused[len(q.answers)]++
 			}

@@ -63,14 +63,16 @@ func TestForks(t *testing.T) {
 	t.Parallel()
 	for _, f := range forks {
 		t.Run(f.name, func(t *testing.T) {
-			b := startForkBot(t, f)
-			b.askEverything()
-			b.awaitAnswers()
-			b.clickOwnView()
-			b.fillForm()
-			b.deploy()
-			b.kill()
-			b.stop()
+			underEachPolicy(t, func(t *testing.T, flags []string) {
+				b := startForkBot(t, f, flags)
+				b.askEverything()
+				b.awaitAnswers()
+				b.clickOwnView()
+				b.fillForm()
+				b.deploy()
+				b.kill()
+				b.stop()
+			})
 		})
 	}
 }
@@ -82,13 +84,13 @@ type forkBot struct {
 	messages []string // the answers that prefix commands are to get
 }
 
-func startForkBot(t *testing.T, f fork) *forkBot {
+func startForkBot(t *testing.T, f fork, flags []string) *forkBot {
 	command := []string{f.python(t), "fork.py"}
 	s := newSite(t, 2)
 	const latency = 100 * time.Millisecond // a library's start takes several requests, and events must wait for them
 	s.Sim.SetLatency(latency, latency)
 	b := &forkBot{users: &usage{load: &load{site: s}, byText: map[string]*use{}}}
-	b.cluster = newCluster(s, setup{command: command, env: []string{"LIBRARY=" + f.name}, oneNode: true})
+	b.cluster = newCluster(s, setup{command: command, flags: flags, env: []string{"LIBRARY=" + f.name}, oneNode: true})
 	wait.For(t, "the worker is ready", func() error { return b.calls.has("ready", 0) })
 	wait.For(t, "the node has the worker's intents", func() error {
 		const content = 1 << 15
@@ -205,16 +207,27 @@ func (b *forkBot) deploy() {
 	b.Must(b.calls.has("ended", old.pid))
 }
 
-// kill ends the process in the middle of a command that it has deferred itself, and has users ask while none runs.
+// kill ends the process in the middle of a command that it has deferred itself, and has users ask while none runs. That
+// command gets the notice, or with reruns its answer.
 func (b *forkBot) kill() {
 	b.T.Helper()
 	old := b.active()
 	b.File("hold", "")
 	const how = "private-later-held"
 	b.use(sim.Interact{Channel: b.channels[0], Name: "either", Options: textOption("how", how)}, how)
+	last := len(b.users.uses) - 1
+	held := b.users.uses[last]
 	b.awaitDeferrals()
 	b.Must(syscall.Kill(old.pid, syscall.SIGKILL))
+	if b.hasReruns() {
+		b.askWhileDown(old)
+		return
+	}
+	b.users.uses = b.users.uses[:last]
 	b.askWhileDown(old)
+	if told := b.toldTo(held.id); len(told) != 1 || !isNotice(told[0]) {
+		b.T.Errorf("the user of the interrupted command was told %+v", told)
+	}
 }
 
 // askWhileDown asks everything of a process that is held, and releases it when the node has deferred all of that.

@@ -22,17 +22,27 @@ type kind struct {
 	counts string // what harm returns
 	flags  []string
 	long   bool // the short form leaves it out
-	// repeats marks the one exception: a listener that a crash interrupts repeats its write.
-	repeats bool
 	// overlap runs the bot with --worker-overlap. Such a bot has no file of its own, and loads nothing.
 	overlap bool
+	// reruns runs the bot with --worker-reruns crash.
+	reruns bool
+	// onTrial has botnode run the bot as a release that has just been deployed.
+	onTrial bool
 }
 
 var (
 	deployFirst = []string{byDeploy, byKill, byCtrlC}
 	killFirst   = []string{byKill, byDeploy, byCtrlC}
 	onlyDeploy  = []string{byDeploy}
+	planned     = []string{byDeploy, byCtrlC}
+	crashes     = []string{byNodeLoss, byKill}
+	itself      = []string{byItself}
+	exits       = []string{"!restart", "!logout"}
 )
+
+var neverReruns = []string{"--worker-reruns=never"}
+
+const wrongRows = "rows that are marked, and not sent once"
 
 var botKinds = []kind{
 	{name: "settings", stops: deployFirst, harm: setAllTheTime, counts: "lost settings", long: true},
@@ -43,16 +53,35 @@ var botKinds = []kind{
 	{name: "timer", stops: deployFirst, harm: tick, counts: "double ticks", long: true},
 	{name: "bet", stops: killFirst, harm: bet, counts: "charges"},
 	{name: "form", stops: killFirst, harm: fillForm, counts: "wrong fields", long: true},
-	{name: "rows", stops: killFirst, harm: sendRows, counts: "rows that are marked, and not sent once"},
+	{name: "rows", stops: killFirst, harm: sendRows, counts: wrongRows, long: true},
 	{name: "nonce", stops: deployFirst, harm: greetTwice, counts: "messages", long: true},
-	{name: "exit", stops: []string{"!restart", "!logout"}, harm: interrupt, counts: "charges"},
+	{name: "exit", stops: exits, harm: interrupt, counts: "charges"},
 	{name: "error", stops: []string{"!fail"}, harm: restartAndCount, counts: "charges", long: true},
-	{name: "slow", stops: deployFirst, harm: interrupt, counts: "charges", repeats: true, long: true},
-	{name: "no-reruns", stops: killFirst, harm: interrupt, counts: "charges", flags: []string{"--worker-reruns=never"}},
+	{name: "slow", stops: deployFirst, harm: interrupt, counts: "charges", long: true},
+	{name: "no-reruns", stops: killFirst, harm: interrupt, counts: "charges", flags: neverReruns, long: true},
 	{name: "setup", stops: killFirst, harm: runSetup, counts: "runs of the script", long: true},
 	{name: "setup-with-listeners", stops: killFirst, harm: runSetup, counts: "runs of the script"},
 	{name: "blocked-deploy", stops: onlyDeploy, harm: interruptBlock, counts: "charges", long: true},
 	{name: "blocked", stops: []string{"none"}, harm: block, counts: "charges", long: true},
+
+	// The commands of shop.js and shop.py.
+	{name: "economy", stops: crashes, harm: deposit, counts: doubleDeposits, long: true},
+	{name: "chat", stops: crashes, harm: chatAndCrash, counts: doubleQuestions},
+	{name: "deadly-command", stops: itself, harm: crashAmongOthers("die"), counts: furtherCrashes, long: true},
+	{name: "deadly-callback", stops: itself, harm: crashAmongOthers("emit"), counts: furtherCrashes},
+	{name: "late-reply", onTrial: true, stops: itself, harm: replyTooLate, counts: furtherPayments, long: true},
+	{name: "tickets", stops: []string{byKill, byNodeLoss, byDeploy}, harm: closeTicket, counts: reopenedTickets},
+	{name: "tickets", reruns: true, stops: []string{byKill}, harm: closeTicket, counts: reopenedTickets, long: true},
+
+	// With reruns, a listener that waits for a user, or has ended the process, still runs only once.
+	{name: "bet", reruns: true, stops: killFirst, harm: bet, counts: "charges", long: true},
+	{name: "form", reruns: true, stops: killFirst, harm: fillForm, counts: "wrong fields", long: true},
+	{name: "rows", reruns: true, stops: killFirst, harm: sendRows, counts: wrongRows},
+	{name: "nonce", reruns: true, stops: deployFirst, harm: greetTwice, counts: "messages", long: true},
+	{name: "exit", reruns: true, stops: exits, harm: interrupt, counts: "charges", long: true},
+	{name: "error", reruns: true, stops: []string{"!fail"}, harm: restartAndCount, counts: "charges", long: true},
+	{name: "slow", reruns: true, stops: planned, harm: interrupt, counts: "charges", long: true},
+	{name: "blocked-deploy", reruns: true, stops: onlyDeploy, harm: interruptBlock, counts: "charges", long: true},
 
 	{name: "port", overlap: true, stops: onlyDeploy, harm: usePort, counts: "failures of the port"},
 	{name: "timer", overlap: true, stops: onlyDeploy, harm: tick, counts: "double ticks"},
@@ -65,6 +94,9 @@ var botKinds = []kind{
 func (k kind) title() string {
 	if k.overlap {
 		return k.name + "-with-overlap"
+	}
+	if k.reruns {
+		return k.name + "-with-reruns"
 	}
 	return k.name
 }
@@ -189,7 +221,7 @@ func sendRows(x *botRun) (wrong int) {
 	x.write("!rows")
 	x.await("marked2", 1)
 	x.restart()
-	if x.node == nil || x.how != byKill { // else the listener runs again by itself
+	if !x.hasReruns() || x.how != byKill { // else the listener runs again by itself
 		x.write("!rows")
 	}
 	x.await("marked4", 1)

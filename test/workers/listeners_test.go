@@ -3,7 +3,6 @@
 package workers
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -69,17 +68,22 @@ func (tr *trial) flush(calls *recording) {
 }
 
 // judge ends the trial, and checks the promise.
-func (tr *trial) judge(calls *recording, outages []outage) {
+func (tr *trial) judge(c *cluster, outages []outage) {
 	t := tr.T
 	t.Helper()
+	calls := c.calls
 	v := tr.end(calls)
 	unexpected := len(v.wrong)
 	v.wrong = slices.DeleteFunc(v.wrong, func(c call) bool { return ofCrashedCopy(c, calls.read(), outages) })
-	if err := errors.Join(v.err(), shown(tr.read(), 1)); err != nil {
+	mayBeMissing := 0
+	if !c.hasReruns() {
+		mayBeMissing = interruptedBy(outages)
+	}
+	if err := v.errBeyond(mayBeMissing, tr.read()); err != nil {
 		t.Error(err)
 	}
-	t.Logf("FIGURE %d messages, %d calls; %d errors in crashed copies",
-		len(tr.read()), len(tr.undisturbed.read()), unexpected-len(v.wrong))
+	t.Logf("FIGURE %d messages, %d calls; %d errors in crashed copies; %d events were left undone, %d never begun",
+		len(tr.read()), len(tr.undisturbed.read()), unexpected-len(v.wrong), v.undone(tr.read()), len(v.missing))
 	var answers []time.Time
 	for _, p := range tr.Sim.Ledger().Posted() {
 		answers = append(answers, p.At)
@@ -90,10 +94,13 @@ func (tr *trial) judge(calls *recording, outages []outage) {
 			repeats = append(repeats, during(o, v.repeats)...)
 		}
 		typical, longest := silences(group, answers)
-		t.Logf("FIGURE %-11s %d times: %d calls repeated; silent for %v, at most %v",
-			group[0].name, len(group), len(repeats), typical, longest)
-		if group[0].planned && len(repeats) > 0 {
+		t.Logf("FIGURE %-11s %d times: %d calls repeated, %d events interrupted; silent for %v, at most %v",
+			group[0].name, len(group), len(repeats), interruptedBy(group), typical, longest)
+		if len(repeats) > 0 && (group[0].planned || !c.hasReruns()) {
 			t.Errorf("%s has repeated calls: %s", group[0].name, describe(repeats))
+		}
+		if n := interruptedBy(group); n > 0 && group[0].planned {
+			t.Errorf("%s has interrupted %d events", group[0].name, n)
 		}
 	}
 	for _, o := range outages {
@@ -105,7 +112,7 @@ func (tr *trial) judge(calls *recording, outages []outage) {
 }
 
 // ofCrashedCopy reports whether a call is an error in a process that a crash is about to end. Its requests fail if it
-// outlives its node, or another process of its copy, by a moment. Their events run again.
+// outlives its node, or another process of its copy, by a moment.
 func ofCrashedCopy(c call, calls []call, outages []outage) bool {
 	began := calls[slices.IndexFunc(calls, func(first call) bool { return first.pid == c.pid })].at
 	return c.kind == "error" && slices.ContainsFunc(outages, func(o outage) bool {
@@ -127,16 +134,18 @@ var shortStops = map[string][]stop{
 // that takes most of two slow cores.
 func TestListenersAreCalledAsIfTheBotNeverStopped(t *testing.T) {
 	inEachLibrary(t, func(t *testing.T, command []string) {
-		s := newSite(t, 4)
-		c := newCluster(s, setup{command: command, standby: *standby})
-		_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
-		c.serving()
-		tr := s.begin(undisturbed)
-		stops := allStops
-		if testing.Short() {
-			stops = shortStops[command[1]]
-		}
-		tr.judge(c.calls, c.disturb(tr.load, stops...))
+		underEachPolicy(t, func(t *testing.T, flags []string) {
+			s := newSite(t, 4)
+			c := newCluster(s, setup{command: command, flags: flags, standby: *standby})
+			_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
+			c.serving()
+			tr := s.begin(undisturbed)
+			stops := allStops
+			if testing.Short() {
+				stops = shortStops[command[1]]
+			}
+			tr.judge(c, c.disturb(tr.load, stops...))
+		})
 	})
 }
 
@@ -152,15 +161,17 @@ func TestListenersAreCalledOnceWithOverlap(t *testing.T) {
 		_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 		c.serving()
 		tr := s.begin(undisturbed)
-		tr.judge(c.calls, c.disturb(tr.load, deploy, rolling))
+		tr.judge(c, c.disturb(tr.load, deploy, rolling))
 	})
 }
 
 // This test has the load of TestListenersAreCalledAsIfTheBotNeverStopped, and so runs alone too.
-func TestShardingManager(t *testing.T) {
+func TestShardingManager(t *testing.T) { underEachPolicy(t, testShardingManager) }
+
+func testShardingManager(t *testing.T, flags []string) {
 	command := discordJS.command(t)
 	s := newSite(t, 4)
-	c := newCluster(s, setup{command: []string{"node", "manager.js"}, oneHost: true})
+	c := newCluster(s, setup{command: []string{"node", "manager.js"}, flags: flags, oneHost: true})
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()
 	tr := s.begin(undisturbed)
@@ -173,7 +184,7 @@ func TestShardingManager(t *testing.T) {
 			return slices.ContainsFunc(c.calls.read()[before:], func(later call) bool { return later.kind == "ready" })
 		})
 	}
-	tr.judge(c.calls, c.disturb(tr.load, killChild, deploy))
+	tr.judge(c, c.disturb(tr.load, killChild, deploy))
 }
 
 // No copy can start while 20,000 events come. Then all nodes are restarted.
@@ -203,7 +214,7 @@ func TestLongAbsence(t *testing.T) {
 	c.launch(nodes...)
 	tr.finish()
 	t.Logf("FIGURE all is answered %v after the nodes' start", time.Since(began).Round(time.Second))
-	tr.judge(c.calls, nil)
+	tr.judge(c, nil)
 }
 
 // Without botnode, two copies agree until one of them is killed and started again.
@@ -259,5 +270,16 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 		if shown([]question{{answers: make([]sim.Posted, answers)}}, 1) == nil {
 			t.Errorf("%d answers pass for one", answers)
 		}
+	}
+
+	// The first message was never begun, and the second was begun and not answered.
+	const first, second = `message 1 ["11"]`, `message 1 ["12"]`
+	v := compare(calls(first, second, join), calls(second))
+	questions := []question{{id: 11}, {id: 12}}
+	if v.errBeyond(2, questions) == nil || v.errBeyond(3, questions) != nil {
+		t.Errorf("three events are undone, and the judge counts %d", v.undone(questions))
+	}
+	if v.errBeyond(9, []question{{answers: make([]sim.Posted, 2)}}) == nil {
+		t.Error("interruptions excuse a second answer")
 	}
 }

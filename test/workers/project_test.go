@@ -59,6 +59,14 @@ func (p *project) write(name, text string) {
 	p.Must(os.WriteFile(path, []byte(text), 0o600))
 }
 
+// include copies files of testdata into the bot's folder.
+func (p *project) include(names ...string) {
+	p.T.Helper()
+	for _, name := range names {
+		p.write(name, p.contents(p.path(name)))
+	}
+}
+
 func (p *project) setVersion(name string) {
 	p.write("version.js", fmt.Sprintf("module.exports = %q;\n", name))
 }

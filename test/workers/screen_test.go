@@ -5,6 +5,7 @@ package workers
 import (
 	"encoding/json"
 	"path/filepath"
+	"slices"
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/deferral"
@@ -50,6 +51,13 @@ func (s *site) postings(channels ...sim.ID) (all []posting) {
 		}
 	}
 	return all
+}
+
+// toldTo returns the messages that an interaction has got, without those that only held the place of an answer.
+func (s *site) toldTo(interaction sim.ID) []sim.Posted {
+	return slices.DeleteFunc(s.Visible(""), func(p sim.Posted) bool {
+		return p.Interaction != interaction || p.Content == "" || p.Content == deferral.Stub
+	})
 }
 
 func clickOn(channel, message sim.ID, customID string) sim.Interact {

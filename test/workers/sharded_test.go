@@ -116,6 +116,7 @@ func startSharded(s *site, k shardedKind, total int, botnode bool, flags ...stri
 		x.startNodes(setup{command: commands[0], flags: append(flags, shardIntents), oneNode: true})
 	default:
 		x.startNodes(setup{flags: []string{shardIntents}, oneNode: true})
+		x.node.supervisorFlags = flags
 		s.OK("joe", "client-key", "create", "bot", "--rights", "events,rest,catchup", "--out", "key")
 		for i, command := range commands {
 			run := []string{"run", "--proxy", s.Nodes["joe"].Proxy, "--client-key-file", "key"}
@@ -178,6 +179,24 @@ var shardedHarms = []struct {
 	{"repeats of a request in broadcastEval", true, crashAfterBroadcast},
 }
 
+// shopHarm is a harm of shop_test.go.
+type shopHarm struct {
+	name, counts string
+	harm         func(*botRun) int
+	how          string // where the parts are spread over three nodes
+	needsTrial   bool
+	long         bool // the short form leaves it out
+}
+
+var shopHarms = []shopHarm{
+	{name: "economy", counts: doubleDeposits, harm: deposit, how: byNodeLoss, long: true},
+	{name: "chat", counts: doubleQuestions, harm: chatAndCrash, how: byNodeLoss, long: true},
+	{name: "deadly-command", counts: furtherCrashes, harm: crashAmongOthers("die")},
+	{name: "deadly-callback", counts: furtherCrashes + " after a callback", harm: crashAmongOthers("emit"), long: true},
+	{name: "late-reply", counts: furtherPayments, harm: replyTooLate, needsTrial: true, long: true},
+	{name: "tickets", counts: reopenedTickets, harm: closeTicket, how: byNodeLoss, long: true},
+}
+
 // TestShardedBotIsNoWorse compares with a plain supervisor. The short form takes that supervisor's harm as known.
 func TestShardedBotIsNoWorse(t *testing.T) {
 	t.Parallel()
@@ -192,22 +211,58 @@ func TestShardedBotIsNoWorse(t *testing.T) {
 			if !testing.Short() {
 				plain = harmsOf(t, k, false)
 			}
-			for counts, harm := range harmsOf(t, k, true) {
-				t.Logf("FIGURE %s: %d under a plain supervisor, %d under botnode", counts, plain[counts], harm)
-				if harm > plain[counts] {
-					t.Errorf("%s: %d, and at most %d are allowed", counts, harm, plain[counts])
+			underEachPolicy(t, func(t *testing.T, flags []string) {
+				for counts, harm := range harmsOf(t, k, true, flags...) {
+					wantNoWorse(t, counts, plain[counts], harm)
 				}
-			}
+			})
 		})
 	}
 }
 
+// TestSpreadBotIsNoWorse has a deployed bot's parts on three nodes. Each harm gets a cluster of its own, since it may
+// cost a node, or count in the release's trial.
+func TestSpreadBotIsNoWorse(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: twelve clusters")
+	}
+	for _, k := range []shardedKind{shardedKinds[0], shardedKinds[3]} {
+		for _, h := range shopHarms {
+			t.Run(k.name+"/"+h.name, func(t *testing.T) {
+				t.Parallel()
+				k.command(t)
+				total := 2 * k.perProcess()
+				plain := startSharded(newShardedSite(t), k, total, false)
+				plain.await("ready", plain.processes())
+				wantNoWorse(t, h.counts, h.harm(plain.botRun), h.harm(startSpread(t, k, total, h)))
+			})
+		}
+	}
+}
+
+// startSpread returns a bot that is ready for a harm.
+func startSpread(t *testing.T, k shardedKind, total int, h shopHarm) *botRun {
+	t.Helper()
+	parts := total / k.perProcess()
+	command, setting := k.manager, "manager"
+	if command == nil {
+		command, setting = withProgram(k.command(t), "shard"), fmt.Sprintf("%d/%d", parts, total)
+	}
+	b := newSpreadBot(t, command, setting, total, parts, "--worker-canary=1s")
+	if h.needsTrial {
+		b.deploy("second", "--now")
+		b.awaitBalance()
+	}
+	return &botRun{site: b.site, node: b.cluster, calls: b.calls, how: h.how}
+}
+
 // harmsOf starts a bot of four shards whose last process is slow to start, and then harms it in each way.
-func harmsOf(t *testing.T, k shardedKind, botnode bool) map[string]int {
+func harmsOf(t *testing.T, k shardedKind, botnode bool, flags ...string) map[string]int {
 	s := newShardedSite(t)
 	last := 4 - k.perProcess()
 	release := (&botRun{site: s}).hold(fmt.Sprint("shard-", last))
-	x := startSharded(s, k, 4, botnode)
+	x := startSharded(s, k, 4, botnode, flags...)
 	wait.Until(t, "the first process is ready", func() bool { return x.calls.mentions("ready 0 [0]") == nil })
 	x.awaitMessage(x.ask(0))
 	early := x.ask(last)
@@ -222,6 +277,12 @@ func harmsOf(t *testing.T, k shardedKind, botnode bool) map[string]int {
 	for _, h := range shardedHarms {
 		if k.manager != nil || !h.needsManager {
 			harms[h.counts] = h.harm(x)
+		}
+	}
+	for _, h := range shopHarms {
+		isLeftOut := h.needsTrial || h.long && testing.Short()
+		if !isLeftOut && !x.hasReruns() {
+			harms[h.counts] = h.harm(x.botRun)
 		}
 	}
 	if managers := len(x.records("manager")); managers > 1 {
@@ -305,10 +366,13 @@ func crashAfterBroadcast(x *shardedRun) int {
 	x.await("relayed", 1)
 	x.Must(syscall.Kill(pid, syscall.SIGKILL))
 	x.await("ready", ready+1)
-	if x.node != nil {
+	if x.hasReruns() {
 		x.awaitMessage("relay done")
+		return len(x.Visible("relayed")) - 1
 	}
-	return len(x.Visible("relayed")) - 1
+	x.awaitMessage(x.ask(0)) // the listener would have begun again by now, and called the other process
+	x.awaitMessage(x.ask(2))
+	return len(x.Visible("relayed")) - 1 + len(x.records("relayed")) - 1
 }
 
 // The start of all shards takes longer than the start timeout, and each shard's start doesn't.

@@ -16,28 +16,32 @@ import (
 
 // Discord allows three seconds for a deferral, so no other test runs beside this one.
 func TestSlowStartFailsNoInteraction(t *testing.T) {
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		underEachPolicy(t, func(t *testing.T, flags []string) { testSlowStart(t, command, flags) })
+	})
+}
+
+func testSlowStart(t *testing.T, command, flags []string) {
 	start, stops := 10*time.Second, []stop{deployNow, killWorker, killNode, cutNode}
 	if testing.Short() {
 		start, stops = 4*time.Second, []stop{killWorker}
 	}
-	inEachLibrary(t, func(t *testing.T, command []string) {
-		s := newSite(t, 8) // enough channels that none forgets a message
-		env := []string{fmt.Sprint("START_SECONDS=", start.Seconds())}
-		c := newCluster(s, setup{command: withProgram(command, "slow"), env: env})
-		c.serving()
-		g := s.commandsAndClicks()
-		var outages []outage
-		defer func() { g.judge(outages, start) }() // also if a wait fails
-		g.disturb(c, start, stops, func(o outage) { outages = append(outages, o) })
-		g.stop()
-		wait.For(t, "no message waits for its answer", func() error {
-			left := slices.DeleteFunc(s.postings(s.channels...), func(p posting) bool { return !p.provisional() })
-			return wait.That(len(left) == 0, "%d are left: %+v", len(left), left[:min(5, len(left))])
-		})
-		wait.For(t, "the worker is idle", func() error {
-			w, err := c.worker()
-			return errors.Join(err, wait.That(w.Unfinished == 0, "%d events are unfinished", w.Unfinished))
-		})
+	s := newSite(t, 8) // enough channels that none forgets a message
+	env := []string{fmt.Sprint("START_SECONDS=", start.Seconds())}
+	c := newCluster(s, setup{command: withProgram(command, "slow"), flags: flags, env: env})
+	c.serving()
+	g := s.commandsAndClicks()
+	var outages []outage
+	defer func() { g.judge(outages, start, c.hasReruns()) }() // also if a wait fails
+	g.disturb(c, start, stops, func(o outage) { outages = append(outages, o) })
+	g.stop()
+	wait.For(t, "no message waits for its answer", func() error {
+		left := slices.DeleteFunc(s.postings(s.channels...), func(p posting) bool { return !p.provisional() })
+		return wait.That(len(left) == 0, "%d are left: %+v", len(left), left[:min(5, len(left))])
+	})
+	wait.For(t, "the worker is idle", func() error {
+		w, err := c.worker()
+		return errors.Join(err, wait.That(w.Unfinished == 0, "%d events are unfinished", w.Unfinished))
 	})
 }
 
@@ -65,21 +69,33 @@ func (g *usage) disturb(c *cluster, start time.Duration, stops []stop, made func
 // tally is what became of the uses during one kind of stop.
 type tally struct {
 	asked, late, shardless, doubled int
+	notified                        int           // the uses that have the notice instead of an answer
 	slowest                         time.Duration // to the first answer or the deferral
 	faults                          []error
 }
 
 // evidence is what Discord knows at the end.
 type evidence struct {
-	records map[sim.ID]sim.InteractionRecord
-	exists  map[sim.ID]bool // by message
-	resumes []sim.Resume
-	outages []outage
-	start   time.Duration // of the bot
+	records   map[sim.ID]sim.InteractionRecord
+	exists    map[sim.ID]bool // by message
+	resumes   []sim.Resume
+	outages   []outage
+	start     time.Duration // of the bot
+	hasReruns bool
+	notices   map[sim.ID]int // by interaction
 }
 
-func (g *usage) judge(outages []outage, start time.Duration) {
-	e := evidence{map[sim.ID]sim.InteractionRecord{}, map[sim.ID]bool{}, g.Sim.Ledger().Resumes(), outages, start}
+func (g *usage) judge(outages []outage, start time.Duration, hasReruns bool) {
+	e := evidence{
+		records: map[sim.ID]sim.InteractionRecord{}, exists: map[sim.ID]bool{}, resumes: g.Sim.Ledger().Resumes(),
+		outages: outages, start: start, hasReruns: hasReruns, notices: map[sim.ID]int{},
+	}
+	for _, p := range g.Sim.Ledger().Posted() {
+		if isNotice(p) {
+			e.notices[p.Interaction]++
+		}
+	}
+	notified := 0
 	for _, r := range g.Sim.Ledger().Interactions() {
 		e.records[r.ID] = r
 	}
@@ -96,11 +112,16 @@ func (g *usage) judge(outages []outage, start time.Duration) {
 			}
 		}
 		g.T.Logf("FIGURE %-11s %d times: of %d interactions %d were answered late, %d failed while no node had their "+
-			"shard, %d were in flight and are shown twice, %d went wrong otherwise; slowest acknowledgement %v",
-			group[0].name, len(group), n.asked, n.late, n.shardless, n.doubled, len(n.faults), n.slowest)
+			"shard, %d were in flight and are shown twice, %d got the notice, %d went wrong otherwise; "+
+			"slowest acknowledgement %v",
+			group[0].name, len(group), n.asked, n.late, n.shardless, n.doubled, n.notified, len(n.faults), n.slowest)
+		notified += n.notified
 		if err := errors.Join(n.faults[:min(8, len(n.faults))]...); err != nil {
 			g.T.Errorf("%s:\n%v", group[0].name, err)
 		}
+	}
+	if n := interruptedBy(outages); notified > n {
+		g.T.Errorf("%d users got the notice, and %d events were interrupted", notified, n)
 	}
 }
 
@@ -129,9 +150,11 @@ func (n *tally) add(u use, o outage, e evidence) (err error) {
 		return nil
 	case !r.Acked:
 		return fmt.Errorf("%v has failed", u)
+	case len(u.answers) == 0 && e.notices[u.id] == 1 && !e.hasReruns && !o.planned:
+		n.notified++
 	case !slices.ContainsFunc(u.answers, func(a sim.Shown) bool { return e.exists[a.Message] }):
 		return fmt.Errorf("%v is left without an answer", u)
-	case len(u.answers) == 2 && e.inFlight(u.answers[0]):
+	case len(u.answers) == 2 && e.hasReruns && e.inFlight(u.answers[0]):
 		n.doubled++
 	case len(u.answers) > 1:
 		return fmt.Errorf("%v is answered %d times", u, len(u.answers))

@@ -28,7 +28,7 @@ type spreadBot struct {
 	deploys      int
 }
 
-// newSpreadBot deploys shard.js with a value of the setting worker_parts, and returns when all its parts serve.
+// newSpreadBot deploys shard.js or shard.py with a value of worker_parts, and returns when all its parts serve.
 func newSpreadBot(t *testing.T, command []string, setting string, total, parts int, flags ...string) *spreadBot {
 	t.Helper()
 	discordJS.command(t)
@@ -39,9 +39,7 @@ func newSpreadBot(t *testing.T, command []string, setting string, total, parts i
 		env: []string{fmt.Sprint("TOTAL=", total), "PORT=8080"},
 	})}
 	p.createTokens()
-	for _, name := range []string{"shard.js", "shards.js"} {
-		p.write(name, s.contents(s.path(name)))
-	}
+	p.include("shard.js", "shard.py", "shards.js", "shop.js", "shop.py")
 	p.deploy("first")
 	b := &spreadBot{project: p, total: total, parts: parts, hasManager: setting == "manager"}
 	b.awaitBalance()
@@ -179,23 +177,25 @@ func (b *spreadBot) restartedSince(n int, oneAtATime bool) (shards []string) {
 
 // TestSpreadBot makes each fault as often as -times says. The short form has fewer shards, and only a manager.
 // Like TestCanary it can fill two cores, so no other test runs beside it.
-func TestSpreadBot(t *testing.T) {
+func TestSpreadBot(t *testing.T) { underEachPolicy(t, testSpreadBot) }
+
+func testSpreadBot(t *testing.T, flags []string) {
 	total := 12
 	if testing.Short() {
 		total = 3
 	}
-	const canary = "--worker-canary=1s"
+	flags = append(flags, "--worker-canary=1s")
 	t.Run("ShardingManager", func(t *testing.T) {
-		newSpreadBot(t, []string{"node", "shards.js"}, "manager", total, total, canary).withstandFaults()
+		newSpreadBot(t, []string{"node", "shards.js"}, "manager", total, total, flags...).withstandFaults()
 	})
 	if testing.Short() {
 		return
 	}
 	t.Run("hybrid", func(t *testing.T) {
-		newSpreadBot(t, []string{"node", "shards.js", "hybrid"}, "manager", total, total/2, canary).withstandFaults()
+		newSpreadBot(t, []string{"node", "shards.js", "hybrid"}, "manager", total, total/2, flags...).withstandFaults()
 	})
 	t.Run("ranges", func(t *testing.T) {
-		newSpreadBot(t, []string{"node", "shard.js"}, "3/12", total, 3, canary).withstandFaults()
+		newSpreadBot(t, []string{"node", "shard.js"}, "3/12", total, 3, flags...).withstandFaults()
 	})
 }
 
@@ -238,26 +238,31 @@ func (b *spreadBot) withstandFaults() {
 		}
 	}
 	commands.stop()
-	messages.finish()
+	b.finishAfterCrashes(messages)
 	b.judgeCommands(commands, lossesOfNodes)
 	b.noDeadLetters()
 }
 
-// judgeCommands checks that each command has one answer. One that came while a node was lost may have none, since no
-// node may have been connected for its shard within Discord's three seconds.
+// judgeCommands checks that each command has one answer, which without reruns may be the notice. One that came while a
+// node was lost may have none, since no node may have been connected for its shard within Discord's three seconds.
 func (b *spreadBot) judgeCommands(commands *load, lossesOfNodes []outage) {
 	b.T.Helper()
 	wait.For(b.T, "each command has one answer", func() error {
 		var others []question
+		notices := 0
 		for _, q := range commands.read() {
 			q.answers = slices.DeleteFunc(slices.Clone(q.answers), func(p sim.Posted) bool { return p.Content == "" })
 			isExcused := slices.ContainsFunc(lossesOfNodes, func(o outage) bool { return o.hits(q) })
 			if len(q.answers) > 0 || !isExcused {
 				others = append(others, q)
 			}
+			if slices.ContainsFunc(q.answers, isNotice) {
+				notices++
+			}
 		}
-		b.T.Logf("FIGURE %d commands", len(others))
-		return shown(others, 1)
+		b.T.Logf("FIGURE %d commands, of which %d got the notice", len(others), notices)
+		allowed := b.mayBeMissing()
+		return cmp.Or(shown(others, 1), wait.That(notices <= allowed, "%d notices, want at most %d", notices, allowed))
 	})
 }
 
@@ -270,34 +275,38 @@ func TestMessagesBetweenSpreadProcesses(t *testing.T) {
 		}
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
-			const total = 4
-			b := newSpreadBot(t, k.manager, "manager", total, total/k.perProcess())
-			x := &shardedRun{botRun: &botRun{site: b.site, node: b.cluster, calls: b.calls}, kind: k, total: total}
-			b.countsAllGuilds()
-
-			const size = 700_000
-			x.writeIn(0, fmt.Sprint("!shout ", size))
-			x.await("heard", b.parts)
-			for _, c := range x.records("heard") {
-				if !strings.HasSuffix(c.text, fmt.Sprint(size, "]")) {
-					t.Errorf("%s, want %d characters", c.text, size)
-				}
-			}
-			if repeats := crashAfterBroadcast(x); repeats != 0 {
-				t.Errorf("a request in broadcastEval was repeated %d times", repeats)
-			}
-			renewAllProcesses(x)
-			b.countsAllGuilds()
-
-			before := len(b.calls.read())
-			b.Wants("restart", 0, 0, b.OK("joe", "worker", "restart", "--now", "--part", "2"), "is active")
-			if restarted := b.restartedSince(before, true); !slices.Equal(restarted, []string{"2"}) {
-				t.Errorf("the processes of shards %v were restarted", restarted)
-			}
-			for _, command := range [][]string{{"logs"}, {"why"}} {
-				wait.For(t, command[0]+" names the part", func() error { return b.says("part ", command...) })
-			}
+			underEachPolicy(t, func(t *testing.T, flags []string) { testSpreadMessages(t, k, flags) })
 		})
+	}
+}
+
+func testSpreadMessages(t *testing.T, k shardedKind, flags []string) {
+	const total = 4
+	b := newSpreadBot(t, k.manager, "manager", total, total/k.perProcess(), flags...)
+	x := &shardedRun{botRun: &botRun{site: b.site, node: b.cluster, calls: b.calls}, kind: k, total: total}
+	b.countsAllGuilds()
+
+	const size = 700_000
+	x.writeIn(0, fmt.Sprint("!shout ", size))
+	x.await("heard", b.parts)
+	for _, c := range x.records("heard") {
+		if !strings.HasSuffix(c.text, fmt.Sprint(size, "]")) {
+			t.Errorf("%s, want %d characters", c.text, size)
+		}
+	}
+	if repeats := crashAfterBroadcast(x); repeats != 0 {
+		t.Errorf("a request in broadcastEval was repeated %d times", repeats)
+	}
+	renewAllProcesses(x)
+	b.countsAllGuilds()
+
+	before := len(b.calls.read())
+	b.Wants("restart", 0, 0, b.OK("joe", "worker", "restart", "--now", "--part", "2"), "is active")
+	if restarted := b.restartedSince(before, true); !slices.Equal(restarted, []string{"2"}) {
+		t.Errorf("the processes of shards %v were restarted", restarted)
+	}
+	for _, command := range [][]string{{"logs"}, {"why"}} {
+		wait.For(t, command[0]+" names the part", func() error { return b.says("part ", command...) })
 	}
 }
 

@@ -52,9 +52,9 @@ func TestStopAndResume(t *testing.T) {
 		})
 		t.Log(c.OK("joe", "status"))
 
-		isNotice := func(p sim.Posted) bool { return p.Content == notice }
+		isRefusal := func(p sim.Posted) bool { return p.Content == notice }
 		ofTheBot := func() []sim.Posted {
-			return slices.DeleteFunc(slices.Clone(c.Sim.Ledger().PostedFrom(0)), isNotice)
+			return slices.DeleteFunc(slices.Clone(c.Sim.Ledger().PostedFrom(0)), isRefusal)
 		}
 		before := len(ofTheBot())
 		t.Log(c.OK("joe", "resume"))

@@ -18,7 +18,7 @@ var only = flag.String("stops", "", "the kinds of stop that are made, with comma
 // stop is a way in which a worker's process ends.
 type stop struct {
 	name string
-	// planned means that botnode begins it, so that no listener may be called twice.
+	// planned means that botnode begins it, so that no listener may be interrupted or called twice.
 	planned bool
 	// do ends the worker. It leaves all nodes running.
 	do func(c *cluster, w worker, l *load)
@@ -81,6 +81,8 @@ type outage struct {
 	// The questions between these two may have been open during the outage. The earlier ones were answered before it,
 	// and the later ones belong to the next.
 	firstAsked, lastAsked time.Time
+	// interrupted is how many more events the status counted as interrupted afterwards.
+	interrupted int
 }
 
 func (o outage) covers(t time.Time) bool { return !t.Before(o.from) && t.Before(o.to) }
@@ -116,6 +118,7 @@ func isChosen(name string) bool {
 // interrupt makes a stop, and waits until another process answers and the cluster is well.
 func (c *cluster) interrupt(l *load, s stop) outage {
 	c.T.Helper()
+	before := c.interrupted()
 	w, from := c.active(), time.Now()
 	c.T.Logf("%s %s: process %d on %s", from.Format(time.StampMilli), s.name, w.pid, w.node)
 	s.do(c, w, l)
@@ -124,7 +127,7 @@ func (c *cluster) interrupt(l *load, s stop) outage {
 	l.served(0)
 	c.awaitStandby()
 	settled := l.settle()
-	return outage{stop: s, from: from, to: time.Now(), lastAsked: settled}
+	return outage{stop: s, from: from, to: time.Now(), lastAsked: settled, interrupted: c.interrupted() - before}
 }
 
 // settle returns the time of its call, once the bot has worked off what was asked until then.
@@ -145,6 +148,13 @@ func byStop(outages []outage) (groups [][]outage) {
 		}
 	}
 	return groups
+}
+
+func interruptedBy(outages []outage) (events int) {
+	for _, o := range outages {
+		events += o.interrupted
+	}
+	return events
 }
 
 // silence returns the longest time of an outage without one of the moments, which are sorted.

@@ -5,6 +5,7 @@ const fs = require('node:fs');
 const http = require('node:http');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { Client, Events } = require('discord.js');
+const shop = require('./shop.js');
 
 const { CALLS, DISCORD_API, DISCORD_TOKEN, KIND } = process.env;
 const client = new Client({
@@ -98,6 +99,8 @@ if (process.argv[2] !== 'setup' || KIND === 'setup-with-listeners') {
     const [name, argument] = m.content.split(' ');
     return name[0] === '!' && commands[name.slice(1)](m, argument);
   });
+  client.on(Events.MessageCreate, shop.onMessage);
+  client.on(Events.InteractionCreate, shop.pay);
 }
 if (KIND === 'port') http.createServer().on('error', () => record('no-port')).listen(8080, '127.0.0.1');
 if (KIND === 'saves-in-handler') process.on('SIGINT', () => process.exit(save()));

@@ -11,6 +11,8 @@ import discord
 import yarl
 from discord.ext import commands
 
+import shop
+
 if api := os.environ.get("DISCORD_API"):
     discord.http.Route.BASE = api + "/v10"
     discord.gateway.DiscordWebSocket.DEFAULT_GATEWAY = yarl.URL(api).origin().with_scheme("ws")
@@ -123,6 +125,8 @@ async def setup_hook():
     await held("start")
     if not SETUP or KIND == "setup-with-listeners":
         await bot.add_cog(Commands())
+        bot.add_listener(shop.on_message)
+        bot.tree.add_command(shop.pay)
     if KIND == "saves-in-handler":
         await bot.add_cog(Saver())
     if KIND == "port":

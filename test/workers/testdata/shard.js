@@ -5,8 +5,10 @@
 const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { Client, Events, GatewayIntentBits: Intents } = require('discord.js');
+const shop = require('./shop.js');
 
 const { CALLS, CLUSTER_MANAGER, DISCORD_API, DISCORD_TOKEN, GATES = '.', START_MS = 0 } = process.env;
+const UNKNOWN_INTERACTION = 10062;
 const version = fs.existsSync(`${__dirname}/version.js`) ? require('./version.js') : '';
 const hybrid = CLUSTER_MANAGER && require('discord-hybrid-sharding');
 
@@ -66,19 +68,21 @@ client.on(Events.MessageCreate, async (m) => {
   const [word, argument] = m.content.split(' ');
   if (word.startsWith('!')) await commands[word.slice(1)](m, argument);
 });
+client.on(Events.MessageCreate, shop.onMessage);
 process.on('message', (message) => message.shouted && record('heard', null, firstShard, message.shouted.length));
 
 // The version "throws" fails in one command of three, and "catches" logs that error.
 let uses = 0;
 client.on(Events.InteractionCreate, async (interaction) => {
+  if (interaction.commandName === 'pay') return shop.pay(interaction);
   record('command', interaction.guild, version);
   uses++;
   if (uses % 3 === 0 && version.startsWith('throws')) throw new TypeError('the new code is broken');
   if (uses % 3 === 0 && version.startsWith('catches')) console.error(new TypeError('the new code is broken'));
-  await interaction.reply('done');
+  return interaction.reply('done');
 });
 client.on(Events.Error, (error) => {
-  if (error instanceof RangeError) throw error;
+  if (error instanceof RangeError || error.code === UNKNOWN_INTERACTION) throw error;
 });
 
 record('started', null, firstShard);

@@ -10,6 +10,8 @@ import discord
 import yarl
 from discord.ext import tasks
 
+import shop
+
 if api := os.environ.get("DISCORD_API"):
     discord.http.Route.BASE = api + "/v10"
     discord.gateway.DiscordWebSocket.DEFAULT_GATEWAY = yarl.URL(api).origin().with_scheme("ws")
@@ -32,6 +34,7 @@ def is_held(name):
 class Bot(discord.AutoShardedClient):
     async def setup_hook(self):
         self.hourly.start()  # it runs before the first shard connects
+        discord.app_commands.CommandTree(self).add_command(shop.pay)
 
     @tasks.loop(hours=1)
     async def hourly(self):
@@ -53,6 +56,8 @@ class Bot(discord.AutoShardedClient):
         elif word == "!block":
             record("blocks")
             wait("block")
+        else:
+            await shop.on_message(m)
 
 
 def wait(name):
