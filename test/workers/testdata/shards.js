@@ -25,7 +25,8 @@ function serve(manager, event, renew) {
 
 if (process.argv[2] === 'hybrid') {
   const { ClusterManager, ReClusterManager } = require('discord-hybrid-sharding');
-  const manager = new ClusterManager(file, { totalShards, shardsPerClusters: 2, mode: 'process', token });
+  const restarts = { max: 100, interval: 3_600_000 }; // by default it gives a process up after three crashes
+  const manager = new ClusterManager(file, { totalShards, shardsPerClusters: 2, mode: 'process', restarts, token });
   manager.extend(new ReClusterManager());
   serve(manager, 'clusterCreate', () => manager.recluster.start({ restartMode: 'rolling', delay: 1 }));
   manager.spawn({ delay: 100, timeout: Number(process.env.SPAWN_TIMEOUT_MS ?? 600_000) });
