@@ -25,9 +25,9 @@ func TestCostOfRunningOnce(t *testing.T) {
 			c.OK("joe", "config", "set", "event_delay=off")
 			c.serving()
 		}
-		onceLoad := once.messages()
-		<-time.After(10 * time.Millisecond) // half the time between two messages, so that the bots take turns
-		againLoad := again.messages()
+		onceLoad := once.numbered(20, "echo")
+		<-time.After(25 * time.Millisecond) // half the time between two messages, so that the clusters take turns
+		againLoad := again.numbered(20, "echo")
 		for _, readsShards := range []bool{true, false} {
 			once.placeShards(readsShards)
 			again.placeShards(readsShards)
@@ -50,11 +50,13 @@ func TestCostOfRunningOnce(t *testing.T) {
 	})
 }
 
-// placeShards moves all shards to the worker's node, or to one other node.
+// placeShards moves all shards to the worker's node, or to one other node. That other node leads in either case, so
+// that a commit takes the worker's node longest, and as long in both clusters.
 func (c *cluster) placeShards(atWorker bool) {
 	w, err := c.worker()
 	c.Must(err)
 	node := w.Node
+	c.Lead(c.Other(node))
 	if !atWorker {
 		node = c.Other(node)
 	}

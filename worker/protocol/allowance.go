@@ -20,6 +20,8 @@ const (
 	quickUse = 50 * time.Millisecond
 	// longestUnused is how long allowed events may wait before the allowance is lowered.
 	longestUnused = 100 * time.Millisecond
+	// longestUnconfirmed is how long the next events of a backlog wait for the program to begin the previous ones.
+	longestUnconfirmed = 250 * time.Millisecond
 )
 
 // allowance is a copy's side of its fsm.Allowance.
@@ -35,6 +37,8 @@ type allowance struct {
 	window uint64
 	// unusedSince is since when allowed events have been waiting; 0 while none do.
 	unusedSince Time
+	// awaitedBeginning is the position of the event whose beginning a backlog has last waited for.
+	awaitedBeginning uint64
 }
 
 // covers reports whether an event may begin. recorded is the allowance in the state that this node has applied.
@@ -72,7 +76,7 @@ func (c *WorkerCopy) isAllowed(v *view, pos uint64, isBacklog bool) bool {
 		a.lastBegun = max(a.lastBegun, pos)
 		return true
 	}
-	if a.call == nil {
+	if a.call == nil && (!isBacklog || !c.awaitsBeginning(a)) {
 		window := uint64(PageSize)
 		if isBacklog {
 			window = a.nextWindow(c.now())
@@ -80,6 +84,17 @@ func (c *WorkerCopy) isAllowed(v *view, pos uint64, isBacklog bool) bool {
 		owner.proposeAllowance(max(pos+window-1, a.lastBegun))
 	}
 	return false
+}
+
+// awaitsBeginning reports whether the last event that c was sent under an allowance still waits inside the program. A
+// node can send a backlog much faster than a busy program begins it.
+func (c *WorkerCopy) awaitsBeginning(a *allowance) bool {
+	e := c.events.at(a.lastBegun)
+	if e == nil || !e.isRunning() || e.rerun.mayHaveBegun() || c.host.due(a.committedAt+longestUnconfirmed) {
+		return false
+	}
+	c.allowance.awaitedBeginning = e.Pos
+	return true
 }
 
 func (c *WorkerCopy) needsAllowance(state *fsm.State) bool {

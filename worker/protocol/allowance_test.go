@@ -65,6 +65,26 @@ func TestAllowanceFollowsABacklog(t *testing.T) {
 	}
 }
 
+func TestAllowanceOfABacklogFollowsABusyProgram(t *testing.T) {
+	const events, eachTakes = 500, 10 * time.Millisecond
+	r := newOutage(runsOnce)
+	for range events {
+		r.say()
+	}
+	p := r.login(link.Message{}, time.Minute)
+	p.copy.addons.knowBeginsAndLogouts = true
+	for begun := 0; begun < events; {
+		p.pass(eachTakes)
+		if begun < len(p.began) {
+			begun++
+			p.copy.Handle(nil, link.Message{Op: link.OpBegan, Event: uint64(begun)})
+		}
+		if p.allowed()-begun > 10 || p.now > 2*events*eachTakes {
+			t.Fatalf("after %v, %d events are allowed, and the program has begun %d", p.now, p.allowed(), begun)
+		}
+	}
+}
+
 func TestAllowanceIsLoweredWhileAReplayIsPaced(t *testing.T) {
 	p := newOutage(runsOnce).login(link.Message{}, time.Second)
 	p.say()

@@ -69,6 +69,8 @@ func (c *WorkerCopy) handleRunReport(m link.Message) {
 		if c.rerunPolicy().isLastRun(e) {
 			c.reports.progressIsAwaited = true
 			c.host.emit(StepSoon{})
+		} else if e.Pos == c.allowance.awaitedBeginning {
+			c.host.emit(StepSoon{})
 		}
 		return
 	}
