@@ -71,15 +71,16 @@ func TestAllowanceOfABacklogFollowsABusyProgram(t *testing.T) {
 	for range events {
 		r.say()
 	}
+	r.addonConfirms = true
 	p := r.login(link.Message{}, time.Minute)
-	p.copy.addons.knowBeginsAndLogouts = true
+	deadline := p.now + 2*events*eachTakes
 	for begun := 0; begun < events; {
 		p.pass(eachTakes)
 		if begun < len(p.began) {
 			begun++
 			p.copy.Handle(nil, link.Message{Op: link.OpBegan, Event: uint64(begun)})
 		}
-		if p.allowed()-begun > 10 || p.now > 2*events*eachTakes {
+		if p.allowed()-begun > 10 || p.now > deadline {
 			t.Fatalf("after %v, %d events are allowed, and the program has begun %d", p.now, p.allowed(), begun)
 		}
 	}

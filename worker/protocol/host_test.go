@@ -26,6 +26,8 @@ type rig struct {
 	began      []Time // when each event has
 	onSync     func() // applies what the host has missed; may be nil
 	skipped    int    // interactions
+	// addonConfirms means that the add-on of a program that logs in can confirm the beginnings of events.
+	addonConfirms bool
 }
 
 // newRig returns when the first copy has been started.

@@ -75,7 +75,7 @@ type runEnd struct {
 // login makes the newest copy send a ready.
 func (r *rig) login(ready link.Message, work time.Duration) *program {
 	c := r.started[len(r.started)-1]
-	c.AddLink(nil, link.Message{Process: "main"})
+	c.AddLink(nil, link.Message{Process: "main", Confirms: r.addonConfirms})
 	from := r.apply(&fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID, Now: r.wall()}).Version
 	c.Begin(Origin{From: from, Last: from, KeyPrefix: "k"})
 	_, _ = c.AddStream(r.now, nil, Identify{Shards: 1, Passes: func(*fsm.Entry) bool { return true }})
