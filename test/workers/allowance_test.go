@@ -20,7 +20,7 @@ func TestCostOfRunningOnce(t *testing.T) {
 	}
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		once := newCluster(newSite(t, 4), setup{command: command, oneHost: true})
-		again := newCluster(newSite(t, 4), setup{command: command, oneHost: true, flags: []string{"--worker-reruns=crash"}})
+		again := newCluster(newSite(t, 4), setup{command: command, oneHost: true, flags: []string{withReruns}})
 		for _, c := range []*cluster{once, again} {
 			c.OK("joe", "config", "set", "event_delay=off")
 			c.serving()

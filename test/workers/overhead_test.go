@@ -42,7 +42,9 @@ func TestOverhead(t *testing.T) {
 		t.Skip("long form: it measures, on a quiet machine; `make workers` runs it")
 	}
 	inEachLibrary(t, func(t *testing.T, command []string) {
-		c, alone := newCluster(newSite(t, 4), setup{command: command, oneHost: true}), newSite(t, 4)
+		// TestCostOfRunningOnce measures what the default adds to this.
+		c := newCluster(newSite(t, 4), setup{command: command, oneHost: true, flags: []string{withReruns}})
+		alone := newSite(t, 4)
 		bot, calls := alone.direct("bot", command)
 		c.OK("joe", "config", "set", "event_delay=off")
 		c.serving()
