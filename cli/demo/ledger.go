@@ -203,7 +203,8 @@ func judgement(p palette, r *result) []string {
 	if len(bad) == 0 {
 		text := "Nothing lost, nothing duplicated, every session resumed."
 		if r.interrupted > 0 {
-			text = count(r.interrupted, "ping") + " interrupted, no other lost, nothing duplicated, every session resumed."
+			pings := count(r.interrupted, "ping")
+			text = pings + " interrupted, no other lost, nothing duplicated, every session resumed."
 		}
 		return []string{p.green(text) + p.dim(fmt.Sprintf("  (%.1f s)", r.took.Seconds()))}
 	}
