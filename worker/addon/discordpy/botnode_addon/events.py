@@ -115,6 +115,8 @@ class Tracker:
         """Marks an event as finished. It is reported at once, unless may_wait is set or a report has just been sent."""
         event.mode = DONE
         self._running.pop(event.pos, None)
+        if self.stopped:  # a report that is delayed would reach the node after the next login
+            return
         self._finished.append(event.pos)
         has_just_reported = self.loop.time() < self._reported_at + REPORT_INTERVAL
         if may_wait or self._report_due or has_just_reported:
