@@ -162,9 +162,10 @@ func TestNoticeDoesNotReplaceAnAnswerThatOvertakesIt(t *testing.T) {
 	onLateBed(t, "", defaultWorker, func(l *lateBed) {
 		l.use("command")
 		l.answer("defer")
+		original := l.original()
 		l.faulty[1].intercept(func(point string) error {
 			if point == "after GET" {
-				l.direct("PATCH", l.original(), `{"content":"a"}`)
+				l.direct("PATCH", original, `{"content":"a"}`)
 			}
 			return nil
 		})
