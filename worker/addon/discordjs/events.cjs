@@ -11,7 +11,7 @@ const { inspect } = require('node:util');
 const link = require('./link.cjs');
 const { reportOpen } = require('./open.cjs');
 const { reportUsed } = require('./used.cjs');
-const { currentWork, outsideWork } = require('./work.cjs');
+const { asRequest, outsideWork } = require('./work.cjs');
 
 /** How many characters of an error's text the node is told. */
 const ERROR_LENGTH = 500;
@@ -236,32 +236,19 @@ function inEvent() {
 }
 
 /**
- * Keeps the current event open until a request has ended. The same goes for the current Work of work.cjs.
+ * Makes a request to Discord, and keeps the current event open until it has ended. The same goes for the current Work
+ * of work.cjs.
  * @template T
- * @param {Promise<T>} promise the request's promise
- * @returns {Promise<T>} is to be used in place of promise, so that a rejection that nobody handles stays unhandled
+ * @param {() => Promise<T>} request
+ * @returns {Promise<T>}
  */
-function track(promise) {
+function track(request) {
   if (current()?.seenByWait) reportUsed();
-  const event = current()?.open ? current() : undefined;
-  const work = currentWork();
-  if (!event && !work) return promise;
-  event?.retain('requests');
-  if (work) work.requests++;
-  const release = () => {
-    event?.release('requests');
-    if (work) work.requests--;
-  };
-  return promise.then(
-    (value) => {
-      release();
-      return value;
-    },
-    (error) => {
-      release();
-      throw error;
-    },
-  );
+  const event = current();
+  const promise = asRequest(request);
+  if (!event?.open) return promise;
+  event.retain('requests');
+  return promise.finally(() => event.release('requests'));
 }
 
 /** Tells the node that the program logs out or exits on purpose, which finishes the events that it has begun. */

@@ -37,8 +37,8 @@ function redirecting(original, dispatcher) {
     // The node may hold a request for long, as for a rate limit. The ES module of @discordjs/rest would then time out
     // and send the request again, so its signal is removed.
     if (headers['User-Agent']?.includes('discord.js.org') && url.origin !== nodeUrl) changed.signal = undefined;
-    if (!target.url) return track(original(nodeUrl + path, changed)); // the target is no Request object
-    return track(optionsOf(target).then((held) => original(nodeUrl + path, { ...held, ...changed })));
+    if (!target.url) return track(() => original(nodeUrl + path, changed)); // the target is no Request object
+    return track(() => optionsOf(target).then((held) => original(nodeUrl + path, { ...held, ...changed })));
   };
   return new Proxy(original, {
     apply(_, self, args) {

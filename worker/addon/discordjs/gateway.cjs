@@ -18,7 +18,7 @@ const { runPaced } = require('./pace.cjs');
 const { Readiness } = require('./ready.cjs');
 const { watchExits } = require('./reruns.cjs');
 const { feedWaits, watchCollectors, watchWaits } = require('./waits.cjs');
-const { outsideWork } = require('./work.cjs');
+const { asRequest, outsideWork } = require('./work.cjs');
 
 /**
  * The field that the node adds to an event. pos is the event's position, by which the node knows it.
@@ -147,15 +147,27 @@ function watchLogin(clients) {
 }
 
 /**
+ * Makes a request for members count as a request, although it goes through the gateway.
+ * @param {any} members the prototype of GuildMemberManager
+ */
+function watchMemberRequests(members) {
+  const fetch = members.fetch;
+  members.fetch = function (/** @type {unknown[]} */ ...args) {
+    return asRequest(() => fetch.apply(this, args));
+  };
+}
+
+/**
  * Puts a Feed between each client and its connections.
  * @param {any} library the exports of discord.js
  * @param {() => import('./link.cjs').Welcome} welcome returns the node's settings, once the link to it is open
  */
-function hookGateway({ Client, Collector, WebSocketManager: { prototype } }, welcome) {
+function hookGateway({ Client, Collector, GuildMemberManager, WebSocketManager: { prototype } }, welcome) {
   const { attachEvents, triggerClientReady } = prototype;
   watchExits();
   watchLogin(Client.prototype);
   watchCollectors(Collector.prototype);
+  watchMemberRequests(GuildMemberManager.prototype);
 
   prototype.attachEvents = function () {
     attachEvents.call(this);

@@ -32,7 +32,7 @@ function readOptions([first, second]) {
  */
 function follow(request) {
   const emit = request.emit;
-  track(new Promise((resolve) => {
+  track(() => new Promise((resolve) => {
     request.emit = (/** @type {string} */ name, /** @type {unknown[]} */ ...args) => {
       if (name === 'response' || name === 'close') resolve(undefined);
       return emit.call(request, name, ...args);

@@ -1,44 +1,31 @@
 // Decides when the program has loaded: when it has finished the work that it begins at its start, such as reading its
 // settings from a database. The botnode node sends no events before that, since they would meet a bot that isn't ready.
 //
-// The program has loaded when its own files await nothing and have no timer pending, its requests and queries have
-// ended, and whatever else it has begun has been silent for QUIET_MS. Waits for Discord's events don't count. Neither
-// do the sleeps that sleeps.cjs puts in the background, such as those of an endless loop.
+// The program has loaded when that work has had no request, query, file operation or short pause under way for
+// QUIET_MS. What a ready listener awaits counts up to the load timeout, and all else for PATIENCE_MS after that.
 'use strict';
 
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
-const { Sleeps } = require('./sleeps.cjs');
-const { forgetSources } = require('./source.cjs');
-const { Stack } = require('./stacks.cjs');
-const { Work, currentWork, newestPromise, outsideWork } = require('./work.cjs');
+const { Work, outsideWork } = require('./work.cjs');
 
-/** @typedef {import('./promises.cjs').PromiseRecord} PromiseRecord */
-
-/** How long the program's remaining work has to be silent for the program to count as loaded. */
+/** How long the work has to be silent for the program to count as loaded. */
 const QUIET_MS = 300;
-/** How long something counts as loading that may also never end: a query without an answer, or an unknown await. */
-const DOUBT_MS = 3000;
+/** How long something counts that may never end: a query without an answer, or work that no ready listener awaits. */
+const PATIENCE_MS = 5000;
 const POLL_MS = 20;
 /** How long a process is watched if it doesn't load discord.js, such as a script that the program runs. */
 const LIBRARY_MS = 5000;
 /** How long a process is watched if it doesn't log in, such as a sharding manager. */
 const LOGIN_MS = 60_000;
-/** How many frames of a stack are needed to get from a hook, through a collector's constructor, to the program. */
-const DEPTH = 20;
-/** How many promises a call such as events.once makes, at most, before it adds its listener. */
-const MAX_WRAPPERS = 4;
-/** Matches the source of a timer's callback that limits the time of other work. The promise around it is no sleep. */
-const TIME_LIMIT = /\brej(?:ect)?\b|Error\b/;
 
 /** @type {Start | undefined} is undefined while no start is being watched */
 let start;
 
 /** The program's start, while it is being watched. */
 class Start {
-  work = new Work({ needsStacks: true });
-  sleeps = new Sleeps();
-  /** A ready listener may never return, since something awaits an event or sleeps in the background. */
-  mayNeverReturn = false;
+  /** The work that the ready listeners have begun, and the work that the rest of the program has. */
+  listeners = new Work();
+  rest = new Work();
   /** How many calls of whenLoaded haven't ended. */
   waiters = 0;
   /** @type {NodeJS.Timeout | undefined} */
@@ -53,100 +40,75 @@ class Start {
     this.#timer = outsideWork(() => setTimeout(() => this.stopUnlessAwaited(), ms).unref());
   }
 
+  /** Stops watching the start and frees its memory, unless whenLoaded is waiting. */
+  stopUnlessAwaited() {
+    if (this.waiters > 0) return;
+    clearTimeout(this.#timer);
+    this.listeners.stop();
+    this.rest.stop();
+    start = undefined;
+  }
+}
+
+/** One wait for the program to load. */
+class Wait {
+  /** @type {Map<string, number>} how many milliseconds the wait has lasted for each of its reasons */
+  reasons = new Map();
+  #reason = 'its own code';
+  #checkedAt = performance.now();
+  /** When a ready listener was last found at work. */
+  #listenerWorkedAt = this.#checkedAt;
+
   /**
    * Reports whether the program is still loading.
-   * @param {boolean} listening a ready listener hasn't returned yet
-   * @param {number} deadline when the wait ends anyway, by performance.now(). What ends later isn't waited for.
+   * @param {Start} awaited
+   * @param {boolean} isListening a ready listener hasn't returned yet
    */
-  isLoading(listening, deadline) {
-    const { work } = this;
+  goesOn({ listeners, rest }, isListening) {
     const now = performance.now();
-    if (work.requests > 0 || this.sleeps.callsBackBefore(deadline)) return true;
-    for (const askedAt of work.unanswered.values()) {
-      if (now - askedAt < DOUBT_MS) return true;
+    const listenerWorks = isListening && (this.#isBusy(listeners, now) || this.#awaitsUnseenWork(listeners, now));
+    if (listenerWorks) {
+      this.#listenerWorkedAt = now;
+    } else {
+      const hasPatience = now - this.#listenerWorkedAt < PATIENCE_MS;
+      if (!hasPatience || !(this.#isBusy(listeners, now) || this.#isBusy(rest, now))) return false;
     }
-    for (const continuation of work.continuations) {
-      if (this.#awaitsLoad(continuation, deadline)) return true;
+    this.reasons.set(this.#reason, (this.reasons.get(this.#reason) ?? 0) + now - this.#checkedAt);
+    this.#checkedAt = now;
+    return true;
+  }
+
+  /**
+   * @param {Work} work
+   * @param {number} now
+   */
+  #isBusy(work, now) {
+    for (const { what, askedAt } of work.pending()) {
+      if (now - askedAt >= PATIENCE_MS) continue;
+      this.#reason = what;
+      return true;
     }
-    // A ready listener counts by itself, since it may be a package's, whose awaits aren't counted above.
-    if (listening && !this.mayNeverReturn) return true;
     const silentSince = work.isIdle() ? work.lastInputAt : work.lastActiveAt;
     return now - silentSince < QUIET_MS;
   }
 
   /**
-   * Reports whether a pending `await` or `then` is the program's, and waits for something that may be a part of
-   * loading.
-   * @param {PromiseRecord} continuation
-   * @param {number} deadline
+   * Reports whether a listener that hasn't returned may be waiting for work that no hook shows, such as a thread's.
+   * @param {Work} listeners
+   * @param {number} now
    */
-  #awaitsLoad(continuation, deadline) {
-    const { parent } = continuation;
-    const age = performance.now() - continuation.madeAt;
-    const sleep = parent?.sleep;
-    if (parent?.awaitsEvent || sleep?.inBackground) return false;
-    if (!continuation.hasStack) return age < DOUBT_MS;
-    if (!continuation.isOfProgram() || parent?.isDerived() || continuation.hasLostRace()) return false;
-    // neverGoesOn reads the source, which takes time. So it is asked only about awaits that have lasted for a while.
-    const outlastsStart = sleep ? sleep.dueAt > deadline : age >= QUIET_MS && continuation.neverGoesOn();
-    if (outlastsStart) this.mayNeverReturn = true;
-    return !outlastsStart;
+  #awaitsUnseenWork(listeners, now) {
+    if (listeners.mayNeverEnd() || now - listeners.lastActiveAt >= PATIENCE_MS) return false;
+    this.#reason = "a ready listener that hasn't returned";
+    return true;
   }
-
-  /** Stops watching the start and frees its memory, unless whenLoaded is waiting. */
-  stopUnlessAwaited() {
-    if (this.waiters > 0) return;
-    clearTimeout(this.#timer);
-    this.work.stop();
-    forgetSources();
-    start = undefined;
-  }
-}
-
-/**
- * Returns the promises that the calls on a stack have just made, and are about to return to the program.
- * @param {Stack} stack
- */
-function promisesUnder(stack) {
-  const { places } = stack;
-  const found = [];
-  let record = newestPromise();
-  for (let n = 0; record && n < MAX_WRAPPERS; n++) {
-    if (record.sleep || !places.includes(record.stack.places[0])) break;
-    found.push(record);
-    record = record.previous;
-  }
-  return found;
-}
-
-/**
- * Reports whether a stack is inside an executor, which is the function that was given to `new Promise`.
- * @param {Stack} stack
- */
-function inExecutor(stack) {
-  return stack.frames.some((frame) => frame.source === 'engine' && frame.name === 'Promise');
-}
-
-/**
- * Reports whether an executor has itself called the add-on's hook. Being somewhere inside an executor isn't enough,
- * since TypeScript's __awaiter runs whole async functions in one.
- * @param {Stack} stack
- */
-function isCalledByExecutor(stack) {
-  const [, second] = stack.frames.filter((frame) => !frame.file.startsWith(__dirname));
-  return second?.source === 'engine' && second.name === 'Promise';
-}
-
-/** Returns the start, if the running code is a part of it. */
-function currentStart() {
-  return start && currentWork() === start.work ? start : undefined;
 }
 
 /** Makes all that the running code goes on to do a part of the start, and watches the start for ms from now. */
 function watchStart(ms = LOGIN_MS) {
   start ??= new Start();
   start.watchFor(ms);
-  start.work.includeCaller();
+  start.rest.includeCaller();
 }
 
 /**
@@ -163,8 +125,7 @@ function watchProgram() {
 function runStart(callListeners) {
   start ??= new Start();
   start.watchFor(LOGIN_MS);
-  start.mayNeverReturn = false;
-  start.work.run(callListeners);
+  start.listeners.run(callListeners);
 }
 
 /**
@@ -173,43 +134,7 @@ function runStart(callListeners) {
  * @param {() => T} code
  */
 function joinStart(code) {
-  return start ? start.work.run(code) : code();
-}
-
-/**
- * Sets a timer for the program's own files, or for a package that sleeps on their behalf. If the program is starting,
- * the timer is noted as a sleep, which may delay the moment at which the program has loaded.
- * @param {() => import('./types.cjs').Timer} set sets the timer
- * @param {unknown} ms
- * @param {Function} [callback] is missing for a timer that only resolves a promise
- */
-function setSleep(set, ms, callback) {
-  const starting = currentStart();
-  if (!starting) return set();
-  const stack = new Stack(DEPTH);
-  const isInPromise = !callback || isCalledByExecutor(stack);
-  if (isInPromise && TIME_LIMIT.test(String(callback))) return set();
-  const promises = isInPromise ? promisesUnder(stack) : [];
-  const sleep = starting.sleeps.add(Number(ms) || 0, stack, isInPromise ? undefined : callback);
-  for (const record of promises) record.sleep = sleep;
-  if (isInPromise && sleep.inBackground) starting.mayNeverReturn = true;
-  sleep.timer = sleep.inBackground ? outsideWork(set) : set();
-  return sleep.timer;
-}
-
-/**
- * Is called when a listener is added to a client or a collector. If that happens inside `new Promise` during the start,
- * that promise waits for an event of Discord, and so is no part of loading.
- */
-function noteListener() {
-  const starting = currentStart();
-  if (!starting || !newestPromise()) return;
-  const stack = new Stack(DEPTH);
-  if (!inExecutor(stack)) return;
-  for (const record of promisesUnder(stack)) {
-    record.awaitsEvent = true;
-    starting.mayNeverReturn = true;
-  }
+  return start ? start.listeners.run(code) : code();
 }
 
 /**
@@ -218,14 +143,16 @@ function noteListener() {
  * @param {number} options.timeoutMs
  * @param {() => boolean} options.isListening reports whether a ready listener hasn't returned
  * @param {() => void} options.onBusy is called first, unless the program has loaded already
- * @param {() => void} loaded
+ * @param {(reasons: Map<string, number>, timedOut: boolean) => void} loaded gets the milliseconds for each reason
  */
 function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
   const awaited = (start ??= new Start());
   const deadline = performance.now() + timeoutMs;
+  const wait = new Wait();
   awaited.waiters++;
   const check = (first = false) => {
-    if (performance.now() < deadline && awaited.isLoading(isListening(), deadline)) {
+    const isLoading = wait.goesOn(awaited, isListening());
+    if (isLoading && performance.now() < deadline) {
       if (first) onBusy();
       // Timers run before input is read. After a blocked event loop, a check in the timer itself would mistake the
       // unread input for silence. setImmediate runs after the input.
@@ -234,9 +161,9 @@ function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
     }
     awaited.waiters--;
     awaited.stopUnlessAwaited();
-    loaded();
+    loaded(wait.reasons, isLoading);
   };
   outsideWork(() => setImmediate(check, true));
 }
 
-module.exports = { joinStart, noteListener, runStart, setSleep, watchProgram, watchStart, whenLoaded };
+module.exports = { joinStart, runStart, watchProgram, watchStart, whenLoaded };

@@ -7,8 +7,8 @@ const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
 const link = require('./link.cjs');
 const { Work, outsideWork } = require('./work.cjs');
 
-/** How long an event is watched. The node doesn't wait longer than this for it anyway. */
-const WATCH_MS = 1000;
+/** How long an event is watched. The node counts it for 5 s, after a wait of up to 10 s for a rate limit. */
+const WATCH_MS = 15_000;
 
 /** @type {Map<number, { work: Work, timer: NodeJS.Timeout }>} by the position with which the node names an event */
 const watched = new Map();
@@ -47,7 +47,7 @@ function scheduleReport() {
 function runPaced(position, dispatch) {
   forget(position); // after a new login, the same event may come again
   const timer = setTimeout(forget, WATCH_MS, position).unref();
-  const work = new Work({ onCallback: scheduleReport });
+  const work = new Work(scheduleReport);
   watched.set(position, { work, timer });
   scheduleReport();
   work.run(dispatch);

@@ -79,7 +79,7 @@ function hookWrite(name, stream) {
    * @param {any[]} args
    */
   function write(...args) {
-    const result = Object.getPrototypeOf(stream).write.apply(this, args); // work.cjs replaces that method at times
+    const result = Object.getPrototypeOf(stream).write.apply(this, args); // hooks.cjs replaces that method at times
     copy(name, args[0]);
     return result;
   }

@@ -6,7 +6,7 @@
 /**
  * One call of Promise.race or Promise.any.
  * @typedef {object} Race
- * @property {{ settled: boolean }} [result] the record of the promise that the call returns
+ * @property {{ settled?: boolean }} [result] the context of the promise that the call returns
  */
 
 /** A program may replace the global Promise with a package's, whose functions take other arguments. */

@@ -21,6 +21,8 @@ const LOAD_TIMEOUT_MS = 10_000;
 /** How long a client without listeners is waited for to add one, and how often that is checked. */
 const LISTENER_TIMEOUT_MS = 10_000;
 const POLL_MS = 50;
+/** A shorter wait for the program to load isn't logged, nor is a reason that has lasted for less than a tenth of it. */
+const LOGGED_WAIT_MS = 1000;
 
 /**
  * Calls ready when the client has a listener for one of Discord's events, or after LISTENER_TIMEOUT_MS. Without this
@@ -35,10 +37,26 @@ function whenListening(client, ready, waited = 0) {
   else setTimeout(whenListening, POLL_MS, client, ready, waited + POLL_MS).unref();
 }
 
+/**
+ * Tells the bot's owner what events have waited for, who would otherwise see a silence without a cause.
+ * @param {Map<string, number>} reasons the milliseconds for each
+ * @param {boolean} timedOut
+ */
+function logWait(reasons, timedOut) {
+  const total = [...reasons.values()].reduce((sum, ms) => sum + ms, 0);
+  if (total < LOGGED_WAIT_MS) return;
+  const seconds = (/** @type {number} */ ms) => `${(ms / 1000).toFixed(1)} s`;
+  const main = [...reasons].filter(([, ms]) => ms >= total / 10).map(([what, ms]) => `${what} (${seconds(ms)})`);
+  const end = timedOut ? "; it hasn't finished, and --worker-load-timeout has ended the wait" : '';
+  link.say(`events waited ${seconds(total)} for the program to load: ${main.join(', ')}${end}`);
+}
+
 /** The start of one client. */
 class Readiness {
   #client;
   #timeoutMs;
+  /** The owner hasn't switched the wait for the program's loading off. */
+  #eventsWait;
   /**
    * The calls of ready listeners that a standby has put off. It is undefined in a process that isn't a standby, and
    * once a standby has become active.
@@ -58,6 +76,7 @@ class Readiness {
   constructor(client, welcome) {
     this.#client = client;
     this.#timeoutMs = welcome.load_timeout_ms || LOAD_TIMEOUT_MS;
+    this.#eventsWait = Boolean(welcome.load_timeout_ms);
     if (welcome.standby) this.#putOff = [];
     this.#hookEmit();
   }
@@ -156,11 +175,16 @@ class Readiness {
    */
   #whenLoaded(onBusy, loaded) {
     const logouts = this.#logouts;
-    const unlessLoggedOut = (/** @type {() => void} */ call) => () => {
-      if (logouts === this.#logouts) call();
+    const options = {
+      timeoutMs: this.#timeoutMs,
+      isListening: () => Boolean(this.#listeners?.open),
+      onBusy: () => logouts === this.#logouts && onBusy(),
     };
-    const isListening = () => Boolean(this.#listeners?.open);
-    whenLoaded({ timeoutMs: this.#timeoutMs, isListening, onBusy: unlessLoggedOut(onBusy) }, unlessLoggedOut(loaded));
+    whenLoaded(options, (reasons, timedOut) => {
+      if (logouts !== this.#logouts) return;
+      if (this.#eventsWait && !this.#putOff) logWait(reasons, timedOut);
+      loaded();
+    });
   }
 
   /**

@@ -103,7 +103,7 @@ function hookRest({ REST }, file) {
   };
   REST.prototype.request = function (/** @type {object} */ request) {
     try {
-      return track(send.call(sender(this, request, library), request));
+      return track(() => send.call(sender(this, request, library), request));
     } catch (error) {
       return Promise.reject(error);
     }

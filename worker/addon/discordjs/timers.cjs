@@ -5,13 +5,13 @@
 // pauses. The timers with which packages keep their connections and caches are left alone.
 'use strict';
 
+const path = require('node:path');
 const timers = require('node:timers');
 const promises = require('node:timers/promises');
 const { caller, isProgram } = require('./caller.cjs');
 const { cause, inEvent } = require('./events.cjs'); // events.cjs must take the original setTimeout before it is hooked
 const { reportJob, runJob } = require('./jobs.cjs');
-const { setSleep } = require('./loading.cjs');
-const { currentWork, outsideWork } = require('./work.cjs');
+const { notePause } = require('./work.cjs');
 
 /** @typedef {import('./types.cjs').Timer} Timer */
 /**
@@ -26,8 +26,6 @@ const SCHEDULERS = /\/node_modules\/[^/]*(?:cron|schedule|agenda|bree|giveaways|
  * long-timeout is what node-schedule uses.
  */
 const SHARED = /\/node_modules\/[^/]*(?:long-timeout|agenda|giveaways)/;
-/** Packages that only sleep for their caller: delay, sleep-promise, and the sleep of @sapphire/utilities. */
-const SLEEPERS = /\/(?:delay|sleep)[\w-]*(?:\/index|\/build\/\w+)?\.[cm]?js$/;
 /**
  * The timeout of requests to the botnode node, which in effect is none. Nobody else uses this number, so those timers
  * are recognised without the cost of a stack.
@@ -89,9 +87,11 @@ function findOrigin(args, repeats) {
 /**
  * Reports a timer that is a job, or counts one that an event has set. Returns the timer.
  * @param {Timer} timer
+ * @param {unknown} ms
  * @param {Origin} origin
  */
-function note(timer, { file, job, repeats }) {
+function note(timer, ms, { file, job, repeats }) {
+  if (!repeats && isProgram(file)) notePause(timer, ms, path.basename(file));
   if (job) reportJob(file, repeats ? undefined : timer);
   else if (begun.add(timer).size > sweepAt) countTimers();
   return timer;
@@ -107,17 +107,15 @@ function note(timer, { file, job, repeats }) {
  * @type {Setter}
  */
 function setCallback(set, [callback, ...rest], origin) {
-  if (!origin.job || typeof callback !== 'function') return note(set(callback, ...rest), origin);
+  if (!origin.job || typeof callback !== 'function') return note(set(callback, ...rest), rest[0], origin);
   ticks.add(callback);
   const due = (/** @type {unknown[]} */ ...args) => runJob(timer, (late) => {
     const cleared = late && !timer._onTimeout; // the program has cleared the timer during the pause
     if (!cleared) callback.apply(timer, args);
   });
-  const setDue = () => set(due, ...rest);
-  const mayDelayLoad = !origin.repeats && isProgram(origin.file);
   /** @type {any} */
-  const timer = mayDelayLoad ? setSleep(setDue, rest[0], callback) : outsideWork(setDue);
-  return note(timer, origin);
+  const timer = set(due, ...rest);
+  return note(timer, rest[0], origin);
 }
 
 /**
@@ -134,8 +132,7 @@ function turn(timer) {
  * @type {(...args: Parameters<Setter>) => Promise<unknown>}
  */
 async function sleep(set, args, origin) {
-  const timer = note({ _destroyed: false }, origin);
-  setSleep(() => timer, args[0]);
+  const timer = note({ _destroyed: false }, args[0], origin);
   try {
     const value = await set(...args);
     if (origin.job) await turn(timer);
@@ -150,8 +147,7 @@ async function sleep(set, args, origin) {
  * @type {Setter}
  */
 async function* iterate(set, args, origin) {
-  const timer = note({ _destroyed: false }, origin);
-  setSleep(() => timer, Infinity); // the program's loading never waits for an interval
+  const timer = note({ _destroyed: false }, args[0], origin);
   try {
     for (;;) {
       for await (const value of set(...args)) {
@@ -176,10 +172,7 @@ function hook(owner, name, setter) {
   owner[name] = new Proxy(owner[name], {
     apply(set, self, args) {
       const origin = findOrigin(args, name === 'setInterval');
-      if (origin) return setter(set.bind(self), args, origin);
-      const setPlain = () => Reflect.apply(set, self, args);
-      const isSleep = setter === setCallback && currentWork() && SLEEPERS.test(caller(DEPTH));
-      return isSleep ? setSleep(setPlain, args[1]) : setPlain();
+      return origin ? setter(set.bind(self), args, origin) : Reflect.apply(set, self, args);
     },
   });
 }

@@ -9,8 +9,8 @@
 const { caller } = require('./caller.cjs');
 const { RunningEvent, current, inEvent } = require('./events.cjs');
 const { callListeners, withhold } = require('./listeners.cjs');
-const { noteListener } = require('./loading.cjs');
 const { addWait, reportUsed } = require('./used.cjs');
+const { noteWaitForEvent } = require('./work.cjs');
 
 /** @typedef {import('node:events').EventEmitter} Emitter */
 /** @typedef {string | symbol} Name */
@@ -121,7 +121,7 @@ function watchWaits(emitter) {
     emitter[method] = (name, listener) => {
       add.call(emitter, name, listener);
       if (ANSWERS.test(String(name))) current()?.makeFinal();
-      noteListener();
+      if (!NO_EVENT.test(String(name))) noteWaitForEvent();
       listeners.note(name, listener, inEvent() ? current() : undefined);
       return emitter;
     };
@@ -135,7 +135,6 @@ function watchWaits(emitter) {
 function watchCollectors(collectors) {
   const add = collectors.on;
   collectors.on = function (name, listener) {
-    noteListener();
     if (inEvent()) addWait(this); // every collector comes here, since its constructor listens to `end`
     return add.call(this, name, listener);
   };

@@ -31,7 +31,7 @@ async function run(t, code, welcome = BOUND, beforeLibrary = '') {
       async function loop(ms, wait = sleep) { for (;;) { await client.rest.get('/status'); await wait(ms); } }
       ${beforeLibrary}
       ${CLIENT}
-      client.on('messageCreate', () => console.log(state));
+      client.on('messageCreate', () => { console.log(state); console.error('end of the errors'); });
       ${code}`,
     'lib/node_modules/cron/index.js': CRON,
     'lib/node_modules/delay/index.js': DELAY,
@@ -46,7 +46,15 @@ async function run(t, code, welcome = BOUND, beforeLibrary = '') {
 async function stateAtFirstEvent(node) {
   await node.loaded();
   node.event('run', 1, 'MESSAGE_CREATE', message(1, ''));
-  return node.until(() => node.lines[0]);
+  return node.until(() => node.lines.find((line) => /^load(ing|ed)$/.test(line)));
+}
+
+/** Returns the add-on's line about the wait, if the wait was long enough for one. */
+async function logOfWait(node) {
+  await node.loaded();
+  node.event('run', 1, 'MESSAGE_CREATE', message(1, ''));
+  await node.printed('end of the errors');
+  return node.lines.find((line) => line.startsWith('botnode: events waited'));
 }
 
 const readies = (node) => node.messages.filter((m) => m.op === 'ready');
@@ -70,16 +78,42 @@ describe('the first event waits for', { concurrency: 8 }, () => {
       }).then(loaded);
     })`,
     "a package's listener": `ready(db.loader(loaded))`,
-    'a load after a sleep': `ready(async () => { await sleep(5100); load(); })`,
+    'a load after a sleep': `ready(async () => { await sleep(2000); load(); })`,
     'a loop over items, whose function sleeps': `ready(async () => {
-      const restore = async () => { await db.query(1); await sleep(700); };
+      const restore = async () => { await db.query(1); await sleep(380); };
       for (const item of 'abcde') await restore(item);
       loaded();
     })`,
-    'a loop that tries again': `ready(async () => {
-      let tries = 0;
-      while (true) { if (++tries > 5) break; await sleep(700); }
-      load();
+    'a loop that looks endless': `ready(() => {
+      let running = true;
+      (async () => {
+        for (let page = 0; running; running = ++page < 3) { await db.query(50); await sleep(600); }
+        loaded();
+      })();
+    })`,
+    "a listener with a package's sleep": `ready(async () => {
+      await require('./lib/node_modules/delay')(1500);
+      await load();
+    })`,
+    'a listener that awaits a thread': `ready(async () => {
+      await once(new (require('node:worker_threads').Worker)('setTimeout(() => {}, 1500)', { eval: true }), 'exit');
+      await load();
+    })`,
+    'a long load in a listener that has also set long timers': `ready(async () => {
+      setInterval(() => {}, 60_000);
+      loop(60_000);
+      for (let i = 0; i < 7; i++) await db.query(1000);
+      loaded();
+    })`,
+    'a request for members': `ready(() => {
+      const guild = client.guilds.cache.first();
+      guild.members.fetch({ time: 1500 }).catch(loaded);
+    })`,
+    'a load in fs/promises': `ready(() => {
+      const { execFileSync, spawn } = require('node:child_process');
+      execFileSync('mkfifo', ['slow']);
+      spawn('sh', ['-c', 'sleep 1; echo > slow'], { stdio: 'ignore' });
+      fs.promises.readFile('slow').then(loaded);
     })`,
     "TypeScript's awaiter": `ready(() => {
       awaiter(function* () { yield sleep(1); yield db.find(3500); loaded(); });
@@ -91,12 +125,10 @@ describe('the first event waits for', { concurrency: 8 }, () => {
       for (let i = 0; i < 30_000; i++) Promise.resolve();
       sleep(1000).then(loaded);
     })`,
-    'a load after several sleeps': `ready(async () => {
-      await sleep(1000); await sleep(1000); await promises.setTimeout(1000); await sleep(600); load();
-    })`,
+    'a load after several sleeps': `ready(async () => { await sleep(900); await promises.setTimeout(900); load(); })`,
     'a load in a timer': `ready(() => { setTimeout(load, 1000); })`,
     '150 requests': `ready(async () => { for (let i = 0; i < 150; i++) await client.rest.get('/a'); loaded(); })`,
-    '150 short sleeps': `ready(async () => { for (let i = 0; i < 150; i++) await sleep(25); loaded(); })`,
+    '150 short sleeps': `ready(async () => { for (let i = 0; i < 150; i++) await sleep(10); loaded(); })`,
     'a load beside a loop': `ready(async () => { loop(500); await load(3500); })`,
     'a load beside a wait': `ready(async () => { once(client, 'guildCreate').then(() => {}); await load(1500); })`,
     'a query beside a new listener': `ready(() => {
@@ -128,20 +160,17 @@ describe('the first event waits for', { concurrency: 8 }, () => {
   });
 });
 
-describe("the first event doesn't wait for", { concurrency: 4 }, () => {
-  for (const [name, code] of Object.entries({
-    'a loop of a fifth of a second': `ready(() => loop(200))`,
-    'a loop of two minutes': `ready(async () => { await loop(120_000); })`,
-    'a loop that only its inner blocks leave': `ready(async () => {
-      while (!client.stopped) {
-        [1].forEach(() => { return 'break }'; }); // return {
-        switch (/[}]/.test(state)) { default: break; }
-        for (const status of 'ab') await sleep(120_000, status);
-      }
+/** The programs that load nothing, by the most seconds that the first event may wait for them. */
+const NOT_LOADING = {
+  0: {
+    'a timer for a line of the log': `ready(() => { setTimeout(console.log, 20_000, 'still here'); })`,
+    'an abort timer that is left behind': `ready(async () => {
+      const controller = new AbortController();
+      setTimeout(() => controller.abort(), 15_000);
+      await db.query(1);
     })`,
+    'a loop of two minutes': `ready(async () => { await loop(120_000); })`,
     "a loop with a package's sleep": `ready(() => loop(120_000, require('./lib/node_modules/delay')))`,
-    'a loop with promisify': `ready(() => loop(200, require('node:util').promisify(setTimeout)))`,
-    "a loop in TypeScript's awaiter": `ready(() => awaiter(function* () { while (true) yield sleep(200); }))`,
     'a slow recursive timer': `ready(function tick() { setTimeout(() => tick(), 120_000); })`,
     'a sleep past the bound': `ready(async () => { await sleep(3_600_000); })`,
     'time limits that have lost their races': `ready(async () => {
@@ -152,26 +181,13 @@ describe("the first event doesn't wait for", { concurrency: 4 }, () => {
       await Promise.race([sleep(1), ...Array.from({ length: 3000 }, () => new Promise((resolve) => resolve))]);
     })`,
     'events.on': `ready(async () => { for await (const _ of require('node:events').on(client, 'guildCreate')); })`,
-    'a change stream': `ready(async () => { for await (const _ of db.watch()); })`,
-    'a promise that nothing can settle': `ready(async () => { await new Promise(() => {}); })`,
     "MongoDB's monitor": `ready(() => {
       setImmediate(function monitor() { db.tell(Buffer.from('maxAwaitTimeMS')); db.later(1000, monitor); });
     })`,
-    'a connection that never answers': `ready(() => { db.tell('a line for the log'); })`,
-    'a loop with timers/promises': `ready(() => loop(500, promises.setTimeout))`,
-    'loops with async sleeps, which leave no silence': `ready(async () => {
-      for (let i = 0; i < 5; i++) {
-        loop(500, async (ms) => { await sleep(ms); });
-        await sleep(100);
-      }
-    })`,
     "a loop in a package's listener": `ready(db.listener(() => loop(60_000)))`,
-    'a loop from before the login': `loop(1000)`,
-    'a recursive timer': `ready(function tick() { db.query(1).then(() => setTimeout(tick, 500)); })`,
     'an interval': `ready(async () => { await db.query(1); setInterval(() => db.query(50).then(() => {}), 40); })`,
     'an awaited interval': `ready(async () => { for await (const _ of promises.setInterval(100)) await db.query(1); })`,
-    'cron': `ready(() => require('./lib/node_modules/cron')(() => load(1)))`,
-    'reminders': `ready(() => { for (let i = 1; i < 1000; i++) sleep(i * 100_000 - 17).then(loaded); })`,
+    'reminders': `ready(() => { for (let i = 1; i < 1000; i++) sleep(i * 100_000).then(loaded); })`,
     'awaitMessages': `ready(async () => { await channel().awaitMessages({ max: 1 }); })`,
     'the end of a collector': `ready(async () => { await once(channel().createMessageCollector(), 'end'); })`,
     'the items of a collector': `ready(async () => { for await (const _ of channel().createMessageCollector()); })`,
@@ -182,23 +198,71 @@ describe("the first event doesn't wait for", { concurrency: 4 }, () => {
       const server = require('node:http').createServer((_, response) => sleep(100).then(() => response.end()));
       server.listen(0, '127.0.0.1', () => setInterval(fetch, 50, 'http://127.0.0.1:' + server.address().port));
     })`,
-  })) {
-    test(name, async (t) => {
-      const node = await run(t, code);
-      await node.loaded();
-    });
+  },
+  // Pauses count for two seconds in all.
+  4: {
+    'a loop of a fifth of a second': `ready(() => loop(200))`,
+    'a loop with promisify': `ready(() => loop(200, require('node:util').promisify(setTimeout)))`,
+    "a fast loop with a package's sleep": `ready(() => loop(200, require('./lib/node_modules/delay')))`,
+    "a loop in TypeScript's awaiter": `ready(() => awaiter(function* () { while (true) yield sleep(200); }))`,
+    'a loop with timers/promises': `ready(() => loop(500, promises.setTimeout))`,
+    'loops with async sleeps, which leave no silence': `ready(async () => {
+      for (let i = 0; i < 5; i++) {
+        loop(500, async (ms) => { await sleep(ms); });
+        await sleep(100);
+      }
+    })`,
+    'a loop from before the login': `loop(1000)`,
+    'a recursive timer': `ready(function tick() { db.query(1).then(() => setTimeout(tick, 500)); })`,
+    'cron': `ready(() => require('./lib/node_modules/cron')(() => load(1)))`,
+  },
+  // What may never end counts for five seconds.
+  7: {
+    'a subscription': `ready(async () => { for await (const _ of db.watch()); })`,
+    'a promise that nothing can settle': `ready(async () => { await new Promise(() => {}); })`,
+    'a connection that never answers': `ready(() => { db.tell('a line for the log'); })`,
+    'a long poll': `ready(() => { (async () => { for (;;) await db.query(1000); })(); })`,
+  },
+};
+
+describe("the first event doesn't wait long for", { concurrency: 4 }, () => {
+  for (const [limit, programs] of Object.entries(NOT_LOADING)) {
+    for (const [name, code] of Object.entries(programs)) {
+      test(name, async (t) => {
+        const log = await logOfWait(await run(t, code));
+        const seconds = Number(log?.match(/waited (\S+) s/)[1] ?? 0); // less than a second isn't logged
+        assert.ok(seconds <= Number(limit), log);
+      });
+    }
   }
+});
+
+test('a wait for a rate limit is no pause', async (t) => {
+  const node = await run(t, `ready(() => {
+    (async () => {
+      Object.assign(client.rest, { globalRemaining: 0, globalReset: Date.now() + 2500 });
+      await client.rest.get('/a');
+      await load();
+    })();
+  })`);
+  assert.equal(await stateAtFirstEvent(node), 'loaded');
+});
+
+test('the log says what the first event has waited for', async (t) => {
+  const node = await run(t, 'ready(async () => { await db.query(1); await sleep(1000); await load(1000); })');
+  const log = await logOfWait(node);
+  assert.match(log, /a timer in bot.js \(\S+ s\)/);
+  assert.match(log, /answers from port \d+ \(\S+ s\)/);
 });
 
 test('a program that loads nothing is never busy, and is watched no longer', async (t) => {
   const node = await run(t, `
     ready(async () => { console.log('hello'); client.user.setActivity('a game'); setInterval(() => {}, 1000); });
-    client.on('messageCreate', () => console.log(require('node:net').Socket.prototype.write.name));
+    client.on('messageCreate', () => console.log('write is', require('node:net').Socket.prototype.write.name));
   `);
   await stateAtFirstEvent(node);
   assert.deepEqual(readies(node), [{ op: 'ready', shards: [0], busy: false }]);
-  await node.until(() => node.lines.length === 3);
-  assert.notEqual(node.lines[2], 'watchedWrite');
+  assert.notEqual(await node.until(() => node.lines.find((l) => l.startsWith('write is'))), 'write is watchedWrite');
 });
 
 test('what is known of its promises is freed when a program has loaded', async (t) => {
@@ -210,16 +274,16 @@ test('what is known of its promises is freed when a program has loaded', async (
     ready(() => {
       for (let i = 0; i < 200_000; i++) client.kept = Promise.resolve();
     });
-    client.on('messageCreate', () => console.log(megabytes() - before));
+    client.on('messageCreate', () => console.log('grown', megabytes() - before));
   `);
   await stateAtFirstEvent(node);
-  const grown = Number(await node.until(() => node.lines[1]));
+  const grown = Number((await node.until(() => node.lines.find((l) => l.startsWith('grown')))).split(' ')[1]);
   assert.ok(grown < 15, `the heap has grown by ${grown} MB`);
 });
 
 test('the bound ends a load that never does', async (t) => {
-  const node = await run(t, 'ready(() => load(600_000))', { load_timeout_ms: 500 });
-  await node.loaded();
+  const node = await run(t, 'ready(() => load(600_000))', { load_timeout_ms: 1500 });
+  assert.match(await logOfWait(node), /--worker-load-timeout has ended the wait$/);
   assert.deepEqual(readies(node).map((m) => m.busy), [true, false]);
 });
 

@@ -15,6 +15,8 @@ const WORKING = {
     Promise.race((function* () { yield 1; yield (async () => { await late; saved(); })(); })());
   }`,
   'a request': `(m) => { m.reply('a').then(saved); }`,
+  'a query after a long sleep': `() => { sleep(2100).then(() => db.query(20)).then(saved); }`,
+  'a query beside a collector': `(m) => { m.channel.createMessageCollector(); db.query(50).then(saved); }`,
   'a short timer': `() => { setTimeout(saved, 50); }`,
   'callbacks of a connection': `() => { db.call(20, () => db.call(20, saved)); }`,
   'callbacks of fs': `() => { fs.readFile(__filename, () => fs.stat('.', saved)); }`,
@@ -25,20 +27,14 @@ const IGNORING = {
   'a plain listener': `() => {}`,
   'an async listener': `async () => { await null; }`,
   'an event that is emitted again': `() => { client.emit('again', () => {}); }`,
+  'a wait for a user': `(m) => { m.channel.awaitMessages({ max: 1, filter: () => false }).then(saved); }`,
   'a reminder': `() => { setTimeout(() => {}, 60_000); }`,
   'a cleared timer': `() => { clearTimeout(setTimeout(() => {}, 500)); }`,
   'a line of output': `() => console.log('seen')`,
 };
 
-/** Has the add-on watch an event for a minute, since on a busy machine any work may outlast the usual second. */
-const WATCH_LONGER = `
-  const timers = require('node:timers');
-  const set = timers.setTimeout;
-  timers.setTimeout = (callback, ms, ...args) => set(callback, callback.name === 'forget' ? 60_000 : ms, ...args);
-`;
-
 /** Runs a program whose messages name their listener. `saved` uses the link, which keeps its order with `idle`. */
-async function run(t, listeners, beforeLibrary = WATCH_LONGER) {
+async function run(t, listeners, beforeLibrary = '') {
   const table = Object.entries(listeners).map(([name, code]) => `${JSON.stringify(name)}: ${code}`);
   const node = await FakeNode.run(t, {
     'bot.js': `${beforeLibrary} ${CLIENT} ${HELPERS}
@@ -86,24 +82,8 @@ test('an event that is ignored is idle at once', async (t) => {
   }
 });
 
-// A stack for each promise would slow the bot just when it has a backlog to work off.
-test('a paced event captures no stacks', async (t) => {
-  const countErrors = `${WATCH_LONGER}
-    let errors = 0;
-    globalThis.Error = new Proxy(Error, { construct: (...args) => ++errors && Reflect.construct(...args) });`;
-  const node = await run(t, {
-    awaits: `async () => {
-      const before = errors;
-      for (let i = 0; i < 100; i++) await Promise.race([i]);
-      if (errors === before) saved();
-    }`,
-  }, countErrors);
-  assert.deepEqual(await pace(node, 'awaits', (sent) => sent.includes('idle')), ['saved', 'idle']);
-});
-
 test("a package's Promise is left alone", async (t) => {
-  const replacePromise = `${WATCH_LONGER}
-    globalThis.Promise = class extends Promise { static any(value) { return value; } };`;
+  const replacePromise = 'globalThis.Promise = class extends Promise { static any(value) { return value; } };';
   const node = await run(t, { any: '() => { if (Promise.any(7) === 7) saved(); }' }, replacePromise);
   assert.deepEqual(await pace(node, 'any', (sent) => sent.includes('idle')), ['saved', 'idle']);
 });
@@ -117,7 +97,11 @@ test('only a paced event is reported, also a held one', async (t) => {
   assert.deepEqual(node.idle, [902]);
 });
 
-test('an event is watched only for a second', async (t) => {
-  const node = await run(t, { slow: '() => { sleep(1100).then(saved); }' }, '');
-  assert.deepEqual(await pace(node, 'slow', (sent) => sent.includes('saved')), ['saved']);
+test('events that share a connection are both idle when it has answered', async (t) => {
+  const node = await run(t, { query: 'async () => { await db.query(50); }' });
+  node.dispatch('BOTNODE', { pace: [901, 902] });
+  node.event('run', 901, 'MESSAGE_CREATE', message(901, 'query'));
+  node.event('run', 902, 'MESSAGE_CREATE', message(902, 'query'));
+  await node.until(() => node.idle.length === 2);
+  assert.deepEqual(node.idle, [901, 902]);
 });

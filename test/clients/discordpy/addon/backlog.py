@@ -91,12 +91,24 @@ async def ask_when_finished():
 
 
 async def view():
-    await bot.get_channel(20).send("menu", view=make_view())
+    await bot.get_channel(20).send("menu", view=make_view("timed", timeout=600))
 
 
-def make_view():
-    menu = discord.ui.View(timeout=None)
-    menu.add_item(discord.ui.Button(label="a", custom_id="a"))
+async def panel():
+    await bot.get_channel(20).send("panel", view=make_view("a"))
+
+
+async def game():
+    bot.add_view(make_view("game", type("Game", (discord.ui.View,), {})))
+
+
+async def await_view():
+    await make_view("awaited").wait()
+
+
+def make_view(name, kind=discord.ui.View, timeout=None):
+    menu = kind(timeout=timeout)
+    menu.add_item(discord.ui.Button(label=name, custom_id=name))
     return menu
 
 
@@ -118,7 +130,7 @@ async def on_ready():
     if os.environ.get("EAGER_TASKS"):
         bot.loop.set_task_factory(asyncio.eager_task_factory)
     # What the start sets up is no conversation.
-    bot.add_view(make_view())
+    bot.add_view(make_view("a"))
     bot.add_listener(nothing, "on_webhooks_update")
     kept.append(asyncio.ensure_future(bot.wait_for("typing")))
 

@@ -5,9 +5,9 @@ LIBRARY names the package, EVENT_LOOP a module to install, and EAGER_TASKS asks 
 """
 
 import asyncio
+import contextlib
 import http.server
 import importlib
-import itertools
 import os
 import sys
 import threading
@@ -153,15 +153,9 @@ def before_loop():
     job.start()
 
 
-def polling_before_loop():
-    job = tasks.loop(seconds=LONG)(load_after_ready)
-    job.before_loop(poll_slowly)
-    job.start()
-
-
 @on_ready
 async def sleep_then_load():
-    await sleep(1)
+    await sleep(2)
     await load()
 
 
@@ -187,21 +181,32 @@ async def restore_with_long_sleeps():
 
 
 @on_ready
-async def restore_while_items_are_left():
-    items = [1, 2]
-    while items:
-        await sleep(0.5)
-        items.pop()
-        bot.loaded = not items
+async def restore_while_running():
+    pages = [1, 2, 3]
+    running = True
+    while running:
+        await sleep(0.6)
+        running = pages.pop() > 1
+        bot.loaded = not running
 
 
 @on_ready
-async def restore_while_counting():
-    count = 0
-    while count < 2:
-        await sleep(0.5)
-        count += 1
-        bot.loaded = count == 2
+async def long_load_beside_long_sleeps():
+    begin(status_loop(LONG))
+    for _ in range(6):
+        await driver.query(1)
+    mark_loaded()
+
+
+@on_ready
+async def request_for_members():
+    with contextlib.suppress(asyncio.TimeoutError):
+        await asyncio.wait_for(bot.guilds[0].query_members("nobody"), 0.5)
+    await load()
+
+
+def slow_login():
+    bot.add_listener(load, "on_ready")
 
 
 @on_ready
@@ -285,17 +290,6 @@ async def slow_loop():
     await status_loop(LONG)
 
 
-@on_ready
-async def loops_that_are_never_all_asleep():
-    async def busy_loop():
-        while True:
-            await sleep(0.1)
-            begin(driver.query(LONG))
-            await driver.query(0.1)
-
-    await asyncio.gather(*(busy_loop() for _ in range(5)))
-
-
 @at_login
 async def until_closed():
     await bot.wait_until_ready()
@@ -317,16 +311,14 @@ async def while_running():
 
 
 @on_ready
-async def statuses_in_turn():
-    while True:
-        for _ in range(3):
-            await sleep(LONG)
+async def timer_for_the_log():
+    asyncio.get_running_loop().call_later(20, print, "still here")
+    await sleep(20)
 
 
 @on_ready
-async def cycle():
-    for _ in itertools.cycle("ab"):
-        await sleep(LONG)
+async def cancelled_timer():
+    asyncio.get_running_loop().call_later(2, print, "too slow").cancel()
 
 
 async def call_itself():
@@ -336,12 +328,6 @@ async def call_itself():
 
 recursion = on_ready(call_itself)
 installed_listener_that_waits = on_ready(driver.wait_on_ready)
-
-
-def loop_without_source():
-    code = "async def loop():\n while True:\n  await sleep(0.5)"
-    exec(compile(code, "generated.py", "exec"), scope := {"sleep": sleep})
-    begin(scope["loop"]())
 
 
 def chain_of_timers():
@@ -380,7 +366,7 @@ async def reminders():
         await discord.utils.sleep_until(datetime.fromtimestamp(due, timezone.utc))
         await load()
 
-    begin(by_sleep(time.time() + LONG + 0.0005))
+    begin(by_sleep(time.time() + LONG))
     begin(by_sleep_until(time.time() + LONG))
 
 
@@ -412,10 +398,7 @@ async def events_and_queues():
         while True:
             await asyncio.Queue().get()
 
-    async def for_ever():
-        await asyncio.Future()
-
-    await asyncio.wait([begin(asyncio.Event().wait()), begin(consume()), begin(for_ever())])
+    await asyncio.wait([begin(asyncio.Event().wait()), begin(consume())])
 
 
 @on_ready
@@ -431,7 +414,7 @@ async def subscription():
         pass
 
 
-@on_ready
+@at_login
 async def change_stream():
     async for _ in driver.ChangeStream():
         pass
@@ -494,6 +477,8 @@ async def run(case):
     bot.loaded = False
     bot.closing = None
     bot.add_listener(on_message)
+    if case == "slow_login":
+        bot.setup_hook = lambda: sleep(2.1)
     await bot.login("token")
     result = globals()[case]()
     if asyncio.iscoroutine(result):

@@ -2,6 +2,7 @@
 
 import unittest
 
+from node import interaction
 from test_addon import HERE, WithNode, soon
 
 
@@ -55,6 +56,11 @@ class Pace(WithBacklog):
         await self.node.dispatch("BOTNODE", {"pace": [held], "run": [held]})
         await self.is_next_idle(held)
 
+    async def test_an_event_that_awaits_a_user_is_idle(self):
+        for case in ("ask", "await_view"):
+            with self.subTest(case):
+                await self.is_next_idle(await self.send(case, paced=True))
+
     async def test_idle_is_not_sent_unasked_or_in_doubt(self):
         await self.finish("nothing")
         await self.finish("job", paced=True)
@@ -68,7 +74,7 @@ class Used(WithBacklog):
     async def test_conversations_are_reported(self):
         for case, uses in (
             ("nothing", 0), ("ask", 1), ("nothing", 0), ("answer", 1), ("view", 1), ("listener", 1), ("ask_twice", 1),
-            ("ask_when_finished", 1),
+            ("ask_when_finished", 1), ("panel", 0),
         ):
             with self.subTest(case):
                 await self.send(case)
@@ -76,6 +82,16 @@ class Used(WithBacklog):
                     await soon(self.node.uses.get())
                 await self.finish("pass_a_second")  # or the next report would be left out
                 self.assertTrue(self.node.uses.empty())
+
+    async def test_a_click_counts_unless_the_next_process_has_its_view(self):
+        await self.finish("game")
+        for name, uses in (("a", 0), ("unknown", 0), ("game", 1)):
+            with self.subTest(name):
+                self.pos += 1
+                click = interaction(3, {"component_type": 2, "custom_id": name})
+                await self.node.event("run", self.pos, "INTERACTION_CREATE", click)
+                await self.finish("nothing")
+                self.assertEqual(self.node.uses.qsize(), uses)
 
     async def test_the_start_is_no_conversation(self):
         await self.finish("nothing")

@@ -41,7 +41,7 @@ class Event:
 
     __slots__ = (
         "tracker", "pos", "key", "mode", "calls", "deadline", "overdue", "requests", "pending", "on_rest", "output",
-        "own_tasks", "serves_queue",
+        "own_tasks", "serves_queue", "waits_for_users",
     )
 
     def __init__(self, tracker: Tracker, mark: dict[str, Any]) -> None:
@@ -55,7 +55,8 @@ class Event:
         self.overdue = False  # the event's first deadline has passed
         self.requests = 0  # the requests under way that began before the event was overdue
         self.pending = 0  # the listeners, tasks and requests that haven't ended, also after the event is finished
-        self.on_rest: Callable[[Event], None] | None = None  # is called whenever pending becomes 0
+        self.waits_for_users = 0  # how many of those have begun to wait for a user
+        self.on_rest: Callable[[Event], None] | None = None  # is called whenever nothing else is pending
         self.output: Any = None  # the Output of printed.py, once the event has printed something
         self.own_tasks: set[asyncio.Future[Any]] | None = None  # the program's own tasks that keep the event open
         self.serves_queue = False  # one of them has begun to wait for more work, so they keep it open no longer
@@ -75,11 +76,9 @@ class Event:
         if isinstance(error, SystemExit):
             self.tracker.exit(self, error)
         self.pending -= 1
-        if self.pending > 0:
-            return
-        if self.mode == RUN:
+        if self.pending == 0 and self.mode == RUN:
             self.tracker.finish(self, may_wait=task is not None)
-        if self.on_rest is not None:
+        if self.on_rest is not None and self.pending <= self.waits_for_users:
             self.on_rest(self)
 
 

@@ -6,13 +6,12 @@ finished are added only if this version of the library has all the names that th
 
 from __future__ import annotations
 
-import asyncio
 import functools
 import importlib
 import weakref
 from typing import Any
 
-from . import caught, names, program, ready, redirect, reruns, schedulers, waits
+from . import caught, names, program, ready, redirect, reruns, schedulers, timers, waits
 from .connection import Connection
 from .deploy import Deploy
 from .environment import IS_EXEC, KEY, URL
@@ -134,7 +133,7 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
         Connection(ws, gateways[client])
         return ws
 
-    def login(original: Any, client: Any, /, *args: Any, **kwargs: Any) -> Any:
+    async def login(original: Any, client: Any, /, *args: Any, **kwargs: Any) -> Any:
         # A tasks.loop that starts in setup_hook opens the link before the client connects.
         link.describe_client = functools.partial(_describe, client)
         home = type(client).__module__.partition(".")[0]
@@ -142,9 +141,9 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
         # program.
         if home != package.__name__:
             program.add_package(home)
-        if asyncio._get_running_loop():  # the start is watched from here on, since setup_hook runs in the login
-            ready.watch_start(client)
-        return original(client, *args, **kwargs)
+        ready.watch_start(client)  # setup_hook runs in the login
+        with timers.logging_in():
+            return await original(client, *args, **kwargs)
 
     async def close(original: Any, client: Any) -> None:
         if client in gateways:

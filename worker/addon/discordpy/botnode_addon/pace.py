@@ -15,12 +15,10 @@ from typing import Any, Iterable
 from . import unawaited
 from .events import Event, Tracker, own_event
 from .link import Link
+from .timers import is_short_pause
 
-# A longer timer is no part of an event's work, but something like a reminder. The node wouldn't wait for it anyway. In
-# seconds.
-SHORT_TIMER = 1.0
-# How long an event is watched, in seconds. The node has stopped waiting long before.
-WATCH_TIMEOUT = 30.0
+# How long an event is watched, in seconds. The node counts it for 5 s, after a wait of up to 10 s for a rate limit.
+WATCH_TIMEOUT = 15.0
 
 
 class Pace:
@@ -60,9 +58,9 @@ class Pace:
             self._watched[event].unawaited += 1
             future.add_done_callback(partial(self._end_unawaited, event))
 
-    def timer_set(self, delay: float, caller: FrameType) -> None:
+    def timer_set(self, timer: asyncio.TimerHandle, delay: float, caller: FrameType) -> None:
         event = own_event()
-        if (event is not None) and (event in self._watched) and (delay <= SHORT_TIMER):
+        if (event is not None) and (event in self._watched) and is_short_pause(delay):
             self._watched[event].unawaited += 1
             self._loop.call_later(delay, self._end_unawaited, event)  # this timer is due just after the program's
 
@@ -88,7 +86,7 @@ class Pace:
     def _is_idle(self, event: Event) -> bool:
         if event.on_rest is None:  # the event is no longer watched, or never_idle was called
             return False
-        return (event.pending == 0) and (self._watched[event].unawaited == 0)
+        return (event.pending <= event.waits_for_users) and (self._watched[event].unawaited == 0)
 
     def _forget(self, event: Event) -> None:
         event.on_rest = None
@@ -112,3 +110,10 @@ def never_idle() -> None:
     """
     if event := own_event():
         event.on_rest = None
+
+
+def note_wait_for_user() -> None:
+    """Is called when the current event begins to await a user, which is no work that later events should wait for."""
+    if (event := own_event()) and event.on_rest:
+        event.waits_for_users += 1
+        event.on_rest(event)

@@ -27,6 +27,9 @@ LOAD_POLL = 0.02
 PROGRAM_SHARE = 4
 # For how many turns of the event loop a program has to be without work. A callback needs one turn to wake a task.
 QUIET_TURNS = 3
+# A shorter wait for the program to load isn't logged, nor is a reason that has lasted for less than a tenth of it. In
+# seconds.
+LOGGED_WAIT = 1.0
 
 # How long the report waits for a client that has no listener for events, and how often that is checked, in seconds.
 # Without this wait, a script that only logs in and out would use up the events that are meant for the bot.
@@ -89,25 +92,40 @@ class Ready:
     async def _wait_until_loaded(self, client: Any, loading: Loading) -> None:
         """Waits until the program has no work left, or its time is up. If it has work, the node is told that once."""
         deadline = time.monotonic() + (self._link.load_timeout or DEFAULT_LOAD_TIMEOUT)
-        has_said_busy = False
+        reasons: dict[str, float] = {}  # how long the wait has lasted for each
         quiet_turns = 0
         await sleep(0)  # most listeners end in their first step
         while (quiet_turns < QUIET_TURNS) and (time.monotonic() < deadline):
+            began = time.monotonic()
             cpu_before = time.thread_time()
-            if not loading.has_work(client, deadline):
+            reason = loading.waits_for(client)
+            if reason is None:
                 quiet_turns += 1
                 await sleep(0)
                 continue
             quiet_turns = 0
-            if not has_said_busy:
-                has_said_busy = True
+            if not reasons:
                 self._send(busy=True)
             cpu_used = time.thread_time() - cpu_before
             await sleep(max(LOAD_POLL, cpu_used * PROGRAM_SHARE))
+            reasons[reason] = reasons.get(reason, 0) + time.monotonic() - began
+        if self._link.load_timeout:
+            _log_wait(reasons, timed_out=quiet_turns < QUIET_TURNS)
 
     def _send(self, **state: bool) -> None:
         if not self._tracker.stopped:
             self._link.send("ready", shards=sorted(self.shards), **state)
+
+
+def _log_wait(reasons: dict[str, float], timed_out: bool) -> None:
+    """Tells the bot's owner what events have waited for, who would otherwise see a silence without a cause."""
+    total = sum(reasons.values())
+    if total < LOGGED_WAIT:
+        return
+    longest = max(reasons.values())
+    main = [f"{what} ({took:.1f} s)" for what, took in reasons.items() if took >= min(total / 10, longest)]
+    end = "; it hasn't finished, and --worker-load-timeout has ended the wait" if timed_out else ""
+    warn(f"events waited {total:.1f} s for the program to load: {', '.join(main)}{end}")
 
 
 def _report_findings(loading: Loading) -> None:

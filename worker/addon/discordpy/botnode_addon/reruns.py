@@ -17,9 +17,10 @@ from .events import current, own_event
 from .patch import around, find
 
 # What a listener calls in order to wait for a user. Each library has some of these.
-WAITS = (
+_WAITS = (
     "Client.wait_for",
     "ui.View.wait",
+    "ui.LayoutView.wait",
     "ui.Modal.wait",
     "state.ConnectionState.store_view",
     "state.ConnectionState.store_modal",
@@ -28,7 +29,7 @@ WAITS = (
 
 def watch(package: Any) -> None:
     """Hooks the ways to wait for a user, and those to end the process without an exception."""
-    for path in WAITS:
+    for path in _WAITS:
         if find(package, path):
             owner, _, name = path.rpartition(".")
             around(find(package, owner), name)(_wait)

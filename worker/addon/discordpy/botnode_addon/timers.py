@@ -6,23 +6,26 @@ process stays until it has run.
 Any other timer is a job, such as an hourly announcement, which the next process has too. The botnode node pauses this
 process, and the pause holds the job when its timer is due. There is one exception: a task that began after the pause
 may sleep once at each place, since it isn't known to be periodic.
+
+The hooks also add up for how long some code has slept. After PAUSES it is in the background, and no part of loading.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
+import math
 import sys
-import time
 import weakref
 from asyncio.tasks import sleep as real_sleep
-from contextvars import ContextVar
-from typing import Any, Awaitable, NamedTuple
+from contextvars import Context, ContextVar, copy_context
+from typing import Any, Awaitable, Iterator
 
 from . import pause
 from .origin import by_event
 from .patch import around, find
-from .program import is_program
+from .program import LIBRARIES, is_program
 
 # The library's coroutines that sleep on the program's behalf: a tasks.loop before a retry, and those of delete_after.
 _RETRY = "_loop"
@@ -38,17 +41,12 @@ _pending: set[object] = set()  # the sleeps and loops that events have begun
 # The places in the source at which the running code, or the code that has started it, has set timers.
 _places: ContextVar[frozenset[object]] = ContextVar("botnode_places", default=frozenset())
 
-
-class Sleep(NamedTuple):
-    """A call of asyncio.sleep."""
-
-    delay: float
-    ends_at: float  # by time.monotonic
-    is_repeated: bool  # the task, or one that has started it, has slept at the same place before
-
-
-# The last sleep of each task that no event has begun.
-last_sleeps: weakref.WeakKeyDictionary[Any, Sleep] = weakref.WeakKeyDictionary()
+# How long the sleeps and timers that lead to some code may last in all, in seconds. Later code is in the background.
+PAUSES = 2.0
+# How long they have lasted for the running code.
+_paused: ContextVar[float] = ContextVar("botnode_paused", default=0.0)
+in_background: weakref.WeakSet[Any] = weakref.WeakSet()  # the tasks
+_logging_in: weakref.WeakSet[Any] = weakref.WeakSet()
 
 
 def watch() -> None:
@@ -71,9 +69,10 @@ async def sleep(delay: float, *args: Any, **kwargs: Any) -> Any:
     if by_event():
         return await (counted(sleeping) if own or code.co_name in _DELETIONS else sleeping)
     place = (code, caller.f_lasti)
-    if task := asyncio.current_task():
-        last_sleeps[task] = Sleep(delay, time.monotonic() + delay, place in _places.get())
     is_retry_of_loop = code.co_name == _RETRY and "/ext/tasks/" in code.co_filename
+    # The other sleeps of the Discord library are a part of a request, as for a rate limit.
+    if is_retry_of_loop or (str(caller.f_globals.get("__name__")).partition(".")[0] not in LIBRARIES):
+        _pause(delay)
     if not own and not is_retry_of_loop:
         return await sleeping
     is_job = _is_job(place)
@@ -81,6 +80,45 @@ async def sleep(delay: float, *args: Any, **kwargs: Any) -> Any:
     if is_job:
         await _hold_task()
     return result
+
+
+def _pause(delay: float) -> None:
+    task = asyncio.current_task()
+    if (task is None) or (task in _logging_in):
+        return
+    _paused.set(_paused.get() + delay)
+    if runs_in_background():
+        in_background.add(task)
+
+
+def runs_in_background() -> bool:
+    return not is_short_pause(0)
+
+
+def is_short_pause(delay: float) -> bool:
+    """Reports whether the running code would still be in the foreground after a timer."""
+    task = asyncio._get_running_loop() and asyncio.current_task()
+    return (_paused.get() + delay <= PAUSES) and (task not in in_background)
+
+
+def context_after(delay: float) -> Context:
+    """Returns the context for the callback of a timer that the running code sets."""
+    context = copy_context()
+    context.run(_paused.set, _paused.get() + delay if is_short_pause(delay) else math.inf)
+    return context
+
+
+@contextlib.contextmanager
+def logging_in() -> Iterator[None]:
+    """Keeps the running task in the foreground: all listeners descend from it, however long it sleeps before that."""
+    task = asyncio.current_task()
+    _paused.set(0.0)
+    in_background.discard(task)
+    _logging_in.add(task)
+    try:
+        yield
+    finally:
+        _logging_in.discard(task)
 
 
 async def counted(timer: Awaitable[Any]) -> Any:

@@ -15,6 +15,7 @@ from types import FrameType
 from typing import Any, Protocol
 
 from .program import is_program
+from .timers import context_after
 
 
 class Observer(Protocol):
@@ -24,7 +25,7 @@ class Observer(Protocol):
 
     def executor_called(self, future: asyncio.Future[Any]) -> None: ...
 
-    def timer_set(self, delay: float, caller: FrameType) -> None:
+    def timer_set(self, timer: asyncio.TimerHandle, delay: float, caller: FrameType) -> None:
         """Is called only for the program's own calls of call_later. Those of libraries are mostly timeouts."""
 
 
@@ -79,9 +80,11 @@ class _Hooks:
         return future
 
     def call_later(self, delay: float, *args: Any, **options: Any) -> Any:
-        timer = self._originals["call_later"](delay, *args, **options)
         caller = sys._getframe(1)
-        if is_program(caller.f_code.co_filename):
-            for observer in list(self.observers):
-                observer.timer_set(delay, caller)
+        if not is_program(caller.f_code.co_filename):
+            return self._originals["call_later"](delay, *args, **options)
+        options["context"] = options.get("context") or context_after(delay)
+        timer = self._originals["call_later"](delay, *args, **options)
+        for observer in list(self.observers):
+            observer.timer_set(timer, delay, caller)
         return timer

@@ -1,6 +1,7 @@
 """Tells the botnode node that a user is in the middle of a conversation with the bot.
 
-A deploy then waits for a quiet moment, since a new process wouldn't know that conversation.
+A deploy then waits for a quiet moment, since a new process wouldn't know that conversation. It needn't wait for the
+persistent views that the program adds at its start, since the new process has those too.
 """
 
 from __future__ import annotations
@@ -12,9 +13,8 @@ from typing import Any
 from .imports import after_import
 from .link import Link
 from .origin import by_event
-from .pace import never_idle
+from .pace import never_idle, note_wait_for_user
 from .patch import around, find
-from .reruns import WAITS
 
 # The least time between two reports, in seconds.
 REPORT_INTERVAL = 1.0
@@ -26,11 +26,16 @@ class Usage:
     def __init__(self, package: Any, link: Link) -> None:
         self._link = link
         self._reported_at = -math.inf
-        for path in WAITS:
-            _hook(package, path, self._begin_wait)
+        self._modal = find(package, "ui.Modal") or ()
+        self._persistent: set[type] = set()  # the classes of the persistent views that the start has added
         _hook(package, "Client.wait_for", self._wait_for)
-        for path in ("ui.View.stop", "ui.Modal.stop"):
-            _hook(package, path, _stop_view)
+        _hook(package, "state.ConnectionState.store_view", self._store_view)
+        _hook(package, "state.ConnectionState.store_modal", self._begin_wait)
+        # A subclass has to come first, or its hook would call that of its base class.
+        for view in ("ui.Modal", "ui.LayoutView", "ui.View"):
+            _hook(package, view + "._dispatch_item", self._click)
+            _hook(package, view + ".stop", _stop_view)
+            _hook(package, view + ".wait", self._await_view)
         after_import(package.__name__ + ".ext.commands", self._hook_commands)
 
     def _hook_commands(self, commands: Any) -> None:
@@ -41,6 +46,23 @@ class Usage:
         self._report()
         return original(*args, **kwargs)
 
+    def _store_view(self, original: Any, state: Any, /, view: Any, *args: Any, **kwargs: Any) -> Any:
+        # A view without a timeout may be a panel that nobody is using now. It counts when it is clicked.
+        if isinstance(view, self._modal) or (view.timeout is not None):
+            self._report()
+        elif (not by_event()) and view.is_persistent():
+            self._persistent.add(type(view))
+        return original(state, view, *args, **kwargs)
+
+    def _click(self, original: Any, view: Any, /, *args: Any, **kwargs: Any) -> Any:
+        if not ((type(view) in self._persistent) and view.is_persistent()):
+            self._report()
+        return original(view, *args, **kwargs)
+
+    def _await_view(self, original: Any, /, *args: Any, **kwargs: Any) -> Any:
+        note_wait_for_user()
+        return self._begin_wait(original, *args, **kwargs)
+
     def _wait_for(self, original: Any, /, *args: Any, check: Any = None, **kwargs: Any) -> Any:
         def check_and_report(*values: Any) -> Any:
             is_answer = True if check is None else check(*values)
@@ -49,7 +71,8 @@ class Usage:
                 never_idle()  # the code that has waited goes on as the work of another event, so its end isn't seen
             return is_answer
 
-        return original(*args, check=check_and_report, **kwargs)
+        note_wait_for_user()
+        return self._begin_wait(original, *args, check=check_and_report, **kwargs)
 
     def _report(self) -> None:
         """Reports a use, if an event has caused the running code and no report has just been sent."""
