@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -48,7 +49,7 @@ func timeoutAfterWait(fs *pflag.FlagSet) time.Duration {
 // restartProgress prints what a restart or a deploy of the worker is waiting for.
 type restartProgress struct {
 	*printer
-	// cure is advice that is appended to each reminder that no process serves; "" for none.
+	// cure is advice that is appended to each reminder that no process serves. By default it names the logs.
 	cure string
 
 	told       api.RestartStep // what the last line was about
@@ -77,8 +78,9 @@ func (p *restartProgress) show(step *api.RestartStep) {
 		p.pausedAt = time.Now()
 		p.printf("no process serves: users are waiting for the new one, and their events are kept\n")
 	case paused && time.Since(p.toldAt) >= pauseReminderEvery:
+		cure := cmp.Or(p.cure, "; `botnode logs` shows its output")
 		p.printf("users have been waiting for %s: %s%s\n",
-			time.Since(p.pausedAt).Round(time.Second), stepText(step), p.cure)
+			time.Since(p.pausedAt).Round(time.Second), stepText(step), cure)
 	case !paused && stepChanged:
 		p.printf("%s\n", stepText(step))
 	default:

@@ -93,7 +93,8 @@ func whyNoStart(w *api.Worker) string {
 	return "no node can start the worker (" + strings.Join(unable, "; ") + ")"
 }
 
-// workerFacts has a line for each release that matters now, one for a restart that is under way, and one for the files.
+// workerFacts has a line for each release that matters now, for a restart that is under way, for a backlog, and for
+// the files.
 func workerFacts(s style, w *api.Worker) (lines []painted) {
 	lines = stopLines(s, w)
 	for _, r := range []*api.WorkerRelease{w.Release, w.NextRelease} {
@@ -115,6 +116,9 @@ func workerFacts(s style, w *api.Worker) (lines []painted) {
 	}
 	if step := w.Restart; step != nil {
 		lines = append(lines, painted(stepText(step)))
+	}
+	if waiting := time.Duration(w.WaitingMS) * time.Millisecond; w.State == api.WorkerActive && waiting >= time.Second {
+		lines = append(lines, s.yellow("the bot is "+durationText(waiting)+" behind its events"))
 	}
 	f := w.Files
 	if f == nil {

@@ -6,8 +6,8 @@ func interruptionGuards() []guard {
 		{
 			name: "interruptions/allowance", protects: "An event begins only if the cluster knows that it may.",
 			file: "worker/protocol/delivery.go",
-			cut:  "!isDue || !c.isAllowed(v, e.Pos, again || c.pace.isCatchingUp())",
-			with: "!isDue",
+			cut:  " || !c.isAllowed(v, e.Pos, again || c.pace.isCatchingUp())",
+			with: "",
 			pkg:  "test/model", test: "TestListenersRunOnce/workers",
 		},
 		{

@@ -121,8 +121,8 @@ func workerGuards() []guard {
 		{
 			name: "workers/loading", protects: "No event begins before the program has loaded.",
 			file: "worker/protocol/delivery.go",
-			cut:  "c.isLoading() || (",
-			with: "(",
+			cut:  "if c.isLoading() || !c.isDue",
+			with: "if !c.isDue",
 			test: "TestStandbyLoadsWhenItTakesOver",
 		},
 		{
@@ -134,9 +134,9 @@ func workerGuards() []guard {
 		},
 		{
 			name: "workers/rate-limit", protects: "Commands of a backlog don't pile up behind a rate limit.",
-			file: "worker/protocol/pace.go",
-			cut:  "afterWhole, afterLimit)",
-			with: "afterWhole, min(afterLimit, 0))",
+			file: "worker/protocol/replayclock.go",
+			cut:  "resetAfter > longestLimitWait",
+			with: "resetAfter > 0",
 			test: "TestCommandsStayApartBehindARateLimit",
 		},
 		{

@@ -8,9 +8,11 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/botlog"
 	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/trust"
@@ -107,13 +109,11 @@ func (h *Host) addWorker(decisions *protocol.WorkerCopy, supervisor *peer, key s
 	return c
 }
 
-// logSlowLoad logs that events have waited long for a program to load its data. The operator would otherwise see a
-// pause without a cause.
-func (h *Host) logSlowLoad(a protocol.Loaded) {
-	if c := h.copies[a.Copy]; c != nil && a.Took >= slowAfter {
-		h.o.Logger.Info("events have waited for the work that the worker begins when it is ready; "+
-			"--worker-load-timeout bounds that", zap.String("bot", c.ref.Bot), zap.Duration("for", a.Took))
-	}
+// noteSlowStart warns of a program that isn't ready after the start timeout, and is left running. Host.mu is held.
+func (c *Copy) noteSlowStart(why string) {
+	c.keep(botlog.Line{Kind: api.LogStderr, Text: "botnode: the process is left running, but " + why})
+	c.host.o.Logger.Warn("the worker is slow to start, and is left running", zap.String("code", "worker_start_slow"),
+		zap.String("bot", c.ref.Bot), zap.String("why", why), c.partField())
 }
 
 // finishEvent releases what was kept for the requests of an event that the copy has finished, and records the end of

@@ -117,8 +117,8 @@ func (h *Host) carryOut(action protocol.Action) {
 		h.addCopy(a.Copy, a.Copy.Ref, a.Copy.ID, 0)
 	case protocol.PartsGivenUp:
 		h.logPartsGivenUp(a)
-	case protocol.Loaded:
-		h.logSlowLoad(a)
+	case protocol.SlowStart:
+		h.copies[a.Copy].noteSlowStart(a.Why)
 	case protocol.Skipped:
 		h.copies[a.Copy].runs.recordTooOld(a.Entry, a.WorkerDown)
 	case protocol.Began:

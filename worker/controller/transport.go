@@ -140,7 +140,7 @@ func (t *copyTransport) noteComponents(message []byte) {
 		// A request that names no event comes from a periodic job, say. It doesn't show that anybody uses the bot, so a
 		// restart needn't wait because of it.
 		if t.namesEvent {
-			t.copy.worker.NoteUse()
+			t.copy.worker.NoteMenuUse()
 		}
 	})
 }

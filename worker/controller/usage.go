@@ -18,6 +18,7 @@ func (h *Host) noteUsage(supervisor *peer, measured map[uint64]link.Usage) {
 		h.locked(func() {
 			if c := h.copies[id]; c != nil && c.supervisor == supervisor {
 				c.usage = usage
+				c.worker.NoteCPU(usage.CPUPercent)
 			}
 		})
 	}

@@ -110,11 +110,10 @@ type (
 	}
 	// ClientStarted announces the copy that Host.StartClient has made.
 	ClientStarted struct{ Copy *ClientCopy }
-	// Loaded says that the program behind one shard's connection has loaded its data, or that the wait for it is over.
-	// Took is how long events have waited for the loading.
-	Loaded struct {
+	// SlowStart says that a program isn't ready after the start timeout, and is left running. Why is for its owner.
+	SlowStart struct {
 		Copy uint64
-		Took time.Duration
+		Why  string
 	}
 	// Skipped says that an interaction was too old to run. WorkerDown means that no copy served when it came.
 	Skipped struct {

@@ -31,7 +31,7 @@ func (c *WorkerCopy) beginInteraction(v *view, e *Event) {
 	}
 	in.mayHaveReachedDiscord = in.mayHaveReachedDiscord || e.answered
 	if isClickOrForm := in.Source != 0 || in.Kind == origin.Modal; isClickOrForm {
-		c.NoteUse()
+		c.NoteMenuUse()
 	}
 	if c.menus.lastWrite(in) > 0 {
 		c.menus.noteUse(c.now())

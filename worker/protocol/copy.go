@@ -146,8 +146,7 @@ func (c *copyBase) takePage(v *view, take func(*view, *fsm.Entry) bool) (waits b
 
 // mayTake reports whether the copy may get the event at a position now, whether it then runs the event or not.
 func (c *copyBase) mayTake(v *view, pos uint64) bool {
-	pastDrainLimit := v.me.State == fsm.CopyDraining && pos > v.me.DrainLimit
-	return !c.events.isFull() && !pastDrainLimit && !v.overtakesDrainingCopy(pos)
+	return !c.events.isFull() && !v.isPastDrainLimit(pos) && !v.overtakesDrainingCopy(pos)
 }
 
 // noteCaughtUp tells the cluster when the copy reaches the journal's end for the first time.

@@ -21,7 +21,11 @@ import (
 func (c *WorkerCopy) readPage(v *view) {
 	c.cursor.keepUnread(v.bot)
 	v.page = c.cursor.emptyPage(v.bot)
-	if !c.cursor.isFollowing() || c.isFull() {
+	if !c.cursor.isFollowing() {
+		return
+	}
+	if c.isFull() {
+		c.noteOverload()
 		return
 	}
 	readsOnWhileLingering := c.lingering.isLingering() && !v.page.lost
@@ -66,7 +70,9 @@ func (c *WorkerCopy) follow(v *view) (more bool) {
 		c.reports.progressChanged = true
 	}
 	if c.cursor.read == v.bot.LastPos && !waits {
-		c.pace.reachedEnd(c.now())
+		c.endCatchUp()
+	} else {
+		c.sendAutocompletionsAhead(v)
 	}
 	c.noteCaughtUp(v)
 	if c.noteDrainLimit(v) { // the copy has been replaced, and has got the last event that it owns
@@ -100,6 +106,9 @@ func (c *WorkerCopy) take(v *view, entry *fsm.Entry) bool {
 	// it, and would then wait for this copy to run it.
 	if c.voice.wasSentAhead(entry.Pos) && !c.lingering.isLingering() {
 		return c.voice.passSentAhead(entry.Pos, c.connections.forEvent(entry))
+	}
+	if in := c.interaction(entry); in != nil && in.wasSentAhead {
+		return true
 	}
 	var taken bool
 	switch {
@@ -248,8 +257,8 @@ func (c *WorkerCopy) beginAndSend(v *view, e *Event) bool {
 //
 //   - Too many events would run at once, and a crash couldn't be traced to one of them (mayBegin).
 //   - The event is a click on a message for whose clicks the program may not listen yet (isEarlyClick).
-//   - The program is still loading its data.
 //   - The program doesn't read its events. If it never did again, each event that it was sent would count as begun.
+//   - The program is still loading its data.
 //   - The event is part of a backlog, whose events are kept apart in time (isDueInPace).
 //   - The cluster doesn't know yet that the event may begin (isAllowed).
 func (c *WorkerCopy) begin(v *view, e *Event) bool {
@@ -260,14 +269,14 @@ func (c *WorkerCopy) begin(v *view, e *Event) bool {
 	if !c.events.mayBegin(c.now(), again, suspect) || c.isEarlyClick(e) {
 		return false
 	}
-	if c.isLoading() || (c.runsEventsOnce() && c.hasStoppedReading()) {
+	if c.runsEventsOnce() && c.hasStoppedReading() {
+		c.noteOverload()
 		return false
 	}
-	came, isDue := c.isDueInPace(e)
-	if !isDue || !c.isAllowed(v, e.Pos, again || c.pace.isCatchingUp()) {
+	if c.isLoading() || !c.isDueInPace(e) || !c.isAllowed(v, e.Pos, again || c.pace.isCatchingUp()) {
 		return false
 	}
-	c.beginPaced(e, came)
+	c.beginPaced(e)
 	e.Again = again
 	e.suspect = suspect
 	// The add-on can confirm that the event's listeners have begun, but that costs a message. So the node asks for it

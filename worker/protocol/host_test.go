@@ -26,6 +26,7 @@ type rig struct {
 	began      []Time // when each event has
 	onSync     func() // applies what the host has missed; may be nil
 	skipped    int    // interactions
+	slowStarts int
 	// addonConfirms means that the add-on of a program that logs in can confirm the beginnings of events.
 	addonConfirms bool
 }
@@ -89,6 +90,8 @@ func (r *rig) carryOut(action Action) {
 			r.onSync()
 		}
 		a.End(fsm.Result{}, true)
+	case SlowStart:
+		r.slowStarts++
 	case Skipped:
 		r.skipped++
 	case interface{ End(fsm.Result, bool) }:
@@ -123,6 +126,14 @@ func (r *rig) serve() *WorkerCopy {
 	return c
 }
 
+// offerElsewhere has another supervisor offer to start the program.
+func (r *rig) offerElsewhere() {
+	r.apply(&fsm.Up{Node: fsm.NodeRef{ID: "b", Inc: 1}, Weight: 1})
+	r.apply(&fsm.Offer{ConsumerRef: rigWorker, Copy: fsm.Copy{
+		ID: 1_000_000 + r.index, Node: fsm.NodeRef{ID: "b", Inc: 1}, Supervisor: 2,
+	}})
+}
+
 func (r *rig) exit(c *WorkerCopy) {
 	r.supervisor.Handle(link.Message{Op: link.OpEnded, Copy: c.ID, Why: "exit status 1"})
 }
@@ -134,8 +145,11 @@ func TestEnds(t *testing.T) {
 		failed bool
 		stops  []Time
 	}{
-		"no contact":     {func(*rig) {}, "the worker didn't connect", true, []Time{time.Minute}},
-		"not ready":      {func(r *rig) { r.identify() }, "the worker wasn't", true, []Time{time.Minute + linksWait}},
+		"no contact": {(*rig).offerElsewhere, "the worker didn't connect", true, []Time{time.Minute}},
+		"not ready": {func(r *rig) {
+			r.offerElsewhere()
+			r.identify()
+		}, "the worker wasn't", true, []Time{time.Minute + linksWait}},
 		"an early exit":  {func(r *rig) { r.exit(r.started[0]) }, "exit status 1 (before the program", true, nil},
 		"an early crash": {func(r *rig) { r.exit(r.serve()) }, "exit status 1", true, nil},
 		"no add-on": {

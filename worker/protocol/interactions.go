@@ -50,6 +50,8 @@ type Interaction struct {
 	hasWebhookWrite bool
 	// answerUpdatesMessage means that the last first answer edits the message that was clicked.
 	answerUpdatesMessage bool
+	// wasSentAhead means that the interaction is an autocompletion, which a copy has got before its turn.
+	wasSentAhead bool
 	// deferred means that this node has seen a deferral in the interaction's record.
 	deferred bool
 	// firstEarlyClickAt is when the first click came that had to wait for this interaction's listener; 0 if none has.

@@ -12,28 +12,17 @@ type loading struct {
 	beginsAtTakeover bool
 }
 
-// set records whether the program is loading, and reports whether this call ends a loading.
-func (l *loading) set(inProgress bool, now Time) (ended bool) {
+// set records whether the program is loading.
+func (l *loading) set(inProgress bool, now Time) {
 	if inProgress && !l.inProgress {
 		l.beganAt = now
 	}
-	ended = l.inProgress && !inProgress
 	l.inProgress = inProgress
-	return ended
 }
 
-func (c *WorkerCopy) setLoading(s *Stream, inProgress bool) {
-	if ended := s.loading.set(inProgress, c.now()); ended && c.eventsWaitForLoading() {
-		c.host.emit(Loaded{Copy: c.ID, Took: c.now() - s.loading.beganAt})
-	}
-}
-
-// eventsWaitForLoading is false if the bot's owner has switched the wait off.
-func (c *WorkerCopy) eventsWaitForLoading() bool { return c.settings.LoadTimeoutMS > 0 }
-
-// isLoading reports whether events have to wait for the program's loading now.
+// isLoading reports whether events have to wait for the program's loading now. The bot's owner can switch that off.
 func (c *WorkerCopy) isLoading() bool {
-	return c.eventsWaitForLoading() && c.connections.anyIsLoading()
+	return c.settings.LoadTimeoutMS > 0 && c.connections.anyIsLoading()
 }
 
 // checkLoading ends the wait for the program when its time is up. It also ends the wait if the program may be waiting
@@ -48,7 +37,7 @@ func (c *WorkerCopy) checkLoading() {
 			continue
 		}
 		if waitsForVoice || c.host.due(s.loading.beganAt+millis(c.settings.LoadTimeoutMS)) {
-			c.setLoading(s, false)
+			s.loading.set(false, c.now())
 		}
 	}
 }

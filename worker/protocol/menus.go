@@ -69,7 +69,7 @@ func (c *WorkerCopy) WroteMessage(id discord.Snowflake) { c.wrote(menu{id: id}) 
 // Discord's response to a first answer may name no message, so the menu is known by the interaction. kind is the
 // answer's type, and customID is that of the form.
 func (c *WorkerCopy) WroteAnswer(in *Interaction, kind int, customID string) {
-	c.NoteUse()
+	c.NoteMenuUse()
 	switch kind {
 	case deferral.Message:
 		c.wrote(menu{id: in.ID})

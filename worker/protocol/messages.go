@@ -77,7 +77,7 @@ func (c *WorkerCopy) Handle(conn Conn, m link.Message) {
 	case link.OpIdle:
 		c.pace.noteIdle(m.Events)
 	case link.OpUsed:
-		c.NoteUse()
+		c.noteUse()
 	case link.OpFinding, link.OpHazard:
 		c.findings.add(m, c.warnsOfDatabase())
 	case link.OpPaused:
@@ -100,7 +100,7 @@ func (c *WorkerCopy) handleReady(from *addonLink, m link.Message) {
 		s.link = from
 		// A standby's add-on puts the program's loading off until the copy takes over.
 		s.loading.beginsAtTakeover = m.Standby
-		c.setLoading(s, m.Busy)
+		s.loading.set(m.Busy, c.now())
 	}
 }
 

@@ -38,6 +38,10 @@ type offerer struct {
 
 	offer   offer
 	backoff backoff
+	// hasGivenUpStart means that a copy of this supervisor was too slow to start, and that no other copy has
+	// become active since. lastActive is the id of the last copy that has.
+	hasGivenUpStart bool
+	lastActive      uint64
 	// call is the proposal of the offer or of its withdrawal, and hazardCall the last proposal of reportHazard.
 	call, hazardCall *Call
 }
@@ -155,8 +159,13 @@ func (o *offerer) follow(state *fsm.State) {
 		}
 	}
 	consumer := consumerOf(state, o.ref)
-	if active, ok := consumer.Active(); ok && o.supervisor.runs(&active) && active.Parent == 0 {
+	active, hasActive := consumer.Active()
+	if hasActive && o.supervisor.runs(&active) && active.Parent == 0 {
 		o.reportHazard(state, &active) // the copy may have started before the cluster's rules had hazards
+	}
+	if hasActive && active.ID != o.lastActive {
+		o.lastActive = active.ID
+		o.hasGivenUpStart = false
 	}
 	if o.offer.recorded {
 		o.followOffer(state, consumer)
@@ -201,6 +210,9 @@ func (o *offerer) mayStart(state *fsm.State, record *fsm.Copy) bool {
 		return false
 	}
 	if record.State == fsm.CopyOffered { // the state hasn't picked the offer yet
+		return false
+	}
+	if !o.supervisor.isFresh(o.supervisor.host.at) { // the cluster may have given the start to another node meanwhile
 		return false
 	}
 	if consumerOf(state, o.ref).IsPart() && !o.supervisor.hasRoomForAStart() {

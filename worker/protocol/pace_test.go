@@ -13,10 +13,11 @@ import (
 
 const ms = time.Millisecond
 
-// beginnings returns when the events have begun, counted from the first, without the add-on's own time.
+// beginnings returns when the events have begun, counted from the first, without the add-on's own time and
+// the clock's tolerance.
 func (r *rig) beginnings() (all []Time) {
 	for _, at := range r.began {
-		all = append(all, (at - r.began[0]).Truncate(10*ms))
+		all = append(all, (at - r.began[0]).Round(50*ms))
 	}
 	return all
 }
@@ -29,14 +30,15 @@ func TestBacklogIsPaced(t *testing.T) {
 		replayed bool // the node was away, and reads them in one burst
 		want     []Time
 	}{
-		"one after the other":      {true, time.Second, 200 * ms, false, []Time{0, 200 * ms, 400 * ms}},
-		"also in Discord's replay": {true, time.Second, 200 * ms, true, []Time{0, 200 * ms, 400 * ms}},
-		"at first the whole time, then half": {
-			true, time.Second, time.Minute, false, []Time{0, 1000 * ms, 2000 * ms, 2500 * ms, 3000 * ms},
+		"one after the other":       {true, time.Second, 200 * ms, false, []Time{0, 200 * ms, 400 * ms}},
+		"also in Discord's replay":  {true, time.Second, 200 * ms, true, []Time{0, 200 * ms, 400 * ms}},
+		"as far apart as they came": {true, time.Second, time.Minute, false, []Time{0, 1000 * ms, 2000 * ms}},
+		"five seconds at most":      {true, time.Minute, time.Minute, false, []Time{0, 5000 * ms, 10_000 * ms}},
+		"faster beside four others": {
+			true, 900 * ms, time.Minute, false, []Time{0, 900 * ms, 1800 * ms, 2700 * ms, 3000 * ms, 3300 * ms},
 		},
-		"a second at most":         {true, time.Minute, time.Minute, false, []Time{0, 1000 * ms, 2000 * ms}},
 		"ignored events":           {true, time.Second, 0, false, []Time{0, 0, 0}},
-		"those that came together": {true, 5 * ms, time.Minute, false, []Time{0, 0, 0}},
+		"those that came together": {true, 4 * ms, time.Minute, false, []Time{0, 0, 0}},
 		"switched off":             {false, time.Second, 200 * ms, false, []Time{0, 0, 0}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -54,7 +56,7 @@ func TestBacklogIsPaced(t *testing.T) {
 					r.commit(discord.EventMessageCreate, first+Time(i)*tc.apart)
 				}
 			}
-			p.pass(5 * time.Second)
+			p.pass(11 * time.Second)
 			if got := r.beginnings(); !slices.Equal(got, tc.want) {
 				t.Errorf("the events begin at %v, want %v", got, tc.want)
 			}
@@ -62,7 +64,7 @@ func TestBacklogIsPaced(t *testing.T) {
 	}
 }
 
-// A reaction has no time of its own. If it counted as new, each one in a replay would wait for a second.
+// A reaction has no time of its own. If it counted as new, each one in a replay would wait for all work to end.
 func TestReactionInAReplayKeepsItsPlace(t *testing.T) {
 	r := newOutage(link.Settings{Pace: true})
 	sent := r.now
@@ -89,38 +91,36 @@ func TestEventsInTimeAreNotPaced(t *testing.T) {
 	}
 }
 
-// In the worst case some command is always at work, and users go on as before. At twice their speed, a catch-up that
-// has used its slack lasts as long as the outage, plus twice the slack.
+// Users go on during the catch-up.
 func TestBacklogIsCaughtUpWith(t *testing.T) {
+	always := func(work time.Duration) func(int) time.Duration { return func(int) time.Duration { return work } }
+	oneToThreeSeconds := func(n int) time.Duration { return time.Second + time.Duration(n*719%2000)*ms }
 	for name, tc := range map[string]struct {
-		outage, every, work time.Duration
-		shards              int // whose events Discord replays one shard after the other; 0 if the node wasn't away
-		within              time.Duration
+		outage, every time.Duration
+		work          func(n int) time.Duration
+		within        time.Duration
+		mostAtOnce    int // 0 for any number
 	}{
-		"a short outage":           {5 * time.Second, 50 * ms, time.Second, 0, 5*time.Second + 2*paceSlack},
-		"many events":              {5 * time.Second, 5 * ms, 100 * ms, 0, 5*time.Second + 2*paceSlack},
-		"replays of three shards":  {6 * time.Second, 50 * ms, time.Second, 3, 12*time.Second + 2*paceSlack},
-		"ten minutes":              {10 * time.Minute, 250 * ms, 2 * time.Second, 0, 5 * time.Minute},
-		"an hour of a slower chat": {time.Hour, 2 * time.Second, 2 * time.Second, 0, 9 * time.Minute},
+		"tickets":                  {30 * time.Second, 3 * time.Second, always(2 * time.Second), 66 * time.Second, 1},
+		"quick commands":           {30 * time.Second, 500 * ms, always(100 * ms), 12 * time.Second, 1},
+		"a busy bot":               {30 * time.Second, 50 * ms, oneToThreeSeconds, 16 * time.Second, 0},
+		"many events":              {5 * time.Second, 5 * ms, always(100 * ms), 3 * time.Second, 0},
+		"one is always at work":    {10 * time.Second, time.Second, always(1500 * ms), 57 * time.Second, 0},
+		"ten minutes":              {10 * time.Minute, 250 * ms, always(2 * time.Second), 5 * time.Minute, 0},
+		"an hour of a slower chat": {time.Hour, 2 * time.Second, always(2 * time.Second), 9 * time.Minute, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newOutage(link.Settings{Pace: true, StartTimeoutMS: 2 * time.Hour.Milliseconds()})
-			first, missed := r.now, int(tc.outage/tc.every)
-			for range missed {
-				if tc.shards == 0 {
-					r.say()
-				}
+			r := newOutage(link.Settings{Pace: true, Reruns: link.RerunsNever})
+			said := int(tc.outage / tc.every)
+			for range said {
+				r.say()
 				r.now += tc.every
 			}
-			for shard := range tc.shards {
-				for i := shard; i < missed; i += tc.shards {
-					r.commit(discord.EventMessageCreate, first+Time(i)*tc.every)
-				}
-			}
 			r.run(0)
-			p := r.login(link.Message{}, tc.work)
-			p.tick = tc.every / 10
-			back, said := r.now, missed
+			p := r.login(link.Message{}, 0)
+			p.workOf = tc.work
+			p.tick = min(tc.every/10, max(15*ms, tc.outage/10_000))
+			back := r.now
 			for len(r.began) < said && r.now-back <= tc.within {
 				r.say()
 				said++
@@ -129,8 +129,63 @@ func TestBacklogIsCaughtUpWith(t *testing.T) {
 			if len(r.began) < said {
 				t.Errorf("after %v, %d events still wait", r.now-back, said-len(r.began))
 			}
+			if tc.mostAtOnce > 0 && p.mostAtOnce > tc.mostAtOnce {
+				t.Errorf("%d commands have run at once", p.mostAtOnce)
+			}
 			t.Logf("caught up after %v", r.now-back)
+			p.pass(2 * longestWork)
+			if p.copy.pace.isCatchingUp() {
+				t.Error("the catch-up doesn't end")
+			}
 		})
+	}
+}
+
+// Under a plain supervisor, a program that has been busy gets what has piled up as fast as it can read.
+func TestEventsThatWaitForTheProgramAreNotPaced(t *testing.T) {
+	r := newOutage(link.Settings{Pace: true, Reruns: link.RerunsNever})
+	p := r.login(link.Message{}, time.Minute)
+	r.say()
+	p.pass(0)
+	r.run(3 * time.Second) // the program answers no ping
+	for range 10 {
+		r.say()
+		r.run(time.Second)
+	}
+	if len(r.began) != 1 {
+		t.Fatalf("%d events have begun while the program was blocked", len(r.began))
+	}
+	p.pass(time.Second)
+	if len(r.began) != 11 || len(p.paced) > 0 {
+		t.Errorf("the events begin at %v, and %d are paced", r.beginnings(), len(p.paced))
+	}
+}
+
+func TestAutocompletionOvertakesTheBacklog(t *testing.T) {
+	r := newOutage(link.Settings{Pace: true, LoadTimeoutMS: 30_000})
+	autocomplete := func() {
+		r.commitWith(discord.EventInteractionCreate, r.now, fmt.Sprintf(`"type":4,"token":"t%d",`, r.seq))
+	}
+	for range 3 {
+		autocomplete() // it expires
+		r.say()
+		r.run(3 * time.Second)
+	}
+	p := r.login(link.Message{Busy: true}, 2*time.Second)
+	autocomplete()
+	p.pass(time.Second)
+	if len(p.got) > 0 {
+		t.Fatalf("while it loads, the program has got %v", p.got)
+	}
+	p.sendReady(link.Message{})
+	autocomplete()
+	p.pass(10 * ms)
+	if p.got[discord.EventInteractionCreate] != 2 || p.got[discord.EventMessageCreate] != 1 {
+		t.Fatalf("the program has got %v", p.got)
+	}
+	p.pass(time.Minute)
+	if p.got[discord.EventInteractionCreate] != 2 || r.skipped != 3 || r.worker().Read != p.copy.cursor.read {
+		t.Errorf("the program has got %v, and %d are counted as too old", p.got, r.skipped)
 	}
 }
 
@@ -144,13 +199,11 @@ func paceEntries(outage time.Duration, entries func(firstSentAt int64) []*fsm.En
 	for _, entry := range entries(first) {
 		e := &Event{Entry: entry, stream: &Stream{}}
 		r.at.Now = r.now
-		came, isDue := c.isDueInPace(e)
-		for !isDue {
+		for !c.isDueInPace(e) {
 			r.now += ms
 			r.at.Now, r.at.Wall = r.now, r.wall()
-			came, isDue = c.isDueInPace(e)
 		}
-		c.beginPaced(e, came)
+		c.beginPaced(e)
 		began = append(began, r.now-back)
 	}
 	return began
@@ -160,23 +213,6 @@ func messageOfShard(shard uint32, sentAt, readAt int64) *fsm.Entry {
 	id := (sentAt - discord.Snowflake(0).Time().UnixMilli()) << 22
 	raw := fmt.Appendf(nil, `{"id":"%d"}`, id)
 	return &fsm.Entry{Type: discord.EventMessageCreate, Shard: fsm.ShardKey{Index: shard}, At: readAt, Raw: raw}
-}
-
-// Users go on during the catch-up, so at twice their speed it lasts a little longer than the outage did.
-func TestCommandsStayApartUntilTheCatchUpEnds(t *testing.T) {
-	const outage, every = 12 * time.Second, 500 * ms
-	began := paceEntries(outage, func(first int64) (entries []*fsm.Entry) {
-		for sent := time.Duration(0); sent < 2*(outage+paceSlack); sent += every {
-			at := first + sent.Milliseconds()
-			entries = append(entries, messageOfShard(0, at, at))
-		}
-		return entries
-	})
-	for i := 1; i < len(began); i++ {
-		if apart := began[i] - began[i-1]; apart < every/2 {
-			t.Fatalf("after %v, commands that were sent %v apart begin %v apart", began[i], every, apart)
-		}
-	}
 }
 
 // The journal has the events of a shard that lagged between the newer events of another shard.
@@ -189,22 +225,22 @@ func TestLaggingShardDoesNotSlowTheCatchUp(t *testing.T) {
 		}
 		return entries
 	})
-	took, limit := began[len(began)-1], paceSlack+(outage+lagMS*ms)/2
-	if took < outage/2-everyMS*ms || took > limit {
-		t.Errorf("the backlog took %v, want half of the outage and at most %v", took, limit)
+	took, limit := began[len(began)-1], (outage+lagMS*ms)/2
+	if took < outage/speedUp || took > limit {
+		t.Errorf("the backlog took %v, want a third of the outage and at most %v", took, limit)
 	}
 }
 
-// One shard's replay has reached the end of the outage, and those of two others follow in turns.
-func TestCommandsOfAShardStayApartInAMixedReplay(t *testing.T) {
+// One shard's replay has reached the end of the outage, and that of another one follows.
+func TestCommandsOfALaterShardStayApart(t *testing.T) {
 	began := paceEntries(10*time.Second, func(first int64) []*fsm.Entry {
 		back := first + 10_000
 		return []*fsm.Entry{
-			messageOfShard(0, first, back), messageOfShard(0, first+3000, back), messageOfShard(0, first+6000, back),
-			messageOfShard(1, first, back), messageOfShard(2, first, back), messageOfShard(1, first+400, back),
+			messageOfShard(0, first, back), messageOfShard(0, first+4900, back), messageOfShard(0, first+9800, back),
+			messageOfShard(1, first, back), messageOfShard(1, first+400, back),
 		}
 	})
-	if apart := began[5] - began[3]; apart < 200*ms {
+	if apart := began[4] - began[3]; apart < 400*ms-clockTolerance {
 		t.Errorf("commands that were sent 400 ms apart begin %v apart", apart)
 	}
 }
@@ -247,14 +283,16 @@ func TestPaceLastsIfAReplayBeginsWithAReaction(t *testing.T) {
 	r := newOutage(link.Settings{Pace: true, StartTimeoutMS: time.Hour.Milliseconds()})
 	first := r.now
 	r.run(40 * time.Second)
-	r.commit(discord.EventMessageReactionAdd, first)
-	for i := range 40 {
-		r.commit(discord.EventMessageCreate, first+Time(i)*time.Second)
+	for range 5 {
+		r.commit(discord.EventMessageReactionAdd, first)
 	}
-	p := r.login(link.Message{}, time.Minute)
+	for i := range 10 {
+		r.commit(discord.EventMessageCreate, first+Time(i)*3*time.Second)
+	}
+	p := r.login(link.Message{}, 2*time.Second)
 	p.tick = 50 * ms
 	p.pass(30 * time.Second)
-	if len(r.began) != 41 || r.began[40]-r.began[39] != 500*ms {
+	if len(r.began) != 15 || r.began[14]-r.began[13] < 2*time.Second {
 		t.Errorf("the events begin at %v", r.beginnings())
 	}
 }

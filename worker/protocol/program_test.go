@@ -1,8 +1,10 @@
 package protocol
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/discord"
@@ -36,9 +38,12 @@ func (r *rig) connectShard() {
 }
 
 // commit commits an event that is read now, and that Discord has first sent at a time.
-func (r *rig) commit(event string, sent Time) {
+func (r *rig) commit(event string, sent Time) { r.commitWith(event, sent, "") }
+
+// commitWith is commit for an event with further fields.
+func (r *rig) commitWith(event string, sent Time, fields string) {
 	id := (rigEpoch.Add(sent).UnixMilli()-discord.Snowflake(0).Time().UnixMilli())<<22 + r.seq
-	raw := fmt.Appendf(nil, `{"id":"%d","channel_id":"1"}`, id)
+	raw := fmt.Appendf(nil, `{%s"id":"%d","channel_id":"1"}`, fields, id)
 	cmd := &fsm.Events{
 		Bot: "default", Shard: fsm.ShardKey{Layout: 1}, Epoch: 1, SID: "s", Prev: r.seq, At: r.wall(),
 		Evs: []fsm.Event{{S: r.seq + 1, Type: event, Guild: rigGuild, Raw: raw}},
@@ -57,7 +62,9 @@ type program struct {
 	*rig
 	copy *WorkerCopy
 	work time.Duration
-	tick time.Duration // how long the add-on takes to answer
+	// workOf, unless it is nil, takes the place of work. Its argument counts the events.
+	workOf func(n int) time.Duration
+	tick   time.Duration // how long the add-on takes to answer
 	// If limit isn't 0, each event makes a request, of which Discord allows so many in five seconds.
 	limit, used int
 	resetAt     Time
@@ -131,7 +138,12 @@ func (p *program) read() {
 		default:
 			p.got[it.Type]++
 			p.mostAtOnce = max(p.mostAtOnce, len(p.ends)+1)
-			p.ends = append(p.ends, runEnd{it.Pos, p.awaitLimit() + p.work + time.Millisecond})
+			work := p.work
+			if p.workOf != nil {
+				work = p.workOf(p.got[it.Type])
+			}
+			p.ends = append(p.ends, runEnd{it.Pos, p.awaitLimit() + work + time.Millisecond})
+			slices.SortStableFunc(p.ends, func(a, b runEnd) int { return cmp.Compare(a.at, b.at) })
 		}
 	}
 }

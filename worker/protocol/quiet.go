@@ -65,9 +65,16 @@ func longestQuietWait(limit fsm.WaitLimit, settings *link.Settings) time.Duratio
 	return millis(settings.QuietTimeoutMS)
 }
 
-// NoteUse records that a user has got, or has used, a menu, a form or a question.
-// A child's restart is decided by its parent.
-func (c *WorkerCopy) NoteUse() {
+// NoteMenuUse records that a user has got, or has used, a menu or a form. That counts only without an add-on, which
+// knows better: it reports the use only if something in the process's memory waits for the user.
+func (c *WorkerCopy) NoteMenuUse() {
+	if !c.addons.reportEvents() {
+		c.noteUse()
+	}
+}
+
+// noteUse keeps a restart waiting. A child's restart is decided by its parent.
+func (c *WorkerCopy) noteUse() {
 	cmp.Or(c.family.parent, c).quietWait.inUseUntil = c.now() + QuietAfter
 }
 

@@ -1,11 +1,11 @@
 package protocol
 
 import (
-	"regexp"
 	"testing"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -98,57 +98,14 @@ func TestSuccessorStartsWhenTheOldProcessHasEnded(t *testing.T) {
 	}
 }
 
-func TestStartThatTakesItsGuildsDoesNotTimeOut(t *testing.T) {
-	r := newRig()
-	c := r.identify()
-	stream, err := c.AddStream(r.now, nil, Identify{Shards: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for range 5 {
-		stream.NoteGuildsWritten()
-		r.run(50 * time.Second)
-	}
-	if !c.isServing() {
-		t.Fatal("the copy was stopped while it took its guilds")
-	}
-	r.run(11 * time.Second)
-	if c.isServing() {
-		t.Error("the copy has taken nothing for a minute, and isn't stopped")
-	}
-}
-
-func TestFirstLoginThatWaitsForGuildsDoesNotTimeOut(t *testing.T) {
-	for _, hasSentLogin := range []bool{true, false} {
-		r := newRig()
-		r.connectShard()
-		c := r.started[0]
-		if hasSentLogin {
-			c.NoteLogin()
+// Only an add-on knows whether something in the process's memory takes a click.
+func TestMenusCountAsUseOnlyWithoutAnAddon(t *testing.T) {
+	for tracking, want := range map[tracking]bool{trackedByAddon: false, trackedByPing: true} {
+		c := newRig().serve()
+		c.addons.tracking = tracking
+		c.WroteAnswer(&Interaction{}, deferral.Message, "")
+		if isUsed := c.quietWait.inUseUntil > c.now(); isUsed != want {
+			t.Errorf("with tracking %d, a restart waits: %t", tracking, isUsed)
 		}
-		for range 5 {
-			r.commit("GUILD_CREATE", r.now) // each has a new id
-			r.run(50 * time.Second)
-		}
-		if c.isServing() != hasSentLogin {
-			t.Fatalf("has sent IDENTIFY: %t, still runs: %t", hasSentLogin, c.isServing())
-		}
-		r.run(11 * time.Second)
-		if c.isServing() {
-			t.Error("no guild has come for a minute, and the copy isn't stopped")
-		}
-	}
-}
-
-func TestStartTimeoutTellsTheLastLines(t *testing.T) {
-	r := newRig()
-	r.run(time.Minute)
-	r.supervisor.Handle(link.Message{
-		Op: link.OpEnded, Copy: r.started[0].ID, Why: "signal: terminated", LastLines: "connecting to the database",
-	})
-	r.run(0)
-	want := regexp.MustCompile(`didn't connect .*; its last lines: connecting to the database$`)
-	if why := r.worker().Why; !want.MatchString(why) {
-		t.Errorf("the reason is %q", why)
 	}
 }

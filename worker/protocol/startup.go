@@ -2,15 +2,23 @@ package protocol
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
 
+// busyCPUPercent is the share of a core from which a starting program counts as computing, and not as waiting.
+const busyCPUPercent = 5
+
 // startup follows a worker's copy from the start of its program until it takes over the events.
 type startup struct {
 	// beganAt is when the program was started, last logged out, or last advanced. The start timeout counts from then.
 	beganAt Time
+	// usedCPUAt is when the program was last measured to be computing.
+	usedCPUAt Time
+	// isReportedSlow means that the owner has been told of an overdue start that goes on.
+	isReportedSlow bool
 	// mostSteps is the highest result of startSteps so far.
 	mostSteps int
 	// hasSentLogin means that the program has sent an IDENTIFY. The worker's first IDENTIFY waits for Discord to send
@@ -47,7 +55,7 @@ func (s *startup) isOverdue(now Time, settings *link.Settings, hasLoggedIn bool)
 	return now >= deadline
 }
 
-// checkStartup proposes fsm.CopyReady for a copy that can take over, and stops a copy whose start takes too long.
+// checkStartup proposes fsm.CopyReady for a copy that can take over, and sees to a start that takes too long.
 func (c *WorkerCopy) checkStartup(v *view) {
 	c.noteArrivingGuilds(v)
 	if steps := c.startSteps(); steps > c.startup.mostSteps {
@@ -69,8 +77,48 @@ func (c *WorkerCopy) checkStartup(v *view) {
 		return
 	}
 	if c.startup.isOverdue(c.now(), &c.settings, loggedIn) {
-		c.haltOverdueStart()
+		c.handleOverdueStart(v)
 	}
+}
+
+// NoteCPU takes a measurement of the share of a core that the copy's processes use.
+func (c *WorkerCopy) NoteCPU(percent float64) {
+	if percent >= busyCPUPercent {
+		c.startup.usedCPUAt = c.now()
+	}
+}
+
+// handleOverdueStart gives a start up only if there is something better to do. Otherwise it tells the owner, once.
+func (c *WorkerCopy) handleOverdueStart(v *view) {
+	limit := millis(c.settings.StartTimeoutMS)
+	if c.login.isLoggedOut() {
+		c.Fail(fmt.Sprintf("the program logged out, and neither exited nor logged in again within %v", limit))
+		return
+	}
+	canGoBack := v.bot.CanRollBack(c.Release, v.state.Rules) || (v.hasActiveCopy() && !c.Standby)
+	// A program that is computing would take as long on another node.
+	isIdle := c.startup.usedCPUAt <= c.startup.beganAt || c.now()-c.startup.usedCPUAt >= limit
+	switch {
+	case canGoBack || (isIdle && c.leaveStartToAnotherNode(v)):
+		c.halt(causeStartTimeout, c.explainOverdueStart())
+	case !c.startup.isReportedSlow:
+		c.startup.isReportedSlow = true
+		c.host.emit(SlowStart{Copy: c.ID, Why: c.explainOverdueStart()})
+	}
+}
+
+// leaveStartToAnotherNode reports whether another supervisor offers to start the program, and this one hasn't had its
+// turn. So a program that is slow everywhere is given up once by each supervisor, and then starts.
+func (c *WorkerCopy) leaveStartToAnotherNode(v *view) bool {
+	o := c.supervisor.offererOf(c.Ref)
+	isOfferedElsewhere := slices.ContainsFunc(v.consumer.Copies, func(other fsm.Copy) bool {
+		return other.State == fsm.CopyOffered && !c.supervisor.runs(&other)
+	})
+	if o == nil || o.hasGivenUpStart || !isOfferedElsewhere {
+		return false
+	}
+	o.hasGivenUpStart = true
+	return true
 }
 
 // noteArrivingGuilds restarts the start timeout, also that of the copy's manager, when a guild has arrived for which
@@ -111,23 +159,20 @@ func (c *WorkerCopy) hasCaughtUp() bool {
 	return ping != 0 && c.connections.allHaveAnswered(ping) && !c.connections.anyIsLoading()
 }
 
-func (c *WorkerCopy) haltOverdueStart() {
+func (c *WorkerCopy) explainOverdueStart() string {
 	limit := millis(c.settings.StartTimeoutMS)
 	switch {
-	case c.login.isLoggedOut():
-		c.Fail(fmt.Sprintf("the program logged out, and neither exited nor logged in again within %v", limit))
 	case !c.processes.haveMadeContact():
-		c.halt(causeStartTimeout, fmt.Sprintf("the worker didn't connect to the node within %v: it hasn't logged in, "+
-			"or not through botnode. It needs discord.js 14, or discord.py 2 or a fork, "+
-			"and has to keep NODE_OPTIONS and PYTHONPATH; other libraries use %s", limit, link.EnvURL))
+		return fmt.Sprintf("the worker didn't connect to the node within %v. If it needs longer, as for a build, "+
+			"raise --worker-start-timeout. If it has logged in without botnode: it needs discord.js 14, or discord.py "+
+			"2 or a fork, and has to keep NODE_OPTIONS and PYTHONPATH; other libraries use %s", limit, link.EnvURL)
 	case c.family.isManager:
-		c.halt(causeStartTimeout, fmt.Sprintf("none of the worker's processes has got further for %v, and "+
-			"not all shards are ready; check its output, or raise --worker-start-timeout", limit))
-	default:
-		c.halt(causeStartTimeout, fmt.Sprintf("the worker wasn't ready within %v (%d of %d shards have identified); "+
-			"check its output, or raise --worker-start-timeout",
-			limit, len(c.connections.streams), c.connections.expected()))
+		return fmt.Sprintf("none of the worker's processes has got further for %v, and "+
+			"not all shards are ready; check its output, or raise --worker-start-timeout", limit)
 	}
+	return fmt.Sprintf("the worker wasn't ready within %v (%d of %d shards have identified); "+
+		"check its output, or raise --worker-start-timeout",
+		limit, len(c.connections.streams), c.connections.expected())
 }
 
 // announceTakeover tells the add-ons, once, that the copy serves. A standby then runs its ready listeners, so events
@@ -140,7 +185,7 @@ func (c *WorkerCopy) announceTakeover() {
 	for _, s := range c.connections.streams {
 		s.order(orders{Active: true})
 		if s.loading.beginsAtTakeover {
-			c.setLoading(s, true)
+			s.loading.set(true, c.now())
 		}
 	}
 }

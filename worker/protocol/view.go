@@ -50,6 +50,11 @@ func (v *view) deletesStub(e *fsm.Entry) bool {
 		v.bot.IsStub(discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "id"))))
 }
 
+// isPastDrainLimit reports whether the viewing copy drains, and leaves the event at a position to its successor.
+func (v *view) isPastDrainLimit(pos uint64) bool {
+	return v.me.State == fsm.CopyDraining && pos > v.me.DrainLimit
+}
+
 // overtakesDrainingCopy reports whether the event at a position would run before an earlier event that another,
 // draining copy may not have begun yet. A draining copy runs the events up to the position DrainLimit, and
 // consumer.Read is the position up to which events are reported as read.

@@ -80,7 +80,7 @@ func (c *WorkerCopy) sendVoiceAhead(v *view) {
 	}
 	for e := range v.bot.RetainedFrom(max(c.cursor.read, c.voice.searchedTo) + 1) {
 		isAwaited := isOwnVoiceEvent(e, c.supervisor.botUser) && c.voice.isIn(e.Guild, c.now())
-		if !isAwaited || c.voice.wasSentAhead(e.Pos) {
+		if !isAwaited || c.voice.wasSentAhead(e.Pos) || v.isPastDrainLimit(e.Pos) {
 			continue
 		}
 		stream := c.connections.forEvent(e)
@@ -108,7 +108,7 @@ func (c *WorkerCopy) releaseVoice(state *fsm.State) {
 	for _, guild := range c.voice.sortedGuilds() {
 		crashedWhileWaitingToJoin := c.voice.guilds[guild].unsentJoin != nil &&
 			c.status.hasServed && c.shutdown.isUnplanned()
-		if crashedWhileWaitingToJoin {
+		if crashedWhileWaitingToJoin && !c.lingering.hasBegun() { // no copy takes the place of a lingering one
 			c.drainLingeringCopyIn(guild)
 		}
 		if !c.keepsVoice() || !c.voice.isIn(guild, c.now()) {

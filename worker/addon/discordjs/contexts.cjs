@@ -12,15 +12,42 @@ const PAUSES_MS = 2000;
 /**
  * What is known of a promise, a timer, a socket or another resource, and so of the code that its callback runs.
  * @typedef {object} Context
- * @property {import('./work.cjs').Work} work
+ * @property {WorkState} work
  * @property {'promise' | 'timer' | 'input' | 'other'} kind
  * @property {number} pausedMs how long the timers have lasted that lead to the code
  * @property {Context} [parent] of an `await` or a `then`: the promise that it waits for
  * @property {import('./races.cjs').Race} [race] the call of Promise.race or Promise.any that has made the promise
  * @property {boolean} [settled]
  */
+/**
+ * Something that a work has begun, and that hasn't ended.
+ * @typedef {object} Operation
+ * @property {string} what names it for the log
+ * @property {number} askedAt since when it has no answer, by performance.now(). It is -Infinity if no answer is due,
+ *   and Infinity if an answer is sure to come.
+ */
 
-/** @type {Set<import('./work.cjs').Work>} the works that haven't been stopped */
+/** What the hooks have recorded about a work. */
+class WorkState {
+  /** @type {Map<any, Operation>} by resource */
+  operations = new Map();
+  /** @type {Set<Context>} the calls of `await` and `then` that are still waiting */
+  continuations = new Set();
+  /** @type {Set<any>} the timers that lead into the background */
+  longTimers = new Set();
+  /** The work has begun to wait for an event of Discord. */
+  awaitsEvent = false;
+  /** Some of the work's code has run in the background. */
+  hasGoneIntoBackground = false;
+  /** When the work last began or ended an operation, or made or continued a promise. A timer alone doesn't count. */
+  lastActiveAt = performance.now();
+  /** When the work last had a callback for input or output. */
+  lastInputAt = -Infinity;
+  /** Is called before each callback that belongs to the work. */
+  onCallback = () => {};
+}
+
+/** @type {Set<WorkState>} the works that haven't been stopped */
 const watched = new Set();
 /** @type {WeakMap<object, Context>} by resource */
 const contexts = new WeakMap();
@@ -58,4 +85,4 @@ function runIn(context, code) {
   return scope.runInAsyncScope(code);
 }
 
-module.exports = { CAN_WATCH, PAUSES_MS, contexts, currentContext, runIn, runningResource, watched };
+module.exports = { CAN_WATCH, PAUSES_MS, WorkState, contexts, currentContext, runIn, runningResource, watched };

@@ -93,7 +93,7 @@ class Feed {
   #run(position, key, dispatch) {
     if (this.#confirm.delete(position)) link.send({ op: 'began', event: position });
     const event = new RunningEvent(position, key);
-    if (this.#pace.delete(position)) event.run(() => runPaced(position, dispatch), this.#timeoutMs);
+    if (this.#pace.delete(position)) event.run(() => runPaced(event, position, dispatch), this.#timeoutMs);
     else event.run(dispatch, this.#timeoutMs);
   }
 

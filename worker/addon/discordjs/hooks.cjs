@@ -121,7 +121,7 @@ function noteCallback() {
  * another pipe. MongoDB's monitor asks its server to answer only after ten seconds.
  * @param {Socket} socket
  * @param {unknown} data
- * @returns {import('./work.cjs').Operation}
+ * @returns {import('./contexts.cjs').Operation}
  */
 function awaitAnswer(socket, data) {
   const isMonitor = Buffer.isBuffer(data) && data.includes('maxAwaitTimeMS');

@@ -4,6 +4,7 @@
 'use strict';
 
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
+const { CAN_WATCH } = require('./contexts.cjs');
 const link = require('./link.cjs');
 const { Work, outsideWork } = require('./work.cjs');
 
@@ -41,10 +42,16 @@ function scheduleReport() {
 
 /**
  * Runs an event, and reports when it is idle.
+ * @param {import('./events.cjs').RunningEvent} event
  * @param {number} position
  * @param {() => void} dispatch
  */
-function runPaced(position, dispatch) {
+function runPaced(event, position, dispatch) {
+  if (!CAN_WATCH) { // the end of the listeners and of their requests is all that can be seen
+    event.onFinish = () => link.send({ op: 'idle', events: [position] });
+    dispatch();
+    return;
+  }
   forget(position); // after a new login, the same event may come again
   const timer = setTimeout(forget, WATCH_MS, position).unref();
   const work = new Work(scheduleReport);

@@ -3,39 +3,19 @@
 // they are on only while a Work exists.
 'use strict';
 
-const { CAN_WATCH, PAUSES_MS, contexts, currentContext, runIn, runningResource, watched } = require('./contexts.cjs');
+const {
+  CAN_WATCH, PAUSES_MS, WorkState, contexts, currentContext, runIn, runningResource, watched,
+} = require('./contexts.cjs');
 const { addHooks } = require('./hooks.cjs');
-
-/**
- * Something that a work has begun, and that hasn't ended.
- * @typedef {object} Operation
- * @property {string} what names it for the log
- * @property {number} askedAt since when it has no answer, by performance.now(). It is -Infinity if no answer is due,
- *   and Infinity if an answer is sure to come.
- */
 
 /** @type {(() => void) | undefined} is set while the hooks are on */
 let removeHooks;
 
 /** All that some code has begun, and all that follows from it. */
-class Work {
-  /** @type {Map<any, Operation>} by resource */
-  operations = new Map();
-  /** @type {Set<import('./contexts.cjs').Context>} the calls of `await` and `then` that are still waiting */
-  continuations = new Set();
-  /** @type {Set<any>} the timers that lead into the background */
-  longTimers = new Set();
-  /** The work has begun to wait for an event of Discord. */
-  awaitsEvent = false;
-  /** Some of the work's code has run in the background. */
-  hasGoneIntoBackground = false;
-  /** When the work last began or ended an operation, or made or continued a promise. A timer alone doesn't count. */
-  lastActiveAt = performance.now();
-  /** When the work last had a callback for input or output. */
-  lastInputAt = -Infinity;
-
+class Work extends WorkState {
   /** @param {() => void} [onCallback] is called before each callback that belongs to the work */
   constructor(onCallback = () => {}) {
+    super();
     this.onCallback = onCallback;
     watched.add(this);
     if (CAN_WATCH) removeHooks ??= addHooks();

@@ -1,0 +1,156 @@
+package protocol
+
+import (
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+const (
+	// longestWork is how long an event counts as having work left. It may itself be waiting for a later event.
+	longestWork = 5 * time.Second
+	// fewWorking is the most events with work left at which the clock runs at real speed. A bot that runs more at once
+	// has commands that overlap anyway.
+	fewWorking = 3
+	// speedUp is how many times as fast the clock runs for a busier bot, and again after each period of the replay.
+	speedUp      = 3
+	highestSpeed = 729
+	// A period lasts twice as long as the outage did and periodBase more, but longestPeriod at most.
+	periodBase    = 30 * time.Second
+	longestPeriod = 2 * time.Minute
+	// clockTolerance lets events that came close together begin together, since each wait costs a step.
+	clockTolerance = 10 * time.Millisecond
+	// longestLimitWait is the longest rate limit for which the clock stands. The limits on a bot's usual answers reset
+	// sooner.
+	longestLimitWait = 10 * time.Second
+)
+
+// unixTime is a time at Discord, or on this node's wall clock, counted from the Unix epoch.
+type unixTime = time.Duration
+
+// replayClock shows the time at Discord up to which a backlog has been replayed.
+type replayClock struct {
+	// The clock was started at began, showing start. outage is how far that was behind the present.
+	began  Time
+	start  unixTime
+	outage time.Duration
+
+	// At the time readAt the clock has shown reading, and has run on at speed.
+	readAt  Time
+	reading unixTime
+	speed   time.Duration
+	// hasReachedPresent means that the clock holds nothing back any more. Events that still wait, wait for the program.
+	hasReachedPresent bool
+
+	// working are the events that have begun by this clock, and may have work left.
+	working []workingEvent
+	// limitedUntil is when the rate limits end that the replay has used up.
+	limitedUntil Time
+	// shifts has, for a shard whose events come later in the journal than newer ones of other shards, how much later
+	// the clock takes them to be sent. greatestShift is the greatest of them.
+	shifts        map[fsm.ShardKey]time.Duration
+	greatestShift time.Duration
+}
+
+type workingEvent struct {
+	pos uint64
+	// began is when the event began, and until is when it stops counting.
+	began, until Time
+}
+
+func newReplayClock(start unixTime, at Moment) *replayClock {
+	return &replayClock{
+		began: at.Now, start: start, outage: millis(at.Wall) - start, readAt: at.Now, reading: start, speed: 1,
+	}
+}
+
+// advance moves the clock on to a moment, and sets its speed from then on. isBlind means that the program doesn't
+// report when an event has no work left.
+func (k *replayClock) advance(at Moment, isBlind bool) {
+	moved := k.reading + (at.Now-k.readAt)*k.speed
+	if k.speed == 1 {
+		stood := max(min(k.limitedUntil, at.Now)-k.readAt, 0)
+		asFarBehindAsAtFirst := k.start + (at.Now - k.began)
+		moved = max(moved-stood, min(moved, asFarBehindAsAtFirst))
+	} else if moved >= millis(at.Wall)+k.greatestShift {
+		k.hasReachedPresent = true
+	}
+	k.reading = moved
+	k.readAt = at.Now
+	k.working = slices.DeleteFunc(k.working, func(e workingEvent) bool { return at.Now >= e.until })
+
+	k.speed = 1
+	period := min(2*max(k.outage, 0)+periodBase, longestPeriod)
+	for elapsed := at.Now - k.began; elapsed >= period && k.speed < highestSpeed; elapsed -= period {
+		k.speed *= speedUp
+	}
+	if isBlind || len(k.working) > fewWorking {
+		k.speed = max(k.speed, speedUp)
+	}
+}
+
+// dueAt returns when the next event may begin, or when that has to be asked again. The clock has just been advanced.
+func (k *replayClock) dueAt(shard fsm.ShardKey, sentAt unixTime) Time {
+	now := k.readAt
+	if k.hasReachedPresent {
+		return now
+	}
+	if len(k.working) == 0 {
+		k.reading = sentAt
+		k.shifts = nil
+		k.greatestShift = 0
+		return now
+	}
+	ahead := sentAt + k.shifts[shard] - k.reading
+	// Discord replays one shard after the other. Without a shift, all events of the second one would be overdue.
+	if k.speed == 1 && ahead <= -lateAfter {
+		if k.shifts == nil {
+			k.shifts = map[fsm.ShardKey]time.Duration{}
+		}
+		k.shifts[shard] -= ahead
+		k.greatestShift = max(k.greatestShift, k.shifts[shard])
+	}
+	if ahead < clockTolerance {
+		return now
+	}
+	due := now + ahead/k.speed + 1 // the division rounds down
+	if k.speed == 1 && k.limitedUntil > now {
+		due = max(due, min(k.limitedUntil+ahead, k.began+(k.reading+ahead-k.start)))
+	}
+	for _, e := range k.working {
+		due = min(due, e.until)
+	}
+	return due
+}
+
+// noteBegun records that an event has begun.
+func (k *replayClock) noteBegun(pos uint64, now Time) {
+	k.working = append(k.working, workingEvent{pos: pos, began: now, until: max(now, k.limitedUntil) + longestWork})
+}
+
+// noteIdle records that the events at some positions have no work left.
+func (k *replayClock) noteIdle(positions []uint64) {
+	k.working = slices.DeleteFunc(k.working, func(e workingEvent) bool { return slices.Contains(positions, e.pos) })
+}
+
+// noteRateLimit has the clock stand until a rate limit resets. A replay can use up a limit that the same commands would
+// not have reached at their original speed. A command that is usually quick then waits for seconds between reading a
+// value and saving it. Libraries wait for limits in queues of their own, so the node can't tell which command waits,
+// and assumes that each recent one does.
+func (k *replayClock) noteRateLimit(resetAfter time.Duration, now Time) {
+	if k.speed > 1 || resetAfter > longestLimitWait {
+		return
+	}
+	k.limitedUntil = max(k.limitedUntil, now+resetAfter)
+	for i := range k.working {
+		if e := &k.working[i]; now-e.began < longestWork {
+			e.until = k.limitedUntil + longestWork
+		}
+	}
+}
+
+// isNeedless reports whether a new event could begin at once, whenever it was sent.
+func (k *replayClock) isNeedless() bool {
+	return k.hasReachedPresent || (len(k.working) == 0 && k.readAt >= k.limitedUntil)
+}
