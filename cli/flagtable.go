@@ -209,7 +209,8 @@ var workerFlags = []flagDef{
 	{scope: scopeStart | scopeRun, name: "worker-match-by-order", def: false,
 		usage: "treat the requests of a listener that runs again as repeats by their order, even if they differ"},
 	{scope: scopeStart | scopeRun, name: "worker-start-timeout", value: "DURATION", def: worker.DefaultStartTimeout,
-		usage: "how long a worker process may take to log in, and then to read more of its guilds"},
+		usage: "how long a worker process may take to log in, and then to read more of its guilds, " +
+			"if an earlier release or another node can take its place"},
 	{scope: scopeStart | scopeRun, name: "worker-event-timeout", value: "DURATION", def: worker.DefaultEventTimeout,
 		usage: "how long the worker's listeners may take for one event; after this time the event counts as handled"},
 	{scope: scopeStart | scopeRun, name: "worker-drain-timeout", value: "DURATION", def: worker.DefaultDrainTimeout,

@@ -110,6 +110,7 @@ func (p *program) converse(e *fsm.Entry) {
 	case isMessage(e) && s.chance(0.2): // it awaits a reply
 		p.addWaits(1)
 		p.send(link.Message{Op: link.OpFinal, Event: e.Pos})
+		p.send(link.Message{Op: link.OpIdle, Events: []uint64{e.Pos}})
 		p.after(s.between(0, lingerFor), func() {
 			p.addWaits(-1)
 			finish()

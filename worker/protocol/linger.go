@@ -88,7 +88,8 @@ func (c *WorkerCopy) beginLingering(v *view) {
 	// Only a cluster that knows fsm.DescribeCopy knows that a draining copy may linger.
 	isAllowed := c.settings.Overlap && v.state.Allows(fsm.KindDescribeCopy)
 	isAble := c.addons.reportEvents() && c.addons.allCanLinger()
-	if isAllowed && isAble && !c.mustNotLinger(v) {
+	// A program that has logged in again has missed clicks meanwhile, so its conversations are over.
+	if isAllowed && isAble && !c.lingering.hasBegun() && !c.mustNotLinger(v) {
 		c.lingering.begin(c.cursor.read)
 		c.addons.sendAll(c.host, link.OpLinger)
 	}
