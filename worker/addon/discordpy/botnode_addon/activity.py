@@ -44,7 +44,7 @@ def operations_of(task: Any, is_passive: Callable[[Any], bool], waiters: tuple[A
     in_libraries = [frame for frame in called if not stacks.in_asyncio_or_addon(frame)]
     place = _place(frames)
     if (not frames) or (task._fut_waiter is None) or task._fut_waiter.done():
-        yield Operation(place)
+        yield Operation(f"work in {place}")
     elif any(map(_awaits_client_or_user, called)):
         return
     elif any(map(stacks.in_discord_library, in_libraries[:1])):
@@ -61,7 +61,7 @@ def operations_of(task: Any, is_passive: Callable[[Any], bool], waiters: tuple[A
             if hasattr(future, "_fut_waiter"):
                 yield from operations_of(future, is_passive, (*waiters, task))
             else:
-                yield Operation(place, future)
+                yield Operation(f"work in {place}", future)
 
 
 def _called_by_program(frames: list[FrameType]) -> list[FrameType]:
