@@ -195,14 +195,14 @@ func (b *Bot) canRun(number uint64) bool {
 	return rs.find(number) != nil && !rs.hasFailed(number) && slices.ContainsFunc(b.WorkerNodes(), installs)
 }
 
-// CanRollBack reports whether a release that fails now may be given up for the code that came before it.
-// rules are those in force.
+// CanRollBack reports whether a deploy is still bringing a release into service, and has code to go back to. rules are
+// those in force.
 func (b *Bot) CanRollBack(number, rules uint64) bool {
 	rs := &b.Releases
 	if rs.inState(number, ReleaseStarting) != nil {
 		return b.canRun(rs.Previous)
 	}
-	return rs.OnTrial(number) && b.whyNoFallback(rules) == ""
+	return rs.OnTrial(number) && b.IsRolling() && b.whyNoFallback(rules) == ""
 }
 
 // NoFallback says why the current release wouldn't be rolled back if it kept crashing on trial. It returns "" if the

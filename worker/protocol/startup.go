@@ -98,8 +98,10 @@ func (c *WorkerCopy) handleOverdueStart(v *view) {
 	canGoBack := v.bot.CanRollBack(c.Release, v.state.Rules) || (v.hasActiveCopy() && !c.Standby)
 	// A program that is computing would take as long on another node.
 	isIdle := c.startup.usedCPUAt <= c.startup.beganAt || c.now()-c.startup.usedCPUAt >= limit
+	// No other copy starts while a standby does. So one that hangs would keep the bot down when the active copy ends.
+	isInTheWay := c.Standby && (isIdle || !v.hasActiveCopy())
 	switch {
-	case canGoBack || (isIdle && c.leaveStartToAnotherNode(v)):
+	case canGoBack || isInTheWay || (isIdle && c.leaveStartToAnotherNode(v)):
 		c.halt(causeStartTimeout, c.explainOverdueStart())
 	case !c.startup.isReportedSlow:
 		c.startup.isReportedSlow = true

@@ -50,6 +50,36 @@ func TestStartIsGivenUpOnlyForSomethingBetter(t *testing.T) {
 	}
 }
 
+func TestStandbyThatHangsIsGivenUp(t *testing.T) {
+	for percent, isKept := range map[float64]bool{0: false, 100: true} {
+		r := newRig()
+		r.serve()
+		r.apply(&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1})
+		r.run(0)
+		c := r.started[1]
+		c.Standby = true
+		for range 20 {
+			r.run(5 * time.Second)
+			c.NoteCPU(percent)
+		}
+		if c.isServing() != isKept {
+			t.Errorf("a standby that uses %v %% of a core is kept: %t", percent, c.isServing())
+		}
+	}
+}
+
+func TestRestartReplacesAStartThatWasLeftRunning(t *testing.T) {
+	r := newRigWith(link.Settings{})
+	r.run(10 * time.Minute)
+	r.apply(&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1})
+	r.run(5 * time.Second)
+	r.exit(r.started[0])
+	r.run(5 * time.Second)
+	if len(r.stops) != 1 || len(r.started) != 2 {
+		t.Errorf("%d copies were started, and %d stopped", len(r.started), len(r.stops))
+	}
+}
+
 func TestEachNodeGivesASlowStartUpOnce(t *testing.T) {
 	r := newRig()
 	r.offerElsewhere()

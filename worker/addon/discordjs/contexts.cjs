@@ -33,11 +33,11 @@ class WorkState {
   operations = new Map();
   /** @type {Set<Context>} the calls of `await` and `then` that are still waiting */
   continuations = new Set();
-  /** @type {Set<any>} the timers that lead into the background */
+  /** @type {Set<any>} the program's timers that lead into the background */
   longTimers = new Set();
   /** The work has begun to wait for an event of Discord. */
   awaitsEvent = false;
-  /** Some of the work's code has run in the background. */
+  /** Some of the work has awaited a timer, and has gone on in the background. */
   hasGoneIntoBackground = false;
   /** When the work last began or ended an operation, or made or continued a promise. A timer alone doesn't count. */
   lastActiveAt = performance.now();

@@ -3,7 +3,7 @@
 
 const hooks = require('node:async_hooks');
 const { Socket } = require('node:net');
-const { PAUSES_MS, contexts, currentContext, runningResource, watched } = require('./contexts.cjs');
+const { PAUSES_MS, contexts, currentContext, runIn, runningResource, watched } = require('./contexts.cjs');
 const { nodePort } = require('./environment.cjs');
 const { runningRace, watchRaces } = require('./races.cjs');
 
@@ -79,7 +79,6 @@ function noteResource(_id, type, _trigger, resource) {
   if (type === 'Timeout') {
     const pausedMs = resource._repeat ? Infinity : running.pausedMs + resource._idleTimeout;
     contexts.set(resource, { work, kind: 'timer', pausedMs });
-    if (pausedMs > PAUSES_MS && running.pausedMs <= PAUSES_MS) work.longTimers.add(resource);
     return;
   }
   const isInput = type !== 'Immediate' && !NO_OPERATIONS.test(type);
@@ -107,9 +106,10 @@ function noteCallback() {
   work.operations.delete(resource);
   work.continuations.delete(context);
   work.onCallback();
+  const wasInForeground = context.pausedMs <= PAUSES_MS;
   context.pausedMs = Math.max(context.pausedMs, context.parent?.pausedMs ?? 0);
   if (context.pausedMs > PAUSES_MS) {
-    work.hasGoneIntoBackground ||= context.kind === 'promise';
+    work.hasGoneIntoBackground ||= wasInForeground; // and not the code of an interval, which nothing awaits
   } else if (context.kind === 'promise' || context.kind === 'input') {
     work.lastActiveAt = performance.now();
     if (context.kind === 'input') work.lastInputAt = work.lastActiveAt;
@@ -117,16 +117,17 @@ function noteCallback() {
 }
 
 /**
- * Returns the operation that waits for the answer to a write. A pipe has no address, and its answer comes through
- * another pipe. MongoDB's monitor asks its server to answer only after ten seconds.
+ * Returns the operation that waits for the answer to a write. The pipe to a child process gets its answer through
+ * another pipe, and MongoDB's monitor asks its server to answer only after ten seconds.
  * @param {Socket} socket
  * @param {unknown} data
  * @returns {import('./contexts.cjs').Operation}
  */
 function awaitAnswer(socket, data) {
   const isMonitor = Buffer.isBuffer(data) && data.includes('maxAwaitTimeMS');
-  const isQuery = socket.remotePort !== undefined && !isMonitor;
-  return { what: `answers from port ${socket.remotePort}`, askedAt: isQuery ? performance.now() : -Infinity };
+  const isQuery = socket.readable && !isMonitor;
+  const what = socket.remotePort ? `answers from port ${socket.remotePort}` : 'answers on a socket';
+  return { what, askedAt: isQuery ? performance.now() : -Infinity };
 }
 
 /**
@@ -169,7 +170,13 @@ function addHooks() {
     return write.apply(this, args);
   }
   sockets.write = watchedWrite;
+  // A native module may make resources for its own use when it is loaded, which never call back.
+  const dlopen = process.dlopen;
+  /** @type {typeof dlopen} */
+  const dlopenOutside = (...args) => runIn(undefined, () => dlopen.apply(process, args));
+  process.dlopen = dlopenOutside;
   return () => {
+    if (process.dlopen === dlopenOutside) process.dlopen = dlopen;
     stopPromises();
     resources.disable();
     stopWatchingRaces();

@@ -54,6 +54,8 @@ class Start {
 class Wait {
   /** @type {Map<string, number>} how many milliseconds the wait has lasted for each of its reasons */
   reasons = new Map();
+  /** The program was still at work when PATIENCE_MS ended the wait. */
+  hasLostPatience = false;
   #reason = 'its own code';
   #checkedAt = performance.now();
   /** When a ready listener was last found at work. */
@@ -69,9 +71,11 @@ class Wait {
     const listenerWorks = isListening && (this.#isBusy(listeners, now) || this.#awaitsUnseenWork(listeners, now));
     if (listenerWorks) {
       this.#listenerWorkedAt = now;
-    } else {
-      const hasPatience = now - this.#listenerWorkedAt < PATIENCE_MS;
-      if (!hasPatience || !(this.#isBusy(listeners, now) || this.#isBusy(rest, now))) return false;
+    } else if (!this.#isBusy(listeners, now) && !this.#isBusy(rest, now)) {
+      return false;
+    } else if (now - this.#listenerWorkedAt >= PATIENCE_MS) {
+      this.hasLostPatience = true;
+      return false;
     }
     this.reasons.set(this.#reason, (this.reasons.get(this.#reason) ?? 0) + now - this.#checkedAt);
     this.#checkedAt = now;
@@ -143,7 +147,8 @@ function joinStart(code) {
  * @param {number} options.timeoutMs
  * @param {() => boolean} options.isListening reports whether a ready listener hasn't returned
  * @param {() => void} options.onBusy is called first, unless the program has loaded already
- * @param {(reasons: Map<string, number>, timedOut: boolean) => void} loaded gets the milliseconds for each reason
+ * @param {(reasons: Map<string, number>, limit: string) => void} loaded gets the milliseconds for each reason, and the
+ *   limit that has ended the wait, or ''
  */
 function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
   const awaited = (start ??= new Start());
@@ -161,7 +166,8 @@ function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
     }
     awaited.waiters--;
     awaited.stopUnlessAwaited();
-    loaded(wait.reasons, isLoading);
+    if (isLoading) loaded(wait.reasons, '--worker-load-timeout');
+    else loaded(wait.reasons, wait.hasLostPatience ? 'the limit of 5 s for work that no ready listener awaits' : '');
   };
   outsideWork(() => setImmediate(check, true));
 }

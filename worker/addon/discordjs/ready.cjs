@@ -40,14 +40,14 @@ function whenListening(client, ready, waited = 0) {
 /**
  * Tells the bot's owner what events have waited for, who would otherwise see a silence without a cause.
  * @param {Map<string, number>} reasons the milliseconds for each
- * @param {boolean} timedOut
+ * @param {string} limit what has ended the wait before the program had loaded, or ''
  */
-function logWait(reasons, timedOut) {
+function logWait(reasons, limit) {
   const total = [...reasons.values()].reduce((sum, ms) => sum + ms, 0);
   if (total < LOGGED_WAIT_MS) return;
   const seconds = (/** @type {number} */ ms) => `${(ms / 1000).toFixed(1)} s`;
   const main = [...reasons].filter(([, ms]) => ms >= total / 10).map(([what, ms]) => `${what} (${seconds(ms)})`);
-  const end = timedOut ? "; it hasn't finished, and --worker-load-timeout has ended the wait" : '';
+  const end = limit && `; it hasn't finished, and ${limit} has ended the wait`;
   link.say(`events waited ${seconds(total)} for the program to load: ${main.join(', ')}${end}`);
 }
 
@@ -180,9 +180,9 @@ class Readiness {
       isListening: () => Boolean(this.#listeners?.open),
       onBusy: () => logouts === this.#logouts && onBusy(),
     };
-    whenLoaded(options, (reasons, timedOut) => {
+    whenLoaded(options, (reasons, limit) => {
       if (logouts !== this.#logouts) return;
-      if (this.#eventsWait && !this.#putOff) logWait(reasons, timedOut);
+      if (this.#eventsWait && !this.#putOff) logWait(reasons, limit);
       loaded();
     });
   }

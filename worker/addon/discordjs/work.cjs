@@ -117,8 +117,9 @@ function asRequest(request) {
  */
 function notePause(timer, ms, file) {
   const context = currentContext();
-  if (!context || context.pausedMs + (Number(ms) || 0) > PAUSES_MS) return;
-  context.work.operations.set(timer, { what: `a timer in ${file}`, askedAt: Infinity });
+  if (!context || context.pausedMs > PAUSES_MS) return;
+  if (context.pausedMs + (Number(ms) || 0) > PAUSES_MS) context.work.longTimers.add(timer);
+  else context.work.operations.set(timer, { what: `a timer in ${file}`, askedAt: Infinity });
 }
 
 /** Is called when the running code begins to wait for an event of Discord. */

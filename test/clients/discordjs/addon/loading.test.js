@@ -95,7 +95,13 @@ describe('the first event waits for', { concurrency: 8 }, () => {
       await require('./lib/node_modules/delay')(1500);
       await load();
     })`,
-    'a listener that awaits a thread': `ready(async () => {
+    'a query through a Unix socket': `ready(() => {
+      const net = require('node:net');
+      const answerLate = (socket) => socket.on('data', () => setTimeout(() => socket.write('row'), 1000));
+      net.createServer(answerLate).listen('db.sock', () => net.connect('db.sock').on('data', loaded).write('query'));
+    })`,
+    'a listener that awaits a thread, beside an interval': `ready(async () => {
+      setInterval(async () => { await null; }, 100);
       await once(new (require('node:worker_threads').Worker)('setTimeout(() => {}, 1500)', { eval: true }), 'exit');
       await load();
     })`,
@@ -170,7 +176,6 @@ const NOT_LOADING = {
       await db.query(1);
     })`,
     'a loop of two minutes': `ready(async () => { await loop(120_000); })`,
-    "a loop with a package's sleep": `ready(() => loop(120_000, require('./lib/node_modules/delay')))`,
     'a slow recursive timer': `ready(function tick() { setTimeout(() => tick(), 120_000); })`,
     'a sleep past the bound': `ready(async () => { await sleep(3_600_000); })`,
     'time limits that have lost their races': `ready(async () => {
@@ -218,10 +223,10 @@ const NOT_LOADING = {
   },
   // What may never end counts for five seconds.
   7: {
+    "a loop with a package's sleep": `ready(() => loop(120_000, require('./lib/node_modules/delay')))`,
     'a subscription': `ready(async () => { for await (const _ of db.watch()); })`,
     'a promise that nothing can settle': `ready(async () => { await new Promise(() => {}); })`,
     'a connection that never answers': `ready(() => { db.tell('a line for the log'); })`,
-    'a long poll': `ready(() => { (async () => { for (;;) await db.query(1000); })(); })`,
   },
 };
 
@@ -279,6 +284,11 @@ test('what is known of its promises is freed when a program has loaded', async (
   await stateAtFirstEvent(node);
   const grown = Number((await node.until(() => node.lines.find((l) => l.startsWith('grown')))).split(' ')[1]);
   assert.ok(grown < 15, `the heap has grown by ${grown} MB`);
+});
+
+test('work that no listener awaits counts for five seconds', async (t) => {
+  const node = await run(t, 'ready(() => { (async () => { for (;;) await db.query(1000); })(); })');
+  assert.match(await logOfWait(node), /waited [4-6]\.\d s .* hasn't finished, and the limit of 5 s/);
 });
 
 test('the bound ends a load that never does', async (t) => {

@@ -193,8 +193,7 @@ async def restore_while_running():
 @on_ready
 async def long_load_beside_long_sleeps():
     begin(status_loop(LONG))
-    for _ in range(6):
-        await driver.query(1)
+    await asyncio.gather(driver.query(3), driver.query(6))
     mark_loaded()
 
 

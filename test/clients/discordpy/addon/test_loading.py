@@ -66,6 +66,7 @@ class Loading(WithNode):
     async def test_events_do_not_wait_for_what_goes_on_for_ever(self):
         for limit, cases in NOT_LOADING.items():
             await self.run_cases(cases, "not loaded", limit)
+        self.assertIn("it hasn't finished, and the limit of 5 s", self.stderr())  # for the change stream
 
     async def test_the_log_says_what_events_have_waited_for(self):
         await self.run_cases(["sleep_then_load", "unawaited_silent_query"], "loaded")

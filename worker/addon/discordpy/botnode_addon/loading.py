@@ -42,7 +42,10 @@ class Loading:
         self._executor_calls: set[Any] = set()  # the futures of the pending calls of run_in_executor
         self._timers: list[tuple[float, asyncio.TimerHandle, str]] = []  # each with its end, and its place in the code
         self._first_seen: weakref.WeakKeyDictionary[Any, float] = weakref.WeakKeyDictionary()  # by future
+        self._awaited_by_listeners: set[Any] = set()  # the futures, at the last check
+        self._listeners_advanced_at = 0.0
         self._listener_worked_at: float | None = None  # is None before the first check
+        self.has_lost_patience = False  # at the last check the program had work that no longer counted
         unawaited.observe(self._loop, self)
 
     def close(self) -> None:
@@ -67,12 +70,19 @@ class Loading:
         self._timers = [(end, timer, place) for end, timer, place in self._timers if now <= end]
         others.extend(Operation(f"a timer in {place}") for _, timer, place in self._timers if not timer.cancelled())
 
-        of_listeners = [operation for operation in of_listeners if self._may_end_soon(operation, now)]
+        # As long as one of the things that the listeners await ends now and then, all of them count.
+        awaited = {operation.future for operation in of_listeners}
+        if (awaited != self._awaited_by_listeners) or (None in awaited):
+            self._awaited_by_listeners = awaited
+            self._listeners_advanced_at = now
+        if now - self._listeners_advanced_at >= PATIENCE:
+            of_listeners = []
         others = [operation for operation in others if self._may_end_soon(operation, now)]
         if of_listeners or (self._listener_worked_at is None):
             self._listener_worked_at = now
-        counted = [*of_listeners, *others] if now - self._listener_worked_at < PATIENCE else []
-        return counted[0].what if counted else None
+        counted = [*of_listeners, *others]
+        self.has_lost_patience = bool(counted) and (now - self._listener_worked_at >= PATIENCE)
+        return counted[0].what if counted and not self.has_lost_patience else None
 
     def _may_end_soon(self, operation: Operation, now: float) -> bool:
         return (operation.future is None) or (now - self._first_seen.setdefault(operation.future, now) < PATIENCE)

@@ -109,22 +109,23 @@ class Ready:
             cpu_used = time.thread_time() - cpu_before
             await sleep(max(LOAD_POLL, cpu_used * PROGRAM_SHARE))
             reasons[reason] = reasons.get(reason, 0) + time.monotonic() - began
+        limit = "the limit of 5 s for work that no ready listener awaits" if loading.has_lost_patience else ""
         if self._link.load_timeout:
-            _log_wait(reasons, timed_out=quiet_turns < QUIET_TURNS)
+            _log_wait(reasons, "--worker-load-timeout" if quiet_turns < QUIET_TURNS else limit)
 
     def _send(self, **state: bool) -> None:
         if not self._tracker.stopped:
             self._link.send("ready", shards=sorted(self.shards), **state)
 
 
-def _log_wait(reasons: dict[str, float], timed_out: bool) -> None:
+def _log_wait(reasons: dict[str, float], limit: str) -> None:
     """Tells the bot's owner what events have waited for, who would otherwise see a silence without a cause."""
     total = sum(reasons.values())
     if total < LOGGED_WAIT:
         return
     longest = max(reasons.values())
     main = [f"{what} ({took:.1f} s)" for what, took in reasons.items() if took >= min(total / 10, longest)]
-    end = "; it hasn't finished, and --worker-load-timeout has ended the wait" if timed_out else ""
+    end = f"; it hasn't finished, and {limit} has ended the wait" if limit else ""
     warn(f"events waited {total:.1f} s for the program to load: {', '.join(main)}{end}")
 
 
