@@ -28,6 +28,13 @@ func (r *Raft) OtherVoter(id string) bool {
 	return slices.ContainsFunc(r.Servers(), func(s Server) bool { return s.Voter && s.ID != id })
 }
 
+// LeadsAlone reports whether this node leads, has applied the entries of earlier terms, and is the only voter. No other
+// node can become the leader then, so this needs no round through raft's main loop, which waits for the disk.
+func (r *Raft) LeadsAlone() bool {
+	term, isEstablished := r.Established()
+	return isEstablished && r.lead.leads(term) && !r.OtherVoter(r.opts.ID)
+}
+
 // replicating reports whether this node leads in term and id is a member.
 func (r *Raft) replicating(term uint64, id raft.ServerID) bool {
 	rf := r.live.Load()

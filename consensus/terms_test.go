@@ -102,3 +102,16 @@ func TestSparedHeartbeatsVerifyNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestLeadsAlone(t *testing.T) {
+	for voters, want := range map[int]bool{1: true, 2: false, 3: false} {
+		simtest.Sub(t, fmt.Sprint(voters, " voters"), func(t *testing.T) {
+			l := newCluster(t, voters, nil).Leader()
+			must(t, l.Barrier(t.Context()))
+			synctest.Wait()
+			if got := l.LeadsAlone(); got != want {
+				t.Errorf("LeadsAlone is %t", got)
+			}
+		})
+	}
+}

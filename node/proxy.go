@@ -47,6 +47,9 @@ func (n *Node) Serving() error {
 	return nil
 }
 
+// LeadsAlone reports whether this node is its cluster's only voter, which no other node can replace.
+func (n *Node) LeadsAlone() bool { return clusterView{n}.LeadsAlone() }
+
 // Fresh implements proxy.Backend.
 func (n *Node) Fresh() bool { return n.Member() && n.manager.Fresh() }
 

@@ -52,6 +52,12 @@ func (c clusterView) Vouch(term uint64) bool { return c.n.raft.Load().Vouch(term
 // Vouched implements shard.Cluster.
 func (c clusterView) Vouched(id string, term uint64) bool { return c.n.raft.Load().Vouched(id, term) }
 
+// LeadsAlone implements shard.Cluster.
+func (c clusterView) LeadsAlone() bool {
+	r := c.n.raft.Load()
+	return r != nil && r.LeadsAlone()
+}
+
 // Lag implements shard.Cluster.
 func (c clusterView) Lag(id string) time.Duration { return c.n.raft.Load().Progress()[id].Lag() }
 

@@ -32,7 +32,8 @@ type Options struct {
 	Local net.Listener
 	// LocalSecret is the key of the supervisor that runs that worker.
 	LocalSecret string
-	// CommitFiles and CallNode are passed on in controller.Options.
+	// LeadsAlone, CommitFiles and CallNode are passed on in controller.Options.
+	LeadsAlone  func() bool
 	CommitFiles func(context.Context) error
 	CallNode    func(ctx context.Context, node string, request []byte) error
 	Backend     Backend
@@ -130,7 +131,7 @@ func New(o Options) (*Server, error) {
 	s.host = controller.New(controller.Options{
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
 		CommitFiles: o.CommitFiles, Stories: o.Stories, Errors: o.Errors, Hide: o.Hide, Output: o.Output, Logger: s.log,
-		CallNode: o.CallNode,
+		CallNode: o.CallNode, LeadsAlone: o.LeadsAlone,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,

@@ -25,7 +25,13 @@ func (m *Manager) freshUntil() protocol.Time {
 	if m.quiet.Load() {
 		return 0
 	}
-	return protocol.Time(m.fresh.Load())
+	until := protocol.Time(m.fresh.Load())
+	// The only voter can't be replaced. So a slow disk or a lack of processor time, which delays its answers to itself,
+	// is no reason to stop acting.
+	if now := m.now(); until != 0 && until < now+m.o.Timing.Fresh/2 && m.o.Cluster.LeadsAlone() {
+		return now + m.o.Timing.Fresh
+	}
+	return until
 }
 
 // Quiet stops this node from acting: it is never fresh again, whatever a leader answers. It doesn't block.

@@ -179,3 +179,27 @@ func TestWhoIsFarBehindIsNotFresh(t *testing.T) {
 		}
 	}
 }
+
+// stalled is a cluster whose leader, this node, answers no request, as when its disk is slow.
+type stalled struct {
+	cutOff
+	isOnlyVoter bool
+}
+
+func (c stalled) LeadsAlone() bool { return c.isOnlyVoter }
+
+func TestOnlyVoterStaysFresh(t *testing.T) {
+	for _, isOnlyVoter := range []bool{true, false} {
+		simtest.Run(t, func(t *testing.T) {
+			m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: stalled{isOnlyVoter: isOnlyVoter}})
+			if m.Fresh() {
+				t.Fatal("fresh before it has ever caught up")
+			}
+			m.fresh.Store(int64(m.now() + m.o.Timing.Fresh))
+			time.Sleep(time.Minute)
+			if m.Fresh() != isOnlyVoter {
+				t.Errorf("the only voter: %t, fresh: %t", isOnlyVoter, m.Fresh())
+			}
+		})
+	}
+}

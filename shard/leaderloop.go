@@ -276,6 +276,7 @@ func (l *leaderLoop) plan() (wait time.Duration, leads bool) {
 		l.m.o.Machine.View(func(_ uint64, s *fsm.State) { l.observePermits(s) })
 		return 0, false
 	}
+	led.LeadsAlone = l.m.o.Cluster.LeadsAlone()
 	var held, dueSoon bool
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		l.observePermits(s)

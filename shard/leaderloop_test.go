@@ -28,6 +28,7 @@ type fakeCluster struct{ leader string }
 func (c fakeCluster) Leader() (string, bool) { return c.leader, c.leader != "" }
 func (fakeCluster) Lag(string) time.Duration { return 0 }
 
+func (fakeCluster) LeadsAlone() bool                     { return false }
 func (fakeCluster) Term() uint64                         { return 0 }
 func (fakeCluster) Vouch(uint64) bool                    { return true }
 func (fakeCluster) Vouched(string, uint64) bool          { return false }

@@ -49,6 +49,8 @@ type Cluster interface {
 	// Vouch is called on the sender of a request when the leader has answered. term is the one that was sent. Vouch
 	// reports whether this node is still in that term, and so may rely on the answer.
 	Vouch(term uint64) bool
+	// LeadsAlone reports whether this node leads, and is the only voter.
+	LeadsAlone() bool
 	// Lag returns, on the leader, how long a node takes to get a committed entry.
 	Lag(id string) time.Duration
 	// Call sends a message to HandleMessage of a node.

@@ -31,6 +31,7 @@ type session struct {
 
 	heardAt     time.Time // when the node's last message came
 	stale       bool      // the node's last heartbeat said that the node is out of contact with its cluster
+	leadsAlone  bool      // it said that the node is its cluster's only voter
 	pausedSince time.Time // when the copies were paused; zero while they run
 }
 
@@ -140,6 +141,7 @@ func (x *session) handle(ctx context.Context, m link.Message) error {
 	switch m.Op {
 	case link.OpBeat:
 		x.stale = !m.Fresh
+		x.leadsAlone = m.LeadsAlone
 		x.pauseOrResume()
 	case link.OpStart:
 		x.start(ctx, m)
@@ -208,7 +210,9 @@ func (x *session) waitsInVainToLeave() bool {
 // pauseOrResume lets the copies run only while the node keeps saying that it is in contact with its cluster. Otherwise
 // the cluster may start the bot on another node, and both would run at once.
 func (x *session) pauseOrResume() {
-	pause := x.stale || time.Since(x.heardAt) >= x.s.o.times.pause
+	// The only voter can't lose its own copies. A remote supervisor may be cut off from it, and be replaced.
+	isIrreplaceable := x.leadsAlone && x.forwarder == nil
+	pause := x.stale || (!isIrreplaceable && time.Since(x.heardAt) >= x.s.o.times.pause)
 	isPaused := !x.pausedSince.IsZero()
 	if pause == isPaused {
 		return

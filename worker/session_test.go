@@ -44,6 +44,17 @@ func TestCopiesArePausedWithoutBeats(t *testing.T) {
 	become(t, pids, running)
 }
 
+func TestCopiesOfTheOnlyVoterRunWithoutBeats(t *testing.T) {
+	b := newBed(t, family, func(o *Options, _ *fakeNode) { o.times.pause = time.Nanosecond })
+	l := b.started()
+	l.send(link.Message{Op: link.OpBeat, Fresh: true, LeadsAlone: true})
+	pids := b.line()
+	for range 3 { // with each of its own beats, the supervisor decides anew
+		l.expect(link.OpBeat)
+	}
+	assertAre(t, pids, running)
+}
+
 func TestCopiesEndWithTheirLink(t *testing.T) {
 	b := newBed(t, family)
 	first := b.started()

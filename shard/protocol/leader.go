@@ -59,6 +59,8 @@ type shardID struct {
 type Leader struct {
 	// Self is this node's process, which counts as heard without a request for freshness.
 	Self fsm.NodeRef
+	// LeadsAlone means that this node is the only voter. It then never counts as silent.
+	LeadsAlone bool
 	// Timing must be the same on all nodes.
 	Timing Timing
 	// Established is when the Barrier of this term succeeded.
@@ -186,6 +188,9 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 		l.resumedAt = now
 	}
 	l.plannedAt = now
+	if l.LeadsAlone {
+		l.answeredAt[l.Self] = now
+	}
 	if l.generation != 0 && l.generation != s.Generation {
 		l.resetAfterRestore()
 	}

@@ -31,14 +31,20 @@ func (l *Leader) planLocks(now Time, s *fsm.State, b *fsm.Bot, live map[string]l
 }
 
 // planCopies removes the copies (the processes of a worker or client) that are on silent nodes, so that other copies
-// get their events.
+// get their events. A worker's process stays while no other node could take its place. It is paused meanwhile, and
+// goes on if its node comes back.
 func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	for _, name := range b.ConsumerNames() {
 		c, _ := b.Consumer(name)
 		// Copies that are only offered go first. Otherwise the removal of a running copy would start one of them.
 		slices.SortStableFunc(c.Copies, func(x, y fsm.Copy) int { return cmp.Compare(x.State, y.State) })
+		isOnLiveNode := func(cp *fsm.Copy) bool { return isLive(live, cp.Node) }
+		isReplaceable := !fsm.IsOfWorker(name) || b.AnyWorkerCopy(isOnLiveNode)
 		for _, cp := range c.Copies {
 			if isLive(live, cp.Node) || now <= l.unheardAfter(cp.Node) {
+				continue
+			}
+			if !isReplaceable && cp.State == fsm.CopyActive {
 				continue
 			}
 			l.propose(now, s, fmt.Sprintf("copy %d", cp.ID), &fsm.UpdateCopy{

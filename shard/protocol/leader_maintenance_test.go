@@ -35,3 +35,35 @@ func TestLeaderFreesLocksOfTheSilent(t *testing.T) {
 		t.Error("never taken from a silent node")
 	}
 }
+
+func TestLeaderRemovesASilentNodesWorkerOnlyForAnother(t *testing.T) {
+	for name, tc := range map[string]struct {
+		isOfferedElsewhere, leadsAlone, isRemoved bool
+	}{
+		"another node can run it":    {isOfferedElsewhere: true, isRemoved: true},
+		"no other node can":          {},
+		"its node is the only voter": {isOfferedElsewhere: true, leadsAlone: true},
+	} {
+		b := newLeaderBench(t, 1, "joe", "mike")
+		b.l.Self = b.nodes[0]
+		b.l.LeadsAlone = tc.leadsAlone
+		worker := fsm.ConsumerRef{Bot: testBot, Consumer: fsm.WorkerConsumer}
+		b.apply(&fsm.Rules{N: fsm.KnownRules})
+		b.apply(&fsm.Offer{ConsumerRef: worker, Copy: fsm.Copy{ID: 1, Node: b.nodes[0], Supervisor: 1}})
+		b.apply(&fsm.BeginCopy{ConsumerRef: worker, ID: 1})
+		b.apply(&fsm.UpdateCopy{ConsumerRef: worker, ID: 1, State: fsm.CopyReady})
+		if tc.isOfferedElsewhere {
+			b.apply(&fsm.Offer{ConsumerRef: worker, Copy: fsm.Copy{ID: 2, Node: b.nodes[1], Supervisor: 2}})
+		}
+		for range 25 {
+			b.pass(200*time.Millisecond, "joe")
+			b.settle()
+		}
+		b.m.View(func(_ uint64, s *fsm.State) {
+			consumer, _ := s.Bot(testBot).Consumer(fsm.WorkerConsumer)
+			if active, _ := consumer.Active(); (active.ID != 1) != tc.isRemoved {
+				t.Errorf("%s: the copies are %+v", name, consumer.Copies)
+			}
+		})
+	}
+}

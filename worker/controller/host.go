@@ -52,6 +52,8 @@ type Options struct {
 	Keys *clients.Keys
 	// Contact returns nil while the node is in contact with its cluster, even if it is about to stop.
 	Contact func() error
+	// LeadsAlone, unless it is nil, reports whether the node is its cluster's only voter.
+	LeadsAlone func() bool
 	// Secret authenticates the supervisor that runs in the node's own process. It is "" if there is no such supervisor.
 	Secret string
 	// CommitFiles returns when the files that the node's own worker has written so far are committed. It is nil if the

@@ -47,7 +47,10 @@ func (h *Host) loop() {
 // moment returns what the protocol has to know besides the state: the time, and whether the node reaches its cluster.
 func (h *Host) moment() protocol.Moment {
 	now := time.Since(h.timeZero)
-	return protocol.Moment{Now: now, Wall: h.o.Backend.Wall().UnixMilli(), Contact: h.o.Contact() == nil}
+	return protocol.Moment{
+		Now: now, Wall: h.o.Backend.Wall().UnixMilli(), Contact: h.o.Contact() == nil,
+		LeadsAlone: h.o.LeadsAlone != nil && h.o.LeadsAlone(),
+	}
 }
 
 // input calls f, which tells the protocol of something that has happened, and then wakes the loop for a step.

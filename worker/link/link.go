@@ -191,6 +191,9 @@ type Message struct {
 	// Fresh, in the node's beat, means that the node is in contact with its cluster. Otherwise the supervisor pauses
 	// the copies.
 	Fresh bool `json:"fresh,omitempty"`
+	// LeadsAlone, in the node's beat, means that the node is its cluster's only voter. The supervisor in its process
+	// then doesn't pause the copies when a beat is late.
+	LeadsAlone bool `json:"leads_alone,omitempty"`
 	// Usage, in the supervisor's beat, has the measurements since its previous beat, by copy.
 	Usage map[uint64]Usage `json:"usage,omitempty"`
 

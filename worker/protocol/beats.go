@@ -40,7 +40,9 @@ func (b *beats) schedule(fresh bool, now Time) {
 
 // isFresh reports whether the supervisor's copies may act: the node is in contact with its cluster, and knows whether
 // they have been replaced.
-func (s *Supervisor) isFresh(at Moment) bool { return at.Now < s.beats.freshUntil && at.Contact }
+func (s *Supervisor) isFresh(at Moment) bool {
+	return at.Contact && (at.LeadsAlone || at.Now < s.beats.freshUntil)
+}
 
 // sendBeat sends the beat that is due. A node that has regained contact first applies what it has missed.
 func (s *Supervisor) sendBeat(state *fsm.State) {
@@ -78,7 +80,7 @@ func (s *Supervisor) sendBeat(state *fsm.State) {
 func (s *Supervisor) finishBeat(state *fsm.State, fresh bool) {
 	s.beats.schedule(fresh, s.host.at.Now)
 	s.host.due(s.beats.nextAt)
-	s.send(link.Message{Op: link.OpBeat, Fresh: fresh})
+	s.send(link.Message{Op: link.OpBeat, Fresh: fresh, LeadsAlone: s.host.at.LeadsAlone})
 	if s.isRemote() && s.keyIsRevoked(state) {
 		s.host.emit(Close{s.conn})
 	}

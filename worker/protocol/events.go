@@ -16,7 +16,7 @@ import (
 // node uses numbered WebSocket pings: the answer to a ping shows that the program has read all events before it.
 
 const (
-	// maxOpen bounds a copy's open events, and so the size of its reports.
+	// maxOpen bounds the open events that a copy reports, and so the size of its reports.
 	maxOpen = 2000
 	// youngFor is how long after its beginning a running event counts as young. Other events wait only for young
 	// events, because an older event may be waiting for a rate limit, or for a later event.
@@ -54,6 +54,8 @@ type Event struct {
 	// refused means that one of the event's requests was refused because the copy stops. The event is then left to the
 	// next copy, whatever the add-on reports.
 	refused bool
+	// isUnlisted means that the event is reported as finished although it runs, to make room: see unlistLongRuns.
+	isUnlisted bool
 	// hasFailed means that a listener has thrown or logged an error.
 	hasFailed bool
 
@@ -70,8 +72,9 @@ func (e *Event) isRunning() bool { return e.state == eventRunning }
 
 // openEvents are the events that a copy was sent and has not finished. Each is held or running.
 type openEvents struct {
-	all     []*Event // ordered by position
-	running int      // how many of them are running
+	all      []*Event // ordered by position
+	running  int      // how many of them are running
+	unlisted int      // how many of them have isUnlisted
 	// young has the events that began less than youngFor ago, and are suspects or may have run before (Event.Again).
 	// The oldest is first. Events that have ended or grown older stay until the next call of suspectRunsAlone.
 	young []*Event
@@ -81,7 +84,7 @@ type openEvents struct {
 
 func (o *openEvents) add(e *Event) { o.all = append(o.all, e) }
 
-func (o *openEvents) isFull() bool { return len(o.all) >= maxOpen }
+func (o *openEvents) isFull() bool { return len(o.all)-o.unlisted >= maxOpen }
 
 func (o *openEvents) anyIsHeld() bool { return o.running < len(o.all) }
 
@@ -153,6 +156,9 @@ func (o *openEvents) finish(pos uint64, now Time) *Event {
 	e.state = eventFinished
 	o.lastFinishedAt = now
 	o.running--
+	if e.isUnlisted {
+		o.unlisted--
+	}
 	o.all = slices.Delete(o.all, i, i+1)
 	return e
 }

@@ -281,3 +281,31 @@ func TestVoiceFollowsRequestsAndAnswers(t *testing.T) {
 		}
 	}
 }
+
+// Twelve commands a second each await a user, or sleep, for minutes.
+func TestListenersThatWaitHoldNothingUp(t *testing.T) {
+	for reruns, op := range map[string]string{link.RerunsNever: link.OpBegan, link.RerunsCrash: link.OpFinal} {
+		r := newOutage(link.Settings{Reruns: reruns})
+		p := r.login(link.Message{}, time.Hour)
+		p.tick = 250 * ms
+		const total = maxOpen + 400
+		for range total / 100 {
+			begun := len(p.ends)
+			for range 100 {
+				r.say()
+			}
+			p.pass(8 * time.Second)
+			for _, run := range p.ends[begun:] {
+				p.copy.Handle(nil, link.Message{Op: op, Event: run.pos})
+			}
+		}
+		if len(r.began) != total || len(r.worker().Open) > maxOpen {
+			t.Errorf("reruns %s: %d events have begun, and %d are reported", reruns, len(r.began), len(r.worker().Open))
+		}
+		p.tick = time.Minute
+		p.pass(time.Hour)
+		if events := &p.copy.events; len(events.all) != 0 || events.unlisted != 0 {
+			t.Errorf("reruns %s: at the end %d events are open, %d unlisted", reruns, len(events.all), events.unlisted)
+		}
+	}
+}

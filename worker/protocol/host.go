@@ -27,6 +27,8 @@ type Moment struct {
 	// Contact means that the node is in contact with its cluster. The caller reads it after Now, so that it is not
 	// older than Now.
 	Contact bool
+	// LeadsAlone means that the node is its cluster's only voter, so that nobody can replace its copies unnoticed.
+	LeadsAlone bool
 }
 
 // Host makes the decisions for all supervisors and copies that are connected to one node.

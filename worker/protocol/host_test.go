@@ -203,11 +203,12 @@ func TestGate(t *testing.T) {
 		state fsm.CopyState
 		want  error
 	}{
-		"fresh":      {at: Moment{Now: freshFor - 1, Contact: true}},
-		"suspended":  {at: Moment{Now: freshFor, Contact: true}, want: ErrNotFresh},
-		"no contact": {want: ErrNotFresh},
-		"stopping":   {at: Moment{Contact: true}, state: fsm.CopyStopping}, // for its last words
-		"removed":    {at: Moment{Contact: true}, state: fsm.CopyGone, want: ErrStopped},
+		"fresh":          {at: Moment{Now: freshFor - 1, Contact: true}},
+		"suspended":      {at: Moment{Now: freshFor, Contact: true}, want: ErrNotFresh},
+		"the only voter": {at: Moment{Now: time.Hour, Contact: true, LeadsAlone: true}},
+		"no contact":     {want: ErrNotFresh},
+		"stopping":       {at: Moment{Contact: true}, state: fsm.CopyStopping}, // for its last words
+		"removed":        {at: Moment{Contact: true}, state: fsm.CopyGone, want: ErrStopped},
 	} {
 		r := newRig()
 		c := r.serve()

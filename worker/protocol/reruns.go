@@ -97,6 +97,23 @@ func (c *WorkerCopy) runsEventsOnce() bool {
 	return c.settings.Reruns == link.RerunsNever
 }
 
+// unlistLongRuns makes room in a copy that has the most open events that it may report. Listeners that wait, for a user
+// or in a sleep, would otherwise keep an idle program from getting events. An event that wouldn't run again anyway is
+// reported as finished. The only loss is that it isn't counted as interrupted if the node is lost.
+func (c *WorkerCopy) unlistLongRuns() {
+	if !c.events.isFull() || c.settings.Reruns == link.RerunsAlways {
+		return
+	}
+	for _, e := range c.events.all {
+		isLastRun := e.rerun.stage == runFinalAndReported || (c.runsEventsOnce() && e.rerun.stage >= runBegun)
+		if e.isRunning() && isLastRun && !e.isUnlisted && c.now()-e.begunAt >= youngFor {
+			e.isUnlisted = true
+			c.events.unlisted++
+			c.reports.progressChanged = true
+		}
+	}
+}
+
 // RerunsBecauseOfKeys reports whether the program has turned reruns on, and not its owner.
 func (c *WorkerCopy) RerunsBecauseOfKeys() bool {
 	return c.settings.Reruns == link.RerunsAuto && c.addons.programUsesKeys
@@ -145,7 +162,7 @@ func (p rerunPolicy) isLastRun(e *Event) bool {
 	if p.rerunsAlways {
 		return false
 	}
-	if e.rerun.stage == runFinalAndReported {
+	if e.rerun.stage == runFinalAndReported || e.isUnlisted {
 		return true
 	}
 	copyStops := p.shutdown.phase != serving

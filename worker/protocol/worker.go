@@ -137,6 +137,7 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 	if !goesOn {
 		return
 	}
+	c.unlistLongRuns()
 	c.readPage(&v)
 	if tookOver := c.status.update(&v.me, v.bot.LastPos, c.now()); tookOver {
 		c.sendWaitingJoins()
