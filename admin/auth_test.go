@@ -224,6 +224,21 @@ func TestAnOwnTokenOfTheCluster(t *testing.T) {
 	}
 }
 
+func TestTokenIsNotCalledInvalidWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	f := emptyFake(t)
+	f.fill()
+	f.withTokens()
+	base := serve(t, ServerOptions{Backend: f.backend()})
+	for _, want := range []int{503, 401} {
+		f.setCut(want == 503)
+		got := ask(t, "GET", base+"/v1/nodes", "", "Authorization", "Bearer "+ofCluster("unknown")).status
+		if got != want {
+			t.Errorf("status %d, want %d", got, want)
+		}
+	}
+}
+
 // TestOtherSitesAreRefused: what a page of another site sends is refused by a node that
 // needs no token, whatever it asks for.
 func TestOtherSitesAreRefused(t *testing.T) {

@@ -30,7 +30,8 @@ func (a viewCommands) statusCommand() *cobra.Command {
 	}
 	watch := c.Flags().BoolP("watch", "w", false, "refresh every second")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
-	check := c.Flags().Bool("check", false, "exit with 1 if the cluster is degraded, with 3 if it is down")
+	check := c.Flags().Bool("check", false, "exit with 1 if the cluster is degraded, with 3 if it is down, "+
+		"or a bot keeps crashing")
 	all := c.Flags().Bool("all", false, "list all shards, even if there are many")
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		forScript := *asJSON || *check

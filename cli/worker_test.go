@@ -285,7 +285,7 @@ func TestUnsafeSecondProcessIsAProblem(t *testing.T) {
 					}}, &fsm.ReportHazard{ConsumerRef: theWorker, ID: id, Hazard: fsm.Hazard{Level: tc.hazard}})
 					b.ready(id)
 				}
-				b.run("status --json", 0, `"problems": \[\s+\{\s+"code": "few_voters"[^}]+\}\s+\]`)
+				b.run("status --json", 0, `"problems": \[\]`)
 				b.commit(&fsm.ReportFindings{ConsumerRef: theWorker, ID: tc.copy, Findings: tc.findings})
 				if tc.hazard == fsm.HazardNone {
 					b.run("worker status", 0, "can overwrite each other's data")

@@ -66,7 +66,7 @@ func (p *Process) workerUsage() status.CopyUsage {
 	for id, u := range p.proxy.WorkerUsage() {
 		all[id] = api.WorkerUsage{
 			UptimeS: int64(u.Age.Seconds()), Processes: u.Processes,
-			MemoryBytes: u.MemoryBytes, CPUPercent: u.CPUPercent,
+			MemoryBytes: u.MemoryBytes, CPUPercent: u.CPUPercent, EventsWaitFor: u.EventsWaitFor,
 		}
 	}
 	return all

@@ -280,7 +280,10 @@ func (f *finder) nodes() {
 	if noQuorum(f.Status) {
 		return // no node can join, and no backup is saved
 	}
-	if voters > 0 && voters < 3 {
+	if len(f.Status.Nodes) == 1 {
+		f.note("few_voters", "to survive that, start two more nodes, and add them with `botnode join`",
+			"the cluster has one node, and doesn't survive its loss")
+	} else if voters > 0 && voters < 3 {
 		f.add("few_voters", "start another node, and add it with `botnode join`",
 			"too few voters (%d): the cluster does not survive the loss of a node", voters)
 	}
@@ -332,7 +335,7 @@ var advisoryCodes = []string{
 
 // Health sums the problems up: ok, degraded or down.
 func Health(st *api.Status) string {
-	if st.Leader == nil || st.Stale || silent(st.Bots) {
+	if st.Leader == nil || st.Stale || silent(st.Bots) || slices.ContainsFunc(st.Bots, isInCrashLoop) {
 		return "down"
 	}
 	for _, p := range st.Problems {

@@ -96,6 +96,12 @@ func TestWorkerProblems(t *testing.T) {
 			api.Worker{State: api.WorkerActive, Unfinished: 900, OldestMS: 62_000, WaitingMS: 61_000},
 			"worker_lags", "900 events unfinished, the oldest for 1m2s",
 		},
+		"behind for half a minute": {
+			api.Worker{State: api.WorkerActive, WaitingMS: 31_000, Copies: []api.WorkerCopy{
+				{Usage: &api.WorkerUsage{EventsWaitFor: "the program to load"}},
+			}},
+			"worker_lags", "they wait for the program to load",
+		},
 		"backlog under half": {api.Worker{State: api.WorkerActive, BacklogUsed: 0.49}, "", ""},
 		"backlog grows": {
 			api.Worker{State: api.WorkerStopped, Stop: &api.WorkerStop{}, BacklogUsed: 0.91},
@@ -129,6 +135,25 @@ func TestWorkerProblems(t *testing.T) {
 		}
 		if strings.Join(codes, " ") != tt.codes || !strings.Contains(strings.Join(text, " "), tt.words) {
 			t.Errorf("%s: %+v", name, f.out)
+		}
+	}
+}
+
+func TestCrashLoopMakesTheClusterDown(t *testing.T) {
+	for name, tt := range map[string]struct {
+		worker api.Worker
+		isDown bool
+	}{
+		"between crashes":     {api.Worker{State: api.WorkerDown, RecentCrashes: 3}, true},
+		"at its next attempt": {api.Worker{State: api.WorkerStarting, RecentCrashes: 3}, true},
+		"after one crash":     {api.Worker{State: api.WorkerStarting, RecentCrashes: 1}, false},
+		"it serves again":     {api.Worker{State: api.WorkerActive, RecentCrashes: 3}, false},
+		"a planned restart":   {api.Worker{State: api.WorkerReplacing, RecentCrashes: 3}, false},
+		"a stop":              {api.Worker{State: api.WorkerStopped, RecentCrashes: 3}, false},
+	} {
+		st := api.Status{Leader: new("joe"), Bots: []api.Bot{{Worker: &tt.worker}}}
+		if got := Health(&st); (got == "down") != tt.isDown {
+			t.Errorf("%s: the health is %s", name, got)
 		}
 	}
 }

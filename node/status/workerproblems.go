@@ -16,7 +16,7 @@ const (
 	// crashLoop is the number of recent crashes from which a worker is reported.
 	crashLoop = 3
 	// waitingLimitMS is how long an event may wait to be given to an active copy.
-	waitingLimitMS = 60_000
+	waitingLimitMS = 30_000
 )
 
 // hintWorkerOutput says where the cause of a worker's failure is.
@@ -38,7 +38,8 @@ func (f *finder) worker(b *api.Bot) {
 		}
 	case lags(w):
 		f.add("worker_lags", lagHint(w),
-			"the worker of bot %s has %s unfinished, the oldest for %s", b.Name, events(w.Unfinished), age(w.OldestMS))
+			"the worker of bot %s has %s unfinished, the oldest for %s%s",
+			b.Name, events(w.Unfinished), age(w.OldestMS), describeWait(w))
 	}
 	f.workerBacklog(w)
 	if w.RecentCrashes >= crashLoop {
@@ -70,6 +71,25 @@ func lags(w *api.Worker) bool {
 	waitsTooLong := min(w.WaitingMS, mayHaveRunMS) > waitingLimitMS
 	runsTooLong := min(w.OldestMS, mayHaveRunMS) > fsm.InteractionLife+waitingLimitMS
 	return waitsTooLong || runsTooLong
+}
+
+// describeWait says what a worker's events wait for, as the node of its process sees that, or returns "".
+func describeWait(w *api.Worker) string {
+	for _, c := range w.Copies {
+		if c.Usage != nil && c.Usage.EventsWaitFor != "" {
+			return "; they wait for " + c.Usage.EventsWaitFor
+		}
+	}
+	return ""
+}
+
+// isInCrashLoop reports whether a bot's worker keeps crashing, and has no process that serves.
+func isInCrashLoop(b api.Bot) bool {
+	w := b.Worker
+	if w == nil || w.RecentCrashes < crashLoop {
+		return false
+	}
+	return w.State == api.WorkerDown || w.State == api.WorkerStarting
 }
 
 // lagHint says what to do about a worker that lags. An operator's command has no time limit, so it may be the cause.

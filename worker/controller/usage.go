@@ -10,6 +10,8 @@ import (
 type Usage struct {
 	link.Usage
 	Age time.Duration
+	// EventsWaitFor is the result of protocol.WorkerCopy.EventsWaitFor.
+	EventsWaitFor string
 }
 
 // noteUsage keeps the measurements in a supervisor's beat.
@@ -31,7 +33,7 @@ func (h *Host) Usage() map[uint64]Usage {
 	all := make(map[uint64]Usage)
 	for id, c := range h.copies {
 		if c.worker != nil {
-			all[id] = Usage{c.usage, time.Since(c.addedAt)}
+			all[id] = Usage{c.usage, time.Since(c.addedAt), c.worker.EventsWaitFor()}
 		}
 	}
 	return all

@@ -3,6 +3,7 @@ package protocol
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -154,6 +155,9 @@ func TestEventsThatWaitForTheProgramAreNotPaced(t *testing.T) {
 	}
 	if len(r.began) != 1 {
 		t.Fatalf("%d events have begun while the program was blocked", len(r.began))
+	}
+	if why := p.copy.EventsWaitFor(); !strings.Contains(why, "too busy") {
+		t.Errorf("the status says that events wait for %q", why)
 	}
 	p.pass(time.Second)
 	if len(r.began) != 11 || len(p.paced) > 0 {
