@@ -151,7 +151,7 @@ func TestCrashLoopMakesTheClusterDown(t *testing.T) {
 		"a planned restart":   {api.Worker{State: api.WorkerReplacing, RecentCrashes: 3}, false},
 		"a stop":              {api.Worker{State: api.WorkerStopped, RecentCrashes: 3}, false},
 	} {
-		st := api.Status{Leader: new("joe"), Bots: []api.Bot{{Worker: &tt.worker}}}
+		st := api.Status{Leader: &api.LeaderID{}, Bots: []api.Bot{{Worker: &tt.worker}}}
 		if got := Health(&st); (got == "down") != tt.isDown {
 			t.Errorf("%s: the health is %s", name, got)
 		}
