@@ -64,6 +64,10 @@ func (r *Raft) advance(awaited uint64) (now advance, waiting bool) {
 		return now, false
 	}
 	r.tenure.RUnlock()
+	// The only voter waits for its own disk then. No other node could do better, and a restart wouldn't help.
+	if !r.OtherVoter(r.opts.ID) && r.applied() {
+		return now, false
+	}
 	now = advance{term: r.Term(), applied: r.AppliedIndex()}
 	for _, s := range r.Servers() {
 		if !s.Voter {
