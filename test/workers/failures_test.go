@@ -4,12 +4,14 @@ package workers
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -104,17 +106,46 @@ func TestShardThatExitsOnPurposeIsNoCrash(t *testing.T) {
 	}
 }
 
-func TestProgramThatNeverComesIsStopped(t *testing.T) {
-	t.Parallel()
-	c := newCluster(newSite(t, 4), setup{
+// startIdleProgram starts nodes whose program neither logs in nor does any work. It returns the first process.
+func startIdleProgram(t *testing.T, oneNode bool) (c *cluster, pid int) {
+	t.Helper()
+	c = newCluster(newSite(t, 4), setup{
 		command: []string{"sh", "-c", "echo $$ 0 started 0 [] >>$CALLS; exec sleep 600"},
 		flags:   []string{"--worker-start-timeout", "2s"},
+		oneNode: oneNode,
 	})
 	wait.For(c.T, "the program has started", func() error { return c.calls.has("started", 0) })
-	wait.For(c.T, "the program is stopped", func() error { return ended(c.calls.read()[0].pid) })
+	return c, c.calls.read()[0].pid
+}
+
+func (c *cluster) wantHintAtTheAddOn() {
+	c.T.Helper()
 	wait.For(c.T, "the status has cause and cure", func() error { return c.says("NODE_OPTIONS", "worker", "status") })
 	if st, err := c.status("joe"); err != nil || st.Health == "ok" {
-		t.Errorf("without a worker the cluster is %q: %v", st.Health, err)
+		c.T.Errorf("without a worker the cluster is %q: %v", st.Health, err)
+	}
+}
+
+func TestProgramThatNeverComesIsTriedOnAnotherNode(t *testing.T) {
+	t.Parallel()
+	c, pid := startIdleProgram(t, false)
+	wait.For(c.T, "the program is stopped", func() error { return ended(pid) })
+	c.wantHintAtTheAddOn()
+}
+
+func TestProgramThatNeverComesIsLeftRunningOnALoneNode(t *testing.T) {
+	t.Parallel()
+	c, pid := startIdleProgram(t, true)
+	wait.Until(t, "the node warns", func() bool { return c.Logged("worker_start_slow") > 0 || ended(pid) == nil })
+	c.wantHintAtTheAddOn()
+	const twoTimeouts = 4 * time.Second
+	if wait.Try(twoTimeouts, func() error { return ended(pid) }) == nil {
+		t.Fatal("the program was stopped, although nothing else could be tried")
+	}
+	hint := regexp.MustCompile(`(?m)^.*"code":"worker_start_slow".*$`).FindString(c.Nodes["joe"].Proc.Log())
+	c.Wants("the warning", 0, 0, hint, "NODE_OPTIONS")
+	if w, err := c.worker(); err != nil || w.State != api.WorkerStarting || w.Crashes > 0 {
+		t.Errorf("the status is %+v: %v", w, err)
 	}
 }
 
