@@ -48,9 +48,8 @@ func (b *bank) busyDeploy() {
 	c.forms = []form{c.openForm(), c.openForm()}
 
 	began := time.Now()
-	starts := len(b.records("started"))
 	command := b.beginDeploy()
-	c.act(command, starts)
+	c.act(command)
 	b.succeeds(command)
 	b.awaitProcess()
 	if command != nil {
@@ -90,18 +89,15 @@ func (c *crowd) submit(f *form) {
 	f.submission = c.interact(lab.Submission(sim.Interact{}, "form-"+numberOf(f.request), inputs))
 }
 
-// act returns when the game's last move is made, and the new process has served for a while. starts counts the
-// processes before that one.
-func (c *crowd) act(command testcluster.Process, starts int) {
+// act returns when the game's last move is made, and the new process has served for a while.
+func (c *crowd) act(command testcluster.Process) {
 	const longestDeploy = 4 * time.Minute // the wait for a quiet moment, a drain and a start
 	began := time.Now()
 	beatsServed := 0 // by the new process
 	each(beat, func(i int) bool {
 		c.transfers = append(c.transfers, c.slash("transfer", "ann", "eve"))
 		playing := i < gameMoves*moveBeats
-		// A ticket's button counts as a menu, so tickets without a break would leave no quiet moment.
-		newProcessStarted := len(c.records("started")) > starts
-		if (playing || newProcessStarted) && i%ticketBeats == 0 {
+		if i%ticketBeats == 0 {
 			c.tickets = append(c.tickets, c.slash("ticket"))
 		}
 		if playing && i%moveBeats == 0 {

@@ -126,11 +126,25 @@ func (c *cluster) wantHintAtTheAddOn() {
 	}
 }
 
-func TestProgramThatNeverComesIsTriedOnAnotherNode(t *testing.T) {
+// wantLeftRunning waits for some start timeouts, and asserts that they end no process.
+func (c *cluster) wantLeftRunning(pid int) {
+	c.T.Helper()
+	const twoTimeouts = 4 * time.Second
+	if wait.Try(twoTimeouts, func() error { return ended(pid) }) == nil {
+		c.T.Fatal("the program was stopped, although nothing else could be tried")
+	}
+}
+
+func TestProgramThatNeverComesIsGivenUpOnceByEachNode(t *testing.T) {
 	t.Parallel()
 	c, pid := startIdleProgram(t, false)
 	wait.For(c.T, "the program is stopped", func() error { return ended(pid) })
 	c.wantHintAtTheAddOn()
+	if testing.Short() {
+		return
+	}
+	wait.Until(t, "each node has given up", func() bool { return len(c.calls.read()) > len(nodes) })
+	c.wantLeftRunning(c.calls.read()[len(nodes)].pid)
 }
 
 func TestProgramThatNeverComesIsLeftRunningOnALoneNode(t *testing.T) {
@@ -138,10 +152,7 @@ func TestProgramThatNeverComesIsLeftRunningOnALoneNode(t *testing.T) {
 	c, pid := startIdleProgram(t, true)
 	wait.Until(t, "the node warns", func() bool { return c.Logged("worker_start_slow") > 0 || ended(pid) == nil })
 	c.wantHintAtTheAddOn()
-	const twoTimeouts = 4 * time.Second
-	if wait.Try(twoTimeouts, func() error { return ended(pid) }) == nil {
-		t.Fatal("the program was stopped, although nothing else could be tried")
-	}
+	c.wantLeftRunning(pid)
 	hint := regexp.MustCompile(`(?m)^.*"code":"worker_start_slow".*$`).FindString(c.Nodes["joe"].Proc.Log())
 	c.Wants("the warning", 0, 0, hint, "NODE_OPTIONS")
 	if w, err := c.worker(); err != nil || w.State != api.WorkerStarting || w.Crashes > 0 {

@@ -262,7 +262,26 @@ func overload(t *testing.T, command []string, flags ...string) time.Duration {
 	heavy.stop()
 	relieved := time.Now()
 	light := x.commands(1, "render")
+	x.wantLagInTheStatus(heavy)
 	behind := x.timeUntilPrompt(light, relieved)
 	x.wantBegunOnce(heavy.read(), "commands")
 	return behind
+}
+
+// wantLagInTheStatus compares what the status says with the age of the oldest command that hasn't begun.
+func (x *botRun) wantLagInTheStatus(commands *load) {
+	x.T.Helper()
+	begins := x.begins()
+	waiting := slices.DeleteFunc(commands.read(), func(q question) bool { return len(begins[q.id.String()]) > 0 })
+	lag := time.Since(waiting[0].at)
+	w, err := x.node.worker()
+	x.Must(err)
+	said := time.Duration(w.WaitingMS) * time.Millisecond
+	x.T.Logf("FIGURE the bot is %.1f s behind, and the status says %.1f s", lag.Seconds(), said.Seconds())
+	if (said - lag).Abs() > lag/4 {
+		x.T.Errorf("the bot is %v behind, but the status says %v", lag, said)
+	}
+	if err := x.node.says("behind its events", "worker", "status"); err != nil {
+		x.T.Error(err)
+	}
 }
