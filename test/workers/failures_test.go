@@ -106,58 +106,60 @@ func TestShardThatExitsOnPurposeIsNoCrash(t *testing.T) {
 	}
 }
 
-// startIdleProgram starts nodes whose program neither logs in nor does any work. It returns the first process.
-func startIdleProgram(t *testing.T, oneNode bool) (c *cluster, pid int) {
+// startIdleProgram starts nodes whose program neither logs in nor does any work.
+func startIdleProgram(t *testing.T, oneNode bool) *cluster {
 	t.Helper()
-	c = newCluster(newSite(t, 4), setup{
+	c := newCluster(newSite(t, 4), setup{
 		command: []string{"sh", "-c", "echo $$ 0 started 0 [] >>$CALLS; exec sleep 600"},
 		flags:   []string{"--worker-start-timeout", "2s"},
 		oneNode: oneNode,
 	})
 	wait.For(c.T, "the program has started", func() error { return c.calls.has("started", 0) })
-	return c, c.calls.read()[0].pid
+	return c
 }
 
-func (c *cluster) wantHintAtTheAddOn() {
-	c.T.Helper()
-	wait.For(c.T, "the status has cause and cure", func() error { return c.says("NODE_OPTIONS", "worker", "status") })
-	if st, err := c.status("joe"); err != nil || st.Health == "ok" {
-		c.T.Errorf("without a worker the cluster is %q: %v", st.Health, err)
-	}
-}
-
-// wantLeftRunning waits for some start timeouts, and asserts that they end no process.
-func (c *cluster) wantLeftRunning(pid int) {
+// wantLeftRunning waits for the warning of a slow start, and asserts that further start timeouts end no process.
+func (c *cluster) wantLeftRunning() {
 	c.T.Helper()
 	const twoTimeouts = 4 * time.Second
-	if wait.Try(twoTimeouts, func() error { return ended(pid) }) == nil {
+	wait.Until(c.T, "a node warns", func() bool { return c.Logged("worker_start_slow") > 0 })
+	starts := c.calls.read()
+	if wait.Try(twoTimeouts, func() error { return ended(starts[len(starts)-1].pid) }) == nil {
 		c.T.Fatal("the program was stopped, although nothing else could be tried")
 	}
 }
 
-func TestProgramThatNeverComesIsGivenUpOnceByEachNode(t *testing.T) {
-	t.Parallel()
-	c, pid := startIdleProgram(t, false)
-	wait.For(c.T, "the program is stopped", func() error { return ended(pid) })
-	c.wantHintAtTheAddOn()
-	if testing.Short() {
-		return
+func (c *cluster) wantCauseAndCure() {
+	c.T.Helper()
+	if st, err := c.status("joe"); err != nil || st.Health == "ok" {
+		c.T.Errorf("without a worker the cluster is %q: %v", st.Health, err)
 	}
-	wait.Until(t, "each node has given up", func() bool { return len(c.calls.read()) > len(nodes) })
-	c.wantLeftRunning(c.calls.read()[len(nodes)].pid)
+	if err := c.says("NODE_OPTIONS", "worker", "status"); err != nil {
+		c.T.Error(err)
+	}
+}
+
+func TestProgramThatNeverComesIsTriedOnAnotherNode(t *testing.T) {
+	t.Parallel()
+	c := startIdleProgram(t, false)
+	c.wantLeftRunning()
+	if givenUp := len(c.calls.read()) - 1; givenUp == 0 || givenUp > len(nodes) {
+		t.Errorf("%d starts were given up, want at least one, and at most one for each node", givenUp)
+	}
+	c.wantCauseAndCure()
 }
 
 func TestProgramThatNeverComesIsLeftRunningOnALoneNode(t *testing.T) {
 	t.Parallel()
-	c, pid := startIdleProgram(t, true)
-	wait.Until(t, "the node warns", func() bool { return c.Logged("worker_start_slow") > 0 || ended(pid) == nil })
-	c.wantHintAtTheAddOn()
-	c.wantLeftRunning(pid)
-	hint := regexp.MustCompile(`(?m)^.*"code":"worker_start_slow".*$`).FindString(c.Nodes["joe"].Proc.Log())
-	c.Wants("the warning", 0, 0, hint, "NODE_OPTIONS")
+	c := startIdleProgram(t, true)
+	c.wantLeftRunning()
 	if w, err := c.worker(); err != nil || w.State != api.WorkerStarting || w.Crashes > 0 {
 		t.Errorf("the status is %+v: %v", w, err)
 	}
+	warning := regexp.MustCompile(`.*"code":"worker_start_slow".*`).FindString(c.Nodes["joe"].Proc.Log())
+	c.Wants("the warning", 0, 0, warning, "NODE_OPTIONS")
+	c.awaitLogLine("botnode: the process is left running", "NODE_OPTIONS")
+	c.wantCauseAndCure()
 }
 
 func TestRunLeavesASilentNode(t *testing.T) {

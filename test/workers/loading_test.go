@@ -37,13 +37,16 @@ func underBoth(t *testing.T, k kind, how string, play func(*botRun)) {
 			t.Skip("long form: the short form has too little time for it")
 		}
 		t.Parallel()
-		inEachLibrary(t, func(t *testing.T, command []string) {
-			command = withProgram(command, "starts")
-			together(t,
-				subtest{"plain", func(t *testing.T) { play(newBotRun(t, k, command, how, false)) }},
-				subtest{"botnode", func(t *testing.T) { play(newBotRun(t, k, command, how, true)) }},
-			)
-		})
+		in := func(lib library) subtest {
+			return subtest{lib.name, func(t *testing.T) {
+				command := withProgram(lib.command(t), "starts")
+				together(t,
+					subtest{"plain", func(t *testing.T) { play(newBotRun(t, k, command, how, false)) }},
+					subtest{"botnode", func(t *testing.T) { play(newBotRun(t, k, command, how, true)) }},
+				)
+			}}
+		}
+		sideBySide(t, in(discordJS), in(discordPy))
 	})
 }
 

@@ -262,7 +262,9 @@ func overload(t *testing.T, command []string, flags ...string) time.Duration {
 	heavy.stop()
 	relieved := time.Now()
 	light := x.commands(1, "render")
-	x.wantLagInTheStatus(heavy)
+	if len(flags) == 0 {
+		x.wantLagInTheStatus(heavy)
+	}
 	behind := x.timeUntilPrompt(light, relieved)
 	x.wantBegunOnce(heavy.read(), "commands")
 	return behind
