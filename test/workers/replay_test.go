@@ -267,6 +267,9 @@ func overload(t *testing.T, command []string, flags ...string) time.Duration {
 	}
 	behind := x.timeUntilPrompt(light, relieved)
 	x.wantBegunOnce(heavy.read(), "commands")
+	if t.Failed() {
+		t.Log(x.OK("joe", "worker", "status"))
+	}
 	return behind
 }
 
