@@ -46,7 +46,13 @@ func underBoth(t *testing.T, k kind, how string, play func(*botRun)) {
 				)
 			}}
 		}
-		sideBySide(t, in(discordJS), in(discordPy))
+		if testing.Short() {
+			together(t, in(discordJS), in(discordPy))
+			return
+		}
+		// The long form has busy bots, which would take the processors from each other.
+		together(t, in(discordJS))
+		together(t, in(discordPy))
 	})
 }
 

@@ -177,13 +177,14 @@ func (x *botRun) wantPromptChoices(completions []question) {
 // wantBegunOnce asks the bot's records, since Discord shows only the first of two answers.
 func (x *botRun) wantBegunOnce(questions []question, what string) {
 	x.T.Helper()
-	begins := x.begins()
+	const patience = 10 * time.Second // the last questions may still be on their way
 	wrong := 0
-	for _, q := range questions {
-		if len(begins[q.id.String()]) != 1 {
-			wrong++
-		}
-	}
+	_ = wait.Try(patience, func() error {
+		begins := x.begins()
+		beganOnce := func(q question) bool { return len(begins[q.id.String()]) == 1 }
+		wrong = len(slices.DeleteFunc(slices.Clone(questions), beganOnce))
+		return wait.That(wrong == 0, "not yet")
+	})
 	x.wantNone(wrong, len(questions), what+" didn't begin exactly once")
 }
 
