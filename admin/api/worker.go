@@ -207,7 +207,7 @@ type WorkerUsage struct {
 	Processes   int     `json:"processes"`
 	MemoryBytes uint64  `json:"memory_bytes"` // resident
 	CPUPercent  float64 `json:"cpu_percent"`  // 100 is one busy core
-	// EventsWaitFor says, for people, why an active process gets no further event now, or is "".
+	// EventsWaitFor says, for people, why the process gets no further event now, or is "".
 	EventsWaitFor string `json:"events_wait_for,omitempty"`
 }
 

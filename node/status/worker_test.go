@@ -100,7 +100,7 @@ func TestWorkerProblems(t *testing.T) {
 			api.Worker{State: api.WorkerActive, WaitingMS: 31_000, Copies: []api.WorkerCopy{
 				{Usage: &api.WorkerUsage{EventsWaitFor: "the program to load"}},
 			}},
-			"worker_lags", "they wait for the program to load",
+			"worker_lags", "events wait for the program to load",
 		},
 		"backlog under half": {api.Worker{State: api.WorkerActive, BacklogUsed: 0.49}, "", ""},
 		"backlog grows": {

@@ -77,7 +77,7 @@ func lags(w *api.Worker) bool {
 func describeWait(w *api.Worker) string {
 	for _, c := range w.Copies {
 		if c.Usage != nil && c.Usage.EventsWaitFor != "" {
-			return "; they wait for " + c.Usage.EventsWaitFor
+			return "; events wait for " + c.Usage.EventsWaitFor
 		}
 	}
 	return ""
@@ -175,6 +175,7 @@ func (f *finder) workerDown(w *api.Worker) {
 	if w.Unfinished > 0 {
 		message += "; " + events(w.Unfinished) + " waiting, the oldest for " + age(w.OldestMS)
 	}
+	message += describeWait(w)
 	if w.Why != "" && w.RecentCrashes < crashLoop { // otherwise worker_crashing reports the crash
 		message += "; last crash: " + w.Why
 	}

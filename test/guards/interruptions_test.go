@@ -6,7 +6,7 @@ func interruptionGuards() []guard {
 		{
 			name: "interruptions/allowance", protects: "An event begins only if the cluster knows that it may.",
 			file: "worker/protocol/delivery.go",
-			cut:  " || !c.isAllowed(v, e.Pos, again || c.pace.isCatchingUp())",
+			cut:  " || !c.isAllowed(v, e.Pos, again || c.pace.isReplaying())",
 			with: "",
 			pkg:  "test/model", test: "TestListenersRunOnce/workers",
 		},

@@ -134,7 +134,7 @@ func (c *cluster) wantCauseAndCure() {
 	if st, err := c.status("joe"); err != nil || st.Health == "ok" {
 		c.T.Errorf("without a worker the cluster is %q: %v", st.Health, err)
 	}
-	if err := c.says("NODE_OPTIONS", "worker", "status"); err != nil {
+	if err := c.says("NODE_OPTIONS", "status"); err != nil {
 		c.T.Error(err)
 	}
 }

@@ -273,7 +273,7 @@ func (c *WorkerCopy) begin(v *view, e *Event) bool {
 		c.noteOverload()
 		return false
 	}
-	if c.isLoading() || !c.isDueInPace(e) || !c.isAllowed(v, e.Pos, again || c.pace.isCatchingUp()) {
+	if c.isLoading() || !c.isDueInPace(e) || !c.isAllowed(v, e.Pos, again || c.pace.isReplaying()) {
 		return false
 	}
 	c.beginPaced(e)

@@ -40,6 +40,9 @@ type readTime struct{ at, delay int64 }
 
 func (p *pace) isCatchingUp() bool { return p.clock != nil }
 
+// isReplaying reports whether the clock decides when events begin.
+func (p *pace) isReplaying() bool { return p.isCatchingUp() && !p.clock.hasReachedPresent }
+
 // isDueInPace reports whether the pace lets an event begin now.
 func (c *WorkerCopy) isDueInPace(e *Event) bool {
 	if !c.settings.Pace {
@@ -73,8 +76,8 @@ func (c *WorkerCopy) advanceClock() { c.pace.clock.advance(c.host.at, !c.addons.
 
 // beginPaced records that an event begins.
 func (c *WorkerCopy) beginPaced(e *Event) {
-	if clock := c.pace.clock; clock != nil && !clock.hasReachedPresent {
-		clock.noteBegun(e.Pos, c.now())
+	if c.pace.isReplaying() {
+		c.pace.clock.noteBegun(e.Pos, c.now())
 		e.stream.order(orders{Pace: []uint64{e.Pos}}) // the add-on is to report when the event has no work left
 	}
 }

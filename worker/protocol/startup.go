@@ -3,13 +3,18 @@ package protocol
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
 
-// busyCPUPercent is the share of a core from which a starting program counts as computing, and not as waiting.
-const busyCPUPercent = 5
+const (
+	// busyCPUPercent is the share of a core from which a starting program counts as computing, and not as waiting.
+	busyCPUPercent = 5
+	// shortestIdleTime covers two of the supervisor's measurements.
+	shortestIdleTime = 10 * time.Second
+)
 
 // startup follows a worker's copy from the start of its program until it takes over the events.
 type startup struct {
@@ -97,7 +102,7 @@ func (c *WorkerCopy) handleOverdueStart(v *view) {
 	}
 	canGoBack := v.bot.CanRollBack(c.Release, v.state.Rules) || (v.hasActiveCopy() && !c.Standby)
 	// A program that is computing would take as long on another node.
-	isIdle := c.startup.usedCPUAt <= c.startup.beganAt || c.now()-c.startup.usedCPUAt >= limit
+	isIdle := c.startup.usedCPUAt <= c.startup.beganAt || c.now()-c.startup.usedCPUAt >= max(limit, shortestIdleTime)
 	// No other copy starts while a standby does. So one that hangs would keep the bot down when the active copy ends.
 	isInTheWay := c.Standby && (isIdle || !v.hasActiveCopy())
 	switch {

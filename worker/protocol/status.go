@@ -49,9 +49,11 @@ func (s *status) cameBeforeTakeover(pos uint64) bool { return pos <= s.takeoverP
 
 func (s *status) isDraining() bool { return s.state == fsm.CopyDraining }
 
-// EventsWaitFor says, in words for the status, why an active copy gets no further event now; "" if nothing keeps them.
+// EventsWaitFor says, in words for the status, why the copy gets no further event now; "" if nothing is unusual.
 func (c *WorkerCopy) EventsWaitFor() string {
-	switch clock := c.pace.clock; {
+	switch {
+	case c.status.state == fsm.CopyStarting && c.startup.isReportedSlow && !c.Standby:
+		return "a start that is left running: " + c.explainOverdueStart()
 	case c.status.state != fsm.CopyActive || !c.isServing():
 		return ""
 	case !c.supervisor.isFresh(c.host.at):
@@ -62,7 +64,7 @@ func (c *WorkerCopy) EventsWaitFor() string {
 		return "the program, which is too busy to read them"
 	case c.events.isFull():
 		return "the program to finish some of its " + plural.Of(maxOpen, "running event")
-	case clock != nil && !clock.hasReachedPresent:
+	case c.pace.isReplaying():
 		return "the replay of a backlog, which --worker-pace=false turns off"
 	case c.allowance.call != nil:
 		return "the cluster to commit; its disks or its network may be slow"
