@@ -74,6 +74,20 @@ function collector(resolve, reject) {
 }
 
 /**
+ * Returns a body that a copy of undici can send. discord.js 15 puts files into the FormData of Node.js. Its own undici
+ * knows only its own class of that name, and never ends a request with another.
+ * @param {any} body
+ * @param {any} undici
+ */
+function bodyFor(body, undici) {
+  const isForm = body?.[Symbol.toStringTag] === 'FormData';
+  if (!isForm || body instanceof undici.FormData) return body;
+  const form = new undici.FormData();
+  for (const [name, value] of body) form.append(name, value);
+  return form;
+}
+
+/**
  * Returns the function that sends a request, for the library's option makeRequest.
  * @param {string} file the library's module, whose own copy of undici is used
  * @returns {(url: string, init: any) => Promise<object>}
@@ -83,15 +97,18 @@ function transport(file) {
   // switched off, since the node may hold a request for longer.
   if (process.versions.bun) return (url, init) => fetch(url, { ...init, timeout: false });
   /** @type {any} */
+  let undici;
+  /** @type {any} */
   let agent;
   return (url, { method, headers, body, signal }) => new Promise((resolve, reject) => {
     signal.throwIfAborted();
     signal.onabort = () => reject(signal.reason); // the connection is kept: the node finishes the request anyway
     const { pathname, search } = new URL(url);
     warnIfUnhooked(pathname, headers['User-Agent']);
-    const request = { origin, path: pathname + search, method, headers: forNode(readHeaders(headers).headers), body };
-    agent ??= nodeAgent(createRequire(file)('undici'));
-    agent.dispatch(request, collector(resolve, reject));
+    const request = { origin, path: pathname + search, method, headers: forNode(readHeaders(headers).headers) };
+    undici ??= createRequire(file)('undici');
+    agent ??= nodeAgent(undici);
+    agent.dispatch({ ...request, body: bodyFor(body, undici) }, collector(resolve, reject));
   });
 }
 

@@ -61,6 +61,21 @@ test('the library neither gives a request up nor repeats it', async (t) => {
   assert.equal(node.requests.length, 3);
 });
 
+test(`a file is sent by an undici that takes only its own FormData, as that of discord.js 15`, async (t) => {
+  const node = await FakeNode.run(t, { 'bot.mjs': `${START}
+    const { dispatch } = undici.Agent.prototype;
+    undici.Agent.prototype.dispatch = function (request, handler) {
+      if (request.body instanceof FormData) throw new Error('the form of another undici');
+      return dispatch.call(this, request, handler);
+    };
+    const body = new FormData();
+    body.append('files[0]', new Blob(['of the file']), 'a.txt');
+    body.append('payload_json', '{}');
+    await client.rest.post('/upload', { body, passThroughBody: true });
+  ` });
+  assert.match((await node.request(0)).body, /filename="a.txt"[^]*of the file[^]*name="payload_json"/);
+});
+
 test('files, rate limits, long answers and an abort work as ever', async (t) => {
   const node = await FakeNode.run(t, { 'bot.mjs': `${START}
     const query = new URLSearchParams({ wait: true });
