@@ -113,6 +113,7 @@ const (
 	nonceKey
 	sequenceKey
 	safeKey
+	callerRetriesKey
 	waitKey
 	observerKey
 	unchangedKey // the program's own content, which names a request whose body Late has changed

@@ -77,13 +77,13 @@ func TestLimitedIsObeyedAndRepeated(t *testing.T) {
 		name, scope, after string
 		wait               time.Duration
 		invalid            int
-		other, interaction bool // must another bucket, an interaction wait too?
+		other              bool // must another bucket wait too?
 	}{
 		{name: "user", scope: "user", after: "7", wait: 7 * time.Second, invalid: 1},
 		{name: "shared", scope: "shared", after: "1337", wait: 1337 * time.Second},
 		{name: "global", scope: "global", after: "3", wait: 3 * time.Second, invalid: 1, other: true},
-		{name: "edge", after: "20", wait: 20 * time.Second, invalid: 1, other: true, interaction: true},
-		{name: "edge without a hint", wait: edgePause, invalid: 1, other: true, interaction: true},
+		{name: "edge", after: "20", wait: 20 * time.Second, invalid: 1},
+		{name: "edge without a hint", wait: edgePause, invalid: 1},
 	} {
 		simtest.Sub(t, tt.name, func(t *testing.T) {
 			rt, s := scripted(t, Options{}, status(429, limitedBy(tt.scope, tt.after)))
@@ -95,7 +95,7 @@ func TestLimitedIsObeyedAndRepeated(t *testing.T) {
 				t.Errorf("%d invalid requests, want %d", got, tt.invalid)
 			}
 			checkWaits(t, rt, "/channels/2/x", tt.other)
-			checkWaits(t, rt, "/interactions/1/tok/callback", tt.interaction)
+			checkWaits(t, rt, "/interactions/1/tok/callback", false)
 			wg.Wait()
 			if got := time.Since(start); got < tt.wait || got > tt.wait+time.Second {
 				t.Errorf("took %s, want %s", got, tt.wait)

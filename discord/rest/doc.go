@@ -6,7 +6,7 @@
 //
 //  1. A new message gets a nonce in its body, by which Discord recognizes a repeat.
 //  2. The request is refused if Discord has rejected the token, or if there have been too many invalid requests.
-//  3. It waits in the queue of its bucket, and then for the global limit.
+//  3. It waits while Cloudflare bans its route, then in the queue of its bucket, and then for the global limit.
 //  4. A request that writes is checked by the gates (Options.Gate and AttemptOptions.Gate), which may forbid it.
 //  5. It is sent, and the limiter learns the limits from the answer's headers.
 //  6. The caller gets the answer, or the request is sent once more.

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"time"
@@ -20,6 +21,16 @@ func waitUntil(ctx context.Context) time.Time {
 	until, _ := ctx.Value(waitKey).(time.Time)
 	return until
 }
+
+// CallerRetries returns a context for the requests of a library that has its own rules for failures. Such a request
+// doesn't wait for the end of a ban. It is repeated only after a 429, and after the one failure that the libraries
+// don't repeat: see HungUp.
+func CallerRetries(ctx context.Context) context.Context {
+	return context.WithValue(ctx, callerRetriesKey, true)
+}
+
+// HungUp reports whether an error says that Discord has closed the connection in place of an answer.
+func HungUp(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) }
 
 // AddNonce puts a nonce and enforce_nonce into the body of a Create Message request, JSON or a form, and
 // makes the body repeatable. It reads the body into memory. The body stays unchanged if it has its own

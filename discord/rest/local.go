@@ -213,31 +213,15 @@ func (l *localLimiter) leaveBucket(w *waiter, a Answer, now time.Time) {
 	l.pump(b.current(), now)
 }
 
-// leaveLane records the end of a request in its lane.
+// leaveLane records the end of a request in its lane. After a global 429, it at once fails the waiters that would now
+// miss their deadlines.
 func (l *localLimiter) leaveLane(own *lane, a Answer, now time.Time) {
 	own.done(now, a)
-	if a.Status == http.StatusTooManyRequests {
-		l.limited(own, a, now)
+	if a.Status == http.StatusTooManyRequests && a.Scope == ScopeGlobal {
+		own.block(now, a)
+		own.queue = failLateWaiters(own.queue, now, own.why, own.earliest)
 	}
 	l.pumpLane(own, now)
-}
-
-// limited obeys a 429 that is about more than a bucket, and at once fails the waiters that would now miss their
-// deadlines.
-func (l *localLimiter) limited(own *lane, a Answer, now time.Time) {
-	switch a.Scope {
-	case ScopeGlobal:
-		own.block(now, a)
-	case ScopeEdge: // applies to the address, so no lane is exempt
-		for _, lane := range l.lanes {
-			lane.block(now, a)
-		}
-	default:
-		return
-	}
-	for _, lane := range l.lanes {
-		lane.queue = failLateWaiters(lane.queue, now, lane.why, lane.earliest)
-	}
 }
 
 // pump moves the waiters of a bucket on to their lanes while the bucket has room, and sets the bucket's timer for the

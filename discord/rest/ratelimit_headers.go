@@ -16,7 +16,7 @@ const (
 	ScopeUser   Scope = "user"   // the bot's own limit in one bucket
 	ScopeGlobal Scope = "global" // the bot's limit over all buckets
 	ScopeShared Scope = "shared" // the resource's limit, shared with other users; not an invalid request
-	ScopeEdge   Scope = "edge"   // no scope: a server in front of the API limits the IP address
+	ScopeEdge   Scope = "edge"   // no scope: Cloudflare has banned the IP address, from one route or from all
 )
 
 // Fate says what became of a request.
@@ -51,8 +51,7 @@ type Answer struct {
 	orphan bool
 }
 
-// edgePause is how long everything waits after a 429 without any details: most likely the address is
-// banned, and more requests won't shorten the ban.
+// edgePause is how long a ban is taken to last if its 429 names no time.
 const edgePause = time.Minute
 
 // ParseAnswer reads the limits out of an answer's headers (topics/rate-limits.mdx, "Header Format").
@@ -86,7 +85,7 @@ func (a *Answer) limited(h http.Header) {
 		a.Scope = scope
 	case h.Get("X-RateLimit-Global") == "true":
 		a.Scope = ScopeGlobal
-	case a.Bucket != "":
+	case a.Bucket != "" || h.Get("Via") != "": // Via shows that the request has got past Cloudflare
 		a.Scope = ScopeUser
 	default:
 		a.Scope = ScopeEdge
@@ -113,6 +112,15 @@ func (a *Answer) readLimitBody(body []byte) {
 			a.RetryAfter = edgePause
 		}
 	}
+}
+
+// forLimiter returns the answer without the scope of a ban. A ban is no matter for the limiter (see bans), and a leader
+// of an older version would stop all requests of the cluster because of it.
+func (a Answer) forLimiter() Answer {
+	if a.Scope == ScopeEdge {
+		a.Scope = ""
+	}
+	return a
 }
 
 // Invalid is true if Discord counts the request as invalid. Too many of those get the IP address banned.

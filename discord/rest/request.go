@@ -52,6 +52,7 @@ func (t *RoundTripper) prepare(req *http.Request, attempt *Attempt) (*call, erro
 		Identity: who, Exempt: c.route.Interaction, Since: t.uniqueNow(), Template: c.route.Template,
 	}
 	c.safe = idempotent(c.route.Method) || isSafe(req.Context())
+	c.callerRetries = req.Context().Value(callerRetriesKey) != nil
 	if err := c.identify(); err != nil {
 		return nil, fmt.Errorf("rest: %s: body: %w", c.route.Key, err)
 	}

@@ -31,6 +31,7 @@ type RoundTripper struct {
 	cluster   *Cluster      // the same as limiter if that is a Cluster
 	refusals  *refusals     // reasons to send nothing at all
 	denials   denials       // routes that are paused because Discord keeps refusing them
+	bans      bans          // routes that Cloudflare refuses
 	start     time.Time
 	newest    atomic.Int64 // the Since of the newest request, in nanoseconds from start
 	used      atomic.Int64 // when a connection to the API was last used, in nanoseconds from start; 0 for never
@@ -195,6 +196,8 @@ type call struct {
 	observed *observation
 	safe     bool // the request may be repeated after an unknown outcome
 	once
+
+	callerRetries bool // see CallerRetries
 }
 
 // run sends the request, and retries where that is safe and useful.
@@ -203,10 +206,11 @@ func (c *call) run() (*http.Response, error) {
 	failed := 0  // tries that got a 5xx, or no answer
 	for {
 		res, again, err := c.try(limited)
+		leftToCaller := c.callerRetries && !HungUp(err)
 		switch {
 		case again == againLimited:
 			limited++
-		case again == againFailed && failed < c.t.opts.MaxRetries:
+		case again == againFailed && !leftToCaller && failed < c.t.opts.MaxRetries:
 			wait := backoff(failed)
 			if !timeFor(c.original.Context(), wait) {
 				return res, err // this result is more useful than a deadline error
@@ -282,7 +286,8 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 		a.RetryAfter = 0
 		res.Header.Del("Retry-After")
 	}
-	permit.Done(a)
+	c.t.bans.note(c.route, a, time.Now()) // before Done lets the next request go
+	permit.Done(a.forLimiter())
 	c.note(a, res)
 	return c.answered(a, res, limited)
 }

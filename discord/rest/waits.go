@@ -23,7 +23,7 @@ type Waits interface {
 // request. If a person begins to wait, it leaves the queue, and asks again as an ordinary request.
 func (c *call) requestPermit(ctx context.Context) (permit Permit, err error) {
 	if c.attempt == nil || c.attempt.waits == nil || ctx.Err() != nil {
-		return c.t.limiter.Acquire(ctx, c.limit)
+		return c.acquireUnbanned(ctx, c.limit)
 	}
 	begun := time.Now()
 	unhurried, hurry := context.WithCancel(ctx)
@@ -34,12 +34,12 @@ func (c *call) requestPermit(ctx context.Context) (permit Permit, err error) {
 	r.Patient = true
 	r.Background = !urgent
 	if r.Background {
-		permit, err = c.t.limiter.Acquire(unhurried, r)
+		permit, err = c.acquireUnbanned(unhurried, r)
 		urgent = errors.Is(err, context.Canceled) && ctx.Err() == nil
 	}
 	if urgent {
 		r.Background = false
-		permit, err = c.t.limiter.Acquire(ctx, r)
+		permit, err = c.acquireUnbanned(ctx, r)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		// The handler has set a deadline of its own. It has passed because of the rate limit, so the error says that.

@@ -30,7 +30,8 @@ type Fault struct {
 	// Status is the status of "rest_error"; default 502. 401 with a Bucket simulates a route that
 	// rejects a valid token.
 	Status int `json:"status,omitempty"`
-	// Scope is the scope of "rest_429": user, which is the default, global or shared.
+	// Scope is the scope of "rest_429": user, which is the default, global or shared. "ban" is Cloudflare's
+	// answer, which has none of Discord's headers.
 	Scope string `json:"scope,omitempty"`
 	// Bucket limits REST faults to one bucket, e.g. "messages.create".
 	Bucket string `json:"bucket,omitempty"`

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"io"
 	"maps"
+	"math"
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -91,6 +93,16 @@ func noContent() reply       { return reply{status: http.StatusNoContent} }
 
 // plainText is a response from the proxy in front of the API.
 func plainText(status int, text string) reply { return reply{status: status, body: text} }
+
+// ban is the 429 of the proxy in front of the API. It names a time only if wait isn't 0.
+func ban(wait time.Duration) reply {
+	rep := plainText(http.StatusTooManyRequests, "error code: 1015")
+	rep.scope = "ban"
+	if wait > 0 {
+		rep.header = map[string]string{"Retry-After": strconv.Itoa(int(math.Ceil(wait.Seconds())))}
+	}
+	return rep
+}
 
 // apiError is an error as Discord writes it (topics/opcodes-and-status-codes.mdx, "JSON").
 func apiError(status, code int, message string) reply {
@@ -198,9 +210,7 @@ func (x *rest) arrived(c *call) (reply, bool) {
 		return c.logged("other", apiError(http.StatusBadRequest, 50041, "Invalid API version")), true
 	}
 	if x.limits.banned(ip) {
-		rep := plainText(http.StatusTooManyRequests, "error code: 1015")
-		rep.scope = "ban"
-		return c.logged("", rep), true
+		return c.logged("", ban(0)), true
 	}
 	rt, p := x.find(c.r.Method, segs)
 	c.p = p
@@ -297,6 +307,9 @@ func (x *rest) faulty(f Fault, ip string) (reply, bool) {
 // faulty429 returns an injected 429. The scope "shared" means that other clients caused it, so the
 // bot's own bucket still has slots.
 func (x *rest) faulty429(f Fault, rt *route, ip string) reply {
+	if f.Scope == "ban" {
+		return ban(time.Duration(f.MS) * time.Millisecond)
+	}
 	now := time.Now()
 	wait := time.Duration(max(f.MS, 50)) * time.Millisecond
 	scope := cmp.Or(f.Scope, "user")

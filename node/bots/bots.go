@@ -173,6 +173,24 @@ func (b *Bot) Invalid() int {
 	return s.Invalid + s.Others
 }
 
+// Bans returns when Cloudflare's bans of this node end, by bot and route.
+func (a *Bots) Bans() map[string]map[string]time.Time {
+	bans := make(map[string]map[string]time.Time, len(a.all))
+	for _, b := range a.all {
+		bans[b.Name] = b.bans()
+	}
+	return bans
+}
+
+func (b *Bot) bans() map[string]time.Time {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.trip == nil {
+		return nil
+	}
+	return b.trip.Bans()
+}
+
 // Limited returns how many of the bot's requests wait for a rate limit on this node, and how often
 // Discord has answered 429, by the limit's scope.
 func (b *Bot) Limited() (waiting int64, by map[string]int64) {

@@ -138,6 +138,7 @@ func (l *Local) Report() status.Report {
 	}
 	rep.Bots = l.Bots.Names()
 	rep.Refused = l.Bots.Usage().Refused
+	rep.Problems = append(rep.Problems, status.BanProblems(l.Self.ID, l.Bots.Bans())...)
 	if r := l.rates.Load(); r != nil {
 		rep.EventsPerS = r.events
 		rep.RESTPerSOf = r.rest

@@ -110,7 +110,7 @@ func toAPIError(err error, repeatable bool) *apiError {
 		e := tooMany(limit.RetryAfter, "rate_limited")
 		e.scope = limit.Scope
 		e.global = limit.Scope == rest.ScopeGlobal
-		if limit.Scope == rest.ScopeEdge { // this scope blocks everything that this node sends
+		if limit.Invalid { // this limit blocks everything that this node sends
 			e.scope = rest.ScopeGlobal
 			e.global = true
 		}
@@ -176,6 +176,11 @@ func (e *apiError) limited(h http.Header) map[string]any {
 	h.Set("Retry-After", strconv.FormatInt(int64(math.Ceil(after.Seconds())), 10))
 	h.Set("X-RateLimit-Reset-After", strconv.FormatFloat(after.Seconds(), 'f', 3, 64))
 	h.Set("X-RateLimit-Scope", string(e.scope))
+	if e.scope == rest.ScopeEdge { // a library knows Cloudflare's ban by the lack of these headers
+		h.Del("X-RateLimit-Reset-After")
+		h.Del("X-RateLimit-Scope")
+		h.Del("Via")
+	}
 	if e.global {
 		h.Set("X-RateLimit-Global", "true")
 	}

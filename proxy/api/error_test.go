@@ -68,7 +68,7 @@ func Test429(t *testing.T) {
 		want   string
 		global string
 	}{
-		{rest.ScopeUser, "user", ""}, {rest.ScopeShared, "shared", ""}, {rest.ScopeGlobal, "global", "true"}, {rest.ScopeEdge, "global", "true"},
+		{rest.ScopeUser, "user", ""}, {rest.ScopeShared, "shared", ""}, {rest.ScopeGlobal, "global", "true"},
 	} {
 		w := httptest.NewRecorder()
 		toAPIError(&rest.RateLimitError{RetryAfter: 1234567 * time.Microsecond, Scope: x.scope}, false).write(w)
@@ -80,6 +80,26 @@ func Test429(t *testing.T) {
 		if want := fmt.Sprintf(`"global":%t,"message":"You are being rate limited.","retry_after":1.235`, x.global != ""); !strings.Contains(w.Body.String(), want) {
 			t.Errorf("%s: %s", x.scope, w.Body)
 		}
+	}
+}
+
+// discord.py raises an error for a 429 without Via, and both libraries stop all requests after a global one.
+func TestBanLooksLikeCloudflares(t *testing.T) {
+	t.Parallel()
+	ban := &rest.RateLimitError{RetryAfter: time.Hour, Scope: rest.ScopeEdge}
+	w := httptest.NewRecorder()
+	toAPIError(ban, false).write(w)
+	h := w.Header()
+	discords := h.Get("Via") + h.Get("X-RateLimit-Global") + h.Get("X-RateLimit-Scope")
+	if w.Code != 429 || h.Get("Retry-After") != "3600" || discords != "" {
+		t.Errorf("%d %v", w.Code, h)
+	}
+
+	ban.Invalid = true
+	w = httptest.NewRecorder()
+	toAPIError(ban, false).write(w)
+	if h := w.Header(); h.Get("X-RateLimit-Global") != "true" || h.Get("Via") == "" {
+		t.Errorf("at the limit on invalid requests: %v", h)
 	}
 }
 

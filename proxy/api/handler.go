@@ -222,6 +222,11 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 		Request: p.out.WithContext(ctx), Client: c.Client, Route: route, Event: r.Header.Get(link.HeaderEvent),
 		HasIdempotencyKey: name != "", Next: trip,
 	})
+	if c.Copy != 0 && rest.HungUp(err) && p.failure() == nil {
+		// A worker's library would repeat the request after a 502, although it may have taken effect. So the library
+		// sees what it would see without botnode.
+		panic(http.ErrAbortHandler)
+	}
 	if err != nil {
 		return h.unanswered(r, p, err)
 	}

@@ -98,8 +98,8 @@ func discordGuards() []guard {
 		{
 			name: "limiter/global-429", protects: "A 429 about the global limit stops all nodes, not the one that got it.",
 			file: "discord/rest/local.go",
-			cut:  "if a.Status == http.StatusTooManyRequests {\n\t\tl.limited(",
-			with: "if a.Status == http.StatusTeapot {\n\t\tl.limited(",
+			cut:  "if a.Status == http.StatusTooManyRequests && a.Scope == ScopeGlobal {",
+			with: "if a.Status == http.StatusTeapot && a.Scope == ScopeGlobal {",
 			test: "TestGlobalLimitedStopsAll",
 		},
 	}

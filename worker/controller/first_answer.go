@@ -161,7 +161,7 @@ func (x *request) sendCallback() (res *http.Response, code int64, err error) {
 		defer cancel()
 		ctx = bounded
 	}
-	res, err = x.transport.RoundTrip(x.out.WithContext(ctx))
+	res, err = x.sendForProgram(ctx)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/botnode/botnode/discord/rest"
@@ -82,7 +83,7 @@ func (h *Host) Send(r Request) (res *http.Response, err error) {
 	// answer of an earlier run of the event, has arrived before it. Step 8 then makes up for the refusal.
 	switch next {
 	case sendRequest:
-		res, err = x.transport.RoundTrip(x.out)
+		res, err = x.sendForProgram(x.out.Context())
 	case tryFirstAnswer:
 		res, next, err = x.tryFirstAnswer()
 	}
@@ -167,6 +168,15 @@ type request struct {
 	unlock      func()     // see unlockInteraction; nil unless the request holds the token's lock
 	interaction knownInteraction
 	answer      *firstAnswer // nil unless the request is a first answer that has begun and not ended
+}
+
+// sendForProgram sends the program's own request. If that fails, a worker's library repeats it as it would without
+// botnode, so the node doesn't.
+func (x *request) sendForProgram(ctx context.Context) (*http.Response, error) {
+	if x.copy != nil {
+		ctx = rest.CallerRetries(ctx)
+	}
+	return x.transport.RoundTrip(x.out.WithContext(ctx))
 }
 
 // cleanUpAfterPanic releases what the request still holds, so that a panic, which the proxy survives, doesn't block the

@@ -10,10 +10,11 @@ const { NEVER_MS } = require('./timers.cjs');
 const { transport } = require('./transport.cjs');
 
 /**
- * The options of a REST object that talks to the node. It has no timeout and no retries, because they could double a
- * request: the node finishes a request even if its client has given up, and takes a second try for a new request.
+ * The options of a REST object that talks to the node. It has no timeout, because that could double a request: the
+ * node finishes a request even if its client has given up, and takes a second try for a new request. The option
+ * `retries` stays as the program has set it, since the node doesn't repeat a request that has failed.
  */
-const OPTIONS = { api: `${url}/api`, timeout: NEVER_MS, retries: 0, globalRequestsPerSecond: Infinity };
+const OPTIONS = { api: `${url}/api`, timeout: NEVER_MS, globalRequestsPerSecond: Infinity };
 
 /**
  * For each REST object that was pointed at the node, a twin with its former options. The twin sends the requests that

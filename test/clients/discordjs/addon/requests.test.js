@@ -46,9 +46,9 @@ test(`the bot's requests go to the node with the key, and others don't`, async (
   assert.equal(node.identifies[0].token, KEY);
 });
 
-test('the library neither gives a request up nor repeats it', async (t) => {
+test('the library gives no request up, and repeats a failed one as often as the program has set', async (t) => {
   const node = await FakeNode.run(t, { 'bot.mjs': `${START}
-    const impatient = { timeout: 1, globalRequestsPerSecond: 1, rejectOnRateLimit: () => true };
+    const impatient = { timeout: 1, retries: 1, globalRequestsPerSecond: 1, rejectOnRateLimit: () => true };
     const rest = new REST(impatient);
     const results = [rest.post('/a'), rest.post('/b'), new ModuleREST(impatient).setToken('real').post('/c')];
     setTimeout(() => console.log('the timeouts are over'), 100);
@@ -57,8 +57,11 @@ test('the library neither gives a request up nor repeats it', async (t) => {
   await node.printed('the timeouts are over');
   await node.request(2);
   for (const request of node.requests) request.answer(request.url.endsWith('/a') ? 502 : 200);
+  const repeat = await node.request(3);
+  assert.equal(repeat.url, '/api/v10/a');
+  repeat.answer(502);
   await node.printed('502,fulfilled,fulfilled');
-  assert.equal(node.requests.length, 3);
+  assert.equal(node.requests.length, 4);
 });
 
 test(`a file is sent by an undici that takes only its own FormData, as that of discord.js 15`, async (t) => {

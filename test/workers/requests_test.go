@@ -1,0 +1,148 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/discord/sim"
+)
+
+// requestKind is a command of testdata/failing.js and failing.py, and the simulator's bucket for its request.
+type requestKind struct{ command, bucket string }
+
+var requestKinds = []requestKind{
+	{"read", "channels.get"},
+	{"send", "messages.create"},
+	{"upload", "messages.create"},
+	{"edit", "messages.edit"},
+	{"react", "reactions.modify"},
+	{"role", "roles.create"},
+	{"reply", "interactions.callback"},
+	{"edit-reply", "webhooks.edit"},
+	{"follow-up", "webhooks.execute"},
+}
+
+// requestFailure is a way in which Discord fails.
+type requestFailure struct {
+	name  string
+	fault sim.Fault
+	short string // the commands that meet it in the short form
+	only  string // the commands that meet it in the long form; "" for all
+}
+
+var requestFailures = []requestFailure{
+	{name: "500", fault: sim.Fault{Kind: "rest_error", Status: 500}},
+	{name: "502", fault: sim.Fault{Kind: "rest_error", Status: 502}},
+	{name: "503", fault: sim.Fault{Kind: "rest_error", Status: 503}, short: "edit edit-reply follow-up"},
+	{name: "502 after the effect", fault: sim.Fault{Kind: "rest_error", After: true}, short: "send reply"},
+	// discord.py takes 25 s to give up.
+	{name: "502 for ever", fault: sim.Fault{Kind: "rest_error", Count: 100}, short: "read", only: "read edit-reply"},
+	{name: "400", fault: sim.Fault{Kind: "rest_error", Status: 400}},
+	{name: "403", fault: sim.Fault{Kind: "rest_error", Status: 403}},
+	{name: "404", fault: sim.Fault{Kind: "rest_error", Status: 404}},
+	{name: "a cut", fault: sim.Fault{Kind: "rest_cut"}},
+	{name: "a cut after the effect", fault: sim.Fault{Kind: "rest_cut", After: true}, short: "follow-up"},
+	{name: "a rate limit", fault: sim.Fault{Kind: "rest_429"}},
+	{name: "a shared rate limit", fault: sim.Fault{Kind: "rest_429", Scope: "shared"}},
+	{name: "the global rate limit", fault: sim.Fault{Kind: "rest_429", Scope: "global"}},
+	// An upload has the route of "send", whose ban would still be in force.
+	{
+		name: "a ban", fault: sim.Fault{Kind: "rest_429", Scope: "ban", MS: 1000},
+		only: "read send edit react role reply edit-reply follow-up",
+	},
+}
+
+// meets reports whether this form of the test has a kind of request meet the failure.
+func (f requestFailure) meets(k requestKind) bool {
+	if !long() {
+		return slices.Contains(strings.Fields(f.short), k.command)
+	}
+	return f.only == "" || slices.Contains(strings.Fields(f.only), k.command)
+}
+
+// requestResult is what has become of a request that has met a failure.
+type requestResult struct {
+	succeeded bool
+	outcome   string // as the bot has recorded it
+	tries     int    // the requests that Discord has answered
+	shown     int    // the messages that users have got
+}
+
+// failRequest has a bot make a request that meets a failure.
+func (x *botRun) failRequest(k requestKind, fault sim.Fault) (r requestResult) {
+	x.T.Helper()
+	ledger := x.Sim.Ledger()
+	requests := len(ledger.Requests())
+	outcomes := len(x.records("outcome"))
+	fault.Bucket = k.bucket
+	x.Inject(fault)
+	defer x.Inject(sim.Fault{Kind: "clear"})
+	in, err := x.Sim.Interact(sim.Interact{Channel: x.channels[0], Name: k.command})
+	x.Must(err)
+	x.await("outcome", outcomes+1)
+
+	r.outcome = x.records("outcome")[outcomes].text
+	r.succeeded = strings.Contains(r.outcome, "succeeded")
+	for _, request := range ledger.RequestsFrom(requests) {
+		if request.Bucket == k.bucket {
+			r.tries++
+		}
+	}
+	r.shown = len(x.Visible(in.ID.String()))
+	return r
+}
+
+// worseThan says how a result under botnode is worse than that of the library alone, or returns "".
+func (r requestResult) worseThan(alone requestResult, fault sim.Fault, k requestKind) string {
+	isCut := fault.Kind == "rest_cut"
+	// Where a repeat does no harm, the node makes one after a cut. No library does.
+	mayRepeat := isCut && k.command != "role" && k.command != "follow-up"
+	hasNonce := k.bucket == "messages.create"
+	switch {
+	case alone.succeeded && !r.succeeded:
+		return "it has failed"
+	case r.shown > max(alone.shown, 1), r.shown > 1 && hasNonce:
+		return "users see it twice"
+	case r.shown < min(alone.shown, 1):
+		return "users don't see it"
+	case r.tries > alone.tries && !mayRepeat:
+		return "it was sent more often"
+	case r.tries < alone.tries && !r.succeeded:
+		return "it was sent less often"
+	}
+	return ""
+}
+
+func TestFailedRequestsFareNoWorseThanWithTheLibraryAlone(t *testing.T) {
+	t.Parallel()
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		if !long() && command[0] == discordPy.runtime {
+			t.Skip("only the long form has discord.py, which waits for seconds before each repeat")
+		}
+		command = []string{command[0], "failing" + path.Ext(command[1])}
+		plain := &botRun{site: newSite(t, 1)}
+		plain.startPlain(command)
+		worker := &botRun{site: newSite(t, 1)}
+		worker.startNodes(setup{command: command, oneNode: true})
+		for _, x := range []*botRun{plain, worker} {
+			x.await("ready", 1)
+			x.failRequest(requestKind{command: "prepare"}, sim.Fault{Kind: "clear"})
+		}
+		for _, f := range requestFailures {
+			for _, k := range requestKinds {
+				if !f.meets(k) {
+					continue
+				}
+				alone := plain.failRequest(k, f.fault)
+				got := worker.failRequest(k, f.fault)
+				if worse := got.worseThan(alone, f.fault, k); worse != "" {
+					t.Errorf("%s, %s: %s: %+v; alone %+v", k.command, f.name, worse, got, alone)
+				}
+			}
+		}
+	})
+}
