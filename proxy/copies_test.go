@@ -363,8 +363,10 @@ func TestSignalFromElsewhere(t *testing.T) {
 
 func TestProgramThatNeverComes(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		s := newBed(t, bedOptions{}).nodes[0].supervise(bedSecret, link.Settings{StartTimeoutMS: 10_000})
+		b := newBed(t, bedOptions{nodes: 2})
+		s := b.nodes[0].supervise(bedSecret, link.Settings{StartTimeoutMS: 10_000})
 		s.expect(link.OpStart)
+		b.nodes[1].supervise(bedSecret, link.Settings{}) // without another node to try, the program is left running
 		if stop := s.expect(link.OpStop); !strings.Contains(stop.Why, "NODE_OPTIONS") {
 			t.Errorf("%+v", stop)
 		}
