@@ -57,8 +57,8 @@ func (c *conn) setPresence(s *session, d json.RawMessage) int {
 	return 0
 }
 
-// setVoice joins, moves or leaves: VOICE_STATE_UPDATE, then VOICE_SERVER_UPDATE
-// when there is a channel.
+// setVoice joins, moves or leaves. A request that changes nothing gets no answer. Any other gets VOICE_STATE_UPDATE,
+// and then VOICE_SERVER_UPDATE if the channel or the session is new (discordjs/voice#139).
 func (c *conn) setVoice(s *session, d json.RawMessage) int {
 	var p struct {
 		GuildID   ID   `json:"guild_id"`
@@ -83,8 +83,17 @@ func (c *conn) setVoice(s *session, d json.RawMessage) int {
 	if _, ok := g.channels.rows[channel]; channel != 0 && !ok {
 		return 0
 	}
+	var before obj
+	if state, isIn := g.voice[BotID]; isIn {
+		before = decode(state)
+	}
+	stays := before["channel_id"] == channel.String() && before["session_id"] == s.id
+	staysOut := before == nil && channel == 0
+	if staysOut || stays && before["self_mute"] == p.Mute && before["self_deaf"] == p.Deaf {
+		return 0
+	}
 	c.srv.changes.putVoice(g, BotID, channel, s.id, p.Mute, p.Deaf)
-	if channel != 0 {
+	if channel != 0 && !stays {
 		c.srv.hub.emit(g.id, "VOICE_SERVER_UPDATE", encode(obj{
 			"guild_id": g.id, "token": "voice-" + g.id.String(), "endpoint": "voice.invalid:443",
 		}))

@@ -237,8 +237,12 @@ func TestVoiceAndPresence(t *testing.T) {
 		mustHave(t, string(c.event("VOICE_SERVER_UPDATE").D), `"endpoint"`)
 		truth, _ = srv.Truth(g)
 		want(t, "in voice", len(truth.VoiceStates), 1)
+		// A repeat gets no answer, and a change of the flags gets no voice server.
+		c.send(4, m{"guild_id": g, "channel_id": voice, "self_mute": true, "self_deaf": false})
+		c.send(4, m{"guild_id": g, "channel_id": voice, "self_mute": true, "self_deaf": true})
+		mustHave(t, string(c.next().D), `"self_deaf":true`)
 		c.send(4, m{"guild_id": g, "channel_id": nil})
-		mustHave(t, string(c.event("VOICE_STATE_UPDATE").D), `"channel_id":null`)
+		mustHave(t, string(c.next().D), `"channel_id":null`)
 		c.send(3, m{"since": nil, "activities": []any{}, "status": "dnd", "afk": false})
 		mustHave(t, string(c.event("PRESENCE_UPDATE").D), `"dnd"`)
 	})
