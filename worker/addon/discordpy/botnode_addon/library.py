@@ -11,7 +11,7 @@ import importlib
 import weakref
 from typing import Any
 
-from . import caught, names, program, ready, redirect, reruns, schedulers, timers, waits
+from . import caught, names, program, ready, redirect, reruns, schedulers, timers, voice, waits
 from .connection import Connection
 from .deploy import Deploy
 from .environment import IS_EXEC, KEY, URL
@@ -153,6 +153,7 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
         await original(client)
 
     websocket.from_client = classmethod(connect)
+    voice.confirm_departures(websocket, link)
     schedulers.watch(package, standby, can_pause)
     if can_pause:
         waits.watch(package)
