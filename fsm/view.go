@@ -7,6 +7,7 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // The methods in this file read the state. Call the methods of State, Bot and Shard only inside Machine.View. After
@@ -39,6 +40,22 @@ func (s *State) BotCount() int { return len(s.bots) }
 
 // Cache returns the bot's caches, to read.
 func (b *Bot) Cache() *cache.Cache { return b.cache }
+
+// VoiceGuilds returns the guilds in which the bot has joined a voice channel through the session of one of its shards,
+// and not in a program outside of botnode.
+func (b *Bot) VoiceGuilds() (guilds []discord.Snowflake) {
+	self := b.cache.SelfID()
+	for ref, voiceState := range b.cache.All(cache.VoiceStates, cache.Ref{}) {
+		if ref.ID != self {
+			continue
+		}
+		shard := b.shards[b.ShardOf(ref.Group)]
+		if shard != nil && jsonscan.String(jsonscan.Get(voiceState, "session_id")) == shard.SID {
+			guilds = append(guilds, ref.Group)
+		}
+	}
+	return guilds
+}
 
 // Shard returns a copy of a shard's record.
 func (b *Bot) Shard(k ShardKey) (Shard, bool) {

@@ -211,6 +211,9 @@ func (h *workerHost) carryOut() {
 			h.sendNotice(a)
 		case protocol.UpdateVoice:
 			s.workers.judgeVoice(h, a.D)
+			if hasChannel(a.D) { // a program's request that had to wait
+				s.workers.excuseVoiceEvents(h)
+			}
 			s.workers.users.updateVoice(a.D)
 		}
 	}

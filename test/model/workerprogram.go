@@ -174,6 +174,9 @@ func (p *program) logOut() {
 	}
 	p.mayEnd = true
 	p.lastMessage = 0
+	p.hasJoined = false // a logout ends the voice connection
+	p.wantsVoice = false
+	p.inVoice = false
 	p.send(link.Message{Op: link.OpQuit, Events: p.running})
 	p.h.input(func() { p.h.s.workers.noteLogout(p) })
 	p.h.input(p.stream.Close)

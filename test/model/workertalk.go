@@ -24,6 +24,7 @@ type talk struct {
 	lingers    bool
 	waits      int
 	askedVoice bool
+	hasJoined  bool // it has sent a request to join since its login
 	wantsVoice bool // Discord has got its request to join, and none to leave
 	inVoice    bool // wantsVoice, and the program saw the result before it began to linger
 }
@@ -131,7 +132,14 @@ func (p *program) updateVoice(join bool) {
 	p.askedVoice = true
 	p.wantsVoice = false
 	p.inVoice = false
-	if p.copy.UpdateVoice(voiceGuild, d) {
+	var send bool
+	p.h.view(func(s *fsm.State, _ *fsm.Bot) { send = p.copy.UpdateVoice(s, voiceGuild, d) })
+	p.h.carryOut()
+	if send && join && !p.hasJoined {
+		p.hasJoined = true
+		p.h.s.workers.excuseVoiceEvents(p.h)
+	}
+	if send {
 		p.wantsVoice = join
 		p.h.s.workers.users.updateVoice(d)
 	}

@@ -188,6 +188,18 @@ func (w *workerJudge) judgeHalt(p *program) {
 	}
 }
 
+// excuseVoiceEvents is called at a program's first request to join. The bot's voice events so far are about an earlier
+// program's connection, and call no listener.
+func (w *workerJudge) excuseVoiceEvents(h *workerHost) {
+	h.view(func(s *fsm.State, b *fsm.Bot) {
+		for e := range b.RetainedFrom(b.RetainedFirst()) {
+			if e.Type == discord.EventVoiceStateUpdate {
+				w.handled[eventKey{s.Generation, e.Pos}] = true
+			}
+		}
+	})
+}
+
 // judgeVoice checks that the end of a program doesn't take another program out of its voice channel (W11).
 func (w *workerJudge) judgeVoice(h *workerHost, d []byte) {
 	for _, p := range w.programs {

@@ -63,7 +63,7 @@ func (c *ClientCopy) AddStream(now Time, conn Conn, id Identify) (*Stream, error
 func (c *ClientCopy) Serves() (serves, standby bool) { return true, false }
 
 // UpdateVoice implements Copy. A client's requests always go to Discord.
-func (c *ClientCopy) UpdateVoice(discord.Snowflake, []byte) (send bool) { return true }
+func (c *ClientCopy) UpdateVoice(*fsm.State, discord.Snowflake, []byte) (send bool) { return true }
 
 func (c *ClientCopy) gotPong(s *Stream, ping uint64) {
 	for _, pos := range c.events.readBefore(s, ping) {

@@ -31,7 +31,7 @@ type Copy interface {
 	// standby.
 	Serves() (serves, standby bool)
 	// UpdateVoice takes the payload of an Update Voice State (op 4), and reports whether to send it to Discord now.
-	UpdateVoice(guild discord.Snowflake, d []byte) (send bool)
+	UpdateVoice(state *fsm.State, guild discord.Snowflake, d []byte) (send bool)
 	// Fail stops the copy because of an error.
 	Fail(why string)
 }

@@ -136,7 +136,7 @@ func (c *WorkerCopy) takeWithAddon(v *view, entry *fsm.Entry) bool {
 	if stream == nil {
 		return true
 	}
-	if v.needsNoRun(entry) {
+	if v.needsNoRun(entry) || c.isAboutGhost(entry) {
 		if updatesCache(entry) {
 			stream.pushEvent(entry, mutedTag)
 		}
@@ -163,7 +163,7 @@ func (c *WorkerCopy) takeWithoutAddon(v *view, entry *fsm.Entry) bool {
 		return false
 	}
 	stream := c.connections.forEvent(entry)
-	if stream == nil || v.needsNoRun(entry) {
+	if stream == nil || v.needsNoRun(entry) || c.isAboutGhost(entry) {
 		return true
 	}
 	if !v.owns(entry.Pos) {
@@ -173,8 +173,10 @@ func (c *WorkerCopy) takeWithoutAddon(v *view, entry *fsm.Entry) bool {
 }
 
 // updatesCache reports whether a library needs an event even if no listener is called for it. It doesn't need an
-// interaction, nor an event whose content was erased.
-func updatesCache(e *fsm.Entry) bool { return e.Type != discord.EventInteractionCreate && !e.Blanked() }
+// interaction, the voice server of an earlier connection, or an event whose content was erased.
+func updatesCache(e *fsm.Entry) bool {
+	return e.Type != discord.EventInteractionCreate && e.Type != discord.EventVoiceServerUpdate && !e.Blanked()
+}
 
 // heldOutcome is what becomes of a held event in one step.
 type heldOutcome uint8
@@ -223,7 +225,7 @@ func (c *WorkerCopy) settleHeldEvents(v *view) (waits bool) {
 
 // settleHeld decides on one held event. earlierWaits means that an event before it has to wait.
 func (c *WorkerCopy) settleHeld(v *view, e *Event, earlierWaits bool) heldOutcome {
-	if v.isFinished(e.Entry) || c.settleDelegated(e) {
+	if v.isFinished(e.Entry) || c.settleDelegated(e) || c.isAboutGhost(e.Entry) {
 		return heldDropped
 	}
 	if earlierWaits || e.isDelegated() || !v.owns(e.Pos) {

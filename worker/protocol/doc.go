@@ -37,7 +37,7 @@
 //	handover     whether jobs and ports are paused for a successor
 //	lingering    not lingering -> lingers -> has lingered
 //	menus        the messages with components that the copy has written
-//	voice        the voice channels that the copy has joined
+//	voice        the voice channels that the copy has joined, or has claimed from an earlier copy
 //	findings     what the add-ons have seen that the status should warn of
 //	trial        whether the copy's release may still be rolled back
 //	canary       whether the copy's release fails more often than the one before

@@ -27,6 +27,8 @@ type rig struct {
 	onSync     func() // applies what the host has missed; may be nil
 	skipped    int    // interactions
 	slowStarts int
+	// voiceRequests are those that the host itself has sent: true for one to join, false for one to leave.
+	voiceRequests []bool
 	// addonConfirms means that the add-on of a program that logs in can confirm the beginnings of events.
 	addonConfirms bool
 }
@@ -89,6 +91,9 @@ func (r *rig) carryOut(action Action) {
 		if r.onSync != nil {
 			r.onSync()
 		}
+		a.End(fsm.Result{}, true)
+	case UpdateVoice:
+		r.voiceRequests = append(r.voiceRequests, namesChannel(a.D))
 		a.End(fsm.Result{}, true)
 	case SlowStart:
 		r.slowStarts++

@@ -83,7 +83,7 @@ func (c *WorkerCopy) forgetLastLogin() {
 	c.probe = probe{}
 	c.connections.lastPing = 0
 	c.startup.forgetConnections()
-	c.voice.forgetPositions()
+	c.voice = voice{} // without botnode, the logout would have ended the voice connections
 }
 
 // AddStream implements Copy.

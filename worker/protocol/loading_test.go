@@ -50,7 +50,7 @@ func TestVoiceAnswersOvertakeTheEventsThatWait(t *testing.T) {
 		r.run(time.Second)
 	}
 	p := r.login(link.Message{Busy: true}, time.Minute)
-	if !p.copy.UpdateVoice(rigGuild, []byte(`{"channel_id":"2"}`)) {
+	if !p.askForVoice(joinPayload) {
 		t.Fatal("the request to join doesn't go to Discord")
 	}
 	r.commit(discord.EventVoiceServerUpdate, r.now)
@@ -75,7 +75,7 @@ func TestJoinEndsTheWaitOfAnOverlappingCopy(t *testing.T) {
 	r.apply(&fsm.RestartConsumer{ConsumerRef: old.copy.Ref, Version: 1})
 	r.run(0)
 	p := r.login(link.Message{Busy: true}, 0)
-	p.copy.UpdateVoice(rigGuild, []byte(`{"channel_id":"2"}`))
+	p.askForVoice(joinPayload)
 	p.pass(unsentJoinWait - beatEvery)
 	early := p.copy.status.hasServed
 	p.pass(2 * beatEvery)

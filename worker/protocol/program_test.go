@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -69,6 +70,7 @@ type program struct {
 	limit, used int
 	resetAt     Time
 	got         map[string]int // counts the events of each type
+	muted       int            // counts the events that only update the cache
 	paced       map[uint64]bool
 	mostAtOnce  int      // of the events that have run together
 	ends        []runEnd // the earliest first
@@ -124,6 +126,9 @@ func (p *program) read() {
 	stream := p.copy.connections.streams[0]
 	items, _ := stream.Take()
 	for _, it := range items {
+		if bytes.Equal(it.Tag, mutedTag) {
+			p.muted++
+		}
 		switch {
 		case it.Entry == nil:
 			stream.Pong(it.Ping)

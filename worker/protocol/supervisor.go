@@ -53,6 +53,7 @@ type Supervisor struct {
 	beats    beats
 	offerers []*offerer
 	leave    leave
+	ghosts   ghosts
 }
 
 // Connect takes a supervisor's link after its hello. It returns nil if the host is closed.
@@ -101,6 +102,7 @@ func (s *Supervisor) step(state *fsm.State) {
 		return
 	}
 	s.sendBeat(state)
+	s.removeGhosts(state)
 	if s.call.pending() {
 		return
 	}

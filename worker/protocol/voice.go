@@ -24,6 +24,7 @@ const (
 // (op 4) and Discord's answers. So it works with every voice library, and with Lavalink.
 type voice struct {
 	guilds map[discord.Snowflake]voiceState
+	claims claims
 
 	// searchedTo is the position up to which the journal was searched for voice events to send ahead.
 	searchedTo uint64
@@ -140,12 +141,6 @@ func (v *voice) passSentAhead(pos uint64, stream *Stream) bool {
 	}
 	delete(v.sentAhead, pos)
 	return true
-}
-
-// forgetPositions is called when the copy gets a new cursor.
-func (v *voice) forgetPositions() {
-	v.searchedTo = 0
-	v.sentAhead = nil
 }
 
 // namesChannel reports whether a voice state, or a request to change one, names a channel. If not, the bot leaves.

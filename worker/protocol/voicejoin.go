@@ -1,7 +1,6 @@
 package protocol
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/botnode/botnode/discord"
@@ -28,46 +27,71 @@ func (c *WorkerCopy) keepsGuildForVoice(guild discord.Snowflake) bool {
 }
 
 // UpdateVoice implements Copy. A request to join that can't be sent now is kept, and sent when the copy may join.
-func (c *WorkerCopy) UpdateVoice(guild discord.Snowflake, d []byte) (send bool) {
-	if !c.addons.reportEvents() {
-		return true
+func (c *WorkerCopy) UpdateVoice(state *fsm.State, guild discord.Snowflake, d []byte) (send bool) {
+	b := state.Bot(c.Ref.Bot)
+	mayJoin := b != nil && c.mayJoin(guild)
+	c.voice.noteRequest(guild, d, mayJoin, c.now())
+	if !mayJoin {
+		return false
 	}
-	send = c.mayJoin(guild)
-	c.voice.noteRequest(guild, d, send, c.now())
-	return send
+	if c.isServing() {
+		return c.claim(b, guild, d)
+	}
+	// A program that is stopped leaves its channels, and ends at once. Its connection would end before it has passed
+	// the request on.
+	if !c.voiceMayHaveMoved(state) {
+		c.supervisor.updateVoice(guild, d)
+	}
+	return false
+}
+
+// voiceMayHaveMoved reports whether a copy at another node may have joined this copy's channels. This node wouldn't
+// know.
+func (c *WorkerCopy) voiceMayHaveMoved(state *fsm.State) bool {
+	servesElsewhere := func(other fsm.Copy) bool { return other.Node != c.host.Self && other.Serves() }
+	return c.shutdown.cause == causeRemoved || slices.ContainsFunc(consumerOf(state, c.Ref).Copies, servesElsewhere)
 }
 
 // mayJoin reports whether the copy's request to join a voice channel may go to Discord now. It may not while another
-// copy would get Discord's answers to that request.
+// copy would get Discord's answers to that request. Nor may a replaced copy leave the channel of its successor.
 func (c *WorkerCopy) mayJoin(guild discord.Snowflake) bool {
 	// A copy that starts beside another one may join only after it has taken over the events.
 	startsAlone := !c.settings.Overlap && !c.Standby
-	if !c.status.hasServed && !startsAlone {
+	if serves, _ := c.Serves(); !serves && !startsAlone {
 		return false
 	}
-	return !c.anyOther(func(other *WorkerCopy) bool { return other.keepsGuildForVoice(guild) })
+	isReplaced := c.status.isDraining() || !c.isServing()
+	return !c.anyOther(func(other *WorkerCopy) bool {
+		hasTakenGuildOver := isReplaced && other.status.state == fsm.CopyActive && other.voice.isIn(guild, c.now())
+		return hasTakenGuildOver || other.keepsGuildForVoice(guild)
+	})
 }
 
 // sendWaitingJoin sends the request to join that was put off for a guild, and reports whether it has sent one.
-func (c *WorkerCopy) sendWaitingJoin(guild discord.Snowflake) bool {
+func (c *WorkerCopy) sendWaitingJoin(b *fsm.Bot, guild discord.Snowflake) bool {
 	join := c.voice.guilds[guild].unsentJoin
 	if join == nil || !c.isServing() || !c.mayJoin(guild) {
 		return false
 	}
 	c.voice.noteJoinSent(guild, c.now())
-	c.host.emit(UpdateVoice{Call: &Call{}, Bot: c.Ref.Bot, Guild: guild, D: join})
+	delete(c.voice.claims.joinedAfter, guild) // another copy has had the guild since any earlier claim
+	if c.claim(b, guild, join) {
+		c.supervisor.updateVoice(guild, join)
+	}
 	return true
 }
 
 // sendWaitingJoins is called when the copy takes over.
-func (c *WorkerCopy) sendWaitingJoins() {
+func (c *WorkerCopy) sendWaitingJoins(b *fsm.Bot) {
 	for _, guild := range c.voice.sortedGuilds() {
-		c.sendWaitingJoin(guild)
+		c.sendWaitingJoin(b, guild)
 	}
 }
 
 func (c *WorkerCopy) noteVoiceEvent(e *fsm.Entry) {
-	c.voice.noteEvent(e, c.supervisor.botUser, c.now())
+	if !c.isAboutGhost(e) {
+		c.voice.noteEvent(e, c.supervisor.botUser, c.now())
+	}
 }
 
 // sendVoiceAhead gives the copy Discord's answers to its requests to join while it loads or works on a backlog. Those
@@ -75,7 +99,7 @@ func (c *WorkerCopy) noteVoiceEvent(e *fsm.Entry) {
 // own voice connection in those guilds are sent with them, so that they keep their order.
 func (c *WorkerCopy) sendVoiceAhead(v *view) {
 	isBehind := c.isLoading() || c.pace.isCatchingUp()
-	if len(c.voice.guilds) == 0 || c.cursor.takesNoMore || !isBehind {
+	if len(c.voice.guilds) == 0 || c.cursor.takesNoMore || !isBehind || !c.addons.reportEvents() {
 		return
 	}
 	for e := range v.bot.RetainedFrom(max(c.cursor.read, c.voice.searchedTo) + 1) {
@@ -84,11 +108,12 @@ func (c *WorkerCopy) sendVoiceAhead(v *view) {
 			continue
 		}
 		stream := c.connections.forEvent(e)
-		if stream == nil {
+		isMuted := v.isFinished(e) || c.isAboutGhost(e) // no listener may run for it
+		if stream == nil || isMuted && !updatesCache(e) {
 			continue
 		}
 		item := Item{Entry: e, Ahead: true}
-		if v.isFinished(e) { // no listener may run for it again, so it only updates the library's cache
+		if isMuted {
 			item.Tag = mutedTag
 		}
 		stream.push(item)
@@ -101,10 +126,10 @@ func (c *WorkerCopy) sendVoiceAhead(v *view) {
 // releaseVoice is called when the copy's processes have ended, which doesn't take the bot out of its voice channels.
 // Each guild goes to a newer copy that waits to join there. If none does, a copy that has lingered leaves the channel.
 func (c *WorkerCopy) releaseVoice(state *fsm.State) {
-	// A copy at another node may have joined meanwhile, and this node wouldn't know.
-	servesElsewhere := func(other fsm.Copy) bool { return other.Node != c.host.Self && other.Serves() }
-	mayHaveMoved := c.shutdown.cause == causeRemoved ||
-		slices.ContainsFunc(consumerOf(state, c.Ref).Copies, servesElsewhere)
+	b := state.Bot(c.Ref.Bot)
+	if b == nil {
+		return
+	}
 	for _, guild := range c.voice.sortedGuilds() {
 		crashedWhileWaitingToJoin := c.voice.guilds[guild].unsentJoin != nil &&
 			c.status.hasServed && c.shutdown.isUnplanned()
@@ -114,10 +139,9 @@ func (c *WorkerCopy) releaseVoice(state *fsm.State) {
 		if !c.keepsVoice() || !c.voice.isIn(guild, c.now()) {
 			continue
 		}
-		passedOn := c.passGuildOn(guild)
-		if !passedOn && c.lingering.hasBegun() && !mayHaveMoved {
-			leave := fmt.Appendf(nil, `{"guild_id":"%d","channel_id":null,"self_mute":false,"self_deaf":false}`, guild)
-			c.host.emit(UpdateVoice{Call: &Call{}, Bot: c.Ref.Bot, Guild: guild, D: leave})
+		passedOn := c.passGuildOn(b, guild)
+		if !passedOn && c.lingering.hasBegun() && !c.voiceMayHaveMoved(state) {
+			c.supervisor.leaveVoice(guild)
 		}
 	}
 }
@@ -133,9 +157,9 @@ func (c *WorkerCopy) drainLingeringCopyIn(guild discord.Snowflake) {
 }
 
 // passGuildOn sends the request to join of the newest copy that has one waiting, and reports whether there was one.
-func (c *WorkerCopy) passGuildOn(guild discord.Snowflake) bool {
+func (c *WorkerCopy) passGuildOn(b *fsm.Bot, guild discord.Snowflake) bool {
 	for _, other := range slices.Backward(c.host.workers) {
-		if other.Ref == c.Ref && other.sendWaitingJoin(guild) {
+		if other.Ref == c.Ref && other.sendWaitingJoin(b, guild) {
 			return true
 		}
 	}

@@ -140,8 +140,9 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 	c.unlistLongRuns()
 	c.readPage(&v)
 	if tookOver := c.status.update(&v.me, v.bot.LastPos, c.now()); tookOver {
-		c.sendWaitingJoins()
+		c.sendWaitingJoins(v.bot)
 	}
+	c.joinAfterGhosts(v.bot)
 	c.checkTrial(&v)
 	c.checkCanary(&v)
 	c.checkHandover(&v)

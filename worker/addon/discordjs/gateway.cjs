@@ -42,6 +42,8 @@ class Feed {
   /** @type {Map<number, { key: string, dispatch: () => void }>} the held events, by position */
   #held = new Map();
   #timeoutMs;
+  /** @type {{ adapters?: Map<string, object> }} has the voice connections, by guild */
+  #voice;
   /** @type {Set<number>} the events whose beginning is to be reported */
   #confirm = new Set();
   /** @type {Set<number>} the events for which the node wants to know when they have no work left */
@@ -55,6 +57,7 @@ class Feed {
    */
   constructor(client, welcome) {
     this.#timeoutMs = welcome.timeout_ms;
+    this.#voice = client.voice ?? {};
     this.readiness = new Readiness(client, welcome);
   }
 
@@ -74,7 +77,7 @@ class Feed {
     if (mark.mode === 'run') {
       this.#run(mark.pos, mark.key, dispatch);
     } else if (mark.mode === 'mute') {
-      withhold(dispatch);
+      this.#mute(dispatch);
     } else if (mark.mode === 'feed') {
       feedWaits(dispatch, this.#timeoutMs);
     } else {
@@ -83,6 +86,18 @@ class Feed {
       const later = type === 'INTERACTION_CREATE' ? dispatch : keep(withhold(dispatch));
       this.#held.set(mark.pos, { key: mark.key, dispatch: later });
     }
+  }
+
+  /**
+   * Updates only the cache. The voice connections are hidden meanwhile, since discord.js calls them directly, and they
+   * would take an event about an earlier process's connection for their own.
+   * @param {() => void} dispatch
+   */
+  #mute(dispatch) {
+    const { adapters } = this.#voice;
+    this.#voice.adapters = new Map();
+    withhold(dispatch);
+    this.#voice.adapters = adapters;
   }
 
   /**

@@ -33,7 +33,9 @@ const LOGGED_WAIT_MS = 1000;
 function whenListening(client, ready, waited = 0) {
   if (client.ws.destroyed) return;
   const names = [...client.eventNames(), ...client.ws.eventNames()];
-  if (waited >= LISTENER_TIMEOUT_MS || names.some((name) => !NO_EVENT.test(String(name)))) ready();
+  // A radio may have no listener, but its voice connection awaits Discord's answers.
+  const listens = client.voice?.adapters?.size > 0 || names.some((name) => !NO_EVENT.test(String(name)));
+  if (waited >= LISTENER_TIMEOUT_MS || listens) ready();
   else setTimeout(whenListening, POLL_MS, client, ready, waited + POLL_MS).unref();
 }
 

@@ -147,6 +147,8 @@ def _listens(client: Any) -> bool:
     tree = "_connection._command_tree."
     stores = ("extra_events", "cogs", "persistent_views", "_listeners", tree + "_global_commands",
               tree + "_guild_commands", tree + "_context_menus")
+    if find(client, "voice_clients"):  # a radio may have no listener, but awaits Discord's answers to its join
+        return True
     if not hasattr(client._connection, "_command_tree"):  # a fork, which keeps its commands elsewhere
         return True
     if any(find(client, path) for path in stores):
