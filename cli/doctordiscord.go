@@ -28,6 +28,7 @@ func (a *app) doctorDiscord() *cobra.Command {
 	}
 	c.Flags().String("token-file", "", "`FILE` with the test bot's token (default: BOTNODE_TOKEN, then DISCORD_TOKEN)")
 	c.Flags().String("discord-api", "", "base `URL` of the REST API (default: BOTNODE_DISCORD_API, then Discord's)")
+	c.Flags().String("voice-channel", "", "ID or link of a voice `CHANNEL`, which the bot joins for a few seconds")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	click := c.Flags().Duration("click-timeout", time.Minute, "how long to wait for the click; 0 skips its checks")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -54,6 +55,11 @@ func (a *app) discordOptions(fs *pflag.FlagSet, channel string) (o discordcheck.
 	o.Channel, err = discord.ParseSnowflake(channelLink.ReplaceAllString(channel, ""))
 	if err != nil || o.Channel == 0 { // not quoted, since it may be a misplaced token
 		return o, errors.New("CHANNEL must be a channel's ID or link: right-click the channel, and choose Copy Link")
+	}
+	if voice := text(fs, "voice-channel"); voice != "" {
+		if o.VoiceChannel, err = discord.ParseSnowflake(channelLink.ReplaceAllString(voice, "")); err != nil {
+			return o, errors.New("--voice-channel must be a channel's ID or link")
+		}
 	}
 	api, _ := a.env("BOTNODE_DISCORD_API")
 	api = cmp.Or(api, rest.DefaultBaseURL)

@@ -45,6 +45,7 @@ var checks = []check{
 	{"two_sessions", (*checker).compareSessions, "resharding and changes of intents may lose or repeat events"},
 	{"nonce_event", (*checker).echoNonce, "a handler that runs again minutes after a crash may repeat a message"},
 	{"nonce", (*checker).repeatNonce, "a failover may repeat messages"},
+	{"voice_rejoin", (*checker).rejoinVoice, "a music bot may not play after a restart, or stay in its channel"},
 	{"long_replay", (*checker).replayMany, "a long outage may lose events although the session is resumed"},
 	{"old_nonce", (*checker).repeatOldNonce, "an outage of minutes may repeat messages"},
 	{"late_answer", (*checker).answerLate, "users may get no answer to a deferred command"},

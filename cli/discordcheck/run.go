@@ -23,11 +23,13 @@ const (
 
 var errInterrupted = errors.New("interrupted")
 
-// Options configure a run. Only ClickTimeout and Dial may be zero.
+// Options configure a run. Only VoiceChannel, ClickTimeout and Dial may be zero.
 type Options struct {
 	API     string // base URL of the REST API
 	Token   string
 	Channel discord.Snowflake
+	// VoiceChannel is a voice channel in the guild of Channel. With 0, the bot joins none.
+	VoiceChannel discord.Snowflake
 	// ClickTimeout is how long the user has to click the button. With 0, no button is posted.
 	ClickTimeout time.Duration
 	// Prompt tells the user what to do or to wait for. Its texts aren't part of the report.

@@ -75,7 +75,11 @@ var brokenAssumptions = map[string]struct {
 		change: after("takeover", fault(sim.Fault{Kind: "withhold", Event: "MESSAGE_DELETE", On: true})),
 		failed: "two_sessions",
 	},
-	"sessions far apart":  {options: sim.Options{SessionLag: 18 * time.Second, AckWindow: time.Minute}, failed: "two_sessions"},
+	"sessions far apart": {options: sim.Options{SessionLag: 18 * time.Second, AckWindow: time.Minute}, failed: "two_sessions"},
+	"no voice states": {
+		change: after("nonce", fault(sim.Fault{Kind: "withhold", Event: "VOICE_STATE_UPDATE", On: true})),
+		failed: "voice_rejoin",
+	},
 	"no echo":             {options: with(sim.Switches{NoEcho: true}), failed: "nonce_event"},
 	"nonces are dropped":  {change: ignore("POST", "/channels/", "nonce"), failed: "nonce_event nonce old_nonce"},
 	"nonces not enforced": {options: with(sim.Switches{NonceOff: true}), failed: "nonce old_nonce"},
@@ -162,6 +166,15 @@ func TestEachCheckCanFailAndIsDocumented(t *testing.T) {
 			t.Errorf("%s: documented: %t, fails in a test: %t", c.name, documented, fails[c.name])
 		}
 	}
+}
+
+func TestJoinsNoVoiceChannelUnasked(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		w := newWorld(t, sim.Options{})
+		w.options.VoiceChannel = 0
+		w.must(w.run(t.Context()))
+		w.want(NotChecked, "voice_rejoin")
+	})
 }
 
 func TestWithoutAClick(t *testing.T) {

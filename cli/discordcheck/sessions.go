@@ -72,7 +72,7 @@ func (g *sessions) identify(ctx context.Context) (err error) {
 	g.all = append(g.all, s)
 	s.conn.Identify(gateway.Identify{
 		Shard:   [2]int{discord.ShardOf(g.guild, g.shards), g.shards},
-		Intents: discord.IntentGuilds | discord.IntentGuildMessages,
+		Intents: discord.IntentGuilds | discord.IntentGuildMessages | discord.IntentGuildVoiceStates,
 	})
 	ready, err := s.conn.await(ctx, timeout, ofKind(discord.EventReady))
 	g.identified = time.Now()

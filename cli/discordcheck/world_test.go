@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/memnet"
@@ -37,10 +39,17 @@ func newWorld(t *testing.T, o sim.Options) *world {
 	w.must(w.Start())
 	t.Cleanup(w.Close)
 	w.routes.Handle("/", w.Server)
-	w.channel = w.TextChannels(w.GuildIDs()[1])[0]
+	guild := w.GuildIDs()[1]
+	w.channel = w.TextChannels(guild)[0]
 	w.options = Options{
 		API: "http://" + simtest.Serve(t, host, w.routes) + "/api/v10", Token: w.Token(), Dial: host.DialContext,
 		Channel: discord.Snowflake(w.channel), ClickTimeout: time.Minute, Prompt: w.click, Report: w.report,
+	}
+	truth, _ := w.Truth(guild)
+	for id, channel := range truth.Channels {
+		if gjson.GetBytes(channel, "type").Int() == 2 {
+			w.options.VoiceChannel = discord.Snowflake(id)
+		}
 	}
 	return w
 }
