@@ -16,6 +16,9 @@ import (
 const (
 	// reportLead is how long /report has run when its process is killed.
 	reportLead = time.Second
+	// readingTime is how long the user looks at a menu. A bot begins its collector only when Discord has answered the
+	// menu's request, so no bot would get a click that came at once.
+	readingTime = 1500 * time.Millisecond
 	// Discord's numbers for the type of an interaction with a component, and for the type of component that a button
 	// is.
 	typeClick, typeButton = 3, 2
@@ -58,6 +61,9 @@ func (w *workerShow) deployDuringMenu(ctx context.Context) error {
 	w.screen.event(menu.At, "a user", "opens /menu and sees %q; its collector is in the bot's memory", menu.Content)
 	return w.incident(ctx, "worker restart", func(n *node) error {
 		if err := w.beginDeploy(ctx, n); err != nil {
+			return err
+		}
+		if err := w.wait(ctx, readingTime); err != nil {
 			return err
 		}
 		if err := w.clickNext(ctx, menu); err != nil {

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strconv"
 	"sync"
+	"syscall"
 )
 
 // The range of ports lies below the range that the kernel uses for outgoing connections, because a port must stay free
@@ -53,6 +54,12 @@ func reserve(port int) (net.Listener, bool) {
 }
 
 func isFree(addr string) bool {
+	// A child that is forked meanwhile would hold a copy of the socket, and so the port, until its exec. On other
+	// systems, package net takes this lock itself.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return false

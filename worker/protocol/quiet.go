@@ -16,11 +16,16 @@ import (
 // QuietAfter is how long nothing must have been used for a moment to count as quiet.
 const QuietAfter = 30 * time.Second
 
+// collectorDelay is how long after writing a menu a program may take to begin its collector.
+const collectorDelay = time.Second
+
 // quietWait is a copy's side of a restart's wait for a quiet moment. The replicated state has the other side
 // (fsm.Consumer.Quiet).
 type quietWait struct {
 	// inUseUntil is QuietAfter after the last use of a menu, a form or a question.
 	inUseUntil Time
+	// collectorDueBy is collectorDelay after the last menu that the program has written.
+	collectorDueBy Time
 	// version identifies the last restart that has waited for this copy. Its wait ends at deadline at the latest.
 	version  uint64
 	deadline Time
@@ -36,6 +41,7 @@ func (w *quietWait) begin(version uint64, now Time, longest time.Duration) {
 	if w.version != version {
 		w.version = version
 		w.deadline = now + longest
+		w.inUseUntil = max(w.inUseUntil, w.collectorDueBy) // later menus would let a busy panel prolong the wait
 	}
 }
 
@@ -66,9 +72,12 @@ func longestQuietWait(limit fsm.WaitLimit, settings *link.Settings) time.Duratio
 }
 
 // NoteMenuUse records that a user has got, or has used, a menu or a form. That counts only without an add-on, which
-// knows better: it reports the use only if something in the process's memory waits for the user.
+// knows better: it reports the use only if something in the process's memory waits for the user. That report comes a
+// moment after the user has seen the menu, so a restart that begins in between waits for it.
 func (c *WorkerCopy) NoteMenuUse() {
-	if !c.addons.reportEvents() {
+	if c.addons.reportEvents() {
+		cmp.Or(c.family.parent, c).quietWait.collectorDueBy = c.now() + collectorDelay
+	} else {
 		c.noteUse()
 	}
 }

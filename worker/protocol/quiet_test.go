@@ -109,3 +109,18 @@ func TestMenusCountAsUseOnlyWithoutAnAddon(t *testing.T) {
 		}
 	}
 }
+
+func TestRestartWaitsAMomentForTheCollectorOfANewMenu(t *testing.T) {
+	r := newRigWith(link.Settings{QuietTimeoutMS: 120_000})
+	c := r.serve()
+	c.addons.tracking = trackedByAddon
+	c.NoteMenuUse()
+	asked := r.now
+	r.apply(&fsm.RestartConsumer{ConsumerRef: c.Ref, Version: 1, Wait: fsm.DefaultWait})
+	for r.run(0); r.worker().Quiet.For != ""; r.run(100 * ms) {
+		c.NoteMenuUse() // users go on clicking a panel
+	}
+	if waited := r.now - asked; waited != collectorDelay {
+		t.Errorf("the restart has waited %v", waited)
+	}
+}
