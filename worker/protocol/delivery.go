@@ -271,7 +271,7 @@ func (c *WorkerCopy) begin(v *view, e *Event) bool {
 	if !c.events.mayBegin(c.now(), again, suspect) || c.isEarlyClick(e) {
 		return false
 	}
-	if c.runsEventsOnce() && c.hasStoppedReading() {
+	if c.runsEventsOnce() && (c.hasStoppedReading() || c.hasEnoughToRead()) {
 		c.noteOverload()
 		return false
 	}

@@ -1,13 +1,11 @@
 package protocol
 
 import (
-	"sort"
 	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/origin"
 )
 
 // Most bots read a value, await something, and save the value. That is safe while commands come as far apart as people
@@ -24,6 +22,8 @@ const (
 	lateAfter = 500 * time.Millisecond
 	// sameBurst is how close together two events must have been read to count as part of one replay by Discord.
 	sameBurst = time.Second
+	// mostUnbegun is how many events an overloaded program is sent before it has begun them.
+	mostUnbegun = 16
 )
 
 // pace keeps the events of a copy's backlog apart. It has two states: in time, and catching up.
@@ -42,6 +42,9 @@ func (p *pace) isCatchingUp() bool { return p.clock != nil }
 
 // isReplaying reports whether the clock decides when events begin.
 func (p *pace) isReplaying() bool { return p.isCatchingUp() && !p.clock.hasReachedPresent }
+
+// isOverloaded reports whether the events that wait, wait only for the program.
+func (p *pace) isOverloaded() bool { return p.isCatchingUp() && p.clock.hasReachedPresent }
 
 // isDueInPace reports whether the pace lets an event begin now.
 func (c *WorkerCopy) isDueInPace(e *Event) bool {
@@ -91,6 +94,17 @@ func (c *WorkerCopy) noteOverload() {
 	}
 }
 
+// hasEnoughToRead reports whether an overloaded program has events left that it hasn't begun. The others wait at the
+// node, so that the status can tell how far behind the bot is.
+func (c *WorkerCopy) hasEnoughToRead() bool {
+	all := c.events.all
+	if !c.pace.isOverloaded() || len(all) < mostUnbegun {
+		return false
+	}
+	e := all[len(all)-mostUnbegun]
+	return e.isRunning() && !e.rerun.mayHaveBegun()
+}
+
 // endCatchUp is called when no event waits. The catch-up ends then, unless one of its events may still be at work.
 func (c *WorkerCopy) endCatchUp() {
 	if !c.pace.isCatchingUp() {
@@ -132,30 +146,4 @@ func (p *pace) sentAt(e *fsm.Entry) int64 {
 		return e.At - last.delay
 	}
 	return e.At
-}
-
-// sendAutocompletionsAhead gives the copy the autocompletions that wait behind a backlog. They can't be deferred, and
-// would expire before their turn. Other events can't go this way: a cursor can't say that a later event is finished.
-func (c *WorkerCopy) sendAutocompletionsAhead(v *view) {
-	list := c.host.interactionsOf(c.Ref.Bot)
-	isReading := !c.isLoading() && !c.connections.anyIsFull() && !c.hasStoppedReading()
-	if list == nil || !c.pace.isCatchingUp() || v.me.State != fsm.CopyActive || !isReading {
-		return
-	}
-	from := max(c.cursor.read, c.pace.searchedTo)
-	c.pace.searchedTo = list.read
-	first := sort.Search(len(list.all), func(i int) bool { return list.all[i].Pos > from })
-	for _, in := range list.all[first:] {
-		if in.Kind != origin.Autocomplete || in.wasSentAhead || !v.owns(in.Pos) {
-			continue
-		}
-		e, isKept := v.bot.Retained(in.Pos)
-		if !isKept || e.Blanked() || v.needsNoRun(e) || c.isStaleForWorker(v, e) {
-			continue
-		}
-		if stream := c.connections.forEvent(e); stream != nil {
-			in.wasSentAhead = true
-			stream.push(Item{Entry: e, Ahead: true})
-		}
-	}
 }

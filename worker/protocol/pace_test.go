@@ -165,6 +165,26 @@ func TestEventsThatWaitForTheProgramAreNotPaced(t *testing.T) {
 	}
 }
 
+func TestOverloadedProgramIsKeptAFewEventsAhead(t *testing.T) {
+	r := newOutage(link.Settings{Pace: true, Reruns: link.RerunsNever})
+	r.addonConfirms = true
+	p := r.login(link.Message{}, time.Minute)
+	p.copy.noteOverload()
+	for range 100 {
+		r.say()
+	}
+	p.pass(500 * ms)
+	if len(r.began) != mostUnbegun {
+		t.Fatalf("the program was sent %d events before it has begun one", len(r.began))
+	}
+	p.copy.Handle(nil, link.Message{Op: link.OpBegan, Event: p.ends[0].pos})
+	asksForStep := slices.Contains(r.Actions(), Action(StepSoon{}))
+	p.pass(500 * ms)
+	if len(r.began) != mostUnbegun+1 || !asksForStep {
+		t.Errorf("it was sent %d events after it has begun one; at once: %t", len(r.began), asksForStep)
+	}
+}
+
 func TestAutocompletionOvertakesTheBacklog(t *testing.T) {
 	r := newOutage(link.Settings{Pace: true, LoadTimeoutMS: 30_000})
 	autocomplete := func() {

@@ -41,7 +41,8 @@ func (w *quietWait) begin(version uint64, now Time, longest time.Duration) {
 	if w.version != version {
 		w.version = version
 		w.deadline = now + longest
-		w.inUseUntil = max(w.inUseUntil, w.collectorDueBy) // later menus would let a busy panel prolong the wait
+		// Later menus don't count, or a busy panel would prolong the wait.
+		w.inUseUntil = max(w.inUseUntil, w.collectorDueBy)
 	}
 }
 

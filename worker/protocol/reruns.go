@@ -69,7 +69,7 @@ func (c *WorkerCopy) handleRunReport(m link.Message) {
 		if c.rerunPolicy().isLastRun(e) {
 			c.reports.progressIsAwaited = true
 			c.host.emit(StepSoon{})
-		} else if e.Pos == c.allowance.awaitedBeginning {
+		} else if e.Pos == c.allowance.awaitedBeginning || c.pace.isOverloaded() {
 			c.host.emit(StepSoon{})
 		}
 		return

@@ -60,7 +60,7 @@ func (c *WorkerCopy) EventsWaitFor() string {
 		return "the process's node, which has lost contact with the cluster"
 	case c.isLoading():
 		return "the program to load"
-	case c.hasStoppedReading() || c.connections.anyIsFull():
+	case c.hasStoppedReading() || c.hasEnoughToRead() || c.connections.anyIsFull():
 		return "the program, which is too busy to read them"
 	case c.events.isFull():
 		return "the program to finish some of its " + plural.Of(maxOpen, "running event")
