@@ -113,6 +113,9 @@ const (
 	KindChangePaths      Kind = 124
 	KindReportFileLimits Kind = 125
 
+	// The disk on which a node runs a worker.
+	KindReportDisk Kind = 59
+
 	// A worker's environment variables.
 	KindChangeEnv Kind = 56
 
@@ -233,6 +236,8 @@ var table = map[Kind]func() Command{
 
 	KindChangePaths:      func() Command { return new(ChangePaths) },
 	KindReportFileLimits: func() Command { return new(ReportFileLimits) },
+
+	KindReportDisk: func() Command { return new(ReportDisk) },
 
 	KindChangeEnv: func() Command { return new(ChangeEnv) },
 

@@ -152,7 +152,8 @@ func (x reconciler) outdated(active *Copy) bool {
 		return false
 	}
 	return nil != x.find(func(cp *Copy) bool {
-		return cp.State < CopyActive && !cp.Standby && x.mayStart(cp) && x.group(cp) < x.group(active)
+		canSucceed := cp.State < CopyActive && !cp.Standby && x.mayStart(cp) && !x.avoidsDisk(cp)
+		return canSucceed && x.group(cp) < x.group(active)
 	})
 }
 
@@ -232,7 +233,7 @@ func (x reconciler) replace(active *Copy) {
 		// The worker's replicated files are in use under another supervisor than the offer's. If the active copy's own
 		// supervisor can start the successor, the files needn't move, so wait for that supervisor's offer. It makes a
 		// new offer a moment after each start. Otherwise end all copies, so that the files can move.
-		if urgent || x.group(offer) < x.group(active) || !x.mayStart(active) || !x.hasFiles(active) {
+		if urgent || !x.keepsFiles(active, offer) {
 			x.endAll()
 		}
 	case x.hindered(offer, HazardExclusive), x.mustNotOverlap(offer):
@@ -244,6 +245,13 @@ func (x reconciler) replace(active *Copy) {
 	case !x.jobsRemain(offer) && !x.awaitsMoreOffers():
 		x.start(offer, false)
 	}
+}
+
+// keepsFiles reports whether the worker's files stay with the supervisor of the active copy, although another
+// supervisor has the best offer.
+func (x reconciler) keepsFiles(active, offer *Copy) bool {
+	offerIsBetter := x.group(offer) < x.group(active) || x.avoidsDisk(active)
+	return !offerIsBetter && x.mayStart(active) && x.hasFiles(active)
 }
 
 // mustNotOverlap reports whether an offer can't start yet because a copy serves or stops, and one of the two is
@@ -373,6 +381,7 @@ func (x reconciler) bestOffer(active *Copy, standby bool) *Copy {
 			lastIf(standby && a.Node == active.Node, standby && b.Node == active.Node),
 			lastIf(!x.bringsFiles(a), !x.bringsFiles(b)),
 			lastIf(!x.isWithFiles(a), !x.isWithFiles(b)),
+			lastIf(x.avoidsDisk(a), x.avoidsDisk(b)),
 			x.group(a)-x.group(b),
 			lastIf(x.hasFailedToStart(a), x.hasFailedToStart(b)),
 			x.load(a.Supervisor)-x.load(b.Supervisor),

@@ -32,6 +32,7 @@ const (
 	extensionParts       uint64 = 24
 
 	extensionInterruptions uint64 = 25
+	extensionFullDisks     uint64 = 26
 )
 
 // extensions lists the state's extensions by number.
@@ -62,6 +63,7 @@ func (s *State) extensions() []extension {
 		{extensionEnv, s.anyEnv(), s.encodeEnv, s.decodeEnv},
 		{extensionParts, s.anyParts(), s.encodeParts, s.decodeParts},
 		{extensionInterruptions, s.anyInterruptions(), s.encodeInterruptions, s.decodeInterruptions},
+		{extensionFullDisks, s.anyFullDisk(), s.encodeFullDisks, s.decodeFullDisks},
 	}
 }
 

@@ -65,7 +65,8 @@ var rulesOf = map[Kind]uint64{
 	KindLaunchPart:  RulesParts,
 	KindJudgeCanary: RulesParts,
 
-	KindAllow: RulesInterruptions,
+	KindAllow:      RulesInterruptions,
+	KindReportDisk: rulesFullDisk,
 
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
@@ -157,6 +158,8 @@ const (
 
 	rulesLargeBacklog = 9 // five minutes of events may wait for a consumer, and guilds that arrive count for little
 	rulesPutOnTrial   = 9 // a put of files doesn't end the trial of a release that has crashed
+
+	rulesFullDisk = 10 // a worker avoids the nodes whose disks are full
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

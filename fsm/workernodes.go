@@ -30,6 +30,8 @@ type WorkerNode struct {
 	Folder
 	Limits   FileLimits
 	Installs map[uint64]Install // by the release's number
+	// DiskIsFull means that the disk of the node's folder has next to no room left.
+	DiskIsFull bool
 }
 
 // Folder is what a node has found in the folder where its worker runs.

@@ -42,6 +42,8 @@ type WorkerFolder struct {
 	Code string `json:"code,omitempty"`
 	// StateFiles are files that the program writes outside of --files.
 	StateFiles []string `json:"state_files,omitempty"`
+	// DiskIsFull means that the folder's disk has next to no room left.
+	DiskIsFull bool `json:"disk_is_full,omitempty"`
 }
 
 // The reasons why an offered copy of a worker can't start.

@@ -11,6 +11,23 @@ import (
 type Space struct {
 	Free  uint64 `json:"free"`
 	Total uint64 `json:"total"`
+	// LacksInodes means that no file can be created, whatever room is left.
+	LacksInodes bool `json:"-"`
+	IsReadOnly  bool `json:"-"`
+}
+
+// A disk counts as full while some room is left, so that there is time to act before a write is cut off. That room is
+// fullBelow, or on a small disk the share 1/fullBelowShare.
+const (
+	fullBelow      = 32 << 20
+	fullBelowShare = 50
+)
+
+// IsFull reports whether writes to the disk fail for lack of room, or are about to. A read-only disk never has room,
+// and isn't meant to be written.
+func (s Space) IsFull() bool {
+	lacksRoom := s.Free < min(fullBelow, s.Total/fullBelowShare)
+	return !s.IsReadOnly && (lacksRoom || s.LacksInodes)
 }
 
 // Scratch is a file that is gone once it is closed.

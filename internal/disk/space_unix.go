@@ -2,7 +2,11 @@
 
 package disk
 
-import "golang.org/x/sys/unix"
+import (
+	"errors"
+
+	"golang.org/x/sys/unix"
+)
 
 // SpaceOf returns the room on the disk of a folder; false if the system doesn't say.
 func SpaceOf(dir string) (Space, bool) {
@@ -12,5 +16,10 @@ func SpaceOf(dir string) (Space, bool) {
 	}
 	//nolint:gosec,unconvert // the types differ by system
 	block := uint64(fs.Bsize)
-	return Space{Free: uint64(fs.Bavail) * block, Total: fs.Blocks * block}, true //nolint:gosec,unconvert // the same
+	return Space{
+		Free:        uint64(fs.Bavail) * block, //nolint:gosec,unconvert // the same
+		Total:       fs.Blocks * block,
+		LacksInodes: fs.Files > 0 && fs.Ffree == 0, // btrfs has no limit, and reports 0 for both
+		IsReadOnly:  errors.Is(unix.Access(dir, unix.W_OK), unix.EROFS),
+	}, true
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/disk"
 )
 
@@ -38,4 +39,21 @@ func diskProblems(reports map[string]Report) (out []api.Problem) {
 	}
 	slices.SortFunc(out, func(a, b api.Problem) int { return strings.Compare(a.Message, b.Message) })
 	return out
+}
+
+// fullDisks reports the nodes on which a worker's writes would fail.
+func (f *finder) fullDisks(w *api.Worker) {
+	for _, folder := range w.Folders {
+		if !folder.DiskIsFull {
+			continue
+		}
+		effect := "the bot avoids that node"
+		if written := (&fsm.Folder{StateFiles: folder.StateFiles}).WrittenFiles(); len(written) > 0 {
+			effect = "the bot isn't moved, because it would leave behind " + strings.Join(written, ", ")
+		} else if w.Node == folder.Node {
+			effect = "the bot runs there until another node can take over, and its writes may fail"
+		}
+		f.add("worker_disk_full", "free up space on the disk of that node's working directory, or enlarge it",
+			"the disk of bot %s's folder on node %s is full: %s", w.Bot, folder.Node, effect)
+	}
 }

@@ -15,6 +15,7 @@ const nearLimitPercent = 80
 
 // files reports a worker's files that aren't replicated, or are near the limit for replication.
 func (f *finder) files(w *api.Worker) {
+	f.fullDisks(w)
 	files := w.Files
 	if files == nil {
 		return

@@ -23,7 +23,9 @@ func describeFiles(w *api.Worker, b *fsm.Bot) {
 		}
 	}
 	for _, n := range b.WorkerNodes() {
-		w.Folders = append(w.Folders, api.WorkerFolder{Node: n.Node.ID, Code: n.Code, StateFiles: n.StateFiles})
+		w.Folders = append(w.Folders, api.WorkerFolder{
+			Node: n.Node.ID, Code: n.Code, StateFiles: n.StateFiles, DiskIsFull: n.DiskIsFull,
+		})
 	}
 }
 

@@ -29,6 +29,8 @@ type setup struct {
 	// homes gives each node a working directory of its own, which begins with the files of testdata that copied names.
 	homes  bool
 	copied []string
+	// joesDisk is a folder on another disk, which gets joe's home.
+	joesDisk string
 }
 
 var nodeFlags = flag.String("bot.flags", "", "flags of `botnode start` for all nodes, such as --worker-overlap")
@@ -115,6 +117,9 @@ func (c *cluster) node(id string) *testcluster.Node {
 		n.Addr = c.Addr(n, true)
 	}
 	if c.setup.homes {
+		if id == "joe" && c.setup.joesDisk != "" {
+			n.Dir = filepath.Join(c.setup.joesDisk, id)
+		}
 		n.Home, n.Dir = n.Dir, filepath.Join(n.Dir, "botnode-data")
 		c.wipe(id)
 	}

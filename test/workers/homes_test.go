@@ -44,7 +44,7 @@ func (c *cluster) wipe(id string) {
 	c.Must(os.RemoveAll(home))
 	c.Must(os.Mkdir(home, 0o700))
 	for _, name := range c.setup.copied {
-		c.File(filepath.Join(id, name), c.contents(c.path(name)))
+		c.Must(os.WriteFile(filepath.Join(home, name), []byte(c.contents(c.path(name))), 0o600))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -54,6 +55,23 @@ func TestAProgramMayAnswerInMidRewriteOrBreakItsFile(t *testing.T) {
 	n.commits(texts{"data/a": "[1]"})
 	check(t, file.Close())
 	n.commits(texts{"data/a": "[2,"})
+}
+
+func TestAFullDiskCompletesNoWrite(t *testing.T) {
+	n := newCluster(t).node("joe", "data")
+	n.o.times.stalled = 20 * time.Millisecond
+	if err := syscall.Mount("tmpfs", n.home, "tmpfs", 0, "size=1m"); err != nil {
+		t.Skipf("it needs the right to mount: %v", err)
+	}
+	t.Cleanup(func() { check(t, syscall.Unmount(n.home, syscall.MNT_DETACH)) })
+	n.write(texts{"data/a": "[1]"})
+	r := n.start("")
+	if err := os.WriteFile(n.at("data/a"), []byte("["+strings.Repeat("1,", 1<<20)+"1]"), 0o600); err == nil {
+		t.Fatal("the write has succeeded")
+	}
+	n.commits(texts{"data/a": "[1]"})
+	r.Close(t.Context(), false)
+	same(t, n.committed(), texts{"data/a": "[1]"})
 }
 
 func TestDeathCompletesNoWrite(t *testing.T) {

@@ -1,7 +1,7 @@
-// Package survey (not public API) looks at the folder in which a node's worker runs, and reports two things to the
+// Package survey (not public API) looks at the folder in which a node's worker runs, and reports three things to the
 // cluster. The first is a hash of the code, if that was copied there by hand, so that the status can warn when nodes
 // have different code. The second are the state files: files that the bot writes and that nothing replicates, so that
-// they would be lost with this machine.
+// they would be lost with this machine. The third is whether the folder's disk is full.
 //
 // The survey changes nothing in the folder. Its findings are good guesses, not proof (docs/design/releases.md).
 package survey
@@ -99,6 +99,7 @@ func (s *Survey) Run(ctx context.Context) {
 				when.looked(began, time.Since(began))
 			}
 			s.report(ctx, found, recorded)
+			s.checkDisk(ctx)
 		}
 	}
 }
@@ -140,11 +141,15 @@ func (s *Survey) report(ctx context.Context, found, recorded fsm.Folder) {
 	if found.Code == recorded.Code && slices.Equal(found.StateFiles, recorded.StateFiles) {
 		return
 	}
+	s.propose(ctx, &fsm.ReportFolder{Bot: s.o.Settings.Bot, Node: s.o.Cluster.Self(), Folder: found})
+}
+
+// propose reports whether a command has been applied. After a failure, the next tick tries again.
+func (s *Survey) propose(ctx context.Context, cmd fsm.Command) (succeeded bool) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	cmd := &fsm.ReportFolder{Bot: s.o.Settings.Bot, Node: s.o.Cluster.Self(), Folder: found}
-	// after a failure, the next tick tries again.
-	_, _ = s.o.Cluster.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
+	result, err := s.o.Cluster.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
+	return err == nil && result.Code == fsm.OK
 }
 
 // schedule says when to look at the folder next.
