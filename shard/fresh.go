@@ -45,7 +45,13 @@ func (m *Manager) Fresh() bool { return m.now() < m.freshUntil() }
 // this node isn't fresh and so can do nothing. A change of leadership cancels the request in flight, which might
 // otherwise hang.
 func (m *Manager) freshLoop() {
+	lastRoundAt := m.now()
 	for {
+		now := m.now()
+		if now-lastRoundAt > m.o.Timing.Unheard() { // a round takes well under Timing.Fresh if the process can run
+			m.stalledAt.Store(int64(now))
+		}
+		lastRoundAt = now
 		ctx, cancel := context.WithTimeout(m.ctx, m.o.Timing.Fresh/2)
 		asked := make(chan struct{})
 		go func() {

@@ -203,3 +203,30 @@ func TestOnlyVoterStaysFresh(t *testing.T) {
 		})
 	}
 }
+
+// frozen is a cluster in which a request holds up its sender's loop, as a stall of the process would.
+type frozen struct {
+	fakeCluster
+	length time.Duration
+}
+
+func (c frozen) Call(context.Context, string, []byte) ([]byte, error) {
+	time.Sleep(c.length)
+	return nil, errors.New("no answer")
+}
+
+func TestNodeNoticesItsOwnStalls(t *testing.T) {
+	for length, isStall := range map[time.Duration]bool{time.Second: false, 2 * time.Second: true} {
+		simtest.Run(t, func(t *testing.T) {
+			machine := fsm.NewMachine()
+			c := frozen{fakeCluster{leader: "mike"}, length}
+			m := NewManager(Options{Self: refJoe, Machine: machine, Proposer: newFakeProposer(machine), Cluster: c})
+			m.Start()
+			defer m.Stop()
+			time.Sleep(time.Minute)
+			if hasNoticed := m.stalledAt.Load() != 0; hasNoticed != isStall {
+				t.Errorf("rounds of %v count as stalls: %t", length, hasNoticed)
+			}
+		})
+	}
+}

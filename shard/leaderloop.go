@@ -277,6 +277,7 @@ func (l *leaderLoop) plan() (wait time.Duration, leads bool) {
 		return 0, false
 	}
 	led.LeadsAlone = l.m.o.Cluster.LeadsAlone()
+	led.StalledAt = protocol.Time(l.m.stalledAt.Load())
 	var held, dueSoon bool
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		l.observePermits(s)

@@ -49,6 +49,8 @@ type Manager struct {
 	waiting atomic.Pointer[[]string] // see Waiting
 	leaving atomic.Bool              // see SetLeaving
 	started atomic.Bool              // Start was called; changes replayed before that needn't be queued
+	// stalledAt is protocol.Leader.StalledAt.
+	stalledAt atomic.Int64
 
 	mu      sync.RWMutex // guards what follows
 	owners  map[fsm.ShardRef]*ownerLoop

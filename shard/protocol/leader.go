@@ -61,6 +61,8 @@ type Leader struct {
 	Self fsm.NodeRef
 	// LeadsAlone means that this node is the only voter. It then never counts as silent.
 	LeadsAlone bool
+	// StalledAt is when this process last came back from a stall that made it silent, also as a follower; 0 if never.
+	StalledAt Time
 	// Timing must be the same on all nodes.
 	Timing Timing
 	// Established is when the Barrier of this term succeeded.

@@ -47,6 +47,9 @@ func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 			if !isReplaceable && cp.State == fsm.CopyActive {
 				continue
 			}
+			if fsm.IsOfWorker(name) && cp.State != fsm.CopyOffered && l.mayBeStarved(cp.Node, now) {
+				continue
+			}
 			l.propose(now, s, fmt.Sprintf("copy %d", cp.ID), &fsm.UpdateCopy{
 				ConsumerRef: fsm.ConsumerRef{Bot: b.Name, Consumer: name}, ID: cp.ID, State: fsm.CopyGone,
 				Why:    "the worker's node stopped responding",

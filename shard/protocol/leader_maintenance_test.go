@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -39,10 +40,17 @@ func TestLeaderFreesLocksOfTheSilent(t *testing.T) {
 func TestLeaderRemovesASilentNodesWorkerOnlyForAnother(t *testing.T) {
 	for name, tc := range map[string]struct {
 		isOfferedElsewhere, leadsAlone, isRemoved bool
+		// sinceStall is how long before the silence the leader has stalled; 0 for never.
+		sinceStall, silence time.Duration
 	}{
 		"another node can run it":    {isOfferedElsewhere: true, isRemoved: true},
 		"no other node can":          {},
 		"its node is the only voter": {isOfferedElsewhere: true, leadsAlone: true},
+		"the leader has stalled too": {isOfferedElsewhere: true, sinceStall: time.Second},
+		"that is long ago":           {isOfferedElsewhere: true, sinceStall: time.Minute, isRemoved: true},
+		"the node stays silent": {
+			isOfferedElsewhere: true, sinceStall: time.Second, silence: 12 * time.Second, isRemoved: true,
+		},
 	} {
 		b := newLeaderBench(t, 1, "joe", "mike")
 		b.l.Self = b.nodes[0]
@@ -55,7 +63,10 @@ func TestLeaderRemovesASilentNodesWorkerOnlyForAnother(t *testing.T) {
 		if tc.isOfferedElsewhere {
 			b.apply(&fsm.Offer{ConsumerRef: worker, Copy: fsm.Copy{ID: 2, Node: b.nodes[1], Supervisor: 2}})
 		}
-		for range 25 {
+		if tc.sinceStall > 0 {
+			b.l.StalledAt = b.now - tc.sinceStall
+		}
+		for range cmp.Or(tc.silence, 5*time.Second) / (200 * time.Millisecond) {
 			b.pass(200*time.Millisecond, "joe")
 			b.settle()
 		}

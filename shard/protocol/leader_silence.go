@@ -1,6 +1,10 @@
 package protocol
 
-import "github.com/botnode/botnode/fsm"
+import (
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
 
 // Unreachable records that a process answers nothing on its link, until Alive is called.
 func (l *Leader) Unreachable(ref fsm.NodeRef) { l.unreachable[ref] = true }
@@ -34,6 +38,19 @@ func (l *Leader) silentAfter(ref fsm.NodeRef) Time {
 // the node needs time to stop them once it isn't fresh.
 func (l *Leader) unheardAfter(ref fsm.NodeRef) Time {
 	return max(l.answeredAt[ref], l.Established, l.resumedAt) + l.Timing.Unheard()
+}
+
+// A leader that has stalled within stallMemory waits starvedWait longer for a node that runs a worker.
+const (
+	stallMemory = time.Minute
+	starvedWait = 10 * time.Second
+)
+
+// mayBeStarved reports whether a silent node may only lack processor time, as this one has lately. If all nodes do, a
+// worker that moves is no better off, and has lost its memory and its open events.
+func (l *Leader) mayBeStarved(ref fsm.NodeRef, now Time) bool {
+	hasStalledLately := l.StalledAt != 0 && now-l.StalledAt < stallMemory
+	return hasStalledLately && now <= l.unheardAfter(ref)+starvedWait
 }
 
 // Unheard reports whether a process has gone unanswered for so long that its locks and its workers are free. It
