@@ -120,14 +120,13 @@ func (a *authenticator) rightOf(r *http.Request) (right fsm.AdminRight, byToken 
 				"The node's log lists the unreachable nodes. To get its status without a quorum, "+
 				"restart it with BOTNODE_ADMIN_TOKEN set to a new secret, and send that secret as your token")
 	}
-	isWorthLogging := a.failures.Fail(r.RemoteAddr, now) // a guess counts, whatever the answer is
-	if !a.tokens.state.CaughtUp() {
-		return 0, false, errBehind() // the token may be in an entry that this node hasn't applied
-	}
-	if isWorthLogging {
-		a.tokens.log.Warn("rejected an admin API request with an invalid token (logged once a minute)",
+	if a.failures.Fail(r.RemoteAddr, now) { // a guess counts and is logged, whatever the answer is
+		a.tokens.log.Warn("rejected an admin API request with an unknown token (logged once a minute)",
 			zap.String("code", "admin_token_refused"), zap.String("remote", r.RemoteAddr),
 			zap.String("path", r.URL.Path))
+	}
+	if !a.tokens.state.CaughtUp() {
+		return 0, false, errBehind() // the token may be in an entry that this node hasn't applied
 	}
 	if own {
 		return 0, false, errs.WithHint(errs.ErrUnauthorized, hintNodeToken)

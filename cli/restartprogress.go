@@ -90,6 +90,20 @@ func (p *restartProgress) show(step *api.RestartStep) {
 	p.toldAt = time.Now()
 }
 
+// startReminderEvery is how often a first deploy says that its program is still starting.
+const startReminderEvery = 30 * time.Second
+
+// showFirstStart is show for a first release, for which no users wait, and which is never given up for being slow.
+func (p *restartProgress) showFirstStart() {
+	if p.toldAt.IsZero() {
+		p.toldAt = time.Now()
+	}
+	if time.Since(p.toldAt) >= startReminderEvery {
+		p.toldAt = time.Now()
+		p.printf("the program isn't ready yet, and is left running; `botnode logs` shows its output\n")
+	}
+}
+
 // showParts is show for a worker with parts. It prints one line for each part, and one for each wait.
 func (p *restartProgress) showParts(step *api.RestartStep) {
 	isWait := step.Step == api.StepWaiting || step.Step == api.StepCanary

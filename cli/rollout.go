@@ -179,12 +179,8 @@ func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) 
 	return rolloutResult{r.release(), r.list.Current, r.list.Worker}, err
 }
 
-// startReminderEvery is how often a first deploy says that its program is still starting.
-const startReminderEvery = 30 * time.Second
-
 func (r *rollout) awaitStart(ctx context.Context) error {
 	told := ""
-	remindAt := time.Now().Add(startReminderEvery)
 	usersWait := r.before.Worker.Where != "" || r.before.Current != 0 // before a first deploy, no users are waiting
 	err := r.until(ctx, func() bool {
 		if r.awaitsResume() {
@@ -207,12 +203,8 @@ func (r *rollout) awaitStart(ctx context.Context) error {
 		starting := now.State == api.ReleaseStarting || awaitsProcess
 		if starting && usersWait {
 			r.restart.show(r.list.Worker.Restart)
-		} else if starting && time.Now().After(remindAt) { // a first release is never given up for being slow
-			remindAt = time.Now().Add(startReminderEvery)
-			r.printf("the program isn't ready yet, and is left running; `botnode logs` shows its output\n")
-		}
-		if !starting {
-			remindAt = time.Now().Add(startReminderEvery)
+		} else if starting {
+			r.restart.showFirstStart()
 		}
 		return !waits && !awaitsProcess
 	})

@@ -89,7 +89,9 @@ func (c *conn) setVoice(s *session, d json.RawMessage) int {
 	}
 	stays := before["channel_id"] == channel.String() && before["session_id"] == s.id
 	staysOut := before == nil && channel == 0
-	if staysOut || stays && before["self_mute"] == p.Mute && before["self_deaf"] == p.Deaf {
+	keepsMuteAndDeaf := before["self_mute"] == p.Mute && before["self_deaf"] == p.Deaf
+	changesNothing := staysOut || (stays && keepsMuteAndDeaf)
+	if changesNothing {
 		return 0
 	}
 	c.srv.changes.putVoice(g, BotID, channel, s.id, p.Mute, p.Deaf)

@@ -64,6 +64,7 @@ func (c *WorkerCopy) isDueInPace(e *Event) bool {
 		p.startClock(sentAt, c.host.at)
 	}
 	c.advanceClock()
+	p.clock.turnTo(e.Shard, sentAt)
 	return c.host.due(p.clock.dueAt(e.Shard, sentAt))
 }
 
@@ -75,7 +76,7 @@ func (p *pace) startClock(start unixTime, at Moment) {
 	}
 }
 
-func (c *WorkerCopy) advanceClock() { c.pace.clock.advance(c.host.at, !c.addons.reportEvents()) }
+func (c *WorkerCopy) advanceClock() { c.pace.clock.advance(c.host.at, c.addons.reportEvents()) }
 
 // beginPaced records that an event begins.
 func (c *WorkerCopy) beginPaced(e *Event) {
@@ -90,7 +91,7 @@ func (c *WorkerCopy) beginPaced(e *Event) {
 func (c *WorkerCopy) noteOverload() {
 	hasPassedItsStart := c.status.hasServed && c.cursor.read >= c.status.takeoverPos && !c.isLoading()
 	if c.settings.Pace && hasPassedItsStart && !c.pace.isCatchingUp() {
-		c.pace.clock = &replayClock{hasReachedPresent: true}
+		c.pace.clock = newClockAtPresent()
 	}
 }
 

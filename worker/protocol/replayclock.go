@@ -14,7 +14,8 @@ const (
 	// has commands that overlap anyway.
 	fewWorking = 3
 	// speedUp is how many times as fast the clock runs for a busier bot, and again after each period of the replay.
-	speedUp      = 3
+	speedUp = 3
+	// highestSpeed replays a day in two minutes. The bound keeps the clock's arithmetic from overflowing.
 	highestSpeed = 729
 	// A period lasts twice as long as the outage did and periodBase more, but longestPeriod at most.
 	periodBase    = 30 * time.Second
@@ -36,10 +37,10 @@ type replayClock struct {
 	start  unixTime
 	outage time.Duration
 
-	// At the time readAt the clock has shown reading, and has run on at speed.
+	// At the time readAt the clock has shown reading, and has run on at speed times the real speed.
 	readAt  Time
 	reading unixTime
-	speed   time.Duration
+	speed   int
 	// hasReachedPresent means that the clock holds nothing back any more. Events that still wait, wait for the program.
 	hasReachedPresent bool
 
@@ -65,14 +66,20 @@ func newReplayClock(start unixTime, at Moment) *replayClock {
 	}
 }
 
-// advance moves the clock on to a moment, and sets its speed from then on. isBlind means that the program doesn't
-// report when an event has no work left.
-func (k *replayClock) advance(at Moment, isBlind bool) {
-	moved := k.reading + (at.Now-k.readAt)*k.speed
+// newClockAtPresent returns a clock that holds no event back.
+func newClockAtPresent() *replayClock { return &replayClock{speed: 1, hasReachedPresent: true} }
+
+// firstLag is how far the clock was behind the node's own when it began. A clock that stands never falls further
+// behind than that.
+func (k *replayClock) firstLag() time.Duration { return k.began - k.start }
+
+// advance moves the clock on to a moment, and sets its speed from then on. reportsIdle means that the program reports
+// when an event has no work left.
+func (k *replayClock) advance(at Moment, reportsIdle bool) {
+	moved := k.reading + (at.Now-k.readAt)*time.Duration(k.speed)
 	if k.speed == 1 {
 		stood := max(min(k.limitedUntil, at.Now)-k.readAt, 0)
-		asFarBehindAsAtFirst := k.start + (at.Now - k.began)
-		moved = max(moved-stood, min(moved, asFarBehindAsAtFirst))
+		moved = max(moved-stood, min(moved, at.Now-k.firstLag()))
 	} else if moved >= millis(at.Wall)+k.greatestShift {
 		k.hasReachedPresent = true
 	}
@@ -85,38 +92,43 @@ func (k *replayClock) advance(at Moment, isBlind bool) {
 	for elapsed := at.Now - k.began; elapsed >= period && k.speed < highestSpeed; elapsed -= period {
 		k.speed *= speedUp
 	}
-	if isBlind || len(k.working) > fewWorking {
+	if !reportsIdle || len(k.working) > fewWorking {
 		k.speed = max(k.speed, speedUp)
 	}
 }
 
-// dueAt returns when the next event may begin, or when that has to be asked again. The clock has just been advanced.
-func (k *replayClock) dueAt(shard fsm.ShardKey, sentAt unixTime) Time {
-	now := k.readAt
+// turnTo prepares the clock for the next event: it jumps to that event if no event has work left, and else shifts the
+// event's shard if that is far behind. The clock has just been advanced.
+func (k *replayClock) turnTo(shard fsm.ShardKey, sentAt unixTime) {
 	if k.hasReachedPresent {
-		return now
+		return
 	}
 	if len(k.working) == 0 {
 		k.reading = sentAt
 		k.shifts = nil
 		k.greatestShift = 0
-		return now
+		return
 	}
-	ahead := sentAt + k.shifts[shard] - k.reading
 	// Discord replays one shard after the other. Without a shift, all events of the second one would be overdue.
-	if k.speed == 1 && ahead <= -lateAfter {
+	if behind := k.reading - sentAt - k.shifts[shard]; k.speed == 1 && behind >= lateAfter {
 		if k.shifts == nil {
 			k.shifts = map[fsm.ShardKey]time.Duration{}
 		}
-		k.shifts[shard] -= ahead
+		k.shifts[shard] += behind
 		k.greatestShift = max(k.greatestShift, k.shifts[shard])
 	}
-	if ahead < clockTolerance {
+}
+
+// dueAt returns when the event of the last turnTo may begin, or when that has to be asked again.
+func (k *replayClock) dueAt(shard fsm.ShardKey, sentAt unixTime) Time {
+	now := k.readAt
+	ahead := sentAt + k.shifts[shard] - k.reading
+	if k.hasReachedPresent || ahead < clockTolerance {
 		return now
 	}
-	due := now + ahead/k.speed + 1 // the division rounds down
+	due := now + ahead/time.Duration(k.speed) + 1 // the division rounds down
 	if k.speed == 1 && k.limitedUntil > now {
-		due = max(due, min(k.limitedUntil+ahead, k.began+(k.reading+ahead-k.start)))
+		due = max(due, min(k.limitedUntil+ahead, k.reading+ahead+k.firstLag()))
 	}
 	for _, e := range k.working {
 		due = min(due, e.until)
