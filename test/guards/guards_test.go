@@ -44,7 +44,7 @@ func (g *guard) pattern() string {
 func table() []guard {
 	return slices.Concat(stateGuards(), shardGuards(), storeGuards(), restoreGuards(), securityGuards(), discordGuards(),
 		proxyGuards(), workerGuards(), conversationGuards(), batchingGuards(), laterGuards(), modelGuards(),
-		connectionGuards(), interruptionGuards())
+		connectionGuards(), interruptionGuards(), uptimeGuards())
 }
 
 // wanted returns the guards that the command line asks for: by name TestGuards takes

@@ -1,0 +1,63 @@
+package guards
+
+// uptimeGuards keep botnode from being the reason why a sound worker is down.
+func uptimeGuards() []guard {
+	return []guard{
+		{
+			name: "uptime/only-voter", protects: "The only voter stays fresh, however slow it is.",
+			file: "shard/fresh.go",
+			cut:  "return now + m.o.Timing.Fresh",
+			with: "return until",
+			test: "TestOnlyVoterStaysFresh",
+		},
+		{
+			name: "uptime/irreplaceable", protects: "A silent node keeps a worker that no other node can run.",
+			file: "shard/protocol/leader_maintenance.go",
+			cut:  "!isReplaceable && cp.State == fsm.CopyActive",
+			with: "!isReplaceable && false",
+			test: "TestLeaderRemovesASilentNodesWorkerOnlyForAnother",
+		},
+		{
+			name: "uptime/starved", protects: "A worker isn't moved between nodes that all stall.",
+			file: "shard/protocol/leader_silence.go",
+			cut:  "+starvedWait",
+			with: "",
+			test: "TestLeaderRemovesASilentNodesWorkerOnlyForAnother",
+		},
+		{
+			name: "uptime/full-disk", protects: "A worker starts on a disk that has room.",
+			file: "fsm/consumer_reconcile.go",
+			cut:  "lastIf(x.avoidsDisk(a), x.avoidsDisk(b))",
+			with: "0",
+			test: "TestWorkerLeavesAFullDiskOnlyForABetterOne",
+		},
+		{
+			name: "uptime/full-disk-data", protects: "A full disk doesn't part a worker from its only data.",
+			file: "fsm/workerdisk.go",
+			cut:  " && len(n.WrittenFiles()) == 0",
+			with: "",
+			test: "TestWorkerLeavesAFullDiskOnlyForABetterOne",
+		},
+		{
+			name: "uptime/full-disk-once", protects: "A worker that has come back to a full disk isn't ended again.",
+			file: "worker/protocol/fulldisk.go",
+			cut:  " && !o.hasLeftFullDisk",
+			with: "",
+			test: "TestCopyLeavesAFullDiskOnce",
+		},
+		{
+			name: "uptime/route-ban", protects: "Cloudflare's ban of one route stops no other.",
+			file: "discord/rest/bans.go",
+			cut:  "if len(b.inARow) >= routesOfAddressBan {",
+			with: "if len(b.inARow) >= 1 {",
+			test: "TestBanStopsOnlyItsRoute",
+		},
+		{
+			name: "uptime/voice-ghost", protects: "A new process can join the voice channel of the old one.",
+			file: "worker/protocol/voiceghost.go",
+			cut:  "if !c.supervisor.isInVoice(b, guild) {",
+			with: "if true {",
+			test: "TestGhostLeavesBeforeTheNewCopyJoins",
+		},
+	}
+}
