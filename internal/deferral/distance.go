@@ -38,15 +38,23 @@ type Distance struct {
 	ClockLead time.Duration
 }
 
+// Age returns how old the interaction with this id was at a time of the node's clock, or 0 if that isn't known.
+func (d Distance) Age(id discord.Snowflake, at time.Time) time.Duration {
+	if !d.Measured {
+		return 0
+	}
+	return max(at.Sub(id.Time())-d.ClockLead, 0)
+}
+
 // Wait returns how long to wait before deferring the interaction with this id, counted from read, the time at which the
 // node has read it. The deferral is due at the age limit, or earlier if it would otherwise reach Discord too late. The
 // result may be negative.
 func (d Distance) Wait(limit time.Duration, id discord.Snowflake, read time.Time) time.Duration {
 	inTime := max(AnswerWindow-margin-d.RoundTrip, Earliest)
-	ageWhenRead := max(read.Sub(id.Time())-d.ClockLead, 0)
+	ageWhenRead := d.Age(id, read)
 	// An age above twice the window isn't trusted: either no deferral can arrive in time anyway, or the node's clock
 	// has jumped and the interaction is really new.
-	if !d.Measured || ageWhenRead > 2*AnswerWindow {
+	if ageWhenRead > 2*AnswerWindow {
 		ageWhenRead = 0
 	}
 	return min(limit, inTime) - ageWhenRead

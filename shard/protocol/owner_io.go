@@ -301,8 +301,15 @@ func (in Invalidated) step(o *Owner, now Time) {
 	}
 	o.flushBeforeClose()
 	o.emit(Drop{Conn: c.id})
-	least := time.Duration(0)
-	if in.Resumable {
+	// Events are lost until the next session begins, so that doesn't wait: the leader's permits space out session starts.
+	if hadSession := c.phase == Resuming || c.phase == Live; hadSession && !in.Resumable {
+		o.abandonSession()
+		o.retryAt = now
+		return
+	}
+	// A request that Discord has refused is repeated after a random time of 1 to 5 s.
+	least := time.Second + time.Duration(o.Rand()*4*float64(time.Second))
+	if c.phase == Live {
 		least = o.recordInterruption(now)
 	}
 	switch {
@@ -314,8 +321,7 @@ func (in Invalidated) step(o *Owner, now Time) {
 		o.reset()
 	}
 	o.failures++
-	// Wait for a random time of 1 to 5 s, as events/gateway.mdx asks for, or for the backoff if that is longer.
-	o.retryAt = now + max(o.backoff(), least, time.Second+time.Duration(o.Rand()*4*float64(time.Second)))
+	o.retryAt = now + max(o.backoff(), least)
 }
 
 func (in ReconnectAsked) step(o *Owner, now Time) {

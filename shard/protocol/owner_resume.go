@@ -59,7 +59,7 @@ func (o *Owner) recordDialFailure() {
 	}
 }
 
-// abandonSession gives up a session that Discord neither resumes nor ends.
+// abandonSession gives up a session that Discord has ended, or doesn't resume.
 func (o *Owner) abandonSession() {
 	o.sessionLost()
 	o.failures = 0 // the dials succeeded, so the next one needs no backoff

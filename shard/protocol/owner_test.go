@@ -315,7 +315,6 @@ func TestOwnerLosesItsSession(t *testing.T) {
 	b := newOwnerBench(t)
 	b.live()
 	b.want(b.step(Invalidated{Conn: b.conn()}), "Drop Lost")
-	b.now += time.Minute
 	b.want(b.step(Tick{}), "") // not under the session that is over
 	b.want(b.apply(func(v *View) { v.SID = "" }), "Dial()")
 }
@@ -329,9 +328,7 @@ func TestOwnerWaitsForTheStateAfterAnAnswer(t *testing.T) {
 	b.want(b.step(Tick{}), "")
 	b.now += b.o.Timing.Ask
 	b.want(b.step(Tick{}), "Lost")
-	b.want(b.apply(func(v *View) { v.SID = "" }), "")
-	b.now += time.Minute
-	b.want(b.step(Tick{}), "Dial()")
+	b.want(b.apply(func(v *View) { v.SID = "" }), "Dial()")
 
 	b = newOwnerBench(t)
 	b.identify()
@@ -345,6 +342,11 @@ func TestOwnerKeepsAResumableSession(t *testing.T) {
 	b := newOwnerBench(t)
 	b.live()
 	b.want(b.step(Invalidated{Conn: b.conn(), Resumable: true}), "Drop")
+	b.want(b.step(Tick{}), "Dial(s)")
+	b.want(b.step(Connected{Conn: b.conn()}), "Resume(s,10)")
+	b.want(b.step(Invalidated{Conn: b.conn(), Resumable: true}), "Drop")
+	b.now += time.Second - 1
+	b.want(b.step(Tick{}), "")
 	b.now += 5 * time.Second
 	b.want(b.step(Tick{}), "Dial(s)")
 }

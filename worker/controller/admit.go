@@ -2,6 +2,8 @@ package controller
 
 import (
 	"context"
+	"errors"
+	"net"
 	"net/http"
 	"strconv"
 	"time"
@@ -98,6 +100,15 @@ func (c *Copy) noteRateLimit(res *http.Response) {
 	}
 	if wait > 0 {
 		c.host.locked(func() { c.worker.NoteRateLimit(wait) })
+	}
+}
+
+// noteDiscordFailure tells the protocol if the result of a request is a server error or a network's.
+func (x *request) noteDiscordFailure(res *http.Response, err error) {
+	_, isNetworkError := errors.AsType[net.Error](err)
+	isUnanswered := isNetworkError || rest.HungUp(err)
+	if isUnanswered || (err == nil && res.StatusCode >= http.StatusInternalServerError) {
+		x.host.locked(x.copy.worker.NoteDiscordFailure)
 	}
 }
 

@@ -109,10 +109,11 @@ func (h *Host) Send(r Request) (res *http.Response, err error) {
 	x.unlockInteraction()
 
 	if x.copy != nil {
-		// 10. Tell the protocol if the response has used up a rate limit.
+		// 10. Tell the protocol if the response has used up a rate limit, or Discord has failed.
 		if err == nil {
 			x.copy.noteRateLimit(res)
 		}
+		x.noteDiscordFailure(res, err)
 
 		// 11. Adapt the result if the copy has begun to stop, or if the event runs for the second time.
 		res, err = x.adaptResult(res, err)

@@ -21,6 +21,8 @@ var (
 type requests struct {
 	underWay    int
 	lastEndedAt Time
+	// discordFailedAt is when Discord last failed one of them; 0 if it never has.
+	discordFailedAt Time
 }
 
 // EndRequest is called once for each call of Admit, when the request has its response or has failed.
@@ -28,6 +30,9 @@ func (c *WorkerCopy) EndRequest(now Time) {
 	c.requests.underWay--
 	c.requests.lastEndedAt = now
 }
+
+// NoteDiscordFailure records that Discord has answered a request with a server error, or hasn't answered it.
+func (c *WorkerCopy) NoteDiscordFailure() { c.requests.discordFailedAt = c.now() }
 
 // Admit is called when a request arrives. pos is the position of the event that the request names. Admit returns that
 // event, or nil if the copy doesn't run it. It refuses the request of an event if the copy has begun to stop.

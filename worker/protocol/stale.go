@@ -28,8 +28,12 @@ func (c *copyBase) isStale(v *view, e *fsm.Entry, knownAsAnswered bool) bool {
 	}
 	if in := c.interaction(e); in != nil {
 		// One that a node has deferred can be answered until shortly before that.
-		if record := v.bot.Deferral(in.recordName); record.MayBeDeferred() {
+		record := v.bot.Deferral(in.recordName)
+		if record.MayBeDeferred() {
 			return age >= deferredLife
+		}
+		if record.Outcome == deferral.Expired {
+			return true
 		}
 	}
 	return age >= staleAfter
@@ -48,8 +52,20 @@ func (c *WorkerCopy) isStaleForWorker(v *view, e *fsm.Entry) bool {
 	answered := false
 	if in := c.interaction(e); in != nil {
 		answered = in.answered || v.bot.Deferral(in.recordName).Outcome == deferral.Preceded
+		if !answered && c.status.cameBeforeTakeover(e.Pos) && c.wasReadTooLate(v, in) {
+			return true
+		}
 	}
 	return c.isStale(v, e, answered)
+}
+
+// wasReadTooLate reports whether an interaction had expired before the cluster read it, as do those that Discord replays
+// after an outage. A bot that crashes on one of them would crash on the next after each start, whereas under a plain
+// supervisor they end with its session.
+func (c *WorkerCopy) wasReadTooLate(v *view, in *Interaction) bool {
+	readAt := time.UnixMilli(min(in.readAt, c.host.at.Wall)) // the reader's clock may be ahead of this node's
+	mayHaveBeenAccepted := v.bot.Deferral(in.recordName).Outcome >= deferral.Unclear
+	return c.host.interactionsOf(in.Bot).distance.Age(in.ID, readAt) >= answerWindow && !mayHaveBeenAccepted
 }
 
 // skipIfStale skips an event if it is a stale interaction, and reports whether it has.

@@ -37,3 +37,40 @@ func TestOldCommandIsSkippedOnlyIfNoNodeHasDeferredIt(t *testing.T) {
 		}
 	}
 }
+
+// Discord replays a command while the bot is down. The next process is ready a second later.
+func TestCommandThatHasExpiredInAnOutageIsSkipped(t *testing.T) {
+	measured := deferral.Distance{Measured: true}
+	for name, tc := range map[string]struct {
+		age      time.Duration // by its id, when the cluster reads it
+		distance deferral.Distance
+		outcome  deferral.Outcome
+		runs     bool
+	}{
+		"it is new":                    {0, measured, deferral.Unsent, true},
+		"it is old":                    {time.Minute, measured, deferral.Unsent, false},
+		"Discord has refused it":       {0, measured, deferral.Expired, false},
+		"Discord has accepted it":      {time.Minute, measured, deferral.Accepted, true},
+		"the node's clock isn't known": {time.Minute, deferral.Distance{}, deferral.Unsent, true},
+		"the node's clock is ahead": {
+			time.Minute, deferral.Distance{Measured: true, ClockLead: time.Minute}, deferral.Unsent, true,
+		},
+	} {
+		r := newRigWith(link.Settings{Defer: true})
+		r.connectShard()
+		r.exit(r.login(link.Message{}, 0).copy)
+		r.run(time.Second)
+		r.SetDistance("default", tc.distance)
+		r.commitWith(discord.EventInteractionCreate, r.now-tc.age,
+			`"application_id":"7","type":2,"token":"t","data":{"name":"x"},`)
+		if tc.outcome != deferral.Unsent {
+			record := deferral.Record{Type: deferral.Deferred, Outcome: tc.outcome}
+			r.apply(&fsm.PutDeferral{Bot: "default", Name: fsm.DeferralName("t"), Now: r.wall(), Record: record})
+		}
+		r.run(time.Second)
+		r.login(link.Message{}, 0).pass(5 * time.Second)
+		if ran := len(r.began) == 1; ran != tc.runs || (r.skipped == 1) == tc.runs {
+			t.Errorf("%s: it has begun %d times, and was skipped %d times", name, len(r.began), r.skipped)
+		}
+	}
+}

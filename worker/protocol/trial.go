@@ -29,3 +29,14 @@ func (c *WorkerCopy) checkTrial(v *view) {
 		c.trial.passedCall = c.host.propose(&fsm.EndTrial{ConsumerRef: c.Ref, ID: c.ID})
 	}
 }
+
+// failureCausesCrashWithin is how long after a failure of Discord a crash is put down to that failure.
+const failureCausesCrashWithin = 3 * time.Second
+
+// hasCrashedOverDiscord reports whether a copy of a release on trial has ended just after Discord failed one of its
+// requests. Many bots end at any error that they don't expect, and their earlier release would have too.
+func (c *WorkerCopy) hasCrashedOverDiscord() bool {
+	failedAt := c.requests.discordFailedAt
+	followsFailure := failedAt != 0 && c.shutdown.since-failedAt < failureCausesCrashWithin
+	return followsFailure && c.trial.releaseInDoubt && c.status.hasServed
+}

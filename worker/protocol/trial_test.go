@@ -58,3 +58,18 @@ func TestBlockedCopyDoesNotPassItsTrial(t *testing.T) {
 		})
 	}
 }
+
+func TestCrashAfterAFailureOfDiscordDoesNotCountAgainstTheRelease(t *testing.T) {
+	for delay, counts := range map[time.Duration]bool{time.Second: false, 4 * time.Second: true} {
+		r, c := newTrial()
+		c.NoteDiscordFailure()
+		r.run(delay)
+		r.exit(c)
+		r.run(time.Second)
+		r.m.View(func(_ uint64, s *fsm.State) {
+			if release, _ := s.Bot("default").Releases.Get(1); (release.Crashes == 1) != counts {
+				t.Errorf("a crash %v after the failure: the release has %d crashes", delay, release.Crashes)
+			}
+		})
+	}
+}

@@ -166,7 +166,7 @@ func (c *WorkerCopy) ending(state *fsm.State) fsm.Ending {
 	hasOutsideCause := c.shutdown.cause == causeOutside || c.supervisor.linkState != linkOpen
 	return fsm.Ending{
 		Interrupted: uint64(len(c.verdict.interrupted)),
-		Blameless:   c.shutdown.isUnplanned() && hasOutsideCause,
+		Blameless:   c.shutdown.isUnplanned() && (hasOutsideCause || c.hasCrashedOverDiscord()),
 	}
 }
 
