@@ -115,6 +115,7 @@ const (
 	safeKey
 	callerRetriesKey
 	waitKey
+	tryTimeoutKey
 	observerKey
 	unchangedKey // the program's own content, which names a request whose body Late has changed
 )

@@ -175,7 +175,7 @@ func TestCallerRetries(t *testing.T) {
 		"a broken connection": {broken, 1},
 		"a short ban":         {status(http.StatusTooManyRequests, limitedBy("", "1")), 1},
 		"a closed connection": {hangUp, 2},
-		"a rate limit":        {status(http.StatusTooManyRequests, limitedBy("user", "1")), 2},
+		"a rate limit":        {status(http.StatusTooManyRequests, limitedBy("user", "1")), 1},
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
 			rt, s := scripted(t, Options{}, tt.first)

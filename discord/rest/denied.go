@@ -120,7 +120,11 @@ func (ds *denials) answer(c *call, sending bool) *http.Response {
 	if !ok || d.times < PauseAfter {
 		return nil
 	}
-	if d.status == http.StatusTooManyRequests && c.attempt == nil { // only handlers are refused for a slow mode
+	if d.status == http.StatusTooManyRequests && !c.ofHandler() { // only handlers are refused for a slow mode
+		return nil
+	}
+	// A pause may refuse what Discord would accept. A worker alone has no pauses, so it gets them only near a ban.
+	if c.callerRetries && !c.t.halfOfInvalidUsed(now) {
 		return nil
 	}
 	if ds.permissions(c.path) != d.permissions {

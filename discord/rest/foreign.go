@@ -22,9 +22,44 @@ func waitUntil(ctx context.Context) time.Time {
 	return until
 }
 
-// CallerRetries returns a context for the requests of a library that has its own rules for failures. Such a request
-// doesn't wait for the end of a ban. It is repeated only after a 429, and after the one failure that the libraries
-// don't repeat: see HungUp.
+// WithTryTimeout returns a context whose requests fail if Discord takes longer than d for one try. The time in which a
+// request waits to be sent doesn't count.
+func WithTryTimeout(ctx context.Context, d time.Duration) context.Context {
+	return context.WithValue(ctx, tryTimeoutKey, d)
+}
+
+// transmitInTime is transmit within the time of WithTryTimeout, which includes the response's body.
+func (t *RoundTripper) transmitInTime(req *http.Request) (*http.Response, error) {
+	timeout, ok := req.Context().Value(tryTimeoutKey).(time.Duration)
+	if !ok {
+		return t.transmit(req)
+	}
+	ctx, cancel := context.WithTimeout(req.Context(), timeout)
+	res, err := t.transmit(req.WithContext(ctx))
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	res.Body = cancelOnClose{res.Body, cancel}
+	return res, nil
+}
+
+// cancelOnClose is a response's body that releases its request's context.
+type cancelOnClose struct {
+	io.ReadCloser
+	cancel context.CancelFunc
+}
+
+// Close implements io.Closer.
+func (b cancelOnClose) Close() error {
+	defer b.cancel()
+	return b.ReadCloser.Close()
+}
+
+// CallerRetries returns a context for the requests of a library that has its own rules for failures, and so gets
+// Discord's answers as they are, also a 429. Such a request doesn't wait for the end of a ban, and is sent to a webhook
+// that is gone. Its route is paused only while invalid requests are running out. It is repeated only after the one
+// failure that the libraries don't repeat: see HungUp.
 func CallerRetries(ctx context.Context) context.Context {
 	return context.WithValue(ctx, callerRetriesKey, true)
 }

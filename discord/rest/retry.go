@@ -77,7 +77,7 @@ func (c *call) afterError(unsent bool) again {
 // answered says whether to repeat a request that got an answer. limited is how many 429s the request has got before.
 func (c *call) answered(a Answer, res *http.Response, limited int) (*http.Response, again, error) {
 	switch {
-	case a.Status == http.StatusTooManyRequests && c.replayable():
+	case a.Status == http.StatusTooManyRequests && c.replayable() && !c.callerRetries:
 		if limited >= maxLimited {
 			return nil, againNo, &RateLimitError{RetryAfter: a.RetryAfter, Route: c.route.Template, Scope: a.Scope}
 		}

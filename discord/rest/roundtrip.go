@@ -200,6 +200,9 @@ type call struct {
 	callerRetries bool // see CallerRetries
 }
 
+// ofHandler reports whether a handler in Go has made the request. A worker's requests have an attempt too.
+func (c *call) ofHandler() bool { return c.attempt != nil && !c.callerRetries }
+
 // run sends the request, and retries where that is safe and useful.
 func (c *call) run() (*http.Response, error) {
 	limited := 0 // tries that got a 429
@@ -299,7 +302,7 @@ func (c *call) send(waited time.Duration) (*http.Response, error) {
 	defer c.sending()()
 	c.observed.await(story.ForResponse)
 	sent := time.Now()
-	res, err := c.t.transmit(c.out)
+	res, err := c.t.transmitInTime(c.out)
 	if err == nil {
 		c.t.used.Store(int64(time.Since(c.t.start)))
 		c.t.measure(c.out, res, time.Since(sent))
@@ -377,7 +380,7 @@ func (t *RoundTripper) refused(c *call) error {
 		return ErrClosed
 	case c.token != "" && t.refusals.tokenRefused(c.token):
 		return ErrUnauthorized
-	case c.route.Webhook && t.refusals.webhookRefused(c.route.Major, now):
+	case c.route.Webhook && !c.callerRetries && t.refusals.webhookRefused(c.route.Major, now):
 		return ErrWebhookGone
 	case wait > 0:
 		return &RateLimitError{RetryAfter: wait, Route: c.route.Template, Scope: ScopeEdge, Invalid: true}
@@ -391,6 +394,11 @@ func (t *RoundTripper) othersInvalid() int {
 		return 0
 	}
 	return t.cluster.othersInvalid()
+}
+
+// halfOfInvalidUsed reports whether the cluster's invalid requests have reached half of their limit.
+func (t *RoundTripper) halfOfInvalidUsed(now time.Time) bool {
+	return 2*(t.refusals.count(now)+t.othersInvalid()) >= t.opts.InvalidLimit
 }
 
 // warnInvalid logs a warning when the invalid requests reach half of the limit, and when they reach the limit.

@@ -16,7 +16,7 @@ const CodeSlowMode = 20016
 // gets the answer, and the route is paused if such answers keep coming. Other callers, such as the proxy's clients,
 // wait as for any limit.
 func (c *call) refusedBySlowMode(a Answer, res *http.Response) bool {
-	if c.attempt == nil || c.t.opts.NoPauses {
+	if !c.ofHandler() || c.t.opts.NoPauses {
 		return false
 	}
 	if a.Status != http.StatusTooManyRequests || a.RetryAfter <= LongestSlowMode {

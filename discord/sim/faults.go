@@ -87,6 +87,7 @@ type restFault struct {
 //	expire           end the sessions without telling the clients
 //	rest_error       answer the next Count requests with Status
 //	rest_cut         drop the connection of the next Count requests
+//	rest_hang        never answer the next Count requests
 //	rest_429         answer the next Count requests with a 429 of Scope
 //	rest_delay       answer requests MS later
 //	clear            end all lasting faults
@@ -233,7 +234,7 @@ func (f *faults) set(x Fault) bool {
 		f.refuse = x.Count
 	case "reconnect_first":
 		f.greet = x.Count
-	case "rest_error", "rest_cut", "rest_429":
+	case "rest_error", "rest_cut", "rest_hang", "rest_429":
 		f.rest = append(f.rest, restFault{x, x.Count})
 	case "clear":
 		f.noAck = false

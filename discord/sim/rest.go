@@ -255,6 +255,13 @@ func (x *rest) answer(c *call, rt *route, segs []string, ip string) (reply, bool
 	if hit && fault.Kind == "rest_429" {
 		return x.faulty429(fault, rt, ip), true
 	}
+	if hit && fault.Kind == "rest_hang" {
+		select {
+		case <-c.r.Context().Done():
+		case <-s.closing.Done():
+		}
+		return reply{}, false
+	}
 	if hit && !fault.After {
 		return x.faulty(fault, ip)
 	}

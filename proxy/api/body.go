@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // Limits of bodies.
@@ -35,6 +36,9 @@ type pace struct {
 var usualPace = pace{
 	pause: 20 * time.Second, grace: 30 * time.Second, rate: 16 << 10, answer: 30 * time.Second, api: 2 * time.Minute,
 }
+
+// workerPace is for a worker, whose process may be busy or paused in the middle of a request.
+var workerPace = pace{pause: longestMaxWait, grace: longestMaxWait, rate: usualPace.rate, answer: longestMaxWait}
 
 // source reads a client's body, and enforces its maximum size and minimum pace.
 type source struct {
@@ -128,6 +132,8 @@ type payload struct {
 	route rest.Route
 	name  string // derived from the request's idempotency key, or ""; see nameOf
 
+	ofWorker bool // the request waits for room in the budget, and isn't refused
+
 	safe      bool  // the request takes effect once even if it is sent twice
 	held      int64 // bytes taken from the handler's budget for buffers
 	streaming bool
@@ -191,7 +197,7 @@ func (p *payload) buffer(most, length int64) (head []byte, whole bool, e *apiErr
 	if length < 0 {
 		size = most + 1
 	}
-	if !p.h.buffered.take(size) {
+	if !p.reserve(size) {
 		return nil, false, errBusy
 	}
 	p.held = size
@@ -206,7 +212,21 @@ func (p *payload) buffer(most, length int64) (head []byte, whole bool, e *apiErr
 		}
 		return nil, false, errForm
 	}
+	p.h.buffered.give(size - n) // most of it, if the length was unknown
+	p.held = n
 	return buf.Bytes(), n < size, nil
+}
+
+// reserveEvery is how often a worker's request looks for room in the budget.
+const reserveEvery = 100 * time.Millisecond
+
+// reserve takes bytes from the budget for buffers, and reports whether it has got them.
+func (p *payload) reserve(size int64) bool {
+	take := func() bool { return p.h.buffered.take(size) }
+	if !p.ofWorker {
+		return take()
+	}
+	return pause.Poll(p.out.Context(), reserveEvery, take) == nil
 }
 
 // stream forwards the body as it arrives, after head, which is the part that was already read. Such a request can't be

@@ -93,12 +93,16 @@ const (
 	headerMaxWait = "Botnode-Max-Wait"
 	// headerIdempotency makes all repeats of a request that creates something, at any node, act once.
 	headerIdempotency = "Botnode-Idempotency-Key"
+	// headerTimeout is how long a worker's library would itself wait for Discord's answer: a duration, "15000ms".
+	headerTimeout = "Botnode-Timeout"
 )
 
 const (
 	defaultMaxWait = 30 * time.Second
 	longestMaxWait = 15 * time.Minute
 	maxIdempotency = 256 // bytes of an idempotency key
+	// defaultTimeout stands in for headerTimeout. It is the default of aiohttp, and so of discord.py, and of fetch.
+	defaultTimeout = 5 * time.Minute
 )
 
 // ServeHTTP implements http.Handler.
@@ -160,6 +164,11 @@ func (h *Handler) forward(a *answer, r *http.Request) *apiError {
 	if e := h.checkRights(r.Context(), c, r.Method); e != nil {
 		return e
 	}
+	if c.Copy != 0 {
+		// The slots keep one client from crowding out the others. A worker is the bot itself, and takes none.
+		a.pause = workerPace.answer
+		return h.send(a, r, path, c)
+	}
 	free := h.requests.take(c.Hash)
 	if free == nil {
 		return tooMany(time.Second, "busy")
@@ -200,14 +209,22 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	defer cancel()
 	defer context.AfterFunc(h.ctx, cancel)()
 	out := (&http.Request{Method: r.Method, URL: u, Host: u.Host, Header: requestHeader(r.Header)}).WithContext(ctx)
-	p := &payload{h: h, src: newSource(a.ResponseWriter, r, h.pace), out: out, route: route, name: name}
+	pace := h.pace
+	if c.Copy != 0 {
+		pace = workerPace
+	}
+	p := &payload{
+		h: h, src: newSource(a.ResponseWriter, r, pace), out: out, route: route, name: name, ofWorker: c.Copy != 0,
+	}
 	defer p.close()
 	if e := p.load(r); e != nil {
 		return e
 	}
 	// The time that the request may wait for rate limits begins now, after a small body has been read.
 	ctx = rest.WithWaitUntil(ctx, time.Now().Add(wait))
-	if !p.streaming {
+	if c.Copy != 0 {
+		ctx = rest.WithTryTimeout(ctx, libraryTimeout(r.Header))
+	} else if !p.streaming {
 		bounded, end := context.WithTimeout(ctx, wait+h.pace.api)
 		defer end()
 		ctx = bounded
@@ -282,6 +299,14 @@ func maxWait(h http.Header, c client) (time.Duration, *apiError) {
 		return 0, errMaxWait
 	}
 	return d, nil
+}
+
+// libraryTimeout returns how long Discord may take for one try of a worker's request.
+func libraryTimeout(h http.Header) time.Duration {
+	if d, err := time.ParseDuration(h.Get(headerTimeout)); err == nil && d > 0 {
+		return d
+	}
+	return defaultTimeout
 }
 
 // nameOf returns the name under which the answer to a request with an idempotency key is remembered, and "" for a

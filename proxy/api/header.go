@@ -17,7 +17,7 @@ var hopByHop = []string{
 // notForDiscord are the request headers that are meant for the proxy or reveal the client's origin.
 var notForDiscord = []string{
 	"Authorization", "Cookie", "Expect", "Host", "Origin", "Referer", "Forwarded", "Via", "X-Real-Ip",
-	headerMaxWait, headerIdempotency, link.HeaderEvent,
+	headerMaxWait, headerIdempotency, headerTimeout, link.HeaderEvent,
 }
 
 // notForClients are the response headers about Discord's own host, which a client would apply to the proxy's.

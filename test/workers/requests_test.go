@@ -32,6 +32,7 @@ type requestFailure struct {
 	fault sim.Fault
 	short string // the commands that meet it in the short form
 	only  string // the commands that meet it in the long form; "" for all
+	notPy bool   // discord.py doesn't meet it
 }
 
 var requestFailures = []requestFailure{
@@ -46,6 +47,9 @@ var requestFailures = []requestFailure{
 	{name: "404", fault: sim.Fault{Kind: "rest_error", Status: 404}},
 	{name: "a cut", fault: sim.Fault{Kind: "rest_cut"}},
 	{name: "a cut after the effect", fault: sim.Fault{Kind: "rest_cut", After: true}, short: "follow-up"},
+	// discord.js repeats the request after 15 s. discord.py waits for five minutes.
+	{name: "no answer", fault: sim.Fault{Kind: "rest_hang"}, only: "send role", notPy: true},
+	{name: "ten rate limits", fault: sim.Fault{Kind: "rest_429", Count: 10}, only: "read send"},
 	{name: "a rate limit", fault: sim.Fault{Kind: "rest_429"}},
 	{name: "a shared rate limit", fault: sim.Fault{Kind: "rest_429", Scope: "shared"}},
 	{name: "the global rate limit", fault: sim.Fault{Kind: "rest_429", Scope: "global"}},
@@ -134,7 +138,7 @@ func TestFailedRequestsFareNoWorseThanWithTheLibraryAlone(t *testing.T) {
 		}
 		for _, f := range requestFailures {
 			for _, k := range requestKinds {
-				if !f.meets(k) {
+				if !f.meets(k) || (f.notPy && command[0] == discordPy.runtime) {
 					continue
 				}
 				alone := plain.failRequest(k, f.fault)

@@ -10,9 +10,9 @@ const { NEVER_MS } = require('./timers.cjs');
 const { transport } = require('./transport.cjs');
 
 /**
- * The options of a REST object that talks to the node. It has no timeout, because that could double a request: the
- * node finishes a request even if its client has given up, and takes a second try for a new request. The option
- * `retries` stays as the program has set it, since the node doesn't repeat a request that has failed.
+ * The options of a REST object that talks to the node. It has no timeout, which would also count the time that a
+ * request waits in the node. The node is told the program's timeout instead, and applies it to Discord's answer. The
+ * option `retries` stays as the program has set it, since the node doesn't repeat a request that has failed.
  */
 const OPTIONS = { api: `${url}/api`, timeout: NEVER_MS, globalRequestsPerSecond: Infinity };
 
@@ -59,11 +59,13 @@ function convert(rest, { REST, makeRequest }) {
   for (const name of ['emit', 'listenerCount']) original[name] = rest[name].bind(rest);
   originals.set(rest, original);
   const former = options.makeRequest;
+  const timeout = Number.isFinite(options.timeout) ? { 'Botnode-Timeout': `${options.timeout}ms` } : {};
   Object.assign(options, OPTIONS);
   options.makeRequest = (/** @type {string} */ target, /** @type {any} */ init) => {
     // A request that isn't for the node may have been in the queue before the change.
     const goesToNode = target.startsWith(OPTIONS.api) || init.headers.Authorization?.includes(key);
-    return goesToNode ? makeRequest(target, init) : former(target, init);
+    if (!goesToNode) return former(target, init);
+    return makeRequest(target, { ...init, headers: { ...init.headers, ...timeout } });
   };
 }
 

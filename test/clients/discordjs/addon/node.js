@@ -217,8 +217,8 @@ export class FakeNode {
       answer();
       return;
     }
-    const { authorization, 'botnode-event': event } = headers;
-    this.#add(this.requests, { url, authorization, event, body: await text(request), answer });
+    const { authorization, 'botnode-event': event, 'botnode-timeout': timeout } = headers;
+    this.#add(this.requests, { url, authorization, event, timeout, body: await text(request), answer });
     if (this.answerAfterMs !== undefined) setTimeout(answer, this.answerAfterMs);
   }
 }

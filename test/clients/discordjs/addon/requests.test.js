@@ -59,6 +59,7 @@ test('the library gives no request up, and repeats a failed one as often as the 
   for (const request of node.requests) request.answer(request.url.endsWith('/a') ? 502 : 200);
   const repeat = await node.request(3);
   assert.equal(repeat.url, '/api/v10/a');
+  assert.equal(repeat.timeout, '1ms');
   repeat.answer(502);
   await node.printed('502,fulfilled,fulfilled');
   assert.equal(node.requests.length, 4);
