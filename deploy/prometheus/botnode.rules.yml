@@ -99,7 +99,7 @@ groups:
       - alert: BotnodeProblem
         # Excludes problems that have their own alert above, resolve by themselves, or result from an operator's choice.
         expr: |-
-          max by (job, code) (botnode_problem{job="botnode", code!~"shards_not_ready|bot_refused|backlog_full|no_room|node_down|no_leader|stale|catching_up|joining|not_in_cluster|few_voters|node_draining|insecure|shards_disconnected|sessions_outdated|backup_not_copied|worker_down|worker_crashing|worker_not_deployed|files_unreplicated"}) > 0
+          max by (job, code) (botnode_problem{job="botnode", code!~"shards_not_ready|bot_refused|backlog_full|no_room|node_down|no_leader|stale|catching_up|joining|not_in_cluster|few_voters|node_draining|insecure|shards_disconnected|sessions_outdated|backup_not_copied|worker_down|worker_crashing|worker_not_deployed|files_unreplicated|requests_rate_limited"}) > 0
         for: 5m
         labels: {severity: warn}
         annotations:

@@ -116,6 +116,7 @@ const (
 	callerRetriesKey
 	waitKey
 	tryTimeoutKey
+	delayKey
 	observerKey
 	unchangedKey // the program's own content, which names a request whose body Late has changed
 )

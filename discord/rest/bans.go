@@ -158,6 +158,7 @@ func (c *call) acquireUnbanned(ctx context.Context, r Request) (Permit, error) {
 // awaitBan waits until no ban stops the request, or a probe is due. It fails at once if the wait would outlast ctx, or
 // if the caller has a rule of its own for bans: discord.py raises an error, and doesn't wait.
 func (c *call) awaitBan(ctx context.Context) error {
+	defer c.delay.waitFor(ForBan)()
 	for {
 		wait := c.t.bans.wait(c.route, time.Now())
 		switch {

@@ -196,13 +196,18 @@ func (c *call) runDeduped() (*http.Response, error) {
 // Once the request is sent, it goes on even if the caller gives up, so that its answer isn't lost.
 func (c *call) runDetached() (*http.Response, error) {
 	ctx := c.original.Context()
+	endWait := c.delay.waitFor(ForEarlier)
 	release, err := c.t.enter(ctx, &c.t.underway, c.name, c.route.Key, c.event())
+	endWait()
 	if err != nil {
 		closeBody(c.out)
 		return nil, err
 	}
 	if c.attempt == nil { // the caller may have sent the request before to another node, which is ahead of this one
-		if err := c.t.opts.Memory.Sync(ctx); err != nil {
+		endWait = c.delay.waitFor(ForCluster)
+		err := c.t.opts.Memory.Sync(ctx)
+		endWait()
+		if err != nil {
 			release()
 			closeBody(c.out)
 			return nil, fmt.Errorf("%w: %w", ErrMemory, err)

@@ -32,6 +32,7 @@ type RoundTripper struct {
 	refusals  *refusals     // reasons to send nothing at all
 	denials   denials       // routes that are paused because Discord keeps refusing them
 	bans      bans          // routes that Cloudflare refuses
+	delays    delays        // what the requests in progress wait for
 	start     time.Time
 	newest    atomic.Int64 // the Since of the newest request, in nanoseconds from start
 	used      atomic.Int64 // when a connection to the API was last used, in nanoseconds from start; 0 for never
@@ -143,6 +144,9 @@ func (t *RoundTripper) roundTrip(req *http.Request, observed *observation) (*htt
 		return nil, err
 	}
 	c.observed = observed
+	var end func()
+	c.delay, end = t.delays.follow(req.Context(), c.route)
+	defer end()
 	return c.runCompleting()
 }
 
@@ -194,6 +198,7 @@ type call struct {
 	token    string  // the bot's token, if it is used
 	attempt  *Attempt
 	observed *observation
+	delay    *delay
 	safe     bool // the request may be repeated after an unknown outcome
 	once
 
@@ -300,6 +305,7 @@ func (c *call) send(waited time.Duration) (*http.Response, error) {
 	c.t.stats.inflight.Add(1)
 	defer c.t.stats.inflight.Add(-1)
 	defer c.sending()()
+	defer c.delay.waitFor(ForOtherSide)()
 	c.observed.await(story.ForResponse)
 	sent := time.Now()
 	res, err := c.t.transmitInTime(c.out)
@@ -337,6 +343,7 @@ func (c *call) acquire() (Permit, error) {
 	}
 	t.stats.waiting.Add(1)
 	defer t.stats.waiting.Add(-1)
+	defer c.delay.waitFor(ForLimit)()
 	c.observed.await(story.ForLimit)
 	permit, err := c.requestPermit(ctx)
 	waitTimedOut := ctx.Err() != nil && c.original.Context().Err() == nil // the caller's own context goes on

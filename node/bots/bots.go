@@ -191,6 +191,20 @@ func (b *Bot) bans() map[string]time.Time {
 	return b.trip.Bans()
 }
 
+// Delayed returns the requests that have waited inside this node for at least the time least, by bot and cause.
+func (a *Bots) Delayed(least time.Duration) map[string]map[rest.Cause]rest.Delayed {
+	delayed := make(map[string]map[rest.Cause]rest.Delayed, len(a.all))
+	for _, b := range a.all {
+		b.mu.Lock()
+		trip := b.trip
+		b.mu.Unlock()
+		if trip != nil {
+			delayed[b.Name] = trip.Delayed(least)
+		}
+	}
+	return delayed
+}
+
 // Limited returns how many of the bot's requests wait for a rate limit on this node, and how often
 // Discord has answered 429, by the limit's scope.
 func (b *Bot) Limited() (waiting int64, by map[string]int64) {

@@ -45,7 +45,7 @@ type Report struct {
 	Refused map[string]string `json:"refused,omitempty"`
 	// StoodDown is as in api.Node.
 	StoodDown []api.StoodDownFolder `json:"stood_down,omitempty"`
-	// Problems are those that the node's programs have reported, and the node's bans.
+	// Problems are those that the node's programs have reported, the node's bans, and its requests that wait.
 	Problems []api.Problem `json:"problems,omitempty"`
 	// Readiness says by bot what would keep the node from running it; nil from older versions.
 	Readiness map[string]Readiness `json:"readiness,omitempty"`

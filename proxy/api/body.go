@@ -201,6 +201,7 @@ func (p *payload) buffer(most, length int64) (head []byte, whole bool, e *apiErr
 		return nil, false, errBusy
 	}
 	p.held = size
+	defer rest.WaitFor(p.out.Context(), rest.ForOtherSide)()
 	var buf bytes.Buffer
 	if length > 0 {
 		buf.Grow(int(size))
@@ -226,6 +227,7 @@ func (p *payload) reserve(size int64) bool {
 	if !p.ofWorker {
 		return take()
 	}
+	defer rest.WaitFor(p.out.Context(), rest.ForBuffers)()
 	return pause.Poll(p.out.Context(), reserveEvery, take) == nil
 }
 

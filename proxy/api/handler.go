@@ -208,6 +208,11 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(h.ctx, cancel)()
+	if t, ok := trip.(*rest.RoundTripper); ok {
+		var end func()
+		ctx, end = t.Follow(ctx, route)
+		defer end()
+	}
 	out := (&http.Request{Method: r.Method, URL: u, Host: u.Host, Header: requestHeader(r.Header)}).WithContext(ctx)
 	pace := h.pace
 	if c.Copy != 0 {
@@ -255,6 +260,7 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	case res.StatusCode/100 == 3 && res.StatusCode != http.StatusNotModified:
 		return errRedirect
 	}
+	defer rest.WaitFor(ctx, rest.ForOtherSide)()
 	return a.copy(res)
 }
 

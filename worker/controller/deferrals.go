@@ -97,6 +97,7 @@ type recordStore struct {
 
 // Update implements rest.RecordStore with a compare-and-swap, which it repeats if another node has changed the record.
 func (s recordStore) Update(ctx context.Context, change func(*deferral.Record)) (deferral.Record, error) {
+	defer rest.WaitFor(ctx, rest.ForCluster)()
 	h := s.host
 	for {
 		record := h.deferralRecord(s.bot, s.token)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -33,6 +34,7 @@ func (c *Copy) commitFilesFor(r *http.Request) error {
 	if onlyReads(r) {
 		return nil
 	}
+	defer rest.WaitFor(r.Context(), rest.ForFiles)()
 	return c.commitFiles(r.Context())
 }
 

@@ -38,7 +38,9 @@ func (x *request) lockInteraction() (err error) {
 	api, segments := splitPath(x.out, x.route)
 	x.interaction.idInPath, _ = discord.ParseSnowflake(segments[2])
 	token := segments[3]
+	endWait := rest.WaitFor(x.out.Context(), rest.ForEarlier)
 	x.unlock, err = x.host.tokenLocks.Enter(x.out.Context(), token)
+	endWait()
 	if err != nil {
 		return err
 	}
@@ -142,6 +144,7 @@ func (x *request) readRecord() {
 
 // syncRecord waits until this node has applied all that the cluster has committed, and then reads the record again.
 func (x *request) syncRecord(ctx context.Context) error {
+	defer rest.WaitFor(ctx, rest.ForCluster)()
 	if err := retry(ctx, x.host.o.Backend.Sync); err != nil {
 		return fmt.Errorf("%w: %w", rest.ErrMemory, err)
 	}

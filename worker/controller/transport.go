@@ -66,7 +66,10 @@ func (t *copyTransport) sendWhenFresh(req *http.Request) (*http.Response, error)
 		if !errors.Is(err, shard.ErrNotFresh) || !canSendAgain {
 			return res, err
 		}
-		if err := pause.For(ctx, protocol.RetryAfter); err != nil {
+		endWait := rest.WaitFor(ctx, rest.ForCluster)
+		err = pause.For(ctx, protocol.RetryAfter)
+		endWait()
+		if err != nil {
 			return nil, err
 		}
 		req = req.WithContext(ctx) // a copy, whose body may be replaced
@@ -82,6 +85,7 @@ func (t *copyTransport) awaitMayWrite(ctx context.Context) error {
 	if t.onlyReads {
 		return nil
 	}
+	defer rest.WaitFor(ctx, rest.ForCluster)()
 	var refusal error
 	err := pause.Poll(ctx, protocol.RetryAfter, func() bool {
 		refusal = t.checkMayWrite()

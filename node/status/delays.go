@@ -1,0 +1,45 @@
+package status
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/plural"
+)
+
+// LongDelay is how long a request may wait inside a node before that is a problem.
+const LongDelay = 30 * time.Second
+
+// delayHints has the remedy for each cause.
+var delayHints = map[rest.Cause]string{
+	rest.ForNode:    "run `botnode debug bundle`, and report this",
+	rest.ForLimit:   "the bot would wait for them without botnode too; to wait less, make fewer such requests",
+	rest.ForBan:     "see the problem rest_banned",
+	rest.ForCluster: "check the other nodes, the network between them, and their disks",
+	rest.ForFiles:   "check the nodes' disks, the network between them, and how much the bot writes",
+	rest.ForEarlier: "see what that request waits for, with `botnode why`",
+	rest.ForBuffers: "make fewer uploads at once",
+}
+
+// DelayProblems says what requests have waited for inside a node for LongDelay. delayed has them by bot.
+func DelayProblems(node string, delayed map[string]map[rest.Cause]rest.Delayed) (problems []api.Problem) {
+	for _, bot := range slices.Sorted(maps.Keys(delayed)) {
+		for _, cause := range slices.Sorted(maps.Keys(delayed[bot])) {
+			d := delayed[bot][cause]
+			code := "requests_wait"
+			if cause == rest.ForLimit {
+				code = "requests_rate_limited"
+			}
+			problems = append(problems, api.Problem{
+				Code: code, Hint: delayHints[cause],
+				Message: fmt.Sprintf("bot %s has %s waiting on node %s for %s; the oldest, %s, has waited %v",
+					bot, plural.Of(d.Requests, "request"), node, cause, d.Route, d.Longest.Truncate(time.Second)),
+			})
+		}
+	}
+	return problems
+}
