@@ -338,6 +338,9 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 		b.explainCrash(consumer, cp, why)
 		b.Releases.explainFailure(cp.Release, consumer.Why)
 	}
+	if dropOffers && IsOfWorker(consumer.Name) {
+		b.allowFullDisks(cp)
+	}
 	b.Interrupted += c.Ending.Interrupted
 	b.noticeAwaitedAnswers(consumer, cp)
 	cp.State = c.State

@@ -128,8 +128,11 @@ func (reconciler) awaitsPromotion(cp *Copy) bool {
 	return cp.State == CopyStarting || cp.State == CopyReady
 }
 
-// mustLeave reports whether a copy can't stay where it is, because its supervisor or its node stops, is gone or drains.
-func (x reconciler) mustLeave(cp *Copy) bool {
+// mustLeave reports whether a copy can't stay where it is.
+func (x reconciler) mustLeave(cp *Copy) bool { return x.losesItsNode(cp) || x.leavesFullDisk(cp) }
+
+// losesItsNode reports whether a copy's supervisor or node stops, is gone or drains.
+func (x reconciler) losesItsNode(cp *Copy) bool {
 	n := x.s.node(cp.Node)
 	return cp.Leaving || n == nil || n.Draining
 }
@@ -152,8 +155,7 @@ func (x reconciler) outdated(active *Copy) bool {
 		return false
 	}
 	return nil != x.find(func(cp *Copy) bool {
-		canSucceed := cp.State < CopyActive && !cp.Standby && x.mayStart(cp) && !x.avoidsDisk(cp)
-		return canSucceed && x.group(cp) < x.group(active)
+		return cp.State < CopyActive && !cp.Standby && x.mayStart(cp) && x.group(cp) < x.group(active)
 	})
 }
 
@@ -233,7 +235,7 @@ func (x reconciler) replace(active *Copy) {
 		// The worker's replicated files are in use under another supervisor than the offer's. If the active copy's own
 		// supervisor can start the successor, the files needn't move, so wait for that supervisor's offer. It makes a
 		// new offer a moment after each start. Otherwise end all copies, so that the files can move.
-		if urgent || !x.keepsFiles(active, offer) {
+		if urgent || x.group(offer) < x.group(active) || !x.mayStart(active) || !x.hasFiles(active) {
 			x.endAll()
 		}
 	case x.hindered(offer, HazardExclusive), x.mustNotOverlap(offer):
@@ -245,13 +247,6 @@ func (x reconciler) replace(active *Copy) {
 	case !x.jobsRemain(offer) && !x.awaitsMoreOffers():
 		x.start(offer, false)
 	}
-}
-
-// keepsFiles reports whether the worker's files stay with the supervisor of the active copy, although another
-// supervisor has the best offer.
-func (x reconciler) keepsFiles(active, offer *Copy) bool {
-	offerIsBetter := x.group(offer) < x.group(active) || x.avoidsDisk(active)
-	return !offerIsBetter && x.mayStart(active) && x.hasFiles(active)
 }
 
 // mustNotOverlap reports whether an offer can't start yet because a copy serves or stops, and one of the two is
@@ -381,7 +376,6 @@ func (x reconciler) bestOffer(active *Copy, standby bool) *Copy {
 			lastIf(standby && a.Node == active.Node, standby && b.Node == active.Node),
 			lastIf(!x.bringsFiles(a), !x.bringsFiles(b)),
 			lastIf(!x.isWithFiles(a), !x.isWithFiles(b)),
-			lastIf(x.avoidsDisk(a), x.avoidsDisk(b)),
 			x.group(a)-x.group(b),
 			lastIf(x.hasFailedToStart(a), x.hasFailedToStart(b)),
 			x.load(a.Supervisor)-x.load(b.Supervisor),

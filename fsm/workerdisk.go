@@ -3,8 +3,8 @@ package fsm
 import "slices"
 
 // A worker's writes fail on a full disk, while its node may go on for long, since the files of the log are allocated in
-// advance. So each node reports whether the disk of its worker's folder is full. Copies then start elsewhere if they
-// can, and the node ends the copy that it runs (worker/protocol).
+// advance. So each node reports whether the disk of its worker's folder is full. Copies then leave that node as they
+// leave one that drains, provided that another node can run them.
 
 // ReportDisk records whether the disk of the folder in which a node runs the worker is full.
 //
@@ -38,6 +38,7 @@ func (c *ReportDisk) apply(s *State) Result {
 			return noNode
 		}
 		n.DiskIsFull = c.IsFull
+		n.isLastResort = n.isLastResort && c.IsFull
 		b.workerNodes[c.Node.ID] = n
 		return Result{}
 	})
@@ -49,28 +50,28 @@ func (f *Folder) WrittenFiles() []string {
 	return slices.DeleteFunc(slices.Clone(f.StateFiles), func(path string) bool { return path == ".env" })
 }
 
-// avoidsDisk reports whether a copy should rather run elsewhere because its node's disk is full. It shouldn't if the
-// program has data there that isn't replicated: writes that fail are better than a start without that data.
-func (x reconciler) avoidsDisk(cp *Copy) bool {
+// leavesFullDisk reports whether a copy has to run elsewhere because its node's disk is full. It stays if the program
+// has data there that isn't replicated: writes that fail are better than a start without that data.
+func (x reconciler) leavesFullDisk(cp *Copy) bool {
 	n := x.b.nodeOf(cp)
-	return x.isWorker() && n.DiskIsFull && len(n.WrittenFiles()) == 0
+	if !n.DiskIsFull || n.isLastResort || !x.isWorker() || len(n.WrittenFiles()) > 0 {
+		return false
+	}
+	return nil != x.find(func(other *Copy) bool {
+		return other.State <= CopyActive && !x.b.nodeOf(other).DiskIsFull && x.mayStart(other)
+	})
 }
 
-// CanLeaveFullDisk reports whether a consumer's active copy is on a full disk, and a copy on a better one could replace
-// it.
-func (s *State) CanLeaveFullDisk(ref ConsumerRef) bool {
-	b := s.bots[ref.Bot]
-	if b == nil || b.byName[ref.Consumer] == nil {
-		return false
+// allowFullDisks is called when the program has failed soon after its start. If that was on a disk with room, the
+// program may work only where the disk is full, so it may run there again.
+func (b *Bot) allowFullDisks(failed *Copy) {
+	if b.nodeOf(failed).DiskIsFull {
+		return
 	}
-	x := newReconciler(s, b, b.byName[ref.Consumer])
-	active := x.inState(CopyActive)
-	if active == nil || !x.avoidsDisk(active) {
-		return false
+	for id, n := range b.workerNodes {
+		n.isLastResort = n.DiskIsFull
+		b.workerNodes[id] = n
 	}
-	return nil != x.find(func(cp *Copy) bool {
-		return cp.State < CopyActive && x.mayStart(cp) && !x.b.nodeOf(cp).DiskIsFull
-	})
 }
 
 func (s *State) anyFullDisk() bool {
@@ -84,6 +85,7 @@ func (s *State) encodeFullDisks(w *writer) {
 	for _, b := range sortedValues(s.bots) {
 		for _, n := range b.WorkerNodes() {
 			w.bool(n.DiskIsFull)
+			w.bool(n.isLastResort)
 		}
 	}
 }
@@ -92,6 +94,7 @@ func (s *State) decodeFullDisks(r *reader) {
 	for _, b := range sortedValues(s.bots) {
 		for _, n := range b.WorkerNodes() {
 			n.DiskIsFull = r.bool()
+			n.isLastResort = r.bool()
 			b.workerNodes[n.Node.ID] = n
 		}
 	}

@@ -9,37 +9,48 @@ func hasWritten(node NodeRef, files ...string) *ReportFolder {
 }
 
 func TestWorkerLeavesAFullDiskOnlyForABetterOne(t *testing.T) {
+	const stays, leaves = "1 active", "1 active, 2 starting"
 	for name, tc := range map[string]struct {
 		commands []Command
-		leaves   bool
+		want     string
 	}{
-		"there is room":         {nil, false},
-		"its disk is full":      {[]Command{fullDisk(joe)}, true},
-		"another disk is full":  {[]Command{fullDisk(mike)}, false},
-		"all disks are full":    {[]Command{fullDisk(joe), fullDisk(mike)}, false},
-		"it has room again":     {[]Command{fullDisk(joe), &ReportDisk{Bot: testBot, Node: joe}}, false},
-		"its data is only here": {[]Command{fullDisk(joe), hasWritten(joe, "bot.db")}, false},
-		"it only has a .env":    {[]Command{fullDisk(joe), hasWritten(joe, ".env")}, true},
+		"there is room":         {nil, stays},
+		"its disk is full":      {[]Command{fullDisk(joe)}, leaves},
+		"another disk is full":  {[]Command{fullDisk(mike)}, stays},
+		"all disks are full":    {[]Command{fullDisk(mike), fullDisk(joe)}, stays},
+		"no other node offers":  {[]Command{raise(2, CopyGone), fullDisk(joe)}, stays},
+		"its data is only here": {[]Command{hasWritten(joe, "bot.db"), fullDisk(joe)}, stays},
+		"it only has a .env":    {[]Command{hasWritten(joe, ".env"), fullDisk(joe)}, leaves},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := plainBench(t)
-			b.must(append(tc.commands, offer(3, joe))...)
+			b.must(append([]Command{offer(3, joe)}, tc.commands...)...)
 			b.throughSnapshot()
-			if got := b.state.CanLeaveFullDisk(theWorker); got != tc.leaves {
-				t.Errorf("it leaves: %t", got)
-			}
-			b.must(raise(1, CopyGone))
-			b.wantStarted(map[bool]string{true: "2 starting", false: "3 starting"}[tc.leaves])
+			b.wantStarted(tc.want)
 		})
 	}
 }
 
-func TestRestartTakesTheFilesOffAFullDisk(t *testing.T) {
+func TestFilesLeaveAFullDiskWithTheWorker(t *testing.T) {
 	b := filesBench(t)
-	b.must(offer(3, joe), fullDisk(joe), &RestartConsumer{ConsumerRef: theWorker, Version: 1})
+	b.must(offer(3, joe), fullDisk(joe))
 	b.wantStarted("1 draining")
 	b.must(raise(1, CopyGone))
 	b.wantStarted("2 starting")
+}
+
+// The program works only at joe, where its database is.
+func TestWorkerThatFailsElsewhereReturnsToAFullDisk(t *testing.T) {
+	b := workerBench(t, "")
+	b.must(&Up{Node: robert}, setUp(joe, WorkerSetup{}), setUp(mike, WorkerSetup{}), setUp(robert, WorkerSetup{}))
+	b.must(exclusiveOffer(1, joe), raise(1, CopyReady))
+	b.must(exclusiveOffer(2, mike), exclusiveOffer(3, robert), exclusiveOffer(4, joe), fullDisk(joe), raise(1, CopyGone))
+	b.wantStarted("2 starting")
+	b.must(crash(2, true), raise(4, CopyReady), exclusiveOffer(5, mike), fullDisk(joe))
+	b.throughSnapshot()
+	b.wantStarted("4 active")
+	b.must(&ReportDisk{Bot: testBot, Node: joe}, fullDisk(joe))
+	b.wantStarted("4 draining")
 }
 
 func TestNoFailBackToAFullDisk(t *testing.T) {
@@ -49,15 +60,6 @@ func TestNoFailBackToAFullDisk(t *testing.T) {
 	b.wantStarted("1 active")
 	b.must(&ReportDisk{Bot: testBot, Node: joe})
 	b.wantStarted("1 active, 3 starting")
-}
-
-// drainAt does what a node with a full disk does.
-func (b *partsBench) drainAt(node NodeRef) {
-	b.eachCopy(func(c *Consumer, cp Copy) {
-		if cp.Node == node && b.state.CanLeaveFullDisk(refOf(c)) {
-			b.propose(&UpdateCopy{ConsumerRef: refOf(c), ID: cp.ID, State: CopyDraining})
-		}
-	})
 }
 
 func TestPartsLeaveAFullDisk(t *testing.T) {
@@ -70,14 +72,14 @@ func TestPartsLeaveAFullDisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newPartsBench(t, "3", "", tc.folders)
-			b.offersAreExclusive = true
 			b.wantActive(placeOfCopy, tc.before)
 			if len(tc.folders.Paths) > 0 {
 				b.must(b.claim(joe, 11, ""))
 				b.must(b.parts(ToFiles, firstFiles)...)
 			}
+			b.crashPart(labelOf(b.bot().workerParts()[1]))
+			b.eachCopy(b.advance) // that part is starting
 			b.must(fullDisk(joe))
-			b.drainAt(joe)
 			b.wantActive(placeOfCopy, tc.after)
 		})
 	}

@@ -32,6 +32,8 @@ type WorkerNode struct {
 	Installs map[uint64]Install // by the release's number
 	// DiskIsFull means that the disk of the node's folder has next to no room left.
 	DiskIsFull bool
+	// isLastResort means that the program has failed on another node since the disk has filled.
+	isLastResort bool
 }
 
 // Folder is what a node has found in the folder where its worker runs.
@@ -107,6 +109,13 @@ const (
 // ObstacleOf says why an offered copy of the worker can't start, also in words for people.
 func (b *Bot) ObstacleOf(cp *Copy) (ObstacleKind, string) {
 	return b.obstacleFor(cp, b.Releases.Current)
+}
+
+// LacksCode reports whether a copy is offered at a node that can't run the current release, whichever files it has.
+func (b *Bot) LacksCode(cp *Copy) bool {
+	n := b.nodeOf(cp)
+	kind, _ := n.obstacleFor(b.Releases.Current)
+	return cp.State == CopyOffered && kind != NoObstacle
 }
 
 // obstacleFor is ObstacleOf for a copy that is to run a certain release.

@@ -15,8 +15,6 @@ type partsBench struct {
 	nodes   []NodeRef // those that are up
 	folders WorkerSetup
 	lastID  uint64
-	// offersAreExclusive stands for supervisors without --worker-overlap.
-	offersAreExclusive bool
 	// wantedChildren are the shards of the children that the program asks for at its next start. childrenOf has them
 	// for each main copy that has started, and spreaders are those copies that leave the start to the supervisors.
 	wantedChildren []ShardList
@@ -98,7 +96,6 @@ func (b *partsBench) newOffer(consumer string, node NodeRef) *Offer {
 	b.lastID++
 	o := offer(b.lastID, node)
 	o.Consumer = consumer
-	o.Copy.Exclusive = b.offersAreExclusive
 	return o
 }
 

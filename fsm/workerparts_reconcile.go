@@ -178,12 +178,10 @@ func (x reconciler) load(supervisor uint64) (parts int) {
 	return parts
 }
 
-// isWithFiles reports whether x is a part, and the supervisor of a copy runs a part with replicated files. A part
-// that is leaving a full disk doesn't count, or the others would keep returning to it.
+// isWithFiles reports whether x is a part, and the supervisor of a copy runs a part with replicated files.
 func (x reconciler) isWithFiles(cp *Copy) bool {
 	return x.IsPart() && x.b.AnyWorkerCopy(func(other *Copy) bool {
-		leavesDisk := other.State >= CopyDraining && x.avoidsDisk(other)
-		return hasBeenStarted(other) && !leavesDisk && other.Supervisor == cp.Supervisor && x.hasFiles(other)
+		return hasBeenStarted(other) && other.Supervisor == cp.Supervisor && x.hasFiles(other)
 	})
 }
 
@@ -269,7 +267,7 @@ func (x reconciler) gainOfMove() int {
 	}
 	offer := x.bestOffer(active, false)
 	switch {
-	case offer == nil || x.hasFailedToStart(offer) || x.avoidsDisk(offer) || x.group(offer) > x.group(active):
+	case offer == nil || x.hasFailedToStart(offer) || x.group(offer) > x.group(active):
 		return 0
 	case x.group(offer) == x.group(active):
 		return max(x.load(active.Supervisor)-x.load(offer.Supervisor), 0)

@@ -51,7 +51,7 @@ func (f *finder) fullDisks(w *api.Worker) {
 		if written := (&fsm.Folder{StateFiles: folder.StateFiles}).WrittenFiles(); len(written) > 0 {
 			effect = "the bot isn't moved, because it would leave behind " + strings.Join(written, ", ")
 		} else if w.Node == folder.Node {
-			effect = "the bot runs there until another node can take over, and its writes may fail"
+			effect = "no other node can run the bot, or it has failed on one, so it stays, and its writes may fail"
 		}
 		f.add("worker_disk_full", "free up space on the disk of that node's working directory, or enlarge it",
 			"the disk of bot %s's folder on node %s is full: %s", w.Bot, folder.Node, effect)

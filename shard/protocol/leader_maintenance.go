@@ -38,8 +38,9 @@ func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 		c, _ := b.Consumer(name)
 		// Copies that are only offered go first. Otherwise the removal of a running copy would start one of them.
 		slices.SortStableFunc(c.Copies, func(x, y fsm.Copy) int { return cmp.Compare(x.State, y.State) })
-		isOnLiveNode := func(cp *fsm.Copy) bool { return isLive(live, cp.Node) }
-		isReplaceable := !fsm.IsOfWorker(name) || b.AnyWorkerCopy(isOnLiveNode)
+		isReplaceable := !fsm.IsOfWorker(name) || b.AnyWorkerCopy(func(cp *fsm.Copy) bool {
+			return isLive(live, cp.Node) && !b.LacksCode(cp)
+		})
 		for _, cp := range c.Copies {
 			if isLive(live, cp.Node) || now <= l.unheardAfter(cp.Node) {
 				continue

@@ -39,7 +39,7 @@ func TestLeaderFreesLocksOfTheSilent(t *testing.T) {
 
 func TestLeaderRemovesASilentNodesWorkerOnlyForAnother(t *testing.T) {
 	for name, tc := range map[string]struct {
-		isOfferedElsewhere, leadsAlone, isRemoved bool
+		isOfferedElsewhere, lacksProgram, leadsAlone, isRemoved bool
 		// sinceStall is how long before the silence the leader has stalled; 0 for never.
 		sinceStall, silence time.Duration
 	}{
@@ -47,7 +47,8 @@ func TestLeaderRemovesASilentNodesWorkerOnlyForAnother(t *testing.T) {
 		"no other node can":          {},
 		"its node is the only voter": {isOfferedElsewhere: true, leadsAlone: true},
 		"the leader has stalled too": {isOfferedElsewhere: true, sinceStall: time.Second},
-		"that is long ago":           {isOfferedElsewhere: true, sinceStall: time.Minute, isRemoved: true},
+		"the other has no program":   {isOfferedElsewhere: true, lacksProgram: true},
+		"it has stalled long ago":    {isOfferedElsewhere: true, sinceStall: time.Minute, isRemoved: true},
 		"the node stays silent": {
 			isOfferedElsewhere: true, sinceStall: time.Second, silence: 12 * time.Second, isRemoved: true,
 		},
@@ -61,6 +62,8 @@ func TestLeaderRemovesASilentNodesWorkerOnlyForAnother(t *testing.T) {
 		b.apply(&fsm.BeginCopy{ConsumerRef: worker, ID: 1})
 		b.apply(&fsm.UpdateCopy{ConsumerRef: worker, ID: 1, State: fsm.CopyReady})
 		if tc.isOfferedElsewhere {
+			setup := fsm.WorkerSetup{Node: b.nodes[1], Supervisor: 2, NeedsRelease: tc.lacksProgram}
+			b.apply(&fsm.SetUpWorker{Bot: testBot, WorkerSetup: setup})
 			b.apply(&fsm.Offer{ConsumerRef: worker, Copy: fsm.Copy{ID: 2, Node: b.nodes[1], Supervisor: 2}})
 		}
 		if tc.sinceStall > 0 {

@@ -341,14 +341,16 @@ func TestOwnerWaitsForTheStateAfterAnAnswer(t *testing.T) {
 func TestOwnerKeepsAResumableSession(t *testing.T) {
 	b := newOwnerBench(t)
 	b.live()
-	b.want(b.step(Invalidated{Conn: b.conn(), Resumable: true}), "Drop")
-	b.want(b.step(Tick{}), "Dial(s)")
-	b.want(b.step(Connected{Conn: b.conn()}), "Resume(s,10)")
+	b.want(b.read(11), "Events(10..11)")
+	b.answer(fsm.Result{Code: fsm.OK, C: 11})
+	b.apply(func(v *View) { v.C = 11 })
+	b.want(b.step(Invalidated{Conn: b.conn(), Resumable: true}), "Drop Dial(s)")
+	b.want(b.step(Connected{Conn: b.conn()}), "Resume(11)")
 	b.want(b.step(Invalidated{Conn: b.conn(), Resumable: true}), "Drop")
 	b.now += time.Second - 1
 	b.want(b.step(Tick{}), "")
 	b.now += 5 * time.Second
-	b.want(b.step(Tick{}), "Dial(s)")
+	b.want(b.step(Tick{}), "Dial()") // at the general address, after a second failure
 }
 
 func TestOwnerPlannedMove(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/internal/disk"
 	"github.com/botnode/botnode/internal/fileset"
 )
 
@@ -106,6 +107,23 @@ func isTorn(file *fileset.File, old fileset.Contents) bool {
 		return true
 	}
 	return beginsAsJSON(old) && !isJSONLines(file.Bytes()) && isJSON(old) // old was JSON, and the file no longer is
+}
+
+// diskBlock divides the size of a file whose write has run out of room.
+const diskBlock = 4096
+
+// isCutOffByDisk reports whether a closed file is incomplete because its disk is full. Writes may still succeed on a
+// disk that counts as full, so the file itself has to show it.
+func isCutOffByDisk(file *fileset.File, old fileset.Contents, at string) bool {
+	if !isDocument(file.Path) && !beginsAsJSON(old) {
+		return false
+	}
+	space, known := disk.SpaceOf(at)
+	if !known || !space.IsFull() {
+		return false
+	}
+	ranOutOfBlocks := file.Size()%diskBlock == 0 && (space.Free == 0 || file.Size() == 0)
+	return isTorn(file, old) || isUnfinishedJSON(file) || (ranOutOfBlocks && !isJSON(file.Contents))
 }
 
 // isJSONLines reports whether b is one JSON value, or has one on each line.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/internal/disk"
 	"github.com/botnode/botnode/internal/fileset"
 )
 
@@ -159,12 +158,11 @@ func (c *cut) judge(v version) verdict {
 
 // judgeClosed judges a file that nobody has open for writing. If it looks incomplete, its writer may just have died.
 func (c *cut) judgeClosed(file *fileset.File, old fileset.Contents) verdict {
-	looksIncomplete := c.rewrites.looksIncomplete(file, old)
-	if looksIncomplete && isOnFullDisk(c.location(file.Path)) {
+	if isCutOffByDisk(file, old, c.location(file.Path)) {
 		return keep // the write has failed, even if the program lives on
 	}
 	// c.runs are the running instances of the program. If there is none, no writer can just have died.
-	if looksIncomplete && len(c.runs) > 0 {
+	if len(c.runs) > 0 && c.rewrites.looksIncomplete(file, old) {
 		if c.rewrites.inDoubt(file) && !c.runs.ending() {
 			return retry
 		}
@@ -174,11 +172,6 @@ func (c *cut) judgeClosed(file *fileset.File, old fileset.Contents) verdict {
 	}
 	c.rewrites.forget(file.Path)
 	return take
-}
-
-func isOnFullDisk(path string) bool {
-	space, known := disk.SpaceOf(path)
-	return known && space.IsFull()
 }
 
 // looksIncomplete reports whether a closed file is visibly half written, or has been cut short by a slow rewrite.

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/worker"
 )
 
 func (n *node) openFile(path string, flags int) *os.File {
@@ -57,21 +59,43 @@ func TestAProgramMayAnswerInMidRewriteOrBreakItsFile(t *testing.T) {
 	n.commits(texts{"data/a": "[2,"})
 }
 
-func TestAFullDiskCompletesNoWrite(t *testing.T) {
+// onSmallDisk starts a program with some files on a small disk, and then fills that up to some room.
+func onSmallDisk(t *testing.T, files texts, room int) (*node, worker.Run) {
+	const size = 10 << 20
 	n := newCluster(t).node("joe", "data")
-	n.o.times.stalled = 20 * time.Millisecond
-	if err := syscall.Mount("tmpfs", n.home, "tmpfs", 0, "size=1m"); err != nil {
+	if err := syscall.Mount("tmpfs", n.home, "tmpfs", 0, fmt.Sprint("size=", size)); err != nil {
 		t.Skipf("it needs the right to mount: %v", err)
 	}
 	t.Cleanup(func() { check(t, syscall.Unmount(n.home, syscall.MNT_DETACH)) })
-	n.write(texts{"data/a": "[1]"})
+	n.write(files)
 	r := n.start("")
-	if err := os.WriteFile(n.at("data/a"), []byte("["+strings.Repeat("1,", 1<<20)+"1]"), 0o600); err == nil {
-		t.Fatal("the write has succeeded")
+	_ = os.WriteFile(n.at("filler"), make([]byte, size-room), 0o600) // without room, it fails
+	return n, r
+}
+
+func TestAFullDiskCompletesNoWrite(t *testing.T) {
+	before := texts{"data/a": "[1]", "data/a.yml": "a: 1"}
+	for path, text := range (texts{
+		"data/a": "[" + strings.Repeat("1,", 5000) + "1]", "data/a.yml": strings.Repeat("a: 2\n", 5000), "data/b.json": "{}",
+	}) {
+		n, r := onSmallDisk(t, before, 0)
+		if err := os.WriteFile(n.at(path), []byte(text), 0o600); err == nil {
+			t.Fatalf("the write of %s has succeeded", path)
+		}
+		n.commits(before)
+		r.Close(t.Context(), false)
+		same(t, n.committed(), before)
 	}
-	n.commits(texts{"data/a": "[1]"})
-	r.Close(t.Context(), false)
-	same(t, n.committed(), texts{"data/a": "[1]"})
+}
+
+func TestWriteThatSucceedsOnANearlyFullDiskIsCommitted(t *testing.T) {
+	n, _ := onSmallDisk(t, texts{"data/a.yml": "alice: 1\nbob: 2\n"}, 150<<10)
+	file := n.openFile("data/a.yml", os.O_TRUNC)
+	fmt.Fprint(file, "alice: 1\n")
+	n.holds()
+	n.holds()
+	check(t, file.Close())
+	n.commits(texts{"data/a.yml": "alice: 1\n"})
 }
 
 func TestDeathCompletesNoWrite(t *testing.T) {

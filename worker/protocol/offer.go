@@ -42,8 +42,6 @@ type offerer struct {
 	// become active since. lastActive is the id of the last copy that has.
 	hasGivenUpStart bool
 	lastActive      uint64
-	// hasLeftFullDisk means that a copy was ended because of the node's disk, which has been full ever since.
-	hasLeftFullDisk bool
 	// call is the proposal of the offer or of its withdrawal, and hazardCall the last proposal of reportHazard.
 	call, hazardCall *Call
 }
@@ -169,7 +167,6 @@ func (o *offerer) follow(state *fsm.State) {
 		o.lastActive = active.ID
 		o.hasGivenUpStart = false
 	}
-	o.leaveFullDisk(state)
 	if o.offer.recorded {
 		o.followOffer(state, consumer)
 	}
