@@ -1,12 +1,12 @@
 package protocol
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // Each host keeps a list of the recent interactions of its bots, read from the journal. It needs that list to defer an
@@ -169,8 +169,14 @@ func (c *copyBase) interaction(e *fsm.Entry) *Interaction {
 	if e.Type != discord.EventInteractionCreate {
 		return nil
 	}
-	if list := c.host.interactionsOf(c.Ref.Bot); list != nil {
-		return list.byToken[jsonscan.String(jsonscan.Get(e.Raw, "token"))]
+	list := c.host.interactionsOf(c.Ref.Bot)
+	if list == nil {
+		return nil
 	}
-	return nil
+	byPosition := func(in *Interaction, pos uint64) int { return cmp.Compare(in.Pos, pos) }
+	i, found := slices.BinarySearchFunc(list.all, e.Pos, byPosition)
+	if !found || e.Blanked() {
+		return nil
+	}
+	return list.all[i]
 }

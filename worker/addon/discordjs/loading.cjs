@@ -55,7 +55,7 @@ class Wait {
   /** @type {Map<string, number>} how many milliseconds the wait has lasted for each of its reasons */
   reasons = new Map();
   /** The program was still at work when PATIENCE_MS ended the wait. */
-  hasLostPatience = false;
+  hasTimedOut = false;
   #reason = 'its own code';
   #checkedAt = performance.now();
   /** When a ready listener was last found at work. */
@@ -74,7 +74,7 @@ class Wait {
     } else if (!this.#isBusy(listeners, now) && !this.#isBusy(rest, now)) {
       return false;
     } else if (now - this.#listenerWorkedAt >= PATIENCE_MS) {
-      this.hasLostPatience = true;
+      this.hasTimedOut = true;
       return false;
     }
     this.reasons.set(this.#reason, (this.reasons.get(this.#reason) ?? 0) + now - this.#checkedAt);
@@ -167,7 +167,7 @@ function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
     awaited.waiters--;
     awaited.stopUnlessAwaited();
     if (isLoading) loaded(wait.reasons, '--worker-load-timeout');
-    else loaded(wait.reasons, wait.hasLostPatience ? 'the limit of 5 s for work that no ready listener awaits' : '');
+    else loaded(wait.reasons, wait.hasTimedOut ? 'the limit of 5 s for work that no ready listener awaits' : '');
   };
   outsideWork(() => setImmediate(check, true));
 }

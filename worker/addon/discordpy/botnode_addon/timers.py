@@ -25,7 +25,8 @@ from typing import Any, Awaitable, Iterator
 from . import pause
 from .origin import by_event
 from .patch import around, find
-from .program import LIBRARIES, is_program
+from .program import is_program
+from .stacks import in_discord_library
 
 # The library's coroutines that sleep on the program's behalf: a tasks.loop before a retry, and those of delete_after.
 _RETRY = "_loop"
@@ -71,7 +72,7 @@ async def sleep(delay: float, *args: Any, **kwargs: Any) -> Any:
     place = (code, caller.f_lasti)
     is_retry_of_loop = code.co_name == _RETRY and "/ext/tasks/" in code.co_filename
     # The other sleeps of the Discord library are a part of a request, as for a rate limit.
-    if is_retry_of_loop or (str(caller.f_globals.get("__name__")).partition(".")[0] not in LIBRARIES):
+    if is_retry_of_loop or not in_discord_library(caller):
         _pause(delay)
     if not own and not is_retry_of_loop:
         return await sleeping
