@@ -150,9 +150,9 @@ func TestEnds(t *testing.T) {
 		failed bool
 		stops  []Time
 	}{
-		"no contact": {(*rig).offerElsewhere, "the worker didn't connect", true, []Time{time.Minute}},
+		"no contact": {(*rig).startBesideOldProcess, "the worker didn't connect", true, []Time{time.Minute}},
 		"not ready": {func(r *rig) {
-			r.offerElsewhere()
+			r.startBesideOldProcess()
 			r.identify()
 		}, "the worker wasn't", true, []Time{time.Minute + linksWait}},
 		"an early exit":  {func(r *rig) { r.exit(r.started[0]) }, "exit status 1 (before the program", true, nil},
@@ -177,12 +177,13 @@ func TestEnds(t *testing.T) {
 	} {
 		r := newRig()
 		tc.do(r)
+		c := r.started[len(r.started)-1]
 		for r.stopping.ID == 0 && r.now <= time.Minute {
 			r.run(time.Second)
 		}
 		r.run(ownExitWait)
 		got := r.stopping
-		if got.ID != r.started[0].ID || !strings.HasPrefix(got.Why, tc.why) || (got.Why == "") != (tc.why == "") ||
+		if got.ID != c.ID || !strings.HasPrefix(got.Why, tc.why) || (got.Why == "") != (tc.why == "") ||
 			got.Failed != tc.failed || !slices.Equal(r.stops, tc.stops) {
 			t.Errorf("%s: %+v, stopped at %v", name, got, r.stops)
 		}

@@ -2,7 +2,6 @@ package protocol
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -94,19 +93,16 @@ func (c *WorkerCopy) NoteCPU(percent float64) {
 }
 
 // handleOverdueStart gives a start up only if there is something better to do. Otherwise it tells the owner, once.
+// Another node doesn't count as better: a program that is slow here is probably as slow there.
 func (c *WorkerCopy) handleOverdueStart(v *view) {
 	limit := millis(c.settings.StartTimeoutMS)
 	if c.login.isLoggedOut() {
 		c.Fail(fmt.Sprintf("the program logged out, and neither exited nor logged in again within %v", limit))
 		return
 	}
-	canGoBack := v.bot.CanRollBack(c.Release, v.state.Rules) || (v.hasActiveCopy() && !c.Standby)
-	// A program that is computing would take as long on another node.
-	isIdle := c.startup.usedCPUAt <= c.startup.beganAt || c.now()-c.startup.usedCPUAt >= max(limit, shortestIdleTime)
-	// No other copy starts while a standby does. So one that hangs would keep the bot down when the active copy ends.
-	isInTheWay := c.Standby && (isIdle || !v.hasActiveCopy())
+	oldProcessServes := v.hasActiveCopy() && !c.Standby
 	switch {
-	case canGoBack || isInTheWay || (isIdle && c.leaveStartToAnotherNode(v)):
+	case oldProcessServes || v.bot.CanRollBack(c.Release, v.state.Rules) || c.isStandbyInTheWay(v):
 		c.halt(causeStartTimeout, c.explainOverdueStart())
 	case !c.startup.isReportedSlow:
 		c.startup.isReportedSlow = true
@@ -114,18 +110,13 @@ func (c *WorkerCopy) handleOverdueStart(v *view) {
 	}
 }
 
-// leaveStartToAnotherNode reports whether another supervisor offers to start the program, and this one hasn't had its
-// turn. So a program that is slow everywhere is given up once by each supervisor, and then starts.
-func (c *WorkerCopy) leaveStartToAnotherNode(v *view) bool {
-	o := c.supervisor.offererOf(c.Ref)
-	isOfferedElsewhere := slices.ContainsFunc(v.consumer.Copies, func(other fsm.Copy) bool {
-		return other.State == fsm.CopyOffered && !c.supervisor.runs(&other)
-	})
-	if o == nil || o.hasGivenUpStart || !isOfferedElsewhere {
-		return false
-	}
-	o.hasGivenUpStart = true
-	return true
+// isStandbyInTheWay reports whether an overdue copy is a standby that hangs, or that the bot is waiting for. No other
+// copy starts while a standby does.
+func (c *WorkerCopy) isStandbyInTheWay(v *view) bool {
+	idleTime := max(millis(c.settings.StartTimeoutMS), shortestIdleTime)
+	isComputing := c.startup.usedCPUAt > c.startup.beganAt && c.now()-c.startup.usedCPUAt < idleTime
+	helpsLater := isComputing && v.hasActiveCopy()
+	return c.Standby && !helpsLater
 }
 
 // noteArrivingGuilds restarts the start timeout, also that of the copy's manager, when a guild has arrived for which

@@ -158,8 +158,10 @@ func (s *Supervisor) mayBeClaimed(state *fsm.State, guild discord.Snowflake) boo
 		return true
 	}
 	runsElsewhere := func(cp fsm.Copy) bool {
-		starts := (cp.State == fsm.CopyStarting || cp.State == fsm.CopyReady) && !cp.Standby
-		return cp.Node != s.host.Self && !cp.IsManager && (starts || cp.Serves())
+		starts := cp.State == fsm.CopyStarting || cp.State == fsm.CopyReady
+		isAboutToServe := starts && !cp.Standby
+		mayJoin := isAboutToServe || cp.Serves()
+		return cp.Node != s.host.Self && !cp.IsManager && mayJoin
 	}
 	return slices.ContainsFunc(state.Bot(s.ref.Bot).ConsumerNames(), func(name string) bool {
 		consumer := consumerOf(state, fsm.ConsumerRef{Bot: s.ref.Bot, Consumer: name})
@@ -168,10 +170,12 @@ func (s *Supervisor) mayBeClaimed(state *fsm.State, guild discord.Snowflake) boo
 }
 
 // mayYetBeClaimed reports whether a copy for a guild is still starting at this node, or has only just begun to serve.
+// An overdue start doesn't count, since it may never end.
 func (s *Supervisor) mayYetBeClaimed(guild discord.Snowflake) bool {
 	return s.anyCopyOfBot(func(c *WorkerCopy) bool {
 		starts := c.isLoading() || !c.status.hasServedFor(joinWait, c.now())
-		return starts && c.Shards.HasGuild(guild) && !c.isWaitingStandby() && !c.family.isManager
+		mayJoinSoon := starts && !c.startup.isReportedSlow && !c.isWaitingStandby()
+		return mayJoinSoon && c.Shards.HasGuild(guild) && !c.family.isManager
 	})
 }
 

@@ -178,3 +178,9 @@ func TestCopyThatStopsLeavesOnlyItsOwnChannel(t *testing.T) {
 		})
 	}
 }
+
+func TestStartThatIsLeftRunningKeepsNoGhost(t *testing.T) {
+	r := newGhost(link.Settings{}, "s")
+	r.run(ghostWait + ghostSearchEvery)
+	r.wantVoiceRequests(t, false)
+}
