@@ -282,30 +282,55 @@ func TestVoiceFollowsRequestsAndAnswers(t *testing.T) {
 	}
 }
 
-// Twelve commands a second each await a user, or sleep, for minutes.
-func TestListenersThatWaitHoldNothingUp(t *testing.T) {
-	for reruns, op := range map[string]string{link.RerunsNever: link.OpBegan, link.RerunsCrash: link.OpFinal} {
-		r := newOutage(link.Settings{Reruns: reruns})
-		p := r.login(link.Message{}, time.Hour)
-		p.tick = 250 * ms
-		const total = maxOpen + 400
-		for range total / 100 {
-			begun := len(p.ends)
-			for range 100 {
-				r.say()
-			}
-			p.pass(8 * time.Second)
-			for _, run := range p.ends[begun:] {
-				p.copy.Handle(nil, link.Message{Op: op, Event: run.pos})
-			}
+// beginWaitingListeners has twelve commands a second begin, which don't end. The add-on reports op for each, if any.
+func beginWaitingListeners(reruns, op string, total int) *program {
+	p := newOutage(link.Settings{Reruns: reruns}).login(link.Message{}, time.Hour)
+	p.tick = 250 * ms
+	for range total / 100 {
+		begun := len(p.ends)
+		for range 100 {
+			p.say()
 		}
-		if len(r.began) != total || len(r.worker().Open) > maxOpen {
-			t.Errorf("reruns %s: %d events have begun, and %d are reported", reruns, len(r.began), len(r.worker().Open))
+		p.pass(8 * time.Second)
+		for _, run := range p.ends[begun:] {
+			p.copy.Handle(nil, link.Message{Op: op, Event: run.pos})
+		}
+	}
+	return p
+}
+
+func TestListenersThatWaitHoldNothingUp(t *testing.T) {
+	const sleeps = ""
+	for _, tc := range []struct{ reruns, op string }{
+		{link.RerunsNever, link.OpBegan},
+		{link.RerunsCrash, link.OpFinal},
+		{link.RerunsCrash, sleeps},
+		{link.RerunsAlways, link.OpFinal},
+	} {
+		const total = maxOpen + 400
+		p := beginWaitingListeners(tc.reruns, tc.op, total)
+		if len(p.began) != total || len(p.worker().Open) > maxOpen {
+			t.Errorf("%v: %d events have begun, and %d are reported", tc, len(p.began), len(p.worker().Open))
 		}
 		p.tick = time.Minute
 		p.pass(time.Hour)
 		if events := &p.copy.events; len(events.all) != 0 || events.unlisted != 0 {
-			t.Errorf("reruns %s: at the end %d events are open, %d unlisted", reruns, len(events.all), events.unlisted)
+			t.Errorf("%v: at the end %d events are open, %d unlisted", tc, len(events.all), events.unlisted)
+		}
+	}
+}
+
+func TestCrashRunsNoUnlistedEventAgain(t *testing.T) {
+	const total = maxOpen + 400
+	const listed = total - maxOpen + 200 // the last two hundreds of maxOpen were younger than rerunsKeptFor
+	for reruns, wantAgain := range map[string]int{link.RerunsNever: 0, link.RerunsCrash: listed} {
+		p := beginWaitingListeners(reruns, link.OpBegan, total)
+		p.exit(p.copy)
+		p.run(time.Second)
+		interrupted := int(p.stopping.Ending.Interrupted)
+		p.login(link.Message{}, 0).pass(time.Second)
+		if again := len(p.began) - total; again != wantAgain || interrupted != total-again {
+			t.Errorf("reruns %s: %d events run again, and %d count as interrupted", reruns, again, interrupted)
 		}
 	}
 }

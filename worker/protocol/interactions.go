@@ -178,5 +178,5 @@ func (c *copyBase) interaction(e *fsm.Entry) *Interaction {
 	if !found || e.Blanked() {
 		return nil
 	}
-	return list.all[i]
+	return list.byToken[list.all[i].Token]
 }

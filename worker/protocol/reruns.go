@@ -1,6 +1,10 @@
 package protocol
 
-import "github.com/botnode/botnode/worker/link"
+import (
+	"time"
+
+	"github.com/botnode/botnode/worker/link"
+)
 
 // This file decides which of the events that a copy (one run of a worker's program) leaves unfinished run again in the
 // next copy. By default those are only the events that haven't begun. With link.RerunsCrash, events that have begun run
@@ -97,16 +101,23 @@ func (c *WorkerCopy) runsEventsOnce() bool {
 	return c.settings.Reruns == link.RerunsNever
 }
 
+// rerunsKeptFor is how long a running event keeps its claim to a rerun while later events wait for its place.
+const rerunsKeptFor = 10 * time.Second
+
 // unlistLongRuns makes room in a copy that has the most open events that it may report. Listeners that wait, for a user
-// or in a sleep, would otherwise keep an idle program from getting events. An event that wouldn't run again anyway is
-// reported as finished. The only loss is that it isn't counted as interrupted if the node is lost.
+// or in a sleep, would otherwise keep an idle program from getting events. Their events are reported as finished. So
+// they don't run again after a crash, and aren't counted as interrupted if the node is lost.
 func (c *WorkerCopy) unlistLongRuns() {
-	if !c.events.isFull() || c.settings.Reruns == link.RerunsAlways {
+	if !c.events.isFull() {
 		return
 	}
+	policy := c.rerunPolicy()
 	for _, e := range c.events.all {
-		isLastRun := e.rerun.stage == runFinalAndReported || (c.runsEventsOnce() && e.rerun.stage >= runBegun)
-		if e.isRunning() && isLastRun && !e.isUnlisted && c.now()-e.begunAt >= youngFor {
+		keptFor := rerunsKeptFor
+		if policy.runsEventsOnce || policy.isLastRun(e) {
+			keptFor = youngFor
+		}
+		if e.isRunning() && e.hasBegun() && !e.isUnlisted && c.now()-e.begunAt >= keptFor {
 			e.isUnlisted = true
 			c.events.unlisted++
 			c.reports.progressChanged = true
@@ -159,10 +170,13 @@ func (c *WorkerCopy) rerunPolicy() rerunPolicy {
 // isLastRun reports whether the cluster is told that an event is finished, although the event may still be running. No
 // other copy runs the event then.
 func (p rerunPolicy) isLastRun(e *Event) bool {
+	if e.isUnlisted {
+		return true
+	}
 	if p.rerunsAlways {
 		return false
 	}
-	if e.rerun.stage == runFinalAndReported || e.isUnlisted {
+	if e.rerun.stage == runFinalAndReported {
 		return true
 	}
 	copyStops := p.shutdown.phase != serving
