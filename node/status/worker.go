@@ -61,10 +61,12 @@ func (p *workerHistory) note(c *fsm.Consumer, now time.Time) {
 	p.crashes = c.Crashes
 	p.started = c.Started
 	p.crashed = slices.DeleteFunc(p.crashed, func(at time.Time) bool { return now.Sub(at) > crashWindow })
-	if c.Stop.InForce { // the operator has dealt with the crashes
+	_, active := c.Active()
+	hasEndedAsPlanned := !active && !p.served.IsZero()
+	if c.Stop.InForce || hasEndedAsPlanned { // earlier crashes aren't why the worker has no process
 		p.crashed = nil
 	}
-	if _, active := c.Active(); active || c.Stop.InForce {
+	if active || c.Stop.InForce {
 		p.served = now
 	}
 }

@@ -73,6 +73,19 @@ func TestRestartEndsACrashLoop(t *testing.T) {
 	}
 }
 
+func TestSlowPlannedRestartAfterCrashesIsNoCrashLoop(t *testing.T) {
+	var past workerHistory
+	now := time.Now()
+	past.note(&fsm.Consumer{Crashes: crashLoop, Copies: []fsm.Copy{{State: fsm.CopyActive}}}, now)
+	c := fsm.Consumer{Crashes: crashLoop, Copies: []fsm.Copy{{State: fsm.CopyStarting}}}
+	now = now.Add(2 * replaceGrace)
+	past.note(&c, now)
+	w := api.Worker{State: past.state(&c, now), RecentCrashes: len(past.crashed)}
+	if isInCrashLoop(api.Bot{Worker: &w}) {
+		t.Errorf("%s with %d recent crashes", w.State, w.RecentCrashes)
+	}
+}
+
 func TestWorkerProblems(t *testing.T) {
 	const members = uint64(discord.IntentGuildMembers)
 	for name, tt := range map[string]struct {
@@ -98,9 +111,22 @@ func TestWorkerProblems(t *testing.T) {
 		},
 		"behind for half a minute": {
 			api.Worker{State: api.WorkerActive, WaitingMS: 31_000, Copies: []api.WorkerCopy{
-				{Usage: &api.WorkerUsage{EventsWaitFor: "the program to load"}},
+				{State: "active", Usage: &api.WorkerUsage{EventsWaitFor: "the program to load"}},
 			}},
 			"worker_lags", "events wait for the program to load",
+		},
+		"behind beside a start": {
+			api.Worker{State: api.WorkerActive, WaitingMS: 31_000, Copies: []api.WorkerCopy{
+				{State: "starting", Usage: &api.WorkerUsage{EventsWaitFor: "the new process to start"}},
+				{State: "active", Usage: &api.WorkerUsage{EventsWaitFor: "the program to load"}},
+			}},
+			"worker_lags", "events wait for the program to load",
+		},
+		"a long restart": {
+			api.Worker{State: api.WorkerReplacing, WaitingMS: 31_000}, "worker_lags", "wait for the next process",
+		},
+		"behind at a silent node": {
+			api.Worker{State: api.WorkerActive, WaitingMS: 31_000}, "worker_lags", "events wait for a process",
 		},
 		"backlog under half": {api.Worker{State: api.WorkerActive, BacklogUsed: 0.49}, "", ""},
 		"backlog grows": {

@@ -132,7 +132,7 @@ func (f *finder) partsDown(w *api.Worker) bool {
 			"with `botnode config set worker_parts=N`"
 	}
 	if w.Unserved != "" && w.Unfinished > 0 {
-		message += "; " + events(w.Unfinished) + " waiting, the oldest for " + age(w.OldestMS)
+		message += "; " + events(w.Unfinished) + " waiting, the oldest for " + age(w.OldestMS) + describeWait(w)
 	}
 	if i >= 0 && w.Parts[i].Why != "" && w.RecentCrashes < crashLoop {
 		message += "; last crash: " + w.Parts[i].Why

@@ -39,7 +39,7 @@ func (f *finder) worker(b *api.Bot) {
 	case lags(w):
 		f.add("worker_lags", lagHint(w),
 			"the worker of bot %s has %s unfinished, the oldest for %s%s",
-			b.Name, events(w.Unfinished), age(w.OldestMS), describeWait(w))
+			b.Name, events(w.Unfinished), age(w.OldestMS), cmp.Or(describeWait(w), guessWait(w)))
 	}
 	f.workerBacklog(w)
 	if w.RecentCrashes >= crashLoop {
@@ -73,14 +73,27 @@ func lags(w *api.Worker) bool {
 	return waitsTooLong || runsTooLong
 }
 
-// describeWait says what a worker's events wait for, as the node of its process sees that, or returns "".
+// describeWait says what a worker's events wait for, as the node of its process sees that, or returns "". It passes
+// over the processes that start or end beside an active one.
 func describeWait(w *api.Worker) string {
 	for _, c := range w.Copies {
-		if c.Usage != nil && c.Usage.EventsWaitFor != "" {
+		isBesideActive := w.State == api.WorkerActive && c.State != fsm.CopyActive.String()
+		if !isBesideActive && c.Usage != nil && c.Usage.EventsWaitFor != "" {
 			return "; events wait for " + c.Usage.EventsWaitFor
 		}
 	}
 	return ""
+}
+
+// guessWait is describeWait for a worker whose processes name no reason, or whose nodes haven't answered.
+func guessWait(w *api.Worker) string {
+	switch step := cmp.Or(w.Restart, &api.RestartStep{}).Step; {
+	case step == api.StepMigrating || step == api.StepExec:
+		return "; events wait for an operator's command"
+	case w.State == api.WorkerReplacing:
+		return "; events wait for the next process"
+	}
+	return "; events wait for a process to take them, or for its node to report that"
 }
 
 // isInCrashLoop reports whether a bot's worker keeps crashing, and has no process that serves.

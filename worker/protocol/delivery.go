@@ -38,6 +38,7 @@ func (c *WorkerCopy) readPage(v *view) {
 // out of the journal's order, the events that the program is waiting for: Discord's answers to its requests for
 // members, and to its requests to join a voice channel.
 func (c *WorkerCopy) follow(v *view) (more bool) {
+	c.nextEventWaitsFor = ""
 	c.connections.sendAhead(c.cursor.takeMemberAnswers(v.bot))
 	if c.cursor.isFollowing() {
 		c.sendVoiceAhead(v)
@@ -255,27 +256,14 @@ func (c *WorkerCopy) beginAndSend(v *view, e *Event) bool {
 	return true
 }
 
-// begin marks an event as running. It reports false if the event has to wait, for one of these reasons:
-//
-//   - Too many events would run at once, and a crash couldn't be traced to one of them (mayBegin).
-//   - The event is a click on a message for whose clicks the program may not listen yet (isEarlyClick).
-//   - The program doesn't read its events. If it never did again, each event that it was sent would count as begun.
-//   - The program is still loading its data.
-//   - The event is part of a backlog, whose events are kept apart in time (isDueInPace).
-//   - The cluster doesn't know yet that the event may begin (isAllowed).
+// begin marks an event as running. It reports false if the event has to wait.
 func (c *WorkerCopy) begin(v *view, e *Event) bool {
 	earlier, _ := v.consumer.Opened(e.Pos) // what earlier copies have reported about this event
 	// Deaths counts the crashes in which the event was running. After several, it is a suspect, and has to run alone.
 	suspect := earlier.Deaths >= fsm.AloneAfter && c.addons.reportEvents()
 	again := e.Again || c.status.cameBeforeTakeover(e.Pos)
-	if !c.events.mayBegin(c.now(), again, suspect) || c.isEarlyClick(e) {
-		return false
-	}
-	if c.runsEventsOnce() && (c.hasStoppedReading() || c.hasEnoughToRead()) {
-		c.noteOverload()
-		return false
-	}
-	if c.isLoading() || !c.isDueInPace(e) || !c.isAllowed(v, e.Pos, again || c.pace.isReplaying()) {
+	c.nextEventWaitsFor = c.findWait(v, e, again, suspect)
+	if c.nextEventWaitsFor != "" {
 		return false
 	}
 	c.beginPaced(e)

@@ -3,7 +3,6 @@ package protocol
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -156,9 +155,6 @@ func TestEventsThatWaitForTheProgramAreNotPaced(t *testing.T) {
 	if len(r.began) != 1 {
 		t.Fatalf("%d events have begun while the program was blocked", len(r.began))
 	}
-	if why := p.copy.EventsWaitFor(); !strings.Contains(why, "too busy") {
-		t.Errorf("the status says that events wait for %q", why)
-	}
 	p.pass(time.Second)
 	if len(r.began) != 11 || len(p.paced) > 0 {
 		t.Errorf("the events begin at %v, and %d are paced", r.beginnings(), len(p.paced))
@@ -210,6 +206,28 @@ func TestAutocompletionOvertakesTheBacklog(t *testing.T) {
 	p.pass(time.Minute)
 	if p.got[discord.EventInteractionCreate] != 2 || r.skipped != 3 || r.worker().Read != p.copy.cursor.read {
 		t.Errorf("the program has got %v, and %d are counted as too old", p.got, r.skipped)
+	}
+}
+
+func TestAutocompletionThatWasSentAheadDoesNotRunAfterAKill(t *testing.T) {
+	r := newOutage(link.Settings{Pace: true, Reruns: link.RerunsNever})
+	for range 2 {
+		r.say()
+		r.run(3 * time.Second)
+	}
+	first := r.login(link.Message{}, time.Minute)
+	r.commitWith(discord.EventInteractionCreate, r.now, `"type":4,"token":"t",`)
+	first.pass(10 * ms)
+	r.exit(first.copy)
+	r.run(time.Second)
+	second := r.login(link.Message{}, 0)
+	second.pass(time.Second)
+	const completion, message = discord.EventInteractionCreate, discord.EventMessageCreate
+	if first.got[completion] != 1 || second.got[completion] != 0 || second.got[message] != 1 {
+		t.Errorf("the first process has got %v, and the second %v", first.got, second.got)
+	}
+	if !r.worker().Finished(3) || r.skipped != 0 {
+		t.Errorf("the progress is %+v, and %d are counted as too old", r.worker().Progress, r.skipped)
 	}
 }
 

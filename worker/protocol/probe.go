@@ -8,7 +8,8 @@ import (
 const (
 	// blockedAfter is how long a program may leave a ping unanswered before the node logs that it is blocked.
 	blockedAfter = 10 * time.Second
-	// hungAfter is how long a program may stay blocked before it is restarted, unless the event timeout is longer.
+	// hungAfter is how long a program may stay blocked if its end would help (endOfBlockedCopyHelps), unless the event
+	// timeout is longer.
 	hungAfter = 5 * time.Minute
 )
 
@@ -52,7 +53,7 @@ func (p *probe) next(now Time, answered bool, limit time.Duration) probeStep {
 }
 
 // checkBlocked pings a program that lingers or has a slow event, and acts if the program doesn't answer.
-func (c *WorkerCopy) checkBlocked() {
+func (c *WorkerCopy) checkBlocked(v *view) {
 	if !c.cursor.isFollowing() {
 		return
 	}
@@ -75,9 +76,18 @@ func (c *WorkerCopy) checkBlocked() {
 		c.probe.foundBlocked = true
 		c.host.emit(Blocked{Copy: c.ID, For: waited})
 	case probeGiveUp:
-		c.giveUp(fmt.Sprintf("the program was blocked for %v, and read no event; "+
-			"if it needs that long, raise --worker-event-timeout", waited.Round(time.Second)))
+		if c.endOfBlockedCopyHelps(v) {
+			c.giveUp(fmt.Sprintf("the program was blocked for %v, and read no event; "+
+				"if it needs that long, raise --worker-event-timeout", waited.Round(time.Second)))
+		}
 	}
+}
+
+// endOfBlockedCopyHelps reports whether an earlier release could serve instead, or whether the blocked process holds up
+// others, which share the copy's cursor. Any other program is left to finish its work, as under a plain supervisor.
+func (c *WorkerCopy) endOfBlockedCopyHelps(v *view) bool {
+	hasFallback := v.bot.Releases.OnTrial(c.Release) && v.bot.NoFallback(v.state.Rules) == ""
+	return hasFallback || len(c.addons.links) > 1
 }
 
 // isBlocked reports whether the program was found blocked, and has not answered since.

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/plural"
 )
 
 // status follows what the replicated state says of a copy, and remembers when that changed.
@@ -48,26 +47,3 @@ func (s *status) hasServedFor(d time.Duration, now Time) bool {
 func (s *status) cameBeforeTakeover(pos uint64) bool { return pos <= s.takeoverPos }
 
 func (s *status) isDraining() bool { return s.state == fsm.CopyDraining }
-
-// EventsWaitFor says, in words for the status, why the copy gets no further event now; "" if nothing is unusual.
-func (c *WorkerCopy) EventsWaitFor() string {
-	switch {
-	case c.status.state == fsm.CopyStarting && c.startup.isReportedSlow && !c.Standby:
-		return "a start that is left running: " + c.explainOverdueStart()
-	case c.status.state != fsm.CopyActive || !c.isServing():
-		return ""
-	case !c.supervisor.isFresh(c.host.at):
-		return "the process's node, which has lost contact with the cluster"
-	case c.isLoading():
-		return "the program to load"
-	case c.hasStoppedReading() || c.hasEnoughToRead() || c.connections.anyIsFull():
-		return "the program, which is too busy to read them"
-	case c.events.isFull():
-		return "the program to finish some of its " + plural.Of(maxOpen, "running event")
-	case c.pace.isReplaying():
-		return "the replay of a backlog, which --worker-pace=false turns off"
-	case c.allowance.call != nil:
-		return "the cluster to commit; its disks or its network may be slow"
-	}
-	return ""
-}

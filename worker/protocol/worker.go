@@ -53,6 +53,8 @@ type WorkerCopy struct {
 	askedToDrain bool
 	// drainedAt is since when a draining copy has had no event to wait for; 0 while it has.
 	drainedAt Time
+	// nextEventWaitsFor is the last step's result of findWait.
+	nextEventWaitsFor string
 	// describeCall is the last proposal of reportDescription.
 	describeCall *Call
 }
@@ -157,7 +159,7 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 	c.awaited.committedSeq = v.me.Awaited().Seq
 	c.updateAwaited()
 	c.checkUnexplainedClose()
-	c.checkBlocked()
+	c.checkBlocked(&v)
 	c.checkLingering(&v)
 	c.reportDescription(&v)
 	c.checkStartup(&v)

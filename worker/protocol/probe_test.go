@@ -1,0 +1,45 @@
+package protocol
+
+import (
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/worker/link"
+)
+
+func TestBlockedProgramIsEndedOnlyIfThatHelps(t *testing.T) {
+	for name, tc := range map[string]struct {
+		hasFallback, hasSecondProcess, isEnded bool
+	}{
+		"nothing else can serve":     {},
+		"an earlier release can":     {hasFallback: true, isEnded: true},
+		"another process is held up": {hasSecondProcess: true, isEnded: true},
+	} {
+		r := newOutage(link.Settings{})
+		if tc.hasFallback {
+			r.deploy(1)
+			r.exit(r.started[1])
+			r.run(time.Second)
+		}
+		p := r.login(link.Message{}, 0)
+		if tc.hasSecondProcess {
+			p.copy.AddLink(nil, link.Message{Process: "second"})
+		}
+		r.say()
+		r.run(hungAfter) // unlike pass, this reads nothing
+		if !p.copy.isServing() {
+			t.Errorf("%s: the program is ended too early", name)
+		}
+		r.say()
+		r.run(time.Minute)
+		if p.copy.isServing() == tc.isEnded {
+			t.Errorf("%s: the program still runs: %t", name, p.copy.isServing())
+		}
+		if tc.isEnded {
+			continue
+		}
+		if p.pass(time.Second); !r.worker().Finished(2) {
+			t.Errorf("%s: the event that has waited isn't run", name)
+		}
+	}
+}

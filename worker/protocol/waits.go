@@ -1,0 +1,72 @@
+package protocol
+
+import "github.com/botnode/botnode/internal/plural"
+
+// This file says what a worker's events wait for. The answers complete the status's sentence "events wait for ...".
+
+const (
+	waitForLoading = "the program to load"
+	waitForReading = "the program, which is too busy to read them"
+)
+
+// findWait returns what an event has to wait for, or "" if it may begin. again and suspect are as in Event.
+func (c *WorkerCopy) findWait(v *view, e *Event, again, suspect bool) string {
+	switch {
+	case !c.events.mayBegin(c.now(), again, suspect): // a crash couldn't be traced to one event
+		return "earlier events of a backlog, which begin a few at a time"
+	case c.isEarlyClick(e):
+		return "the program to listen for clicks on its last answer"
+	case c.hasStoppedReading() || c.hasEnoughToRead():
+		// If the program never read again, each event that it was sent would count as begun. And the status sees only
+		// the events that wait at the node.
+		c.noteOverload()
+		return waitForReading
+	case c.isLoading():
+		return waitForLoading
+	case !c.isDueInPace(e):
+		return "the replay of a backlog, which --worker-pace=false turns off"
+	case !c.isAllowed(v, e.Pos, again || c.pace.isReplaying()):
+		return "the cluster to commit; its disks or its network may be slow"
+	}
+	return ""
+}
+
+// EventsWaitFor says why the copy gets no further event now. It returns "" if nothing is unusual, or if no event would
+// wait for this copy.
+func (c *WorkerCopy) EventsWaitFor() string {
+	switch {
+	case c.isWaitingStandby() || c.lingering.hasBegun():
+		return ""
+	case !c.supervisor.isFresh(c.host.at):
+		return "the process's node, which has lost contact with the cluster"
+	case !c.isServing():
+		return c.describeShutdown()
+	case c.status.isDraining():
+		return "the old process to finish " + plural.Of(c.events.running, "event")
+	case c.login.isLoggedOut():
+		return "the program, which has logged out, to exit or to log in again"
+	case c.isLoading():
+		return waitForLoading
+	case !c.status.hasServed && c.startup.isReportedSlow:
+		return "a start that is left running: " + c.explainOverdueStart()
+	case !c.status.hasServed:
+		return "the new process to start"
+	case c.isBlocked():
+		return "the program, whose event loop is blocked; `botnode worker restart --now` ends it"
+	case c.connections.anyIsFull():
+		return waitForReading
+	case c.events.isFull():
+		return "the program to finish some of its " + plural.Of(maxOpen, "running event")
+	}
+	return c.nextEventWaitsFor
+}
+
+func (c *WorkerCopy) describeShutdown() string {
+	switch c.shutdown.phase {
+	case remembering:
+		return "Discord to answer the old process's last requests"
+	case exiting:
+		return "the old process to exit"
+	}
+	return "the cluster to commit the old process's end"
+}
