@@ -18,6 +18,7 @@ import (
 	"github.com/botnode/botnode/internal/author/restclient"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/replica"
 )
 
 // Text returns a message with a formatted text. disgo's methods add to it:
@@ -253,6 +254,8 @@ func (b *Bot) SendGateway(ctx context.Context, shard int, op discord.Opcode, d a
 	if shard < 0 {
 		return fmt.Errorf("botnode: SendGateway: opcode %v needs a shard number of 0 or more", op)
 	}
+	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
+	defer cancel()
 	return n.Speak(ctx, rt.name, shard, op, raw)
 }
 

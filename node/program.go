@@ -18,7 +18,6 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/shardops"
 	"github.com/botnode/botnode/node/status"
-	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/shard"
 )
 
@@ -33,10 +32,8 @@ func (n *Node) Lock(ctx context.Context, bot, name string) (*shard.Held, error) 
 }
 
 // Speak sends a payload on the gateway connection of the shard with this index, whichever node owns it.
-// It waits while the shard has no connection.
+// While the shard has no connection, or no room in its rate limit, it waits until ctx ends.
 func (n *Node) Speak(ctx context.Context, bot string, index int, op discord.Opcode, data []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
-	defer cancel()
 	for {
 		key, err := shardops.KeyOf(n.Replica, bot, index)
 		if err != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -47,24 +48,25 @@ type tb interface {
 
 // bed is a log and the nodes that apply it: what package proxy sees of a cluster.
 type bed struct {
-	t       tb
-	host    *memnet.Host
-	http    *http.Client
-	api     *fakeAPI // of onWorker
-	listen  func(network, addr string) (net.Listener, error)
-	mu      sync.Mutex // guards what follows, and the order of the log
-	log     [][]byte
-	nodes   []*bedNode
-	s       int64 // of the bot's own session
-	sid     string
-	others  map[int]int64 // the same of the bot's other shards
-	epoch   uint64        // of its shard's owner
-	key     string
-	shard   fsm.ShardKey // the bot's own first one, on which all events come
-	spoke   []spoken
-	intents uint64 // of the bot
-	rules   uint64
-	at      int64 // when the next events are read
+	t          tb
+	host       *memnet.Host
+	http       *http.Client
+	api        *fakeAPI // of onWorker
+	listen     func(network, addr string) (net.Listener, error)
+	mu         sync.Mutex // guards what follows, and the order of the log
+	log        [][]byte
+	nodes      []*bedNode
+	s          int64 // of the bot's own session
+	sid        string
+	others     map[int]int64 // the same of the bot's other shards
+	epoch      uint64        // of its shard's owner
+	key        string
+	shard      fsm.ShardKey // the bot's own first one, on which all events come
+	spoke      []spoken
+	speaksFrom time.Time // until then the shards have no room in their rate limit
+	intents    uint64    // of the bot
+	rules      uint64
+	at         int64 // when the next events are read
 }
 
 // spoken is what was to be sent to Discord.
@@ -367,7 +369,15 @@ func (n *bedNode) Fresh() bool { return n.away.Load() == nil }
 
 func (*bedNode) FollowIntents(context.Context, string, discord.Intents) error { return nil }
 
-func (n *bedNode) Speak(_ context.Context, _ string, shard int, op discord.Opcode, d []byte) error {
+func (n *bedNode) Speak(ctx context.Context, _ string, shard int, op discord.Opcode, d []byte) error {
+	n.mu.Lock()
+	from := n.speaksFrom
+	n.mu.Unlock()
+	if time.Now().Before(from) {
+		if err := pause.For(ctx, time.Until(from)); err != nil {
+			return err
+		}
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.spoke = append(n.spoke, spoken{shard, op, string(d)})

@@ -38,13 +38,29 @@ func (c *conn) enqueue(do command) {
 	select {
 	case c.cmds <- do:
 	default:
-		c.end(closing(discord.CloseRateLimited, "too many of this client's payloads are waiting to be sent to Discord"))
+		c.end(c.refusePayload(discord.CloseRateLimited,
+			"too many of this client's payloads are waiting to be sent to Discord"))
 	}
+}
+
+// refusePayload returns the ending for a payload that can't be passed on. For a worker it logs the reason, and returns
+// nil. A worker can't resume, so the end of its connection would restart it. It is safe for concurrent use.
+func (c *conn) refusePayload(code discord.CloseCode, reason string) *ending {
+	if !c.supervised.Load() {
+		return closing(code, reason)
+	}
+	c.log.Warn("dropped a gateway payload of the worker", zap.String("code", "proxy_not_sent"),
+		zap.String("reason", reason))
+	return nil
 }
 
 // runCommand runs a command with a timeout. A panic ends only this connection.
 func (c *conn) runCommand(do command) {
-	ctx, cancel := context.WithTimeout(c.ctx, actTimeout)
+	timeout := actTimeout
+	if c.supervised.Load() {
+		timeout += sendWindow // a library, too, keeps a payload until the limit has room for it
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	defer func() {
 		if p := recover(); p != nil {
@@ -60,7 +76,8 @@ func (c *conn) runCommand(do command) {
 // on to Discord.
 func (c *conn) handleCommand(f frame) {
 	if len(f.d) == 0 || f.d[0] != '{' {
-		c.end(closing(discord.CloseDecodeError, "invalid payload: field \"d\" must be an object for this opcode"))
+		c.end(c.refusePayload(discord.CloseDecodeError,
+			"invalid payload: field \"d\" must be an object for this opcode"))
 		return
 	}
 	bot := c.sess.client.Bot
@@ -68,7 +85,8 @@ func (c *conn) handleCommand(f frame) {
 	case discord.OpPresenceUpdate:
 		f.d = activitiesOf(f.d)
 		if discord.CheckPresence(f.d) != nil {
-			c.end(closing(discord.CloseDecodeError, "invalid presence: expected a status and a list of activities"))
+			c.end(c.refusePayload(discord.CloseDecodeError,
+				"invalid presence: expected a status and a list of activities"))
 			return
 		}
 		pair := []int64{int64(c.sess.shard), int64(c.sess.shards)}
@@ -78,7 +96,7 @@ func (c *conn) handleCommand(f frame) {
 	default:
 		d, ok := reencode(f.op, f.d)
 		if !ok {
-			c.end(closing(discord.CloseDecodeError,
+			c.end(c.refusePayload(discord.CloseDecodeError,
 				"invalid payload: a field in \"d\" is missing or has the wrong type"))
 			return
 		}

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // Commands go to the shard that has their guild, in order, and not beyond the
@@ -116,6 +118,48 @@ func TestWhatDiscordRefusesIsNotPassedOn(t *testing.T) {
 		c.send(discord.OpVoiceStateUpdate, fmt.Sprintf(`{"guild_id":"%d","channel_id":null}`, guildID(0)))
 		if first := b.spokenNext(0); first.op != discord.OpVoiceStateUpdate {
 			t.Errorf("%+v was passed on", first)
+		}
+	})
+}
+
+// Without botnode a library would resume. A worker can't, and would be restarted.
+func TestWorkerOutlivesItsRefusedPayloads(t *testing.T) {
+	onWorker(t, 1, link.Settings{}, func(t *testing.T, b *bed, c *fakeCopy) {
+		c.send(14, `{}`)
+		c.send(discord.OpVoiceStateUpdate, `null`)
+		c.send(discord.OpVoiceStateUpdate, `{"self_mute":"yes"}`)
+		c.send(discord.OpPresenceUpdate, `{"status":1}`)
+		c.send(discord.OpRequestGuildMembers, `{}`)
+		c.send(discord.OpRequestGuildMembers, fmt.Sprintf(`{"query":%q}`, strings.Repeat("a", 2*maxFrame)))
+		for range maxSends {
+			c.send(discord.OpRequestSoundboardSounds, `{"guild_ids":[]}`)
+		}
+		c.send(discord.OpVoiceStateUpdate, fmt.Sprintf(`{"guild_id":"%d","channel_id":null}`, guildID(0)))
+		if first := b.spokenNext(0); first.op != discord.OpVoiceStateUpdate {
+			t.Errorf("%+v was passed on", first)
+		}
+		b.say(guildID(0), "later")
+		c.gets("run later")
+	})
+}
+
+func TestWorkersPayloadsWaitForTheShardsRateLimit(t *testing.T) {
+	onWorker(t, 1, link.Settings{}, func(t *testing.T, b *bed, c *fakeCopy) {
+		b.mu.Lock()
+		b.speaksFrom = time.Now().Add(sendWindow)
+		b.mu.Unlock()
+		c.send(discord.OpRequestSoundboardSounds, fmt.Sprintf(`{"guild_ids":["%d"]}`, guildID(0)))
+		for range 2 * maxCommands {
+			c.send(discord.OpVoiceStateUpdate, fmt.Sprintf(`{"guild_id":"%d","channel_id":null}`, guildID(0)))
+		}
+		const step = 5 * time.Second
+		for range sendWindow / step {
+			<-time.After(step) // on the virtual clock
+			b.say(guildID(0), "meanwhile")
+			c.gets("run meanwhile")
+		}
+		if first := b.spokenNext(0); first.op != discord.OpRequestSoundboardSounds {
+			t.Errorf("the oldest payload is lost: %+v comes first", first)
 		}
 	})
 }

@@ -184,10 +184,10 @@ func (c *conn) stop(e *ending) {
 	}
 }
 
-// end ends the connection, or only its session. It does nothing if the connection is ending already, or if e doesn't
-// apply to it.
+// end ends the connection, or only its session. It does nothing if the connection is ending already, or if e is nil
+// or doesn't apply to it.
 func (c *conn) end(e *ending) {
-	if c.ending != nil || !c.isSubjectTo(e) {
+	if e == nil || c.ending != nil || !c.isSubjectTo(e) {
 		return
 	}
 	if e.keepsConnection {
@@ -282,7 +282,7 @@ func (c *conn) handle(f frame) {
 		}
 		c.handleCommand(f)
 	default:
-		c.end(closing(discord.CloseUnknownOpcode, "clients may not send this opcode"))
+		c.end(c.refusePayload(discord.CloseUnknownOpcode, "clients may not send this opcode"))
 	}
 }
 

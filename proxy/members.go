@@ -132,7 +132,7 @@ func (c *conn) requestMembers(d []byte) {
 	s := c.sess
 	switch {
 	case !ok:
-		c.end(closing(discord.CloseDecodeError,
+		c.end(c.refusePayload(discord.CloseDecodeError,
 			"op 8 (Request Guild Members) requires guild_id, and either query or user_ids"))
 		return
 	case !s.owns(r.guild), r.wantsAll() && !s.intents.Has(discord.IntentGuildMembers):

@@ -46,13 +46,16 @@ func (c *conn) read() {
 		switch {
 		case err != nil:
 			in.end = readEnding(err)
-		case !count.allow(time.Now()):
+		case !c.supervised.Load() && !count.allow(time.Now()): // the shard's own connection keeps Discord's limit
 			in.end = closing(discord.CloseRateLimited, "more than 120 payloads in 60 seconds")
 		default:
 			f, err := parseFrame(p)
 			if err != nil {
-				in.end = closing(discord.CloseDecodeError,
+				in.end = c.refusePayload(discord.CloseDecodeError,
 					`a payload must be a JSON object of at most 4096 bytes, with the fields "op" and "d"`)
+				if in.end == nil {
+					continue
+				}
 			}
 			f.d = append([]byte(nil), f.d...) // buf is reused
 			in.frame = f

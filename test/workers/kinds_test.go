@@ -63,6 +63,9 @@ var botKinds = []kind{
 	{name: "setup-with-listeners", stops: killFirst, harm: runSetup, counts: "runs of the script"},
 	{name: "blocked-deploy", stops: onlyDeploy, harm: interruptBlock, counts: "charges", long: true},
 	{name: "blocked", stops: []string{"none"}, harm: block, counts: "charges", long: true},
+	{name: "oversized", stops: []string{"none"}, harm: outlive("!oversized"), counts: "processes", long: true},
+	{name: "presences", stops: []string{"none"}, harm: outlive("!presences"), counts: "processes", long: true},
+	{name: "prints", stops: []string{"none"}, harm: outlive("!prints"), counts: "processes", long: true},
 
 	// The commands of shop.js and shop.py.
 	{name: "economy", stops: crashes, harm: deposit, counts: doubleDeposits, long: true},
@@ -279,4 +282,15 @@ func block(x *botRun) int {
 		}
 	}
 	return len(x.records("charge"))
+}
+
+// outlive has the bot run a command that reaches one of botnode's limits, and counts the bot's processes.
+func outlive(command string) func(*botRun) int {
+	return func(x *botRun) int {
+		x.write(command)
+		x.await("sent", 1)
+		x.ping("second")
+		x.ping("third")
+		return len(x.records("started"))
+	}
 }

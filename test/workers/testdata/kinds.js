@@ -78,6 +78,19 @@ const commands = {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 70_000);
     await m.channel.send('done');
   },
+  oversized() {
+    client.user.setActivity('a'.repeat(5000));
+    setTimeout(record, 500, 'sent');
+  },
+  presences() {
+    for (let i = 0; i < 200; i++) client.user.setActivity(`game ${i}`);
+    setTimeout(record, 500, 'sent');
+  },
+  prints() {
+    for (let i = 0; i < 100_000; i++) console.log(`line ${i}`);
+    console.log('a'.repeat(4 << 20));
+    record('sent');
+  },
   async greet(m) {
     await m.channel.send({ content: 'welcome', nonce: 'welcome-1', enforceNonce: true });
     record('greeted');

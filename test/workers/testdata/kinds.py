@@ -103,6 +103,25 @@ class Commands(commands.Cog):
         await ctx.send("done")
 
     @commands.command()
+    async def oversized(self, ctx):
+        await bot.change_presence(activity=discord.Game("a" * 5000))
+        await asyncio.sleep(0.5)
+        record("sent")
+
+    @commands.command()
+    async def presences(self, ctx):
+        bot.changes = asyncio.gather(*(bot.change_presence(activity=discord.Game(f"game {i}")) for i in range(200)))
+        await asyncio.sleep(0.5)
+        record("sent")
+
+    @commands.command()
+    async def prints(self, ctx):
+        for i in range(100_000):
+            print("line", i)
+        print("a" * (4 << 20))
+        record("sent")
+
+    @commands.command()
     async def greet(self, ctx):
         route = discord.http.Route("POST", f"/channels/{ctx.channel.id}/messages")
         await bot.http.request(route, json={"content": "welcome", "nonce": "welcome-1", "enforce_nonce": True})
