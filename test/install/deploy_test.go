@@ -52,7 +52,10 @@ func TestUnitWithAWorker(t *testing.T) {
 	const ending = 15*time.Second + 25*time.Second // of the program, and of the node
 	stop := worker.DefaultStartTimeout + worker.DefaultDrainTimeout + ending + 5*time.Second
 	timeout := fmt.Sprintf("TimeoutStopSec=%.0f", stop.Seconds())
-	for _, line := range []string{"KillMode=mixed", "MemoryDenyWriteExecute=no", "SystemCallFilter=capset", timeout} {
+	for _, line := range []string{
+		"KillMode=mixed", "MemoryDenyWriteExecute=no", "SystemCallFilter=capset", "SystemCallFilter=@resources @chown",
+		timeout,
+	} {
 		if !strings.Contains(string(text), "\n"+line+"\n") {
 			t.Errorf("worker.conf lacks %s", line)
 		}
