@@ -167,6 +167,18 @@ func TestEnds(t *testing.T) {
 			r.exit(c)
 		}, "exit status 1", false, nil},
 		"one process exits": {func(r *rig) { r.serve().DropLink(nil) }, "one of the", true, []Time{ownExitWait}},
+		"its connection closes": {
+			func(r *rig) { r.serve().connections.streams[0].Close() },
+			whyDisconnected, true, []Time{linksWait + ownExitWait},
+		},
+		"a second client": {
+			func(r *rig) { _, _ = r.serve().AddStream(r.now, nil, Identify{Shards: 1}) },
+			"the worker logged in (IDENTIFY) twice", true, []Time{linksWait},
+		},
+		"a logout, and nothing more": {
+			func(r *rig) { r.serve().Handle(nil, link.Message{Op: link.OpQuit}) },
+			"the program logged out", false, []Time{time.Minute + linksWait + ownExitWait},
+		},
 		"the link ends": {func(r *rig) {
 			r.serve()
 			r.supervisor.Disconnected()
@@ -181,7 +193,7 @@ func TestEnds(t *testing.T) {
 		for r.stopping.ID == 0 && r.now <= time.Minute {
 			r.run(time.Second)
 		}
-		r.run(ownExitWait)
+		r.run(linksWait + ownExitWait)
 		got := r.stopping
 		if got.ID != c.ID || !strings.HasPrefix(got.Why, tc.why) || (got.Why == "") != (tc.why == "") ||
 			got.Failed != tc.failed || !slices.Equal(r.stops, tc.stops) {
