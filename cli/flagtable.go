@@ -210,7 +210,7 @@ var workerFlags = []flagDef{
 		usage: "treat the requests of a listener that runs again as repeats by their order, even if they differ"},
 	{scope: scopeStart | scopeRun, name: "worker-start-timeout", value: "DURATION", def: worker.DefaultStartTimeout,
 		usage: "how long a worker process may take to log in, and then to read more of its guilds, " +
-			"if an earlier release or the old process can serve instead"},
+			"if an earlier release or another node can take its place"},
 	{scope: scopeStart | scopeRun, name: "worker-event-timeout", value: "DURATION", def: worker.DefaultEventTimeout,
 		usage: "how long the worker's listeners may take for one event; after this time the event counts as handled"},
 	{scope: scopeStart | scopeRun, name: "worker-drain-timeout", value: "DURATION", def: worker.DefaultDrainTimeout,

@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -361,11 +362,12 @@ func TestSignalFromElsewhere(t *testing.T) {
 }
 
 func TestProgramThatNeverComes(t *testing.T) {
-	onWorker(t, 1, link.Settings{Overlap: true, StartTimeoutMS: 10_000}, func(t *testing.T, b *bed, old *fakeCopy) {
-		old.s.awaitOffer()
-		b.restartWorker() // without an old process that serves, the program is left running
-		old.s.expect(link.OpStart)
-		if stop := old.s.expect(link.OpStop); !strings.Contains(stop.Why, "NODE_OPTIONS") {
+	simtest.Run(t, func(t *testing.T) {
+		b := newBed(t, bedOptions{nodes: 2})
+		s := b.nodes[0].supervise(bedSecret, link.Settings{StartTimeoutMS: 10_000})
+		s.expect(link.OpStart)
+		b.nodes[1].supervise(bedSecret, link.Settings{}) // without another node to try, the program is left running
+		if stop := s.expect(link.OpStop); !strings.Contains(stop.Why, "NODE_OPTIONS") {
 			t.Errorf("%+v", stop)
 		}
 	})

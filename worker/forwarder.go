@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -15,12 +16,18 @@ import (
 // worker has sent last.
 const lingerTime = time.Second
 
+// maxOpening bounds the connections to the node that have yet to get their first bytes. A node closes such connections
+// if it has over 512, which a program with thousands of requests at once would exceed.
+const maxOpening = 128
+
 // forwarder is a TCP proxy from a loopback port to a node in another process. A worker's add-on only speaks plain HTTP
 // to 127.0.0.1, and so reaches such a node through a forwarder. The forwarder adds no credentials: the node checks the
 // key of each request itself.
 type forwarder struct {
 	ln   net.Listener
 	dial func(context.Context) (net.Conn, error)
+	// opening has an element for each call of open that is dialling.
+	opening chan struct{}
 }
 
 func newForwarder(dial func(context.Context) (net.Conn, error)) (*forwarder, error) {
@@ -28,7 +35,7 @@ func newForwarder(dial func(context.Context) (net.Conn, error)) (*forwarder, err
 	if err != nil {
 		return nil, fmt.Errorf("can't listen on a loopback port for the worker: %w", err)
 	}
-	return &forwarder{ln: ln, dial: dial}, nil
+	return &forwarder{ln: ln, dial: dial, opening: make(chan struct{}, maxOpening)}, nil
 }
 
 // serve forwards connections until ctx has ended and close was called.
@@ -50,9 +57,8 @@ func (f *forwarder) close() { _ = f.ln.Close() }
 // forward connects a client to the node, and passes the bytes on in both directions until one side ends.
 func (f *forwarder) forward(ctx context.Context, client net.Conn) {
 	defer func() { _ = client.Close() }()
-	dialing, cancel := context.WithTimeout(ctx, connectTimeout)
-	node, err := f.dial(dialing)
-	cancel()
+	defer context.AfterFunc(ctx, func() { _ = client.Close() })()
+	node, err := f.open(ctx, client)
 	if err != nil {
 		return // the worker sees a closed connection, as if it had dialled the node itself
 	}
@@ -77,4 +83,29 @@ func (f *forwarder) forward(ctx context.Context, client net.Conn) {
 	_, _ = io.Copy(io.Discard, node)
 	closeBoth()
 	wg.Wait()
+}
+
+// open waits for a client's first bytes, and returns a connection to the node that has been sent them.
+func (f *forwarder) open(ctx context.Context, client net.Conn) (net.Conn, error) {
+	first := make([]byte, 4<<10)
+	n, err := client.Read(first)
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case f.opening <- struct{}{}:
+		defer func() { <-f.opening }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	node, err := f.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := node.Write(first[:n]); err != nil {
+		return nil, errors.Join(err, node.Close())
+	}
+	return node, nil
 }

@@ -61,7 +61,7 @@ func TestProblemsOfFilesAndReleases(t *testing.T) {
 		},
 		"rolling back": {api.Worker{RolledBack: release, Failed: 1, Version: 2}, "worker_rolled_back", "kept crashing"},
 	} {
-		var f finder
+		f := finder{Facts: Facts{Status: &api.Status{}}}
 		tt.worker.State = cmp.Or(tt.worker.State, api.WorkerActive)
 		f.worker(&api.Bot{Worker: &tt.worker})
 		var codes, text []string

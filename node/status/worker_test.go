@@ -128,6 +128,13 @@ func TestWorkerProblems(t *testing.T) {
 		"behind at a silent node": {
 			api.Worker{State: api.WorkerActive, WaitingMS: 31_000}, "worker_lags", "events wait for a process",
 		},
+		"on a lost node": {api.Worker{State: api.WorkerActive, Node: "mike"}, "worker_down", "doesn't respond"},
+		"on a full disk": {
+			api.Worker{State: api.WorkerActive, Node: "joe", Folders: []api.WorkerFolder{
+				{Node: "joe", DiskIsFull: true, StateFiles: []string{".env", "bot.db"}},
+			}},
+			"worker_disk_full", "would leave behind bot.db",
+		},
 		"backlog under half": {api.Worker{State: api.WorkerActive, BacklogUsed: 0.49}, "", ""},
 		"backlog grows": {
 			api.Worker{State: api.WorkerStopped, Stop: &api.WorkerStop{}, BacklogUsed: 0.91},
@@ -153,7 +160,8 @@ func TestWorkerProblems(t *testing.T) {
 			api.Worker{State: api.WorkerActive, Node: "joe", Intents: members}, "missing_intents", "guild_members",
 		},
 	} {
-		var f finder
+		nodes := []api.Node{{ID: "joe", Alive: true}, {ID: "mike"}}
+		f := finder{Facts: Facts{Status: &api.Status{Leader: &api.LeaderID{}, Nodes: nodes}}}
 		f.worker(&api.Bot{Name: "default", Worker: &tt.worker})
 		var codes, text []string
 		for _, p := range f.out {
@@ -207,7 +215,7 @@ func TestBacklogUsed(t *testing.T) {
 
 // TestDoingWithoutAWorkersIntent begins in its program, which would add it again.
 func TestDoingWithoutAWorkersIntent(t *testing.T) {
-	var f finder
+	f := finder{Facts: Facts{Status: &api.Status{}}}
 	b := api.Bot{Worker: &api.Worker{Intents: uint64(discord.IntentGuilds | discord.IntentGuildMembers)}}
 	got := f.doWithout(&b, discord.IntentsDefault)
 	if !strings.HasPrefix(got, "remove guild_members from the worker's") {

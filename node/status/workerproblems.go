@@ -36,10 +36,14 @@ func (f *finder) worker(b *api.Bot) {
 		if !f.partsDown(w) {
 			f.workerDown(w)
 		}
+	case w.State == api.WorkerActive && f.isNodeLost(w.Node):
+		f.add("worker_down", "bring that node back, or start a node that can run the bot",
+			"the worker of bot %s is on node %s, which doesn't respond, and no other node has taken over",
+			b.Name, w.Node)
 	case lags(w):
 		f.add("worker_lags", lagHint(w),
 			"the worker of bot %s has %s unfinished, the oldest for %s%s",
-			b.Name, events(w.Unfinished), age(w.OldestMS), cmp.Or(describeWait(w), guessWait(w)))
+			b.Name, events(w.Unfinished), age(w.OldestMS), cmp.Or(describeWait(w), describeUnnamedWait(w)))
 	}
 	f.workerBacklog(w)
 	if w.RecentCrashes >= crashLoop {
@@ -60,6 +64,12 @@ func (f *finder) worker(b *api.Bot) {
 		f.add("missing_intents", "run `botnode worker restart` to add the intents back",
 			"the worker of bot %s asks for the intents %v, which were removed from the configuration", b.Name, lacks)
 	}
+}
+
+// isNodeLost reports whether a node doesn't respond. Without a quorum, it may be this node that is cut off.
+func (f *finder) isNodeLost(id string) bool {
+	isLost := func(n api.Node) bool { return n.ID == id && !n.Alive }
+	return slices.ContainsFunc(f.Status.Nodes, isLost) && !noQuorum(f.Status)
 }
 
 // lags reports whether a worker is too far behind the events. The time in which it was stopped doesn't count.
@@ -85,8 +95,8 @@ func describeWait(w *api.Worker) string {
 	return ""
 }
 
-// guessWait is describeWait for a worker whose processes name no reason, or whose nodes haven't answered.
-func guessWait(w *api.Worker) string {
+// describeUnnamedWait is describeWait for a worker whose processes name no reason, or whose nodes haven't answered.
+func describeUnnamedWait(w *api.Worker) string {
 	switch step := cmp.Or(w.Restart, &api.RestartStep{}).Step; {
 	case step == api.StepMigrating || step == api.StepExec:
 		return "; events wait for an operator's command"

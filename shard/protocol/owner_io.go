@@ -301,7 +301,7 @@ func (in Invalidated) step(o *Owner, now Time) {
 	}
 	o.flushBeforeClose()
 	o.emit(Drop{Conn: c.id})
-	// Events are lost until the next session begins, so that doesn't wait: the leader's permits space out session starts.
+	// Events are lost until the next session begins, so it begins at once. The leader's permits space out the starts.
 	if hadSession := c.phase == Resuming || c.phase == Live; hadSession && !in.Resumable {
 		o.abandonSession()
 		o.retryAt = now

@@ -18,16 +18,16 @@ import (
 type script string
 
 const (
-	quick        script = "is ready quickly"
-	slowStart    script = "starts slowly"
-	hangsAtStart script = "hangs at its start"
-	failsToInit  script = "fails in its ready listener"
-	crashes      script = "crashes"
-	slowEvents   script = "takes longer than a drain"
-	stubborn     script = "ignores SIGTERM"
-	noAddon      script = "has no add-on"
-	savesState   script = "has a state file"
-	logsOut      script = "logs out, and in again"
+	quick       script = "is ready quickly"
+	slowStart   script = "starts slowly"
+	neverReady  script = "is never ready"
+	failsToInit script = "fails in its ready listener"
+	crashes     script = "crashes"
+	slowEvents  script = "takes longer than a drain"
+	stubborn    script = "ignores SIGTERM"
+	noAddon     script = "has no add-on"
+	savesState  script = "has a state file"
+	logsOut     script = "logs out, and in again"
 )
 
 // program stands for the processes of a copy, with their library and add-on.
@@ -64,8 +64,7 @@ func (h *workerHost) launch(a protocol.Start) {
 	}
 	if misbehaves {
 		scripts := []script{
-			slowStart, hangsAtStart, failsToInit, crashes, slowEvents, stubborn, noAddon, logsOut,
-			savesState, savesState,
+			slowStart, neverReady, failsToInit, crashes, slowEvents, stubborn, noAddon, logsOut, savesState, savesState,
 		}
 		p.script = scripts[s.rng.IntN(len(scripts))]
 	}
@@ -144,9 +143,7 @@ func isForWorker(e *fsm.Entry) bool {
 }
 
 func (p *program) getReady() {
-	// Nothing ends a start that nothing could replace, so this fault has to end with the others.
-	if p.script == hangsAtStart && p.h.s.faults {
-		p.after(time.Second, p.getReady)
+	if p.script == neverReady {
 		return
 	}
 	took := p.h.s.between(0, 50*time.Millisecond)

@@ -125,7 +125,7 @@ func (c *cluster) wantLeftRunning() {
 	wait.Until(c.T, "a node warns", func() bool { return c.Logged("worker_start_slow") > 0 })
 	starts := c.calls.read()
 	if wait.Try(twoTimeouts, func() error { return ended(starts[len(starts)-1].pid) }) == nil {
-		c.T.Fatal("the program was stopped, although nothing else could serve")
+		c.T.Fatal("the program was stopped, although nothing else could be tried")
 	}
 }
 
@@ -139,12 +139,12 @@ func (c *cluster) wantCauseAndCure() {
 	}
 }
 
-func TestProgramThatNeverComesIsLeftRunningBesideOtherNodes(t *testing.T) {
+func TestProgramThatNeverComesIsTriedOnAnotherNode(t *testing.T) {
 	t.Parallel()
 	c := startIdleProgram(t, false)
 	c.wantLeftRunning()
-	if starts := len(c.calls.read()); starts != 1 {
-		t.Errorf("the program was started %d times", starts)
+	if givenUp := len(c.calls.read()) - 1; givenUp == 0 || givenUp > len(nodes) {
+		t.Errorf("%d starts were given up, want at least one, and at most one for each node", givenUp)
 	}
 	c.wantCauseAndCure()
 }

@@ -111,6 +111,7 @@ func (c *WorkerCopy) take(v *view, entry *fsm.Entry) bool {
 	if in := c.interaction(entry); in != nil && in.wasSentAhead {
 		return true
 	}
+	c.noteLateDeparture(entry)
 	var taken bool
 	switch {
 	case c.lingering.isLingering():

@@ -150,9 +150,9 @@ func TestEnds(t *testing.T) {
 		failed bool
 		stops  []Time
 	}{
-		"no contact": {(*rig).startBesideOldProcess, "the worker didn't connect", true, []Time{time.Minute}},
+		"no contact": {(*rig).offerElsewhere, "the worker didn't connect", true, []Time{time.Minute}},
 		"not ready": {func(r *rig) {
-			r.startBesideOldProcess()
+			r.offerElsewhere()
 			r.identify()
 		}, "the worker wasn't", true, []Time{time.Minute + linksWait}},
 		"an early exit":  {func(r *rig) { r.exit(r.started[0]) }, "exit status 1 (before the program", true, nil},

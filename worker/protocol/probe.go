@@ -2,7 +2,10 @@ package protocol
 
 import (
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/botnode/botnode/fsm"
 )
 
 const (
@@ -83,11 +86,15 @@ func (c *WorkerCopy) checkBlocked(v *view) {
 	}
 }
 
-// endOfBlockedCopyHelps reports whether an earlier release could serve instead, or whether the blocked process holds up
-// others, which share the copy's cursor. Any other program is left to finish its work, as under a plain supervisor.
+// endOfBlockedCopyHelps reports whether a standby or an earlier release could serve instead, or whether the blocked
+// process holds up others, which share the copy's cursor. Any other program is left to finish its work, as under a
+// plain supervisor.
 func (c *WorkerCopy) endOfBlockedCopyHelps(v *view) bool {
 	hasFallback := v.bot.Releases.OnTrial(c.Release) && v.bot.NoFallback(v.state.Rules) == ""
-	return hasFallback || len(c.addons.links) > 1
+	hasStandby := slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
+		return cp.Standby && cp.State == fsm.CopyReady
+	})
+	return hasStandby || hasFallback || len(c.addons.links) > 1
 }
 
 // isBlocked reports whether the program was found blocked, and has not answered since.

@@ -4,18 +4,20 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
 
 func TestBlockedProgramIsEndedOnlyIfThatHelps(t *testing.T) {
 	for name, tc := range map[string]struct {
-		hasFallback, hasSecondProcess, isEnded bool
+		hasFallback, hasStandby, hasSecondProcess, isEnded bool
 	}{
 		"nothing else can serve":     {},
 		"an earlier release can":     {hasFallback: true, isEnded: true},
+		"a standby can":              {hasStandby: true, isEnded: true},
 		"another process is held up": {hasSecondProcess: true, isEnded: true},
 	} {
-		r := newOutage(link.Settings{})
+		r := newOutage(link.Settings{Standby: tc.hasStandby})
 		if tc.hasFallback {
 			r.deploy(1)
 			r.exit(r.started[1])
@@ -24,6 +26,14 @@ func TestBlockedProgramIsEndedOnlyIfThatHelps(t *testing.T) {
 		p := r.login(link.Message{}, 0)
 		if tc.hasSecondProcess {
 			p.copy.AddLink(nil, link.Message{Process: "second"})
+		}
+		if tc.hasStandby {
+			r.offerElsewhere()
+			for _, cp := range r.worker().Copies {
+				if cp.Standby {
+					r.apply(&fsm.UpdateCopy{ConsumerRef: rigWorker, ID: cp.ID, State: fsm.CopyReady})
+				}
+			}
 		}
 		r.say()
 		r.run(hungAfter) // unlike pass, this reads nothing

@@ -59,9 +59,9 @@ func (c *WorkerCopy) isStaleForWorker(v *view, e *fsm.Entry) bool {
 	return c.isStale(v, e, answered)
 }
 
-// wasReadTooLate reports whether an interaction had expired before the cluster read it, as do those that Discord replays
-// after an outage. A bot that crashes on one of them would crash on the next after each start, whereas under a plain
-// supervisor they end with its session.
+// wasReadTooLate reports whether an interaction had expired before the cluster read it, as when Discord replays it
+// after an outage. A bot that crashes on such an interaction would crash on the next after each start, whereas under a
+// plain supervisor they end with its session.
 func (c *WorkerCopy) wasReadTooLate(v *view, in *Interaction) bool {
 	readAt := time.UnixMilli(min(in.readAt, c.host.at.Wall)) // the reader's clock may be ahead of this node's
 	mayHaveBeenAccepted := v.bot.Deferral(in.recordName).Outcome >= deferral.Unclear

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -93,7 +94,6 @@ func (c *WorkerCopy) NoteCPU(percent float64) {
 }
 
 // handleOverdueStart gives a start up only if there is something better to do. Otherwise it tells the owner, once.
-// Another node doesn't count as better: a program that is slow here is probably as slow there.
 func (c *WorkerCopy) handleOverdueStart(v *view) {
 	limit := millis(c.settings.StartTimeoutMS)
 	if c.login.isLoggedOut() {
@@ -101,8 +101,12 @@ func (c *WorkerCopy) handleOverdueStart(v *view) {
 		return
 	}
 	oldProcessServes := v.hasActiveCopy() && !c.Standby
+	canGoBack := oldProcessServes || v.bot.CanRollBack(c.Release, v.state.Rules)
+	// No other copy starts while a standby does. So one that hangs would keep the bot down when the active copy ends.
+	standbyHelpsLater := c.isComputing() && v.hasActiveCopy()
+	isInTheWay := c.Standby && !standbyHelpsLater
 	switch {
-	case oldProcessServes || v.bot.CanRollBack(c.Release, v.state.Rules) || c.isStandbyInTheWay(v):
+	case canGoBack || isInTheWay || c.leaveStartToAnotherNode(v):
 		c.halt(causeStartTimeout, c.explainOverdueStart())
 	case !c.startup.isReportedSlow:
 		c.startup.isReportedSlow = true
@@ -110,13 +114,25 @@ func (c *WorkerCopy) handleOverdueStart(v *view) {
 	}
 }
 
-// isStandbyInTheWay reports whether an overdue copy is a standby that hangs, or that the bot is waiting for. No other
-// copy starts while a standby does.
-func (c *WorkerCopy) isStandbyInTheWay(v *view) bool {
+// isComputing reports whether a starting program has used the processor lately, as for a build.
+func (c *WorkerCopy) isComputing() bool {
 	idleTime := max(millis(c.settings.StartTimeoutMS), shortestIdleTime)
-	isComputing := c.startup.usedCPUAt > c.startup.beganAt && c.now()-c.startup.usedCPUAt < idleTime
-	helpsLater := isComputing && v.hasActiveCopy()
-	return c.Standby && !helpsLater
+	return c.startup.usedCPUAt > c.startup.beganAt && c.now()-c.startup.usedCPUAt < idleTime
+}
+
+// leaveStartToAnotherNode reports whether another supervisor offers to start the program, and this one hasn't had its
+// turn. So a program that idles everywhere is given up once by each supervisor, and then starts. One that is computing
+// would take as long on another node.
+func (c *WorkerCopy) leaveStartToAnotherNode(v *view) bool {
+	o := c.supervisor.offererOf(c.Ref)
+	isOfferedElsewhere := slices.ContainsFunc(v.consumer.Copies, func(other fsm.Copy) bool {
+		return other.State == fsm.CopyOffered && !c.supervisor.runs(&other)
+	})
+	if o == nil || o.hasGivenUpStart || !isOfferedElsewhere || c.isComputing() {
+		return false
+	}
+	o.hasGivenUpStart = true
+	return true
 }
 
 // noteArrivingGuilds restarts the start timeout, also that of the copy's manager, when a guild has arrived for which

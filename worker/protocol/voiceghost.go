@@ -33,6 +33,8 @@ type claims struct {
 	// are about an earlier program's connection. While that request is in waiting, all events are.
 	joinedAfter map[discord.Snowflake]uint64
 	waiting     []*waitingJoin
+	// unconfirmed are the guilds whose request to join was sent before Discord had confirmed the ghost's departure.
+	unconfirmed []discord.Snowflake
 }
 
 // waitingJoin is a request to join that waits for a ghost to leave.
@@ -92,6 +94,9 @@ func (c *WorkerCopy) joinAfterGhosts(b *fsm.Bot) {
 		}
 		if namesChannel(join.payload) {
 			claims.set(join.guild, b.LastPos)
+			if c.supervisor.isInVoice(b, join.guild) {
+				claims.unconfirmed = append(claims.unconfirmed, join.guild)
+			}
 		} else { // the program has changed its mind, and may wait for the event that the bot has left
 			delete(claims.joinedAfter, join.guild)
 		}
@@ -105,6 +110,20 @@ func (c *WorkerCopy) joinAfterGhosts(b *fsm.Bot) {
 // has claimed since. A library would take the event for the answer to its own request, and give up if the bot has left.
 func (c *WorkerCopy) isAboutGhost(e *fsm.Entry) bool {
 	return e.Pos <= c.voice.claims.joinedAfter[e.Guild] && isOwnVoiceEvent(e, c.supervisor.botUser)
+}
+
+// noteLateDeparture takes an event that the copy has read. After a request to join that didn't wait for it, the first
+// change of the bot's voice state may still be the ghost's departure.
+func (c *WorkerCopy) noteLateDeparture(e *fsm.Entry) {
+	claims := &c.voice.claims
+	i := slices.Index(claims.unconfirmed, e.Guild)
+	if i < 0 || !isOwnVoiceEvent(e, c.supervisor.botUser) || c.isAboutGhost(e) {
+		return
+	}
+	claims.unconfirmed = slices.Delete(claims.unconfirmed, i, i+1)
+	if e.Type == discord.EventVoiceStateUpdate && !namesChannel(e.Raw) {
+		claims.set(e.Guild, e.Pos)
+	}
 }
 
 // ghosts are the voice channels that a supervisor's node has found without a claim.

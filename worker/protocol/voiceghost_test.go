@@ -97,6 +97,20 @@ func TestJoinGoesOnIfTheGhostStays(t *testing.T) {
 	r.wantVoiceRequests(t, false, true)
 }
 
+func TestDepartureThatIsConfirmedLateIsMuted(t *testing.T) {
+	r := newGhost(link.Settings{}, "s")
+	p := r.login(link.Message{}, 0)
+	p.askForVoice(joinPayload)
+	p.pass(departureWait + time.Second)
+	for _, channel := range []string{"null", `"2"`, "null"} {
+		r.commitVoiceState(channel, "s")
+		p.pass(time.Second)
+	}
+	if p.muted != 1 || len(r.began) != 2 {
+		t.Errorf("%d events are muted, and %d have run", p.muted, len(r.began))
+	}
+}
+
 // The old program has left when it was stopped, and those events wait for the new one.
 func TestBacklogDoesNotEndANewConnection(t *testing.T) {
 	r := newGhost(link.Settings{LoadTimeoutMS: 30_000}, "s")
