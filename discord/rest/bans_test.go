@@ -21,6 +21,8 @@ type cloudflare struct {
 	mu      sync.Mutex
 	words   []string
 	refused int
+	// namesNoTime leaves Retry-After out.
+	namesNoTime bool
 }
 
 func (c *cloudflare) ban(words ...string) {
@@ -42,6 +44,9 @@ func (c *cloudflare) RoundTrip(req *http.Request) (*http.Response, error) {
 		return reply(req, http.StatusOK, nil), nil
 	}
 	c.refused++
+	if c.namesNoTime {
+		return reply(req, http.StatusTooManyRequests, nil), nil
+	}
 	return reply(req, http.StatusTooManyRequests, limitedBy("", "10800")), nil
 }
 
@@ -86,6 +91,21 @@ func TestBanStopsOnlyItsRoute(t *testing.T) {
 		time.Sleep(routeProbeEvery)
 		mustSend(t, rt, "GET", "/invites/a")
 		wantBans(t, rt)
+	})
+}
+
+func TestBanWithoutATimeDoesNotStopAWorker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rt, c := behindCloudflare(t, "invites")
+		c.namesNoTime = true
+		began := time.Now()
+		for _, want := range []int{http.StatusTooManyRequests, http.StatusOK} {
+			status, err := send(CallerRetries(t.Context()), rt, "GET", "/invites/a", "")
+			if err != nil || status != want || time.Since(began) > time.Second {
+				t.Fatalf("%v, %v after %v; want %d", status, err, time.Since(began), want)
+			}
+			c.ban()
+		}
 	})
 }
 

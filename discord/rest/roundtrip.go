@@ -294,7 +294,11 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 		a.RetryAfter = 0
 		res.Header.Del("Retry-After")
 	}
-	c.t.bans.note(c.route, a, time.Now()) // before Done lets the next request go
+	// A ban's length is a guess if Cloudflare names none. A worker's library makes its own.
+	isBanWithoutTime := a.Scope == ScopeEdge && res.Header.Get("Retry-After") == ""
+	if !isBanWithoutTime || !c.callerRetries {
+		c.t.bans.note(c.route, a, time.Now()) // before Done lets the next request go
+	}
 	permit.Done(a.forLimiter())
 	c.note(a, res)
 	return c.answered(a, res, limited)

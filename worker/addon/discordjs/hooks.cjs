@@ -22,8 +22,6 @@ const OPERATIONS = {
   TCPCONNECTWRAP: 'new connections',
   PIPECONNECTWRAP: 'new connections',
 };
-/** The operations that may last as long as the process. */
-const SERVICES = /^(?:PROCESSWRAP|WORKER)$/;
 
 /** @type {WeakSet<object>} the sockets that were written to while another work may have waited for an answer */
 const sharedSockets = new WeakSet();
@@ -85,7 +83,7 @@ function noteResource(_id, type, _trigger, resource) {
   contexts.set(resource, { work, kind: isInput ? 'input' : 'other', pausedMs: running.pausedMs });
   if (running.pausedMs > PAUSES_MS || NO_OPERATIONS.test(type)) return;
   work.lastActiveAt = performance.now();
-  if (type === 'Immediate' || SERVICES.test(type)) {
+  if (type === 'Immediate') {
     work.operations.set(resource, { what: type, askedAt: -Infinity });
   } else if (type in OPERATIONS || !(type in NODE_TYPES)) {
     work.operations.set(resource, { what: OPERATIONS[type] ?? type, askedAt: performance.now() });

@@ -9,6 +9,7 @@ const { key, isExec } = require('./environment.cjs');
 const { hookGateway } = require('./gateway.cjs');
 const link = require('./link.cjs');
 const { hookListeners } = require('./listeners.cjs');
+const { waitAsForDiscord } = require('./loading.cjs');
 const { hookSlot, prepareManager, waitAWhile } = require('./managers.cjs');
 const { findLacking, findLimits } = require('./names.cjs');
 const { copyOutput } = require('./printed.cjs');
@@ -38,6 +39,7 @@ function hookLogin({ Client }, open) {
     this.rest?.setToken?.(key); // the program may send requests without waiting for the login
     addClient(this);
     await open(this);
+    await waitAsForDiscord();
     return login.call(this, link.keyOfProcess());
   };
 }

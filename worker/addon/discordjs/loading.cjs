@@ -13,6 +13,8 @@ const QUIET_MS = 300;
 /** How long something counts that may never end: a query without an answer, or work that no ready listener awaits. */
 const PATIENCE_MS = 5000;
 const POLL_MS = 20;
+/** About how long a login at Discord takes. */
+const DISCORD_LOGIN_MS = 1000;
 /** How long a process is watched if it doesn't load discord.js, such as a script that the program runs. */
 const LIBRARY_MS = 5000;
 /** How long a process is watched if it doesn't log in, such as a sharding manager. */
@@ -38,6 +40,13 @@ class Start {
   watchFor(ms) {
     clearTimeout(this.#timer);
     this.#timer = outsideWork(() => setTimeout(() => this.stopUnlessAwaited(), ms).unref());
+  }
+
+  /** Reports whether the program waits for an answer or a short timer, or has just had an answer. */
+  isAtWork() {
+    const now = performance.now();
+    const waits = [...this.rest.pending()].some(({ askedAt }) => now - askedAt < PATIENCE_MS);
+    return waits || now - this.rest.lastInputAt < POLL_MS;
   }
 
   /** Stops watching the start and frees its memory, unless whenLoaded is waiting. */
@@ -123,6 +132,17 @@ function watchProgram() {
 }
 
 /**
+ * Waits while the program is at work after it has called login, for as long as a login at Discord would take. A login
+ * at the node is much quicker, and a program that adds its ready listener only after some imports would miss the event.
+ */
+async function waitAsForDiscord() {
+  // The polls are counted, and not the time: a login at Discord doesn't get on either while the event loop is blocked.
+  for (let polls = 0; polls < DISCORD_LOGIN_MS / POLL_MS && start?.isAtWork(); polls++) {
+    await new Promise((resolve) => setTimeout(() => setImmediate(resolve), POLL_MS));
+  }
+}
+
+/**
  * Calls the ready listeners as a part of the start. The caller has to call whenLoaded afterwards.
  * @param {() => void} callListeners
  */
@@ -172,4 +192,4 @@ function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
   outsideWork(() => setImmediate(check, true));
 }
 
-module.exports = { joinStart, runStart, watchProgram, watchStart, whenLoaded };
+module.exports = { joinStart, runStart, waitAsForDiscord, watchProgram, watchStart, whenLoaded };

@@ -48,9 +48,15 @@ class Work extends WorkState {
     }
   }
 
-  /** Reports whether nothing is left of the work. It is always false in Bun, where that can't be seen. */
+  /**
+   * Reports whether nothing is left of the work. It is always false in Bun, where that can't be seen. A child process
+   * or a thread counts only if something awaits it, since it may go on for long, as one that plays a song does.
+   */
   isIdle() {
-    if (!CAN_WATCH || !this.pending().next().done) return false;
+    if (!CAN_WATCH) return false;
+    for (const { what, askedAt } of this.pending()) {
+      if (askedAt > -Infinity || what === 'Immediate') return false;
+    }
     if (this.awaitsEvent) return true; // which of the continuations waits for that event isn't known
     for (const continuation of this.continuations) {
       // The loser of a race may never settle, as when it waits for a timeout that has been cleared.

@@ -317,3 +317,11 @@ test('a new login during the load is ready after it', async (t) => {
   assert.equal(await stateAtFirstEvent(node), 'loaded');
   assert.equal(node.identifies.length, 2);
 });
+
+describe('a ready listener is called that the program adds after its login, and after', () => {
+  for (const [name, wait] of Object.entries({ 'a pause': 'sleep(500)', 'a query': 'db.query(500)' })) {
+    test(name, async (t) => {
+      assert.equal(await stateAtFirstEvent(await run(t, `${wait}.then(() => ready(loaded))`)), 'loaded');
+    });
+  }
+});

@@ -17,6 +17,10 @@ const WORKING = {
   'a request': `(m) => { m.reply('a').then(saved); }`,
   'a query after a long sleep': `() => { sleep(2100).then(() => db.query(20)).then(saved); }`,
   'a query beside a collector': `(m) => { m.channel.createMessageCollector(); db.query(50).then(saved); }`,
+  'an awaited child process': `async () => {
+    await require('node:util').promisify(require('node:child_process').execFile)('sleep', ['0.1']);
+    saved();
+  }`,
   'a short timer': `() => { setTimeout(saved, 50); }`,
   'callbacks of a connection': `() => { db.call(20, () => db.call(20, saved)); }`,
   'callbacks of fs': `() => { fs.readFile(__filename, () => fs.stat('.', saved)); }`,
@@ -28,6 +32,10 @@ const IGNORING = {
   'an async listener': `async () => { await null; }`,
   'an event that is emitted again': `() => { client.emit('again', () => {}); }`,
   'a wait for a user': `(m) => { m.channel.awaitMessages({ max: 1, filter: () => false }).then(saved); }`,
+  'a song': `() => {
+    const player = require('node:child_process').spawn('cat');
+    player.stdin.write('music');
+  }`,
   'a reminder': `() => { setTimeout(() => {}, 60_000); }`,
   'a cleared timer': `() => { clearTimeout(setTimeout(() => {}, 500)); }`,
   'a line of output': `() => console.log('seen')`,
