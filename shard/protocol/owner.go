@@ -414,6 +414,7 @@ func (o *Owner) handleClose(now Time, v discord.Verdict) {
 		o.reset()
 		return
 	}
+	dialHasFailed := o.conn.phase == Dialing
 	o.recordDialFailure()
 	o.flushBeforeClose()
 	if o.conn.bound && now < o.conn.since+o.Timing.Fresh {
@@ -432,7 +433,11 @@ func (o *Owner) handleClose(now Time, v discord.Verdict) {
 		o.reset()
 	}
 	o.failures++
-	o.retryAt = now + max(o.backoff(), least)
+	wait := o.backoff()
+	if dialHasFailed && wait > longestRedialWait {
+		wait = longestRedialWait/2 + time.Duration(o.Rand()*float64(longestRedialWait/2))
+	}
+	o.retryAt = now + max(wait, least)
 	if o.Full() { // the backlog is full, so a new connection wouldn't be read anyway
 		o.retryAt = max(o.retryAt, now+o.Timing.Full)
 	}
@@ -441,6 +446,10 @@ func (o *Owner) handleClose(now Time, v discord.Verdict) {
 		o.dialingSince = 0
 	}
 }
+
+// longestRedialWait bounds the wait after a failed dial, which spends none of Discord's allowances. The bot stays down
+// for that long after an outage has ended.
+const longestRedialWait = 3 * time.Second
 
 // backoff grows with consecutive failures. The first retry is immediate, since a cut connection can usually be
 // resumed at once.

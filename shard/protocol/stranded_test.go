@@ -141,15 +141,15 @@ func TestOwnerTellsOfADialBegunAsTarget(t *testing.T) {
 }
 
 // TestOwnerDialsAtOnceWhenAnotherNodeDoes: at the end of an outage it would wait
-// for up to half a minute. One that doesn't dial in vain waits on.
+// for some seconds. One that doesn't dial in vain waits on.
 func TestOwnerDialsAtOnceWhenAnotherNodeDoes(t *testing.T) {
 	b := newOwnerBench(t)
 	b.live()
 	b.step(Closed{Conn: b.conn(), Verdict: discord.VerdictResume})
 	b.inVain(time.Minute)
-	if b.o.Phase() != Idle {
-		t.Fatal(b.o.Phase())
-	}
+	b.now += longestRedialWait
+	b.step(Tick{})
+	b.step(Closed{Conn: b.conn(), Verdict: discord.VerdictResume})
 	if b.step(TriedAgain{Epoch: 4}); b.o.Phase() != Idle {
 		t.Error("it takes what was meant for an earlier epoch")
 	}
@@ -159,6 +159,18 @@ func TestOwnerDialsAtOnceWhenAnotherNodeDoes(t *testing.T) {
 	b.step(Connected{Conn: b.conn()})
 	b.step(Invalidated{Conn: b.conn(), Resumable: true})
 	b.want(b.step(TriedAgain{Epoch: 5}), "")
+}
+
+func TestOwnerDialsSoonAfterALongOutage(t *testing.T) {
+	b := newOwnerBench(t)
+	b.live()
+	for range 30 {
+		b.step(Closed{Conn: b.conn(), Verdict: discord.VerdictResume})
+		b.now += longestRedialWait
+		if b.step(Tick{}); b.o.Phase() != Dialing {
+			t.Fatalf("no dial after %d failures", b.o.failures)
+		}
+	}
 }
 
 // strandedBench has as many shards as nodes, one with a session on each.

@@ -44,7 +44,7 @@ type Timing struct {
 	// Forgotten is how long Discord may reject RESUMEs, without saying that the session has ended, before the session
 	// counts as lost. During an outage Discord rejects good sessions, too.
 	Forgotten time.Duration
-	// BackoffMax bounds the wait between two dials.
+	// BackoffMax bounds the wait between two connections that Discord accepts, and then ends.
 	BackoffMax time.Duration
 	// Full is the wait before reconnecting when a connection ended while the backlog was full. Until there is room, a
 	// new connection wouldn't be read either and would end just as soon.

@@ -21,6 +21,8 @@ var (
 type requests struct {
 	underWay    int
 	lastEndedAt Time
+	// hasWritten means that the program has changed something at Discord, other than its commands.
+	hasWritten bool
 	// discordFailedAt is when Discord last failed one of them; 0 if it never has.
 	discordFailedAt Time
 }
@@ -65,6 +67,7 @@ func (c *WorkerCopy) Gate(at Moment, state *fsm.State, e *Event, standbyMaySend 
 	if waitsAsStandby && !standbyMaySend {
 		return ErrStandby
 	}
+	c.requests.hasWritten = c.requests.hasWritten || !standbyMaySend
 	return nil
 }
 
