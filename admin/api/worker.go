@@ -119,7 +119,7 @@ type Worker struct {
 	Why           string `json:"why"`
 
 	// Unfinished counts the events that are running or waiting, and OldestMS is the age of the oldest of them.
-	// WaitingMS is the age of the oldest event that hasn't been given to any copy yet.
+	// WaitingMS is the age of the oldest event that hasn't been given to any copy yet, or that waits for a rerun.
 	Unfinished uint64 `json:"unfinished"`
 	OldestMS   int64  `json:"oldest_ms"`
 	WaitingMS  int64  `json:"waiting_ms"`
@@ -209,6 +209,9 @@ type WorkerUsage struct {
 	CPUPercent  float64 `json:"cpu_percent"`  // 100 is one busy core
 	// EventsWaitFor says, for people, why the process gets no further event now, or is "".
 	EventsWaitFor string `json:"events_wait_for,omitempty"`
+	// RerunWaitingMS is the age of the oldest event that an earlier copy has left unfinished, and that waits for this
+	// one to begin it.
+	RerunWaitingMS int64 `json:"rerun_waiting_ms,omitempty"`
 }
 
 // WorkerRestart is the answer to POST /v1/worker/restart, /v1/worker/stop and /v1/worker/resume.

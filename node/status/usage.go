@@ -18,6 +18,7 @@ func AddUsage(w *api.Worker, reports map[string]Report) {
 		id, _ := strconv.ParseUint(c.ID, 16, 64) // describeCopy has written it
 		if usage, known := reports[c.Node].Copies[id]; known {
 			w.Copies[i].Usage = &usage
+			w.WaitingMS = max(w.WaitingMS, usage.RerunWaitingMS)
 		}
 	}
 }

@@ -225,3 +225,11 @@ func TestDoingWithoutAWorkersIntent(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestRerunThatWaitsIsALag(t *testing.T) {
+	w := &api.Worker{State: api.WorkerActive, Copies: []api.WorkerCopy{{ID: "a", Node: "joe", State: "active"}}}
+	AddUsage(w, map[string]Report{"joe": {Copies: CopyUsage{0xa: {RerunWaitingMS: 31_000}}}})
+	if !lags(w) {
+		t.Errorf("no lag: %+v", w)
+	}
+}

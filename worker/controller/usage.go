@@ -3,6 +3,7 @@ package controller
 import (
 	"time"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -12,6 +13,8 @@ type Usage struct {
 	Age time.Duration
 	// EventsWaitFor is the result of protocol.WorkerCopy.EventsWaitFor.
 	EventsWaitFor string
+	// RerunWaiting is the age of the result of protocol.WorkerCopy.OldestWaitingRerun, or 0.
+	RerunWaiting time.Duration
 }
 
 // noteUsage keeps the measurements in a supervisor's beat.
@@ -33,8 +36,19 @@ func (h *Host) Usage() map[uint64]Usage {
 	all := make(map[uint64]Usage)
 	for id, c := range h.copies {
 		if c.worker != nil {
-			all[id] = Usage{c.usage, time.Since(c.addedAt), c.worker.EventsWaitFor()}
+			all[id] = Usage{c.usage, time.Since(c.addedAt), c.worker.EventsWaitFor(), c.rerunWaiting()}
 		}
 	}
 	return all
+}
+
+// rerunWaiting returns Usage.RerunWaiting. Host.mu is held.
+func (c *Copy) rerunWaiting() (age time.Duration) {
+	backend := c.host.o.Backend
+	backend.View(func(s *fsm.State) {
+		if e := c.worker.OldestWaitingRerun(s); e != nil {
+			age = max(0, backend.Wall().Sub(time.UnixMilli(e.At)))
+		}
+	})
+	return age
 }

@@ -1,6 +1,9 @@
 package protocol
 
-import "github.com/botnode/botnode/internal/plural"
+import (
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/plural"
+)
 
 // This file says what a worker's events wait for. The answers complete the status's sentence "events wait for ...".
 
@@ -69,4 +72,25 @@ func (c *WorkerCopy) describeShutdown() string {
 		return "the old process to exit"
 	}
 	return "the cluster to commit the old process's end"
+}
+
+// OldestWaitingRerun returns the oldest event that an earlier copy has left unfinished, and that waits for this copy to
+// begin it, or nil. The replicated state has such an event as read, and so can't tell it from one that runs.
+func (c *WorkerCopy) OldestWaitingRerun(state *fsm.State) *fsm.Entry {
+	if !c.runsEvents() || c.family.isManager {
+		return nil
+	}
+	v := newView(state, c.Ref)
+	for _, open := range v.consumer.Open {
+		waits := open.Pos > c.cursor.read
+		if e := c.events.at(open.Pos); e != nil {
+			waits = !e.isRunning() && !e.isDelegated()
+		}
+		if waits && v.consumer.Owner(open.Pos) == c.ID {
+			for entry := range v.bot.RetainedFrom(open.Pos) {
+				return entry
+			}
+		}
+	}
+	return nil
 }

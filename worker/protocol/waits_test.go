@@ -71,3 +71,36 @@ func TestEachWaitIsNamed(t *testing.T) {
 		}
 	}
 }
+
+// No newer event comes here, so the replicated state has all events as read.
+func TestRerunsThatWaitAreFound(t *testing.T) {
+	r := newRigWith(link.Settings{Pace: true, Reruns: link.RerunsCrash})
+	r.connectShard()
+	p := r.login(link.Message{}, time.Hour)
+	p.tick = 100 * ms
+	const events = 12
+	for range events {
+		r.say()
+		p.pass(5 * time.Second)
+	}
+	r.exit(p.copy)
+	r.run(time.Second)
+	r.began = nil
+	p = r.login(link.Message{}, time.Hour)
+	p.tick = 100 * ms
+	oldest := func() (e *fsm.Entry) {
+		r.m.View(func(_ uint64, s *fsm.State) { e = p.copy.OldestWaitingRerun(s) })
+		return e
+	}
+	p.pass(31 * time.Second)
+	if len(r.began) == events || r.worker().Read != events {
+		t.Fatalf("%d events have begun again, and %d are read", len(r.began), r.worker().Read)
+	}
+	if e := oldest(); e == nil || e.Pos != uint64(len(r.began)+1) {
+		t.Errorf("after %d events, the one that waits is %+v", len(r.began), e)
+	}
+	p.pass(time.Minute)
+	if e := oldest(); e != nil || len(r.began) != events {
+		t.Errorf("%d events run, and %+v waits", len(r.began), e)
+	}
+}
