@@ -26,7 +26,7 @@ func newSlowAPI(n *bedNode) *slowAPI {
 	api := &slowAPI{open: make(chan struct{})}
 	trip, err := rest.New(rest.Options{
 		BaseURL: "http://discord.example/api/v10", Transport: api, Token: func() string { return "token" },
-		GlobalPerSecond: 1 << 20,
+		GlobalPerSecond: 1 << 20, Memory: bedMemory{n},
 	})
 	if err != nil {
 		n.t.Fatal(err)
@@ -150,5 +150,49 @@ func TestWorkerWaitsForRoomInTheBuffers(t *testing.T) {
 		defer ended.Wait()
 		defer close(api.open)
 		wait.Until(t, "whole messages reserve only their length", func() bool { return api.arrived.Load() > messages })
+	})
+}
+
+func TestNextCopyWaitsForDiscordsAnswers(t *testing.T) {
+	for answerAfter, want := range map[time.Duration]time.Duration{
+		7 * time.Second: 7 * time.Second, time.Hour: 30 * time.Second,
+	} {
+		onWorker(t, 1, link.Settings{}, func(t *testing.T, b *bed, c *fakeCopy) {
+			api := newSlowAPI(b.nodes[0])
+			b.say(guildID(0), "x")
+			e := c.gets("run x")
+			var request sync.WaitGroup
+			defer request.Wait()
+			request.Go(func() { c.request(e, "POST", "/guilds/1/roles", `{}`) })
+			wait.Until(t, "the request is sent", func() bool { return api.arrived.Load() == 1 })
+			defer time.AfterFunc(answerAfter, func() { close(api.open) }).Stop()
+			began := time.Now()
+			c.kill()
+			c.s.expect(link.OpStart)
+			if took := time.Since(began).Truncate(time.Second); took != want {
+				t.Errorf("with an answer after %v, the next copy starts after %v", answerAfter, took)
+			}
+		})
+	}
+}
+
+func TestUsageHasTheRerunThatWaits(t *testing.T) {
+	onWorker(t, 1, link.Settings{}, func(t *testing.T, b *bed, c *fakeCopy) {
+		b.at -= time.Minute.Milliseconds()
+		b.say(guildID(0), "first")
+		b.say(guildID(0), "second")
+		c.gets("run first", "run second")
+		c = c.crash()
+		c.gets("active", "run first", "run second")
+		c = c.crash()
+		waiting := func() time.Duration { return b.nodes[0].server.WorkerUsage()[c.id].RerunWaiting }
+		c.gets("active", "run first") // it runs alone
+		if got := waiting(); got < time.Minute {
+			t.Errorf("the second event has waited for %v", got)
+		}
+		c.gets("run second")
+		if got := waiting(); got != 0 {
+			t.Errorf("both events run, but one has waited for %v", got)
+		}
 	})
 }

@@ -1,8 +1,15 @@
 package link
 
 import (
+	"bufio"
 	"encoding/json"
+	"errors"
+	"net"
+	"os"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestExitedWithZero(t *testing.T) {
@@ -23,4 +30,25 @@ func TestExitedWithZero(t *testing.T) {
 			t.Errorf("%s: %t", line, got)
 		}
 	}
+}
+
+func TestLineIsBounded(t *testing.T) {
+	for size, want := range map[int]error{1<<20 - 1: nil, 1 << 20: bufio.ErrTooLong} {
+		conn, _ := net.Pipe()
+		line := strings.Repeat(" ", size-2) + "{}\n"
+		if _, err := newConn(conn, strings.NewReader(line)).Receive(0); !errors.Is(err, want) {
+			t.Errorf("a line of %d bytes: %v, want %v", size, err, want)
+		}
+	}
+}
+
+func TestWriteTimesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn, _ := net.Pipe()
+		began := time.Now()
+		err := newConn(conn, conn).Send(Message{Op: OpBeat})
+		if took := time.Since(began); !errors.Is(err, os.ErrDeadlineExceeded) || took != 10*time.Second {
+			t.Errorf("%v after %v", err, took)
+		}
+	})
 }

@@ -179,3 +179,18 @@ test('an error whose message was changed has no stack', async (t) => {
   node.event('run', 1, 'MESSAGE_CREATE', message(1, 'x\n    at any words:1:1'));
   assert.deepEqual(await node.received('error'), { op: 'error', event: 1, why: 'Error: changed' });
 });
+
+test('a long error fits a line of the link', async (t) => {
+  const node = await FakeNode.run(t, { 'bot.js': `${CLIENT}
+    client.on('error', () => {});
+    client.on('messageCreate', async () => {
+      const error = new Error('x'.repeat(2 << 20));
+      error.stack += '\\n    at cause:1:1'.repeat(1 << 17);
+      throw error;
+    });
+  ` });
+  await node.received('ready');
+  node.event('run', 1, 'MESSAGE_CREATE', message(1, 'x'));
+  const { why, stack } = await node.received('error');
+  assert.deepEqual([why.length, stack.length], [500, 8000]);
+});

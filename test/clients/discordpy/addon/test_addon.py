@@ -4,6 +4,7 @@ import asyncio
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -265,6 +266,32 @@ class Start(unittest.TestCase):
         names = ("audit", "databases", "environment", "imports", "program", "reports", "statefiles")
         parts = {f"botnode_addon.{name}" for name in names}
         self.assertEqual(on - off - {"__future__"}, {"botnode_addon", *parts})
+
+    def test_a_link_that_does_not_open_ends_the_process(self):
+        code = (
+            "import os; from botnode_addon import link; print(link.OPEN_TIMEOUT, flush=True); link.OPEN_TIMEOUT = 0.1; "
+            "link.Link(os.environ['BOTNODE_WORKER_URL'], 'key', 'library', '').open()"
+        )
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            env = environment("http://127.0.0.1:%d" % silent.getsockname()[1])
+            ended = subprocess.run([sys.executable, "-c", code], env=env, text=True, capture_output=True, timeout=20)
+        self.assertEqual((ended.returncode, ended.stdout), (1, "30.0\n"))
+        self.assertIn("can't connect to the node", ended.stderr)
+
+    def test_a_long_error_fits_a_line_of_the_link(self):
+        code = """
+import json
+from botnode_addon.events import describe_error
+def recurse(depth):
+    if depth == 0:
+        raise ValueError("x" * (2 << 20))
+    recurse(depth - 1)
+try:
+    recurse(900)
+except ValueError as error:
+    print(len(json.dumps(describe_error(error))))
+"""
+        self.assertLess(int(self.python(code, environment(""))[0]), 10_000)
 
     def test_the_programs_sitecustomize_runs(self):
         with tempfile.TemporaryDirectory() as folder:
