@@ -14,8 +14,9 @@ import (
 // protocol sees each such update, and may hold it back until the other copy has ended, or the bot has left the channel
 // of an earlier copy.
 
-// voiceTimeout bounds the wait for a shard's connection, and for room within its rate limit.
-const voiceTimeout = 15 * time.Second
+// voiceTimeout bounds the wait for a shard's connection, and for room within its rate limit, which counts the
+// payloads of a minute.
+const voiceTimeout = 75 * time.Second
 
 // UpdateVoice takes the payload d of a Voice State Update that the program has sent. It reports whether the caller is
 // to pass the update on to Discord now. The updates of a standby are dropped.
