@@ -145,6 +145,10 @@ func checkNewPaths(b *fsm.Bot, paths []string) error {
 			errs.ErrRefused, strings.Join(paths, ", "), where, why)
 	}
 	for _, n := range b.WorkerNodes() {
+		if n.DiskIsFull && len(n.WrittenFiles()) > 0 { // the restart would end the process that still has the data
+			return errs.WithHint(refuse(n.Node.ID, "its disk is full, and may have cut the bot's files off"),
+				"make room, let the bot save its data again, and repeat this command")
+		}
 		if why := n.CannotReplicate(next); why != "" && n.CannotReplicate(f.InForce) == "" {
 			return errs.WithHint(refuse(n.Node.ID, why), "name other paths, or remove that cause and restart that node")
 		}

@@ -50,6 +50,11 @@ func TestFilesAddAndRemove(t *testing.T) {
 		b.run("files add", 2, "at least one PATH")
 		b.run("files add ../x", 2, "not a path inside")
 		b.run("files add var", 1, "var overlaps var/node")
+		joe := b.lab.Node("joe").Self()
+		b.commit(&fsm.ReportDisk{Bot: DefaultBot, Node: joe, IsFull: true},
+			&fsm.ReportFolder{Bot: DefaultBot, Node: joe, Folder: fsm.Folder{StateFiles: []string{"saves"}}})
+		b.run("files add saves", 1, "its disk is full", "make room")
+		b.commit(&fsm.ReportDisk{Bot: DefaultBot, Node: joe})
 		b.run("files add saves/*.json", 2, "is a pattern", "`botnode files add saves`")
 		b.during(b.restartsWith(1, "saves/a"), "files add ./saves/ typo.json", 0, "active again on joe",
 			`saves is replicated \(1 file, 7 B\)`, "typo.json is replicated, but node joe has no file there")

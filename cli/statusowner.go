@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/node/status"
 )
 
 // The status begins with what the owner of a worker asks: is my bot up, where, with which release, since when, how much
@@ -71,6 +72,8 @@ func workerCondition(s style, st *api.Status, b *api.Bot) painted {
 		return "is " + s.yellow("partly up") + ": shards " + visible(w.Unserved) + " have no active process"
 	case w.State != api.WorkerActive && w.Stop == nil && len(w.Parts) > 0 && !slices.ContainsFunc(w.Parts, isUnplaced):
 		return "is " + s.yellow("partly up") + ": its manager has no active process"
+	case w.State != api.WorkerActive && w.Stop == nil && w.RecentCrashes >= status.CrashLoop:
+		return "is " + s.red("down") + ": it keeps crashing"
 	case w.State != api.WorkerActive:
 		return "is " + s.grade(w.State)
 	}

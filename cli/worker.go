@@ -101,6 +101,10 @@ func (a workerCommands) restart() *cobra.Command {
 		if err := a.followStart(ctx, client, asked.Version, begun); err != nil {
 			return err
 		}
+		if after, err := client.Worker().Status(ctx); err == nil && after.Interrupted > before.Interrupted {
+			a.warnf("events that were still running, and were cut off: %d; `botnode errors` lists them\n",
+				after.Interrupted-before.Interrupted)
+		}
 		if before.Overlap != api.OverlapFull {
 			a.warnOfStale(ctx, client, before.Stale)
 		}

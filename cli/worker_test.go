@@ -219,12 +219,14 @@ func TestRestartTellsWhatItWaitsFor(t *testing.T) {
 			b.run("wait --for worker --timeout 1s", 1, "waiting for a quiet moment")
 			b.commit(&fsm.ReportUse{ConsumerRef: theWorker, ID: 1, Version: 1},
 				&fsm.Ack{ConsumerRef: theWorker, ID: 1, Counters: fsm.Counters{Stale: 3}})
+			ending := fsm.Ending{Interrupted: 2}
+			b.commit(&fsm.UpdateCopy{ConsumerRef: theWorker, ID: 1, State: fsm.CopyStopping, Ending: ending})
 			b.end(1, fsm.CopyGone, "")
 			time.Sleep(pauseReminderEvery + time.Second)
 			b.ready(2)
 		}, "worker restart --wait 1h", 0, `^waiting for a quiet moment, at most 1h0m0s: a song .*--now`,
 			"\nno process serves: users are waiting", "\nusers have been waiting for 10s: .* hasn't logged in yet",
-			"failed while no process ran: 3")
+			"failed while no process ran: 3", "were cut off: 2")
 	})
 }
 
@@ -330,4 +332,15 @@ func TestWorkersNeedNewRules(t *testing.T) {
 			b.run(line, 1, `can't be used yet: .* older data format \(rules version 6\b`, "botnode upgrade finalize")
 		}
 	})
+}
+
+func TestFirstLineNamesACrashLoop(t *testing.T) {
+	st := &api.Status{Leader: &api.LeaderID{}}
+	for crashes, want := range map[int]painted{2: "is starting", 3: "is down: it keeps crashing"} {
+		bot := &api.Bot{Worker: &api.Worker{State: api.WorkerStarting, RecentCrashes: crashes}}
+		var plain style
+		if got := workerCondition(plain, st, bot); got != want {
+			t.Errorf("after %d crashes: %q", crashes, got)
+		}
+	}
 }

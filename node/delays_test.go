@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
@@ -59,6 +60,41 @@ func TestRequestThatWaitsIsInTheStatus(t *testing.T) {
 			giveUp()
 			request.Wait()
 			wantNone("after its end")
+		})
+	}
+}
+
+func TestRouteThatKeepsFailingIsInTheStatus(t *testing.T) {
+	for words, fault := range map[string]sim.Fault{
+		"Discord answers 503":    {Kind: "rest_error", Status: 503},
+		"Discord answers 429":    {Kind: "rest_429", MS: 5000},
+		"Discord doesn't answer": {Kind: "rest_cut"},
+	} {
+		simtest.Sub(t, words, func(t *testing.T) {
+			l, ctx := cluster(t, "joe")
+			fault.Bucket = "bans.list"
+			fault.Count = 1000
+			must(t, l.Discord().Inject(fault))
+			trip, base, err := l.Node("joe").REST("default")
+			must(t, err)
+			url := base + "/guilds/" + l.Discord().GuildIDs()[0].String() + "/bans"
+			isReportedAfter := func(d time.Duration) bool {
+				for end := time.Now().Add(d); time.Now().Before(end); <-time.After(time.Second) {
+					req, err := http.NewRequestWithContext(rest.CallerRetries(ctx), http.MethodGet, url, nil)
+					must(t, err)
+					if res, err := trip.RoundTrip(req); err == nil {
+						_ = res.Body.Close()
+					}
+				}
+				return hasProblem(labtest.Status(ctx, t, l.Node("joe")), "requests_failing", "/bans", words)
+			}
+			if isReportedAfter(15*time.Second) || !isReportedAfter(25*time.Second) {
+				t.Error("the failures aren't reported after half a minute")
+			}
+			must(t, l.Discord().Inject(sim.Fault{Kind: "clear"}))
+			if isReportedAfter(time.Second) {
+				t.Error("they are still reported after a success")
+			}
 		})
 	}
 }

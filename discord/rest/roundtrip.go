@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -32,6 +33,7 @@ type RoundTripper struct {
 	refusals  *refusals     // reasons to send nothing at all
 	denials   denials       // routes that are paused because Discord keeps refusing them
 	bans      bans          // routes that Cloudflare refuses
+	failures  failures      // routes on which Discord keeps failing
 	delays    delays        // what the requests in progress wait for
 	start     time.Time
 	newest    atomic.Int64 // the Since of the newest request, in nanoseconds from start
@@ -313,7 +315,11 @@ func (c *call) send(waited time.Duration) (*http.Response, error) {
 	c.observed.await(story.ForResponse)
 	sent := time.Now()
 	res, err := c.t.transmitInTime(c.out)
+	if callerHasLeft := errors.Is(err, context.Canceled); err != nil && !callerHasLeft {
+		c.t.failures.note(c.route.Key, 0, time.Now())
+	}
 	if err == nil {
+		c.t.failures.note(c.route.Key, res.StatusCode, time.Now())
 		c.t.used.Store(int64(time.Since(c.t.start)))
 		c.t.measure(c.out, res, time.Since(sent))
 	}

@@ -43,6 +43,8 @@ type Result struct {
 	// Damaged says that some lines couldn't be read. Off says that the node has no store.
 	Damaged bool `json:"damaged,omitempty"`
 	Off     bool `json:"off,omitempty"`
+	// CannotWrite says that the newest lines are lost, because the last write has failed.
+	CannotWrite bool `json:"cannot_write,omitempty"`
 }
 
 // search is a Query that is being answered.
@@ -66,6 +68,7 @@ func (s *Store) Search(ctx context.Context, q Query) (_ Result, err error) {
 		se.found[event] = 0
 	}
 	s.flush()
+	se.CannotWrite = s.isFailing()
 	se.segments, se.Through = s.segmentsAfter(q.After)
 	if q.Last > 0 {
 		se.readTimes(ctx)

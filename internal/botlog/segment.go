@@ -119,7 +119,8 @@ func (s *Store) removeBefore(t time.Time) error {
 }
 
 // removeExcess removes the oldest segments while the files are too large. The Raft log needs the disk more than these
-// lines do, so they take at most a quarter of the space that is free or already theirs.
+// lines do, so they take at most a quarter of the space that is free or already theirs. The newest lines stay, since
+// they tell what the full disk has done to the bot.
 func (s *Store) removeExcess() error {
 	var used int64
 	for _, seg := range s.segments {
@@ -128,7 +129,8 @@ func (s *Store) removeExcess() error {
 	if used == 0 {
 		return nil
 	}
-	limit := min(s.o.Bytes, used/4+max(s.o.Folder.Free(), 0)/4)
+	share := used/4 + max(s.o.Folder.Free(), 0)/4
+	limit := min(s.o.Bytes, max(share, 2*segmentBytes))
 	for used > limit {
 		used -= s.segments[0].size
 		if err := s.removeOldest(); err != nil {

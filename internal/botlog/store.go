@@ -202,6 +202,12 @@ func (s *Store) Abandon() {
 	s.closed = true
 }
 
+func (s *Store) isFailing() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failing
+}
+
 // report logs the first of a series of failures.
 func (s *Store) report(err error) {
 	if err != nil && !s.failing {

@@ -166,6 +166,13 @@ func (f *failing) Write(name string, offset int64, b []byte) error {
 	return f.Memory.Write(name, offset, b)
 }
 
+func (f *failing) Free() int64 {
+	if f.full {
+		return 0
+	}
+	return f.Memory.Free()
+}
+
 func TestLostLinesAreCounted(t *testing.T) {
 	t.Parallel()
 	disk := new(failing)
@@ -175,7 +182,9 @@ func TestLostLinesAreCounted(t *testing.T) {
 	disk.full = true
 	add(s, "a", "b", "c")
 	s.flush()
-	s.flush()
+	if r, err := s.Search(t.Context(), Query{}); err != nil || !r.CannotWrite {
+		t.Errorf("the reader isn't told of the full disk: %+v, %v", r, err)
+	}
 	disk.full = false
 	want(t, texts(t, s, Query{}), "before", "lost 3 lines, because the node's disk was too slow or has failed")
 }

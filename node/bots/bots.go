@@ -175,34 +175,31 @@ func (b *Bot) Invalid() int {
 
 // Bans returns when Cloudflare's bans of this node end, by bot and route.
 func (a *Bots) Bans() map[string]map[string]time.Time {
-	bans := make(map[string]map[string]time.Time, len(a.all))
-	for _, b := range a.all {
-		bans[b.Name] = b.bans()
-	}
-	return bans
-}
-
-func (b *Bot) bans() map[string]time.Time {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.trip == nil {
-		return nil
-	}
-	return b.trip.Bans()
+	return askEachBot(a, (*rest.RoundTripper).Bans)
 }
 
 // Delayed returns the requests that have waited inside this node for at least the time least, by bot and cause.
 func (a *Bots) Delayed(least time.Duration) map[string]map[rest.Cause]rest.Delayed {
-	delayed := make(map[string]map[rest.Cause]rest.Delayed, len(a.all))
+	return askEachBot(a, func(t *rest.RoundTripper) map[rest.Cause]rest.Delayed { return t.Delayed(least) })
+}
+
+// Failing returns the routes on which this node's requests have failed for at least the time least, by bot.
+func (a *Bots) Failing(least time.Duration) map[string]map[string]rest.Failing {
+	return askEachBot(a, func(t *rest.RoundTripper) map[string]rest.Failing { return t.Failing(least) })
+}
+
+// askEachBot returns a fact about the requests of each bot that has made any, by bot.
+func askEachBot[T any](a *Bots, ask func(*rest.RoundTripper) T) map[string]T {
+	facts := make(map[string]T, len(a.all))
 	for _, b := range a.all {
 		b.mu.Lock()
 		trip := b.trip
 		b.mu.Unlock()
 		if trip != nil {
-			delayed[b.Name] = trip.Delayed(least)
+			facts[b.Name] = ask(trip)
 		}
 	}
-	return delayed
+	return facts
 }
 
 // Limited returns how many of the bot's requests wait for a rate limit on this node, and how often

@@ -134,6 +134,8 @@ func whyMissing(r *peers.Reply) string {
 		return "doesn't answer, so its lines are missing"
 	case r.Logs.Off:
 		return "keeps no output, because its --logs-keep or --logs-size is 0"
+	case r.Logs.CannotWrite:
+		return "can't store its newest lines: its disk may be full"
 	case r.Logs.Damaged:
 		return "can't read some of its lines: check its disk"
 	}

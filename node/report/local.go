@@ -140,6 +140,7 @@ func (l *Local) Report() status.Report {
 	rep.Refused = l.Bots.Usage().Refused
 	rep.Problems = append(rep.Problems, status.BanProblems(l.Self.ID, l.Bots.Bans())...)
 	rep.Problems = append(rep.Problems, status.DelayProblems(l.Self.ID, l.Bots.Delayed(status.LongDelay))...)
+	rep.Problems = append(rep.Problems, status.FailureProblems(l.Self.ID, l.Bots.Failing(status.LongDelay))...)
 	if r := l.rates.Load(); r != nil {
 		rep.EventsPerS = r.events
 		rep.RESTPerSOf = r.rest

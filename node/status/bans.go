@@ -18,8 +18,9 @@ func BanProblems(node string, bans map[string]map[string]time.Time) (problems []
 				Code: "rest_banned",
 				Message: fmt.Sprintf("bot %s: Cloudflare, in front of Discord, has banned node %s from %s until %s UTC",
 					bot, node, route, end),
-				Hint: "the node tries a request now and then, and goes on as soon as Discord answers one; " +
-					"to avoid the next ban, make fewer such requests",
+				Hint: "the node lets a request through once a minute, and goes on when Discord answers one. " +
+					"discord.js waits until that time by itself, unless you run `botnode worker restart`. " +
+					"To avoid the next ban, make fewer such requests",
 			})
 		}
 	}

@@ -30,15 +30,15 @@ func DelayProblems(node string, delayed map[string]map[rest.Cause]rest.Delayed) 
 	for _, bot := range slices.Sorted(maps.Keys(delayed)) {
 		for _, cause := range slices.Sorted(maps.Keys(delayed[bot])) {
 			d := delayed[bot][cause]
-			code := "requests_wait"
-			if cause == rest.ForLimit {
-				code = "requests_rate_limited"
-			}
-			problems = append(problems, api.Problem{
-				Code: code, Hint: delayHints[cause],
+			p := api.Problem{
+				Code: "requests_wait", Hint: delayHints[cause],
 				Message: fmt.Sprintf("bot %s has %s waiting on node %s for %s; the oldest, %s, has waited %v",
 					bot, plural.Of(d.Requests, "request"), node, cause, d.Route, d.Longest.Truncate(time.Second)),
-			})
+			}
+			if cause == rest.ForLimit {
+				p = api.Problem{Code: "requests_rate_limited", Hint: p.Hint, Message: p.Message}
+			}
+			problems = append(problems, p)
 		}
 	}
 	return problems

@@ -47,13 +47,16 @@ func (f *finder) fullDisks(w *api.Worker) {
 		if !folder.DiskIsFull {
 			continue
 		}
-		effect := "the bot avoids that node"
+		effect := "the bot starts there only if no other node can run it"
+		hint := "free up space on the disk of that node's working directory, or enlarge it"
 		if written := (&fsm.Folder{StateFiles: folder.StateFiles}).WrittenFiles(); len(written) > 0 {
 			effect = "the bot isn't moved, because it would leave behind " + strings.Join(written, ", ")
+			hint += ". The disk may have cut those files off, so let the bot save them again before you restart it. " +
+				"If they aren't the bot's data, delete them"
 		} else if w.Node == folder.Node {
 			effect = "no other node can run the bot, or it has failed on one, so it stays, and its writes may fail"
 		}
-		f.add("worker_disk_full", "free up space on the disk of that node's working directory, or enlarge it",
+		f.add("worker_disk_full", hint,
 			"the disk of bot %s's folder on node %s is full: %s", w.Bot, folder.Node, effect)
 	}
 }

@@ -76,8 +76,8 @@ func TestRestartEndsACrashLoop(t *testing.T) {
 func TestSlowPlannedRestartAfterCrashesIsNoCrashLoop(t *testing.T) {
 	var past workerHistory
 	now := time.Now()
-	past.note(&fsm.Consumer{Crashes: crashLoop, Copies: []fsm.Copy{{State: fsm.CopyActive}}}, now)
-	c := fsm.Consumer{Crashes: crashLoop, Copies: []fsm.Copy{{State: fsm.CopyStarting}}}
+	past.note(&fsm.Consumer{Crashes: CrashLoop, Copies: []fsm.Copy{{State: fsm.CopyActive}}}, now)
+	c := fsm.Consumer{Crashes: CrashLoop, Copies: []fsm.Copy{{State: fsm.CopyStarting}}}
 	now = now.Add(2 * replaceGrace)
 	past.note(&c, now)
 	w := api.Worker{State: past.state(&c, now), RecentCrashes: len(past.crashed)}

@@ -134,7 +134,7 @@ func (f *finder) partsDown(w *api.Worker) bool {
 	if w.Unserved != "" && w.Unfinished > 0 {
 		message += "; " + events(w.Unfinished) + " waiting, the oldest for " + age(w.OldestMS) + describeWait(w)
 	}
-	if i >= 0 && w.Parts[i].Why != "" && w.RecentCrashes < crashLoop {
+	if i >= 0 && w.Parts[i].Why != "" && w.RecentCrashes < CrashLoop {
 		message += "; last crash: " + w.Parts[i].Why
 	}
 	f.add("worker_down", hint, "%s", message)

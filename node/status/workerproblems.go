@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// crashLoop is the number of recent crashes from which a worker is reported.
-	crashLoop = 3
+	// CrashLoop is the number of recent crashes from which a worker is reported.
+	CrashLoop = 3
 	// waitingLimitMS is how long an event may wait to be given to an active copy.
 	waitingLimitMS = 30_000
 )
@@ -46,7 +46,7 @@ func (f *finder) worker(b *api.Bot) {
 			b.Name, events(w.Unfinished), age(w.OldestMS), cmp.Or(describeWait(w), describeUnnamedWait(w)))
 	}
 	f.workerBacklog(w)
-	if w.RecentCrashes >= crashLoop {
+	if w.RecentCrashes >= CrashLoop {
 		f.add("worker_crashing", hintWorkerOutput+"; fix the crash, then run "+deployCommand(w),
 			"the worker of bot %s has crashed %d times in five minutes; last crash: %s",
 			b.Name, w.RecentCrashes, w.Why)
@@ -109,7 +109,7 @@ func describeUnnamedWait(w *api.Worker) string {
 // isInCrashLoop reports whether a bot's worker keeps crashing, and has no process that serves.
 func isInCrashLoop(b api.Bot) bool {
 	w := b.Worker
-	if w == nil || w.RecentCrashes < crashLoop {
+	if w == nil || w.RecentCrashes < CrashLoop {
 		return false
 	}
 	return w.State == api.WorkerDown || w.State == api.WorkerStarting
@@ -199,7 +199,7 @@ func (f *finder) workerDown(w *api.Worker) {
 		message += "; " + events(w.Unfinished) + " waiting, the oldest for " + age(w.OldestMS)
 	}
 	message += describeWait(w)
-	if w.Why != "" && w.RecentCrashes < crashLoop { // otherwise worker_crashing reports the crash
+	if w.Why != "" && w.RecentCrashes < CrashLoop { // otherwise worker_crashing reports the crash
 		message += "; last crash: " + w.Why
 	}
 	f.add("worker_down", hint, "%s", message)
