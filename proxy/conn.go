@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/worker/controller"
 )
 
@@ -286,9 +287,21 @@ func (c *conn) handle(f frame) {
 	}
 }
 
+// workerLatency is how long the answer to a worker's heartbeat waits. discord.py notes the time of a heartbeat only
+// after it has sent it. If the answer comes first, the bot's latency is a whole interval, and the library warns.
+const workerLatency = 30 * time.Millisecond
+
 // answerHeartbeat answers a heartbeat, and keeps the session alive.
 func (c *conn) answerHeartbeat(d []byte) {
-	c.sendPayload(discord.OpHeartbeatACK, "null")
+	acknowledge := func() { c.sendPayload(discord.OpHeartbeatACK, "null") }
+	if c.supervised.Load() {
+		c.runAsync(func(ctx context.Context) func() {
+			_ = pause.For(ctx, workerLatency) // ctx ends with the connection
+			return acknowledge
+		})
+	} else {
+		acknowledge()
+	}
 	if c.sess != nil {
 		c.allowKeyless(c.sess.client)
 	}

@@ -32,6 +32,17 @@ func TestKnownGuildIsFirstMadeUnavailable(t *testing.T) {
 	})
 }
 
+func TestWorkersHeartbeatIsAnsweredAfterAMoment(t *testing.T) {
+	onWorker(t, 1, link.Settings{}, func(t *testing.T, _ *bed, c *fakeCopy) {
+		sent := time.Now()
+		c.send(discord.OpHeartbeat, "null")
+		c.wantOp(discord.OpHeartbeatACK)
+		if took := time.Since(sent); took < 10*time.Millisecond || took > 100*time.Millisecond {
+			t.Errorf("the answer took %v", took)
+		}
+	})
+}
+
 func (c *client) joinVoice(channel int) {
 	c.send(discord.OpVoiceStateUpdate, fmt.Sprintf(`{"guild_id":"%d","channel_id":"%d"}`, guildID(0), channel))
 	synctest.Wait()

@@ -1,4 +1,4 @@
-"""The bot of test_output.py. Its listener runs each message as code, while it handles a KeyError."""
+"""The bot of test_output.py, and of one test in test_addon.py. Its listener runs each message as code, while it handles a KeyError."""
 
 import asyncio
 import importlib
@@ -24,6 +24,15 @@ async def on_ready() -> None:
     except OSError:
         log.exception("not loaded")
     print("ready", flush=True)
+
+
+async def create_and_find_role():
+    guild = client.guilds[0]
+    role = await guild.create_role(name="muted")
+    print("found" if guild.get_role(role.id) else "missing", flush=True)
+
+
+NAMES["create_and_find_role"] = create_and_find_role
 
 
 @client.event
