@@ -207,6 +207,19 @@ func TestDeferralFollowsTheHistory(t *testing.T) {
 	})
 }
 
+func TestRefusedAnswerChangesNoHistory(t *testing.T) {
+	onLateBed(t, "command", deferringWorker, func(l *lateBed) {
+		l.use("public")
+		l.pass(tooLate)
+		l.wantRefused("(reply:)", codeEmptyMessage)
+		l.answer("reply:a")
+		l.finish()
+		l.use("public")
+		l.pass(tooLate)
+		l.wantShown("thinking")
+	})
+}
+
 // A form whose process has ended would otherwise look as if it had been accepted.
 func TestUnansweredFormFailsVisibly(t *testing.T) {
 	for kind, want := range map[string]string{"form": "(%s)", "menu's form": "menu (%s)"} {

@@ -36,9 +36,10 @@ func TestWorkersHeartbeatIsAnsweredAfterAMoment(t *testing.T) {
 	onWorker(t, 1, link.Settings{}, func(t *testing.T, _ *bed, c *fakeCopy) {
 		sent := time.Now()
 		c.send(discord.OpHeartbeat, "null")
-		c.wantOp(discord.OpHeartbeatACK)
-		if took := time.Since(sent); took < 10*time.Millisecond || took > 100*time.Millisecond {
-			t.Errorf("the answer took %v", took)
+		answer := <-c.events
+		took := time.Since(sent)
+		if answer.Op != discord.OpHeartbeatACK || took < 10*time.Millisecond || took > 100*time.Millisecond {
+			t.Errorf("%+v after %v", answer, took)
 		}
 	})
 }

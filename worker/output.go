@@ -32,6 +32,8 @@ const (
 	// The reason for a copy's end has its last errorLines lines of stderr, each of at most errorBytes bytes.
 	errorLines = 2
 	errorBytes = 180
+	// sameErrorWithin is how close together two of those lines must be printed. An older one is about something else.
+	sameErrorWithin = 5 * time.Second
 	// To show where a start has got stuck, the last printedLines lines of both streams are kept, each of at most
 	// printedBytes bytes. They become a part of a crash's reason, which the replicated state shortens to 512 bytes.
 	printedLines = 3
@@ -40,9 +42,10 @@ const (
 
 var (
 	// noCause matches the lines that Node.js, npm and Python print around an error's message, and that don't name the
-	// error's cause: the frames of a stack, which are indented, and headings and trailers.
+	// error's cause: the frames of a stack, which are indented, headings and trailers, and Node.js's warnings.
 	noCause = regexp.MustCompile(`^(\s|\W*$|(/|node:|file:)\S*:\d+$|Node\.js v\d|Emitted '|Require stack:|- /|` +
-		`Traceback \(|The above exception |During handling of |npm (ERR!|error) )`)
+		`Traceback \(|The above exception |During handling of |npm (ERR!|error) |` +
+		`\(node:\d+\) (\[\w+\] )?\w*Warning: |\(Use .node --trace)`)
 	// location matches the file and the line number that Node.js or Python prints above a syntax error.
 	location    = regexp.MustCompile(`^(?:file:)?(/.*):(\d+)$|^\s+File "(.*)", line (\d+)$`)
 	syntaxError = regexp.MustCompile(`^(Syntax|Indentation|Tab)Error\b`)
@@ -62,6 +65,7 @@ type output struct {
 	mu      sync.Mutex // guards what follows
 	printed []string   // the newest lines of both streams
 	causes  []string   // the newest lines of stderr that may name the cause of a crash
+	causeAt time.Time  // when the last of them was printed
 }
 
 // newOutput makes the pipes for the stdout and stderr of cmd. key is the copy's secret, which is hidden in each line.
@@ -163,6 +167,10 @@ func (o *output) keepIfCause(text string) {
 	text = o.asCause(text, errorBytes)
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if time.Since(o.causeAt) > sameErrorWithin {
+		o.causes = nil
+	}
+	o.causeAt = time.Now()
 	o.causes = appendKeepingLast(o.causes, text, errorLines)
 }
 

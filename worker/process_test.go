@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/botnode/botnode/worker/link"
@@ -114,6 +115,20 @@ func TestWhyQuotesTheError(t *testing.T) {
 	if m := b.started().expect(link.OpEnded); m.Why != want || strings.Contains(m.Stack, "at main") {
 		t.Errorf("%+v, want %q and no call in a missing file", m, want)
 	}
+}
+
+func TestWarningsAndOldLinesAreNoCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var o output
+		o.keepIfCause("the database is slow")
+		time.Sleep(time.Minute)
+		o.keepIfCause("(node:12) [DEP0040] DeprecationWarning: punycode")
+		o.keepIfCause("(Use `node --trace-deprecation ...` to show where the warning was created)")
+		o.keepIfCause("Error: x")
+		if got := o.lastErrors(); got != "Error: x" {
+			t.Errorf("the cause is %q", got)
+		}
+	})
 }
 
 func TestASyntaxErrorHasItsLocation(t *testing.T) {

@@ -30,7 +30,11 @@ func describeParts(w *api.Worker, b *fsm.Bot, past *workerHistory, now time.Time
 	for i := range parts {
 		c := &parts[i]
 		c.Stop = main.Stop
-		histories[c.Name] = noteIn(past.parts[c.Name], c, now)
+		history := past.parts[c.Name]
+		if history == nil && w.State == api.WorkerReplacing { // a manager's parts are made anew at a planned restart
+			history = &workerHistory{crashes: c.Crashes, started: c.Started, served: past.served}
+		}
+		histories[c.Name] = noteIn(history, c, now)
 		part := describePart(b, c, now)
 		part.State = histories[c.Name].state(c, now)
 		part.Canary = main.Rollout.Canary == c.Name

@@ -110,6 +110,8 @@ type Answer struct {
 
 	runner *WorkerCopy
 	kind   int
+	// lesson is what the answer adds to its command's history, or 0.
+	lesson deferral.History
 }
 
 // BeginAnswer records that a first answer is on its way. kind is the answer's type, and private means that only its
@@ -128,24 +130,27 @@ func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int, private 
 			c.reports.progressChanged = true
 		}
 	}
-	h.learnAnswerKind(state, in, in.Learn(kind, private))
+	a.lesson = newLesson(state, in, in.Learn(kind, private))
 	return a
 }
 
-// learnAnswerKind tells the cluster how a command answers, if that is new. The nodes choose the kind of a later
-// deferral by that history. If the proposal fails, the command's next use repeats it.
-func (h *Host) learnAnswerKind(state *fsm.State, in *Interaction, learned deferral.History) {
+// newLesson returns learned if the cluster doesn't know that of a command yet, and else 0. The nodes choose the kind of
+// a later deferral by a command's history. If its proposal fails, the command's next use repeats it.
+func newLesson(state *fsm.State, in *Interaction, learned deferral.History) deferral.History {
 	b := state.Bot(in.Bot)
-	if b == nil || !state.Allows(fsm.KindAddHistory) {
-		return
+	if b == nil || !state.Allows(fsm.KindAddHistory) || learned&^b.History(in.Command) == 0 {
+		return 0
 	}
-	if isNew := learned&^b.History(in.Command) != 0; isNew {
-		h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: learned})
-	}
+	return learned
 }
 
 // EndAnswer records the outcome of a first answer. taken means that the program is told that Discord has accepted it.
 func (h *Host) EndAnswer(in *Interaction, a Answer, taken bool) {
+	// A refused answer may be the program's report of an error, which says nothing about the command. A modal is refused
+	// after a deferral, and has to prevent the next one.
+	if a.lesson != 0 && (taken || a.kind == deferral.Modal) {
+		h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: a.lesson})
+	}
 	in.answered = in.answered || taken
 	if taken {
 		in.firstAnswer = a.kind

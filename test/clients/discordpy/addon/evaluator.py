@@ -1,4 +1,4 @@
-"""The bot of test_output.py, and of one test in test_addon.py. Its listener runs each message as code, while it handles a KeyError."""
+"""A bot whose listener runs each message as code, while it handles a KeyError."""
 
 import asyncio
 import importlib
