@@ -63,7 +63,7 @@ func (s *State) extensions() []extension {
 		{extensionEnv, s.anyEnv(), s.encodeEnv, s.decodeEnv},
 		{extensionParts, s.anyParts(), s.encodeParts, s.decodeParts},
 		{extensionInterruptions, s.anyInterruptions(), s.encodeInterruptions, s.decodeInterruptions},
-		{extensionFullDisks, s.anyFullDisk(), s.encodeFullDisks, s.decodeFullDisks},
+		{extensionFullDisks, s.anyDiskFacts(), s.encodeFullDisks, s.decodeFullDisks},
 	}
 }
 

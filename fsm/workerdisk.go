@@ -37,9 +37,15 @@ func (c *ReportDisk) apply(s *State) Result {
 		if !ok {
 			return noNode
 		}
+		if n.DiskIsFull == c.IsFull {
+			return Result{}
+		}
 		n.DiskIsFull = c.IsFull
-		n.isLastResort = n.isLastResort && c.IsFull
 		b.workerNodes[c.Node.ID] = n
+		for id, other := range b.workerNodes { // each node gets another try
+			other.hasFailedToTakeOver = false
+			b.workerNodes[id] = other
+		}
 		return Result{}
 	})
 }
@@ -54,30 +60,36 @@ func (f *Folder) WrittenFiles() []string {
 // has data there that isn't replicated: writes that fail are better than a start without that data.
 func (x reconciler) leavesFullDisk(cp *Copy) bool {
 	n := x.b.nodeOf(cp)
-	if !n.DiskIsFull || n.isLastResort || !x.isWorker() || len(n.WrittenFiles()) > 0 {
+	if !n.DiskIsFull || !x.isWorker() || len(n.WrittenFiles()) > 0 {
 		return false
 	}
 	return nil != x.find(func(other *Copy) bool {
-		return other.State <= CopyActive && !x.b.nodeOf(other).DiskIsFull && x.mayStart(other)
+		there := x.b.nodeOf(other)
+		hasRoom := there.Supervisor != 0 && !there.DiskIsFull // nothing is known of the disk of a `botnode run`
+		mayWork := other.State == CopyActive || (other.State < CopyActive && !there.hasFailedToTakeOver)
+		return hasRoom && mayWork && x.mayStart(other)
 	})
 }
 
-// allowFullDisks is called when the program has failed soon after its start. If that was on a disk with room, the
-// program may work only where the disk is full, so it may run there again.
-func (b *Bot) allowFullDisks(failed *Copy) {
-	if b.nodeOf(failed).DiskIsFull {
-		return
-	}
-	for id, n := range b.workerNodes {
-		n.isLastResort = n.DiskIsFull
-		b.workerNodes[id] = n
+// noteFailedTakeover is called when a copy has failed soon after its start. The program may work only where the disk is
+// full, so it runs there again once it has failed on all other nodes.
+func (b *Bot) noteFailedTakeover(failed *Copy) {
+	if n := b.nodeOf(failed); n.Supervisor != 0 && b.anyFullDisk() {
+		n.hasFailedToTakeOver = true
+		b.workerNodes[n.Node.ID] = n
 	}
 }
 
-func (s *State) anyFullDisk() bool {
-	isFull := func(n WorkerNode) bool { return n.DiskIsFull }
+func (b *Bot) anyFullDisk() bool {
+	return slices.ContainsFunc(b.WorkerNodes(), func(n WorkerNode) bool { return n.DiskIsFull })
+}
+
+// anyDiskFacts reports whether the snapshot needs the section of full disks. A node's failure outlasts the record of a
+// node that has ended with a full disk.
+func (s *State) anyDiskFacts() bool {
+	hasFacts := func(n WorkerNode) bool { return n.DiskIsFull || n.hasFailedToTakeOver }
 	return slices.ContainsFunc(sortedValues(s.bots), func(b *Bot) bool {
-		return slices.ContainsFunc(b.WorkerNodes(), isFull)
+		return slices.ContainsFunc(b.WorkerNodes(), hasFacts)
 	})
 }
 
@@ -85,7 +97,7 @@ func (s *State) encodeFullDisks(w *writer) {
 	for _, b := range sortedValues(s.bots) {
 		for _, n := range b.WorkerNodes() {
 			w.bool(n.DiskIsFull)
-			w.bool(n.isLastResort)
+			w.bool(n.hasFailedToTakeOver)
 		}
 	}
 }
@@ -94,7 +106,7 @@ func (s *State) decodeFullDisks(r *reader) {
 	for _, b := range sortedValues(s.bots) {
 		for _, n := range b.WorkerNodes() {
 			n.DiskIsFull = r.bool()
-			n.isLastResort = r.bool()
+			n.hasFailedToTakeOver = r.bool()
 			b.workerNodes[n.Node.ID] = n
 		}
 	}

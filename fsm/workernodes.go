@@ -32,8 +32,8 @@ type WorkerNode struct {
 	Installs map[uint64]Install // by the release's number
 	// DiskIsFull means that the disk of the node's folder has next to no room left.
 	DiskIsFull bool
-	// isLastResort means that the program has failed on another node since the disk has filled.
-	isLastResort bool
+	// hasFailedToTakeOver means that the program has failed on this node since some node's disk has filled.
+	hasFailedToTakeOver bool
 }
 
 // Folder is what a node has found in the folder where its worker runs.

@@ -28,14 +28,19 @@ func WithTryTimeout(ctx context.Context, d time.Duration) context.Context {
 	return context.WithValue(ctx, tryTimeoutKey, d)
 }
 
-// transmitInTime is transmit within the time of WithTryTimeout, which includes the response's body.
+// transmitInTime is transmit within the time of WithTryTimeout. That time ends with the response's header, since a
+// caller may be slow to read the body.
 func (t *RoundTripper) transmitInTime(req *http.Request) (*http.Response, error) {
 	timeout, ok := req.Context().Value(tryTimeoutKey).(time.Duration)
 	if !ok {
 		return t.transmit(req)
 	}
-	ctx, cancel := context.WithTimeout(req.Context(), timeout)
+	ctx, cancel := context.WithCancel(req.Context())
+	timer := time.AfterFunc(timeout, cancel)
 	res, err := t.transmit(req.WithContext(ctx))
+	if hasTimedOut := !timer.Stop(); hasTimedOut && err != nil {
+		err = context.DeadlineExceeded
+	}
 	if err != nil {
 		cancel()
 		return nil, err

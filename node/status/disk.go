@@ -54,7 +54,7 @@ func (f *finder) fullDisks(w *api.Worker) {
 			hint += ". The disk may have cut those files off, so let the bot save them again before you restart it. " +
 				"If they aren't the bot's data, delete them"
 		} else if w.Node == folder.Node {
-			effect = "no other node can run the bot, or it has failed on one, so it stays, and its writes may fail"
+			effect = "no other node can run the bot, so it stays, and its writes may fail"
 		}
 		f.add("worker_disk_full", hint,
 			"the disk of bot %s's folder on node %s is full: %s", w.Bot, folder.Node, effect)

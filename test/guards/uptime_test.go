@@ -41,7 +41,7 @@ func uptimeGuards() []guard {
 		{
 			name: "uptime/full-disk-return", protects: "A worker that fails elsewhere may run on a full disk.",
 			file: "fsm/workerdisk.go",
-			cut:  " || n.isLastResort",
+			cut:  " && !there.hasFailedToTakeOver",
 			with: "",
 			test: "TestWorkerThatFailsElsewhereReturnsToAFullDisk",
 		},

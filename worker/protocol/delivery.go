@@ -49,8 +49,7 @@ func (c *WorkerCopy) follow(v *view) (more bool) {
 	if !c.cursor.isFollowing() {
 		return c.startFollowing()
 	}
-	startsAlone := v.me.State == fsm.CopyStarting && !v.hasActiveCopy()
-	if startsAlone && !c.holdsEventsWhileLoading() {
+	if v.me.State == fsm.CopyStarting && !v.hasActiveCopy() {
 		// This copy takes over as soon as it has loaded. It can run the events then, and needn't hold them now.
 		return false
 	}
@@ -129,8 +128,8 @@ func (c *WorkerCopy) take(v *view, entry *fsm.Entry) bool {
 }
 
 // takeWithAddon is take for a copy that can run, hold and mute events. Besides the events of other copies, the copy
-// holds three kinds of its own: an interaction that looks too old to run, until the node knows whether another node has
-// deferred it, an event that the copy delegates, and those of holdsEventsWhileLoading.
+// holds two kinds of its own: an interaction that looks too old to run, until the node knows whether another node has
+// deferred it, and an event that the copy delegates.
 func (c *WorkerCopy) takeWithAddon(v *view, entry *fsm.Entry) bool {
 	if !c.mayTake(v, entry.Pos) {
 		return false
@@ -146,7 +145,7 @@ func (c *WorkerCopy) takeWithAddon(v *view, entry *fsm.Entry) bool {
 		return true
 	}
 	e := &Event{Entry: entry, stream: stream}
-	if !v.owns(e.Pos) || c.holdsEventsWhileLoading() || c.mayHaveUnseenDeferral(v, entry) {
+	if !v.owns(e.Pos) || c.mayHaveUnseenDeferral(v, entry) {
 		c.send(e, modeHold)
 		return true
 	}
@@ -234,7 +233,7 @@ func (c *WorkerCopy) settleHeld(v *view, e *Event, earlierWaits bool) heldOutcom
 	if earlierWaits || e.isDelegated() || !v.owns(e.Pos) {
 		return heldStays
 	}
-	if c.holdsEventsWhileLoading() || c.mayHaveUnseenDeferral(v, e.Entry) {
+	if c.mayHaveUnseenDeferral(v, e.Entry) {
 		return heldStays
 	}
 	if c.skipIfStale(v, e.Entry) {

@@ -41,8 +41,3 @@ func (c *WorkerCopy) checkLoading() {
 		}
 	}
 }
-
-// holdsEventsWhileLoading reports whether the events update the library's cache now, although their listeners wait. A
-// program that changes something at Discord while it loads, as by creating a role, may look for the change in its
-// cache. Any other program keeps the cache as it was, so that each listener of a backlog finds the cache of its time.
-func (c *WorkerCopy) holdsEventsWhileLoading() bool { return c.requests.hasWritten && c.isLoading() }

@@ -42,35 +42,6 @@ func TestNoEventBeginsWhileTheProgramLoads(t *testing.T) {
 	}
 }
 
-func TestProgramThatWritesWhileItLoadsFindsTheChangeInItsCache(t *testing.T) {
-	for name, tc := range map[string]struct{ registersCommands, isSent bool }{
-		"it creates a role":         {false, true},
-		"it registers its commands": {true, false},
-	} {
-		r := newOutage(link.Settings{LoadTimeoutMS: 30_000, Pace: true})
-		for range 2 {
-			r.say()
-			r.run(time.Second)
-		}
-		p := r.login(link.Message{Busy: true}, time.Minute)
-		r.m.View(func(_ uint64, s *fsm.State) {
-			if err := p.copy.Gate(r.at, s, nil, tc.registersCommands); err != nil {
-				t.Fatal(err)
-			}
-		})
-		r.commit(discord.EventGuildRoleCreate, r.now)
-		p.pass(time.Second)
-		if (p.got[discord.EventGuildRoleCreate] == 1) != tc.isSent || len(r.began) != 0 {
-			t.Errorf("%s: while it loads, the program has got %v, and %d events have begun", name, p.got, len(r.began))
-		}
-		p.sendReady(link.Message{})
-		p.pass(5 * time.Second)
-		if want := []Time{0, 1000 * ms, 2000 * ms}; !slices.Equal(r.beginnings(), want) {
-			t.Errorf("%s: the events begin at %v, want %v", name, r.beginnings(), want)
-		}
-	}
-}
-
 // A music bot joins its channel when it is ready, and may await the connection before it loads the rest.
 func TestVoiceAnswersOvertakeTheEventsThatWait(t *testing.T) {
 	r := newOutage(link.Settings{LoadTimeoutMS: 30_000, Pace: true})

@@ -21,8 +21,6 @@ var (
 type requests struct {
 	underWay    int
 	lastEndedAt Time
-	// hasWritten means that the program has changed something at Discord, other than its commands.
-	hasWritten bool
 	// discordFailedAt is when Discord last failed one of them; 0 if it never has.
 	discordFailedAt Time
 }
@@ -34,7 +32,11 @@ func (c *WorkerCopy) EndRequest(now Time) {
 }
 
 // NoteDiscordFailure records that Discord has answered a request with a server error, or hasn't answered it.
-func (c *WorkerCopy) NoteDiscordFailure() { c.requests.discordFailedAt = c.now() }
+func (c *WorkerCopy) NoteDiscordFailure() {
+	if c.isServing() { // a later failure hasn't caused the copy's end
+		c.requests.discordFailedAt = c.now()
+	}
+}
 
 // Admit is called when a request arrives. pos is the position of the event that the request names. Admit returns that
 // event, or nil if the copy doesn't run it. It refuses the request of an event if the copy has begun to stop.
@@ -67,7 +69,6 @@ func (c *WorkerCopy) Gate(at Moment, state *fsm.State, e *Event, standbyMaySend 
 	if waitsAsStandby && !standbyMaySend {
 		return ErrStandby
 	}
-	c.requests.hasWritten = c.requests.hasWritten || !standbyMaySend
 	return nil
 }
 

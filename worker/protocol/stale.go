@@ -52,7 +52,8 @@ func (c *WorkerCopy) isStaleForWorker(v *view, e *fsm.Entry) bool {
 	answered := false
 	if in := c.interaction(e); in != nil {
 		answered = in.answered || v.bot.Deferral(in.recordName).Outcome == deferral.Preceded
-		if !answered && c.status.cameBeforeTakeover(e.Pos) && c.wasReadTooLate(v, in) {
+		earlier, _ := v.consumer.Opened(e.Pos)
+		if !answered && !earlier.Answered && c.status.cameBeforeTakeover(e.Pos) && c.wasReadTooLate(v, in) {
 			return true
 		}
 	}

@@ -34,9 +34,10 @@ func (c *WorkerCopy) checkTrial(v *view) {
 const failureCausesCrashWithin = 3 * time.Second
 
 // hasCrashedOverDiscord reports whether a copy of a release on trial has ended just after Discord failed one of its
-// requests. Many bots end at any error that they don't expect, and their earlier release would have too.
+// requests. Many bots end at any error that they don't expect, and their earlier release would have too. With
+// reruns the crash has to count, since its event would otherwise end each further process too.
 func (c *WorkerCopy) hasCrashedOverDiscord() bool {
 	failedAt := c.requests.discordFailedAt
 	followsFailure := failedAt != 0 && c.shutdown.since-failedAt < failureCausesCrashWithin
-	return followsFailure && c.trial.releaseInDoubt && c.status.hasServed
+	return followsFailure && c.trial.releaseInDoubt && c.status.hasServed && c.runsEventsOnce()
 }

@@ -60,15 +60,24 @@ func TestBlockedCopyDoesNotPassItsTrial(t *testing.T) {
 }
 
 func TestCrashAfterAFailureOfDiscordDoesNotCountAgainstTheRelease(t *testing.T) {
-	for delay, counts := range map[time.Duration]bool{time.Second: false, 4 * time.Second: true} {
+	for _, tc := range []struct {
+		delay  time.Duration
+		reruns string
+		counts bool
+	}{
+		{time.Second, link.RerunsNever, false},
+		{4 * time.Second, link.RerunsNever, true},
+		{time.Second, link.RerunsCrash, true},
+	} {
 		r, c := newTrial()
+		c.settings.Reruns = tc.reruns
 		c.NoteDiscordFailure()
-		r.run(delay)
+		r.run(tc.delay)
 		r.exit(c)
 		r.run(time.Second)
 		r.m.View(func(_ uint64, s *fsm.State) {
-			if release, _ := s.Bot("default").Releases.Get(1); (release.Crashes == 1) != counts {
-				t.Errorf("a crash %v after the failure: the release has %d crashes", delay, release.Crashes)
+			if release, _ := s.Bot("default").Releases.Get(1); (release.Crashes == 1) != tc.counts {
+				t.Errorf("%+v: the release has %d crashes", tc, release.Crashes)
 			}
 		})
 	}
