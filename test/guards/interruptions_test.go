@@ -5,9 +5,9 @@ func interruptionGuards() []guard {
 	return []guard{
 		{
 			name: "interruptions/allowance", protects: "An event begins only if the cluster knows that it may.",
-			file: "worker/protocol/delivery.go",
-			cut:  " || !c.isAllowed(v, e.Pos, again || c.pace.isReplaying())",
-			with: "",
+			file: "worker/protocol/waits.go",
+			cut:  "!c.isAllowed(v, e.Pos, again || c.pace.isReplaying())",
+			with: "false",
 			pkg:  "test/model", test: "TestListenersRunOnce/workers",
 		},
 		{

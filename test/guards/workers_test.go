@@ -120,9 +120,9 @@ func workerGuards() []guard {
 		},
 		{
 			name: "workers/loading", protects: "No event begins before the program has loaded.",
-			file: "worker/protocol/delivery.go",
-			cut:  "if c.isLoading() || !c.isDue",
-			with: "if !c.isDue",
+			file: "worker/protocol/waits.go",
+			cut:  "case c.isLoading():\n\t\treturn waitForLoading\n\tcase !c.isDue",
+			with: "case !c.isDue",
 			test: "TestStandbyLoadsWhenItTakesOver",
 		},
 		{

@@ -146,8 +146,8 @@ func newLesson(state *fsm.State, in *Interaction, learned deferral.History) defe
 
 // EndAnswer records the outcome of a first answer. taken means that the program is told that Discord has accepted it.
 func (h *Host) EndAnswer(in *Interaction, a Answer, taken bool) {
-	// A refused answer may be the program's report of an error, which says nothing about the command. A modal is refused
-	// after a deferral, and has to prevent the next one.
+	// A refused answer may be the program's report of an error, which says nothing about the command. A modal is
+	// refused after a deferral, and has to prevent the next one.
 	if a.lesson != 0 && (taken || a.kind == deferral.Modal) {
 		h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: a.lesson})
 	}
