@@ -29,10 +29,14 @@ func onSmallDisk(t *testing.T) (*cluster, *disklab.Disk) {
 		}
 	})
 	s := newSite(t, 4)
-	return newCluster(s, setup{
+	c := newCluster(s, setup{
 		command: append([]string{"sh", "-c", copyThenRun, "sh"}, command...), flags: []string{"--files", "data"},
-		homes: true, copied: command[1:], joesDisk: d.Dir, env: []string{"SITE=" + s.Dir},
-	}), d
+		homes: true, copied: command[1:], joesDisk: d.Dir, oneNode: true, env: []string{"SITE=" + s.Dir},
+	})
+	// The others join afterwards, since the first node to offer gets the bot.
+	c.awaitWorker("the bot runs at joe", func(w api.Worker) bool { return w.Node == "joe" })
+	c.join("joe", nodes[1:]...)
+	return c, d
 }
 
 func TestBotLeavesAFullDisk(t *testing.T) {
